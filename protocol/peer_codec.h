@@ -28,6 +28,7 @@ class BodyWriter {
   }
   // Extensions, after all fields.
   void rest(std::string_view extensions) { out_->append(extensions); }
+  void require(bool /*holds*/) const {}
 
  private:
   template <class Number>
@@ -60,6 +61,8 @@ class BodyReader {
   }
   // Leaves the extensions to finish(), which checks their tags.
   void rest(std::string_view& extensions) const { extensions = rest_; }
+  // Refuses the body unless something holds of the fields read so far.
+  void require(bool holds) { good_ = good_ && holds; }
   // True if all fields were there and only extensions with skippable tags follow.
   [[nodiscard]] bool finish() {
     constexpr uint8_t kSkippedTags = 128;
@@ -110,6 +113,9 @@ class BodyReader {
       return;
     }
     items.clear();
+    // The count is not trusted with more than a little memory.
+    constexpr uint32_t kReservedMax = 32;
+    items.reserve(count < kReservedMax ? count : kReservedMax);
     for (uint32_t i = 0; i < count && good_; ++i) read(items.emplace_back());
   }
   template <class Body>

@@ -277,9 +277,13 @@ struct Unrelayed {
 };
 
 struct KeyName {
+  static constexpr uint8_t kDbMax = 15;
   uint8_t db = 0;
   std::string_view key;
-  void visit(auto& codec) { codec(db, key); }
+  void visit(auto& codec) {
+    codec(db, key);
+    codec.require(db <= kDbMax);
+  }
 };
 
 // A client's request, sent to a node that owns its keys. `hops` counts how often it was forwarded.

@@ -228,6 +228,16 @@ TEST_CASE("extensions may be passed over when their tag says so") {
   CHECK_FALSE(read_body("\x02", &read));
 }
 
+TEST_CASE("a key of a database that does not exist is refused") {
+  for (uint8_t db : {15, 16, 255}) {
+    Hold hold{{{db, "key"}}};
+    std::string body;
+    BodyWriter writer(&body);
+    hold.visit(writer);
+    CHECK(read_body(body, &hold) == (db == 15));
+  }
+}
+
 TEST_CASE("counts that the bytes cannot hold are refused") {
   std::string body("\xff\xff\xff\xff", 4);
   Compare compare;
