@@ -12,9 +12,10 @@
 namespace dyno {
 namespace {
 
-using Rows = PackedRows<3>;
+using Rows = PackedRows<3, RowLayout::kOrdered>;
+using TaggedRows = PackedRows<3, RowLayout::kTagged>;
 
-void check_equal(const Rows& rows, const std::vector<Rows::Row>& model) {
+void check_equal(const auto& rows, const std::vector<Rows::Row>& model) {
   REQUIRE(rows.size() == model.size());
   for (size_t i = 0; i < model.size(); ++i) REQUIRE(rows.at(i) == model[i]);
 }
@@ -42,10 +43,7 @@ void run_against_model(uint32_t seed, int bits, size_t rows_max) {
       model.erase(from, from + static_cast<ptrdiff_t>(count));
     }
     check_equal(rows, model);
-    uint64_t wanted = model.empty() ? 0 : model[at % model.size()][1];
-    size_t first = 0;
-    while (first < model.size() && model[first][1] != wanted) ++first;
-    REQUIRE(rows.find(1, wanted) == first);
+    if (at < model.size()) REQUIRE(rows.at(at, 1) == model[at][1]);
   }
   rows.assign(model);
   check_equal(rows, model);
@@ -63,12 +61,28 @@ TEST_CASE("packed rows are what a vector of rows is") {
   run_against_model(3, 48, 90);
 }
 
-TEST_CASE("rows take as many bits as their numbers") {
-  Rows rows;
+TEST_CASE("tagged rows are found among others with the same tag or the same number") {
+  TaggedRows rows;
+  std::vector<TaggedRows::Row> model;
+  CHECK(rows.find(0, 1, 0) == 0);
+  for (uint64_t i = 0; i < 60; ++i) {
+    model.push_back({i * i * i, i / 4, i % 4 * 85});
+    rows.insert(i, model.back());
+  }
+  for (; !model.empty(); model.pop_back(), rows.erase(model.size(), 1)) {
+    check_equal(rows, model);
+    for (size_t i = 0; i < 60; ++i) {
+      REQUIRE(rows.find(static_cast<uint8_t>(i % 4 * 85), 1, i / 4) == std::min(i, model.size()));
+    }
+  }
+}
+
+TEST_CASE("tagged rows take as many bits as their numbers") {
+  TaggedRows rows;
   for (uint64_t i = 0; i < 64; ++i) rows.insert(i, {(uint64_t{1} << 50) + i, 7, 1});
-  // 6, 3 and 1 bits, and some room to grow.
-  CHECK(rows.memory_bytes() >= 64 * 10 / 8);
-  CHECK(rows.memory_bytes() <= 64 * 10 / 8 + 40);
+  // 6, 3 and 8 bits, and some room to grow.
+  CHECK(rows.memory_bytes() >= 64 * 17 / 8);
+  CHECK(rows.memory_bytes() <= 64 * 17 / 8 + 48);
 }
 
 }  // namespace

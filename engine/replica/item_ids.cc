@@ -2,41 +2,72 @@
 #include "engine/replica/item_ids.h"
 
 #include <algorithm>
+#include <array>
+#include <span>
+#include <tuple>
 
 #include "protocol/check.h"
 
 namespace dyno {
+namespace {
+
+// The last of `count` places for which is_after(place) is false; 0 if there is none. Looks at the
+// ends first, where lists change.
+size_t last_where_not(size_t count, auto is_after) {
+  if (count == 1 || !is_after(count - 1)) return count - 1;
+  if (count == 2 || is_after(1)) return 0;
+  size_t low = 1;
+  size_t high = count - 1;
+  while (high - low > 1) {
+    const size_t middle = (low + high) / 2;
+    is_after(middle) ? high = middle : low = middle;
+  }
+  return low;
+}
+
+}  // namespace
 
 ItemIds::ItemIds(void* chunk, size_t size) : size_(size) {
-  chunks_.push_back({PackedRows<kColumnCount>(chunk), size});
+  chunks_.insert(0, {Rows(chunk), size});
 }
 
 void* ItemIds::release_chunk() {
-  void* chunk = chunks_.front().rows.release();
+  void* chunk = chunks_[0].rows.release();
   clear();
   return chunk;
 }
 
 ItemIds::Run ItemIds::Chunk::run(size_t i) const {
-  const PackedRows<kColumnCount>::Row row = rows.at(i);
+  const Rows::Row row = rows.at(i);
   Stamp stamp = row[kMs] << kStampMsShift | row[kLogical] << kStampRackBits | row[kRack];
   return {stamp, static_cast<uint32_t>(row[kIndex]), static_cast<uint32_t>(row[kCountAndHead] >> 1),
           (row[kCountAndHead] & 1) != 0};
 }
 
-PackedRows<ItemIds::kColumnCount>::Row ItemIds::Chunk::row_of(const Run& run) {
+ItemIds::Rows::Row ItemIds::Chunk::row_of(const Run& run) {
   return {run.stamp >> kStampMsShift, run.stamp >> kStampRackBits & ((1U << kStampLogicalBits) - 1),
           stamp_rack(run.stamp), run.index, uint64_t{run.count} << 1 | (run.head ? 1 : 0)};
 }
 
 size_t ItemIds::Chunk::last_not_after(const ItemId& id) const {
-  size_t low = 0;
-  size_t high = rows.size();
-  while (high - low > 1) {
-    size_t middle = (low + high) / 2;
-    comes_before(id, run(middle).id(0)) ? high = middle : low = middle;
+  return last_where_not(rows.size(), [&](size_t i) { return comes_before(id, run(i).id(0)); });
+}
+
+size_t ItemIds::last_not_after(const ItemId& id) const {
+  return last_where_not(chunks_.size(),
+                        [&](size_t i) { return comes_before(id, chunks_[i].run(0).id(0)); });
+}
+
+std::pair<size_t, uint32_t> ItemIds::Chunk::locate(size_t position) const {
+  if (has_only_singles()) return {position, 0};
+  size_t i = 0;
+  size_t before = 0;
+  if (position * 2 < size) {
+    while (position >= before + count(i)) before += count(i++);
+  } else {
+    for (i = rows.size(), before = size; position < before;) before -= count(--i);
   }
-  return low;
+  return {i, static_cast<uint32_t>(position - before)};
 }
 
 ItemIds::Place ItemIds::locate(size_t position) const {
@@ -51,37 +82,16 @@ ItemIds::Place ItemIds::locate(size_t position) const {
     place.before_chunk = size_ - chunks_.back().size;
     while (position < place.before_chunk) place.before_chunk -= chunks_[--place.chunk].size;
   }
-  const Chunk& chunk = chunks_[place.chunk];
-  size_t rest = position - place.before_chunk;
-  if (rest * 2 < chunk.size) {
-    uint32_t count;
-    while (rest >= (count = chunk.run(place.run).count)) {
-      rest -= count;
-      ++place.run;
-    }
-  } else {
-    size_t after = chunk.size - rest;
-    place.run = chunk.rows.size() - 1;
-    uint32_t count;
-    while (after > (count = chunk.run(place.run).count)) {
-      after -= count;
-      --place.run;
-    }
-    rest = count - after;
-  }
-  place.offset = static_cast<uint32_t>(rest);
+  std::tie(place.run, place.offset) = chunks_[place.chunk].locate(position - place.before_chunk);
   return place;
 }
 
 ItemIds::Place ItemIds::lower_place(const ItemId& id) const {
-  // The last chunk whose first element does not come after `id`, then the last such run.
-  auto chunk = std::upper_bound(
-      chunks_.begin(), chunks_.end(), id,
-      [](const ItemId& wanted, const Chunk& c) { return comes_before(wanted, c.run(0).id(0)); });
-  if (chunk == chunks_.begin()) return {0, 0, 0};
-  --chunk;
-  Place place{static_cast<size_t>(chunk - chunks_.begin()), chunk->last_not_after(id), 0};
-  const Run run = chunk->run(place.run);
+  if (id.head && comes_before(id, chunks_[0].run(0).id(0))) return {0, 0, 0};
+  const size_t chunk = last_not_after(id);
+  Place place{chunk, chunks_[chunk].last_not_after(id), 0};
+  const Run run = chunks_[chunk].run(place.run);
+  if (comes_before(id, run.id(0))) return place;
   // Within the run only the index differs, if the identity belongs to its command at all.
   uint32_t offset = run.count;
   if (run.stamp == id.stamp && run.head == id.head) {
@@ -106,7 +116,8 @@ size_t ItemIds::position_of(const Place& place) const {
   }
   const Chunk& chunk = chunks_[place.chunk];
   if (place.run == chunk.rows.size()) return position + chunk.size;
-  for (size_t i = 0; i < place.run; ++i) position += chunk.run(i).count;
+  if (chunk.has_only_singles()) return position + place.run;
+  for (size_t i = 0; i < place.run; ++i) position += chunk.count(i);
   return position + place.offset;
 }
 
@@ -169,25 +180,31 @@ bool ItemIds::extend(const Place& place, const Run& run) {
   return false;
 }
 
-void ItemIds::split(size_t chunk) {
-  Chunk half;
+// Splits near the end of the list if the run was added there: the other part stays as it is.
+void ItemIds::split(size_t chunk, size_t added) {
+  constexpr size_t kEndRuns = 8;
   Chunk& full = chunks_[chunk];
-  const size_t middle = full.rows.size() / 2;
-  for (size_t i = middle; i < full.rows.size(); ++i) {
-    const Run run = full.run(i);
-    half.insert(i - middle, run);
-    half.size += run.count;
+  const bool at_head = chunk == 0 && added < kEndRuns;
+  const bool at_tail = chunk + 1 == chunks_.size() && added + kEndRuns > full.rows.size();
+  const size_t count = at_head || at_tail ? kEndRuns : kChunkRuns / 2;
+  const size_t first = at_head ? 0 : full.rows.size() - count;
+  Chunk part;
+  std::array<Rows::Row, kChunkRuns / 2> rows;
+  for (size_t i = 0; i < count; ++i) {
+    rows[i] = full.rows.at(first + i);
+    part.size += full.count(first + i);
   }
-  full.rows.erase(middle, full.rows.size() - middle);
-  full.size -= half.size;
-  chunks_.insert(chunks_.begin() + static_cast<ptrdiff_t>(chunk) + 1, std::move(half));
+  part.rows.assign(std::span(rows).first(count));
+  full.rows.erase(first, count);
+  full.size -= part.size;
+  chunks_.insert(at_head ? chunk : chunk + 1, std::move(part));
 }
 
 size_t ItemIds::insert(const ItemId& first, uint32_t count) {
   ItemId id = first;
   if (id.head) id.index += count - 1;
   const Run added{id.stamp, id.index, count, id.head};
-  if (empty()) chunks_.emplace_back();
+  if (empty()) chunks_.insert(0, {});
   Place place = size_ == 0 ? Place{0, 0, 0} : lower_place(id);
   Chunk& chunk = chunks_[place.chunk];
   size_t position = position_of(place);
@@ -206,22 +223,19 @@ size_t ItemIds::insert(const ItemId& first, uint32_t count) {
     chunk.insert(++place.run, rest);
   }
   chunk.insert(place.run, added);
-  if (chunk.rows.size() > kChunkRuns) split(place.chunk);
+  if (chunk.rows.size() > kChunkRuns) split(place.chunk, place.run);
   return position;
 }
 
-// Removes those of the elements [from, from + count) that the chunk has. Returns their number.
-size_t ItemIds::erase_in_chunk(size_t chunk_index, size_t from, size_t count) {
-  Chunk& chunk = chunks_[chunk_index];
+// Removes those of its elements [from, from + count) that a chunk has; `place` is that of the first.
+// Returns their number.
+size_t ItemIds::erase_in_chunk(const Place& place, size_t from, size_t count) {
+  Chunk& chunk = chunks_[place.chunk];
   count = std::min(count, chunk.size - from);
   chunk.size -= count;
-  size_t at = 0;
-  size_t offset = from;
-  Run run = chunk.run(0);
-  while (offset >= run.count) {
-    offset -= run.count;
-    run = chunk.run(++at);
-  }
+  size_t at = place.run;
+  const size_t offset = place.offset;
+  Run run = chunk.run(at);
   size_t left = count;
   if (offset != 0) {
     const size_t part = std::min<size_t>(left, run.count - offset);
@@ -255,10 +269,8 @@ void ItemIds::erase(size_t position, size_t count) {
   DYNO_CHECK(position + count <= size_);
   while (count > 0) {
     Place place = locate(position);
-    size_t erased = erase_in_chunk(place.chunk, position - place.before_chunk, count);
-    if (chunks_[place.chunk].rows.empty()) {
-      chunks_.erase(chunks_.begin() + static_cast<ptrdiff_t>(place.chunk));
-    }
+    size_t erased = erase_in_chunk(place, position - place.before_chunk, count);
+    if (chunks_[place.chunk].rows.empty()) chunks_.erase(place.chunk);
     size_ -= erased;
     count -= erased;
   }
@@ -266,8 +278,7 @@ void ItemIds::erase(size_t position, size_t count) {
 }
 
 void ItemIds::clear() {
-  chunks_.clear();
-  chunks_.shrink_to_fit();
+  chunks_ = {};
   size_ = 0;
 }
 

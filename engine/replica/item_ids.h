@@ -16,10 +16,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <vector>
+#include <utility>
 
 #include "engine/replica/delta.h"
 #include "engine/replica/packed_rows.h"
+#include "engine/replica/two_ended_vector.h"
 
 namespace dyno {
 
@@ -89,14 +90,22 @@ class ItemIds {
     }
   };
   enum Column : size_t { kMs, kLogical, kRack, kIndex, kCountAndHead, kColumnCount };
+  using Rows = PackedRows<kColumnCount, RowLayout::kOrdered>;
   struct Chunk {
-    PackedRows<kColumnCount> rows;
+    Rows rows;
     size_t size = 0;  // Elements.
 
     [[nodiscard]] Run run(size_t i) const;
+    [[nodiscard]] uint32_t count(size_t i) const {
+      return static_cast<uint32_t>(rows.at(i, kCountAndHead) >> 1);
+    }
+    // Each run has one element, as in most queues.
+    [[nodiscard]] bool has_only_singles() const { return size == rows.size(); }
+    // The run that has the element at `position`, and the element's offset in it.
+    [[nodiscard]] std::pair<size_t, uint32_t> locate(size_t position) const;
     void set(size_t i, const Run& run) { rows.set(i, row_of(run)); }
     void insert(size_t i, const Run& run) { rows.insert(i, row_of(run)); }
-    [[nodiscard]] static PackedRows<kColumnCount>::Row row_of(const Run& run);
+    [[nodiscard]] static Rows::Row row_of(const Run& run);
     // The last run whose first element does not come after `id`; 0 if none does.
     [[nodiscard]] size_t last_not_after(const ItemId& id) const;
   };
@@ -109,14 +118,16 @@ class ItemIds {
   };
 
   [[nodiscard]] Place locate(size_t position) const;
+  // The last chunk whose first element does not come after `id`; 0 if none does.
+  [[nodiscard]] size_t last_not_after(const ItemId& id) const;
   // The first element that does not come before `id`.
   [[nodiscard]] Place lower_place(const ItemId& id) const;
   [[nodiscard]] size_t position_of(const Place& place) const;
   bool extend(const Place& place, const Run& run);
-  void split(size_t chunk);
-  size_t erase_in_chunk(size_t chunk, size_t from, size_t count);
+  void split(size_t chunk, size_t added);
+  size_t erase_in_chunk(const Place& place, size_t from, size_t count);
 
-  std::vector<Chunk> chunks_;
+  TwoEndedVector<Chunk> chunks_;
   size_t size_ = 0;
 };
 

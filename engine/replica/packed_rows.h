@@ -3,12 +3,12 @@
 // Rows of numbers, each column in as many bits as its largest number needs: stamps drawn within a
 // few minutes of each other take about 25 bits instead of 64.
 //
-//   block := header, rows bit by bit without gaps
+//   block := header tag:u8{capacity} row{capacity}     the tags only if rows are tagged
 //   row   := its columns; column 0 as its distance to the smallest that the block had to hold
 //
 // "Frame of reference" coding (Goldstein, Ramakrishnan and Shaft 1998). A number that does not fit
 // forces a rebuild of the block, so numbers should grow slowly or be of similar size. Meant for a
-// few dozen rows: inserting or erasing in the middle moves all that follow.
+// few dozen rows.
 #pragma once
 
 #include <algorithm>
@@ -26,9 +26,18 @@
 
 namespace dyno {
 
-// Not thread-safe. At most 65535 rows and bytes; numbers of at most 57 bits.
-template <size_t kColumns>
+enum class RowLayout : uint8_t {
+  // Rows are found by position. Each fills whole bytes, so that moving them is cheap.
+  kOrdered,
+  // Rows are found by their last column, a byte. They come and go only at the end, and have no gaps.
+  kTagged,
+};
+
+// Not thread-safe. At most 65535 rows; numbers of at most 57 bits.
+template <size_t kColumns, RowLayout kLayout>
 class PackedRows {
+  static constexpr bool kIsTagged = kLayout == RowLayout::kTagged;
+
  public:
   using Row = std::array<uint64_t, kColumns>;
 
@@ -47,10 +56,10 @@ class PackedRows {
 
   [[nodiscard]] size_t size() const { return block_ == nullptr ? 0 : block_->count; }
   [[nodiscard]] bool empty() const { return block_ == nullptr; }
-  [[nodiscard]] size_t memory_bytes() const { return block_ == nullptr ? 0 : block_->bytes; }
+  [[nodiscard]] size_t memory_bytes() const { return empty() ? 0 : memory::usable_bytes(block_); }
   // Prefetches the first cache lines, which hold most of what a search reads.
-  void prefetch() const {
-    for (size_t line = 0; line < 4; ++line) {
+  [[gnu::always_inline]] void prefetch() const {
+    for (size_t line = 0; line < 5; ++line) {
       __builtin_prefetch(reinterpret_cast<const char*>(block_) + 64 * line);
     }
   }
@@ -60,30 +69,30 @@ class PackedRows {
 
   [[nodiscard]] Row at(size_t i) const {
     Row row;
-    size_t bit = i * row_bits();
-    for (size_t c = 0; c < kColumns; ++c) {
+    size_t bit = first_bit(i);
+    for (size_t c = 0; c < kPacked; ++c) {
       row[c] = read(bit, block_->widths[c]);
       bit += block_->widths[c];
     }
     row[0] += base();
+    if constexpr (kIsTagged) row.back() = body()[i];
     return row;
   }
-  // The first row with that number in the column, which is not column 0; size() if there is none.
-  [[nodiscard]] size_t find(size_t column, uint64_t number) const {
-    if (empty()) return 0;
-    const size_t width = block_->widths[column];
-    if (width == 0) return number == 0 ? 0 : size();
-    const uint64_t mask = ~uint64_t{0} >> (64 - width);
-    const auto* rows = reinterpret_cast<const uint8_t*>(block_ + 1);
-    size_t end = width;
-    for (size_t c = 0; c < column; ++c) end += block_->widths[c];
-    const size_t step = row_bits();
-    const size_t count = block_->count;
-    for (size_t i = 0; i < count; ++i, end += step) {
-      const size_t byte_end = (end + 7) / 8;
-      uint64_t word;
-      std::memcpy(&word, rows + byte_end - sizeof(word), sizeof(word));
-      if ((word >> (end + 64 - width - byte_end * 8) & mask) == number) return i;
+  // One column of a row, other than column 0 and the tag.
+  [[nodiscard]] uint64_t at(size_t i, size_t column) const {
+    size_t bit = first_bit(i);
+    for (size_t c = 0; c < column; ++c) bit += block_->widths[c];
+    return read(bit, block_->widths[column]);
+  }
+  // The first row with the tag that has the number in such a column; size() if there is none.
+  [[nodiscard]] size_t find(uint8_t tag, size_t column, uint64_t number) const {
+    static_assert(kIsTagged);
+    const size_t count = size();
+    for (size_t i = 0; i < count; ++i) {
+      const void* found = std::memchr(body() + i, tag, count - i);
+      if (found == nullptr) break;
+      i = static_cast<size_t>(static_cast<const uint8_t*>(found) - body());
+      if (at(i, column) == number) return i;
     }
     return count;
   }
@@ -97,8 +106,7 @@ class PackedRows {
     for (const Row& row : rows) widen(row, &base, &largest);
     largest[0] = (largest[0] - base) << 1;
     *this = make(base, largest, rows.size() + 1 + rows.size() / kSpareShare);
-    Appender end(*this);
-    for (const Row& row : rows) end.append(row);
+    for (const Row& row : rows) write_row(block_->count++, row);
   }
   void set(size_t i, const Row& row) {
     if (!fits(row)) rebuild(size(), row);
@@ -108,27 +116,27 @@ class PackedRows {
     const size_t room = size() + 1 + size() / kSpareShare;
     if (!fits(row)) {
       rebuild(room, row);
-    } else if ((size() + 1) * row_bits() > capacity_bits()) {
+    } else if (size() == block_->capacity) {
       resize(room);
     }
-    const size_t step = row_bits();
-    move_bits((i + 1) * step, i * step, (size() - i) * step);
+    move_rest(i + 1, i);
     ++block_->count;
     write_row(i, row);
   }
   void erase(size_t i, size_t count) {
-    const size_t step = row_bits();
-    move_bits(i * step, (i + count) * step, (size() - i - count) * step);
+    move_rest(i, i + count);
     block_->count = static_cast<uint16_t>(block_->count - count);
     if (block_->count == 0) {
       memory::release(std::exchange(block_, nullptr));
-    } else if ((size() + kSpareRows) * step * 2 < capacity_bits()) {
+    } else if ((size() + kSpareRows) * 2 < block_->capacity) {
       rebuild(size() + kSpareRows, at(0));
     }
   }
 
  private:
   static_assert(std::endian::native == std::endian::little);
+  static constexpr size_t kTagBits = kIsTagged ? 8 : 0;
+  static constexpr size_t kPacked = kIsTagged ? kColumns - 1 : kColumns;  // Columns in the row.
   // A full block grows by an eighth.
   static constexpr size_t kSpareShare = 8;
   static constexpr size_t kSpareRows = 2;
@@ -140,8 +148,14 @@ class PackedRows {
     uint32_t base_low = 0;
     uint32_t base_high = 0;
     uint16_t count = 0;
-    uint16_t bytes = 0;
-    std::array<uint8_t, kColumns> widths{};
+    uint16_t capacity = 0;
+    std::array<uint8_t, kPacked> widths{};
+
+    [[nodiscard]] size_t row_bits() const {
+      size_t bits = 0;
+      for (uint8_t width : widths) bits += width;
+      return kIsTagged ? bits : (std::max<size_t>(bits, 1) + 7) / 8 * 8;
+    }
   };
   // A number is read and written as part of the eight bytes that end with it, which may begin in
   // the header.
@@ -150,19 +164,18 @@ class PackedRows {
   [[nodiscard]] uint64_t base() const {
     return uint64_t{block_->base_high} << 32 | block_->base_low;
   }
-  [[nodiscard]] size_t row_bits() const {
-    size_t bits = 0;
-    for (uint8_t width : block_->widths) bits += width;
-    return bits;
+  [[nodiscard]] uint8_t* body() const { return reinterpret_cast<uint8_t*>(block_ + 1); }
+  // Where a row begins in the body.
+  [[nodiscard]] size_t first_bit(size_t i) const {
+    return block_->capacity * kTagBits + i * block_->row_bits();
   }
-  [[nodiscard]] size_t capacity_bits() const { return (block_->bytes - sizeof(Block)) * 8; }
 
   // The eight bytes that end with the number of `width` bits at `bit`, and the number's place in
   // them.
   [[nodiscard]] uint8_t* word_of(size_t bit, size_t width, size_t* shift) const {
     size_t end = (bit + width + 7) / 8;
     *shift = bit + 64 - end * 8;
-    return reinterpret_cast<uint8_t*>(block_ + 1) + end - sizeof(uint64_t);
+    return body() + end - sizeof(uint64_t);
   }
   [[nodiscard]] uint64_t read(size_t bit, size_t width) const {
     if (width == 0) return 0;
@@ -183,10 +196,11 @@ class PackedRows {
   }
   // Gathers columns before writing: reading back a word that was just written in part stalls.
   void write_row(size_t i, const Row& row) {
-    size_t bit = i * row_bits();
+    if constexpr (kIsTagged) body()[i] = static_cast<uint8_t>(row.back());
+    size_t bit = first_bit(i);
     uint64_t piece = 0;
     size_t piece_width = 0;
-    for (size_t c = 0; c < kColumns; ++c) {
+    for (size_t c = 0; c < kPacked; ++c) {
       const size_t width = block_->widths[c];
       if (piece_width + width > kWidthMax) {
         write(bit, piece_width, piece);
@@ -199,94 +213,53 @@ class PackedRows {
     write(bit, piece_width, piece);
   }
 
-  // Writes rows one after the other into an empty block. The destructor sets their count.
-  class Appender {
-   public:
-    explicit Appender(PackedRows& rows)
-        : block_(*rows.block_),
-          at_(reinterpret_cast<uint8_t*>(rows.block_ + 1)),
-          base_(rows.base()) {}
-    ~Appender() {
-      std::memcpy(at_, &word_, (used_ + 7) / 8);
-      block_.count = static_cast<uint16_t>(count_);
-    }
-    Appender(const Appender&) = delete;
-    Appender& operator=(const Appender&) = delete;
-
-    void append(const Row& row) {
-      ++count_;
-      for (size_t c = 0; c < kColumns; ++c) {
-        const uint64_t number = c == 0 ? row[c] - base_ : row[c];
-        const size_t width = block_.widths[c];
-        word_ |= number << used_;
-        used_ += width;
-        if (used_ < kWordBits) continue;
-        std::memcpy(at_, &word_, sizeof(word_));
-        at_ += sizeof(word_);
-        used_ -= kWordBits;
-        word_ = used_ == 0 ? 0 : number >> (width - used_);
-      }
-    }
-
-   private:
-    static constexpr size_t kWordBits = 64;
-
-    Block& block_;
-    uint8_t* at_;
-    uint64_t base_;
-    uint64_t word_ = 0;
-    size_t used_ = 0;
-    size_t count_ = 0;
-  };
-
-  // The ranges may overlap.
-  void move_bits(size_t to, size_t from, size_t count) {
-    constexpr size_t kPiece = 56;
-    for (size_t done = 0; done < count;) {
-      size_t piece = std::min(kPiece, count - done);
-      size_t at = to < from ? done : count - done - piece;
-      write(to + at, piece, read(from + at, piece));
-      done += piece;
-    }
+  // Moves the rows from `from` on.
+  void move_rest(size_t to, size_t from) {
+    if (from == size()) return;
+    DYNO_CHECK(!kIsTagged);
+    const size_t step = block_->row_bits() / 8;
+    std::memmove(body() + to * step, body() + from * step, (size() - from) * step);
   }
 
   [[nodiscard]] bool fits(const Row& row) const {
     if (block_ == nullptr || row[0] < base()) return false;
-    for (size_t c = 0; c < kColumns; ++c) {
+    for (size_t c = 0; c < kPacked; ++c) {
       uint64_t number = c == 0 ? row[c] - base() : row[c];
-      if (static_cast<size_t>(std::bit_width(number)) > block_->widths[c]) return false;
+      if (number >> block_->widths[c] != 0) return false;
     }
     return true;
   }
   static void widen(const Row& row, uint64_t* base, Row* largest) {
     *base = std::min(*base, row[0]);
-    for (size_t c = 0; c < kColumns; ++c) (*largest)[c] = std::max((*largest)[c], row[c]);
+    for (size_t c = 0; c < kPacked; ++c) (*largest)[c] = std::max((*largest)[c], row[c]);
   }
   [[nodiscard]] static PackedRows make(uint64_t base, const Row& largest, size_t capacity) {
     Block head{static_cast<uint32_t>(base), static_cast<uint32_t>(base >> 32)};
-    for (size_t c = 0; c < kColumns; ++c) {
+    for (size_t c = 0; c < kPacked; ++c) {
       head.widths[c] = static_cast<uint8_t>(std::bit_width(largest[c]));
       DYNO_CHECK(head.widths[c] <= kWidthMax);
     }
     return make(head, capacity);
   }
-  // An empty block for `capacity` rows with the widths of `head`.
+  // An empty block for at least `capacity` rows with the widths of `head`.
   [[nodiscard]] static PackedRows make(Block head, size_t capacity) {
-    size_t bits = 0;
-    for (uint8_t width : head.widths) bits += width;
+    const size_t bits = kTagBits + head.row_bits();
     size_t bytes = memory::rounded_tight_bytes(sizeof(Block) + (capacity * bits + 7) / 8);
-    DYNO_CHECK(bytes <= std::numeric_limits<uint16_t>::max());
-    head.bytes = static_cast<uint16_t>(bytes);
+    capacity = (bytes - sizeof(Block)) * 8 / bits;
+    DYNO_CHECK(capacity <= std::numeric_limits<uint16_t>::max());
+    head.capacity = static_cast<uint16_t>(capacity);
     head.count = 0;
     PackedRows rows;
     rows.block_ = static_cast<Block*>(memory::allocate_tight(bytes));
     *rows.block_ = head;
-    std::memset(static_cast<void*>(rows.block_ + 1), 0, bytes - sizeof(Block));
+    std::memset(rows.body(), 0, bytes - sizeof(Block));
     return rows;
   }
   void resize(size_t capacity) {
     PackedRows larger = make(*block_, capacity);
-    std::memcpy(static_cast<void*>(larger.block_ + 1), block_ + 1, (size() * row_bits() + 7) / 8);
+    if constexpr (kIsTagged) std::memcpy(larger.body(), body(), size());
+    std::memcpy(larger.body() + larger.first_bit(0) / 8, body() + first_bit(0) / 8,
+                (size() * block_->row_bits() + 7) / 8);
     larger.block_->count = block_->count;
     std::swap(block_, larger.block_);
   }
@@ -299,10 +272,7 @@ class PackedRows {
     largest[0] -= base;
     if (!empty()) largest[0] <<= size() < kFewRows ? kEarlyBits : 1;
     PackedRows fresh = make(base, largest, capacity);
-    {
-      Appender end(fresh);
-      for (size_t i = 0; i < size(); ++i) end.append(at(i));
-    }
+    for (size_t i = 0; i < size(); ++i) fresh.write_row(fresh.block_->count++, at(i));
     std::swap(block_, fresh.block_);
   }
 

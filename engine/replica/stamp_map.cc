@@ -9,11 +9,11 @@
 
 namespace dyno {
 
-uint64_t StampMap::find(uint64_t hash) const {
+[[gnu::flatten]] uint64_t StampMap::find(uint64_t hash) const {
   if (size_ == 0) return 0;
   const uint32_t i = index(hash);
   const Rows& rows = block(i);
-  const size_t at = rows.find(kRest, rest(hash, i));
+  const size_t at = rows.find(tag(hash), kRest, rest(hash, i));
   return at == rows.size() ? 0 : word_of(rows.at(at));
 }
 
@@ -21,8 +21,8 @@ void StampMap::set(uint64_t hash, uint64_t word) {
   DYNO_CHECK(word != 0);
   const uint32_t i = index(hash);
   Rows& rows = block(i);
-  const Rows::Row row = row_of(word, rest(hash, i));
-  const size_t at = rows.find(kRest, row[kRest]);
+  const Rows::Row row = row_of(word, rest(hash, i), tag(hash));
+  const size_t at = rows.find(tag(hash), kRest, row[kRest]);
   if (at < rows.size()) return rows.set(at, row);
   rows.insert(at, row);
   ++size_;
@@ -33,7 +33,7 @@ void StampMap::erase(uint64_t hash) {
   if (size_ == 0) return;
   const uint32_t i = index(hash);
   Rows& rows = block(i);
-  const size_t at = rows.find(kRest, rest(hash, i));
+  const size_t at = rows.find(tag(hash), kRest, rest(hash, i));
   if (at == rows.size()) return;
   // Rows have no order, so the last one takes its place.
   if (at + 1 < rows.size()) rows.set(at, rows.at(rows.size() - 1));

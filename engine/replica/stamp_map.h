@@ -5,8 +5,8 @@
 // nobody can choose them, and the odds that two of a million collide are one in 140,000.
 //
 //   map   := block*       the lowest bits of the hash select the block
-//   block := row*         the rest of the hash, and the word split like a stamp; see
-//                         packed_rows.h
+//   block := row*         the word split like a stamp, and the rest of the hash, whose highest byte
+//                         is the row's tag; see packed_rows.h
 //
 // Linear hashing (Litwin 1980): the map grows and shrinks by splitting or joining one block at a
 // time, without pauses. A stamp takes about ten bytes.
@@ -70,7 +70,8 @@ class StampMap {
       const Rows& rows = block(i);
       for (size_t at = 0; at < rows.size(); ++at) {
         const Rows::Row row = rows.at(at);
-        visit(row[kRest] << known_bits(i) | i % (uint64_t{1} << known_bits(i)), word_of(row));
+        const uint64_t lowest = i % (uint64_t{1} << known_bits(i));
+        visit(row[kTag] << kTagShift | row[kRest] << known_bits(i) | lowest, word_of(row));
       }
     }
   }
@@ -86,7 +87,7 @@ class StampMap {
         const Rows::Row row = rows.at(at);
         const uint64_t word = word_of(row);
         const uint64_t moved = move(word);
-        if (moved != word) rows.set(at, row_of(moved, row[kRest]));
+        if (moved != word) rows.set(at, row_of(moved, row[kRest], row[kTag]));
       }
     }
     return first < block_count_ && block_count_ - first > count;
@@ -97,19 +98,20 @@ class StampMap {
   static constexpr size_t kBlockRows = 20;
 
   // The highest bit of a word is kept above the rack, since it is 0 in every stamp.
-  enum Column : size_t { kMs, kRest, kLogical, kRackAndTop, kColumnCount };
+  enum Column : size_t { kMs, kRest, kLogical, kRackAndTop, kTag, kColumnCount };
+  static constexpr unsigned kTagShift = kHashBits - 8;
   static constexpr uint64_t kTop = uint64_t{1} << 63;
   static constexpr uint64_t kRackMask = (1U << kStampRackBits) - 1;
-  using Rows = PackedRows<kColumnCount>;
+  using Rows = PackedRows<kColumnCount, RowLayout::kTagged>;
 
   [[nodiscard]] static uint64_t word_of(const Rows::Row& row) {
     return row[kMs] << kStampMsShift | row[kLogical] << kStampRackBits |
            (row[kRackAndTop] & kRackMask) | row[kRackAndTop] >> kStampRackBits << 63;
   }
-  [[nodiscard]] static Rows::Row row_of(uint64_t word, uint64_t rest) {
+  [[nodiscard]] static Rows::Row row_of(uint64_t word, uint64_t rest, uint64_t tag) {
     return {(word & ~kTop) >> kStampMsShift, rest,
             word >> kStampRackBits & ((1U << kStampLogicalBits) - 1),
-            (word & kRackMask) | word >> 63 << kStampRackBits};
+            (word & kRackMask) | word >> 63 << kStampRackBits, tag};
   }
   [[nodiscard]] const Rows& block(uint32_t i) const { return i == 0 ? first_ : more_[i - 1]; }
   [[nodiscard]] Rows& block(uint32_t i) { return i == 0 ? first_ : more_[i - 1]; }
@@ -127,7 +129,10 @@ class StampMap {
     return level() + (i >= whole || i < block_count_ - whole ? 1 : 0);
   }
   [[nodiscard]] uint64_t rest(uint64_t hash, uint32_t i) const {
-    return (hash & ((uint64_t{1} << kHashBits) - 1)) >> known_bits(i);
+    return (hash & ((uint64_t{1} << kTagShift) - 1)) >> known_bits(i);
+  }
+  [[nodiscard]] static uint8_t tag(uint64_t hash) {
+    return static_cast<uint8_t>(hash >> kTagShift);
   }
   void split();
   void join();
