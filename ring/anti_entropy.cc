@@ -15,6 +15,8 @@ constexpr int64_t kAgainUs = 500 * kMicrosPerMs;  // After an aborted pull.
 // After a pull with refused states, which may only become valid with time.
 constexpr int64_t kRefusedAgainUs = 2000 * kMicrosPerMs;
 
+constexpr TokenRange kAllTokens{0, UINT32_MAX};
+
 // Whether these are all slots of the range.
 bool is_whole(TokenRange range, size_t slots) {
   return slots == size_t{slot_of(range.last)} - slot_of(range.first) + 1;
@@ -45,6 +47,8 @@ void AntiEntropy::link_down(NodeIndex node) {
   auto found = peers_.find(node);
   if (found == peers_.end()) return;
   found->second.linked = false;
+  // Its last writes may have reached only some of the others.
+  for (auto& [_, peer] : peers_) peer.busy_until_us = 0;
   abort({}, found->second);
 }
 
@@ -103,6 +107,7 @@ void AntiEntropy::start(Now now, NodeIndex node, Peer& peer, bool background) {
   round.background = background;
   round.full = background || peer.wants_all;
   round.watermark = watermark_;
+  if (background) note_busy(now, peer, round);
   SlotSet slots;
   for (const auto& [lane, dirty] : peer.wants_dirty) {
     slots.merge(dirty.slots);
@@ -119,6 +124,21 @@ void AntiEntropy::start(Now now, NodeIndex node, Peer& peer, bool background) {
   }
   peer.round = std::move(round);
   ask_next(now, node, peer);
+}
+
+void AntiEntropy::note_busy(Now now, Peer& peer, Round& round) {
+  if (now.mono_us >= peer.busy_until_us) {
+    peer.busy.clear();
+    peer.busy_until_us = now.mono_us + kBusyUs;
+  }
+  for (SlotIndex slot : std::exchange(peer.busy, {})) {
+    round.busy[slot] = store_.digest(slot, kAllTokens, true).live;
+  }
+}
+
+bool AntiEntropy::is_busy(const Round& round, SlotIndex slot) const {
+  const auto found = round.busy.find(slot);
+  return found != round.busy.end() && found->second != store_.digest(slot, kAllTokens, true).live;
 }
 
 // True for every other peer of a data center. An empty node pulls from several peers: where two
@@ -157,13 +177,11 @@ void AntiEntropy::ask_next(Now now, NodeIndex node, Peer& peer) {
   if (!round.differ.empty()) return ask_lists(now, node, round);
   if (!round.pieces.empty()) return ask_digests(now, node, round);
   if (!round.ranges.empty()) return ask_ranges(now, node, round);
-  if (!round.background || round.second_look || round.look_again.empty()) {
-    return end(now, node, peer);
-  }
-  round.second_look = true;
+  if (round.look_again.empty()) return end(now, node, peer);
+  ++round.look;
   for (Piece& piece : round.look_again) round.pieces.push_back(std::move(piece));
   round.look_again.clear();
-  pause(round, now.mono_us + kSecondLookUs);
+  pause(round, now.mono_us + kNextLookUs);
 }
 
 void AntiEntropy::ask_pulls(Now now, NodeIndex node, Round& round) {
@@ -300,9 +318,12 @@ void AntiEntropy::handle_digests(Now now, NodeIndex from, uint64_t id,
   }
   std::sort(differ.begin(), differ.end());
   differ.erase(std::unique(differ.begin(), differ.end()), differ.end());
-  if (round->background && !round->second_look) {
+  if (round->background && round->look < kLooks) {
     if (!differ.empty()) round->look_again.push_back({piece.range, std::move(differ)});
   } else {
+    round->differed.insert(round->differed.end(), differ.begin(), differ.end());
+    counts_.slots_busy +=
+        std::erase_if(differ, [&](SlotIndex slot) { return is_busy(*round, slot); });
     counts_.slots_differed += differ.size();
     for (SlotIndex slot : differ) round->differ.push_back({piece.range, slot, {}, 0});
   }
@@ -432,7 +453,9 @@ void AntiEntropy::end(Now now, NodeIndex node, Peer& peer) {
   if (round.full && !round.background && round.has_known) {
     pulled_.push_back({node, round.watermark, std::move(round.known)});
   }
-  if (round.background) background_us_ = now.mono_us + options_.background_us;
+  if (!round.background) return;
+  background_us_ = now.mono_us + options_.background_us;
+  if (!round.lacks_states) peer.busy = std::move(round.differed);
 }
 
 bool AntiEntropy::background_is_due(Now now) const {

@@ -10,8 +10,12 @@
 // on request; an answer that is older than 5 s is dropped, and the pull starts over.
 //
 // Background pulls are gentle and visit one peer after the other. A slot counts as different only
-// if it differs twice, a second apart, since writes on their way make most slots differ for a
-// moment. Demanded pulls compare once: the slots that a stream skipped (SlotsDirty), or everything
+// if it differs at each of several looks within a second, since writes on their way make most slots
+// differ for a moment. A key that is written all the time differs at every look, and may be large.
+// So a slot that keeps changing, and was pulled before, is left to the streams for kBusyUs, or until
+// any link is lost.
+//
+// Demanded pulls compare once: the slots that a stream skipped (SlotsDirty), or everything
 // when a node fills its memory, when a peer has a new incarnation, or when an operator asks. A
 // demanded pull that meets states that cannot be merged pulls the others, and is repeated: it never
 // counts as complete.
@@ -53,6 +57,7 @@ struct AntiEntropyCounts {
   uint64_t pulls = 0;  // Completed ones.
   uint64_t aborted = 0;
   uint64_t slots_differed = 0;
+  uint64_t slots_busy = 0;  // They differed, but were left to the streams.
   uint64_t keys_pulled = 0;
   uint64_t bytes_pulled = 0;
   uint64_t late_answers = 0;
@@ -74,7 +79,9 @@ class AntiEntropy {
   // Of all answers in flight.
   static constexpr size_t kFlightBytes = size_t{1} << 20;
   static constexpr size_t kPullKeys = 4096;
-  static constexpr int64_t kSecondLookUs = 1000 * kMicrosPerMs;
+  static constexpr int kLooks = 5;
+  static constexpr int64_t kNextLookUs = 250 * kMicrosPerMs;
+  static constexpr int64_t kBusyUs = 600'000 * kMicrosPerMs;
 
   // A demanded pull of all shared slots has ended.
   struct Pulled {
@@ -155,14 +162,16 @@ class AntiEntropy {
   struct Round {
     bool background = false;
     bool full = false;
-    bool second_look = false;
+    int look = 1;  // In the background: up to kLooks.
     Stamp watermark = 0;
-    std::deque<Piece> ranges;       // Their sums are to be compared.
-    std::deque<Piece> pieces;       // Their digests are to be compared.
-    std::deque<Place> differ;       // Their keys are to be listed.
-    std::deque<Place> listed;       // Their keys are to be pulled.
-    std::vector<Piece> look_again;  // In the background: what differed once.
-    std::vector<SlotsDirty> dirty;  // Streams to notify at the end.
+    std::deque<Piece> ranges;           // Their sums are to be compared.
+    std::deque<Piece> pieces;           // Their digests are to be compared.
+    std::deque<Place> differ;           // Their keys are to be listed.
+    std::deque<Place> listed;           // Their keys are to be pulled.
+    std::vector<Piece> look_again;      // In the background: what has differed so far.
+    std::map<SlotIndex, Version> busy;  // The peer's busy slots, as they were here at the start.
+    std::vector<SlotIndex> differed;    // In the background: at every look.
+    std::vector<SlotsDirty> dirty;      // Streams to notify at the end.
     std::vector<KnownNode> known;
     bool has_known = false;
     Step step = Step::kPause;
@@ -185,6 +194,9 @@ class AntiEntropy {
     bool wants_all = false;
     std::map<uint16_t, SlotsDirty> wants_dirty;  // By lane; the latest.
     int64_t not_before_us = 0;
+    // The slots that differed in the last background pull, if it was complete.
+    std::vector<SlotIndex> busy;
+    int64_t busy_until_us = 0;
 
     [[nodiscard]] bool can_be_asked() const { return linked && allowed; }
     [[nodiscard]] bool wants() const { return wants_all || !wants_dirty.empty(); }
@@ -195,6 +207,8 @@ class AntiEntropy {
   // Over the slots that overlap the range.
   [[nodiscard]] static SlotDigest digest_of(Store& store, TokenRange range, bool live_only);
   void start(Now now, NodeIndex node, Peer& peer, bool background);
+  void note_busy(Now now, Peer& peer, Round& round);
+  [[nodiscard]] bool is_busy(const Round& round, SlotIndex slot) const;
   [[nodiscard]] bool begins_at_end(NodeIndex node) const;
   [[nodiscard]] std::deque<Piece> pieces_of(NodeIndex node, const SlotSet* slots) const;
   void ask_next(Now now, NodeIndex node, Peer& peer);

@@ -184,6 +184,35 @@ TEST_CASE("A pull that is under way is not demanded once more, but for what it b
   }
 }
 
+TEST_CASE("A key that is written all the time is not pulled again and again") {
+  FarExample example;
+  example.machine.link_up(example.now, 1, true);
+  Stamp stamp = 256;
+  // The last write is always on its way.
+  auto run = [&](int seconds, bool writes) {
+    const uint64_t before = example.machine.counts().keys_pulled;
+    for (int i = 0; i < 5 * seconds; ++i) {
+      if (writes) example.store.registers["hot"] = {stamp, "value"};
+      if (writes) example.peer.registers["hot"] = {stamp += 256, "value"};
+      example.exchange();
+    }
+    return example.machine.counts().keys_pulled - before;
+  };
+  CHECK(run(60, true) == 1);
+  CHECK(example.machine.counts().slots_busy >= 3);
+  SUBCASE("but at once when the writes end") {
+    CHECK(run(15, false) == 1);
+  }
+  SUBCASE("but when a link was lost") {
+    example.machine.link_down(1);
+    example.machine.link_up(example.now, 1, true);
+    CHECK(run(15, true) == 1);
+  }
+  SUBCASE("but from time to time") {
+    CHECK(run(600, true) == 1);
+  }
+}
+
 TEST_CASE("Sums over more slots than there are are refused") {
   Ranges ranges;
   for (uint32_t i = 0; i < 2; ++i) ranges.ranges.push_back({0, 0xffffffff, 0, 0, 0, 0});
