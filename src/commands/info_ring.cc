@@ -23,6 +23,15 @@ void add_conflicts(Replica& replica, Section* s) {
   s->add("ring_conflicts_type", counts.type_conflicts.load());
 }
 
+void add_repairs(const AntiEntropyCounts& counts, Section* s) {
+  s->add("ring_repairs", static_cast<int64_t>(counts.pulls));
+  s->add("ring_repairs_aborted", static_cast<int64_t>(counts.aborted));
+  s->add("ring_repair_slots", static_cast<int64_t>(counts.slots_differed));
+  s->add("ring_repair_slots_busy", static_cast<int64_t>(counts.slots_busy));
+  s->add("ring_repair_keys", static_cast<int64_t>(counts.keys_pulled));
+  s->add("ring_repair_bytes", static_cast<int64_t>(counts.bytes_pulled));
+}
+
 }  // namespace
 
 void add_ring(RingNode& ring, std::string* text) {
@@ -95,6 +104,7 @@ void add_ring(RingNode& ring, std::string* text) {
   add("ring_requests_await_disk", figures.parked_runs);
   add("ring_messages_awaited_disk", figures.held_messages);
   add("ring_messages_held_bytes", figures.held_bytes);
+  add_repairs(ring.repairs(), &s);
   add_conflicts(ring.replica(), &s);
   add("ring_old_data_dropped", ring.drops());
   Replica::Counts& counts = ring.replica().counts();

@@ -268,6 +268,12 @@ void RingNode::publish_steward() {
   std::string text = steward_->describe();
   std::lock_guard lock(mutex_);
   steward_text_ = std::move(text);
+  repairs_ = steward_->anti_entropy().counts();
+}
+
+AntiEntropyCounts RingNode::repairs() const {
+  std::lock_guard lock(mutex_);
+  return repairs_;
 }
 
 std::string RingNode::describe_steward() const {

@@ -93,6 +93,7 @@ class RingNode {
   [[nodiscard]] std::vector<NodeStatus> statuses() const;
   // What the steward knows, as text; up to a tenth of a second old.
   [[nodiscard]] std::string describe_steward() const;
+  [[nodiscard]] AntiEntropyCounts repairs() const;
 
   // Lane 0's thread, regularly: copies out the state that other threads may see.
   void publish_steward();
@@ -123,6 +124,7 @@ class RingNode {
   SharedView view_;  // Guarded by mutex_, as is what follows.
   std::shared_ptr<const ClusterMap> cluster_map_;
   std::string steward_text_;
+  AntiEntropyCounts repairs_;
 };
 
 }  // namespace dyno
