@@ -18,16 +18,6 @@ void Executor::run_under_locks(std::vector<SlotIndex> slots, bool all, int64_t n
 
 bool Executor::try_under_locks(std::vector<SlotIndex> slots, bool all, int64_t now_ms,
                                const MayRun& may_run, const std::function<void()>& body) {
-  if (!all && slots.size() == 1 && !may_run) {
-    Slot& slot = keyspace_.slot(slots.front());
-    const std::lock_guard lock(slot.lock);
-    // No client waits or watches there.
-    if (slot.side == nullptr) [[likely]] {
-      body();
-      if (recorder() != nullptr) recorder()->commit();
-      return true;
-    }
-  }
   Session session;
   ByteBuffer unread;
   Reply reply(&unread);

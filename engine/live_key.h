@@ -6,6 +6,7 @@
 
 #include <string_view>
 
+#include "engine/access_clock.h"
 #include "engine/context.h"
 #include "engine/executor.h"
 #include "protocol/byte_buffer.h"
@@ -15,19 +16,30 @@ namespace dyno {
 class LiveKey {
  public:
   LiveKey(Executor& executor, int db, std::string_view name, int64_t now_ms)
+      : LiveKey(executor, db, name, executor.keyspace().hash(name), now_ms) {}
+  LiveKey(Executor& executor, int db, std::string_view name, KeyHash hash, int64_t now_ms)
       : reply_(&nobody().unread),
         context_{executor, executor.keyspace(), executor.limits(), nobody().session, reply_},
-        key_(in_db(context_, db, now_ms), name, Key::Use::kPeek, db) {}
+        key_(prepare(db, name, hash, now_ms), name, Key::Use::kPeek, db) {}
 
   [[nodiscard]] Key& key() { return key_; }
   [[nodiscard]] Context& context() { return context_; }
+  // Marks the key, if it exists, as used at the context's time.
+  void touch() {
+    if (!key_.exists()) return;
+    const Limits& limits = context_.limits;
+    touch_clock(key_.entry(), limits, context_.now_ms,
+                limits.policy_is_lfu() ? context_.random() : 0);
+  }
 
  private:
-  static Context& in_db(Context& context, int db, int64_t now_ms) {
-    context.now_ms = now_ms;
-    context.db = db;
-    context.no_touch = true;
-    return context;
+  Context& prepare(int db, std::string_view name, KeyHash hash, int64_t now_ms) {
+    context_.now_ms = now_ms;
+    context_.db = db;
+    context_.no_touch = true;
+    context_.hashed_key = name;
+    context_.hashed = hash;
+    return context_;
   }
 
   // The session and reply buffer that a Context needs but nobody uses: one for each thread.

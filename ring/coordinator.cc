@@ -132,6 +132,7 @@ void Coordinator::forward(Now now, uint64_t id, Operation& op, NodeIndex node) {
     int64_t left = (op.request.deadline_us - now.mono_us) / kMicrosPerMs;
     body.timeout_ms = static_cast<uint32_t>(std::clamp<int64_t>(left, 1, 1 << 30));
   }
+  body.keys.reserve(op.request.keys.size());
   for (const RequestKey& key : op.request.keys) body.keys.push_back({key.db, key.name});
   body.context = op.request.context;
   body.command = op.request.command;
@@ -147,9 +148,8 @@ void Coordinator::handle_forward(Now now, LinkId link, uint64_t id, const Forwar
   request.hops = forward.hops;
   request.deadline_us =
       forward.timeout_ms == 0 ? kNever : now.mono_us + forward.timeout_ms * kMicrosPerMs;
-  for (const KeyName& name : forward.keys) {
-    request.keys.push_back({name.db, std::string(name.key), token_of(name.key, options_.hash)});
-  }
+  request.keys.reserve(forward.keys.size());
+  for (const KeyName& name : forward.keys) request.keys.push_back(key_of(name));
   request.context = forward.context;
   request.command = forward.command;
   std::string refusal;

@@ -113,6 +113,8 @@ class Coordinator {
   // same number for them: they run at the same node, and involve the same others. 0: begin the
   // request alone. Valid until the next call that is not const.
   [[nodiscard]] uint32_t companions(Token token, bool write, Level level) const;
+  // Whether requests at this level involve other racks.
+  [[nodiscard]] bool is_quorum(Level level) const;
 
   void begin(Now now, Request request);
   void handle_forward(Now now, LinkId link, uint64_t id, const Forward& forward);
@@ -227,8 +229,10 @@ class Coordinator {
   [[nodiscard]] static std::string error(std::string_view text);
 
   // Where a request runs: coordinator_plan.cc.
+  [[nodiscard]] RequestKey key_of(const KeyName& name) const {
+    return {name.db, std::string(name.key), token_of(name.key, options_.hash)};
+  }
   [[nodiscard]] bool can_run(NodeIndex node, bool write) const;
-  [[nodiscard]] bool is_quorum(Level level) const;
   // This node knows everything that a quorum of the data center has acknowledged for these keys.
   [[nodiscard]] bool is_settled(Now now, std::span<const Token> tokens) const;
   // The owner that normally runs this data center's quorum writes on the token.

@@ -54,7 +54,8 @@ void Coordinator::begin_quorum(Operation& op, bool only_reachable) {
       NodeIndex node = topology_.owner(rack.number, token);
       bool is_there = std::any_of(op.owed.begin(), op.owed.end(),
                                   [node](const Owed& owed) { return owed.node == node; });
-      if (!is_there) op.owed.push_back({rack.number, node});
+      if (is_there) continue;
+      op.owed.push_back({rack.number, node});
       bool takes_part = can_run(node, false) || (op.request.write && can_run(node, true));
       if (!takes_part) op.quorum.failed(rack.number);
     }
@@ -63,6 +64,7 @@ void Coordinator::begin_quorum(Operation& op, bool only_reachable) {
 
 std::vector<size_t> Coordinator::keys_of(const Operation& op, NodeIndex node) const {
   std::vector<size_t> indexes;
+  indexes.reserve(op.tokens.size());
   for (size_t i = 0; i < op.tokens.size(); ++i) {
     if (topology_.owns(node, op.tokens[i])) indexes.push_back(i);
   }
@@ -132,6 +134,9 @@ void Coordinator::send_compare(uint64_t id, const Operation& op, NodeIndex node)
   Compare body;
   Had had;
   bool has_places = false;
+  body.keys.reserve(op.tokens.size());
+  had.places.reserve(op.tokens.size());
+  store_.expect_keys(op.request.keys);
   for (size_t index : keys_of(op, node)) {
     const RequestKey& key = op.request.keys[index];
     Version version = op.asks_whole ? kNoVersion : store_.version(key, compares_tombstones(op));
@@ -172,9 +177,14 @@ Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64
                     has_data && reserve.asked_us != 0 && reserve_for(now, from, compare, reserve)};
   if (has_data && compare.keys.size() <= kCompareKeysMax) {
     states.reserve(compare.keys.size());
+    answer.keys.reserve(compare.keys.size());
+    reached.places.reserve(compare.keys.size());
+    std::vector<RequestKey> keys;
+    keys.reserve(compare.keys.size());
+    for (const KeyVersion& asked : compare.keys) keys.push_back(key_of(asked.name));
+    store_.expect_keys(keys);
     for (const KeyVersion& asked : compare.keys) {
-      RequestKey key{asked.name.db, std::string(asked.name.key),
-                     token_of(asked.name.key, options_.hash)};
+      const RequestKey& key = keys[answer.keys.size()];
       std::string& state = states.emplace_back();
       const Version known{asked.low, asked.high};
       auto [version, place] = store_.compare(key, known, compare.tombstones);
@@ -206,6 +216,8 @@ Handled Coordinator::merge_states(Operation& op, NodeIndex from, const CompareAn
                        read_extension(answer.extensions, kPlacesTag, &places);
   if (!is_good) return Handled::kBroken;
   places.places.resize(indexes.size());
+  reported->versions.reserve(indexes.size());
+  reported->equal.reserve(indexes.size());
   std::erase_if(op.later, [from](const auto& each) { return each.first == from; });
   for (size_t i = 0; i < indexes.size(); ++i) {
     const KeyAnswer& state = answer.keys[i];
@@ -344,6 +356,7 @@ bool Coordinator::holds(const Operation& op, NodeIndex node,
 // The command has read: it may have shown whatever is here at this point.
 void Coordinator::read_ran(Now now, uint64_t id, Operation& op) {
   std::vector<Version> current;
+  current.reserve(op.request.keys.size());
   for (const RequestKey& key : op.request.keys) {
     current.push_back(store_.version(key, compares_tombstones(op)));
   }

@@ -24,7 +24,7 @@ namespace dyno {
 class JoinedFrames {
  public:
   // Few enough to be merged without a noticeable pause.
-  static constexpr size_t kJoinedMax = 16;
+  static constexpr size_t kJoinedMax = 32;
   static constexpr size_t kJoinedBytesMax = size_t{4} << 10;
 
   // Adds what a command wrote, for the owners of the token. `owner_set`: see Topology; 0: it stays

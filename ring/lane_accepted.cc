@@ -100,10 +100,10 @@ std::string Lane::handle_accepted(Now now, LinkId id, AcceptedLink& link,
                                   const PeerMessage& message) {
   if (link.node == kNoNode) return handle_hello(id, link, message);
   link.compresses = link.can_restore;
-  std::string bad = "a broken " + std::string(kind_name(message.kind));
+  auto bad = [&] { return "a broken " + std::string(kind_name(message.kind)); };
   auto result = [&](Handled handled) {
     not_yet_ = handled == Handled::kNotYet;
-    return handled == Handled::kBroken ? bad : std::string();
+    return handled == Handled::kBroken ? bad() : std::string();
   };
   if (steward_ != nullptr && Steward::is_question(message.kind)) {
     return result(steward_->handle_question(now, id, link.node, message));
@@ -123,7 +123,7 @@ std::string Lane::handle_accepted(Now now, LinkId id, AcceptedLink& link,
       good = read_body(message.body, &forward) &&
              forward.level <= static_cast<uint8_t>(Level::kDcEachSafeQuorum);
       if (good) coordinator_.handle_forward(now, id, message.id, forward);
-      return good ? "" : bad;
+      return good ? "" : bad();
     }
     case MessageKind::kCompare: {
       Compare compare;
@@ -135,17 +135,17 @@ std::string Lane::handle_accepted(Now now, LinkId id, AcceptedLink& link,
       Unreserve unreserve;
       good = read_body(message.body, &unreserve);
       if (good) coordinator_.handle_unreserve(link.node, unreserve);
-      return good ? "" : bad;
+      return good ? "" : bad();
     }
     case MessageKind::kHold: {
       Hold hold;
       good = read_body(message.body, &hold);
       if (good) coordinator_.handle_hold(now, id, link.node, message.id, hold);
-      return good ? "" : bad;
+      return good ? "" : bad();
     }
     case MessageKind::kPublished: {
       Published published;
-      if (!read_body(message.body, &published)) return bad;
+      if (!read_body(message.body, &published)) return bad();
       outbox_.publications.push_back(
           {published.sharded, std::string(published.channel), std::string(published.message)});
       return "";

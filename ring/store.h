@@ -79,6 +79,8 @@ class Store {
 
   // Hint: these frames are about to be applied, one by one. Returns for how many it prepared.
   virtual size_t expect(std::span<const std::string_view> frames) { return frames.size(); }
+  // Hint: the versions of these keys are about to be read.
+  virtual void expect_keys(std::span<const RequestKey> /*keys*/) {}
   // Hint: this frame waits behind one that is not yet merged. Requests its values from disk.
   virtual void ask_ahead(std::string_view /*frame*/) {}
   // Merges frames in order, each as a whole or not at all. Skips keys that this node does not own.

@@ -388,7 +388,10 @@ std::vector<TokenRange> Topology::shared_ranges(NodeIndex a, NodeIndex b) const 
 RackNumber Topology::preferred_rack(uint16_t dc_index, SlotIndex slot,
                                     const RackSet& healthy) const {
   const std::vector<RackNumber>& racks = dcs_[dc_index].racks;
-  uint64_t place = racks.empty() ? 0 : places_[dc_index][slot];
+  if (racks.empty()) return 0;
+  uint64_t place = places_[dc_index][slot];
+  const RackNumber first = racks[place * racks.size() >> 32];
+  if (healthy.contains(first)) return first;
   RackSet passed;
   for (size_t left = racks.size(); left > 0; --left) {
     place *= left;

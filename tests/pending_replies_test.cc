@@ -18,7 +18,7 @@ using dyno::Token;
 namespace {
 
 struct Client {
-  std::shared_ptr<std::atomic<int64_t>> total = std::make_shared<std::atomic<int64_t>>(0);
+  int64_t total = 0;
   PendingReplies pending;
 
   PendingReplies::Place ask(bool write, std::vector<Token> tokens) {
@@ -50,7 +50,7 @@ TEST_CASE("replies keep the order of their requests") {
   first.reset();
   second.reset();
   third.reset();
-  CHECK(*client.total == 0);
+  CHECK(client.total == 0);
 }
 
 TEST_CASE("a request meets a pending one for its key when one of them writes") {

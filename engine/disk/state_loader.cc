@@ -41,7 +41,8 @@ void StateLoader::merge_part(const Delta& delta) {
   std::lock_guard lock(keyspace_.slot(keyspace_.hash(delta.key).slot()).lock);
   const Uncounted uncounted;
   MergeOutcome unused;
-  KeyMerge merge(scratch_, delta.db, delta.key, FrameOrigin::kState, kBeforeAllMs, &unused);
+  KeyMerge merge(scratch_, delta.db, delta.key, scratch_.keyspace().hash(delta.key),
+                 FrameOrigin::kState, kBeforeAllMs, &unused);
   merge.apply(delta.facts);
   merge.finish();
 }

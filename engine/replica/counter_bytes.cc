@@ -20,7 +20,6 @@ static_assert(kMany == 1U << 7);
 constexpr unsigned kGenerationShift = StampCode::kBits;
 constexpr uint32_t kIsWide = 1U << (2 * StampCode::kBits);
 constexpr uint32_t kHasPart = kIsWide << 1;
-constexpr unsigned kRackBits = 8;
 
 uint8_t* write_total(uint8_t* at, const Total& total, const StampCode& stamps) {
   uint32_t head = stamps.of(total.stamp) | stamps.of(total.generation) << kGenerationShift;
@@ -28,9 +27,8 @@ uint8_t* write_total(uint8_t* at, const Total& total, const StampCode& stamps) {
   if (narrow != total.sum.whole) head |= kIsWide;
   if (total.sum.part != 0 || std::signbit(total.sum.part)) head |= kHasPart;
   *at++ = static_cast<uint8_t>(head);
-  uint64_t incarnation = total.actor & kIncarnationMax;
-  at = write_varint(at, incarnation << kRackBits | actor_rack(total.actor));
-  at = stamps.write(at, total.stamp);
+  std::memcpy(at, &total.actor, sizeof(total.actor));
+  at = stamps.write(at + sizeof(total.actor), total.stamp);
   at = stamps.write(at, total.generation);
   if ((head & kIsWide) != 0) {
     std::memcpy(at, &total.sum.whole, sizeof(total.sum.whole));
@@ -45,16 +43,14 @@ uint8_t* write_total(uint8_t* at, const Total& total, const StampCode& stamps) {
 
 const uint8_t* read_total(const uint8_t* at, const StampCode& stamps, Total* total) {
   const uint32_t head = *at++;
-  uint64_t number;
-  at = read_varint(at, &number);
-  total->actor =
-      make_actor(static_cast<uint8_t>(number), static_cast<uint32_t>(number >> kRackBits));
-  at = stamps.read(at, head, &total->stamp);
+  std::memcpy(&total->actor, at, sizeof(total->actor));
+  at = stamps.read(at + sizeof(total->actor), head, &total->stamp);
   at = stamps.read(at, head >> kGenerationShift, &total->generation);
   if ((head & kIsWide) != 0) {
     std::memcpy(&total->sum.whole, at, sizeof(total->sum.whole));
     at += sizeof(total->sum.whole);
   } else {
+    uint64_t number;
     at = read_varint(at, &number);
     total->sum.whole = unzigzag(number);
   }
@@ -120,18 +116,11 @@ void CounterBytes::read(const uint8_t* at, const StampCode& stamps, SharedCounte
     base.text.assign(reinterpret_cast<const char*>(at), size);
     at += size;
   }
-  (void)counter->set_base(std::move(base));
-  Total total;
-  for (; totals > 0; --totals) {
-    total = {};
-    at = read_total(at, stamps, &total);
-    (void)counter->add_total(total);
+  std::vector<Total> lists[] = {std::vector<Total>(totals), std::vector<Total>(observed)};
+  for (std::vector<Total>& list : lists) {
+    for (Total& total : list) at = read_total(at, stamps, &total);
   }
-  for (; observed > 0; --observed) {
-    total = {};
-    at = read_total(at, stamps, &total);
-    (void)counter->add_observed(total);
-  }
+  *counter = {counter->type(), std::move(base), std::move(lists[0]), std::move(lists[1])};
 }
 
 }  // namespace dyno

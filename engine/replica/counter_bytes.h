@@ -8,9 +8,8 @@
 //   head     := totals:2 observed:2 stamp:2 exists:1 many:1     low bits first; see stamp_code.h.
 //               If many is set, both counts follow
 //   text     := size:varint byte[size]                        if the base exists; a score: 8 bytes
-//   total    := head:u8 actor:varint [stamp] [generation] whole [part]
+//   total    := head:u8 actor:u32 [stamp] [generation] whole [part]
 //   head     := stamp:2 generation:2 is_wide:1 has_part:1
-//   actor    := incarnation, rack:8               low bits last
 //   whole    := zigzag varint | 16 bytes if it is wide
 //   part     := byte[kPartBytes]                  as in memory
 #pragma once
@@ -30,7 +29,7 @@ struct CounterBytes {
   // A long double of x86 has ten bytes, and six of padding.
   static constexpr size_t kPartBytes =
       std::numeric_limits<long double>::digits == 64 ? 10 : sizeof(long double);
-  static constexpr size_t kTotalBytesMax = 1 + 5 + 2 * 10 + 16 + kPartBytes;
+  static constexpr size_t kTotalBytesMax = 1 + sizeof(Actor) + 2 * 10 + 16 + kPartBytes;
   static constexpr size_t kBytesMax = 3 + 10 + 1 + kTextMax + 2 * kTotalsMax * kTotalBytesMax;
 
   // Whether the encoding can hold the counter. It cannot while collect() has taken its first step.

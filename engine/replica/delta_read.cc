@@ -37,13 +37,15 @@ class PartReader {
   [[nodiscard]] const char* at() const { return at_; }
   [[nodiscard]] size_t offset() const { return static_cast<size_t>(at_ - begin_); }
 
-  void refuse(const char* at, std::string_view expected, std::string_view found) {
+  [[gnu::cold, gnu::noinline]] void refuse(const char* at, std::string_view expected,
+                                           std::string_view found) {
     if (!ok()) return;
     refusal_ = "byte " + std::to_string(at - begin_) + ": expected ";
     refusal_.append(expected).append("; got ").append(found);
     at_ = end_;
   }
-  void refuse(const char* at, std::string_view expected, uint64_t found) {
+  [[gnu::cold, gnu::noinline]] void refuse(const char* at, std::string_view expected,
+                                           uint64_t found) {
     if (ok()) refuse(at, expected, std::to_string(found));
   }
 
@@ -68,6 +70,12 @@ class PartReader {
   }
 
   uint64_t varint(std::string_view expected, uint64_t most) {
+    if (left() != 0 && static_cast<uint8_t>(*at_) <= std::min<uint64_t>(most, 127)) [[likely]] {
+      return static_cast<uint8_t>(*at_++);
+    }
+    return long_varint(expected, most);
+  }
+  [[gnu::noinline]] uint64_t long_varint(std::string_view expected, uint64_t most) {
     const char* start = at_;
     uint64_t value = 0;
     for (unsigned shift = 0;; shift += 7) {
@@ -320,7 +328,7 @@ void read_to_body(PartReader& in) {
 
 }  // namespace
 
-std::string read_frame(std::string_view frame, std::vector<Delta>* deltas) {
+[[gnu::flatten]] std::string read_frame(std::string_view frame, std::vector<Delta>* deltas) {
   PartReader in(frame);
   read_to_body(in);
   // Reuses the deltas in the vector, so that reading many frames rarely allocates.
@@ -351,7 +359,7 @@ std::string read_frame_in_parts(std::string_view frame, size_t facts_max, const 
   return in.take_refusal();
 }
 
-size_t frame_bytes(std::string_view head) {
+[[gnu::flatten]] size_t frame_bytes(std::string_view head) {
   PartReader in(head);
   const FrameHead read = read_head(in);
   return in.ok() ? in.offset() + read.body_bytes : 0;

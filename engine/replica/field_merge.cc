@@ -92,6 +92,7 @@ void KeyMerge::set_field_deadline(const Fact& fact) {
 // Removes the field if it is due.
 void KeyMerge::expire_field(std::string_view field) {
   mark_lapsed_deadline(field);
+  if (state_->field_deadlines == nullptr) return;
   uint64_t hash = state_.element_hash(field);
   if (state_.field_deadline_stamp(hash) == 0 || !is_due(field_deadline(field).at_ms)) return;
   shelve_field_deadline(field);
@@ -111,6 +112,7 @@ void KeyMerge::mark_lapsed_deadline(std::string_view field) {
 // Called when the field is removed or gets another value: its deadline may be later than that
 // write.
 void KeyMerge::shelve_field_deadline(std::string_view field) {
+  if (state_->field_deadlines == nullptr) return;
   if (state_.field_deadline_stamp(state_.element_hash(field)) == 0) return;
   KeyRecord::FieldDeadline deadline = field_deadline(field);
   deadline.lapsed = is_due(deadline.at_ms);
@@ -132,6 +134,7 @@ void KeyMerge::shelve_field_deadlines() {
 
 // Called when the field exists again, with a value of that stamp.
 void KeyMerge::unshelve_field_deadline(std::string_view field, Stamp value_stamp) {
+  if (state_->field_deadlines == nullptr && state_->shelved_deadlines == nullptr) return;
   end_field_deadline(field, std::max(value_stamp, floor()));
   const KeyRecord::FieldDeadline* shelved = state_.shelved_deadline(field);
   if (shelved == nullptr || shelved->lapsed || shelved->at_ms == kNoDeadline) return;

@@ -121,11 +121,17 @@ SharedCounter::Cut KeyState::cut(std::string_view element, const SharedCounter& 
 }
 
 Digest KeyState::counter_terms(std::string_view element, const SharedCounter& counter) const {
-  Digest sum;
   uint64_t element_hash = this->element_hash(element);
   const SharedCounter::Cut cut = this->cut(element, counter);
-  if (counter.has_base(cut)) sum += element_term(element_hash, counter.base().stamp);
+  const Digest totals = total_terms(element_hash, counter, cut, std::nullopt);
+  return counter.has_base(cut) ? totals + element_term(element_hash, counter.base().stamp) : totals;
+}
+
+Digest KeyState::total_terms(uint64_t element_hash, const SharedCounter& counter,
+                             const SharedCounter::Cut& cut, std::optional<Actor> only) const {
+  Digest sum;
   counter.for_each_unobserved(cut, [&](const Total& total, const Total* seen) {
+    if (only && total.actor != *only) return total.actor < *only;
     uint64_t actor = total.actor;
     sum += replica_.hash().term(hash_, element_hash ^ (actor << 32 | actor), total.stamp,
                                 total.generation ^ (seen != nullptr ? seen->stamp * 3 : 0));
@@ -141,6 +147,7 @@ void KeyState::add_counter_terms(std::string_view element, const SharedCounter& 
 }
 
 void KeyState::add_all_counter_terms(int sign) {
+  has_recounted_ = true;
   if (record_->counters == nullptr) return;
   record_->counters->for_each([&](std::string_view name, const SharedCounter& counter) {
     add_counter_terms(KeyRecord::bare_element(name), counter, sign);

@@ -7,6 +7,7 @@
 
 #include "engine/replica/key_facts.h"
 #include "engine/replica/key_state.h"
+#include "engine/replica/plain_string.h"
 #include "engine/types/sketch.h"
 #include "engine/value.h"
 #include "protocol/peer_message.h"
@@ -15,9 +16,8 @@ namespace dyno {
 namespace {
 
 // Whether the value is in memory, and so large that sending only the difference pays off.
-bool is_large(Replica& replica, int db, std::string_view name) {
+bool is_large(Replica& replica, int db, std::string_view name, KeyHash hash) {
   Keyspace& keyspace = replica.keyspace();
-  const KeyHash hash = keyspace.hash(name);
   const uint64_t* word =
       keyspace.slot(hash.slot()).table.find(position_in_slot(hash.inner, db), {name, db});
   const Entry* entry = word == nullptr ? nullptr : EntryTable::node(*word);
@@ -134,8 +134,10 @@ Digest key_version(Replica& replica, int db, std::string_view name) {
 
 Digest compared_version(Replica& replica, int db, std::string_view name, bool tombstones) {
   const KeyHash hash = replica.keyspace().hash(name);
+  const PlainString plain(replica, hash.slot(), db, name);
+  if (plain.is_plain() && !is_large(replica, db, name, hash)) return plain.digest();
   const KeyState state(replica, hash.slot(), db, name);
-  if (state.record().is_live && is_large(replica, db, name)) {
+  if (state.record().is_live && is_large(replica, db, name, hash)) {
     KeyHistory* history = replica.make_history(hash.slot(), replica.hash().key(db, name));
     if (history != nullptr) history->set_used();
   }
@@ -145,10 +147,11 @@ Digest compared_version(Replica& replica, int db, std::string_view name, bool to
 }
 
 std::optional<Digest> tombstones_version(Replica& replica, int db, std::string_view name) {
-  const KeyState state(replica, replica.keyspace().hash(name).slot(), db, name);
+  const KeyHash hash = replica.keyspace().hash(name);
+  const KeyState state(replica, hash.slot(), db, name);
   const KeyRecord& record = state.record();
   const bool tells_more = record.counters != nullptr || record.sketch != nullptr;
-  if (!record.is_live || tells_more || !is_large(replica, db, name)) return std::nullopt;
+  if (!record.is_live || tells_more || !is_large(replica, db, name, hash)) return std::nullopt;
   return tombstones_of(replica.hash(), record, name, state.floor());
 }
 

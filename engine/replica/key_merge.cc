@@ -18,15 +18,16 @@
 
 namespace dyno {
 
-KeyMerge::KeyMerge(Replica& replica, int db, std::string_view name, FrameOrigin origin,
-                   int64_t now_ms, MergeOutcome* outcome)
+KeyMerge::KeyMerge(Replica& replica, int db, std::string_view name, KeyHash hash,
+                   FrameOrigin origin, int64_t now_ms, MergeOutcome* outcome)
     : replica_(replica),
       origin_(origin),
       now_ms_(now_ms),
       outcome_(outcome),
-      state_(replica, replica.keyspace().hash(name).slot(), db, name),
-      live_(replica.executor(), db, name, INT64_MIN) {
+      state_(replica, hash.slot(), db, name),
+      live_(replica.executor(), db, name, hash, INT64_MIN) {
   live_.context().now_ms = now_ms;
+  if (origin == FrameOrigin::kWrite) live_.touch();
   if (state_->is_live) lapse_if_due();
   if (state_->lapsed) lapsed_at_ = first_stamp_of(state_->deadline_ms);
 }
@@ -126,21 +127,6 @@ void KeyMerge::set_value(const Fact& fact) {
   if (old == 0 && cleared_ != 0) count_conflict(fact, cleared_);
   store_string(fact.value);
   state_.put_element(state_.element_hash({}), old, fact.stamp);
-}
-
-bool KeyMerge::replaces_string(const std::vector<Fact>& facts) {
-  const bool is_set = facts.size() == 2 && facts[0].kind == FactKind::kClear &&
-                      facts[1].kind == FactKind::kValue && facts[0].stamp == facts[1].stamp;
-  const Stamp old = state_->base;
-  const bool is_simple = is_set && state_->is_plain() && old < facts[1].stamp &&
-                         old >= state_.floor() && key().is(Type::kString) && !key().is_cold();
-  if (!is_simple) return false;
-  count_conflict(facts[1], old);
-  state_.set_clear(facts[1].stamp);
-  (void)state_.claim_type(Type::kString, facts[1].stamp);
-  store_string(facts[1].value);
-  state_.put_element(state_.element_hash({}), old, facts[1].stamp);
-  return true;
 }
 
 void KeyMerge::patch_value(const Fact& fact) {
@@ -294,6 +280,7 @@ void KeyMerge::erase_element(const Fact& fact, Type type) {
 // Merges all facts of a counter at once: a change takes time in proportion to the counter's actors,
 // of which a frame may have many.
 void KeyMerge::merge_counters() {
+  if (counter_facts_.empty()) return;
   auto counter_of = [](const CounterFact& each) {
     return std::tuple(each.type, each.fact->element);
   };
@@ -313,11 +300,13 @@ void KeyMerge::merge_counters() {
   counter_facts_.clear();
 }
 
-void KeyMerge::merge_counter(std::span<const CounterFact> facts) {
-  const Type type = facts.front().type;
-  const std::string_view element = facts.front().fact->element;
-  if (type == Type::kHash) expire_field(element);
-  const bool is_mine = state_->type == type;
+bool KeyMerge::add_to_counter(SharedCounter& counter, std::span<const CounterFact> facts) {
+  const Fact& first = *facts.front().fact;
+  if (facts.size() == 1 && first.kind == FactKind::kTotal) {
+    state_.change_total(first.element, counter, first.total.actor,
+                        [&] { counter.add_total(first.total); });
+    return false;
+  }
   std::vector<Total> totals;
   std::vector<Total> observed;
   SharedCounter::Base written;
@@ -326,20 +315,33 @@ void KeyMerge::merge_counter(std::span<const CounterFact> facts) {
       observed.push_back(fact->total);
     } else if (fact->kind == FactKind::kTotal) {
       totals.push_back(fact->total);
-      if (!is_mine) lose(*fact, state_->type_stamp);
     } else {
       const bool exists = !is_removal(fact->kind);
       written = std::max(written, {fact->stamp, exists, std::string(fact->value), fact->score});
     }
   }
-  SharedCounter::Base live;
-  const bool was_there = is_mine && has_live(type, element, &live);
-  SharedCounter& counter = state_.make_counter(type, element, was_there, std::move(live));
   const bool is_written = written.stamp != 0;
-  state_.change_counter(element, counter, [&] {
+  state_.change_counter(first.element, counter, [&] {
     counter.add(std::move(totals), std::move(observed));
     (void)counter.set_base(std::move(written));
   });
+  return is_written;
+}
+
+void KeyMerge::merge_counter(std::span<const CounterFact> facts) {
+  const Type type = facts.front().type;
+  const std::string_view element = facts.front().fact->element;
+  if (type == Type::kHash) expire_field(element);
+  const bool is_mine = state_->type == type;
+  for (const auto& [_, fact] : facts) {
+    if (!is_mine && fact->kind == FactKind::kTotal) lose(*fact, state_->type_stamp);
+  }
+  SharedCounter* known = state_->counter(type, element);
+  SharedCounter::Base live;
+  const bool was_there = known == nullptr && is_mine && has_live(type, element, &live);
+  SharedCounter& counter =
+      known != nullptr ? *known : state_.make_counter(type, element, was_there, std::move(live));
+  const bool is_written = add_to_counter(counter, facts);
   if (counter.totals().size() == SharedCounter::kActorsMax) {
     replica_.counts().full_counters.fetch_add(1, std::memory_order_relaxed);
   }
@@ -435,7 +437,6 @@ void KeyMerge::erase_items(const Fact& fact) {
 // the latest fact of each kind, which covers the others. Even facts that are too old to show count
 // for the key's type; otherwise the result would depend on the order of arrival.
 void KeyMerge::apply(const std::vector<Fact>& facts) {
-  if (replaces_string(facts)) return;
   Stamp latest_clear = 0;
   Stamp latest_other = 0;
   std::array<Stamp, kClaims> claims{};
@@ -529,7 +530,6 @@ void KeyMerge::finish() {
                                  replica_.hash().key(state_->db, state_.name()));
   }
   if (lacks_state_) outcome_->to_pull.emplace_back(state_->db, state_.name());
-  replica_.counts().applied_facts.fetch_add(1, std::memory_order_relaxed);
 }
 
 }  // namespace dyno

@@ -22,8 +22,8 @@ namespace dyno {
 
 class KeyMerge {
  public:
-  KeyMerge(Replica& replica, int db, std::string_view name, FrameOrigin origin, int64_t now_ms,
-           MergeOutcome* outcome);
+  KeyMerge(Replica& replica, int db, std::string_view name, KeyHash hash, FrameOrigin origin,
+           int64_t now_ms, MergeOutcome* outcome);
 
   void apply(const std::vector<Fact>& facts);
   // For a fault that tests plant: `latest` is the last stamp of the write that follows.
@@ -91,10 +91,6 @@ class KeyMerge {
   void put_item(const Fact& fact);
   void erase_items(const Fact& fact);
 
-  // Fast path for SET over a string written by SET, by far the most common write: replaces the
-  // value without clearing it first, with the same result at half the cost.
-  [[nodiscard]] bool replaces_string(const std::vector<Fact>& facts);
-
   struct CounterFact {
     Type type;
     const Fact* fact;
@@ -102,6 +98,8 @@ class KeyMerge {
   void merge_counters();
   // REQUIRES: all facts are of one counter.
   void merge_counter(std::span<const CounterFact> facts);
+  // Returns whether one of the facts is a write of the base.
+  bool add_to_counter(SharedCounter& counter, std::span<const CounterFact> facts);
   // Sets the element to its counter's value.
   void refresh(Type type, std::string_view element, const SharedCounter& counter);
   void refresh_counters();

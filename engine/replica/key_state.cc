@@ -9,13 +9,6 @@
 #include "protocol/check.h"
 
 namespace dyno {
-namespace {
-
-// Stand for parts of a key that are not elements, among the hashes of elements.
-constexpr uint64_t kDeadlinePart = 0x646561646c696e65;
-constexpr uint64_t kSketchPart = 0x736b657463686573;
-
-}  // namespace
 
 KeyState::KeyState(Replica& replica, SlotIndex slot, int db, std::string_view name)
     : replica_(replica),
@@ -68,16 +61,16 @@ Digest KeyState::string_digest() const {
 
 uint64_t KeyState::stamp_word() const {
   const Stamp stamp = record_->base;
-  if (!record_->is_whole() || ReplicaSlot::stamp(stamp) != stamp) return 0;
+  if (!record_->is_whole() || !ReplicaSlot::fits(stamp)) return 0;
   if (record_->is_plain()) return stamp;
   return record_->deadline_stamp == stamp ? stamp | ReplicaSlot::kTimedMark : 0;
 }
 
 // While the floor changes, a counter's digest differs from the one that its stamps imply.
 bool KeyState::is_brief() const {
-  return BriefRecord::can_tell(*record_, name_) &&
-         (record_->type != Type::kString || record_->counters == nullptr ||
-          record_->digest == string_digest());
+  if (!BriefRecord::can_tell(*record_, name_)) return false;
+  if (record_->type != Type::kString || record_->counters == nullptr) return true;
+  return (brief_ != nullptr && !has_recounted_) || record_->digest == string_digest();
 }
 
 KeyState::~KeyState() {
@@ -112,8 +105,8 @@ KeyState::~KeyState() {
   if (word == word_) return;
   if (is_kept) delete record_;
   auto is_counted = [](uint64_t each) { return each != 0 && !ReplicaSlot::is_stamp(each) ? 1 : 0; };
-  replica_.counts().records.fetch_add(is_counted(word) - is_counted(word_),
-                                      std::memory_order_relaxed);
+  const int added = is_counted(word) - is_counted(word_);
+  if (added != 0) replica_.counts().records.fetch_add(added, std::memory_order_relaxed);
   word == 0 ? slot_.erase(hash_) : slot_.set(hash_, word);
 }
 
@@ -209,6 +202,7 @@ void KeyState::set_other_stamp(Stamp stamp) {
 void KeyState::end_old_deadlines() {
   const Stamp floor = this->floor();
   if (record_->deadline_stamp != 0 && record_->deadline_stamp < floor) set_deadline(0, -1);
+  if (record_->shelved_deadlines == nullptr) return;
   drop_shelved_deadlines([&](std::string_view, const KeyRecord::FieldDeadline& deadline) {
     return deadline.stamp < floor;
   });
@@ -226,17 +220,17 @@ void KeyState::drop_shelved_deadlines(const IsGone& is_gone) {
 Digest KeyState::deadline_term() const {
   bool counts = record_->is_live && record_->deadline_ms >= 0 && !record_->lapsed &&
                 !replica_.faults.digest_without_deadlines;
-  return counts ? element_term(kDeadlinePart, record_->deadline_stamp) : Digest{};
+  return counts ? element_term(DigestHash::kDeadlinePart, record_->deadline_stamp) : Digest{};
 }
 
 Digest KeyState::field_deadline_term(uint64_t element_hash, Stamp stamp) const {
   return replica_.faults.digest_without_deadlines
              ? Digest{}
-             : element_term(element_hash ^ kDeadlinePart, stamp);
+             : element_term(element_hash ^ DigestHash::kDeadlinePart, stamp);
 }
 
 Digest KeyState::sketch_term(uint64_t registers_hash) const {
-  return replica_.hash().term(hash_, kSketchPart, registers_hash);
+  return replica_.hash().term(hash_, DigestHash::kSketchPart, registers_hash);
 }
 
 void KeyState::set_sketch_term(uint64_t registers_hash) {

@@ -11,6 +11,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string_view>
 
 #include "engine/replica/delta.h"
@@ -77,6 +78,20 @@ class KeyState {
     add_counter_terms(element, counter, -1);
     change();
     add_counter_terms(element, counter, 1);
+  }
+  // The same for a change of nothing but one actor's total, at the cost of one actor.
+  template <class Change>
+  void change_total(std::string_view element, SharedCounter& counter, Actor actor,
+                    Change&& change) {
+    // A new actor may displace another.
+    if (counter.type() != record_->type || counter.totals().size() == SharedCounter::kActorsMax) {
+      return change_counter(element, counter, change);
+    }
+    const SharedCounter::Cut cut = this->cut(element, counter);
+    const uint64_t hash = element_hash(element);
+    subtract(total_terms(hash, counter, cut, actor));
+    change();
+    add(total_terms(hash, counter, cut, actor));
   }
   // The counter of an element of that type. If there is none yet, creates one whose base is the
   // element's present value: `base`, to which this adds the stamp.
@@ -163,6 +178,9 @@ class KeyState {
   void forget_tombstones();
   void add(Digest term);
   void subtract(Digest term);
+  // The part of the digest that stands for the total of one actor, or for those of all.
+  [[nodiscard]] Digest total_terms(uint64_t element_hash, const SharedCounter& counter,
+                                   const SharedCounter::Cut& cut, std::optional<Actor> only) const;
   void add_counter_terms(std::string_view element, const SharedCounter& counter, int sign);
   // `items`: how many of them are list items.
   void count_tombstones(int64_t change, int64_t items = 0);
@@ -188,6 +206,7 @@ class KeyState {
   BriefRecord* brief_ = nullptr;      // The scratch record was read from it.
   bool was_awaiting_ = false;
   bool has_more_ = false;
+  bool has_recounted_ = false;  // add_all_counter_terms() was called.
 };
 
 // The key's digest recomputed from its value and its stamps, to check the one that is kept.

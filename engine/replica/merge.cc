@@ -3,11 +3,13 @@
 
 #include <algorithm>
 #include <functional>
+#include <mutex>
 #include <tuple>
 #include <utility>
 
 #include "engine/replica/key_merge.h"
 #include "engine/replica/missing_values.h"
+#include "engine/replica/plain_string.h"
 #include "engine/replica/shared_counter.h"
 
 namespace dyno {
@@ -41,7 +43,6 @@ bool flushes_all(const std::vector<Delta>& deltas) {
 // (key_merge.cc), and a frame may have any number of deltas of it. Empty if there is nothing to
 // join.
 std::vector<Delta> join(const std::vector<Delta>& deltas) {
-  if (deltas.size() < 2) return {};
   std::vector<const Delta*> sorted;
   for (const Delta& delta : deltas) sorted.push_back(&delta);
   auto key_of = [](const Delta* delta) {
@@ -67,6 +68,91 @@ std::vector<Delta> join(const std::vector<Delta>& deltas) {
   return joined;
 }
 
+// Merges the deltas of one frame, under the locks of their slots.
+struct FrameMerge {
+  // The usual frame has one key, for which no client waits and which is in memory. Returns false
+  // for any other.
+  [[nodiscard]] bool try_one_key();
+  void run();
+  // Logs the frame, unless it is refused.
+  [[nodiscard]] bool admit();
+  void merge_key(const Delta& delta, KeyHash hash);
+
+  Replica& replica;
+  const std::vector<Delta>& deltas;
+  FrameOrigin origin;
+  int64_t now_ms;
+  std::string_view logged;
+  MergeOutcome& outcome;
+};
+
+bool FrameMerge::try_one_key() {
+  Keyspace& keyspace = replica.keyspace();
+  if (deltas.size() != 1 || is_flush(deltas[0])) return false;
+  const KeyHash hash = keyspace.hash(deltas[0].key);
+  Slot& slot = keyspace.slot(hash.slot());
+  const std::lock_guard lock(slot.lock);
+  if (slot.side != nullptr || keyspace.has_chilled()) return false;
+  if (admit()) merge_key(deltas[0], hash);
+  return true;
+}
+
+void FrameMerge::run() {
+  Keyspace& keyspace = replica.keyspace();
+  std::vector<SlotIndex> slots;
+  bool all = false;
+  for (const Delta& delta : deltas) {
+    // Repair repeats known flushes, for which taking all locks would be a waste.
+    all |= is_flush(delta) && !replica.has_flushed(delta.db, delta.facts[0].stamp);
+    if (!is_flush(delta)) slots.push_back(keyspace.hash(delta.key).slot());
+  }
+  auto may_run = [&](const std::vector<SlotIndex>& held) {
+    return !keyspace.has_chilled() ||
+           !lacks_values(replica, deltas, held, all, now_ms, &outcome.to_pull);
+  };
+  auto merge_all = [&] {
+    if (!admit()) return;
+    if (all && flushes_all(deltas)) return replica.flush(-1, deltas[0].facts[0].stamp, now_ms);
+    for (const Delta& delta : deltas) {
+      if (!is_flush(delta)) {
+        merge_key(delta, keyspace.hash(delta.key));
+      } else if (all) {
+        replica.flush(delta.db, delta.facts[0].stamp, now_ms);
+      }
+    }
+  };
+  outcome.lacks_values = !replica.executor().try_under_locks(
+      std::move(slots), all, now_ms, std::ref(may_run), std::ref(merge_all));
+}
+
+bool FrameMerge::admit() {
+  auto is_old = [&](const Delta& delta) { return delta.stamp < replica.collected(); };
+  if (origin == FrameOrigin::kKnown && std::any_of(deltas.begin(), deltas.end(), is_old)) {
+    outcome.refused = kCollected;
+    return false;
+  }
+  if (!logged.empty() && replica.log() != nullptr) replica.log()->append({&logged, 1});
+  return true;
+}
+
+void FrameMerge::merge_key(const Delta& delta, KeyHash hash) {
+  if (!replica.slot(hash.slot()).is_adopted) replica.adopt_locked(hash.slot());
+  replica.counts().applied_facts.fetch_add(1, std::memory_order_relaxed);
+  if (merge_plain_string(replica, delta, hash, origin == FrameOrigin::kWrite, now_ms)) return;
+  KeyMerge key(replica, delta.db, delta.key, hash, origin, now_ms, &outcome);
+  if (replica.faults.observed_by_winner) key.expect(latest_stamp({delta}));
+  key.apply(delta.facts);
+  key.finish();
+  if (replica.history_count() == 0) return;
+  auto is_refused = [&](const Fact& fact) { return key.has_refused(fact); };
+  if (std::none_of(delta.facts.begin(), delta.facts.end(), is_refused)) {
+    return replica.remember(delta);
+  }
+  Delta learned = delta;
+  std::erase_if(learned.facts, is_refused);
+  replica.remember(learned);
+}
+
 }  // namespace
 
 bool has_too_many_actors(const Delta& delta) {
@@ -88,8 +174,6 @@ bool has_too_many_actors(const Delta& delta) {
 
 MergeOutcome merge(Replica& replica, const std::vector<Delta>& deltas, FrameOrigin origin,
                    int64_t unix_ms, std::string_view logged) {
-  const std::vector<Delta> joined = join(deltas);
-  if (!joined.empty()) return merge(replica, joined, origin, unix_ms, logged);
   MergeOutcome outcome;
   Stamp latest = latest_stamp(deltas);
   if (HybridClock::is_too_far_ahead(latest, unix_ms)) {
@@ -97,51 +181,10 @@ MergeOutcome merge(Replica& replica, const std::vector<Delta>& deltas, FrameOrig
     return outcome;
   }
   if (!replica.faults.no_stamp_raise) replica.clock().advance_to(latest);
-  int64_t now_ms = replica.clock().now_ms(unix_ms);
-  std::vector<SlotIndex> slots;
-  bool all = false;
-  for (const Delta& delta : deltas) {
-    // Repair repeats known flushes, for which taking all locks would be a waste.
-    all |= is_flush(delta) && !replica.has_flushed(delta.db, delta.facts[0].stamp);
-    if (!is_flush(delta)) slots.push_back(replica.keyspace().hash(delta.key).slot());
-  }
-  Executor::MayRun may_run;
-  if (replica.keyspace().has_chilled()) {
-    may_run = [&](const std::vector<SlotIndex>& held) {
-      return !lacks_values(replica, deltas, held, all, now_ms, &outcome.to_pull);
-    };
-  }
-  auto merge_all = [&] {
-    auto is_old = [&](const Delta& delta) { return delta.stamp < replica.collected(); };
-    if (origin == FrameOrigin::kKnown && std::any_of(deltas.begin(), deltas.end(), is_old)) {
-      outcome.refused = kCollected;
-      return;
-    }
-    if (!logged.empty() && replica.log() != nullptr) replica.log()->append({&logged, 1});
-    if (all && flushes_all(deltas)) return replica.flush(-1, deltas[0].facts[0].stamp, now_ms);
-    for (const Delta& delta : deltas) {
-      if (is_flush(delta)) {
-        if (all) replica.flush(delta.db, delta.facts[0].stamp, now_ms);
-        continue;
-      }
-      replica.adopt_locked(replica.keyspace().hash(delta.key).slot());
-      KeyMerge key(replica, delta.db, delta.key, origin, now_ms, &outcome);
-      if (replica.faults.observed_by_winner) key.expect(latest_stamp({delta}));
-      key.apply(delta.facts);
-      key.finish();
-      if (replica.history_count() == 0) continue;
-      auto is_refused = [&](const Fact& fact) { return key.has_refused(fact); };
-      if (std::none_of(delta.facts.begin(), delta.facts.end(), is_refused)) {
-        replica.remember(delta);
-        continue;
-      }
-      Delta learned = delta;
-      std::erase_if(learned.facts, is_refused);
-      replica.remember(learned);
-    }
-  };
-  outcome.lacks_values = !replica.executor().try_under_locks(std::move(slots), all, now_ms, may_run,
-                                                             std::ref(merge_all));
+  const int64_t now_ms = replica.clock().now_ms(unix_ms);
+  const std::vector<Delta> joined = deltas.size() < 2 ? std::vector<Delta>() : join(deltas);
+  FrameMerge frame{replica, joined.empty() ? deltas : joined, origin, now_ms, logged, outcome};
+  if (!frame.try_one_key()) frame.run();
   return outcome;
 }
 

@@ -8,6 +8,7 @@
 
 #include "engine/replica/key_export.h"
 #include "engine/replica/origin_write.h"
+#include "engine/replica/plain_string.h"
 #include "protocol/check.h"
 
 namespace dyno {
@@ -61,18 +62,16 @@ void Origin::Pending::clear_frames() {
   finished = std::vector<std::string_view>();
 }
 
-Stamp Origin::Write::stamp_after(Stamp after) {
-  Pending& p = pending();
-  if (p.stamp == 0 || p.stamp <= after) {
-    p.stamp = replica_.clock().draw(p.now_ms);
-    p.next_item = 0;
-    // A key's stamps may be ahead of the clock, but by no more than a peer's stamps may.
-    while (p.stamp <= after) {
-      replica_.clock().advance_to(after);
-      p.stamp = replica_.clock().draw(p.now_ms);
-    }
+Stamp Origin::Pending::stamp_after(HybridClock& clock, Stamp after) {
+  if (stamp > after) return stamp;
+  stamp = clock.draw(now_ms);
+  next_item = 0;
+  // A key's stamps may be ahead of the clock, but by no more than a peer's stamps may.
+  while (stamp <= after) {
+    clock.advance_to(after);
+    stamp = clock.draw(now_ms);
   }
-  return p.stamp;
+  return stamp;
 }
 
 void Origin::Write::emit_observed(std::string_view element, const SharedCounter& counter,
@@ -249,7 +248,32 @@ void Origin::Write::run() {
 
 void Origin::record(const Effect& effect) {
   if (effect.kind == EffectKind::kFlush) return flush(effect);
-  Write(replica_, effect).run();
+  if (!record_plain(effect)) Write(replica_, effect).run();
+}
+
+bool Origin::record_plain(const Effect& effect) {
+  Pending& p = pending();
+  const bool is_value = effect.kind == EffectKind::kString && !effect.keeps_deadline;
+  if (!is_value && (effect.kind != EffectKind::kDeadline || p.stamp == 0)) return false;
+  const KeyHash hash = replica_.keyspace().hash(effect.key);
+  PlainString state(replica_, hash.slot(), effect.db, effect.key);
+  if (!state.is_plain() || !replica_.slot(hash.slot()).is_adopted) return false;
+  if (!is_value && (state.stamp() != p.stamp || state.is_timed())) return false;
+  if (!is_value && effect.position < 0) return true;
+  Fact fact{.stamp = is_value ? p.stamp_after(replica_.clock(), state.stamp()) : p.stamp,
+            .prev = state.stamp(),
+            .value = effect.element,
+            .number = effect.position};
+  if (!ReplicaSlot::fits(fact.stamp)) return false;
+  // Each kind takes only its own parts.
+  auto emit = [&, &frame = p.frame(hash.token)](FactKind kind) {
+    fact.kind = kind;
+    frame.add(effect.db, effect.key, fact);
+  };
+  if (is_value) emit(FactKind::kClear);
+  emit(is_value ? FactKind::kValue : FactKind::kDeadline);
+  state.set(fact.stamp, !is_value);
+  return true;
 }
 
 void Origin::begin_command(int64_t now_ms) {

@@ -42,6 +42,8 @@ class Origin final : public EffectRecorder {
 
   // What the calling thread's command has written.
   static Pending& pending();
+  // Records the effect if it is part of a SET of a plain string (plain_string.h).
+  [[nodiscard]] bool record_plain(const Effect& effect);
   void flush(const Effect& effect);
   void observe_flushed(SlotIndex index, int db, Stamp stamp);
 

@@ -215,9 +215,9 @@ void Origin::Write::increment(Type type, std::string_view element) {
   SharedCounter& counter = state_.make_counter(type, element, !effect_.is_new, std::move(base));
   Total total;
   bool has_generations = !replica_.faults.no_generations;
-  state_.change_counter(element, counter, [&] {
-    total = counter.add(replica_.actor(), stamp, effect_.amount, has_generations);
-  });
+  const Actor actor = replica_.actor();
+  state_.change_total(element, counter, actor,
+                      [&] { total = counter.add(actor, stamp, effect_.amount, has_generations); });
   come_alive();
   if (type == Type::kHash && effect_.is_new) end_field_deadline(stamp);
   emit_total(element, type, total);

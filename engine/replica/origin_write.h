@@ -30,6 +30,8 @@ struct Origin::Pending {
   std::unordered_map<Token, size_t> places;
   std::vector<std::string_view> finished;  // Used while commit() hands the frames on.
 
+  // The command's stamp; draws a new one if that is not later than `after`.
+  Stamp stamp_after(HybridClock& clock, Stamp after);
   // The frame for facts of keys with this token.
   FrameWriter& frame(Token token);
   // Called when the frames have been handed on.
@@ -50,8 +52,7 @@ class Origin::Write {
   void observe_counters(Stamp stamp);
 
  private:
-  // The command's stamp; draws a new one if that is not later than `after`.
-  Stamp stamp_after(Stamp after);
+  Stamp stamp_after(Stamp after) { return pending().stamp_after(replica_.clock(), after); }
   void emit(const Fact& fact) { pending().frame(hash_.token).add(effect_.db, effect_.key, fact); }
   void emit_observed(std::string_view element, const SharedCounter& counter, Stamp stamp);
   void observe(std::string_view element, SharedCounter& counter, Stamp stamp);

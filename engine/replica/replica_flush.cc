@@ -149,7 +149,8 @@ void Replica::flush_keys(SlotIndex index, int db, Stamp stamp, int64_t now_ms) {
       state.add_all_counter_terms(1);
       state.end_old_deadlines();
     }
-    KeyMerge merge(*this, key.db, key.name, FrameOrigin::kState, now_ms, &unused);
+    KeyMerge merge(*this, key.db, key.name, keyspace().hash(key.name), FrameOrigin::kState, now_ms,
+                   &unused);
     merge.rise();
     merge.finish();
   }

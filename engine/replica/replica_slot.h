@@ -44,6 +44,8 @@ class ReplicaSlot {
   ReplicaSlot(const ReplicaSlot&) = delete;
   ReplicaSlot& operator=(const ReplicaSlot&) = delete;
 
+  // Whether a word can hold the stamp.
+  [[nodiscard]] static bool fits(Stamp stamp) { return stamp < kTimedMark; }
   [[nodiscard]] static bool is_stamp(uint64_t word) { return (word & 0xff) != 0; }
   [[nodiscard]] static Stamp stamp(uint64_t word) { return word & ~kTimedMark; }
   [[nodiscard]] static bool is_timed(uint64_t word) {
@@ -185,11 +187,22 @@ class ReplicaSlot {
     flushed_.reset();
   }
 
+  // Prefetches what every write reads: all members from `digest` on. Needs no lock.
+  [[gnu::always_inline]] void prefetch() const {
+    __builtin_prefetch(&digest);
+    __builtin_prefetch(&flushed_);
+  }
+  // The next step, for a key: what these members point to.
+  [[gnu::always_inline]] void prefetch(int db, uint64_t key_hash) const {
+    keys_.prefetch(key_hash);
+    if (flushed_ != nullptr) __builtin_prefetch(flushed_->data() + db);
+  }
+
+  // Hashes of the keys whose records hold tombstones.
+  std::vector<uint64_t> awaiting;
   Digest digest;
   // Whether the slot's data has stamps. False on a node that was standalone, until adopt().
   bool is_adopted = true;
-  // Hashes of the keys whose records hold tombstones.
-  std::vector<uint64_t> awaiting;
 
  private:
   static constexpr uint32_t kPartBlocks = 3;  // About 60 keys.

@@ -67,6 +67,7 @@ bool raise(std::vector<Total>& totals, std::vector<Total> more) {
 }
 
 std::string format_whole(__int128 value) {
+  if (value == static_cast<int64_t>(value)) return std::to_string(static_cast<int64_t>(value));
   bool negative = value < 0;
   auto rest =
       negative ? -static_cast<unsigned __int128>(value) : static_cast<unsigned __int128>(value);

@@ -25,6 +25,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "engine/entry.h"
@@ -57,6 +58,12 @@ class SharedCounter {
   };
 
   explicit SharedCounter(Type type) : type_(type) {}
+  // REQUIRES: the parts are those of another counter.
+  SharedCounter(Type type, Base base, std::vector<Total> totals, std::vector<Total> observed)
+      : type_(type),
+        base_(std::move(base)),
+        totals_(std::move(totals)),
+        observed_(std::move(observed)) {}
 
   [[nodiscard]] Type type() const { return type_; }
   [[nodiscard]] const Base& base() const { return base_; }

@@ -10,8 +10,6 @@
 // cannot make sums collide.
 #pragma once
 
-#include <xxhash.h>
-
 #include <cstdint>
 #include <string_view>
 
@@ -41,7 +39,11 @@ struct Digest {
 // The cluster's keyed hash, the same on all nodes.
 class DigestHash {
  public:
-  explicit DigestHash(uint64_t secret) : secret_(secret) {}
+  // Stand for parts of a key that are not elements, among the hashes of elements.
+  static constexpr uint64_t kDeadlinePart = 0x646561646c696e65;
+  static constexpr uint64_t kSketchPart = 0x736b657463686573;
+
+  explicit DigestHash(uint64_t secret) : secret_(secret), empty_(bytes("", ~secret)) {}
   [[nodiscard]] uint64_t secret() const { return secret_; }
 
   // The hash of a key in a database.
@@ -50,27 +52,18 @@ class DigestHash {
   }
   // The hash of an element of a collection. The empty element stands for a whole string.
   [[nodiscard]] uint64_t element(std::string_view element) const {
-    return bytes(element, ~secret_);
+    return element.empty() ? empty_ : bytes(element, ~secret_);
   }
   // The hash of a list's element.
-  [[nodiscard]] uint64_t item(bool head, Stamp stamp, uint32_t index) const {
-    uint64_t words[] = {stamp, uint64_t{index} << 1 | (head ? 1 : 0)};
-    return XXH3_64bits_withSeed(words, sizeof(words), ~secret_);
-  }
+  [[nodiscard]] uint64_t item(bool head, Stamp stamp, uint32_t index) const;
   // Stands for "the element has this stamp". `detail` is anything else that must be equal.
-  [[nodiscard]] Digest term(uint64_t key, uint64_t element, Stamp stamp,
-                            uint64_t detail = 0) const {
-    uint64_t words[] = {key, element, stamp, detail};
-    XXH128_hash_t hash = XXH3_128bits_withSeed(words, sizeof(words), secret_);
-    return {hash.low64, hash.high64};
-  }
+  [[nodiscard]] Digest term(uint64_t key, uint64_t element, Stamp stamp, uint64_t detail = 0) const;
 
  private:
-  static uint64_t bytes(std::string_view text, uint64_t seed) {
-    return XXH3_64bits_withSeed(text.data(), text.size(), seed);
-  }
+  [[nodiscard]] static uint64_t bytes(std::string_view text, uint64_t seed);
 
   uint64_t secret_;
+  uint64_t empty_;  // The hash of the empty element.
 };
 
 }  // namespace dyno

@@ -303,7 +303,7 @@ void NetworkThread::end_turn(const Client& client, size_t size, uint64_t turn) {
 // Other replies may still have to arrive before these bytes.
 void NetworkThread::put_in_order(Client& client, std::string_view bytes) {
   if (!kHasReplication || client.pending.empty()) return client.out.append(bytes);
-  std::shared_ptr<PendingReply> place = lane_->gate().make_place();
+  std::shared_ptr<PendingReply> place = make_place();
   place->settle(std::string(bytes));
   client.pending.add(std::move(place), false, {});
 }

@@ -109,6 +109,11 @@ class NetworkThread {
   void join_spill(Spill& spill) { spill_ = &spill; }
   // Before the thread starts: makes it serve a lane of the ring, too.
   void join_ring(RingNode& node);
+  // A place for a reply that is not ready, or waits behind such a one; the bytes of all of them.
+  [[nodiscard]] PendingReplies::Place make_place() {
+    return std::make_shared<PendingReply>(pending_reply_bytes_);
+  }
+  [[nodiscard]] int64_t& pending_reply_bytes() { return pending_reply_bytes_; }
   void post(std::function<void()> task) { loop_.post(std::move(task)); }
 
   [[nodiscard]] const NetworkStats& stats() const { return stats_; }
@@ -140,6 +145,7 @@ class NetworkThread {
     size_t size;
     Executor::Prefetch prefetch;
     bool prefetched;
+    bool is_fetched = false;  // prefetch_stamps() has seen to all that its key needs.
   };
 
   // Thrown by the thread whose loop was taken over, to unwind the loop's frames.
@@ -251,6 +257,7 @@ class NetworkThread {
   const uint32_t begin_slot_;
   const uint32_t end_slot_;
   Compactor compactor_;
+  int64_t pending_reply_bytes_ = 0;  // Outlives all members that hold pending replies.
   EventLoop loop_;
   std::atomic<uint64_t> turn_{0};
   Client* running_ = nullptr;  // Whose command runs; read by the thread that takes over.

@@ -5,14 +5,11 @@
 #include "engine/system_clock.h"
 #include "src/network/network_thread.h"
 
-#include <array>
-#include <span>
-#include <utility>
-
-#include "engine/replica/merge_prefetch.h"
+#include "engine/replica/key_prefetch.h"
 #include "engine/types/element_prefetch.h"
 #include "src/acl/acl.h"
 #include "src/network/client.h"
+#include "src/peers/lane_driver.h"
 #include "src/server.h"
 
 namespace dyno {
@@ -134,6 +131,7 @@ void NetworkThread::prefetch_batch() {
     Args args(batch_args_.data() + r.first_arg, r.arg_count);
     r.prefetched = executor.prefetch_slot(*r.client, args, &r.prefetch);
   }
+  if (is_of_ring() || is_durable()) prefetch_stamps();
   // Once for neighbours with the same key: its slot's lock is busy enough.
   const Executor::Prefetch* last = nullptr;
   bool has_repeated = false;
@@ -142,7 +140,7 @@ void NetworkThread::prefetch_batch() {
         last != nullptr && last->slot == r.prefetch.slot && last->position == r.prefetch.position;
     has_repeated |= repeats;
     last = &r.prefetch;
-    return r.prefetched && !repeats;
+    return r.prefetched && !repeats && !r.is_fetched;
   };
   for (Request& r : batch_) {
     if (is_new(r)) Executor::prefetch_group(r.prefetch);
@@ -152,25 +150,24 @@ void NetworkThread::prefetch_batch() {
     if (is_new(r)) Executor::prefetch_entry(r.prefetch);
   }
   if (has_repeated) prefetch_elements();
-  if (is_of_ring()) prefetch_stamps();
 }
 
-// For keys that are written, as far as the arguments tell.
+// Writes need the stamps of their keys, too.
 void NetworkThread::prefetch_stamps() {
-  std::array<KeyToWrite, kMergePrefetchMax> keys;
-  size_t count = 0;
-  auto prefetch = [&] {
-    prefetch_keys(*server_.replica(), std::span(keys).first(std::exchange(count, 0)));
-  };
-  const Level common = server_.config().ring.write_consistency.load(std::memory_order_relaxed);
-  for (const Request& r : batch_) {
-    if (!r.prefetched || r.arg_count < 3) continue;
-    // Above DC_ONE the lane runs the commands, and prefetches what they need itself.
-    if (r.client->write_level.value_or(common) != Level::kDcOne) continue;
-    keys[count++] = {r.client->db, batch_args_[r.first_arg + 1], r.prefetch.hash};
-    if (count == keys.size()) prefetch();
+  KeyPrefetch prefetch(*server_.replica());
+  for (Request& r : batch_) {
+    if (!r.prefetched) continue;
+    const Args args(batch_args_.data() + r.first_arg, r.arg_count);
+    const CommandSpec* spec = server_.commands().find(args);
+    const bool writes = spec != nullptr && (spec->flags & kWrite) != 0;
+    // The lane runs such commands, and prefetches what they need itself.
+    const bool is_for_lane = is_of_ring() && lane_->gate().needs_quorum(*r.client, writes);
+    r.is_fetched = writes || is_for_lane;
+    if (!writes || is_for_lane) continue;
+    if (prefetch.room() == 0) prefetch.finish();
+    prefetch.add(r.client->db, args[1], r.prefetch.hash);
   }
-  if (count > 1) prefetch();
+  prefetch.finish();
 }
 
 // For each run of requests with the same key.

@@ -2,11 +2,11 @@
 //
 // The replies that a client of a ring still waits for because other nodes have a part in them, and
 // the later replies that stand behind them, in the order of the client's requests. Network thread
-// only, except for the sum of their bytes.
+// only.
 #pragma once
 
 #include <algorithm>
-#include <atomic>
+#include <bitset>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -22,16 +22,16 @@ namespace dyno {
 
 class PendingReply {
  public:
-  // `total` is the sum over a thread's pending replies.
-  explicit PendingReply(std::shared_ptr<std::atomic<int64_t>> total) : total_(std::move(total)) {}
-  ~PendingReply() { total_->fetch_sub(static_cast<int64_t>(bytes_.size())); }
+  // `total` is the sum over a thread's pending replies, and must outlive this one.
+  explicit PendingReply(int64_t& total) : total_(total) {}
+  ~PendingReply() { total_ -= static_cast<int64_t>(bytes_.size()); }
   PendingReply(const PendingReply&) = delete;
   PendingReply& operator=(const PendingReply&) = delete;
 
   // Stores the reply. REQUIRES: called once.
   void settle(std::string bytes) {
     bytes_ = std::move(bytes);
-    total_->fetch_add(static_cast<int64_t>(bytes_.size()));
+    total_ += static_cast<int64_t>(bytes_.size());
     done = true;
   }
   [[nodiscard]] const std::string& bytes() const { return bytes_; }
@@ -42,7 +42,7 @@ class PendingReply {
 
  private:
   std::string bytes_;
-  const std::shared_ptr<std::atomic<int64_t>> total_;
+  int64_t& total_;
 };
 
 class PendingReplies {
@@ -55,8 +55,8 @@ class PendingReplies {
   // For a request on keys with these tokens; without tokens if its order does not matter.
   void add(Place place, bool write, std::span<const Token> tokens) {
     for (Token token : tokens) {
-      keys_ |= mark_of(token);
-      if (write) written_ |= mark_of(token);
+      keys_[mark_of(token)] = true;
+      if (write) written_[mark_of(token)] = true;
     }
     Waiting& added = waiting_.emplace_back();
     added.place = std::move(place);
@@ -67,9 +67,9 @@ class PendingReplies {
   }
   // A pending request is for one of these keys, and it or the new one writes.
   [[nodiscard]] bool meets(bool write, std::span<const Token> tokens) const {
-    const uint64_t marks = write ? keys_ : written_;
+    const Marks& marks = write ? keys_ : written_;
     for (Token token : tokens) {
-      if ((marks & mark_of(token)) != 0 && meets_one(write, token)) return true;
+      if (marks[mark_of(token)] && meets_one(write, token)) return true;
     }
     return false;
   }
@@ -85,7 +85,7 @@ class PendingReplies {
       if (!reply.silent) out->append(reply.bytes());
       waiting_.pop_front();
     }
-    if (waiting_.empty()) keys_ = written_ = 0;
+    if (waiting_.empty()) keys_ = written_ = {};
   }
 
  private:
@@ -97,7 +97,9 @@ class PendingReplies {
     std::vector<Token> tokens;  // and the others.
   };
 
-  [[nodiscard]] static uint64_t mark_of(Token token) { return uint64_t{1} << (token >> 26); }
+  using Marks = std::bitset<512>;
+
+  [[nodiscard]] static size_t mark_of(Token token) { return token >> 23; }
   [[nodiscard]] bool meets_one(bool write, Token token) const {
     for (const Waiting& each : waiting_) {
       if (each.place->done || (!write && !each.write) || !each.has_token) continue;
@@ -111,8 +113,8 @@ class PendingReplies {
 
   std::deque<Waiting> waiting_;
   // A bit for each token of all requests, and of those that write, since nothing was last pending.
-  uint64_t keys_ = 0;
-  uint64_t written_ = 0;
+  Marks keys_;
+  Marks written_;
 };
 
 }  // namespace dyno

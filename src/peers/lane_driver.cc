@@ -8,12 +8,11 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <cstring>
 #include <utility>
 
-#include "engine/replica/merge_prefetch.h"
+#include "engine/replica/key_prefetch.h"
 #include "engine/system_clock.h"
 #include "src/channels.h"
 #include "src/peers/ring_node.h"
@@ -420,18 +419,16 @@ void LaneDriver::act(Outbox& box) {
 
 // Takes as many runs at a time as have keys worth prefetching together.
 void LaneDriver::run_all(std::span<Outbox::Run> runs) {
-  std::array<KeyToWrite, kMergePrefetchMax> keys;
+  KeyPrefetch prefetch(node_.replica());
   while (!runs.empty()) {
     size_t runs_taken = 0;
-    size_t count = 0;
     do {
       for (const RequestKey& key : runs[runs_taken].keys) {
-        if (count == keys.size()) break;
-        keys[count++] = {key.db, key.name, node_.server().keyspace().hash(key.name)};
+        if (prefetch.room() != 0) prefetch.add(key.db, key.name);
       }
       ++runs_taken;
-    } while (runs_taken < runs.size() && count + runs[runs_taken].keys.size() <= keys.size());
-    if (count > 1) prefetch_keys(node_.replica(), std::span(keys).first(count));
+    } while (runs_taken < runs.size() && runs[runs_taken].keys.size() <= prefetch.room());
+    prefetch.finish();
     for (Outbox::Run& run : runs.first(runs_taken)) {
       publish_written();
       runs_.run(run);

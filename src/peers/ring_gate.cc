@@ -305,12 +305,9 @@ void RingGate::scatter(Client& client, const CommandSpec& spec, Args args,
   }
 }
 
-RingGate::Place RingGate::make_place() const {
-  return std::make_shared<PendingReply>(reply_bytes_);
-}
-
 int64_t RingGate::pending_bytes() const {
-  return reply_bytes_->load() + static_cast<int64_t>(lane_.coordinator().unanswered_bytes());
+  return thread_.pending_reply_bytes() +
+         static_cast<int64_t>(lane_.coordinator().unanswered_bytes());
 }
 
 Plan RingGate::plan_of(std::span<const Token> tokens, bool write, bool may_split,
@@ -338,7 +335,7 @@ bool RingGate::is_full() const {
 
 RingGate::Place RingGate::add_place(Client& client, bool write, std::span<const Token> tokens,
                                     Level level) {
-  Place place = make_place();
+  Place place = thread_.make_place();
   place->is_quorum = level != Level::kDcOne;
   place->silent = client.reply_mode != ReplyMode::kOn;
   if (client.reply_mode == ReplyMode::kSkipThis) client.reply_mode = ReplyMode::kOn;
@@ -389,7 +386,10 @@ void RingGate::answer(Outbox::Answer& answer) {
   Waiting* waiting = waiting_.find(answer.request);
   if (waiting == nullptr) return;
   if (answer.writer != kNoNode) {
-    for (const Owed& each : waiting->owed) note_writer(each.client, answer.writer);
+    uint64_t last = 0;
+    for (const Owed& each : waiting->owed) {
+      if (std::exchange(last, each.client) != each.client) note_writer(last, answer.writer);
+    }
   }
   if (waiting->then) {
     waiting->then(std::move(answer.bytes));

@@ -22,7 +22,6 @@
 // (ring_gate_wait.cc).
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -71,8 +70,10 @@ class RingGate {
   [[nodiscard]] int64_t next_look_us() const { return wait_looks_.next_us(); }
 
   using Place = std::shared_ptr<PendingReply>;
-  // A place for a reply on this thread.
-  [[nodiscard]] Place make_place() const;
+  // Whether the client's reads, or its writes, wait for other racks.
+  [[nodiscard]] bool needs_quorum(const Client& client, bool write) const {
+    return lane_.coordinator().is_quorum(level_of(client, write));
+  }
   // The bytes of unanswered requests, and of replies that wait for earlier ones.
   [[nodiscard]] int64_t pending_bytes() const;
 
@@ -217,8 +218,6 @@ class RingGate {
   Pool<ReplicaWait> waits_;
   TimerQueue wait_looks_;  // One for each of them; may outlive it.
   size_t wide_requests_ = 0;
-  // Shared with the places, which may outlive this object.
-  std::shared_ptr<std::atomic<int64_t>> reply_bytes_ = std::make_shared<std::atomic<int64_t>>(0);
   std::vector<uint64_t> answered_;  // Clients with replies to be handed over.
   struct HeldBack {
     uint64_t client;

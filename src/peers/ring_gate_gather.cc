@@ -55,9 +55,8 @@ constexpr std::string_view kTooLarge =
 
 // A command while its values arrive. Their bytes count like those of waiting replies.
 struct RingGate::Gathering {
-  explicit Gathering(std::shared_ptr<std::atomic<int64_t>> total_bytes)
-      : total(std::move(total_bytes)) {}
-  ~Gathering() { total->fetch_sub(bytes); }
+  explicit Gathering(int64_t& total_bytes) : total(total_bytes) {}
+  ~Gathering() { total -= bytes; }
   Gathering(const Gathering&) = delete;
   Gathering& operator=(const Gathering&) = delete;
 
@@ -68,7 +67,7 @@ struct RingGate::Gathering {
   std::vector<std::string> answers;
   size_t missing = 0;
   int64_t bytes = 0;
-  const std::shared_ptr<std::atomic<int64_t>> total;
+  int64_t& total;
   Asked store;  // The request for the destination's owner; without keys if there is no destination.
 };
 
@@ -85,7 +84,7 @@ bool RingGate::may_gather(const CommandSpec& spec, Args args, const std::vector<
 
 RingGate::Take RingGate::gather(Client& client, const CommandSpec& spec, Args args,
                                 std::vector<int> indexes) {
-  auto work = std::make_shared<Gathering>(reply_bytes_);
+  auto work = std::make_shared<Gathering>(thread_.pending_reply_bytes());
   work->client = client.id;
   work->args.assign(args.begin(), args.end());
   std::vector<Token> tokens;
@@ -137,7 +136,7 @@ RingGate::Take RingGate::gather(Client& client, const CommandSpec& spec, Args ar
     begin(client.id, work->place, std::move(asked), [this, work, i](std::string answer) {
       const auto bytes = static_cast<int64_t>(answer.size());
       work->bytes += bytes;
-      work->total->fetch_add(bytes);
+      work->total += bytes;
       work->answers[i] = is_full() ? std::string(kTooLarge) : std::move(answer);
       if (--work->missing == 0) run_gathered(work);
     });

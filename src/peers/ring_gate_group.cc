@@ -6,7 +6,7 @@
 // notice the grouping only when the request fails: all of them get the error.
 #include <utility>
 
-#include "engine/replica/merge_prefetch.h"
+#include "engine/replica/key_prefetch.h"
 #include "src/peers/request_text.h"
 #include "src/peers/ring_gate.h"
 
@@ -14,7 +14,7 @@ namespace dyno {
 namespace {
 
 // Commands that run together also have their memory prefetched together.
-constexpr size_t kMembersMax = kMergePrefetchMax;
+constexpr size_t kMembersMax = KeyPrefetch::kKeysMax;
 // A larger request gains nothing from a group, and would delay it.
 constexpr size_t kMemberBytesMax = size_t{4} << 10;
 constexpr size_t kGroupsMax = 16;
@@ -42,6 +42,8 @@ RingGate::Group& RingGate::group_of(const Client& client, uint32_t companions, b
   if (groups_.size() == kGroupsMax) begin_groups();
   Group& group = groups_.emplace_back();
   group.companions = companions;
+  group.owed.reserve(kMembersMax);
+  group.asked.keys.reserve(kMembersMax);
   group.asked.facts = facts_of(client);
   group.asked.write = write;
   group.asked.level = level;

@@ -118,6 +118,13 @@ bool RingStore::has_room() {
   return cold == nullptr || cold->has_room();
 }
 
+void RingStore::expect_keys(std::span<const RequestKey> keys) {
+  KeyPrefetch prefetch(replica_);
+  for (size_t i = 0; i < keys.size() && prefetch.room() != 0; ++i)
+    prefetch.add(keys[i].db, keys[i].name);
+  prefetch.finish();
+}
+
 void RingStore::ask_ahead(std::string_view frames) {
   if (!replica_.keyspace().has_chilled()) return;
   for (size_t i = 0; i < kAskedAhead && !frames.empty(); ++i) {

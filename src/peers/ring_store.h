@@ -16,8 +16,8 @@
 #include <vector>
 
 #include "engine/replica/key_export.h"
+#include "engine/replica/key_prefetch.h"
 #include "engine/replica/merge.h"
-#include "engine/replica/merge_prefetch.h"
 #include "engine/replica/replica.h"
 #include "ring/store.h"
 #include "ring/topology.h"
@@ -39,6 +39,7 @@ class RingStore : public Store {
   size_t expect(std::span<const std::string_view> frames) override {
     return prefetch_merges(replica_, frames);
   }
+  void expect_keys(std::span<const RequestKey> keys) override;
   void ask_ahead(std::string_view frames) override;
   [[nodiscard]] Applied apply(std::string_view frames) override {
     if (!has_time()) return {.refusal = Refusal::kNoTime};

@@ -62,7 +62,6 @@ void for_each_delta(std::string_view frames, Visit&& visit) {
     DYNO_CHECK(size != 0 && size <= frames.size());
     std::string_view frame = frames.substr(0, size);
     frames.remove_prefix(size);
-    deltas.clear();
     std::string refused = read_frame(frame, &deltas);
     DYNO_CHECK(refused.empty());
     for (const Delta& delta : deltas) visit(delta, frame, deltas.size() == 1);

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Writing a replicated key touches a handful of cache lines, which are rarely cached. Keys that are
+// about to be written one after the other can have theirs fetched together.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "engine/replica/replica.h"
+
+namespace dyno {
+
+// Prefetches what commands or merges will read. Changes nothing, and waits for no lock.
+class KeyPrefetch {
+ public:
+  // Prefetching more keys at once would waste cache.
+  static constexpr size_t kKeysMax = 32;
+
+  explicit KeyPrefetch(Replica& replica) : replica_(replica) {}
+
+  [[nodiscard]] size_t room() const { return kKeysMax - count_; }
+  // Ignores the key if there is no room, or no such database.
+  void add(int db, std::string_view name, KeyHash hash);
+  void add(int db, std::string_view name) { add(db, name, replica_.keyspace().hash(name)); }
+  // Fetches the rest for the keys that were added, and makes room for the next ones.
+  void finish();
+
+ private:
+  struct Look {
+    Slot* slot;
+    const ReplicaSlot* replica_slot;
+    uint32_t position;
+    int db;
+    uint64_t key_hash;
+  };
+
+  Replica& replica_;
+  size_t count_ = 0;
+  std::array<Look, kKeysMax> looks_;
+};
+
+// Prefetches the first key of each frame. A text may hold several frames, one after the other,
+// and its bytes may be malformed. Returns the number of texts that were covered.
+size_t prefetch_merges(Replica& replica, std::span<const std::string_view> texts);
+
+}  // namespace dyno

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "engine/replica/plain_string.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "engine/live_key.h"
+#include "engine/types/string.h"
+
+namespace dyno {
+namespace {
+
+// The facts of a SET, all with one stamp; the last is optional.
+constexpr FactKind kFactsOfSet[] = {FactKind::kClear, FactKind::kValue, FactKind::kDeadline};
+
+bool is_set(const Delta& delta) {
+  if (delta.facts.size() < 2 || delta.facts.size() > std::size(kFactsOfSet)) return false;
+  return ReplicaSlot::fits(delta.stamp) &&
+         std::equal(delta.facts.begin(), delta.facts.end(), kFactsOfSet,
+                    [&](const Fact& fact, FactKind kind) {
+                      return fact.kind == kind && fact.stamp == delta.stamp;
+                    });
+}
+
+}  // namespace
+
+PlainString::PlainString(Replica& replica, SlotIndex slot, int db, std::string_view name)
+    : replica_(replica),
+      slot_(replica.slot(slot)),
+      hash_(replica.hash().key(db, name)),
+      word_(slot_.find(hash_)) {}
+
+bool PlainString::is_plain() const {
+  return (word_ == 0 || ReplicaSlot::is_stamp(word_)) && slot_.history(hash_) == nullptr &&
+         !replica_.faults.no_plain_strings;
+}
+
+Digest PlainString::digest() const {
+  if (word_ == 0) return {};
+  const DigestHash& hash = replica_.hash();
+  const Digest value = hash.term(hash_, hash.element({}), stamp());
+  if (!is_timed() || replica_.faults.digest_without_deadlines) return value;
+  return value + hash.term(hash_, DigestHash::kDeadlinePart, stamp());
+}
+
+void PlainString::set(Stamp stamp, bool is_timed) {
+  slot_.digest -= digest();
+  word_ = is_timed ? stamp | ReplicaSlot::kTimedMark : stamp;
+  slot_.digest += digest();
+  slot_.set(hash_, word_);
+}
+
+bool merge_plain_string(Replica& replica, const Delta& delta, KeyHash hash, bool has_prev,
+                        int64_t now_ms) {
+  if (!is_set(delta) || delta.stamp < replica.slot(hash.slot()).flushed(delta.db)) return false;
+  const Fact& value = delta.facts[1];
+  const bool is_timed = delta.facts.back().kind == FactKind::kDeadline;
+  const int64_t deadline_ms = delta.facts.back().number;
+  if (is_timed && deadline_ms <= now_ms) return false;
+  PlainString state(replica, hash.slot(), delta.db, delta.key);
+  if (!state.is_plain() || state.stamp() >= delta.stamp) return false;
+  LiveKey live(replica.executor(), delta.db, delta.key, hash, INT64_MIN);
+  Key& key = live.key();
+  if (key.exists() && key.is_cold()) return false;
+  if (state.is_timed() && key.deadline() <= now_ms) return false;
+
+  if (has_prev && state.stamp() > value.prev) {
+    replica.conflict(delta.key, Type::kString, state.stamp());
+  }
+  live.context().now_ms = now_ms;
+  live.touch();
+  using Kind = DeadlineChange::Kind;
+  String(key).assign(value.value, {is_timed ? Kind::kAt : Kind::kNone, deadline_ms});
+  state.set(delta.stamp, is_timed);
+  key.changed();
+  return true;
+}
+
+}  // namespace dyno

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Inlined for an input of known size, XXH3 takes half as many instructions as in the library.
+#include "engine/replica/slot_digest.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+namespace dyno {
+
+[[gnu::flatten]] uint64_t DigestHash::item(bool head, Stamp stamp, uint32_t index) const {
+  const uint64_t words[] = {stamp, uint64_t{index} << 1 | (head ? 1 : 0)};
+  return XXH3_64bits_withSeed(words, sizeof(words), ~secret_);
+}
+
+[[gnu::flatten]] Digest DigestHash::term(uint64_t key, uint64_t element, Stamp stamp,
+                                         uint64_t detail) const {
+  const uint64_t words[] = {key, element, stamp, detail};
+  const XXH128_hash_t hash = XXH3_128bits_withSeed(words, sizeof(words), secret_);
+  return {hash.low64, hash.high64};
+}
+
+uint64_t DigestHash::bytes(std::string_view text, uint64_t seed) {
+  return XXH3_64bits_withSeed(text.data(), text.size(), seed);
+}
+
+}  // namespace dyno

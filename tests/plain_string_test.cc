@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The shortcut for plain strings against the general rules: two pairs of replicas go through the
+// same history, one pair without the shortcut.
+#include <doctest/doctest.h>
+
+#include <array>
+#include <random>
+#include <string>
+#include <vector>
+
+#include "tests/replica_node.h"
+
+namespace dyno {
+namespace {
+
+constexpr std::array kKeys = {"{t}a", "{t}b", "{t}c"};
+const std::vector<std::vector<std::string>> kCommands = {
+    {"SET", "", "text"},
+    {"SET", "", "7"},
+    {"SET", "", "soon", "PX", "5"},
+    {"SET", "", "late", "PX", "5000"},
+    {"MSET", "", "one", "{t}a", "two"},
+    // The rest take a key out of the shortcut's reach.
+    {"SET", "", "kept", "KEEPTTL"},
+    {"PEXPIRE", "", "9"},
+    {"PERSIST", ""},
+    {"RENAME", "", "{t}b"},
+    {"APPEND", "", "more"},
+    {"INCR", ""},
+    {"SADD", "", "member"},
+    {"DEL", ""},
+};
+
+struct Pair {
+  explicit Pair(bool has_shortcut) {
+    for (ReplicaNode& node : nodes) {
+      node.replica.faults.no_plain_strings = !has_shortcut;
+      node.slots = {node.client.keyspace().hash(kKeys[0]).slot()};
+    }
+  }
+
+  // Takes a random step, and returns all that can be seen afterwards.
+  std::string step() {
+    const size_t index = random() % 2;
+    ReplicaNode& node = nodes[index];
+    const std::vector<ReplicaNode::Written>& others = nodes[1 - index].written;
+    for (ReplicaNode& each : nodes) ++each.client.now_ms;
+    std::string seen;
+    if (random() % 2 == 0 || others.size() < 3) {
+      const size_t choices = random() % 8 == 0 ? kCommands.size() : 5;
+      std::vector<std::string> words = kCommands[random() % choices];
+      words[1] = kKeys[random() % kKeys.size()];
+      seen = node.run(words);
+      if (!node.written.empty()) seen += node.written.back().frame;
+    } else {
+      const MergeOutcome outcome = node.receive(others[others.size() - 1 - random() % 3].frame);
+      seen = std::to_string(outcome.dominated) + ' ' + std::to_string(outcome.to_pull.size());
+    }
+    REQUIRE(node.damaged_slot() == -1);
+    for (const char* key : kKeys) {
+      FrameWriter state;
+      node.read_key(0, key, &state);
+      seen.append(state.finish()).append(std::to_string(node.version(key).low));
+    }
+    return seen + ' ' + std::to_string(node.replica.counts().conflicts[0]);
+  }
+
+  std::array<ReplicaNode, 2> nodes{ReplicaNode(1), ReplicaNode(2)};
+  std::mt19937 random;
+};
+
+TEST_CASE("the shortcut gives the frames, states, versions and conflicts of the general rules") {
+  for (uint32_t seed = 0; seed < 60; ++seed) {
+    Pair fast(true);
+    Pair general(false);
+    fast.random = general.random = std::mt19937(seed);
+    for (int step = 0; step < 400; ++step) {
+      CAPTURE(seed);
+      CAPTURE(step);
+      REQUIRE(fast.step() == general.step());
+    }
+  }
+}
+
+TEST_CASE("a write of another replica is a use of its key, which eviction respects") {
+  for (const char* command : {"SET key value", "HSET key field value"}) {
+    Pair pair(true);
+    auto& [origin, replica] = pair.nodes;
+    for (int i = 0; i < 2; ++i) {
+      for (ReplicaNode& each : pair.nodes) each.client.now_ms += 100'000;
+      origin(command);
+      replica.receive(origin.written.back().frame);
+    }
+    CHECK(replica("OBJECT IDLETIME key") == ":0\r\n");
+  }
+}
+
+}  // namespace
+}  // namespace dyno
