@@ -230,7 +230,7 @@ size_t Evictor::gather(const Slot& slot, Search* search, Batch* batch) const {
   for (uint32_t words = 0; count == 0 && search->left > 0 && words < kPieceWords; words += step) {
     const uint64_t next = slot.table.scan(search->position, step, [&](const uint64_t* word) {
       if (volatile_only && !(EntryTable::flags(*word) & kWordHasDeadline)) return;
-      if (count == wanted || (EntryTable::flags(*word) & kWordCold)) return;
+      if (count == wanted || (moves_ && (EntryTable::flags(*word) & kWordCold))) return;
       (*batch)[count] = EntryTable::node(*word);
       __builtin_prefetch((*batch)[count++]);
     });
@@ -248,7 +248,7 @@ bool Evictor::sample_slot(SlotIndex index, int64_t now_ms, Search* search, Pool*
   while (search->goes_on() && search->left > 0) {
     if (!lock_soon(slot)) return false;
     const uint32_t keys = only_volatile() ? slot.deadline_count : slot.table.size();
-    if (keys == 0 || slot.table.size() == executor_.keyspace().cold_count(index)) {
+    if (keys == 0 || (moves_ && keys == executor_.keyspace().cold_count(index))) {
       search->left = 0;
     } else if (search->left == kPositions) {
       // Takes all keys of a small table once.
@@ -275,7 +275,9 @@ bool Evictor::sample(Pool* pool, int wanted, int64_t now_ms) {
   const bool volatile_only = only_volatile();
   // When memory is full, every command comes here, and a look at all slots takes long.
   if (slots.found_none() && count_keys(volatile_only) <= 0) return false;
-  const auto of = volatile_only ? SlotDraw::Of::kVolatile : SlotDraw::Of::kWarm;
+  const auto of = moves_          ? SlotDraw::Of::kWarm
+                  : volatile_only ? SlotDraw::Of::kVolatile
+                                  : SlotDraw::Of::kAll;
   const auto start = slots.draw(executor_.keyspace(), of, draw(), now_ms);
   if (!start) return false;
   Search search{.wanted = wanted};

@@ -24,8 +24,8 @@ uint32_t count_keys(Keyspace& keyspace, SlotIndex index, SlotDraw::Of of) {
 #endif
   const uint32_t all = slot.table.size();
   if (of == SlotDraw::Of::kAll) return all;
-  const uint32_t warm = all - std::min(all, keyspace.cold_count(index));
-  return of == SlotDraw::Of::kWarm ? warm : std::min(warm, slot.deadline_count);
+  if (of == SlotDraw::Of::kVolatile) return slot.deadline_count;
+  return all - std::min(all, keyspace.cold_count(index));
 }
 
 }  // namespace

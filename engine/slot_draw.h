@@ -21,7 +21,7 @@ class SlotDraw {
   enum class Of : uint8_t {
     kAll,
     kWarm,      // Those with their values in memory.
-    kVolatile,  // Those of them with a deadline, or with fields that have one.
+    kVolatile,  // Those with a deadline, or with fields that have one.
   };
 
   // A slot that had such keys a moment ago; nothing when no slot has any. `random` is 64 fresh

@@ -54,6 +54,7 @@ def cases(long):
     yield "ends while others wait", durable_end.ends_while_others_wait
     yield "many wait for the disk", durable_end.waiting_blocks_nobody
     yield "eviction", durable_cold.eviction_takes_keys
+    yield "eviction of values on disk", durable_cold.eviction_takes_cold_keys
     yield "eviction while reading", durable_cold.eviction_while_reading
     yield "loss at everysec", durable_crash.everysec_loses_little
     yield "answers while reading", durable_restart.at_once_and_right

@@ -183,6 +183,28 @@ def eviction_takes_keys():
             require(len(found) > len(left) * 0.98, "%d of %d are back" % (len(found), len(left)))
 
 
+def eviction_takes_cold_keys():
+    """A policy that evicts, set while the node runs, also takes keys whose values are on disk."""
+    count = 12000
+    with Node(fsync="no", options=list(LIMIT)) as node:
+        with node.client() as client:
+            fill(client, count)
+            client.pipeline([("EXPIRE", "cold%d" % i, 100000) for i in range(0, count, 2)])
+            require(int(node.info()["storage_cold_keys"]) > 0, "nothing is on disk alone")
+            for policy, left in ("volatile-lru", count // 2), ("allkeys-lru", 0):
+                client.must("CONFIG", "SET", "maxmemory-policy", policy, "maxmemory", 1)
+                # Every command evicts a few.
+                node.await_true(
+                    "%d keys are left" % left,
+                    lambda left=left: client.pipeline([("DBSIZE",)] * 200)[-1] == left,
+                )
+        node.shut_down()
+        node.start()
+        node.await_read()
+        with node.client() as client:
+            same(client.must("DBSIZE"), 0)
+
+
 def eviction_while_reading():
     """A policy that evicts, set for more data than memory: it is not all read back first."""
     count = 40000
