@@ -251,6 +251,8 @@ void Lane::handle_note(Now now, const Note& note) {
     gateways_.set_view(view_);
     for (auto& [node, sender] : streams_.all()) {
       if (view_->nodes[node].is_awaited && !before->nodes[node].is_awaited) sender.begin_anew();
+      // These writes would be dropped when the node returns.
+      if (view_->nodes[node].is_given_up && sender.log_bytes() != 0) sender.begin_anew();
     }
     // Nothing more is accepted from a process that has a successor.
     std::vector<LinkId> outdated;

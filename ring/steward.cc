@@ -334,6 +334,7 @@ void Steward::make_view() {
     seen.cannot_reach = reach_by_us_[node] < looked_us_;
     seen.lacks_dcs = lacks_dcs_[node];
     seen.is_awaited = is_awaited(node);
+    seen.is_given_up = absence_.is_given_up(node);
     if (node != self_) seen.clock_offset_ms = detector_.clock_offset_ms(node);
     seen.complete = node == self_ ? completeness_.complete() : completes_[node];
     view->nodes.push_back(seen);

@@ -46,6 +46,7 @@ struct View {
     // Tombstones are kept until this node knows them. False for nodes of a data center that
     // has not started yet, and for nodes that were given up (absence.h).
     bool is_awaited = true;
+    bool is_given_up = false;
 
     [[nodiscard]] ProcessId process() const { return {incarnation, draw}; }
     // It is up, and neither new nor about to end.

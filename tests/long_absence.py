@@ -17,6 +17,14 @@ class AbsenceTest(unittest.TestCase):
     def tombstones(self, ring, node):
         return int(ring.ring_info(node)["ring_tombstones"])
 
+    def assert_given_up(self, ring, observer, node):
+        self.assertIn(b"given up", ring.status_line(observer, node))
+        self.assertRegex(ring.log(observer), "a node is given up.*:%d" % node.peer)
+        with ring.client(observer) as client:
+            client.must("SET", "new", "v")
+            nothing = b":%d writes 0 bytes 0 slots 16384 " % node.peer
+            ring.await_true("no writes are kept", lambda: nothing in client.must("RING", "HINTS"))
+
     def test_who_was_stopped_for_long_brings_nothing_back(self):
         with Ring(options=["--ring-hint-window=3"]) as ring:
             first, second, stopped = ring.nodes
@@ -32,7 +40,7 @@ class AbsenceTest(unittest.TestCase):
                 self.assertGreaterEqual(self.tombstones(ring, first), len(KEYS))
                 for node in first, second:
                     ring.await_true("it is forgotten", lambda: self.tombstones(ring, node) == 0)
-                self.assertIn(b"given up", ring.status_line(first, stopped))
+                self.assert_given_up(ring, first, stopped)
                 ring.resume(stopped)
                 ring.await_true(
                     "it has dropped what it had",
@@ -60,11 +68,12 @@ class AbsenceTest(unittest.TestCase):
                 client.pipeline([("DEL", key) for key in KEYS[1:]])
                 self.assertIn(b"forget", client.must("RING", "FORGET", address))
                 ring.await_true("it is forgotten", lambda: self.tombstones(ring, left) == 0)
+                self.assert_given_up(ring, left, dead)
                 ring.start(dead)
                 ring.await_normal(ring.nodes)
             ring.assert_equal(KEYS[:20])
             with ring.client(dead) as client:
-                self.assertEqual(client.must("DBSIZE"), 1)
+                self.assertEqual(client.must("DBSIZE"), 2)
 
 
 if __name__ == "__main__":

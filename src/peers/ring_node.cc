@@ -163,6 +163,11 @@ void RingNode::note_changes(const SharedView& changed) {
           {{"node", name_of(topology().node(node), address)},
            {"listen", server_.config().peer.listen.get()}});
     }
+    if (now.nodes[node].is_given_up && !before->nodes[node].is_given_up) {
+      server_.log().write(LogLevel::kWarning,
+                          "a node is given up: it will copy all data if it comes back",
+                          {{"node", name_of(topology().node(node), address)}});
+    }
     NodeState old_state = before->nodes[node].state;
     NodeState state = now.nodes[node].state;
     if (state == old_state) continue;
@@ -318,7 +323,9 @@ LaneFigures RingNode::figures() const {
     for (size_t i = 0; i < each.peers.size(); ++i) {
       sum.peers[i].unacked_frames += each.peers[i].unacked_frames;
       sum.peers[i].unacked_bytes += each.peers[i].unacked_bytes;
-      sum.peers[i].dirty_slots += each.peers[i].dirty_slots;
+      // A slot may be dirty in several lanes.
+      sum.peers[i].dirty_slots =
+          std::min<size_t>(sum.peers[i].dirty_slots + each.peers[i].dirty_slots, kSlotCount);
       bool is_least = lane == lanes_.front() || each.peers[i].applied < sum.peers[i].applied;
       if (is_least) sum.peers[i].applied = each.peers[i].applied;
       bool is_there = i != self() && seen->nodes[i].state != NodeState::kDown;
@@ -366,8 +373,7 @@ std::vector<NodeStatus> RingNode::statuses() const {
     if (off_ms > FailureDetector::kOffsetWarnMs || off_ms < -FailureDetector::kOffsetWarnMs) {
       status.remarks.push_back("clock off by " + std::to_string(off_ms) + " ms");
     }
-    const bool was_there = seen->nodes[node].incarnation != 0;
-    if (was_there && !seen->nodes[node].is_awaited) status.remarks.emplace_back("given up");
+    if (seen->nodes[node].is_given_up) status.remarks.emplace_back("given up");
     if (seen->nodes[node].cannot_reach) status.remarks.emplace_back("does not reach this node");
     if (seen->nodes[node].lacks_dcs) {
       status.remarks.emplace_back("lacks a data center in its ring.seeds");
