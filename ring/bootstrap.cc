@@ -12,9 +12,15 @@ Bootstrap::Bootstrap(const Topology& topology, NodeIndex self) {
   for (NodeIndex node : own.sharers) {
     peers_[node].near = topology.node(node).dc_index == own.dc_index;
   }
+  if (!peers_.empty()) return;
+  for (NodeIndex node : topology.rack(own.rack_number).nodes) {
+    if (node != self) unheard_.insert(node);
+  }
 }
 
 void Bootstrap::heard(NodeIndex node, NodeState state, bool can_fill) {
+  if (state == NodeState::kLoading) unheard_.erase(node);
+  if (state > NodeState::kLoading) unheard_.clear();
   auto found = peers_.find(node);
   if (found == peers_.end()) return;
   Peer& peer = found->second;
@@ -89,7 +95,7 @@ void Bootstrap::handle_timeout(Now now) {
                                [](const auto& entry) { return entry.second.pulled; });
   bool all_settled = std::all_of(peers_.begin(), peers_.end(),
                                  [](const auto& entry) { return entry.second.settled; });
-  if (!all_settled && now.mono_us - started_us_ < kGraceUs) return;
+  if ((!all_settled || !unheard_.empty()) && now.mono_us - started_us_ < kGraceUs) return;
   if (needs_donor_ && !may_begin_again(now)) return;
   filled_ = true;
   needs_donor_ = false;

@@ -13,10 +13,14 @@
 // filling their memory too, begins to serve, at the latest kGraceUs after it started. If a donor
 // appears later, the node had only been cut off: it stops serving and pulls. What it wrote in the
 // meantime may exist nowhere else, so it is a donor to others all the same.
+//
+// In a ring of one rack there is nothing to pull, but the node's tokens may be wrong. So it waits
+// in the same way until a serving node accepts it, or all nodes do.
 #pragma once
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -74,6 +78,7 @@ class Bootstrap {
   [[nodiscard]] bool may_begin_again(Now now) const;
 
   std::map<NodeIndex, Peer> peers_;  // Those that share keys.
+  std::set<NodeIndex> unheard_;      // If none does: the nodes that are still waited for.
   bool filled_ = false;
   bool needs_donor_ = false;  // Since anew_us_.
   int64_t anew_us_ = 0;

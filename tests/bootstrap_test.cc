@@ -87,6 +87,34 @@ TEST_CASE("A node that is kept out waits until somebody who listens has the data
   CHECK(machine.is_filled());
 }
 
+TEST_CASE("A node of the only rack waits until it is accepted") {
+  Example example;
+  Topology rack;
+  REQUIRE(Topology::make({{"dc", "r1", {0}, "h", 1},
+                          {"dc", "r1", {1U << 30}, "h", 2},
+                          {"dc", "r1", {1U << 31}, "h", 3}},
+                         &rack)
+              .empty());
+  Bootstrap machine(rack, 0);
+  for (int i = 0; i < 6; ++i) {
+    machine.keep_out(example.now);
+    machine.heard(1, NodeState::kLoading);
+    example.pass(machine, Bootstrap::kGraceUs / 2);
+    CHECK(!machine.is_filled());
+  }
+  SUBCASE("by a node that serves") {
+    machine.heard(1, NodeState::kNormal);
+  }
+  SUBCASE("by all nodes") {
+    machine.heard(2, NodeState::kLoading);
+  }
+  SUBCASE("or no longer refused") {
+    example.pass(machine, Bootstrap::kGraceUs);
+  }
+  example.pass(machine, 1);
+  CHECK(machine.is_filled());
+}
+
 }  // namespace
 TEST_CASE("A node that began alone is a donor to others while it fills its memory again") {
   Example example;
