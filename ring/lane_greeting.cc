@@ -18,6 +18,8 @@ namespace dyno {
 namespace {
 
 constexpr uint16_t kLanesMax = 1024;
+// Part of the protocol.
+constexpr std::string_view kOtherTopology = "another topology";
 
 // `from` is the host at the other end. Returns what is wrong with the claim; empty: nothing.
 std::string read_claim(const Hello& hello, std::string_view from, PlaceClaim* claim) {
@@ -133,8 +135,9 @@ std::string Lane::check_list(const Hello& hello, NodeIndex* node) const {
   if (!read_extension(hello.extensions, kShorterListsTag, &shorter)) return "broken lists of nodes";
   const bool is_longer = has(shorter.topologies, topology_.fingerprint());
   if (!is_longer && !has(topology_.fingerprints(), hello.topology)) {
-    return "another topology: data centers, racks and tokens must be the same in all lists of "
-           "nodes, but for data centers that were added behind all others";
+    return std::string(kOtherTopology) +
+           ": data centers, racks and tokens must be the same in all lists of nodes, but for data "
+           "centers that were added behind all others";
   }
   *node = topology_.find(hello.dc, hello.rack, hello.tokens);
   if (*node == kNoNode) {
@@ -166,7 +169,10 @@ bool Lane::handle_welcome(Now now, NodeIndex node, OwnLink& link, const PeerMess
     HasData there;
     bool good = read_body(message.body, &refusal) &&
                 read_extension(refusal.extensions, kHasDataTag, &there);
-    if (steward_ != nullptr) steward_->turned_away(now, there.has_data);
+    if (steward_ != nullptr) {
+      steward_->turned_away(now, there.has_data);
+      steward_->set_contradicts(node, there.has_data && refusal.reason.starts_with(kOtherTopology));
+    }
     if (good && refusal.reason == kHasSuccessor) outbox_.notes.push_back(Superseded{node, true});
     if (good && refusal.reason.starts_with(kIsTaken)) {
       outbox_.notes.push_back(Superseded{node, false});

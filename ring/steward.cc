@@ -27,7 +27,8 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
       watermarks_(options.lanes),
       book_(topology, self, {incarnation, options.claim.draw}, options.claim),
       told_(topology.nodes().size()),
-      reach_by_us_(topology.nodes().size(), kNever) {
+      reach_by_us_(topology.nodes().size(), kNever),
+      contradicts_(topology.nodes().size()) {
   processes_[self] = {incarnation, options.claim.draw};
   make_view();
 }
@@ -40,6 +41,7 @@ void Steward::begin(Stamp known, Stamp horizon) {
 
 void Steward::link_up(Now now, NodeIndex node, uint64_t features) {
   ++links_;
+  contradicts_[node] = false;
   if ((features & kTellsAddresses) != 0) reach_by_us_[node] = now.mono_us + kReachUs;
   detector_.link_up(now, node);
   anti_entropy_.allow(node, may_pull_from(node));
@@ -57,6 +59,7 @@ void Steward::link_down(Now now, NodeIndex node) {
 
 void Steward::dial_failed(NodeIndex node) {
   bootstrap_.unreachable(node);
+  contradicts_[node] = false;
 }
 
 void Steward::handle_note(const Note& note) {
@@ -147,6 +150,7 @@ void Steward::handle_timeout(Now now) {
     looked_us_ = now.mono_us;
     look_at_absent(now);
     look_at_place(now);
+    look_at_list(now);
     look_at_peers(now);
     if (drop_if_stale(now)) bootstrap_.handle_timeout(now);
     publish();
@@ -176,6 +180,23 @@ void Steward::look_at_place(Now now) {
   if (refused_since_us_ < 0) return;
   bootstrap_.postpone(now);
   if (refused_last_us_ - refused_since_us_ > kRefusedUs) is_superseded_ = true;
+}
+
+// An operator who overlooks that this node stays kLoading would restart the next one with the same
+// list, until no node has the data. So the process gives up, unless the mistake may well be that of
+// the others: it has joined a ring, or more nodes have its list than contradict it.
+void Steward::look_at_list(Now now) {
+  if (has_joined_) return;
+  has_joined_ = bootstrap_.is_filled();
+  for (NodeIndex node = 0; node < contradicts_.size(); ++node) {
+    has_joined_ |= node != self_ && detector_.state_of(node) > NodeState::kLoading;
+  }
+  if (has_joined_ || std::count(contradicts_.begin(), contradicts_.end(), true) <= links_) {
+    outvoted_since_us_ = kNever;
+    return;
+  }
+  outvoted_since_us_ = std::min(outvoted_since_us_, now.mono_us);
+  has_wrong_list_ |= now.mono_us - outvoted_since_us_ >= kOutvotedUs;
 }
 
 void Steward::look_at_peers(Now now) {
@@ -344,6 +365,7 @@ void Steward::make_view() {
   view->known = known_;
   view->addresses = book_.shared();
   view->is_superseded = is_superseded_;
+  view->has_wrong_list = has_wrong_list_;
   view_ = std::move(view);
   outbox_.notes.emplace_back(ViewChanged{view_});
 }

@@ -41,6 +41,8 @@ class Steward {
   static constexpr int64_t kRefusedUs = 10'000 * kMicrosPerMs;
   // How long a node may take to reach this one, once this one has reached it.
   static constexpr int64_t kReachUs = 5000 * kMicrosPerMs;
+  // How long a new process looks for nodes that accept its list, once others have refused it.
+  static constexpr int64_t kOutvotedUs = 3000 * kMicrosPerMs;
 
   Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
           const StewardOptions& options, Store& store, Leases& leases);
@@ -60,6 +62,8 @@ class Steward {
     turned_away_us_ = now.mono_us;
     if (has_data) kept_out_us_ = now.mono_us;
   }
+  // Whether the peer serves with a list of nodes that contradicts this one's, as of the last dial.
+  void set_contradicts(NodeIndex node, bool contradicts) { contradicts_[node] = contradicts; }
   // The peer has opened a new link to this node.
   void greeted(NodeIndex node) { told_[node] = 0; }
   // Messages of the kinds that the steward handles. kBroken: the body is invalid.
@@ -108,6 +112,7 @@ class Steward {
                         std::string* out);
   void tell_addresses(NodeIndex to, std::string* out);
   void look_at_place(Now now);
+  void look_at_list(Now now);
   [[nodiscard]] NodeState state_of(NodeIndex node) const;
   [[nodiscard]] bool may_pull_from(NodeIndex node) const;
   void tell_own(Heartbeat* heartbeat) const;
@@ -168,6 +173,10 @@ class Steward {
   // When a peer last refused this node, and when one that has data did; kNever: never.
   int64_t turned_away_us_ = kNever;
   int64_t kept_out_us_ = kNever;
+  std::vector<bool> contradicts_;  // By node.
+  int64_t outvoted_since_us_ = kNever;
+  bool has_joined_ = false;  // It has served, or a serving node has accepted it.
+  bool has_wrong_list_ = false;
 };
 
 }  // namespace dyno

@@ -71,6 +71,8 @@ struct View {
   SharedAddresses addresses;
   // Another process has taken this one's place, for good.
   bool is_superseded = false;
+  // This process has never served, and cannot with its list of nodes: it should end.
+  bool has_wrong_list = false;
 };
 using SharedView = std::shared_ptr<const View>;
 

@@ -244,8 +244,8 @@ void Server::start_spill(ValueStore& values) {
   for (auto& thread : threads_) thread->join_spill(*spill_);
 }
 
-void Server::fail(std::string_view why) {
-  exit_code_.store(1);
+void Server::fail(std::string_view why, int exit_code) {
+  exit_code_.store(exit_code);
   log_.write(LogLevel::kWarning, "the node cannot go on", {{"reason", std::string(why)}});
   shut_down();
 }

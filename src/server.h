@@ -81,8 +81,8 @@ class Server : public CommandObserver {
   [[nodiscard]] int run();
   // Any thread: makes run() return.
   void shut_down();
-  // Any thread: logs `why` and makes run() return 1.
-  void fail(std::string_view why);
+  // Any thread: logs `why` and makes run() return `exit_code`.
+  void fail(std::string_view why, int exit_code = 1);
   // Any thread: set when run() is about to return, so that threads that wait for others give up.
   [[nodiscard]] const std::atomic<bool>& stopping() const { return stopping_; }
 

@@ -114,6 +114,33 @@ class GrowTest(unittest.TestCase):
                 with ring.client(node) as client:
                     self.assertEqual(client.must("GET", "kept"), b"1")
 
+    def assert_ends(self, ring, node):
+        ring.start(node)
+        self.assertEqual(node.process.wait(PATIENCE), 2)
+        self.assertIn("restart no other node", ring.log(node))
+
+    def test_a_node_that_lists_another_rack_ends(self):
+        with GrowingRing(racks=2) as ring:
+            other, node = ring.nodes
+            with ring.client(other) as client:
+                client.must("SET", "kept", 1)
+            ring.kill(node)
+            ring.listed.append(Node("dc0", "rack2", 0))
+            self.assert_ends(ring, node)
+            ring.listed.pop()
+            ring.start_anew(node)
+            with ring.client(node) as client:
+                self.assertEqual(client.must("GET", "kept"), b"1")
+
+    def test_a_node_of_the_only_rack_with_a_wrong_token_ends(self):
+        with GrowingRing(racks=1, nodes=2) as ring:
+            node = ring.listed.pop()
+            ring.kill(node)
+            node.token += 1
+            self.assert_ends(ring, node)
+            node.token -= 1
+            ring.start_anew(node)
+
     def has_all(self, ring, nodes):
         for node in nodes:
             with ring.client(node) as client:

@@ -183,6 +183,13 @@ void RingNode::note_changes(const SharedView& changed) {
                         "another process has the place of this node; this one serves no more: end "
                         "it");
   }
+  if (now.has_wrong_list && !before->has_wrong_list) {
+    server_.fail(
+        "the nodes that have the data list other racks or tokens. Correct ring.seeds, ring.dc, "
+        "ring.rack or ring.tokens, and restart no other node with this list: data would be lost. "
+        "A ring grows only by whole data centers",
+        kExitBadConfig);
+  }
   if (redraws) draw_cluster_map(now);
   // The steward's own view may be newer: several notes may arrive at once, and each must be
   // compared with the one before it.
