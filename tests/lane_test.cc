@@ -277,6 +277,35 @@ TEST_CASE("a node that all refuse does not begin without the data that they have
   CHECK(steward.own_state() == NodeState::kNormal);
 }
 
+TEST_CASE("a node whose list is contradicted gives up, unless the others may be wrong") {
+  SmallRing ring;
+  Leases leases(ring.topology, 0, 0);
+  Steward steward(ring.topology, 0, 1, StewardOptions{}, *ring.stores[0], leases);
+  Now now{0, 0};
+  const auto pass = [&](bool is_refused) {
+    for (int i = 0; i < 8; ++i, now.mono_us += Steward::kOutvotedUs / 4) {
+      if (is_refused) steward.turned_away(now, /*has_data=*/true);
+      steward.handle_timeout(now);
+    }
+  };
+  bool gives_up = false;
+  SUBCASE("it is new") {
+    gives_up = true;
+  }
+  SUBCASE("it has served") {
+    pass(false);
+  }
+  SUBCASE("more nodes have its list") {
+    steward.link_up(now, 2, 0);
+  }
+  steward.set_contradicts(1, true);
+  SUBCASE("the other one has ended") {
+    steward.dial_failed(1);
+  }
+  pass(true);
+  CHECK(steward.view()->has_wrong_list == gives_up);
+}
+
 TEST_CASE("nodes that all who serve refuse do not begin empty beside each other") {
   SmallRing ring;
   std::vector<NodeSpec> specs;
