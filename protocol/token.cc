@@ -27,7 +27,7 @@ Token token_in_redis_cluster(std::string_view tag) {
   for (char c : tag) {
     crc = (crc << 8 & 0xffff) ^ kCrc16OfByte[crc >> 8 ^ static_cast<unsigned char>(c)];
   }
-  return crc % kSlotCount << (32 - kSlotBits);
+  return first_token_of(crc % kSlotCount);
 }
 
 uint64_t xxh3(std::string_view bytes, uint64_t seed) {

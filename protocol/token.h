@@ -22,6 +22,8 @@ inline constexpr uint32_t kSlotCount = 1u << kSlotBits;
 using Token = uint32_t;
 using SlotIndex = uint16_t;
 
+inline constexpr Token kTokensPerSlot = Token{1} << (32 - kSlotBits);
+
 enum class TokenHash : uint8_t { kXxh3 = 0, kCrc16 = 1 };  // Sent in Hello.
 
 // How a ring hashes its keys.
@@ -42,7 +44,13 @@ struct HashRule {
 [[nodiscard]] Token token_of(std::string_view key, const HashRule& rule);
 
 [[nodiscard]] constexpr SlotIndex slot_of(Token token) {
-  return static_cast<SlotIndex>(token >> (32 - kSlotBits));
+  return static_cast<SlotIndex>(token / kTokensPerSlot);
+}
+[[nodiscard]] constexpr Token first_token_of(uint32_t slot) {
+  return slot * kTokensPerSlot;
+}
+[[nodiscard]] constexpr Token last_token_of(uint32_t slot) {
+  return first_token_of(slot) + (kTokensPerSlot - 1);
 }
 
 // Computed once for each key of a command.

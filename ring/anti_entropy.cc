@@ -133,7 +133,6 @@ bool AntiEntropy::begins_at_end(NodeIndex node) const {
 }
 
 std::deque<AntiEntropy::Piece> AntiEntropy::pieces_of(NodeIndex node, const SlotSet* slots) const {
-  constexpr uint32_t kSlotShift = 32 - kSlotBits;
   std::deque<Piece> pieces;
   for (const TokenRange& range : topology_.shared_ranges(self_, node)) {
     std::vector<SlotIndex> chosen;
@@ -142,9 +141,8 @@ std::deque<AntiEntropy::Piece> AntiEntropy::pieces_of(NodeIndex node, const Slot
       if (slots == nullptr || slots->contains(index)) chosen.push_back(index);
       if (chosen.size() < kChunkSlots && slot < slot_of(range.last)) continue;
       if (chosen.empty()) continue;
-      Token first = std::max(range.first, Token{chosen.front()} << kSlotShift);
-      Token last =
-          std::min(range.last, (Token{chosen.back()} << kSlotShift) + ((1u << kSlotShift) - 1));
+      Token first = std::max(range.first, first_token_of(chosen.front()));
+      Token last = std::min(range.last, last_token_of(chosen.back()));
       pieces.push_back({{first, last}, std::exchange(chosen, {})});
     }
   }

@@ -259,8 +259,8 @@ void Topology::build_ring(const Rack& rack) {
             [](const Ring::Point& a, const Ring::Point& b) { return a.token < b.token; });
   ring.by_slot.resize(kSlotCount);
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
-    Token first = slot << (32 - kSlotBits);
-    Token last = first + ((1u << (32 - kSlotBits)) - 1);
+    Token first = first_token_of(slot);
+    Token last = last_token_of(slot);
     NodeIndex owner = owner_in_split_slot(ring, first);
     auto point =
         std::upper_bound(ring.points.begin(), ring.points.end(), first,

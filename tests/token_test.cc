@@ -71,7 +71,7 @@ TEST_CASE("with CRC16 a key has the slot that it has in a Redis Cluster") {
     const KeyHash hash = hash_key(key, rule);
     CHECK(hash.token == token_of(key, rule));
     // A slot is never divided among nodes.
-    CHECK(hash.token % (1U << (32 - kSlotBits)) == 0);
+    CHECK(hash.token == first_token_of(hash.slot()));
     CHECK(hash.inner == hash_key(key, 7).inner);
   }
 }

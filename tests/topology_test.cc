@@ -65,8 +65,8 @@ TEST_CASE("slots with the same owners in every rack have one number") {
       bool is_same = true;
       for (const Topology::Rack& rack : topology.racks()) {
         is_split |= !topology.is_whole(rack.number, static_cast<SlotIndex>(slot));
-        is_same &= topology.owner(rack.number, slot << (32 - kSlotBits)) ==
-                   topology.owner(rack.number, other << (32 - kSlotBits));
+        is_same &= topology.owner(rack.number, first_token_of(slot)) ==
+                   topology.owner(rack.number, first_token_of(other));
       }
       const uint16_t number = topology.owner_set(static_cast<SlotIndex>(slot));
       CHECK((number == 0) == is_split);

@@ -65,11 +65,10 @@ std::string check_place(const NodeSpec& spec, const NodeSpec& self) {
 // Tokens are not numbers of nodes. A node that owned next to nothing would look in vain for a key
 // of its own.
 std::string check_shares(const Topology& topology) {
-  constexpr Token kTokensMin = Token{1} << (32 - kSlotBits);
   for (const Topology::Node& node : topology.nodes()) {
     const bool has_share = std::any_of(
         node.ranges.begin(), node.ranges.end(),
-        [](const TokenRange& range) { return range.last - range.first >= kTokensMin - 1; });
+        [](const TokenRange& range) { return range.last - range.first >= kTokensPerSlot - 1; });
     if (has_share || node.ranges.empty()) continue;
     return "ring.seeds: " + node.address.text() + " owns next to no keys: expected tokens that " +
            "divide 0 to 4294967295 evenly, such as 0 and 2147483648 for a rack of two nodes";

@@ -46,7 +46,7 @@ ClusterMap ClusterMap::of_ring(const Topology& topology, const Identity& identit
   }
   for (uint32_t i = 0; i < kSlotCount; ++i) {
     const auto slot = static_cast<SlotIndex>(i);
-    const Token token = i << (32 - kSlotBits);
+    const Token token = first_token_of(slot);
     RackSet healthy;
     for (RackNumber rack : topology.dcs()[dc].racks) {
       if (map.nodes[places[topology.owner(rack, token)]].is_up) healthy.insert(rack);

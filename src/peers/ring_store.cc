@@ -55,9 +55,7 @@ bool is_within(Token token, TokenRange range) {
 }
 
 bool covers(TokenRange range, SlotIndex slot) {
-  constexpr int kShift = 32 - kSlotBits;
-  Token first = Token{slot} << kShift;
-  return range.first <= first && range.last >= (first | ((Token{1} << kShift) - 1));
+  return range.first <= first_token_of(slot) && range.last >= last_token_of(slot);
 }
 
 // If a fact's stamp is also an identity or a condition, another stamp would change its meaning.

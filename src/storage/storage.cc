@@ -240,7 +240,7 @@ std::string Storage::look_for_strangers() const {
   uint64_t count = 0;
   for (uint32_t index = 0; index < kSlotCount; ++index) {
     const auto slot = static_cast<SlotIndex>(index);
-    const Token first = index << (32 - kSlotBits);
+    const Token first = first_token_of(slot);
     if (!topology.is_whole(rack, slot) || topology.owns(ring.self(), first)) continue;
     Slot& strange = server_.keyspace().slot(slot);
     const std::lock_guard lock(strange.lock);
