@@ -6,7 +6,7 @@ import threading
 import time
 
 from resp_client import Error, encode
-from tally import PATIENCE, require
+from tally import require, until
 
 KEYS = ["key%d" % i for i in range(40)]
 
@@ -102,16 +102,16 @@ def stay_current(reading, writing, judging, seconds=3):
 
 
 def await_current(reading, client):
-    deadline = time.monotonic() + PATIENCE
-    while True:
-        stale = []
+    stale = []
+
+    def are_current():
+        stale.clear()
         for cache in reading:
             cache.client.must("PING")
             cache.hear()
             # Deadlines of the last writes pass meanwhile.
             values = {key: client.must("GET", key) for key in cache.copies}
-            stale += [(k, v, values[k]) for k, v in cache.copies.items() if v != values[k]]
-        if not stale:
-            return
-        require(time.monotonic() < deadline, "outdated copies: %.300r" % stale)
-        time.sleep(0.02)
+            stale.extend((k, v, values[k]) for k, v in cache.copies.items() if v != values[k])
+        return not stale
+
+    until(are_current, ["no outdated copies", stale])

@@ -145,5 +145,5 @@ def until(judge, what, seconds=PATIENCE):
     """Wait for a condition; `what` says in a failure what was awaited."""
     deadline = time.monotonic() + seconds
     while not judge():
-        require(time.monotonic() < deadline, "not in time: " + what)
+        require(time.monotonic() < deadline, "not in time: %s" % (what,))
         time.sleep(0.01)
