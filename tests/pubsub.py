@@ -271,6 +271,7 @@ class PubSubTest(unittest.TestCase):
             self.assertEqual(first.must("SPUBLISH", "shard", "x"), 1)  # Those of the node.
             for listener in listeners:
                 self.assertEqual(listener.read(), [b"smessage", b"shard", b"x"])
+            self.check_counts(ring, listeners)
             self.check_transactions(first, listeners)
             self.check_dead_node(ring, first, listeners)
 
@@ -282,6 +283,26 @@ class PubSubTest(unittest.TestCase):
             for message in (b"x", random.Random(1).randbytes(20 << 20), b"y" * 100000):
                 self.assertEqual(near.must("PUBLISH", "news", message), 0)
                 self.assertEqual(far.read(), [b"pmessage", b"n*", b"news", message])
+            far.must("SUBSCRIBE", "far")
+            ring.await_true("it counts", lambda: near.call("PUBSUB", "CHANNELS") == [b"far"])
+
+    def check_counts(self, ring, listeners):
+        """PUBSUB covers all nodes, except in a transaction."""
+        listeners[-1].must("SUBSCRIBE", "rare")
+        ring.await_normal(ring.nodes)
+        client = self.connect(ring, ring.nodes[0])
+        for words, expected in (
+            (["NUMSUB", "rare", "none", "news"], [b"rare", 1, b"none", 0, b"news", 4]),
+            (["NUMSUB"], []),
+            (["CHANNELS"], [b"news", b"rare"]),
+            (["CHANNELS", "r*"], [b"rare"]),
+            (["SHARDNUMSUB", "shard"], [b"shard", 4]),
+            (["SHARDCHANNELS"], [b"shard"]),
+        ):
+            self.assertEqual(client.pipeline([["PUBSUB"] + words, ["PING"]]), [expected, b"PONG"])
+        self.assertIn(b"wrong number", client.call("PUBSUB", "CHANNELS", "a", "b"))
+        replies = client.pipeline([["MULTI"], ["PUBSUB", "NUMSUB", "news"], ["EXEC"]])
+        self.assertEqual(replies[-1], [[b"news", 1]])
 
     def check_transactions(self, client, listeners):
         """They run at the owner of their keys, and publish from there."""
@@ -295,6 +316,7 @@ class PubSubTest(unittest.TestCase):
 
     def check_dead_node(self, ring, client, listeners):
         ring.kill(ring.nodes[-1])
+        self.assertEqual(client.must("PUBSUB", "NUMSUB", "news"), [b"news", len(listeners) - 1])
         for i in range(100):
             self.assertEqual(client.must("PUBLISH", "news", i), 1)
             for listener in listeners[:-1]:

@@ -66,6 +66,9 @@ class RedisClusterTest(unittest.TestCase):
             for node in ring.nodes:
                 self.assertAlmostEqual(shown[0].count(node.port), SLOTS / 6, delta=2)
             self.assert_adds_up(ring, ring.nodes, 1200)
+            with ring.client(ring.nodes[0]) as client, ring.client(ring.nodes[1]) as listener:
+                listener.must("SUBSCRIBE", "news")
+                self.assertEqual(client.must("PUBSUB", "NUMSUB", "news"), [b"news", 0])
             with ring.client(ring.nodes[0]) as client:
                 slot = client.must("CLUSTER", "KEYSLOT", "{user}:1")
                 self.assertEqual(slot, 5474)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The commands of publish and subscribe. On a ring a message reaches the subscribers of every node,
-// while counts and lists only cover the node that is asked.
+// The commands of publish and subscribe. On a ring a message reaches the subscribers of every node.
+// Counts and lists cover this node; src/peers/ring_gate_wide.cc joins those of all nodes.
 //
 // Confirmations are not replies but messages to the subscriber: CLIENT REPLY does not silence them.
 #include <optional>
@@ -149,14 +149,14 @@ const CommandSpec kRows[] = {
      "Sends a message to whoever listens to a shard channel; returns how many do on this node.",
      "shardchannel message", publish<kShard>},
     {"PUBSUB", -2, 0, {}, kGroup, "2.8.0", "Depends on the subcommand.",
-     "Tells who listens to what on this node.", "", nullptr},
+     "Tells who listens to what.", "", nullptr},
     {"PUBSUB|CHANNELS", -2, kAsks, {}, kGroup, "2.8.0", "O(N) with N the number of channels",
      "Lists the channels that somebody listens to.", "[pattern]", names<kChannel>},
     {"PUBSUB|NUMSUB", -2, kAsks, {}, kGroup, "2.8.0", kPerName,
      "Counts the listeners of channels, without those by patterns.", "[channel [channel ...]]",
      numbers<kChannel>},
     {"PUBSUB|NUMPAT", 2, kAsks, {}, kGroup, "2.8.0", "O(1)",
-     "Counts the patterns that somebody listens to.", "", pattern_count},
+     "Counts the patterns that somebody listens to on this node.", "", pattern_count},
     {"PUBSUB|SHARDCHANNELS", -2, kAsks, {}, kGroup, "7.0.0", "O(N) with N the number of channels",
      "Lists the shard channels that somebody listens to.", "[pattern]", names<kShard>},
     {"PUBSUB|SHARDNUMSUB", -2, kAsks, {}, kGroup, "7.0.0", kPerName,

@@ -96,6 +96,10 @@ RingGate::RingGate(RingNode& node, NetworkThread& thread, Lane& lane)
       {"SORT", Special::kSort},
       {"SORT_RO", Special::kSort},
       {"WAIT", Special::kWait},
+      {"PUBSUB|CHANNELS", Special::kChannels},
+      {"PUBSUB|SHARDCHANNELS", Special::kChannels},
+      {"PUBSUB|NUMSUB", Special::kSubscribers},
+      {"PUBSUB|SHARDNUMSUB", Special::kSubscribers},
   };
   for (const auto& [name, special] : kSpecials) {
     const CommandSpec* spec = commands.find_name(name);
@@ -194,6 +198,9 @@ RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
       return take_keyed(client, *spec, args, indexes, bytes, hash);
     case Special::kWait:
       return take_wait(client, args);
+    case Special::kChannels:
+    case Special::kSubscribers:
+      return take_pubsub(client, special, args);
     case Special::kSwap:
       return refuse(client, "ERR SWAPDB is not possible on a ring");
     default:

@@ -90,6 +90,8 @@ class RingGate {
     kSwap,
     kSort,
     kWait,
+    kChannels,
+    kSubscribers,
   };
   // Receives the reply of a request; empty: the reply goes to the client as it is.
   using Then = std::function<void(std::string)>;
@@ -190,10 +192,11 @@ class RingGate {
   [[nodiscard]] Take take_exec(Client& client);
   [[nodiscard]] Take take_watch(Client& client, Args args);
   [[nodiscard]] std::string exec_keys(const Client& client, Asked* asked, int* db) const;
-  // Commands over the whole rack: ring_gate_wide.cc.
+  // Commands over the whole rack or ring: ring_gate_wide.cc.
   [[nodiscard]] bool may_ask_all(Special special) const;
   [[nodiscard]] Take take_wide(Client& client, Special special, Args args);
   void ask_rack(Client& client, Special special, Args args);
+  [[nodiscard]] Take take_pubsub(Client& client, Special special, Args args);
   void scan(Client& client, Args args);
   [[nodiscard]] Asked asked_of(NodeIndex node, const Client& client, Args args, bool write) const;
   // WAIT: ring_gate_wait.cc.

@@ -41,7 +41,7 @@ std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) con
     Special special = special_of(*queued.spec);
     bool is_wide = special != Special::kNone && special != Special::kSort &&
                    special != Special::kForgetsWatches && special != Special::kExec &&
-                   special != Special::kWait;
+                   special != Special::kWait && queued.spec->group != CommandGroup::kPubSub;
     if (is_wide && (rack_.size() > 1 || special == Special::kSwap)) {
       return std::string(queued.spec->name) + " needs other nodes";
     }

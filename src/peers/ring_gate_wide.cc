@@ -3,11 +3,16 @@
 // Commands over the whole data set: every node of this rack is asked, since a rack holds
 // everything. All of them must answer: a part of the keys would be a silently wrong result.
 //
+// PUBSUB asks the whole ring, since subscribers may be anywhere. It leaves out nodes that are away:
+// messages do not reach their subscribers either.
+//
 //   cursor of SCAN := rank:16 cursor:48      rank of the node within its rack; its own cursor
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <utility>
 
+#include "engine/system_clock.h"
 #include "engine/types/scan_cursor.h"
 #include "protocol/number.h"
 #include "src/peers/request_text.h"
@@ -24,7 +29,7 @@ constexpr uint64_t kCursorMask = (uint64_t{1} << kCursorBits) - 1;
 constexpr std::string_view kNotUnderstood =
     "-ERR a node of the ring gave an answer that cannot be understood\r\n";
 
-enum class Joining : uint8_t { kSum, kConcatenate, kFirstFound, kAllOk };
+enum class Joining : uint8_t { kSum, kConcatenate, kFirstFound, kAllOk, kUnion, kSumByName };
 
 // Joins arrays into one. They may have millions of elements, so the elements are not parsed.
 std::string concatenated(const std::vector<std::string>& arrays) {
@@ -43,6 +48,37 @@ std::string concatenated(const std::vector<std::string>& arrays) {
   return out;
 }
 
+std::string united(const std::vector<std::string>& arrays) {
+  std::set<std::string_view> names;
+  for (const std::string& array : arrays) {
+    const auto elements = elements_of_reply(array);
+    if (!elements) return std::string(kNotUnderstood);
+    names.insert(elements->begin(), elements->end());
+  }
+  std::string out = "*" + std::to_string(names.size()) + "\r\n";
+  for (std::string_view name : names) out += name;
+  return out;
+}
+
+// All arrays have the same names in the same order, each followed by a number.
+std::string summed_by_name(const std::vector<std::string>& arrays) {
+  const auto first = elements_of_reply(arrays.front());
+  if (!first) return std::string(kNotUnderstood);
+  std::vector<uint64_t> sums(first->size() / 2);
+  for (const std::string& array : arrays) {
+    const auto elements = elements_of_reply(array);
+    if (!elements || elements->size() != 2 * sums.size()) return std::string(kNotUnderstood);
+    for (size_t i = 0; i < sums.size(); ++i) {
+      sums[i] += static_cast<uint64_t>(integer_of_reply((*elements)[2 * i + 1]).value_or(0));
+    }
+  }
+  std::string out = "*" + std::to_string(first->size()) + "\r\n";
+  for (size_t i = 0; i < sums.size(); ++i) {
+    out.append((*first)[2 * i]).append(":" + std::to_string(sums[i]) + "\r\n");
+  }
+  return out;
+}
+
 std::string joined(Joining joining, const std::vector<std::string>& replies) {
   for (const std::string& reply : replies) {
     if (is_error_reply(reply)) return reply;
@@ -55,6 +91,8 @@ std::string joined(Joining joining, const std::vector<std::string>& replies) {
     return replies.front();
   }
   if (joining == Joining::kConcatenate) return concatenated(replies);
+  if (joining == Joining::kUnion) return united(replies);
+  if (joining == Joining::kSumByName) return summed_by_name(replies);
   int64_t sum = 0;
   for (const std::string& reply : replies) sum += integer_of_reply(reply).value_or(0);
   return ":" + std::to_string(sum) + "\r\n";
@@ -140,6 +178,43 @@ void RingGate::ask_rack(Client& client, Special special, Args args) {
             if (--*missing == 0) settle(id, place, joined(joining, *replies));
           });
   }
+}
+
+RingGate::Take RingGate::take_pubsub(Client& client, Special special, Args args) {
+  // Clients of Redis Cluster ask each node, and add up the answers.
+  if (node_.server().config().ring.redis_cluster) return Take::kHere;
+  const SharedView view = node_.view();
+  std::vector<NodeIndex> others;
+  for (NodeIndex node = 0; node < view->nodes.size(); ++node) {
+    if (node != node_.self() && view->nodes[node].may_read()) others.push_back(node);
+  }
+  if (others.empty()) return Take::kHere;
+  // Not through the lane, which would refuse it while this node serves no reads.
+  ByteBuffer own;
+  Reply own_reply(&own, client.protocol);
+  node_.server().executor().run(client, args, own_reply, unix_time_ms());
+  Place place = add_place(client, false, {});
+  if (is_error_reply(own.view())) {
+    settle(client.id, place, std::string(own.view()), /*is_counted=*/true);
+    return Take::kTaken;
+  }
+  const Joining joining = special == Special::kChannels ? Joining::kUnion : Joining::kSumByName;
+  auto replies = std::make_shared<std::vector<std::string>>(1, std::string(own.view()));
+  auto missing = std::make_shared<size_t>(others.size());
+  for (NodeIndex node : others) {
+    Asked asked = asked_of(node, client, args, false);
+    asked.has_deadline = true;
+    begin(client.id, place, std::move(asked),
+          [this, replies, missing, node, place, joining, id = client.id](std::string reply) {
+            // A link breaks before the view shows it. A node that is merely busy is not left out.
+            const bool is_away = reply.starts_with("-CLUSTERDOWN") ||
+                                 reply.starts_with("-LOADING") ||
+                                 !node_.view()->nodes[node].may_read();
+            if (!is_away || !is_error_reply(reply)) replies->push_back(std::move(reply));
+            if (--*missing == 0) settle(id, place, joined(joining, *replies));
+          });
+  }
+  return Take::kTaken;
 }
 
 void RingGate::scan(Client& client, Args args) {
