@@ -99,7 +99,7 @@ TEST_CASE_FIXTURE(Bits, "BITCOUNT of arguments that make no sense") {
   CHECK(run("BITCOUNT k 0") == kSyntaxError);
   CHECK(run("BITCOUNT k 0 1 BIT x") == kSyntaxError);
   CHECK(run("BITCOUNT k 0 1 NIBBLE") == kSyntaxError);
-  CHECK(run("BITCOUNT missing 0 1 NIBBLE") == kSyntaxError);
+  CHECK(run("BITCOUNT missing 0 1 NIBBLE") == ":0\r\n");
   CHECK(run("BITCOUNT k a 1") == kIntegerError);
   CHECK(run("BITCOUNT k 0 b NIBBLE") == kIntegerError);
 }

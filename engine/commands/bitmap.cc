@@ -186,6 +186,9 @@ void getbit(Context& c) {
 // --- Ranges -------------------------------------------------------------------------------------
 
 void bitcount(Context& c) {
+  Key key(c, c.args[1], Key::Use::kRead);
+  if (!key.allows(Type::kString)) return;
+  if (!key.exists()) return c.reply.integer(0);
   if (c.args.size() == 3 || c.args.size() > 5) return c.error(errors::kSyntax);
   int64_t start = 0;
   int64_t end = -1;
@@ -198,8 +201,6 @@ void bitcount(Context& c) {
     end = *last;
     if (c.args.size() == 5 && !read_range_unit(c, c.args[4], &in_bits)) return;
   }
-  Key key(c, c.args[1], Key::Use::kRead);
-  if (!key.allows(Type::kString)) return;
   String::Buffer buffer;
   std::string_view text = String(key).view(&buffer);
   // If both are negative and in the wrong order, the range is empty; clamping would hide that.
@@ -212,6 +213,9 @@ void bitpos(Context& c) {
   auto bit = parse_int64(c.args[2]);
   if (!bit) return c.error(errors::kNotInteger);
   if (*bit != 0 && *bit != 1) return c.error("ERR The bit argument must be 1 or 0.");
+  Key key(c, c.args[1], Key::Use::kRead);
+  if (!key.allows(Type::kString)) return;
+  if (!key.exists()) return c.reply.integer(*bit == 1 ? -1 : 0);
   if (c.args.size() > 6) return c.error(errors::kSyntax);
   int64_t start = 0;
   int64_t end = -1;
@@ -228,9 +232,6 @@ void bitpos(Context& c) {
     if (!last) return c.error(errors::kNotInteger);
     end = *last;
   }
-  Key key(c, c.args[1], Key::Use::kRead);
-  if (!key.allows(Type::kString)) return;
-  if (!key.exists()) return c.reply.integer(*bit == 1 ? -1 : 0);
   String::Buffer buffer;
   std::string_view text = String(key).view(&buffer);
   BitRange range = resolve_range(start, end, in_bits, text.size());
