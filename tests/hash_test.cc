@@ -295,12 +295,12 @@ TEST_CASE_FIXTURE(Hashes, "deadlines of fields: errors") {
       "-ERR The `numfields` parameter must match the number of arguments\r\n";
   CHECK(run("HEXPIRE h x FIELDS 1 a") == kIntegerError);
   CHECK(run("HEXPIRE h -1 FIELDS 1 a") == "-ERR invalid expire time, must be >= 0\r\n");
-  CHECK(run("HEXPIRE h 281474976711 FIELDS 1 a") ==
+  CHECK(run("HEXPIRE h 70368744178 FIELDS 1 a") ==
         "-ERR invalid expire time in 'hexpire' command\r\n");
-  CHECK(run("HPEXPIRE h 281474976710654 FIELDS 1 a") ==
+  CHECK(run("HPEXPIRE h 70368744177663 FIELDS 1 a") ==
         "-ERR invalid expire time in 'hpexpire' command\r\n");
-  CHECK(run("HPEXPIREAT h 281474976710654 FIELDS 1 a") == "*1\r\n:1\r\n");
-  CHECK(run("HPEXPIREAT h 281474976710655 FIELDS 1 a") ==
+  CHECK(run("HPEXPIREAT h 70368744177663 FIELDS 1 a") == "*1\r\n:1\r\n");
+  CHECK(run("HPEXPIREAT h 70368744177664 FIELDS 1 a") ==
         "-ERR invalid expire time in 'hpexpireat' command\r\n");
   CHECK(run("HEXPIREAT h 9223372036854775807 FIELDS 1 a") ==
         "-ERR invalid expire time in 'hexpireat' command\r\n");

@@ -131,6 +131,13 @@ class NotificationsTest(unittest.TestCase):
         for event in ("hset", "hexpire", "hexpired", "del"):
             self.assertEqual(listener.next(), "__keyevent@0__:%s h" % event)
 
+    def test_a_deadline_in_the_past_removes_a_field(self):
+        listener = Listener(self, self.start(notify_keyspace_events="EA"))
+        listener.client.must("HSET", "h", "field", "x")
+        listener.client.must("HEXPIRE", "h", 0, "FIELDS", 1, "field")
+        for event in ("hset", "hdel", "del"):
+            self.assertEqual(listener.next(), "__keyevent@0__:%s h" % event)
+
     def test_evicted(self):
         server = self.start(
             notify_keyspace_events="Ee",

@@ -6,6 +6,7 @@
 
 #include "engine/command.h"
 #include "engine/errors.h"
+#include "engine/key_events.h"
 #include "engine/types/hash.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
@@ -13,8 +14,9 @@
 namespace dyno {
 namespace {
 
-// Deadlines have 48 bits.
-constexpr int64_t kDeadlineMsMax = 0xffff'ffff'fffe;
+// Redis accepts deadlines of 46 bits.
+constexpr int64_t kDeadlineMsMax = (int64_t{1} << 46) - 1;
+constexpr KeyEvent kRemoved{"hdel", kHashEvent, KeyEvent::Gone::kAlsoDel};
 
 // Replies for one field.
 constexpr int64_t kNoField = -2;
@@ -134,7 +136,7 @@ void expire(Context& context, const TimeForm& form) {
     any_done |= code > kConditionNotMet;
     context.reply.integer(code);
   }
-  if (any_done) key.changed();
+  if (any_done) deadline_ms <= context.now_ms ? key.changed(kRemoved) : key.changed();
 }
 
 void hexpire(Context& context) {
