@@ -361,10 +361,15 @@ class AclTest(unittest.TestCase):
         redis.start()
         self.addCleanup(redis.stop)
         wanted = told(self.client(redis))
-        # Redis 7.2 corrected these.
-        wanted[b"msetnx"][1] = []
-        for name in (b"scan", b"randomkey"):
-            wanted[name][1] = sorted({*wanted[name][1], b"response_policy:special"})
+        if redis.version() < (7, 2):  # Which corrected these.
+            wanted[b"msetnx"][1] = []
+            for name in (b"scan", b"randomkey"):
+                wanted[name][1] = sorted({*wanted[name][1], b"response_policy:special"})
+            for name in (b"acl|deluser", b"acl|save", b"acl|setuser", b"client|setname",
+                         b"config|resetstat", b"config|rewrite"):
+                wanted[name][1] = wanted[b"config|set"][1]
+            wanted[b"latency|reset"][1] = [b"request_policy:all_nodes", b"response_policy:agg_sum"]
+            wanted[b"waitaof"] = wanted[b"wait"]
         for name, own in told(self.client(self.serve())).items():
             # Containers say nothing of their own, and are never asked about.
             if name in wanted and name not in (b"object", b"pubsub", b"script", b"module"):

@@ -151,6 +151,12 @@ class ServerProcess:
     def client(self, resp=2, timeout=PATIENCE):
         return resp_client.Client(self.port, resp=resp, timeout=timeout)
 
+    def version(self):
+        """The version of Redis that it is, or stands for: (major, minor)."""
+        with self.client() as client:
+            found = re.search(rb"redis_version:(\d+)\.(\d+)", client.must("INFO", "server"))
+        return int(found[1]), int(found[2])
+
     def rss(self):
         """Resident bytes of the process."""
         return self._status("VmRSS:") * 1024

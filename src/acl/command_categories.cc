@@ -18,13 +18,14 @@ namespace {
 
 // What a command's group and flags do not tell.
 constexpr std::pair<std::string_view, std::string_view> kFurther[] = {
-    {"DBSIZE", "keyspace"},   {"FLUSHALL", "keyspace"},
-    {"FLUSHDB", "keyspace"},  {"SWAPDB", "keyspace"},
-    {"WAIT", "connection"},   {"SORT", "list"},
-    {"SORT", "set"},          {"SORT", "sortedset"},
-    {"SORT", "dangerous"},    {"SORT_RO", "list"},
-    {"SORT_RO", "set"},       {"SORT_RO", "sortedset"},
-    {"SORT_RO", "dangerous"}, {"RESTORE-ASKING", "keyspace"},
+    {"DBSIZE", "keyspace"},    {"FLUSHALL", "keyspace"},
+    {"FLUSHDB", "keyspace"},   {"SWAPDB", "keyspace"},
+    {"WAIT", "connection"},    {"SORT", "list"},
+    {"SORT", "set"},           {"SORT", "sortedset"},
+    {"SORT", "dangerous"},     {"SORT_RO", "list"},
+    {"SORT_RO", "set"},        {"SORT_RO", "sortedset"},
+    {"SORT_RO", "dangerous"},  {"RESTORE-ASKING", "keyspace"},
+    {"WAITAOF", "connection"},
 };
 
 }  // namespace
@@ -40,7 +41,7 @@ std::vector<std::string> categories_of(const CommandSpec& spec) {
     if (wanted && std::find(names.begin(), names.end(), full) == names.end()) names.push_back(full);
   };
   std::string_view group = kGroupCategories[static_cast<size_t>(spec.group)];
-  const bool is_of_many = spec.name.starts_with("SORT") || spec.name == "WAIT";
+  const bool is_of_many = spec.name.starts_with("SORT") || spec.name.starts_with("WAIT");
   add_if(spec.group == CommandGroup::kGeneric && !is_of_many, "keyspace");
   // What a script does is asked about when it does it.
   const bool is_script = spec.group == CommandGroup::kScripting;

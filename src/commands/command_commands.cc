@@ -314,9 +314,9 @@ const CommandSpec kRows[] = {
     {"COMMAND|LIST", -2, kPlain, {}, kGroup, "7.0.0", "O(N) with N the number of commands",
      "Lists the names of commands.",
      "[FILTERBY <MODULE module-name | ACLCAT category | PATTERN pattern>]", command_list},
-    {"COMMAND|GETKEYS", -4, kPlain, {}, kGroup, "2.8.13", "O(N) with N the arguments",
+    {"COMMAND|GETKEYS", -3, kPlain, {}, kGroup, "2.8.13", "O(N) with N the arguments",
      "Extracts the keys of a command line.", "command [arg ...]", command_getkeys},
-    {"COMMAND|GETKEYSANDFLAGS", -4, kPlain, {}, kGroup, "7.0.0", "O(N) with N the arguments",
+    {"COMMAND|GETKEYSANDFLAGS", -3, kPlain, {}, kGroup, "7.0.0", "O(N) with N the arguments",
      "Extracts the keys of a command line and how they are used.", "command [arg ...]",
      command_getkeysandflags},
 };

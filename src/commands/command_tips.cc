@@ -28,7 +28,9 @@ constexpr Tips kTips[] = {
      "SINTER SMEMBERS SUNION"},
     {"nondeterministic_output_order request_policy:all_shards", "KEYS"},
     {"request_policy:all_nodes response_policy:all_succeeded",
-     "CONFIG|SET LATENCY|RESET SCRIPT|FLUSH SCRIPT|LOAD SLOWLOG|RESET"},
+     "ACL|DELUSER ACL|SAVE ACL|SETUSER CLIENT|SETINFO CLIENT|SETNAME CONFIG|RESETSTAT "
+     "CONFIG|REWRITE CONFIG|SET SCRIPT|FLUSH SCRIPT|LOAD SLOWLOG|RESET"},
+    {"request_policy:all_nodes response_policy:agg_sum", "LATENCY|RESET"},
     {"request_policy:all_shards response_policy:agg_logical_and", "SCRIPT|EXISTS"},
     {"request_policy:all_shards response_policy:agg_min", "WAIT WAITAOF"},
     {"request_policy:all_shards response_policy:agg_sum", "DBSIZE"},
