@@ -6,6 +6,7 @@ Replies are compared byte for byte (unordered ones as sets, random ones by membe
 each sequence the whole state is read back and compared.  A difference is printed with its seed and
 the shortest sequence of commands found that shows it.  The named differences between Redis 7.0 and
 7.2 are in differential/reply_comparison.py; the commands in differential/command_families.py.
+`--families field_expiry,transaction` needs Redis 7.4 as the reference.
 """
 
 import os
@@ -30,7 +31,7 @@ from server_process import ServerProcess
 SEQUENCE = 2500
 CHUNK = 250
 SHOWN = 60
-ALL = list(command_families.FAMILIES) + ["transaction"]
+ALL = [name for name in command_families.FAMILIES if name != "field_expiry"] + ["transaction"]
 
 
 class Run:
@@ -220,6 +221,7 @@ def main():
         self_check(options, result)
         result.finish()
     with ServerProcess(options.server) as server, ServerProcess(options.reference) as reference:
+        reply_comparison.set_reference(reference.version())
         total, differences = compare(server, reference, options)
     for name, count in reply_comparison.seen.items():
         print("deliberate difference %s: %d times" % (name, count))

@@ -24,6 +24,7 @@ Every file starts on an empty server with new connections.  Before a command can
     !sleep MS   wait
 
 A file with a line `# requires NAME` is skipped when the server has no command of that name.
+A case with a comment `# Unlike Redis: why` is skipped when the server is a redis-server.
 
 --rewrite writes the replies of the running server into the files (a Redis 7.0 fills the
 `redis 7.0` part where there is one).
@@ -284,7 +285,7 @@ def run_file(path, server, version, rewrite, result):
                 result.fail("%s case %d" % (name, number), "no ---- line in: " + chunk)
             continue
         case = Case(chunk)
-        if not case.commands:
+        if not case.commands or (server.is_redis and "# Unlike Redis:" in chunk):
             out.append(chunk)
             continue
         got = []
@@ -332,8 +333,7 @@ def main():
     result = tally.Tally("golden")
     for path in files:
         with ServerProcess(options.server) as server:
-            with server.client() as client:
-                old = "old" if b"redis_version:7.0." in client.call("INFO", "server") else "new"
+            old = "old" if server.version() < (7, 2) else "new"
             run_file(path, server, old, options.rewrite, result)
     result.finish()
 

@@ -78,6 +78,7 @@ PATS = [b"%d" % ((NOW_S + n) * 1000 + 7) for n in (0, 1000, 100000, 10**8)] * 4 
 POOLS = {
     "v": VALUES,
     "i": SMALL_INTS + INTS + WIDE_INTS + NOT_INTS,
+    "i32": SMALL_INTS + INTS + NOT_INTS,
     "si": SMALL_INTS,
     "incr": INTS * 4 + WIDE_INTS + NOT_INTS,
     "f": FLOATS * 3 + ODD_FLOATS + [b"5e-324"],
@@ -90,6 +91,9 @@ POOLS = {
     "pttl": PTTLS,
     "at": ATS,
     "pat": PATS,
+    # Around the last deadline that a field may have, in seconds and milliseconds.
+    "last": [b"%d" % (2**bits // unit + n) for bits in (46, 48) for unit in (1, 1000)
+        for n in (-2, -1, 0, 1)],
     # String offsets: small, or beyond every limit.
     "off": [b"%d" % n for n in (0, 1, 2, 5, 10, 63, 100, 5000)] * 4
     + [b"-1", b"536870912", b"536870913", b"4294967296", b"9223372036854775807", b"abc", b""],
@@ -157,6 +161,8 @@ def _scored(count):
 
 # Argument lists around the encoding thresholds.
 MANY = {
+    "fields": [[b"%d" % n] + [b"f%d" % ((first + i) % 12) for i in range(n)] for n in (1, 2, 5, 13)
+        for first in range(12)],
     "pairs": [_pairs(n) for n in (127, 128, 129, 511, 512, 513)],
     "longpair": [[b"long", c * n] for n in (63, 64, 65) for c in (b"q", b"1")]
     + [[c * n, b"long"] for n in (63, 64, 65) for c in (b"q",)],
@@ -183,7 +189,7 @@ KEEP_ARGUMENTS = {
     b"SETRANGE", b"SETBIT", b"BITFIELD", b"SELECT", b"EXPIRE", b"PEXPIRE", b"EXPIREAT",
     b"SRANDMEMBER", b"HRANDFIELD", b"ZRANDMEMBER", b"SPOP", b"BLPOP", b"BRPOP", b"BLMOVE",
     b"BRPOPLPUSH", b"BLMPOP", b"BZPOPMIN", b"BZPOPMAX", b"BZMPOP", b"SCAN", b"HSCAN", b"SSCAN",
-    b"ZSCAN", b"SET", b"PSETEX", b"SETEX", b"GETEX", b"PEXPIREAT", b"MOVE", b"COPY",
+    b"ZSCAN", b"SET", b"PSETEX", b"SETEX", b"GETEX", b"PEXPIREAT", b"MOVE", b"COPY", b"LSET",
 }  # fmt: skip
 
 # Commands that a changed argument could make wait for ever, or return an arbitrary part, or a dump

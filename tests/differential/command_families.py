@@ -85,6 +85,33 @@ HSET <k> <pairs>
 DEL <k>
 """
 
+# GT and LT go with absolute times only: between relative ones, the clock would decide.
+FAMILIES["field_expiry"] = r"""
+8* HSET <k> {<field> <v>}
+HSET <k> (<pairs> | <longpair>)
+HSETNX <k> <field> <v>
+HINCRBY <k> <field> <incr>
+HINCRBYFLOAT <k> <field> <f>
+HDEL <k> {<field>}
+HGETALL <k> ~ pairs
+HSCAN <k> 0 COUNT <all> ~ scanpairs
+HRANDFIELD <k> <rndcnt> [WITHVALUES] ~ random:HGETALL
+3* HEXPIRE <k> <ttl> [NX | XX] FIELDS <fields>
+3* HPEXPIRE <k> <pttl> [NX | XX] FIELDS <fields>
+3* HEXPIREAT <k> (<at> | <at> | <last>) [NX | XX | GT | LT] FIELDS <fields>
+3* HPEXPIREAT <k> (<pat> | <pat> | <last>) [NX | XX | GT | LT] FIELDS <fields>
+HPEXPIREAT <k> <pat> [NX] [GT] [FIELDS] <nkeys> {<field>}
+3* (HTTL | HEXPIRETIME) <k> FIELDS (<fields> | <nkeys> {<field>}) ~ ttl
+3* (HPTTL | HPEXPIRETIME) <k> FIELDS <fields> ~ pttl
+3* HPERSIST <k> FIELDS (<fields> | <nkeys> {<field>})
+COPY <k> <k> REPLACE
+RENAME <k> <k>
+EXPIRE <k> <ttl>
+OBJECT ENCODING <k> ~ encoding
+SET <k> <v> NX
+DEL <k>
+"""
+
 FAMILIES["list"] = r"""
 5* LPUSH <k> {<e>}
 5* RPUSH <k> {<e>}
@@ -96,7 +123,8 @@ LPUSH <k> <elements>
 3* RPOP <k> [<cnt>]
 LLEN <k>
 3* LINDEX <k> <i>
-2* LSET <k> <i> <e>
+# Redis 7.2 cuts a wider index to 32 bits.
+2* LSET <k> <i32> <e>
 3* LRANGE <k> <i> <i>
 LRANGE <k> 0 -1
 2* LTRIM <k> <i> <i>
@@ -158,8 +186,8 @@ ZMSCORE <k> {<m>}
 ZCARD <k>
 2* ZCOUNT <k> <zmin> <zmin>
 2* ZLEXCOUNT <k> <lex> <lex> ~ lex:1
-ZRANK <k> <m>
-ZREVRANK <k> <m>
+ZRANK <k> <m> [WITHSCORE]
+ZREVRANK <k> <m> [WITHSCORE]
 2* ZRANGE <k> <i> <i> [REV] [WITHSCORES]
 ZRANGE <k> 0 -1 WITHSCORES
 2* ZRANGE <k> <zmin> <zmin> BYSCORE [REV] [LIMIT <limoff> <limcnt>] [WITHSCORES]

@@ -8,6 +8,7 @@ a transaction, or a random reply with the full reading that it is checked agains
 import argument_pools
 import command_families
 import command_grammar
+import reply_comparison
 from command_grammar import Command, of
 
 FULL_READ = {
@@ -105,7 +106,8 @@ class CommandStream:
             command = self.grammar.one()
             if ":" in command.mode or command.mode == "spop":
                 continue
-            if command.name in (b"ZRANK", b"ZREVRANK") and len(command.parts) == 4:
+            is_rank = command.name in (b"ZRANK", b"ZREVRANK") and len(command.parts) == 4
+            if is_rank and "zrank-withscore" in reply_comparison.seen:
                 continue  # 7.0 refuses to queue it, 7.2 takes the third argument for an option.
             if command.name in (b"SORT", b"SORT_RO"):
                 queued.append(CLEAR_ERRNO)

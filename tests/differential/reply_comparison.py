@@ -7,7 +7,7 @@ The modes a command can have:
     geo        unordered; with COUNT, members at the same distance may stand for each other
     pairs      a flat array of pairs, or a map, in any order of the pairs
     scan       [cursor, elements in any order]; scanpairs likewise with pairs
-    ttl, pttl  a number of seconds or milliseconds, within TOLERANCE_MS
+    ttl, pttl  a number of seconds or milliseconds, or an array of them, within TOLERANCE_MS
     subset     random elements: the same count, each one in the reply that follows on that server
     popped     likewise, but in the reply before
     shape      the same type and length only
@@ -16,7 +16,8 @@ The modes a command can have:
     sorted     likewise, of a key that SORT has read
     a list     EXEC: one mode for each queued command
 
-DELIBERATE is the list of differences between Redis 7.0.15 (the reference) and 7.2 (what we are).
+DELIBERATE is where we differ from Redis 7.2 on purpose. OF_7_0 is where Redis 7.0.15 differs from
+7.2: these are allowed only with such a reference.
 """
 
 import math
@@ -26,23 +27,34 @@ from resp_client import Double, Error, Map, Push, Set
 TOLERANCE_MS = 5000
 
 DELIBERATE = {
-    "double-text": "7.2 prints doubles in their shortest form, 7.0 with 17 digits",
     "negative-zero": "a score keeps no sign of zero; Redis keeps it in large sorted sets only",
-    "set-listpack": "7.2 keeps small sets of strings in a listpack, 7.0 in a hashtable",
-    "list-listpack": "7.2 keeps lists up to one node in a listpack, 7.0 always in a quicklist",
     "sort-skiplist": "SORT and SORT_RO turn a sorted set into a skiplist for good in Redis; here "
     "reading changes nothing",
-    "getkeys-pfmerge": "7.0 finds no keys in a PFMERGE without sources, which is a valid command",
+    "getkeys-pfmerge": "Redis finds no keys in a PFMERGE without sources, which is a valid command",
+    "listpackex": "7.4 changes the encoding even when HEXPIRE sets no deadline",
+}
+OF_7_0 = {
+    "double-text": "7.2 prints doubles in their shortest form, 7.0 with 17 digits",
+    "set-listpack": "7.2 keeps small sets of strings in a listpack, 7.0 in a hashtable",
+    "list-listpack": "7.2 keeps lists up to one node in a listpack, 7.0 always in a quicklist",
+    "getkeys-arity": "7.0 does not look at a command without arguments",
     "timeout-range": "7.2 says that an infinite timeout is out of range, 7.0 that it is negative",
-    "zrank-withscore": "7.2 has ZRANK ... WITHSCORE, so a third argument is a syntax error there",
+    "zrank-withscore": "7.2 has ZRANK ... WITHSCORE, 7.0 takes no third argument",
     "lpos-rank": "7.2 refuses the smallest integer as the RANK of LPOS, 7.0 takes it",
-    "bit-arguments": "7.2 checks the arguments of BITCOUNT and BITPOS before the key",
 }
 
-seen = {name: 0 for name in DELIBERATE}
+seen = {name: 0 for name in DELIBERATE | OF_7_0}
+
+
+def set_reference(version):
+    if version >= (7, 2):
+        for name in OF_7_0:
+            del seen[name]
 
 
 def deliberate(name):
+    if name not in seen:
+        return False
     seen[name] += 1
     return True
 
@@ -150,6 +162,8 @@ def scan(mine, reference, name, inner):
 
 
 def close(mine, reference, tolerance):
+    if isinstance(mine, list) and isinstance(reference, list) and len(mine) == len(reference):
+        return all(close(a, b, tolerance) for a, b in zip(mine, reference))
     if not (isinstance(mine, int) and isinstance(reference, int)):
         return exact(mine, reference, b"")
     if mine < 0 or reference < 0:
@@ -189,6 +203,8 @@ def shape(mine, reference):
 
 
 def encoding(mine, reference):
+    if mine == b"listpack" and reference == b"listpackex":
+        return deliberate("listpackex")
     if mine == b"listpack" and reference == b"hashtable":
         return deliberate("set-listpack")
     if mine == b"listpack" and reference == b"quicklist":
@@ -202,20 +218,20 @@ def sorted_encoding(mine, reference):
     return encoding(mine, reference)
 
 
-def changed_in_7_2(command, mine, reference):
+def is_named(command, mine, reference):
     """The named differences that depend on the whole command."""
     args = command.args()
-    if args[0].upper() in (b"BITCOUNT", b"BITPOS") and isinstance(mine, Error):
-        checked_first = isinstance(reference, Error) and reference.startswith(b"WRONGTYPE")
-        if len(args) > 2 and (checked_first or reference in (0, -1)):
-            return deliberate("bit-arguments")
     if mine == Error(b"ERR timeout is out of range"):
         return reference == Error(b"ERR timeout is negative") and deliberate("timeout-range")
-    if args[0].upper() in (b"ZRANK", b"ZREVRANK") and mine == Error(b"ERR syntax error"):
-        return len(args) == 4 and deliberate("zrank-withscore")
+    if args[0].upper() in (b"ZRANK", b"ZREVRANK") and len(args) == 4:
+        return deliberate("zrank-withscore")
     if args[0].upper() == b"LPOS" and isinstance(mine, Error) and b"out of range" in mine:
         if b"-9223372036854775808" in args:
             return deliberate("lpos-rank")
+    if args[:2] == [b"COMMAND", b"GETKEYS"] and len(args) == 3:
+        return isinstance(mine, Error) and deliberate("getkeys-arity")
+    if args[:2] == [b"COMMAND", b"GETKEYS"] and args[2].upper() in (b"ZRANK", b"ZREVRANK"):
+        return len(args) > 5 and deliberate("zrank-withscore")
     if [arg.upper() for arg in args[:3]] == [b"COMMAND", b"GETKEYS", b"PFMERGE"]:
         return len(args) == 4 and deliberate("getkeys-pfmerge")
     return False
@@ -257,7 +273,7 @@ def equal(command, mine, reference, neighbour=None, mode=None):
         same = sorted_encoding(mine, reference)
     else:
         raise ValueError(mode)
-    return same or changed_in_7_2(command, mine, reference)
+    return same or is_named(command, mine, reference)
 
 
 def cut_off(command, mine, reference):
