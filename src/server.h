@@ -49,9 +49,6 @@ class Storage;
 class Tracking;
 class ValueStore;
 
-// The version of Redis whose behaviour clients may count on.
-inline constexpr std::string_view kRedisVersion = "7.2.4";
-
 // Counters of the process that no thread owns.
 struct ServerStats {
   std::atomic<int64_t> connections_received{0};

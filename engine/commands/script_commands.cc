@@ -17,6 +17,7 @@
 #include "engine/executor.h"
 #include "engine/permissions.h"
 #include "engine/script/lua_interpreter.h"
+#include "engine/script/shebang.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
 
@@ -34,6 +35,21 @@ std::mutex newcomer;
 // Whether a command has visible effects although it changes no key.
 bool publishes(const CommandSpec& spec) {
   return spec.name == "PUBLISH" || spec.name == "SPUBLISH";
+}
+
+bool lacks_memory(const Context& c, const Script& script) {
+  return c.limits.maxmemory_bytes > 0 && c.session.lacks_memory && (script.flags & kAllowOom) == 0;
+}
+
+// Why the script's flags keep it from starting; empty if they do not.
+std::string_view refuse_flags(const Context& c, const Script& script) {
+  if ((script.flags & kNoCluster) != 0 && c.keyspace.hash_rule().tokens == TokenHash::kCrc16) {
+    return "ERR Can not run script on cluster, 'no-cluster' flag is set.";
+  }
+  if ((script.flags & kDeclaresFlags) == 0 || (script.flags & kNoWrites) != 0) return {};
+  if (lacks_memory(c, script)) return errors::kOutOfMemory;
+  if ((c.spec->flags & kWrite) != 0) return {};
+  return "ERR Can not execute a script with write flag using *_ro command.";
 }
 
 // Runs the commands of a script in the context of its EVAL.
@@ -81,6 +97,14 @@ class KeyCommands : public ScriptCommands {
     script_.is_careful.store(false);
   }
 
+  [[nodiscard]] Check check(Args args) const noexcept override {
+    const CommandSpec* spec = context_.executor.commands().find(args);
+    if (spec == nullptr || spec->body == nullptr) return Check::kUnknown;
+    if (!is_limited(context_.session)) return Check::kAllowed;
+    if (!spec->has_arity(args)) return Check::kWrongArity;
+    return context_.session.permissions->allows(*spec, args) ? Check::kAllowed : Check::kDenied;
+  }
+
   void log(int level, std::string_view text) noexcept override {
     CommandObserver* observer = context_.executor.observer();
     if (observer != nullptr) observer->on_script_log(level, text);
@@ -109,8 +133,7 @@ class KeyCommands : public ScriptCommands {
     }
     // Once a script has written, it is not stopped for lack of memory, so that nobody sees half of
     // its effects.
-    bool is_full = context_.limits.maxmemory_bytes > 0 && context_.session.lacks_memory;
-    if (is_full && !has_written_ && (spec->flags & kDenyOom) != 0) {
+    if (lacks_memory(context_, script_) && !has_written_ && (spec->flags & kDenyOom) != 0) {
       return std::string(errors::kOutOfMemory);
     }
     return refuse_keys(*spec, args);
@@ -207,8 +230,12 @@ bool script_keys(Args args, std::vector<int>* indexes) {
 }
 
 void run_script(Context& c, const LuaInterpreter::Compiled& compiled, Args keys) {
+  if (const std::string_view refusal = refuse_flags(c, *compiled.script); !refusal.empty()) {
+    c.session.told_commands = 0;
+    return c.error(refusal);
+  }
   LuaInterpreter& lua = LuaInterpreter::of_thread();
-  bool is_readonly = (c.spec->flags & kWrite) == 0;
+  bool is_readonly = (c.spec->flags & kWrite) == 0 || (compiled.script->flags & kNoWrites) != 0;
   KeyCommands commands(c, lua.current(), *compiled.script, keys, is_readonly);
   Args arguments = c.args.subspan(kFirstKey + keys.size());
   size_t begun = c.reply.begin();

@@ -11,8 +11,10 @@
 #include "engine/keyspace.h"
 #include "engine/script/lua_values.h"
 #include "engine/script/sha1.h"
+#include "engine/script/shebang.h"
 #include "protocol/check.h"
 #include "protocol/number.h"
+#include "protocol/redis_version.h"
 
 // This needs the build of Lua whose errors are C++ exceptions (meson.build): functions that Lua
 // calls may have objects with destructors when they raise an error.
@@ -88,6 +90,16 @@ int redis_replicate_commands(lua_State* lua) {
   return 1;
 }
 
+// These two do what they do in Redis outside its debugger.
+int redis_breakpoint(lua_State* lua) {
+  lua_pushboolean(lua, 0);
+  return 1;
+}
+
+int redis_debug(lua_State*) {
+  return 0;
+}
+
 constexpr lua_Integer kReplicateAll = 3;
 
 int redis_set_repl(lua_State* lua) {
@@ -150,12 +162,19 @@ int LuaInterpreter::open(lua_State* lua) {
       {"status_reply", redis_status_reply},
       {"replicate_commands", redis_replicate_commands},
       {"set_repl", redis_set_repl},
+      {"acl_check_cmd", redis_acl_check_cmd},
+      {"breakpoint", redis_breakpoint},
+      {"debug", redis_debug},
   };
   lua_newtable(lua);
   for (const luaL_Reg& each : kFunctions) {
     lua_pushcfunction(lua, each.func);
     lua_setfield(lua, -2, each.name);
   }
+  push_text(lua, kRedisVersion);
+  lua_setfield(lua, -2, "REDIS_VERSION");
+  lua_pushinteger(lua, kRedisVersionNumber);
+  lua_setfield(lua, -2, "REDIS_VERSION_NUM");
   int level = 0;
   for (const char* name : {"LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"}) {
     lua_pushinteger(lua, level++);
@@ -206,11 +225,16 @@ const LuaInterpreter::Compiled* LuaInterpreter::learn(std::string_view text, std
   forget_stale();
   auto found = by_text_.find(text);
   if (found != by_text_.end()) return found->second;
-  Chunk chunk{text};
+  const Shebang shebang = read_script_shebang(text);
+  if (!shebang.error.empty()) {
+    *error = shebang.error;
+    return nullptr;
+  }
+  Chunk chunk{shebang.body};
   bytes_max_ = kLuaBytesMax;
   int status = lua_cpcall(lua_, compile, &chunk);
   bytes_max_ = SIZE_MAX;
-  if (status == 0) return keep(script_library().add(text), chunk.function);
+  if (status == 0) return keep(script_library().add(text, shebang.flags), chunk.function);
   *error = "ERR Error compiling script (new function): " + std::string(text_at(lua_, -1));
   lua_settop(lua_, 0);
   return nullptr;
@@ -347,11 +371,10 @@ int LuaInterpreter::redis_pcall(lua_State* lua) {
   return of_thread().run_command(lua, /*raises=*/false);
 }
 
-int LuaInterpreter::run_command(lua_State* lua, bool raises) {
-  std::string_view mistake;
+std::string_view LuaInterpreter::read_command(lua_State* lua) {
   int count = lua_gettop(lua);
   args_.clear();
-  if (count == 0) mistake = "ERR Please specify at least one argument for this redis lib call";
+  if (count == 0) return "ERR Please specify at least one argument for this redis lib call";
   for (int i = 1; i <= count; ++i) {
     if (lua_type(lua, i) == LUA_TNUMBER) {
       // Adding 0.0 turns -0 into 0; commands would not accept "-0" as an integer.
@@ -359,11 +382,15 @@ int LuaInterpreter::run_command(lua_State* lua, bool raises) {
       lua_replace(lua, i);
     }
     if (lua_isstring(lua, i) == 0) {
-      mistake = "ERR Lua redis lib command arguments must be strings or integers";
-      break;
+      return "ERR Lua redis lib command arguments must be strings or integers";
     }
     args_.push_back(text_at(lua, i));
   }
+  return {};
+}
+
+int LuaInterpreter::run_command(lua_State* lua, bool raises) {
+  const std::string_view mistake = read_command(lua);
   if (!mistake.empty()) {
     push_error(lua, mistake);
     return raises ? lua_error(lua) : 1;
@@ -383,6 +410,22 @@ int LuaInterpreter::run_command(lua_State* lua, bool raises) {
   lua_settop(lua, 0);
   push_reply(lua, &bytes);
   return has_failed && raises ? lua_error(lua) : 1;
+}
+
+int LuaInterpreter::redis_acl_check_cmd(lua_State* lua) {
+  using Check = ScriptCommands::Check;
+  LuaInterpreter& self = of_thread();
+  const std::string_view mistake = self.read_command(lua);
+  if (!mistake.empty()) return fail(lua, mistake);
+  const Check check = self.active_->commands.check(self.args_);
+  if (check == Check::kUnknown) {
+    return fail(lua, "ERR Invalid command passed to redis.acl_check_cmd()");
+  }
+  if (check == Check::kWrongArity) {
+    return fail(lua, "ERR Wrong number of args for redis.acl_check_cmd()");
+  }
+  lua_pushboolean(lua, check == Check::kAllowed);
+  return 1;
 }
 
 int LuaInterpreter::redis_log(lua_State* lua) {

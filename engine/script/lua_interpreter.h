@@ -32,6 +32,9 @@ class ScriptCommands {
   virtual ~ScriptCommands() = default;
   // Implements redis.call. Returns false if the script must be aborted without a reply.
   [[nodiscard]] virtual bool run(Args args, Reply& reply) noexcept = 0;
+  // Implements redis.acl_check_cmd.
+  enum class Check : uint8_t { kAllowed, kDenied, kUnknown, kWrongArity };
+  [[nodiscard]] virtual Check check(Args args) const noexcept = 0;
   // Implements redis.log; `level` ranges from 0 for debugging to 3 for warnings.
   virtual void log(int level, std::string_view text) noexcept = 0;
 };
@@ -91,6 +94,7 @@ class LuaInterpreter {
   static int start_coroutine(lua_State* lua);
   static int redis_call(lua_State* lua);
   static int redis_pcall(lua_State* lua);
+  static int redis_acl_check_cmd(lua_State* lua);
   static int redis_log(lua_State* lua);
   static int redis_setresp(lua_State* lua);
 
@@ -98,6 +102,8 @@ class LuaInterpreter {
   void forget_stale();
   // Removes the references to the globals and the arguments of a run.
   void drop_globals(int function);
+  // Fills args_ from the stack. Returns the error if that is no command line.
+  [[nodiscard]] std::string_view read_command(lua_State* lua);
   [[nodiscard]] int run_command(lua_State* lua, bool raises);
   // Raises an error that the script cannot suppress with pcall.
   int end_script(lua_State* lua, std::string_view why);

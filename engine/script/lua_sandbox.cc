@@ -17,8 +17,9 @@ namespace dyno {
 namespace {
 
 constexpr const char* kBaseFunctions[] = {
-    "_VERSION", "assert", "error",  "getmetatable", "ipairs",   "next",     "pairs", "rawequal",
-    "rawget",   "rawset", "select", "setmetatable", "tonumber", "tostring", "type",  "xpcall"};
+    "_VERSION", "assert",   "error",  "getmetatable", "ipairs", "next",
+    "pairs",    "rawequal", "rawget", "rawset",       "select", "setmetatable",
+    "tonumber", "tostring", "type",   "xpcall",       "gcinfo"};
 // Matching recurses once per pattern item.
 constexpr size_t kPatternBytesMax = 10000;
 constexpr size_t kLoadedBytesMax = size_t{16} << 20;
@@ -124,6 +125,17 @@ int match_bounded(lua_State* lua) {
   luaL_checkstring(lua, 1);
   luaL_checklstring(lua, 2, &size);
   if (size > kPatternBytesMax) return luaL_error(lua, "pattern too long");
+  return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
+}
+
+// Runs Lua's collectgarbage, the upvalue, but ignores settings: they would outlast the script.
+int collect_garbage(lua_State* lua) {
+  end_if_due(lua);
+  const std::string_view option = luaL_optstring(lua, 1, "");
+  if (option == "stop" || option == "setpause" || option == "setstepmul") {
+    lua_pushinteger(lua, 0);
+    return 1;
+  }
   return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
 }
 
@@ -247,6 +259,9 @@ void open_sandbox(lua_State* lua, ScriptRandom* random, int (*start)(lua_State*)
   set_function(lua, "load", load_pieces);
   set_function(lua, "loadstring", load_string);
   set_function(lua, "unpack", unpack);
+  lua_getfield(lua, LUA_GLOBALSINDEX, "collectgarbage");
+  lua_pushcclosure(lua, collect_garbage, 1);
+  lua_setfield(lua, -2, "collectgarbage");
   for (const char* name : {"string", "table"}) {
     lua_getfield(lua, LUA_GLOBALSINDEX, name);
     offer_library(lua, name);

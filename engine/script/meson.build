@@ -12,4 +12,5 @@ engine_sources += files(
   'script_library.cc',
   'script_run.cc',
   'sha1.cc',
+  'shebang.cc',
 )

@@ -12,8 +12,8 @@ constexpr size_t kTextBytesMax = size_t{64} << 20;
 
 }  // namespace
 
-std::shared_ptr<const Script> ScriptLibrary::add(std::string_view text) {
-  auto script = std::make_shared<const Script>(text, sha1_hex(text));
+std::shared_ptr<const Script> ScriptLibrary::add(std::string_view text, uint32_t flags) {
+  auto script = std::make_shared<const Script>(text, sha1_hex(text), flags);
   std::lock_guard lock(mutex_);
   auto [found, is_new] = scripts_.try_emplace(script->name, script);
   if (!is_new) return found->second;

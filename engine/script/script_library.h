@@ -19,6 +19,7 @@ namespace dyno {
 struct Script {
   std::string text;
   std::string name;  // Its SHA-1 in lower-case hexadecimal digits.
+  uint32_t flags;    // See shebang.h.
   // A run has used a key that was not among its arguments: later runs lock all slots.
   mutable std::atomic<bool> reaches_all{false};
   // A run has written and used only its own keys.
@@ -26,13 +27,13 @@ struct Script {
   // Until then it locks all slots, since it has met another script of which that is not known.
   mutable std::atomic<bool> is_careful{false};
 
-  Script(std::string_view its_text, std::string its_name)
-      : text(its_text), name(std::move(its_name)) {}
+  Script(std::string_view its_text, std::string its_name, uint32_t its_flags)
+      : text(its_text), name(std::move(its_name)), flags(its_flags) {}
 };
 
 class ScriptLibrary {
  public:
-  std::shared_ptr<const Script> add(std::string_view text);
+  std::shared_ptr<const Script> add(std::string_view text, uint32_t flags);
   // Null if there is none. The name may be in upper case.
   [[nodiscard]] std::shared_ptr<const Script> find(std::string_view name) const;
   void clear();

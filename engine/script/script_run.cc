@@ -60,7 +60,7 @@ bool ScriptRun::begin_writing() {
 std::string_view ScriptRun::why_end() const {
   int64_t state = state_.load(std::memory_order_relaxed);
   int64_t phase = state & ((1 << kPhaseBits) - 1);
-  if (phase == kKilled) return "ERR Script killed by user with SCRIPT KILL.";
+  if (phase == kKilled) return "ERR Script killed by user with SCRIPT KILL...";
   int64_t ending_since_ms = runs().ending_since_ms.load(std::memory_order_relaxed);
   if (ending_since_ms == 0 && ms_max_ == 0) return {};
   int64_t now_ms = monotonic_ms();

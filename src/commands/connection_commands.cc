@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Commands about the connection itself: greeting, authentication, protocol, database.
+#include "protocol/redis_version.h"
 #include "protocol/words.h"
 #include "src/acl/acl.h"
 #include "src/channels.h"

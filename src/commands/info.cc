@@ -22,6 +22,7 @@
 #include "engine/stats.h"
 #include "engine/system_clock.h"
 #include "protocol/number.h"
+#include "protocol/redis_version.h"
 #include "src/acl/acl.h"
 #include "src/channels.h"
 #include "src/commands/info_section.h"

@@ -6,6 +6,7 @@
 
 #include "engine/system_clock.h"
 #include "engine/value.h"
+#include "protocol/redis_version.h"
 #include "protocol/words.h"
 #include "src/process_memory.h"
 #include "src/server.h"
