@@ -172,5 +172,6 @@ extern const std::span<const CommandSpec> kDumpCommands;
 extern const std::span<const CommandSpec> kTransactionCommands;
 extern const std::span<const CommandSpec> kLcsCommands;
 extern const std::span<const CommandSpec> kScriptCommands;
+extern const std::span<const CommandSpec> kFunctionCommands;
 
 }  // namespace dyno

@@ -54,6 +54,7 @@ struct Session {
   int db = 0;  // As the client numbers it.
   int protocol = 2;
   bool authenticated = true;
+  bool is_forwarded = false;  // Its commands come from another node.
   bool no_evict = false;
   bool no_touch = false;
   bool tracks_keys = false;  // Keeps copies of values that it reads (key_tracker.h).

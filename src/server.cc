@@ -56,6 +56,7 @@ bool may_take_long(Executor& executor, const Client& client, Args args) {
   if (client.in_multi) return spec->name == "EXEC";
   const bool locks_all = spec->locks_all != nullptr && spec->locks_all(args);
   if (locks_all || (spec->flags & (kLocksAll | kLocksItself | kRunsScript)) != 0) return true;
+  if (spec->name.starts_with("FUNCTION")) return (spec->flags & kWrite) != 0;
   Keyspace& keyspace = executor.keyspace();
   std::vector<int> indexes;
   if (!CommandTable::key_indexes(*spec, args, &indexes)) return false;
@@ -79,7 +80,7 @@ CommandTable all_commands() {
         kServerCommands,      kConfigCommands,      kInfoCommands,        kCommandCommands,
         kSlowLogCommands,     kLatencyCommands,     kMemoryCommands,      kDebugCommands,
         kMigrateCommands,     kRingCommands,        kClusterCommands,     kStorageCommands,
-        kAclCommands}) {
+        kAclCommands,         kFunctionCommands}) {
     table.add(rows);
   }
   return table;

@@ -372,7 +372,8 @@ class AclTest(unittest.TestCase):
             wanted[b"waitaof"] = wanted[b"wait"]
         for name, own in told(self.client(self.serve())).items():
             # Containers say nothing of their own, and are never asked about.
-            if name in wanted and name not in (b"object", b"pubsub", b"script", b"module"):
+            containers = (b"object", b"pubsub", b"script", b"function", b"module")
+            if name in wanted and name not in containers:
                 self.assertEqual(own, wanted[name], name)
 
     def test_a_stranger_who_reads_nothing_is_shown_out(self):

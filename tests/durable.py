@@ -80,6 +80,7 @@ def cases(long):
     yield "a node of a ring starts on an old copy", durable_ring.one_is_old
     yield "a node returns to new ones", durable_ring.one_is_old, 600, True
     yield "a ring around one that was alone", durable_ring.one_was_alone
+    yield "functions", durable_snapshot.functions_stay
 
 
 def main():

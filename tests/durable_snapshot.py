@@ -137,6 +137,24 @@ def full_disk(fsync):
                 require(found <= set(acked) | unknown, "keys that nobody wrote")
 
 
+def functions_stay():
+    """Libraries survive a kill, but a change that the disk did not take has no effect."""
+    code = "#!lua name=%s\nredis.register_function('%s', function() return 7 end)"
+    with Node(fsync="everysec") as node:
+        with node.client() as client:
+            for name in ("kept", "gone"):
+                client.must("FUNCTION", "LOAD", code % (name, name))
+            limit_files(node, 100)
+            require(client.call("FUNCTION", "FLUSH") != b"OK", "a full disk took it")
+            same(len(client.must("FUNCTION", "LIST")), 2)
+            limit_files(node, resource.RLIM_INFINITY)
+            node.await_true("recovery", lambda: client.call("FUNCTION", "DELETE", "gone") == b"OK")
+        node.crash()
+        with node.client() as client:
+            same(client.call("FCALL", "kept", 0), 7)
+            same(client.call("FCALL", "gone", 0), b"ERR Function not found")
+
+
 def removals_before_a_full_disk(count=200000):
     """What was removed just before stays away after a restart; what is on disk stays as it is."""
     with Node(fsync="everysec") as node:

@@ -67,6 +67,7 @@ class RedisClusterTest(unittest.TestCase):
                 self.assertAlmostEqual(shown[0].count(node.port), SLOTS / 6, delta=2)
             self.assert_adds_up(ring, ring.nodes, 1200)
             with ring.client(ring.nodes[0]) as client:
+                self.assertIn(b"on cluster", client.call("EVAL", "#!lua flags=no-cluster\n", 0))
                 slot = client.must("CLUSTER", "KEYSLOT", "{user}:1")
                 self.assertEqual(slot, 5474)
                 client.must("MSET", "{user}:1", "a", "{user}:2", "b")

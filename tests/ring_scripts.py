@@ -15,6 +15,10 @@ ADD = "return redis.call('INCRBY', KEYS[1], ARGV[1])"
 RELEASE = """
 if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end
 return 0"""
+LIBRARY = """#!lua name=steps
+redis.register_function('step', function(keys) return redis.call('INCRBY', keys[1], %d) end)
+redis.register_function{function_name = 'may_get', flags = {'no-writes'},
+                        callback = function(keys) return redis.acl_check_cmd('GET', keys[1]) end}"""
 KEYS = ["s%d" % i for i in range(20)]  # Of all nodes of a rack.
 
 
@@ -42,7 +46,33 @@ class ScriptsTest(unittest.TestCase):
                 errors = [each for each in refused if each != 9]
                 self.assertTrue(errors, "two keys that one node does not own")
                 self.assertTrue(all(each.startswith(b"CROSSSLOT") for each in errors), errors)
+                self.check_functions(a, b)
                 ring.assert_equal(KEYS)
+
+    def check_functions(self, a, b):
+        """The library of the client's node counts, whichever the owner has."""
+
+        def replies(client, command, function):
+            return set(client.pipeline([(command, function, 1, key) for key in KEYS]))
+
+        a.must("DEL", *KEYS)
+        a.must("FUNCTION", "LOAD", LIBRARY % 1)
+        self.assertEqual(replies(a, "FCALL", "step"), {1})
+        for function in ("step", "step\n" + LIBRARY % 5):
+            self.assertEqual(replies(b, "FCALL", function), {b"ERR Function not found"})
+        b.must("FUNCTION", "LOAD", LIBRARY % 10)
+        a.must("FUNCTION", "LOAD", "REPLACE", LIBRARY % 2)
+        self.assertEqual(replies(b, "FCALL", "step"), {11})
+        for key in KEYS:
+            self.assertEqual(a.pipeline([["MULTI"], ["FCALL", "step", 1, key], ["EXEC"]])[2], [13])
+        a.must("CLIENT", "CONSISTENCY", "WRITE", "DC_QUORUM")
+        self.assertEqual(replies(a, "FCALL", "step"), {15})
+        flush = [["MULTI"], ["DEL", KEYS[0]], ["FUNCTION", "FLUSH"], ["EXEC"]]
+        self.assertIn(b"is for this node", a.pipeline(flush)[3])
+        self.assertEqual(replies(b, "FCALL_RO", "may_get"), {1})
+        b.must("ACL", "SETUSER", "bob", "on", "nopass", "~*", "+fcall_ro")
+        b.must("AUTH", "bob", "")
+        self.assertEqual(replies(b, "FCALL_RO", "may_get"), {None})
 
     def test_a_node_with_all_keys_lets_them_use_any(self):
         write = "return redis.call('SET', ARGV[1], ARGV[2])"

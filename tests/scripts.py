@@ -13,7 +13,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import tally
 from resp_client import Error
 from server_process import ServerProcess
-from tally import ALLOWANCE, PATIENCE, require, require_below
+from tally import ALLOWANCE, PATIENCE, require, require_below, same, until
 
 ENDLESS = "while true do end"
 
@@ -140,6 +140,39 @@ def large_replies_are_refused(server):
         require(client.must("EVAL", "return #redis.call('GET', 'v')", 1, "v") == 1 << 20, "fine")
 
 
+def library(name, body, before=""):
+    text = "#!lua name=%s\n%s redis.register_function('%s', function() %s end)"
+    return text % (name, before, name, body)
+
+
+def endless_function_is_shown_and_killed(server):
+    with server.client() as client, server.client() as other:
+        client.must("FUNCTION", "LOAD", library("spin", ENDLESS))
+        client.send("FCALL", "SPIN", 0)
+        until(lambda: other.must("FUNCTION", "STATS")[1], "it is shown")
+        other.must("FUNCTION", "FLUSH")
+        shown = other.must("FUNCTION", "STATS")[1]
+        same(shown[:5], [b"name", b"spin", b"command", [b"FCALL", b"SPIN", b"0"], b"duration_ms"])
+        other.must("FUNCTION", "KILL")
+        require(b"killed by user" in client.read(), "it was not killed")
+        same(other.must("FUNCTION", "STATS")[1], None)
+
+
+def libraries_are_bounded(server):
+    hoard = "local s = ('x'):rep(2^20) while true do kept[#kept + 1] = s .. #kept end"
+    with server.client() as client:
+        client.must("FUNCTION", "LOAD", library("hoard", hoard, "local kept = {}"))
+        require(b"not enough memory" in client.call("FCALL", "hoard", 0), "it got all it wanted")
+        same(client.call("EVAL", "return #('x'):rep(2^23)", 0), 2**23)
+        for count, padding in ((256, ""), (16, " " * 10**6)):
+            client.must("FUNCTION", "FLUSH")
+            for i in range(count):
+                client.must("FUNCTION", "LOAD", library("f%d" % i, padding))
+            refusal = client.call("FUNCTION", "LOAD", library("more", padding))
+            same(refusal, b"ERR No room for more libraries")
+            client.must("FUNCTION", "LOAD", "REPLACE", library("f0", padding))
+
+
 def writer_is_not_killed(server):
     text = "redis.call('SET', KEYS[1], 1) local a = os.clock() while os.clock() - a < 3 do end"
     with server.client() as looking, server.client() as client:
@@ -246,6 +279,8 @@ def main():
             harm_ends,
             large_replies_are_refused,
             endless_is_killed,
+            endless_function_is_shown_and_killed,
+            libraries_are_bounded,
             many_wait_for_a_script,
             writer_is_not_killed,
             server_ends,

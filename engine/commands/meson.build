@@ -2,6 +2,8 @@ engine_sources += files(
   'bitfield.cc',
   'bitmap.cc',
   'expiry.cc',
+  'function_commands.cc',
+  'function_dump.cc',
   'generic.cc',
   'geo.cc',
   'geo_arguments.cc',

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Scripts: EVAL and related commands run a script to its end under the locks of the slots of its
-// KEYS, and commit its writes atomically, like those of a transaction. A script can use the keys
-// that it was given, and those with the same hash tag: others are not locked, and may be on another
-// node. If this node has all keys, a script may use any of them, under the locks of all slots,
-// unless its session forbids it (ScriptReach).
+// Scripts: EVAL, FCALL and their variants run a script to its end under the locks of the slots of
+// its KEYS, and commit its writes atomically, like those of a transaction. A script can use the
+// keys that it was given, and those with the same hash tag: others are not locked, and may be on
+// another node. If this node has all keys, a script may use any of them, under the locks of all
+// slots, unless its session forbids it (ScriptReach).
 #include <algorithm>
 #include <mutex>
 #include <optional>
@@ -229,11 +229,15 @@ bool script_keys(Args args, std::vector<int>* indexes) {
   return count.has_value();
 }
 
+// This may be the second attempt of a script that had to begin anew.
+void refuse_start(Context& c, std::string_view error) {
+  c.session.told_commands = 0;
+  c.error(error);
+}
+
 void run_script(Context& c, const LuaInterpreter::Compiled& compiled, Args keys) {
-  if (const std::string_view refusal = refuse_flags(c, *compiled.script); !refusal.empty()) {
-    c.session.told_commands = 0;
-    return c.error(refusal);
-  }
+  const std::string_view refusal = refuse_flags(c, *compiled.script);
+  if (!refusal.empty()) return refuse_start(c, refusal);
   LuaInterpreter& lua = LuaInterpreter::of_thread();
   bool is_readonly = (c.spec->flags & kWrite) == 0 || (compiled.script->flags & kNoWrites) != 0;
   KeyCommands commands(c, lua.current(), *compiled.script, keys, is_readonly);
@@ -259,26 +263,37 @@ const LuaInterpreter::Compiled* find_script(std::string_view text_or_name, bool 
   return text_or_name.size() == kNameBytes ? lua.find(text_or_name) : nullptr;
 }
 
+bool needs_all_locks(const Script& script) {
+  return script.reaches_all.load() || script.is_careful.load();
+}
+
 template <bool kByName>
 bool may_reach_all(Args args) {
   if (!script_library().all_keys_here() || !count_keys(args)) return false;
   std::string error;
   const LuaInterpreter::Compiled* compiled = find_script(args[1], kByName, &error);
-  if (compiled == nullptr) return false;
-  return compiled->script->reaches_all.load() || compiled->script->is_careful.load();
+  return compiled != nullptr && needs_all_locks(*compiled->script);
+}
+
+// Nothing after an error reply.
+std::optional<Args> read_keys(Context& c, std::string_view not_a_number) {
+  if (const std::optional<int64_t> count = count_keys(c.args)) {
+    return c.args.subspan(kFirstKey, static_cast<size_t>(*count));
+  }
+  const std::optional<int64_t> given = parse_int64(c.args[2]);
+  c.error(!given       ? not_a_number
+          : *given < 0 ? "ERR Number of keys can't be negative"
+                       : "ERR Number of keys can't be greater than number of args");
+  return std::nullopt;
 }
 
 void evaluate(Context& c, bool by_name) {
-  auto count = parse_int64(c.args[2]);
-  if (!count) return c.error(errors::kNotInteger);
-  if (*count > static_cast<int64_t>(c.args.size() - kFirstKey)) {
-    return c.error("ERR Number of keys can't be greater than number of args");
-  }
-  if (*count < 0) return c.error("ERR Number of keys can't be negative");
+  const std::optional<Args> keys = read_keys(c, errors::kNotInteger);
+  if (!keys) return;
   std::string error = "NOSCRIPT No matching script. Please use EVAL.";
   const LuaInterpreter::Compiled* compiled = find_script(c.args[1], by_name, &error);
-  if (compiled == nullptr) return c.error(error);
-  run_script(c, *compiled, c.args.subspan(kFirstKey, static_cast<size_t>(*count)));
+  if (compiled == nullptr) return refuse_start(c, error);
+  run_script(c, *compiled, *keys);
 }
 
 void eval(Context& c) {
@@ -287,6 +302,34 @@ void eval(Context& c) {
 
 void evalsha(Context& c) {
   evaluate(c, /*by_name=*/true);
+}
+
+bool function_may_reach_all(Args args) {
+  if (!script_library().all_keys_here() || !count_keys(args)) return false;
+  const FunctionSet::Library library = function_registry().current()->library_of(args[1]);
+  return library != nullptr && needs_all_locks(*library->find(args[1]));
+}
+
+void fcall(Context& c) {
+  LuaInterpreter& lua = LuaInterpreter::of_thread();
+  std::string_view name = c.args[1];
+  LuaInterpreter::Loaded loaded;
+  // See forwarded_function().
+  if (const size_t end = name.find('\n'); c.session.is_forwarded && end != name.npos) {
+    loaded = lua.find_library(name.substr(end + 1));
+    name = name.substr(0, end);
+  } else if (const auto library = function_registry().current()->library_of(name)) {
+    loaded = lua.find_library(library);
+  }
+  if (!loaded.error.empty()) return refuse_start(c, loaded.error);
+  const LuaInterpreter::Compiled function{
+      loaded.definition ? loaded.definition->find(name) : nullptr, loaded.callbacks};
+  if (function.script == nullptr) return refuse_start(c, "ERR Function not found");
+  const std::optional<Args> keys = read_keys(c, "ERR Bad number of keys provided");
+  if (!keys) return;
+  lua.current().set_call(function.script->name, c.args);
+  run_script(c, function, *keys);
+  lua.current().set_call({}, {});
 }
 
 void script_load(Context& c) {
@@ -331,6 +374,7 @@ constexpr uint32_t kScript = kNoScript | kStale | kMovableKeys | kRunsScript;
 constexpr std::string_view kTime = "Depends on the script.";
 constexpr std::string_view kByText = "script numkeys [key [key ...]] [arg [arg ...]]";
 constexpr std::string_view kByName = "sha1 numkeys [key [key ...]] [arg [arg ...]]";
+constexpr std::string_view kByFunction = "function numkeys [key [key ...]] [arg [arg ...]]";
 
 // clang-format off
 const CommandSpec kRows[] = {
@@ -346,6 +390,14 @@ const CommandSpec kRows[] = {
     {"EVALSHA_RO", -3, kScript | kReadonly, {}, kGroup, "7.0.0", kTime,
      "The same for a script that only reads.", kByName, evalsha, script_keys,
      may_reach_all<true>},
+    {"FCALL", -3, kScript | kWrite, {}, kGroup, "7.0.0", kTime,
+     "Runs a function of one of the node's libraries, like a script.", kByFunction, fcall,
+     script_keys, function_may_reach_all},
+    {"FCALL_RO", -3, kScript | kReadonly, {}, kGroup, "7.0.0", kTime,
+     "The same for a function with the flag no-writes.", kByFunction, fcall, script_keys,
+     function_may_reach_all},
+    {"FUNCTION|KILL", 2, kNoScript, {}, kGroup, "7.0.0", "O(1)",
+     "The same as SCRIPT KILL, which also ends functions.", "", script_kill},
     {"SCRIPT", -2, 0, {}, kGroup, "2.6.0", "Depends on the subcommand.", "Commands about scripts.",
      "", nullptr},
     {"SCRIPT|EXISTS", -3, kNoScript, {}, kGroup, "2.6.0", "O(N) with N the scripts",

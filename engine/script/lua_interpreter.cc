@@ -36,24 +36,22 @@ struct Chunk {
   int function = 0;
 };
 
-int fail(lua_State* lua, std::string_view error) {
-  push_error(lua, error);
-  return lua_error(lua);
+void push_texts(lua_State* lua, Args texts) {
+  lua_createtable(lua, static_cast<int>(texts.size()), 0);
+  for (size_t i = 0; i < texts.size(); ++i) {
+    push_text(lua, texts[i]);
+    lua_rawseti(lua, -2, static_cast<int>(i) + 1);
+  }
 }
 
-// The text of an uncaught error.
-std::string error_text(lua_State* lua, int index) {
-  if (lua_istable(lua, index)) {
-    lua_pushliteral(lua, "err");
-    lua_rawget(lua, index);
-    return lua_isstring(lua, -1) ? std::string(text_at(lua, -1)) : "ERR unknown error";
-  }
-  std::string_view text = text_at(lua, index);
-  return "ERR " + std::string(text.data() == nullptr ? luaL_typename(lua, index) : text);
+void set_global(lua_State* lua, const char* name, Args texts) {
+  lua_pushstring(lua, name);
+  push_texts(lua, texts);
+  lua_rawset(lua, LUA_GLOBALSINDEX);
 }
 
 int redis_sha1hex(lua_State* lua) {
-  if (lua_gettop(lua) != 1) return fail(lua, "ERR wrong number of arguments");
+  if (lua_gettop(lua) != 1) return raise_error(lua, "ERR wrong number of arguments");
   push_text(lua, sha1_hex(text_at(lua, 1)));
   return 1;
 }
@@ -103,9 +101,10 @@ int redis_debug(lua_State*) {
 constexpr lua_Integer kReplicateAll = 3;
 
 int redis_set_repl(lua_State* lua) {
-  if (lua_gettop(lua) != 1) return fail(lua, "ERR redis.set_repl() requires one argument.");
+  if (lua_gettop(lua) != 1) return raise_error(lua, "ERR redis.set_repl() requires one argument.");
   if (lua_tointeger(lua, 1) == kReplicateAll) return 0;
-  return fail(lua, "ERR redis.set_repl() takes REPL_ALL only: all that is written is replicated");
+  return raise_error(lua,
+                     "ERR redis.set_repl() takes REPL_ALL only: all that is written is replicated");
 }
 
 }  // namespace
@@ -150,12 +149,26 @@ void* LuaInterpreter::allocate(void* interpreter, void* block, size_t old_size, 
   return moved;
 }
 
+void LuaInterpreter::push_basic_api(lua_State* lua) {
+  lua_newtable(lua);
+  lua_pushcfunction(lua, redis_log);
+  lua_setfield(lua, -2, "log");
+  push_text(lua, kRedisVersion);
+  lua_setfield(lua, -2, "REDIS_VERSION");
+  lua_pushinteger(lua, kRedisVersionNumber);
+  lua_setfield(lua, -2, "REDIS_VERSION_NUM");
+  int level = 0;
+  for (const char* name : {"LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"}) {
+    lua_pushinteger(lua, level++);
+    lua_setfield(lua, -2, name);
+  }
+}
+
 int LuaInterpreter::open(lua_State* lua) {
   auto& self = *static_cast<LuaInterpreter*>(lua_touserdata(lua, 1));
   static constexpr luaL_Reg kFunctions[] = {
       {"call", redis_call},
       {"pcall", redis_pcall},
-      {"log", redis_log},
       {"setresp", redis_setresp},
       {"sha1hex", redis_sha1hex},
       {"error_reply", redis_error_reply},
@@ -166,19 +179,10 @@ int LuaInterpreter::open(lua_State* lua) {
       {"breakpoint", redis_breakpoint},
       {"debug", redis_debug},
   };
-  lua_newtable(lua);
+  push_basic_api(lua);
   for (const luaL_Reg& each : kFunctions) {
     lua_pushcfunction(lua, each.func);
     lua_setfield(lua, -2, each.name);
-  }
-  push_text(lua, kRedisVersion);
-  lua_setfield(lua, -2, "REDIS_VERSION");
-  lua_pushinteger(lua, kRedisVersionNumber);
-  lua_setfield(lua, -2, "REDIS_VERSION_NUM");
-  int level = 0;
-  for (const char* name : {"LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"}) {
-    lua_pushinteger(lua, level++);
-    lua_setfield(lua, -2, name);
   }
   static constexpr std::pair<const char*, lua_Integer> kReplicas[] = {{"REPL_NONE", 0},
                                                                       {"REPL_AOF", 1},
@@ -272,14 +276,23 @@ bool LuaInterpreter::run(const Request& request, ScriptCommands& commands, Reply
   drop_globals(request.compiled.function);
   command_reply_.clear();
   command_reply_.shrink(kReplyBytesKept);
+  collect_garbage();
+  return !is_broken_off;
+}
+
+void LuaInterpreter::collect_garbage() {
   if (bytes_ > garbage_from_) {
     lua_gc(lua_, LUA_GCCOLLECT, 0);
+    // The variables of libraries must not use up the memory of all later scripts.
+    if (bytes_ > kLuaBytesMax / 2) {
+      forget_libraries();
+      lua_gc(lua_, LUA_GCCOLLECT, 0);
+    }
     // Compiled scripts may stay for long, so the limit must leave enough memory for running
     // scripts.
     garbage_from_ = std::min(2 * bytes_ + kGarbageBytesMax, kLuaBytesMax / 2);
   }
   publish_bytes();
-  return !is_broken_off;
 }
 
 void LuaInterpreter::drop_globals(int function) {
@@ -287,8 +300,8 @@ void LuaInterpreter::drop_globals(int function) {
   lua_rawgeti(lua_, LUA_REGISTRYINDEX, globals_metatable_);
   lua_pushvalue(lua_, -1);
   lua_replace(lua_, LUA_GLOBALSINDEX);
-  lua_setfenv(lua_, -2);
-  lua_pop(lua_, 1);
+  if (lua_isfunction(lua_, -2)) lua_setfenv(lua_, -2);
+  lua_settop(lua_, 0);
 }
 
 int LuaInterpreter::run_protected(lua_State* lua) {
@@ -298,12 +311,22 @@ int LuaInterpreter::run_protected(lua_State* lua) {
   lua_settop(lua, 0);
   lua_pushcfunction(lua, describe_error);
   lua_rawgeti(lua, LUA_REGISTRYINDEX, request.compiled.function);
-  push_globals(lua, self.globals_metatable_, request.keys, request.arguments);
   // Functions created by load() get the globals of the thread.
-  lua_pushvalue(lua, -1);
+  lua_createtable(lua, 0, 8);
+  make_globals(lua, self.globals_metatable_);
   lua_replace(lua, LUA_GLOBALSINDEX);
-  lua_setfenv(lua, -2);
-  int status = lua_pcall(lua, 0, 1, 1);
+  if (lua_istable(lua, 2)) {
+    lua_getfield(lua, 2, request.compiled.script->name.c_str());
+    lua_replace(lua, 2);
+    push_texts(lua, request.keys);
+    push_texts(lua, request.arguments);
+  } else {
+    set_global(lua, "KEYS", request.keys);
+    set_global(lua, "ARGV", request.arguments);
+    lua_pushvalue(lua, LUA_GLOBALSINDEX);
+    lua_setfenv(lua, 2);
+  }
+  int status = lua_pcall(lua, lua_gettop(lua) - 2, 1, 1);
   // describe_error() did not run or failed: memory or stack were exhausted.
   if (status != 0 && status != LUA_ERRRUN) return lua_error(lua);
   if (status == LUA_ERRRUN) {
@@ -360,7 +383,7 @@ int LuaInterpreter::end_script(lua_State* lua, std::string_view why) {
   // and its errors are caught outside of it, so set both.
   lua_sethook(lua, on_count, LUA_MASKCOUNT, 1);
   lua_sethook(lua_, on_count, LUA_MASKCOUNT, 1);
-  return fail(lua, why);
+  return raise_error(lua, why);
 }
 
 int LuaInterpreter::redis_call(lua_State* lua) {
@@ -416,13 +439,13 @@ int LuaInterpreter::redis_acl_check_cmd(lua_State* lua) {
   using Check = ScriptCommands::Check;
   LuaInterpreter& self = of_thread();
   const std::string_view mistake = self.read_command(lua);
-  if (!mistake.empty()) return fail(lua, mistake);
+  if (!mistake.empty()) return raise_error(lua, mistake);
   const Check check = self.active_->commands.check(self.args_);
   if (check == Check::kUnknown) {
-    return fail(lua, "ERR Invalid command passed to redis.acl_check_cmd()");
+    return raise_error(lua, "ERR Invalid command passed to redis.acl_check_cmd()");
   }
   if (check == Check::kWrongArity) {
-    return fail(lua, "ERR Wrong number of args for redis.acl_check_cmd()");
+    return raise_error(lua, "ERR Wrong number of args for redis.acl_check_cmd()");
   }
   lua_pushboolean(lua, check == Check::kAllowed);
   return 1;
@@ -430,25 +453,30 @@ int LuaInterpreter::redis_acl_check_cmd(lua_State* lua) {
 
 int LuaInterpreter::redis_log(lua_State* lua) {
   int count = lua_gettop(lua);
-  if (count < 2) return fail(lua, "ERR redis.log() requires two arguments or more.");
+  if (count < 2) return raise_error(lua, "ERR redis.log() requires two arguments or more.");
   if (lua_isnumber(lua, 1) == 0) {
-    return fail(lua, "ERR First argument must be a number (log level).");
+    return raise_error(lua, "ERR First argument must be a number (log level).");
   }
   lua_Number level = lua_tonumber(lua, 1);
-  if (!(level >= 0 && level <= 3)) return fail(lua, "ERR Invalid debug level.");
+  if (!(level >= 0 && level <= 3)) return raise_error(lua, "ERR Invalid debug level.");
   std::string text;
   for (int i = 2; i <= count; ++i) {
     if (i > 2) text += ' ';
     text += text_at(lua, i);
   }
-  of_thread().active_->commands.log(static_cast<int>(level), text);
+  const LuaInterpreter& self = of_thread();
+  if (self.loading_ == nullptr) {
+    self.active_->commands.log(static_cast<int>(level), text);
+  } else if (self.loading_->options.log) {
+    self.loading_->options.log(static_cast<int>(level), text);
+  }
   return 0;
 }
 
 int LuaInterpreter::redis_setresp(lua_State* lua) {
-  if (lua_gettop(lua) != 1) return fail(lua, "ERR redis.setresp() requires one argument.");
+  if (lua_gettop(lua) != 1) return raise_error(lua, "ERR redis.setresp() requires one argument.");
   lua_Number version = lua_tonumber(lua, 1);
-  if (version != 2 && version != 3) return fail(lua, "ERR RESP version must be 2 or 3.");
+  if (version != 2 && version != 3) return raise_error(lua, "ERR RESP version must be 2 or 3.");
   of_thread().active_->version = static_cast<int>(version);
   return 0;
 }

@@ -4,16 +4,19 @@
 // runs one script at a time.
 //
 // A script can do no harm but use processor time: its memory is bounded, nothing that it changes in
-// Lua is visible to the next one, and it accesses the data only through `ScriptCommands`.
+// Lua is visible to the next one, and it accesses the data only through `ScriptCommands`. Only
+// the variables of a library of functions last from run to run, until the thread loads it again.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <unordered_map>
 #include <vector>
 
+#include "engine/script/function_registry.h"
 #include "engine/script/lua_sandbox.h"
 #include "engine/script/script_library.h"
 #include "engine/script/script_run.h"
@@ -43,13 +46,25 @@ class LuaInterpreter {
  public:
   struct Compiled {
     std::shared_ptr<const Script> script;
-    int function;  // Its reference in Lua's registry.
+    // A reference in Lua's registry: to the script, or to a library's table of callbacks by name.
+    int function;
   };
   struct Request {
     const Compiled& compiled;
     Args keys;
     Args arguments;
     int64_t ms_max;  // How long it may run before it writes; 0: forever.
+  };
+
+  struct LoadOptions {
+    // The default is for a library that was accepted before, and must not fail on a busy machine.
+    int64_t ms_max = 5000;
+    std::function<void(int level, std::string_view text)> log;  // May be empty.
+  };
+  struct Loaded {
+    FunctionSet::Library definition;  // Null after an error.
+    int callbacks = 0;                // For Compiled::function.
+    std::string error;
   };
 
   LuaInterpreter();
@@ -68,6 +83,13 @@ class LuaInterpreter {
   // until the next call of either.
   [[nodiscard]] const Compiled* find(std::string_view name);
 
+  // Runs the code of a library, which registers its functions. The callbacks are valid until
+  // another library is loaded or found, or a run ends.
+  [[nodiscard]] Loaded load_library(std::string_view code, const LoadOptions& options);
+  // The same, unless this thread has done so already.
+  [[nodiscard]] Loaded find_library(std::string_view code);
+  [[nodiscard]] Loaded find_library(const FunctionSet::Library& library);
+
   // Replies with the script's result or its error. Returns false if the script was aborted.
   [[nodiscard]] bool run(const Request& request, ScriptCommands& commands, Reply& reply);
   // The run of the present script.
@@ -83,7 +105,19 @@ class LuaInterpreter {
     std::string_view why = {};  // Empty: it is aborted without a reply.
   };
 
+  struct Loading {
+    const LoadOptions& options;
+    FunctionLibrary& definition;
+    std::string_view body;
+    int64_t deadline_us;
+    int callbacks;
+    std::string error = {};
+  };
+
   void publish_bytes();
+  void collect_garbage();
+  // Pushes the part of `redis` that scripts and loading libraries have in common.
+  static void push_basic_api(lua_State* lua);
   static void* allocate(void* interpreter, void* block, size_t old_size, size_t size);
   // Functions that Lua calls.
   static int open(lua_State* lua);
@@ -92,6 +126,9 @@ class LuaInterpreter {
   static int describe_error(lua_State* lua);
   static void on_count(lua_State* lua, lua_Debug* place);
   static int start_coroutine(lua_State* lua);
+  static int load_protected(lua_State* lua);
+  static void on_loading_count(lua_State* lua, lua_Debug* place);
+  static int redis_register_function(lua_State* lua);
   static int redis_call(lua_State* lua);
   static int redis_pcall(lua_State* lua);
   static int redis_acl_check_cmd(lua_State* lua);
@@ -100,6 +137,8 @@ class LuaInterpreter {
 
   const Compiled* keep(std::shared_ptr<const Script> script, int function);
   void forget_stale();
+  void forget_stale_libraries();
+  void forget_libraries();
   // Removes the references to the globals and the arguments of a run.
   void drop_globals(int function);
   // Fills args_ from the stack. Returns the error if that is no command line.
@@ -122,6 +161,10 @@ class LuaInterpreter {
   std::vector<std::unique_ptr<Compiled>> compiled_;
   std::unordered_map<std::string_view, const Compiled*> by_text_;
   std::unordered_map<std::string_view, const Compiled*> by_name_;
+  Loading* loading_ = nullptr;  // Null while no library loads.
+  std::vector<Loaded> libraries_;
+  size_t library_bytes_ = 0;
+  uint64_t registry_edition_ = 0;  // When libraries_ was last emptied.
   std::vector<std::string_view> args_;
   ByteBuffer command_reply_;
 };

@@ -196,24 +196,26 @@ void offer(lua_State* lua, const char* name) {
   lua_setfield(lua, -2, name);
 }
 
-// Pops the library on top of the stack. Scripts see it through a proxy table of their own, so they
-// cannot change it.
-void offer_library(lua_State* lua, const char* name) {
+// Replaces the value on top of the stack with a read-only metatable that has it as __index.
+void make_metatable(lua_State* lua) {
   lua_createtable(lua, 0, 3);
   lua_insert(lua, -2);
   lua_setfield(lua, -2, "__index");
   set_function(lua, "__newindex", refuse_change);
   lua_pushboolean(lua, 0);
   lua_setfield(lua, -2, "__metatable");
-  lua_setfield(lua, -2, name);
 }
 
-void set_texts(lua_State* lua, const char* name, Args texts) {
-  lua_createtable(lua, static_cast<int>(texts.size()), 0);
-  for (size_t i = 0; i < texts.size(); ++i) {
-    push_text(lua, texts[i]);
-    lua_rawseti(lua, -2, static_cast<int>(i) + 1);
-  }
+// The same for a table in which a missing name is an error.
+void make_strict_metatable(lua_State* lua) {
+  lua_pushcclosure(lua, find_global, 1);
+  make_metatable(lua);
+}
+
+// Pops the library on top of the stack. Scripts see it through a proxy table of their own, so they
+// cannot change it.
+void offer_library(lua_State* lua, const char* name) {
+  make_metatable(lua);
   lua_setfield(lua, -2, name);
 }
 
@@ -288,20 +290,28 @@ void open_sandbox(lua_State* lua, ScriptRandom* random, int (*start)(lua_State*)
   offer_library(lua, "struct");
   push_bit_library(lua);
   offer_library(lua, "bit");
-
-  lua_createtable(lua, 0, 3);
-  lua_insert(lua, -2);
-  lua_pushcclosure(lua, find_global, 1);
-  lua_setfield(lua, -2, "__index");
-  set_function(lua, "__newindex", refuse_change);
-  lua_pushboolean(lua, 0);
-  lua_setfield(lua, -2, "__metatable");
+  make_strict_metatable(lua);
 }
 
-void push_globals(lua_State* lua, int metatable, Args keys, Args arguments) {
-  lua_createtable(lua, 0, 8);
-  set_texts(lua, "KEYS", keys);
-  set_texts(lua, "ARGV", arguments);
+void make_loading_globals(lua_State* lua) {
+  make_strict_metatable(lua);
+  lua_createtable(lua, 0, 1);
+  lua_insert(lua, -2);
+  lua_setfield(lua, -2, "redis");
+  make_strict_metatable(lua);
+  lua_newtable(lua);
+  lua_insert(lua, -2);
+  lua_setmetatable(lua, -2);
+}
+
+void end_loading(lua_State* lua, int metatable) {
+  lua_pushnil(lua);
+  lua_setmetatable(lua, -2);
+  remove_field(lua, "redis");
+  make_globals(lua, metatable);
+}
+
+void make_globals(lua_State* lua, int metatable) {
   lua_pushvalue(lua, -1);
   lua_setfield(lua, -2, "_G");
   lua_rawgeti(lua, LUA_REGISTRYINDEX, metatable);

@@ -4,12 +4,11 @@
 // other scripts.
 //
 // Every run has its own table of globals and sees the libraries through proxy tables, so nothing
-// that a script changes is visible to the next one.
+// that a script changes is visible to the next one. The functions of a library share one table.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
-
-#include "engine/session.h"
 
 struct lua_State;
 
@@ -36,8 +35,13 @@ class ScriptRandom {
 // stack, which scripts see as `redis`. `random` must outlive `lua`. `start` replaces each function
 // that creates a coroutine, and has the original as its first upvalue.
 void open_sandbox(lua_State* lua, ScriptRandom* random, int (*start)(lua_State*));
-// Pushes a table of globals for one run; `metatable` is its reference in the registry.
-void push_globals(lua_State* lua, int metatable, Args keys, Args arguments);
+// Makes the table on top of the stack one of globals; `metatable` is a reference in the registry.
+void make_globals(lua_State* lua, int metatable);
+// Replaces the table on top of the stack with globals that have nothing but that table, as `redis`:
+// all that a library of functions sees while it loads.
+void make_loading_globals(lua_State* lua);
+// Turns such globals, on top of the stack, into ordinary ones.
+void end_loading(lua_State* lua, int metatable);
 // Loads source text, but not compiled code, which could do anything to the process. Pushes the
 // function, or pushes the error and returns false. The name of the chunk is on the stack at `name`.
 [[nodiscard]] bool load_text(lua_State* lua, const char* text, size_t size, int name);

@@ -232,6 +232,21 @@ void push_error(lua_State* lua, std::string_view text) {
   push_field(lua, "err", text);
 }
 
+int raise_error(lua_State* lua, std::string_view error) {
+  push_error(lua, error);
+  return lua_error(lua);
+}
+
+std::string error_text(lua_State* lua, int index) {
+  if (lua_istable(lua, index)) {
+    lua_pushliteral(lua, "err");
+    lua_rawget(lua, index);
+    return lua_isstring(lua, -1) ? std::string(text_at(lua, -1)) : "ERR unknown error";
+  }
+  std::string_view text = text_at(lua, index);
+  return "ERR " + std::string(text.data() == nullptr ? luaL_typename(lua, index) : text);
+}
+
 void push_reply(lua_State* lua, std::string_view* bytes) {
   luaL_checkstack(lua, LUA_MINSTACK, "too deep a reply");
   const char type = bytes->front();

@@ -12,6 +12,7 @@
 //                    {verbatim_string = {string = text, format = text}}, true and false
 #pragma once
 
+#include <string>
 #include <string_view>
 
 #include "protocol/resp_reply.h"
@@ -25,6 +26,10 @@ void push_text(lua_State* lua, std::string_view text);
 [[nodiscard]] std::string_view text_at(lua_State* lua, int index);
 // Pushes {err = text}, which represents an error in scripts.
 void push_error(lua_State* lua, std::string_view text);
+// Raises such an error; does not return.
+int raise_error(lua_State* lua, std::string_view error);
+// The text of an uncaught error. `index` is positive.
+[[nodiscard]] std::string error_text(lua_State* lua, int index);
 // Pushes the first reply in `bytes` and removes it from them.
 void push_reply(lua_State* lua, std::string_view* bytes);
 // Pops the value on top of the stack and replies with it. `version` is the one that the script has

@@ -2,8 +2,10 @@
 # run destructors on their way to pcall; the C build jumps over them.
 lua_deps = [dependency('lua5.1-c++'), cpp.find_library('lua5.1-cjson')]
 engine_sources += files(
+  'function_registry.cc',
   'lua_bit.cc',
   'lua_interpreter.cc',
+  'lua_interpreter_functions.cc',
   'lua_json.cc',
   'lua_msgpack.cc',
   'lua_sandbox.cc',

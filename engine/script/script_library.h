@@ -16,6 +16,7 @@
 
 namespace dyno {
 
+// A function (function_registry.h) is a script with a name of its own and no text.
 struct Script {
   std::string text;
   std::string name;  // Its SHA-1 in lower-case hexadecimal digits.

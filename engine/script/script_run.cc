@@ -71,6 +71,27 @@ std::string_view ScriptRun::why_end() const {
   return is_late ? "ERR Script ended, since it ran for longer than ring.timeout." : "";
 }
 
+void ScriptRun::set_call(std::string_view function, Args command) {
+  const std::lock_guard lock(call_mutex_);
+  function_ = function;
+  command_ = command;
+}
+
+std::optional<ScriptRun::Call> ScriptRun::longest_call() {
+  std::optional<Call> longest;
+  const std::lock_guard lock(runs().mutex);
+  for (ScriptRun* run : runs().all) {
+    const std::lock_guard call_lock(run->call_mutex_);
+    const int64_t state = run->state_.load();
+    if (state == kIdle || run->command_.empty()) continue;
+    const int64_t duration_ms = monotonic_ms() - (state >> kPhaseBits);
+    if (duration_ms < (longest ? longest->duration_ms : kLongMs)) continue;
+    longest = Call{
+        std::string(run->function_), {run->command_.begin(), run->command_.end()}, duration_ms};
+  }
+  return longest;
+}
+
 ScriptRun::Kill ScriptRun::kill_long_ones() {
   Kill result = Kill::kNothingRuns;
   int64_t now_ms = monotonic_ms();

@@ -10,7 +10,13 @@
 
 #include <atomic>
 #include <cstdint>
+#include <mutex>
+#include <optional>
+#include <string>
 #include <string_view>
+#include <vector>
+
+#include "engine/session.h"
 
 namespace dyno {
 
@@ -29,6 +35,16 @@ class ScriptRun {
   // The error with which the script must end now; empty if it may continue.
   [[nodiscard]] std::string_view why_end() const;
 
+  // Shows an FCALL to longest_call(). The views must stay valid until empty ones replace them.
+  void set_call(std::string_view function, Args command);
+  struct Call {
+    std::string function;
+    std::vector<std::string> command;
+    int64_t duration_ms = 0;
+  };
+  // Of the functions that have run for longer than a second.
+  [[nodiscard]] static std::optional<Call> longest_call();
+
   enum class Kill : uint8_t { kNothingRuns, kHasWritten, kKilled };
   // Ends the scripts that have run for longer than a second.
   [[nodiscard]] static Kill kill_long_ones();
@@ -43,6 +59,9 @@ class ScriptRun {
   // that kill_long_ones() cannot end a later run than the one that it has checked.
   std::atomic<int64_t> state_{kIdle};
   int64_t ms_max_ = 0;
+  std::mutex call_mutex_;
+  std::string_view function_;  // Guarded by call_mutex_, as is command_.
+  Args command_;
 };
 
 }  // namespace dyno

@@ -2,10 +2,13 @@
 #include "engine/script/shebang.h"
 
 #include <algorithm>
+#include <cctype>
+#include <optional>
 #include <span>
 #include <vector>
 
 #include "protocol/resp_request.h"
+#include "protocol/words.h"
 
 namespace dyno {
 namespace {
@@ -45,6 +48,36 @@ Shebang read_script_shebang(std::string_view text) {
     }
   }
   return {.body = text.substr(end), .flags = flags};
+}
+
+Shebang read_library_shebang(std::string_view code) {
+  constexpr std::string_view kOption = "name=";
+  if (!code.starts_with(kMark)) return {"ERR Missing library metadata"};
+  const size_t end = end_of_line(code);
+  std::vector<std::string> words;
+  if (end == std::string_view::npos || !split_words(code.substr(0, end), &words)) {
+    return {"ERR Invalid library metadata"};
+  }
+  std::optional<std::string> name;
+  for (const std::string& word : std::span(words).subspan(1)) {
+    if (!is_word(word.substr(0, kOption.size()), kOption)) {
+      return {"ERR Invalid metadata value given: " + word};
+    }
+    if (name) return {"ERR Invalid metadata value, name argument was given multiple times"};
+    name = word.substr(kOption.size());
+  }
+  if (!name) return {"ERR Library name was not given"};
+  if (std::string error = name_error(*name); !error.empty()) return {error};
+  const std::string engine = words[0].substr(kMark.size());
+  if (!is_word(engine, "LUA")) return {"ERR Engine '" + engine + "' not found"};
+  return {.body = code.substr(end), .name = *name};
+}
+
+std::string name_error(std::string_view name) {
+  const auto is_allowed = [](unsigned char c) { return std::isalnum(c) != 0 || c == '_'; };
+  if (!name.empty() && std::all_of(name.begin(), name.end(), is_allowed)) return {};
+  return "ERR Library names can only contain letters, numbers, or underscores(_) and must be at "
+         "least one character long";
 }
 
 }  // namespace dyno

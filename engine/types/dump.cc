@@ -40,19 +40,6 @@ void dump(Context& c) {
   payload ? c.reply.bulk(*payload) : c.reply.null();
 }
 
-// The object of a payload whose version and checksum are right.
-std::optional<std::string_view> checked_object(std::string_view payload) {
-  if (payload.size() < kTrailerBytes) return std::nullopt;
-  std::string_view trailer = payload.substr(payload.size() - kTrailerBytes);
-  uint16_t version;
-  uint64_t checksum;
-  std::memcpy(&version, trailer.data(), sizeof(version));
-  std::memcpy(&checksum, trailer.data() + kVersionBytes, sizeof(checksum));
-  if (version > kRdbVersionTimed) return std::nullopt;
-  if (checksum != crc64(payload.substr(0, payload.size() - 8))) return std::nullopt;
-  return payload.substr(0, payload.size() - kTrailerBytes);
-}
-
 struct RestoreOptions {
   bool replaces = false;
   bool absolute = false;
@@ -197,13 +184,29 @@ void build_value(Key& key, const RdbValue& value) {
   }
 }
 
+std::optional<std::string_view> checked_object(std::string_view payload) {
+  if (payload.size() < kTrailerBytes) return std::nullopt;
+  std::string_view trailer = payload.substr(payload.size() - kTrailerBytes);
+  uint16_t version;
+  uint64_t checksum;
+  std::memcpy(&version, trailer.data(), sizeof(version));
+  std::memcpy(&checksum, trailer.data() + kVersionBytes, sizeof(checksum));
+  if (version > kRdbVersionTimed) return std::nullopt;
+  if (checksum != crc64(payload.substr(0, payload.size() - 8))) return std::nullopt;
+  return payload.substr(0, payload.size() - kTrailerBytes);
+}
+
+void seal_payload(std::string* object, uint16_t version) {
+  append_little_endian(object, version, kVersionBytes);
+  append_little_endian(object, crc64(*object), 8);
+}
+
 std::optional<std::string> dump_payload(Key& key) {
   if (!key.exists()) return std::nullopt;
   if (key.type() == Type::kHash && Hash(key).size() == 0) return std::nullopt;
   std::string payload;
   uint16_t version = save_rdb_value(key, &payload);
-  append_little_endian(&payload, version, kVersionBytes);
-  append_little_endian(&payload, crc64(payload), 8);
+  seal_payload(&payload, version);
   return payload;
 }
 

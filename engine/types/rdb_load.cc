@@ -34,6 +34,13 @@ class Loader {
     return std::move(value_);
   }
 
+  [[nodiscard]] std::optional<std::string> load_string(std::string_view* rest) {
+    std::string_view text;
+    if (!string(&text)) return std::nullopt;
+    *rest = rest_;
+    return std::string(text);
+  }
+
  private:
   // --- Parts
 
@@ -329,6 +336,10 @@ class Loader {
 
 std::optional<RdbValue> load_rdb_value(std::string_view object, uint64_t string_bytes_max) {
   return Loader(object, string_bytes_max).load();
+}
+
+std::optional<std::string> take_rdb_string(std::string_view* bytes, uint64_t bytes_max) {
+  return Loader(*bytes, bytes_max).load_string(bytes);
 }
 
 void for_each_run(const RdbValue& list, const VisitRun& visit) {

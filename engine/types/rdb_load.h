@@ -70,6 +70,10 @@ inline constexpr uint8_t kRdbHashTimedListpack = 25;
 [[nodiscard]] std::optional<RdbValue> load_rdb_value(std::string_view object,
                                                      uint64_t string_bytes_max);
 
+// Takes a string from the front of `bytes`. Nothing when it is malformed or too long.
+[[nodiscard]] std::optional<std::string> take_rdb_string(std::string_view* bytes,
+                                                         uint64_t bytes_max);
+
 // Visits the elements of a list in their order, in runs of some thousands if it came packed.
 using VisitRun = std::function<void(std::span<const std::string_view>)>;
 void for_each_run(const RdbValue& list, const VisitRun& visit);

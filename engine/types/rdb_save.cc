@@ -240,6 +240,10 @@ uint64_t save_rdb_stretch(Key& key, uint64_t from, std::string* out) {
   return end;
 }
 
+void save_rdb_string(std::string_view text, std::string* out) {
+  put_text(out, text);
+}
+
 uint16_t save_rdb_value(Key& key, std::string* out) {
   switch (key.type()) {
     case Type::kString:

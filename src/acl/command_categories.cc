@@ -44,7 +44,7 @@ std::vector<std::string> categories_of(const CommandSpec& spec) {
   const bool is_of_many = spec.name.starts_with("SORT") || spec.name.starts_with("WAIT");
   add_if(spec.group == CommandGroup::kGeneric && !is_of_many, "keyspace");
   // What a script does is asked about when it does it.
-  const bool is_script = spec.group == CommandGroup::kScripting;
+  const bool is_script = (spec.flags & kRunsScript) != 0;
   add_if((spec.flags & kReadonly) != 0 && !is_script, "read");
   add_if((spec.flags & kWrite) != 0 && !is_script, "write");
   add_if(!group.empty() && group != "keyspace" && group != "connection", group);

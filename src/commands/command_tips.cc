@@ -21,11 +21,11 @@ constexpr Tips kTips[] = {
     {"nondeterministic_output request_policy:all_nodes response_policy:special",
      "LATENCY|DOCTOR LATENCY|GRAPH LATENCY|HISTOGRAM LATENCY|HISTORY LATENCY|LATEST"},
     {"nondeterministic_output request_policy:all_shards response_policy:special",
-     "INFO MEMORY|DOCTOR MEMORY|MALLOC-STATS MEMORY|STATS RANDOMKEY"},
+     "FUNCTION|STATS INFO MEMORY|DOCTOR MEMORY|MALLOC-STATS MEMORY|STATS RANDOMKEY"},
     {"nondeterministic_output request_policy:special response_policy:special", "SCAN"},
     {"nondeterministic_output_order",
-     "COMMAND COMMAND|DOCS COMMAND|INFO COMMAND|LIST HGETALL HKEYS HVALS MODULE|LIST SDIFF "
-     "SINTER SMEMBERS SUNION"},
+     "COMMAND COMMAND|DOCS COMMAND|INFO COMMAND|LIST FUNCTION|LIST HGETALL HKEYS HVALS "
+     "MODULE|LIST SDIFF SINTER SMEMBERS SUNION"},
     {"nondeterministic_output_order request_policy:all_shards", "KEYS"},
     {"request_policy:all_nodes response_policy:all_succeeded",
      "ACL|DELUSER ACL|SAVE ACL|SETUSER CLIENT|SETINFO CLIENT|SETNAME CONFIG|RESETSTAT "
@@ -35,8 +35,9 @@ constexpr Tips kTips[] = {
     {"request_policy:all_shards response_policy:agg_min", "WAIT WAITAOF"},
     {"request_policy:all_shards response_policy:agg_sum", "DBSIZE"},
     {"request_policy:all_shards response_policy:all_succeeded",
-     "FLUSHALL FLUSHDB MEMORY|PURGE PING"},
-    {"request_policy:all_shards response_policy:one_succeeded", "SCRIPT|KILL"},
+     "FLUSHALL FLUSHDB FUNCTION|DELETE FUNCTION|FLUSH FUNCTION|LOAD FUNCTION|RESTORE "
+     "MEMORY|PURGE PING"},
+    {"request_policy:all_shards response_policy:one_succeeded", "FUNCTION|KILL SCRIPT|KILL"},
     {"request_policy:multi_shard", "MGET"},
     {"request_policy:multi_shard response_policy:agg_sum", "DEL EXISTS TOUCH UNLINK"},
     {"request_policy:multi_shard response_policy:all_succeeded", "MSET"},

@@ -136,8 +136,8 @@ void add_memory(Server& server, std::string* text) {
   s.add_bytes("used_memory_lua", LuaInterpreter::memory_bytes());
   s.add_bytes("used_memory_scripts", script_library().text_bytes());
   s.add("number_of_cached_scripts", script_library().count());
-  s.add("number_of_functions", int64_t{0});
-  s.add("number_of_libraries", int64_t{0});
+  s.add("number_of_functions", function_registry().current()->function_count());
+  s.add("number_of_libraries", function_registry().current()->library_count());
   s.add_bytes("maxmemory", server.limits().maxmemory_bytes);
   s.add("maxmemory_policy", server.policy_name());
   s.add_number("allocator_frag_ratio", "%.2f", ratio(memory.active, memory.allocated));

@@ -272,6 +272,7 @@ RemoteRuns::Ran RemoteRuns::run_requests(Client& session, const SessionFacts& fa
   session.protocol = facts.protocol;
   session.no_touch = facts.no_touch;
   session.authenticated = true;
+  session.is_forwarded = true;
   session.script_reach = ScriptReach::kNone;
   session.permissions = facts.user.empty() ? nullptr : node_.server().acl().of_scripts(facts.user);
   session.reply.set_version(facts.protocol);

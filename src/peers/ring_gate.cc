@@ -8,6 +8,7 @@
 #include "engine/blocking.h"
 #include "engine/error_counts.h"
 #include "engine/permissions.h"
+#include "engine/script/function_registry.h"
 #include "engine/script/script_library.h"
 #include "engine/system_clock.h"
 #include "protocol/number.h"
@@ -381,6 +382,11 @@ void RingGate::append_for_others(std::string* out, Args args) {
   if (script != nullptr) {
     words[0] = is_readonly ? "EVAL_RO" : "EVAL";
     words[1] = script->text;
+  }
+  std::string function;
+  if (is_word(words[0], "FCALL") || is_word(words[0], "FCALL_RO")) {
+    function = forwarded_function(words[1]);
+    words[1] = function;
   }
   append_request(out, words);
 }

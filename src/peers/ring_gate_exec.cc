@@ -24,7 +24,7 @@ namespace {
 bool is_of_node(const QueuedCommand& queued) {
   const std::string_view name = queued.spec->name;
   const bool is_anywhere = name == "SELECT" || name == "PING" || name == "ECHO" || name == "AUTH";
-  return (queued.spec->flags & kAdmin) != 0 ||
+  return (queued.spec->flags & kAdmin) != 0 || name.starts_with("FUNCTION") ||
          (queued.spec->group == CommandGroup::kConnection && !is_anywhere);
 }
 

@@ -12,6 +12,7 @@
 #include <system_error>
 #include <utility>
 
+#include "engine/commands/function_dump.h"
 #include "engine/system_clock.h"
 #include "protocol/number.h"
 #include "src/network/client.h"
@@ -26,6 +27,7 @@ namespace {
 constexpr std::string_view kIdentityName = "identity";
 // When the last snapshot was made; it may have been deleted since.
 constexpr std::string_view kSavedName = "saved";
+constexpr std::string_view kFunctionsName = "functions";
 constexpr int kFormatVersion = 1;
 // The suffix of a snapshot's name while it is being made.
 constexpr std::string_view kUnfinished = ".new";
@@ -96,6 +98,23 @@ bool needs_all_slots(const CommandSpec& spec, Args args) {
   return (spec.flags & kLocksAll) != 0 || (spec.locks_all != nullptr && spec.locks_all(args));
 }
 
+// Loads the stored libraries of functions, and stores every later change of them.
+std::string keep_functions(RocksStore& store, WriteLog& log) {
+  std::string payload;
+  std::string why = store.get(kFunctionsName, &payload);
+  if (why.empty() && !payload.empty()) why = restore_functions(payload, RestorePolicy::kFlush, {});
+  if (!why.empty()) return "its functions cannot be loaded: " + why;
+  function_registry().set_save([&store, &log](const FunctionSet& set) {
+    RocksStore::Batch batch;
+    batch.put(kFunctionsName, dump_functions(set));
+    const std::string failure = store.write(batch, true);
+    if (failure.empty()) return std::string();
+    log.report_failure(failure);
+    return "ERR the libraries cannot be written to disk: " + failure;
+  });
+  return {};
+}
+
 }  // namespace
 
 size_t share_of_memory(Server& server, int64_t configured, int64_t part) {
@@ -151,6 +170,7 @@ std::string Storage::open(Replica* replica) {
   sync_waiters_ = std::make_unique<SyncWaiters>(*log_, store_);
   warm_up_ = std::make_unique<WarmUp>(*replica_, store_, server_.log());
   why = alone_ == nullptr ? read_known() : std::string();
+  if (why.empty()) why = keep_functions(store_, *log_);
   return why.empty() ? why : "storage: " + options.path + ": " + why;
 }
 
@@ -270,6 +290,7 @@ void Storage::stop() {
   quiesce();
   if (log_) log_->stop();
   if (replica_ != nullptr) replica_->set_log(nullptr);
+  function_registry().set_save({});
   store_.close();
 }
 

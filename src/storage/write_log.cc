@@ -185,6 +185,13 @@ void WriteLog::look() {
   wake_.notify_one();
 }
 
+void WriteLog::report_failure(const std::string& reason) {
+  const std::lock_guard lock(mutex_);
+  reported_ = reason;
+  looks_ = true;
+  wake_.notify_one();
+}
+
 uint64_t WriteLog::position_of_thread() {
   return thread_position;
 }
@@ -272,6 +279,7 @@ void WriteLog::run() {
   while (true) {
     uint64_t upto = 0;
     bool looks = false;
+    std::string failure;
     bool had_no_room = false;
     Known known;
     {
@@ -279,6 +287,7 @@ void WriteLog::run() {
       if (!wait(lock)) break;
       await_group(lock);
       looks = std::exchange(looks_, false);
+      failure.swap(reported_);
       writing_.clear();
       writing_.swap(queue_);
       replacing_ = std::exchange(replacements_, {});
@@ -291,12 +300,11 @@ void WriteLog::run() {
     }
     // Clients that wait for room need not wait until all of this is written.
     if (had_no_room) on_progress_();
-    std::string gone;
-    if (looks && !failing_.load()) gone = store_.look();
+    if (looks && failure.empty() && !failing_.load()) failure = store_.look();
     if (failing_.load()) {
       recover();
-    } else if (!gone.empty()) {
-      fail(gone, writing_, replacing_);
+    } else if (!failure.empty()) {
+      fail(failure, writing_, replacing_);
     } else {
       int64_t untold_ms = stamp_ms(known.complete) - stamp_ms(written_known_.complete);
       bool tells = looks && untold_ms >= kTellEveryMs;

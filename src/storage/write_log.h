@@ -105,6 +105,8 @@ class WriteLog final : public FrameLog {
   [[nodiscard]] bool drain(int64_t timeout_ms, uint64_t position = UINT64_MAX);
   // Makes the thread check that the directory still exists.
   void look();
+  // For others who write to the store: after a failure it takes nothing until the log recovers.
+  void report_failure(const std::string& reason);
   // Whether a database has been flushed since the last call.
   [[nodiscard]] bool take_flushed() { return flushed_.exchange(false); }
   [[nodiscard]] Figures figures() const;
@@ -163,6 +165,7 @@ class WriteLog final : public FrameLog {
   bool is_gathering_ = false;  // The thread sleeps until there is enough to write.
   bool stopping_ = false;
   bool looks_ = false;
+  std::string reported_;       // By report_failure().
   bool hurries_ = false;       // Someone waits for the content of the queue.
   bool is_restoring_ = false;  // Slots are being written again.
   uint64_t appended_ = 0;
