@@ -13,7 +13,7 @@ The modes a command can have:
     shape      the same type and length only
     sort       exact; in any order where BY or a NUL byte (strcoll stops there) leaves it open
     encoding   OBJECT ENCODING, with the names that 7.2 changed
-    sorted     likewise, of a key that SORT has read
+    sorted     likewise, of a key that SORT has read or SDIFFSTORE has written
     a list     EXEC: one mode for each queued command
 
 DELIBERATE is where we differ from Redis 7.2 on purpose. OF_7_0 is where Redis 7.0.15 differs from
@@ -32,11 +32,13 @@ DELIBERATE = {
     "reading changes nothing",
     "getkeys-pfmerge": "Redis finds no keys in a PFMERGE without sources, which is a valid command",
     "listpackex": "7.4 changes the encoding even when HEXPIRE sets no deadline",
+    "list-listpack": "in 7.2 a list's encoding also depends on how its nodes were split, and on "
+    "insertions that failed; in 7.0 it is always a quicklist",
+    "sdiffstore": "in Redis the result keeps the encoding that its first source needed",
 }
 OF_7_0 = {
     "double-text": "7.2 prints doubles in their shortest form, 7.0 with 17 digits",
     "set-listpack": "7.2 keeps small sets of strings in a listpack, 7.0 in a hashtable",
-    "list-listpack": "7.2 keeps lists up to one node in a listpack, 7.0 always in a quicklist",
     "getkeys-arity": "7.0 does not look at a command without arguments",
     "timeout-range": "7.2 says that an infinite timeout is out of range, 7.0 that it is negative",
     "zrank-withscore": "7.2 has ZRANK ... WITHSCORE, 7.0 takes no third argument",
@@ -95,7 +97,7 @@ def shortest_double(value):
     return (sign + text).encode()
 
 
-def same_double(mine, reference):
+def same_double(mine, reference, name):
     """Whether two texts are the same double and `mine` is how 7.2 prints it."""
     try:
         value = float(reference)
@@ -106,7 +108,9 @@ def same_double(mine, reference):
         return False
     if value == 0 and mine in (b"0", b"-0"):
         return deliberate("negative-zero")
-    return bytes(mine) == shortest_double(value) and deliberate("double-text")
+    # ZSCAN of a skiplist still prints 17 digits in 7.2.
+    why = "sort-skiplist" if name == b"ZSCAN" else "double-text"
+    return bytes(mine) == shortest_double(value) and deliberate(why)
 
 
 def exact(mine, reference, name):
@@ -120,7 +124,7 @@ def exact(mine, reference, name):
         return True
     prints_doubles = name[:1] == b"Z" or name[:2] == b"BZ" or isinstance(reference, Double)
     if prints_doubles and isinstance(reference, bytes) and not isinstance(reference, Error):
-        return same_double(mine, reference)
+        return same_double(mine, reference, name)
     return False
 
 
@@ -213,6 +217,8 @@ def encoding(mine, reference):
 
 
 def sorted_encoding(mine, reference):
+    if mine == b"listpack" and reference == b"hashtable":
+        return deliberate("sdiffstore")
     if mine == b"listpack" and reference == b"skiplist":
         return deliberate("sort-skiplist")
     return encoding(mine, reference)

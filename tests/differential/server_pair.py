@@ -105,13 +105,13 @@ class ServerPair:
         return None
 
     def note_sorted(self, command):
-        """Follow the keys that SORT has read: their encodings are compared less strictly."""
+        """Follow the keys of SORT and SDIFFSTORE: their encodings are compared less strictly."""
         if isinstance(command.mode, list):
             for queued in command.mode:
                 self.note_sorted(queued)
         elif command.mode in ("encoding", "sorted"):
             command.mode = "sorted" if command.parts[-1] in self.sorted_keys else "encoding"
-        elif command.name in (b"SORT", b"SORT_RO"):
+        elif command.name in (b"SORT", b"SORT_RO", b"SDIFFSTORE"):
             self.sorted_keys.update(command.parts[1:2])
         elif command.name in (b"RENAME", b"RENAMENX", b"COPY") and len(command.parts) > 2:
             if command.parts[1] in self.sorted_keys:
