@@ -68,6 +68,7 @@ int redis_error_reply(lua_State* lua) {
   if (!has_one_text(lua)) return 1;
   std::string_view text = text_at(lua, 1);
   if (text.starts_with('-')) text.remove_prefix(1);
+  text = text.substr(0, text.find_last_not_of("\r\n") + 1);
   // A single word is the message, not an error code.
   bool has_code = text.find(' ') != std::string_view::npos;
   push_error(lua, has_code ? std::string(text) : "ERR " + std::string(text));
