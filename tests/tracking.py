@@ -240,6 +240,7 @@ def scripts_read_undeclared_keys(server):
 
 def it_ends_with_the_client(server):
     with server.client() as other:
+        until(lambda: info(other, "clients")["tracking_clients"] == "0", "earlier ones are gone")
         with server.client(resp=3) as client:
             client.must("CLIENT", "TRACKING", "ON")
             client.must("GET", "a")
