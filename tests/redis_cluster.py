@@ -70,6 +70,7 @@ class RedisClusterTest(unittest.TestCase):
                 listener.must("SUBSCRIBE", "news")
                 self.assertEqual(client.must("PUBSUB", "NUMSUB", "news"), [b"news", 0])
             with ring.client(ring.nodes[0]) as client:
+                self.assertIn(b"on cluster", client.call("EVAL", "#!lua flags=no-cluster\n", 0))
                 slot = client.must("CLUSTER", "KEYSLOT", "{user}:1")
                 self.assertEqual(slot, 5474)
                 client.must("MSET", "{user}:1", "a", "{user}:2", "b")

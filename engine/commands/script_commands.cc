@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Scripts: EVAL and related commands run a script to its end under the locks of the slots of its
-// KEYS, and commit its writes atomically, like those of a transaction. A script can use the keys
-// that it was given, and those with the same hash tag: others are not locked, and may be on another
-// node. If this node has all keys, a script may use any of them, under the locks of all slots,
-// unless its session forbids it (ScriptReach).
+// Scripts: EVAL, FCALL and their variants run a script to its end under the locks of the slots of
+// its KEYS, and commit its writes atomically, like those of a transaction. A script can use the
+// keys that it was given, and those with the same hash tag: others are not locked, and may be on
+// another node. If this node has all keys, a script may use any of them, under the locks of all
+// slots, unless its session forbids it (ScriptReach).
 #include <algorithm>
 #include <mutex>
 #include <optional>
@@ -17,6 +17,7 @@
 #include "engine/executor.h"
 #include "engine/permissions.h"
 #include "engine/script/lua_interpreter.h"
+#include "engine/script/shebang.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
 
@@ -34,6 +35,21 @@ std::mutex newcomer;
 // Whether a command has visible effects although it changes no key.
 bool publishes(const CommandSpec& spec) {
   return spec.name == "PUBLISH" || spec.name == "SPUBLISH";
+}
+
+bool lacks_memory(const Context& c, const Script& script) {
+  return c.limits.maxmemory_bytes > 0 && c.session.lacks_memory && (script.flags & kAllowOom) == 0;
+}
+
+// Why the script's flags keep it from starting; empty if they do not.
+std::string_view refuse_flags(const Context& c, const Script& script) {
+  if ((script.flags & kNoCluster) != 0 && c.keyspace.hash_rule().tokens == TokenHash::kCrc16) {
+    return "ERR Can not run script on cluster, 'no-cluster' flag is set.";
+  }
+  if ((script.flags & kDeclaresFlags) == 0 || (script.flags & kNoWrites) != 0) return {};
+  if (lacks_memory(c, script)) return errors::kOutOfMemory;
+  if ((c.spec->flags & kWrite) != 0) return {};
+  return "ERR Can not execute a script with write flag using *_ro command.";
 }
 
 // Runs the commands of a script in the context of its EVAL.
@@ -81,6 +97,14 @@ class KeyCommands : public ScriptCommands {
     script_.is_careful.store(false);
   }
 
+  [[nodiscard]] Check check(Args args) const noexcept override {
+    const CommandSpec* spec = context_.executor.commands().find(args);
+    if (spec == nullptr || spec->body == nullptr) return Check::kUnknown;
+    if (!is_limited(context_.session)) return Check::kAllowed;
+    if (!spec->has_arity(args)) return Check::kWrongArity;
+    return context_.session.permissions->allows(*spec, args) ? Check::kAllowed : Check::kDenied;
+  }
+
   void log(int level, std::string_view text) noexcept override {
     CommandObserver* observer = context_.executor.observer();
     if (observer != nullptr) observer->on_script_log(level, text);
@@ -109,8 +133,7 @@ class KeyCommands : public ScriptCommands {
     }
     // Once a script has written, it is not stopped for lack of memory, so that nobody sees half of
     // its effects.
-    bool is_full = context_.limits.maxmemory_bytes > 0 && context_.session.lacks_memory;
-    if (is_full && !has_written_ && (spec->flags & kDenyOom) != 0) {
+    if (lacks_memory(context_, script_) && !has_written_ && (spec->flags & kDenyOom) != 0) {
       return std::string(errors::kOutOfMemory);
     }
     return refuse_keys(*spec, args);
@@ -206,9 +229,17 @@ bool script_keys(Args args, std::vector<int>* indexes) {
   return count.has_value();
 }
 
+// This may be the second attempt of a script that had to begin anew.
+void refuse_start(Context& c, std::string_view error) {
+  c.session.told_commands = 0;
+  c.error(error);
+}
+
 void run_script(Context& c, const LuaInterpreter::Compiled& compiled, Args keys) {
+  const std::string_view refusal = refuse_flags(c, *compiled.script);
+  if (!refusal.empty()) return refuse_start(c, refusal);
   LuaInterpreter& lua = LuaInterpreter::of_thread();
-  bool is_readonly = (c.spec->flags & kWrite) == 0;
+  bool is_readonly = (c.spec->flags & kWrite) == 0 || (compiled.script->flags & kNoWrites) != 0;
   KeyCommands commands(c, lua.current(), *compiled.script, keys, is_readonly);
   Args arguments = c.args.subspan(kFirstKey + keys.size());
   size_t begun = c.reply.begin();
@@ -232,26 +263,37 @@ const LuaInterpreter::Compiled* find_script(std::string_view text_or_name, bool 
   return text_or_name.size() == kNameBytes ? lua.find(text_or_name) : nullptr;
 }
 
+bool needs_all_locks(const Script& script) {
+  return script.reaches_all.load() || script.is_careful.load();
+}
+
 template <bool kByName>
 bool may_reach_all(Args args) {
   if (!script_library().all_keys_here() || !count_keys(args)) return false;
   std::string error;
   const LuaInterpreter::Compiled* compiled = find_script(args[1], kByName, &error);
-  if (compiled == nullptr) return false;
-  return compiled->script->reaches_all.load() || compiled->script->is_careful.load();
+  return compiled != nullptr && needs_all_locks(*compiled->script);
+}
+
+// Nothing after an error reply.
+std::optional<Args> read_keys(Context& c, std::string_view not_a_number) {
+  if (const std::optional<int64_t> count = count_keys(c.args)) {
+    return c.args.subspan(kFirstKey, static_cast<size_t>(*count));
+  }
+  const std::optional<int64_t> given = parse_int64(c.args[2]);
+  c.error(!given       ? not_a_number
+          : *given < 0 ? "ERR Number of keys can't be negative"
+                       : "ERR Number of keys can't be greater than number of args");
+  return std::nullopt;
 }
 
 void evaluate(Context& c, bool by_name) {
-  auto count = parse_int64(c.args[2]);
-  if (!count) return c.error(errors::kNotInteger);
-  if (*count > static_cast<int64_t>(c.args.size() - kFirstKey)) {
-    return c.error("ERR Number of keys can't be greater than number of args");
-  }
-  if (*count < 0) return c.error("ERR Number of keys can't be negative");
+  const std::optional<Args> keys = read_keys(c, errors::kNotInteger);
+  if (!keys) return;
   std::string error = "NOSCRIPT No matching script. Please use EVAL.";
   const LuaInterpreter::Compiled* compiled = find_script(c.args[1], by_name, &error);
-  if (compiled == nullptr) return c.error(error);
-  run_script(c, *compiled, c.args.subspan(kFirstKey, static_cast<size_t>(*count)));
+  if (compiled == nullptr) return refuse_start(c, error);
+  run_script(c, *compiled, *keys);
 }
 
 void eval(Context& c) {
@@ -260,6 +302,34 @@ void eval(Context& c) {
 
 void evalsha(Context& c) {
   evaluate(c, /*by_name=*/true);
+}
+
+bool function_may_reach_all(Args args) {
+  if (!script_library().all_keys_here() || !count_keys(args)) return false;
+  const FunctionSet::Library library = function_registry().current()->library_of(args[1]);
+  return library != nullptr && needs_all_locks(*library->find(args[1]));
+}
+
+void fcall(Context& c) {
+  LuaInterpreter& lua = LuaInterpreter::of_thread();
+  std::string_view name = c.args[1];
+  LuaInterpreter::Loaded loaded;
+  // See forwarded_function().
+  if (const size_t end = name.find('\n'); c.session.is_forwarded && end != name.npos) {
+    loaded = lua.find_library(name.substr(end + 1));
+    name = name.substr(0, end);
+  } else if (const auto library = function_registry().current()->library_of(name)) {
+    loaded = lua.find_library(library);
+  }
+  if (!loaded.error.empty()) return refuse_start(c, loaded.error);
+  const LuaInterpreter::Compiled function{
+      loaded.definition ? loaded.definition->find(name) : nullptr, loaded.callbacks};
+  if (function.script == nullptr) return refuse_start(c, "ERR Function not found");
+  const std::optional<Args> keys = read_keys(c, "ERR Bad number of keys provided");
+  if (!keys) return;
+  lua.current().set_call(function.script->name, c.args);
+  run_script(c, function, *keys);
+  lua.current().set_call({}, {});
 }
 
 void script_load(Context& c) {
@@ -304,6 +374,7 @@ constexpr uint32_t kScript = kNoScript | kStale | kMovableKeys | kRunsScript;
 constexpr std::string_view kTime = "Depends on the script.";
 constexpr std::string_view kByText = "script numkeys [key [key ...]] [arg [arg ...]]";
 constexpr std::string_view kByName = "sha1 numkeys [key [key ...]] [arg [arg ...]]";
+constexpr std::string_view kByFunction = "function numkeys [key [key ...]] [arg [arg ...]]";
 
 // clang-format off
 const CommandSpec kRows[] = {
@@ -319,6 +390,14 @@ const CommandSpec kRows[] = {
     {"EVALSHA_RO", -3, kScript | kReadonly, {}, kGroup, "7.0.0", kTime,
      "The same for a script that only reads.", kByName, evalsha, script_keys,
      may_reach_all<true>},
+    {"FCALL", -3, kScript | kWrite, {}, kGroup, "7.0.0", kTime,
+     "Runs a function of one of the node's libraries, like a script.", kByFunction, fcall,
+     script_keys, function_may_reach_all},
+    {"FCALL_RO", -3, kScript | kReadonly, {}, kGroup, "7.0.0", kTime,
+     "The same for a function with the flag no-writes.", kByFunction, fcall, script_keys,
+     function_may_reach_all},
+    {"FUNCTION|KILL", 2, kNoScript, {}, kGroup, "7.0.0", "O(1)",
+     "The same as SCRIPT KILL, which also ends functions.", "", script_kill},
     {"SCRIPT", -2, 0, {}, kGroup, "2.6.0", "Depends on the subcommand.", "Commands about scripts.",
      "", nullptr},
     {"SCRIPT|EXISTS", -3, kNoScript, {}, kGroup, "2.6.0", "O(N) with N the scripts",

@@ -60,7 +60,7 @@ bool ScriptRun::begin_writing() {
 std::string_view ScriptRun::why_end() const {
   int64_t state = state_.load(std::memory_order_relaxed);
   int64_t phase = state & ((1 << kPhaseBits) - 1);
-  if (phase == kKilled) return "ERR Script killed by user with SCRIPT KILL.";
+  if (phase == kKilled) return "ERR Script killed by user with SCRIPT KILL...";
   int64_t ending_since_ms = runs().ending_since_ms.load(std::memory_order_relaxed);
   if (ending_since_ms == 0 && ms_max_ == 0) return {};
   int64_t now_ms = monotonic_ms();
@@ -69,6 +69,27 @@ std::string_view ScriptRun::why_end() const {
   }
   bool is_late = ms_max_ != 0 && phase == kReading && now_ms - (state >> kPhaseBits) > ms_max_;
   return is_late ? "ERR Script ended, since it ran for longer than ring.timeout." : "";
+}
+
+void ScriptRun::set_call(std::string_view function, Args command) {
+  const std::lock_guard lock(call_mutex_);
+  function_ = function;
+  command_ = command;
+}
+
+std::optional<ScriptRun::Call> ScriptRun::longest_call() {
+  std::optional<Call> longest;
+  const std::lock_guard lock(runs().mutex);
+  for (ScriptRun* run : runs().all) {
+    const std::lock_guard call_lock(run->call_mutex_);
+    const int64_t state = run->state_.load();
+    if (state == kIdle || run->command_.empty()) continue;
+    const int64_t duration_ms = monotonic_ms() - (state >> kPhaseBits);
+    if (duration_ms < (longest ? longest->duration_ms : kLongMs)) continue;
+    longest = Call{
+        std::string(run->function_), {run->command_.begin(), run->command_.end()}, duration_ms};
+  }
+  return longest;
 }
 
 ScriptRun::Kill ScriptRun::kill_long_ones() {
