@@ -26,6 +26,9 @@ ROWS = [
     ("GET", "dc_quorum", 1, 28_500, 30.0),
     ("GET", "dc_quorum", 16, 152_000, 6.0),
 ]
+# Other writes have no goals of their own. The names are tests of dyno-bench.
+ROWS += [(test, "dc_one", 16, None, None) for test in ("SETEX", "INCR", "HSET_MANY", "LPUSH")]
+RATIOS = {"SET": "1:0", "GET": "0:1"}
 COPY_GOAL = 1.5  # Pipelined.
 
 
@@ -74,7 +77,8 @@ class RingRows:
 
     def row(self, row, alone, ring):
         test, level, pipeline, rate_goal, cpu_goal = row
-        flags = ["-P", str(pipeline), "--ratio", "1:0" if test == "SET" else "0:1"]
+        workload = ["--ratio", RATIOS[test]] if test in RATIOS else ["-t", test.lower()]
+        flags = ["-P", str(pipeline)] + workload
         levels = ["--read-level", level, "--write-level", level]
         rounds = []
         for i in range(self.arguments.rounds):
@@ -89,11 +93,11 @@ class RingRows:
             rounds.append((measured[alone], measured[ring]))
         self.report(row, rounds, "requests/s", lambda figures: figures[0], rate_goal, True)
         self.report(row, rounds, "CPU/request", lambda figures: figures[1], cpu_goal, False)
-        if test == "SET":
+        if test != "GET":
             copies = [(one, (ours[0], ours[1] / RACKS)) for one, ours in rounds]
             self.report(row, copies, "CPU/copy", lambda figures: figures[1], None, False)
             ratio = statistics.median(ours[1] / one[1] for one, ours in copies)
-            if pipeline > 1:
+            if pipeline > 1 and test == "SET":
                 self.comparison.judge(f"<= {COPY_GOAL}x of the node alone", ratio <= COPY_GOAL)
 
     def report(self, row, rounds, what, of, goal, at_least):

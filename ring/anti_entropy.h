@@ -12,13 +12,13 @@
 // Background pulls are gentle and visit one peer after the other. A slot counts as different only
 // if it differs at each of several looks within a second, since writes on their way make most slots
 // differ for a moment. A key that is written all the time differs at every look, and may be large.
-// So a slot that keeps changing, and was pulled before, is left to the streams for kBusyUs, or until
-// any link is lost.
+// So a slot that keeps changing, and was pulled before, is left to the streams for kBusyUs, or
+// until any link is lost.
 //
-// Demanded pulls compare once: the slots that a stream skipped (SlotsDirty), or everything
-// when a node fills its memory, when a peer has a new incarnation, or when an operator asks. A
-// demanded pull that meets states that cannot be merged pulls the others, and is repeated: it never
-// counts as complete.
+// Demanded pulls compare once: the slots that a stream skipped (SlotsDirty), or everything when a
+// node fills its memory, when a peer has a new incarnation, or when an operator asks. A demanded
+// pull that meets states that cannot be merged pulls the others, and is repeated: it never counts
+// as complete.
 //
 // These are limited: one pull per peer, the slots of each step, kPullBytes per answer, the rate,
 // and how much is requested at once, which grows while answers are small. Large collections come in

@@ -23,8 +23,9 @@ engine_tests = [
   'evictor', 'executor', 'expirer', 'expiry', 'field_merge', 'generic', 'geo', 'hash',
   'hyperloglog', 'item_ids', 'key_history', 'key_parts', 'key_version', 'lcs', 'list',
   'log_damage', 'memory', 'merge', 'merge_laws', 'missing_values', 'packed', 'packed_rows',
-  'recording', 'replica', 'replica_memory', 'rocks_store', 'scan', 'set', 'shared_counter', 'slot_drop', 'sort', 'stamp', 'stamp_map', 'state_loader',
-  'table', 'transaction', 'value_parts', 'zset',
+  'plain_string', 'recording', 'replica', 'replica_memory', 'rocks_store', 'scan', 'set',
+  'shared_counter', 'slot_drop', 'sort', 'stamp', 'stamp_map', 'state_loader', 'table',
+  'transaction', 'two_ended_vector', 'value_parts', 'zset',
 ]
 bench_tests = [
   'bench_distribution', 'bench_histogram', 'bench_process_meter', 'bench_reply_parser',

@@ -227,7 +227,7 @@ size_t ItemIds::insert(const ItemId& first, uint32_t count) {
   return position;
 }
 
-// Removes those of its elements [from, from + count) that a chunk has; `place` is that of the first.
+// Removes those of its elements [from, from + count) that a chunk has; `place` is the first.
 // Returns their number.
 size_t ItemIds::erase_in_chunk(const Place& place, size_t from, size_t count) {
   Chunk& chunk = chunks_[place.chunk];

@@ -29,7 +29,7 @@ namespace dyno {
 enum class RowLayout : uint8_t {
   // Rows are found by position. Each fills whole bytes, so that moving them is cheap.
   kOrdered,
-  // Rows are found by their last column, a byte. They come and go only at the end, and have no gaps.
+  // Rows are found by their last column, a byte. They come and go only at the end, without gaps.
   kTagged,
 };
 

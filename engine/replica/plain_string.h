@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The replicated state of the most common key: a string that SET wrote as a whole, perhaps with a
-// deadline. It is a single stamp (replica_slot.h), so SET over such a key, or of a new one, needs no
+// deadline. It is one stamp (replica_slot.h), so SET over such a key, or of a new one, needs no
 // record. The result is exactly what KeyState (key_state.h) would leave, at a fraction of the cost;
 // tests/plain_string_test.cc compares the two.
 //
@@ -37,7 +37,7 @@ class PlainString {
   uint64_t word_;
 };
 
-// Merges the delta if it is a SET that wins over a plain string, or makes a new key, and nothing has
+// Merges a delta if it is a SET that wins over a plain string, or makes a new key, and nothing has
 // expired. Otherwise returns false and changes nothing. `hash` is that of the delta's key;
 // `has_prev`: the delta says which write it replaced, so that a conflict shows.
 [[nodiscard]] bool merge_plain_string(Replica& replica, const Delta& delta, KeyHash hash,
