@@ -18,6 +18,7 @@ namespace {
 
 constexpr int kKeys = 100'000;
 constexpr int kKeysPerMs = 50;
+constexpr uint32_t kIncarnation = kIncarnationMax / 2;  // As large as those of real processes.
 
 // Runs the commands for each key, all keys' first ones first; of `commands` the word KEY is the
 // key. Returns the bytes that a key takes.
@@ -37,7 +38,7 @@ double bytes_per_key(ReplicaNode& node, int keys, const std::vector<std::string>
 }
 
 double cost_per_key(int keys, const std::vector<std::string>& commands) {
-  auto node = std::make_unique<ReplicaNode>(uint8_t{1});
+  auto node = std::make_unique<ReplicaNode>(uint8_t{1}, kIncarnation);
   const double with = bytes_per_key(*node, keys, commands);
   node = std::make_unique<ReplicaNode>(uint8_t{1});
   node->client.executor().set_recorder(nullptr);
@@ -73,9 +74,9 @@ TEST_CASE("a key that was removed takes some dozen bytes until all know of it") 
 }
 
 TEST_CASE("counters of one writer take some dozen bytes more") {
-  CHECK(cost_per_key(kKeys, {"INCR KEY"}) <= 32);
-  CHECK(cost_per_key(kKeys, {"INCRBY KEY 1000000", "DECR KEY", "INCRBYFLOAT KEY 2"}) <= 48);
-  CHECK(cost_per_key(kKeys, {"SET KEY 100", "INCR KEY"}) <= 44);
+  CHECK(cost_per_key(kKeys, {"INCR KEY"}) <= 36);
+  CHECK(cost_per_key(kKeys, {"INCRBY KEY 1000000", "DECR KEY", "INCRBYFLOAT KEY 2"}) <= 52);
+  CHECK(cost_per_key(kKeys, {"SET KEY 100", "INCR KEY"}) <= 48);
   CHECK(cost_per_key(kKeys, {"INCR KEY", "EXPIRE KEY 100"}) <= 48);
 }
 
