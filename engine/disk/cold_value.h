@@ -48,7 +48,7 @@ enum class DiskForm : uint8_t {
 // A value that was built without locking any slot of the node, and does not belong to a key yet.
 struct LooseValue {
   struct Delete {
-    void operator()(Entry* entry) const { destroy_entry(entry); }
+    void operator()(Entry* owned) const { destroy_entry(owned); }
   };
   std::unique_ptr<Entry, Delete> entry;  // With the name of its key.
   Digest state;                          // Of the key's replicated state, if it has any.
