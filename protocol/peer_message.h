@@ -187,6 +187,19 @@ struct Missing {
   void visit(auto& codec) { codec(nodes, ordered); }
 };
 
+// Extension of the answer to a heartbeat: of which nodes' horizons `horizon` is the largest, unless
+// it is the sender's own. See ring/completeness.h.
+inline constexpr uint8_t kHorizonsTag = 129;
+struct NodeHorizon {
+  uint16_t node = 0;
+  uint64_t horizon = 0;
+  void visit(auto& codec) { codec(node, horizon); }
+};
+struct Horizons {
+  std::vector<NodeHorizon> nodes;
+  void visit(auto& codec) { codec(nodes); }
+};
+
 struct StreamFrame {
   uint64_t stamp = 0;  // The smallest stamp in the frame.
   std::string_view bytes;

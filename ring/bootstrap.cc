@@ -7,7 +7,7 @@
 
 namespace dyno {
 
-Bootstrap::Bootstrap(const Topology& topology, NodeIndex self) {
+Bootstrap::Bootstrap(const Topology& topology, NodeIndex self) : topology_(topology), self_(self) {
   const Topology::Node& own = topology.node(self);
   for (NodeIndex node : own.sharers) {
     peers_[node].near = topology.node(node).dc_index == own.dc_index;
@@ -107,10 +107,12 @@ void Bootstrap::handle_timeout(Now now) {
 }
 
 bool Bootstrap::may_begin_again(Now now) const {
-  bool is_late = now.mono_us - anew_us_ > kPatienceUs;
-  return std::any_of(peers_.begin(), peers_.end(), [&](const auto& entry) {
-    return entry.second.pulled && (entry.second.can_fill || is_late);
-  });
+  const int64_t waited_us = now.mono_us - anew_us_;
+  std::vector<NodeIndex> donors;
+  for (const auto& [node, peer] : peers_) {
+    if (peer.pulled && (peer.can_fill || waited_us > kPatienceUs)) donors.push_back(node);
+  }
+  return topology_.is_covered(self_, donors) || (!donors.empty() && waited_us > kLongPatienceUs);
 }
 
 int64_t Bootstrap::next_timeout() const {

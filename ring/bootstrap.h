@@ -46,6 +46,7 @@ class Bootstrap {
   void pulled(NodeIndex node);
   // The node has dropped its data: it stops serving until it is filled again, however long no donor
   // is up. Every serving peer is then a donor; after a while, those that cannot fill it suffice.
+  // If only some of its keys have a donor, it waits for kLongPatienceUs.
   void begin_anew(Now now);
 
   // No peer that is up accepts this node: it counts as not started yet.
@@ -77,6 +78,8 @@ class Bootstrap {
   [[nodiscard]] bool lacks(Now now) const;
   [[nodiscard]] bool may_begin_again(Now now) const;
 
+  const Topology& topology_;
+  const NodeIndex self_;
   std::map<NodeIndex, Peer> peers_;  // Those that share keys.
   std::set<NodeIndex> unheard_;      // If none does: the nodes that are still waited for.
   bool filled_ = false;

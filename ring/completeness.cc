@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "ring/completeness.h"
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "ring/planted_fault.h"
 
 namespace dyno {
 
-Completeness::Completeness(const Topology& topology, NodeIndex self) {
+Completeness::Completeness(const Topology& topology, NodeIndex self)
+    : topology_(topology), self_(self) {
   for (NodeIndex node : topology.node(self).sharers) peers_[node];
 }
 
@@ -19,12 +22,20 @@ void Completeness::published(Stamp stamp) {
   sound_ = is_known ? published_ : std::max(sound_, published_);
 }
 
-void Completeness::heard(NodeIndex node, const Said& said) {
+void Completeness::set_horizon(Stamp horizon, Stamp known_by_all) {
+  horizon_ = std::max(horizon_, horizon);
+  own_horizon_ = std::max(own_horizon_, horizon);
+  known_by_all_ = std::max(known_by_all_, known_by_all);
+  std::erase_if(inherited_, [this](const auto& entry) { return entry.second <= own_horizon_; });
+}
+
+void Completeness::heard(NodeIndex node, Said said) {
   auto found = peers_.find(node);
   if (found == peers_.end()) return;
-  found->second = {true, said};
+  if (said.sources.nodes.empty()) said.sources.nodes.push_back({node, said.horizon});
   horizon_ = std::max(horizon_, said.horizon);
-  if (said.serves && trusts(node)) limit_sound(said.sound);
+  Peer& peer = found->second = {true, std::move(said)};
+  if (peer.said.serves && trusts(node)) limit_sound(peer.said.sound);
 }
 
 void Completeness::heard_horizon(NodeIndex node, Stamp horizon) {
@@ -39,9 +50,37 @@ void Completeness::peer_seen(NodeIndex node) {
 void Completeness::filled_from(NodeIndex node) {
   auto found = peers_.find(node);
   if (found == peers_.end()) return;
-  complete_ = std::max(complete_, found->second.said.complete);
-  reached_ = std::max(reached_, found->second.said.horizon);
-  limit_sound(found->second.said.sound);
+  const Said& said = found->second.said;
+  donors_[node] = std::max(donors_[node], said.complete);
+  complete_ = std::max(complete_, complete_by_donors());
+  for (const auto& [source, horizon] : said.sources.nodes) {
+    // The peer's list may be longer: then the peer answers for the nodes that this one lacks.
+    Stamp& inherited = inherited_[source < topology_.nodes().size() ? source : node];
+    inherited = std::max(inherited, horizon);
+  }
+  limit_sound(said.sound);
+}
+
+// The largest stamp such that every key had a donor that was complete up to there.
+Stamp Completeness::complete_by_donors() const {
+  std::multimap<Stamp, NodeIndex, std::greater<>> by_stamp;
+  for (const auto& [node, complete] : donors_) by_stamp.emplace(complete, node);
+  std::vector<NodeIndex> nodes;
+  for (const auto& [complete, node] : by_stamp) {
+    nodes.push_back(node);
+    if (topology_.is_covered(self_, nodes)) return complete;
+  }
+  return 0;
+}
+
+Horizons Completeness::horizons_for(NodeIndex peer) const {
+  Horizons horizons{{{self_, own_horizon_}}};
+  for (const auto& [source, horizon] : inherited_) {
+    const bool concerns =
+        topology_.overlap(source, peer) || is_planted(PlantedFault::kForeignHorizon);
+    if (concerns && horizon > own_horizon_) horizons.nodes.push_back({source, horizon});
+  }
+  return horizons;
 }
 
 // This node knows of everything that was removed up to what it has published, and keeps the
@@ -70,7 +109,9 @@ Stamp Completeness::stale_until() const {
 
 void Completeness::dropped(Stamp limit) {
   dropped_ = std::max(dropped_, limit);
-  complete_ = reached_ = 0;
+  complete_ = own_horizon_ = 0;
+  donors_.clear();
+  inherited_.clear();
   const bool was_given_up = std::exchange(published_, 0) != 0;
   // A peer may have reported a later horizon in the meantime.
   if (was_given_up || horizon_ <= limit) sound_ = kAll;

@@ -28,14 +28,17 @@
 // 6. A node that was given up may have been cut off with others, and only they may have what they
 //    wrote. So it drops no more than what all nodes are known to have had. As a result, some data
 //    returns that was written just before the cut and removed since.
+// 7. What a node reports holds for its own keys only, which matters where racks have different
+//    tokens. Its horizon does not wait for nodes that share no keys with it, and so must not reach
+//    them under rule 5. And a node is only as complete as the least complete part of its keys.
 #pragma once
 
-#include <algorithm>
 #include <limits>
 #include <map>
 #include <string>
 
 #include "engine/replica/stamp.h"
+#include "protocol/peer_message.h"
 #include "ring/topology.h"
 
 namespace dyno {
@@ -51,19 +54,16 @@ class Completeness {
   // The node knows all writes up to this stamp, and would after a restart.
   void published(Stamp stamp);
   // This node's horizon, and the stamp up to which all nodes that it waits for have every write.
-  void set_horizon(Stamp horizon, Stamp known_by_all) {
-    horizon_ = std::max(horizon_, horizon);
-    reached_ = std::max(reached_, horizon);
-    known_by_all_ = std::max(known_by_all_, known_by_all);
-  }
+  void set_horizon(Stamp horizon, Stamp known_by_all);
   // What a peer reports. peer_seen(): a new process has its place, and has not reported yet.
   struct Said {
     bool serves = false;
     Stamp complete = 0;
     Stamp sound = 0;
     Stamp horizon = 0;
+    Horizons sources = {};  // Of `horizon`; none: it is the peer's own.
   };
-  void heard(NodeIndex node, const Said& said);
+  void heard(NodeIndex node, Said said);
   // Only the horizon, from a heartbeat of the peer.
   void heard_horizon(NodeIndex node, Stamp horizon);
   void peer_seen(NodeIndex node);
@@ -71,8 +71,8 @@ class Completeness {
   void filled_from(NodeIndex node);
 
   [[nodiscard]] Stamp complete() const { return complete_; }
-  // The largest horizon up to which this node has everything that is alive: what it reports.
-  [[nodiscard]] Stamp reached() const { return reached_; }
+  // The horizons that concern the peer: this node's own first, then larger ones of rule 5.
+  [[nodiscard]] Horizons horizons_for(NodeIndex peer) const;
   // What this node reports: kAll as long as no known horizon has passed what it published.
   [[nodiscard]] Stamp sound() const { return takes_part() ? kAll : sound_; }
   // Rule 3. Always true for nodes that share no keys, since nothing is pulled from them.
@@ -90,15 +90,20 @@ class Completeness {
     Said said;
   };
 
+  [[nodiscard]] Stamp complete_by_donors() const;
   void limit_sound(Stamp sound);
   [[nodiscard]] bool takes_part() const { return published_ != 0 && published_ >= horizon_; }
 
-  std::map<NodeIndex, Peer> peers_;  // Those that share keys.
+  const Topology& topology_;
+  const NodeIndex self_;
+  std::map<NodeIndex, Peer> peers_;       // Those that share keys.
+  std::map<NodeIndex, Stamp> donors_;     // How complete each was when it filled this node.
+  std::map<NodeIndex, Stamp> inherited_;  // The horizons of rule 5, by the node that reached them.
   Stamp complete_ = 0;
   Stamp sound_ = kAll;
   Stamp published_ = 0;
   Stamp horizon_ = 0;  // The largest of this node and its peers.
-  Stamp reached_ = 0;
+  Stamp own_horizon_ = 0;
   Stamp known_by_all_ = 0;
   Stamp dropped_ = 0;
 };

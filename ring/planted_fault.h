@@ -30,6 +30,7 @@ enum class PlantedFault : uint8_t {
   kRefusesLate,         // A write whose link broke counts as not applied.
   kTrustsOldData,       // A node that returns with outdated data keeps it.
   kTrustsGivenUp,       // A node that was given up while running keeps its data.
+  kForeignHorizon,      // A horizon is passed on to nodes that it did not wait for.
   kNoReservations,      // Two nodes may compare for a write of the same key at the same time.
   kSameIncarnation,     // A process that lost its memory keeps its incarnation.
 };

@@ -205,19 +205,23 @@ void Steward::look_at_peers(Now now) {
     if (node == self_) continue;
     bootstrap_.heard(node, state_of(node), completeness_.can_fill(node));
     if (!detector_.is_due(now, node)) continue;
-    Heartbeat heartbeat = detector_.heartbeat(now, node);
-    tell_own(&heartbeat);
-    write_message(MessageKind::kHeartbeat, 0, heartbeat, &outbox_.to_nodes[node]);
+    write_heartbeat(MessageKind::kHeartbeat, 0, node, detector_.heartbeat(now, node),
+                    &outbox_.to_nodes[node]);
   }
 }
 
-void Steward::tell_own(Heartbeat* heartbeat) const {
-  heartbeat->stamp = store_.clock();
-  heartbeat->state = static_cast<uint8_t>(own_state());
-  heartbeat->complete = completeness_.complete();
-  heartbeat->sound = completeness_.sound();
-  heartbeat->horizon = completeness_.reached();
-  heartbeat->extensions = missing_;
+void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, Heartbeat heartbeat,
+                              std::string* out) const {
+  Horizons horizons = completeness_.horizons_for(to);
+  std::string extensions = missing_;
+  if (horizons.nodes.size() > 1) append_extension(kHorizonsTag, horizons, &extensions);
+  heartbeat.stamp = store_.clock();
+  heartbeat.state = static_cast<uint8_t>(own_state());
+  heartbeat.complete = completeness_.complete();
+  heartbeat.sound = completeness_.sound();
+  heartbeat.horizon = std::ranges::max(horizons.nodes, {}, &NodeHorizon::horizon).horizon;
+  heartbeat.extensions = extensions;
+  write_message(kind, id, heartbeat, out);
 }
 
 // If all nodes are ahead, none could stand in for another, so they go on.

@@ -115,7 +115,9 @@ class Steward {
   void look_at_list(Now now);
   [[nodiscard]] NodeState state_of(NodeIndex node) const;
   [[nodiscard]] bool may_pull_from(NodeIndex node) const;
-  void tell_own(Heartbeat* heartbeat) const;
+  // Adds what this node reports about itself to `to`, and writes the message.
+  void write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, Heartbeat heartbeat,
+                       std::string* out) const;
   // Another rack of the data center can run the writes of all keys of this node. Of nodes that all
   // have a full disk, the first says so to clients.
   [[nodiscard]] bool others_write() const;

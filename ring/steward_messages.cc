@@ -20,9 +20,12 @@ bool Steward::is_answer(MessageKind kind) {
 Handled Steward::take_heartbeat(Now now, NodeIndex from, const PeerMessage& message) {
   Heartbeat answer;
   Missing missing;
+  Horizons horizons;
   if (!read_body(message.body, &answer) ||
       !read_extension(answer.extensions, kMissingTag, &missing) ||
-      missing.nodes.size() > kNodesMax || missing.ordered.size() > kNodesMax) {
+      !read_extension(answer.extensions, kHorizonsTag, &horizons) ||
+      horizons.nodes.size() > kNodesMax + 1 || missing.nodes.size() > kNodesMax ||
+      missing.ordered.size() > kNodesMax) {
     return Handled::kBroken;
   }
   if (absence_.is_outdated(now, from, answer.sent_us)) return Handled::kDone;
@@ -32,7 +35,7 @@ Handled Steward::take_heartbeat(Now now, NodeIndex from, const PeerMessage& mess
   clocks_[from] = answer.stamp;
   bool serves = detector_.state_of(from) > NodeState::kLoading;
   Stamp complete = lacks_dcs_[from] ? 0 : answer.complete;
-  completeness_.heard(from, {serves, complete, answer.sound, answer.horizon});
+  completeness_.heard(from, {serves, complete, answer.sound, answer.horizon, std::move(horizons)});
   anti_entropy_.allow(from, may_pull_from(from));
   bootstrap_.heard(from, state_of(from), completeness_.can_fill(from));
   // A clock that is too far ahead is not followed; the detector measures by how much.
@@ -113,8 +116,7 @@ void Steward::answer_heartbeat(Now now, NodeIndex from, uint64_t id, Heartbeat h
   (void)store_.observe(heartbeat.stamp);
   bool runs_writes = View::may_write(static_cast<NodeState>(heartbeat.state));
   heartbeat.unix_ms = now.unix_ms;
-  tell_own(&heartbeat);
-  write_message(MessageKind::kHeartbeatAnswer, id, heartbeat, out);
+  write_heartbeat(MessageKind::kHeartbeatAnswer, id, from, heartbeat, out);
   tell_addresses(from, out);
   if (!leases_.is_near(from)) return;
   if (!runs_writes) return leases_.release(from);

@@ -383,6 +383,24 @@ std::vector<TokenRange> Topology::shared_ranges(NodeIndex a, NodeIndex b) const 
   return shared;
 }
 
+bool Topology::overlap(NodeIndex a, NodeIndex b) const {
+  return a == b || std::binary_search(nodes_[a].sharers.begin(), nodes_[a].sharers.end(), b);
+}
+
+bool Topology::is_covered(NodeIndex index, std::span<const NodeIndex> others) const {
+  const auto is_gap = [&](Token token) {
+    return owns(index, token) && std::none_of(others.begin(), others.end(),
+                                              [&](NodeIndex other) { return owns(other, token); });
+  };
+  // A gap begins where a range of the node begins, or where one of another has ended.
+  for (NodeIndex other : others) {
+    for (TokenRange range : nodes_[other].ranges) {
+      if (is_gap(range.last + 1)) return false;
+    }
+  }
+  return std::none_of(nodes_[index].tokens.begin(), nodes_[index].tokens.end(), is_gap);
+}
+
 // The place is a number whose digits choose a rack: the first digit among all racks, each further
 // digit among those that are left.
 RackNumber Topology::preferred_rack(uint16_t dc_index, SlotIndex slot,

@@ -170,6 +170,10 @@ class Topology {
   [[nodiscard]] uint16_t owner_set(SlotIndex slot) const { return owner_sets_[slot]; }
   // The tokens that both nodes own, ascending.
   [[nodiscard]] std::vector<TokenRange> shared_ranges(NodeIndex a, NodeIndex b) const;
+  // Whether the nodes have a key in common. A node has with itself.
+  [[nodiscard]] bool overlap(NodeIndex a, NodeIndex b) const;
+  // Whether each key of the node belongs to one of `others`, too.
+  [[nodiscard]] bool is_covered(NodeIndex index, std::span<const NodeIndex> others) const;
 
   // The rack of a data center that originates quorum writes to a slot, among the healthy ones; 0 if
   // there is none. Nodes that agree on which racks are healthy agree on the result. Adjacent slots

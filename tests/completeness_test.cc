@@ -5,6 +5,8 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
+
 namespace dyno {
 namespace {
 
@@ -20,6 +22,25 @@ struct Example {
                 .empty());
   }
 };
+
+// Node 0 owns all keys, nodes 1 and 3 the lower half, nodes 2 and 4 the upper one, node 5 all.
+Topology uneven_racks() {
+  constexpr Token kHalf = 1U << 31;
+  Topology topology;
+  REQUIRE(Topology::make({{"dc", "r1", {0}, "h", 1},
+                          {"dc", "r2", {0}, "h", 2},
+                          {"dc", "r2", {kHalf}, "h", 3},
+                          {"dc", "r3", {0}, "h", 4},
+                          {"dc", "r3", {kHalf}, "h", 5},
+                          {"dc", "r4", {0}, "h", 6}},
+                         &topology)
+              .empty());
+  return topology;
+}
+
+Stamp reported(const Completeness& own, NodeIndex to) {
+  return std::ranges::max(own.horizons_for(to).nodes, {}, &NodeHorizon::horizon).horizon;
+}
 
 TEST_CASE("who begins without data is never stale") {
   Example example;
@@ -124,15 +145,15 @@ TEST_CASE("who was filled reports the horizon of who filled it, until its data i
   Completeness own(example.topology, 0);
   own.heard(1, {true, 500, kAll, 400});
   own.heard(2, {true, 500, kAll, 450});
-  CHECK(own.reached() == 0);  // It has nothing yet.
+  CHECK(reported(own, 2) == 0);  // It has nothing yet.
   own.filled_from(1);
-  CHECK(own.reached() == 400);
+  CHECK(reported(own, 2) == 400);
   own.set_horizon(300, 300);
-  CHECK(own.reached() == 400);
+  CHECK(reported(own, 2) == 400);
   own.set_horizon(420, 420);
-  CHECK(own.reached() == 420);
+  CHECK(reported(own, 2) == 420);
   own.dropped(450);
-  CHECK(own.reached() == 0);
+  CHECK(reported(own, 2) == 0);
 }
 
 TEST_CASE("who has dropped its data is filled from one that has all of that") {
@@ -144,6 +165,38 @@ TEST_CASE("who has dropped its data is filled from one that has all of that") {
   own.dropped(400);
   CHECK(own.can_fill(1));
   CHECK(!own.can_fill(2));
+}
+
+TEST_CASE("a horizon reaches only nodes that it has waited for, however often it is passed on") {
+  const Topology topology = uneven_racks();
+  Completeness first(topology, 0);
+  first.heard(1, {true, 900, kAll, 800});
+  first.heard(2, {true, 300, kAll, 200});
+  first.filled_from(1);
+  first.filled_from(2);
+  CHECK(reported(first, 1) == 800);
+  CHECK(reported(first, 3) == 800);
+  CHECK(reported(first, 4) == 200);
+
+  Completeness second(topology, 5);
+  second.heard(0, {true, 300, kAll, reported(first, 5), first.horizons_for(5)});
+  second.filled_from(0);
+  CHECK(reported(second, 3) == 800);
+  CHECK(reported(second, 4) == 200);
+}
+
+TEST_CASE("a node is as complete as the least complete part of its keys") {
+  const Topology topology = uneven_racks();
+  Completeness own(topology, 0);
+  const auto fill = [&](NodeIndex donor, Stamp complete) {
+    own.heard(donor, {true, complete, kAll, 0});
+    own.filled_from(donor);
+    return own.complete();
+  };
+  CHECK(fill(1, 900) == 0);
+  CHECK(fill(3, 100) == 0);
+  CHECK(fill(2, 300) == 300);
+  CHECK(fill(4, 950) == 900);
 }
 
 }  // namespace

@@ -8,8 +8,8 @@
 // data center, unless something is amiss that it cannot see; a lock has one winner per data center;
 // while the ring is healthy, a counter returns each number once, and a queue each element once.
 //
-// At any time: a node that claims to know everything up to a stamp does. checks_end.cc has what
-// must hold at the end.
+// At any time: a node that claims to know everything up to a stamp does, and none drops its data
+// without cause. checks_end.cc has what must hold at the end.
 #include <algorithm>
 #include <limits>
 
@@ -269,6 +269,19 @@ void World::check_frontier(NodeIndex node) {
                   key);
     }
   }
+}
+
+// Old data may also have come from a peer, before anyone could say that it was old.
+void World::check_drop(NodeIndex node) {
+  const auto is_source = [&](NodeIndex other) { return topology_.overlap(node, other); };
+  if (may_be_stale_.contains(node)) return;
+  const bool is_new = processes_[node].incarnation > 1;
+  if (is_new && std::any_of(may_be_stale_.begin(), may_be_stale_.end(), is_source)) {
+    probe("old data of a peer dropped");
+    may_be_stale_.insert(node);
+    return;
+  }
+  fail("node " + std::to_string(node) + " drops its data, although all have waited for it");
 }
 
 }  // namespace dyno::simulator

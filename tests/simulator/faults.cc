@@ -176,10 +176,12 @@ void World::damage_disk(NodeIndex node) {
     note("", "its machine lost power");
     auto unsynced = static_cast<int64_t>(process.disk.unsynced());
     process.disk.lose_power(static_cast<size_t>(disk_random_.below(unsynced + 1)));
+    if (!conditions_.syncs_known) may_be_stale_.insert(node);
   } else if (dice < 85) {
     probe("fault: disk replaced by an older copy");
     note("", "it starts on an older copy of its disk");
     process.disk = process.copy;
+    may_be_stale_.insert(node);
   } else {
     probe("fault: disk lost");
     note("", "its disk is lost too");
@@ -292,6 +294,7 @@ void World::make_clock_fault() {
 void World::note_given_up(const View& view) {
   for (NodeIndex node = 0; node < view.nodes.size(); ++node) {
     const View::NodeView& seen = view.nodes[node];
+    if (!seen.is_awaited) may_be_stale_.insert(node);
     if (seen.incarnation == 0 || seen.is_awaited) continue;
     if (!given_up_.insert({node, seen.incarnation}).second) continue;
     const bool lives = processes_[node].up && processes_[node].incarnation == seen.incarnation;

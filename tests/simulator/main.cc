@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Runs the simulator over a range of seeds:
-//   simulator [--scene late|lost|old|removals|cut|restarts] [--seeds A..B] [--seconds S]
+//   simulator [--scene late|lost|old|removals|cut|restarts|uneven] [--seeds A..B] [--seconds S]
 //             [--verbose]
 //   simulator --controls|--control NAME [--seeds A..B] [--seconds S]
 // The first seed of the range runs twice and must do the same both times. Prints what failed, how
@@ -39,6 +39,7 @@ Scene scene_of(const std::string& name) {
   if (name == "old") return Scene::kOldDisk;
   if (name == "removals") return Scene::kSlowRemovals;
   if (name == "restarts") return Scene::kRestarts;
+  if (name == "uneven") return Scene::kUnevenRacks;
   return name == "cut" ? Scene::kCutOff : Scene::kNone;
 }
 
@@ -123,6 +124,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kRefusesLate, "refuses late"},
     {dyno::PlantedFault::kTrustsOldData, "trusts old data", Scene::kOldDisk},
     {dyno::PlantedFault::kTrustsGivenUp, "trusts given up", Scene::kCutOff},
+    {dyno::PlantedFault::kForeignHorizon, "foreign horizon", Scene::kUnevenRacks},
     {dyno::PlantedFault::kSameIncarnation, "same incarnation"},
     {dyno::PlantedFault::kNoReservations, "no reservations", Scene::kRestarts},
     {dyno::PlantedFault::kNone, "whole key wins", Scene::kNone,

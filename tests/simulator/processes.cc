@@ -66,6 +66,7 @@ void World::make_engine(NodeIndex node) {
     probe("old data dropped");
     note("",
          "node " + std::to_string(node) + " drops what is not later than " + std::to_string(limit));
+    check_drop(node);
   };
   if (conditions_.refused_per_thousand > 0) {
     listener.refuses = [this, node](std::string_view frame) {

@@ -39,6 +39,13 @@ void World::set_scene() {
     c.burst_us = 0;
     c.op_every_us = 500;
     c.keys = 1;
+  } else if (scene_ == Scene::kUnevenRacks) {
+    c.hurry = 10;
+    c.op_every_us = 10 * kMs;
+    c.keys = static_cast<int>(random_.between(10, 40));
+    c.has_disks = c.syncs_known = random_.percent(50);
+    c.sync_every_us = 100 * kMs;
+    c.absence_us = random_.percent(50) ? 1000 * kMs : 0;
   } else if (scene_ == Scene::kOldDisk) {
     c.lanes = 1;
     c.hurry = 10;
@@ -64,6 +71,7 @@ void World::play_scene() {
   if (scene_ == Scene::kOldDisk) return start_on_old_disk(first);
   if (scene_ == Scene::kCutOff) return cut_off(first);
   if (scene_ == Scene::kRestarts) return restart(first);
+  if (scene_ == Scene::kUnevenRacks) return restart_beside_laggards(first);
   if (scene_ == Scene::kSlowRemovals) return slow_removals(first, second);
   late_answers(first, second);
   // Answers to requests that were made while clients were at work arrive when they rest.
@@ -141,6 +149,7 @@ void World::start_on_old_disk(NodeIndex node) {
     crash(node);
     last_disturbed_us_ = now_us_;
     processes_[node].disk = processes_[node].copy;
+    may_be_stale_.insert(node);
     start(node);
   });
 }
@@ -181,6 +190,35 @@ void World::restart(NodeIndex node) {
   on(node, kSecond, [this, node] {
     processes_[node].steward->wish(NodeState::kNormal);
     settle(node, 0);
+  });
+}
+
+// Two of a node's peers lose their link, which holds back the horizon of their keys only. Then the
+// node is filled anew, by peers whose horizons are far apart.
+void World::restart_beside_laggards(NodeIndex node) {
+  if (!is_whole()) return;
+  const auto any_sharer = [this](NodeIndex of) {
+    const std::vector<NodeIndex>& sharers = topology_.node(of).sharers;
+    return sharers[static_cast<size_t>(fault_random_.below(std::ssize(sharers)))];
+  };
+  const NodeIndex first = any_sharer(node);
+  const NodeIndex second = any_sharer(first);
+  if (second == node) return cut_off(node);
+  probe("scene: restarted beside nodes that lag");
+  auto set = [this, first, second](bool blocked) {
+    set_blocked(first, second, blocked);
+    set_blocked(second, first, blocked);
+  };
+  set(true);
+  at(fault_random_.between(2500, 5000) * kMs, [set] { set(false); });
+  at(fault_random_.between(1000, 2000) * kMs, [this, node] {
+    if (calm_) return;
+    crash(node);
+    processes_[node].disk.end_process();
+    last_disturbed_us_ = now_us_;
+    at(fault_random_.between(10, 2500) * kMs, [this, node] {
+      if (!processes_[node].up) start(node);
+    });
   });
 }
 

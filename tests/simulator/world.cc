@@ -92,6 +92,7 @@ void World::draw_conditions() {
   Random absences(seed_ ^ 0xab5e);
   if (scene_ == Scene::kNone && absences.percent(5)) scene_ = Scene::kCutOff;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0x4e57).percent(5)) scene_ = Scene::kRestarts;
+  if (scene_ == Scene::kNone && Random(seed_ ^ 0x0dd5).percent(5)) scene_ = Scene::kUnevenRacks;
   if (staged != Scene::kNone) scene_ = staged;
   Random histories(seed_ ^ 0x4157);
   c.piece_bytes = static_cast<size_t>(histories.fork().between(100, 2000));
@@ -132,6 +133,7 @@ void World::build_topology() {
                         : random_.between(dcs == 1 ? 2 : 1, 3);
     for (int64_t rack = 0; rack < racks; ++rack) {
       int64_t nodes = churn_ || random_.percent(50) ? 1 : random_.between(1, dcs > 1 ? 2 : 4);
+      if (scene_ == Scene::kUnevenRacks) nodes = random_.between(rack == 0 ? 1 : 2, 3);
       for (int64_t node = 0; node < nodes; ++node) {
         auto port = static_cast<uint16_t>(1000 + specs.size());
         specs.push_back({"dc" + std::to_string(dc),

@@ -84,6 +84,7 @@ enum class Scene : uint8_t {
   kSlowRemovals,
   kCutOff,
   kRestarts,
+  kUnevenRacks,
 };
 
 class World {
@@ -226,6 +227,7 @@ class World {
   void slow_removals(NodeIndex remover, NodeIndex writer);
   void cut_off(NodeIndex node);
   void restart(NodeIndex node);
+  void restart_beside_laggards(NodeIndex node);
   void slow_aware(NodeIndex node, NodeIndex unaware);
   void slow_way(NodeIndex from, NodeIndex to, int64_t for_us, bool both);
 
@@ -278,6 +280,7 @@ class World {
   void check_held(const Op& op);
   void make_due(const Op& op);
   void check_frontier(NodeIndex node);
+  void check_drop(NodeIndex node);
   void check_end();
   void check_key(const std::string& key, const KeyHistory& history);
   void check_values();
@@ -327,6 +330,7 @@ class World {
   bool lost_memory_ = false;
   std::set<std::pair<NodeIndex, uint32_t>> drained_;   // Processes, by node and incarnation.
   std::set<std::pair<NodeIndex, uint32_t>> given_up_;  // Processes, by node and incarnation.
+  std::set<NodeIndex> may_be_stale_;  // Nodes that were given up, or lost some of their disk.
   // Set when a process was given up while alive: removed data with later stamps may come back with
   // it. 0: there was none.
   Stamp late_from_ = 0;
