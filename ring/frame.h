@@ -23,4 +23,10 @@ struct Frame {
 };
 using SharedFrame = std::shared_ptr<const Frame>;
 
+// `order` numbers a lane's frames across its streams: equal orders mean the same frame.
+struct OrderedFrame {
+  uint64_t order = 0;
+  SharedFrame frame;
+};
+
 }  // namespace dyno

@@ -162,7 +162,7 @@ void Gateways::take_frames(const std::vector<NodeIndex>& targets, size_t bytes_m
     uint64_t least = std::numeric_limits<uint64_t>::max();
     const Frame* frame = nullptr;
     for (NodeIndex node : targets) {
-      const StreamSender::Unsent* next = streams_.to(node)->next_unsent();
+      const OrderedFrame* next = streams_.to(node)->next_unsent();
       if (next == nullptr || next->order >= least) continue;
       least = next->order;
       frame = next->frame.get();
@@ -171,7 +171,7 @@ void Gateways::take_frames(const std::vector<NodeIndex>& targets, size_t bytes_m
     uint64_t goes_to = 0;
     for (size_t i = 0; i < targets.size(); ++i) {
       StreamSender& sender = *streams_.to(targets[i]);
-      const StreamSender::Unsent* next = sender.next_unsent();
+      const OrderedFrame* next = sender.next_unsent();
       if (next == nullptr || next->order != least) continue;
       goes_to |= uint64_t{1} << i;
       sender.take_next();

@@ -35,7 +35,7 @@ Lane::Lane(const Topology& topology, const Identity& identity, uint16_t number,
       options_(options),
       store_(store),
       steward_(steward),
-      streams_(topology, identity.self, options.stream),
+      streams_(topology, identity.self, options.stream, options.hint_disk),
       coordinator_(topology, identity.self, options.coordinator, store, leases, streams_, outbox_),
       gateways_(topology, identity.self, number, identity.lanes, options.stream, streams_),
       budgets_(topology.dcs().size(), WanBudget(options.wan_bytes_per_second)),
@@ -252,7 +252,7 @@ void Lane::handle_note(Now now, const Note& note) {
     for (auto& [node, sender] : streams_.all()) {
       if (view_->nodes[node].is_awaited && !before->nodes[node].is_awaited) sender.begin_anew();
       // These writes would be dropped when the node returns.
-      if (view_->nodes[node].is_given_up && sender.log_bytes() != 0) sender.begin_anew();
+      if (view_->nodes[node].is_given_up && sender.last() != sender.acked()) sender.begin_anew();
     }
     // Nothing more is accepted from a process that has a successor.
     std::vector<LinkId> outdated;
@@ -331,6 +331,7 @@ int64_t Lane::next_timeout() const {
 
 // Appends what the streams have to send.
 void Lane::fill_streams() {
+  for (auto& [node, sender] : streams_.all()) sender.load();
   if (topology_.dcs().size() > 1) fill_far();
   for (auto& [node, sender] : streams_.all()) {
     if (!is_far(node) && sender.has_work()) sender.fill(&outbox_.to_nodes[node]);
@@ -436,7 +437,7 @@ void Lane::take_from(Outbox& other) {
 
 size_t Lane::hint_bytes() {
   size_t bytes = 0;
-  for (auto& [node, sender] : streams_.all()) bytes += sender.log_bytes();
+  for (auto& [node, sender] : streams_.all()) bytes += sender.log_bytes() + sender.disk_bytes();
   return bytes;
 }
 

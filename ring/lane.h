@@ -71,6 +71,7 @@ struct Identity {
 
 struct LaneOptions {
   StreamLimits stream;
+  HintDisk* hint_disk = nullptr;  // Must outlive the lane. Null: hints are in memory only.
   CoordinatorOptions coordinator;
   int64_t dial_again_first_us = 100 * kMicrosPerMs;
   int64_t dial_again_last_us = 2000 * kMicrosPerMs;

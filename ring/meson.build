@@ -12,6 +12,7 @@ ring_sources = files(
   'failure_detector.cc',
   'frontier.cc',
   'gateways.cc',
+  'hint_shelf.cc',
   'lane.cc',
   'lane_accepted.cc',
   'lane_greeting.cc',

@@ -15,6 +15,7 @@ enum class PlantedFault : uint8_t {
   kPredecessorDropped,  // A node that lost its memory leaves the frontier at once.
   kFirstLaneOnly,       // A peer's watermark is that of its first lane.
   kMarksWhileDirty,     // A stream that skipped frames still sends marks.
+  kShelfForgotten,      // Hints on disk are dropped, and their slots do not become dirty.
   kSkipsAway,           // A frame that waits for values counts as merged.
   kRefusedCounts,       // A frame that is refused counts as merged.
   kLateAnswers,         // State is merged however old the answer is.

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <bitset>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -18,6 +19,11 @@ class SlotSet {
   void insert(SlotIndex slot) { bits_.set(slot); }
   void erase(SlotIndex slot) { bits_.reset(slot); }
   void insert_all() { bits_.set(); }
+  // The slots of a frame's tokens (frame.h).
+  void insert_tokens(std::span<const Token> tokens) {
+    if (tokens.empty()) insert_all();
+    for (Token token : tokens) insert(slot_of(token));
+  }
   void clear() { bits_.reset(); }
   void merge(const SlotSet& other) { bits_ |= other.bits_; }
   [[nodiscard]] bool contains(SlotIndex slot) const { return bits_.test(slot); }

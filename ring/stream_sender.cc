@@ -10,11 +10,26 @@
 namespace dyno {
 
 uint64_t StreamSender::append(SharedFrame frame, uint64_t order) {
-  log_bytes_ += memory_of(*frame);
-  log_.push_back({order, std::move(frame)});
-  uint64_t number = last();
-  if (log_bytes_ > limits_.log_bytes_max) collapse();
-  return number;
+  if (shelf_.empty() && log_bytes_ + memory_of(*frame) <= limits_.log_bytes_max) {
+    push_back({order, std::move(frame)});
+  } else if (memory_of(*frame) > limits_.log_bytes_max) {
+    // It could never be loaded within the limit.
+    push_back({order, std::move(frame)});
+    collapse();
+  } else if (!shelf_.push({order, std::move(frame)})) {
+    collapse();
+  }
+  return last();
+}
+
+void StreamSender::load() {
+  while (!shelf_.empty() && link_is_up_ && log_bytes_ <= limits_.log_bytes_max / 2) {
+    std::vector<OrderedFrame> frames;
+    const HintDisk::Read read = shelf_.pop(&frames);
+    if (read == HintDisk::Read::kNotYet) return;
+    if (read == HintDisk::Read::kLost) return collapse();
+    for (OrderedFrame& entry : frames) push_back(std::move(entry));
+  }
 }
 
 void StreamSender::set_mark(Stamp watermark, Stamp published) {
@@ -38,7 +53,7 @@ bool StreamSender::link_up(uint64_t next) {
     start_over();
     return true;
   }
-  if (next > last() + 1) {
+  if (next > loaded() + 1) {
     link_is_up_ = false;
     return false;
   }
@@ -88,7 +103,7 @@ StreamSender::Acknowledged StreamSender::refused(uint64_t number) {
   if (++refused_ > kRefusedMax) {
     collapse();
   } else {
-    make_dirty(*log_.front().frame);
+    dirty_.insert_tokens(log_.front().frame->tokens);
     drop_front();
     ++epoch_;
     reset_due_ = true;
@@ -106,8 +121,8 @@ void StreamSender::clean(uint64_t epoch) {
   mark_due_ = watermark_ != 0;
 }
 
-const StreamSender::Unsent* StreamSender::next_unsent() const {
-  if (sent_ == last() || window_bytes_ >= limits_.window_bytes_max) return nullptr;
+const OrderedFrame* StreamSender::next_unsent() const {
+  if (sent_ == loaded() || window_bytes_ >= limits_.window_bytes_max) return nullptr;
   return &log_[sent_ + 1 - first_];
 }
 
@@ -138,7 +153,7 @@ bool StreamSender::fill(std::string* out, size_t bytes_max) {
     reset_due_ = false;
   }
   auto left = [&] { return bytes_max - std::min(bytes_max, out->size() - before); };
-  while (sent_ < last() && window_bytes_ < limits_.window_bytes_max && left() > 0) {
+  while (sent_ < loaded() && window_bytes_ < limits_.window_bytes_max && left() > 0) {
     write_batch(out, left());
   }
   if (mark_due_ && may_mark() && sent_ == last()) write_batch(out, 0);
@@ -150,7 +165,7 @@ void StreamSender::write_batch(std::string* out, size_t bytes_max) {
   batch.first = sent_ + 1;
   size_t bytes = 0;
   bytes_max = std::min(bytes_max, limits_.batch_bytes_max);
-  while (sent_ < last() && (bytes == 0 || bytes < bytes_max)) {
+  while (sent_ < loaded() && (bytes == 0 || bytes < bytes_max)) {
     const Frame& frame = *log_[sent_ + 1 - first_].frame;
     if (bytes != 0 && bytes + cost_of(frame) > bytes_max) break;
     batch.frames.push_back({frame.stamp, frame.bytes});
@@ -175,7 +190,7 @@ bool StreamSender::may_mark() const {
 // Stamps need not increase along the log. But a frame with a stamp above a reading of the clock was
 // appended after that reading, behind all frames that were there then.
 Stamp StreamSender::applied(Stamp watermark) const {
-  if (!link_is_up_ || !dirty_.empty()) return 0;
+  if (!link_is_up_ || !dirty_.empty() || (log_.empty() && !shelf_.empty())) return 0;
   return log_.empty() ? watermark : std::min(watermark, log_.front().frame->stamp - 1);
 }
 
@@ -185,15 +200,17 @@ void StreamSender::drop_front() {
   ++first_;
 }
 
-void StreamSender::make_dirty(const Frame& frame) {
-  if (frame.tokens.empty()) dirty_.insert_all();
-  for (Token token : frame.tokens) dirty_.insert(slot_of(token));
+void StreamSender::push_back(OrderedFrame entry) {
+  log_bytes_ += memory_of(*entry.frame);
+  log_.push_back(std::move(entry));
 }
 
 void StreamSender::collapse() {
-  for (const auto& [order, frame] : log_) make_dirty(*frame);
+  for (const auto& [order, frame] : log_) dirty_.insert_tokens(frame->tokens);
+  if (!is_planted(PlantedFault::kShelfForgotten)) dirty_.merge(shelf_.slots());
   first_ = last() + 1;
   log_.clear();
+  shelf_.clear();
   log_bytes_ = 0;
   window_bytes_ = 0;
   sent_ = first_ - 1;
@@ -214,6 +231,7 @@ std::string StreamSender::describe() const {
   if (!dirty_.empty()) {
     text += " dirty " + std::to_string(dirty_.size()) + " epoch " + std::to_string(epoch_);
   }
+  if (!shelf_.empty()) text += " shelved " + std::to_string(shelf_.size());
   if (!link_is_up_) text += " away";
   return text;
 }

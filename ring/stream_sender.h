@@ -3,13 +3,14 @@
 // The sending end of a stream: what one lane of this node originated for one peer, in order.
 //
 // Frames are numbered from 1 without gaps. They stay in the log until the peer has acknowledged
-// them, so the log is both the queue of a slow peer and the hint for an absent one. A log that
-// exceeds its limit collapses: the slots of its frames become dirty, the frames are dropped, and
-// the stream continues after them. The peer is told, pulls the dirty slots, and confirms that. The
-// same happens to a single frame that the peer refuses.
+// them, so the log is both the queue of a slow peer and the hint for an absent one. What memory has
+// no room for waits on a shelf (hint_shelf.h). If that has none either, or loses frames, the log
+// collapses: the slots of its frames become dirty, the frames are dropped, and the stream continues
+// after them. The peer is told, pulls the dirty slots, and confirms that. The same happens to a
+// single frame that the peer refuses.
 //
-//   numbers   1 .. acked | first .. sent | .. last
-//   always    first <= sent + 1 <= last + 1; the log holds first to last
+//   numbers   1 .. acked | first .. sent | .. loaded | .. last
+//   always    first <= sent + 1 <= loaded + 1; memory holds first to loaded, the shelf the rest
 //
 // Frames are sent by fill(), or taken one by one to be sent through a gateway (gateways.h). The
 // peer cannot tell the difference, and frames that get lost there are sent again after rewind().
@@ -32,14 +33,16 @@
 #include "engine/replica/stamp.h"
 #include "protocol/peer_message.h"
 #include "ring/frame.h"
+#include "ring/hint_shelf.h"
 #include "ring/slot_set.h"
 
 namespace dyno {
 
 struct StreamLimits {
-  size_t log_bytes_max = size_t{64} << 20;     // Beyond this, the log collapses.
+  size_t log_bytes_max = size_t{64} << 20;     // In memory.
   size_t window_bytes_max = size_t{4} << 20;   // Sent and not acknowledged.
   size_t batch_bytes_max = size_t{256} << 10;  // Of one message, unless a single frame is larger.
+  ShelfLimits shelf = {};
 };
 
 class StreamSender {
@@ -54,10 +57,10 @@ class StreamSender {
     std::vector<DominatedFrame> dominated;
   };
 
-  explicit StreamSender(const StreamLimits& limits) : limits_(limits) {}
+  explicit StreamSender(const StreamLimits& limits, HintDisk* disk = nullptr)
+      : limits_(limits), shelf_(limits.shelf, disk) {}
 
-  // Queues a frame and returns its number. `order` numbers the lane's frames across its streams:
-  // equal orders mean the same frame.
+  // Queues a frame and returns its number. `order`: see OrderedFrame.
   uint64_t append(SharedFrame frame, uint64_t order = 0);
   // Everything that this lane originated up to `watermark` was appended, and this node is complete
   // up to `published` (frontier.h). Replaces the previous mark.
@@ -79,20 +82,18 @@ class StreamSender {
   // The peer has pulled the dirty slots of that epoch.
   void clean(uint64_t epoch);
 
+  // Brings frames back from the shelf, as far as they will be sent soon. Called in every turn.
+  void load();
   // True if fill() would send something.
   [[nodiscard]] bool has_work() const {
     return link_is_up_ &&
-           (reset_due_ || (sent_ < last() && window_bytes_ < limits_.window_bytes_max) ||
+           (reset_due_ || (sent_ < loaded() && window_bytes_ < limits_.window_bytes_max) ||
             (mark_due_ && may_mark() && sent_ == last()));
   }
   // Appends the messages that may be sent at present, about `bytes_max` bytes and at least one
   // message. False if there are none.
   bool fill(std::string* out, size_t bytes_max = kNoLimit);
 
-  struct Unsent {
-    uint64_t order = 0;
-    SharedFrame frame;
-  };
   struct Mark {
     Stamp watermark = 0;
     Stamp published = 0;
@@ -100,7 +101,7 @@ class StreamSender {
   // The link is up, and only frames and marks must be sent.
   [[nodiscard]] bool is_plain() const { return link_is_up_ && !reset_due_ && dirty_.empty(); }
   // The next frame that may be sent; null: none at present. take_next() counts it as sent.
-  [[nodiscard]] const Unsent* next_unsent() const;
+  [[nodiscard]] const OrderedFrame* next_unsent() const;
   void take_next();
   // The mark, if it is due and all frames are sent.
   [[nodiscard]] std::optional<Mark> take_mark();
@@ -108,12 +109,13 @@ class StreamSender {
   void rewind();
 
   [[nodiscard]] uint64_t sent() const { return sent_; }
-  [[nodiscard]] uint64_t last() const { return first_ + log_.size() - 1; }
+  [[nodiscard]] uint64_t last() const { return loaded() + shelf_.size(); }
   [[nodiscard]] uint64_t acked() const { return first_ - 1; }
   // Once this has reached a stamp, the peer has applied all frames that were appended before the
   // node's clock reached it. `watermark` as in set_mark(). 0: the peer is away, or has dirty slots.
   [[nodiscard]] Stamp applied(Stamp watermark) const;
-  [[nodiscard]] size_t log_bytes() const { return log_bytes_; }
+  [[nodiscard]] size_t log_bytes() const { return log_bytes_ + shelf_.memory_bytes(); }
+  [[nodiscard]] size_t disk_bytes() const { return shelf_.disk_bytes(); }
   [[nodiscard]] const SlotSet& dirty() const { return dirty_; }
   [[nodiscard]] uint64_t collapses() const { return collapses_; }
   [[nodiscard]] std::string describe() const;
@@ -130,14 +132,16 @@ class StreamSender {
     return sizeof(frame) + frame.bytes.capacity() + frame.tokens.capacity() * sizeof(Token) + kMore;
   }
   [[nodiscard]] bool may_mark() const;
+  [[nodiscard]] uint64_t loaded() const { return first_ + log_.size() - 1; }
+  void push_back(OrderedFrame entry);
   void drop_front();
-  void make_dirty(const Frame& frame);
   void collapse();
   void start_over();
   void write_batch(std::string* out, size_t bytes_max);
 
   const StreamLimits limits_;
-  std::deque<Unsent> log_;
+  std::deque<OrderedFrame> log_;
+  HintShelf shelf_;
   uint64_t first_ = 1;    // Number of the log's front.
   uint64_t sent_ = 0;     // Number of the last frame that counts as sent.
   uint64_t reached_ = 0;  // The largest value of sent_ so far.

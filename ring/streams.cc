@@ -5,11 +5,12 @@
 
 namespace dyno {
 
-Streams::Streams(const Topology& topology, NodeIndex self, const StreamLimits& limits)
+Streams::Streams(const Topology& topology, NodeIndex self, const StreamLimits& limits,
+                 HintDisk* disk)
     : topology_(topology), self_(self) {
   by_node_.resize(topology.nodes().size());
   for (NodeIndex node : topology.node(self).sharers) {
-    by_node_[node] = &senders_.try_emplace(node, limits).first->second;
+    by_node_[node] = &senders_.try_emplace(node, limits, disk).first->second;
   }
 }
 

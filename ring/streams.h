@@ -16,7 +16,7 @@ namespace dyno {
 
 class Streams {
  public:
-  Streams(const Topology& topology, NodeIndex self, const StreamLimits& limits);
+  Streams(const Topology& topology, NodeIndex self, const StreamLimits& limits, HintDisk* disk);
 
   // Queues the frame for its receivers. Appends (node, number) for each to `queued`, if not null.
   void publish(const SharedFrame& frame, std::vector<std::pair<NodeIndex, uint64_t>>* queued);

@@ -77,6 +77,8 @@ def cases(long):
     yield "a node of a ring is killed", durable_ring.one_is_killed, "always"
     yield "all of a ring are killed", durable_ring.all_are_killed, "always", 10 if long else 1
     yield "one disk of a ring is full", durable_ring.one_disk_is_full
+    yield "hints wait on disk", durable_ring.hints_on_disk
+    yield "hints on disk are damaged", durable_ring.hints_on_disk, True
     yield "hints are lost", durable_ring.hints_are_lost
     yield "a node of a ring starts on an old copy", durable_ring.one_is_old
     yield "a node returns to new ones", durable_ring.one_is_old, 600, True

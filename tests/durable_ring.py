@@ -2,6 +2,8 @@
 """A ring of three racks with durable nodes: one node is killed under load, then all of them.
 And a ring that grows around a single node."""
 
+import glob
+import os
 import random
 import resource
 import shutil
@@ -12,7 +14,7 @@ import durable_node
 import local_ring
 import resp_client
 from durable_snapshot import limit_files
-from local_ring import Ring
+from local_ring import FEW_HINTS, Ring
 from tally import require, same, until
 
 GONE = (OSError, resp_client.Closed)
@@ -166,12 +168,47 @@ def one_disk_is_full():
         three.assert_equal(["later%d" % i for i in range(0, 3000, 37)] + ["last7"])
 
 
+def hint_files(node):
+    """They have no names, but can be opened through the process."""
+    paths = glob.glob("/proc/%d/fd/*" % node.process.pid)
+    return [path for path in paths if "/hints-" in os.path.realpath(path)]
+
+
+def hints_on_disk(damages=False, count=6000):
+    """A stopped node misses more than memory keeps for it, and gets all of it afterwards."""
+    with ring("everysec", "dc_one", ["--ring-hint-limit=1mb"]) as three:
+        one, _, away = three.nodes
+        disk = shutil.disk_usage(three.directory)
+        require(disk.free > disk.total / 9, "the disk is too full for this test")
+        names = ["k%d" % i for i in range(count)]
+        three.pause(away)
+        with three.client(one) as client:
+            client.pipeline([("SET", name, name + "x" * 1000) for name in names])
+        three.await_true("hints are on disk", lambda: (
+            int(three.ring_info(one)["ring_hint_disk_bytes"]) > 3 << 20
+            and sum(os.path.getsize(path) for path in hint_files(one)) > 3 << 20))
+        three.await_true("memory keeps its bound",
+                         lambda: int(three.ring_info(one)["ring_hint_bytes"]) < 3 << 20)
+        same(three.ring_info(one)["ring_hint_slots"], "0")
+        for path in hint_files(one) if damages else []:
+            with open(path, "r+b") as file:
+                for offset in range(0, os.path.getsize(path), 100_000):
+                    os.pwrite(file.fileno(), b"damage", offset)
+        three.resume(away)
+        three.await_settled()
+        same("hints on disk are lost" in three.log(one), damages)
+        with three.client(away) as client:
+            for name, value in zip(names, client.pipeline([("GET", name) for name in names])):
+                same(value, (name + "x" * 1000).encode())
+        three.await_true("the files are gone", lambda: not hint_files(one))
+
+
 def hints_are_lost(count=6000):
     """What a node missed is found again, though more than is kept, and its keepers are killed.
 
     The writes are in the data of those who have them, and digests tell which slots differ.
     """
-    with ring("everysec", "dc_quorum", ["--ring-hint-limit=1mb"]) as three:
+    with ring("everysec", "dc_quorum", FEW_HINTS) as three:
         one, other, away = three.nodes
         names = ["k%d" % i for i in range(count)]
         with three.client(one) as client:

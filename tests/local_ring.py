@@ -23,6 +23,7 @@ from tally import PATIENCE
 
 SERVER = []
 TOKENS = 1 << 32
+FEW_HINTS = ["--ring-hint-limit=1mb", "--ring-hint-disk-limit=512kb"]
 
 
 class Node:

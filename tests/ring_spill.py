@@ -20,7 +20,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import local_ring
 import resp_client
 import ring_verify
-from local_ring import Ring
+from local_ring import FEW_HINTS, Ring
 from tally import ALLOWANCE
 
 MEMORY = 48 << 20
@@ -216,7 +216,7 @@ class RingSpillTest(unittest.TestCase):
 
     def test_repair(self):
         """What was missed while a node was stopped, more than the hints hold, into cold keys."""
-        with ColdRing("spill", ["--ring-hint-limit=1mb"]) as ring:
+        with ColdRing("spill", FEW_HINTS) as ring:
             with ring.client(ring.nodes[0]) as client:
                 fill(client, COUNT)
             ring.await_settled()
@@ -287,7 +287,7 @@ class RingSpillTest(unittest.TestCase):
     def test_verified_load(self):
         """Keys of a verified load leave memory and come back while nodes are killed and stopped."""
         for mode in ("durable", "spill"):
-            with ColdRing(mode, ["--ring-hint-limit=1mb"]) as ring:
+            with ColdRing(mode, FEW_HINTS) as ring:
                 stop = threading.Event()
 
                 def crowd_out():

@@ -5,11 +5,13 @@
 #include <doctest/doctest.h>
 
 #include <functional>
+#include <numeric>
 #include <random>
 #include <set>
 
 #include "ring/stream_receiver.h"
 #include "ring/stream_sender.h"
+#include "tests/model_hint_disk.h"
 
 namespace dyno {
 namespace {
@@ -372,6 +374,63 @@ TEST_CASE("random histories lose nothing that is not dirty") {
       }
     }
   }
+}
+
+TEST_CASE("frames that memory has no room for wait on disk") {
+  ModelHintDisk disk;
+  StreamLimits limits = kSmall;
+  limits.shelf = {.disk_bytes_max = 5000, .segment_bytes = 100};
+  StreamSender sender(limits, &disk);
+  Receiver receiver;
+  const auto append = [&](int count) {
+    while (count-- > 0) {
+      const uint64_t number = sender.last() + 1;
+      CHECK(sender.append(frame(number, first_token_of(static_cast<SlotIndex>(number)))) == number);
+    }
+  };
+  const auto send_all = [&] {
+    for (std::string bytes; sender.load(), sender.fill(&bytes); bytes.clear()) {
+      CHECK(sender.log_bytes() <= limits.log_bytes_max + limits.shelf.segment_bytes);
+      REQUIRE(receiver.take(bytes));
+      if (auto ack = receiver.stream.take_ack()) REQUIRE(sender.acknowledge(*ack).valid);
+    }
+  };
+  append(100);
+  sender.set_mark(100, 0);
+  REQUIRE(sender.disk_bytes() > 3000);
+  CHECK(!sender.link_up(100));
+  REQUIRE(sender.link_up(0));
+
+  SUBCASE("they arrive in order, and before their mark") {
+    disk.next_read = [] { return HintDisk::Read::kNotYet; };
+    send_all();
+    CHECK(!receiver.mark);
+    CHECK(sender.applied(100) < 100);
+    append(5);
+    disk.next_read = [] { return HintDisk::Read::kDone; };
+    send_all();
+    std::vector<Stamp> all(105);
+    std::iota(all.begin(), all.end(), 1);
+    CHECK(receiver.applied == all);
+    CHECK(receiver.mark);
+    CHECK(sender.collapses() == 0);
+  }
+  SUBCASE("their slots become dirty when the disk loses them") {
+    disk.next_read = [] { return HintDisk::Read::kLost; };
+    send_all();
+    CHECK(receiver.applied.size() + sender.dirty().size() == 100);
+    CHECK(!receiver.mark);
+  }
+  SUBCASE("or takes no more") {
+    SUBCASE("because it fails") {
+      disk.refuses = [] { return true; };
+    }
+    SUBCASE("because of the limit") {}
+    while (sender.collapses() == 0 && sender.last() < 200) append(1);
+    CHECK(sender.dirty().size() == sender.last());
+  }
+  CHECK(disk.segments.empty());
+  CHECK(sender.disk_bytes() == 0);
 }
 
 }  // namespace

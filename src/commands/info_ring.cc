@@ -52,13 +52,12 @@ void add_ring(RingNode& ring, std::string* text) {
     nodes += rack.nodes.size();
     dcs.insert(rack.dc_index);
   }
-  uint64_t frames = 0;
-  uint64_t bytes = 0;
-  uint64_t slots = 0;
+  LaneFigures::Peer hints;
   for (const LaneFigures::Peer& peer : figures.peers) {
-    frames += peer.unacked_frames;
-    bytes += peer.unacked_bytes;
-    slots += peer.dirty_slots;
+    hints.unacked_frames += peer.unacked_frames;
+    hints.unacked_bytes += peer.unacked_bytes;
+    hints.disk_bytes += peer.disk_bytes;
+    hints.dirty_slots += peer.dirty_slots;
   }
   auto add = [&s](std::string_view name, uint64_t value) {
     s.add(name, static_cast<int64_t>(value));
@@ -74,9 +73,10 @@ void add_ring(RingNode& ring, std::string* text) {
   s.add("ring_nodes_normal", nodes_normal);
   add("ring_racks", topology.racks().size());
   add("ring_data_centers", dcs.size());
-  add("ring_hint_writes", frames);
-  add("ring_hint_bytes", bytes);
-  add("ring_hint_slots", slots);
+  add("ring_hint_writes", hints.unacked_frames);
+  add("ring_hint_bytes", hints.unacked_bytes);
+  add("ring_hint_disk_bytes", hints.disk_bytes);
+  add("ring_hint_slots", hints.dirty_slots);
   add("ring_requests_waiting", figures.unanswered);
   add("ring_pending_bytes", figures.pending_bytes);
   add("ring_requests_forwarded", figures.counts.forwarded);

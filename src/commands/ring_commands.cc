@@ -45,8 +45,9 @@ void hints(Context& c) {
     const Topology::Node& peer = node->topology().node(index);
     const LaneFigures::Peer& hint = figures.peers[index];
     text += peer.dc + " " + peer.rack + " " + addresses[index].text() + " writes " +
-            std::to_string(hint.unacked_frames) + " bytes " + std::to_string(hint.unacked_bytes) +
-            " slots " + std::to_string(hint.dirty_slots) + (hint.linked ? " linked\n" : " away\n");
+            std::to_string(hint.unacked_frames) + " bytes " +
+            std::to_string(hint.unacked_bytes + hint.disk_bytes) + " slots " +
+            std::to_string(hint.dirty_slots) + (hint.linked ? " linked\n" : " away\n");
   }
   c.reply.verbatim(text);
 }

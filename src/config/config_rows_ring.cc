@@ -113,8 +113,15 @@ void add_request_rows(std::vector<ConfigRow>& rows, Config& config) {
         .shape = bytes(1 << 20, int64_t{1} << 40),
         .fallback = "64mb",
         .number = bind(ring.hint_bytes_max),
-        .doc = "What each thread keeps in memory for a peer that is away; beyond it only the "
-               "slots to be compared are kept."},
+        .doc = "What each thread keeps in memory for a peer that is away; beyond it, and "
+               "ring.hint_disk_limit, only the slots to be compared are kept."},
+       {.name = "ring.hint_disk_limit",
+        .alias = "ring-hint-disk-limit",
+        .shape = bytes(0, int64_t{1} << 40),
+        .fallback = "256mb",
+        .number = bind(ring.hint_disk_bytes_max),
+        .doc = "What each thread keeps in storage.path for a peer that is away, beyond "
+               "ring.hint_limit. Nothing if storage.mode is off."},
        {.name = "ring.hint_window",
         .alias = "ring-hint-window",
         .shape = duration(ConfigUnit::kSeconds, 0, kInt32Max),

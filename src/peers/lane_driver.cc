@@ -55,8 +55,10 @@ LaneDriver::LaneDriver(RingNode& node, NetworkThread& thread, EventLoop& loop, u
       loop_(loop),
       number_(number),
       store_(node.replica(), node.topology(), node.self(), unix_time_ms),
-      lane_(std::make_unique<Lane>(node.topology(), node.identity(), number, node.lane_options(),
-                                   store_, node.leases(), steward)),
+      hint_file_(node.server().config().storage.path.get(), node.server().log(),
+                 [&loop] { loop.post([] {}); }),
+      lane_(std::make_unique<Lane>(node.topology(), node.identity(), number,
+                                   node.lane_options(hint_file_), store_, node.leases(), steward)),
       gate_(node, thread, *lane_),
       runs_(node, thread, loop, *lane_, store_),
       dials_(node.topology().nodes().size()) {
@@ -479,8 +481,12 @@ void LaneDriver::renew_figures() {
   figures.peers.resize(node_.topology().nodes().size());
   const Stamp watermark = store_.watermark();
   for (auto& [node, sender] : lane_->streams().all()) {
-    figures.peers[node] = {sender.last() - sender.acked(), sender.log_bytes(),
-                           sender.dirty().size(), false, sender.applied(watermark)};
+    figures.peers[node] = {sender.last() - sender.acked(),
+                           sender.log_bytes(),
+                           sender.disk_bytes(),
+                           sender.dirty().size(),
+                           false,
+                           sender.applied(watermark)};
   }
   for (NodeIndex node = 0; node < figures.peers.size(); ++node) {
     figures.peers[node].linked = lane_->is_linked(node);

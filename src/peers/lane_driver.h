@@ -31,6 +31,7 @@
 #include "src/peers/remote_runs.h"
 #include "src/peers/ring_gate.h"
 #include "src/peers/ring_store.h"
+#include "src/storage/hint_file.h"
 
 namespace dyno {
 
@@ -41,7 +42,8 @@ class RingNode;
 struct LaneFigures {
   struct Peer {
     uint64_t unacked_frames = 0;
-    uint64_t unacked_bytes = 0;
+    uint64_t unacked_bytes = 0;  // In memory.
+    uint64_t disk_bytes = 0;
     uint64_t dirty_slots = 0;
     bool linked = false;
     Stamp applied = 0;  // StreamSender::applied()
@@ -128,6 +130,7 @@ class LaneDriver {
   EventLoop& loop_;
   const uint16_t number_;
   RingStore store_;
+  HintFile hint_file_;
   std::unique_ptr<Lane> lane_;
   RingGate gate_;
   RemoteRuns runs_;

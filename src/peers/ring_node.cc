@@ -105,10 +105,12 @@ RingNode::RingNode(Server& server, RingMembership membership, int lanes)
 
 RingNode::~RingNode() = default;
 
-LaneOptions RingNode::lane_options() const {
+LaneOptions RingNode::lane_options(HintDisk& disk) const {
   const Config::Ring& ring = server_.config().ring;
   LaneOptions options;
   options.stream.log_bytes_max = static_cast<size_t>(ring.hint_bytes_max.load());
+  options.stream.shelf.disk_bytes_max = static_cast<size_t>(ring.hint_disk_bytes_max.load());
+  if (server_.config().storage.mode.load() != StorageMode::kOff) options.hint_disk = &disk;
   options.coordinator.hash = identity_.hash;
   options.coordinator.request_bytes_max = static_cast<size_t>(ring.pending_bytes_max.load());
   options.coordinator.may_leave_dc = ring.failover.load() == RingFailover::kAll;
@@ -336,6 +338,7 @@ LaneFigures RingNode::figures() const {
     for (size_t i = 0; i < each.peers.size(); ++i) {
       sum.peers[i].unacked_frames += each.peers[i].unacked_frames;
       sum.peers[i].unacked_bytes += each.peers[i].unacked_bytes;
+      sum.peers[i].disk_bytes += each.peers[i].disk_bytes;
       // A slot may be dirty in several lanes.
       sum.peers[i].dirty_slots =
           std::min<size_t>(sum.peers[i].dirty_slots + each.peers[i].dirty_slots, kSlotCount);
@@ -380,7 +383,7 @@ std::vector<NodeStatus> RingNode::statuses() const {
       status.note = "behind by " + std::to_string(peer.dirty_slots) + " slots";
     } else {
       status.note = "behind by " + std::to_string(peer.unacked_frames) + " writes, " +
-                    std::to_string(peer.unacked_bytes) + " bytes";
+                    std::to_string(peer.unacked_bytes + peer.disk_bytes) + " bytes";
     }
     int64_t off_ms = seen->nodes[node].clock_offset_ms;
     if (off_ms > FailureDetector::kOffsetWarnMs || off_ms < -FailureDetector::kOffsetWarnMs) {

@@ -1,5 +1,6 @@
 # Sources of src/storage/.
 dyno_server_sources += files(
+  'hint_file.cc',
   'kept_values.cc',
   'scratch_values.cc',
   'spill.cc',

@@ -165,6 +165,23 @@ void World::crash_one(NodeIndex node) {
   });
 }
 
+HintDisk* World::make_hint_disk(NodeIndex node) {
+  ModelHintDisk& disk = processes_[node].hints = {};
+  disk.refuses = [this] { return disk_random_.percent(1); };
+  disk.next_read = [this, node] {
+    if (disk_random_.percent(50)) {
+      on(node, disk_random_.below(20 * kMs), [this, node] {
+        for (uint16_t lane = 0; lane < conditions_.lanes; ++lane) settle(node, lane);
+      });
+      return HintDisk::Read::kNotYet;
+    }
+    const bool is_lost = disk_random_.percent(3);
+    probe(is_lost ? "fault: hints on disk lost" : "hints read from disk");
+    return is_lost ? HintDisk::Read::kLost : HintDisk::Read::kDone;
+  };
+  return &disk;
+}
+
 void World::damage_disk(NodeIndex node) {
   Process& process = processes_[node];
   int64_t dice = disk_random_.below(100);

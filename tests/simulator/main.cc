@@ -109,6 +109,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kPredecessorDropped, "predecessor dropped", Scene::kLostWithMemory},
     {dyno::PlantedFault::kFirstLaneOnly, "first lane only"},
     {dyno::PlantedFault::kMarksWhileDirty, "marks while dirty"},
+    {dyno::PlantedFault::kShelfForgotten, "shelf forgotten"},
     {dyno::PlantedFault::kSkipsAway, "skips away"},
     {dyno::PlantedFault::kRefusedCounts, "refused counts"},
     {dyno::PlantedFault::kLateAnswers, "late answers", Scene::kLateAnswers},

@@ -130,6 +130,8 @@ void World::make_machines(NodeIndex node) {
   options.stream.log_bytes_max = conditions_.log_bytes_max;
   options.stream.window_bytes_max = 4096;
   options.stream.batch_bytes_max = 1024;
+  options.stream.shelf = {conditions_.hint_disk_bytes, 400};
+  options.hint_disk = make_hint_disk(node);
   options.compresses_wan = conditions_.compresses;
   options.wan_bytes_per_second = conditions_.wan_rate;
   Identity identity{"simulated",
@@ -410,8 +412,10 @@ void World::arm(NodeIndex node, uint16_t lane) {
   if (wanted_us == kNever || (timer_us >= 0 && timer_us <= wanted_us)) return;
   timer_us = wanted_us;
   int64_t delay_us = std::max<int64_t>(wanted_us - now_of(node).mono_us, 10);
-  on(node, delay_us, [this, node, lane] {
+  on(node, delay_us, [this, node, lane, wanted_us] {
     Process& fired = processes_[node];
+    // An earlier timer has replaced this one.
+    if (fired.timer_us[lane] != wanted_us) return;
     fired.timer_us[lane] = -1;
     fired.engine->set_time(now_of(node).unix_ms);
     trace(5, node);

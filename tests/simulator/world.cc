@@ -31,6 +31,7 @@ std::string Conditions::describe() const {
          (cold_percent > 0 ? ", values on disk " + number(cold_percent) + " %" : "") +
          (wish_percent > 0 ? ", operator " + number(wish_percent) + " %" : "") +
          (move_percent > 0 ? ", moves " + number(move_percent) + " %" : "") +
+         (hint_disk_bytes > 0 ? ", hints on disk " + std::to_string(hint_disk_bytes) : "") +
          (grows ? ", grows" : "") +
          (absence_us > 0 ? ", gives up after " + number(absence_us / kMs) + " ms" : "") +
          (refused_per_thousand > 0
@@ -102,6 +103,8 @@ void World::draw_conditions() {
   Random refusals(seed_ ^ 0x4ef5);
   c.refused_per_thousand =
       refusals.percent(25) ? static_cast<uint64_t>(refusals.between(2, 100)) : 0;
+  Random hints(seed_ ^ 0x5e1f);
+  c.hint_disk_bytes = hints.percent(50) ? static_cast<size_t>(hints.between(1000, 30'000)) : 0;
   Random wishes(seed_ ^ 0x3154);
   c.wish_percent = wishes.percent(20) ? wishes.between(10, 40) : 0;
   c.absence_us = absences.percent(20) ? absences.between(1500, 6000) * kMs : 0;

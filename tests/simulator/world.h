@@ -26,6 +26,7 @@
 #include "ring/lane.h"
 #include "ring/steward.h"
 #include "ring/topology.h"
+#include "tests/model_hint_disk.h"
 #include "tests/simulator/disk.h"
 #include "tests/simulator/ledger.h"
 #include "tests/simulator/node_engine.h"
@@ -69,6 +70,7 @@ struct Conditions {
   int64_t absence_us = 0;             // After which a node is given up; 0: never.
   int64_t wish_percent = 0;           // Faults in which an operator takes a node out of service.
   int64_t move_percent = 0;           // Restarted processes that get another address.
+  size_t hint_disk_bytes = 0;         // Of each stream.
   bool grows = false;                 // The last data center is added while clients are at work.
   int64_t hurry = 1;                  // Divides waits of seconds, so that more happens in a run.
 
@@ -130,6 +132,7 @@ class World {
     int64_t drift_ppm = 0;
     Disk disk;  // Survives crashes, except for what they damage.
     Disk copy;  // An older copy of the disk.
+    ModelHintDisk hints;
     std::unique_ptr<NodeEngine> engine;
     std::vector<std::unique_ptr<Store>> stores;  // The steward's, then those of the lanes.
     std::unique_ptr<Leases> leases;
@@ -173,6 +176,7 @@ class World {
   void start(NodeIndex node);
   void make_engine(NodeIndex node);
   void make_machines(NodeIndex node);
+  [[nodiscard]] HintDisk* make_hint_disk(NodeIndex node);
   void move(NodeIndex node);
   void crash(NodeIndex node);
   void pause(NodeIndex node, int64_t for_us);
