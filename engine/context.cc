@@ -99,7 +99,11 @@ void Key::locate(Use use) {
     return;
   }
   bool is_used = use == Use::kRead || use == Use::kWrite;
-  if (!is_used || context_.no_touch) return;
+  if (is_used && !context_.no_touch) touch();
+}
+
+void Key::touch() {
+  if (word_ == nullptr) return;
   touch_clock(entry(), context_.limits, context_.now_ms,
               context_.limits.policy_is_lfu() ? context_.random() : 0);
 }

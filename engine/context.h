@@ -150,6 +150,8 @@ class Key {
   // key it changed, after the change.
   void changed();
   void changed(const KeyEvent& event);
+  // Marks the key, if it exists, as used at the context's time.
+  void touch();
   // Publishes a further event without reporting a change.
   void tell(const KeyEvent& event) const {
     if (context_.keyspace.told_events() & event.kind) [[unlikely]]

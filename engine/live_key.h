@@ -6,7 +6,6 @@
 
 #include <string_view>
 
-#include "engine/access_clock.h"
 #include "engine/context.h"
 #include "engine/executor.h"
 #include "protocol/byte_buffer.h"
@@ -24,13 +23,6 @@ class LiveKey {
 
   [[nodiscard]] Key& key() { return key_; }
   [[nodiscard]] Context& context() { return context_; }
-  // Marks the key, if it exists, as used at the context's time.
-  void touch() {
-    if (!key_.exists()) return;
-    const Limits& limits = context_.limits;
-    touch_clock(key_.entry(), limits, context_.now_ms,
-                limits.policy_is_lfu() ? context_.random() : 0);
-  }
 
  private:
   Context& prepare(int db, std::string_view name, KeyHash hash, int64_t now_ms) {

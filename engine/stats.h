@@ -8,9 +8,9 @@
 #include <atomic>
 #include <cstdint>
 
-namespace dyno {
+#include "protocol/token.h"
 
-inline constexpr int kDatabaseCount = 16;
+namespace dyno {
 
 // Written by one thread, read by any.
 class Counter {

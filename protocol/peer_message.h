@@ -25,6 +25,7 @@
 
 #include "protocol/compression.h"
 #include "protocol/history_place.h"
+#include "protocol/token.h"
 
 namespace dyno {
 
@@ -290,12 +291,11 @@ struct Unrelayed {
 };
 
 struct KeyName {
-  static constexpr uint8_t kDbMax = 15;
   uint8_t db = 0;
   std::string_view key;
   void visit(auto& codec) {
     codec(db, key);
-    codec.require(db <= kDbMax);
+    codec.require(db < kDatabaseCount);
   }
 };
 

@@ -19,6 +19,9 @@ namespace dyno {
 inline constexpr uint32_t kSlotBits = 14;
 inline constexpr uint32_t kSlotCount = 1u << kSlotBits;
 
+// A key has the same slot in all of them.
+inline constexpr int kDatabaseCount = 16;
+
 using Token = uint32_t;
 using SlotIndex = uint16_t;
 

@@ -25,9 +25,9 @@ void Coordinator::handle_hold(Now now, LinkId link, NodeIndex from, uint64_t id,
   if (id == 0 && unawaited_pulls_[from] >= kUnawaitedPullsMax) return;
   std::vector<RequestKey> keys;
   for (const KeyName& name : hold.keys) {
-    Token token = token_of(name.key, options_.hash);
+    RequestKey key = key_of(name);
     // The asker has no data of keys that it does not own.
-    if (topology_.owns(from, token)) keys.push_back({name.db, std::string(name.key), token});
+    if (topology_.owns(from, key.token)) keys.push_back(std::move(key));
   }
   pull(now, from, std::move(keys), link, id, false);
 }

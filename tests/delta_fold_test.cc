@@ -90,7 +90,7 @@ class FoldedLog {
 
   std::mt19937 random_;
   std::map<Name, std::vector<std::string>> keys_;
-  std::array<Stamp, ReplicaSlot::kDatabases> flushed_{};
+  std::array<Stamp, kDatabaseCount> flushed_{};
 };
 
 // Two nodes; the first one logs all that it writes or is told.

@@ -83,7 +83,7 @@ class ReplicaNode final : public FrameSink {
   // the slot.
   template <class Visit>
   void export_slot(SlotIndex slot, Visit&& visit) {
-    for (int db = 0; db < ReplicaSlot::kDatabases; ++db) {
+    for (int db = 0; db < kDatabaseCount; ++db) {
       FrameWriter frame;
       export_flush(replica, slot, db, &frame);
       if (!frame.empty()) visit(frame.finish());

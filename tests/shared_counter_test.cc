@@ -53,7 +53,7 @@ TEST_CASE("a SET takes away what it has seen, and nothing else") {
   CHECK(there.text(kNoCut) == "100");
   CHECK(there.add_total(b));
   CHECK(there.text(kNoCut) == "107");
-  for (const Total& total : there.observed()) CHECK(here.add_observed(total));
+  here.add({}, there.observed());
   CHECK(here.set_base(number(at(4, 2), "100")));
   CHECK(here.text(kNoCut) == "107");
 }
@@ -63,7 +63,7 @@ TEST_CASE("a SET that loses has taken away what it had seen, too") {
   Total a = counter.add(kOne, at(2), {.whole = 5});
   CHECK(counter.set_base(number(at(9), "1")));
   CHECK(counter.text(kNoCut) == "6");
-  CHECK(counter.add_observed(a));
+  counter.add({}, {a});
   CHECK_FALSE(counter.set_base(number(at(8), "50")));
   CHECK(counter.text(kNoCut) == "1");
 }

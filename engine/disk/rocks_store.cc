@@ -73,7 +73,7 @@ bool is_other(std::string_view key) {
 FoldBounds bounds_of(const RocksStore::Bounds& bounds, std::string_view key) {
   FoldBounds fold;
   fold.horizon = bounds.horizon.load(std::memory_order_relaxed);
-  auto db = static_cast<size_t>(key[2]) % RocksStore::kDatabases;
+  auto db = static_cast<size_t>(key[2]) % kDatabaseCount;
   fold.flushed = bounds.flushed[db].load(std::memory_order_relaxed);
   return fold;
 }

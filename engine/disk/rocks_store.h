@@ -39,8 +39,6 @@ namespace dyno {
 
 class RocksStore {
  public:
-  static constexpr int kDatabases = 16;
-
   struct Options {
     std::string path;
     size_t cache_bytes = size_t{64} << 20;   // For blocks that were read.
@@ -147,7 +145,7 @@ class RocksStore {
 
   struct Bounds {
     std::atomic<Stamp> horizon{0};
-    std::array<std::atomic<Stamp>, kDatabases> flushed{};
+    std::array<std::atomic<Stamp>, kDatabaseCount> flushed{};
     std::atomic<uint64_t> refused{0};  // Records that could not be folded.
   };
   [[nodiscard]] uint64_t refused_records() const { return bounds_->refused.load(); }

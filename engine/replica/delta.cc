@@ -83,7 +83,7 @@ uint32_t frame_checksum(std::string_view body) {
 
 void FrameWriter::add(int db, std::string_view key, const Fact& fact) {
   const KindRow& row = row_of(fact.kind);
-  DYNO_CHECK(stamp_rack(fact.stamp) != 0 && db >= 0 && db <= kFrameDbMax);
+  DYNO_CHECK(stamp_rack(fact.stamp) != 0 && db >= 0 && db < kDatabaseCount);
   if (!continues_delta(db, key, fact.kind)) {
     end_delta();
     begin_delta(db, key, fact);

@@ -13,6 +13,7 @@
 
 #include "engine/replica/delta.h"
 #include "protocol/check.h"
+#include "protocol/token.h"
 
 namespace dyno {
 
@@ -21,7 +22,6 @@ static_assert(LDBL_MANT_DIG == 64 && sizeof(long double) == 16, "a long double i
 
 inline constexpr uint16_t kFrameMagic = 0x44f1;
 inline constexpr uint8_t kFrameVersion = 1;
-inline constexpr int kFrameDbMax = 15;
 inline constexpr size_t kVarintBytesMax = 10;
 
 // A register of kRegisters: index:u16 rank:u8.

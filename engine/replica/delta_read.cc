@@ -282,7 +282,7 @@ void read_fact(PartReader& in, const Delta& delta, Fact& fact) {
 
 // Returns how many facts follow.
 uint64_t read_delta_head(PartReader& in, Delta& delta) {
-  delta.db = in.byte("a database from 0 to 15", 0, kFrameDbMax);
+  delta.db = in.byte("a database from 0 to 15", 0, kDatabaseCount - 1);
   delta.stamp = in.stamp();
   delta.key = in.bytes("a key of at most 512 MB", kStringBytesMax);
   const char* start = in.at();

@@ -27,7 +27,7 @@ KeyMerge::KeyMerge(Replica& replica, int db, std::string_view name, KeyHash hash
       state_(replica, hash.slot(), db, name),
       live_(replica.executor(), db, name, hash, INT64_MIN) {
   live_.context().now_ms = now_ms;
-  if (origin == FrameOrigin::kWrite) live_.touch();
+  if (origin == FrameOrigin::kWrite) key().touch();
   if (state_->is_live) lapse_if_due();
   if (state_->lapsed) lapsed_at_ = first_stamp_of(state_->deadline_ms);
 }

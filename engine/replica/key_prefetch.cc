@@ -57,7 +57,7 @@ size_t prefetch_merges(Replica& replica, std::span<const std::string_view> texts
 }
 
 void KeyPrefetch::add(int db, std::string_view name, KeyHash hash) {
-  if (room() == 0 || db >= ReplicaSlot::kDatabases) return;
+  if (room() == 0 || db >= kDatabaseCount) return;
   Keyspace& keyspace = replica_.keyspace();
   db = keyspace.physical_db(db);
   const Look& look =

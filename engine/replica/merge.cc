@@ -33,7 +33,7 @@ Stamp latest_stamp(const std::vector<Delta>& deltas) {
 
 // A flush of everything names each database.
 bool flushes_all(const std::vector<Delta>& deltas) {
-  return deltas.size() == ReplicaSlot::kDatabases &&
+  return deltas.size() == kDatabaseCount &&
          std::all_of(deltas.begin(), deltas.end(), [&](const Delta& delta) {
            return is_flush(delta) && delta.facts[0].stamp == deltas[0].facts[0].stamp;
          });

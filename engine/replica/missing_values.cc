@@ -75,7 +75,7 @@ bool waiters_lack_values(Replica& replica, const std::vector<SlotIndex>& held, K
     slot.side->add_destinations(&names);
     for (const std::string& name : names) {
       // The names don't say in which database the clients wait.
-      for (int db = 0; db < ReplicaSlot::kDatabases; ++db) {
+      for (int db = 0; db < kDatabaseCount; ++db) {
         lacks |= is_cold(replica, db, name) && ask(replica, db, name, to_pull);
       }
     }

@@ -315,7 +315,7 @@ void Origin::flush(const Effect& effect) {
   Pending& p = pending();
   p.stamp = replica_.clock().draw(p.now_ms);
   FrameWriter frame;
-  for (int db = 0; db < ReplicaSlot::kDatabases; ++db) {
+  for (int db = 0; db < kDatabaseCount; ++db) {
     if (effect.db < 0 || db == effect.db) {
       frame.add(db, {}, {.kind = FactKind::kFlush, .stamp = p.stamp});
     }

@@ -50,7 +50,7 @@ void PlainString::set(Stamp stamp, bool is_timed) {
   slot_.set(hash_, word_);
 }
 
-bool merge_plain_string(Replica& replica, const Delta& delta, KeyHash hash, bool has_prev,
+bool merge_plain_string(Replica& replica, const Delta& delta, KeyHash hash, bool is_write,
                         int64_t now_ms) {
   if (!is_set(delta) || delta.stamp < replica.slot(hash.slot()).flushed(delta.db)) return false;
   const Fact& value = delta.facts[1];
@@ -64,11 +64,11 @@ bool merge_plain_string(Replica& replica, const Delta& delta, KeyHash hash, bool
   if (key.exists() && key.is_cold()) return false;
   if (state.is_timed() && key.deadline() <= now_ms) return false;
 
-  if (has_prev && state.stamp() > value.prev) {
+  if (is_write && state.stamp() > value.prev) {
     replica.conflict(delta.key, Type::kString, state.stamp());
   }
   live.context().now_ms = now_ms;
-  live.touch();
+  if (is_write) key.touch();
   using Kind = DeadlineChange::Kind;
   String(key).assign(value.value, {is_timed ? Kind::kAt : Kind::kNone, deadline_ms});
   state.set(delta.stamp, is_timed);

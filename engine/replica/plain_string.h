@@ -39,8 +39,8 @@ class PlainString {
 
 // Merges a delta if it is a SET that wins over a plain string, or makes a new key, and nothing has
 // expired. Otherwise returns false and changes nothing. `hash` is that of the delta's key;
-// `has_prev`: the delta says which write it replaced, so that a conflict shows.
+// `is_write`: the delta is no copied state. It says which write it replaced, and uses the key.
 [[nodiscard]] bool merge_plain_string(Replica& replica, const Delta& delta, KeyHash hash,
-                                      bool has_prev, int64_t now_ms);
+                                      bool is_write, int64_t now_ms);
 
 }  // namespace dyno

@@ -61,7 +61,7 @@ bool Replica::concerns_all(SlotIndex index, int db) const {
 void Replica::forget_all(SlotIndex index, int db, Stamp stamp) {
   ReplicaSlot& slot = slots_[index];
   const std::vector<NamedKey> counting = counting_keys(*this, index);
-  for (int each = 0; each < ReplicaSlot::kDatabases; ++each) {
+  for (int each = 0; each < kDatabaseCount; ++each) {
     if (db < 0 || each == db) slot.set_flushed(each, stamp);
   }
   const StampMap keys = slot.take_keys();
@@ -189,7 +189,7 @@ void Replica::flush(int db, Stamp stamp, int64_t now_ms) {
     // Writes that followed the flush usually arrive before it, but only in a few slots.
     const bool is_whole = goes_whole(i);
     Slot& slot = keyspace().slot(index);
-    for (int each = 0; each < ReplicaSlot::kDatabases; ++each) {
+    for (int each = 0; each < kDatabaseCount; ++each) {
       if (db >= 0 && each != db) continue;
       if (!is_whole) flush_keys(index, each, stamp, now_ms);
       if (is_whole && !slot.table.empty()) keyspace().flush_slot(slot, each);

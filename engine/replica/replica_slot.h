@@ -29,12 +29,12 @@
 #include "engine/replica/key_record.h"
 #include "engine/replica/slot_digest.h"
 #include "engine/replica/stamp_map.h"
+#include "protocol/token.h"
 
 namespace dyno {
 
 class ReplicaSlot {
  public:
-  static constexpr int kDatabases = 16;
   static constexpr uint64_t kBriefMark = 1U << 8;
   // No stamp has this bit, which would mean a time after 2093.
   static constexpr uint64_t kTimedMark = uint64_t{1} << 63;
@@ -169,7 +169,7 @@ class ReplicaSlot {
   }
   // Does nothing if the database was flushed later.
   void set_flushed(int db, Stamp stamp) {
-    if (flushed_ == nullptr) flushed_ = std::make_unique<std::array<Stamp, kDatabases>>();
+    if (flushed_ == nullptr) flushed_ = std::make_unique<std::array<Stamp, kDatabaseCount>>();
     Stamp& flushed = (*flushed_)[static_cast<size_t>(db)];
     flushed = std::max(flushed, stamp);
   }
@@ -211,7 +211,7 @@ class ReplicaSlot {
 
   StampMap keys_;
   std::unique_ptr<Histories> histories_;  // By the hash of the key.
-  std::unique_ptr<std::array<Stamp, kDatabases>> flushed_;
+  std::unique_ptr<std::array<Stamp, kDatabaseCount>> flushed_;
 };
 
 }  // namespace dyno

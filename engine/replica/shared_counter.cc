@@ -96,12 +96,6 @@ bool SharedCounter::add_total(const Total& total) {
   return true;
 }
 
-bool SharedCounter::add_observed(const Total& total) {
-  if (!raise(observed_, total)) return false;
-  settled_at_ = 0;
-  return true;
-}
-
 void SharedCounter::add(std::vector<Total> totals, std::vector<Total> observed) {
   const bool is_counted = raise(totals_, std::move(totals));
   if (raise(observed_, std::move(observed)) || is_counted) settled_at_ = 0;

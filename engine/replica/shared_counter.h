@@ -73,7 +73,6 @@ class SharedCounter {
   // Merge a fact; return true if something changed.
   bool set_base(Base base);
   bool add_total(const Total& total);
-  bool add_observed(const Total& total);
   // Merges many facts, in time linear in their number and in that of the actors here.
   void add(std::vector<Total> totals, std::vector<Total> observed);
 

@@ -40,7 +40,7 @@ size_t drop_slot(Replica& replica, SlotIndex index, Stamp limit, int64_t unix_ms
     export_key(replica, key.db, key.name, unix_ms, &state);
     if (!state.empty()) keep_later(state.finish(), limit, later);
   }
-  for (int db = 0; db < ReplicaSlot::kDatabases; ++db) {
+  for (int db = 0; db < kDatabaseCount; ++db) {
     keyspace.flush_slot(keyspace.slot(index), db);
   }
   replica.forget_slot(index);

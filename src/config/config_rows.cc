@@ -4,6 +4,7 @@
 // config_rows_ring.cc, those of TLS in config_rows_tls.cc, names that only Redis' programs use in
 // config_rows_redis.cc. Defaults and ranges are those of Redis 7.2 where Redis has the setting.
 #include "src/config/config_rows.h"
+#include "protocol/token.h"
 
 #include <algorithm>
 #include <array>
@@ -12,6 +13,7 @@
 
 #include "engine/limits.h"
 #include "protocol/number.h"
+#include "protocol/token.h"
 #include "src/config/config_checks.h"
 #include "src/config/config_shapes.h"
 #include "src/config/listen_address.h"
@@ -20,7 +22,6 @@ namespace dyno {
 namespace {
 
 constexpr int64_t kThreadsMax = 256;
-constexpr int64_t kDatabasesMax = 16;
 
 constexpr std::array<std::string_view, 3> kDebugAccessNames = {"no", "yes", "local"};
 constexpr std::array<std::string_view, 5> kLogLevelNames = {"debug", "verbose", "notice", "warning",
@@ -90,7 +91,7 @@ void add_client_rows(std::vector<ConfigRow>& rows, Config::Client& client) {
         .number = bind(client.timeout_s),
         .doc = "Close a client that sent nothing for this long. 0: never."},
        {.name = "client.databases",
-        .shape = integer(1, kDatabasesMax),
+        .shape = integer(1, kDatabaseCount),
         .fallback = "16",
         .number = bind(client.databases),
         .doc = "How many databases SELECT knows."},

@@ -341,7 +341,7 @@ void RingStore::list(SlotIndex slot, TokenRange range, std::vector<KeyDigest>* k
     if (has_tombstones) version += facts_version(replica_, db, name, unix_ms_());
     keys->push_back({replica_.hash().key(db, name), version});
   });
-  for (int db = 0; db < ReplicaSlot::kDatabases; ++db) {
+  for (int db = 0; db < kDatabaseCount; ++db) {
     Stamp flushed = replica_.slot(slot).flushed(db);
     if (flushed != 0) keys->push_back({flush_hash(replica_, db), {flushed, 0}});
   }
@@ -387,7 +387,7 @@ size_t RingStore::export_hashes(SlotIndex slot, TokenRange range, std::span<cons
                                 size_t bytes_max, std::string* part, std::string* frames) {
   std::lock_guard lock(replica_.keyspace().slot(slot).lock);
   std::unordered_map<uint64_t, int> flushes;
-  for (int db = 0; db < ReplicaSlot::kDatabases; ++db) flushes[flush_hash(replica_, db)] = db;
+  for (int db = 0; db < kDatabaseCount; ++db) flushes[flush_hash(replica_, db)] = db;
   auto find = [&](uint64_t hash) {
     std::optional<NamedKey> key = find_key(slot, hash);
     if (key && !is_within(replica_.keyspace().hash(key->name).token, range)) key.reset();

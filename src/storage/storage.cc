@@ -221,7 +221,7 @@ std::string Storage::read_clock_and_flushes() {
   if (std::string why = store_.get(WriteLog::kClockName, &bytes); !why.empty()) return why;
   replica_->clock().advance_to(WriteLog::stamp_of(bytes));
   Keyspace& keyspace = server_.keyspace();
-  for (int db = 0; db < RocksStore::kDatabases; ++db) {
+  for (int db = 0; db < kDatabaseCount; ++db) {
     if (std::string why = store_.get(WriteLog::flush_name(db), &bytes); !why.empty()) return why;
     Stamp flushed = WriteLog::stamp_of(bytes);
     if (flushed == 0) continue;
@@ -353,7 +353,7 @@ void Storage::tend() {
 // it does not pay to rewrite all the rest.
 bool Storage::has_flushed_much() {
   int64_t keys = 0;
-  for (int db = 0; db < RocksStore::kDatabases; ++db) keys += server_.keyspace().key_count(db);
+  for (int db = 0; db < kDatabaseCount; ++db) keys += server_.keyspace().key_count(db);
   keys_max_ = std::max(keys_max_, keys);
   if (!log_->take_flushed() || keys > keys_max_ / 2) return false;
   keys_max_ = keys;

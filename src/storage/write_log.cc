@@ -555,7 +555,7 @@ std::string WriteLog::write_dirty(const std::bitset<kSlotCount>& slots,
     if (std::string why = store_.write(batch, false); !why.empty()) return why;
     batch.clear();
   }
-  for (int db = 0; db < ReplicaSlot::kDatabases; ++db) {
+  for (int db = 0; db < kDatabaseCount; ++db) {
     std::lock_guard lock(replica_.keyspace().slot(0).lock);
     Stamp flushed = replica_.slot(0).flushed(db);
     if (flushed != 0) add_flush(db, flushed, &batch);
