@@ -26,6 +26,10 @@ add_project_link_arguments(
   cpp.get_supported_link_arguments('-Wno-stringop-overflow'),
   language: 'cpp',
 )
+# gcc clears and copies small structures with `rep`, which takes longer to start than libc to finish.
+string_args = cpp.get_supported_arguments('-mstringop-strategy=libcall')
+add_project_arguments(string_args, language: 'cpp')
+add_project_link_arguments(string_args, language: 'cpp')
 # Objects that can be linked with and without link-time optimisation: the server with, tests without.
 # What only the server has is spared the half that tests would need.
 server_only_args = []

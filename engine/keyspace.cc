@@ -72,7 +72,6 @@ uint32_t element_position(std::string_view element) {
 
 Keyspace::Keyspace(const HashRule& hash_rule)
     : hash_rule_(hash_rule),
-      slots_(std::make_unique<Slot[]>(kSlotCount)),
       next_deadline_(std::make_unique<std::atomic<int64_t>[]>(kSlotCount)),
       cold_counts_(std::make_unique<std::atomic<uint32_t>[]>(kSlotCount)),
       reclaimer_(std::make_unique<Reclaimer>()) {
@@ -84,7 +83,7 @@ Keyspace::Keyspace(const HashRule& hash_rule)
 
 // flush() resets counters of the whole process, so a keyspace without keys must not call it.
 Keyspace::~Keyspace() {
-  const bool is_empty = std::all_of(slots_.get(), slots_.get() + kSlotCount,
+  const bool is_empty = std::all_of(slots_.begin(), slots_.end(),
                                     [](const Slot& slot) { return slot.table.empty(); });
   lock_all();
   if (!is_empty) flush(-1, /*lazy=*/false);

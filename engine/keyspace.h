@@ -19,6 +19,7 @@
 
 #include "engine/entry.h"
 #include "engine/limits.h"
+#include "engine/slot_array.h"
 #include "engine/slot_lock.h"
 #include "engine/table.h"
 #include "protocol/token.h"
@@ -201,11 +202,11 @@ class Keyspace {
   // The cold entry at `word` is removed, or gets a new value.
   void end_cold(const Slot& slot, uint64_t* word);
   [[nodiscard]] SlotIndex index_of(const Slot& slot) const {
-    return static_cast<SlotIndex>(&slot - slots_.get());
+    return static_cast<SlotIndex>(&slot - slots_.begin());
   }
 
   HashRule hash_rule_;
-  std::unique_ptr<Slot[]> slots_;
+  SlotArray<Slot> slots_;
   std::unique_ptr<std::atomic<int64_t>[]> next_deadline_;
   std::unique_ptr<std::atomic<uint32_t>[]> cold_counts_;
   std::array<std::atomic<int>, 16> db_map_;

@@ -68,6 +68,14 @@ class TableSegment {
   // Nodes that fit before the segment grows: nine tenths, which always leaves a group with room.
   [[nodiscard]] uint32_t room() const { return groups * kGroupWords * 9 / 10; }
 
+  // The home group and the next: in tables as full as these, many searches go on there.
+  [[gnu::always_inline]] void prefetch(uint32_t position) const {
+    if (words == nullptr) return;
+    const uint32_t index = home(tag_of(position));
+    __builtin_prefetch(group(index));
+    __builtin_prefetch(group(next_group(index)));
+  }
+
   // Bit 8 * i + 7 is set for each word i of the group whose tag is `tag`.
   [[nodiscard]] static uint64_t match(const uint64_t* group, uint32_t tag);
 
@@ -115,7 +123,7 @@ class Table {
     }
   }
 
-  // Prefetch the line that find() reads first, and then the node that matches. Always inlined,
+  // Prefetch the lines that find() reads first, and then the node that matches. Always inlined,
   // because gcc assumes that a function that only prefetches has no effect, and drops it.
   //
   // The first may be called without the slot's lock: it reads the table's own fields, which a
@@ -125,15 +133,12 @@ class Table {
   [[gnu::always_inline]] bool prefetch_group_unlocked([[maybe_unused]] uint32_t position) const {
 #if !defined(__SANITIZE_THREAD__)
     if (is_directory()) return false;
-    __builtin_prefetch(root_.words +
-                       root_.home(root_.tag_of(position)) * TableSegment::kGroupWords);
+    root_.prefetch(position);
 #endif
     return true;
   }
   [[gnu::always_inline]] void prefetch_group(uint32_t position) const {
-    const TableSegment& segment = segment_for(position);
-    if (segment.groups != 0)
-      __builtin_prefetch(segment.group(segment.home(segment.tag_of(position))));
+    segment_for(position).prefetch(position);
   }
   [[gnu::always_inline]] void prefetch_node(uint32_t position) const {
     const TableSegment& segment = segment_for(position);
@@ -141,6 +146,10 @@ class Table {
     uint32_t tag = segment.tag_of(position);
     const uint64_t* group = segment.group(segment.home(tag));
     uint64_t hits = TableSegment::match(group, tag);
+    if (hits == 0 && TableSegment::is_full(group)) {
+      group = segment.group(segment.next_group(segment.home(tag)));
+      hits = TableSegment::match(group, tag);
+    }
     if (hits == 0) return;
     const char* node =
         static_cast<const char*>(TableSegment::pointer(group[__builtin_ctzll(hits) >> 3]));

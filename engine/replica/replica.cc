@@ -83,8 +83,7 @@ Replica::Replica(Executor& executor, uint8_t rack, uint32_t incarnation, uint64_
     : executor_(executor),
       clock_(rack),
       actor_(make_actor(rack, incarnation)),
-      hash_(digest_secret),
-      slots_(std::make_unique<ReplicaSlot[]>(kSlotCount)) {}
+      hash_(digest_secret) {}
 
 KeyHistory* Replica::make_history(SlotIndex index, uint64_t key_hash) {
   KeyHistory* history = slots_[index].history(key_hash);

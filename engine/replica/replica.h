@@ -23,6 +23,7 @@
 #include "engine/replica/replica_slot.h"
 #include "engine/replica/slot_digest.h"
 #include "engine/replica/stamp.h"
+#include "engine/slot_array.h"
 
 namespace dyno {
 
@@ -208,7 +209,7 @@ class Replica {
   std::atomic<uint32_t> last_history_{0};
   std::atomic<uint32_t> losses_{0};
   std::atomic<Stamp> collected_{0};
-  std::unique_ptr<ReplicaSlot[]> slots_;
+  SlotArray<ReplicaSlot> slots_;
   Counts counts_;
   FrameSink* sink_ = nullptr;
   FrameLog* log_ = nullptr;

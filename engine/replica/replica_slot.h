@@ -187,11 +187,8 @@ class ReplicaSlot {
     flushed_.reset();
   }
 
-  // Prefetches what every write reads: all members from `digest` on. Needs no lock.
-  [[gnu::always_inline]] void prefetch() const {
-    __builtin_prefetch(&digest);
-    __builtin_prefetch(&flushed_);
-  }
+  // Prefetches what every write reads: the cache line from `digest` on. Needs no lock.
+  [[gnu::always_inline]] void prefetch() const { __builtin_prefetch(&digest); }
   // The next step, for a key: what these members point to.
   [[gnu::always_inline]] void prefetch(int db, uint64_t key_hash) const {
     keys_.prefetch(key_hash);
@@ -200,7 +197,7 @@ class ReplicaSlot {
 
   // Hashes of the keys whose records hold tombstones.
   std::vector<uint64_t> awaiting;
-  Digest digest;
+  alignas(64) Digest digest;
   // Whether the slot's data has stamps. False on a node that was standalone, until adopt().
   bool is_adopted = true;
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <new>
+#include <numeric>
 
 #include "protocol/check.h"
 
@@ -69,12 +70,12 @@ size_t ListNodes::memory_bytes(size_t samples) const {
 // --- Finding
 
 ListNodes::Place ListNodes::find_node(size_t index) const {
-  constexpr uint32_t kStride = 32;
+  constexpr uint32_t kStride = 64;
   const uint16_t* counts = this->counts();
-  auto sum_of = [&](uint32_t n) {
-    uint32_t sum = 0;
-    for (uint32_t i = 0; i < kStride; ++i) sum += counts[n + i];
-    return sum;
+  // In 16 bits and through a pointer, the compiler adds eight counts at a time.
+  static_assert(kStride * kNodeItemsMax <= UINT16_MAX);
+  auto sum_of = [&](uint32_t n) -> uint32_t {
+    return std::accumulate(counts + n, counts + n + kStride, uint16_t{0});
   };
   if (index < size_ / 2 || node_count_ <= 2) {
     uint32_t n = 0;
