@@ -29,14 +29,11 @@ Coordinator::Coordinator(const Topology& topology, NodeIndex self,
       streams_(streams),
       outbox_(outbox),
       linked_(topology.nodes().size()),
-      runners_(kSlotCount, kNoNode),
       unawaited_pulls_(topology.nodes().size()),
       awaited_(topology.nodes().size()) {
   for (uint8_t level = 0; level <= static_cast<uint8_t>(Level::kDcEachSafeQuorum); ++level) {
     quorums_.emplace_back(topology, static_cast<Level>(level), topology.node(self).dc_index);
   }
-  const Topology::Node& own = topology.node(self);
-  for (RackNumber rack : topology.dcs()[own.dc_index].racks) near_racks_.insert(rack);
   auto view = std::make_shared<View>();
   view->nodes.resize(topology.nodes().size());
   view_ = std::move(view);
@@ -289,27 +286,8 @@ void Coordinator::finish(uint64_t id, Outcome outcome, std::string bytes) {
   erase(id, op);
 }
 
-void Coordinator::link_up(NodeIndex node) {
-  linked_[node] = true;
-  forget_runners();
-}
-
-void Coordinator::set_view(SharedView view) {
-  const bool is_as_before = std::equal(
-      view->nodes.begin(), view->nodes.end(), view_->nodes.begin(), view_->nodes.end(),
-      [](const View::NodeView& a, const View::NodeView& b) { return a.state == b.state; });
-  view_ = std::move(view);
-  // Most views change only stamps.
-  if (!is_as_before) forget_runners();
-}
-
-void Coordinator::forget_runners() {
-  std::fill(runners_.begin(), runners_.end(), kNoNode);
-}
-
 void Coordinator::link_down(Now now, NodeIndex node) {
   linked_[node] = false;
-  forget_runners();
   std::vector<uint64_t> ids;
   operations_.each([&](uint64_t id, const Operation&) { ids.push_back(id); });
   for (uint64_t id : ids) {

@@ -132,12 +132,12 @@ class Coordinator {
   void ran(Now now, uint64_t run, std::string reply, std::vector<Frame> frames);
   // A peer has acknowledged frames (StreamSender::acknowledge()).
   void handle_acknowledged(NodeIndex from, const StreamSender::Acknowledged& acks);
-  void link_up(NodeIndex node);
+  void link_up(NodeIndex node) { linked_[node] = true; }
   void link_down(Now now, NodeIndex node);
   // The node has been silent for long, although its link is up. Requests without a deadline, such
   // as blocking ones, stop waiting for it.
   void node_silent(Now now, NodeIndex node);
-  void set_view(SharedView view);
+  void set_view(SharedView view) { view_ = std::move(view); }
 
   void handle_timeout(Now now);
   [[nodiscard]] int64_t next_timeout() const;
@@ -242,9 +242,8 @@ class Coordinator {
                                  std::span<const NodeIndex> but) const;
   // Where the request may run next; kNoNode: nowhere.
   [[nodiscard]] NodeIndex next_node(const Operation& op) const;
-  // choose() for a quorum write on one key; cached per slot until a node's state or link changes.
+  // choose() for a quorum write on one key.
   [[nodiscard]] NodeIndex runner(Token token) const;
-  void forget_runners();
   [[nodiscard]] NodeIndex choose_in(uint16_t dc_index, std::span<const Token> tokens, bool write,
                                     std::span<const NodeIndex> but) const;
   [[nodiscard]] Plan split(std::span<const Token> tokens, bool write, Level level) const;
@@ -319,10 +318,7 @@ class Coordinator {
   Streams& streams_;
   Outbox& outbox_;
   SharedView view_;
-  RackSet near_racks_;        // All racks of this data center.
-  std::vector<bool> linked_;  // By node: this lane's own link is up.
-  // What runner() has found since a node's state or link last changed, by slot; kNoNode: nothing.
-  mutable std::vector<NodeIndex> runners_;
+  std::vector<bool> linked_;     // By node: this lane's own link is up.
   std::vector<Quorum> quorums_;  // By level, with nothing done yet.
   Pool<Operation> operations_;
   // The pulls of catch_up() that run, or ended recently: by node, database and key name.

@@ -36,7 +36,7 @@ bool Coordinator::is_quorum(Level level) const {
 
 NodeIndex Coordinator::origin(Token token) const {
   uint16_t dc_index = topology_.node(self_).dc_index;
-  return topology_.owner(topology_.preferred_rack(dc_index, slot_of(token), near_racks_), token);
+  return topology_.owner(topology_.preferred_rack(dc_index, slot_of(token)), token);
 }
 
 bool Coordinator::is_settled(Now now, std::span<const Token> tokens) const {
@@ -65,16 +65,9 @@ NodeIndex Coordinator::choose_in(uint16_t dc_index, std::span<const Token> token
 }
 
 NodeIndex Coordinator::runner(Token token) const {
-  const SlotIndex slot = slot_of(token);
-  NodeIndex& known = runners_[slot];
-  if (known != kNoNode) return known;
-  const uint16_t dc_index = topology_.node(self_).dc_index;
-  const NodeIndex node = choose_in(dc_index, {&token, 1}, true, {});
-  const std::vector<RackNumber>& racks = topology_.dcs()[dc_index].racks;
-  const bool is_whole = std::all_of(
-      racks.begin(), racks.end(), [&](RackNumber rack) { return topology_.is_whole(rack, slot); });
-  if (is_whole) known = node;
-  return node;
+  const NodeIndex usual = origin(token);
+  if (can_run(usual, true)) return usual;
+  return choose_in(topology_.node(self_).dc_index, {&token, 1}, true, {});
 }
 
 NodeIndex Coordinator::choose(std::span<const Token> tokens, bool write, Level level,

@@ -247,8 +247,9 @@ std::string Topology::retire(const std::vector<std::string>& names) {
 
 void Topology::build_ring(const Rack& rack) {
   Ring ring;
+  std::vector<NodeIndex> by_slot(kSlotCount, kNoNode);
   if (dcs_[rack.dc_index].racks.empty()) {
-    ring.by_slot.assign(kSlotCount, kNoNode);
+    ring.by_slot = SlotTable<NodeIndex>(by_slot);
     rings_.push_back(std::move(ring));
     return;
   }
@@ -257,7 +258,6 @@ void Topology::build_ring(const Rack& rack) {
   }
   std::sort(ring.points.begin(), ring.points.end(),
             [](const Ring::Point& a, const Ring::Point& b) { return a.token < b.token; });
-  ring.by_slot.resize(kSlotCount);
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
     Token first = first_token_of(slot);
     Token last = last_token_of(slot);
@@ -269,8 +269,9 @@ void Topology::build_ring(const Rack& rack) {
     for (; point != ring.points.end() && point->token <= last; ++point) {
       split = split || point->node != owner;
     }
-    ring.by_slot[slot] = split ? kSplitSlot : owner;
+    by_slot[slot] = split ? kSplitSlot : owner;
   }
+  ring.by_slot = SlotTable<NodeIndex>(by_slot);
   const std::vector<Ring::Point>& points = ring.points;
   // The tokens before the first point belong to the last one, around the ring.
   if (points.front().token > 0) {
@@ -301,18 +302,20 @@ void Topology::find_sharers() {
 void Topology::number_owner_sets() {
   std::map<std::vector<NodeIndex>, uint16_t> numbers;
   std::vector<NodeIndex> before;
+  std::vector<uint16_t> sets;
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
     std::vector<NodeIndex> owners;
     for (const Ring& ring : rings_) owners.push_back(ring.by_slot[slot]);
     if (owners == before) {
-      owner_sets_.push_back(owner_sets_.back());
+      sets.push_back(sets.back());
       continue;
     }
     const bool is_split = std::find(owners.begin(), owners.end(), kSplitSlot) != owners.end();
     const auto next = static_cast<uint16_t>(numbers.size() + 1);
-    owner_sets_.push_back(is_split ? 0 : numbers.try_emplace(owners, next).first->second);
+    sets.push_back(is_split ? 0 : numbers.try_emplace(owners, next).first->second);
     before = std::move(owners);
   }
+  owner_sets_ = SlotTable<uint16_t>(sets);
 }
 
 void Topology::divide_slots() {
@@ -339,6 +342,10 @@ void Topology::divide_slots() {
         places.push_back(static_cast<uint32_t>(is_even ? place : mix(slot, uint64_t{1}) >> 32));
       }
     }
+    std::vector<RackNumber> firsts(kSlotCount);
+    std::ranges::transform(places, firsts.begin(),
+                           [&](uint64_t place) { return racks[place * racks.size() >> 32]; });
+    first_racks_.emplace_back(firsts);
   }
 }
 
@@ -407,9 +414,9 @@ RackNumber Topology::preferred_rack(uint16_t dc_index, SlotIndex slot,
                                     const RackSet& healthy) const {
   const std::vector<RackNumber>& racks = dcs_[dc_index].racks;
   if (racks.empty()) return 0;
-  uint64_t place = places_[dc_index][slot];
-  const RackNumber first = racks[place * racks.size() >> 32];
+  const RackNumber first = preferred_rack(dc_index, slot);
   if (healthy.contains(first)) return first;
+  uint64_t place = places_[dc_index][slot];
   RackSet passed;
   for (size_t left = racks.size(); left > 0; --left) {
     place *= left;

@@ -25,6 +25,7 @@
 #include <vector>
 
 #include "protocol/token.h"
+#include "ring/slot_table.h"
 
 namespace dyno {
 
@@ -181,6 +182,10 @@ class Topology {
   // stretch is divided among the others in the same way, and no other slot moves.
   [[nodiscard]] RackNumber preferred_rack(uint16_t dc_index, SlotIndex slot,
                                           const RackSet& healthy) const;
+  // The same when all racks are healthy. REQUIRES: the data center is not retired.
+  [[nodiscard]] RackNumber preferred_rack(uint16_t dc_index, SlotIndex slot) const {
+    return first_racks_[dc_index][slot];
+  }
 
   // By node, as configured.
   [[nodiscard]] std::vector<PeerAddress> addresses() const;
@@ -204,8 +209,8 @@ class Topology {
       Token token;
       NodeIndex node;
     };
-    std::vector<Point> points;       // Ascending by token.
-    std::vector<NodeIndex> by_slot;  // The owner of all tokens of the slot, or kSplitSlot.
+    std::vector<Point> points;     // Ascending by token.
+    SlotTable<NodeIndex> by_slot;  // The owner of all tokens of the slot, or kSplitSlot.
   };
   [[nodiscard]] static NodeIndex owner_in_split_slot(const Ring& ring, Token token);
   [[nodiscard]] std::string order_dcs(const DataCenterPlan& plan);
@@ -221,8 +226,9 @@ class Topology {
   std::vector<Rack> all_racks_;  // Rack n is at n - 1.
   std::vector<Rack> racks_;
   std::vector<DataCenter> dcs_;
-  std::vector<Ring> rings_;           // By rack, including retired ones.
-  std::vector<uint16_t> owner_sets_;  // By slot.
+  std::vector<Ring> rings_;  // By rack, including retired ones.
+  SlotTable<uint16_t> owner_sets_;
+  std::vector<SlotTable<RackNumber>> first_racks_;  // By data center.
   // By data center and slot: the slot's position in the stretch of slots with the same owners, in
   // 2^-32 of the stretch.
   std::vector<std::vector<uint32_t>> places_;
