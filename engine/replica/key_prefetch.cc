@@ -2,9 +2,12 @@
 #include "engine/replica/key_prefetch.h"
 
 #include <algorithm>
+#include <mutex>
 #include <utility>
 
-#include "engine/replica/delta.h"
+#include "engine/replica/delta_kinds.h"
+#include "engine/replica/key_state.h"
+#include "engine/types/element_prefetch.h"
 
 namespace dyno {
 namespace {
@@ -22,20 +25,38 @@ uint64_t take_varint(std::string_view* bytes) {
   return 0;
 }
 
+std::string_view take_bytes(std::string_view* bytes) {
+  const size_t size = take_varint(bytes);
+  const std::string_view taken = bytes->substr(0, size);
+  bytes->remove_prefix(taken.size());
+  return taken;
+}
+
+// The element of a delta's first fact, if it has one. `rest` is what follows the key.
+std::string_view first_element(std::string_view rest) {
+  take_varint(&rest);  // The count.
+  const uint64_t kind = take_varint(&rest);
+  if (kind == 0 || kind > kFactKindLast) return {};
+  const uint16_t parts = row_of(static_cast<FactKind>(kind)).parts;
+  if ((parts & kPartElement) == 0) return {};
+  take_varint(&rest);  // The age.
+  if ((parts & kPartType) != 0) take_varint(&rest);
+  if ((parts & kPartPrev) != 0 && take_varint(&rest) != 0) take_varint(&rest);
+  return take_bytes(&rest);
+}
+
 // Takes a frame off the front, and adds its first key. Follows the grammar of delta.h without
 // validating the frame, which merge() does.
-void take_frame(std::string_view* frames, KeyPrefetch& prefetch) {
+void take_frame(std::string_view* frames, const Keyspace& keyspace, KeyPrefetch& prefetch) {
   constexpr size_t kBeforeSize = 7;
   constexpr size_t kBeforeKey = 9;
   frames->remove_prefix(std::min(kBeforeSize, frames->size()));
-  const size_t body_bytes = take_varint(frames);
-  std::string_view body = frames->substr(0, body_bytes);
-  frames->remove_prefix(body.size());
+  std::string_view body = take_bytes(frames);
   if (body.size() < kBeforeKey) return;
   const auto db = static_cast<uint8_t>(body.front());
   body.remove_prefix(kBeforeKey);
-  const size_t key_bytes = take_varint(&body);
-  prefetch.add(db, body.substr(0, key_bytes));
+  const std::string_view key = take_bytes(&body);
+  prefetch.add(db, key, keyspace.hash(key), first_element(body));
 }
 
 }  // namespace
@@ -44,30 +65,58 @@ size_t prefetch_merges(Replica& replica, std::span<const std::string_view> texts
   KeyPrefetch prefetch(replica);
   size_t taken = 0;
   // Ends with a text, and adds the next one only while there are few keys.
-  for (bool has_few = true; has_few && taken < texts.size(); ++taken) {
+  for (size_t frames = 0; frames < KeyPrefetch::kKeysMax / 2 && taken < texts.size(); ++taken) {
     std::string_view rest = texts[taken];
     for (size_t i = 0; i < KeyPrefetch::kKeysMax && !rest.empty(); ++i) {
       if (prefetch.room() == 0) prefetch.finish();
-      take_frame(&rest, prefetch);
-      has_few &= prefetch.room() > KeyPrefetch::kKeysMax / 2;
+      take_frame(&rest, replica.keyspace(), prefetch);
+      ++frames;
     }
   }
   prefetch.finish();
   return taken;
 }
 
-void KeyPrefetch::add(int db, std::string_view name, KeyHash hash) {
+void KeyPrefetch::add(int db, std::string_view name, KeyHash hash, std::string_view element) {
   if (room() == 0 || db >= kDatabaseCount) return;
   Keyspace& keyspace = replica_.keyspace();
   db = keyspace.physical_db(db);
-  const Look& look =
-      looks_[count_++] = {&keyspace.slot(hash.slot()), &replica_.slot(hash.slot()),
-                          position_in_slot(hash.inner, db), db, replica_.hash().key(db, name)};
+  const uint64_t key_hash = replica_.hash().key(db, name);
+  const bool repeats = count_ != 0 && looks_[count_ - 1].key_hash == key_hash;
+  if (!repeats || run_.count == kKeysMax) finish_run();
+  if (!element.empty()) run_.elements[run_.count++] = element;
+  if (repeats) return;
+  run_.name = name;
+  run_.slot = hash.slot();
+  const Look& look = looks_[count_++] = {&keyspace.slot(hash.slot()), &replica_.slot(hash.slot()),
+                                         position_in_slot(hash.inner, db), db, key_hash};
   __builtin_prefetch(look.slot);
   look.replica_slot->prefetch();
 }
 
+void KeyPrefetch::finish_run() {
+  // For fewer, waiting for the key itself costs more than it saves.
+  constexpr size_t kElementsMin = 4;
+  const std::span<const std::string_view> elements(run_.elements.data(),
+                                                   std::exchange(run_.count, 0));
+  if (elements.size() < kElementsMin) return;
+  const Look& look = looks_[count_ - 1];
+  const std::unique_lock lock(look.slot->lock, std::try_to_lock);
+  if (!lock) return;
+  const uint64_t* word = look.slot->table.find(look.position, {run_.name, look.db});
+  if (word == nullptr || EntryTable::node(*word)->encoding() != Encoding::kLarge) return;
+  KeyState state(replica_, run_.slot, look.db, run_.name);
+  std::array<uint64_t, kKeysMax> hashes;
+  for (size_t i = 0; i < elements.size(); ++i) {
+    hashes[i] = state.element_hash(elements[i]);
+    state->stamps.prefetch(hashes[i]);
+  }
+  prefetch_elements(EntryTable::node(*word), elements);
+  for (size_t i = 0; i < elements.size(); ++i) state->stamps.prefetch_block(hashes[i]);
+}
+
 void KeyPrefetch::finish() {
+  finish_run();
   const std::span<const Look> looks(looks_.data(), std::exchange(count_, 0));
   if (looks.size() < 2) return;
   // Each step follows the pointers that the one before has fetched. Always inlined: see table.h.

@@ -23,8 +23,9 @@ class KeyPrefetch {
   explicit KeyPrefetch(Replica& replica) : replica_(replica) {}
 
   [[nodiscard]] size_t room() const { return kKeysMax - count_; }
-  // Ignores the key if there is no room, or no such database.
-  void add(int db, std::string_view name, KeyHash hash);
+  // Ignores the key if there is no room, or no such database. `element` is the field or member that
+  // will probably be written. The views must be valid until finish().
+  void add(int db, std::string_view name, KeyHash hash, std::string_view element = {});
   void add(int db, std::string_view name) { add(db, name, replica_.keyspace().hash(name)); }
   // Fetches the rest for the keys that were added, and makes room for the next ones.
   void finish();
@@ -37,10 +38,20 @@ class KeyPrefetch {
     int db;
     uint64_t key_hash;
   };
+  // The elements of one key that was added several times in a row.
+  struct Run {
+    std::string_view name;
+    SlotIndex slot = 0;
+    size_t count = 0;
+    std::array<std::string_view, kKeysMax> elements;
+  };
+
+  void finish_run();
 
   Replica& replica_;
   size_t count_ = 0;
   std::array<Look, kKeysMax> looks_;
+  Run run_;  // Of the last look.
 };
 
 // Prefetches the first key of each frame. A text may hold several frames, one after the other,

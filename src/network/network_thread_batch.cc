@@ -18,6 +18,14 @@ namespace {
 // Time for serving in a turn, before the sockets are looked at again.
 constexpr int64_t kServeBudgetUs = 500;
 
+// The field or member that the request probably names; empty if it has too few arguments.
+std::string_view likely_element(Args args) {
+  if (args.size() < 3) return {};
+  // A score precedes its member.
+  const bool is_scored = args.size() == 4 && !args[0].empty() && (args[0].front() | 32) == 'z';
+  return args[is_scored ? 3 : 2];
+}
+
 }  // namespace
 
 void NetworkThread::serve() {
@@ -165,7 +173,7 @@ void NetworkThread::prefetch_stamps() {
     r.is_fetched = writes || is_for_lane;
     if (!writes || is_for_lane) continue;
     if (prefetch.room() == 0) prefetch.finish();
-    prefetch.add(r.client->db, args[1], r.prefetch.hash);
+    prefetch.add(r.client->db, args[1], r.prefetch.hash, likely_element(args));
   }
   prefetch.finish();
 }
@@ -181,11 +189,8 @@ void NetworkThread::prefetch_elements() {
       bool repeats = r.prefetched && r.prefetch.slot == first.prefetch.slot &&
                      r.prefetch.position == first.prefetch.position;
       if (!repeats && end > begin) break;
-      if (r.arg_count < 3 || count == kElementPrefetchMax) continue;
-      // A score precedes its member.
-      std::string_view name = batch_args_[r.first_arg];
-      bool is_scored = r.arg_count == 4 && !name.empty() && (name.front() | 32) == 'z';
-      elements[count++] = batch_args_[r.first_arg + (is_scored ? 3 : 2)];
+      if (r.arg_count < 3 || r.is_fetched || count == kElementPrefetchMax) continue;
+      elements[count++] = likely_element({batch_args_.data() + r.first_arg, r.arg_count});
     }
     if (count < 2) continue;
     server_.executor().prefetch_elements(*first.client, first.prefetch,
