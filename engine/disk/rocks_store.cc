@@ -234,8 +234,13 @@ RocksStore::Batch::~Batch() = default;
 
 void RocksStore::Batch::merge(SlotIndex slot, int db, std::string_view name,
                               std::string_view frame) {
+  // The head alone needs no allocation.
+  const std::string head = key_of(slot, db, {});
+  const rocksdb::Slice key[] = {head, slice(name)};
+  const rocksdb::Slice value = slice(frame);
   // A batch in memory cannot fail.
-  rep_->batch.Merge(key_of(slot, db, name), slice(frame)).PermitUncheckedError();
+  rep_->batch.Merge(rocksdb::SliceParts(key, 2), rocksdb::SliceParts(&value, 1))
+      .PermitUncheckedError();
 }
 void RocksStore::Batch::put(std::string_view name, std::string_view bytes) {
   rep_->batch.Put(other_key(name), slice(bytes)).PermitUncheckedError();

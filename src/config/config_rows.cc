@@ -4,7 +4,6 @@
 // config_rows_ring.cc, those of TLS in config_rows_tls.cc, names that only Redis' programs use in
 // config_rows_redis.cc. Defaults and ranges are those of Redis 7.2 where Redis has the setting.
 #include "src/config/config_rows.h"
-#include "protocol/token.h"
 
 #include <algorithm>
 #include <array>

@@ -9,6 +9,7 @@
 #include <cstring>
 #include <deque>
 #include <mutex>
+#include <numeric>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -66,6 +67,28 @@ void for_each_delta(std::string_view frames, Visit&& visit) {
     DYNO_CHECK(refused.empty());
     for (const Delta& delta : deltas) visit(delta, frame, deltas.size() == 1);
   }
+}
+
+struct Record {
+  SlotIndex slot;
+  uint8_t db;
+  uint32_t number;  // In the order of writing.
+  std::string_view name;
+  std::string_view frame;
+};
+
+// A counting sort, unless there are too few records to pay for it.
+std::vector<Record> sorted_by_slot(std::vector<Record> records) {
+  if (records.size() < kSlotCount / 16) {
+    std::ranges::sort(records, {}, &Record::slot);
+    return records;
+  }
+  std::vector<uint32_t> places(kSlotCount + 1);
+  for (const Record& each : records) ++places[each.slot + 1];
+  std::partial_sum(places.begin(), places.end(), places.begin());
+  std::vector<Record> sorted(records.size());
+  for (const Record& each : records) sorted[places[each.slot]++] = each;
+  return sorted;
 }
 
 }  // namespace
@@ -406,12 +429,7 @@ void WriteLog::sync_if_due() {
 // --- Records ------------------------------------------------------------------------------------
 
 void WriteLog::add(std::string_view frames, RocksStore::Batch* batch) {
-  struct Record {
-    SlotIndex slot;
-    uint8_t db;
-    std::string_view name;
-    std::string_view frame;
-  };
+  constexpr ptrdiff_t kAhead = 8;
   std::vector<Record> records;
   std::deque<std::string> parts;  // Of frames with several keys.
   FrameWriter alone;
@@ -424,13 +442,24 @@ void WriteLog::add(std::string_view frames, RocksStore::Batch* batch) {
     }
     SlotIndex slot = replica_.keyspace().hash(delta.key).slot();
     unsynced_.set(slot);
-    records.push_back({slot, static_cast<uint8_t>(delta.db), delta.key, frame});
+    records.push_back({slot, static_cast<uint8_t>(delta.db), static_cast<uint32_t>(records.size()),
+                       delta.key, frame});
   });
   // RocksDB finds a record's place quickly from its neighbour's.
-  std::stable_sort(records.begin(), records.end(), [](const Record& a, const Record& b) {
-    return std::tie(a.slot, a.db, a.name) < std::tie(b.slot, b.db, b.name);
-  });
-  for (const Record& each : records) batch->merge(each.slot, each.db, each.name, each.frame);
+  records = sorted_by_slot(std::move(records));
+  for (auto first = records.begin(), ahead = first; first != records.end();) {
+    const auto end = std::find_if(first, records.end(),
+                                  [&](const Record& each) { return each.slot != first->slot; });
+    // The frames were written by other threads, and are now read in no order.
+    for (ahead = std::max(ahead, end); ahead != records.end() && ahead - end < kAhead; ++ahead) {
+      __builtin_prefetch(&ahead->frame.front());
+      __builtin_prefetch(&ahead->frame.back());
+    }
+    std::sort(first, end, [](const Record& a, const Record& b) {
+      return std::tie(a.db, a.name, a.number) < std::tie(b.db, b.name, b.number);
+    });
+    for (; first != end; ++first) batch->merge(first->slot, first->db, first->name, first->frame);
+  }
 }
 
 void WriteLog::add_flush(int db, Stamp stamp, RocksStore::Batch* batch) {
