@@ -45,6 +45,7 @@ endif
 # Every object of a fuzzing build reports its coverage.
 if get_option('fuzz')
   add_project_arguments('-fsanitize=fuzzer-no-link', language: 'cpp')
+  add_project_arguments('-DFUZZING_BUILD_MODE_UNSAFE_FOR_PRODUCTION', language: 'cpp')
 endif
 if not get_option('replication')
   add_project_arguments('-DDYNO_NO_REPLICATION', language: 'cpp')

@@ -16,7 +16,12 @@
 
 namespace dyno {
 
+#ifdef FUZZING_BUILD_MODE_UNSAFE_FOR_PRODUCTION
+// A fuzzer makes new engines for each input, and would spend its time on their empty slots.
+inline constexpr uint32_t kSlotBits = 6;
+#else
 inline constexpr uint32_t kSlotBits = 14;
+#endif
 inline constexpr uint32_t kSlotCount = 1u << kSlotBits;
 
 // A key has the same slot in all of them.
