@@ -428,6 +428,8 @@ void Lane::take_from(Outbox& other) {
       (*to)[where] += bytes;
       outbox_.is_urgent = true;
     }
+    // The steward says little: most turns would only look through its empty buffers.
+    from.clear();
   };
   take(other.to_nodes, &outbox_.to_nodes);
   take(other.to_links, &outbox_.to_links);

@@ -35,6 +35,10 @@ class ToldStore final : public RingStore {
     return used_.contains(slot) ? RingStore::digest(slot, range, live_only) : SlotDigest{};
   }
 
+  size_t tombstone_keys(SlotIndex slot) override {
+    return used_.contains(slot) ? RingStore::tombstone_keys(slot) : 0;
+  }
+
   // Limits parts to a few bytes, so that even the simulator's small keys come in several.
   size_t export_hashes(SlotIndex slot, TokenRange range, std::span<const uint64_t> hashes,
                        size_t /*bytes_max*/, std::string* part, std::string* frames) override {
