@@ -19,10 +19,10 @@ protocol_tests = [
 ]
 engine_tests = [
   'adoption', 'bitmap', 'blocking', 'brief_record', 'btree', 'cold_gate', 'compactor',
-  'counter_map', 'delta', 'delta_fold', 'delta_laws', 'delta_refusal', 'dump', 'effects', 'entry',
-  'evictor', 'executor', 'expirer', 'expiry', 'field_merge', 'generic', 'geo', 'hash',
-  'hyperloglog', 'item_ids', 'key_history', 'key_parts', 'key_version', 'lcs', 'list',
-  'log_damage', 'memory', 'merge', 'merge_laws', 'missing_values', 'packed', 'packed_rows',
+  'counter_map', 'delta', 'delta_fold', 'delta_laws', 'delta_refusal', 'dump', 'effects',
+  'element_stamps', 'entry', 'evictor', 'executor', 'expirer', 'expiry', 'field_merge', 'generic',
+  'geo', 'hash', 'hyperloglog', 'item_ids', 'key_history', 'key_parts', 'key_version', 'lcs',
+  'list', 'log_damage', 'memory', 'merge', 'merge_laws', 'missing_values', 'packed', 'packed_rows',
   'plain_string', 'recording', 'replica', 'replica_memory', 'rocks_store', 'scan', 'set',
   'shared_counter', 'slot_drop', 'sort', 'stamp', 'stamp_map', 'state_loader', 'table',
   'transaction', 'two_ended_vector', 'value_parts', 'zset',

@@ -43,7 +43,7 @@ constexpr size_t kBitsBytes = 3;
 constexpr size_t kHeadBytes = kBitsBytes + sizeof(Stamp);
 constexpr size_t kNameBytesMax = 255;
 constexpr size_t kBytesMax = kHeadBytes + 1 + kNameBytesMax + (kStampCount + 2) * kVarintBytesMax +
-                             sizeof(Digest) + 4 * sizeof(void*) + CounterBytes::kBytesMax;
+                             sizeof(Digest) + 1 + 4 * sizeof(void*) + CounterBytes::kBytesMax;
 
 std::array<Stamp*, kStampCount> stamps_of(KeyRecord& record) {
   return {&record.base, &record.type_stamp, &record.clear, &record.deadline_stamp,
@@ -59,6 +59,9 @@ bool is_string(uint32_t head) {
 }
 bool is_of_gone(uint32_t head) {
   return (head >> kListShift & kFormMask) == kGone;
+}
+bool has_unlisted(const KeyRecord& record, uint32_t head) {
+  return record.base != 0 && !is_string(head);
 }
 bool has_own_counter(uint32_t head) {
   return is_string(head) && (head & kHasCounters) != 0;
@@ -240,6 +243,7 @@ BriefRecord* BriefRecord::write(KeyRecord& record, BriefRecord* old, std::string
     at = write_varint(at, deadline_code(record.deadline_stamp, record.deadline_ms));
   }
   if (record.is_live && !is_string(head)) at = put(at, record.digest);
+  if (has_unlisted(record, head)) *at++ = record.unlisted;
   if (!record.is_live) {
     // Nothing else to write.
   } else if (record.type == Type::kString && record.counters != nullptr) {
@@ -282,6 +286,7 @@ const uint8_t* BriefRecord::read_numbers(KeyRecord* record) const {
     record->deadline_ms = coded_deadline_ms(record->deadline_stamp, deadline);
   }
   if (!is_string(head) && !is_of_gone(head)) record->digest = take<Digest>(&at);
+  if (has_unlisted(*record, head)) record->unlisted = *at++;
   return at;
 }
 

@@ -6,8 +6,8 @@
 // small because most of a key's stamps equal that of its last write.
 //
 //   brief   := head:u24 latest:u64 [size:u8 name] [base] [type_stamp] [clear] [deadline_stamp]
-//              [other_stamp] [deadline:varint] [digest:16] [stamps] [field deadlines] [list]
-//              [counters]
+//              [other_stamp] [deadline:varint] [digest:16] [unlisted:u8] [stamps]
+//              [field deadlines] [list] [counters]
 //   head    := db:4 type:3, the code of each optional stamp (stamp_code.h; near is the base), a bit
 //              each for whether deadline, field deadlines and counters follow, two bits each for
 //              stamps and list: none, small, object

@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "engine/replica/element_stamps.h"
 #include "engine/replica/key_state.h"
 
 namespace dyno {
@@ -16,18 +17,18 @@ namespace dyno {
 // --- Elements -----------------------------------------------------------------------------------
 
 Stamp KeyState::element_stamp(uint64_t element_hash) const {
-  Stamp own = record_->stamps.find(element_hash);
-  return own != 0 ? own : record_->base;
+  return ElementStamps(*record_).get(element_hash);
 }
 
 void KeyState::put_element(uint64_t element_hash, Stamp old, Stamp stamp) {
   if (old != 0) subtract(element_term(element_hash, old));
   add(element_term(element_hash, stamp));
-  if (record_->base == 0 || record_->type == Type::kString) record_->base = stamp;
-  if (stamp == record_->base) {
-    if (old != 0 && old != stamp) record_->stamps.erase(element_hash);
-  } else {
-    record_->stamps.set(element_hash, stamp);
+  if (record_->type == Type::kString) {
+    record_->base = stamp;
+  } else if (old == 0) {
+    ElementStamps(*record_).add(element_hash, stamp);
+  } else if (old != stamp) {
+    ElementStamps(*record_).change(element_hash, stamp);
   }
   note(stamp);
 }
@@ -36,8 +37,8 @@ void KeyState::drop_element(uint64_t element_hash, Stamp old) {
   subtract(element_term(element_hash, old));
   if (record_->type == Type::kString) {
     record_->base = 0;
-  } else if (old != record_->base) {
-    record_->stamps.erase(element_hash);
+  } else {
+    ElementStamps(*record_).erase(element_hash);
   }
 }
 

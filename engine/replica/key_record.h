@@ -71,6 +71,7 @@ struct KeyRecord {
   // The deadline has passed, and everything older than it was dropped here.
   bool lapsed = false;
   bool awaits_collection = false;
+  uint8_t unlisted = 0;  // The elements that have `base`: see element_stamps.h.
 
   Stamp clear = 0;
   Stamp deadline_stamp = 0;

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/replica/element_stamps.h"
 #include "protocol/check.h"
 
 namespace dyno {
@@ -244,9 +245,7 @@ void KeyState::set_live(bool live) {
   subtract(deadline_term());
   record_->is_live = live;
   add(deadline_term());
-  if (live) return;
-  record_->base = 0;
-  record_->stamps = StampMap();
+  if (!live) ElementStamps(*record_).clear();
 }
 
 void KeyState::drop_all() {
@@ -254,8 +253,7 @@ void KeyState::drop_all() {
   slot_.digest -= record.digest;
   record.digest = {};
   record.is_live = false;
-  record.base = 0;
-  record.stamps = StampMap();
+  ElementStamps(record).clear();
   record.field_deadlines.reset();
   record.sketch.reset();
   if (record.list != nullptr) {

@@ -6,6 +6,7 @@ engine_sources += files(
   'delta_fold.cc',
   'delta_read.cc',
   'delta_text.cc',
+  'element_stamps.cc',
   'field_merge.cc',
   'item_ids.cc',
   'key_collect.cc',
