@@ -8,6 +8,7 @@
 #pragma once
 
 #include <initializer_list>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -26,15 +27,22 @@
 
 namespace dyno {
 
+[[nodiscard]] inline std::shared_ptr<const CommandTable> table_of(
+    std::span<const std::span<const CommandSpec>> families) {
+  auto table = std::make_shared<CommandTable>();
+  for (std::span<const CommandSpec> family : families) table->add(family);
+  return table;
+}
+
 // Not thread-safe. Knows only the commands of the families that it is given.
 class EngineClient {
  public:
   EngineClient(std::initializer_list<std::span<const CommandSpec>> families)
       : EngineClient(std::vector<std::span<const CommandSpec>>(families)) {}
   explicit EngineClient(const std::vector<std::span<const CommandSpec>>& families)
-      : executor_(keyspace_, commands_, limits_) {
-    for (std::span<const CommandSpec> family : families) commands_.add(family);
-  }
+      : EngineClient(table_of(families)) {}
+  explicit EngineClient(std::shared_ptr<const CommandTable> commands)
+      : commands_(std::move(commands)), executor_(keyspace_, *commands_, limits_) {}
   ~EngineClient() { executor_.end_multi(session_); }
   EngineClient(const EngineClient&) = delete;
   EngineClient& operator=(const EngineClient&) = delete;
@@ -64,7 +72,7 @@ class EngineClient {
  private:
   Limits limits_;
   Keyspace keyspace_{1};
-  CommandTable commands_;
+  std::shared_ptr<const CommandTable> commands_;
   Executor executor_;
   Session session_;
 };

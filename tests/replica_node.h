@@ -26,8 +26,7 @@ class ReplicaNode final : public FrameSink {
   static constexpr uint64_t kSecret = 0x5ec2e7;
 
   explicit ReplicaNode(uint8_t rack, uint32_t incarnation = 1)
-      : client(std::vector<std::span<const CommandSpec>>(std::begin(kEngineFamilies),
-                                                         std::end(kEngineFamilies))),
+      : client(all_commands()),
         replica(client.executor(), rack, incarnation, kSecret),
         origin(replica) {
     client.now_ms = 1'800'000'000'000;
@@ -145,6 +144,11 @@ class ReplicaNode final : public FrameSink {
   std::vector<SlotIndex> slots = std::vector<SlotIndex>(kSlotCount);
 
  private:
+  // Made once: it would take longer than all else that a short-lived node does.
+  static std::shared_ptr<const CommandTable> all_commands() {
+    static const auto kTable = table_of(kEngineFamilies);
+    return kTable;
+  }
   void take(std::string_view frame) {
     MergeOutcome outcome = receive(frame, FrameOrigin::kState);
     DYNO_CHECK(outcome.refused.empty());
