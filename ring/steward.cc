@@ -218,7 +218,7 @@ void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, Heart
   heartbeat.stamp = store_.clock();
   heartbeat.state = static_cast<uint8_t>(own_state());
   heartbeat.complete = completeness_.complete();
-  heartbeat.sound = completeness_.sound();
+  heartbeat.sound = completeness_.sound_for(to);
   heartbeat.horizon = std::ranges::max(horizons.nodes, {}, &NodeHorizon::horizon).horizon;
   heartbeat.extensions = extensions;
   write_message(kind, id, heartbeat, out);
@@ -251,16 +251,31 @@ bool Steward::drop_if_stale(Now now) {
   for (NodeIndex node : topology_.node(self_).sharers) anti_entropy_.allow(node, false);
   // Nothing is dropped before all lanes know that no command may run here.
   if (is_first) bootstrap_.begin_anew(now);
-  if (is_first || !store_.drop_until(limit)) return false;
+  if (is_first || !may_drop(now) || !store_.drop_until(limit)) return false;
   dropping_until_ = 0;
+  drops_anyway_us_ = kNever;
   ++drops_;
   completeness_.dropped(limit);
+  bootstrap_.begin_anew(now);
   // This has dropped what was pulled before, too.
   (void)anti_entropy_.take_pulled();
   for (NodeIndex node : topology_.node(self_).sharers) {
     anti_entropy_.allow(node, may_pull_from(node));
   }
   return true;
+}
+
+// Rule 8 of completeness.h.
+bool Steward::may_drop(Now now) {
+  if (drops_anyway_us_ == 0) return true;
+  std::vector<NodeIndex> peers = topology_.node(self_).sharers;
+  std::erase_if(peers, [this](NodeIndex node) { return state_of(node) == NodeState::kDown; });
+  const int64_t late_us = now.mono_us + Bootstrap::kPatienceUs;
+  drops_anyway_us_ = peers.empty() ? kNever : std::min(drops_anyway_us_, late_us);
+  std::erase_if(peers, [this](NodeIndex node) { return state_of(node) == NodeState::kLoading; });
+  if (now.mono_us >= drops_anyway_us_ || completeness_.can_replace(peers, dropping_until_))
+    drops_anyway_us_ = 0;
+  return drops_anyway_us_ == 0;
 }
 
 void Steward::publish() {

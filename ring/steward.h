@@ -125,6 +125,7 @@ class Steward {
   [[nodiscard]] bool is_ahead(Now now) const;
   // Drops the data of a stale node; false until that is done.
   [[nodiscard]] bool drop_if_stale(Now now);
+  [[nodiscard]] bool may_drop(Now now);
   void demand_pulls(Now now);
   // Some node of the last data center was heard from.
   [[nodiscard]] bool has_last_dc() const;
@@ -147,6 +148,8 @@ class Steward {
   Bootstrap bootstrap_;
   Completeness completeness_;
   Stamp dropping_until_ = 0;  // 0: the node drops nothing.
+  // When it does so although no peers can replace the data; kNever: no peer is up; 0: it has begun.
+  int64_t drops_anyway_us_ = kNever;
   uint64_t drops_ = 0;
   Stamp published_ = 0;  // As in the view; known_, too.
   Stamp known_ = 0;

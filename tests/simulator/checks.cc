@@ -271,16 +271,10 @@ void World::check_frontier(NodeIndex node) {
   }
 }
 
-// Old data may also have come from a peer, before anyone could say that it was old.
+// A node that is still being filled may have copied old data before anyone could say that it was.
 void World::check_drop(NodeIndex node) {
-  const auto is_source = [&](NodeIndex other) { return topology_.overlap(node, other); };
   if (may_be_stale_.contains(node)) return;
-  const bool is_new = processes_[node].incarnation > 1;
-  if (is_new && std::any_of(may_be_stale_.begin(), may_be_stale_.end(), is_source)) {
-    probe("old data of a peer dropped");
-    may_be_stale_.insert(node);
-    return;
-  }
+  if (!processes_[node].has_published) return probe("copied data dropped");
   fail("node " + std::to_string(node) + " drops its data, although all have waited for it");
 }
 

@@ -33,6 +33,7 @@ void World::start(NodeIndex node) {
   trace(1, node);
   note("", "node " + std::to_string(node) + " starts");
   process.states.clear();
+  process.has_published = process.has_published && !process.disk.is_empty();
   upset();
   make_engine(node);
   make_machines(node);
@@ -462,6 +463,7 @@ void World::route(NodeIndex node, const Note& note) {
 void World::tend(NodeIndex node, const View& view) {
   Process& process = processes_[node];
   horizon_ = std::max(horizon_, view.horizon);
+  process.has_published |= view.published != 0;
   for (SlotIndex slot : slots_) {
     if (network_random_.percent(50)) process.engine->collect(slot, view.horizon);
   }

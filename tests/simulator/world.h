@@ -126,6 +126,7 @@ class World {
     bool paused = false;
     uint64_t life = 0;  // Counts starts and crashes; events meant for another life are dropped.
     uint32_t incarnation = 0;
+    bool has_published = false;          // With the data that it has now.
     PeerAddress address;                 // The lists of other nodes always have the first one.
     const Topology* topology = nullptr;  // According to its own list of nodes.
     int64_t wall_offset_ms = 0;
