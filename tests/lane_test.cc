@@ -144,6 +144,34 @@ struct GrowingRing {
   Steward steward{topology, 0, 1, StewardOptions{}, store, leases};
 };
 
+TEST_CASE("a stale node keeps its data as long as it could not copy any") {
+  GrowingRing ring;
+  Steward& steward = ring.steward;
+  Now now{0, 1'800'000'000'000};
+  // For a minute, node 1 tells of a horizon in its own heartbeats, or in its answers.
+  const auto hear = [&](MessageKind kind) {
+    for (uint64_t number = 1; number <= 600; ++number) {
+      now = {now.mono_us + 100'000, now.unix_ms + 100};
+      steward.handle_timeout(now);
+      std::string body;
+      BodyWriter writer(&body);
+      const auto state = static_cast<uint8_t>(NodeState::kNormal);
+      Heartbeat{number, now.mono_us, now.unix_ms, 0, state, 900, Completeness::kAll, 800}.visit(
+          writer);
+      const PeerMessage message{kind, 0, 0, body};
+      (void)(Steward::is_answer(kind) ? steward.handle_answer(now, 1, message)
+                                      : steward.handle_question(now, 7, 1, message));
+    }
+  };
+  steward.begin(300, 0);
+  hear(MessageKind::kHeartbeat);
+  CHECK(steward.own_state() == NodeState::kLoading);
+  CHECK(steward.drops() == 0);
+  steward.link_up(now, 1, 0);
+  hear(MessageKind::kHeartbeatAnswer);
+  CHECK(steward.drops() == 1);
+}
+
 TEST_CASE("a node with a shorter list is not asked without end what it cannot know") {
   GrowingRing ring;
   Steward& steward = ring.steward;
