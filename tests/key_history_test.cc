@@ -28,6 +28,23 @@ void fill(ReplicaNode& node, int fields) {
   for (int i = 0; i < fields; ++i) (void)node("HSET h f" + std::to_string(i) + " value");
 }
 
+// A node with a set that is large by its limits, and has a history.
+struct LargeKey {
+  LargeKey() {
+    node.replica.history_limits.elements_least = 2;
+    node("SADD k a b c");
+    (void)node.version("k");
+  }
+  HistoryPlace answer_to(HistoryPlace place) {
+    FrameWriter frame;
+    node.locked("k",
+                [&] { export_rest(node.replica, 0, "k", node.client.now_ms, &place, &frame); });
+    return place;
+  }
+
+  ReplicaNode node{1};
+};
+
 }  // namespace
 
 TEST_CASE("what differs of a large key costs as much as has changed") {
@@ -230,6 +247,29 @@ TEST_CASE("two nodes that tell each other parts agree as if they had told all") 
       CHECK(nodes[0](read).size() == nodes[1](read).size());
     }
   }
+}
+
+TEST_CASE_FIXTURE(LargeKey, "an answer from before a deletion does not stand in for a later one") {
+  const HistoryPlace told = answer_to(HistoryPlace::waiting());
+  REQUIRE(told.is_somewhere());
+  node("DEL k");
+  const HistoryPlace postponed = answer_to(HistoryPlace::waiting());
+  REQUIRE(postponed.is_postponed());
+  CHECK(!told.reaches(postponed.if_told()));
+  node.client.now_ms += 100;
+  const HistoryPlace later = answer_to(told);
+  CHECK((later.is_somewhere() && later.reaches(postponed.if_told())));
+}
+
+TEST_CASE_FIXTURE(LargeKey, "a node that has removed a deadline is not taken to be behind") {
+  const Digest untimed = node.version("k");
+  const ReplicaSlot& slot = node.replica.slot(node.client.keyspace().hash("k").slot());
+  const KeyHistory* history = slot.history(node.replica.hash().key(0, "k"));
+  REQUIRE(history->place_of(untimed).is_somewhere());
+  node("EXPIRE k 100");
+  CHECK(!history->place_of(untimed).is_somewhere());
+  node("PERSIST k");
+  CHECK(node.version("k") == untimed);
 }
 
 }  // namespace dyno

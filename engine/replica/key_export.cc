@@ -103,7 +103,7 @@ void export_rest(Replica& replica, int db, std::string_view name, int64_t unix_m
   if (history->reaches_back_to(from) && state.write_latest(*history, from.next)) return;
   const bool may_ask_again = from != HistoryPlace{};
   if (may_ask_again && (state.is_long(replica.history_limits) || !history->may_tell_all(now_ms))) {
-    *place = place->postponed(state.has_tombstones());
+    *place = history->advance().postponed(state.has_tombstones());
   } else {
     state.write_all(now_ms);
   }

@@ -64,6 +64,14 @@ class KeyHistory {
 
   void add(const Fact& fact);
   [[nodiscard]] HistoryPlace end() const { return {id_, next_}; }
+  // A new end, which no earlier answer has reached. Deletions and deadlines of the whole key have
+  // no place, so such an answer may lack them although the end has not moved.
+  [[nodiscard]] HistoryPlace advance() { return {id_, ++next_}; }
+  // Whether the key has a deadline. Removing one restores an earlier version without a tombstone,
+  // so from then on a node with such a version may be ahead.
+  void set_timed(bool is_timed) {
+    if (!std::exchange(is_timed_, is_timed) && is_timed) versions_.clear();
+  }
   // The key has this version, and no tombstones.
   void add_version(Digest version);
   // The place where the key lately had this version; an empty place if it did not. A node with this
@@ -124,6 +132,7 @@ class KeyHistory {
   std::deque<PastVersion> versions_;  // In order, the latest at the end.
   std::map<uint16_t, HistoryPlace> had_;
   int64_t told_all_ms_ = 0;
+  bool is_timed_ = false;
   bool is_used_ = true;
 };
 

@@ -75,9 +75,9 @@ bool KeyState::is_brief() const {
 }
 
 KeyState::~KeyState() {
-  if (replica_.history_count() != 0 && record_->is_live && !record_->awaits_collection) {
-    KeyHistory* history = slot_.history(hash_);
-    if (history != nullptr) history->add_version(record_->digest);
+  if (KeyHistory* history = slot_.history(hash_); history != nullptr && record_->is_live) {
+    history->set_timed(record_->deadline_ms >= 0);
+    if (!record_->awaits_collection) history->add_version(record_->digest);
   }
   bool is_kept = record_ != &scratch_;
   uint64_t word = stamp_word();
