@@ -26,7 +26,7 @@ add_project_link_arguments(
   cpp.get_supported_link_arguments('-Wno-stringop-overflow'),
   language: 'cpp',
 )
-# gcc clears and copies small structures with `rep`, which takes longer to start than libc to finish.
+# gcc clears and copies small structures with `rep`, which is slower than a call of libc.
 string_args = cpp.get_supported_arguments('-mstringop-strategy=libcall')
 add_project_arguments(string_args, language: 'cpp')
 add_project_link_arguments(string_args, language: 'cpp')

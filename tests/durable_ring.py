@@ -15,7 +15,7 @@ import local_ring
 import resp_client
 from durable_snapshot import limit_files
 from local_ring import FEW_HINTS, Ring
-from tally import require, same, until
+from tally import Skip, require, same, until
 
 GONE = (OSError, resp_client.Closed)
 
@@ -179,7 +179,8 @@ def hints_on_disk(damages=False, count=6000):
     with ring("everysec", "dc_one", ["--ring-hint-limit=1mb"]) as three:
         one, _, away = three.nodes
         disk = shutil.disk_usage(three.directory)
-        require(disk.free > disk.total / 9, "the disk is too full for this test")
+        if disk.free < disk.total / 9:
+            raise Skip("hints do not take the last tenth of a disk")
         names = ["k%d" % i for i in range(count)]
         three.pause(away)
         with three.client(one) as client:

@@ -85,10 +85,10 @@ TEST_CASE("fields and scores that were incremented take some dozen bytes more") 
   CHECK(cost_per_key(kKeys / 10, one_by_one("ZINCRBY KEY 2 member#")) <= 10 * 60);
 }
 
-TEST_CASE("elements that were written together take nothing, others about ten bytes each") {
+TEST_CASE("elements that were written together take nothing, others less than nine bytes each") {
   CHECK(cost_per_key(kKeys / 2, {"HSET KEY a 1 b 2 c 3 d 4 e 5 f 6 g 7 h 8 i 9 j 10"}) <= 48);
   CHECK(cost_per_key(kKeys / 2, {"RPUSH KEY a b c d e f g h i j"}) <= 80);
-  CHECK(cost_per_key(kKeys / 2, one_by_one("SADD KEY member#")) <= 175);
+  CHECK(cost_per_key(kKeys / 2, one_by_one("SADD KEY member#")) <= 48 + 9 * 10);
   CHECK(cost_per_key(kKeys / 2, one_by_one("RPUSH KEY member#")) <= 130);
 }
 
