@@ -24,49 +24,28 @@ void Completeness::published(Stamp stamp) {
 }
 
 void Completeness::set_horizon(Stamp horizon, Stamp known_by_all) {
-  note_horizon(self_, horizon);
+  horizon_ = std::max(horizon_, horizon);
   own_horizon_ = std::max(own_horizon_, horizon);
   known_by_all_ = std::max(known_by_all_, known_by_all);
   std::erase_if(inherited_, [this](const auto& entry) { return entry.second <= own_horizon_; });
 }
 
-void Completeness::note_horizon(NodeIndex source, Stamp horizon) {
-  horizon_ = std::max(horizon_, horizon);
-  for (auto& [node, peer] : peers_) {
-    if (peer.horizon < horizon && topology_.overlap(source, node)) peer.horizon = horizon;
-  }
-}
-
-Horizons Completeness::sources_of(NodeIndex node, Stamp horizon, Horizons sources) const {
-  if (sources.nodes.empty()) sources.nodes.push_back({node, horizon});
-  // The peer's list may be longer: then the peer answers for the nodes that this one lacks.
-  for (NodeHorizon& source : sources.nodes) {
-    if (source.node >= topology_.nodes().size()) source.node = node;
-  }
-  return sources;
-}
-
-void Completeness::heard(NodeIndex node, const Said& said) {
+void Completeness::heard(NodeIndex node, Said said) {
   auto found = peers_.find(node);
   if (found == peers_.end()) return;
-  Peer& peer = found->second;
-  peer.has_spoken = true;
-  peer.said = said;
-  heard_horizon(node, said.horizon, said.sources);
-  if (said.serves && trusts(node)) peer.sound = std::min(peer.sound, said.sound);
+  if (said.sources.nodes.empty()) said.sources.nodes.push_back({node, said.horizon});
+  horizon_ = std::max(horizon_, said.horizon);
+  Peer& peer = found->second = {true, std::move(said)};
+  if (peer.said.serves && trusts(node)) limit_sound(peer.said.sound);
 }
 
-void Completeness::heard_horizon(NodeIndex node, Stamp horizon, const Horizons& sources) {
-  if (!peers_.contains(node)) return;
-  for (const NodeHorizon& each : sources_of(node, horizon, sources).nodes)
-    note_horizon(each.node, each.horizon);
+void Completeness::heard_horizon(NodeIndex node, Stamp horizon) {
+  if (peers_.contains(node)) horizon_ = std::max(horizon_, horizon);
 }
 
 void Completeness::peer_seen(NodeIndex node) {
   auto found = peers_.find(node);
-  if (found == peers_.end()) return;
-  found->second.has_spoken = false;
-  found->second.said = {};
+  if (found != peers_.end()) found->second = {};
 }
 
 void Completeness::filled_from(NodeIndex node) {
@@ -75,10 +54,12 @@ void Completeness::filled_from(NodeIndex node) {
   const Said& said = found->second.said;
   donors_[node] = std::max(donors_[node], said.complete);
   complete_ = std::max(complete_, complete_by_donors());
-  for (const auto& [source, horizon] : sources_of(node, said.horizon, said.sources).nodes) {
-    inherited_[source] = std::max(inherited_[source], horizon);
+  for (const auto& [source, horizon] : said.sources.nodes) {
+    // The peer's list may be longer: then the peer answers for the nodes that this one lacks.
+    Stamp& inherited = inherited_[source < topology_.nodes().size() ? source : node];
+    inherited = std::max(inherited, horizon);
   }
-  found->second.sound = std::min(found->second.sound, said.sound);
+  limit_sound(said.sound);
 }
 
 // The largest stamp such that every key had a donor that was complete up to there.
@@ -105,23 +86,14 @@ Horizons Completeness::horizons_for(NodeIndex peer) const {
 
 // This node knows of everything that was removed up to what it has published, and keeps the
 // tombstones that the horizon has not passed.
-Stamp Completeness::sound_from(const Peer& peer) const {
-  return std::max(peer.sound, known_);
-}
-
-Stamp Completeness::sound_for(NodeIndex peer) const {
-  if (takes_part()) return kAll;
-  Stamp sound = sound_;
-  for (const auto& [node, source] : peers_) {
-    if (topology_.overlap(node, peer)) sound = std::min(sound, sound_from(source));
-  }
-  return sound;
+void Completeness::limit_sound(Stamp sound) {
+  sound_ = std::min(sound_, std::max(sound, known_));
 }
 
 bool Completeness::trusts(NodeIndex node) const {
   auto found = peers_.find(node);
   if (found == peers_.end() || is_planted(PlantedFault::kTrustsOldData)) return true;
-  return found->second.has_spoken && found->second.said.sound >= found->second.horizon;
+  return found->second.has_spoken && found->second.said.sound >= horizon_;
 }
 
 bool Completeness::can_fill(NodeIndex node) const {
@@ -131,10 +103,7 @@ bool Completeness::can_fill(NodeIndex node) const {
 
 Stamp Completeness::stale_until() const {
   if (is_planted(PlantedFault::kTrustsOldData)) return 0;
-  const auto is_sound = [this](const auto& entry) {
-    return sound_from(entry.second) >= entry.second.horizon;
-  };
-  if (sound_ >= horizon_ && std::ranges::all_of(peers_, is_sound)) return 0;
+  if (sound_ >= horizon_) return 0;
   // Rule 6.
   return published_ == 0 ? horizon_ : std::max<Stamp>(known_by_all_, 1);
 }
@@ -151,9 +120,7 @@ void Completeness::dropped(Stamp limit) {
   inherited_.clear();
   const bool was_given_up = std::exchange(published_, 0) != 0;
   // A peer may have reported a later horizon in the meantime.
-  if (!was_given_up && horizon_ > limit) return;
-  sound_ = kAll;
-  for (auto& [node, peer] : peers_) peer.sound = kAll;
+  if (was_given_up || horizon_ <= limit) sound_ = kAll;
 }
 
 std::string Completeness::describe() const {

@@ -29,8 +29,8 @@
 //    wrote. So it drops no more than what all nodes are known to have had. As a result, some data
 //    returns that was written just before the cut and removed since.
 // 7. What a node reports holds for its own keys only, which matters where racks have different
-//    tokens. Its horizon does not wait for nodes that share no keys with it, so rules 3 to 5 do not
-//    apply it to those. And a node is only as complete as the least complete part of its keys.
+//    tokens. Its horizon does not wait for nodes that share no keys with it, and so must not reach
+//    them under rule 5. And a node is only as complete as the least complete part of its keys.
 // 8. A stale node stops serving at once, but keeps its data until it reaches peers that have all
 //    that it drops: they may fail first. It waits only so long for peers that have less.
 #pragma once
@@ -66,9 +66,9 @@ class Completeness {
     Stamp horizon = 0;
     Horizons sources = {};  // Of `horizon`; none: it is the peer's own.
   };
-  void heard(NodeIndex node, const Said& said);
+  void heard(NodeIndex node, Said said);
   // Only the horizon, from a heartbeat of the peer.
-  void heard_horizon(NodeIndex node, Stamp horizon, const Horizons& sources = {});
+  void heard_horizon(NodeIndex node, Stamp horizon);
   void peer_seen(NodeIndex node);
   // This node was filled from the peer.
   void filled_from(NodeIndex node);
@@ -77,14 +77,14 @@ class Completeness {
   // The horizons that concern the peer: this node's own first, then larger ones of rule 5.
   [[nodiscard]] Horizons horizons_for(NodeIndex peer) const;
   // What this node reports: kAll as long as no known horizon has passed what it published.
-  [[nodiscard]] Stamp sound_for(NodeIndex peer) const;
+  [[nodiscard]] Stamp sound() const { return takes_part() ? kAll : sound_; }
   // Rule 3. Always true for nodes that share no keys, since nothing is pulled from them.
   [[nodiscard]] bool trusts(NodeIndex node) const;
   // Rule 5.
   [[nodiscard]] bool can_fill(NodeIndex node) const;
   // If the node is stale, the stamp up to which its data must be dropped; otherwise 0.
   [[nodiscard]] Stamp stale_until() const;
-  // Rule 8: these peers are complete up to the stamp, and have all keys of this node.
+  // Rule 8: those of the peers that are complete up to the stamp have all keys of this node.
   [[nodiscard]] bool can_replace(std::vector<NodeIndex> nodes, Stamp limit) const;
   void dropped(Stamp limit);
   [[nodiscard]] std::string describe() const;
@@ -93,14 +93,10 @@ class Completeness {
   struct Peer {
     bool has_spoken = false;
     Said said;
-    Stamp horizon = 0;   // The largest of the nodes that share keys with it, as far as known.
-    Stamp sound = kAll;  // Rule 4: what came from it is sound up to here.
   };
 
   [[nodiscard]] Stamp complete_by_donors() const;
-  void note_horizon(NodeIndex source, Stamp horizon);
-  [[nodiscard]] Horizons sources_of(NodeIndex node, Stamp horizon, Horizons sources) const;
-  [[nodiscard]] Stamp sound_from(const Peer& peer) const;
+  void limit_sound(Stamp sound);
   [[nodiscard]] bool takes_part() const { return published_ != 0 && published_ >= horizon_; }
 
   const Topology& topology_;
@@ -109,8 +105,8 @@ class Completeness {
   std::map<NodeIndex, Stamp> donors_;     // How complete each was when it filled this node.
   std::map<NodeIndex, Stamp> inherited_;  // The horizons of rule 5, by the node that reached them.
   Stamp complete_ = 0;
-  Stamp sound_ = kAll;  // Apart from rule 4.
-  Stamp known_ = 0;     // What this process or an earlier one has published with this data.
+  Stamp sound_ = kAll;
+  Stamp known_ = 0;  // What this process or an earlier one has published with this data.
   Stamp published_ = 0;
   Stamp horizon_ = 0;  // The largest of this node and its peers.
   Stamp own_horizon_ = 0;

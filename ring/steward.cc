@@ -218,7 +218,7 @@ void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, Heart
   heartbeat.stamp = store_.clock();
   heartbeat.state = static_cast<uint8_t>(own_state());
   heartbeat.complete = completeness_.complete();
-  heartbeat.sound = completeness_.sound_for(to);
+  heartbeat.sound = completeness_.sound();
   heartbeat.horizon = std::ranges::max(horizons.nodes, {}, &NodeHorizon::horizon).horizon;
   heartbeat.extensions = extensions;
   write_message(kind, id, heartbeat, out);

@@ -9,15 +9,6 @@
 #include "ring/steward.h"
 
 namespace dyno {
-namespace {
-
-bool read_horizons(const Heartbeat& heartbeat, Horizons* horizons) {
-  // The sender may be named twice: for itself, and for an earlier process.
-  return read_extension(heartbeat.extensions, kHorizonsTag, horizons) &&
-         horizons->nodes.size() <= kNodesMax + 1;
-}
-
-}  // namespace
 
 bool Steward::is_answer(MessageKind kind) {
   return kind == MessageKind::kHeartbeatAnswer || kind == MessageKind::kRangesAnswer ||
@@ -32,7 +23,8 @@ Handled Steward::take_heartbeat(Now now, NodeIndex from, const PeerMessage& mess
   Horizons horizons;
   if (!read_body(message.body, &answer) ||
       !read_extension(answer.extensions, kMissingTag, &missing) ||
-      !read_horizons(answer, &horizons) || missing.nodes.size() > kNodesMax ||
+      !read_extension(answer.extensions, kHorizonsTag, &horizons) ||
+      horizons.nodes.size() > kNodesMax + 1 || missing.nodes.size() > kNodesMax ||
       missing.ordered.size() > kNodesMax) {
     return Handled::kBroken;
   }
@@ -154,12 +146,9 @@ Handled Steward::handle_question(Now now, LinkId link, NodeIndex from, const Pee
   switch (message.kind) {
     case MessageKind::kHeartbeat: {
       Heartbeat heartbeat;
-      Horizons horizons;
-      if (!read_body(message.body, &heartbeat) || !read_horizons(heartbeat, &horizons)) {
-        return Handled::kBroken;
-      }
+      if (!read_body(message.body, &heartbeat)) return Handled::kBroken;
       absence_.heard(now, from);
-      completeness_.heard_horizon(from, heartbeat.horizon, horizons);
+      completeness_.heard_horizon(from, heartbeat.horizon);
       answer_heartbeat(now, from, message.id, heartbeat, out);
       return Handled::kDone;
     }

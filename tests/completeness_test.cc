@@ -47,7 +47,7 @@ TEST_CASE("who begins without data is never stale") {
   Completeness own(example.topology, 0);
   own.heard(1, {true, 500, kAll, 400});
   CHECK(own.stale_until() == 0);
-  CHECK(own.sound_for(2) == kAll);
+  CHECK(own.sound() == kAll);
   CHECK(own.complete() == 0);
 }
 
@@ -63,7 +63,7 @@ TEST_CASE("who begins with data from before a peer's horizon is stale until it h
   own.dropped(301);
   CHECK(own.stale_until() == 0);
   CHECK(own.complete() == 0);
-  CHECK(own.sound_for(2) == kAll);
+  CHECK(own.sound() == kAll);
 }
 
 TEST_CASE("a horizon that is heard of while old data is dropped makes stale again") {
@@ -93,16 +93,16 @@ TEST_CASE("who was given up while it lived drops what all had known, and nothing
   own.published(500);
   own.heard(1, {true, 500, 500, 300});
   CHECK(own.stale_until() == 0);
-  CHECK(own.sound_for(2) == kAll);
+  CHECK(own.sound() == kAll);
   // The others have gone on without it.
   own.heard(1, {true, 9000, 9000, 8000});
   CHECK(own.trusts(1));
   CHECK(own.stale_until() == 450);
-  CHECK(own.sound_for(2) == 500);
+  CHECK(own.sound() == 500);
   own.dropped(450);
   CHECK(own.stale_until() == 0);
   own.heard(1, {true, 9100, 9100, 8100});
-  CHECK(own.sound_for(2) == 9100);
+  CHECK(own.sound() == 9100);
   CHECK(own.stale_until() == 0);
 }
 
@@ -127,17 +127,17 @@ TEST_CASE("a node is no sounder than whom it trusts, and as complete as who fill
   Example example;
   Completeness own(example.topology, 0);
   own.heard(1, {false, 0, 100, 0});
-  CHECK(own.sound_for(2) == kAll);  // Nothing is had from one that does not serve.
+  CHECK(own.sound() == kAll);  // Nothing is had from one that does not serve.
   own.heard(1, {true, 250, 250, 200});
-  CHECK(own.sound_for(2) == 250);
+  CHECK(own.sound() == 250);
   own.filled_from(1);
   CHECK(own.complete() == 250);
   // What it has published itself it knows, whoever it pulls from.
   own.published(400);
   own.heard(1, {true, 300, 300, 200});
-  CHECK(own.sound_for(2) == kAll);
+  CHECK(own.sound() == kAll);
   own.heard_horizon(1, 401);
-  CHECK(own.sound_for(2) == 400);
+  CHECK(own.sound() == 400);
 }
 
 TEST_CASE("who was filled reports the horizon of who filled it, until its data is dropped") {
@@ -197,20 +197,6 @@ TEST_CASE("a node is as complete as the least complete part of its keys") {
   CHECK(fill(3, 100) == 0);
   CHECK(fill(2, 300) == 300);
   CHECK(fill(4, 950) == 900);
-}
-
-TEST_CASE("a horizon says nothing against a peer that it has not waited for") {
-  const Topology topology = uneven_racks();
-  Completeness own(topology, 0);
-  own.heard(2, {true, 300, 300, 200});
-  own.heard(1, {true, 900, kAll, 800});
-  CHECK(own.trusts(2));
-  CHECK(own.stale_until() == 0);
-  CHECK(own.sound_for(1) == kAll);
-  CHECK(own.sound_for(4) == 300);
-  own.heard(4, {true, 900, kAll, 301});
-  CHECK(!own.trusts(2));
-  CHECK(own.stale_until() != 0);
 }
 
 TEST_CASE("a node that has its disk does not become stale through a peer that is") {

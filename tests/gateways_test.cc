@@ -22,7 +22,7 @@ class Near {
       specs.push_back({dc, "r" + std::to_string(i), {0}, "h", static_cast<uint16_t>(i + 1)});
     }
     REQUIRE(Topology::make(specs, &topology).empty());
-    streams = std::make_unique<Streams>(topology, NodeIndex{0}, limits);
+    streams = std::make_unique<Streams>(topology, NodeIndex{0}, limits, nullptr);
     gateways = std::make_unique<Gateways>(topology, NodeIndex{0}, uint16_t{0}, uint16_t{1}, limits,
                                           *streams);
     see(NodeState::kNormal, kFirst);
