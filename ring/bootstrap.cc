@@ -32,10 +32,7 @@ void Bootstrap::heard(NodeIndex node, NodeState state, bool can_fill) {
   bool serves = state != NodeState::kLoading;
   // A peer that was filling its memory at first is no donor later: it has only what others had.
   bool may_give = needs_donor_ || (!peer.settled && (!filled_ || alone_));
-  if (may_give && serves) {
-    peer.donor = true;
-    has_near_donor_ = has_near_donor_ || peer.near;
-  }
+  if (may_give && serves) peer.donor = true;
   peer.settled = true;
 }
 
@@ -52,7 +49,7 @@ void Bootstrap::pulled(NodeIndex node) {
 }
 
 void Bootstrap::begin_anew(Now now) {
-  filled_ = alone_ = has_near_donor_ = false;
+  filled_ = alone_ = false;
   needs_donor_ = true;
   anew_us_ = now.mono_us;
   for (auto& [node, peer] : peers_) peer.pulled = peer.donor = false;
@@ -72,12 +69,17 @@ bool Bootstrap::lacks(Now now) const {
                                     [](const auto& entry) { return entry.second.pulled; });
   if (has_some && is_planted(PlantedFault::kOneDonor)) return false;
   const int64_t patience_us = has_some ? kPatienceUs : kLongPatienceUs;
-  return std::any_of(peers_.begin(), peers_.end(), [&](const auto& entry) {
-    const Peer& peer = entry.second;
-    bool may_come = peer.there || (!peer.unreachable && now.mono_us - peer.silent_us < patience_us);
-    return peer.donor && !peer.pulled && may_come &&
-           (peer.near || !has_near_donor_ || needs_donor_);
-  });
+  std::vector<NodeIndex> near;
+  bool awaits_far = false;
+  for (const auto& [node, peer] : peers_) {
+    const bool may_come =
+        peer.there || (!peer.unreachable && now.mono_us - peer.silent_us < patience_us);
+    const bool is_awaited = peer.donor && !peer.pulled && may_come;
+    if (is_awaited && peer.near) return true;
+    awaits_far |= is_awaited;
+    if (peer.near && peer.pulled) near.push_back(node);
+  }
+  return awaits_far && (needs_donor_ || !topology_.is_covered(self_, near));
 }
 
 void Bootstrap::handle_timeout(Now now) {

@@ -4,7 +4,7 @@
 //
 // A process starts with an empty memory. Its donors are the peers that share its keys and were
 // serving when they were first heard from. Before it serves, it pulls from every donor that is up,
-// or only from those of its own data center if there are any. It needs all of them: a write that a
+// or only from those of its own data center if they have all its keys. It needs all of them: a write that a
 // quorum has acknowledged may survive at only one of them. A donor that falls silent may just be
 // slow: the node waits for kPatienceUs, or for kLongPatienceUs if no other donor has filled it,
 // since it would otherwise serve without the data. It does not wait for an unreachable donor.
@@ -86,7 +86,6 @@ class Bootstrap {
   bool needs_donor_ = false;  // Since anew_us_.
   int64_t anew_us_ = 0;
   bool alone_ = false;  // Began to serve without a donor.
-  bool has_near_donor_ = false;
   int64_t started_us_ = -1;
 };
 

@@ -51,6 +51,28 @@ TEST_CASE("A donor that is slow is waited for") {
   CHECK(machine.is_filled());
 }
 
+TEST_CASE("Another data center is waited for unless the near donors have filled all keys") {
+  Topology topology;
+  REQUIRE(Topology::make({{"a", "r1", {0}, "h", 1},
+                          {"a", "r2", {0}, "h", 2},
+                          {"a", "r2", {1U << 31}, "h", 3},
+                          {"b", "r1", {0}, "h", 4}},
+                         &topology)
+              .empty());
+  for (NodeIndex pulled : {0, 1, 2}) {
+    Bootstrap machine(topology, 0);
+    machine.handle_timeout({1000, 0});
+    for (NodeIndex node : {1, 2, 3}) machine.heard(node, NodeState::kNormal);
+    for (NodeIndex node : {1, 2}) node <= pulled ? machine.pulled(node) : machine.unreachable(node);
+    machine.handle_timeout({2000, 0});
+    CAPTURE(pulled);
+    CHECK(machine.is_filled() == (pulled == 2));
+    machine.pulled(3);
+    machine.handle_timeout({3000, 0});
+    CHECK(machine.is_filled());
+  }
+}
+
 TEST_CASE("A donor that stays silent is given up, one that is gone at once") {
   Example example;
   Bootstrap silent = example.half_filled();
