@@ -247,7 +247,19 @@ struct Reset {
   uint64_t next = 0;
   uint64_t epoch = 0;
   std::string_view dirty;  // One bit per slot, low bits first, 2048 bytes; empty: all slots.
-  void visit(auto& codec) { codec(next, epoch, dirty); }
+  std::string_view extensions = {};  // See append_extension().
+
+  void visit(auto& codec) {
+    codec(next, epoch, dirty);
+    codec.rest(extensions);
+  }
+};
+// Extension of a reset: the frames up to this number were kept for an earlier process of the
+// receiver, and follow. It has less to pull once it has applied them.
+inline constexpr uint8_t kHintsTag = 128;
+struct Hints {
+  uint64_t last = 0;
+  void visit(auto& codec) { codec(last); }
 };
 // The receiver has pulled the dirty slots of that epoch.
 struct Clean {

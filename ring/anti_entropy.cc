@@ -456,6 +456,13 @@ void AntiEntropy::end(Now now, NodeIndex node, Peer& peer) {
   if (!round.lacks_states) peer.busy = std::move(round.differed);
 }
 
+bool AntiEntropy::awaits_hints() const {
+  return has_data_ && std::ranges::any_of(peers_, [](const auto& entry) {
+           auto is_early = [](const auto& lane) { return lane.second.awaits_hints; };
+           return entry.second.linked && std::ranges::any_of(entry.second.wants_dirty, is_early);
+         });
+}
+
 bool AntiEntropy::background_is_due(Now now) const {
   return now.mono_us >= background_us_ &&
          std::none_of(peers_.begin(), peers_.end(),
@@ -466,6 +473,12 @@ void AntiEntropy::handle_timeout(Now now) {
   std::erase_if(kept_, [&](const auto& entry) {
     return now.mono_us - entry.second.asked_us > 2 * options_.age.answer_max_us;
   });
+  if (awaits_hints()) {
+    hints_until_us_ = std::min(hints_until_us_, now.mono_us + kHintsUs);
+    has_data_ = now.mono_us < hints_until_us_;
+    for (auto& [node, peer] : peers_) abort({}, peer);
+    return;
+  }
   for (auto& [node, peer] : peers_) {
     if (!peer.can_be_asked()) continue;
     if (peer.round) {
@@ -498,6 +511,7 @@ void AntiEntropy::handle_timeout(Now now) {
 }
 
 int64_t AntiEntropy::next_timeout() const {
+  if (awaits_hints()) return hints_until_us_ == kNever ? 0 : hints_until_us_;
   int64_t next = kNever;
   bool busy = false;
   for (const auto& [node, peer] : peers_) {

@@ -20,6 +20,9 @@
 // pull that meets states that cannot be merged pulls the others, and is repeated: it never counts
 // as complete.
 //
+// A node that starts with data pulls nothing while streams bring the writes that it has missed: it
+// would compare and copy what is about to arrive.
+//
 // These are limited: one pull per peer, the slots of each step, kPullBytes per answer, the rate,
 // and how much is requested at once, which grows while answers are small. Large collections come in
 // parts, each read when it is requested, so that none is too large to arrive in time. A value that
@@ -81,6 +84,8 @@ class AntiEntropy {
   static constexpr size_t kPullKeys = 4096;
   static constexpr int kLooks = 5;
   static constexpr int64_t kNextLookUs = 250 * kMicrosPerMs;
+  // For the writes that the node has missed.
+  static constexpr int64_t kHintsUs = 30'000 * kMicrosPerMs;
   static constexpr int64_t kBusyUs = 600'000 * kMicrosPerMs;
 
   // A demanded pull of all shared slots has ended.
@@ -93,6 +98,8 @@ class AntiEntropy {
   AntiEntropy(const Topology& topology, NodeIndex self, const AntiEntropyOptions& options,
               Store& store, Outbox& outbox);
 
+  // The node starts with data.
+  void begin() { has_data_ = true; }
   // `sums_ranges`: the peer has Feature::kSumsRanges.
   void link_up(Now now, NodeIndex node, bool sums_ranges);
   void link_down(NodeIndex node);
@@ -226,6 +233,7 @@ class AntiEntropy {
   void pause(Round& round, int64_t until_us);
   void abort(Now now, Peer& peer);
   void end(Now now, NodeIndex node, Peer& peer);
+  [[nodiscard]] bool awaits_hints() const;
   [[nodiscard]] bool background_is_due(Now now) const;
 
   const Topology& topology_;
@@ -235,6 +243,8 @@ class AntiEntropy {
   Outbox& outbox_;
   std::map<NodeIndex, Peer> peers_;  // Those that share keys.
   Stamp watermark_ = 0;
+  bool has_data_ = false;            // And has not waited too long for hints.
+  int64_t hints_until_us_ = kNever;  // kNever: it has not begun to wait.
   uint64_t next_question_ = 1;
   NodeIndex background_next_ = 0;
   int64_t background_us_ = 0;

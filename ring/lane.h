@@ -234,6 +234,7 @@ class Lane {
   void refuse(NodeIndex origin, StreamReceiver& stream, uint64_t number, Store::Refusal refusal);
   [[nodiscard]] Handled handle_refused(NodeIndex node, const PeerMessage& message);
   std::string handle_reset(AcceptedLink& link, std::string_view body);
+  void tell_dirty(NodeIndex origin, uint16_t lane);
   void hang_up(Now now, NodeIndex node, std::string reason);
   void close(LinkId link, std::string reason);
   void take_from(Outbox& other);

@@ -208,7 +208,9 @@ void Lane::apply_batch(Now now, NodeIndex origin, uint16_t lane, const Batch& ba
       refuse(origin, stream, number, applied.refusal);
       break;
     }
+    const bool is_hint = stream.awaits_hints();
     stream.applied(number);
+    if (is_hint && !stream.awaits_hints() && !stream.dirty().empty()) tell_dirty(origin, lane);
     if (applied.dominated != 0) stream.note_dominated(number, applied.dominated);
   }
   if (auto mark = stream.take_mark()) {
@@ -275,9 +277,15 @@ std::string Lane::handle_reset(AcceptedLink& link, std::string_view body) {
   Reset reset;
   StreamReceiver& stream = inbound_of(link)->stream;
   if (!read_body(body, &reset) || !stream.reset(reset)) return "a reset that makes no sense";
-  outbox_.notes.push_back(
-      SlotsDirty{link.node, link.process.incarnation, link.lane, stream.epoch(), stream.dirty()});
+  tell_dirty(link.node, link.lane);
   return "";
+}
+
+void Lane::tell_dirty(NodeIndex origin, uint16_t lane) {
+  const Inbound& inbound = inbound_.at({origin, lane});
+  const StreamReceiver& stream = inbound.stream;
+  outbox_.notes.push_back(SlotsDirty{origin, inbound.process.incarnation, lane, stream.epoch(),
+                                     stream.dirty(), stream.awaits_hints()});
 }
 
 }  // namespace dyno

@@ -189,7 +189,8 @@ bool Lane::handle_welcome(Now now, NodeIndex node, OwnLink& link, const PeerMess
   if (who != kNoNode && who != node) why = "another node than the one dialed";
   StreamSender* sender = streams_.to(node);
   if (why.empty() && sender != nullptr && !view_->nodes[node].is_awaited) sender->begin_anew();
-  if (why.empty() && sender != nullptr && !sender->link_up(hello.next)) {
+  // A node of another data center gets what it has missed sooner from its neighbours.
+  if (why.empty() && sender != nullptr && !sender->link_up(hello.next, !is_far(node))) {
     why = "a stream position that was never reached";
   }
   if (!why.empty()) {

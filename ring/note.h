@@ -39,6 +39,8 @@ struct SlotsDirty {
   uint16_t lane = 0;
   uint64_t epoch = 0;
   SlotSet slots;
+  // The stream still brings what was kept for an earlier process. The note is repeated after that.
+  bool awaits_hints = false;
 };
 // The slots were pulled. To the lane that serves the stream: `lane` modulo the number of lanes.
 struct SlotsClean {

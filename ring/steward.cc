@@ -34,6 +34,7 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
 }
 
 void Steward::begin(Stamp known, Stamp horizon) {
+  anti_entropy_.begin();
   completeness_.begin(known);
   frontier_.begin(horizon);
   completeness_.set_horizon(horizon, 0);

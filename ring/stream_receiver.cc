@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "protocol/check.h"
+#include "protocol/peer_codec.h"
 #include "ring/planted_fault.h"
 
 namespace dyno {
@@ -47,14 +48,16 @@ bool StreamReceiver::refuse(uint64_t number, std::string_view reason) {
 
 bool StreamReceiver::reset(const Reset& reset) {
   SlotSet dirty;
+  Hints hints;
   if (reset.next == 0 || (is_known_ && reset.next < next_) || reset.epoch < epoch_ ||
-      !dirty.from_bytes(reset.dirty)) {
+      !dirty.from_bytes(reset.dirty) || !read_extension(reset.extensions, kHintsTag, &hints)) {
     return false;
   }
   is_known_ = true;
   next_ = reset.next;
   epoch_ = reset.epoch;
   dirty_ = dirty;
+  last_hint_ = hints.last;
   mark_.reset();
   gap_ = is_stopped_ = refusal_due_ = false;
   return true;

@@ -53,6 +53,8 @@ class StreamReceiver {
   [[nodiscard]] const SlotSet& dirty() const { return dirty_; }
   [[nodiscard]] uint64_t epoch() const { return epoch_; }
   [[nodiscard]] bool cleaned(uint64_t epoch);
+  // Frames that were kept for this node's earlier process are still to come.
+  [[nodiscard]] bool awaits_hints() const { return next_ <= last_hint_; }
 
   // The latest mark, if all frames that it covers are applied. Returned once.
   [[nodiscard]] std::optional<Mark> take_mark();
@@ -67,6 +69,7 @@ class StreamReceiver {
   uint64_t next_ = 1;
   SlotSet dirty_;
   uint64_t epoch_ = 0;
+  uint64_t last_hint_ = 0;
   bool ack_due_ = false;
   bool gap_ = false;
   bool is_stopped_ = false;   // By a refusal.

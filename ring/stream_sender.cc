@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "protocol/check.h"
+#include "protocol/peer_codec.h"
 #include "ring/planted_fault.h"
 
 namespace dyno {
@@ -39,7 +40,7 @@ void StreamSender::set_mark(Stamp watermark, Stamp published) {
   mark_due_ = true;
 }
 
-bool StreamSender::link_up(uint64_t next) {
+bool StreamSender::link_up(uint64_t next, bool keeps_hints) {
   link_is_up_ = true;
   window_bytes_ = 0;
   reset_due_ = false;
@@ -50,7 +51,7 @@ bool StreamSender::link_up(uint64_t next) {
     return true;
   }
   if (next == 0) {
-    start_over();
+    keeps_hints ? resume() : start_over();
     return true;
   }
   if (next > loaded() + 1) {
@@ -148,7 +149,10 @@ bool StreamSender::fill(std::string* out, size_t bytes_max) {
   size_t before = out->size();
   if (reset_due_) {
     std::string dirty = dirty_.to_bytes();
-    Reset reset{sent_ + 1, epoch_, dirty};
+    std::string extensions;
+    Hints hints{last_hint_};
+    if (last_hint_ > sent_) append_extension(kHintsTag, hints, &extensions);
+    Reset reset{sent_ + 1, epoch_, dirty, extensions};
     write_message(MessageKind::kReset, 0, reset, out);
     reset_due_ = false;
   }
@@ -223,6 +227,15 @@ void StreamSender::collapse() {
 void StreamSender::start_over() {
   collapse();
   dirty_.insert_all();
+}
+
+void StreamSender::resume() {
+  while (first_ <= reached_) drop_front();
+  sent_ = first_ - 1;
+  last_hint_ = last();
+  dirty_.insert_all();
+  ++epoch_;
+  reset_due_ = true;
 }
 
 std::string StreamSender::describe() const {

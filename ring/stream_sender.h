@@ -17,6 +17,9 @@
 //
 // A peer that does not know the stream (it is new, or lost its memory) gets it from frame 1, if the
 // log still has that and the peer was always waited for. Otherwise all slots are dirty for it.
+// It may still get the frames that were never sent: they are what a node that restarts from its disk
+// has missed. No mark has covered them, so no node has forgotten a removal that came after them
+// (frontier.h). That does not hold for frames that were sent and are not acknowledged.
 //
 // A mark (Batch::watermark) is sent after all frames that it covers, and never while slots are
 // dirty: the peer is not complete until it has pulled them.
@@ -67,8 +70,8 @@ class StreamSender {
   void set_mark(Stamp watermark, Stamp published);
 
   // The link is up and the peer expects frame `next` (Hello::next). False if that is impossible,
-  // because the frames before it were never sent.
-  [[nodiscard]] bool link_up(uint64_t next);
+  // because the frames before it were never sent. `keeps_hints`: for a new process of the peer.
+  [[nodiscard]] bool link_up(uint64_t next, bool keeps_hints = false);
   void link_down();
   // Nobody has waited for the peer until now: other nodes may have removed what was appended so
   // far, and forgotten it. So none of it is sent, and all slots are dirty.
@@ -137,14 +140,16 @@ class StreamSender {
   void drop_front();
   void collapse();
   void start_over();
+  void resume();
   void write_batch(std::string* out, size_t bytes_max);
 
   const StreamLimits limits_;
   std::deque<OrderedFrame> log_;
   HintShelf shelf_;
-  uint64_t first_ = 1;    // Number of the log's front.
-  uint64_t sent_ = 0;     // Number of the last frame that counts as sent.
-  uint64_t reached_ = 0;  // The largest value of sent_ so far.
+  uint64_t first_ = 1;      // Number of the log's front.
+  uint64_t sent_ = 0;       // Number of the last frame that counts as sent.
+  uint64_t reached_ = 0;    // The largest value of sent_ so far.
+  uint64_t last_hint_ = 0;  // The last frame that resume() kept.
   size_t log_bytes_ = 0;
   size_t window_bytes_ = 0;  // Of frames first to sent.
   bool link_is_up_ = false;

@@ -79,6 +79,7 @@ def cases(long):
     yield "one disk of a ring is full", durable_ring.one_disk_is_full
     yield "hints wait on disk", durable_ring.hints_on_disk
     yield "hints on disk are damaged", durable_ring.hints_on_disk, True
+    yield "hints outlive a restart", durable_ring.hints_outlive_a_restart
     yield "hints are lost", durable_ring.hints_are_lost
     yield "a node of a ring starts on an old copy", durable_ring.one_is_old
     yield "a node returns to new ones", durable_ring.one_is_old, 600, True

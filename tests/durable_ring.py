@@ -204,6 +204,33 @@ def hints_on_disk(damages=False, count=6000):
         three.await_true("the files are gone", lambda: not hint_files(one))
 
 
+def hints_outlive_a_restart(count=20000):
+    """A node that was killed gets what it missed from the streams, and copies next to nothing."""
+    with ring("always", "dc_one", ["--ring-hint-limit=1mb"]) as three:
+        one, other, away = three.nodes
+        names = ["k%d" % i for i in range(count)]
+        with three.client(one) as client:
+            client.must("HSET", "large", *(word for name in names for word in (name, "x" * 100)))
+        three.await_settled()
+        with three.client(away) as client:
+            client.must("SET", "last", "1")  # Its reply waits for all earlier writes to be on disk.
+        three.await_settled()
+        three.kill(away)
+        for node, part in ((one, names[::2]), (other, names[1::2])):
+            three.await_nodes_up(node, 2)
+            with three.client(node) as client:
+                client.pipeline([("SET", name, name * 10) for name in part[:2000]])
+                client.must("HSET", "large", part[0], "changed")
+        three.start(away)
+        three.await_normal(three.nodes)
+        three.await_settled()
+        three.assert_equal(names[:4000:97])
+        with three.client(away) as client:
+            same(client.must("HMGET", "large", *names[:2]), [b"changed"] * 2)
+        copied = int(three.ring_info(away)["ring_repair_bytes"])
+        same(("bytes copied", copied, copied < 100_000), ("bytes copied", copied, True))
+
+
 def hints_are_lost(count=6000):
     """What a node missed is found again, though more than is kept, and its keepers are killed.
 

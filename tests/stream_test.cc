@@ -55,6 +55,34 @@ struct Receiver {
   }
 };
 
+TEST_CASE("a peer's next process gets the frames that were never sent, and no others") {
+  StreamSender sender({.log_bytes_max = 1 << 20});
+  Receiver first;
+  REQUIRE(sender.link_up(0));
+  std::string out;
+  sender.append(frame(1, 0));
+  CHECK(
+      (sender.fill(&out) && first.take(out) && sender.acknowledge(*first.stream.take_ack()).valid));
+  sender.append(frame(2, 0));
+  CHECK(sender.fill(&out));
+  sender.link_down();
+  for (Stamp stamp : {3, 4}) sender.append(frame(stamp, 0));
+  sender.set_mark(4, 0);
+
+  Receiver second;
+  REQUIRE(sender.link_up(second.stream.next(), /*keeps_hints=*/true));
+  out.clear();
+  CHECK((sender.fill(&out, 1) && second.take(out)));
+  CHECK(second.stream.awaits_hints());
+  CHECK(second.stream.dirty().size() == kSlotCount);
+  out.clear();
+  CHECK((sender.fill(&out) && second.take(out)));
+  CHECK(second.applied == std::vector<Stamp>{3, 4});
+  CHECK(!second.stream.awaits_hints());
+  CHECK(!second.mark);
+  CHECK(sender.acknowledge(*second.stream.take_ack()).first == 3);
+}
+
 TEST_CASE("frames arrive in order, once, and are acknowledged together") {
   StreamSender sender(kSmall);
   Receiver receiver;

@@ -448,6 +448,7 @@ void World::route(NodeIndex node, const Note& note) {
     });
   } else {
     if (const auto* dirty = std::get_if<SlotsDirty>(&note)) {
+      if (dirty->awaits_hints) probe("hints outlived the process that they were for");
       this->note("", "node " + std::to_string(node) + " hears that stream " +
                          std::to_string(dirty->lane) + " of node " + std::to_string(dirty->node) +
                          " skipped " + std::to_string(dirty->slots.size()) + " slots");
