@@ -45,7 +45,9 @@ endif
 # Every object of a fuzzing build reports its coverage.
 if get_option('fuzz')
   add_project_arguments('-fsanitize=fuzzer-no-link', language: 'cpp')
-  add_project_arguments('-DFUZZING_BUILD_MODE_UNSAFE_FOR_PRODUCTION', language: 'cpp')
+endif
+if get_option('fuzz') or get_option('few_slots')
+  add_project_arguments('-DDYNO_FEW_SLOTS', language: 'cpp')
 endif
 if not get_option('replication')
   add_project_arguments('-DDYNO_NO_REPLICATION', language: 'cpp')

@@ -16,8 +16,8 @@
 
 namespace dyno {
 
-#ifdef FUZZING_BUILD_MODE_UNSAFE_FOR_PRODUCTION
-// A fuzzer makes new engines for each input, and would spend its time on their empty slots.
+#ifdef DYNO_FEW_SLOTS
+// Tests that make new engines for each input or seed would spend their time on empty slots.
 inline constexpr uint32_t kSlotBits = 6;
 #else
 inline constexpr uint32_t kSlotBits = 14;

@@ -25,7 +25,7 @@ simulator = executable(
   cpp_args: '-DDYNO_PLANTED_FAULTS',
   include_directories: root,
   implicit_include_directories: false,
-  dependencies: [engine_dep, protocol_dep, xxhash_dep],
+  dependencies: [engine_dep, protocol_dep, xxhash_dep] + allocator_deps,
   build_by_default: false,
   override_options: ['b_lto=false'],
   link_args: without_lto,
