@@ -119,6 +119,9 @@ void Key::count_lookup() const {
 
 void Key::put(Entry* fresh) {
   if (word_ != nullptr) {
+    if (records() && type() != Type::kString && fresh->type() == Type::kString) [[unlikely]] {
+      context_.effects->will_overwrite(db_, name_);
+    }
     inherit_clock(fresh, entry(), context_.limits, context_.now_ms);
     context_.keyspace.replace(slot_, word_, fresh);
   } else {

@@ -107,6 +107,9 @@ class EffectRecorder {
 
   virtual void record(const Effect& effect) = 0;
 
+  // A string is about to take the place of this collection; its kString follows.
+  virtual void will_overwrite(int /*db*/, std::string_view /*key*/) {}
+
   // The time at which a request or a background removal runs, given the machine's; asked once for
   // each. Deadlines are compared with it.
   [[nodiscard]] virtual int64_t now_ms(int64_t unix_ms) { return unix_ms; }

@@ -19,6 +19,7 @@
 #include "engine/disk/cold_value.h"
 #include "engine/disk/state_loader.h"
 #include "engine/live_key.h"
+#include "engine/replica/key_export.h"
 #include "engine/replica/replica.h"
 #include "engine/types/hash.h"
 #include "engine/types/rdb_save.h"
@@ -57,6 +58,7 @@ class ColdValues final : public ColdKeys {
     std::string bytes(1, kObject);
     (void)save_rdb_value(live.key(), &bytes);
     disk_[{slot, db, key}] = std::move(bytes);
+    keep_version(replica_, db, key);
     client_.keyspace().chill(live.key().slot(), live.key().word());
     return true;
   }

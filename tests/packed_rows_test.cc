@@ -20,14 +20,14 @@ void check_equal(const auto& rows, const std::vector<Rows::Row>& model) {
   for (size_t i = 0; i < model.size(); ++i) REQUIRE(rows.at(i) == model[i]);
 }
 
-// Rows of numbers of up to so many bits; column 0 lies around 2^50.
+// Rows of numbers of up to so many bits; column 0 lies around 2^46.
 void run_against_model(uint32_t seed, int bits, size_t rows_max) {
   std::mt19937_64 random(seed);
   auto number = [&] { return random() >> (64 - bits) >> random() % 4; };
   Rows rows;
   std::vector<Rows::Row> model;
   for (int i = 0; i < 3000; ++i) {
-    Rows::Row row = {(uint64_t{1} << 50) + number(), number(), random() % 2};
+    Rows::Row row = {(uint64_t{1} << 46) + (number() >> 12), number(), random() % 2};
     size_t at = random() % (model.size() + 1);
     if (random() % 5 < 2 && at < model.size()) {
       rows.set(at, row);
@@ -79,7 +79,7 @@ TEST_CASE("tagged rows are found among others with the same tag or the same numb
 
 TEST_CASE("tagged rows take as many bits as their numbers") {
   TaggedRows rows;
-  for (uint64_t i = 0; i < 64; ++i) rows.insert(i, {(uint64_t{1} << 50) + i, 7, 1});
+  for (uint64_t i = 0; i < 64; ++i) rows.insert(i, {(uint64_t{1} << 46) + i, 7, 1});
   // 6, 3 and 8 bits, and some room to grow.
   CHECK(rows.memory_bytes() >= 64 * 17 / 8);
   CHECK(rows.memory_bytes() <= 64 * 17 / 8 + 48);

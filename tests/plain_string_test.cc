@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The shortcut for plain strings against the general rules: two pairs of replicas go through the
-// same history, one pair without the shortcut.
+// The shortcuts for plain strings and counters against the general rules: two pairs of replicas go through the
+// same history, one pair without them.
 #include <doctest/doctest.h>
 
 #include <array>
@@ -15,7 +15,23 @@ namespace dyno {
 namespace {
 
 constexpr std::array kKeys = {"{t}a", "{t}b", "{t}c"};
-const std::vector<std::vector<std::string>> kCommands = {
+// The first five commands of each set are frequent.
+using Commands = std::vector<std::vector<std::string>>;
+const Commands kCounting = {
+    {"INCR", ""},
+    {"DECR", ""},
+    {"INCRBY", "", "4000000000000000000"},
+    {"DECRBY", "", "4000000000000000000"},
+    {"INCRBY", "", "0"},
+    {"INCRBYFLOAT", "", "0.5"},
+    {"INCRBYFLOAT", "", "2"},
+    {"SET", "", "7"},
+    {"PEXPIRE", "", "9"},
+    {"PEXPIRE", "", "5000"},
+    {"SADD", "", "member"},
+    {"DEL", ""},
+};
+const Commands kSetting = {
     {"SET", "", "text"},
     {"SET", "", "7"},
     {"SET", "", "soon", "PX", "5"},
@@ -35,21 +51,22 @@ const std::vector<std::vector<std::string>> kCommands = {
 struct Pair {
   explicit Pair(bool has_shortcut) {
     for (ReplicaNode& node : nodes) {
-      node.replica.faults.no_plain_strings = !has_shortcut;
+      node.replica.faults.no_shortcuts = !has_shortcut;
       node.slots = {node.client.keyspace().hash(kKeys[0]).slot()};
     }
   }
 
   // Takes a random step, and returns all that can be seen afterwards.
-  std::string step() {
+  std::string step(const Commands& commands) {
     const size_t index = random() % 2;
     ReplicaNode& node = nodes[index];
     const std::vector<ReplicaNode::Written>& others = nodes[1 - index].written;
     for (ReplicaNode& each : nodes) ++each.client.now_ms;
+    if (random() % 16 == 0) node.collect(first_stamp_of(node.client.now_ms - 20));
     std::string seen;
     if (random() % 2 == 0 || others.size() < 3) {
-      const size_t choices = random() % 8 == 0 ? kCommands.size() : 5;
-      std::vector<std::string> words = kCommands[random() % choices];
+      const size_t choices = random() % 8 == 0 ? commands.size() : 5;
+      std::vector<std::string> words = commands[random() % choices];
       words[1] = kKeys[random() % kKeys.size()];
       seen = node.run(words);
       if (!node.written.empty()) seen += node.written.back().frame;
@@ -61,7 +78,9 @@ struct Pair {
     for (const char* key : kKeys) {
       FrameWriter state;
       node.read_key(0, key, &state);
-      seen.append(state.finish()).append(std::to_string(node.version(key).low));
+      seen.append(node.run({"DUMP", key}))
+          .append(state.finish())
+          .append(std::to_string(node.version(key).low));
     }
     return seen + ' ' + std::to_string(node.replica.counts().conflicts[0]);
   }
@@ -71,20 +90,21 @@ struct Pair {
 };
 
 TEST_CASE("the shortcut gives the frames, states, versions and conflicts of the general rules") {
-  for (uint32_t seed = 0; seed < 60; ++seed) {
+  for (uint32_t seed = 0; seed < 100; ++seed) {
     Pair fast(true);
     Pair general(false);
     fast.random = general.random = std::mt19937(seed);
+    const Commands& commands = seed % 2 == 0 ? kSetting : kCounting;
     for (int step = 0; step < 400; ++step) {
       CAPTURE(seed);
       CAPTURE(step);
-      REQUIRE(fast.step() == general.step());
+      REQUIRE(fast.step(commands) == general.step(commands));
     }
   }
 }
 
 TEST_CASE("a write of another replica is a use of its key, which eviction respects") {
-  for (const char* command : {"SET key value", "HSET key field value"}) {
+  for (const char* command : {"SET key value", "HSET key field value", "INCR key"}) {
     Pair pair(true);
     auto& [origin, replica] = pair.nodes;
     for (int i = 0; i < 2; ++i) {

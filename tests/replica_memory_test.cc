@@ -16,8 +16,11 @@
 namespace dyno {
 namespace {
 
-constexpr int kKeys = 100'000;
-constexpr int kKeysPerMs = 50;
+// A hundredth of two million keys, in a hundredth of the slots, written as slowly as all would be.
+constexpr int kKeys = 20'000;
+constexpr int kTags = 164;
+constexpr int kKeysPerStep = 50;
+constexpr int kMsPerStep = 100;
 constexpr uint32_t kIncarnation = kIncarnationMax / 2;  // As large as those of real processes.
 
 // Runs the commands for each key, all keys' first ones first; of `commands` the word KEY is the
@@ -28,8 +31,8 @@ double bytes_per_key(ReplicaNode& node, int keys, const std::vector<std::string>
     std::vector<std::string> words;
     REQUIRE(split_words(command, &words));
     for (int i = 0; i < keys; ++i) {
-      if (i % kKeysPerMs == 0) ++node.client.now_ms;
-      words[1] = "key:" + std::to_string(1'000'000 + i);
+      if (i % kKeysPerStep == 0) node.client.now_ms += kMsPerStep;
+      words[1] = "{" + std::to_string(1000 + i % kTags) + "}" + std::to_string(100'000 + i);
       DYNO_CHECK(node.run(words)[0] != '-');
       node.written.clear();
     }
@@ -63,9 +66,18 @@ TEST_CASE("strings take sixteen bytes more, with their deadlines or without") {
   CHECK(cost_per_key(kKeys, {"SET KEY value", "SET KEY value PX 100000"}) <= 16);
 }
 
-TEST_CASE("a deadline that EXPIRE gave a string later takes three dozen bytes") {
-  CHECK(cost_per_key(kKeys, {"SET KEY 12345678901234567890123456789012", "EXPIRE KEY 100000"}) <=
-        40);
+TEST_CASE("so do strings whose deadline was set or removed later") {
+  CHECK(cost_per_key(kKeys, {"SET KEY value", "EXPIRE KEY 100000"}) <= 16);
+  CHECK(cost_per_key(kKeys, {"SET KEY value EX 1000", "PERSIST KEY"}) <= 16);
+}
+
+TEST_CASE("so do small collections that one command made") {
+  CHECK(cost_per_key(kKeys, {"SADD KEY member"}) <= 16);
+  CHECK(cost_per_key(kKeys, {"HSET KEY a 1 b 2 c 3 d 4 e 5 f 6 g 7 h 8 i 9 j 10"}) <= 16);
+  CHECK(cost_per_key(kKeys, {"ZADD KEY 1 a 2 b 3 c"}) <= 16);
+  CHECK(cost_per_key(kKeys, {"RPUSH KEY a b c d e f g h i j"}) <= 16);
+  CHECK(cost_per_key(kKeys, {"LPUSH KEY a b c"}) <= 16);
+  CHECK(cost_per_key(kKeys, {"HSET KEY a 1 b 2", "EXPIRE KEY 100000"}) <= 16 + 2);
 }
 
 TEST_CASE("a key that was removed takes some dozen bytes until all know of it") {
@@ -81,15 +93,26 @@ TEST_CASE("counters of one writer take some dozen bytes more") {
 }
 
 TEST_CASE("fields and scores that were incremented take some dozen bytes more") {
-  CHECK(cost_per_key(kKeys / 10, one_by_one("HINCRBY KEY field# 1")) <= 10 * 60);
-  CHECK(cost_per_key(kKeys / 10, one_by_one("ZINCRBY KEY 2 member#")) <= 10 * 60);
+  CHECK(cost_per_key(kKeys / 4, one_by_one("HINCRBY KEY field# 1")) <= 10 * 60);
+  CHECK(cost_per_key(kKeys / 4, one_by_one("ZINCRBY KEY 2 member#")) <= 10 * 60);
 }
 
-TEST_CASE("elements that were written together take nothing, others less than nine bytes each") {
-  CHECK(cost_per_key(kKeys / 2, {"HSET KEY a 1 b 2 c 3 d 4 e 5 f 6 g 7 h 8 i 9 j 10"}) <= 48);
-  CHECK(cost_per_key(kKeys / 2, {"RPUSH KEY a b c d e f g h i j"}) <= 80);
-  CHECK(cost_per_key(kKeys / 2, one_by_one("SADD KEY member#")) <= 48 + 9 * 10);
-  CHECK(cost_per_key(kKeys / 2, one_by_one("RPUSH KEY member#")) <= 130);
+TEST_CASE("elements that were written one by one take less than nine bytes each") {
+  CHECK(cost_per_key(kKeys, one_by_one("SADD KEY member#")) <= 16 + 9 * 10);
+  CHECK(cost_per_key(kKeys, one_by_one("RPUSH KEY member#")) <= 16 + 9 * 10);
+}
+
+TEST_CASE("so do those of a large collection whose first command wrote several") {
+  constexpr int kElements = 50'000;
+  for (int batch : {2, 100, 2000}) {
+    std::vector<std::string> commands;
+    for (int i = 0; i < kElements; ++i) {
+      if (i % batch == 0) commands.emplace_back("SADD KEY");
+      commands.back() += " member:" + std::to_string(i);
+    }
+    CAPTURE(batch);
+    CHECK(cost_per_key(1, commands) <= 9 * kElements);
+  }
 }
 
 }  // namespace dyno

@@ -20,6 +20,7 @@
 #include "engine/cold_gate.h"
 #include "engine/live_key.h"
 #include "engine/replica/delta_fold.h"
+#include "engine/replica/key_export.h"
 #include "engine/replica/merge.h"
 #include "engine/replica/origin.h"
 #include "tests/cold_storm.h"
@@ -68,6 +69,7 @@ class KeptNode final : public ColdKeys, public FrameLog {
     for_each_warm(client, [&](SlotIndex, Key& key) {
       size_t unused = 0;
       if (!may_go(replica, key, &unused)) return;
+      keep_version(replica, key.db(), key.name());
       client.keyspace().chill(key.slot(), key.word());
       ++chilled;
     });

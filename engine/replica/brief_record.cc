@@ -42,8 +42,9 @@ constexpr uint32_t kParts =
 constexpr size_t kBitsBytes = 3;
 constexpr size_t kHeadBytes = kBitsBytes + sizeof(Stamp);
 constexpr size_t kNameBytesMax = 255;
+constexpr size_t kAddressBytes = 6;  // As in table.h.
 constexpr size_t kBytesMax = kHeadBytes + 1 + kNameBytesMax + (kStampCount + 2) * kVarintBytesMax +
-                             sizeof(Digest) + 1 + 4 * sizeof(void*) + CounterBytes::kBytesMax;
+                             sizeof(Digest) + 2 + 4 * kAddressBytes + CounterBytes::kBytesMax;
 
 std::array<Stamp*, kStampCount> stamps_of(KeyRecord& record) {
   return {&record.base, &record.type_stamp, &record.clear, &record.deadline_stamp,
@@ -85,6 +86,19 @@ T take(const uint8_t** at) {
   return value;
 }
 
+uint8_t* put_address(uint8_t* at, const void* object) {
+  std::memcpy(at, static_cast<const void*>(&object), kAddressBytes);
+  return at + kAddressBytes;
+}
+
+template <class T>
+T* take_address(const uint8_t** at) {
+  T* object = nullptr;
+  std::memcpy(static_cast<void*>(&object), *at, kAddressBytes);
+  *at += kAddressBytes;
+  return object;
+}
+
 Form stamps_form(const StampMap& stamps) {
   if (stamps.empty()) return kNone;
   return stamps.is_one_block() ? kSmall : kObject;
@@ -112,24 +126,24 @@ int64_t coded_deadline_ms(Stamp stamp, uint64_t code) {
 // Writes the parts that the record owns, and sets their bits in the head.
 uint8_t* write_owned(uint8_t* at, KeyRecord& record, uint32_t* head) {
   const Form stamps = stamps_form(record.stamps);
-  if (stamps == kSmall) at = put(at, record.stamps.release_block());
-  if (stamps == kObject) at = put(at, new StampMap(std::move(record.stamps)));
+  if (stamps == kSmall) at = put_address(at, record.stamps.release_block());
+  if (stamps == kObject) at = put_address(at, new StampMap(std::move(record.stamps)));
   if (record.field_deadlines != nullptr) {
     *head |= kHasFieldDeadlines;
-    at = put(at, record.field_deadlines.release());
+    at = put_address(at, record.field_deadlines.release());
   }
   const Form list = list_form(record.list.get());
   if (list == kSmall) {
     const size_t size = record.list->ids.size();
-    at = put(at, record.list->ids.release_chunk());
+    at = put_address(at, record.list->ids.release_chunk());
     at = write_varint(at, size);
     record.list.reset();
   }
-  if (list == kObject) at = put(at, record.list.release());
+  if (list == kObject) at = put_address(at, record.list.release());
   if (record.counters != nullptr) {
     *head |= kHasCounters;
     record.counters->pack();
-    at = put(at, record.counters.release());
+    at = put_address(at, record.counters.release());
   }
   *head |= stamps << kStampsShift | list << kListShift;
   return at;
@@ -137,22 +151,22 @@ uint8_t* write_owned(uint8_t* at, KeyRecord& record, uint32_t* head) {
 
 const uint8_t* read_owned(const uint8_t* at, uint32_t head, KeyRecord* record) {
   const uint32_t stamps = head >> kStampsShift & kFormMask;
-  if (stamps == kSmall) record->stamps = StampMap(take<void*>(&at));
+  if (stamps == kSmall) record->stamps = StampMap(take_address<void>(&at));
   if (stamps == kObject) {
-    const std::unique_ptr<StampMap> object(take<StampMap*>(&at));
+    const std::unique_ptr<StampMap> object(take_address<StampMap>(&at));
     record->stamps = std::move(*object);
   }
-  if ((head & kHasFieldDeadlines) != 0) record->field_deadlines.reset(take<StampMap*>(&at));
+  if ((head & kHasFieldDeadlines) != 0) record->field_deadlines.reset(take_address<StampMap>(&at));
   const uint32_t list = head >> kListShift & kFormMask;
   if (list == kSmall) {
-    void* chunk = take<void*>(&at);
+    void* chunk = take_address<void>(&at);
     uint64_t size;
     at = read_varint(at, &size);
     record->make_list().ids = ItemIds(chunk, size);
   }
-  if (list == kObject) record->list.reset(take<ListRecord*>(&at));
+  if (list == kObject) record->list.reset(take_address<ListRecord>(&at));
   if ((head & kHasCounters) != 0 && !is_string(head)) {
-    record->counters.reset(take<CounterMap*>(&at));
+    record->counters.reset(take_address<CounterMap>(&at));
   }
   return at;
 }
@@ -191,9 +205,9 @@ void read_gone(uint32_t head, KeyRecord* record) {
 
 // Moves the object whose address is at `at`.
 void leave_thin_span(uint8_t* at) {
-  void* object;
-  std::memcpy(&object, at, sizeof(object));
-  if (memory::in_thin_span(object)) put(at, memory::move(object));
+  const uint8_t* from = at;
+  void* object = take_address<void>(&from);
+  if (memory::in_thin_span(object)) put_address(at, memory::move(object));
 }
 
 }  // namespace
@@ -220,6 +234,20 @@ bool BriefRecord::can_tell(const KeyRecord& record, std::string_view name) {
 }
 
 BriefRecord* BriefRecord::write(KeyRecord& record, BriefRecord* old, std::string_view name) {
+  if (record.type != Type::kString || record.counters == nullptr) {
+    return write(record, nullptr, old, name);
+  }
+  const std::unique_ptr<CounterMap> counters = std::move(record.counters);
+  return write_counter(record, counters->all().begin()->second, old);
+}
+
+BriefRecord* BriefRecord::write_counter(KeyRecord& record, const SharedCounter& counter,
+                                        BriefRecord* old) {
+  return write(record, &counter, old, {});
+}
+
+BriefRecord* BriefRecord::write(KeyRecord& record, const SharedCounter* counter, BriefRecord* old,
+                                std::string_view name) {
   std::array<uint8_t, kBytesMax> bytes;
   uint32_t head = static_cast<uint32_t>(record.db) | static_cast<uint32_t>(record.type)
                                                          << kTypeShift;
@@ -242,17 +270,15 @@ BriefRecord* BriefRecord::write(KeyRecord& record, BriefRecord* old, std::string
     head |= kHasDeadline;
     at = write_varint(at, deadline_code(record.deadline_stamp, record.deadline_ms));
   }
-  if (record.is_live && !is_string(head)) at = put(at, record.digest);
+  if (record.is_live && !is_string(head)) {
+    *at++ = record.keeps_digest ? 1 : 0;
+    if (record.keeps_digest) at = put(at, record.digest);
+  }
   if (has_unlisted(record, head)) *at++ = record.unlisted;
-  if (!record.is_live) {
-    // Nothing else to write.
-  } else if (record.type == Type::kString && record.counters != nullptr) {
+  if (record.is_live) at = write_owned(at, record, &head);
+  if (counter != nullptr) {
     head |= kHasCounters;
-    const std::unique_ptr<CounterMap> counters = std::move(record.counters);
-    const SharedCounter& counter = counters->all().begin()->second;
-    at = CounterBytes::write(write_owned(at, record, &head), counter, counter_stamps(record));
-  } else {
-    at = write_owned(at, record, &head);
+    at = CounterBytes::write(at, *counter, counter_stamps(record));
   }
   std::memcpy(bytes.data(), &head, kBitsBytes);
 
@@ -285,7 +311,10 @@ const uint8_t* BriefRecord::read_numbers(KeyRecord* record) const {
     at = read_varint(at, &deadline);
     record->deadline_ms = coded_deadline_ms(record->deadline_stamp, deadline);
   }
-  if (!is_string(head) && !is_of_gone(head)) record->digest = take<Digest>(&at);
+  if (!is_string(head) && !is_of_gone(head)) {
+    record->keeps_digest = *at++ != 0;
+    if (record->keeps_digest) record->digest = take<Digest>(&at);
+  }
   if (has_unlisted(*record, head)) record->unlisted = *at++;
   return at;
 }
@@ -300,6 +329,22 @@ void BriefRecord::read(KeyRecord* record) {
   }
   const uint32_t left = head & ~kParts;
   std::memcpy(bytes(), &left, kBitsBytes);
+}
+
+bool BriefRecord::copy_counter(KeyRecord* record, SharedCounter* counter) const {
+  if (!has_own_counter(head()) || owns_parts(head())) return false;
+  const uint8_t* at = read_numbers(record);
+  CounterBytes::read(at, counter_stamps(*record), counter);
+  return true;
+}
+
+void BriefRecord::prefetch_stamps() const {
+  if (is_gone() || (head() >> kStampsShift & kFormMask) != kSmall) return;
+  KeyRecord unused;
+  const uint8_t* at = read_numbers(&unused);
+  const char* block = take_address<char>(&at);
+  __builtin_prefetch(block);
+  __builtin_prefetch(block + 64);
 }
 
 void BriefRecord::release(BriefRecord* brief) {
@@ -321,8 +366,8 @@ BriefRecord* BriefRecord::leave_thin_spans(BriefRecord* brief) {
   KeyRecord unused;
   auto* at = const_cast<uint8_t*>(brief->read_numbers(&unused));
   if (stamps == kSmall) leave_thin_span(at);
-  if (stamps != kNone) at += sizeof(void*);
-  if ((head & kHasFieldDeadlines) != 0) at += sizeof(void*);
+  if (stamps != kNone) at += kAddressBytes;
+  if ((head & kHasFieldDeadlines) != 0) at += kAddressBytes;
   if (list == kSmall) leave_thin_span(at);
   return brief;
 }

@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A compact KeyRecord in a single allocation. It fits keys that exist and keep no tombstones, which
-// are most collections, counters and strings with a deadline set apart from the value, and keys
-// that are gone as a whole, of which there are as many as were removed or evicted lately. It is
-// small because most of a key's stamps equal that of its last write.
+// A compact KeyRecord in a single allocation. It fits keys that exist and keep no tombstones, such
+// as counters and collections that several commands have written, and keys that are gone as a
+// whole, of which there are as many as were removed or evicted lately. It is small because most of
+// a key's stamps equal that of its last write.
 //
 //   brief   := head:u24 latest:u64 [size:u8 name] [base] [type_stamp] [clear] [deadline_stamp]
-//              [other_stamp] [deadline:varint] [digest:16] [unlisted:u8] [stamps]
+//              [other_stamp] [deadline:varint] [digest] [unlisted:u8] [stamps]
 //              [field deadlines] [list] [counters]
 //   head    := db:4 type:3, the code of each optional stamp (stamp_code.h; near is the base), a bit
 //              each for whether deadline, field deadlines and counters follow, two bits each for
 //              stamps and list: none, small, object
 //   deadline := the time since deadline_stamp, modulo 2^63 ms: ms * 2, or seconds * 2 + 1
-//   stamps, field deadlines, list, counters := address:u64; for a small list, size:varint follows.
+//   digest  := 0:u8 | 1:u8 byte[16]          of a collection; see KeyRecord::keeps_digest
+//   stamps, field deadlines, list, counters := address:u48; for a small list, size:varint follows.
 //              A string has its one counter in place of an address, see counter_bytes.h; near is
 //              clear or, if there is none, deadline_stamp
 //
@@ -41,9 +42,16 @@ class BriefRecord {
                                           std::string_view name = {});
   // Hands over what it holds to `record`. Afterwards, it must be written again or released.
   void read(KeyRecord* record);
+  // Copies a string's counter, and the rest of its record; false if this is anything else.
+  [[nodiscard]] bool copy_counter(KeyRecord* record, SharedCounter* counter) const;
+  // Writes what copy_counter() gave, after a change. Reuses or releases `old`.
+  [[nodiscard]] static BriefRecord* write_counter(KeyRecord& record, const SharedCounter& counter,
+                                                  BriefRecord* old);
   static void release(BriefRecord* brief);
   // Moves the record and its small parts out of thin spans (memory.h). Returns its new address.
   [[nodiscard]] static BriefRecord* leave_thin_spans(BriefRecord* brief);
+  // Prefetches the stamps of its elements, if they are few.
+  void prefetch_stamps() const;
 
   [[nodiscard]] int db() const;
   [[nodiscard]] Stamp latest() const;
@@ -56,6 +64,9 @@ class BriefRecord {
   [[nodiscard]] int64_t tombstone_count() const;
 
  private:
+  // `counter`: a string's own, which is not in `record`; or null.
+  [[nodiscard]] static BriefRecord* write(KeyRecord& record, const SharedCounter* counter,
+                                          BriefRecord* old, std::string_view name);
   // Reads everything except the parts that it owns and the counter. Returns where those begin.
   [[nodiscard]] const uint8_t* read_numbers(KeyRecord* record) const;
   [[nodiscard]] uint32_t head() const;

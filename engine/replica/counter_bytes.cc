@@ -104,7 +104,7 @@ void CounterBytes::read(const uint8_t* at, const StampCode& stamps, SharedCounte
     totals = *at++;
     observed = *at++;
   }
-  SharedCounter::Base base;
+  SharedCounter::Base& base = counter->base_ = {};
   base.exists = (head & kExists) != 0;
   at = stamps.read(at, head >> kBaseShift, &base.stamp);
   if (base.exists && counter->type() == Type::kZSet) {
@@ -116,11 +116,11 @@ void CounterBytes::read(const uint8_t* at, const StampCode& stamps, SharedCounte
     base.text.assign(reinterpret_cast<const char*>(at), size);
     at += size;
   }
-  std::vector<Total> lists[] = {std::vector<Total>(totals), std::vector<Total>(observed)};
-  for (std::vector<Total>& list : lists) {
-    for (Total& total : list) at = read_total(at, stamps, &total);
-  }
-  *counter = {counter->type(), std::move(base), std::move(lists[0]), std::move(lists[1])};
+  counter->totals_.assign(totals, {});
+  counter->observed_.assign(observed, {});
+  for (Total& total : counter->totals_) at = read_total(at, stamps, &total);
+  for (Total& total : counter->observed_) at = read_total(at, stamps, &total);
+  counter->settled_at_ = 0;
 }
 
 }  // namespace dyno

@@ -37,7 +37,7 @@ struct CounterBytes {
   // REQUIRES: room for kBytesMax bytes. Returns the end.
   [[nodiscard]] static uint8_t* write(uint8_t* at, const SharedCounter& counter,
                                       const StampCode& stamps);
-  // REQUIRES: `counter` is empty and of the right type.
+  // REQUIRES: `counter` is of the right type. Its memory is used again.
   static void read(const uint8_t* at, const StampCode& stamps, SharedCounter* counter);
 };
 

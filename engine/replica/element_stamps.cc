@@ -49,7 +49,13 @@ Stamp ElementStamps::get(uint64_t hash) const {
 void ElementStamps::add(uint64_t hash, Stamp stamp) {
   if (find(hash).stamp != 0) return listed_.set(whole_key(hash), stamp);
   if (unlisted_ == 0) return rebase(hash, stamp);
-  if (stamp == base_) return count_unlisted(1);
+  // Where many are listed, a second unlisted element would cost later ones more than it saves.
+  const bool may_share = needs_whole_hashes() || listed_.size() < kShortestMax;
+  stamp == base_&& may_share ? count_unlisted(1) : list(hash, stamp);
+}
+
+// REQUIRES: none of the element's keys is in the map.
+void ElementStamps::list(uint64_t hash, Stamp stamp) {
   const bool differs = unlisted_ > kMany && unlisted_ != only_unlisted(hash);
   if (!differs) return listed_.set(whole_key(hash), stamp);
   listed_.set(listed_.size() < kShortestMax ? shortest_key(hash) : short_key(hash), stamp);
@@ -71,6 +77,21 @@ void ElementStamps::clear() {
   listed_.clear();
   base_ = 0;
   unlisted_ = 0;
+}
+
+size_t ElementStamps::count() const {
+  return listed_.size() + (unlisted_ > kMany ? 1 : unlisted_);
+}
+
+bool ElementStamps::needs_whole_hashes() const {
+  return unlisted_ != 0 && unlisted_ <= kMany;
+}
+
+void ElementStamps::relist(std::span<const std::pair<uint64_t, Stamp>> elements) {
+  clear();
+  for (const auto& [hash, stamp] : elements) {
+    unlisted_ == 0 || find(hash).stamp != 0 ? add(hash, stamp) : list(hash, stamp);
+  }
 }
 
 void ElementStamps::count_unlisted(int change) {

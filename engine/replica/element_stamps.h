@@ -14,7 +14,10 @@
 //             | 56 .. 255   there is one, and this number follows from its shortest key
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <span>
+#include <utility>
 
 #include "engine/replica/key_record.h"
 
@@ -34,6 +37,13 @@ class ElementStamps {
   void erase(uint64_t hash);
   void clear();
 
+  // The number of elements; more than 54 may be too low.
+  [[nodiscard]] size_t count() const;
+  // New elements are listed under their whole hashes, because several are unlisted.
+  [[nodiscard]] bool needs_whole_hashes() const;
+  // Begins anew with these elements, and lists all but one.
+  void relist(std::span<const std::pair<uint64_t, Stamp>> elements);
+
  private:
   struct Row {
     uint64_t key = 0;
@@ -41,6 +51,7 @@ class ElementStamps {
   };
 
   [[nodiscard]] Row find(uint64_t hash) const;
+  void list(uint64_t hash, Stamp stamp);
   void count_unlisted(int change);
   void rebase(uint64_t hash, Stamp stamp);
 

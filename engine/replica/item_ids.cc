@@ -11,17 +11,23 @@
 namespace dyno {
 namespace {
 
-// The last of `count` places for which is_after(place) is false; 0 if there is none. Looks at the
-// ends first, where lists change.
-size_t last_where_not(size_t count, auto is_after) {
-  if (count == 1 || !is_after(count - 1)) return count - 1;
-  if (count == 2 || is_after(1)) return 0;
-  size_t low = 1;
-  size_t high = count - 1;
-  while (high - low > 1) {
-    const size_t middle = (low + high) / 2;
-    is_after(middle) ? high = middle : low = middle;
+// The last of `count` places for which is_after(place) is false; 0 if there is none. Lists change
+// near their ends, so the search gallops from the likelier one.
+size_t last_where_not(size_t count, bool from_front, auto is_after) {
+  size_t low = 0;       // Not after, or the first.
+  size_t high = count;  // After, or the end.
+  auto narrow = [&](size_t place) {
+    const bool after = is_after(place);
+    (after ? high : low) = place;
+    return after;
+  };
+  // A queue is emptied at the far end.
+  if (count > 1) narrow(from_front ? 1 : count - 1);
+  if (high - low > 1) narrow(from_front ? count - 1 : 1);
+  for (size_t step = 1; high - low > step; step *= 4) {
+    if (narrow(from_front ? low + step : high - step) == from_front) break;
   }
+  while (high - low > 1) narrow((low + high) / 2);
   return low;
 }
 
@@ -45,16 +51,17 @@ ItemIds::Run ItemIds::Chunk::run(size_t i) const {
 }
 
 ItemIds::Rows::Row ItemIds::Chunk::row_of(const Run& run) {
-  return {run.stamp >> kStampMsShift, run.stamp >> kStampRackBits & ((1U << kStampLogicalBits) - 1),
-          stamp_rack(run.stamp), run.index, uint64_t{run.count} << 1 | (run.head ? 1 : 0)};
+  return {run.stamp >> kStampMsShift, stamp_logical(run.stamp), stamp_rack(run.stamp), run.index,
+          uint64_t{run.count} << 1 | (run.head ? 1 : 0)};
 }
 
 size_t ItemIds::Chunk::last_not_after(const ItemId& id) const {
-  return last_where_not(rows.size(), [&](size_t i) { return comes_before(id, run(i).id(0)); });
+  return last_where_not(rows.size(), id.head,
+                        [&](size_t i) { return comes_before(id, run(i).id(0)); });
 }
 
 size_t ItemIds::last_not_after(const ItemId& id) const {
-  return last_where_not(chunks_.size(),
+  return last_where_not(chunks_.size(), id.head,
                         [&](size_t i) { return comes_before(id, chunks_[i].run(0).id(0)); });
 }
 
@@ -87,7 +94,7 @@ ItemIds::Place ItemIds::locate(size_t position) const {
 }
 
 ItemIds::Place ItemIds::lower_place(const ItemId& id) const {
-  if (id.head && comes_before(id, chunks_[0].run(0).id(0))) return {0, 0, 0};
+  if (empty() || (id.head && comes_before(id, chunks_[0].run(0).id(0)))) return {0, 0, 0};
   const size_t chunk = last_not_after(id);
   Place place{chunk, chunks_[chunk].last_not_after(id), 0};
   const Run run = chunks_[chunk].run(place.run);
@@ -132,8 +139,11 @@ size_t ItemIds::lower_bound(const ItemId& id) const {
 }
 
 std::optional<size_t> ItemIds::find(const ItemId& id) const {
+  return find_at(lower_place(id), id);
+}
+
+std::optional<size_t> ItemIds::find_at(Place place, const ItemId& id) const {
   if (empty()) return std::nullopt;
-  Place place = lower_place(id);
   if (place.run == chunks_[place.chunk].rows.size()) {
     if (++place.chunk == chunks_.size()) return std::nullopt;
     place.run = 0;
@@ -203,9 +213,19 @@ void ItemIds::split(size_t chunk, size_t added) {
 size_t ItemIds::insert(const ItemId& first, uint32_t count) {
   ItemId id = first;
   if (id.head) id.index += count - 1;
-  const Run added{id.stamp, id.index, count, id.head};
+  return insert_at(lower_place(id), {id.stamp, id.index, count, id.head});
+}
+
+ItemIds::Inserted ItemIds::find_or_insert(const ItemId& id) {
+  const Place place = lower_place(id);
+  if (const std::optional<size_t> position = find_at(place, id)) return {*position, false};
+  return {insert_at(place, {id.stamp, id.index, 1, id.head}), true};
+}
+
+size_t ItemIds::insert_at(Place place, const Run& added) {
+  const ItemId id = added.id(0);
+  const uint32_t count = added.count;
   if (empty()) chunks_.insert(0, {});
-  Place place = size_ == 0 ? Place{0, 0, 0} : lower_place(id);
   Chunk& chunk = chunks_[place.chunk];
   size_t position = position_of(place);
   size_ += count;

@@ -52,6 +52,12 @@ class ItemIds {
   [[nodiscard]] Range range(const ItemId& first, uint32_t count) const;
   // Inserts such items, none of which is here yet. Returns the position of the foremost.
   size_t insert(const ItemId& first, uint32_t count = 1);
+  // The position of the identity, after inserting it if it was not here.
+  struct Inserted {
+    size_t position = 0;
+    bool is_new = false;
+  };
+  [[nodiscard]] Inserted find_or_insert(const ItemId& id);
   void erase(size_t position, size_t count);
   void clear();
 
@@ -123,6 +129,9 @@ class ItemIds {
   // The first element that does not come before `id`.
   [[nodiscard]] Place lower_place(const ItemId& id) const;
   [[nodiscard]] size_t position_of(const Place& place) const;
+  // `place` is the identity's lower_place().
+  [[nodiscard]] std::optional<size_t> find_at(Place place, const ItemId& id) const;
+  size_t insert_at(Place place, const Run& added);
   bool extend(const Place& place, const Run& run);
   void split(size_t chunk, size_t added);
   size_t erase_in_chunk(const Place& place, size_t from, size_t count);

@@ -133,9 +133,7 @@ Digest KeyState::total_terms(uint64_t element_hash, const SharedCounter& counter
   Digest sum;
   counter.for_each_unobserved(cut, [&](const Total& total, const Total* seen) {
     if (only && total.actor != *only) return total.actor < *only;
-    uint64_t actor = total.actor;
-    sum += replica_.hash().term(hash_, element_hash ^ (actor << 32 | actor), total.stamp,
-                                total.generation ^ (seen != nullptr ? seen->stamp * 3 : 0));
+    sum += total_term(replica_.hash(), hash_, element_hash, total, seen);
     return true;
   });
   return sum;
@@ -148,7 +146,6 @@ void KeyState::add_counter_terms(std::string_view element, const SharedCounter& 
 }
 
 void KeyState::add_all_counter_terms(int sign) {
-  has_recounted_ = true;
   if (record_->counters == nullptr) return;
   record_->counters->for_each([&](std::string_view name, const SharedCounter& counter) {
     add_counter_terms(KeyRecord::bare_element(name), counter, sign);

@@ -129,19 +129,23 @@ void export_flush(Replica& replica, SlotIndex index, int db, FrameWriter* frame)
 }
 
 Digest key_version(Replica& replica, int db, std::string_view name) {
-  return KeyState(replica, replica.keyspace().hash(name).slot(), db, name).record().digest;
+  return KeyState(replica, replica.keyspace().hash(name).slot(), db, name).version();
+}
+
+void keep_version(Replica& replica, int db, std::string_view name) {
+  KeyState(replica, replica.keyspace().hash(name).slot(), db, name).keep_version();
 }
 
 Digest compared_version(Replica& replica, int db, std::string_view name, bool tombstones) {
   const KeyHash hash = replica.keyspace().hash(name);
   const PlainString plain(replica, hash.slot(), db, name);
   if (plain.is_plain() && !is_large(replica, db, name, hash)) return plain.digest();
-  const KeyState state(replica, hash.slot(), db, name);
+  KeyState state(replica, hash.slot(), db, name);
   if (state.record().is_live && is_large(replica, db, name, hash)) {
     KeyHistory* history = replica.make_history(hash.slot(), replica.hash().key(db, name));
     if (history != nullptr) history->set_used();
   }
-  const Digest live = state.record().digest;
+  const Digest live = state.version();
   return tombstones ? live + tombstones_of(replica.hash(), state.record(), name, state.floor())
                     : live;
 }

@@ -85,6 +85,7 @@ void KeyMerge::claim(Type type, Stamp stamp) {
 
 void KeyMerge::drop_value() {
   if (!key().exists()) return;
+  state_.keep_version();
   key().drop();
   changed_ = true;
 }
@@ -400,15 +401,15 @@ void KeyMerge::put_item(const Fact& fact) {
   // Only a write that had seen the item removes it, so the removal is not a rival.
   if (state_.is_dead(fact.item)) return lose(fact, 0);
   List live(key());
-  if (auto position = list.ids.find(fact.item)) {
+  const auto [at, is_new] = list.ids.find_or_insert(fact.item);
+  if (!is_new) {
     Stamp old = state_.item_stamp(fact.item);
     packed::Item::Buffer buffer;
     if (fact.stamp < old) return lose(fact, old);
-    if (fact.stamp == old && fact.value <= live.at(*position).view(&buffer)) return;
-    live.set(*position, fact.value);
+    if (fact.stamp == old && fact.value <= live.at(at).view(&buffer)) return;
+    live.set(at, fact.value);
     state_.change_item(fact.item, fact.stamp);
   } else {
-    size_t at = list.ids.insert(fact.item);
     if (at == 0 || at == list.ids.size() - 1) {
       live.push(at == 0 ? ListEnd::kHead : ListEnd::kTail, fact.value);
     } else {

@@ -84,6 +84,7 @@ void KeyPrefetch::add(int db, std::string_view name, KeyHash hash, std::string_v
   const uint64_t key_hash = replica_.hash().key(db, name);
   const bool repeats = count_ != 0 && looks_[count_ - 1].key_hash == key_hash;
   if (!repeats || run_.count == kKeysMax) finish_run();
+  has_elements_ |= !element.empty();
   if (!element.empty()) run_.elements[run_.count++] = element;
   if (repeats) return;
   run_.name = name;
@@ -139,10 +140,15 @@ void KeyPrefetch::finish() {
   if (replica_.counts().records.load(std::memory_order_relaxed) < kSlotCount) return;
   step([](const Look& look) __attribute__((always_inline)) {
     const uint64_t word = look.replica_slot->find(look.key_hash);
-    if (word == 0 || ReplicaSlot::is_stamp(word)) return;
+    if (word == 0 || ReplicaSlot::is_inline(word)) return;
     const auto* record = reinterpret_cast<const char*>(ReplicaSlot::record(word));
     __builtin_prefetch(record);
     __builtin_prefetch(record + 64);
+  });
+  if (!std::exchange(has_elements_, false)) return;
+  step([](const Look& look) __attribute__((always_inline)) {
+    const uint64_t word = look.replica_slot->find(look.key_hash);
+    if (ReplicaSlot::is_brief(word)) ReplicaSlot::brief(word)->prefetch_stamps();
   });
 }
 

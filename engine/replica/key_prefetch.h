@@ -50,6 +50,7 @@ class KeyPrefetch {
 
   Replica& replica_;
   size_t count_ = 0;
+  bool has_elements_ = false;
   std::array<Look, kKeysMax> looks_;
   Run run_;  // Of the last look.
 };

@@ -4,9 +4,9 @@
 // two writes wins, and the tombstones.
 //
 // The value itself lies in the keyspace, in the same encodings as on a node without replicas, which
-// has no records at all. A string written by SET, by far the most common key, has no record either,
-// with or without a deadline: its only stamp is in the slot's map (replica_slot.h). Keys without
-// tombstones have a shorter record (brief_record.h).
+// has no records at all. This is the form in which a record is changed. Between changes most are
+// smaller: those of keys that one command made are a row of the slot's map (inline_record.h), and
+// others without tombstones a few dozen bytes (brief_record.h).
 //
 //   type rule   The latest fact that gives the key a type decides its type. Elements no later than
 //               the latest fact of any other type are gone: writing another type is a deletion, in
@@ -71,6 +71,8 @@ struct KeyRecord {
   // The deadline has passed, and everything older than it was dropped here.
   bool lapsed = false;
   bool awaits_collection = false;
+  // `digest` is valid although the key exists. See KeyState::version().
+  bool keeps_digest = false;
   uint8_t unlisted = 0;  // The elements that have `base`: see element_stamps.h.
 
   Stamp clear = 0;
@@ -145,8 +147,7 @@ struct KeyRecord {
            counters == nullptr && sketch == nullptr && list == nullptr &&
            shelved_deadlines == nullptr;
   }
-  // A plain stamp says all that the record does.
-  [[nodiscard]] bool is_plain() const { return is_whole() && deadline_ms < 0; }
+  [[nodiscard]] bool is_collection() const { return type != Type::kString && type != kSketchType; }
 };
 
 }  // namespace dyno

@@ -17,98 +17,81 @@ KeyState::KeyState(Replica& replica, SlotIndex slot, int db, std::string_view na
       hash_(replica.hash().key(db, name)),
       name_(name),
       record_(&scratch_),
-      word_(slot_.find(hash_)),
-      tombstone_(ReplicaSlot::tombstone(word_)) {
-  if (ReplicaSlot::is_record(word_)) {
-    record_ = ReplicaSlot::record(word_);
-    was_awaiting_ = record_->awaits_collection;
-    return;
-  }
+      found_(slot_.find_with_notes(hash_)),
+      tombstone_(ReplicaSlot::tombstone(found_.word)) {
   scratch_.db = db;
-  if (word_ == 0) return;
-  if (ReplicaSlot::is_brief(word_)) {
-    brief_ = ReplicaSlot::brief(word_);
+  if (found_.word == 0) return;
+  if (ReplicaSlot::is_record(found_.word)) {
+    record_ = ReplicaSlot::record(found_.word);
+  } else if (ReplicaSlot::is_brief(found_.word)) {
+    brief_ = ReplicaSlot::brief(found_.word);
     brief_->read(&scratch_);
-    was_awaiting_ = scratch_.awaits_collection;
   } else {
-    const Stamp stamp = ReplicaSlot::stamp(word_);
-    scratch_.is_live = true;
-    scratch_.clear = scratch_.type_stamp = scratch_.base = scratch_.latest = stamp;
-    if (ReplicaSlot::is_timed(word_)) {
-      scratch_.deadline_stamp = stamp;
-      scratch_.deadline_ms = deadline_of_entry(slot);
-    }
+    found_.read(&scratch_);
+    if (found_.is_timed()) scratch_.deadline_ms = deadline_of_entry();
   }
-  if (scratch_.is_live && scratch_.type == Type::kString) scratch_.digest = string_digest();
+  knows_version_ = !record_->is_live || record_->type == kSketchType || record_->keeps_digest;
+  was_awaiting_ = record_->awaits_collection;
+  listed_before_ = record_->stamps.size();
 }
 
 // An overwritten string may already have lost its former deadline, since effects are recorded after
 // the write; then it matters only that there was one. Removals are recorded before the entry goes.
-int64_t KeyState::deadline_of_entry(SlotIndex slot) const {
+int64_t KeyState::deadline_of_entry() const {
   Keyspace& keyspace = replica_.keyspace();
-  const uint32_t position = position_in_slot(keyspace.hash(name_).inner, scratch_.db);
-  const uint64_t* word = keyspace.slot(slot).table.find(position, {name_, scratch_.db});
+  const KeyHash hash = keyspace.hash(name_);
+  const uint32_t position = position_in_slot(hash.inner, scratch_.db);
+  const uint64_t* word = keyspace.slot(hash.slot()).table.find(position, {name_, scratch_.db});
   const Entry* entry = word == nullptr ? nullptr : EntryTable::node(*word);
   return entry != nullptr && entry->has_deadline() ? entry->deadline() : INT64_MAX;
 }
 
-Digest KeyState::string_digest() const {
-  const SharedCounter* counter = record_->counter(Type::kString, {});
-  Digest digest = deadline_term();
-  digest += counter != nullptr ? counter_terms({}, *counter)
-                               : element_term(element_hash({}), record_->base);
-  return digest;
-}
-
-uint64_t KeyState::stamp_word() const {
-  const Stamp stamp = record_->base;
-  if (!record_->is_whole() || !ReplicaSlot::fits(stamp)) return 0;
-  if (record_->is_plain()) return stamp;
-  return record_->deadline_stamp == stamp ? stamp | ReplicaSlot::kTimedMark : 0;
-}
-
-// While the floor changes, a counter's digest differs from the one that its stamps imply.
-bool KeyState::is_brief() const {
-  if (!BriefRecord::can_tell(*record_, name_)) return false;
-  if (record_->type != Type::kString || record_->counters == nullptr) return true;
-  return (brief_ != nullptr && !has_recounted_) || record_->digest == string_digest();
-}
-
 KeyState::~KeyState() {
+  if (!record_->is_live) {
+    (void)version();
+  } else if (record_->is_collection()) {
+    if (!record_->keeps_digest) settle_version();
+    if (record_->stamps.size() > listed_before_) shorten_stamps();
+  }
   if (KeyHistory* history = slot_.history(hash_); history != nullptr && record_->is_live) {
     history->set_timed(record_->deadline_ms >= 0);
-    if (!record_->awaits_collection) history->add_version(record_->digest);
+    if (!record_->awaits_collection) history->add_version(version());
   }
-  bool is_kept = record_ != &scratch_;
-  uint64_t word = stamp_word();
-  if (record_->is_whole()) record_->awaits_collection = false;
-  if (word != 0) {
-    // The stamp says it all.
-  } else if (is_worth_keeping() && is_brief()) {
-    word = ReplicaSlot::word(BriefRecord::write(*record_, std::exchange(brief_, nullptr), name_));
-    if (record_->awaits_collection && !was_awaiting_) slot_.awaiting.push_back(hash_);
-  } else if (is_worth_keeping()) {
-    if (record_->counters != nullptr) record_->counters->pack();
-    if (!is_kept) {
-      auto* kept = new KeyRecord(std::move(scratch_));
-      kept->name = name_;
-      word = ReplicaSlot::word(kept);
-      record_ = kept;
-    } else {
-      word = word_;
-    }
-    if (record_->awaits_collection && !was_awaiting_) slot_.awaiting.push_back(hash_);
+  if (record_->is_whole()) {
+    // Its stamp says that everything older is gone, a deadline too.
+    record_->awaits_collection = false;
+    if (record_->deadline_ms < 0) record_->deadline_stamp = 0;
   }
-  if (word == 0 || ReplicaSlot::is_stamp(word)) forget_tombstones();
+  const bool is_kept = record_ != &scratch_;
+  auto [word, notes] = InlineRecord::of(*record_);
+  if (word != 0 || !is_worth_keeping()) {
+    forget_tombstones();
+  } else {
+    if (record_->awaits_collection && !was_awaiting_) slot_.awaiting.push_back(hash_);
+    word = store();
+  }
   BriefRecord::release(brief_);
   replica_.counts().add_tombstone(tombstone_, -1);
   replica_.counts().add_tombstone(ReplicaSlot::tombstone(word), 1);
-  if (word == word_) return;
+  if (word == found_.word && notes == found_.notes) return;
   if (is_kept) delete record_;
-  auto is_counted = [](uint64_t each) { return each != 0 && !ReplicaSlot::is_stamp(each) ? 1 : 0; };
-  const int added = is_counted(word) - is_counted(word_);
+  auto is_counted = [](uint64_t each) {
+    return each != 0 && !ReplicaSlot::is_inline(each) ? 1 : 0;
+  };
+  const int added = is_counted(word) - is_counted(found_.word);
   if (added != 0) replica_.counts().records.fetch_add(added, std::memory_order_relaxed);
-  word == 0 ? slot_.erase(hash_) : slot_.set(hash_, word);
+  word == 0 ? slot_.erase(hash_) : slot_.set(hash_, word, notes);
+}
+
+uint64_t KeyState::store() {
+  if (BriefRecord::can_tell(*record_, name_)) {
+    return ReplicaSlot::word(BriefRecord::write(*record_, std::exchange(brief_, nullptr), name_));
+  }
+  if (record_->counters != nullptr) record_->counters->pack();
+  if (record_ != &scratch_) return found_.word;
+  auto* kept = new KeyRecord(std::move(scratch_));
+  kept->name = name_;
+  return ReplicaSlot::word(kept);
 }
 
 // Flushes are never forgotten, so nothing older than the last one needs a tombstone.
@@ -245,13 +228,16 @@ void KeyState::set_live(bool live) {
   subtract(deadline_term());
   record_->is_live = live;
   add(deadline_term());
-  if (!live) ElementStamps(*record_).clear();
+  if (live) return;
+  record_->keeps_digest = false;
+  ElementStamps(*record_).clear();
 }
 
 void KeyState::drop_all() {
   KeyRecord& record = *record_;
-  slot_.digest -= record.digest;
+  slot_.digest -= version();
   record.digest = {};
+  record.keeps_digest = false;
   record.is_live = false;
   ElementStamps(record).clear();
   record.field_deadlines.reset();
@@ -302,7 +288,7 @@ void KeyState::mark_lapsed() {
   await_collection();
 }
 
-// The destructor tells the slot if it keeps a record; a plain stamp has no tombstones.
+// The destructor tells the slot if it keeps a record; an inline one has no tombstones.
 void KeyState::await_collection() {
   record_->awaits_collection = true;
 }

@@ -4,8 +4,9 @@
 // stamps, tombstones and digests go through it, whether the write was made here (origin.h) or at
 // another replica (merge.h), so that both leave the same state behind.
 //
-// The destructor writes the record back, or just a plain stamp if that says it all. REQUIRES: the
-// slot is locked, and no other KeyState of the key is open.
+// The destructor writes the record back, in the smallest form that says it all. REQUIRES: the slot is
+// locked, and no other KeyState of the key is open. When one that has added elements ends, the value
+// has exactly the elements that have stamps.
 #pragma once
 
 #include <algorithm>
@@ -31,6 +32,16 @@ class KeyState {
   [[nodiscard]] const KeyRecord& record() const { return *record_; }
   [[nodiscard]] KeyRecord& record() { return *record_; }
   [[nodiscard]] std::string_view name() const { return name_; }
+
+  // The key's share of the slot's digest. Strings and collections of few elements do not store it:
+  // changes go to the slot's digest alone, and this computes it. REQUIRES, for such a collection:
+  // the value has exactly the elements that have stamps.
+  [[nodiscard]] Digest version();
+  // Called before the value is overwritten, dropped or moved to disk: stores the version.
+  void keep_version();
+  // The version from the value and the stamps, whether it is stored or not. REQUIRES: no
+  // collection on disk.
+  [[nodiscard]] Digest recomputed_version();
 
   // Everything older than the floor is gone. With `now_ms`, the floor includes the key's deadline
   // if that has passed.
@@ -166,15 +177,13 @@ class KeyState {
 
  private:
   [[nodiscard]] bool is_worth_keeping() const;
-  // The stamp that says all that the record does, with the mark if there is a deadline; 0 if no
-  // stamp does.
-  [[nodiscard]] uint64_t stamp_word() const;
-  // Whether a BriefRecord can hold the whole record.
-  [[nodiscard]] bool is_brief() const;
+  // Called at the end (key_value.cc).
+  void settle_version();
+  void shorten_stamps();
+  // Gives the record an allocation of its own, and returns the word for that.
+  [[nodiscard]] uint64_t store();
   // The deadline in the key's entry; INT64_MAX if a write has already removed it.
-  [[nodiscard]] int64_t deadline_of_entry(SlotIndex slot) const;
-  // The digest of a string without tombstones.
-  [[nodiscard]] Digest string_digest() const;
+  [[nodiscard]] int64_t deadline_of_entry() const;
   void forget_tombstones();
   void add(Digest term);
   void subtract(Digest term);
@@ -201,15 +210,13 @@ class KeyState {
   std::string_view name_;
   KeyRecord* record_;
   KeyRecord scratch_;
-  uint64_t word_;
-  ReplicaSlot::Tombstone tombstone_;  // The tombstone that `word_` held.
+  InlineRecord found_;                // What the slot's map had.
+  ReplicaSlot::Tombstone tombstone_;  // The tombstone that its word held.
   BriefRecord* brief_ = nullptr;      // The scratch record was read from it.
+  size_t listed_before_ = 0;
+  bool knows_version_ = true;  // The record's digest is the key's.
   bool was_awaiting_ = false;
   bool has_more_ = false;
-  bool has_recounted_ = false;  // add_all_counter_terms() was called.
 };
-
-// The key's digest recomputed from its value and its stamps, to check the one that is kept.
-[[nodiscard]] Digest recomputed_version(KeyState& state, Key& key);
 
 }  // namespace dyno

@@ -9,6 +9,7 @@
 
 #include "engine/replica/key_merge.h"
 #include "engine/replica/missing_values.h"
+#include "engine/replica/plain_counter.h"
 #include "engine/replica/plain_string.h"
 #include "engine/replica/shared_counter.h"
 
@@ -138,7 +139,9 @@ bool FrameMerge::admit() {
 void FrameMerge::merge_key(const Delta& delta, KeyHash hash) {
   if (!replica.slot(hash.slot()).is_adopted) replica.adopt_locked(hash.slot());
   replica.counts().applied_facts.fetch_add(1, std::memory_order_relaxed);
-  if (merge_plain_string(replica, delta, hash, origin == FrameOrigin::kWrite, now_ms)) return;
+  const bool is_write = origin == FrameOrigin::kWrite;
+  if (merge_plain_string(replica, delta, hash, is_write, now_ms)) return;
+  if (merge_plain_counter(replica, delta, hash, is_write, now_ms)) return;
   KeyMerge key(replica, delta.db, delta.key, hash, origin, now_ms, &outcome);
   if (replica.faults.observed_by_winner) key.expect(latest_stamp({delta}));
   key.apply(delta.facts);

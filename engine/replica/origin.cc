@@ -8,6 +8,7 @@
 
 #include "engine/replica/key_export.h"
 #include "engine/replica/origin_write.h"
+#include "engine/replica/plain_counter.h"
 #include "engine/replica/plain_string.h"
 #include "protocol/check.h"
 
@@ -20,6 +21,27 @@ constexpr size_t kFewFrames = 16;
 // than a tenth of a second for it, and a frame stays well below kFrameBytesMax, however many
 // strings of 512 MB a transaction writes.
 constexpr size_t kFullFrameBytes = size_t{1} << 20;
+
+// The memory of a longer key is not kept for the next command.
+constexpr size_t kKeptKeyBytes = 4096;
+
+// Whether a command may have many such effects in a row. Only commands on keys that they name have
+// any, and those keep their locks until they commit.
+bool comes_in_series(EffectKind kind) {
+  switch (kind) {
+    case EffectKind::kField:
+    case EffectKind::kFieldErase:
+    case EffectKind::kMember:
+    case EffectKind::kMemberErase:
+    case EffectKind::kScore:
+    case EffectKind::kScoreErase:
+    case EffectKind::kListInsert:
+    case EffectKind::kListErase:
+      return true;
+    default:
+      return false;
+  }
+}
 
 }  // namespace
 
@@ -60,6 +82,12 @@ void Origin::Pending::clear_frames() {
   places = std::unordered_map<Token, size_t>();
   frames = std::vector<TokenFrame>();
   finished = std::vector<std::string_view>();
+}
+
+void Origin::Pending::close() {
+  if (!state) return;
+  state.reset();
+  if (key.size() > kKeptKeyBytes) std::string().swap(key);
 }
 
 Stamp Origin::Pending::stamp_after(HybridClock& clock, Stamp after) {
@@ -246,16 +274,40 @@ void Origin::Write::run() {
   DYNO_CHECK(false);
 }
 
-void Origin::record(const Effect& effect) {
-  if (effect.kind == EffectKind::kFlush) return flush(effect);
-  if (!record_plain(effect)) Write(replica_, effect).run();
+KeyState& Origin::open(int db, std::string_view key) {
+  Pending& p = pending();
+  if (p.is_open(db, key)) return *p.state;
+  p.close();
+  p.key = key;
+  p.hash = replica_.keyspace().hash(key);
+  return p.state.emplace(replica_, p.hash.slot(), db, p.key);
 }
 
-bool Origin::record_plain(const Effect& effect) {
+void Origin::will_overwrite(int db, std::string_view key) {
+  open(db, key).keep_version();
+}
+
+void Origin::record(const Effect& effect) {
+  Pending& p = pending();
+  if (effect.kind == EffectKind::kFlush) return flush(effect);
+  if (comes_in_series(effect.kind) || p.is_open(effect.db, effect.key)) {
+    KeyState& state = open(effect.db, effect.key);
+    Write(replica_, effect, p.hash, state).run();
+    // As objects, a million counters would take hundreds of megabytes.
+    if (state->counters != nullptr) state->counters->pack();
+    return;
+  }
+  p.close();
+  const KeyHash hash = replica_.keyspace().hash(effect.key);
+  if (record_plain(effect, hash) || record_plain_increment(effect, hash)) return;
+  KeyState state(replica_, hash.slot(), effect.db, effect.key);
+  Write(replica_, effect, hash, state).run();
+}
+
+bool Origin::record_plain(const Effect& effect, KeyHash hash) {
   Pending& p = pending();
   const bool is_value = effect.kind == EffectKind::kString && !effect.keeps_deadline;
   if (!is_value && (effect.kind != EffectKind::kDeadline || p.stamp == 0)) return false;
-  const KeyHash hash = replica_.keyspace().hash(effect.key);
   PlainString state(replica_, hash.slot(), effect.db, effect.key);
   if (!state.is_plain() || !replica_.slot(hash.slot()).is_adopted) return false;
   if (!is_value && (state.stamp() != p.stamp || state.is_timed())) return false;
@@ -264,7 +316,7 @@ bool Origin::record_plain(const Effect& effect) {
             .prev = state.stamp(),
             .value = effect.element,
             .number = effect.position};
-  if (!ReplicaSlot::fits(fact.stamp)) return false;
+  if (!InlineRecord::fits(fact.stamp)) return false;
   // Each kind takes only its own parts.
   auto emit = [&, &frame = p.frame(hash.token)](FactKind kind) {
     fact.kind = kind;
@@ -276,14 +328,30 @@ bool Origin::record_plain(const Effect& effect) {
   return true;
 }
 
+bool Origin::record_plain_increment(const Effect& effect, KeyHash hash) {
+  if (effect.kind != EffectKind::kIncrement || !effect.before.empty() || effect.is_new)
+    return false;
+  Pending& p = pending();
+  PlainCounter state(replica_, hash.slot(), effect.db, effect.key);
+  if (!state.is_plain(p.now_ms)) return false;
+  const Stamp stamp = p.stamp_after(replica_.clock(), state.counter().latest());
+  Fact fact{.kind = FactKind::kTotal, .type = Type::kString, .stamp = stamp};
+  fact.total = state.add(stamp, effect.amount);
+  p.frame(hash.token).add(effect.db, effect.key, fact);
+  return true;
+}
+
 void Origin::begin_command(int64_t now_ms) {
-  pending().now_ms = now_ms;
-  pending().stamp = 0;
-  pending().next_item = 0;
+  Pending& p = pending();
+  p.close();
+  p.now_ms = now_ms;
+  p.stamp = 0;
+  p.next_item = 0;
 }
 
 void Origin::commit() {
   Pending& p = pending();
+  p.close();
   if (p.frame_count == 0) return;
   p.finished.clear();
   for (size_t i = 0; i < p.frame_count; ++i) {
@@ -306,13 +374,15 @@ void Origin::observe_flushed(SlotIndex index, int db, Stamp stamp) {
   if (!slot.has_counters()) return;
   for (const NamedKey& key : replicated_keys(replica_, index, db)) {
     if (!ReplicaSlot::has_counters(slot.find(replica_.hash().key(key.db, key.name)))) continue;
-    Write(replica_, {.kind = EffectKind::kErase, .db = key.db, .key = key.name})
-        .observe_counters(stamp);
+    const Effect erase{.kind = EffectKind::kErase, .db = key.db, .key = key.name};
+    KeyState state(replica_, index, key.db, key.name);
+    Write(replica_, erase, replica_.keyspace().hash(key.name), state).observe_counters(stamp);
   }
 }
 
 void Origin::flush(const Effect& effect) {
   Pending& p = pending();
+  p.close();
   p.stamp = replica_.clock().draw(p.now_ms);
   FrameWriter frame;
   for (int db = 0; db < kDatabaseCount; ++db) {

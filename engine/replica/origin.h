@@ -29,6 +29,7 @@ class Origin final : public EffectRecorder {
   explicit Origin(Replica& replica) : replica_(replica) {}
 
   void record(const Effect& effect) override;
+  void will_overwrite(int db, std::string_view key) override;
   [[nodiscard]] int64_t now_ms(int64_t unix_ms) override {
     return replica_.clock().now_ms(unix_ms);
   }
@@ -42,8 +43,12 @@ class Origin final : public EffectRecorder {
 
   // What the calling thread's command has written.
   static Pending& pending();
+  // The key's state, which stays open until the command turns to another key, or ends.
+  [[nodiscard]] KeyState& open(int db, std::string_view key);
   // Records the effect if it is part of a SET of a plain string (plain_string.h).
-  [[nodiscard]] bool record_plain(const Effect& effect);
+  [[nodiscard]] bool record_plain(const Effect& effect, KeyHash hash);
+  // The same for a whole number that is added to a plain counter (plain_counter.h).
+  [[nodiscard]] bool record_plain_increment(const Effect& effect, KeyHash hash);
   void flush(const Effect& effect);
   void observe_flushed(SlotIndex index, int db, Stamp stamp);
 

@@ -4,6 +4,7 @@
 // so far, and the translation of one effect into facts.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -29,7 +30,15 @@ struct Origin::Pending {
   // The token's latest frame, counted from 1. Used only if there are more than a few frames.
   std::unordered_map<Token, size_t> places;
   std::vector<std::string_view> finished;  // Used while commit() hands the frames on.
+  // The key whose elements are being written: one command may write a million.
+  std::string key;
+  KeyHash hash{};
+  std::optional<KeyState> state;
 
+  [[nodiscard]] bool is_open(int db, std::string_view name) const {
+    return state && state->record().db == db && key == name;
+  }
+  void close();
   // The command's stamp; draws a new one if that is not later than `after`.
   Stamp stamp_after(HybridClock& clock, Stamp after);
   // The frame for facts of keys with this token.
@@ -41,11 +50,8 @@ struct Origin::Pending {
 // Translates one effect into facts.
 class Origin::Write {
  public:
-  Write(Replica& replica, const Effect& effect)
-      : replica_(replica),
-        effect_(effect),
-        hash_(replica.keyspace().hash(effect.key)),
-        state_(replica, hash_.slot(), effect.db, effect.key) {}
+  Write(Replica& replica, const Effect& effect, KeyHash hash, KeyState& state)
+      : replica_(replica), effect_(effect), hash_(hash), state_(state) {}
 
   void run();
   // A write at `stamp` has seen all increments of the key's counters.
@@ -93,7 +99,7 @@ class Origin::Write {
   Replica& replica_;
   const Effect& effect_;
   KeyHash hash_;
-  KeyState state_;
+  KeyState& state_;
 };
 
 }  // namespace dyno

@@ -33,7 +33,7 @@ enum class RowLayout : uint8_t {
   kTagged,
 };
 
-// Not thread-safe. At most 65535 rows; numbers of at most 57 bits.
+// Not thread-safe. At most 65535 rows; numbers of at most 57 bits, in column 0 of 48.
 template <size_t kColumns, RowLayout kLayout>
 class PackedRows {
   static constexpr bool kIsTagged = kLayout == RowLayout::kTagged;
@@ -105,7 +105,7 @@ class PackedRows {
     Row largest = rows[0];
     for (const Row& row : rows) widen(row, &base, &largest);
     largest[0] = (largest[0] - base) << 1;
-    *this = make(base, largest, rows.size() + 1 + rows.size() / kSpareShare);
+    *this = make(base, largest, room_after(rows.size()));
     for (const Row& row : rows) write_row(block_->count++, row);
   }
   void set(size_t i, const Row& row) {
@@ -113,7 +113,7 @@ class PackedRows {
     write_row(i, row);
   }
   void insert(size_t i, const Row& row) {
-    const size_t room = size() + 1 + size() / kSpareShare;
+    const size_t room = room_after(size());
     if (!fits(row)) {
       rebuild(room, row);
     } else if (size() == block_->capacity) {
@@ -137,16 +137,14 @@ class PackedRows {
   static_assert(std::endian::native == std::endian::little);
   static constexpr size_t kTagBits = kIsTagged ? 8 : 0;
   static constexpr size_t kPacked = kIsTagged ? kColumns - 1 : kColumns;  // Columns in the row.
-  // A full block grows by an eighth.
-  static constexpr size_t kSpareShare = 8;
   static constexpr size_t kSpareRows = 2;
   static constexpr unsigned kWidthMax = 57;
+  static constexpr size_t kBaseBytes = 6;
   static constexpr size_t kFewRows = 8;
   static constexpr unsigned kEarlyBits = 4;
 
   struct Block {
-    uint32_t base_low = 0;
-    uint32_t base_high = 0;
+    std::array<uint8_t, kBaseBytes> base{};
     uint16_t count = 0;
     uint16_t capacity = 0;
     std::array<uint8_t, kPacked> widths{};
@@ -159,10 +157,16 @@ class PackedRows {
   };
   // A number is read and written as part of the eight bytes that end with it, which may begin in
   // the header.
-  static_assert(sizeof(Block) >= sizeof(uint64_t) && alignof(Block) == 4);
+  static_assert(sizeof(Block) >= sizeof(uint64_t));
 
+  // A full block grows by an eighth, a small one row by row.
+  [[nodiscard]] static size_t room_after(size_t rows) {
+    return rows + 1 + (rows < 12 ? 0 : rows / 8);
+  }
   [[nodiscard]] uint64_t base() const {
-    return uint64_t{block_->base_high} << 32 | block_->base_low;
+    uint64_t word;
+    std::memcpy(&word, block_, sizeof(word));
+    return word & ((uint64_t{1} << 8 * kBaseBytes) - 1);
   }
   [[nodiscard]] uint8_t* body() const { return reinterpret_cast<uint8_t*>(block_ + 1); }
   // Where a row begins in the body.
@@ -234,7 +238,9 @@ class PackedRows {
     for (size_t c = 0; c < kPacked; ++c) (*largest)[c] = std::max((*largest)[c], row[c]);
   }
   [[nodiscard]] static PackedRows make(uint64_t base, const Row& largest, size_t capacity) {
-    Block head{static_cast<uint32_t>(base), static_cast<uint32_t>(base >> 32)};
+    DYNO_CHECK(base >> 8 * kBaseBytes == 0);
+    Block head;
+    std::memcpy(head.base.data(), &base, kBaseBytes);
     for (size_t c = 0; c < kPacked; ++c) {
       head.widths[c] = static_cast<uint8_t>(std::bit_width(largest[c]));
       DYNO_CHECK(head.widths[c] <= kWidthMax);

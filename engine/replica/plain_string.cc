@@ -15,7 +15,7 @@ constexpr FactKind kFactsOfSet[] = {FactKind::kClear, FactKind::kValue, FactKind
 
 bool is_set(const Delta& delta) {
   if (delta.facts.size() < 2 || delta.facts.size() > std::size(kFactsOfSet)) return false;
-  return ReplicaSlot::fits(delta.stamp) &&
+  return InlineRecord::fits(delta.stamp) &&
          std::equal(delta.facts.begin(), delta.facts.end(), kFactsOfSet,
                     [&](const Fact& fact, FactKind kind) {
                       return fact.kind == kind && fact.stamp == delta.stamp;
@@ -28,15 +28,16 @@ PlainString::PlainString(Replica& replica, SlotIndex slot, int db, std::string_v
     : replica_(replica),
       slot_(replica.slot(slot)),
       hash_(replica.hash().key(db, name)),
-      word_(slot_.find(hash_)) {}
+      found_(slot_.find_with_notes(hash_)) {}
 
 bool PlainString::is_plain() const {
-  return (word_ == 0 || ReplicaSlot::is_stamp(word_)) && slot_.history(hash_) == nullptr &&
-         !replica_.faults.no_plain_strings;
+  const bool is_stamp = ReplicaSlot::is_inline(found_.word) && !found_.has_notes();
+  return (found_.word == 0 || is_stamp) && slot_.history(hash_) == nullptr &&
+         !replica_.faults.no_shortcuts;
 }
 
 Digest PlainString::digest() const {
-  if (word_ == 0) return {};
+  if (found_.word == 0) return {};
   const DigestHash& hash = replica_.hash();
   const Digest value = hash.term(hash_, hash.element({}), stamp());
   if (!is_timed() || replica_.faults.digest_without_deadlines) return value;
@@ -45,9 +46,9 @@ Digest PlainString::digest() const {
 
 void PlainString::set(Stamp stamp, bool is_timed) {
   slot_.digest -= digest();
-  word_ = is_timed ? stamp | ReplicaSlot::kTimedMark : stamp;
+  found_.word = is_timed ? stamp | InlineRecord::kTimedMark : stamp;
   slot_.digest += digest();
-  slot_.set(hash_, word_);
+  slot_.set(hash_, found_.word);
 }
 
 bool merge_plain_string(Replica& replica, const Delta& delta, KeyHash hash, bool is_write,

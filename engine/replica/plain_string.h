@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The replicated state of the most common key: a string that SET wrote as a whole, perhaps with a
-// deadline. It is one stamp (replica_slot.h), so SET over such a key, or of a new one, needs no
+// deadline. It is one stamp (inline_record.h), so SET over such a key, or of a new one, needs no
 // record. The result is exactly what KeyState (key_state.h) would leave, at a fraction of the cost;
 // tests/plain_string_test.cc compares the two.
 //
@@ -23,18 +23,18 @@ class PlainString {
   // Whether the key is such a string, or has no state at all. The other functions require it.
   [[nodiscard]] bool is_plain() const;
   // 0 if the key has no state.
-  [[nodiscard]] Stamp stamp() const { return ReplicaSlot::stamp(word_); }
-  [[nodiscard]] bool is_timed() const { return ReplicaSlot::is_timed(word_); }
+  [[nodiscard]] Stamp stamp() const { return found_.latest(); }
+  [[nodiscard]] bool is_timed() const { return found_.is_timed(); }
   // The key's share of the slot's digest.
   [[nodiscard]] Digest digest() const;
-  // REQUIRES: ReplicaSlot::fits(stamp).
+  // REQUIRES: InlineRecord::fits(stamp).
   void set(Stamp stamp, bool is_timed);
 
  private:
   Replica& replica_;
   ReplicaSlot& slot_;
   uint64_t hash_;
-  uint64_t word_;
+  InlineRecord found_;
 };
 
 // Merges a delta if it is a SET that wins over a plain string, or makes a new key, and nothing has

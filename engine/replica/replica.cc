@@ -10,49 +10,13 @@
 
 #include "engine/live_key.h"
 #include "engine/replica/key_export.h"
-#include "engine/replica/key_merge.h"
 #include "engine/replica/key_state.h"
-#include "engine/replica/replica_sketch.h"
-#include "engine/types/hash.h"
-#include "engine/types/set.h"
-#include "engine/types/string.h"
-#include "engine/types/zset.h"
+#include "engine/replica/merge.h"
+#include "engine/types/element_walk.h"
 #include "engine/value.h"
 
 namespace dyno {
 namespace {
-
-// Calls visit(element, whether it has a deadline) for the key's elements; for a string, with the
-// empty element. Skips lists, whose elements are known by their identities.
-template <class Visit>
-void for_each_element(Key& key, Visit&& visit) {
-  switch (key.type()) {
-    case Type::kString:
-      return visit(std::string_view(), false);
-    case Type::kHash:
-      Hash(key).fields().for_each(HashFields::kBeforeAll, [&](const FieldView& view) {
-        packed::Item::Buffer buffer;
-        visit(view.field.view(&buffer), view.deadline_ms != kNoDeadline);
-        return true;
-      });
-      return;
-    case Type::kSet:
-      Set(key).members().for_each([&](const packed::Item& item) {
-        packed::Item::Buffer buffer;
-        visit(item.view(&buffer), false);
-        return true;
-      });
-      return;
-    case Type::kZSet:
-      ZSetView(key).for_all([&](std::string_view member, double) {
-        visit(member, false);
-        return true;
-      });
-      return;
-    case Type::kList:
-      return;
-  }
-}
 
 // Gives the stamp to every element of a key that has no replicated state yet.
 void adopt_key(Replica& replica, SlotIndex index, const NamedKey& named, Stamp stamp) {
@@ -194,46 +158,8 @@ Digest Replica::recomputed_digest(SlotIndex index) {
     KeyState state(*this, index, key.db, key.name);
     LiveKey live(executor_, key.db, key.name, INT64_MIN);
     if (!live.key().exists()) continue;
-    if (live.key().is_cold()) {
-      sum += state->digest;
-      continue;
-    }
-    sum += recomputed_version(state, live.key());
+    sum += live.key().is_cold() ? state.version() : state.recomputed_version();
   }
-  return sum;
-}
-
-Digest recomputed_version(KeyState& state, Key& key) {
-  Digest sum;
-  auto add_field_deadline = [&](uint64_t hash) {
-    Stamp deadline = state.field_deadline_stamp(hash);
-    if (deadline != 0) sum += state.field_deadline_term(hash, deadline);
-  };
-  if (state->type == kSketchType) {
-    String::Buffer buffer;
-    sum += state.sketch_term(hash_of_registers(String(key).view(&buffer)));
-  } else if (state->type == Type::kList) {
-    for (size_t i = 0; i < state->list->ids.size(); ++i) {
-      ItemId id = state->list->ids.at(i);
-      sum += state.item_term(id, state.item_stamp(id));
-    }
-  } else {
-    for_each_element(key, [&](std::string_view element, bool) {
-      if (state->has_counter(state->type, element)) return;
-      uint64_t hash = state.element_hash(element);
-      sum += state.element_term(hash, state.element_stamp(hash));
-      add_field_deadline(hash);
-    });
-  }
-  if (state->counters != nullptr) {
-    state->counters->for_each([&](std::string_view name, const SharedCounter& counter) {
-      std::string_view element = KeyRecord::bare_element(name);
-      if (counter.type() != state->type) return;
-      sum += state.counter_terms(element, counter);
-      add_field_deadline(state.element_hash(element));
-    });
-  }
-  sum += state.deadline_term();
   return sum;
 }
 

@@ -63,7 +63,7 @@ struct PlantedFaults {
   bool eviction_deletes_now = false;  // Eviction deletes with the current stamp.
   bool digest_without_deadlines = false;
   bool patches_anything = false;  // Patches apply to any version of a string.
-  bool no_plain_strings = false;  // Nothing takes the shortcut of plain_string.h; only slower.
+  bool no_shortcuts = false;      // Neither plain_string.h nor plain_counter.h; only slower.
 };
 
 class Replica {

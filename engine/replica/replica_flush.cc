@@ -37,17 +37,15 @@ std::vector<NamedKey> counting_keys(Replica& replica, SlotIndex index) {
 
 // The full record of a key with counters, with its digest reset.
 KeyRecord* without_digest(uint64_t word, const std::string& name) {
-  if (ReplicaSlot::is_record(word)) {
-    ReplicaSlot::record(word)->digest = {};
-    return ReplicaSlot::record(word);
+  KeyRecord* record = ReplicaSlot::is_record(word) ? ReplicaSlot::record(word) : new KeyRecord;
+  if (ReplicaSlot::is_brief(word)) {
+    ReplicaSlot::brief(word)->read(record);
+    BriefRecord::release(ReplicaSlot::brief(word));
+    record->name = name;
   }
-  auto record = std::make_unique<KeyRecord>();
-  BriefRecord* brief = ReplicaSlot::brief(word);
-  brief->read(record.get());
-  BriefRecord::release(brief);
-  record->name = name;
   record->digest = {};
-  return record.release();
+  record->keeps_digest = true;
+  return record;
 }
 
 }  // namespace
@@ -64,7 +62,7 @@ void Replica::forget_all(SlotIndex index, int db, Stamp stamp) {
   for (int each = 0; each < kDatabaseCount; ++each) {
     if (db < 0 || each == db) slot.set_flushed(each, stamp);
   }
-  const StampMap keys = slot.take_keys();
+  const KeyMap keys = slot.take_keys();
   slot.digest = {};
   slot.awaiting.clear();
   keys.for_each([&](uint64_t, uint64_t word) {
@@ -85,7 +83,7 @@ void Replica::forget_all(SlotIndex index, int db, Stamp stamp) {
 void Replica::forget_slot(SlotIndex index) {
   ++losses_;
   ReplicaSlot& slot = slots_[index];
-  const StampMap keys = slot.take_keys();
+  const KeyMap keys = slot.take_keys();
   slot.digest = {};
   slot.awaiting.clear();
   keys.for_each([&](uint64_t, uint64_t word) { release(word); });
@@ -106,7 +104,7 @@ void Replica::forget_key(SlotIndex index, int db, std::string_view name) {
 
 // Releases what a word stands for.
 void Replica::release(uint64_t word) {
-  if (ReplicaSlot::is_stamp(word)) return;
+  if (ReplicaSlot::is_inline(word)) return;
   counts_.records.fetch_sub(1, std::memory_order_relaxed);
   counts_.add_tombstone(ReplicaSlot::tombstone(word), -1);
   if (ReplicaSlot::is_brief(word)) {

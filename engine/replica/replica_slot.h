@@ -3,12 +3,9 @@
 // The replicated state of one slot: the records of its keys, its digest, and when its databases
 // were flushed. Guarded by the slot's lock.
 //
-//   word of a key := stamp, or stamp | kTimedMark           its low byte, the rack, is not 0
+//   word of a key := that of an InlineRecord                its low byte, the rack, is not 0
 //                  | address of a KeyRecord << 8            addresses are even
 //                  | (address of a BriefRecord | 1) << 8
-//
-// A plain stamp S stands for a string that was set at S, which also cleared everything older. With
-// the mark, the string has a deadline that was set at S, too; the time itself is in its entry.
 #pragma once
 
 #include <algorithm>
@@ -25,6 +22,7 @@
 
 #include "engine/memory.h"
 #include "engine/replica/brief_record.h"
+#include "engine/replica/inline_record.h"
 #include "engine/replica/key_history.h"
 #include "engine/replica/key_record.h"
 #include "engine/replica/slot_digest.h"
@@ -36,21 +34,13 @@ namespace dyno {
 class ReplicaSlot {
  public:
   static constexpr uint64_t kBriefMark = 1U << 8;
-  // No stamp has this bit, which would mean a time after 2093.
-  static constexpr uint64_t kTimedMark = uint64_t{1} << 63;
 
   ReplicaSlot() = default;
   ~ReplicaSlot() { clear(); }
   ReplicaSlot(const ReplicaSlot&) = delete;
   ReplicaSlot& operator=(const ReplicaSlot&) = delete;
 
-  // Whether a word can hold the stamp.
-  [[nodiscard]] static bool fits(Stamp stamp) { return stamp < kTimedMark; }
-  [[nodiscard]] static bool is_stamp(uint64_t word) { return (word & 0xff) != 0; }
-  [[nodiscard]] static Stamp stamp(uint64_t word) { return word & ~kTimedMark; }
-  [[nodiscard]] static bool is_timed(uint64_t word) {
-    return is_stamp(word) && (word & kTimedMark) != 0;
-  }
+  [[nodiscard]] static bool is_inline(uint64_t word) { return (word & 0xff) != 0; }
   [[nodiscard]] static bool is_brief(uint64_t word) { return (word & 0x1ff) == kBriefMark; }
   [[nodiscard]] static bool is_record(uint64_t word) { return word != 0 && (word & 0x1ff) == 0; }
   [[nodiscard]] static KeyRecord* record(uint64_t word) {
@@ -68,7 +58,7 @@ class ReplicaSlot {
 
   // The latest stamp that the word holds.
   [[nodiscard]] static Stamp latest(uint64_t word) {
-    if (is_stamp(word)) return stamp(word);
+    if (is_inline(word)) return InlineRecord{word}.latest();
     return is_brief(word) ? brief(word)->latest() : record(word)->latest;
   }
   [[nodiscard]] static bool has_counters(uint64_t word) {
@@ -104,9 +94,17 @@ class ReplicaSlot {
   }
 
   [[nodiscard]] uint64_t find(uint64_t key_hash) const { return keys_.find(key_hash); }
-  void set(uint64_t key_hash, uint64_t word) { keys_.set(key_hash, word); }
+  // The notes are 0 unless the word is inline.
+  [[nodiscard]] InlineRecord find_with_notes(uint64_t key_hash) const {
+    InlineRecord found;
+    found.word = keys_.find(key_hash, &found.notes);
+    return found;
+  }
+  void set(uint64_t key_hash, uint64_t word, const KeyMap::Notes& notes = {}) {
+    keys_.set(key_hash, word, notes);
+  }
   void erase(uint64_t key_hash) { keys_.erase(key_hash); }
-  [[nodiscard]] const StampMap& keys() const { return keys_; }
+  [[nodiscard]] const KeyMap& keys() const { return keys_; }
   [[nodiscard]] bool has_counters() const {
     bool has = false;
     keys_.for_each([&](uint64_t, uint64_t word) { has |= has_counters(word); });
@@ -117,7 +115,7 @@ class ReplicaSlot {
     keys_.for_each([&](uint64_t, uint64_t word) { is_before &= latest(word) < stamp; });
     return is_before;
   }
-  // Whether all records are of `db`. Plain stamps don't count: only keys that exist have them.
+  // Whether all records are of `db`. Inline ones don't count: only keys that exist have them.
   [[nodiscard]] bool is_only_of(int db) const {
     bool is_only = true;
     keys_.for_each([&](uint64_t, uint64_t word) {
@@ -127,9 +125,9 @@ class ReplicaSlot {
     return is_only;
   }
   // Takes all words out, and drops the histories, which are of no use without them.
-  [[nodiscard]] StampMap take_keys() {
+  [[nodiscard]] KeyMap take_keys() {
     histories_.reset();
-    return std::exchange(keys_, StampMap());
+    return std::exchange(keys_, KeyMap());
   }
 
   // Null if there is none.
@@ -180,7 +178,7 @@ class ReplicaSlot {
       if (is_record(word)) delete record(word);
       if (is_brief(word)) BriefRecord::release(brief(word));
     });
-    keys_ = StampMap();
+    keys_ = KeyMap();
     histories_.reset();
     digest = {};
     awaiting.clear();
@@ -206,7 +204,7 @@ class ReplicaSlot {
 
   using Histories = std::map<uint64_t, KeyHistory>;
 
-  StampMap keys_;
+  KeyMap keys_;
   std::unique_ptr<Histories> histories_;  // By the hash of the key.
   std::unique_ptr<std::array<Stamp, kDatabaseCount>> flushed_;
 };

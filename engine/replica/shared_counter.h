@@ -30,6 +30,7 @@
 
 #include "engine/entry.h"
 #include "engine/replica/delta.h"
+#include "engine/replica/slot_digest.h"
 
 namespace dyno {
 
@@ -58,12 +59,6 @@ class SharedCounter {
   };
 
   explicit SharedCounter(Type type) : type_(type) {}
-  // REQUIRES: the parts are those of another counter.
-  SharedCounter(Type type, Base base, std::vector<Total> totals, std::vector<Total> observed)
-      : type_(type),
-        base_(std::move(base)),
-        totals_(std::move(totals)),
-        observed_(std::move(observed)) {}
 
   [[nodiscard]] Type type() const { return type_; }
   [[nodiscard]] const Base& base() const { return base_; }
@@ -125,6 +120,8 @@ class SharedCounter {
   [[nodiscard]] bool is_settling() const { return settled_at_ != 0; }
 
  private:
+  friend struct CounterBytes;
+
   [[nodiscard]] Amount unobserved(const Cut& cut, long double base_part) const;
 
   Type type_;
@@ -133,5 +130,14 @@ class SharedCounter {
   std::vector<Total> observed_;
   Stamp settled_at_ = 0;
 };
+
+// The part of a digest that stands for a total of that key and element; `seen` as in
+// for_each_unobserved().
+[[nodiscard]] inline Digest total_term(const DigestHash& hash, uint64_t key, uint64_t element,
+                                       const Total& total, const Total* seen) {
+  const uint64_t actor = total.actor;
+  return hash.term(key, element ^ (actor << 32 | actor), total.stamp,
+                   total.generation ^ (seen != nullptr ? seen->stamp * 3 : 0));
+}
 
 }  // namespace dyno

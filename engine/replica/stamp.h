@@ -30,6 +30,9 @@ inline constexpr int64_t kStampEpochMs = 1704067200000;
 [[nodiscard]] constexpr int64_t stamp_ms(Stamp stamp) {
   return static_cast<int64_t>(stamp >> kStampMsShift) + kStampEpochMs;
 }
+[[nodiscard]] constexpr uint32_t stamp_logical(Stamp stamp) {
+  return stamp >> kStampRackBits & ((1U << kStampLogicalBits) - 1);
+}
 [[nodiscard]] constexpr uint8_t stamp_rack(Stamp stamp) {
   return static_cast<uint8_t>(stamp);
 }

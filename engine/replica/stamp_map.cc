@@ -9,19 +9,30 @@
 
 namespace dyno {
 
-[[gnu::flatten]] uint64_t StampMap::find(uint64_t hash) const {
+template <size_t kNotes>
+[[gnu::flatten]] uint64_t WordMap<kNotes>::find(uint64_t hash) const {
+  Notes unused;
+  return find(hash, &unused);
+}
+
+template <size_t kNotes>
+[[gnu::flatten]] uint64_t WordMap<kNotes>::find(uint64_t hash, Notes* notes) const {
   if (size_ == 0) return 0;
   const uint32_t i = index(hash);
   const Rows& rows = block(i);
   const size_t at = rows.find(tag(hash), kRest, rest(hash, i));
-  return at == rows.size() ? 0 : word_of(rows.at(at));
+  if (at == rows.size()) return 0;
+  const Row row = rows.at(at);
+  *notes = notes_of(row);
+  return word_of(row);
 }
 
-void StampMap::set(uint64_t hash, uint64_t word) {
+template <size_t kNotes>
+void WordMap<kNotes>::set(uint64_t hash, uint64_t word, const Notes& notes) {
   DYNO_CHECK(word != 0);
   const uint32_t i = index(hash);
   Rows& rows = block(i);
-  const Rows::Row row = row_of(word, rest(hash, i), tag(hash));
+  const Row row = row_of(word, notes, rest(hash, i), tag(hash));
   const size_t at = rows.find(tag(hash), kRest, row[kRest]);
   if (at < rows.size()) return rows.set(at, row);
   rows.insert(at, row);
@@ -29,7 +40,8 @@ void StampMap::set(uint64_t hash, uint64_t word) {
   if (size_ > block_count_ * kBlockRows) split();
 }
 
-void StampMap::erase(uint64_t hash) {
+template <size_t kNotes>
+void WordMap<kNotes>::erase(uint64_t hash) {
   if (size_ == 0) return;
   const uint32_t i = index(hash);
   Rows& rows = block(i);
@@ -42,14 +54,16 @@ void StampMap::erase(uint64_t hash) {
   if (block_count_ > 1 && size_ * 4 < block_count_ * kBlockRows) join();
 }
 
-void StampMap::clear() {
+template <size_t kNotes>
+void WordMap<kNotes>::clear() {
   first_ = Rows();
   more_.reset();
   size_ = 0;
   block_count_ = 1;
 }
 
-void StampMap::set_block_count(uint32_t count) {
+template <size_t kNotes>
+void WordMap<kNotes>::set_block_count(uint32_t count) {
   const uint32_t room = std::bit_ceil(count);
   if (room != std::bit_ceil(block_count_)) {
     std::unique_ptr<Rows[]> old = std::move(more_);
@@ -60,29 +74,31 @@ void StampMap::set_block_count(uint32_t count) {
   block_count_ = count;
 }
 
-void StampMap::split() {
+template <size_t kNotes>
+void WordMap<kNotes>::split() {
   const uint32_t low = block_count_ - (1U << level());
   const Rows rows = std::move(block(low));
   set_block_count(block_count_ + 1);
   // The lowest bit of the rest selects the part.
-  std::vector<Rows::Row> parts[2];
-  for (std::vector<Rows::Row>& part : parts) part.reserve(rows.size());
+  std::vector<Row> parts[2];
+  for (std::vector<Row>& part : parts) part.reserve(rows.size());
   for (size_t at = 0; at < rows.size(); ++at) {
-    Rows::Row row = rows.at(at);
+    Row row = rows.at(at);
     parts[std::exchange(row[kRest], row[kRest] >> 1) & 1].push_back(row);
   }
   block(low).assign(parts[0]);
   block(block_count_ - 1).assign(parts[1]);
 }
 
-void StampMap::join() {
+template <size_t kNotes>
+void WordMap<kNotes>::join() {
   const uint32_t high = block_count_ - 1;
   const uint32_t low = high - std::bit_floor(high);
-  std::vector<Rows::Row> all;
+  std::vector<Row> all;
   for (uint32_t i : {low, high}) {
     const Rows rows = std::move(block(i));
     for (size_t at = 0; at < rows.size(); ++at) {
-      Rows::Row row = rows.at(at);
+      Row row = rows.at(at);
       row[kRest] = row[kRest] << 1 | (i == high ? 1 : 0);
       all.push_back(row);
     }
@@ -91,10 +107,14 @@ void StampMap::join() {
   block(low).assign(all);
 }
 
-size_t StampMap::memory_bytes() const {
+template <size_t kNotes>
+size_t WordMap<kNotes>::memory_bytes() const {
   size_t bytes = more_ == nullptr ? 0 : (std::bit_ceil(block_count_) - 1) * sizeof(Rows);
   for (uint32_t i = 0; i < block_count_; ++i) bytes += block(i).memory_bytes();
   return bytes;
 }
+
+template class WordMap<0>;
+template class WordMap<4>;
 
 }  // namespace dyno

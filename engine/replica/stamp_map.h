@@ -5,13 +5,15 @@
 // nobody can choose them, and the odds that two of a million collide are one in 140,000.
 //
 //   map   := block*       the lowest bits of the hash select the block
-//   block := row*         the word split like a stamp, and the rest of the hash, whose highest byte
-//                         is the row's tag; see packed_rows.h
+//   block := row*         the word split like a stamp, its notes, and the rest of the hash, whose
+//                         highest byte is the row's tag; see packed_rows.h
 //
 // Linear hashing (Litwin 1980): the map grows and shrinks by splitting or joining one block at a
 // time, without pauses. A stamp takes about ten bytes.
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <bit>
 #include <cstddef>
 #include <cstdint>
@@ -23,14 +25,17 @@
 
 namespace dyno {
 
-// Not thread-safe. A word is never 0.
-class StampMap {
+// Not thread-safe. A word is never 0. It has `kNotes` further numbers of at most 57 bits, which take
+// no room in blocks where they are all 0.
+template <size_t kNotes>
+class WordMap {
  public:
   static constexpr unsigned kHashBits = 56;
+  using Notes = std::array<uint64_t, kNotes>;
 
-  StampMap() = default;
-  StampMap(StampMap&& other) noexcept { *this = std::move(other); }
-  StampMap& operator=(StampMap&& other) noexcept {
+  WordMap() = default;
+  WordMap(WordMap&& other) noexcept { *this = std::move(other); }
+  WordMap& operator=(WordMap&& other) noexcept {
     first_ = std::move(other.first_);
     more_ = std::move(other.more_);
     size_ = std::exchange(other.size_, 0);
@@ -45,19 +50,21 @@ class StampMap {
     size_ = 0;
     return first_.release();
   }
-  explicit StampMap(void* block) : first_(block) { size_ = static_cast<uint32_t>(first_.size()); }
+  explicit WordMap(void* block) : first_(block) { size_ = static_cast<uint32_t>(first_.size()); }
 
   [[nodiscard]] size_t size() const { return size_; }
   [[nodiscard]] bool empty() const { return size_ == 0; }
   // 0 if there is none.
   [[nodiscard]] uint64_t find(uint64_t hash) const;
+  // The same; sets `notes` if there is a word.
+  [[nodiscard]] uint64_t find(uint64_t hash, Notes* notes) const;
   // Prefetch what find() reads: first the block's address, then its lines. Always inlined: see
   // table.h.
   [[gnu::always_inline]] void prefetch(uint64_t hash) const {
     if (block_count_ > 1) __builtin_prefetch(&block(index(hash)));
   }
   [[gnu::always_inline]] void prefetch_block(uint64_t hash) const { block(index(hash)).prefetch(); }
-  void set(uint64_t hash, uint64_t word);
+  void set(uint64_t hash, uint64_t word, const Notes& notes = {});
   // Does nothing if there is none.
   void erase(uint64_t hash);
   void clear();
@@ -69,7 +76,7 @@ class StampMap {
     for (uint32_t i = 0; i < block_count_; ++i) {
       const Rows& rows = block(i);
       for (size_t at = 0; at < rows.size(); ++at) {
-        const Rows::Row row = rows.at(at);
+        const Row row = rows.at(at);
         const uint64_t lowest = i % (uint64_t{1} << known_bits(i));
         visit(row[kTag] << kTagShift | row[kRest] << known_bits(i) | lowest, word_of(row));
       }
@@ -84,10 +91,10 @@ class StampMap {
       Rows& rows = block(i);
       rows.leave_thin_span();
       for (size_t at = 0; at < rows.size(); ++at) {
-        const Rows::Row row = rows.at(at);
+        const Row row = rows.at(at);
         const uint64_t word = word_of(row);
         const uint64_t moved = move(word);
-        if (moved != word) rows.set(at, row_of(moved, row[kRest], row[kTag]));
+        if (moved != word) rows.set(at, row_of(moved, notes_of(row), row[kRest], row[kTag]));
       }
     }
     return first < block_count_ && block_count_ - first > count;
@@ -98,20 +105,35 @@ class StampMap {
   static constexpr size_t kBlockRows = 20;
 
   // The highest bit of a word is kept above the rack, since it is 0 in every stamp.
-  enum Column : size_t { kMs, kRest, kLogical, kRackAndTop, kTag, kColumnCount };
+  enum Column : size_t {
+    kMs,
+    kRest,
+    kLogical,
+    kRackAndTop,
+    kFirstNote,
+    kTag = kFirstNote + kNotes
+  };
   static constexpr unsigned kTagShift = kHashBits - 8;
   static constexpr uint64_t kTop = uint64_t{1} << 63;
   static constexpr uint64_t kRackMask = (1U << kStampRackBits) - 1;
-  using Rows = PackedRows<kColumnCount, RowLayout::kTagged>;
+  using Rows = PackedRows<kTag + 1, RowLayout::kTagged>;
+  using Row = typename Rows::Row;
 
-  [[nodiscard]] static uint64_t word_of(const Rows::Row& row) {
+  [[nodiscard]] static uint64_t word_of(const Row& row) {
     return row[kMs] << kStampMsShift | row[kLogical] << kStampRackBits |
            (row[kRackAndTop] & kRackMask) | row[kRackAndTop] >> kStampRackBits << 63;
   }
-  [[nodiscard]] static Rows::Row row_of(uint64_t word, uint64_t rest, uint64_t tag) {
-    return {(word & ~kTop) >> kStampMsShift, rest,
-            word >> kStampRackBits & ((1U << kStampLogicalBits) - 1),
-            (word & kRackMask) | word >> 63 << kStampRackBits, tag};
+  [[nodiscard]] static Notes notes_of(const Row& row) {
+    Notes notes;
+    std::copy_n(row.begin() + kFirstNote, kNotes, notes.begin());
+    return notes;
+  }
+  [[nodiscard]] static Row row_of(uint64_t word, const Notes& notes, uint64_t rest, uint64_t tag) {
+    Row row{(word & ~kTop) >> kStampMsShift, rest, stamp_logical(word),
+            (word & kRackMask) | word >> 63 << kStampRackBits};
+    std::copy_n(notes.begin(), kNotes, row.begin() + kFirstNote);
+    row[kTag] = tag;
+    return row;
   }
   [[nodiscard]] const Rows& block(uint32_t i) const { return i == 0 ? first_ : more_[i - 1]; }
   [[nodiscard]] Rows& block(uint32_t i) { return i == 0 ? first_ : more_[i - 1]; }
@@ -143,5 +165,9 @@ class StampMap {
   uint32_t size_ = 0;
   uint32_t block_count_ = 1;
 };
+
+using StampMap = WordMap<0>;
+// A slot's keys: see inline_record.h for the notes.
+using KeyMap = WordMap<4>;
 
 }  // namespace dyno

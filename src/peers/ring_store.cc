@@ -295,7 +295,7 @@ void RingStore::each_key(SlotIndex slot, TokenRange range, Visit visit) {
 
 // For a key that awaits collection. It may have been overwritten as a whole since.
 bool RingStore::has_tombstones(SlotIndex slot, int db, std::string_view name) const {
-  if (ReplicaSlot::is_stamp(replica_.slot(slot).find(replica_.hash().key(db, name)))) return false;
+  if (ReplicaSlot::is_inline(replica_.slot(slot).find(replica_.hash().key(db, name)))) return false;
   // A cold key keeps no tombstones.
   return !replica_.keyspace().has_chilled() ||
          !replica_.keyspace().is_cold(replica_.keyspace().hash(name), db, name);

@@ -9,6 +9,7 @@
 #include "engine/memory.h"
 #include "engine/reclaimer.h"
 #include "engine/replica/delta_fold.h"
+#include "engine/replica/key_export.h"
 #include "engine/system_clock.h"
 #include "src/network/client.h"
 #include "src/server.h"
@@ -345,6 +346,7 @@ void Spill::chill(const Batch& batch) {
 }
 
 void Spill::chill(Key& key, size_t memory_bytes) {
+  if (Replica* replica = server_.replica()) keep_version(*replica, key.db(), key.name());
   server_.keyspace().chill(key.slot(), key.word());
   if (memory_bytes < kLargeBytes) return;
   SlotIndex slot = server_.keyspace().hash(key.name()).slot();

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The part of KeyState that looks at the key's value, so that the record can be smaller. See
+// key_state.h.
+#include <bit>
+#include <utility>
+#include <vector>
+
+#include "engine/live_key.h"
+#include "engine/replica/element_stamps.h"
+#include "engine/replica/key_state.h"
+#include "engine/replica/replica_sketch.h"
+#include "engine/types/element_walk.h"
+#include "engine/types/string.h"
+#include "engine/value.h"
+#include "protocol/check.h"
+
+namespace dyno {
+namespace {
+
+// The version of so many elements takes some tenths of a microsecond to compute. For more, storing
+// it takes less than a byte each.
+constexpr size_t kFewElements = 16;
+// Listing so many elements anew takes about a millisecond.
+constexpr size_t kRelistedMax = 8192;
+
+}  // namespace
+
+Digest KeyState::version() {
+  if (!std::exchange(knows_version_, true)) record_->digest = recomputed_version();
+  return record_->digest;
+}
+
+void KeyState::keep_version() {
+  (void)version();
+  record_->keeps_digest = record_->is_live && record_->is_collection();
+}
+
+void KeyState::settle_version() {
+  const KeyRecord& record = *record_;
+  const bool is_list = record.type == Type::kList && record.list != nullptr;
+  const size_t count = is_list ? record.list->ids.size() : ElementStamps(*record_).count();
+  const bool is_cheap =
+      count <= kFewElements && record.counters == nullptr && slot_.history(hash_) == nullptr;
+  if (!is_cheap) keep_version();
+}
+
+Digest KeyState::recomputed_version() {
+  const KeyRecord& record = *record_;
+  Digest sum = deadline_term();
+  auto add_field_deadline = [&](uint64_t hash) {
+    const Stamp deadline = field_deadline_stamp(hash);
+    if (deadline != 0) sum += field_deadline_term(hash, deadline);
+  };
+  if (record.counters != nullptr) {
+    record.counters->for_each([&](std::string_view name, const SharedCounter& counter) {
+      if (counter.type() != record.type) return;
+      sum += counter_terms(KeyRecord::bare_element(name), counter);
+      add_field_deadline(element_hash(KeyRecord::bare_element(name)));
+    });
+  }
+  if (record.type == Type::kString) {
+    return record.base == 0 ? sum : sum + element_term(element_hash({}), record.base);
+  }
+  if (record.type == Type::kList) {
+    for (size_t i = 0; record.list != nullptr && i < record.list->ids.size(); ++i) {
+      const ItemId id = record.list->ids.at(i);
+      sum += item_term(id, item_stamp(id));
+    }
+    return sum;
+  }
+  LiveKey live(replica_.executor(), record.db, name_, INT64_MIN);
+  Key& key = live.key();
+  if (!record.is_live || !key.exists()) return sum;
+  DYNO_CHECK(!key.is_cold() && key.is(record.is_collection() ? record.type : Type::kString));
+  if (record.type == kSketchType) {
+    String::Buffer buffer;
+    return sum + sketch_term(hash_of_registers(String(key).view(&buffer)));
+  }
+  for_each_element(key, [&](std::string_view element, bool) {
+    if (record.has_counter(record.type, element)) return;
+    const uint64_t hash = element_hash(element);
+    sum += element_term(hash, element_stamp(hash));
+    add_field_deadline(hash);
+  });
+  return sum;
+}
+
+// Each time that the listed elements have doubled: if few are unlisted, listing those too costs less
+// than the whole hashes that they force on all others (element_stamps.h).
+void KeyState::shorten_stamps() {
+  ElementStamps stamps(*record_);
+  const size_t listed = record_->stamps.size();
+  if (std::bit_width(listed) == std::bit_width(listed_before_) || listed < kFewElements ||
+      listed > kRelistedMax || !stamps.needs_whole_hashes() || record_->counters != nullptr) {
+    return;
+  }
+  LiveKey live(replica_.executor(), record_->db, name_, INT64_MIN);
+  Key& key = live.key();
+  if (value_ops(key.entry()).length(key.entry()) > listed + listed / 4) return;
+  std::vector<std::pair<uint64_t, Stamp>> elements;
+  for_each_element(key, [&](std::string_view element, bool) {
+    const uint64_t hash = element_hash(element);
+    elements.emplace_back(hash, stamps.get(hash));
+  });
+  stamps.relist(elements);
+}
+
+}  // namespace dyno

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "engine/replica/plain_counter.h"
+
+#include <algorithm>
+
+#include "engine/live_key.h"
+#include "engine/replica/counter_bytes.h"
+#include "engine/types/string.h"
+
+namespace dyno {
+namespace {
+
+// Keeps the memory of its totals from one key to the next.
+SharedCounter& thread_counter() {
+  static thread_local SharedCounter counter(Type::kString);
+  return counter;
+}
+
+}  // namespace
+
+PlainCounter::PlainCounter(Replica& replica, SlotIndex slot, int db, std::string_view name)
+    : replica_(replica),
+      slot_(replica.slot(slot)),
+      hash_(replica.hash().key(db, name)),
+      counter_(thread_counter()) {
+  const uint64_t word = slot_.find(hash_);
+  if (ReplicaSlot::is_brief(word) && ReplicaSlot::brief(word)->copy_counter(&record_, &counter_)) {
+    brief_ = ReplicaSlot::brief(word);
+  }
+}
+
+bool PlainCounter::is_plain(int64_t now_ms) const {
+  if (brief_ == nullptr || slot_.history(hash_) != nullptr || replica_.faults.no_shortcuts ||
+      replica_.faults.no_generations) {
+    return false;
+  }
+  const std::vector<Total>& totals = counter_.totals();
+  return (record_.deadline_ms < 0 || record_.deadline_ms > now_ms) && record_.other_stamp == 0 &&
+         counter_.observed().empty() && totals.size() < CounterBytes::kTotalsMax &&
+         std::ranges::all_of(totals, [](const Total& total) { return total.sum.part == 0; });
+}
+
+std::string PlainCounter::text() const {
+  return counter_.text({.base = std::max(record_.clear, slot_.flushed(record_.db))});
+}
+
+Digest PlainCounter::term_of(Actor actor) const {
+  const auto total = std::ranges::find(counter_.totals(), actor, &Total::actor);
+  if (total == counter_.totals().end()) return {};
+  return total_term(replica_.hash(), hash_, replica_.hash().element({}), *total, nullptr);
+}
+
+Total PlainCounter::add(Stamp stamp, Amount amount) {
+  const Actor actor = replica_.actor();
+  slot_.digest -= term_of(actor);
+  const Total total = counter_.add(actor, stamp, amount);
+  slot_.digest += term_of(actor);
+  store(stamp);
+  return total;
+}
+
+bool PlainCounter::merge(const Total& total) {
+  slot_.digest -= term_of(total.actor);
+  const bool is_new = counter_.add_total(total);
+  slot_.digest += term_of(total.actor);
+  store(total.stamp);
+  return is_new;
+}
+
+void PlainCounter::store(Stamp stamp) {
+  record_.type_stamp = std::max(record_.type_stamp, stamp);
+  record_.latest = std::max(record_.latest, stamp);
+  BriefRecord* const old = brief_;
+  brief_ = BriefRecord::write_counter(record_, counter_, old);
+  if (brief_ != old) slot_.set(hash_, ReplicaSlot::word(brief_));
+}
+
+bool merge_plain_counter(Replica& replica, const Delta& delta, KeyHash hash, bool is_write,
+                         int64_t now_ms) {
+  if (delta.facts.size() != 1) return false;
+  const Fact& fact = delta.facts.front();
+  if (fact.kind != FactKind::kTotal || fact.type != Type::kString) return false;
+  PlainCounter state(replica, hash.slot(), delta.db, delta.key);
+  if (!state.is_plain(now_ms)) return false;
+  LiveKey live(replica.executor(), delta.db, delta.key, hash, INT64_MIN);
+  live.context().now_ms = now_ms;
+  Key& key = live.key();
+  if (is_write) key.touch();
+  if (!state.merge(fact.total)) return true;
+  const std::string text = state.text();
+  String::Buffer buffer;
+  if (text == String(key).view(&buffer)) return true;
+  String(key).assign(text, {DeadlineChange::Kind::kKeep});
+  key.changed();
+  return true;
+}
+
+}  // namespace dyno

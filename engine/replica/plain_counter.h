@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A shortcut for the most common increment: a whole number is added to a string that is a counter
+// already, and that no write has replaced lately. The result is exactly what KeyState (key_state.h)
+// would leave, without an allocation; tests/plain_string_test.cc compares the two.
+//
+// REQUIRES: the slot is locked, and no KeyState of the key is open. One at a time in a thread.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "engine/replica/delta.h"
+#include "engine/replica/replica.h"
+
+namespace dyno {
+
+class PlainCounter {
+ public:
+  PlainCounter(Replica& replica, SlotIndex slot, int db, std::string_view name);
+
+  // Whether the key is such a counter, and has not expired. The other functions require it.
+  [[nodiscard]] bool is_plain(int64_t now_ms) const;
+  [[nodiscard]] const SharedCounter& counter() const { return counter_; }
+  // What GET shows.
+  [[nodiscard]] std::string text() const;
+  // A write on this node. Returns its new total.
+  [[nodiscard]] Total add(Stamp stamp, Amount amount);
+  // Returns false if the total, or a later one of its actor, was known.
+  bool merge(const Total& total);
+
+ private:
+  [[nodiscard]] Digest term_of(Actor actor) const;
+  void store(Stamp stamp);
+
+  Replica& replica_;
+  ReplicaSlot& slot_;
+  uint64_t hash_;
+  BriefRecord* brief_ = nullptr;  // Null if the key is no such counter.
+  KeyRecord record_;
+  SharedCounter& counter_;
+};
+
+// Merges a delta if it is one total of such a counter. Otherwise returns false and changes nothing.
+// The arguments are those of merge_plain_string().
+[[nodiscard]] bool merge_plain_counter(Replica& replica, const Delta& delta, KeyHash hash,
+                                       bool is_write, int64_t now_ms);
+
+}  // namespace dyno
