@@ -84,7 +84,8 @@ enum Feature : uint64_t {
   kSumsRanges = 2,  // Answers kRanges.
   kRestores = 4,    // Accepts kCompressed.
   kTellsAddresses = 8,
-  kDropsOld = 16,  // Drops its data when that is older than what other nodes have forgotten.
+  kDropsOld = 16,    // Drops its data when that is older than what other nodes have forgotten.
+  kTakesHints = 32,  // Has started with data, and does not serve yet.
 };
 
 // The dialer's first message on a link. The acceptor answers with the same struct as a kWelcome, or

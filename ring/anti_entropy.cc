@@ -456,11 +456,18 @@ void AntiEntropy::end(Now now, NodeIndex node, Peer& peer) {
   if (!round.lacks_states) peer.busy = std::move(round.differed);
 }
 
+void AntiEntropy::set_silent(NodeIndex node, bool is_silent) {
+  auto found = peers_.find(node);
+  if (found != peers_.end()) found->second.is_silent = is_silent;
+}
+
 bool AntiEntropy::awaits_hints() const {
-  return has_data_ && std::ranges::any_of(peers_, [](const auto& entry) {
-           auto is_early = [](const auto& lane) { return lane.second.awaits_hints; };
-           return entry.second.linked && std::ranges::any_of(entry.second.wants_dirty, is_early);
-         });
+  if (!takes_hints_) return false;
+  return std::ranges::any_of(peers_, [](const auto& entry) {
+    const Peer& peer = entry.second;
+    auto has_hints = [](const auto& lane) { return lane.second.awaits_hints; };
+    return peer.linked && !peer.is_silent && std::ranges::any_of(peer.wants_dirty, has_hints);
+  });
 }
 
 bool AntiEntropy::background_is_due(Now now) const {
@@ -475,7 +482,7 @@ void AntiEntropy::handle_timeout(Now now) {
   });
   if (awaits_hints()) {
     hints_until_us_ = std::min(hints_until_us_, now.mono_us + kHintsUs);
-    has_data_ = now.mono_us < hints_until_us_;
+    takes_hints_ = now.mono_us < hints_until_us_;
     for (auto& [node, peer] : peers_) abort({}, peer);
     return;
   }

@@ -98,8 +98,11 @@ class AntiEntropy {
   AntiEntropy(const Topology& topology, NodeIndex self, const AntiEntropyOptions& options,
               Store& store, Outbox& outbox);
 
-  // The node starts with data.
-  void begin() { has_data_ = true; }
+  // Whether the node has started with data, and does not serve yet. Ends by itself after kHintsUs.
+  void take_hints(bool takes) { takes_hints_ = takes; }
+  [[nodiscard]] bool takes_hints() const { return takes_hints_; }
+  // The hints of a silent peer are not waited for.
+  void set_silent(NodeIndex node, bool is_silent);
   // `sums_ranges`: the peer has Feature::kSumsRanges.
   void link_up(Now now, NodeIndex node, bool sums_ranges);
   void link_down(NodeIndex node);
@@ -193,6 +196,7 @@ class AntiEntropy {
   };
   struct Peer {
     bool linked = false;
+    bool is_silent = false;
     bool allowed = true;
     bool sums_ranges = false;
     uint32_t incarnation = 0;
@@ -243,7 +247,7 @@ class AntiEntropy {
   Outbox& outbox_;
   std::map<NodeIndex, Peer> peers_;  // Those that share keys.
   Stamp watermark_ = 0;
-  bool has_data_ = false;            // And has not waited too long for hints.
+  bool takes_hints_ = false;
   int64_t hints_until_us_ = kNever;  // kNever: it has not begun to wait.
   uint64_t next_question_ = 1;
   NodeIndex background_next_ = 0;

@@ -77,7 +77,7 @@ bool Bootstrap::lacks(Now now) const {
     const bool is_awaited = peer.donor && !peer.pulled && may_come;
     if (is_awaited && peer.near) return true;
     awaits_far |= is_awaited;
-    if (peer.near && peer.pulled) near.push_back(node);
+    if (peer.near && peer.donor && peer.pulled) near.push_back(node);
   }
   return awaits_far && (needs_donor_ || !topology_.is_covered(self_, near));
 }

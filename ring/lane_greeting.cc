@@ -102,6 +102,7 @@ Hello Lane::own_hello(uint16_t lane, uint64_t next) const {
   hello.lanes = identity_.lanes;
   hello.topology = topology_.fingerprint();
   hello.features = kRelays | kSumsRanges | kRestores | kTellsAddresses | kDropsOld;
+  if (view_->takes_hints) hello.features |= kTakesHints;
   hello.next = next;
   hello.extensions = extensions_;
   return hello;
@@ -190,7 +191,8 @@ bool Lane::handle_welcome(Now now, NodeIndex node, OwnLink& link, const PeerMess
   StreamSender* sender = streams_.to(node);
   if (why.empty() && sender != nullptr && !view_->nodes[node].is_awaited) sender->begin_anew();
   // A node of another data center gets what it has missed sooner from its neighbours.
-  if (why.empty() && sender != nullptr && !sender->link_up(hello.next, !is_far(node))) {
+  const bool keeps_hints = (hello.features & kTakesHints) != 0 && !is_far(node);
+  if (why.empty() && sender != nullptr && !sender->link_up(hello.next, keeps_hints)) {
     why = "a stream position that was never reached";
   }
   if (!why.empty()) {

@@ -34,10 +34,12 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
 }
 
 void Steward::begin(Stamp known, Stamp horizon) {
-  anti_entropy_.begin();
   completeness_.begin(known);
   frontier_.begin(horizon);
   completeness_.set_horizon(horizon, 0);
+  anti_entropy_.take_hints(true);
+  outbox_.notes.clear();  // The first view, which no lane has got yet.
+  make_view();
 }
 
 void Steward::link_up(Now now, NodeIndex node, uint64_t features) {
@@ -154,6 +156,7 @@ void Steward::handle_timeout(Now now) {
     look_at_list(now);
     look_at_peers(now);
     if (drop_if_stale(now)) bootstrap_.handle_timeout(now);
+    if (bootstrap_.is_filled()) anti_entropy_.take_hints(false);
     publish();
     frontier_.handle_timeout(now, store_.clock(), published_);
     completeness_.set_horizon(frontier_.horizon(), frontier_.known_by_all());
@@ -205,6 +208,7 @@ void Steward::look_at_peers(Now now) {
   for (NodeIndex node = 0; node < topology_.nodes().size(); ++node) {
     if (node == self_) continue;
     bootstrap_.heard(node, state_of(node), completeness_.can_fill(node));
+    anti_entropy_.set_silent(node, detector_.state_of(node) == NodeState::kDown);
     if (!detector_.is_due(now, node)) continue;
     write_heartbeat(MessageKind::kHeartbeat, 0, node, detector_.heartbeat(now, node),
                     &outbox_.to_nodes[node]);
@@ -386,6 +390,7 @@ void Steward::make_view() {
   view->addresses = book_.shared();
   view->is_superseded = is_superseded_;
   view->has_wrong_list = has_wrong_list_;
+  view->takes_hints = anti_entropy_.takes_hints();
   view_ = std::move(view);
   outbox_.notes.emplace_back(ViewChanged{view_});
 }

@@ -71,6 +71,16 @@ TEST_CASE("Another data center is waited for unless the near donors have filled 
     machine.handle_timeout({3000, 0});
     CHECK(machine.is_filled());
   }
+  // Neighbours that are empty themselves are pulled from, too, for the frontier.
+  Bootstrap machine(topology, 0);
+  machine.handle_timeout({1000, 0});
+  machine.heard(3, NodeState::kNormal);
+  for (NodeIndex node : {1, 2}) {
+    machine.heard(node, NodeState::kLoading);
+    machine.pulled(node);
+  }
+  machine.handle_timeout({2000, 0});
+  CHECK(!machine.is_filled());
 }
 
 TEST_CASE("A donor that stays silent is given up, one that is gone at once") {

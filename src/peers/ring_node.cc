@@ -123,6 +123,8 @@ LaneOptions RingNode::lane_options(HintDisk& disk) const {
 
 void RingNode::begin(Stamp known, Stamp horizon) {
   steward_->begin(known, horizon);
+  // Peers may already wait for a welcome, which must tell them to keep their hints.
+  deliver(ViewChanged{steward_->view()});
 }
 
 std::unique_ptr<LaneDriver> RingNode::make_lane(NetworkThread& thread, EventLoop& loop) {
