@@ -103,6 +103,17 @@ TEST_CASE("the shortcut gives the frames, states, versions and conflicts of the 
   }
 }
 
+TEST_CASE("a fraction that a large sum has rounded away shows again on all replicas") {
+  Pair pair(true);
+  auto& [origin, replica] = pair.nodes;
+  for (const char* command : {"SET k 0.25", "INCRBYFLOAT k 0.75", "INCRBY k 9000000000000000000",
+                              "INCRBYFLOAT k -0.75", "DECRBY k 9000000000000000000"}) {
+    origin(command);
+    replica.receive(origin.written.back().frame);
+  }
+  CHECK(origin("GET k") == replica("GET k"));
+}
+
 TEST_CASE("a write of another replica is a use of its key, which eviction respects") {
   for (const char* command : {"SET key value", "HSET key field value", "INCR key"}) {
     Pair pair(true);

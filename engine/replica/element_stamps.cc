@@ -35,10 +35,9 @@ uint8_t only_unlisted(uint64_t hash) {
 
 ElementStamps::Row ElementStamps::find(uint64_t hash) const {
   if (listed_.empty()) return {};
-  for (uint64_t key : {whole_key(hash), short_key(hash), shortest_key(hash)}) {
-    if (const Stamp stamp = listed_.find(key); stamp != 0) return {key, stamp};
-  }
-  return {};
+  const auto [key, stamp] =
+      listed_.find_first({whole_key(hash), short_key(hash), shortest_key(hash)});
+  return {key, stamp};
 }
 
 Stamp ElementStamps::get(uint64_t hash) const {

@@ -36,6 +36,8 @@ void KeyState::keep_version() {
   record_->keeps_digest = record_->is_live && record_->is_collection();
 }
 
+// Only a write that adds elements or counters may end cheapness: the expiry of a field is recorded,
+// and its state closed, while the value still has the field.
 void KeyState::settle_version() {
   const KeyRecord& record = *record_;
   const bool is_list = record.type == Type::kList && record.list != nullptr;

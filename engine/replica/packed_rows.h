@@ -34,7 +34,8 @@ enum class RowLayout : uint8_t {
 };
 
 // Not thread-safe. At most 65535 rows; numbers of at most 57 bits, in column 0 of 48.
-template <size_t kColumns, RowLayout kLayout>
+// The last `kRare` columns, besides a tag, cost no time in blocks where they are all 0.
+template <size_t kColumns, RowLayout kLayout, size_t kRare = 0>
 class PackedRows {
   static constexpr bool kIsTagged = kLayout == RowLayout::kTagged;
 
@@ -68,12 +69,12 @@ class PackedRows {
   }
 
   [[nodiscard]] Row at(size_t i) const {
-    Row row;
+    Row row{};
     size_t bit = first_bit(i);
-    for (size_t c = 0; c < kPacked; ++c) {
+    each_column([&](size_t c) {
       row[c] = read(bit, block_->widths[c]);
       bit += block_->widths[c];
-    }
+    });
     row[0] += base();
     if constexpr (kIsTagged) row.back() = body()[i];
     return row;
@@ -84,17 +85,18 @@ class PackedRows {
     for (size_t c = 0; c < column; ++c) bit += block_->widths[c];
     return read(bit, block_->widths[column]);
   }
+  // The first row from `from` on that has the tag; size() if there is none.
+  [[nodiscard]] size_t next_tagged(uint8_t tag, size_t from) const {
+    static_assert(kIsTagged);
+    const void* found = from < size() ? std::memchr(body() + from, tag, size() - from) : nullptr;
+    if (found == nullptr) return size();
+    return static_cast<size_t>(static_cast<const uint8_t*>(found) - body());
+  }
   // The first row with the tag that has the number in such a column; size() if there is none.
   [[nodiscard]] size_t find(uint8_t tag, size_t column, uint64_t number) const {
-    static_assert(kIsTagged);
-    const size_t count = size();
-    for (size_t i = 0; i < count; ++i) {
-      const void* found = std::memchr(body() + i, tag, count - i);
-      if (found == nullptr) break;
-      i = static_cast<size_t>(static_cast<const uint8_t*>(found) - body());
-      if (at(i, column) == number) return i;
-    }
-    return count;
+    size_t i = next_tagged(tag, 0);
+    while (i < size() && at(i, column) != number) i = next_tagged(tag, i + 1);
+    return i;
   }
 
   // Replaces all rows, with room for more rows and for somewhat larger numbers in column 0.
@@ -137,6 +139,7 @@ class PackedRows {
   static_assert(std::endian::native == std::endian::little);
   static constexpr size_t kTagBits = kIsTagged ? 8 : 0;
   static constexpr size_t kPacked = kIsTagged ? kColumns - 1 : kColumns;  // Columns in the row.
+  static constexpr size_t kCommon = kPacked - kRare;
   static constexpr size_t kSpareRows = 2;
   static constexpr unsigned kWidthMax = 57;
   static constexpr size_t kBaseBytes = 6;
@@ -149,9 +152,16 @@ class PackedRows {
     uint16_t capacity = 0;
     std::array<uint8_t, kPacked> widths{};
 
+    [[nodiscard]] bool has_rare() const {
+      static_assert(kRare <= sizeof(uint32_t));
+      uint32_t rare = 0;
+      std::memcpy(&rare, widths.data() + kCommon, kRare);
+      return rare != 0;
+    }
     [[nodiscard]] size_t row_bits() const {
       size_t bits = 0;
-      for (uint8_t width : widths) bits += width;
+      for (size_t c = 0; c < kCommon; ++c) bits += widths[c];
+      for (size_t c = kCommon; has_rare() && c < kPacked; ++c) bits += widths[c];
       return kIsTagged ? bits : (std::max<size_t>(bits, 1) + 7) / 8 * 8;
     }
   };
@@ -169,6 +179,12 @@ class PackedRows {
     return word & ((uint64_t{1} << 8 * kBaseBytes) - 1);
   }
   [[nodiscard]] uint8_t* body() const { return reinterpret_cast<uint8_t*>(block_ + 1); }
+  // Calls visit(c) for the columns that may have bits.
+  [[gnu::always_inline]] void each_column(auto&& visit) const {
+    for (size_t c = 0; c < kCommon; ++c) visit(c);
+    if (!block_->has_rare()) return;
+    for (size_t c = kCommon; c < kPacked; ++c) visit(c);
+  }
   // Where a row begins in the body.
   [[nodiscard]] size_t first_bit(size_t i) const {
     return block_->capacity * kTagBits + i * block_->row_bits();
@@ -204,7 +220,7 @@ class PackedRows {
     size_t bit = first_bit(i);
     uint64_t piece = 0;
     size_t piece_width = 0;
-    for (size_t c = 0; c < kPacked; ++c) {
+    each_column([&](size_t c) {
       const size_t width = block_->widths[c];
       if (piece_width + width > kWidthMax) {
         write(bit, piece_width, piece);
@@ -213,7 +229,7 @@ class PackedRows {
       }
       piece |= (c == 0 ? row[c] - base() : row[c]) << piece_width;
       piece_width += width;
-    }
+    });
     write(bit, piece_width, piece);
   }
 
@@ -227,11 +243,9 @@ class PackedRows {
 
   [[nodiscard]] bool fits(const Row& row) const {
     if (block_ == nullptr || row[0] < base()) return false;
-    for (size_t c = 0; c < kPacked; ++c) {
-      uint64_t number = c == 0 ? row[c] - base() : row[c];
-      if (number >> block_->widths[c] != 0) return false;
-    }
-    return true;
+    uint64_t beyond = (row[0] - base()) >> block_->widths[0];
+    for (size_t c = 1; c < kPacked; ++c) beyond |= row[c] >> block_->widths[c];
+    return beyond == 0;
   }
   static void widen(const Row& row, uint64_t* base, Row* largest) {
     *base = std::min(*base, row[0]);

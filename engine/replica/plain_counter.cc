@@ -6,6 +6,7 @@
 #include "engine/live_key.h"
 #include "engine/replica/counter_bytes.h"
 #include "engine/types/string.h"
+#include "protocol/number.h"
 
 namespace dyno {
 namespace {
@@ -35,6 +36,8 @@ bool PlainCounter::is_plain(int64_t now_ms) const {
     return false;
   }
   const std::vector<Total>& totals = counter_.totals();
+  // A fraction may be rounded away while the sum is large, and show again later.
+  if (counter_.base().exists && !parse_int64(counter_.base().text)) return false;
   return (record_.deadline_ms < 0 || record_.deadline_ms > now_ms) && record_.other_stamp == 0 &&
          counter_.observed().empty() && totals.size() < CounterBytes::kTotalsMax &&
          std::ranges::all_of(totals, [](const Total& total) { return total.sum.part == 0; });

@@ -28,6 +28,30 @@ template <size_t kNotes>
 }
 
 template <size_t kNotes>
+[[gnu::flatten]] std::pair<uint64_t, uint64_t> WordMap<kNotes>::find_first(
+    const std::array<uint64_t, 3>& hashes) const {
+  for (size_t from = 0, end = 0; from < hashes.size(); from = end) {
+    const uint32_t i = index(hashes[from]);
+    const uint8_t wanted = tag(hashes[from]);
+    while (end < hashes.size() && index(hashes[end]) == i && tag(hashes[end]) == wanted) ++end;
+    const Rows& rows = block(i);
+    size_t best = end;
+    size_t best_at = 0;
+    for (size_t at = rows.next_tagged(wanted, 0); at < rows.size();
+         at = rows.next_tagged(wanted, at + 1)) {
+      const uint64_t found = rows.at(at, kRest);
+      for (size_t each = from; each < best; ++each) {
+        if (found != rest(hashes[each], i)) continue;
+        best = each;
+        best_at = at;
+      }
+    }
+    if (best != end) return {hashes[best], word_of(rows.at(best_at))};
+  }
+  return {0, 0};
+}
+
+template <size_t kNotes>
 void WordMap<kNotes>::set(uint64_t hash, uint64_t word, const Notes& notes) {
   DYNO_CHECK(word != 0);
   const uint32_t i = index(hash);

@@ -58,6 +58,10 @@ class WordMap {
   [[nodiscard]] uint64_t find(uint64_t hash) const;
   // The same; sets `notes` if there is a word.
   [[nodiscard]] uint64_t find(uint64_t hash, Notes* notes) const;
+  // The first of the hashes that has a word, and that word; {0, 0} if none has. Hashes that differ
+  // only in their middle bits cost as much as one.
+  [[nodiscard]] std::pair<uint64_t, uint64_t> find_first(
+      const std::array<uint64_t, 3>& hashes) const;
   // Prefetch what find() reads: first the block's address, then its lines. Always inlined: see
   // table.h.
   [[gnu::always_inline]] void prefetch(uint64_t hash) const {
@@ -116,7 +120,7 @@ class WordMap {
   static constexpr unsigned kTagShift = kHashBits - 8;
   static constexpr uint64_t kTop = uint64_t{1} << 63;
   static constexpr uint64_t kRackMask = (1U << kStampRackBits) - 1;
-  using Rows = PackedRows<kTag + 1, RowLayout::kTagged>;
+  using Rows = PackedRows<kTag + 1, RowLayout::kTagged, kNotes>;
   using Row = typename Rows::Row;
 
   [[nodiscard]] static uint64_t word_of(const Row& row) {
