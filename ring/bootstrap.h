@@ -4,10 +4,11 @@
 //
 // A process starts with an empty memory. Its donors are the peers that share its keys and were
 // serving when they were first heard from. Before it serves, it pulls from every donor that is up,
-// or only from those of its own data center if they have all its keys. It needs all of them: a write that a
-// quorum has acknowledged may survive at only one of them. A donor that falls silent may just be
-// slow: the node waits for kPatienceUs, or for kLongPatienceUs if no other donor has filled it,
-// since it would otherwise serve without the data. It does not wait for an unreachable donor.
+// or only from those of its own data center if they have all its keys. It needs all of them: a
+// write that a quorum has acknowledged may survive at only one of them. A donor that falls silent
+// may just be slow: the node waits for kPatienceUs, or for kLongPatienceUs if no other donor has
+// filled it, since it would otherwise serve without the data. It does not wait for an unreachable
+// donor.
 //
 // When a ring starts for the first time, no node serves. So a node whose peers are all away, or
 // filling their memory too, begins to serve, at the latest kGraceUs after it started. If a donor

@@ -17,9 +17,9 @@
 //
 // A peer that does not know the stream (it is new, or lost its memory) gets it from frame 1, if the
 // log still has that and the peer was always waited for. Otherwise all slots are dirty for it.
-// It may still get the frames that were never sent: they are what a node that restarts from its disk
-// has missed. No mark has covered them, so no node has forgotten a removal that came after them
-// (frontier.h). That does not hold for frames that were sent and are not acknowledged.
+// It may still get the frames that were never sent: they are what a node that restarts from its
+// disk has missed. No mark has covered them, so no node has forgotten a removal that came after
+// them (frontier.h). That does not hold for frames that were sent and are not acknowledged.
 //
 // A mark (Batch::watermark) is sent after all frames that it covers, and never while slots are
 // dirty: the peer is not complete until it has pulled them.

@@ -21,7 +21,8 @@ engine_tests = [
   'adoption', 'bitmap', 'blocking', 'brief_record', 'btree', 'cold_gate', 'compactor',
   'counter_map', 'delta', 'delta_fold', 'delta_laws', 'delta_refusal', 'dump', 'effects',
   'element_stamps', 'entry', 'evictor', 'executor', 'expirer', 'expiry', 'field_merge', 'generic',
-  'geo', 'hash', 'hyperloglog', 'item_ids', 'key_history', 'key_parts', 'key_version', 'lcs',
+  'geo', 'hash', 'hyperloglog', 'inline_record', 'item_ids', 'key_history', 'key_parts',
+  'key_version', 'lcs',
   'list', 'log_damage', 'memory', 'merge', 'merge_laws', 'missing_values', 'packed', 'packed_rows',
   'plain_string', 'recording', 'replica', 'replica_memory', 'rocks_store', 'scan', 'set',
   'shared_counter', 'slot_drop', 'sort', 'stamp', 'stamp_map', 'state_loader', 'table',
@@ -116,8 +117,8 @@ subdir('simulator')
 
 # The style of the house, and the check that the check itself can fail.
 python = find_program('python3')
-test('tidy', python, args: [files('tidy.py')], suite: 'style', priority: 90, timeout: hung_s)
-test('tidy_self', python, args: [files('tidy_self.py')], suite: 'style', priority: 90, timeout: hung_s)
+test('tidy', python, args: [files('tidy.py')], suite: 'style', priority: 5, timeout: hung_s)
+test('tidy_self', python, args: [files('tidy_self.py')], suite: 'style', priority: 5, timeout: hung_s)
 test('clang_tidy', python, args: [files('clang_tidy.py'), '--build', meson.project_build_root()],
      suite: 'style', priority: -100, timeout: 1800, is_parallel: false)
 
@@ -180,6 +181,9 @@ process_tests = [
   ['stalls', []],
   ['differential', []],
 ]
+# These measure the machine, and need it for themselves. The others are in the suite 'first', beside
+# which scripts/test compiles the unit tests.
+undisturbed = ['placement', 'stalls']
 priority = 50
 foreach row : process_tests
   test(
@@ -187,7 +191,7 @@ foreach row : process_tests
     python,
     args: [files(row[0] + '.py'), '--server', dyno_server.full_path()] + row[1],
     depends: [dyno_server, dyno_bench],
-    suite: 'process',
+    suite: row[0] in undisturbed ? ['process'] : ['process', 'first'],
     is_parallel: false,
     priority: priority,
     timeout: 2 * hung_s,
@@ -209,7 +213,7 @@ foreach row : [
     python,
     args: [files(row[0] + '.py'), '--server', dyno_server.full_path()] + row[1],
     depends: [dyno_server, dyno_bench],
-    suite: 'process',
+    suite: ['process', 'first'],
     priority: 10,
     timeout: 2 * hung_s,
   )

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The replicated state of most keys, which needs no allocation: it is a row of the slot's map. It
-// fits a string or a small collection that one command made, and whose deadline may have been set or
-// removed since.
+// fits a string or a small collection that one command made, and whose deadline may have been set
+// or removed since.
 //
 //   word  := the latest stamp, with kTimedMark if the key has a deadline; the time is in its entry
 //   notes := shape age_ms logical rack    the last three tell when the key was made, and are 0 if

@@ -27,7 +27,10 @@ size_t last_where_not(size_t count, bool from_front, auto is_after) {
   for (size_t step = 1; high - low > step; step *= 4) {
     if (narrow(from_front ? low + step : high - step) == from_front) break;
   }
-  while (high - low > 1) narrow((low + high) / 2);
+  while (high - low > 1) {
+    const size_t middle = (low + high) / 2;
+    is_after(middle) ? high = middle : low = middle;
+  }
   return low;
 }
 

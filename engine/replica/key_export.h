@@ -44,10 +44,10 @@ void export_flush(Replica& replica, SlotIndex index, int db, FrameWriter* frame)
 // Called before the key's value leaves memory, so that key_version() does not need it.
 void keep_version(Replica& replica, int db, std::string_view name);
 
-// The version for a comparison with another replica. From then on a large key has a history, so that
-// only the difference needs to be sent. With `tombstones`, the digest also covers the tombstones of
-// removals, except those that a replica may already have dropped; that takes time in proportion to
-// their number.
+// The version for a comparison with another replica. From then on a large key has a history, so
+// that only the difference needs to be sent. With `tombstones`, the digest also covers the
+// tombstones of removals, except those that a replica may already have dropped; that takes time in
+// proportion to their number.
 [[nodiscard]] Digest compared_version(Replica& replica, int db, std::string_view name,
                                       bool tombstones);
 

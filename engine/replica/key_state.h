@@ -4,9 +4,9 @@
 // stamps, tombstones and digests go through it, whether the write was made here (origin.h) or at
 // another replica (merge.h), so that both leave the same state behind.
 //
-// The destructor writes the record back, in the smallest form that says it all. REQUIRES: the slot is
-// locked, and no other KeyState of the key is open. When one that has added elements ends, the value
-// has exactly the elements that have stamps.
+// The destructor writes the record back, in the smallest form that says it all. REQUIRES: the slot
+// is locked, and no other KeyState of the key is open. When one that has added elements ends, the
+// value has exactly the elements that have stamps.
 #pragma once
 
 #include <algorithm>

@@ -88,8 +88,8 @@ Digest KeyState::recomputed_version() {
   return sum;
 }
 
-// Each time that the listed elements have doubled: if few are unlisted, listing those too costs less
-// than the whole hashes that they force on all others (element_stamps.h).
+// Each time that the listed elements have doubled: if few are unlisted, listing those too costs
+// less than the whole hashes that they force on all others (element_stamps.h).
 void KeyState::shorten_stamps() {
   ElementStamps stamps(*record_);
   const size_t listed = record_->stamps.size();

@@ -139,7 +139,7 @@ class PackedRows {
   static_assert(std::endian::native == std::endian::little);
   static constexpr size_t kTagBits = kIsTagged ? 8 : 0;
   static constexpr size_t kPacked = kIsTagged ? kColumns - 1 : kColumns;  // Columns in the row.
-  static constexpr size_t kCommon = kPacked - kRare;
+  static constexpr size_t kUsualColumns = kPacked - kRare;
   static constexpr size_t kSpareRows = 2;
   static constexpr unsigned kWidthMax = 57;
   static constexpr size_t kBaseBytes = 6;
@@ -155,13 +155,13 @@ class PackedRows {
     [[nodiscard]] bool has_rare() const {
       static_assert(kRare <= sizeof(uint32_t));
       uint32_t rare = 0;
-      std::memcpy(&rare, widths.data() + kCommon, kRare);
+      std::memcpy(&rare, widths.data() + kUsualColumns, kRare);
       return rare != 0;
     }
     [[nodiscard]] size_t row_bits() const {
       size_t bits = 0;
-      for (size_t c = 0; c < kCommon; ++c) bits += widths[c];
-      for (size_t c = kCommon; has_rare() && c < kPacked; ++c) bits += widths[c];
+      for (size_t c = 0; c < kUsualColumns; ++c) bits += widths[c];
+      for (size_t c = kUsualColumns; has_rare() && c < kPacked; ++c) bits += widths[c];
       return kIsTagged ? bits : (std::max<size_t>(bits, 1) + 7) / 8 * 8;
     }
   };
@@ -181,9 +181,9 @@ class PackedRows {
   [[nodiscard]] uint8_t* body() const { return reinterpret_cast<uint8_t*>(block_ + 1); }
   // Calls visit(c) for the columns that may have bits.
   [[gnu::always_inline]] void each_column(auto&& visit) const {
-    for (size_t c = 0; c < kCommon; ++c) visit(c);
+    for (size_t c = 0; c < kUsualColumns; ++c) visit(c);
     if (!block_->has_rare()) return;
-    for (size_t c = kCommon; c < kPacked; ++c) visit(c);
+    for (size_t c = kUsualColumns; c < kPacked; ++c) visit(c);
   }
   // Where a row begins in the body.
   [[nodiscard]] size_t first_bit(size_t i) const {

@@ -25,8 +25,8 @@
 
 namespace dyno {
 
-// Not thread-safe. A word is never 0. It has `kNotes` further numbers of at most 57 bits, which take
-// no room in blocks where they are all 0.
+// Not thread-safe. A word is never 0. It has `kNotes` further numbers of at most 57 bits, which
+// take no room in blocks where they are all 0.
 template <size_t kNotes>
 class WordMap {
  public:

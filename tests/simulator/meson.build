@@ -33,4 +33,5 @@ simulator = executable(
 test('simulator', simulator, args: ['--seeds', '1..1000', '--seconds', '7'], suite: ['unit', 'ring'], timeout: hung_s)
 # Checks that the simulator finds planted mistakes. About one seed in a hundred finds the rarest. If
 # a change of the ring makes these seeds miss it, others find it (--control NAME --seeds 601..1000).
-test('simulator_controls', simulator, args: ['--controls', '--seeds', '201..600'], suite: ['unit', 'ring'], timeout: hung_s)
+test('simulator_controls', simulator, args: ['--controls', '--seeds', '201..600'], suite: ['unit', 'ring'],
+     priority: 6, timeout: hung_s)
