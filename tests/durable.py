@@ -85,6 +85,7 @@ def cases(long):
     yield "a node returns to new ones", durable_ring.one_is_old, 600, True
     yield "a ring around one that was alone", durable_ring.one_was_alone
     yield "functions", durable_snapshot.functions_stay
+    yield "functions on a slow disk", durable_snapshot.functions_on_a_slow_disk
 
 
 def main():

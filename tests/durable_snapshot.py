@@ -11,7 +11,8 @@ import urllib.request
 
 import resp_client
 from durable_node import Node, differences, everything
-from tally import PATIENCE, require, same
+from slow_disk import slow_syncs
+from tally import PATIENCE, in_time, require, same
 
 
 def snapshots():
@@ -153,6 +154,20 @@ def functions_stay():
         with node.client() as client:
             same(client.call("FCALL", "kept", 0), 7)
             same(client.call("FCALL", "gone", 0), b"ERR Function not found")
+
+
+def functions_on_a_slow_disk(sync_ms=400):
+    """While a change of libraries waits for its sync, the other clients of its thread go on."""
+    code = "#!lua name=a\nredis.register_function('a', function() return 7 end)"
+    with slow_syncs(sync_ms), Node(fsync="no", options=["--server-threads=1"]) as node:
+        with node.client() as loading, node.client() as other:
+            began = time.monotonic()
+            loading.send("FUNCTION", "LOAD", code)
+            time.sleep(0.05)
+            other.must("PING")
+            in_time(time.monotonic() - began < sync_ms / 1000, "PING waited for the disk")
+            same(loading.read(), b"a")
+            require(time.monotonic() - began >= sync_ms / 1000, "the library was not synced")
 
 
 def removals_before_a_full_disk(count=200000):
