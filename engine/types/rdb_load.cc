@@ -85,7 +85,7 @@ class Loader {
     }
   }
   bool plain_length(uint64_t* value) {
-    bool special;
+    bool special = false;
     return length(value, &special) && !special;
   }
 
