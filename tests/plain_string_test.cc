@@ -25,6 +25,7 @@ const Commands kCounting = {
     {"INCRBY", "", "0"},
     {"INCRBYFLOAT", "", "0.5"},
     {"INCRBYFLOAT", "", "2"},
+    {"INCRBYFLOAT", "", "0"},
     {"SET", "", "7"},
     {"PEXPIRE", "", "9"},
     {"PEXPIRE", "", "5000"},
@@ -63,11 +64,13 @@ struct Pair {
     const std::vector<ReplicaNode::Written>& others = nodes[1 - index].written;
     for (ReplicaNode& each : nodes) ++each.client.now_ms;
     if (random() % 16 == 0) node.collect(first_stamp_of(node.client.now_ms - 20));
+    // Now and then a key that neither has seen.
+    if (random() % 20 == 0) names.back() += 'x';
     std::string seen;
     if (random() % 2 == 0 || others.size() < 3) {
       const size_t choices = random() % 8 == 0 ? commands.size() : 5;
       std::vector<std::string> words = commands[random() % choices];
-      words[1] = kKeys[random() % kKeys.size()];
+      words[1] = names[random() % names.size()];
       seen = node.run(words);
       if (!node.written.empty()) seen += node.written.back().frame;
     } else {
@@ -75,17 +78,19 @@ struct Pair {
       seen = std::to_string(outcome.dominated) + ' ' + std::to_string(outcome.to_pull.size());
     }
     REQUIRE(node.damaged_slot() == -1);
-    for (const char* key : kKeys) {
+    for (const std::string& key : names) {
       FrameWriter state;
       node.read_key(0, key, &state);
       seen.append(node.run({"DUMP", key}))
           .append(state.finish())
           .append(std::to_string(node.version(key).low));
     }
-    return seen + ' ' + std::to_string(node.replica.counts().conflicts[0]);
+    return seen + ' ' + std::to_string(node.replica.counts().conflicts[0]) + ' ' +
+           std::to_string(node.replica.counts().records);
   }
 
   std::array<ReplicaNode, 2> nodes{ReplicaNode(1), ReplicaNode(2)};
+  std::vector<std::string> names{kKeys.begin(), kKeys.end()};
   std::mt19937 random;
 };
 

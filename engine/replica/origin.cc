@@ -329,15 +329,21 @@ bool Origin::record_plain(const Effect& effect, KeyHash hash) {
 }
 
 bool Origin::record_plain_increment(const Effect& effect, KeyHash hash) {
-  if (effect.kind != EffectKind::kIncrement || !effect.before.empty() || effect.is_new)
-    return false;
+  if (effect.kind != EffectKind::kIncrement || !effect.before.empty()) return false;
   Pending& p = pending();
   PlainCounter state(replica_, hash.slot(), effect.db, effect.key);
-  if (!state.is_plain(p.now_ms)) return false;
+  if (!state.is_plain(p.now_ms) || state.is_new() != effect.is_new || effect.amount.part != 0 ||
+      !replica_.slot(hash.slot()).is_adopted) {
+    return false;
+  }
   const Stamp stamp = p.stamp_after(replica_.clock(), state.counter().latest());
+  FrameWriter& frame = p.frame(hash.token);
+  if (effect.is_new) {
+    frame.add(effect.db, effect.key, {.kind = FactKind::kDeadline, .stamp = stamp, .number = -1});
+  }
   Fact fact{.kind = FactKind::kTotal, .type = Type::kString, .stamp = stamp};
   fact.total = state.add(stamp, effect.amount);
-  p.frame(hash.token).add(effect.db, effect.key, fact);
+  frame.add(effect.db, effect.key, fact);
   return true;
 }
 

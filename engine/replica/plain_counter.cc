@@ -25,14 +25,19 @@ PlainCounter::PlainCounter(Replica& replica, SlotIndex slot, int db, std::string
       hash_(replica.hash().key(db, name)),
       counter_(thread_counter()) {
   const uint64_t word = slot_.find(hash_);
-  if (ReplicaSlot::is_brief(word) && ReplicaSlot::brief(word)->copy_counter(&record_, &counter_)) {
+  if (word == 0) {
+    is_new_ = record_.is_live = true;
+    record_.db = db;
+    counter_.forget({UINT64_MAX, UINT64_MAX});
+  } else if (ReplicaSlot::is_brief(word) &&
+             ReplicaSlot::brief(word)->copy_counter(&record_, &counter_)) {
     brief_ = ReplicaSlot::brief(word);
   }
 }
 
 bool PlainCounter::is_plain(int64_t now_ms) const {
-  if (brief_ == nullptr || slot_.history(hash_) != nullptr || replica_.faults.no_shortcuts ||
-      replica_.faults.no_generations) {
+  if ((brief_ == nullptr && !is_new_) || slot_.history(hash_) != nullptr ||
+      replica_.faults.no_shortcuts || replica_.faults.no_generations) {
     return false;
   }
   const std::vector<Total>& totals = counter_.totals();
@@ -73,6 +78,10 @@ bool PlainCounter::merge(const Total& total) {
 void PlainCounter::store(Stamp stamp) {
   record_.type_stamp = std::max(record_.type_stamp, stamp);
   record_.latest = std::max(record_.latest, stamp);
+  if (is_new_) {
+    record_.deadline_stamp = stamp;
+    replica_.counts().records.fetch_add(1, std::memory_order_relaxed);
+  }
   BriefRecord* const old = brief_;
   brief_ = BriefRecord::write_counter(record_, counter_, old);
   if (brief_ != old) slot_.set(hash_, ReplicaSlot::word(brief_));
@@ -80,11 +89,16 @@ void PlainCounter::store(Stamp stamp) {
 
 bool merge_plain_counter(Replica& replica, const Delta& delta, KeyHash hash, bool is_write,
                          int64_t now_ms) {
-  if (delta.facts.size() != 1) return false;
-  const Fact& fact = delta.facts.front();
+  if (delta.facts.empty() || delta.facts.size() > 2) return false;
+  const Fact& fact = delta.facts.back();
   if (fact.kind != FactKind::kTotal || fact.type != Type::kString) return false;
   PlainCounter state(replica, hash.slot(), delta.db, delta.key);
-  if (!state.is_plain(now_ms)) return false;
+  if (!state.is_plain(now_ms) || state.is_new() != (delta.facts.size() == 2)) return false;
+  const Fact no_deadline{.kind = FactKind::kDeadline, .stamp = fact.stamp, .number = -1};
+  if (state.is_new() && (delta.facts.front() != no_deadline ||
+                         fact.stamp < replica.slot(hash.slot()).flushed(delta.db))) {
+    return false;
+  }
   LiveKey live(replica.executor(), delta.db, delta.key, hash, INT64_MIN);
   live.context().now_ms = now_ms;
   Key& key = live.key();
@@ -92,7 +106,7 @@ bool merge_plain_counter(Replica& replica, const Delta& delta, KeyHash hash, boo
   if (!state.merge(fact.total)) return true;
   const std::string text = state.text();
   String::Buffer buffer;
-  if (text == String(key).view(&buffer)) return true;
+  if (key.exists() && text == String(key).view(&buffer)) return true;
   String(key).assign(text, {DeadlineChange::Kind::kKeep});
   key.changed();
   return true;

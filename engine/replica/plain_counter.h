@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A shortcut for the most common increment: a whole number is added to a string that is a counter
-// already, and that no write has replaced lately. The result is exactly what KeyState (key_state.h)
-// would leave, without an allocation; tests/plain_string_test.cc compares the two.
+// A shortcut for the most common increments: a whole number is added to a new key, or to a string
+// that is a counter already and that no write has replaced lately. The result is exactly what
+// KeyState (key_state.h) would leave, at a fraction of the cost; tests/plain_string_test.cc
+// compares the two.
 //
 // REQUIRES: the slot is locked, and no KeyState of the key is open. One at a time in a thread.
 #pragma once
@@ -20,7 +21,9 @@ class PlainCounter {
  public:
   PlainCounter(Replica& replica, SlotIndex slot, int db, std::string_view name);
 
-  // Whether the key is such a counter, and has not expired. The other functions require it.
+  // The key has no state at all. Its first total also says that it has no deadline.
+  [[nodiscard]] bool is_new() const { return is_new_; }
+  // Whether the key is new, or such a counter and not expired. What follows requires it.
   [[nodiscard]] bool is_plain(int64_t now_ms) const;
   [[nodiscard]] const SharedCounter& counter() const { return counter_; }
   // What GET shows.
@@ -38,11 +41,12 @@ class PlainCounter {
   ReplicaSlot& slot_;
   uint64_t hash_;
   BriefRecord* brief_ = nullptr;  // Null if the key is no such counter.
+  bool is_new_ = false;
   KeyRecord record_;
   SharedCounter& counter_;
 };
 
-// Merges a delta if it is one total of such a counter. Otherwise returns false and changes nothing.
+// Merges a delta if it is one such increment. Otherwise returns false and changes nothing.
 // The arguments are those of merge_plain_string().
 [[nodiscard]] bool merge_plain_counter(Replica& replica, const Delta& delta, KeyHash hash,
                                        bool is_write, int64_t now_ms);
