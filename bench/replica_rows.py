@@ -19,6 +19,7 @@ PER_KEY, PER_ELEMENT = 16, 9
 BATCH = 500
 SETTLE_SECONDS = 60
 VALUE = "v" * 32
+HASH = "HSET {key} " + " ".join(f"f{i} {VALUE}" for i in range(10))
 # Kind, how many elements of a key are written separately, the commands for one key.
 KINDS = [
     ("string", 0, ["SET {key} " + VALUE]),
@@ -26,7 +27,9 @@ KINDS = [
     ("string, then EXPIRE", 0, ["SET {key} " + VALUE, "EXPIRE {key} 100000"]),
     ("counter", 0, ["INCR {key}"]),
     ("counter on a string", 0, ["SET {key} 1000", "INCRBY {key} 5"]),
-    ("hash of 10 at once", 0, ["HSET {key} " + " ".join(f"f{i} {VALUE}" for i in range(10))]),
+    ("hash of 10 at once", 0, [HASH]),
+    ("hash of 10, then EXPIRE", 0, [HASH, "EXPIRE {key} 100000"]),
+    ("set of 2 one by one", 2, ["SADD {key} one", "SADD {key} two"]),
     ("hash of 10 one by one", 10, [f"HSET {{key}} f{i} {VALUE}" for i in range(10)]),
     ("set of 10 one by one", 10, [f"SADD {{key}} member:{i:08}" for i in range(10)]),
     ("zset of 10 one by one", 10, [f"ZADD {{key}} {i} member:{i:08}" for i in range(10)]),
