@@ -35,6 +35,25 @@ int move_in_parts(ReplicaNode& from, ReplicaNode& to, const std::string& name, s
 
 }  // namespace
 
+TEST_CASE("a counter that comes alive between two parts is in one of them, with its past") {
+  ReplicaNode origin(1);
+  ReplicaNode other(2);
+  origin("HSET h stays 1");
+  origin("HINCRBY h n 5");
+  origin("HDEL h n");
+  origin("HSET h gone 1");
+  origin("HDEL h gone");
+  std::string place;
+  do {
+    FrameWriter part;
+    origin.locked(
+        "h", [&] { export_part(origin.replica, 0, "h", origin.client.now_ms, 1, &place, &part); });
+    other.receive(part.finish(), FrameOrigin::kState);
+    origin("HINCRBY h n 1");
+  } while (!place.empty());
+  CHECK(other("HEXISTS h n") == ":1\r\n");
+}
+
 TEST_CASE("a large key of every type moves in parts") {
   for (const std::string command : {"HSET k # value#", "SADD k member#", "ZADD k # member#",
                                     "RPUSH k item#", "LPUSH k item#", "HINCRBY k field# #"}) {

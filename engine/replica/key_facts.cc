@@ -49,6 +49,8 @@ void KeyFacts::write_part(int64_t now_ms, size_t bytes_max, StatePlace* place, s
     return;
   }
   header();
+  // Counters that exist go with the elements. But one may have come alive since an earlier part.
+  const bool is_first = place->step == StatePlace::kElements && place->position == 0;
   if (place->step == StatePlace::kElements) {
     if (shows_value(now_ms) && !elements(bytes_max, place)) return;
     *place = {.step = StatePlace::kGone};
@@ -61,7 +63,7 @@ void KeyFacts::write_part(int64_t now_ms, size_t bytes_max, StatePlace* place, s
     if (!shelved_from(bytes_max, place, name)) return;
     *place = {.step = StatePlace::kCounters};
   }
-  if (!counters_from(bytes_max, place, shows_value(now_ms))) return;
+  if (!counters_from(bytes_max, place, is_first && shows_value(now_ms))) return;
   gone_items();
   *place = {.step = StatePlace::kEnd};
 }
@@ -375,14 +377,14 @@ void KeyFacts::shelved_deadline(std::string_view name, const KeyRecord::FieldDea
   add(fact);
 }
 
-bool KeyFacts::counters_from(size_t bytes_max, StatePlace* place, bool shows_value) {
+bool KeyFacts::counters_from(size_t bytes_max, StatePlace* place, bool skips_live) {
   if (state_->counters == nullptr) return true;
   do {
     place->position =
         state_->counters->scan(static_cast<uint32_t>(place->position), kStretch,
                                [&](std::string_view named, const SharedCounter& counted) {
                                  const std::string_view name = KeyRecord::bare_element(named);
-                                 if (!shows_value || !is_live(counted.type(), name))
+                                 if (!skips_live || !is_live(counted.type(), name))
                                    counter(name, counted);
                                });
   } while (place->position != 0 && frame_->byte_count() < bytes_max);

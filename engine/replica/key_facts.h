@@ -99,8 +99,8 @@ class KeyFacts {
   [[nodiscard]] bool shelved_from(size_t bytes_max, StatePlace* place, std::string* name);
   void gone_items();
   void gone_items(const ItemIds& ids, Stamp stamp);
-  // `shows_value`: counters of existing elements were already written with them.
-  [[nodiscard]] bool counters_from(size_t bytes_max, StatePlace* place, bool shows_value);
+  // `skips_live`: counters of existing elements were already written with them.
+  [[nodiscard]] bool counters_from(size_t bytes_max, StatePlace* place, bool skips_live);
   [[nodiscard]] std::optional<SharedCounter> counter_of(Type type, std::string_view name) const;
   void counter(std::string_view name, const SharedCounter& counter);
   void field_deadline(std::string_view name, int64_t deadline_ms);
