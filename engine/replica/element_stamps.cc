@@ -50,7 +50,8 @@ void ElementStamps::add(uint64_t hash, Stamp stamp) {
   if (unlisted_ == 0) return rebase(hash, stamp);
   // Where many are listed, a second unlisted element would cost later ones more than it saves.
   const bool may_share = needs_whole_hashes() || listed_.size() < kShortestMax;
-  stamp == base_&& may_share ? count_unlisted(1) : list(hash, stamp);
+  if (stamp == base_ && may_share) return count_unlisted(1);
+  list(hash, stamp);
 }
 
 // REQUIRES: none of the element's keys is in the map.

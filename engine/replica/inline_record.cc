@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/replica/inline_record.h"
 
-#include <algorithm>
 #include <optional>
 
 namespace dyno {

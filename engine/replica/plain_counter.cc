@@ -28,7 +28,7 @@ PlainCounter::PlainCounter(Replica& replica, SlotIndex slot, int db, std::string
   if (word == 0) {
     is_new_ = record_.is_live = true;
     record_.db = db;
-    counter_.forget({UINT64_MAX, UINT64_MAX});
+    counter_.forget({UINT64_MAX, UINT64_MAX});  // All that it has of the thread's last key.
   } else if (ReplicaSlot::is_brief(word) &&
              ReplicaSlot::brief(word)->copy_counter(&record_, &counter_)) {
     brief_ = ReplicaSlot::brief(word);
