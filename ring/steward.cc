@@ -386,6 +386,8 @@ void Steward::make_view() {
   }
   view->published = published_;
   view->horizon = frontier_.horizon();
+  // Lanes drop tombstones up to there. A restart that misses them must find the horizon, too.
+  (void)store_.keep_known(0, view->horizon);
   view->known = known_;
   view->addresses = book_.shared();
   view->is_superseded = is_superseded_;

@@ -1,182 +1,70 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Folding frames and merging the result is equivalent to merging the frames: random commands on two
-// nodes that replicate to each other, of which one keeps a log by key and folds it at random
-// moments, in parts or as a whole.
+// A node that is started on its log has the data that it had in memory, whichever of the log's
+// entries were folded, and whatever the node has forgotten meanwhile.
 #include "engine/replica/delta_fold.h"
 
 #include <doctest/doctest.h>
 
-#include <algorithm>
-#include <array>
-#include <map>
-#include <random>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
-#include "engine/replica/delta.h"
-#include "tests/random_command.h"
+#include "engine/expirer.h"
+#include "tests/folded_log.h"
 #include "tests/replica_node.h"
 #include "tests/replica_storm.h"
 
 namespace dyno {
 namespace {
 
-using Name = std::pair<int, std::string>;
+struct LoggedNode {
+  explicit LoggedNode(uint32_t seed = 1) : log(seed) { node.replica.set_log(&log); }
 
-// What a disk would hold: the frames of each key, folded now and then.
-class FoldedLog {
- public:
-  explicit FoldedLog(uint32_t seed) : random_(seed) {}
-
-  Stamp horizon = 0;
-
-  void append(std::string_view frame) {
-    std::vector<Delta> deltas;
-    REQUIRE(read_frame(frame, &deltas) == "");
-    for (const Delta& delta : deltas) {
-      if (is_flush(delta)) {
-        Stamp& flushed = flushed_[static_cast<size_t>(delta.db)];
-        flushed = std::max(flushed, delta.facts[0].stamp);
-        continue;
-      }
-      FrameWriter one;
-      for (const Fact& fact : delta.facts) one.add(delta.db, delta.key, fact);
-      std::vector<std::string>& frames = keys_[{delta.db, std::string(delta.key)}];
-      frames.emplace_back(one.finish());
-      if (random_() % 4 == 0) fold_some(delta.db, &frames);
+  std::string operator()(std::string_view line) { return node(line); }
+  void receive(const ReplicaNode& other) {
+    for (const auto& written : other.written) REQUIRE(node.receive(written.frame).refused == "");
+  }
+  void let_expire() {
+    node.client.now_ms += 1000;
+    Expirer expirer(node.client.executor());
+    while (expirer.run(0, kSlotCount, node.client.now_ms, 1'000'000)) {
     }
   }
-  // Visits flushes first, then every key's one frame.
-  template <class Visit>
-  void replay(Visit&& visit) {
-    for (size_t db = 0; db < flushed_.size(); ++db) {
-      if (flushed_[db] == 0) continue;
-      FrameWriter flush;
-      flush.add(static_cast<int>(db), {}, {.kind = FactKind::kFlush, .stamp = flushed_[db]});
-      visit(flush.finish());
-    }
-    for (auto& [name, frames] : keys_) {
-      fold_range(name.first, &frames, 0, frames.size());
-      if (!frames.empty()) visit(frames.front());
+  // Counters go in two steps, after their expiry was made final.
+  void forget() {
+    for (int step = 0; step < 3; ++step) {
+      let_expire();
+      node.collect(first_stamp_of(node.client.now_ms - 1));
     }
   }
-  [[nodiscard]] size_t bytes() const {
-    size_t sum = 0;
-    for (const auto& [_, frames] : keys_) {
-      for (const std::string& frame : frames) sum += frame.size();
-    }
-    return sum;
+  void check_restart() {
+    ReplicaNode again(3);
+    again.client.now_ms = node.client.now_ms;
+    log.replay([&](std::string_view frame) {
+      REQUIRE(again.receive(frame, FrameOrigin::kState).refused == "");
+    });
+    CHECK(ReplicaStorm::difference(node.describe(), again.describe()) == "");
+    CHECK(again.damaged_slot() == -1);
   }
-
- private:
-  void fold_some(int db, std::vector<std::string>* frames) {
-    size_t begin = random_() % frames->size();
-    fold_range(db, frames, begin, begin + 1 + random_() % (frames->size() - begin));
-  }
-  void fold_range(int db, std::vector<std::string>* frames, size_t begin, size_t end) {
-    std::vector<std::string_view> views(frames->begin() + static_cast<ptrdiff_t>(begin),
-                                        frames->begin() + static_cast<ptrdiff_t>(end));
-    FoldBounds bounds{horizon, flushed_[static_cast<size_t>(db)], views.size() == frames->size()};
-    // In one or in many slices.
-    if (random_() % 2 == 0) bounds.facts_at_once = 1 + random_() % 5;
-    std::string folded;
-    REQUIRE(fold(views, bounds, &folded) == "");
-    frames->erase(frames->begin() + static_cast<ptrdiff_t>(begin),
-                  frames->begin() + static_cast<ptrdiff_t>(end));
-    if (!folded.empty()) frames->insert(frames->begin() + static_cast<ptrdiff_t>(begin), folded);
-  }
-
-  std::mt19937 random_;
-  std::map<Name, std::vector<std::string>> keys_;
-  std::array<Stamp, kDatabaseCount> flushed_{};
-};
-
-// Two nodes; the first one logs all that it writes or is told.
-class FoldedHistory {
- public:
-  explicit FoldedHistory(uint32_t seed) : log(seed), random_(seed) {
-    for (ReplicaNode* node : nodes_) node->client.limits().hyperloglog_sparse_bytes = 100;
-  }
-
-  void step() {
-    size_t i = random_() % 2;
-    write(*nodes_[i]);
-    if (i == 0) log_written();
-    if (random_() % 3 == 0) deliver(random_() % 2);
-    for (ReplicaNode* node : nodes_) node->client.now_ms += random_() % 3;
-  }
-  void finish() {
-    deliver(0);
-    deliver(1);
-  }
-  ReplicaNode& first() { return first_; }
 
   FoldedLog log;
-
- private:
-  void write(ReplicaNode& node) {
-    const auto& specs = ReplicaStorm::specs();
-    RandomCommand::Draw draw = [this](uint32_t n) { return n == 0 ? 0 : random_() % n; };
-    RandomCommand command(*specs[random_() % specs.size()], node.client.now_ms, draw);
-    (void)node.run(command.write());
-  }
-  void log_written() {
-    for (; logged_ < first_.written.size(); ++logged_) {
-      log.append(first_.written[logged_].frame);
-    }
-  }
-  void deliver(size_t to) {
-    ReplicaNode& from = *nodes_[1 - to];
-    for (; told_[to] < from.written.size(); ++told_[to]) {
-      const std::string& frame = from.written[told_[to]].frame;
-      MergeOutcome outcome = nodes_[to]->receive(frame);
-      REQUIRE(outcome.refused == "");
-      if (to == 0) log.append(frame);
-      for (const auto& [db, name] : outcome.to_pull) {
-        FrameWriter state;
-        from.read_key(db, name, &state);
-        if (state.empty()) continue;
-        (void)nodes_[to]->receive(state.finish(), FrameOrigin::kState);
-        if (to == 0) log.append(state.finish());
-      }
-    }
-  }
-
-  std::mt19937 random_;
-  ReplicaNode first_{1};
-  ReplicaNode second_{2};
-  ReplicaNode* nodes_[2] = {&first_, &second_};
-  size_t logged_ = 0;
-  size_t told_[2] = {0, 0};
+  ReplicaNode node{1};
 };
 
-void check_replay(FoldedHistory& history) {
-  ReplicaNode rebuilt(3);
-  rebuilt.client.now_ms = history.first().client.now_ms;
-  rebuilt.client.limits().hyperloglog_sparse_bytes = 100;
-  history.log.replay([&](std::string_view frame) {
-    REQUIRE(rebuilt.receive(frame, FrameOrigin::kState).refused == "");
-  });
-  CHECK(ReplicaStorm::difference(history.first().describe(), rebuilt.describe()) == "");
-  CHECK(history.first().digest() == rebuilt.digest());
-  CHECK(rebuilt.damaged_slot() == -1);
-}
-
-TEST_CASE("what was folded rebuilds the same data") {
-  for (uint32_t seed = 1; seed <= 60; ++seed) {
+TEST_CASE("random histories of one to three nodes come back from their logs") {
+  for (uint32_t seed = 1; seed <= 30; ++seed) {
     CAPTURE(seed);
-    FoldedHistory history(seed);
-    for (int i = 0; i < 150; ++i) history.step();
-    history.finish();
-    check_replay(history);
+    ReplicaStorm storm(seed, 1 + static_cast<int>(seed % 3));
+    storm.keep_logs();
+    for (int i = 0; i < 400; ++i) storm.step();
+    CHECK(storm.finish() == "");
   }
 }
 
-TEST_CASE("tombstones go once everybody knows") {
-  ReplicaNode node(1);
-  FoldedLog log(7);
+TEST_CASE("keys leave the log when the node forgets them") {
+  LoggedNode node;
   for (int i = 0; i < 50; ++i) {
     std::string n = std::to_string(i);
     for (const char* line : {"SET s ", "HSET h f", "SADD set m", "RPUSH l v", "INCRBY n "}) {
@@ -184,37 +72,110 @@ TEST_CASE("tombstones go once everybody knows") {
     }
   }
   for (const char* key : {"s", "h", "set", "l", "n"}) node(std::string("DEL ") + key);
-  for (const auto& written : node.written) log.append(written.frame);
-  log.replay([](std::string_view) {});
-  CHECK(log.bytes() > 0);
-  log.horizon = node.replica.clock().last();
-  log.replay([](std::string_view frame) { FAIL(frame.size()); });
-  CHECK(log.bytes() == 0);
+  node("SET timed v PX 50");
+  CHECK(node.log.bytes() > 0);
+  node.forget();
+  CHECK(node.log.bytes() == 0);
 }
 
-void check_replay(ReplicaNode& node, FoldedLog& log) {
-  ReplicaNode rebuilt(3);
-  log.replay([&](std::string_view frame) {
-    REQUIRE(rebuilt.receive(frame, FrameOrigin::kState).refused == "");
-  });
-  CHECK(ReplicaStorm::difference(node.describe(), rebuilt.describe()) == "");
-  CHECK(rebuilt.damaged_slot() == -1);
+TEST_CASE("so do elements that were removed or have expired") {
+  LoggedNode node;
+  for (const char* line : {"HSET h stays v", "SADD s stays", "RPUSH l stays"}) node(line);
+  const size_t bytes = node.log.bytes();
+  for (int i = 0; i < 100; ++i) {
+    const std::string n = std::to_string(i);
+    for (const char* line : {"SADD s m", "SREM s m", "RPUSH l v"}) node(line + n);
+    node("RPOP l");
+    node("HSET h f" + n + " v");
+    node("HPEXPIRE h 50 FIELDS 1 f" + n);
+  }
+  node.forget();
+  CHECK(node.log.bytes() < bytes + 50);
+  node.check_restart();
+}
+
+TEST_CASE("and the counters of small keys") {
+  LoggedNode node;
+  node("ZADD z 1 stays");
+  const size_t bytes = node.log.bytes();
+  for (int i = 0; i < 100; ++i) {
+    for (const char* line : {"ZINCRBY z 1 m", "ZREM z m"}) node(line + std::to_string(i));
+  }
+  node.forget();
+  CHECK(node.log.bytes() < bytes + 50);
+  node.check_restart();
+}
+
+TEST_CASE("a flush leaves nothing of a key") {
+  LoggedNode node;
+  for (const char* line : {"SET s v", "HSET h f v", "INCR n", "SET n 5"}) node(line);
+  node.forget();
+  node("FLUSHALL");
+  CHECK(node.log.bytes() == 0);
+}
+
+TEST_CASE("what has expired does not come back when its key is made anew") {
+  LoggedNode node;
+  for (const char* line : {"SET n 5", "HSET h a 1", "SADD s a", "RPUSH l a", "PFADD p a"})
+    node(line);
+  for (const char* key : {"n", "h", "s", "l", "p"}) node(std::string("PEXPIRE ") + key + " 50");
+  node("HSET fields stays v n 5");
+  node("HPEXPIRE fields 50 FIELDS 1 n");
+  node.forget();
+  for (const char* line : {"INCR n", "HSET h b 2", "SADD s b", "RPUSH l b", "PFADD p b"})
+    node(line);
+  node("HINCRBY fields n 1");
+  node("HPEXPIRE fields 100000 FIELDS 1 n");
+  node.check_restart();
+}
+
+TEST_CASE("nor when another node, which has forgotten it sooner, makes it anew") {
+  LoggedNode node;
+  node("SADD s old");
+  node("PEXPIRE s 50");
+  node.let_expire();
+  ReplicaNode other(2);
+  other.client.now_ms = node.node.client.now_ms;
+  other("SADD s new");
+  node.receive(other);
+  CHECK(node("SCARD s") == ":1\r\n");
+  node.check_restart();
+}
+
+TEST_CASE("tombstones stay until they have met all that was logged before their mark") {
+  ReplicaNode early(2);
+  early("SADD s m");
+  ReplicaNode node(1);
+  node.client.now_ms += 1;
+  node("SADD s m stays");
+  node("SREM s m");
+  const std::string mark = horizon_mark(node.replica.clock().last());
+  auto folded = [](std::vector<std::string_view> entries, bool is_first) {
+    std::string out;
+    REQUIRE(fold(entries, {.is_first = is_first}, &out) == "");
+    return out;
+  };
+  const std::string older = folded({node.written[0].frame, node.written[1].frame}, true);
+  const std::string newer = folded({early.written[0].frame, mark}, false);
+  const std::string all = folded({older, newer}, true);
+  CHECK(all.size() < older.size());
+  ReplicaNode again(3);
+  REQUIRE(again.receive(all, FrameOrigin::kState).refused == "");
+  CHECK(again("SMEMBERS s") == "*1\r\n$5\r\nstays\r\n");
 }
 
 TEST_CASE("patches of large strings end up in the string") {
   for (uint32_t seed = 1; seed <= 20; ++seed) {
-    ReplicaNode node(1);
-    FoldedLog log(seed);
+    LoggedNode node(seed);
     node("SETRANGE big 5000 middle");
     node("SETRANGE big 100 begin");
     node("APPEND big end");
     node("SETBIT big 90000 1");
     node("SET other " + std::string(3000, 'x'));
     node("SETRANGE other 2999 yz");
-    for (const auto& written : node.written) log.append(written.frame);
-    check_replay(node, log);
+    node.check_restart();
     // The whole string once, not each version of it.
-    CHECK(log.bytes() < 16'000);
+    CHECK(node.log.bytes() < 16'000);
   }
 }
 
@@ -222,52 +183,61 @@ TEST_CASE("a large string stays the latest one, whatever earlier write comes lat
   for (const char* write : {"SETRANGE big 3 of_b", "SET big of_b", "DEL big", "FLUSHALL"}) {
     for (uint32_t seed = 1; seed <= 10; ++seed) {
       CAPTURE(write);
-      ReplicaNode node(1);
+      LoggedNode node(seed);
       ReplicaNode other(2);
-      FoldedLog log(seed);
       node("SET big " + std::string(3000, 'x'));
-      REQUIRE(other.receive(node.written[0].frame).refused == "");
+      REQUIRE(other.receive(node.node.written[0].frame).refused == "");
       other.client.now_ms += 1;
       other(write);
-      node.client.now_ms += 2;
+      node.node.client.now_ms += 2;
       node("SETRANGE big 5 of_a");
       node("APPEND big end");
-      for (const auto& written : node.written) log.append(written.frame);
-      for (const auto& written : other.written) {
-        REQUIRE(node.receive(written.frame).refused == "");
-        log.append(written.frame);
-      }
+      node.receive(other);
       CHECK(node("GETRANGE big 0 9") == "$10\r\nxxxxxof_ax\r\n");
-      check_replay(node, log);
+      node.check_restart();
     }
   }
 }
 
-TEST_CASE("registers that everybody knows become one fact") {
-  ReplicaNode node(1);
-  FoldedLog log(1);
-  for (int i = 0; i < 300; ++i) node("PFADD visitors user" + std::to_string(i));
-  for (const auto& written : node.written) log.append(written.frame);
-  log.horizon = node.replica.clock().last();
-  check_replay(node, log);
-  size_t folded = log.bytes();
-  CHECK(folded > 300);
-  CHECK(folded < 300 * 5);
-  node("PFADD visitors more");
-  log.append(node.written.back().frame);
-  check_replay(node, log);
+TEST_CASE("a patch that has lost stays while a later one builds on it") {
+  for (const char* write : {"SET big of_b", "DEL big"}) {
+    for (uint32_t seed = 1; seed <= 40; ++seed) {
+      LoggedNode node(seed);
+      ReplicaNode other(2);
+      node("SET big " + std::string(3000, 'x'));
+      REQUIRE(other.receive(node.node.written[0].frame).refused == "");
+      node("SETRANGE big 5 early");
+      other.client.now_ms += 1;
+      other(write);
+      node.node.client.now_ms += 2;
+      node("APPEND big late");
+      node.receive(other);
+      node.check_restart();
+    }
+  }
 }
 
-TEST_CASE("a key whose time has come is forgotten") {
-  ReplicaNode node(1);
-  FoldedLog log(7);
-  node("SET k v PX 50");
-  node("SET stays v");
-  for (const auto& written : node.written) log.append(written.frame);
-  log.horizon = first_stamp_of(node.client.now_ms + 1000);
-  int left = 0;
-  log.replay([&](std::string_view) { ++left; });
-  CHECK(left == 1);
+TEST_CASE("a patch that came before its base is not applied by the log either") {
+  ReplicaNode other(2);
+  other("SET big " + std::string(3000, 'x'));
+  other("APPEND big of_b");
+  std::swap(other.written[0], other.written[1]);
+  LoggedNode node;
+  node.receive(other);
+  (void)node.log.bytes();
+  node("APPEND big of_a");
+  node.check_restart();
+}
+
+TEST_CASE("registers that everybody knows become one fact") {
+  LoggedNode node;
+  for (int i = 0; i < 300; ++i) node("PFADD visitors user" + std::to_string(i));
+  node.forget();
+  node.check_restart();
+  CHECK(node.log.bytes() > 300);
+  CHECK(node.log.bytes() < 300 * 5);
+  node("PFADD visitors more");
+  node.check_restart();
 }
 
 TEST_CASE("frames that do not belong together are refused") {

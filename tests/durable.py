@@ -35,7 +35,7 @@ def cases(long):
     yield "changes after a restart", durable_data.changes_after_restart, "no"
     yield "flushes", durable_data.flushed_data
     yield "small and large flushes", durable_data.flushes_rewrite_little
-    yield "expired counters", durable_data.expired_counters
+    yield "expired keys", durable_data.expired_keys
     yield "an idle log", durable_data.idle_log
     yield "space", durable_data.space_comes_back
     for fsync, count in kills.items():
@@ -73,6 +73,7 @@ def cases(long):
     yield "full disk at always", durable_snapshot.full_disk, "always"
     yield "full disk at everysec", durable_snapshot.full_disk, "everysec"
     yield "removals before a full disk", durable_snapshot.removals_before_a_full_disk
+    yield "expiry on a full disk", durable_snapshot.expiry_on_a_full_disk
     yield "figures", durable_snapshot.figures
     yield "a node of a ring is killed", durable_ring.one_is_killed, "always"
     yield "all of a ring are killed", durable_ring.all_are_killed, "always", 10 if long else 1

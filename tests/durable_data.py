@@ -208,18 +208,26 @@ def flushed_data():
                 same(list(everything(client)), [(0, b"k7")])
 
 
-def expired_counters():
-    """What was counted under a key that expired does not show under a later one of its name."""
+def expired_keys():
+    """What a key or a field had when it expired does not show under a later one of its name."""
     with Node() as node:
         with node.client() as client:
-            client.must("HINCRBY", "key", "counted", 5)
-            client.must("PEXPIRE", "key", 50)
+            client.must("HINCRBY", "counted", "n", 5)
+            client.must("SET", "number", 5)
+            client.must("SADD", "set", "old")
+            client.must("RPUSH", "list", "old")
+            for key in ("counted", "number", "set", "list"):
+                client.must("PEXPIRE", key, 50)
             client.must("HINCRBY", "hash", "counted", 5)
-            client.must("HPEXPIRE", "hash", 50, "FIELDS", 1, "counted")
-            client.must("HSET", "hash", "stays", "x")
-            time.sleep(3)  # Until its traces are dropped.
-            client.must("HSET", "key", "other", "x")
-            client.must("HSET", "hash", "other", "x")
+            client.must("HSET", "hash", "stays", "x", "number", 5)
+            client.must("HPEXPIRE", "hash", 50, "FIELDS", 2, "counted", "number")
+            time.sleep(3)  # Until their traces are dropped.
+            client.must("HSET", "counted", "other", "x")
+            client.must("INCR", "number")
+            client.must("SADD", "set", "new")
+            client.must("RPUSH", "list", "new")
+            client.must("HINCRBY", "hash", "number", 1)
+            client.must("HEXPIRE", "hash", 1000, "FIELDS", 1, "number")
             before = everything(client)
         node.crash()
         with node.client() as client:

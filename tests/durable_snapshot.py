@@ -193,6 +193,24 @@ def removals_before_a_full_disk(count=200000):
             same((client.must("DBSIZE"), client.must("SCARD", "set")), (count - 99, 50))
 
 
+def expiry_on_a_full_disk():
+    """A key or a field that the disk could not erase is erased when it works again."""
+    for expire in (("PEXPIRE", "hash", 500), ("HPEXPIRE", "hash", 500, "FIELDS", 1, "n")):
+        with Node(fsync="always") as node:
+            with node.client() as client:
+                client.must("HSET", "hash", "n", 100, "other", 1)
+                client.must(*expire)
+                limit_files(node, 100)
+                node.await_true("it fails", lambda: node.info()["aof_last_write_status"] == "err")
+                limit_files(node, resource.RLIM_INFINITY)
+                node.await_true("recovery", lambda: node.info()["aof_last_write_status"] == "ok")
+                same(client.must("HINCRBY", "hash", "n", 1), 1)
+                client.must("HPEXPIRE", "hash", 100000, "FIELDS", 1, "n")
+            node.crash()
+            with node.client() as client:
+                same(client.must("HGET", "hash", "n"), b"1")
+
+
 def write_until_refused(node, turn, acked, unknown):
     """What refused a write.  One that hangs at the failing disk may or may not be there later."""
     for i in range(5000):

@@ -70,7 +70,9 @@ class ReplicaNode final : public FrameSink {
   }
 
   MergeOutcome receive(std::string_view frame, FrameOrigin from = FrameOrigin::kWrite) {
-    return merge(replica, frame, from, client.now_ms);
+    std::vector<Delta> deltas;
+    if (!read_frame(frame, &deltas).empty()) return merge(replica, frame, from, client.now_ms);
+    return merge(replica, deltas, from, client.now_ms, /*logged=*/frame);
   }
   // Merges everything that another node holds, tombstones included.
   void pull(ReplicaNode& other) {

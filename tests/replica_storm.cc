@@ -24,7 +24,8 @@ int main(int argc, char** argv) {
   const uint32_t steps = argc > 3 ? number(3) : 400;
   int failed = 0;
   for (uint32_t seed = first; seed <= last; ++seed) {
-    dyno::ReplicaStorm storm(seed, 2 + static_cast<int>(seed % 2));
+    dyno::ReplicaStorm storm(seed, 1 + static_cast<int>(seed % 3));
+    storm.keep_logs();
     if (argc > 4) storm.watch(argv[4]);
     for (uint32_t i = 0; i < steps; ++i) storm.step();
     std::string why = storm.finish();

@@ -3,7 +3,7 @@
 // Random commands on several replicas in one process: frames arrive in any order, twice, late; the
 // nodes' clocks differ; deadlines pass; tombstones are collected once every node knows them. At the
 // end, after the nodes have pulled everything from each other, their data and digests must be
-// equal.
+// equal. Nodes that keep logs must also get the same back from them.
 //
 // Each seed has its own history, the same in every run.
 #pragma once
@@ -20,6 +20,7 @@
 #include "engine/expirer.h"
 #include "engine/fixed_draws.h"
 #include "engine/live_key.h"
+#include "tests/folded_log.h"
 #include "tests/random_command.h"
 #include "tests/replica_node.h"
 
@@ -39,6 +40,14 @@ class ReplicaStorm {
     time_passes_ = draw(3) != 0;
     collects_ = draw(3) != 0;
     evicts_ = draw(4) == 0;
+  }
+
+  // Call before the first step.
+  void keep_logs() {
+    for (auto& each : nodes_) {
+      logs_.push_back(std::make_unique<FoldedLog>(random_()));
+      each->replica.set_log(logs_.back().get());
+    }
   }
 
   void step() {
@@ -71,6 +80,7 @@ class ReplicaStorm {
     }
     sweep();
     damage = damaged("after repair");
+    if (damage.empty()) damage = restarted("after repair");
     if (!damage.empty()) return damage;
     std::string wanted = nodes_[0]->describe();
     for (size_t i = 1; i < nodes_.size(); ++i) {
@@ -246,19 +256,31 @@ class ReplicaStorm {
       horizon = std::min(horizon, next);
     }
     size_t i = draw(static_cast<uint32_t>(nodes_.size()));
+    if (!logs_.empty()) horizon = aged(horizon);
+    // Otherwise a key expires only when it is used, and most uses write it at once.
+    if (!logs_.empty()) expire(i);
     nodes_[i]->collect(horizon);
     note(i, "collects up to " + std::to_string(horizon));
   }
 
-  // Removes expired keys and fields on all nodes.
-  void sweep() {
-    for (size_t i = 0; i < nodes_.size(); ++i) {
-      ReplicaNode& node = *nodes_[i];
-      Expirer expirer(node.client.executor());
-      while (expirer.run(0, kSlotCount, node.client.now_ms, 1'000'000)) {
-      }
-      ship(i);
+  // As a ring does, waits also for the writes that were made before all nodes knew the horizon.
+  // Without that a node may take a write that has lost to a forgotten tombstone, and its log not.
+  Stamp aged(Stamp horizon) {
+    if (horizon < ages_at_) return aged_;
+    for (auto& each : nodes_) ages_at_ = std::max(ages_at_, each->replica.clock().last());
+    return aged_ = std::exchange(aging_, horizon);
+  }
+
+  // Removes expired keys and fields.
+  void expire(size_t i) {
+    Expirer expirer(nodes_[i]->client.executor());
+    while (expirer.run(0, kSlotCount, nodes_[i]->client.now_ms, 1'000'000)) {
     }
+    ship(i);
+  }
+  // The same on all nodes.
+  void sweep() {
+    for (size_t i = 0; i < nodes_.size(); ++i) expire(i);
     for (size_t i = 0; i < nodes_.size(); ++i) deliver(i, SIZE_MAX);
   }
 
@@ -281,6 +303,26 @@ class ReplicaStorm {
       std::string unlike = difference(nodes_[0]->describe(), each->describe());
       if (!unlike.empty()) return "differs after collection:" + unlike;
       if (!(each->digest() == nodes_[0]->digest())) return "another digest after collection";
+    }
+    return restarted("after collection");
+  }
+
+  // How a node that is started on its log differs from the one that wrote it, or nothing.
+  std::string restarted(std::string_view when) {
+    for (size_t i = 0; i < logs_.size(); ++i) {
+      ReplicaNode& node = *nodes_[i];
+      ReplicaNode& again = *restarted_.emplace_back(std::make_unique<ReplicaNode>(uint8_t{9}));
+      again.client.now_ms = node.origin.now_ms(node.client.now_ms);
+      again.client.limits().hyperloglog_sparse_bytes = 100;
+      logs_[i]->replay([&](std::string_view frame) {
+        DYNO_CHECK(again.receive(frame, FrameOrigin::kState).refused.empty());
+        if (!facts(frame).empty()) history_ += at(i) + "has logged " + facts(frame);
+      });
+      std::string unlike = difference(node.describe(), again.describe());
+      if (unlike.empty() && node.digest() != again.digest()) unlike = " another digest";
+      if (unlike.empty()) continue;
+      return "the log of node " + std::to_string(i) + " differs " + std::string(when) + ":" +
+             unlike;
     }
     return {};
   }
@@ -310,12 +352,18 @@ class ReplicaStorm {
   };
 
   std::mt19937 random_;
+  std::vector<std::unique_ptr<FoldedLog>> logs_;
   std::vector<std::unique_ptr<ReplicaNode>> nodes_;
+  // Kept, since the end of an engine resets the counts of keys that all engines share.
+  std::vector<std::unique_ptr<ReplicaNode>> restarted_;
   std::vector<std::vector<Sent>> inbox_;
   std::string watched_;
   std::vector<std::string> states_;
   std::string history_;
   std::string failure_;
+  Stamp aged_ = 0;
+  Stamp aging_ = 0;
+  Stamp ages_at_ = 0;
   bool time_passes_;
   bool collects_;
   bool evicts_;

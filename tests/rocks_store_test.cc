@@ -5,142 +5,26 @@
 #include "engine/disk/rocks_store.h"
 
 #include <doctest/doctest.h>
-#include <rocksdb/file_system.h>
 #include <unistd.h>
 
-#include <atomic>
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <map>
 #include <memory>
-#include <mutex>
+#include <random>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "engine/replica/delta.h"
+#include "engine/replica/delta_fold.h"
+#include "tests/rocks_faulty_disk.h"
 
 namespace dyno {
 namespace {
 
 using rocksdb::IOStatus;
-
-// A disk that remembers how much of each file was synced, can lose the rest, and can fail.
-class FaultyDisk final : public rocksdb::FileSystemWrapper {
- public:
-  FaultyDisk() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
-  const char* Name() const override { return "FaultyDisk"; }
-
-  // The next so many of these fail; the file's name ends so.
-  std::atomic<int> failing_appends{0};
-  std::atomic<int> failing_syncs{0};
-  std::string ending = ".log";
-  IOStatus failure = IOStatus::IOError("the disk failed");
-
-  // Nothing changes any more, and then what was not synced is lost.
-  void cut_power() { is_off_.store(true); }
-  void lose_unsynced() {
-    std::lock_guard lock(mutex_);
-    for (const auto& [path, size] : synced_) {
-      std::error_code error;
-      if (std::filesystem::exists(path)) std::filesystem::resize_file(path, size, error);
-      CHECK_FALSE(error);
-    }
-    synced_.clear();
-    is_off_.store(false);
-  }
-
-  IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
-                           std::unique_ptr<rocksdb::FSWritableFile>* made,
-                           rocksdb::IODebugContext* context) override {
-    if (is_off_) return off();
-    IOStatus status = target()->NewWritableFile(path, options, made, context);
-    if (!status.ok()) return status;
-    {
-      std::lock_guard lock(mutex_);
-      synced_[path] = 0;
-    }
-    *made = std::make_unique<File>(*this, path, std::move(*made));
-    return status;
-  }
-  IOStatus ReopenWritableFile(const std::string& path, const rocksdb::FileOptions& options,
-                              std::unique_ptr<rocksdb::FSWritableFile>* made,
-                              rocksdb::IODebugContext* context) override {
-    if (is_off_) return off();
-    IOStatus status = target()->ReopenWritableFile(path, options, made, context);
-    if (!status.ok()) return status;
-    size_t size = std::filesystem::file_size(path);
-    *made = std::make_unique<File>(*this, path, std::move(*made), size);
-    return status;
-  }
-  IOStatus RenameFile(const std::string& from, const std::string& to,
-                      const rocksdb::IOOptions& options,
-                      rocksdb::IODebugContext* context) override {
-    if (is_off_) return off();
-    std::lock_guard lock(mutex_);
-    if (auto found = synced_.find(from); found != synced_.end()) {
-      synced_[to] = found->second;
-      synced_.erase(from);
-    }
-    return target()->RenameFile(from, to, options, context);
-  }
-  IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
-                      rocksdb::IODebugContext* context) override {
-    return is_off_ ? off() : target()->DeleteFile(path, options, context);
-  }
-
- private:
-  class File final : public rocksdb::FSWritableFileOwnerWrapper {
-   public:
-    File(FaultyDisk& disk, std::string path, std::unique_ptr<rocksdb::FSWritableFile>&& file,
-         size_t size = 0)
-        : FSWritableFileOwnerWrapper(std::move(file)),
-          disk_(disk),
-          path_(std::move(path)),
-          size_(size) {}
-
-    IOStatus Append(const rocksdb::Slice& bytes, const rocksdb::IOOptions& options,
-                    rocksdb::IODebugContext* context) override {
-      if (disk_.is_off_) return off();
-      if (disk_.fails(&disk_.failing_appends, path_)) return disk_.failure;
-      size_ += bytes.size();
-      return FSWritableFileOwnerWrapper::Append(bytes, options, context);
-    }
-    IOStatus Append(const rocksdb::Slice& bytes, const rocksdb::IOOptions& options,
-                    const rocksdb::DataVerificationInfo&,
-                    rocksdb::IODebugContext* context) override {
-      return Append(bytes, options, context);
-    }
-    IOStatus Sync(const rocksdb::IOOptions& options, rocksdb::IODebugContext* context) override {
-      return synced(FSWritableFileOwnerWrapper::Sync(options, context));
-    }
-    IOStatus Fsync(const rocksdb::IOOptions& options, rocksdb::IODebugContext* context) override {
-      return synced(FSWritableFileOwnerWrapper::Fsync(options, context));
-    }
-
-   private:
-    IOStatus synced(IOStatus status) {
-      if (disk_.is_off_) return off();
-      if (disk_.fails(&disk_.failing_syncs, path_)) return disk_.failure;
-      std::lock_guard lock(disk_.mutex_);
-      if (status.ok()) disk_.synced_[path_] = size_;
-      return status;
-    }
-
-    FaultyDisk& disk_;
-    std::string path_;
-    size_t size_;
-  };
-
-  static IOStatus off() { return IOStatus::IOError("the power is off"); }
-  bool fails(std::atomic<int>* left, const std::string& path) const {
-    return path.ends_with(ending) && left->load() > 0 && left->fetch_sub(1) > 0;
-  }
-
-  std::atomic<bool> is_off_{false};
-  std::mutex mutex_;
-  std::map<std::string, size_t> synced_;  // Guarded by mutex_.
-};
 
 constexpr SlotIndex kSlot = 77;
 
@@ -162,7 +46,7 @@ struct Disk {
     FrameWriter writer;
     writer.add(db, name, fact);
     RocksStore::Batch batch;
-    batch.merge(kSlot, db, name, writer.finish());
+    batch.merge({kSlot, db, name}, writer.finish());
     return store.write(batch, sync);
   }
   // Name -> value, of strings; what else is known of a key counts as empty.
@@ -226,15 +110,16 @@ TEST_CASE("what is merged is read back, the later write wins in any order") {
   CHECK(others == 0);
 }
 
-TEST_CASE("a slot is erased with all its keys, and what comes with that stays") {
+TEST_CASE("erased keys are gone, and what comes after that stays") {
   Disk disk;
   CHECK(disk.set("a", 10, "old", false) == "");
+  CHECK(disk.store.compact() == "");
   CHECK(disk.set("b", 10, "old", false) == "");
   FrameWriter writer;
   writer.add(0, "a", {.kind = FactKind::kValue, .stamp = 5, .value = "older, and alone now"});
   RocksStore::Batch batch;
-  CHECK(disk.store.erase_slot(kSlot, &batch) == "");
-  batch.merge(kSlot, 0, "a", writer.finish());
+  for (const char* name : {"a", "b"}) batch.erase({kSlot, 0, name});
+  batch.merge({kSlot, 0, "a"}, writer.finish());
   CHECK(disk.store.write(batch, false) == "");
   std::map<std::string, std::string> wanted = {{"a", "older, and alone now"}};
   CHECK(disk.read() == wanted);
@@ -252,7 +137,7 @@ TEST_CASE("a scratch store is emptied, and takes values again") {
   for (int round = 0; round < 3; ++round) {
     std::string value = "value" + std::to_string(round);
     RocksStore::Batch batch;
-    batch.put_value(kSlot, 0, "a", value);
+    batch.put({kSlot, 0, "a"}, value);
     REQUIRE(disk.store.write(batch, false) == "");
     std::vector<RocksStore::KeyRead> reads(1);
     reads[0].slot = kSlot;
@@ -278,7 +163,6 @@ TEST_CASE("other records are kept apart") {
   CHECK(disk.store.get("another", &bytes) == "");
   CHECK(bytes.empty());
   CHECK(disk.read().empty());
-  batch.clear();
   batch.erase("name");
   CHECK(disk.store.write(batch, true) == "");
   CHECK(disk.store.get("name", &bytes) == "");
@@ -290,7 +174,7 @@ TEST_CASE("a large record is not read by who looks around it") {
   FrameWriter writer;
   writer.add(0, "k", {.kind = FactKind::kValue, .stamp = 10, .value = "small"});
   RocksStore::Batch batch;
-  for (SlotIndex slot : {kSlot - 5, kSlot + 5}) batch.merge(slot, 0, "k", writer.finish());
+  for (SlotIndex slot : {kSlot - 5, kSlot + 5}) batch.merge({slot, 0, "k"}, writer.finish());
   REQUIRE(disk.store.write(batch, false) == "");
   REQUIRE(disk.set("large", 10, std::string(1 << 20, 'x'), false) == "");
   REQUIRE(disk.store.compact() == "");
@@ -308,22 +192,155 @@ TEST_CASE("a large record is not read by who looks around it") {
 
 TEST_CASE("what is forgotten leaves the files, and not before") {
   Disk disk;
+  RocksStore::Batch forgotten;
   for (int i = 0; i < 1000; ++i) {
     std::string name = "k" + std::to_string(i);
     REQUIRE(disk.set(name, 10, std::string(200, 'x'), false) == "");
-    if (i != 7) REQUIRE(disk.put(name, {.kind = FactKind::kClear, .stamp = 20}) == "");
+    if (i == 7) continue;
+    REQUIRE(disk.put(name, {.kind = FactKind::kMemberGone, .stamp = 20, .element = "m"}) == "");
+    forgotten.erase({kSlot, 0, name});
   }
   CHECK(disk.store.compact() == "");
-  CHECK(disk.read().size() == 1000);  // As tombstones.
-  disk.store.set_horizon(15);
-  CHECK(disk.store.compact() == "");
   CHECK(disk.read().size() == 1000);
-  uint64_t before = disk.store.figures().disk_bytes;
-  disk.store.set_horizon(20);
+  const uint64_t before = disk.store.figures().disk_bytes;
+  CHECK(disk.store.write(forgotten, false) == "");
   CHECK(disk.store.compact() == "");
   CHECK(disk.read() == std::map<std::string, std::string>{{"k7", std::string(200, 'x')}});
   CHECK(disk.store.figures().disk_bytes < before);
   CHECK(disk.store.figures().keys_estimate <= 2);
+}
+
+TEST_CASE("a tombstone goes with its mark") {
+  Disk disk;
+  REQUIRE(disk.put("k", {.kind = FactKind::kMemberGone, .stamp = 20, .element = "m"}) == "");
+  for (Stamp horizon : {19, 20}) {
+    CHECK(disk.store.compact() == "");
+    CHECK(disk.read().size() == 1);
+    RocksStore::Batch batch;
+    batch.merge({kSlot, 0, "k"}, horizon_mark(horizon));
+    CHECK(disk.store.write(batch, false) == "");
+  }
+  CHECK(disk.read().empty());
+  CHECK(disk.store.compact() == "");
+  CHECK(disk.read().empty());
+}
+
+// Writes and erases random keys, in a journal that is settled every few dozen changes.
+struct RandomChanges {
+  using Values = std::map<std::string, std::string>;
+
+  RandomChanges() {
+    disk.options.buffer_bytes = size_t{16} << 10;
+    disk.reopen();
+  }
+  std::string change(bool sync) {
+    const std::string name = "k" + std::to_string(random() % 40);
+    const std::string value = std::string(random() % 600, '.') + std::to_string(history.size());
+    Values& values = history.emplace_back(history.back());
+    if (random() % 4 != 0) {
+      values[name] = value;
+      return disk.set(name, ++writes << 8 | 1, value, sync);
+    }
+    values.erase(name);
+    RocksStore::Batch batch;
+    batch.erase({kSlot, 0, name});
+    return disk.store.write(batch, sync);
+  }
+
+  Disk disk;
+  std::mt19937 random{1};
+  Stamp writes = 0;
+  std::vector<Values> history{1};  // After each change.
+};
+
+TEST_CASE("reads see every change, in the journal or in the records") {
+  RandomChanges changes;
+  for (int i = 0; i < 1000; ++i) {
+    REQUIRE(changes.change(false) == "");
+    if (i % 300 == 299) changes.disk.reopen();
+    REQUIRE(changes.disk.read() == changes.history.back());
+    RocksStore::KeyRead read{kSlot, 0, "k7", {}, {}};
+    changes.disk.store.read_keys({&read, 1});
+    REQUIRE(read.failure == "");
+    REQUIRE(read.bytes.empty() != changes.history.back().contains("k7"));
+  }
+}
+
+TEST_CASE("the loss of power leaves the changes up to some moment since the last sync") {
+  RandomChanges changes;
+  for (int turn = 0; turn < 40; ++turn) {
+    CAPTURE(turn);
+    REQUIRE(changes.change(true) == "");
+    changes.history = {changes.history.back()};
+    for (auto left = changes.random() % 150; left > 0; --left) REQUIRE(changes.change(false) == "");
+    changes.disk.lose_power();
+    const RandomChanges::Values found = changes.disk.read();
+    REQUIRE(std::ranges::find(changes.history, found) != changes.history.end());
+    changes.history = {found};
+  }
+}
+
+TEST_CASE("a journal that cannot be settled refuses changes, and keeps those that it has") {
+  for (bool is_sync : {false, true}) {
+    RandomChanges changes;
+    FaultyDisk& faults = *changes.disk.faults;
+    faults.ending = "settling";
+    (is_sync ? faults.failing_syncs : faults.failing_appends) = 2;
+    while (changes.change(false).empty()) REQUIRE(changes.history.size() < 1000);
+    changes.history.pop_back();
+    CHECK(changes.disk.read() == changes.history.back());
+    bool forgets = false;
+    CHECK(changes.disk.store.resume(&forgets) != "");
+    CHECK(changes.disk.store.resume(&forgets) == "");
+    REQUIRE(changes.change(true) == "");
+    changes.disk.lose_power();
+    CHECK(changes.disk.read() == changes.history.back());
+  }
+}
+
+TEST_CASE("the store goes on whichever sync of its list of files fails") {
+  for (int spared = 0; spared < 6; ++spared) {
+    CAPTURE(spared);
+    Disk disk;
+    REQUIRE(disk.set("before", 10, "v", true) == "");
+    std::ifstream(disk.options.path + "/CURRENT") >> disk.faults->ending;
+    disk.faults->spared = spared;
+    disk.faults->failing_syncs = 1;
+    (void)disk.store.compact();
+    disk.faults->failing_syncs = 0;
+    disk.resume_until_it_works();
+    CHECK(disk.store.compact() == "");
+    disk.reopen();
+    CHECK(disk.read() == std::map<std::string, std::string>{{"before", "v"}, {"probe", "x"}});
+  }
+}
+
+TEST_CASE("a log whose last write has failed is not synced") {
+  Disk disk;
+  REQUIRE(disk.set("before", 10, "v", false) == "");
+  disk.faults->failing_appends = 1;
+  REQUIRE(disk.set("during", 10, "v", false) != "");
+  CHECK(disk.store.sync() != "");
+  CHECK(disk.store.compact() != "");
+  disk.resume_until_it_works();
+  CHECK(disk.read().contains("before"));
+}
+
+TEST_CASE("a file that a crash left half taken over is not overwritten") {
+  Disk disk;
+  REQUIRE(disk.set("a", 10, "v", true) == "");
+  REQUIRE(disk.store.compact() == "");
+  for (const auto& each : std::filesystem::directory_iterator(disk.options.path)) {
+    if (each.path().extension() != ".sst") continue;
+    const auto size = each.file_size();
+    std::filesystem::create_hard_link(each, disk.folder + "/kept");
+    std::filesystem::create_hard_link(each, disk.options.path + "/settling");
+    REQUIRE(disk.set("b", 10, std::string(size, 'x'), true) == "");
+    REQUIRE(disk.store.compact() == "");
+    CHECK(std::filesystem::file_size(disk.folder + "/kept") == size);
+    return;
+  }
+  FAIL("there is no file");
 }
 
 TEST_CASE("a flush reaches what is older in its database alone") {
@@ -335,7 +352,6 @@ TEST_CASE("a flush reaches what is older in its database alone") {
   CHECK(disk.put("fresh", fresh) == "");
   CHECK(disk.store.set_flushed(0, 20) == 20);
   CHECK(disk.store.set_flushed(0, 15) == 20);
-  disk.store.set_horizon(40);
   CHECK(disk.store.compact() == "");
   std::map<std::string, std::string> wanted = {{"other database", "old"}, {"fresh", "fresh"}};
   CHECK(disk.read() == wanted);

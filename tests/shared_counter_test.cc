@@ -90,8 +90,6 @@ TEST_CASE("an expiry hides; what came after it shows; without it all shows again
   CHECK(counter.add_total({kTwo, at(6, 2), at(6, 2), {.whole = 3}}));
   CHECK(counter.text(expired) == "3");
   CHECK(counter.text(kNoCut) == "18");
-  counter.forget({at(5), at(5)});
-  CHECK(counter.text(kNoCut) == "3");
 }
 
 TEST_CASE("observed totals go in two steps behind the horizon") {

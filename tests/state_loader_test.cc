@@ -60,6 +60,12 @@ class KeptNode final : public ColdKeys, public FrameLog {
     }
   }
 
+  void replace_key(SlotIndex, int db, std::string_view name, std::string_view frame) override {
+    disk[{db, std::string(name)}] = frame;
+  }
+  void forget(SlotIndex, int db, std::string_view name, Stamp horizon) override {
+    add(db, name, horizon_mark(horizon));
+  }
   // Only a node of a ring is asked for these.
   void replace_slot(SlotIndex, std::string_view) override { REQUIRE(false); }
   Stamp keep_known(Stamp, Stamp) override { return 0; }
@@ -108,7 +114,6 @@ class KeptNode final : public ColdKeys, public FrameLog {
     for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
       replica.collect(static_cast<SlotIndex>(slot), horizon, client.now_ms);
     }
-    horizon_ = horizon;
   }
   void check_digests() {
     for (uint32_t i = 0; i < kSlotCount; ++i) {
@@ -140,18 +145,18 @@ class KeptNode final : public ColdKeys, public FrameLog {
     }
     FrameWriter writer;
     for (const Fact& fact : delta.facts) writer.add(delta.db, delta.key, fact);
-    std::string& kept = disk[{delta.db, std::string(delta.key)}];
-    std::vector<std::string_view> frames;
-    if (!kept.empty()) frames.push_back(kept);
-    frames.push_back(writer.finish());
+    add(delta.db, delta.key, writer.finish());
+  }
+  void add(int db, std::string_view name, std::string_view entry) {
+    std::string& kept = disk[{db, std::string(name)}];
+    const std::string_view entries[] = {kept, entry};
     std::string folded;
-    REQUIRE(fold(frames, {horizon_, flushed_[delta.db], true}, &folded).empty());
+    REQUIRE(fold(entries, {.flushed = flushed_[db], .is_first = true}, &folded).empty());
     kept = folded;
   }
 
   Origin origin_{replica};
   std::map<int, Stamp> flushed_;
-  Stamp horizon_ = 0;
   std::set<std::tuple<SlotIndex, int, std::string>> wanted_;
   ColdGate gate_{client.keyspace(), *this};
 };

@@ -46,7 +46,7 @@ LIBRARIES = {
     r"<(boost/asio|asio)": r"src/(main|network/(listener|network)\w*)\.(cc|h)"
     r"|bench/(connection|endpoint|network|tls_stream|worker\w*|control)\.(cc|h)",
     r"<toml": r"src/config/config_file\.cc",
-    r"<rocksdb/": r"(engine/disk|tests)/\w*rocks\w*\.cc",
+    r"<rocksdb/": r"(engine/disk|tests)/\w*rocks\w*\.(cc|h)",
     r"<zstd": r"protocol/compression\.cc",
     r"<openssl/": r"(src/network|bench)/tls_stream\.cc|src/acl/secrets\.cc",
     r"<(lua|lualib|lauxlib)\.h": r"engine/script/lua_\w+\.cc",

@@ -1,8 +1,12 @@
 engine_sources += files(
   'cold_value.cc',
   'log_damage.cc',
+  'record.cc',
+  'rocks_journal.cc',
+  'rocks_options.cc',
   'rocks_store.cc',
   'state_loader.cc',
   'store_damage.cc',
   'value_parts.cc',
+  'write_buffer.cc',
 )

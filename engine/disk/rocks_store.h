@@ -1,33 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The data set on disk: one record for each key, in RocksDB. A write to a key is a frame (delta.h),
-// which RocksDB takes as a merge operand and later folds into the existing record (delta_fold.h).
-// So a write never reads, whatever it changes.
-//
-//   record of a key := slot:u16 (big-endian) db:u8 name  ->  frame of this key only
-//   other records   := 0xffff name                       ->  bytes; no slot has that number
+// The data set on disk: one record for each key (record.h), in RocksDB. A write to a key is a frame
+// (delta.h), which RocksDB takes as a merge operand and later folds into the existing record
+// (delta_fold.h). So a write never reads, whatever it changes. Writes reach the records by way of a
+// journal (rocks_journal.h); reads see them at once.
 //
 // A scratch store holds the values of cold keys (cold_value.h), which are useless once the process
 // has ended: it is emptied when it is opened, keeps no log, and its records are values, not frames.
+// They are only put, erased and read by name.
 //
-// The records of a slot are adjacent, whatever the order of their arrival. The write-ahead log is
-// RocksDB's own. A torn end, which a crash leaves behind, is cut off; damage anywhere else is
-// reported, and the store is not opened.
+// The write-ahead log is RocksDB's own. A torn end, which a crash leaves behind, is cut off; damage
+// anywhere else is reported, and the store is not opened.
 //
 // Functions that return a string return the reason for a failure, empty on success. Thread-safe,
-// except for open(). Only this file and its .cc know RocksDB.
+// except for open(). Nothing outside this folder knows RocksDB.
 #pragma once
 
-#include <array>
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <shared_mutex>
 #include <span>
 #include <string>
 #include <string_view>
-#include <vector>
 
+#include "engine/disk/record.h"
 #include "engine/replica/stamp.h"
 #include "protocol/token.h"
 
@@ -48,28 +45,26 @@ class RocksStore {
     std::shared_ptr<rocksdb::FileSystem> files;
   };
 
-  // Records that become durable together.
+  // Changes that become durable together, and take effect in their order.
   class Batch {
    public:
-    Batch();
-    ~Batch();
-    Batch(const Batch&) = delete;
-    Batch& operator=(const Batch&) = delete;
-
-    // REQUIRES: `frame` concerns only this key.
-    void merge(SlotIndex slot, int db, std::string_view name, std::string_view frame);
-    void put(std::string_view name, std::string_view bytes);
-    // For a scratch store.
-    void put_value(SlotIndex slot, int db, std::string_view name, std::string_view bytes);
-    void erase(SlotIndex slot, int db, std::string_view name);
-    void erase(std::string_view name);
-    [[nodiscard]] size_t byte_count() const;
-    void clear();
+    // REQUIRES: `entry` (delta_fold.h) concerns only this key, and the store is no scratch store.
+    void merge(const RecordKey& key, std::string_view entry) {
+      Change::append(key, entry, false, &changes_);
+    }
+    // Replaces the record; no bytes erase it.
+    void put(const RecordKey& key, std::string_view bytes) {
+      Change::append(key, bytes, true, &changes_);
+    }
+    void put(std::string_view name, std::string_view bytes) { put(RecordKey::other(name), bytes); }
+    void erase(const RecordKey& key) { put(key, {}); }
+    void erase(std::string_view name) { put(name, {}); }
+    void reserve(size_t bytes) { changes_.reserve(bytes); }
+    [[nodiscard]] size_t byte_count() const { return changes_.size(); }
 
    private:
     friend class RocksStore;
-    struct Rep;
-    std::unique_ptr<Rep> rep_;
+    std::string changes_;
   };
 
   struct Figures {
@@ -92,14 +87,15 @@ class RocksStore {
   void close();
 
   // Returns when the whole batch is in the log: handed to the operating system, which survives the
-  // end of this process, or with `sync` on the disk, which survives a power failure.
+  // end of this process, or with `sync` on the disk, which survives a power failure. Empties the
+  // batch.
   [[nodiscard]] std::string write(Batch& batch, bool sync);
   // Empties a scratch store whose values are useless, and deletes its files. After a failure the
   // store refuses everything until a later call succeeds.
   [[nodiscard]] std::string erase_all();
   // Returns when everything written before is on the disk.
   [[nodiscard]] std::string sync();
-  // Writes what is only in the log to a file, so that a restart has less to read, if there is
+  // Writes what is only in the journal to a file, so that a restart has less to read, if there is
   // enough to be worth a file.
   [[nodiscard]] std::string shorten_log();
   // Tries to continue after a failure. Writes that were not known to be on disk are written again.
@@ -125,9 +121,6 @@ class RocksStore {
   using Visit = std::function<void(int db, std::string_view name, std::string_view frame)>;
   [[nodiscard]] std::string read_slot(SlotIndex slot, const Visit& visit);
 
-  // Adds the removal of all present keys of the slot to the batch.
-  [[nodiscard]] std::string erase_slot(SlotIndex slot, Batch* batch);
-
   // Copies everything that was written before, with hard links if the file system supports them.
   [[nodiscard]] std::string snapshot(const std::string& path);
   // Rewrites all files, to drop deleted data from them.
@@ -135,28 +128,23 @@ class RocksStore {
   // Makes a running compact() return soon and later ones do nothing. Callable from any thread.
   void end_compacting();
 
-  // Sets up to where folding may drop tombstones, see FoldBounds. May be raised at any time.
-  void set_horizon(Stamp horizon) { bounds_->horizon.store(horizon); }
   // Raises the stamp of the database's last flush, and returns the result.
-  Stamp set_flushed(int db, Stamp stamp);
+  Stamp set_flushed(int db, Stamp stamp) { return fold_.set_flushed(db, stamp); }
 
   // All are 0 while the files are being reopened, since this never waits.
   [[nodiscard]] Figures figures() const;
 
-  struct Bounds {
-    std::atomic<Stamp> horizon{0};
-    std::array<std::atomic<Stamp>, kDatabaseCount> flushed{};
-    std::atomic<uint64_t> refused{0};  // Records that could not be folded.
-  };
-  [[nodiscard]] uint64_t refused_records() const { return bounds_->refused.load(); }
+  // How often records could not be folded.
+  [[nodiscard]] uint64_t refused_records() const { return fold_.refused(); }
 
  private:
-  struct Rep;
+  struct Files;
   [[nodiscard]] std::string open_files();
 
   Options options_;
-  std::unique_ptr<Bounds> bounds_;
-  std::unique_ptr<Rep> rep_;
+  RecordFold fold_;
+  mutable std::shared_mutex mutex_;  // Held exclusively while files_ changes.
+  std::unique_ptr<Files> files_;     // Null if they could not be reopened.
 };
 
 }  // namespace dyno

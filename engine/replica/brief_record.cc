@@ -238,12 +238,7 @@ BriefRecord* BriefRecord::write(KeyRecord& record, BriefRecord* old, std::string
     return write(record, nullptr, old, name);
   }
   const std::unique_ptr<CounterMap> counters = std::move(record.counters);
-  return write_counter(record, counters->all().begin()->second, old);
-}
-
-BriefRecord* BriefRecord::write_counter(KeyRecord& record, const SharedCounter& counter,
-                                        BriefRecord* old) {
-  return write(record, &counter, old, {});
+  return write(record, &counters->all().begin()->second, old, {});
 }
 
 BriefRecord* BriefRecord::write(KeyRecord& record, const SharedCounter* counter, BriefRecord* old,

@@ -44,9 +44,9 @@ class BriefRecord {
   void read(KeyRecord* record);
   // Copies a string's counter, and the rest of its record; false if this is anything else.
   [[nodiscard]] bool copy_counter(KeyRecord* record, SharedCounter* counter) const;
-  // Writes what copy_counter() gave, after a change. Reuses or releases `old`.
-  [[nodiscard]] static BriefRecord* write_counter(KeyRecord& record, const SharedCounter& counter,
-                                                  BriefRecord* old);
+  // As write(), with a string's own counter, which is not in `record`; or null.
+  [[nodiscard]] static BriefRecord* write(KeyRecord& record, const SharedCounter* counter,
+                                          BriefRecord* old, std::string_view name);
   static void release(BriefRecord* brief);
   // Moves the record and its small parts out of thin spans (memory.h). Returns its new address.
   [[nodiscard]] static BriefRecord* leave_thin_spans(BriefRecord* brief);
@@ -64,9 +64,6 @@ class BriefRecord {
   [[nodiscard]] int64_t tombstone_count() const;
 
  private:
-  // `counter`: a string's own, which is not in `record`; or null.
-  [[nodiscard]] static BriefRecord* write(KeyRecord& record, const SharedCounter* counter,
-                                          BriefRecord* old, std::string_view name);
   // Reads everything except the parts that it owns and the counter. Returns where those begin.
   [[nodiscard]] const uint8_t* read_numbers(KeyRecord* record) const;
   [[nodiscard]] uint32_t head() const;

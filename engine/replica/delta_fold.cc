@@ -5,6 +5,7 @@
 #include <array>
 #include <atomic>
 #include <bit>
+#include <cstring>
 #include <deque>
 #include <functional>
 #include <mutex>
@@ -21,6 +22,10 @@ namespace {
 // Facts read at once from a frame.
 constexpr size_t kPartFacts = 1024;
 constexpr size_t kFactBytesMin = 2;
+
+// No frame begins with this byte.
+constexpr char kMarkTag = 0;
+constexpr size_t kMarkBytes = 1 + sizeof(Stamp);
 
 constexpr size_t kSlicesMax = 4;
 constexpr size_t kLargeBytes = size_t{1} << 20;
@@ -93,84 +98,41 @@ bool beats(const Fact& a, const Fact& b) {
   return std::bit_cast<uint64_t>(a.score) > std::bit_cast<uint64_t>(b.score);
 }
 
-// Gathers what the facts of all slices say together.
-class Summary {
+// The latest stamp of each type, over all slices.
+class Claims {
  public:
-  explicit Summary(const FoldBounds& bounds) : bounds_(bounds) {}
-
-  void note_claim(const Fact& fact, bool is_kept);
-  // Takes note of a fact that is kept. `is_observed`: a total that a later write has replaced.
-  void note(const Fact& fact, bool is_observed);
+  void note(const Fact& fact, bool is_kept);
   // Dropped facts that were the latest for their type, as kType facts.
-  [[nodiscard]] std::vector<Fact> lost_claims() const;
-  // Whether nothing is left but tombstones that every replica knows.
-  [[nodiscard]] bool is_dead() const;
+  [[nodiscard]] std::vector<Fact> lost() const;
 
  private:
-  const FoldBounds& bounds_;
-  std::array<Stamp, kClaims> claims_{};
+  std::array<Stamp, kClaims> all_{};
   std::array<Stamp, kClaims> kept_{};
-  bool has_news_ = false;  // There is a fact that some replica may lack.
-  bool holds_something_ = false;
-  Stamp latest_ = 0;
-  int64_t deadline_ms_ = -1;
 };
 
-void Summary::note_claim(const Fact& fact, bool is_kept) {
+void Claims::note(const Fact& fact, bool is_kept) {
   const size_t type = claim_of(fact);
   if (type == kClaims) return;
-  Stamp& stamp = (is_kept ? kept_ : claims_)[type];
+  Stamp& stamp = (is_kept ? kept_ : all_)[type];
   stamp = std::max(stamp, fact.stamp);
 }
 
-void Summary::note(const Fact& fact, bool is_observed) {
-  has_news_ |= fact.stamp > bounds_.horizon;
-  if (fact.kind == FactKind::kDeadline) {
-    deadline_ms_ = fact.number;
-    return;
-  }
-  latest_ = std::max(latest_, fact.stamp);
-  const bool is_total = fact.kind == FactKind::kTotal;
-  const bool is_value = claim_of(fact) != kClaims && fact.kind != FactKind::kType && !is_total;
-  holds_something_ |= is_value || (is_total && !is_observed);
-}
-
-std::vector<Fact> Summary::lost_claims() const {
+std::vector<Fact> Claims::lost() const {
   std::vector<Fact> lost;
   for (size_t type = 0; type < kClaims; ++type) {
-    if (claims_[type] <= kept_[type]) continue;
-    lost.push_back(
-        {.kind = FactKind::kType, .type = static_cast<Type>(type), .stamp = claims_[type]});
+    if (all_[type] <= kept_[type]) continue;
+    lost.push_back({.kind = FactKind::kType, .type = static_cast<Type>(type), .stamp = all_[type]});
   }
   return lost;
-}
-
-bool Summary::is_dead() const {
-  if (has_news_) return false;
-  if (!holds_something_) return true;
-  return deadline_ms_ >= 0 && deadline_ms_ < stamp_ms(bounds_.horizon) &&
-         latest_ < first_stamp_of(deadline_ms_);
-}
-
-// Whether a write of the counter had seen this total. `observed`: all kObserved facts, in the order
-// of their identities.
-bool has_observed(std::span<const Fact> observed, const Fact& total) {
-  auto identity = [](const Fact& fact) {
-    return std::tuple(fact.type, fact.element, fact.total.actor);
-  };
-  auto at = std::lower_bound(
-      observed.begin(), observed.end(), total,
-      [&](const Fact& fact, const Fact& wanted) { return identity(fact) < identity(wanted); });
-  return at != observed.end() && identity(*at) == identity(total) &&
-         !is_later(total.total, at->total);
 }
 
 // Folds the facts of one slice.
 class Folding {
  public:
-  // Everything older than `clear` is gone.
-  Folding(const FoldBounds& bounds, Stamp clear, Summary* summary)
-      : bounds_(bounds), clear_(clear), summary_(*summary) {}
+  // Everything older than `clear` is gone. If the facts are the key's first, tombstones up to
+  // `horizon` go.
+  Folding(bool is_first, Stamp clear, Stamp horizon, Claims* claims)
+      : is_first_(is_first), clear_(clear), horizon_(is_first ? horizon : 0), claims_(*claims) {}
 
   void expect(size_t count) { facts_.reserve(count); }
   void add(const Fact& fact) { facts_.push_back(fact); }
@@ -181,17 +143,17 @@ class Folding {
  private:
   void drop_cleared();
   void keep_latest();
+  void drop_void_deadlines();
   void fold_string();
   [[nodiscard]] std::string_view patched(std::string_view value, std::span<const Fact> all,
                                          std::span<const size_t> patches);
   void fold_registers();
   void fold_items();
-  void drop_tombstones();
-  [[nodiscard]] std::span<const Fact> observed() const;
 
-  const FoldBounds& bounds_;
+  const bool is_first_;
   const Stamp clear_;
-  Summary& summary_;
+  const Stamp horizon_;
+  Claims& claims_;
   std::vector<Fact> facts_;
   std::deque<std::string> bytes_;  // Holds values that are in no frame.
 };
@@ -200,27 +162,31 @@ void Folding::run() {
   // Must come before drop_cleared(), which may remove the string that a later patch changed.
   fold_string();
   drop_cleared();
-  for (const Fact& fact : facts_) summary_.note_claim(fact, false);
+  for (const Fact& fact : facts_) claims_.note(fact, false);
   std::sort(facts_.begin(), facts_.end(), [](const Fact& a, const Fact& b) {
     auto left = identity_of(a);
     auto right = identity_of(b);
     return left != right ? left < right : beats(a, b);
   });
   keep_latest();
+  drop_void_deadlines();
   fold_registers();
   fold_items();
-  for (const Fact& fact : facts_) summary_.note_claim(fact, true);
-  if (bounds_.is_all && bounds_.horizon != 0) drop_tombstones();
+  for (const Fact& fact : facts_) claims_.note(fact, true);
+  std::erase_if(
+      facts_, [this](const Fact& fact) { return is_removal(fact.kind) && fact.stamp <= horizon_; });
 }
 
-void Folding::drop_tombstones() {
-  std::erase_if(facts_, [this](const Fact& fact) {
-    return is_removal(fact.kind) && fact.stamp <= bounds_.horizon;
+// A field's deadline is void if the field was written or removed since.
+void Folding::drop_void_deadlines() {
+  const auto fields = std::ranges::equal_range(facts_, Group::kField, {}, group_of);
+  const auto deadlines = std::ranges::equal_range(facts_, Group::kFieldDeadline, {}, group_of);
+  const auto dropped = std::ranges::remove_if(deadlines, [&](const Fact& deadline) {
+    const auto field = std::ranges::lower_bound(fields, deadline.element, {}, &Fact::element);
+    return field != fields.end() && field->element == deadline.element &&
+           field->stamp > deadline.stamp;
   });
-  const std::span<const Fact> observed = this->observed();
-  for (const Fact& fact : facts_) {
-    summary_.note(fact, fact.kind == FactKind::kTotal && has_observed(observed, fact));
-  }
+  facts_.erase(dropped.begin(), dropped.end());
 }
 
 void Folding::drop_cleared() {
@@ -229,6 +195,7 @@ void Folding::drop_cleared() {
     if (fact.kind == FactKind::kClear) clear = std::max(clear, fact.stamp);
   }
   std::erase_if(facts_, [&](const Fact& fact) {
+    if (fact.kind == FactKind::kPatch && !is_first_) return false;  // See fold_string().
     return cleared_by(fact) < clear || (fact.kind == FactKind::kClear && fact.stamp < clear);
   });
 }
@@ -245,7 +212,8 @@ void Folding::keep_latest() {
 }
 
 // Computes the latest string that results from the values and their patches. Later patches, whose
-// base is not here, stay as they are; earlier ones have lost.
+// base is not here, stay as they are. So do earlier ones if their base may have been logged before:
+// they have lost, but a later patch may build on them.
 void Folding::fold_string() {
   const auto end = std::partition(facts_.begin(), facts_.end(), [](const Fact& fact) {
     return group_of(fact) == Group::kString;
@@ -275,10 +243,12 @@ void Folding::fold_string() {
   Fact folded = all[value];
   if (!patches.empty()) folded.value = patched(folded.value, all, patches);
   folded.stamp = latest;
-  const auto later = std::find_if(facts_.begin() + static_cast<ptrdiff_t>(whole.back()), end,
-                                  [&](const Fact& fact) { return fact.stamp > latest; });
-  facts_.front() = folded;
-  facts_.erase(facts_.begin() + 1, later);
+  std::vector<Fact> kept{folded};
+  for (size_t i = 0; i < all.size(); ++i) {
+    const bool may_be_needed = !is_first_ && !std::ranges::binary_search(whole, i);
+    if (all[i].stamp > latest || may_be_needed) kept.push_back(all[i]);
+  }
+  facts_.erase(std::ranges::copy(kept, facts_.begin()).out, end);
 }
 
 // `patches` has the latest one first.
@@ -298,7 +268,7 @@ std::string_view Folding::patched(std::string_view value, std::span<const Fact> 
 // no clear can separate them.
 void Folding::fold_registers() {
   auto is_old = [this](const Fact& fact) {
-    return fact.kind == FactKind::kRegisters && fact.stamp <= bounds_.horizon;
+    return fact.kind == FactKind::kRegisters && fact.stamp <= horizon_;
   };
   if (std::count_if(facts_.begin(), facts_.end(), is_old) < 2) return;
   std::vector<uint8_t> ranks(sketch::kRegisterCount);
@@ -360,12 +330,6 @@ void Folding::fold_items() {
   });
 }
 
-std::span<const Fact> Folding::observed() const {
-  auto is_observed = [](const Fact& fact) { return fact.kind == FactKind::kObserved; };
-  auto begin = std::find_if(facts_.begin(), facts_.end(), is_observed);
-  return {begin, std::find_if_not(begin, facts_.end(), is_observed)};
-}
-
 // The slice of a fact. Facts that compete share a slice.
 size_t slice_of(const Fact& fact, size_t slices) {
   if (slices == 1) return 0;
@@ -404,10 +368,19 @@ class LargeFold {
   std::lock_guard<std::mutex> lock_;
 };
 
-// Reads frames, and refuses them if they are not all of one key.
+// Takes the mark off the front of an entry, and returns its horizon; 0 if there is none.
+Stamp take_mark(std::string_view* entry) {
+  if (entry->size() < kMarkBytes || entry->front() != kMarkTag) return 0;
+  Stamp horizon;
+  std::memcpy(&horizon, entry->data() + 1, sizeof(horizon));
+  entry->remove_prefix(kMarkBytes);
+  return horizon;
+}
+
+// Reads the frames of entries, and refuses them if they are not all of one key.
 class OneKey {
  public:
-  explicit OneKey(std::span<const std::string_view> frames) : frames_(frames) {}
+  explicit OneKey(std::span<const std::string_view> entries) : entries_(entries) {}
 
   // Calls visit(fact) for each. Returns why the frames were refused.
   template <class Visit>
@@ -417,7 +390,7 @@ class OneKey {
  private:
   [[nodiscard]] std::string refuse(const Delta& delta);
 
-  std::span<const std::string_view> frames_;
+  std::span<const std::string_view> entries_;
   int db_ = -1;
   std::string_view name_;
 };
@@ -439,7 +412,9 @@ std::string OneKey::read(Visit&& visit) {
     for (const Fact& fact : delta.facts) visit(fact);
     return true;
   };
-  for (std::string_view frame : frames_) {
+  for (std::string_view frame : entries_) {
+    (void)take_mark(&frame);
+    if (frame.empty()) continue;
     std::string refused = read_frame_in_parts(frame, kPartFacts, std::ref(visit_part));
     if (!refused.empty()) return refused;
     if (!why.empty()) return why;
@@ -449,11 +424,21 @@ std::string OneKey::read(Visit&& visit) {
 
 }  // namespace
 
-std::string fold(std::span<const std::string_view> frames, const FoldBounds& bounds,
+std::string horizon_mark(Stamp horizon) {
+  std::string mark(kMarkBytes, kMarkTag);
+  std::memcpy(mark.data() + 1, &horizon, sizeof(horizon));
+  return mark;
+}
+
+std::string fold(std::span<const std::string_view> entries, const FoldBounds& bounds,
                  std::string* out) {
-  OneKey key(frames);
+  OneKey key(entries);
   size_t bytes = 0;
-  for (std::string_view frame : frames) bytes += frame.size();
+  Stamp horizon = 0;
+  for (std::string_view entry : entries) {
+    horizon = std::max(horizon, take_mark(&entry));
+    bytes += entry.size();
+  }
   std::optional<LargeFold> large;
   if (bytes >= kLargeBytes) large.emplace(bytes);
   size_t count = 0;
@@ -466,10 +451,16 @@ std::string fold(std::span<const std::string_view> frames, const FoldBounds& bou
     if (!why.empty()) return why;
   }
   const size_t slices = std::min(count / bounds.facts_at_once + 1, kSlicesMax);
-  Summary summary(bounds);
+  Claims claims;
   FrameWriter writer;
+  bool is_flushed = true;  // Nothing is left but the types that the key had before a flush.
+  auto write = [&](const Fact& fact) {
+    const bool is_type = fact.kind == FactKind::kType || fact.kind == FactKind::kOtherType;
+    is_flushed &= is_type && fact.stamp < bounds.flushed;
+    key.write(fact, &writer);
+  };
   for (size_t i = 0; i < slices; ++i) {
-    Folding slice(bounds, clear, &summary);
+    Folding slice(bounds.is_first, clear, horizon, &claims);
     // Slices are not quite equal in size.
     slice.expect(slices == 1 ? count : count / slices * 9 / 8);
     std::string why = key.read([&](const Fact& fact) {
@@ -477,14 +468,11 @@ std::string fold(std::span<const std::string_view> frames, const FoldBounds& bou
     });
     if (!why.empty()) return why;
     slice.run();
-    for (const Fact& fact : slice.facts()) key.write(fact, &writer);
+    std::ranges::for_each(slice.facts(), write);
   }
-  for (const Fact& fact : summary.lost_claims()) {
-    summary.note(fact, false);
-    key.write(fact, &writer);
-  }
-  if (bounds.is_all && bounds.horizon != 0 && summary.is_dead()) return {};
-  if (!writer.empty()) out->append(writer.finish());
+  std::ranges::for_each(claims.lost(), write);
+  if (!bounds.is_first && horizon != 0) out->append(horizon_mark(horizon));
+  if (!writer.empty() && !(bounds.is_first && is_flushed)) out->append(writer.finish());
   return {};
 }
 

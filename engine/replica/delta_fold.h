@@ -9,6 +9,13 @@
 // whatever state the frame is merged into: an element's older fact, anything older than a clear or
 // a flush, an item that is gone. What the dropped fact said about the key's type is kept as a kType
 // fact.
+//
+//   entry := [mark] [frame]
+//   mark  := 0:u8 horizon:u64        little-endian
+//
+// Tombstones go only by a *mark*, which the log gets when the node has forgotten them, and only in
+// a fold of everything that was logged before it. The time alone cannot decide this: a write that
+// lost to a tombstone may lie in a later file, and would come back without it.
 #pragma once
 
 #include <cstddef>
@@ -23,20 +30,22 @@ namespace dyno {
 
 // What the caller knows besides the frames.
 struct FoldBounds {
-  // Every replica has every write up to here, so older tombstones may go. 0: keep all tombstones.
-  Stamp horizon = 0;
   // When the key's database was last flushed; 0: never.
   Stamp flushed = 0;
-  // The frames are the whole state of the key. Tombstones are dropped only if so.
-  bool is_all = false;
+  // Nothing of the key was logged before the entries. The result then has no mark.
+  bool is_first = false;
   // Limit for the facts in memory at once, 160 bytes each: a large collection is folded in up to
   // four slices, one after the other.
   size_t facts_at_once = size_t{1} << 15;
 };
 
-// Appends the folded frame to `out`; nothing if nothing needs to be kept. The frames are of one key
-// and in any order. Returns the reason if they are refused, else an empty string. Thread-safe.
-[[nodiscard]] std::string fold(std::span<const std::string_view> frames, const FoldBounds& bounds,
+// The entry that lets tombstones up to `horizon` go.
+[[nodiscard]] std::string horizon_mark(Stamp horizon);
+
+// Appends the folded entry to `out`; nothing if nothing needs to be kept. The entries are of one
+// key, were logged one after the other, and may be given in any order. Returns the reason if they
+// are refused, else an empty string. Thread-safe.
+[[nodiscard]] std::string fold(std::span<const std::string_view> entries, const FoldBounds& bounds,
                                std::string* out);
 
 // The approximate memory in use for folding a large record, which will be free within seconds. Only

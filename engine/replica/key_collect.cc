@@ -11,9 +11,33 @@
 #include <utility>
 #include <vector>
 
+#include "engine/replica/element_stamps.h"
 #include "engine/replica/key_state.h"
 
 namespace dyno {
+namespace {
+
+// The removal of a field, just later than anything that its deadline may hide.
+Fact removal_after(std::string_view field, const KeyRecord::FieldDeadline& deadline) {
+  Stamp stamp = deadline.stamp + 1;
+  if (stamp_rack(stamp) == 0) ++stamp;
+  return {.kind = FactKind::kFieldGone, .stamp = stamp, .element = field};
+}
+
+// How many things of a key's elements collection may drop.
+size_t collectable_count(const KeyRecord& record) {
+  return static_cast<size_t>(record.tombstone_count()) +
+         (record.counters == nullptr ? 0 : record.counters->size()) +
+         (record.sketch == nullptr ? 0 : record.sketch->recent.size());
+}
+
+bool is_small(KeyRecord& record) {
+  constexpr size_t kElementsMax = 50;  // See ElementStamps::count().
+  return record.list == nullptr &&
+         ElementStamps(record).count() + collectable_count(record) <= kElementsMax;
+}
+
+}  // namespace
 
 void KeyState::collect_list(Stamp horizon) {
   ListRecord& list = *record_->list;
@@ -33,7 +57,7 @@ void KeyState::collect_list(Stamp horizon) {
 }
 
 // In steps: a key that is gone may have had a million counters, which would take many seconds.
-void KeyState::collect_counters(Stamp horizon, Stamp now) {
+bool KeyState::collect_counters(Stamp horizon, Stamp now) {
   constexpr uint32_t kCountersAtOnce = 3000;
   KeyRecord& record = *record_;
   std::vector<std::string> names;
@@ -44,7 +68,6 @@ void KeyState::collect_counters(Stamp horizon, Stamp now) {
         if (is_due) names.emplace_back(name);
         return is_due;
       });
-  has_more_ |= !is_all;
   for (const std::string& name : names) {
     SharedCounter& counter = *record.counters->find(name);
     std::string_view element = KeyRecord::bare_element(name);
@@ -58,6 +81,7 @@ void KeyState::collect_counters(Stamp horizon, Stamp now) {
     record.counters->erase(name);
   }
   if (record.counters->empty()) record.counters.reset();
+  return is_all;
 }
 
 void KeyState::observe_older(std::string_view element, SharedCounter& counter, Stamp upto,
@@ -85,49 +109,44 @@ void KeyState::settle_expiry(FrameWriter& told) {
 
 void KeyState::settle_field_expiry(std::string_view field, FrameWriter& told) {
   const KeyRecord::FieldDeadline deadline = *shelved_deadline(field);
-  // Just later than anything that the deadline may hide.
-  Stamp upto = deadline.stamp + 1;
-  if (stamp_rack(upto) == 0) ++upto;
-  told.add(record_->db, name_, {.kind = FactKind::kFieldGone, .stamp = upto, .element = field});
+  const Fact removal = removal_after(field, deadline);
+  told.add(record_->db, name_, removal);
   if (SharedCounter* counter = record_->counter(Type::kHash, field)) {
     observe_older(field, *counter, first_stamp_of(deadline.at_ms), told);
-    change_counter(field, *counter, [&] { (void)counter->set_base({.stamp = upto}); });
+    change_counter(field, *counter, [&] { (void)counter->set_base({.stamp = removal.stamp}); });
     await_collection();
   } else {
-    bury(Type::kHash, field, upto);
+    bury(Type::kHash, field, removal.stamp);
   }
 }
 
-// Drops deadlines, and what they hid, once no extension can be on its way.
-void KeyState::collect_deadlines(Stamp horizon, FrameWriter* told) {
-  KeyRecord& record = *record_;
-  if (record.lapsed && first_stamp_of(record.deadline_ms) <= horizon &&
-      record.deadline_stamp <= horizon) {
-    const Stamp expiry = first_stamp_of(record.deadline_ms);
-    if (record.counters != nullptr && told != nullptr) {
-      settle_expiry(*told);
-    } else if (record.counters != nullptr) {
-      record.counters->change_all([&](std::string_view, SharedCounter& counter) {
-        counter.forget({expiry, expiry});
-      });
-    }
-    set_deadline(0, -1);
+// Drops the deadline, and what it hid, once no extension can be on its way.
+void KeyState::collect_deadline(Stamp horizon, Collected* collected) {
+  const KeyRecord& record = *record_;
+  if (!record.lapsed || first_stamp_of(record.deadline_ms) > horizon ||
+      record.deadline_stamp > horizon) {
+    return;
   }
-  auto is_known = [&](std::string_view field, const KeyRecord::FieldDeadline& deadline) {
+  if (record.counters != nullptr) {
+    settle_expiry(collected->told);
+  } else {
+    collected->forgot_more = true;
+  }
+  set_deadline(0, -1);
+}
+
+void KeyState::collect_field_deadlines(Stamp horizon, Collected* collected) {
+  drop_shelved_deadlines([&](std::string_view field, const KeyRecord::FieldDeadline& deadline) {
     if (deadline.stamp > horizon) return false;
-    if (!deadline.lapsed) return true;
-    const Stamp expiry = first_stamp_of(deadline.at_ms);
-    if (expiry > horizon) return false;
-    SharedCounter* counter = record.counter(Type::kHash, field);
-    if (counter == nullptr || counter->base().stamp > deadline.stamp) return true;
-    if (told != nullptr) {
-      settle_field_expiry(field, *told);
-      return true;
+    if (deadline.lapsed && first_stamp_of(deadline.at_ms) > horizon) return false;
+    const SharedCounter* counter = deadline.lapsed ? record_->counter(Type::kHash, field) : nullptr;
+    if (counter != nullptr && counter->base().stamp <= deadline.stamp) {
+      settle_field_expiry(field, collected->told);
+    } else if (deadline.at_ms >= 0) {
+      collected->gone_fields.add(record_->db, name_, removal_after(field, deadline));
     }
-    change_counter(field, *counter, [&] { counter->forget({deadline.stamp + 1, expiry}); });
     return true;
-  };
-  drop_shelved_deadlines(is_known);
+  });
 }
 
 void KeyState::forget_gone(Stamp horizon) {
@@ -160,12 +179,20 @@ bool KeyState::awaits_more(Stamp horizon) const {
   return record.counters != nullptr && !record.counters->is_calm();
 }
 
-bool KeyState::collect(Stamp horizon, Stamp early, Stamp now, FrameWriter* told) {
+void KeyState::collect(Stamp horizon, Stamp early, Stamp now, Collected* collected) {
   KeyRecord& record = *record_;
+  const size_t count_before = collectable_count(record);
   early = std::max(early, horizon);
   forget_gone(early);
-  collect_deadlines(horizon, told);
-  if (record.counters != nullptr) collect_counters(horizon, now);
+  collect_deadline(horizon, collected);
+  collect_field_deadlines(horizon, collected);
+  if (record.counters != nullptr) {
+    const size_t counters = record.counters->size();
+    collected->has_more = !collect_counters(horizon, now);
+    const bool has_fewer = record.counters == nullptr || record.counters->size() < counters;
+    // In the log of a large key, their totals stay: they cancel out.
+    collected->forgot_more |= has_fewer && is_small(record);
+  }
   if (record.list != nullptr) collect_list(early);
   // Kept while there are counters, whose bases may be older.
   if (record.other_stamp <= horizon && record.counters == nullptr) record.other_stamp = 0;
@@ -181,8 +208,8 @@ bool KeyState::collect(Stamp horizon, Stamp early, Stamp now, FrameWriter* told)
     // No older write is on its way, so the string may count as set by a plain SET.
     record.clear = record.type_stamp = record.latest = record.base;
   }
-  record.awaits_collection = waits;
-  return waits;
+  collected->waits = record.awaits_collection = waits;
+  collected->forgot_tombstones = collectable_count(record) < count_before;
 }
 
 }  // namespace dyno

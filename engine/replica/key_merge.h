@@ -35,6 +35,8 @@ class KeyMerge {
   }
   // Updates deadline and liveness, and notifies watchers and waiting clients.
   void finish();
+  // A deadline has moved after what it hid was dropped here.
+  [[nodiscard]] bool has_lost_state() const { return has_lost_state_; }
   // Whether the fact is a patch that was refused because it changes another version of the string.
   [[nodiscard]] bool has_refused(const Fact& fact) const {
     return fact.kind == FactKind::kPatch &&

@@ -21,6 +21,17 @@
 
 namespace dyno {
 
+// The outcome of KeyState::collect().
+struct Collected {
+  bool waits = false;     // Some tombstones are left.
+  bool has_more = false;  // There was too much to look through at once: call again soon.
+  FrameWriter told;       // Facts that the other replicas must learn.
+  // The rest is for the node's log, which has to forget the same.
+  bool forgot_tombstones = false;  // Of elements, or the stamps of registers.
+  bool forgot_more = false;        // Something that only the key's whole state can tell it.
+  FrameWriter gone_fields;         // The removals of fields whose deadlines are forgotten.
+};
+
 class KeyState {
  public:
   KeyState(Replica& replica, SlotIndex slot, int db, std::string_view name);
@@ -156,12 +167,8 @@ class KeyState {
   void settle_expiry(FrameWriter& told);
   void settle_field_expiry(std::string_view field, FrameWriter& told);
 
-  // Drops tombstones up to `horizon`, and those of elements up to `early` if that is later. Returns
-  // true if some are left. Adds to `told` the facts that other replicas must learn; null if there
-  // are no other replicas.
-  [[nodiscard]] bool collect(Stamp horizon, Stamp early, Stamp now, FrameWriter* told);
-  // collect() had too much to look through at once: call it again soon.
-  [[nodiscard]] bool has_more() const { return has_more_; }
+  // Drops tombstones up to `horizon`, and those of elements up to `early` if that is later.
+  void collect(Stamp horizon, Stamp early, Stamp now, Collected* collected);
   // Has collect() visit the key.
   void await_collection();
 
@@ -197,8 +204,10 @@ class KeyState {
   void drop_shelved_deadlines(const IsGone& is_gone);
   void forget_gone(Stamp horizon);
   void collect_list(Stamp horizon);
-  void collect_counters(Stamp horizon, Stamp now);
-  void collect_deadlines(Stamp horizon, FrameWriter* told);
+  // Returns false if it has not looked at all of them.
+  [[nodiscard]] bool collect_counters(Stamp horizon, Stamp now);
+  void collect_deadline(Stamp horizon, Collected* collected);
+  void collect_field_deadlines(Stamp horizon, Collected* collected);
   void observe_older(std::string_view element, SharedCounter& counter, Stamp upto,
                      FrameWriter& told);
   void collect_sketch(Stamp horizon);
@@ -216,7 +225,6 @@ class KeyState {
   size_t listed_before_ = 0;
   bool knows_version_ = true;  // The record's digest is the key's.
   bool was_awaiting_ = false;
-  bool has_more_ = false;
 };
 
 }  // namespace dyno

@@ -69,15 +69,30 @@ std::vector<Delta> join(const std::vector<Delta>& deltas) {
   return joined;
 }
 
+// Adds the facts that the key has taken to its history.
+void remember(Replica& replica, const Delta& delta, const KeyMerge& key) {
+  auto is_refused = [&](const Fact& fact) { return key.has_refused(fact); };
+  if (std::none_of(delta.facts.begin(), delta.facts.end(), is_refused)) {
+    return replica.remember(delta);
+  }
+  Delta learned = delta;
+  std::erase_if(learned.facts, is_refused);
+  replica.remember(learned);
+}
+
 // Merges the deltas of one frame, under the locks of their slots.
 struct FrameMerge {
   // The usual frame has one key, for which no client waits and which is in memory. Returns false
   // for any other.
   [[nodiscard]] bool try_one_key();
   void run();
-  // Logs the frame, unless it is refused.
   [[nodiscard]] bool admit();
   void merge_key(const Delta& delta, KeyHash hash);
+  // Returns true if the key has lost state (key_merge.h).
+  [[nodiscard]] bool merge_facts(const Delta& delta, KeyHash hash);
+  // Comes last: a key that has lost state is logged anew, and a crash must not find the frame on
+  // top of its former state.
+  void log();
 
   Replica& replica;
   const std::vector<Delta>& deltas;
@@ -85,6 +100,7 @@ struct FrameMerge {
   int64_t now_ms;
   std::string_view logged;
   MergeOutcome& outcome;
+  std::vector<const Fact*> refused;  // Patches, of `deltas`, in their order.
 };
 
 bool FrameMerge::try_one_key() {
@@ -94,7 +110,9 @@ bool FrameMerge::try_one_key() {
   Slot& slot = keyspace.slot(hash.slot());
   const std::lock_guard lock(slot.lock);
   if (slot.side != nullptr || keyspace.has_chilled()) return false;
-  if (admit()) merge_key(deltas[0], hash);
+  if (!admit()) return true;
+  merge_key(deltas[0], hash);
+  log();
   return true;
 }
 
@@ -112,7 +130,6 @@ void FrameMerge::run() {
            !lacks_values(replica, deltas, held, all, now_ms, &outcome.to_pull);
   };
   auto merge_all = [&] {
-    if (!admit()) return;
     if (all && flushes_all(deltas)) return replica.flush(-1, deltas[0].facts[0].stamp, now_ms);
     for (const Delta& delta : deltas) {
       if (!is_flush(delta)) {
@@ -122,8 +139,13 @@ void FrameMerge::run() {
       }
     }
   };
-  outcome.lacks_values = !replica.executor().try_under_locks(
-      std::move(slots), all, now_ms, std::ref(may_run), std::ref(merge_all));
+  auto body = [&] {
+    if (!admit()) return;
+    merge_all();
+    log();
+  };
+  outcome.lacks_values = !replica.executor().try_under_locks(std::move(slots), all, now_ms,
+                                                             std::ref(may_run), std::ref(body));
 }
 
 bool FrameMerge::admit() {
@@ -132,8 +154,26 @@ bool FrameMerge::admit() {
     outcome.refused = kCollected;
     return false;
   }
-  if (!logged.empty() && replica.log() != nullptr) replica.log()->append({&logged, 1});
   return true;
+}
+
+// A refused patch only counts for its key's type. Were it logged, the log might apply it when its
+// base has come, and then lack the string that later writes here change.
+void FrameMerge::log() {
+  if (logged.empty() || replica.log() == nullptr) return;
+  if (refused.empty()) return replica.log()->append({&logged, 1});
+  FrameWriter taken;
+  auto next = refused.begin();
+  for (const Delta& delta : deltas) {
+    for (const Fact& fact : delta.facts) {
+      const bool is_refused = next != refused.end() && *next == &fact;
+      if (is_refused) ++next;
+      const Fact claim{.kind = FactKind::kType, .type = Type::kString, .stamp = fact.stamp};
+      taken.add(delta.db, delta.key, is_refused ? claim : fact);
+    }
+  }
+  const std::string_view frame = taken.finish();
+  replica.log()->append({&frame, 1});
 }
 
 void FrameMerge::merge_key(const Delta& delta, KeyHash hash) {
@@ -142,18 +182,19 @@ void FrameMerge::merge_key(const Delta& delta, KeyHash hash) {
   const bool is_write = origin == FrameOrigin::kWrite;
   if (merge_plain_string(replica, delta, hash, is_write, now_ms)) return;
   if (merge_plain_counter(replica, delta, hash, is_write, now_ms)) return;
+  if (merge_facts(delta, hash)) replica.log_anew(hash.slot(), delta.db, delta.key, now_ms);
+}
+
+bool FrameMerge::merge_facts(const Delta& delta, KeyHash hash) {
   KeyMerge key(replica, delta.db, delta.key, hash, origin, now_ms, &outcome);
   if (replica.faults.observed_by_winner) key.expect(latest_stamp({delta}));
   key.apply(delta.facts);
   key.finish();
-  if (replica.history_count() == 0) return;
-  auto is_refused = [&](const Fact& fact) { return key.has_refused(fact); };
-  if (std::none_of(delta.facts.begin(), delta.facts.end(), is_refused)) {
-    return replica.remember(delta);
+  if (replica.history_count() != 0) remember(replica, delta, key);
+  for (const Fact& fact : delta.facts) {
+    if (key.has_refused(fact)) refused.push_back(&fact);
   }
-  Delta learned = delta;
-  std::erase_if(learned.facts, is_refused);
-  replica.remember(learned);
+  return key.has_lost_state();
 }
 
 }  // namespace

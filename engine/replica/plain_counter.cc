@@ -28,7 +28,7 @@ PlainCounter::PlainCounter(Replica& replica, SlotIndex slot, int db, std::string
   if (word == 0) {
     is_new_ = record_.is_live = true;
     record_.db = db;
-    counter_.forget({UINT64_MAX, UINT64_MAX});  // All that it has of the thread's last key.
+    counter_.clear();
   } else if (ReplicaSlot::is_brief(word) &&
              ReplicaSlot::brief(word)->copy_counter(&record_, &counter_)) {
     brief_ = ReplicaSlot::brief(word);
@@ -83,7 +83,7 @@ void PlainCounter::store(Stamp stamp) {
     replica_.counts().records.fetch_add(1, std::memory_order_relaxed);
   }
   BriefRecord* const old = brief_;
-  brief_ = BriefRecord::write_counter(record_, counter_, old);
+  brief_ = BriefRecord::write(record_, &counter_, old, {});
   if (brief_ != old) slot_.set(hash_, ReplicaSlot::word(brief_));
 }
 

@@ -116,8 +116,6 @@ bool Replica::collect(SlotIndex index, Stamp horizon, int64_t unix_ms) {
   if (slot.awaiting.empty()) return false;
   bool has_more = false;
   Stamp now = clock_.draw(unix_ms);
-  FrameWriter told;
-  const bool is_told = sink_ != nullptr || log_ != nullptr;
   std::vector<uint64_t> awaiting = std::exchange(slot.awaiting, {});
   std::sort(awaiting.begin(), awaiting.end());
   awaiting.erase(std::unique(awaiting.begin(), awaiting.end()), awaiting.end());
@@ -126,24 +124,49 @@ bool Replica::collect(SlotIndex index, Stamp horizon, int64_t unix_ms) {
     const std::optional<ReplicaSlot::KeyName> key = ReplicaSlot::key_name(word);
     if (!key) continue;
     const std::string name(key->name);
-    KeyState state(*this, index, key->db, name);
     const ReplicaSlot::Tombstone tombstone = ReplicaSlot::tombstone(word);
     const Stamp early = early_horizon(tombstone.is_evicted ? 4 : 2, horizon, unix_ms);
-    raise(collected_, std::max(horizon, early));
-    bool waits = state.collect(tombstone.bytes != 0 ? early : horizon, early, now,
-                               is_told ? &told : nullptr);
-    if (waits) slot.awaiting.push_back(key_hash);
-    has_more |= state.has_more();
-    if (told.empty()) continue;
-    std::string_view frame = told.finish();
-    remember(frame);
-    if (sink_ != nullptr) {
-      sink_->emit(keyspace().hash(name).token, clock_.draw(unix_ms), frame);
-    }
-    if (log_ != nullptr) log_->append({&frame, 1});
-    told.clear();
+    raise(collected_, early);
+    Collected collected;
+    KeyState(*this, index, key->db, name)
+        .collect(tombstone.bytes != 0 ? early : horizon, early, now, &collected);
+    if (collected.waits) slot.awaiting.push_back(key_hash);
+    has_more |= collected.has_more;
+    if (!collected.told.empty()) tell(name, collected.told, unix_ms);
+    if (log_ != nullptr) log_collected(index, key->db, name, collected, early, unix_ms);
   }
   return has_more;
+}
+
+void Replica::tell(std::string_view name, FrameWriter& told, int64_t unix_ms) {
+  const std::string_view frame = told.finish();
+  remember(frame);
+  if (sink_ != nullptr) sink_->emit(keyspace().hash(name).token, clock_.draw(unix_ms), frame);
+  if (log_ != nullptr) log_->append({&frame, 1});
+}
+
+void Replica::log_collected(SlotIndex index, int db, std::string_view name, Collected& collected,
+                            Stamp horizon, int64_t unix_ms) {
+  const uint64_t word = slots_[index].find(hash_.key(db, name));
+  if (word == 0) return log_->replace_key(index, db, name, {});
+  const bool has_fields = !collected.gone_fields.empty();
+  const bool is_gone = ReplicaSlot::is_gone(word);
+  if (collected.forgot_more || (has_fields && is_gone)) return log_anew(index, db, name, unix_ms);
+  // A key that is gone keeps its tombstones until it is erased, so that a restart collects it.
+  if (is_gone) return;
+  if (has_fields) {
+    const std::string_view frame = collected.gone_fields.finish();
+    log_->append({&frame, 1});
+  }
+  if (has_fields || collected.forgot_tombstones) log_->forget(index, db, name, horizon);
+}
+
+void Replica::log_anew(SlotIndex index, int db, std::string_view name, int64_t unix_ms) {
+  // A value that is on disk has lost nothing.
+  if (log_ == nullptr || keyspace().is_cold(keyspace().hash(name), db, name)) return;
+  FrameWriter state;
+  export_key(*this, db, name, unix_ms, &state);
+  log_->replace_key(index, db, name, state.empty() ? std::string_view() : state.finish());
 }
 
 Digest Replica::digest(SlotIndex index) {

@@ -27,6 +27,8 @@
 
 namespace dyno {
 
+struct Collected;
+
 // Sends this node's writes to the replicas. Called by the writing thread while the slots are
 // locked; frames of one thread come in the order of their stamps.
 class FrameSink {
@@ -40,6 +42,10 @@ class FrameSink {
 
 // Persists every change of the replicated state, whether written here or received from a replica.
 // Called by any thread, sometimes under slot locks; never blocks.
+//
+// It is also told what the node forgets, and in the same order, so that merging all that it keeps
+// gives the state in memory. Later writes rely on that: one that makes a key anew says
+// nothing of the elements that the key had before it expired.
 class FrameLog {
  public:
   virtual ~FrameLog() = default;
@@ -47,6 +53,11 @@ class FrameLog {
   virtual void append(std::span<const std::string_view> frames) = 0;
   // Replaces everything persisted for the slot's keys with these frames. The slot is locked.
   virtual void replace_slot(SlotIndex slot, std::string_view frames) = 0;
+  // The same for one key; `frame` is empty if nothing is left of it.
+  virtual void replace_key(SlotIndex slot, int db, std::string_view name,
+                           std::string_view frame) = 0;
+  // The tombstones of the key's elements up to `horizon` are forgotten. The slot is locked.
+  virtual void forget(SlotIndex slot, int db, std::string_view name, Stamp horizon) = 0;
   // Every write up to `known` has been appended, and tombstones up to `horizon` may have
   // been dropped. Returns the stamp up to which a restarted node would know every write.
   virtual Stamp keep_known(Stamp known, Stamp horizon) = 0;
@@ -147,9 +158,12 @@ class Replica {
   // Drops the replicated state of the slot's keys, but remembers when databases were flushed. The
   // keys themselves are already gone. The slot is locked.
   void forget_slot(SlotIndex index);
-  // Drops one key together with its replicated state, as if it had never existed. The slot is
-  // locked.
+  // Drops one key together with its replicated state, as if it had never existed. The log keeps
+  // it, since it may be the last copy. The slot is locked.
   void forget_key(SlotIndex index, int db, std::string_view name);
+  // Replaces what the log has of a key by its state in memory, which has lost something without a
+  // write that says so. The slot is locked.
+  void log_anew(SlotIndex index, int db, std::string_view name, int64_t unix_ms);
   // Whether the database was flushed at `stamp` or later. Locks a slot.
   [[nodiscard]] bool has_flushed(int db, Stamp stamp);
 
@@ -196,6 +210,9 @@ class Replica {
   void forget_all(SlotIndex index, int db, Stamp stamp);
   void release(uint64_t word);
   [[nodiscard]] Stamp early_horizon(int64_t share, Stamp horizon, int64_t unix_ms) const;
+  void tell(std::string_view name, FrameWriter& told, int64_t unix_ms);
+  void log_collected(SlotIndex index, int db, std::string_view name, Collected& collected,
+                     Stamp horizon, int64_t unix_ms);
   void flush_keys(SlotIndex index, int db, Stamp stamp, int64_t now_ms);
   void forget_keys(SlotIndex index, int db, Stamp stamp);
   void remember_all(std::string_view frame);

@@ -128,12 +128,10 @@ void SharedCounter::observe_older(Stamp stamp) {
   settled_at_ = 0;
 }
 
-void SharedCounter::forget(const Cut& cut) {
-  if (base_.stamp < cut.base) base_ = {};
-  std::erase_if(totals_, [&](const Total& total) { return total.stamp < cut.totals; });
-  std::erase_if(observed_, [&](const Total& total) {
-    return total.stamp < cut.totals && find(totals_, total.actor) == nullptr;
-  });
+void SharedCounter::clear() {
+  base_ = {};
+  totals_.clear();
+  observed_.clear();
   settled_at_ = 0;
 }
 

@@ -79,8 +79,8 @@ class SharedCounter {
   // A SET or DEL on this node has seen all totals here, or those older than a stamp.
   void observe_all() { observe_older(UINT64_MAX); }
   void observe_older(Stamp stamp);
-  // Drops what the cut hides, once all replicas know that it is gone for good.
-  void forget(const Cut& cut);
+  // Drops everything, but keeps its memory.
+  void clear();
 
   [[nodiscard]] bool has_base(const Cut& cut) const {
     return base_.exists && base_.stamp >= cut.base;

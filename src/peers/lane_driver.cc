@@ -500,11 +500,9 @@ void LaneDriver::renew_figures() {
 void LaneDriver::collect_some() {
   if (!view_) return;
   Replica& replica = node_.replica();
-  if (Storage* storage = node_.server().storage()) {
-    // Data that the disk has missed is written again from memory, including tombstones.
-    if (storage->log().is_failing()) return;
-    storage->set_horizon(view_->horizon);
-  }
+  // Data that the disk has missed is written again from memory, including tombstones.
+  Storage* storage = node_.server().storage();
+  if (storage != nullptr && storage->log().is_failing()) return;
   if (unfinished_ && !replica.collect(*unfinished_, view_->horizon, unix_time_ms())) {
     unfinished_.reset();
   }

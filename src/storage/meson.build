@@ -10,4 +10,5 @@ dyno_server_sources += files(
   'value_store.cc',
   'warm_up.cc',
   'write_log.cc',
+  'write_log_recovery.cc',
 )

@@ -91,7 +91,7 @@ std::string ScratchValues::write(std::vector<Leaving>& values) {
 // Erases first, then writes: a key of the batch may have been cold before, and used since.
 std::string ScratchValues::write(const Forgotten& forgotten, const std::vector<Leaving>& values) {
   RocksStore::Batch records;
-  for (const ColdName& name : forgotten.names) records.erase(name.slot, name.db, name.text);
+  for (const ColdName& name : forgotten.names) records.erase({name.slot, name.db, name.text});
   for (const Parts& parts : forgotten.parts) {
     for (uint32_t i = 0; i < parts.count; ++i) records.erase(part_name(parts.number, i));
   }
@@ -100,7 +100,7 @@ std::string ScratchValues::write(const Forgotten& forgotten, const std::vector<L
   for (const Leaving& each : values) {
     if (each.mark.empty() || each.mark == kInParts) continue;
     ++written;
-    records.put_value(each.name.slot, each.name.db, each.name.text, each.mark);
+    records.put({each.name.slot, each.name.db, each.name.text}, each.mark);
     bytes += each.mark.size();
   }
   std::string failure;
@@ -151,11 +151,11 @@ std::string ScratchValues::save_parts(const ColdName& name, Parts* parts, bool* 
     }
     if (!part.empty()) records.put(part_name(parts->number, parts->count++), part);
     if (records.byte_count() < kWriteBytes && !saver.is_done()) continue;
+    const size_t bytes = records.byte_count();
     std::string failure = store_.write(records, false);
     if (!failure.empty()) return failure;
     std::lock_guard lock(mutex_);
-    figures_.written_bytes += records.byte_count();
-    records.clear();
+    figures_.written_bytes += bytes;
   }
   *is_whole = true;
   return {};

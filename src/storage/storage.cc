@@ -390,7 +390,6 @@ void Storage::forget(Tombstones* tombstones) {
   for (uint32_t slot = 0; tombstones->horizon != 0 && slot < kSlotCount; ++slot) {
     replica_->collect(static_cast<SlotIndex>(slot), tombstones->horizon, now_ms);
   }
-  store_.set_horizon(tombstones->horizon);
   *tombstones = {first_stamp_of(now_ms - kCommitMs), log_->appended()};
 }
 

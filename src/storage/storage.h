@@ -107,9 +107,6 @@ class Storage {
     WriteLog::Known known;
   };
   [[nodiscard]] const Kept& kept() const { return kept_; }
-  // The ring's horizon: tombstones up to it are dropped from disk, once the disk has stored the
-  // horizon.
-  void set_horizon(Stamp horizon) { store_.set_horizon(std::min(horizon, log_->safe_horizon())); }
   // Soon removes deleted data from the files, which compaction would otherwise do in time.
   void compact_soon() { compact_soon_.store(true); }
   [[nodiscard]] bool is_compacting() const { return compact_soon_.load() || is_compacting_.load(); }

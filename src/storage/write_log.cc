@@ -7,16 +7,13 @@
 #include <array>
 #include <chrono>
 #include <cstring>
-#include <deque>
 #include <mutex>
-#include <numeric>
-#include <tuple>
+#include <optional>
 #include <utility>
 #include <vector>
 
-#include "engine/disk/cold_value.h"
 #include "engine/replica/delta.h"
-#include "engine/replica/key_export.h"
+#include "engine/replica/delta_fold.h"
 #include "engine/replica/merge.h"
 #include "engine/system_clock.h"
 #include "protocol/check.h"
@@ -31,12 +28,10 @@ constexpr int64_t kLateUs = 1'000'000;
 constexpr int64_t kTellEveryMs = 5000;
 constexpr auto kAttempt = std::chrono::milliseconds(500);
 // When no reply waits for the disk, frames gather for this long: a write then costs no wake-up, and
-// sorting a large batch halves its cost for RocksDB.
+// thousands share one record of RocksDB's log.
 constexpr auto kGather = std::chrono::milliseconds(100);
 // At most this much gathers.
 constexpr size_t kGatherBytes = size_t{8} << 20;
-// Slots that are written again from memory go out in batches of about this size.
-constexpr size_t kBatchBytes = size_t{4} << 20;
 
 thread_local uint64_t thread_position = 0;
 
@@ -53,42 +48,24 @@ int64_t idle_us() {
   return monotonic_us() - used.tv_sec * 1'000'000 - used.tv_nsec / 1000;
 }
 
-// Calls visit(delta, frame, whether it is the frame's only one) for adjacent frames of this
-// process.
-template <class Visit>
-void for_each_delta(std::string_view frames, Visit&& visit) {
+// Reads what this process has queued. Calls visit_delta(delta, frame, whether it is the frame's
+// only one) and visit_change(key, change).
+template <class VisitDelta, class VisitChange>
+void for_each_queued(std::string_view queue, VisitDelta&& visit_delta, VisitChange&& visit_change) {
   std::vector<Delta> deltas;
-  while (!frames.empty()) {
-    size_t size = frame_bytes(frames.substr(0, kFrameHeadBytesMax));
-    DYNO_CHECK(size != 0 && size <= frames.size());
-    std::string_view frame = frames.substr(0, size);
-    frames.remove_prefix(size);
+  while (!queue.empty()) {
+    if (const std::optional<Change> change = Change::take(&queue)) {
+      visit_change(RecordKey::read(change->key), *change);
+      continue;
+    }
+    size_t size = frame_bytes(queue.substr(0, kFrameHeadBytesMax));
+    DYNO_CHECK(size != 0 && size <= queue.size());
+    std::string_view frame = queue.substr(0, size);
+    queue.remove_prefix(size);
     std::string refused = read_frame(frame, &deltas);
     DYNO_CHECK(refused.empty());
-    for (const Delta& delta : deltas) visit(delta, frame, deltas.size() == 1);
+    for (const Delta& delta : deltas) visit_delta(delta, frame, deltas.size() == 1);
   }
-}
-
-struct Record {
-  SlotIndex slot;
-  uint8_t db;
-  uint32_t number;  // In the order of writing.
-  std::string_view name;
-  std::string_view frame;
-};
-
-// A counting sort, unless there are too few records to pay for it.
-std::vector<Record> sorted_by_slot(std::vector<Record> records) {
-  if (records.size() < kSlotCount / 16) {
-    std::ranges::sort(records, {}, &Record::slot);
-    return records;
-  }
-  std::vector<uint32_t> places(kSlotCount + 1);
-  for (const Record& each : records) ++places[each.slot + 1];
-  std::partial_sum(places.begin(), places.end(), places.begin());
-  std::vector<Record> sorted(records.size());
-  for (const Record& each : records) sorted[places[each.slot]++] = each;
-  return sorted;
 }
 
 }  // namespace
@@ -186,6 +163,20 @@ void WriteLog::replace_slot(SlotIndex slot, std::string_view frames) {
   append({&frames, 1});
 }
 
+void WriteLog::replace_key(SlotIndex slot, int db, std::string_view name, std::string_view frame) {
+  append_change({slot, db, name}, frame, true);
+}
+
+void WriteLog::forget(SlotIndex slot, int db, std::string_view name, Stamp horizon) {
+  append_change({slot, db, name}, horizon_mark(horizon), false);
+}
+
+void WriteLog::append_change(const RecordKey& key, std::string_view bytes, bool replaces) {
+  std::string change;
+  Change::append(key, bytes, replaces, &change);
+  append(std::array{std::string_view(change)});
+}
+
 Stamp WriteLog::keep_known(Stamp known, Stamp horizon) {
   std::lock_guard lock(mutex_);
   known_.complete = std::max(known_.complete, known);
@@ -196,7 +187,7 @@ Stamp WriteLog::keep_known(Stamp known, Stamp horizon) {
 void WriteLog::begin(const Known& known) {
   known_ = written_known_ = known;
   safe_known_.store(known.complete);
-  safe_horizon_.store(known.horizon);
+  safe_horizon_ = known.horizon;
 }
 
 void WriteLog::look() {
@@ -240,7 +231,7 @@ WriteLog::Figures WriteLog::figures() const {
           .batches = batches_.load(),
           .syncs = syncs_.load(),
           .failures = failures_.load(),
-          .dirty_slots = dirty_.count(),
+          .dirty_slots = dirty_.changed.count(),
           .failing_since_ms = failing_since_ms_,
           .reason = reason_};
 }
@@ -361,15 +352,21 @@ void WriteLog::note_written() {
 
 void WriteLog::write(uint64_t upto, const Known& known) {
   RocksStore::Batch batch;
+  // Each frame comes with its key once more.
+  batch.reserve(writing_.size() + std::min(writing_.size(), kGatherBytes));
+  add_horizon(known.horizon, &batch);
   std::string_view frames = writing_;
   size_t added = 0;
   for (const Replacement& replacement : replacing_) {
     // Frames that the slot's erasure covers must be stored before it looks for records.
     add(frames.substr(added, replacement.offset - added), &batch);
     std::string why = store_.write(batch, false);
-    batch.clear();
-    if (why.empty()) why = store_.erase_slot(replacement.slot, &batch);
+    auto erase = [&](int db, std::string_view name, std::string_view) {
+      batch.erase({replacement.slot, db, name});
+    };
+    if (why.empty()) why = store_.read_slot(replacement.slot, erase);
     if (!why.empty()) return fail(why, writing_, replacing_);
+    unsynced_.add(replacement.slot, true);
     added = replacement.offset;
   }
   add(frames.substr(added), &batch);
@@ -384,7 +381,7 @@ void WriteLog::write(uint64_t upto, const Known& known) {
   batches_.fetch_add(1, std::memory_order_relaxed);
   if (sync) {
     syncs_.fetch_add(1, std::memory_order_relaxed);
-    unsynced_.reset();
+    unsynced_ = {};
   }
   is_unsynced_ = !sync;
   written_known_ = known;
@@ -396,7 +393,7 @@ void WriteLog::write(uint64_t upto, const Known& known) {
 void WriteLog::note_kept() {
   kept_.store(safe(), std::memory_order_release);
   safe_known_.store(written_known_.complete);
-  safe_horizon_.store(written_known_.horizon);
+  safe_horizon_ = written_known_.horizon;
 }
 
 void WriteLog::advance(uint64_t position) {
@@ -422,44 +419,29 @@ void WriteLog::sync_if_due() {
   if (std::string why = store_.sync(); !why.empty()) return fail(why, {});
   syncs_.fetch_add(1, std::memory_order_relaxed);
   is_unsynced_ = false;
-  unsynced_.reset();
+  unsynced_ = {};
   note_kept();
 }
 
 // --- Records ------------------------------------------------------------------------------------
 
-void WriteLog::add(std::string_view frames, RocksStore::Batch* batch) {
-  constexpr ptrdiff_t kAhead = 8;
-  std::vector<Record> records;
-  std::deque<std::string> parts;  // Of frames with several keys.
+void WriteLog::add(std::string_view queue, RocksStore::Batch* batch) {
   FrameWriter alone;
-  for_each_delta(frames, [&](const Delta& delta, std::string_view frame, bool is_only) {
+  auto add_delta = [&](const Delta& delta, std::string_view frame, bool is_only) {
     if (is_flush(delta)) return add_flush(delta.db, delta.facts[0].stamp, batch);
     if (!is_only) {
       alone.clear();
       for (const Fact& fact : delta.facts) alone.add(delta.db, delta.key, fact);
-      frame = parts.emplace_back(alone.finish());
+      frame = alone.finish();
     }
-    SlotIndex slot = replica_.keyspace().hash(delta.key).slot();
-    unsynced_.set(slot);
-    records.push_back({slot, static_cast<uint8_t>(delta.db), static_cast<uint32_t>(records.size()),
-                       delta.key, frame});
+    const SlotIndex slot = replica_.keyspace().hash(delta.key).slot();
+    unsynced_.add(slot, false);
+    batch->merge({slot, delta.db, delta.key}, frame);
+  };
+  for_each_queued(queue, add_delta, [&](const RecordKey& key, const Change& change) {
+    unsynced_.add(key.slot, true);
+    change.replaces ? batch->put(key, change.bytes) : batch->merge(key, change.bytes);
   });
-  // RocksDB finds a record's place quickly from its neighbour's.
-  records = sorted_by_slot(std::move(records));
-  for (auto first = records.begin(), ahead = first; first != records.end();) {
-    const auto end = std::find_if(first, records.end(),
-                                  [&](const Record& each) { return each.slot != first->slot; });
-    // The frames were written by other threads, and are now read in no order.
-    for (ahead = std::max(ahead, end); ahead != records.end() && ahead - end < kAhead; ++ahead) {
-      __builtin_prefetch(&ahead->frame.front());
-      __builtin_prefetch(&ahead->frame.back());
-    }
-    std::sort(first, end, [](const Record& a, const Record& b) {
-      return std::tie(a.db, a.name, a.number) < std::tie(b.db, b.name, b.number);
-    });
-    for (; first != end; ++first) batch->merge(first->slot, first->db, first->name, first->frame);
-  }
 }
 
 void WriteLog::add_flush(int db, Stamp stamp, RocksStore::Batch* batch) {
@@ -467,130 +449,31 @@ void WriteLog::add_flush(int db, Stamp stamp, RocksStore::Batch* batch) {
   flushed_.store(true);
 }
 
+// A restart that misses tombstones must also find the horizon up to which they went.
+void WriteLog::add_horizon(Stamp horizon, RocksStore::Batch* batch) {
+  if (horizon <= written_known_.horizon) return;
+  batch->put(kKnownName, bytes_of_known({written_known_.complete, horizon}));
+}
+
 void WriteLog::add_clock(RocksStore::Batch* batch) {
   batch->put(kClockName, bytes_of(replica_.clock().last()));
 }
 
-// --- Failure ------------------------------------------------------------------------------------
+// --- What a failing disk misses -----------------------------------------------------------------
 
 // REQUIRES: mutex_ is locked.
 void WriteLog::mark_replaced(std::span<const Replacement> replacements) {
-  for (const Replacement& replacement : replacements) {
-    dirty_.set(replacement.slot);
-    replaced_.set(replacement.slot);
-  }
+  for (const Replacement& replacement : replacements) dirty_.add(replacement.slot, true);
 }
 
 // REQUIRES: mutex_ is locked.
-void WriteLog::mark_dirty(std::string_view frames) {
-  for_each_delta(frames, [this](const Delta& delta, std::string_view, bool) {
+void WriteLog::mark_dirty(std::string_view queue) {
+  auto mark_delta = [this](const Delta& delta, std::string_view, bool) {
     // All flushes are written again in any case.
-    if (!is_flush(delta)) dirty_.set(replica_.keyspace().hash(delta.key).slot());
-  });
-}
-
-void WriteLog::fail(const std::string& reason, std::string_view unwritten,
-                    std::span<const Replacement> replacements) {
-  failures_.fetch_add(1, std::memory_order_relaxed);
-  bool is_new = false;
-  {
-    std::lock_guard lock(mutex_);
-    is_new = failing_since_ms_ == 0;
-    if (is_new) failing_since_ms_ = unix_time_ms();
-    failing_.store(true);
-    reason_ = reason;
-    mark_dirty(unwritten);
-    mark_replaced(replacements);
-    mark_dirty(queue_);
-    mark_replaced(std::exchange(replacements_, {}));
-    queue_.clear();
-    queued_.store(0, std::memory_order_relaxed);
-  }
-  on_state_(reason);
-  // Commands that wait for room in the queue are now refused.
-  on_progress_();
-  if (!is_new) return;
-  log_.write(LogLevel::kWarning, "the disk fails: writes are refused, reads go on",
-             {{"error", reason}});
-}
-
-void WriteLog::recover() {
-  if (std::string why = store_.look(); !why.empty()) return fail(why, {});
-  bool forgets = false;
-  if (std::string why = store_.resume(&forgets); !why.empty()) return fail(why, {});
-  if (forgets) written_known_ = {safe_known_.load(), safe_horizon_.load()};
-  std::bitset<kSlotCount> slots;
-  std::bitset<kSlotCount> replaced;
-  uint64_t upto = 0;
-  {
-    // From here on frames are queued again: each is in the queue, or in the state of a slot.
-    std::lock_guard lock(mutex_);
-    failing_.store(false);
-    is_restoring_ = true;
-    if (forgets) dirty_ |= unsynced_;
-    slots = std::exchange(dirty_, {});
-    replaced = std::exchange(replaced_, {});
-    upto = appended_;
-  }
-  if (std::string why = write_dirty(slots, replaced); !why.empty()) {
-    {
-      std::lock_guard lock(mutex_);
-      dirty_ |= slots;
-      replaced_ |= replaced;
-      is_restoring_ = false;
-      failing_.store(true);
-    }
-    return fail(why, {});
-  }
-  // Clients may write as soon as they hear that the disk works again.
-  on_state_({});
-  int64_t since_ms = 0;
-  {
-    std::lock_guard lock(mutex_);
-    is_restoring_ = false;
-    since_ms = std::exchange(failing_since_ms_, 0);
-    reason_.clear();
-  }
-  is_unsynced_ = false;
-  unsynced_.reset();
-  log_.write(LogLevel::kNotice, "the disk takes writes again",
-             {{"after_ms", std::to_string(unix_time_ms() - since_ms)},
-              {"slots_written_anew", std::to_string(slots.count())}});
-  advance(upto);
-  kept_.store(upto, std::memory_order_release);
-}
-
-std::string WriteLog::write_dirty(const std::bitset<kSlotCount>& slots,
-                                  const std::bitset<kSlotCount>& replaced) {
-  RocksStore::Batch batch;
-  for (size_t i = 0; i < slots.size(); ++i) {
-    if (!slots[i]) continue;
-    auto index = static_cast<SlotIndex>(i);
-    if (replaced[i]) {
-      if (std::string why = store_.erase_slot(index, &batch); !why.empty()) return why;
-    }
-    {
-      std::lock_guard lock(replica_.keyspace().slot(index).lock);
-      for (const NamedKey& key : replicated_keys(replica_, index, -1)) {
-        // The state of a cold key was on disk before it became cold.
-        const Keyspace& keyspace = replica_.keyspace();
-        if (keyspace.is_cold(keyspace.hash(key.name), key.db, key.name)) continue;
-        FrameWriter state;
-        export_key(replica_, key.db, key.name, unix_time_ms(), &state);
-        if (!state.empty()) batch.merge(index, key.db, key.name, state.finish());
-      }
-    }
-    if (batch.byte_count() < kBatchBytes) continue;
-    if (std::string why = store_.write(batch, false); !why.empty()) return why;
-    batch.clear();
-  }
-  for (int db = 0; db < kDatabaseCount; ++db) {
-    std::lock_guard lock(replica_.keyspace().slot(0).lock);
-    Stamp flushed = replica_.slot(0).flushed(db);
-    if (flushed != 0) add_flush(db, flushed, &batch);
-  }
-  add_clock(&batch);
-  return store_.write(batch, true);
+    if (!is_flush(delta)) dirty_.add(replica_.keyspace().hash(delta.key).slot(), false);
+  };
+  for_each_queued(queue, mark_delta,
+                  [this](const RecordKey& key, const Change&) { dirty_.add(key.slot, true); });
 }
 
 }  // namespace dyno

@@ -3,6 +3,7 @@
 // The queue of writes to disk. Any thread appends the frames that it wrote; one thread writes all
 // that has gathered as one batch, and publishes how far the disk has got.
 //
+//   queue      frames (delta.h), and between them changes (record.h) for what the node forgets
 //   position   bytes of frames appended so far; a reply waits for its write's position
 //   safe       position up to which storage.fsync's promise holds: at `always` synced to disk, at
 //              `no` handed to the system. At `everysec` replies do not wait, but writers do when
@@ -76,12 +77,12 @@ class WriteLog final : public FrameLog {
   // Any thread. Frames that are appended together become durable together.
   void append(std::span<const std::string_view> frames) override;
   void replace_slot(SlotIndex slot, std::string_view frames) override;
+  void replace_key(SlotIndex slot, int db, std::string_view name, std::string_view frame) override;
+  void forget(SlotIndex slot, int db, std::string_view name, Stamp horizon) override;
   // `known` is written with the next frames, or by itself after some seconds without any.
   [[nodiscard]] Stamp keep_known(Stamp known, Stamp horizon) override;
   // Sets what the directory has of that. Call before start().
   void begin(const Known& known);
-  // The horizon that a restart would find.
-  [[nodiscard]] Stamp safe_horizon() const { return safe_horizon_.load(); }
 
   // Whether replies to writes wait until safe() has reached their position.
   [[nodiscard]] bool replies_wait() const;
@@ -131,20 +132,37 @@ class WriteLog final : public FrameLog {
     SlotIndex slot = 0;
   };
 
+  // Slots whose keys the disk may not have as they are in memory.
+  struct Slots {
+    std::bitset<kSlotCount> changed;
+    std::bitset<kSlotCount> erased;  // Those of them where it may have too much.
+
+    void add(SlotIndex slot, bool erases) {
+      changed.set(slot);
+      if (erases) erased.set(slot);
+    }
+    void add(const Slots& other) {
+      changed |= other.changed;
+      erased |= other.erased;
+    }
+  };
+
+  void append_change(const RecordKey& key, std::string_view bytes, bool replaces);
   void write(uint64_t upto, const Known& known);
   void note_kept();
   void sync_if_due();
-  // Turns frames into records.
-  void add(std::string_view frames, RocksStore::Batch* batch);
+  // Turns a part of the queue into changes of records.
+  void add(std::string_view queue, RocksStore::Batch* batch);
   void add_flush(int db, Stamp stamp, RocksStore::Batch* batch);
+  void add_horizon(Stamp horizon, RocksStore::Batch* batch);
   void add_clock(RocksStore::Batch* batch);
   void fail(const std::string& reason, std::string_view unwritten,
             std::span<const Replacement> replacements = {});
   void mark_replaced(std::span<const Replacement> replacements);
-  void mark_dirty(std::string_view frames);
+  void mark_dirty(std::string_view queue);
   void recover();
-  [[nodiscard]] std::string write_dirty(const std::bitset<kSlotCount>& slots,
-                                        const std::bitset<kSlotCount>& replaced);
+  [[nodiscard]] std::string write_dirty(const Slots& slots, Stamp horizon);
+  [[nodiscard]] std::string add_anew(SlotIndex slot, bool erases, RocksStore::Batch* batch);
   void advance(uint64_t position);
 
   Replica& replica_;
@@ -173,8 +191,7 @@ class WriteLog final : public FrameLog {
   size_t awaited_appends_ = 0;   // The thread waits for this many; 0: it does not.
   int64_t queued_since_us_ = 0;  // Of the first frame in the queue.
   std::vector<Replacement> replacements_;
-  std::bitset<kSlotCount> dirty_;
-  std::bitset<kSlotCount> replaced_;  // Those of them whose records on disk must be erased.
+  Slots dirty_;
   Known known_;
   std::string reason_;
   int64_t failing_since_ms_ = 0;
@@ -189,14 +206,14 @@ class WriteLog final : public FrameLog {
   std::atomic<uint64_t> syncs_{0};
   std::atomic<uint64_t> failures_{0};
   std::atomic<Stamp> safe_known_{0};
-  std::atomic<Stamp> safe_horizon_{0};
   std::atomic<uint64_t> kept_{0};
   // Used by the writing thread only.
   std::string writing_;
   std::vector<Replacement> replacing_;
   Known written_known_;
+  Stamp safe_horizon_ = 0;
   bool is_unsynced_ = false;
-  std::bitset<kSlotCount> unsynced_;  // Slots that a failing disk may lose although it took them.
+  Slots unsynced_;  // Those that a failing disk may lose although it took them.
   int64_t last_sync_ms_ = 0;
   size_t writing_appends_ = 0;
   size_t group_ = 0;           // Appends that clients are likely to make until the next sync.

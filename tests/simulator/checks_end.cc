@@ -2,8 +2,8 @@
 //
 // What must hold at the end, once faults have stopped: all replicas are equal and their digests are
 // correct, no write that had to survive is missing, nothing removed is back, no tombstone is left,
-// commands show the result of the writes, no stream or pull has anything left to do, and it stays
-// so.
+// commands show the result of the writes, no stream or pull has anything left to do, it stays so,
+// and each disk has what its node has in memory.
 #include <algorithm>
 #include <sstream>
 
@@ -116,6 +116,22 @@ void World::check_end() {
   std::string why;
   if (pulled() != before) fail("keys are pulled though nothing happens");
   if (!is_settled(&why)) fail("what was at rest moved: " + why);
+  for (NodeIndex node = 0; conditions_.has_disks && node < processes_.size(); ++node) {
+    check_disk(node);
+  }
+}
+
+// A restart must bring back the data that is in memory, and nothing else.
+void World::check_disk(NodeIndex node) {
+  Process& process = processes_[node];
+  process.disk.hand_over(process.engine->clock());
+  NodeEngine again(*process.topology, node, process.incarnation + 1, now_of(node).unix_ms, used_);
+  again.faults() = process.engine->faults();
+  again.use(process.disk);
+  for (const auto& [key, history] : ledger_.keys) {
+    if (again.version_of(key) == process.engine->version_of(key)) continue;
+    return fail("the disk of node " + std::to_string(node) + " has another " + key, key);
+  }
 }
 
 void World::check_key(const std::string& key, const KeyHistory& history) {

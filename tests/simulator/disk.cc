@@ -2,42 +2,36 @@
 #include "tests/simulator/disk.h"
 
 #include <algorithm>
-#include <map>
+#include <array>
+#include <string>
 #include <utility>
 
-#include "engine/replica/delta.h"
-#include "engine/replica/delta_fold.h"
-#include "protocol/check.h"
+#include "tests/folded_log.h"
 
 namespace dyno::simulator {
-namespace {
 
-// Calls visit(delta, frame) for each delta, with a frame that has this delta alone.
-template <class Visit>
-void for_each_key(std::string_view frames, Visit visit) {
-  std::vector<Delta> deltas;
-  FrameWriter writer;
-  while (!frames.empty()) {
-    size_t size = frame_bytes(frames.substr(0, kFrameHeadBytesMax));
-    DYNO_CHECK(size != 0 && size <= frames.size());
-    DYNO_CHECK(read_frame(frames.substr(0, size), &deltas).empty());
-    frames.remove_prefix(size);
-    for (const Delta& delta : deltas) {
-      writer.clear();
-      for (const Fact& fact : delta.facts) writer.add(delta.db, delta.key, fact);
-      visit(delta, writer.finish());
-    }
+void Disk::append(std::span<const std::string_view> frames) {
+  for (std::string_view frame : frames) {
+    appended_.emplace_back([bytes = std::string(frame)](FrameLog& log) {
+      log.append(std::array{std::string_view(bytes)});
+    });
   }
 }
 
-}  // namespace
-
-void Disk::append(std::span<const std::string_view> frames) {
-  for (std::string_view frame : frames) appended_.push_back({std::string(frame)});
+void Disk::replace_slot(SlotIndex slot, std::string_view frames) {
+  appended_.emplace_back(
+      [slot, bytes = std::string(frames)](FrameLog& log) { log.replace_slot(slot, bytes); });
 }
 
-void Disk::replace_slot(SlotIndex slot, std::string_view frames) {
-  appended_.push_back({std::string(frames), slot});
+void Disk::replace_key(SlotIndex slot, int db, std::string_view name, std::string_view frame) {
+  appended_.emplace_back([slot, db, key = std::string(name), bytes = std::string(frame)](
+                             FrameLog& log) { log.replace_key(slot, db, key, bytes); });
+}
+
+void Disk::forget(SlotIndex slot, int db, std::string_view name, Stamp horizon) {
+  appended_.emplace_back([slot, db, key = std::string(name), horizon](FrameLog& log) {
+    log.forget(slot, db, key, horizon);
+  });
 }
 
 void Disk::hand_over(Stamp clock) {
@@ -65,25 +59,12 @@ Stamp Disk::clock() const {
   return records_.empty() ? 0 : records_.back().clock;
 }
 
-void Disk::read(uint64_t hash_seed,
-                const std::function<void(std::string_view frame)>& visit) const {
-  std::map<std::pair<int, std::string>, std::vector<std::string>> keys;
+void Disk::read(const std::function<void(std::string_view frame)>& visit) const {
+  FoldedLog log(static_cast<uint32_t>(records_.size()));
   for (const Record& record : records_) {
-    for (const Change& change : record.changes) {
-      std::erase_if(keys, [&](const auto& key) {
-        return slot_of(token_of(key.first.second, hash_seed)) == change.replaced_slot;
-      });
-      for_each_key(change.frames, [&](const Delta& delta, std::string_view frame) {
-        keys[{delta.db, std::string(delta.key)}].emplace_back(frame);
-      });
-    }
+    for (const Change& change : record.changes) change(log);
   }
-  for (const auto& [key, frames] : keys) {
-    std::vector<std::string_view> views(frames.begin(), frames.end());
-    std::string state;
-    DYNO_CHECK(fold(views, {.is_all = true}, &state).empty());
-    if (!state.empty()) visit(state);
-  }
+  log.replay(visit);
 }
 
 }  // namespace dyno::simulator

@@ -8,13 +8,12 @@
 //   synced     those on the medium: they survive a loss of power. Of the changes that were handed
 //              over but not synced, a random number of the oldest survives, too
 //
-// Each key's frames are read back folded, as RocksDB folds them (delta_fold.h).
+// Each key's frames are read back folded, as RocksDB folds them (tests/folded_log.h).
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <span>
-#include <string>
 #include <string_view>
 #include <vector>
 
@@ -28,6 +27,8 @@ class Disk final : public FrameLog {
   void use(bool syncs_known) { syncs_known_ = syncs_known; }
   void append(std::span<const std::string_view> frames) override;
   void replace_slot(SlotIndex slot, std::string_view frames) override;
+  void replace_key(SlotIndex slot, int db, std::string_view name, std::string_view frame) override;
+  void forget(SlotIndex slot, int db, std::string_view name, Stamp horizon) override;
   Stamp keep_known(Stamp known, Stamp horizon) override;
 
   // What the log's thread does when it wakes up. `clock` is the largest stamp that the node has
@@ -47,13 +48,10 @@ class Disk final : public FrameLog {
   [[nodiscard]] Stamp known() const { return known_at(records_.size()); }
   [[nodiscard]] Stamp horizon() const { return records_.empty() ? 0 : records_.back().horizon; }
   // Calls visit(frame) with the folded state of each key.
-  void read(uint64_t hash_seed, const std::function<void(std::string_view frame)>& visit) const;
+  void read(const std::function<void(std::string_view frame)>& visit) const;
 
  private:
-  struct Change {
-    std::string frames;
-    int replaced_slot = -1;  // All earlier changes of this slot are dropped first; -1: none.
-  };
+  using Change = std::function<void(FrameLog& log)>;
   // Changes that were handed over together: they survive as a whole or not at all.
   struct Record {
     std::vector<Change> changes;

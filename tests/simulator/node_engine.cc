@@ -89,7 +89,7 @@ void NodeEngine::use(Disk& disk) {
   node_.replica.clock().advance_to(disk.clock());
   // Writes of this node may be ahead of its clock, if that was set back since.
   int64_t now_ms = std::max(node_.client.now_ms, stamp_ms(node_.replica.clock().last()));
-  disk.read(kHashSeed, [&](std::string_view frame) {
+  disk.read([&](std::string_view frame) {
     DYNO_CHECK(merge(node_.replica, frame, FrameOrigin::kState, now_ms).refused.empty());
   });
   node_.replica.set_log(&disk);

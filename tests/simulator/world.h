@@ -289,6 +289,7 @@ class World {
   void check_end();
   void check_key(const std::string& key, const KeyHistory& history);
   void check_values();
+  void check_disk(NodeIndex node);
   [[nodiscard]] std::string difference() const;
   [[nodiscard]] bool is_settled(std::string* why) const;
   [[nodiscard]] bool must_survive(const WrittenFrame& frame) const;

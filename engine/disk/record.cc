@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "engine/disk/record.h"
+
+#include <cstring>
+#include <vector>
+
+#include "engine/replica/delta_fold.h"
+#include "protocol/check.h"
+
+namespace dyno {
+namespace {
+
+constexpr size_t kSlotBytes = 2;
+
+struct [[gnu::packed]] ChangeHead {
+  uint8_t replaces;
+  uint32_t key_size;
+  uint32_t size;
+};
+
+ChangeHead head_at(const char* first) {
+  ChangeHead head;
+  std::memcpy(&head, first, sizeof(head));
+  return head;
+}
+
+size_t head_bytes(SlotIndex slot) {
+  return slot == RecordKey::kOther ? kSlotBytes : kSlotBytes + 1;
+}
+
+}  // namespace
+
+RecordKey RecordKey::read(std::string_view bytes) {
+  if (bytes.size() <= kSlotBytes) return other({});
+  auto byte = [&](size_t i) { return static_cast<uint8_t>(bytes[i]); };
+  const auto slot = static_cast<SlotIndex>(byte(0) << 8 | byte(1));
+  if (slot >= kSlotCount) return other(bytes.substr(kSlotBytes));
+  return {slot, byte(kSlotBytes) % kDatabaseCount, bytes.substr(head_bytes(slot))};
+}
+
+void RecordKey::append_to(std::string* bytes) const {
+  const char head[] = {static_cast<char>(slot >> 8), static_cast<char>(slot & 0xff),
+                       static_cast<char>(db)};
+  bytes->append(head, head_bytes(slot)).append(name);
+}
+
+std::string RecordKey::bytes() const {
+  std::string bytes;
+  bytes.reserve(head_bytes(slot) + name.size());
+  append_to(&bytes);
+  return bytes;
+}
+
+void Change::append(const RecordKey& key, std::string_view bytes, bool replaces,
+                    std::string* changes) {
+  DYNO_CHECK(bytes.size() <= UINT32_MAX);
+  const ChangeHead head{replaces, static_cast<uint32_t>(head_bytes(key.slot) + key.name.size()),
+                        static_cast<uint32_t>(bytes.size())};
+  changes->append(reinterpret_cast<const char*>(&head), sizeof(head));
+  key.append_to(changes);
+  changes->append(bytes);
+}
+
+std::optional<Change> Change::take(std::string_view* changes) {
+  if (changes->size() < sizeof(ChangeHead)) return std::nullopt;
+  const ChangeHead head = head_at(changes->data());
+  const size_t size = sizeof(head) + size_t{head.key_size} + head.size;
+  if (head.replaces > 1 || size > changes->size()) return std::nullopt;
+  const Change change = at(changes->data());
+  changes->remove_prefix(size);
+  return change;
+}
+
+Change Change::at(const char* first) {
+  const ChangeHead head = head_at(first);
+  const char* key = first + sizeof(head);
+  return {{key, head.key_size}, {key + head.key_size, head.size}, head.replaces != 0};
+}
+
+Stamp RecordFold::flushed(std::string_view key) const {
+  const RecordKey read = RecordKey::read(key);
+  if (read.slot == RecordKey::kOther) return 0;
+  return flushed_[static_cast<size_t>(read.db)].load(std::memory_order_relaxed);
+}
+
+bool RecordFold::fold(std::string_view key, std::span<const std::string_view> entries,
+                      bool is_first, std::string* out) {
+  out->clear();
+  if (dyno::fold(entries, {.flushed = flushed(key), .is_first = is_first}, out).empty())
+    return true;
+  refused_.fetch_add(1, std::memory_order_relaxed);
+  return false;
+}
+
+std::optional<Change> RecordFold::join(std::span<const Change> changes, std::string* room) {
+  size_t first = changes.size() - 1;
+  while (first > 0 && !changes[first].replaces) --first;
+  Change joined = changes[first];
+  if (first == changes.size() - 1) return joined;
+  std::vector<std::string_view> entries;
+  entries.reserve(changes.size() - first);
+  for (const Change& change : changes.subspan(first)) entries.push_back(change.bytes);
+  if (!fold(joined.key, entries, joined.replaces, room)) return std::nullopt;
+  joined.bytes = *room;
+  return joined;
+}
+
+}  // namespace dyno

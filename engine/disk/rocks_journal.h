@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How changes (record.h) reach a store that outlives its process. RocksDB needs several times as
+// long to log, sort and flush a record as the engine does for the command that wrote it. So it gets
+// all changes of a batch as one *page*, and the records come later, already sorted:
+//
+//   write    The page goes into a column family of its own, and so into RocksDB's log. Its changes
+//            are also kept in a buffer (write_buffer.h), where reads find them.
+//   settle   A thread turns a full buffer into a file with one change for each record, which
+//            RocksDB takes over as it is. Then the files of those pages are deleted.
+//   open     The pages that are not settled are read into the buffer.
+//
+//   page := number:u64 (big-endian)  ->  changes
+//
+// Each file of records also says how many pages are settled, so no page is ever applied twice. It
+// is added only when its pages are synced, so whatever survives a crash is a prefix of the changes.
+#pragma once
+
+#include <condition_variable>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <thread>
+#include <vector>
+
+#include "engine/disk/record.h"
+#include "engine/disk/write_buffer.h"
+
+namespace rocksdb {
+class ColumnFamilyHandle;
+class DB;
+class Snapshot;
+class SstFileWriter;
+class Status;
+}  // namespace rocksdb
+
+namespace dyno {
+
+// Thread-safe, except for open(). Functions that return a string return the reason for a failure,
+// empty on success.
+class Journal {
+ public:
+  // The file that is being written, in the store's directory.
+  static constexpr std::string_view kFileName = "settling";
+
+  // All must outlive this. It takes memory for two buffers of about `buffer_bytes`.
+  Journal(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& pages, RecordFold& fold,
+          size_t buffer_bytes);
+  ~Journal();
+  Journal(const Journal&) = delete;
+  Journal& operator=(const Journal&) = delete;
+
+  [[nodiscard]] std::string open();
+
+  // As RocksStore::write(). Waits while both buffers are full. Once settling has failed, it fails
+  // too, until resume() succeeds.
+  [[nodiscard]] std::string write(std::string changes, bool sync);
+  [[nodiscard]] std::string sync();
+  // Returns when everything written before is settled, and in no log.
+  [[nodiscard]] std::string settle();
+  [[nodiscard]] std::string resume();
+  // Deletes the files that have only settled pages.
+  void trim();
+  // That has failed. RocksDB then has an error that it cannot resume from: it must be reopened.
+  [[nodiscard]] bool is_broken() const;
+
+  // Changes that were not settled when they were found, in their order.
+  struct Unsettled {
+    std::vector<Change> changes;
+    size_t older_count = 0;                    // Those from the older buffer ...
+    uint64_t older_end = 0;                    // ... and the number after its last page.
+    std::shared_ptr<const WriteBuffer> older;  // These two keep the views valid.
+    std::shared_ptr<const WriteBuffer> newer;
+  };
+  // `what`: a slot or a key, see WriteBuffer::find().
+  template <class What>
+  [[nodiscard]] Unsettled find(const What& what) const {
+    const std::lock_guard lock(mutex_);
+    Unsettled found{.older_end = sealed_end_, .older = sealed_, .newer = filling_};
+    if (sealed_ != nullptr) sealed_->find(what, &found.changes);
+    found.older_count = found.changes.size();
+    filling_->find(what, &found.changes);
+    return found;
+  }
+  // Drops the changes that the records have in a snapshot, which was taken after find(). Applied
+  // twice, a write that lost to a tombstone would come back once the tombstone has gone.
+  [[nodiscard]] std::string drop_settled(const rocksdb::Snapshot* snapshot, Unsettled* found) const;
+
+  struct Figures {
+    size_t changes = 0;
+    size_t memory_bytes = 0;
+    bool is_full = false;  // Writes wait.
+  };
+  [[nodiscard]] Figures figures() const;
+
+ private:
+  // Hands the buffer to the thread. REQUIRES: writing_ is locked, too.
+  [[nodiscard]] std::string seal(std::unique_lock<std::mutex>& lock);
+  // Waits until the thread has nothing to do, and returns failure_.
+  [[nodiscard]] std::string await_thread(std::unique_lock<std::mutex>& lock);
+
+  // Reads the number of the first page that is not settled.
+  [[nodiscard]] std::string read_settled(const rocksdb::Snapshot* snapshot, uint64_t* end) const;
+
+  void run();
+  [[nodiscard]] rocksdb::Status add_file(const WriteBuffer& buffer, uint64_t end);
+  [[nodiscard]] rocksdb::Status fill_file(const WriteBuffer& buffer, uint64_t end,
+                                          rocksdb::SstFileWriter* file);
+
+  rocksdb::DB& db_;
+  rocksdb::ColumnFamilyHandle& pages_;
+  RecordFold& fold_;
+  const size_t buffer_bytes_;
+  std::thread thread_;
+
+  std::mutex writing_;      // Keeps pages in the order of their numbers. Locked before mutex_.
+  uint64_t next_page_ = 0;  // Guarded by writing_.
+
+  mutable std::mutex mutex_;
+  std::condition_variable changed_;
+  std::shared_ptr<WriteBuffer> filling_;       // Guarded by mutex_, as is what follows.
+  std::shared_ptr<const WriteBuffer> sealed_;  // Null unless the thread has to settle it.
+  uint64_t sealed_end_ = 0;                    // The number after its last page.
+  uint64_t settled_end_ = 0;
+  std::string failure_;
+  bool is_broken_ = false;
+  bool stopping_ = false;
+};
+
+}  // namespace dyno

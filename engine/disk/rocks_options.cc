@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "engine/disk/rocks_options.h"
+
+#include <rocksdb/cache.h>
+#include <rocksdb/compaction_filter.h>
+#include <rocksdb/env.h>
+#include <rocksdb/filter_policy.h>
+#include <rocksdb/flush_block_policy.h>
+#include <rocksdb/listener.h>
+#include <rocksdb/merge_operator.h>
+#include <rocksdb/slice_transform.h>
+#include <rocksdb/statistics.h>
+#include <rocksdb/table.h>
+#include <sys/resource.h>
+
+#include <cstdarg>
+#include <deque>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace dyno {
+namespace {
+
+constexpr double kFilterBitsPerKey = 10;
+constexpr double kGatheredFilterShare = 0.02;
+// Size of a block, which is read, checked and unpacked as a whole for a single value. A scratch
+// store has smaller ones, since its values are read one by one.
+constexpr size_t kBlockBytes = size_t{16} << 10;
+constexpr size_t kScratchBlockBytes = size_t{4} << 10;
+// Number of files from gathered writes that triggers a compaction.
+constexpr int kFilesToCompact = 8;
+
+class FoldOperator final : public rocksdb::MergeOperator {
+ public:
+  explicit FoldOperator(RecordFold& fold) : fold_(fold) {}
+
+  bool FullMergeV2(const MergeOperationInput& in, MergeOperationOutput* out) const override {
+    std::vector<std::string_view> entries;
+    entries.reserve(in.operand_list.size() + 1);
+    if (in.existing_value != nullptr) entries.push_back(in.existing_value->ToStringView());
+    for (const rocksdb::Slice& each : in.operand_list) entries.push_back(each.ToStringView());
+    return fold_.fold(in.key.ToStringView(), entries, true, &out->new_value);
+  }
+  bool PartialMergeMulti(const rocksdb::Slice& key, const std::deque<rocksdb::Slice>& operands,
+                         std::string* out, rocksdb::Logger*) const override {
+    std::vector<std::string_view> entries;
+    entries.reserve(operands.size());
+    for (const rocksdb::Slice& each : operands) entries.push_back(each.ToStringView());
+    return fold_.fold(key.ToStringView(), entries, false, out);
+  }
+  const char* Name() const override { return "dyno.fold.1"; }
+
+ private:
+  RecordFold& fold_;
+};
+
+// Drops what was flushed from records that have no new entries, and so are not folded otherwise.
+class FlushFilter final : public rocksdb::CompactionFilter {
+ public:
+  explicit FlushFilter(RecordFold& fold) : fold_(fold) {}
+
+  Decision FilterV2(int, const rocksdb::Slice& key, ValueType type, const rocksdb::Slice& value,
+                    std::string* changed, std::string*) const override {
+    if (type != ValueType::kValue) return Decision::kKeep;
+    if (value.empty()) return Decision::kRemove;
+    const std::string_view frame = value.ToStringView();
+    if (fold_.flushed(key.ToStringView()) == 0 ||
+        !fold_.fold(key.ToStringView(), {&frame, 1}, true, changed)) {
+      return Decision::kKeep;
+    }
+    if (changed->empty()) return Decision::kRemove;
+    return *changed == frame ? Decision::kKeep : Decision::kChangeValue;
+  }
+  const char* Name() const override { return "dyno.flush.1"; }
+
+ private:
+  RecordFold& fold_;
+};
+class FlushFilterFactory final : public rocksdb::CompactionFilterFactory {
+ public:
+  explicit FlushFilterFactory(RecordFold& fold) : fold_(fold) {}
+
+  std::unique_ptr<rocksdb::CompactionFilter> CreateCompactionFilter(
+      const rocksdb::CompactionFilter::Context&) override {
+    return std::make_unique<FlushFilter>(fold_);
+  }
+  const char* Name() const override { return "dyno.flush.1"; }
+
+ private:
+  RecordFold& fold_;
+};
+
+// RocksDB would write its info log to the same disk, and some builds abort the process if that is
+// full.
+class NoLog final : public rocksdb::Logger {
+ public:
+  using rocksdb::Logger::Logv;
+  void Logv(const char*, va_list) override {}
+};
+
+// Compaction yields to work that clients wait for, but only moderately: next to other busy
+// processes, threads of the lowest priority get almost no time, and in the end writes wait for
+// them.
+class Yielding final : public rocksdb::EventListener {
+ public:
+  void OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo&) override {
+    constexpr int kNice = 5;
+    // On Linux, this applies only to the calling thread.
+    static thread_local const int result = setpriority(PRIO_PROCESS, 0, kNice);
+    (void)result;
+  }
+};
+
+// Gives a large record a block of its own, so that reading its neighbours does not read it.
+class LargeApart final : public rocksdb::FlushBlockPolicy {
+ public:
+  bool Update(const rocksdb::Slice& key, const rocksdb::Slice& value) override {
+    const size_t bytes = key.size() + value.size();
+    const bool cuts = bytes_ >= kBlockBytes || (bytes_ != 0 && bytes >= kBlockBytes);
+    bytes_ = cuts ? bytes : bytes_ + bytes;
+    return cuts;
+  }
+
+ private:
+  size_t bytes_ = 0;  // Size of the block being written.
+};
+class LargeApartFactory final : public rocksdb::FlushBlockPolicyFactory {
+ public:
+  const char* Name() const override { return "dyno.large_apart.1"; }
+  rocksdb::FlushBlockPolicy* NewFlushBlockPolicy(const rocksdb::BlockBasedTableOptions&,
+                                                 const rocksdb::BlockBuilder&) const override {
+    return new LargeApart();
+  }
+};
+
+void set_up_scratch(rocksdb::Options* db, rocksdb::BlockBasedTableOptions* table) {
+  db->avoid_flush_during_shutdown = true;
+  // Most reads are for values that left memory long ago, and so are not among the latest writes.
+  db->memtable_whole_key_filtering = true;
+  db->memtable_prefix_bloom_size_ratio = kGatheredFilterShare;
+  // The place of a slot's last record is a good hint for the next one.
+  db->memtable_insert_with_hint_prefix_extractor.reset(
+      rocksdb::NewFixedPrefixTransform(sizeof(SlotIndex)));
+  // Only values that exist are read, so the last file to look at always has them.
+  db->optimize_filters_for_hits = true;
+  table->block_size = kScratchBlockBytes;
+}
+
+void set_up_durable(RecordFold& fold, rocksdb::Options* db,
+                    rocksdb::BlockBasedTableOptions* table) {
+  db->merge_operator = std::make_shared<FoldOperator>(fold);
+  db->compaction_filter_factory = std::make_shared<FlushFilterFactory>(fold);
+  db->create_missing_column_families = true;
+  // The default would silently stop at the first damaged record, wherever it is.
+  db->wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
+  db->track_and_verify_wals_in_manifest = true;
+  // After a crash, the log must be read before clients are served. So it is kept short, and its
+  // contents stay in memory instead of being written to a file first.
+  db->max_total_wal_size = 2 * db->write_buffer_size;
+  db->avoid_flush_during_recovery = true;
+  table->block_size = kBlockBytes;
+  // The index can say that a slot has no records, without reading the next block, which may hold a
+  // whole large collection.
+  table->index_type = rocksdb::BlockBasedTableOptions::kBinarySearchWithFirstKey;
+  table->index_shortening = rocksdb::BlockBasedTableOptions::IndexShorteningMode::kNoShortening;
+  table->flush_block_policy_factory = std::make_shared<LargeApartFactory>();
+}
+
+}  // namespace
+
+rocksdb::Options record_options(const RocksStore::Options& options, RecordFold& fold) {
+  rocksdb::Options db;
+  db.create_if_missing = true;
+  db.paranoid_checks = true;
+  db.write_buffer_size = options.buffer_bytes;
+  db.max_write_buffer_number = 3;
+  db.level0_file_num_compaction_trigger = kFilesToCompact;
+  db.max_background_jobs = 2;
+  db.allow_concurrent_memtable_write = false;
+  db.bytes_per_sync = size_t{1} << 20;
+  db.compression = rocksdb::kLZ4Compression;
+  db.level_compaction_dynamic_level_bytes = true;
+  db.info_log = std::make_shared<NoLog>();
+  db.listeners.push_back(std::make_shared<Yielding>());
+  db.statistics = rocksdb::CreateDBStatistics();
+  db.statistics->set_stats_level(rocksdb::StatsLevel::kExceptDetailedTimers);
+  rocksdb::BlockBasedTableOptions table;
+  table.block_cache = rocksdb::NewLRUCache(options.cache_bytes);
+  table.format_version = 5;
+  // Lets a read skip the files that do not have the key.
+  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(kFilterBitsPerKey));
+  options.is_scratch ? set_up_scratch(&db, &table) : set_up_durable(fold, &db, &table);
+  db.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+  return db;
+}
+
+// Pages come in the order of their keys and are deleted file by file, so compaction only ever moves
+// their files, to a level from which they can be deleted. No write waits for that.
+rocksdb::ColumnFamilyOptions page_options(const RocksStore::Options& options) {
+  constexpr int kNever = 1 << 30;
+  rocksdb::ColumnFamilyOptions pages;
+  pages.max_write_buffer_number = 3;
+  pages.write_buffer_size = options.buffer_bytes / 3;
+  pages.compression = rocksdb::kNoCompression;
+  pages.num_levels = 2;
+  pages.level0_file_num_compaction_trigger = 1;
+  pages.level0_slowdown_writes_trigger = pages.level0_stop_writes_trigger = kNever;
+  rocksdb::BlockBasedTableOptions table;
+  table.no_block_cache = true;
+  table.block_size = kBlockBytes;
+  pages.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+  return pages;
+}
+
+}  // namespace dyno

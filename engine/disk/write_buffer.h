@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Changes of records (record.h) in memory, until they become a file (rocks_journal.h). They stay as
+// they came, and each is linked to the one before it in its slot. So adding one compares no keys,
+// and a slot's few dozen are sorted when they are needed.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/disk/record.h"
+
+namespace dyno {
+
+// Not thread-safe. The views of the changes that it returns are valid as long as it exists.
+class WriteBuffer {
+ public:
+  // False if the changes are malformed; those before the first such one are added.
+  [[nodiscard]] bool add(std::string changes);
+
+  [[nodiscard]] size_t size() const { return links_.size(); }
+  [[nodiscard]] bool empty() const { return links_.empty(); }
+  [[nodiscard]] size_t memory_bytes() const { return text_bytes_ + size() * sizeof(Link); }
+
+  // Append the changes of a slot, which may be RecordKey::kOther, or those of one key, in the order
+  // of their arrival.
+  void find(SlotIndex slot, std::vector<Change>* changes) const;
+  void find(std::string_view key, std::vector<Change>* changes) const;
+
+ private:
+  static constexpr uint32_t kNone = UINT32_MAX;
+
+  struct Link {
+    const char* change;
+    uint32_t before;
+    uint32_t key_hash;
+  };
+
+  [[nodiscard]] static size_t index_of(SlotIndex slot) {
+    return std::min<size_t>(slot, kSlotCount);
+  }
+
+  std::deque<std::string> texts_;
+  size_t text_bytes_ = 0;
+  std::deque<Link> links_;
+  std::vector<uint32_t> last_ = std::vector<uint32_t>(kSlotCount + 1, kNone);  // By index_of().
+};
+
+// Sorts the changes by their keys, and calls visit(changes of one key, in their former order) until
+// it returns false. Returns whether it reached the end.
+template <class Visit>
+[[nodiscard]] bool for_each_key(std::span<Change> changes, Visit&& visit) {
+  std::ranges::stable_sort(changes, {}, &Change::key);
+  for (auto first = changes.begin(), end = first; first != changes.end(); first = end) {
+    while (end != changes.end() && end->key == first->key) ++end;
+    if (!visit(std::span<const Change>(first, end))) return false;
+  }
+  return true;
+}
+
+}  // namespace dyno

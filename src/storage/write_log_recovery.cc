@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the log does when the disk fails, and when it works again (write_log.h).
+#include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "engine/replica/delta.h"
+#include "engine/replica/key_export.h"
+#include "engine/system_clock.h"
+#include "src/storage/write_log.h"
+
+namespace dyno {
+namespace {
+
+// Slots that are written again from memory go out in batches of about this size.
+constexpr size_t kBatchBytes = size_t{4} << 20;
+
+}  // namespace
+
+void WriteLog::fail(const std::string& reason, std::string_view unwritten,
+                    std::span<const Replacement> replacements) {
+  failures_.fetch_add(1, std::memory_order_relaxed);
+  bool is_new = false;
+  {
+    std::lock_guard lock(mutex_);
+    is_new = failing_since_ms_ == 0;
+    if (is_new) failing_since_ms_ = unix_time_ms();
+    failing_.store(true);
+    reason_ = reason;
+    mark_dirty(unwritten);
+    mark_replaced(replacements);
+    mark_dirty(queue_);
+    mark_replaced(std::exchange(replacements_, {}));
+    queue_.clear();
+    queued_.store(0, std::memory_order_relaxed);
+  }
+  on_state_(reason);
+  // Commands that wait for room in the queue are now refused.
+  on_progress_();
+  if (!is_new) return;
+  log_.write(LogLevel::kWarning, "the disk fails: writes are refused, reads go on",
+             {{"error", reason}});
+}
+
+void WriteLog::recover() {
+  if (std::string why = store_.look(); !why.empty()) return fail(why, {});
+  bool forgets = false;
+  if (std::string why = store_.resume(&forgets); !why.empty()) return fail(why, {});
+  if (forgets) written_known_ = {safe_known_.load(), safe_horizon_};
+  Slots slots;
+  Stamp horizon = 0;
+  uint64_t upto = 0;
+  {
+    // From here on frames are queued again: each is in the queue, or in the state of a slot.
+    std::lock_guard lock(mutex_);
+    failing_.store(false);
+    is_restoring_ = true;
+    if (forgets) dirty_.add(unsynced_);
+    slots = std::exchange(dirty_, {});
+    horizon = known_.horizon;
+    upto = appended_;
+  }
+  if (std::string why = write_dirty(slots, horizon); !why.empty()) {
+    {
+      std::lock_guard lock(mutex_);
+      dirty_.add(slots);
+      is_restoring_ = false;
+      failing_.store(true);
+    }
+    return fail(why, {});
+  }
+  // Clients may write as soon as they hear that the disk works again.
+  on_state_({});
+  int64_t since_ms = 0;
+  {
+    std::lock_guard lock(mutex_);
+    is_restoring_ = false;
+    since_ms = std::exchange(failing_since_ms_, 0);
+    reason_.clear();
+  }
+  is_unsynced_ = false;
+  unsynced_ = {};
+  log_.write(LogLevel::kNotice, "the disk takes writes again",
+             {{"after_ms", std::to_string(unix_time_ms() - since_ms)},
+              {"slots_written_anew", std::to_string(slots.changed.count())}});
+  advance(upto);
+  kept_.store(upto, std::memory_order_release);
+}
+
+// The state of a cold key was on disk before it became cold, and stays.
+std::string WriteLog::add_anew(SlotIndex slot, bool erases, RocksStore::Batch* batch) {
+  std::vector<NamedKey> stored;
+  if (erases) {
+    std::string why = store_.read_slot(slot, [&](int db, std::string_view name, std::string_view) {
+      stored.push_back({db, std::string(name)});
+    });
+    if (!why.empty()) return why;
+  }
+  Keyspace& keyspace = replica_.keyspace();
+  const std::lock_guard lock(keyspace.slot(slot).lock);
+  auto is_cold = [&](const NamedKey& key) {
+    return keyspace.is_cold(keyspace.hash(key.name), key.db, key.name);
+  };
+  for (const NamedKey& key : stored) {
+    if (!is_cold(key)) batch->erase({slot, key.db, key.name});
+  }
+  for (const NamedKey& key : replicated_keys(replica_, slot, -1)) {
+    if (is_cold(key)) continue;
+    FrameWriter state;
+    export_key(replica_, key.db, key.name, unix_time_ms(), &state);
+    if (!state.empty()) batch->merge({slot, key.db, key.name}, state.finish());
+  }
+  return {};
+}
+
+std::string WriteLog::write_dirty(const Slots& slots, Stamp horizon) {
+  RocksStore::Batch batch;
+  add_horizon(horizon, &batch);
+  for (size_t i = 0; i < kSlotCount; ++i) {
+    if (!slots.changed[i]) continue;
+    std::string why = add_anew(static_cast<SlotIndex>(i), slots.erased[i], &batch);
+    if (why.empty() && batch.byte_count() >= kBatchBytes) why = store_.write(batch, false);
+    if (!why.empty()) return why;
+  }
+  for (int db = 0; db < kDatabaseCount; ++db) {
+    std::lock_guard lock(replica_.keyspace().slot(0).lock);
+    Stamp flushed = replica_.slot(0).flushed(db);
+    if (flushed != 0) add_flush(db, flushed, &batch);
+  }
+  add_clock(&batch);
+  return store_.write(batch, true);
+}
+
+}  // namespace dyno
