@@ -482,6 +482,18 @@ TEST_CASE("a snapshot is as the data was") {
   CHECK(disk.read() == std::map<std::string, std::string>{{"a", "then"}});
 }
 
+TEST_CASE("the journal's pages leave the disk, also those that a snapshot has put into files") {
+  Disk disk;
+  for (int i = 0; i < 4; ++i) {
+    REQUIRE(disk.set("a", 10 + i, std::string(1 << 20, 'x'), false) == "");
+    REQUIRE(disk.store.snapshot(disk.folder + "/copy" + std::to_string(i)) == "");
+    CHECK(disk.store.figures().disk_bytes > 1 << 20);
+    if (i % 2 == 0) disk.reopen();
+    REQUIRE(disk.store.shorten_log() == "");
+    CHECK(disk.store.figures().disk_bytes < 100'000);
+  }
+}
+
 TEST_CASE("a directory that goes is noticed") {
   Disk disk;
   CHECK(disk.store.look() == "");

@@ -2,9 +2,10 @@
 #include "engine/disk/rocks_journal.h"
 
 #include <pthread.h>
-#include <rocksdb/convenience.h>
+#include <rocksdb/compaction_filter.h>
 #include <rocksdb/db.h>
 #include <rocksdb/sst_file_writer.h>
+#include <rocksdb/table.h>
 #include <rocksdb/write_batch.h>
 
 #include <optional>
@@ -44,6 +45,41 @@ rocksdb::Status sync_log(rocksdb::DB& db) {
   return db.Write(options, &nothing);
 }
 
+// Deleting a range instead would end the process when a disk fails during the compaction of nothing
+// but such deletions (RocksDB 7.8).
+class SettledFilter final : public rocksdb::CompactionFilter {
+ public:
+  explicit SettledFilter(uint64_t first_kept) : first_kept_(page_key(first_kept)) {}
+
+  Decision FilterV2(int, const rocksdb::Slice& key, ValueType, const rocksdb::Slice&, std::string*,
+                    std::string* skip_until) const override {
+    if (key.compare(first_kept_) >= 0) return Decision::kKeep;
+    *skip_until = first_kept_;
+    return Decision::kRemoveAndSkipUntil;
+  }
+  const char* Name() const override { return "dyno.settled.1"; }
+
+ private:
+  const std::string first_kept_;
+};
+class SettledFilterFactory final : public rocksdb::CompactionFilterFactory {
+ public:
+  explicit SettledFilterFactory(std::shared_ptr<const std::atomic<uint64_t>> first_kept)
+      : first_kept_(std::move(first_kept)) {}
+
+  bool ShouldFilterTableFileCreation(rocksdb::TableFileCreationReason) const override {
+    return true;
+  }
+  std::unique_ptr<rocksdb::CompactionFilter> CreateCompactionFilter(
+      const rocksdb::CompactionFilter::Context&) override {
+    return std::make_unique<SettledFilter>(first_kept_->load());
+  }
+  const char* Name() const override { return "dyno.settled.1"; }
+
+ private:
+  const std::shared_ptr<const std::atomic<uint64_t>> first_kept_;
+};
+
 rocksdb::Status add_change(const Change& change, rocksdb::SstFileWriter* file) {
   if (change.bytes.empty()) return change.replaces ? file->Delete(change.key) : rocksdb::Status();
   return change.replaces ? file->Put(change.key, change.bytes)
@@ -52,12 +88,11 @@ rocksdb::Status add_change(const Change& change, rocksdb::SstFileWriter* file) {
 
 }  // namespace
 
-Journal::Journal(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& pages, RecordFold& fold,
-                 size_t buffer_bytes)
-    : db_(db),
-      pages_(pages),
-      fold_(fold),
-      buffer_bytes_(buffer_bytes),
+// Each of the two buffers is in memory once more, as pages.
+Journal::Journal(RecordFold& fold, size_t memory_bytes)
+    : fold_(fold),
+      buffer_bytes_(memory_bytes / 4),
+      first_kept_(std::make_shared<std::atomic<uint64_t>>(0)),
       filling_(std::make_shared<WriteBuffer>()) {}
 
 Journal::~Journal() {
@@ -73,24 +108,46 @@ std::string Journal::read_settled(const rocksdb::Snapshot* snapshot, uint64_t* e
   rocksdb::ReadOptions options;
   options.snapshot = snapshot;
   std::string first;
-  const rocksdb::Status status = db_.Get(options, RecordKey::other(kSettledName).bytes(), &first);
+  const rocksdb::Status status = db_->Get(options, RecordKey::other(kSettledName).bytes(), &first);
   *end = page_number(first);
   return status.IsNotFound() ? std::string() : text(status);
 }
 
-std::string Journal::open() {
+rocksdb::ColumnFamilyOptions Journal::family_options() const {
+  rocksdb::ColumnFamilyOptions options;
+  // Never reached, as a rule: pages stay in memory until they are settled.
+  options.write_buffer_size = 4 * buffer_bytes_;
+  options.compaction_filter_factory = std::make_shared<SettledFilterFactory>(first_kept_);
+  options.disable_auto_compactions = true;
+  options.compression = rocksdb::kNoCompression;
+  rocksdb::BlockBasedTableOptions table;
+  table.no_block_cache = true;
+  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+  return options;
+}
+
+std::string Journal::open(rocksdb::DB& db, Families families) {
+  db_ = &db;
+  families_ = families;
   if (std::string why = read_settled(nullptr, &settled_end_); !why.empty()) return why;
-  next_page_ = sealed_end_ = settled_end_;
-  const std::unique_ptr<rocksdb::Iterator> page(db_.NewIterator({}, &pages_));
-  for (page->Seek(page_key(settled_end_)); page->Valid(); page->Next()) {
+  *first_kept_ = next_page_ = sealed_end_ = settled_end_;
+  std::unique_ptr<rocksdb::Iterator> page(db_->NewIterator({}, families_[0]));
+  std::unique_ptr<rocksdb::Iterator> other(db_->NewIterator({}, families_[1]));
+  page->Seek(page_key(settled_end_));
+  other->Seek(page_key(settled_end_));
+  for (; page->Valid() || other->Valid(); page->Next()) {
+    if (!page->Valid() || (other->Valid() && other->key().compare(page->key()) < 0)) {
+      page.swap(other);
+    }
     const uint64_t number = page_number(page->key().ToStringView());
     if (!filling_->add(page->value().ToString())) {
       return "Corruption: page " + std::to_string(number) + " of the journal is malformed";
     }
     next_page_ = number + 1;
   }
-  if (page->status().ok()) thread_ = std::thread([this] { run(); });
-  return text(page->status());
+  const rocksdb::Status status = page->status().ok() ? other->status() : page->status();
+  if (status.ok()) thread_ = std::thread([this] { run(); });
+  return text(status);
 }
 
 std::string Journal::write(std::string changes, bool sync) {
@@ -98,10 +155,11 @@ std::string Journal::write(std::string changes, bool sync) {
   std::unique_lock lock(mutex_);
   std::string why = filling_->memory_bytes() < buffer_bytes_ ? failure_ : seal(lock);
   if (!why.empty()) return why;
+  rocksdb::ColumnFamilyHandle* const family = families_[turn_];
   lock.unlock();
   rocksdb::WriteOptions options;
   options.sync = sync;
-  why = text(db_.Put(options, &pages_, page_key(next_page_++), changes));
+  why = text(db_->Put(options, family, page_key(next_page_++), changes));
   if (!why.empty()) return why;
   lock.lock();
   const bool is_added = filling_->add(std::move(changes));
@@ -110,13 +168,14 @@ std::string Journal::write(std::string changes, bool sync) {
 }
 
 std::string Journal::sync() {
-  return text(sync_log(db_));
+  return text(sync_log(*db_));
 }
 
 std::string Journal::seal(std::unique_lock<std::mutex>& lock) {
   if (std::string why = await_thread(lock); !why.empty() || filling_->empty()) return why;
   sealed_ = std::exchange(filling_, std::make_shared<WriteBuffer>());
   sealed_end_ = next_page_;
+  turn_ = 1 - turn_;
   changed_.notify_all();
   return {};
 }
@@ -135,35 +194,18 @@ std::string Journal::settle() {
   const uint64_t end = sealed_end_;
   changed_.wait(lock, [&] { return settled_end_ >= end || !failure_.empty(); });
   if (!failure_.empty()) return failure_;
+  // After a restart, the buffer had pages of both families.
+  const size_t family = turn_;
   lock.unlock();
-  return text(db_.Flush({}, &pages_));
+  return text(drop_pages(family));
 }
 
 std::string Journal::resume() {
   std::unique_lock lock(mutex_);
-  if (failure_.empty() || is_broken_) return failure_;
+  if (failure_.empty()) return {};
   failure_.clear();
   changed_.notify_all();
   return await_thread(lock);
-}
-
-void Journal::trim() {
-  std::unique_lock lock(mutex_);
-  if (!failure_.empty()) return;
-  const std::string key = page_key(settled_end_);
-  lock.unlock();
-  const rocksdb::Slice end(key);
-  const rocksdb::Status status = rocksdb::DeleteFilesInRange(&db_, &pages_, nullptr, &end, false);
-  if (status.ok()) return;
-  lock.lock();
-  failure_ = text(status);
-  is_broken_ = true;
-  changed_.notify_all();
-}
-
-bool Journal::is_broken() const {
-  const std::lock_guard lock(mutex_);
-  return is_broken_;
 }
 
 std::string Journal::drop_settled(const rocksdb::Snapshot* snapshot, Unsettled* found) const {
@@ -199,8 +241,14 @@ void Journal::run() {
     if (stopping_) return;
     const std::shared_ptr<const WriteBuffer> buffer = sealed_;
     const uint64_t end = sealed_end_;
+    const size_t family = 1 - turn_;
     lock.unlock();
     const rocksdb::Status status = add_file(*buffer, end);
+    if (status.ok()) {
+      *first_kept_ = end;
+      // If this fails, so does the next write. Pages that stay go at the family's next turn.
+      drop_pages(family).PermitUncheckedError();
+    }
     lock.lock();
     if (status.ok()) {
       sealed_.reset();
@@ -208,15 +256,15 @@ void Journal::run() {
     } else {
       failure_ = text(status);
     }
-    lock.unlock();
     changed_.notify_all();
-    trim();
+    // The buffer is freed without the lock.
+    lock.unlock();
   }
 }
 
 rocksdb::Status Journal::add_file(const WriteBuffer& buffer, uint64_t end) {
-  const std::string path = db_.GetName() + "/" + std::string(kFileName);
-  const rocksdb::Options options = db_.GetOptions();
+  const std::string path = db_->GetName() + "/" + std::string(kFileName);
+  const rocksdb::Options options = db_->GetOptions();
   // After a crash this may be a second name of a file that RocksDB has taken over.
   rocksdb::Status status = options.env->FileExists(path);
   if (status.ok()) status = options.env->DeleteFile(path);
@@ -226,13 +274,25 @@ rocksdb::Status Journal::add_file(const WriteBuffer& buffer, uint64_t end) {
   status = file.Open(path);
   if (status.ok()) status = fill_file(buffer, end, &file);
   if (status.ok()) status = file.Finish();
-  if (status.ok()) status = sync_log(db_);
+  if (status.ok()) status = sync_log(*db_);
   rocksdb::IngestExternalFileOptions ingest;
   ingest.move_files = true;
   ingest.write_global_seqno = false;
-  if (status.ok()) status = db_.IngestExternalFile({path}, ingest);
+  if (status.ok()) status = db_->IngestExternalFile({path}, ingest);
   if (!status.ok()) options.env->DeleteFile(path).PermitUncheckedError();
   return status;
+}
+
+rocksdb::Status Journal::drop_pages(size_t family) {
+  const rocksdb::Status status = db_->Flush({}, families_[family]);
+  // A snapshot flushes pages before their time. Their files are rewritten by this thread, since
+  // RocksDB's own may be busy for minutes.
+  rocksdb::ColumnFamilyMetaData files;
+  db_->GetColumnFamilyMetaData(families_[family], &files);
+  std::vector<std::string> names;
+  for (const rocksdb::SstFileMetaData& file : files.levels[0].files) names.push_back(file.name);
+  if (!status.ok() || names.empty()) return status;
+  return db_->CompactFiles({}, families_[family], names, 0);
 }
 
 rocksdb::Status Journal::fill_file(const WriteBuffer& buffer, uint64_t end,

@@ -4,10 +4,11 @@
 // long to log, sort and flush a record as the engine does for the command that wrote it. So it gets
 // all changes of a batch as one *page*, and the records come later, already sorted:
 //
-//   write    The page goes into a column family of its own, and so into RocksDB's log. Its changes
+//   write    The page goes into a column family for pages, and so into RocksDB's log. Its changes
 //            are also kept in a buffer (write_buffer.h), where reads find them.
 //   settle   A thread turns a full buffer into a file with one change for each record, which
-//            RocksDB takes over as it is. Then the files of those pages are deleted.
+//            RocksDB takes over as it is. Then the pages are deleted. There are two families, which
+//            take turns with the buffers: so one can be flushed when it has no page to write.
 //   open     The pages that are not settled are read into the buffer.
 //
 //   page := number:u64 (big-endian)  ->  changes
@@ -16,6 +17,8 @@
 // is added only when its pages are synced, so whatever survives a crash is a prefix of the changes.
 #pragma once
 
+#include <array>
+#include <atomic>
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
@@ -31,6 +34,7 @@
 
 namespace rocksdb {
 class ColumnFamilyHandle;
+struct ColumnFamilyOptions;
 class DB;
 class Snapshot;
 class SstFileWriter;
@@ -46,14 +50,18 @@ class Journal {
   // The file that is being written, in the store's directory.
   static constexpr std::string_view kFileName = "settling";
 
-  // All must outlive this. It takes memory for two buffers of about `buffer_bytes`.
-  Journal(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& pages, RecordFold& fold,
-          size_t buffer_bytes);
+  using Families = std::array<rocksdb::ColumnFamilyHandle*, 2>;
+
+  // `fold` must outlive this. Buffers and pages take about `memory_bytes` together.
+  Journal(RecordFold& fold, size_t memory_bytes);
   ~Journal();
   Journal(const Journal&) = delete;
   Journal& operator=(const Journal&) = delete;
 
-  [[nodiscard]] std::string open();
+  // What the families must be opened with.
+  [[nodiscard]] rocksdb::ColumnFamilyOptions family_options() const;
+  // The database must outlive this.
+  [[nodiscard]] std::string open(rocksdb::DB& db, Families families);
 
   // As RocksStore::write(). Waits while both buffers are full. Once settling has failed, it fails
   // too, until resume() succeeds.
@@ -62,10 +70,6 @@ class Journal {
   // Returns when everything written before is settled, and in no log.
   [[nodiscard]] std::string settle();
   [[nodiscard]] std::string resume();
-  // Deletes the files that have only settled pages.
-  void trim();
-  // That has failed. RocksDB then has an error that it cannot resume from: it must be reopened.
-  [[nodiscard]] bool is_broken() const;
 
   // Changes that were not settled when they were found, in their order.
   struct Unsettled {
@@ -109,11 +113,14 @@ class Journal {
   [[nodiscard]] rocksdb::Status add_file(const WriteBuffer& buffer, uint64_t end);
   [[nodiscard]] rocksdb::Status fill_file(const WriteBuffer& buffer, uint64_t end,
                                           rocksdb::SstFileWriter* file);
+  [[nodiscard]] rocksdb::Status drop_pages(size_t family);
 
-  rocksdb::DB& db_;
-  rocksdb::ColumnFamilyHandle& pages_;
+  rocksdb::DB* db_ = nullptr;
+  Families families_{};
   RecordFold& fold_;
   const size_t buffer_bytes_;
+  // RocksDB leaves the pages before this one out of the files that it writes.
+  const std::shared_ptr<std::atomic<uint64_t>> first_kept_;
   std::thread thread_;
 
   std::mutex writing_;      // Keeps pages in the order of their numbers. Locked before mutex_.
@@ -125,8 +132,8 @@ class Journal {
   std::shared_ptr<const WriteBuffer> sealed_;  // Null unless the thread has to settle it.
   uint64_t sealed_end_ = 0;                    // The number after its last page.
   uint64_t settled_end_ = 0;
+  size_t turn_ = 0;  // The family of filling_.
   std::string failure_;
-  bool is_broken_ = false;
   bool stopping_ = false;
 };
 

@@ -158,7 +158,7 @@ void set_up_durable(RecordFold& fold, rocksdb::Options* db,
   db->track_and_verify_wals_in_manifest = true;
   // After a crash, the log must be read before clients are served. So it is kept short, and its
   // contents stay in memory instead of being written to a file first.
-  db->max_total_wal_size = 2 * db->write_buffer_size;
+  db->max_total_wal_size = kBuffersMax * db->write_buffer_size;
   db->avoid_flush_during_recovery = true;
   table->block_size = kBlockBytes;
   // The index can say that a slot has no records, without reading the next block, which may hold a
@@ -175,7 +175,7 @@ rocksdb::Options record_options(const RocksStore::Options& options, RecordFold& 
   db.create_if_missing = true;
   db.paranoid_checks = true;
   db.write_buffer_size = options.buffer_bytes;
-  db.max_write_buffer_number = 3;
+  db.max_write_buffer_number = kBuffersMax;
   db.level0_file_num_compaction_trigger = kFilesToCompact;
   db.max_background_jobs = 2;
   db.allow_concurrent_memtable_write = false;
@@ -194,24 +194,6 @@ rocksdb::Options record_options(const RocksStore::Options& options, RecordFold& 
   options.is_scratch ? set_up_scratch(&db, &table) : set_up_durable(fold, &db, &table);
   db.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return db;
-}
-
-// Pages come in the order of their keys and are deleted file by file, so compaction only ever moves
-// their files, to a level from which they can be deleted. No write waits for that.
-rocksdb::ColumnFamilyOptions page_options(const RocksStore::Options& options) {
-  constexpr int kNever = 1 << 30;
-  rocksdb::ColumnFamilyOptions pages;
-  pages.max_write_buffer_number = 3;
-  pages.write_buffer_size = options.buffer_bytes / 3;
-  pages.compression = rocksdb::kNoCompression;
-  pages.num_levels = 2;
-  pages.level0_file_num_compaction_trigger = 1;
-  pages.level0_slowdown_writes_trigger = pages.level0_stop_writes_trigger = kNever;
-  rocksdb::BlockBasedTableOptions table;
-  table.no_block_cache = true;
-  table.block_size = kBlockBytes;
-  pages.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-  return pages;
 }
 
 }  // namespace dyno

@@ -10,9 +10,10 @@
 
 namespace dyno {
 
+// Writes that are in no file yet take the memory of so many buffers.
+inline constexpr int kBuffersMax = 3;
+
 // For the database and its records. `fold` must outlive it.
 [[nodiscard]] rocksdb::Options record_options(const RocksStore::Options& options, RecordFold& fold);
-// For the column family of the journal's pages (rocks_journal.h).
-[[nodiscard]] rocksdb::ColumnFamilyOptions page_options(const RocksStore::Options& options);
 
 }  // namespace dyno

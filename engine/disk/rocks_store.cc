@@ -25,7 +25,7 @@
 namespace dyno {
 namespace {
 
-constexpr char kPagesName[] = "journal";
+constexpr const char* kPageFamilies[] = {"journal_a", "journal_b"};
 constexpr std::string_view kNotFolded = "Corruption: the changes of a key cannot be folded";
 constexpr std::string_view kIsShut = "the files are not open";
 
@@ -116,9 +116,8 @@ struct RocksStore::Files {
   std::unique_ptr<rocksdb::Env> env;
   std::shared_ptr<rocksdb::Statistics> statistics;
   std::unique_ptr<rocksdb::DB> db;
-  std::unique_ptr<rocksdb::ColumnFamilyHandle> records;
-  std::unique_ptr<rocksdb::ColumnFamilyHandle> pages;  // These two are null in a scratch store.
-  std::unique_ptr<Journal> journal;
+  std::vector<std::unique_ptr<rocksdb::ColumnFamilyHandle>> families;  // That of records first.
+  std::unique_ptr<Journal> journal;                                    // Null in a scratch store.
 };
 
 RocksStore::RocksStore() = default;
@@ -151,7 +150,10 @@ std::string RocksStore::open_files() {
   std::vector<rocksdb::ColumnFamilyDescriptor> families{
       {rocksdb::kDefaultColumnFamilyName, options}};
   if (!options_.is_scratch) {
-    families.emplace_back(kPagesName, page_options(options_));
+    files->journal = std::make_unique<Journal>(fold_, kBuffersMax * options_.buffer_bytes);
+    for (const char* name : kPageFamilies) {
+      families.emplace_back(name, files->journal->family_options());
+    }
     std::string why = sync_logs(*options.env->GetFileSystem(), options_.path);
     if (!why.empty()) return why;
   }
@@ -164,11 +166,10 @@ std::string RocksStore::open_files() {
     return damage.empty() ? refusal(status) : damage;
   }
   files->db.reset(db);
-  files->records.reset(handles.front());
+  for (rocksdb::ColumnFamilyHandle* handle : handles) files->families.emplace_back(handle);
   if (!options_.is_scratch) {
-    files->pages.reset(handles.back());
-    files->journal = std::make_unique<Journal>(*db, *files->pages, fold_, options_.buffer_bytes);
-    if (std::string why = files->journal->open(); !why.empty()) return why;
+    std::string why = files->journal->open(*db, {handles[1], handles[2]});
+    if (!why.empty()) return why;
   }
   files_ = std::move(files);
   return {};
@@ -215,7 +216,6 @@ std::string RocksStore::shorten_log() {
   std::shared_lock lock(mutex_);
   if (files_ == nullptr) return std::string(kIsShut);
   Journal& journal = *files_->journal;
-  journal.trim();
   return journal.figures().memory_bytes < kWorthBytes ? std::string() : journal.settle();
 }
 
@@ -224,9 +224,7 @@ std::string RocksStore::resume(bool* forgets) {
   {
     std::shared_lock lock(mutex_);
     if (options_.is_scratch) return files_ == nullptr ? std::string() : text(files_->db->Resume());
-    if (files_ != nullptr && !files_->journal->is_broken() && files_->db->Resume().ok()) {
-      return files_->journal->resume();
-    }
+    if (files_ != nullptr && files_->db->Resume().ok()) return files_->journal->resume();
     // Other threads still read, so the files are not closed unless they can be reopened.
     std::string why;
     if (files_ != nullptr) why = try_disk(*files_->db->GetFileSystem(), options_.path);
@@ -272,8 +270,8 @@ void RocksStore::read_keys(std::span<KeyRead> keys) {
   const rocksdb::Snapshot* snapshot = moment ? moment->snapshot() : nullptr;
   std::vector<rocksdb::PinnableSlice> values(keys.size());
   std::vector<rocksdb::Status> statuses(keys.size());
-  files_->db->MultiGet(uncached(snapshot), files_->records.get(), keys.size(), slices.data(),
-                       values.data(), statuses.data());
+  files_->db->MultiGet(uncached(snapshot), files_->families.front().get(), keys.size(),
+                       slices.data(), values.data(), statuses.data());
   for (size_t i = 0; i < keys.size(); ++i) {
     KeyRead& key = keys[i];
     key.bytes.assign(statuses[i].ok() ? values[i].ToStringView() : std::string_view());
@@ -341,7 +339,6 @@ std::string RocksStore::compact() {
   rocksdb::Status status = files_->db->CompactRange(options, nullptr, nullptr);
   options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;
   if (status.ok()) status = files_->db->CompactRange(options, nullptr, nullptr);
-  files_->journal->trim();
   return text(status);
 }
 

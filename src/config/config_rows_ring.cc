@@ -213,7 +213,7 @@ void add_storage_rows(std::vector<ConfigRow>& rows, Config& config) {
         .fallback = "16mb",
         .number = bind(storage.buffer_bytes),
         .doc = "Memory in which writes are gathered before they become a file; up to three of "
-               "them. The log, which a start after a crash reads again, grows to twice as much."},
+               "them. The log, which a start after a crash reads again, grows to about as much."},
        {.name = "storage.readers",
         .shape = integer(1, 64),
         .fallback = "4",

@@ -132,6 +132,8 @@ void WriteLog::append(std::span<const std::string_view> frames) {
       queued_since_us_ = monotonic_us();
       if (oldest_us_.load() == 0) oldest_us_.store(queued_since_us_);
     }
+    const size_t uncut = queue_.size() - (cuts_.empty() ? 0 : cuts_.back().offset);
+    if (uncut >= gather_bytes_) cuts_.push_back({queue_.size(), std::nullopt});
     for (std::string_view frame : frames) {
       appended_ += frame.size();
       if (failing_.load(std::memory_order_relaxed)) {
@@ -155,9 +157,9 @@ void WriteLog::replace_slot(SlotIndex slot, std::string_view frames) {
   {
     std::lock_guard lock(mutex_);
     if (failing_.load(std::memory_order_relaxed)) {
-      mark_replaced(std::array{Replacement{0, slot}});
+      dirty_.add(slot, true);
     } else {
-      replacements_.push_back({queue_.size(), slot});
+      cuts_.push_back({queue_.size(), slot});
     }
   }
   append({&frames, 1});
@@ -303,7 +305,7 @@ void WriteLog::run() {
       failure.swap(reported_);
       writing_.clear();
       writing_.swap(queue_);
-      replacing_ = std::exchange(replacements_, {});
+      writing_cuts_ = std::exchange(cuts_, {});
       known = known_;
       hurries_ = false;
       writing_appends_ = std::exchange(appends_, 0);
@@ -317,11 +319,11 @@ void WriteLog::run() {
     if (failing_.load()) {
       recover();
     } else if (!failure.empty()) {
-      fail(failure, writing_, replacing_);
+      fail(failure, writing_, writing_cuts_);
     } else {
       int64_t untold_ms = stamp_ms(known.complete) - stamp_ms(written_known_.complete);
       bool tells = looks && untold_ms >= kTellEveryMs;
-      if (!writing_.empty() || !replacing_.empty() || tells) write(upto, known);
+      if (!writing_.empty() || !writing_cuts_.empty() || tells) write(upto, known);
     }
     sync_if_due();
     note_written();
@@ -352,22 +354,20 @@ void WriteLog::note_written() {
 
 void WriteLog::write(uint64_t upto, const Known& known) {
   RocksStore::Batch batch;
-  // Each frame comes with its key once more.
-  batch.reserve(writing_.size() + std::min(writing_.size(), kGatherBytes));
   add_horizon(known.horizon, &batch);
   std::string_view frames = writing_;
   size_t added = 0;
-  for (const Replacement& replacement : replacing_) {
-    // Frames that the slot's erasure covers must be stored before it looks for records.
-    add(frames.substr(added, replacement.offset - added), &batch);
+  for (const Cut& cut : writing_cuts_) {
+    add(frames.substr(added, cut.offset - added), &batch);
+    added = cut.offset;
+    add_clock(&batch);
     std::string why = store_.write(batch, false);
     auto erase = [&](int db, std::string_view name, std::string_view) {
-      batch.erase({replacement.slot, db, name});
+      batch.erase({*cut.replaced, db, name});
     };
-    if (why.empty()) why = store_.read_slot(replacement.slot, erase);
-    if (!why.empty()) return fail(why, writing_, replacing_);
-    unsynced_.add(replacement.slot, true);
-    added = replacement.offset;
+    if (why.empty() && cut.replaced) why = store_.read_slot(*cut.replaced, erase);
+    if (!why.empty()) return fail(why, writing_, writing_cuts_);
+    if (cut.replaced) unsynced_.add(*cut.replaced, true);
   }
   add(frames.substr(added), &batch);
   add_clock(&batch);
@@ -376,7 +376,7 @@ void WriteLog::write(uint64_t upto, const Known& known) {
   const bool sync = fsync == StorageFsync::kAlways;
   const int64_t began_us = idle_us();
   std::string why = store_.write(batch, sync);
-  if (!why.empty()) return fail(why, writing_, replacing_);
+  if (!why.empty()) return fail(why, writing_, writing_cuts_);
   if (sync) sync_us_ += (idle_us() - began_us - sync_us_) / 8;
   batches_.fetch_add(1, std::memory_order_relaxed);
   if (sync) {
@@ -426,6 +426,8 @@ void WriteLog::sync_if_due() {
 // --- Records ------------------------------------------------------------------------------------
 
 void WriteLog::add(std::string_view queue, RocksStore::Batch* batch) {
+  // Each frame comes with its key once more.
+  batch->reserve(queue.size() + std::min(queue.size(), kGatherBytes));
   FrameWriter alone;
   auto add_delta = [&](const Delta& delta, std::string_view frame, bool is_only) {
     if (is_flush(delta)) return add_flush(delta.db, delta.facts[0].stamp, batch);
@@ -462,8 +464,10 @@ void WriteLog::add_clock(RocksStore::Batch* batch) {
 // --- What a failing disk misses -----------------------------------------------------------------
 
 // REQUIRES: mutex_ is locked.
-void WriteLog::mark_replaced(std::span<const Replacement> replacements) {
-  for (const Replacement& replacement : replacements) dirty_.add(replacement.slot, true);
+void WriteLog::mark_replaced(std::span<const Cut> cuts) {
+  for (const Cut& cut : cuts) {
+    if (cut.replaced) dirty_.add(*cut.replaced, true);
+  }
 }
 
 // REQUIRES: mutex_ is locked.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The queue of writes to disk. Any thread appends the frames that it wrote; one thread writes all
-// that has gathered as one batch, and publishes how far the disk has got.
+// that has gathered, as a rule in one batch, and publishes how far the disk has got.
 //
 //   queue      frames (delta.h), and between them changes (record.h) for what the node forgets
 //   position   bytes of frames appended so far; a reply waits for its write's position
@@ -21,6 +21,7 @@
 #include <cstdint>
 #include <functional>
 #include <mutex>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -127,9 +128,11 @@ class WriteLog final : public FrameLog {
   // for them for a fraction of a sync's time; otherwise half of them would always be one sync
   // behind.
   void await_group(std::unique_lock<std::mutex>& lock);
-  struct Replacement {
-    size_t offset = 0;  // In the queue: frames before it are erased with the slot.
-    SlotIndex slot = 0;
+  // Where in the queue a batch ends: because it is large enough, or because a slot is replaced,
+  // whose frames before that are erased.
+  struct Cut {
+    size_t offset = 0;
+    std::optional<SlotIndex> replaced;
   };
 
   // Slots whose keys the disk may not have as they are in memory.
@@ -156,9 +159,8 @@ class WriteLog final : public FrameLog {
   void add_flush(int db, Stamp stamp, RocksStore::Batch* batch);
   void add_horizon(Stamp horizon, RocksStore::Batch* batch);
   void add_clock(RocksStore::Batch* batch);
-  void fail(const std::string& reason, std::string_view unwritten,
-            std::span<const Replacement> replacements = {});
-  void mark_replaced(std::span<const Replacement> replacements);
+  void fail(const std::string& reason, std::string_view unwritten, std::span<const Cut> cuts = {});
+  void mark_replaced(std::span<const Cut> cuts);
   void mark_dirty(std::string_view queue);
   void recover();
   [[nodiscard]] std::string write_dirty(const Slots& slots, Stamp horizon);
@@ -190,7 +192,7 @@ class WriteLog final : public FrameLog {
   size_t appends_ = 0;           // In the queue.
   size_t awaited_appends_ = 0;   // The thread waits for this many; 0: it does not.
   int64_t queued_since_us_ = 0;  // Of the first frame in the queue.
-  std::vector<Replacement> replacements_;
+  std::vector<Cut> cuts_;
   Slots dirty_;
   Known known_;
   std::string reason_;
@@ -209,7 +211,7 @@ class WriteLog final : public FrameLog {
   std::atomic<uint64_t> kept_{0};
   // Used by the writing thread only.
   std::string writing_;
-  std::vector<Replacement> replacing_;
+  std::vector<Cut> writing_cuts_;
   Known written_known_;
   Stamp safe_horizon_ = 0;
   bool is_unsynced_ = false;

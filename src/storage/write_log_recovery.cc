@@ -20,7 +20,7 @@ constexpr size_t kBatchBytes = size_t{4} << 20;
 }  // namespace
 
 void WriteLog::fail(const std::string& reason, std::string_view unwritten,
-                    std::span<const Replacement> replacements) {
+                    std::span<const Cut> cuts) {
   failures_.fetch_add(1, std::memory_order_relaxed);
   bool is_new = false;
   {
@@ -30,9 +30,9 @@ void WriteLog::fail(const std::string& reason, std::string_view unwritten,
     failing_.store(true);
     reason_ = reason;
     mark_dirty(unwritten);
-    mark_replaced(replacements);
+    mark_replaced(cuts);
     mark_dirty(queue_);
-    mark_replaced(std::exchange(replacements_, {}));
+    mark_replaced(std::exchange(cuts_, {}));
     queue_.clear();
     queued_.store(0, std::memory_order_relaxed);
   }
