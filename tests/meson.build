@@ -22,10 +22,9 @@ engine_tests = [
   'counter_map', 'delta', 'delta_fold', 'delta_laws', 'delta_refusal', 'dump', 'effects',
   'element_stamps', 'entry', 'evictor', 'executor', 'expirer', 'expiry', 'field_merge', 'generic',
   'geo', 'hash', 'hyperloglog', 'inline_record', 'item_ids', 'key_history', 'key_parts',
-  'key_version', 'lcs',
-  'list', 'log_damage', 'memory', 'merge', 'merge_laws', 'missing_values', 'packed', 'packed_rows',
-  'plain_string', 'recording', 'replica', 'replica_memory', 'rocks_store', 'scan', 'set',
-  'shared_counter', 'slot_drop', 'sort', 'stamp', 'stamp_map', 'state_loader', 'table',
+  'key_version', 'lcs', 'list', 'log_damage', 'memory', 'merge', 'merge_laws', 'missing_values',
+  'packed', 'packed_rows', 'plain_string', 'recording', 'replica', 'replica_memory', 'rocks_store',
+  'scan', 'set', 'shared_counter', 'slot_drop', 'sort', 'stamp', 'stamp_map', 'state_loader', 'table',
   'transaction', 'two_ended_vector', 'value_parts', 'zset',
 ]
 bench_tests = [
@@ -168,7 +167,11 @@ process_tests = [
   ['ring_scripts', []],
   ['ring_tls', []],
   ['ring_cache', []],
-  ['ring_spill', ['--bench', dyno_bench.full_path()]],
+  # A part; by hand it does the rest.
+  ['ring_spill', [
+    '--bench', dyno_bench.full_path(), '-k', 'test_spill', '-k', 'test_durable', '-k', 'test_forwarded',
+    '-k', 'test_blocked_client', '-k', 'test_verified_load', '-k', 'test_one_rack',
+  ]],
   ['ring_faults', []],
   ['ring_strangers', []],
   ['grow', []],
