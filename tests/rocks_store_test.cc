@@ -315,6 +315,14 @@ TEST_CASE("the store goes on whichever sync of its list of files fails") {
   }
 }
 
+TEST_CASE("a disk may be full when there is nothing to flush") {
+  Disk disk;
+  disk.faults->failure = IOStatus::NoSpace("no space is left");
+  disk.faults->failing_appends = 1;
+  CHECK(disk.set("during", 10, "v", true) != "");
+  disk.resume_until_it_works();
+}
+
 TEST_CASE("a log whose last write has failed is not synced") {
   Disk disk;
   REQUIRE(disk.set("before", 10, "v", false) == "");

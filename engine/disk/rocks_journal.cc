@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <rocksdb/compaction_filter.h>
 #include <rocksdb/db.h>
+#include <rocksdb/snapshot.h>
 #include <rocksdb/sst_file_writer.h>
 #include <rocksdb/table.h>
 #include <rocksdb/write_batch.h>
@@ -36,8 +37,7 @@ std::string text(const rocksdb::Status& status) {
   return status.ok() ? std::string() : status.ToString();
 }
 
-// DB::SyncWAL() ends the process if the last write to the log has failed, in builds of RocksDB that
-// have assertions, as Debian's does. A write of nothing returns the error.
+// Unlike DB::SyncWAL(), a write of nothing is refused while the database has an error.
 rocksdb::Status sync_log(rocksdb::DB& db) {
   rocksdb::WriteOptions options;
   options.sync = true;
@@ -159,7 +159,7 @@ std::string Journal::write(std::string changes, bool sync) {
   lock.unlock();
   rocksdb::WriteOptions options;
   options.sync = sync;
-  why = text(db_->Put(options, family, page_key(next_page_++), changes));
+  why = use_log([&] { return db_->Put(options, family, page_key(next_page_++), changes); });
   if (!why.empty()) return why;
   lock.lock();
   const bool is_added = filling_->add(std::move(changes));
@@ -168,7 +168,21 @@ std::string Journal::write(std::string changes, bool sync) {
 }
 
 std::string Journal::sync() {
-  return text(sync_log(*db_));
+  return use_log([this] { return sync_log(*db_); });
+}
+
+std::string Journal::between_writes(const std::function<std::string()>& run) {
+  const std::lock_guard lock(logging_);
+  return log_failure_.empty() ? run() : log_failure_;
+}
+
+std::string Journal::use_log(const std::function<rocksdb::Status()>& use) {
+  return between_writes([&] { return log_failure_ = text(use()); });
+}
+
+bool Journal::is_broken() const {
+  const std::lock_guard lock(logging_);
+  return !log_failure_.empty();
 }
 
 std::string Journal::seal(std::unique_lock<std::mutex>& lock) {
@@ -197,7 +211,7 @@ std::string Journal::settle() {
   // After a restart, the buffer had pages of both families.
   const size_t family = turn_;
   lock.unlock();
-  return text(drop_pages(family));
+  return drop_pages(family);
 }
 
 std::string Journal::resume() {
@@ -243,18 +257,16 @@ void Journal::run() {
     const uint64_t end = sealed_end_;
     const size_t family = 1 - turn_;
     lock.unlock();
-    const rocksdb::Status status = add_file(*buffer, end);
-    if (status.ok()) {
+    const std::string failure = add_file(*buffer, end);
+    if (failure.empty()) {
       *first_kept_ = end;
-      // If this fails, so does the next write. Pages that stay go at the family's next turn.
-      drop_pages(family).PermitUncheckedError();
+      (void)drop_pages(family);  // If this fails, so does the next write.
     }
     lock.lock();
-    if (status.ok()) {
+    failure_ = failure;
+    if (failure.empty()) {
       sealed_.reset();
       settled_end_ = end;
-    } else {
-      failure_ = text(status);
     }
     changed_.notify_all();
     // The buffer is freed without the lock.
@@ -262,37 +274,45 @@ void Journal::run() {
   }
 }
 
-rocksdb::Status Journal::add_file(const WriteBuffer& buffer, uint64_t end) {
+std::string Journal::add_file(const WriteBuffer& buffer, uint64_t end) {
   const std::string path = db_->GetName() + "/" + std::string(kFileName);
   const rocksdb::Options options = db_->GetOptions();
   // After a crash this may be a second name of a file that RocksDB has taken over.
   rocksdb::Status status = options.env->FileExists(path);
   if (status.ok()) status = options.env->DeleteFile(path);
-  if (!status.ok() && !status.IsNotFound()) return status;
+  if (!status.ok() && !status.IsNotFound()) return text(status);
   rocksdb::SstFileWriter file(rocksdb::EnvOptions(options), options, nullptr,
                               /*invalidate_page_cache=*/false);
   status = file.Open(path);
   if (status.ok()) status = fill_file(buffer, end, &file);
   if (status.ok()) status = file.Finish();
-  if (status.ok()) status = sync_log(*db_);
-  rocksdb::IngestExternalFileOptions ingest;
-  ingest.move_files = true;
-  ingest.write_global_seqno = false;
-  if (status.ok()) status = db_->IngestExternalFile({path}, ingest);
-  if (!status.ok()) options.env->DeleteFile(path).PermitUncheckedError();
-  return status;
+  std::string why = status.ok() ? sync() : text(status);
+  if (why.empty()) {
+    rocksdb::IngestExternalFileOptions ingest;
+    ingest.move_files = true;
+    ingest.write_global_seqno = false;
+    // Without a snapshot, the store's first file would also show in those taken while it is added.
+    const rocksdb::ManagedSnapshot before(db_);
+    why = text(db_->IngestExternalFile({path}, ingest));
+  }
+  if (!why.empty()) options.env->DeleteFile(path).PermitUncheckedError();
+  return why;
 }
 
-rocksdb::Status Journal::drop_pages(size_t family) {
-  const rocksdb::Status status = db_->Flush({}, families_[family]);
-  // A snapshot flushes pages before their time. Their files are rewritten by this thread, since
-  // RocksDB's own may be busy for minutes.
-  rocksdb::ColumnFamilyMetaData files;
-  db_->GetColumnFamilyMetaData(families_[family], &files);
-  std::vector<std::string> names;
-  for (const rocksdb::SstFileMetaData& file : files.levels[0].files) names.push_back(file.name);
-  if (!status.ok() || names.empty()) return status;
-  return db_->CompactFiles({}, families_[family], names, 0);
+std::string Journal::drop_pages(size_t family) {
+  return use_log([&] {
+    // A flush begins a new log, which must not reach the disk before the old one.
+    rocksdb::Status status = sync_log(*db_);
+    if (status.ok()) status = db_->Flush({}, families_[family]);
+    // A snapshot flushes pages before their time. Their files are rewritten by this thread, since
+    // RocksDB's own may be busy for minutes.
+    rocksdb::ColumnFamilyMetaData files;
+    db_->GetColumnFamilyMetaData(families_[family], &files);
+    std::vector<std::string> names;
+    for (const rocksdb::SstFileMetaData& file : files.levels[0].files) names.push_back(file.name);
+    if (!status.ok() || names.empty()) return status;
+    return db_->CompactFiles({}, families_[family], names, 0);
+  });
 }
 
 rocksdb::Status Journal::fill_file(const WriteBuffer& buffer, uint64_t end,

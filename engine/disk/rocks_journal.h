@@ -15,6 +15,9 @@
 //
 // Each file of records also says how many pages are settled, so no page is ever applied twice. It
 // is added only when its pages are synced, so whatever survives a crash is a prefix of the changes.
+//
+// Builds of RocksDB with assertions, such as Debian's, end the process when a log is written or
+// synced after a failure. So one thread at a time uses the log, and none once that has failed.
 #pragma once
 
 #include <array>
@@ -22,6 +25,7 @@
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -70,6 +74,10 @@ class Journal {
   // Returns when everything written before is settled, and in no log.
   [[nodiscard]] std::string settle();
   [[nodiscard]] std::string resume();
+  // RocksDB's log has failed: nothing helps but to reopen the database.
+  [[nodiscard]] bool is_broken() const;
+  // Runs something else that uses the log, unless that is broken. Writes wait meanwhile.
+  [[nodiscard]] std::string between_writes(const std::function<std::string()>& run);
 
   // Changes that were not settled when they were found, in their order.
   struct Unsettled {
@@ -106,14 +114,16 @@ class Journal {
   // Waits until the thread has nothing to do, and returns failure_.
   [[nodiscard]] std::string await_thread(std::unique_lock<std::mutex>& lock);
 
+  // As between_writes(), for the journal's own use of the log, whose failure breaks it.
+  [[nodiscard]] std::string use_log(const std::function<rocksdb::Status()>& use);
   // Reads the number of the first page that is not settled.
   [[nodiscard]] std::string read_settled(const rocksdb::Snapshot* snapshot, uint64_t* end) const;
 
   void run();
-  [[nodiscard]] rocksdb::Status add_file(const WriteBuffer& buffer, uint64_t end);
+  [[nodiscard]] std::string add_file(const WriteBuffer& buffer, uint64_t end);
   [[nodiscard]] rocksdb::Status fill_file(const WriteBuffer& buffer, uint64_t end,
                                           rocksdb::SstFileWriter* file);
-  [[nodiscard]] rocksdb::Status drop_pages(size_t family);
+  [[nodiscard]] std::string drop_pages(size_t family);
 
   rocksdb::DB* db_ = nullptr;
   Families families_{};
@@ -125,6 +135,9 @@ class Journal {
 
   std::mutex writing_;      // Keeps pages in the order of their numbers. Locked before mutex_.
   uint64_t next_page_ = 0;  // Guarded by writing_.
+
+  mutable std::mutex logging_;  // Never locked together with mutex_.
+  std::string log_failure_;     // Guarded by logging_.
 
   mutable std::mutex mutex_;
   std::condition_variable changed_;

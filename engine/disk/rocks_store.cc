@@ -224,7 +224,9 @@ std::string RocksStore::resume(bool* forgets) {
   {
     std::shared_lock lock(mutex_);
     if (options_.is_scratch) return files_ == nullptr ? std::string() : text(files_->db->Resume());
-    if (files_ != nullptr && files_->db->Resume().ok()) return files_->journal->resume();
+    if (files_ != nullptr && !files_->journal->is_broken() && files_->db->Resume().ok()) {
+      return files_->journal->resume();
+    }
     // Other threads still read, so the files are not closed unless they can be reopened.
     std::string why;
     if (files_ != nullptr) why = try_disk(*files_->db->GetFileSystem(), options_.path);
@@ -326,7 +328,8 @@ std::string RocksStore::snapshot(const std::string& path) {
   rocksdb::Checkpoint* made = nullptr;
   rocksdb::Status status = rocksdb::Checkpoint::Create(files_->db.get(), &made);
   std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
-  return text(status.ok() ? checkpoint->CreateCheckpoint(path) : status);
+  if (!status.ok()) return text(status);
+  return files_->journal->between_writes([&] { return text(checkpoint->CreateCheckpoint(path)); });
 }
 
 std::string RocksStore::compact() {

@@ -125,6 +125,11 @@ bool WriteLog::replies_wait() const {
 }
 
 void WriteLog::append(std::span<const std::string_view> frames) {
+  enqueue(frames, std::nullopt);
+}
+
+void WriteLog::enqueue(std::span<const std::string_view> frames,
+                       std::optional<SlotIndex> replaced) {
   bool wake = false;
   {
     std::lock_guard lock(mutex_);
@@ -133,7 +138,11 @@ void WriteLog::append(std::span<const std::string_view> frames) {
       if (oldest_us_.load() == 0) oldest_us_.store(queued_since_us_);
     }
     const size_t uncut = queue_.size() - (cuts_.empty() ? 0 : cuts_.back().offset);
-    if (uncut >= gather_bytes_) cuts_.push_back({queue_.size(), std::nullopt});
+    if (failing_.load(std::memory_order_relaxed)) {
+      if (replaced) dirty_.add(*replaced, true);
+    } else if (replaced || uncut >= gather_bytes_) {
+      cuts_.push_back({queue_.size(), replaced});
+    }
     for (std::string_view frame : frames) {
       appended_ += frame.size();
       if (failing_.load(std::memory_order_relaxed)) {
@@ -154,15 +163,7 @@ void WriteLog::append(std::span<const std::string_view> frames) {
 }
 
 void WriteLog::replace_slot(SlotIndex slot, std::string_view frames) {
-  {
-    std::lock_guard lock(mutex_);
-    if (failing_.load(std::memory_order_relaxed)) {
-      dirty_.add(slot, true);
-    } else {
-      cuts_.push_back({queue_.size(), slot});
-    }
-  }
-  append({&frames, 1});
+  enqueue({&frames, 1}, slot);
 }
 
 void WriteLog::replace_key(SlotIndex slot, int db, std::string_view name, std::string_view frame) {

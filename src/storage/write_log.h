@@ -150,6 +150,7 @@ class WriteLog final : public FrameLog {
     }
   };
 
+  void enqueue(std::span<const std::string_view> frames, std::optional<SlotIndex> replaced);
   void append_change(const RecordKey& key, std::string_view bytes, bool replaces);
   void write(uint64_t upto, const Known& known);
   void note_kept();
