@@ -179,14 +179,20 @@ void Folding::run() {
 
 // A field's deadline is void if the field was written or removed since.
 void Folding::drop_void_deadlines() {
-  const auto fields = std::ranges::equal_range(facts_, Group::kField, {}, group_of);
-  const auto deadlines = std::ranges::equal_range(facts_, Group::kFieldDeadline, {}, group_of);
-  const auto dropped = std::ranges::remove_if(deadlines, [&](const Fact& deadline) {
+  auto first_of = [this](Group group) {
+    return std::ranges::lower_bound(facts_, group, {}, group_of);
+  };
+  auto end_of = [this](Group group) {
+    return std::ranges::upper_bound(facts_, group, {}, group_of);
+  };
+  const std::span<const Fact> fields(first_of(Group::kField), end_of(Group::kField));
+  auto is_void = [&](const Fact& deadline) {
     const auto field = std::ranges::lower_bound(fields, deadline.element, {}, &Fact::element);
     return field != fields.end() && field->element == deadline.element &&
            field->stamp > deadline.stamp;
-  });
-  facts_.erase(dropped.begin(), dropped.end());
+  };
+  const auto end = end_of(Group::kFieldDeadline);
+  facts_.erase(std::remove_if(first_of(Group::kFieldDeadline), end, is_void), end);
 }
 
 void Folding::drop_cleared() {
