@@ -13,6 +13,7 @@
 #include <span>
 #include <utility>
 
+#include "engine/disk/rocks_status.h"
 #include "protocol/check.h"
 
 namespace dyno {
@@ -31,10 +32,6 @@ uint64_t page_number(std::string_view key) {
   uint64_t number = 0;
   for (const char byte : key) number = number << 8 | static_cast<uint8_t>(byte);
   return number;
-}
-
-std::string text(const rocksdb::Status& status) {
-  return status.ok() ? std::string() : status.ToString();
 }
 
 // Unlike DB::SyncWAL(), a write of nothing is refused while the database has an error.
@@ -129,12 +126,12 @@ rocksdb::ColumnFamilyOptions Journal::family_options() const {
 std::string Journal::open(rocksdb::DB& db, Families families) {
   db_ = &db;
   families_ = families;
-  if (std::string why = read_settled(nullptr, &settled_end_); !why.empty()) return why;
-  *first_kept_ = next_page_ = sealed_end_ = settled_end_;
+  if (std::string why = read_settled(nullptr, &sealed_end_); !why.empty()) return why;
+  *first_kept_ = next_page_ = sealed_end_;
   std::unique_ptr<rocksdb::Iterator> page(db_->NewIterator({}, families_[0]));
   std::unique_ptr<rocksdb::Iterator> other(db_->NewIterator({}, families_[1]));
-  page->Seek(page_key(settled_end_));
-  other->Seek(page_key(settled_end_));
+  page->Seek(page_key(sealed_end_));
+  other->Seek(page_key(sealed_end_));
   for (; page->Valid() || other->Valid(); page->Next()) {
     if (!page->Valid() || (other->Valid() && other->key().compare(page->key()) < 0)) {
       page.swap(other);
@@ -206,7 +203,8 @@ std::string Journal::settle() {
   if (std::string why = seal(lock); !why.empty()) return why;
   in_order.unlock();
   const uint64_t end = sealed_end_;
-  changed_.wait(lock, [&] { return settled_end_ >= end || !failure_.empty(); });
+  // A later buffer is sealed only when this one is settled.
+  changed_.wait(lock, [&] { return sealed_ == nullptr || sealed_end_ > end || !failure_.empty(); });
   if (!failure_.empty()) return failure_;
   // After a restart, the buffer had pages of both families.
   const size_t family = turn_;
@@ -264,10 +262,7 @@ void Journal::run() {
     }
     lock.lock();
     failure_ = failure;
-    if (failure.empty()) {
-      sealed_.reset();
-      settled_end_ = end;
-    }
+    if (failure.empty()) sealed_.reset();
     changed_.notify_all();
     // The buffer is freed without the lock.
     lock.unlock();
@@ -321,8 +316,7 @@ rocksdb::Status Journal::fill_file(const WriteBuffer& buffer, uint64_t end,
   std::string room;
   auto add = [&](std::span<const Change> of_key) {
     const std::optional<Change> change = fold_.join(of_key, &room);
-    status = change ? add_change(*change, file)
-                    : rocksdb::Status::Corruption("the changes of a key cannot be folded");
+    status = change ? add_change(*change, file) : not_folded();
     return status.ok();
   };
   std::vector<Change> changes;

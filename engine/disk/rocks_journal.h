@@ -144,8 +144,7 @@ class Journal {
   std::shared_ptr<WriteBuffer> filling_;       // Guarded by mutex_, as is what follows.
   std::shared_ptr<const WriteBuffer> sealed_;  // Null unless the thread has to settle it.
   uint64_t sealed_end_ = 0;                    // The number after its last page.
-  uint64_t settled_end_ = 0;
-  size_t turn_ = 0;  // The family of filling_.
+  size_t turn_ = 0;                            // The family of filling_.
   std::string failure_;
   bool stopping_ = false;
 };

@@ -20,18 +20,14 @@
 
 #include "engine/disk/rocks_journal.h"
 #include "engine/disk/rocks_options.h"
+#include "engine/disk/rocks_status.h"
 #include "engine/disk/store_damage.h"
 
 namespace dyno {
 namespace {
 
 constexpr const char* kPageFamilies[] = {"journal_a", "journal_b"};
-constexpr std::string_view kNotFolded = "Corruption: the changes of a key cannot be folded";
 constexpr std::string_view kIsShut = "the files are not open";
-
-std::string text(const rocksdb::Status& status) {
-  return status.ok() ? std::string() : status.ToString();
-}
 
 // Syncs the logs of a process that was killed, which may be only in the system's cache. RocksDB
 // reads them but syncs only logs that it writes itself, so a power failure could lose them while
@@ -104,7 +100,7 @@ std::string apply(RecordFold& fold, std::span<const Change> changes, std::string
   all.insert(all.end(), changes.begin(), changes.end());
   std::string room;
   const std::optional<Change> joined = fold.join(all, &room);
-  if (!joined) return std::string(kNotFolded);
+  if (!joined) return text(not_folded());
   *bytes = joined->bytes.data() == room.data() ? std::move(room) : std::string(joined->bytes);
   return {};
 }
@@ -268,7 +264,8 @@ void RocksStore::read_keys(std::span<KeyRead> keys) {
     if (files_->journal != nullptr) unsettled.push_back(files_->journal->find(name));
   }
   std::optional<rocksdb::ManagedSnapshot> moment;
-  if (!unsettled.empty()) moment.emplace(files_->db.get());
+  auto has_changes = [](const Journal::Unsettled& each) { return !each.changes.empty(); };
+  if (std::ranges::any_of(unsettled, has_changes)) moment.emplace(files_->db.get());
   const rocksdb::Snapshot* snapshot = moment ? moment->snapshot() : nullptr;
   std::vector<rocksdb::PinnableSlice> values(keys.size());
   std::vector<rocksdb::Status> statuses(keys.size());
@@ -278,7 +275,7 @@ void RocksStore::read_keys(std::span<KeyRead> keys) {
     KeyRead& key = keys[i];
     key.bytes.assign(statuses[i].ok() ? values[i].ToStringView() : std::string_view());
     key.failure = statuses[i].IsNotFound() ? std::string() : text(statuses[i]);
-    if (unsettled.empty() || !key.failure.empty()) continue;
+    if (!moment || !key.failure.empty()) continue;
     key.failure = files_->journal->drop_settled(snapshot, &unsettled[i]);
     if (key.failure.empty()) key.failure = apply(fold_, unsettled[i].changes, &key.bytes);
   }
