@@ -59,6 +59,7 @@ void Frontier::peer_seen(NodeIndex node, uint32_t incarnation, uint16_t lanes, S
   if (found == peers_.end() || incarnation <= found->second.incarnation) return;
   Peer& peer = found->second;
   await_pulls(node, peer, clock);
+  peer.unsent_after = std::min(peer.unsent_after.value_or(kLargest), peer.watermark());
   // The samples count what the peer's predecessor knew, which may be lost.
   samples_.clear();
   peer.incarnation = incarnation;
@@ -83,6 +84,7 @@ void Frontier::pulled(NodeIndex node, Stamp watermark, const std::vector<KnownNo
     auto found = peers_.find(said.node);
     if (found == peers_.end()) continue;
     Peer& peer = found->second;
+    if (said.node == node && said.incarnation >= peer.incarnation) peer.unsent_after.reset();
     if (!peer.predecessor || watermark < peer.predecessor->since) continue;
     if (said.incarnation < peer.incarnation) continue;
     peer.predecessor->unpulled.erase(node);
@@ -139,7 +141,10 @@ Stamp Frontier::watermark(Stamp clock) const {
 
 Stamp Frontier::published(Stamp clock) const {
   Stamp least = clock;
-  for (const auto& [node, peer] : peers_) least = std::min(least, peer.known());
+  for (const auto& [node, peer] : peers_) {
+    least = std::min(least, peer.known());
+    if (peer.unsent_after && !peer.forgotten) least = std::min(least, *peer.unsent_after);
+  }
   return least;
 }
 
@@ -159,6 +164,14 @@ std::map<NodeIndex, Stamp> Frontier::wanted(Stamp clock) const {
     for (NodeIndex other : peer.predecessor->unpulled) {
       nodes[other] = std::max(nodes[other], peer.predecessor->since);
     }
+  }
+  return nodes;
+}
+
+std::vector<NodeIndex> Frontier::restarted() const {
+  std::vector<NodeIndex> nodes;
+  for (const auto& [node, peer] : peers_) {
+    if (peer.unsent_after && !peer.forgotten) nodes.push_back(node);
   }
   return nodes;
 }
@@ -189,6 +202,7 @@ std::string Frontier::describe() const {
             " watermark " + std::to_string(peer.watermark()) + " published " +
             std::to_string(peer.published());
     if (peer.forgotten) text += " forgotten";
+    if (peer.unsent_after) text += " not pulled from since it started";
     if (peer.predecessor) {
       text += " predecessor reached " + std::to_string(peer.predecessor->reached) + ", pull from";
       for (NodeIndex other : peer.predecessor->unpulled) text += " " + std::to_string(other);

@@ -25,6 +25,9 @@
 // 6. A peer that is away stays in the minimum with its last watermark until it is given up
 //    (absence.h) and, as in rule 4, everything that it sent to any node is pulled. When it returns,
 //    it drops its old data (completeness.h).
+// 7. A new incarnation may have writes of its predecessor on disk that were never sent. So what
+//    this node publishes stays at the predecessor's watermark until it has pulled from the new one,
+//    too. Otherwise a removal among those writes would be forgotten before anybody else knew it.
 #pragma once
 
 #include <cstdint>
@@ -67,7 +70,8 @@ class Frontier {
   // The smallest watermark of all peers; `clock`, if there are none.
   [[nodiscard]] Stamp watermark(Stamp clock) const;
   [[nodiscard]] Stamp published(Stamp clock) const;
-  // What published() would be without the other data centers.
+  // What published() would be without the other data centers, and without rule 7: no quorum has
+  // acknowledged such writes.
   [[nodiscard]] Stamp known_near(Stamp clock) const;
   [[nodiscard]] Stamp horizon() const { return horizon_; }
   // All awaited peers know every write up to this stamp: the horizon before it has aged.
@@ -75,6 +79,8 @@ class Frontier {
   // The peers from which a pull would now advance rule 4, each with the watermark that this node
   // must have, and has, when the pull begins.
   [[nodiscard]] std::map<NodeIndex, Stamp> wanted(Stamp clock) const;
+  // The peers from which any pull would advance rule 7.
+  [[nodiscard]] std::vector<NodeIndex> restarted() const;
 
   // Samples the minimum, and ages the earlier samples. `own` is what this node publishes.
   void handle_timeout(Now now, Stamp clock, Stamp own);
@@ -98,6 +104,7 @@ class Frontier {
     bool forgotten = false;
     std::vector<Lane> lanes;
     std::optional<Predecessor> predecessor;
+    std::optional<Stamp> unsent_after;  // Rule 7.
 
     [[nodiscard]] Stamp watermark() const;
     [[nodiscard]] Stamp published() const;

@@ -2,6 +2,7 @@
 #include "ring/steward.h"
 
 #include <algorithm>
+#include <map>
 #include <variant>
 
 #include "protocol/check.h"
@@ -304,7 +305,12 @@ void Steward::demand_pulls(Now) {
   anti_entropy_.set_watermark(frontier_.watermark(store_.clock()));
   // A pull that is under way suffices.
   for (NodeIndex node : bootstrap_.wanted()) anti_entropy_.demand_since(node, 0);
-  for (auto [node, since] : frontier_.wanted(store_.clock())) {
+  std::map<NodeIndex, Stamp> wanted = frontier_.wanted(store_.clock());
+  for (NodeIndex node : frontier_.restarted()) {
+    // While it fills its memory, most slots would differ.
+    if (state_of(node) > NodeState::kLoading) wanted.try_emplace(node, 0);
+  }
+  for (auto [node, since] : wanted) {
     // A peer that does not know all nodes would be asked again and again.
     if (!lacks_dcs_[node] || !has_last_dc()) anti_entropy_.demand_since(node, since);
   }

@@ -115,6 +115,25 @@ TEST_CASE("what a lost memory had reached stays until the others were pulled fro
   example.frontier.pulled(2, stamp, {{1, 2}});
   CHECK(example.frontier.published(later) == stamp);
   example.frontier.pulled(2, later, {{1, 2}});
+  CHECK(example.frontier.known_near(later) == later);
+}
+
+TEST_CASE("what a restarted peer had reached stays until it was pulled from itself") {
+  Example example;
+  Stamp stamp = kLead + 100;
+  example.settle(stamp);
+  CHECK(example.frontier.restarted().empty());
+  example.frontier.peer_seen(1, 2, 1, stamp);
+  Stamp later = stamp + kLead + 1;
+  example.mark(1, later, later, 2);
+  example.mark(2, later, later);
+  example.frontier.pulled(2, later, {{1, 2}});
+  CHECK(example.frontier.published(later) == stamp);
+  CHECK(example.frontier.restarted() == std::vector<NodeIndex>{1});
+  // That was its predecessor's answer.
+  example.frontier.pulled(1, later, {{1, 1}});
+  CHECK(example.frontier.published(later) == stamp);
+  example.frontier.pulled(1, later, {{1, 2}});
   CHECK(example.frontier.published(later) == later);
 }
 
