@@ -130,6 +130,13 @@ void World::check_disk(NodeIndex node) {
   again.use(process.disk);
   for (const auto& [key, history] : ledger_.keys) {
     if (again.version_of(key) == process.engine->version_of(key)) continue;
+    // Memory has forgotten the removal of what came back late, but the log may still have it.
+    const HeldKey held = process.engine->held(key);
+    auto is_undone = [&, &name = key](const Write& write) {
+      return !write.alive && write.kind != FactKind::kTotal &&
+             !ledger_.is_known(name, held, write, horizon_) && came_back_late(name, held, write);
+    };
+    if (std::ranges::any_of(history.writes, is_undone)) continue;
     return fail("the disk of node " + std::to_string(node) + " has another " + key, key);
   }
 }
