@@ -2,12 +2,14 @@
 #include "engine/cold_gate.h"
 
 #include <mutex>
+#include <optional>
 #include <string>
 
 #include "engine/blocking.h"
 #include "engine/command.h"
-#include "engine/disk/cold_value.h"
-#include "engine/stats.h"
+#include "engine/commands/command_reach.h"
+#include "engine/executor.h"
+#include "engine/paging/pager.h"
 
 namespace dyno {
 namespace {
@@ -15,15 +17,31 @@ namespace {
 // How often one command may request missing values. If they do not fit into memory together, the
 // first ones return to disk while it waits for the others.
 constexpr uint32_t kAsksMax = 64;
+constexpr std::string_view kNotRead = "MISCONF Errors reading from disk: ";
 
-// Calls visit(name) for each key of a command that looks at values.
+// Calls visit(index) for each key of a command that looks at values.
 template <class Visit>
 void for_each_key(const CommandSpec& spec, Args args, Visit&& visit) {
   if (spec.keeps_cold(args)) return;
   static thread_local std::vector<int> indexes;
   indexes.clear();
   if (!CommandTable::key_indexes(spec, args, &indexes)) return;
-  for (int index : indexes) visit(args[static_cast<size_t>(index)]);
+  for (int index : indexes) visit(static_cast<size_t>(index));
+}
+
+// What the running command needs of a paged value.
+Reach reach_of(const Context& context, size_t index, Entry* paged) {
+  Reach reach(paged);
+  // An expired key is removed on sight.
+  if (paged->has_deadline() && paged->deadline() <= context.now_ms) return reach;
+  add_command({*context.spec, context.args, index, context.executor.recorder() != nullptr}, &reach);
+  return reach;
+}
+
+void refuse(Context& context, std::string_view error) {
+  if (context.failed) return;
+  context.session.awaits_disk = false;
+  context.error(error);
 }
 
 }  // namespace
@@ -31,41 +49,94 @@ void for_each_key(const CommandSpec& spec, Args args, Visit&& visit) {
 void ColdGate::ask(Context& context, SlotIndex slot, std::string_view name, int db) {
   Session& session = context.session;
   if (context.failed) return;
-  std::string error = cold_.take_failure(slot, db, name);
-  if (!error.empty()) {
-    error.insert(0, "MISCONF Errors reading from disk: ");
-  } else if (!session.awaits_disk && session.disk_asks >= kAsksMax) {
-    error = "OOM the values of this command's keys do not fit into memory together";
-  }
-  if (!error.empty()) {
-    session.awaits_disk = false;
-    return context.error(error);
+  const std::string failure = cold_.take_failure(slot, db, name);
+  if (!failure.empty()) return refuse(context, std::string(kNotRead) + failure);
+  if (!session.awaits_disk && session.disk_asks >= kAsksMax) {
+    return refuse(context, "OOM the values of this command's keys do not fit into memory together");
   }
   bool is_new = cold_.want(slot, db, name);
   if (is_new && !session.awaits_disk) ++session.disk_asks;
   session.awaits_disk = true;
 }
 
+bool ColdGate::holds_pages(Context& context, const Reach& reach) {
+  Pager& pager = *keyspace_.pager();
+  if (const std::string_view refusal = pager.refusal(reach); !refusal.empty()) {
+    refuse(context, refusal);
+    return true;
+  }
+  if (pager.admit(reach)) return false;
+  const Entry* entry = reach.entry();
+  ask(context, keyspace_.hash(entry->key()).slot(), entry->key(), entry->db());
+  return true;
+}
+
 void ColdGate::ask_ahead(const CommandSpec& spec, Args args, int db) {
-  for_each_key(spec, args, [&](std::string_view name) {
-    KeyHash hash = keyspace_.hash(name);
+  if (!spec.has_arity(args)) return;
+  for_each_key(spec, args, [&](size_t index) {
+    KeyHash hash = keyspace_.hash(args[index]);
     std::lock_guard lock(keyspace_.slot(hash.slot()).lock);
-    if (keyspace_.is_cold(hash, db, name)) cold_.want(hash.slot(), db, name);
+    Entry* cold = keyspace_.find_cold(hash, db, args[index]);
+    if (cold == nullptr) return;
+    if (cold->encoding() != Encoding::kCold) {
+      Reach reach(cold);
+      add_command({spec, args, index, /*is_recorded=*/false}, &reach);
+      Pager& pager = *keyspace_.pager();
+      if (reach.is_all() || !pager.refusal(reach).empty() || pager.admit(reach)) return;
+    }
+    cold_.want(hash.slot(), db, args[index]);
   });
 }
 
 bool ColdGate::holds_key(Context& context, std::string_view name, int db) {
   KeyHash hash = context.hash(name);
-  if (!keyspace_.is_cold(hash, db, name)) return false;
-  ask(context, hash.slot(), name, db);
-  return true;
+  Entry* cold = keyspace_.find_cold(hash, db, name);
+  if (cold == nullptr) return false;
+  if (cold->encoding() == Encoding::kCold) {
+    ask(context, hash.slot(), name, db);
+    return true;
+  }
+  Reach reach(cold);
+  reach.add_all();
+  return holds_pages(context, reach);
 }
 
-bool ColdGate::holds_command(Context& context, int db) {
+bool ColdGate::holds_command(Context& context, int db, bool awaits_pages) {
   bool holds = false;
-  for_each_key(*context.spec, context.args,
-               [&](std::string_view name) { holds |= holds_key(context, name, db); });
+  for_each_key(*context.spec, context.args, [&](size_t index) {
+    const std::string_view name = context.args[index];
+    const KeyHash hash = context.hash(name);
+    Entry* cold = keyspace_.find_cold(hash, db, name);
+    if (cold == nullptr) return;
+    if (cold->encoding() == Encoding::kCold) {
+      ask(context, hash.slot(), name, db);
+      holds = true;
+    } else if (awaits_pages) {
+      holds |= holds_pages(context, reach_of(context, index, cold));
+    }
+  });
   return holds;
+}
+
+bool ColdGate::read_pages(Context& context, std::optional<std::string_view> only) {
+  Pager* pager = keyspace_.pager();
+  if (pager == nullptr || !pager->has_values()) return true;
+  for_each_key(*context.spec, context.args, [&](size_t index) {
+    const std::string_view name = context.args[index];
+    if (only && name != *only) return;
+    while (!context.failed) {
+      Entry* paged = keyspace_.find_paged(context.hash(name), context.db, name);
+      if (paged == nullptr) return;
+      const Reach reach = reach_of(context, index, paged);
+      if (const std::string_view refusal = pager->refusal(reach); !refusal.empty()) {
+        return context.error(refusal);
+      }
+      if (reach.missing() == 0 && pager->admit(reach)) return;
+      const std::string failure = pager->read_now(reach);
+      if (!failure.empty()) context.error(std::string(kNotRead) + failure);
+    }
+  });
+  return !context.failed;
 }
 
 template <class Visit>
@@ -80,7 +151,9 @@ void ColdGate::for_each_awaited(const std::vector<SlotIndex>& slots, bool all,
     if (all) slot.side->add_awaited(&names);
     for (const std::string& name : names) {
       // The clients may wait in any database.
-      for (int db = 0; db < kDatabaseCount; ++db) visit(name, db);
+      for (int db = 0; db < kDatabaseCount; ++db) {
+        if (keyspace_.is_all_cold(keyspace_.hash(name), db, name)) visit(name, db);
+      }
     }
   }
 }
@@ -94,9 +167,7 @@ bool ColdGate::holds_waiters(Context& context, const std::vector<SlotIndex>& slo
 
 bool ColdGate::lacks_for(const std::vector<SlotIndex>& slots) const {
   bool lacks = false;
-  for_each_awaited(slots, /*all=*/true, [&](const std::string& name, int db) {
-    lacks |= keyspace_.is_cold(keyspace_.hash(name), db, name);
-  });
+  for_each_awaited(slots, /*all=*/true, [&](const std::string&, int) { lacks = true; });
   return lacks;
 }
 

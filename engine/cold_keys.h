@@ -4,6 +4,9 @@
 // and clock (Encoding::kCold), so that commands that do not read values need no disk. This is the
 // engine's interface to the component that moves values between memory and disk.
 //
+// A large collection is cold while any part of it may be on disk; its entry then keeps its
+// encoding (paging/pager.h).
+//
 // A value that came back may keep its copy on disk until it changes (Entry::has_copy()), so that it
 // need not be written when it leaves memory again.
 //
@@ -21,7 +24,8 @@ class ColdKeys {
  public:
   virtual ~ColdKeys() = default;
 
-  // Requests the value. False when it has been requested already.
+  // Requests the value, or of a paged one what the pager has noted. False when it has been
+  // requested already.
   virtual bool want(SlotIndex slot, int db, std::string_view name) = 0;
   // Why the last request for the value failed; reported once. Empty: no failure is known.
   [[nodiscard]] virtual std::string take_failure(SlotIndex slot, int db, std::string_view name) = 0;

@@ -81,7 +81,8 @@ void Key::find() {
 void Key::locate(Use use) {
   find();
   if (word_ != nullptr && (EntryTable::flags(*word_) & kWordCold)) [[unlikely]] {
-    DYNO_CHECK(use == Use::kPeek || use == Use::kReplace || keeps_cold(context_));
+    const bool is_paged = entry()->encoding() != Encoding::kCold;
+    DYNO_CHECK(is_paged || use == Use::kPeek || use == Use::kReplace || keeps_cold(context_));
   }
   if (word_ != nullptr && entry()->has_deadline() && entry()->deadline() <= context_.now_ms)
       [[unlikely]] {

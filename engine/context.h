@@ -98,7 +98,7 @@ class Key {
   Key(Context& context, std::string_view name, Use use, int db);
 
   [[nodiscard]] bool exists() const { return word_ != nullptr; }
-  // The value is on disk. Only for a key that exists.
+  // The value is on disk, or paged (paging/pager.h). Only for a key that exists.
   [[nodiscard]] bool is_cold() const { return EntryTable::flags(*word_) & kWordCold; }
   [[nodiscard]] Entry* entry() const { return EntryTable::node(*word_); }
   [[nodiscard]] Type type() const { return entry()->type(); }

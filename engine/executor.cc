@@ -290,7 +290,9 @@ void Executor::ask_ahead(const Session& session, Args args) const {
 bool Executor::lacks_values(Context& context, const LockSet& locks) {
   if (cold_gate_ == nullptr) [[likely]]
     return false;
-  bool lacks = cold_gate_->holds_command(context, context.db);
+  // A command that locks slots itself asks the gate itself.
+  const bool has_locks = (context.spec->flags & kLocksItself) == 0;
+  bool lacks = has_locks && cold_gate_->holds_command(context, context.db);
   return cold_gate_->holds_waiters(context, slots_to_serve(locks)) || lacks;
 }
 
@@ -363,6 +365,7 @@ bool Executor::queue_lacks_values(Context& exec, const LockSet& locks) {
     Context context{*this, keyspace_, limits_, exec.session, exec.reply};
     context.spec = queued.spec;
     context.args = queued.args;
+    context.now_ms = exec.now_ms;
     context.failed = exec.failed;
     for (int db = 0; db < kDatabaseCount; ++db) {
       if (changes_db || db == exec.db) lacks |= cold_gate_->holds_command(context, db);
@@ -426,7 +429,7 @@ void Executor::run_inside(const Context& outer, const CommandSpec& spec, Args ar
   if (context.session.tracks_keys) [[unlikely]]
     keyspace_.tracker()->note_command(context.session, spec, args, /*is_inner=*/true);
   uint64_t started = cycles();
-  run_body(context);
+  if (cold_gate_ == nullptr || cold_gate_->read_pages(context)) run_body(context);
   if (is_told) return;
   if (context.failed) stats().errors.add();
   if (observer_ == nullptr) return;
@@ -435,13 +438,14 @@ void Executor::run_inside(const Context& outer, const CommandSpec& spec, Args ar
 }
 
 bool Executor::lacks_values_inside(const Context& outer, const CommandSpec& spec, Args args,
-                                   Reply& reply) {
+                                   Reply& reply, bool awaits_pages) {
   if (cold_gate_ == nullptr) [[likely]]
     return false;
   Context context{*this, keyspace_, limits_, outer.session, reply};
   context.spec = &spec;
   context.args = args;
-  return cold_gate_->holds_command(context, keyspace_.physical_db(outer.session.db));
+  context.now_ms = outer.now_ms;
+  return cold_gate_->holds_command(context, keyspace_.physical_db(outer.session.db), awaits_pages);
 }
 
 bool Executor::prefetch_slot(const Session& session, Args args, Prefetch* prefetch) const {

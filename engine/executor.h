@@ -116,9 +116,10 @@ class Executor {
   void run_inside(const Context& outer, const CommandSpec& spec, Args args, Reply& reply,
                   bool is_told = false);
   // True when such a command must not run because values that it reads are on disk. The session
-  // then awaits them, or the reply says why they cannot be read.
+  // then awaits them, or the reply says why they cannot be read. Without `awaits_pages`,
+  // run_inside() reads the pages that it lacks.
   [[nodiscard]] bool lacks_values_inside(const Context& outer, const CommandSpec& spec, Args args,
-                                         Reply& reply);
+                                         Reply& reply, bool awaits_pages);
   // Locks one more slot for the running command, or all without an index. False when it did not get
   // them, because another command that already holds slots needs more of them, too, or takes long.
   [[nodiscard]] bool lock_also(Context& context, std::optional<SlotIndex> index);

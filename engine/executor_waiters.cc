@@ -138,7 +138,9 @@ void Executor::serve_key(Context& context, const std::vector<SlotIndex>& slots, 
     serving.db = db;
     serving.effects = context.effects;
     if (serving.records()) serving.effects->begin_command(serving.now_ms);
-    waiter->serve(serving, first_ready_key(serving, *waiter, slots));
+    const std::string_view name = first_ready_key(serving, *waiter, slots);
+    if (cold_gate_ == nullptr || cold_gate_->read_pages(serving, name))
+      waiter->serve(serving, name);
     served->push_back(std::move(waiter));
   }
   slot.side->tidy(db, key);

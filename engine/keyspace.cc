@@ -10,6 +10,7 @@
 #include "engine/cold_keys.h"
 #include "engine/fixed_draws.h"
 #include "engine/key_tracker.h"
+#include "engine/paging/pager.h"
 #include "engine/reclaimer.h"
 #include "engine/stats.h"
 #include "engine/types/hash.h"
@@ -187,6 +188,7 @@ void Keyspace::flush(int db, bool lazy) {
       cold_counts_[i].store(0, std::memory_order_relaxed);
     }
     if (cold_ != nullptr) cold_->forget_all();
+    if (pager_ != nullptr) pager_->forget_all();
     if (KeyTracker* tracker = this->tracker()) tracker->note_change_of_all();
     forget_counts();
     reclaimer_->give(std::move(tables), entries);
@@ -272,6 +274,14 @@ void Keyspace::chill(Slot& slot, uint64_t* word) {
   reclaimer_->give(old);
 }
 
+void Keyspace::mark_paged(const Slot& slot, uint64_t* word) {
+  DYNO_CHECK(slot.lock.is_locked() && (EntryTable::flags(*word) & kWordCold) == 0);
+  if (!has_chilled()) has_chilled_.store(true, std::memory_order_relaxed);
+  end_copy(slot, word);
+  EntryTable::set_flags(word, EntryTable::flags(*word) | kWordCold);
+  count_cold(slot, 1);
+}
+
 void Keyspace::warm(const Slot& slot, uint64_t* word) {
   EntryTable::set_flags(word, EntryTable::flags(*word) & ~kWordCold);
   count_cold(slot, -1);
@@ -285,8 +295,9 @@ void Keyspace::count_cold(const Slot& slot, int delta) {
 }
 
 void Keyspace::end_cold(const Slot& slot, uint64_t* word) {
-  const Entry* entry = EntryTable::node(*word);
+  Entry* entry = EntryTable::node(*word);
   warm(slot, word);
+  if (entry->encoding() != Encoding::kCold) return pager_->forget(entry);
   cold_->forget(index_of(slot), entry->db(), entry->key());
 }
 
@@ -298,11 +309,22 @@ void Keyspace::end_copy(const Slot& slot, uint64_t* word) {
   cold_->forget(index_of(slot), entry->db(), entry->key());
 }
 
-bool Keyspace::is_cold(KeyHash hash, int physical_db, std::string_view name) const {
+Entry* Keyspace::find_cold(KeyHash hash, int physical_db, std::string_view name) const {
   const Slot& slot = slots_[hash.slot()];
   const uint64_t* word =
       slot.table.find(position_in_slot(hash.inner, physical_db), {name, physical_db});
-  return word != nullptr && (EntryTable::flags(*word) & kWordCold) != 0;
+  const bool is_cold = word != nullptr && (EntryTable::flags(*word) & kWordCold) != 0;
+  return is_cold ? EntryTable::node(*word) : nullptr;
+}
+
+Entry* Keyspace::find_paged(KeyHash hash, int physical_db, std::string_view name) const {
+  Entry* cold = find_cold(hash, physical_db, name);
+  return cold != nullptr && cold->encoding() != Encoding::kCold ? cold : nullptr;
+}
+
+bool Keyspace::is_all_cold(KeyHash hash, int physical_db, std::string_view name) const {
+  const Entry* cold = find_cold(hash, physical_db, name);
+  return cold != nullptr && cold->encoding() == Encoding::kCold;
 }
 
 int64_t Keyspace::cold_count() {

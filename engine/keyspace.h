@@ -28,6 +28,7 @@ namespace dyno {
 
 class ColdKeys;
 class KeyTracker;
+class Pager;
 class Reclaimer;
 class SlotSide;
 struct SlotSideDelete {
@@ -55,7 +56,7 @@ using EntryTable = Table<EntryTraits>;
 
 // Flags of an entry's word, so that sweeps need not touch the entry.
 inline constexpr uint64_t kWordHasDeadline = 1;  // The key, or some field of its hash, will expire.
-inline constexpr uint64_t kWordCold = 2;         // Its value is on disk.
+inline constexpr uint64_t kWordCold = 2;         // Its value is on disk, or paged.
 
 struct Slot {
   SlotLock lock;
@@ -145,6 +146,8 @@ class Keyspace {
   // The cold key at `word` counts as having a value, which the caller is about to put in place. The
   // copy on disk stays valid: the caller marks the new entry with has_copy.
   void warm(const Slot& slot, uint64_t* word);
+  // The value at `word` is paged, so its key is cold until warm().
+  void mark_paged(const Slot& slot, uint64_t* word);
   // The value at `word` has changed, so its copy on disk, if any, is obsolete. Does nothing when
   // `word` is null.
   void end_copy(const Slot& slot, uint64_t* word);
@@ -153,8 +156,18 @@ class Keyspace {
   [[nodiscard]] bool has_chilled() const { return has_chilled_.load(std::memory_order_relaxed); }
   // Null where all values stay in memory.
   [[nodiscard]] ColdKeys* cold_keys() const { return cold_; }
-  // Whether the key exists and its value is on disk. Its slot is locked.
-  [[nodiscard]] bool is_cold(KeyHash hash, int physical_db, std::string_view name) const;
+  // The key's entry if its value is on disk or paged, else null. Its slot is locked.
+  [[nodiscard]] Entry* find_cold(KeyHash hash, int physical_db, std::string_view name) const;
+  // The same if it is paged.
+  [[nodiscard]] Entry* find_paged(KeyHash hash, int physical_db, std::string_view name) const;
+  [[nodiscard]] bool is_cold(KeyHash hash, int physical_db, std::string_view name) const {
+    return find_cold(hash, physical_db, name) != nullptr;
+  }
+  // Cold, and not paged.
+  [[nodiscard]] bool is_all_cold(KeyHash hash, int physical_db, std::string_view name) const;
+  // Null where no value is ever paged.
+  [[nodiscard]] Pager* pager() const { return pager_; }
+  void set_pager(Pager* pager) { pager_ = pager; }
   // `cold` is told when cold keys cease to be cold. To be called before the first key becomes cold.
   void set_cold_keys(ColdKeys* cold) { cold_ = cold; }
   [[nodiscard]] static int64_t cold_count();
@@ -211,6 +224,7 @@ class Keyspace {
   std::unique_ptr<std::atomic<uint32_t>[]> cold_counts_;
   std::array<std::atomic<int>, 16> db_map_;
   std::unique_ptr<Reclaimer> reclaimer_;
+  Pager* pager_ = nullptr;
   ColdKeys* cold_ = nullptr;
   std::atomic<bool> has_chilled_{false};
   std::atomic<bool> hides_{false};

@@ -28,6 +28,7 @@ engine_sources = files(
   'value.cc',
 )
 subdir('types')
+subdir('paging')
 subdir('commands')
 subdir('replica')
 subdir('script')

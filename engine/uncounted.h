@@ -2,7 +2,7 @@
 //
 // While an Uncounted lives, its thread's work is left out of the engine's counters (stats.h), which
 // are the process's. Values that return from disk are built in a separate keyspace
-// (disk/value_parts.h, disk/state_loader.h) and must not count as the node's own.
+// (disk/state_loader.h) and must not count as the node's own.
 #pragma once
 
 #include "engine/stats.h"

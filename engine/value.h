@@ -15,7 +15,7 @@ namespace dyno {
 class Key;
 
 struct ValueOps {
-  // Elements (bytes for a string).
+  // Elements in memory (bytes for a string).
   size_t (*length)(const Entry* entry);
   // Bytes of the value inside the entry.
   size_t (*value_bytes)(const Entry* entry);

@@ -19,12 +19,15 @@
 #include "engine/disk/cold_value.h"
 #include "engine/disk/state_loader.h"
 #include "engine/live_key.h"
+#include "engine/paging/pager.h"
 #include "engine/replica/key_export.h"
+#include "engine/replica/missing_values.h"
 #include "engine/replica/replica.h"
 #include "engine/types/hash.h"
 #include "engine/types/rdb_save.h"
 #include "protocol/check.h"
 #include "tests/engine_client.h"
+#include "tests/map_page_disk.h"
 
 namespace dyno {
 
@@ -32,8 +35,15 @@ class ColdValues final : public ColdKeys {
  public:
   using Name = std::tuple<SlotIndex, int, std::string>;
 
-  ColdValues(EngineClient& client, Replica& replica)
-      : client_(client), replica_(replica), gate_(client.keyspace(), *this) {
+  // Pages so small that collections of a few elements have several.
+  static constexpr Pager::Options kTinyPages{.page = {.elements = 2, .bytes = 100}, .stay_us = 0};
+
+  // `replica` is null if the keys have no replicated state.
+  ColdValues(EngineClient& client, Replica* replica, const Pager::Options& options = kTinyPages)
+      : pager(client.executor(), pages, options),
+        client_(client),
+        replica_(replica),
+        gate_(client.keyspace(), *this) {
     client.keyspace().set_cold_keys(this);
     client.executor().set_cold_gate(&gate_);
   }
@@ -46,21 +56,52 @@ class ColdValues final : public ColdKeys {
   }
 
   // Takes the key's value out of memory, however small it is. False when it is not there or may not
-  // go.
+  // go. REQUIRES: there is a replica.
   bool chill(const std::string& key, int db = 0) {
     SlotIndex slot = client_.keyspace().hash(key).slot();
     std::lock_guard lock(client_.keyspace().slot(slot).lock);
     LiveKey live(client_.executor(), db, key, INT64_MIN);
-    if (!live.key().exists() || live.key().is_cold() || !is_all_alive(replica_, live.key()) ||
+    if (!live.key().exists() || live.key().is_cold() || !is_all_alive(*replica_, live.key()) ||
         next_field_deadline(live.key().entry()) != kNoDeadline) {
       return false;
     }
     std::string bytes(1, kObject);
     (void)save_rdb_value(live.key(), &bytes);
     disk_[{slot, db, key}] = std::move(bytes);
-    keep_version(replica_, db, key);
+    keep_version(*replica_, db, key);
     client_.keyspace().chill(live.key().slot(), live.key().word());
     return true;
+  }
+  // Only collections that are not packed can be paged: from now on, few are packed.
+  void pack_less() {
+    Limits& limits = client_.limits();
+    limits.hash_packed_entries = 1;
+    limits.set_packed_entries = 1;
+    limits.set_integers_entries = 1;
+    limits.zset_packed_entries = 1;
+    limits.list_packed_size = 1;
+  }
+  // Makes the key's value paged, however small it is, unless it is packed or may not be.
+  bool page(const std::string& key, int db = 0) {
+    std::lock_guard lock(client_.keyspace().slot(client_.keyspace().hash(key).slot()).lock);
+    LiveKey live(client_.executor(), db, key, INT64_MIN);
+    if (!live.key().exists() || live.key().is_cold() ||
+        live.key().entry()->encoding() != Encoding::kLarge) {
+      return false;
+    }
+    const bool has_state = client_.executor().recorder() != nullptr;
+    if (has_state && !prepare_paging(*replica_, db, key)) return false;
+    pager.begin(live.key());
+    return true;
+  }
+  // Frees pages of about so many bytes. Returns why the disk did not take them.
+  std::string page_out(int64_t bytes = INT64_MAX) {
+    std::string failure;
+    for (int64_t freed = 0, before = -1; freed < bytes && freed != before && failure.empty();) {
+      before = freed;
+      failure = pager.page_out(bytes - freed, &freed);
+    }
+    return failure.empty() ? pager.erase_obsolete() : failure;
   }
   // The values that were asked for since the last call.
   [[nodiscard]] std::vector<Name> take_wanted() { return std::exchange(wanted_, {}); }
@@ -68,17 +109,43 @@ class ColdValues final : public ColdKeys {
   void bring_back(const Name& name) {
     asked_.erase(name);
     const auto& [slot, db, key] = name;
+    if (const auto failure = pager.read_wanted(db, key, [](bool) { return true; })) {
+      if (!failure->empty()) damaged_.insert(name);
+      return;
+    }
     std::lock_guard lock(client_.keyspace().slot(slot).lock);
     LiveKey live(client_.executor(), db, key, INT64_MIN);
     if (!live.key().exists() || !live.key().is_cold()) return;
     DYNO_CHECK(restore_cold_value(live.key(), disk_.at(name)));
   }
-  // The same, asked for or not.
-  void warm(const std::string& key) { bring_back({client_.keyspace().hash(key).slot(), 0, key}); }
+  void bring_back_wanted() {
+    for (const Name& name : take_wanted()) bring_back(name);
+  }
+  // The same for all of the value, asked for or not.
+  void warm(const std::string& key, int db = 0) {
+    const KeyHash hash = client_.keyspace().hash(key);
+    {
+      std::lock_guard lock(client_.keyspace().slot(hash.slot()).lock);
+      if (Entry* paged = client_.keyspace().find_paged(hash, db, key)) {
+        Reach reach(paged);
+        reach.add_all();
+        DYNO_CHECK(pager.read_now(reach).empty());
+      }
+    }
+    bring_back({hash.slot(), db, key});
+  }
   void warm_all() {
-    std::vector<Name> names;
-    for (const auto& [name, bytes] : disk_) names.push_back(name);
-    for (const Name& name : names) bring_back(name);
+    std::vector<std::pair<int, std::string>> names;
+    for (uint32_t i = 0; i < kSlotCount; ++i) {
+      const auto index = static_cast<SlotIndex>(i);
+      if (client_.keyspace().cold_count(index) == 0) continue;
+      client_.keyspace().slot(index).table.for_each([&](const uint64_t* word) {
+        const Entry* entry = EntryTable::node(*word);
+        if (EntryTable::flags(*word) & kWordCold) names.emplace_back(entry->db(), entry->key());
+        return true;
+      });
+    }
+    for (const auto& [db, key] : names) warm(key, db);
   }
   // The next command that needs the value is told that it cannot be read.
   void damage(const std::string& key) {
@@ -103,11 +170,14 @@ class ColdValues final : public ColdKeys {
   void forget_all() override { disk_.clear(); }
   [[nodiscard]] bool has_room() override { return !is_full_; }
 
+  MapPageDisk pages;
+  Pager pager;
+
  private:
   static constexpr char kObject = 1;  // See cold_value.h.
 
   EngineClient& client_;
-  Replica& replica_;
+  Replica* replica_;
   ColdGate gate_;
   std::map<Name, std::string> disk_;
   std::set<Name> asked_;  // Asked for and not back yet.

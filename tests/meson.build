@@ -23,9 +23,10 @@ engine_tests = [
   'element_stamps', 'entry', 'evictor', 'executor', 'expirer', 'expiry', 'field_merge', 'generic',
   'geo', 'hash', 'hyperloglog', 'inline_record', 'item_ids', 'key_history', 'key_parts',
   'key_version', 'lcs', 'list', 'log_damage', 'memory', 'merge', 'merge_laws', 'missing_values',
-  'packed', 'packed_rows', 'plain_string', 'recording', 'replica', 'replica_memory', 'rocks_store',
-  'scan', 'set', 'shared_counter', 'slot_drop', 'sort', 'stamp', 'stamp_map', 'state_loader', 'table',
-  'transaction', 'two_ended_vector', 'value_parts', 'zset',
+  'packed', 'packed_rows', 'page_directory', 'paged_merge', 'pager', 'plain_string', 'recording',
+  'replica', 'replica_memory', 'rocks_store',
+  'scan', 'set', 'shared_counter', 'slot_drop', 'sort', 'stamp', 'stamp_map', 'state_loader',
+  'string_parts', 'table', 'transaction', 'two_ended_vector', 'zset',
 ]
 bench_tests = [
   'bench_distribution', 'bench_histogram', 'bench_process_meter', 'bench_reply_parser',
@@ -151,6 +152,7 @@ process_tests = [
   ['pubsub', []],
   ['notifications', []],
   ['spill', []],
+  ['paging', []],
   ['atomicity', []],
   ['acl', []],
   ['tls', ['--bench', dyno_bench.full_path()]],

@@ -50,7 +50,7 @@ struct Pair {
 
   ReplicaNode here{1};
   ReplicaNode there{2};
-  ColdValues cold{there.client, there.replica};
+  ColdValues cold{there.client, &there.replica};
 };
 
 // What has expired goes, wherever nobody has looked at it since.

@@ -4,6 +4,7 @@
 // wrote, which the test delivers to other nodes as it likes.
 #pragma once
 
+#include <functional>
 #include <mutex>
 #include <numeric>
 #include <string>
@@ -13,6 +14,7 @@
 #include "engine/live_key.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/merge.h"
+#include "engine/replica/missing_values.h"
 #include "engine/replica/origin.h"
 #include "engine/replica/replica.h"
 #include "tests/command_storm.h"
@@ -53,6 +55,7 @@ class ReplicaNode final : public FrameSink {
   }
   std::string run(const std::vector<std::string>& words) {
     std::string reply = client.run(words);
+    while (client.session().awaits_disk && waits()) reply = client.run(words);
     return reply;
   }
   // Evicts the key, as if memory were full.
@@ -72,7 +75,10 @@ class ReplicaNode final : public FrameSink {
   MergeOutcome receive(std::string_view frame, FrameOrigin from = FrameOrigin::kWrite) {
     std::vector<Delta> deltas;
     if (!read_frame(frame, &deltas).empty()) return merge(replica, frame, from, client.now_ms);
-    return merge(replica, deltas, from, client.now_ms, /*logged=*/frame);
+    for (;;) {
+      MergeOutcome outcome = merge(replica, deltas, from, client.now_ms, /*logged=*/frame);
+      if (!outcome.lacks_values || !waits()) return outcome;
+    }
   }
   // Merges everything that another node holds, tombstones included.
   void pull(ReplicaNode& other) {
@@ -111,6 +117,7 @@ class ReplicaNode final : public FrameSink {
   }
   // Writes the key's whole state to `frame`.
   void read_key(int db, const std::string& name, FrameWriter* frame) {
+    while (locked(name, [&] { return lacks_value(replica, db, name); })) DYNO_CHECK(waits());
     locked(name, [&] { export_key(replica, db, name, client.now_ms, frame); });
   }
   // The version that replicas compare, with tombstones or without.
@@ -142,6 +149,8 @@ class ReplicaNode final : public FrameSink {
   Replica replica;
   Origin origin;
   std::vector<Written> written;
+  // Brings back the values on disk that were asked for. If it is empty, the caller has to.
+  std::function<void()> bring_back;
   // The slots that may hold something: all, unless the test knows better.
   std::vector<SlotIndex> slots = std::vector<SlotIndex>(kSlotCount);
 
@@ -150,6 +159,10 @@ class ReplicaNode final : public FrameSink {
   static std::shared_ptr<const CommandTable> all_commands() {
     static const auto kTable = table_of(kEngineFamilies);
     return kTable;
+  }
+  [[nodiscard]] bool waits() const {
+    if (bring_back) bring_back();
+    return static_cast<bool>(bring_back);
   }
   void take(std::string_view frame) {
     MergeOutcome outcome = receive(frame, FrameOrigin::kState);

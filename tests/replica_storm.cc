@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Runs storms of replicas by seed: replica_storm FIRST LAST [STEPS [KEY]]. For a seed that fails,
-// it prints why; with KEY, also everything that happened to that key.
+// it prints why; with KEY, also everything that happened to that key. With odd seeds, collections
+// are paged.
 #include <cstdio>
 #include <cstdlib>
 #include <string>
@@ -26,6 +27,7 @@ int main(int argc, char** argv) {
   for (uint32_t seed = first; seed <= last; ++seed) {
     dyno::ReplicaStorm storm(seed, 1 + static_cast<int>(seed % 3));
     storm.keep_logs();
+    if (seed % 2 == 1) storm.page_values();
     if (argc > 4) storm.watch(argv[4]);
     for (uint32_t i = 0; i < steps; ++i) storm.step();
     std::string why = storm.finish();

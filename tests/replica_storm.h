@@ -20,6 +20,7 @@
 #include "engine/expirer.h"
 #include "engine/fixed_draws.h"
 #include "engine/live_key.h"
+#include "tests/cold_values.h"
 #include "tests/folded_log.h"
 #include "tests/random_command.h"
 #include "tests/replica_node.h"
@@ -50,8 +51,24 @@ class ReplicaStorm {
     }
   }
 
+  // Call before the first step. Collections then leave memory in pages, again and again.
+  void page_values() {
+    for (auto& each : nodes_) {
+      ColdValues& cold =
+          *cold_.emplace_back(std::make_unique<ColdValues>(each->client, &each->replica));
+      cold.pack_less();
+      each->bring_back = [&cold] { cold.bring_back_wanted(); };
+    }
+  }
+  [[nodiscard]] uint64_t pages_read() const {
+    uint64_t pages = 0;
+    for (const auto& each : cold_) pages += each->pager.figures().read;
+    return pages;
+  }
+
   void step() {
     size_t i = draw(static_cast<uint32_t>(nodes_.size()));
+    if (!cold_.empty() && draw(2) == 0) page(draw(static_cast<uint32_t>(nodes_.size())));
     write(i);
     if (draw(3) == 0) deliver(draw(static_cast<uint32_t>(nodes_.size())), draw(10));
     if (draw(60) == 0) pull(draw(static_cast<uint32_t>(nodes_.size())), i);
@@ -64,6 +81,7 @@ class ReplicaStorm {
   std::string finish() {
     for (size_t i = 0; i < nodes_.size(); ++i) deliver(i, SIZE_MAX);
     if (!failure_.empty()) return failure_;
+    for (auto& each : cold_) each->warm_all();
     std::string damage = damaged("after delivery");
     if (!damage.empty()) return damage;
     int64_t end_ms = 0;
@@ -201,6 +219,12 @@ class ReplicaStorm {
       run(i, command(i));
     }
     ship(i);
+  }
+  void page(size_t i) {
+    for (uint32_t key = 0; key < 8 * 3; ++key) {
+      (void)cold_[i]->page("k" + std::to_string(key / 3) + ":" + std::to_string(key % 3));
+    }
+    DYNO_CHECK(cold_[i]->page_out(draw(2) == 0 ? INT64_MAX : draw(1000)).empty());
   }
   // Sends what node `i` wrote to the others.
   void ship(size_t i) {
@@ -356,6 +380,7 @@ class ReplicaStorm {
   std::vector<std::unique_ptr<ReplicaNode>> nodes_;
   // Kept, since the end of an engine resets the counts of keys that all engines share.
   std::vector<std::unique_ptr<ReplicaNode>> restarted_;
+  std::vector<std::unique_ptr<ColdValues>> cold_;
   std::vector<std::vector<Sent>> inbox_;
   std::string watched_;
   std::vector<std::string> states_;

@@ -7,6 +7,7 @@ reply is the same as if all values were in memory. Writes of other nodes are mer
 disk, and repair and the filling of an empty node read them.
 """
 
+import concurrent.futures
 import os
 import random
 import sys
@@ -167,31 +168,39 @@ class RingSpillTest(unittest.TestCase):
     def test_durable(self):
         self.several_times_memory("durable")
 
-    def test_large_collections(self):
-        """Changed by every node, and compared, while they are on the disks of all."""
-        count = 50000
-        for mode in ("spill", "durable"):
-            with ColdRing(mode) as ring:
-                with ring.client(ring.nodes[0]) as client:
-                    for begin in range(0, count, 1000):
-                        names = ["%d" % i for i in range(begin, begin + 1000)]
-                        pairs = [word for name in names for word in (name, PAD[:9])]
-                        client.must("HSET", "large:hash", *pairs)
-                        client.must("RPUSH", "large:list", *names)
-                    time.sleep(2)
-                    fill(client, COUNT)
-                ring.await_settled()
-                self.require_cold(ring, COUNT // 4)
-                for node, level in zip(ring.nodes, LEVELS):
-                    with ring.client(node) as client:
-                        set_level(client, level)
-                        client.must("HSET", "large:hash", "7", level, level, "new")
-                        client.must("RPUSH", "large:list", level)
-                ring.await_settled()
-                with ring.client(ring.nodes[2]) as client:
-                    self.assertEqual(client.must("HLEN", "large:hash"), count + len(LEVELS))
-                    self.assertEqual(client.must("LLEN", "large:list"), count + len(LEVELS))
-                ring.assert_equal(["large:hash", "large:list"])
+    def test_paged_collections(self):
+        """Changed and read through every node while they are mostly on disk, and then copied to a
+        node that has lost them."""
+        count = 25000
+        with ColdRing("spill") as ring:
+            with ring.client(ring.nodes[0]) as client:
+                for begin in range(0, count, 200):
+                    names = range(begin, begin + 200)
+                    client.must("HSET", "hash", *[w for i in names for w in (i, value_of(i))])
+                    client.must("ZADD", "zset", *[w for i in names for w in (i, value_of(i))])
+                    client.must("RPUSH", "list", *map(value_of, names))
+            ring.await_settled()
+            self.require_cold(ring, 1)
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                list(pool.map(lambda number: self.use_paged(ring, number, count), range(3)))
+            ring.await_settled()
+            self.require_cold(ring, 1)
+            ring.kill(ring.nodes[2])
+            ring.start(ring.nodes[2])
+            ring.await_normal(ring.nodes)
+            self.require_cold(ring, 1)
+            ring.assert_equal(["hash", "zset", "list"])
+
+    def use_paged(self, ring, number, count):
+        with ring.client(ring.nodes[number]) as client:
+            set_level(client, LEVELS[number])
+            for i in range(number, count, 120):
+                self.assertEqual(client.must("HGET", "hash", i), value_of(i))
+                self.assertEqual(client.must("HDEL", "hash", i), 1)
+                self.assertEqual(client.must("HINCRBY", "hash", "count%d" % i, 3), 3)
+                self.assertEqual(client.must("ZINCRBY", "zset", -2 * i, value_of(i)), b"%d" % -i)
+                client.must("RPUSH", "list", i)
+                client.must("LPOP", "list")
 
     def test_empty_node_is_filled(self):
         """Of a data set that is on the disks of the others, into one with as little memory."""

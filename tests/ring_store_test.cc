@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "tests/cold_values.h"
 #include "tests/delta_bytes.h"
 #include "tests/replica_node.h"
 
@@ -117,6 +118,38 @@ TEST_CASE("of a frame with one fact that nobody may have written nothing is take
     CHECK(f.node("SCARD " + key) == ":4\r\n");
     CHECK(f.node.damaged_slot() == -1);
   }
+}
+
+TEST_CASE("a paged value with counters and tombstones is compared as if it were in memory") {
+  Fixture f;
+  ColdValues cold(f.node.client, &f.node.replica);
+  const std::string key = f.key("k", true);
+  for (int i = 0; i < 200; ++i) f.node("HINCRBY " + key + " f" + std::to_string(i) + " 1");
+  f.node("HDEL " + key + " f7");
+  auto digest = [&] { return f.store().digest(slot_of(f.token(key)), {0, UINT32_MAX}, false); };
+  const SlotDigest in_memory = digest();
+  CHECK_FALSE(is_nothing(in_memory.dead));
+  REQUIRE(cold.page(key));
+  REQUIRE(cold.page_out().empty());
+  CHECK(digest().live == in_memory.live);
+  CHECK(digest().dead == in_memory.dead);
+}
+
+TEST_CASE("a write is merged when its value has come back, even if that has filled memory") {
+  Fixture f;
+  ColdValues cold(f.node.client, &f.node.replica);
+  ReplicaNode other{2};
+  const std::string key = f.key("k", true);
+  f.node("SADD " + key + " one");
+  REQUIRE(cold.chill(key));
+  other("SADD " + key + " two");
+  other("SADD " + key + " three");
+  RingStore store = f.store();
+  CHECK(store.apply(other.written[0].frame).refusal == Store::Refusal::kNotYet);
+  cold.bring_back_wanted();
+  cold.set_full(true);
+  CHECK(store.apply(other.written[1].frame).refusal == Store::Refusal::kNotYet);
+  CHECK(store.apply(other.written[0].frame).refusal == Store::Refusal::kNone);
 }
 
 TEST_CASE("in a turn as many writes are merged as there is time for, and a few in any case") {

@@ -329,8 +329,10 @@ def large_values_move(outer, mode):
             stage.judge("a hash leaves memory (%s)" % mode, found, 1, 2)
             with stage.probe() as found:
                 began = time.perf_counter()
-                field = client.must("HGET", "{probe}hash", "field:%d" % (count - 1))
+                # A command that needs all pages, and does little with them.
+                client.must("HRANDFIELD", "{probe}hash")
                 took = (time.perf_counter() - began) * 1000
+                field = client.must("HGET", "{probe}hash", "field:%d" % (count - 1))
                 require(field == b"value:%d" % (count - 1), "the field is %r" % field)
                 require(client.must("HLEN", "{probe}hash") == count, "fields are missing")
                 time.sleep(0.2)

@@ -36,9 +36,10 @@ INCLUDES_EXTRA = {"ring": {"engine/replica/delta.h", "engine/replica/stamp.h"}}
 # the parts together, all may include.
 PARTS = {
     "engine/types": {"engine/types"},
-    "engine/commands": {"engine/types", "engine/commands", "engine/script"},
+    "engine/paging": {"engine/types", "engine/paging"},
+    "engine/commands": {"engine/types", "engine/paging", "engine/commands", "engine/script"},
     "engine/script": {"engine/script"},
-    "engine/replica": {"engine/types", "engine/replica"},
+    "engine/replica": {"engine/types", "engine/paging", "engine/replica"},
     "engine/disk": {"engine/types", "engine/replica", "engine/disk"},
 }
 # Libraries that only the files of these names may see.

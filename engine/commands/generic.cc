@@ -11,6 +11,7 @@
 #include "engine/access_clock.h"
 #include "engine/command.h"
 #include "engine/context.h"
+#include "engine/paging/pager.h"
 #include "engine/stats.h"
 #include "engine/value.h"
 #include "protocol/number.h"
@@ -57,6 +58,10 @@ void move_value(Key& from, Key& to) {
   from.find();
   from.record(EffectKind::kErase);
   bool expires = word_expires(from);
+  // Taking a cold key out of its table would forget its pages.
+  const bool is_paged = from.is_cold();
+  Keyspace& keyspace = from.context().keyspace;
+  if (is_paged) keyspace.warm(from.slot(), from.word());
   Entry* old = from.take();
   size_t bytes = value_ops(old).value_bytes(old);
   Entry* moved =
@@ -68,6 +73,7 @@ void move_value(Key& from, Key& to) {
   to.find();
   to.put(moved);
   to.entry()->set_clock(clock);
+  if (is_paged) keyspace.pager()->rename(to);
   keep_deadline_flag(to, expires);
   record_whole(to);
 }

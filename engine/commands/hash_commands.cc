@@ -319,11 +319,12 @@ void hscan(Context& context) {
     return;
   }
   if (!scan.read_options(context, /*allows_no_values=*/true)) return;
+  if (key.is_cold()) scan.set_window(Hash(key).size());
   HashFields fields = Hash(key).fields();
   scan.reply_to(context.reply, [&](uint32_t from, uint32_t wanted, size_t* written) {
     return fields.scan(from, wanted, context.now_ms, [&](const FieldView& view) {
       packed::Item::Buffer buffer;
-      if (scan.has_pattern && !scan.matches(view.field.view(&buffer))) return;
+      if (scan.filters() && !scan.matches(view.field.view(&buffer))) return;
       reply_item(context.reply, view.field);
       ++*written;
       if (scan.no_values) return;

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "engine/command.h"
+#include "engine/types/rank_range.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
 
@@ -26,21 +27,6 @@ bool read_from(Context& c, std::string_view text, int64_t low, std::string_view 
   }
   *value = *parsed;
   return true;
-}
-
-// Elements [first, first + count) of a list.
-struct Range {
-  size_t first;
-  size_t count;
-};
-
-Range clamp_range(int64_t start, int64_t stop, size_t size) {
-  auto length = static_cast<int64_t>(size);
-  if (start < 0) start = std::max<int64_t>(start + length, 0);
-  if (stop < 0) stop += length;
-  stop = std::min(stop, length - 1);
-  if (start > stop) return {0, 0};
-  return {static_cast<size_t>(start), static_cast<size_t>(stop - start + 1)};
 }
 
 // Returns false if there is no such element.
@@ -187,7 +173,7 @@ void ltrim(Context& c) {
   if (!key.allows(Type::kList)) return;
   if (!key.exists()) return c.reply.ok();
   List list(key);
-  Range kept = clamp_range(start, stop, list.size());
+  const RankRange kept = RankRange::between(start, stop, list.size());
   if (kept.count == 0) {
     list.erase(0, list.size());
   } else {
@@ -228,7 +214,7 @@ void lrange(Context& c) {
   if (!key.exists()) return c.reply.array(0);
   if (!key.allows(Type::kList)) return;
   List list(key);
-  Range range = clamp_range(start, stop, list.size());
+  const RankRange range = RankRange::between(start, stop, list.size());
   list.reply_range(c.reply, range.first, range.count);
 }
 

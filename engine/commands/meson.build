@@ -1,6 +1,7 @@
 engine_sources += files(
   'bitfield.cc',
   'bitmap.cc',
+  'command_reach.cc',
   'expiry.cc',
   'function_commands.cc',
   'function_dump.cc',
@@ -23,6 +24,7 @@ engine_sources += files(
   'transaction.cc',
   'zset_algebra.cc',
   'zset_blocking.cc',
+  'zset_query.cc',
   'zset_range.cc',
   'zset_scores.cc',
 )

@@ -194,7 +194,11 @@ class KeyCommands : public ScriptCommands {
   // had no visible effects yet.
   [[nodiscard]] bool is_on_disk(const CommandSpec& spec, Args args, Reply& reply) {
     Session& session = context_.session;
-    if (!context_.executor.lacks_values_inside(context_, spec, args, reply)) return false;
+    // A script that goes from page to page would begin anew for each.
+    constexpr uint32_t kRestartsMax = 4;
+    const bool awaits_pages = may_begin_anew() && session.disk_asks < kRestartsMax;
+    if (!context_.executor.lacks_values_inside(context_, spec, args, reply, awaits_pages))
+      return false;
     if (session.awaits_disk && !may_begin_anew()) {
       session.awaits_disk = false;
       reply.error("ERR the value of a key is on disk: pass the key in KEYS");

@@ -232,11 +232,12 @@ void sscan(Context& context) {
     return;
   }
   if (!scan.read_options(context, /*allows_no_values=*/false)) return;
+  if (key.is_cold()) scan.set_window(Set(key).size());
   SetMembers members = Set(key).members();
   scan.reply_to(context.reply, [&](uint32_t from, uint32_t wanted, size_t* written) {
     return members.scan(from, wanted, [&](const packed::Item& item) {
       packed::Item::Buffer buffer;
-      if (scan.has_pattern && !scan.matches(item.view(&buffer))) return;
+      if (scan.filters() && !scan.matches(item.view(&buffer))) return;
       reply_item(context.reply, item);
       ++*written;
     });

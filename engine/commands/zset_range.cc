@@ -1,231 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Commands that return, store, count or remove ranges of sorted sets by rank, score or text. Every
-// range is first converted to a range of ranks, so the rest is the same for all three kinds.
-#include <cerrno>
-#include <cmath>
-#include <cstdlib>
-#include <string>
-
+// Commands that return, store, count or remove ranges of sorted sets (zset_query.h).
 #include "engine/command.h"
+#include "engine/commands/zset_query.h"
 #include "engine/types/zset.h"
-#include "protocol/words.h"
 
 namespace dyno {
 namespace {
 
-enum class By : uint8_t { kRank, kScore, kLex };
+using By = ZSetQuery::By;
 
-// Ranks first to first + count - 1.
-struct Stretch {
-  uint64_t first = 0;
-  uint64_t count = 0;
-};
-
-// Reads a score as a bound, as strtod does: an empty text is 0, and a number out of range is
-// infinite.
-bool read_bound(std::string_view text, double* value) {
-  if (std::optional<double> plain = parse_double(text)) {
-    *value = *plain;
-    return true;
-  }
-  std::string terminated(text);
-  char* end = nullptr;
-  *value = std::strtod(terminated.c_str(), &end);
-  return *end == '\0' && !std::isnan(*value);
-}
-
-// Reads one end of a range by score. A range consists of what is below the upper bound but not
-// below the lower one, so `keeps_equal` has opposite meanings for the two.
-bool read_score_bound(std::string_view text, bool is_upper, ScoreBound* bound) {
-  bool exclusive = !text.empty() && text.front() == '(';
-  if (exclusive) text.remove_prefix(1);
-  bound->keeps_equal = exclusive != is_upper;
-  return read_bound(text, &bound->score);
-}
-
-bool read_lex_bound(std::string_view text, bool is_upper, LexBound* bound) {
-  if (text.empty()) return false;
-  char kind = text.front();
-  text.remove_prefix(1);
-  bound->end = LexBound::End::kText;
-  bound->text = text;
-  switch (kind) {
-    case '-':
-    case '+':
-      bound->end = kind == '-' ? LexBound::End::kLeast : LexBound::End::kGreatest;
-      return text.empty();
-    case '(':
-    case '[':
-      bound->keeps_equal = (kind == '(') != is_upper;
-      return true;
-    default:
-      return false;
-  }
-}
-
-// Both ends of a range as given by a command.
-struct Range {
-  By by;
-  int64_t start = 0;
-  int64_t stop = 0;
-  ScoreBound low_score{};
-  ScoreBound high_score{};
-  LexBound low_text;
-  LexBound high_text;
-
-  // Replies with the error and returns false if an end is invalid.
-  [[nodiscard]] bool read(Context& c, std::string_view low, std::string_view high);
-  [[nodiscard]] Stretch find_in(const ZSetView& set, bool reverse) const;
-};
-
-bool Range::read(Context& c, std::string_view low, std::string_view high) {
-  if (by == By::kRank) {
-    std::optional<int64_t> first = parse_int64(low);
-    std::optional<int64_t> last = first ? parse_int64(high) : std::nullopt;
-    if (!last) {
-      c.error(errors::kNotInteger);
-      return false;
-    }
-    start = *first;
-    stop = *last;
-    return true;
-  }
-  if (by == By::kScore) {
-    if (read_score_bound(low, false, &low_score) && read_score_bound(high, true, &high_score)) {
-      return true;
-    }
-    c.error(errors::kMinMaxNotFloat);
-    return false;
-  }
-  if (read_lex_bound(low, false, &low_text) && read_lex_bound(high, true, &high_text)) return true;
-  c.error(errors::kMinMaxNotText);
-  return false;
-}
-
-// The result counts ranks from the lowest member, even if `reverse` makes start and stop count from
-// the highest.
-Stretch Range::find_in(const ZSetView& set, bool reverse) const {
-  uint64_t size = set.size();
-  if (by == By::kRank) {
-    auto length = static_cast<int64_t>(size);
-    int64_t first = start < 0 ? start + length : start;
-    int64_t last = stop < 0 ? stop + length : stop;
-    if (first < 0) first = 0;
-    if (last >= length) last = length - 1;
-    if (first > last || first >= length) return {};
-    auto count = static_cast<uint64_t>(last - first + 1);
-    return {static_cast<uint64_t>(reverse ? length - 1 - last : first), count};
-  }
-  uint64_t below = 0;
-  uint64_t end = 0;
-  if (by == By::kScore) {
-    below = set.count_below(low_score);
-    // Everything is below an inclusive infinity, so there is no need to search.
-    bool open_end = high_score.keeps_equal && high_score.score == HUGE_VAL;
-    end = open_end ? size : set.count_below(high_score);
-  } else {
-    below = set.count_below(low_text);
-    end = set.count_below(high_text);
-  }
-  return end > below ? Stretch{below, end - below} : Stretch{};
-}
-
-// Applies LIMIT: an offset beyond the end or below zero leaves nothing; a negative count means no
-// limit.
-Stretch limit(Stretch stretch, int64_t offset, int64_t count, bool reverse) {
-  if (offset < 0 || static_cast<uint64_t>(offset) >= stretch.count) return {};
-  uint64_t left = stretch.count - static_cast<uint64_t>(offset);
-  uint64_t kept = count < 0 ? left : std::min(left, static_cast<uint64_t>(count));
-  uint64_t first = reverse ? stretch.first + left - kept : stretch.first + stretch.count - left;
-  return {first, kept};
+// Reads the query from argument `at` on. Replies with the error if it returns false.
+bool read_query(Context& c, size_t at, ZSetQuery* query, bool stores = false) {
+  const std::string_view error = query->read(c.args.subspan(at), stores);
+  if (!error.empty()) c.error(error);
+  return error.empty();
 }
 
 // --- ZRANGE and its kin -------------------------------------------------------------------------
 
-struct RangeCommand {
-  Range range;
-  bool reverse;
-  bool fixed;  // Kind and direction are given by the command's name.
-  bool with_scores = false;
-  int64_t offset = 0;
-  int64_t limit = -1;
-};
-
-// Reads the options from argument `at` on. Replies with the error if it returns false.
-bool read_range_options(Context& c, size_t at, bool stores, RangeCommand* command) {
-  bool has_by = command->fixed;
-  bool has_reverse = command->fixed;
-  for (size_t i = at; i < c.args.size(); ++i) {
-    std::string_view word = c.args[i];
-    if (!stores && is_word(word, "WITHSCORES")) {
-      command->with_scores = true;
-    } else if (is_word(word, "LIMIT") && i + 2 < c.args.size()) {
-      std::optional<int64_t> offset = parse_int64(c.args[i + 1]);
-      std::optional<int64_t> count = offset ? parse_int64(c.args[i + 2]) : std::nullopt;
-      if (!count) {
-        c.error(errors::kNotInteger);
-        return false;
-      }
-      command->offset = *offset;
-      command->limit = *count;
-      i += 2;
-    } else if (!has_reverse && is_word(word, "REV")) {
-      command->reverse = has_reverse = true;
-    } else if (!has_by && is_word(word, "BYLEX")) {
-      command->range.by = By::kLex;
-      has_by = true;
-    } else if (!has_by && is_word(word, "BYSCORE")) {
-      command->range.by = By::kScore;
-      has_by = true;
-    } else {
-      c.error(errors::kSyntax);
-      return false;
-    }
-  }
-  return true;
-}
-
-// Reads source, ends and options from argument `at` on. Replies with the error if it returns false.
-bool read_range_command(Context& c, size_t at, bool stores, RangeCommand* command) {
-  if (!read_range_options(c, at + 3, stores, command)) return false;
-  By by = command->range.by;
-  if (command->limit != -1 && by == By::kRank) {
-    c.error(
-        "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX");
-    return false;
-  }
-  if (command->with_scores && by == By::kLex) {
-    c.error("ERR syntax error, WITHSCORES not supported in combination with BYLEX");
-    return false;
-  }
-  bool swaps = command->reverse && by != By::kRank;
-  return command->range.read(c, c.args[at + (swaps ? 2 : 1)], c.args[at + (swaps ? 1 : 2)]);
-}
-
-Stretch find_stretch(const ZSetView& set, const RangeCommand& command) {
-  Stretch stretch = command.range.find_in(set, command.reverse);
-  if (command.range.by == By::kRank) return stretch;
-  return limit(stretch, command.offset, command.limit, command.reverse);
-}
-
-void range_with(Context& c, RangeCommand command) {
-  if (!read_range_command(c, 1, false, &command)) return;
+void range_with(Context& c, ZSetQuery query) {
+  if (!read_query(c, 2, &query)) return;
   Key key(c, c.args[1], Key::Use::kRead);
   if (!key.allows(Type::kZSet)) return;
   if (!key.exists()) return c.reply.array(0);
   ZSetView set(key);
-  Stretch stretch = find_stretch(set, command);
-  uint64_t from = command.reverse ? stretch.first + stretch.count - 1 : stretch.first;
-  if (command.with_scores) {
-    reply_pair_count(c.reply, stretch.count);
-    set.for_each(from, stretch.count, command.reverse, [&](std::string_view member, double score) {
+  const RankRange ranks = query.find_in(set);
+  uint64_t from = query.reverse ? ranks.first + ranks.count - 1 : ranks.first;
+  if (query.with_scores) {
+    reply_pair_count(c.reply, ranks.count);
+    set.for_each(from, ranks.count, query.reverse, [&](std::string_view member, double score) {
       reply_pair(c.reply, member, score);
       return true;
     });
   } else {
-    c.reply.array(stretch.count);
-    set.for_each(from, stretch.count, command.reverse, [&](std::string_view member) {
+    c.reply.array(ranks.count);
+    set.for_each(from, ranks.count, query.reverse, [&](std::string_view member) {
       c.reply.bulk(member);
       return true;
     });
@@ -233,35 +43,35 @@ void range_with(Context& c, RangeCommand command) {
 }
 
 void zrange(Context& c) {
-  range_with(c, {{By::kRank}, false, false});
+  range_with(c, {.is_fixed = false});
 }
 void zrevrange(Context& c) {
-  range_with(c, {{By::kRank}, true, true});
+  range_with(c, {.by = By::kRank, .reverse = true});
 }
 void zrangebyscore(Context& c) {
-  range_with(c, {{By::kScore}, false, true});
+  range_with(c, {.by = By::kScore});
 }
 void zrevrangebyscore(Context& c) {
-  range_with(c, {{By::kScore}, true, true});
+  range_with(c, {.by = By::kScore, .reverse = true});
 }
 void zrangebylex(Context& c) {
-  range_with(c, {{By::kLex}, false, true});
+  range_with(c, {.by = By::kLex});
 }
 void zrevrangebylex(Context& c) {
-  range_with(c, {{By::kLex}, true, true});
+  range_with(c, {.by = By::kLex, .reverse = true});
 }
 
 void zrangestore(Context& c) {
-  RangeCommand command{{By::kRank}, false, false};
-  if (!read_range_command(c, 2, true, &command)) return;
+  ZSetQuery query{.is_fixed = false};
+  if (!read_query(c, 3, &query, /*stores=*/true)) return;
   MemberList members;
   {
     Key source(c, c.args[2], Key::Use::kRead);
     if (!source.allows(Type::kZSet)) return;
     if (source.exists()) {
       ZSetView set(source);
-      Stretch stretch = find_stretch(set, command);
-      members.add_range(set, stretch.first, stretch.count, false);
+      const RankRange ranks = query.find_in(set);
+      members.add_range(set, ranks.first, ranks.count, false);
     }
   }
   Key destination(c, c.args[1], Key::Use::kWrite);
@@ -274,11 +84,11 @@ void zrangestore(Context& c) {
 // --- Counting and removing ----------------------------------------------------------------------
 
 void count_with(Context& c, By by) {
-  Range range{by};
-  if (!range.read(c, c.args[2], c.args[3])) return;
+  ZSetQuery query{.by = by};
+  if (!read_query(c, 2, &query)) return;
   Key key(c, c.args[1], Key::Use::kRead);
   if (!key.allows(Type::kZSet)) return;
-  c.reply.integer(static_cast<int64_t>(range.find_in(ZSetView(key), false).count));
+  c.reply.integer(static_cast<int64_t>(query.find_in(ZSetView(key)).count));
 }
 
 void zcount(Context& c) {
@@ -289,16 +99,16 @@ void zlexcount(Context& c) {
 }
 
 void remove_with(Context& c, By by) {
-  Range range{by};
-  if (!range.read(c, c.args[2], c.args[3])) return;
+  ZSetQuery query{.by = by};
+  if (!read_query(c, 2, &query)) return;
   Key key(c, c.args[1], Key::Use::kWrite);
   if (!key.allows(Type::kZSet)) return;
   if (!key.exists()) return c.reply.integer(0);
   ZSet set(key);
-  Stretch stretch = range.find_in(set.view(), false);
-  set.erase_range(stretch.first, stretch.count);
-  if (stretch.count > 0) key.changed();
-  c.reply.integer(static_cast<int64_t>(stretch.count));
+  const RankRange ranks = query.find_in(set.view());
+  set.erase_range(ranks.first, ranks.count);
+  if (ranks.count > 0) key.changed();
+  c.reply.integer(static_cast<int64_t>(ranks.count));
 }
 
 void zremrangebyrank(Context& c) {

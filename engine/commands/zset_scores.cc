@@ -315,6 +315,7 @@ void zscan(Context& c) {
   }
   if (!scan.read_options(c, false)) return;
   ZSetView set(key);
+  if (key.is_cold()) scan.set_window(set.size());
   scan.reply_to(c.reply, [&](uint32_t from, uint32_t wanted, size_t* written) -> uint64_t {
     if (set.is_large()) {
       return set.large().table.scan(from, wanted, [&](const uint64_t* word) {

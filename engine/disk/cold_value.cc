@@ -65,12 +65,9 @@ DiskForm disk_form(const Entry* entry, size_t* memory_bytes) {
     return has_parts ? DiskForm::kParts : DiskForm::kNone;
   }
   const size_t length = ops.length(entry);
-  if (length > kColdElementsMax) return DiskForm::kNone;
-  const size_t bytes = ops.memory_bytes(entry, kElementSamples);
-  *memory_bytes = bytes;
-  if (bytes > kColdBytesMax) return DiskForm::kNone;
-  return length <= kCopiedElementsMax && bytes <= kCopiedBytesMax ? DiskForm::kWhole
-                                                                  : DiskForm::kParts;
+  *memory_bytes = ops.memory_bytes(entry, kElementSamples);
+  const bool is_short = length <= kCopiedElementsMax && *memory_bytes <= kCopiedBytesMax;
+  return is_short ? DiskForm::kWhole : DiskForm::kPages;
 }
 
 bool save_cold_value(Key& key, std::string* out) {

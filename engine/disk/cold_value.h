@@ -7,7 +7,7 @@
 //           | 1 object                         for a large collection (rdb_load.h)
 //
 // A value so large that saving it would lock its slot for more than about a millisecond is saved in
-// parts instead (value_parts.h).
+// parts instead (string_parts.h), or in pages (pager.h).
 //
 // Only the process that wrote the bytes reads them; they are void when it ends.
 #pragma once
@@ -23,17 +23,17 @@
 
 namespace dyno {
 
-// Larger values stay in memory: a command that waits for a value should get it within seconds, and
-// the record of a key's state is read in one piece.
-inline constexpr size_t kColdElementsMax = size_t{2} << 20;
+// No larger value leaves memory as a whole: a command that waits for it should get it within
+// seconds.
 inline constexpr size_t kColdBytesMax = size_t{256} << 20;  // The approximate size in memory.
 
 // How the value of an entry may go to disk.
 enum class DiskForm : uint8_t {
-  kNone,   // Not at all: it is too small to be worth a read, too large, or a hash with fields that
-           // expire, which sweeps must visit.
+  kNone,   // Not at all: it is too small to be worth a read, too long a string, or a hash with
+           // fields that expire, which sweeps must visit.
   kWhole,  // At once, while its slot is locked.
-  kParts,  // In many steps.
+  kParts,  // A long string, in many steps.
+  kPages,  // A large collection.
 };
 // Sets `memory_bytes` to the approximate size in memory, unless the result is kNone.
 [[nodiscard]] DiskForm disk_form(const Entry* entry, size_t* memory_bytes);

@@ -7,6 +7,6 @@ engine_sources += files(
   'rocks_store.cc',
   'state_loader.cc',
   'store_damage.cc',
-  'value_parts.cc',
+  'string_parts.cc',
   'write_buffer.cc',
 )

@@ -51,6 +51,12 @@ std::string RecordKey::bytes() const {
   return bytes;
 }
 
+std::string numbered_name(uint64_t number) {
+  std::string name;
+  for (int shift = 56; shift >= 0; shift -= 8) name.push_back(static_cast<char>(number >> shift));
+  return name;
+}
+
 void Change::append(const RecordKey& key, std::string_view bytes, bool replaces,
                     std::string* changes) {
   DYNO_CHECK(bytes.size() <= UINT32_MAX);

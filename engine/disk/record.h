@@ -41,6 +41,9 @@ struct RecordKey {
   std::string_view name;
 };
 
+// A name for the record with that number: its eight bytes, big-endian, so that names sort alike.
+[[nodiscard]] std::string numbered_name(uint64_t number);
+
 struct Change {
   static void append(const RecordKey& key, std::string_view bytes, bool replaces,
                      std::string* changes);

@@ -22,12 +22,6 @@ namespace {
 // The record with the key of the first page that is not settled.
 constexpr std::string_view kSettledName = "settled";
 
-std::string page_key(uint64_t number) {
-  std::string key;
-  for (int shift = 56; shift >= 0; shift -= 8) key.push_back(static_cast<char>(number >> shift));
-  return key;
-}
-
 uint64_t page_number(std::string_view key) {
   uint64_t number = 0;
   for (const char byte : key) number = number << 8 | static_cast<uint8_t>(byte);
@@ -46,7 +40,7 @@ rocksdb::Status sync_log(rocksdb::DB& db) {
 // but such deletions (RocksDB 7.8).
 class SettledFilter final : public rocksdb::CompactionFilter {
  public:
-  explicit SettledFilter(uint64_t first_kept) : first_kept_(page_key(first_kept)) {}
+  explicit SettledFilter(uint64_t first_kept) : first_kept_(numbered_name(first_kept)) {}
 
   Decision FilterV2(int, const rocksdb::Slice& key, ValueType, const rocksdb::Slice&, std::string*,
                     std::string* skip_until) const override {
@@ -130,8 +124,8 @@ std::string Journal::open(rocksdb::DB& db, Families families) {
   *first_kept_ = next_page_ = sealed_end_;
   std::unique_ptr<rocksdb::Iterator> page(db_->NewIterator({}, families_[0]));
   std::unique_ptr<rocksdb::Iterator> other(db_->NewIterator({}, families_[1]));
-  page->Seek(page_key(sealed_end_));
-  other->Seek(page_key(sealed_end_));
+  page->Seek(numbered_name(sealed_end_));
+  other->Seek(numbered_name(sealed_end_));
   for (; page->Valid() || other->Valid(); page->Next()) {
     if (!page->Valid() || (other->Valid() && other->key().compare(page->key()) < 0)) {
       page.swap(other);
@@ -156,7 +150,7 @@ std::string Journal::write(std::string changes, bool sync) {
   lock.unlock();
   rocksdb::WriteOptions options;
   options.sync = sync;
-  why = use_log([&] { return db_->Put(options, family, page_key(next_page_++), changes); });
+  why = use_log([&] { return db_->Put(options, family, numbered_name(next_page_++), changes); });
   if (!why.empty()) return why;
   lock.lock();
   const bool is_added = filling_->add(std::move(changes));
@@ -327,7 +321,7 @@ rocksdb::Status Journal::fill_file(const WriteBuffer& buffer, uint64_t end,
   }
   buffer.find(RecordKey::kOther, &changes);
   const std::string settled_key = RecordKey::other(kSettledName).bytes();
-  const std::string first_unsettled = page_key(end);
+  const std::string first_unsettled = numbered_name(end);
   changes.push_back({settled_key, first_unsettled, true});
   (void)for_each_key(changes, add);
   return status;

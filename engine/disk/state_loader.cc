@@ -28,7 +28,8 @@ StateLoader::StateLoader(Replica& replica)
       scratch_(executor_, replica.clock().rack(), 1, replica.hash().secret()) {}
 
 bool may_go(Replica& replica, const Key& key, size_t* memory_bytes) {
-  return is_all_alive(replica, key) && disk_form(key.entry(), memory_bytes) != DiskForm::kNone;
+  return is_all_alive(replica, key) && disk_form(key.entry(), memory_bytes) != DiskForm::kNone &&
+         *memory_bytes <= kColdBytesMax;
 }
 
 bool is_all_alive(Replica& replica, const Key& key) {

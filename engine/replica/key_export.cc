@@ -15,13 +15,14 @@
 namespace dyno {
 namespace {
 
-// Whether the value is in memory, and so large that sending only the difference pays off.
+// Whether the value is paged, or in memory and so large that sending only the difference pays off.
 bool is_large(Replica& replica, int db, std::string_view name, KeyHash hash) {
   Keyspace& keyspace = replica.keyspace();
   const uint64_t* word =
       keyspace.slot(hash.slot()).table.find(position_in_slot(hash.inner, db), {name, db});
   const Entry* entry = word == nullptr ? nullptr : EntryTable::node(*word);
-  if (entry == nullptr || entry->encoding() == Encoding::kCold) return false;
+  if (entry == nullptr) return false;
+  if ((EntryTable::flags(*word) & kWordCold) != 0) return entry->encoding() != Encoding::kCold;
   const HistoryLimits& limits = replica.history_limits;
   const size_t length = value_ops(entry).length(entry);
   if (entry->type() != Type::kString) return length >= limits.elements_least;
@@ -31,7 +32,7 @@ bool is_large(Replica& replica, int db, std::string_view name, KeyHash hash) {
 }
 
 // Keeps the terms of different kinds of tombstones in tombstones_of() apart.
-enum Tombstone : uint64_t { kCleared = 1, kOtherType, kCounterBases, kDeadline };
+enum Tombstone : uint64_t { kCleared = 1, kOtherType, kCounterBases, kDeadline, kTotal, kObserved };
 
 // The digest of `count` items with indexes from `first` on. It is made of their count, the sum of
 // their indexes and that of the squares, so that it does not depend on how they are split into
@@ -84,6 +85,29 @@ Digest tombstones_of(const DigestHash& hash, const KeyRecord& record, std::strin
   return sum;
 }
 
+// Totals that cancel out are in no other digest.
+Digest totals_of(const DigestHash& hash, const KeyRecord& record, std::string_view name) {
+  Digest sum;
+  if (record.counters == nullptr) return sum;
+  const uint64_t key = hash.key(record.db, name);
+  record.counters->for_each([&](std::string_view element, const SharedCounter& counter) {
+    for (const Total& total : counter.totals()) {
+      sum += total_term(hash, key + kTotal, hash.element(element), total, nullptr);
+    }
+    for (const Total& total : counter.observed()) {
+      sum += total_term(hash, key + kObserved, hash.element(element), total, nullptr);
+    }
+  });
+  return sum;
+}
+
+// Bytes that are not a place mean the beginning, so everything is sent again. The place points into
+// them.
+StatePlace read_place(std::string_view bytes) {
+  StatePlace place;
+  return !bytes.empty() && read_body(bytes, &place) ? place : StatePlace{};
+}
+
 }  // namespace
 
 void export_key(Replica& replica, int db, std::string_view name, int64_t unix_ms,
@@ -112,15 +136,31 @@ void export_rest(Replica& replica, int db, std::string_view name, int64_t unix_m
 void export_part(Replica& replica, int db, std::string_view name, int64_t unix_ms, size_t bytes_max,
                  std::string* place, FrameWriter* frame) {
   const std::string bytes = std::exchange(*place, {});
-  StatePlace from;
-  // Bytes that are not a place mean the beginning, so everything is sent again.
-  if (!bytes.empty() && !read_body(bytes, &from)) from = {};
+  StatePlace from = read_place(bytes);
   std::string gone;
   KeyFacts state(replica, db, name, frame);
   state.write_part(replica.clock().now_ms(unix_ms), bytes_max, &from, &gone);
   if (from.step == StatePlace::kEnd) return;
   BodyWriter writer(place);
   from.visit(writer);
+}
+
+void add_rest(Replica& replica, int64_t unix_ms, HistoryPlace place, Reach* reach) {
+  const int db = reach->entry()->db();
+  const std::string_view name = reach->entry()->key();
+  const SlotIndex slot = replica.keyspace().hash(name).slot();
+  KeyFacts state(replica, db, name, nullptr);
+  const KeyHistory* history = replica.slot(slot).history(replica.hash().key(db, name));
+  if (history == nullptr || state.is_expired(replica.clock().now_ms(unix_ms))) {
+    return reach->add_all();
+  }
+  if (history->reaches_back_to(place)) return state.add_latest(*history, place.next, reach);
+  if (place == HistoryPlace{} || !state.is_long(replica.history_limits)) reach->add_all();
+}
+
+void add_part(Replica& replica, std::string_view place, Reach* reach) {
+  KeyFacts(replica, reach->entry()->db(), reach->entry()->key(), nullptr)
+      .add_part(read_place(place), reach);
 }
 
 void export_flush(Replica& replica, SlotIndex index, int db, FrameWriter* frame) {
@@ -154,9 +194,11 @@ std::optional<Digest> tombstones_version(Replica& replica, int db, std::string_v
   const KeyHash hash = replica.keyspace().hash(name);
   const KeyState state(replica, hash.slot(), db, name);
   const KeyRecord& record = state.record();
-  const bool tells_more = record.counters != nullptr || record.sketch != nullptr;
-  if (!record.is_live || tells_more || !is_large(replica, db, name, hash)) return std::nullopt;
-  return tombstones_of(replica.hash(), record, name, state.floor());
+  // Any collection may be paged on one replica and not on another.
+  const bool is_summed = record.is_collection() || is_large(replica, db, name, hash);
+  if (!record.is_live || record.sketch != nullptr || !is_summed) return std::nullopt;
+  return tombstones_of(replica.hash(), record, name, state.floor()) +
+         totals_of(replica.hash(), record, name);
 }
 
 std::vector<NamedKey> replicated_keys(Replica& replica, SlotIndex index, int db) {

@@ -15,6 +15,8 @@
 
 namespace dyno {
 
+class Reach;
+
 // Adds the key's facts, tombstones included; nothing if the key is unknown. The slot is locked.
 void export_key(Replica& replica, int db, std::string_view name, int64_t unix_ms,
                 FrameWriter* frame);
@@ -32,6 +34,11 @@ void export_part(Replica& replica, int db, std::string_view name, int64_t unix_m
 // takes long; otherwise nothing is sent, and the place is postponed.
 void export_rest(Replica& replica, int db, std::string_view name, int64_t unix_ms,
                  HistoryPlace* place, FrameWriter* frame);
+
+// What the last two need in memory of a paged value (engine/types/pages.h), for these places. All
+// other exports need the whole value.
+void add_part(Replica& replica, std::string_view place, Reach* reach);
+void add_rest(Replica& replica, int64_t unix_ms, HistoryPlace place, Reach* reach);
 
 // Adds the database's last flush; nothing if it was never flushed. The state of a key does not
 // include flushes, so a replica that missed one learns of it with the slot. The slot is locked.
@@ -51,8 +58,8 @@ void keep_version(Replica& replica, int db, std::string_view name);
 [[nodiscard]] Digest compared_version(Replica& replica, int db, std::string_view name,
                                       bool tombstones);
 
-// The part of compared_version() that covers tombstones, for a large collection. Nothing for other
-// keys, nor for those with counters or registers: comparing all of their facts costs no more.
+// A digest of the tombstones and counters of a collection or a long string, whose value it does not
+// look at. Nothing for other keys: comparing all of their facts costs no more.
 [[nodiscard]] std::optional<Digest> tombstones_version(Replica& replica, int db,
                                                        std::string_view name);
 

@@ -7,6 +7,7 @@
 #include <optional>
 #include <vector>
 
+#include "engine/paging/page_elements.h"
 #include "engine/replica/replica_sketch.h"
 #include "engine/types/list.h"
 #include "engine/types/set.h"
@@ -38,6 +39,7 @@ std::vector<ItemId> ids_from(const ItemIds& ids, size_t first, size_t count) {
 }  // namespace
 
 void KeyFacts::write_all(int64_t now_ms) {
+  DYNO_CHECK(!shows_value(now_ms) || !key().is_cold());
   StatePlace place;
   std::string name;
   write_part(now_ms, kNoLimit, &place, &name);
@@ -52,7 +54,7 @@ void KeyFacts::write_part(int64_t now_ms, size_t bytes_max, StatePlace* place, s
   // Counters that exist go with the elements. But one may have come alive since an earlier part.
   const bool is_first = place->step == StatePlace::kElements && place->position == 0;
   if (place->step == StatePlace::kElements) {
-    if (shows_value(now_ms) && !elements(bytes_max, place)) return;
+    if (shows_value(now_ms) && !elements(bytes_max, place, name)) return;
     *place = {.step = StatePlace::kGone};
   }
   if (place->step == StatePlace::kGone) {
@@ -76,6 +78,28 @@ bool KeyFacts::write_latest(const KeyHistory& history, uint64_t begin) {
     if (each.kind == KeyHistory::Element::Kind::kNamed) element(each.name);
   });
   return true;
+}
+
+void KeyFacts::add_part(const StatePlace& place, Reach* reach) {
+  if (place.step != StatePlace::kElements) return;
+  const std::optional<Boundary> from = boundary_of(place);
+  from ? reach->add_pages(*from) : reach->add_all();
+}
+
+void KeyFacts::add_latest(const KeyHistory& history, uint64_t begin, Reach* reach) {
+  const bool is_list = key().is(Type::kList);
+  history.for_each(begin, [&](const KeyHistory::Element& each) {
+    if (!is_list && each.kind == KeyHistory::Element::Kind::kNamed) reach->add_element(each.name);
+    if (!is_list || each.kind != KeyHistory::Element::Kind::kItem) return;
+    if (const auto index = state_->list->ids.find(each.item)) reach->add_ranks({*index, 1});
+  });
+}
+
+bool KeyFacts::is_long(const HistoryLimits& limits) {
+  if (!key().exists()) return false;
+  Entry* entry = key().entry();
+  const size_t length = key().is_cold() ? Reach(entry).size() : value_ops(entry).length(entry);
+  return length > (key().is(Type::kString) ? limits.string_bytes_at_once : limits.elements_at_once);
 }
 
 // Follows the patches from the present string back to an earlier one: each names the version that
@@ -125,13 +149,15 @@ void KeyFacts::header() {
 
 // --- What is there ------------------------------------------------------------------------------
 
-bool KeyFacts::elements(size_t bytes_max, StatePlace* place) {
-  DYNO_CHECK(!key().is_cold());
+bool KeyFacts::elements(size_t bytes_max, StatePlace* place, std::string* name) {
+  DYNO_CHECK(key().entry()->encoding() != Encoding::kCold);
   if (key().is(Type::kString)) {
     string();
     return true;
   }
   if (key().is(Type::kList)) return items(bytes_max, place);
+  const bool is_by_score = key().is(Type::kZSet) && ZSetView(key()).is_large() && place->is_head;
+  if (key().is_cold() || is_by_score) return paged_elements(bytes_max, place, name);
   // Position 0 is the beginning; when scan() returns it, it is the end.
   auto scan = [&](uint32_t from) -> uint64_t {
     packed::Item::Buffer buffer;
@@ -145,8 +171,8 @@ bool KeyFacts::elements(size_t bytes_max, StatePlace* place) {
     }
     const ZSetView zset(key());
     if (!zset.is_large()) {
-      zset.for_all([&](std::string_view name, double score) {
-        scored(name, score);
+      zset.for_all([&](std::string_view text, double score) {
+        scored(text, score);
         return true;
       });
       return 0;
@@ -163,14 +189,47 @@ bool KeyFacts::elements(size_t bytes_max, StatePlace* place) {
   return place->position == 0;
 }
 
+size_t KeyFacts::index_of(const StatePlace& place) const {
+  if (place.stamp == 0) return 0;
+  return state_.record().list->ids.lower_bound({place.is_head, place.index, place.stamp});
+}
+
+std::optional<Boundary> KeyFacts::boundary_of(const StatePlace& place) {
+  if (key().is(Type::kList)) return pages_of(key().entry())->of_item(index_of(place));
+  if (!key().is(Type::kZSet)) return Boundary{place.position, std::string(place.name)};
+  if (place.is_head) return Boundary{place.stamp, std::string(place.name)};
+  return place.position == 0 ? std::optional(Boundary{}) : std::nullopt;
+}
+
+bool KeyFacts::paged_elements(size_t bytes_max, StatePlace* place, std::string* name) {
+  const std::optional<Boundary> from = boundary_of(*place);
+  DYNO_CHECK(from.has_value());
+  const Pages* pages = pages_of(key().entry());
+  const Boundary end = pages == nullptr ? Boundary::last() : pages->next_away(*from);
+  Boundary at = *from;
+  do {
+    at = visit_stretch(key().entry(), at, end, [&](std::string_view each) { live_element(each); });
+  } while (at < end && frame_->byte_count() < bytes_max);
+  if (at == Boundary::last()) return true;
+  *name = at.text;
+  *place = {.position = at.order, .name = *name};
+  if (key().is(Type::kZSet))
+    *place = {.position = 1, .is_head = true, .stamp = at.order, .name = *name};
+  return false;
+}
+
 bool KeyFacts::items(size_t bytes_max, StatePlace* place) {
   const ItemIds& ids = state_->list->ids;
-  const ItemId next{place->is_head, place->index, place->stamp};
-  size_t at = next.stamp == 0 ? 0 : ids.lower_bound(next);
+  size_t at = index_of(*place);
+  size_t end = ids.size();
+  if (key().is_cold()) {
+    const Pages& pages = *pages_of(key().entry());
+    end = std::min(end, pages.next_away(pages.of_item(at)).order - pages.of_item(0).order);
+  }
   List list(key());
   // At least one step, since the key's name alone may fill a part.
   do {
-    const std::vector<ItemId> found = ids_from(ids, at, std::min(kIdsAtOnce, ids.size() - at));
+    const std::vector<ItemId> found = ids_from(ids, at, std::min(kIdsAtOnce, end - at));
     const size_t first = at;
     list.for_each(first, found.size(), [&](size_t index, const packed::Item& each) {
       packed::Item::Buffer buffer;
@@ -178,7 +237,7 @@ bool KeyFacts::items(size_t bytes_max, StatePlace* place) {
       at = index + 1;
       return frame_->byte_count() < bytes_max;
     });
-  } while (at < ids.size() && frame_->byte_count() < bytes_max);
+  } while (at < end && frame_->byte_count() < bytes_max);
   if (at == ids.size()) return true;
   const ItemId id = ids.at(at);
   *place = {.is_head = id.head, .index = id.index, .stamp = id.stamp};
@@ -248,8 +307,7 @@ void KeyFacts::items(const ItemId& first, uint32_t count) {
   item(first, List(key()).at(*position).view(&buffer));
 }
 
-// Covers all types, since the key's type may have changed after the element was written.
-void KeyFacts::element(std::string_view name) {
+void KeyFacts::live_element(std::string_view name) {
   if (key().is(Type::kHash)) {
     const FieldPlace place = Hash(key()).fields().find(name, HashFields::kBeforeAll);
     packed::Item::Buffer buffer;
@@ -261,6 +319,11 @@ void KeyFacts::element(std::string_view name) {
     const ZSetView::Place place = ZSetView(key()).find(name);
     if (place.found) scored(name, place.score);
   }
+}
+
+// Covers all types, since the key's type may have changed after the element was written.
+void KeyFacts::element(std::string_view name) {
+  live_element(name);
   for (Type type : {Type::kHash, Type::kSet, Type::kZSet}) {
     if (const Stamp stamp = state_->gone_stamp(type, name); stamp != 0) gone(type, name, stamp);
     const auto counted = counter_of(type, name);

@@ -24,6 +24,7 @@
 #include "engine/replica/key_history.h"
 #include "engine/replica/key_state.h"
 #include "engine/types/hash.h"
+#include "engine/types/reach.h"
 #include "engine/value.h"
 
 namespace dyno {
@@ -38,6 +39,8 @@ struct StatePlace {
   uint32_t index = 0;
   uint64_t stamp = 0;
   std::string_view name;  // Last name written among gone or shelved ones.
+  // A paged table is written in the order of its pages: up to {position, name}, or for a sorted set
+  // {stamp, name}. The position of a sorted set is then 1, and is_head is set.
   void visit(auto& codec) { codec(step, position, is_head, index, stamp, name); }
 };
 
@@ -56,12 +59,12 @@ class KeyFacts {
   // the history lacks some of a string's changes.
   [[nodiscard]] bool write_latest(const KeyHistory& history, uint64_t begin);
 
+  // What write_part() and write_latest() need of a paged value.
+  void add_part(const StatePlace& place, Reach* reach);
+  void add_latest(const KeyHistory& history, uint64_t begin, Reach* reach);
+
   // Whether writing the whole state takes long.
-  [[nodiscard]] bool is_long(const HistoryLimits& limits) {
-    return key().exists() &&
-           value_ops(key().type()).length(key().entry()) >
-               (key().is(Type::kString) ? limits.string_bytes_at_once : limits.elements_at_once);
-  }
+  [[nodiscard]] bool is_long(const HistoryLimits& limits);
   [[nodiscard]] bool has_tombstones() const { return state_.record().awaits_collection; }
   // Whether the key has expired but was not dropped yet.
   [[nodiscard]] bool is_expired(int64_t now_ms) const {
@@ -77,12 +80,18 @@ class KeyFacts {
   [[nodiscard]] bool patches(const KeyHistory& history, uint64_t begin);
   void string();
   // Writes elements from `*place` on until the frame has `bytes_max`. Returns true at the end.
-  [[nodiscard]] bool elements(size_t bytes_max, StatePlace* place);
+  [[nodiscard]] bool elements(size_t bytes_max, StatePlace* place, std::string* name);
+  // The same in the order of pages, up to the first one that is away.
+  [[nodiscard]] bool paged_elements(size_t bytes_max, StatePlace* place, std::string* name);
+  // Where that, or items(), goes on. Nothing if the parts so far were in another order.
+  [[nodiscard]] std::optional<Boundary> boundary_of(const StatePlace& place);
+  [[nodiscard]] size_t index_of(const StatePlace& place) const;
   [[nodiscard]] bool items(size_t bytes_max, StatePlace* place);
   void field(const FieldView& view);
   void member(std::string_view name);
   void scored(std::string_view name, double score);
   void value(FactKind kind, std::string_view name, std::string_view value, double score);
+  void live_element(std::string_view name);
   void element(std::string_view name);
   void item(const ItemId& id, std::string_view value);
   // Items of one command that are or were adjacent.

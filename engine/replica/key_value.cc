@@ -99,7 +99,7 @@ void KeyState::shorten_stamps() {
   }
   LiveKey live(replica_.executor(), record_->db, name_, INT64_MIN);
   Key& key = live.key();
-  if (value_ops(key.entry()).length(key.entry()) > listed + listed / 4) return;
+  if (key.is_cold() || value_ops(key.entry()).length(key.entry()) > listed + listed / 4) return;
   std::vector<std::pair<uint64_t, Stamp>> elements;
   for_each_element(key, [&](std::string_view element, bool) {
     const uint64_t hash = element_hash(element);

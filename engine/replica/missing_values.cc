@@ -3,9 +3,11 @@
 
 #include <algorithm>
 #include <mutex>
+#include <optional>
 
 #include "engine/blocking.h"
 #include "engine/cold_keys.h"
+#include "engine/paging/pager.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/merge.h"
@@ -20,13 +22,18 @@ bool is_cold(Replica& replica, int db, std::string_view name) {
   return keyspace.is_cold(keyspace.hash(name), db, name);
 }
 
-// Requests the value of a cold key. Returns false if it cannot be read, and drops the key then.
+// Requests the value of a cold key, or the pages that the pager has noted. Returns false if it
+// cannot be read, and drops the key then.
 bool ask(Replica& replica, int db, std::string_view name, Keys* to_pull) {
   ColdKeys& cold = *replica.keyspace().cold_keys();
   SlotIndex slot = replica.keyspace().hash(name).slot();
   if (cold.take_failure(slot, db, name).empty()) {
     (void)cold.want(slot, db, name);
     return true;
+  }
+  // Otherwise this node would count from nothing again, in place of the totals that others have.
+  if (ReplicaSlot::has_counters(replica.slot(slot).find(replica.hash().key(db, name)))) {
+    replica.become_new_actor();
   }
   replica.forget_key(slot, db, name);
   if (to_pull != nullptr) to_pull->emplace_back(db, name);
@@ -37,14 +44,85 @@ bool ask(Replica& replica, int db, std::string_view name, Keys* to_pull) {
 bool replaces(Replica& replica, const Delta& delta, int64_t now_ms) {
   SlotIndex slot = replica.keyspace().hash(delta.key).slot();
   const KeyState state(replica, slot, delta.db, delta.key);
-  if (state.expiry_floor(now_ms) != 0) return false;
+  // Increments may survive a clear.
+  if (state.expiry_floor(now_ms) != 0 || state.record().counters != nullptr) return false;
   return std::any_of(delta.facts.begin(), delta.facts.end(), [&](const Fact& fact) {
     return fact.kind == FactKind::kClear && fact.stamp > state.record().latest;
   });
 }
 
+// Whether the field has a deadline, or has lost its value to one.
+bool may_expire(const KeyState& state, std::string_view field) {
+  const KeyRecord::FieldDeadline* shelved = state.shelved_deadline(field);
+  return state.record().field_deadlines != nullptr || (shelved != nullptr && shelved->at_ms >= 0);
+}
+
+// Adds what merging the fact looks at. A fact that may raise the key's floor needs everything.
+void add_fact(const KeyState& state, const Fact& fact, int64_t now_ms, Reach* reach) {
+  const KeyRecord& record = state.record();
+  auto add_element = [&](Type type) {
+    type == record.type ? reach->add_element(fact.element) : reach->add_all();
+  };
+  switch (fact.kind) {
+    case FactKind::kClear:
+      return fact.stamp <= record.clear ? void() : reach->add_all();
+    case FactKind::kType:
+      return fact.type == record.type ? void() : reach->add_all();
+    case FactKind::kDeadline:
+      return fact.number < 0 || fact.number > now_ms ? void() : reach->add_all();
+    case FactKind::kTotal:
+    case FactKind::kObserved:
+      return add_element(fact.type);
+    case FactKind::kFieldDeadline:
+      if (fact.number >= 0 || may_expire(state, fact.element)) return reach->add_all();
+      return add_element(Type::kHash);
+    case FactKind::kField:
+    case FactKind::kFieldGone:
+      return add_element(Type::kHash);
+    case FactKind::kMember:
+    case FactKind::kMemberGone:
+      return add_element(Type::kSet);
+    case FactKind::kScore:
+    case FactKind::kScoreGone:
+      return add_element(Type::kZSet);
+    case FactKind::kItem:
+    case FactKind::kItemGone:
+      break;
+    default:
+      return reach->add_all();
+  }
+  if (record.type != Type::kList) return reach->add_all();
+  const ItemIds& ids = record.list->ids;
+  if (fact.kind == FactKind::kItem) {
+    const std::optional<size_t> index = ids.find(fact.item);
+    return index ? reach->add_ranks({*index, 1}) : reach->add_cut(ids.lower_bound(fact.item));
+  }
+  const ItemIds::Range gone = ids.range(fact.item, fact.count);
+  reach->add_ranks({gone.position, gone.count});
+}
+
+// Whether the key's value has to come back, or of a paged one some of what add(Reach*) names.
+template <class Add>
+bool needs(Replica& replica, int db, std::string_view name, const Add& add) {
+  Keyspace& keyspace = replica.keyspace();
+  Entry* cold = keyspace.find_cold(keyspace.hash(name), db, name);
+  if (cold == nullptr || cold->encoding() == Encoding::kCold) return cold != nullptr;
+  Reach reach(cold);
+  add(&reach);
+  return !keyspace.pager()->admit(reach);
+}
+
+bool needs_all(Replica& replica, int db, std::string_view name) {
+  return needs(replica, db, name, [](Reach* reach) { reach->add_all(); });
+}
+
 bool needs_value(Replica& replica, const Delta& delta, int64_t now_ms) {
-  return is_cold(replica, delta.db, delta.key) && !replaces(replica, delta, now_ms);
+  if (!is_cold(replica, delta.db, delta.key) || replaces(replica, delta, now_ms)) return false;
+  return needs(replica, delta.db, delta.key, [&](Reach* reach) {
+    const KeyState state(replica, replica.keyspace().hash(delta.key).slot(), delta.db, delta.key);
+    if (state.expiry_floor(now_ms) != 0) reach->add_all();
+    for (const Fact& fact : delta.facts) add_fact(state, fact, now_ms, reach);
+  });
 }
 
 // Whether a flush removes only parts of some cold values, which it then needs in memory.
@@ -57,10 +135,12 @@ bool flush_lacks_values(Replica& replica, int db, Stamp stamp, int64_t now_ms, K
       if (!is_cold(replica, key.db, key.name)) continue;
       {
         const KeyState state(replica, index, key.db, key.name);
-        Stamp floor = std::max(stamp, state.expiry_floor(now_ms));
-        if (state.record().latest < floor || is_whole_above(state.record(), floor)) continue;
+        Stamp floor = std::max(stamp, state.floor(now_ms));
+        const KeyRecord& record = state.record();
+        const bool is_undivided = record.latest < floor || is_whole_above(record, floor);
+        if (is_undivided && record.counters == nullptr) continue;
       }
-      lacks |= ask(replica, key.db, key.name, to_pull);
+      lacks |= needs_all(replica, key.db, key.name) && ask(replica, key.db, key.name, to_pull);
     }
   }
   return lacks;
@@ -68,15 +148,17 @@ bool flush_lacks_values(Replica& replica, int db, Stamp stamp, int64_t now_ms, K
 
 bool waiters_lack_values(Replica& replica, const std::vector<SlotIndex>& held, Keys* to_pull) {
   bool lacks = false;
+  Keyspace& keyspace = replica.keyspace();
   for (SlotIndex index : held) {
-    const Slot& slot = replica.keyspace().slot(index);
+    const Slot& slot = keyspace.slot(index);
     if (slot.side == nullptr) continue;
     std::vector<std::string> names;
     slot.side->add_destinations(&names);
     for (const std::string& name : names) {
       // The names don't say in which database the clients wait.
       for (int db = 0; db < kDatabaseCount; ++db) {
-        lacks |= is_cold(replica, db, name) && ask(replica, db, name, to_pull);
+        const bool is_away = keyspace.is_all_cold(keyspace.hash(name), db, name);
+        lacks |= is_away && ask(replica, db, name, to_pull);
       }
     }
   }
@@ -100,7 +182,28 @@ bool is_whole_below(const KeyRecord& record, Stamp floor) {
 
 bool lacks_value(Replica& replica, int db, std::string_view name) {
   if (!replica.keyspace().has_chilled()) return false;
-  return is_cold(replica, db, name) && ask(replica, db, name, nullptr);
+  return needs_all(replica, db, name) && ask(replica, db, name, nullptr);
+}
+
+bool lacks_part(Replica& replica, int db, std::string_view name, std::string_view place) {
+  if (!replica.keyspace().has_chilled()) return false;
+  auto add = [&](Reach* reach) { add_part(replica, place, reach); };
+  return needs(replica, db, name, add) && ask(replica, db, name, nullptr);
+}
+
+bool lacks_rest(Replica& replica, int db, std::string_view name, int64_t unix_ms,
+                HistoryPlace place) {
+  if (!replica.keyspace().has_chilled()) return false;
+  auto add = [&](Reach* reach) { add_rest(replica, unix_ms, place, reach); };
+  return needs(replica, db, name, add) && ask(replica, db, name, nullptr);
+}
+
+bool prepare_paging(Replica& replica, int db, std::string_view name) {
+  KeyState state(replica, replica.keyspace().hash(name).slot(), db, name);
+  // When a deadline that has lapsed is collected, the log needs the whole value.
+  if (!state->is_live || state->lapsed) return false;
+  state.keep_version();
+  return true;
 }
 
 bool lacks_values(Replica& replica, const std::vector<Delta>& deltas,

@@ -2,7 +2,8 @@
 //
 // Values on disk (cold_keys.h) that replication needs in memory, because a merge may change them or
 // another replica requests the key's state. They are requested from disk, and the caller tries
-// again later. A write that replaces a whole key does not need its value.
+// again later. A write that replaces a whole key does not need its value, and one to
+// elements of a paged value (paging/pager.h) needs only their pages.
 //
 // If a value cannot be read, the key is dropped as if it had never been here, to be pulled from
 // another replica.
@@ -21,6 +22,14 @@ namespace dyno {
 
 // Whether the key's value is on disk; requests it if so. The slot is locked.
 [[nodiscard]] bool lacks_value(Replica& replica, int db, std::string_view name);
+// The same for what export_part() and export_rest() (key_export.h) need at these places.
+[[nodiscard]] bool lacks_part(Replica& replica, int db, std::string_view name,
+                              std::string_view place);
+[[nodiscard]] bool lacks_rest(Replica& replica, int db, std::string_view name, int64_t unix_ms,
+                              HistoryPlace place);
+
+// To be called before the key's value becomes paged; false if it must not. The slot is locked.
+[[nodiscard]] bool prepare_paging(Replica& replica, int db, std::string_view name);
 
 // Whether the deltas cannot be merged yet, because they need values on disk, or because clients do
 // that wait in the slots of `held` and would be served. Adds keys that were dropped to `to_pull`.

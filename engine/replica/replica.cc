@@ -151,7 +151,10 @@ void Replica::log_collected(SlotIndex index, int db, std::string_view name, Coll
   if (word == 0) return log_->replace_key(index, db, name, {});
   const bool has_fields = !collected.gone_fields.empty();
   const bool is_gone = ReplicaSlot::is_gone(word);
-  if (collected.forgot_more || (has_fields && is_gone)) return log_anew(index, db, name, unix_ms);
+  // In the log of a paged value, totals that cancel out stay, however small it is.
+  const bool forgot_more =
+      collected.forgot_more && !keyspace().is_cold(keyspace().hash(name), db, name);
+  if (forgot_more || (has_fields && is_gone)) return log_anew(index, db, name, unix_ms);
   // A key that is gone keeps its tombstones until it is erased, so that a restart collects it.
   if (is_gone) return;
   if (has_fields) {

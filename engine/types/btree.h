@@ -125,6 +125,12 @@ class BTree {
   // the first call nothing else may be called.
   bool free_some(size_t budget);
 
+  // Scores as integers of the same order.
+  [[nodiscard]] static uint64_t ordered(double score) {
+    auto bits = std::bit_cast<uint64_t>(score + 0.0);  // -0 and 0 are equal.
+    return bits ^ (static_cast<uint64_t>(static_cast<int64_t>(bits) >> 63) | (uint64_t{1} << 63));
+  }
+
   // For tests: stops the process unless everything that the head comment promises holds.
   void check() const;
 
@@ -214,12 +220,6 @@ class BTree {
     constexpr int kInnerLines = 5;
     int lines = level + 1 == height_ ? kLines : kInnerLines;
     for (int i = 0; i < lines; ++i) __builtin_prefetch(static_cast<const char*>(node) + 64 * i);
-  }
-
-  // Scores as integers of the same order.
-  [[nodiscard]] static uint64_t ordered(double score) {
-    auto bits = std::bit_cast<uint64_t>(score + 0.0);  // -0 and 0 are equal.
-    return bits ^ (static_cast<uint64_t>(static_cast<int64_t>(bits) >> 63) | (uint64_t{1} << 63));
   }
 
   template <class Bound>

@@ -4,6 +4,7 @@
 // table, and the options behind it.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -17,11 +18,22 @@
 namespace dyno {
 
 struct ElementScan {
+  static constexpr uint64_t kEnd = uint64_t{1} << 32;  // Behind the last position.
+
   uint64_t cursor = 0;
   int64_t count = 10;
   std::string_view pattern;
   bool has_pattern = false;
   bool no_values = false;
+  // Of a value that is paged (pages.h), a call visits exactly the positions before this one.
+  std::optional<uint64_t> window_end;
+
+  // Sets the window, for a paged value of `size` elements.
+  void set_window(uint64_t size) {
+    constexpr int64_t kWindowElementsMax = 1000;
+    const auto wanted = static_cast<uint64_t>(std::min(count, kWindowElementsMax));
+    window_end = std::min(std::min(cursor, kEnd) + wanted * kEnd / size + 1, kEnd);
+  }
 
   // Reads the cursor, which commands check before they look up the key.
   [[nodiscard]] bool read_cursor(Context& context, std::string_view text) {
@@ -33,30 +45,39 @@ struct ElementScan {
     cursor = *value;
     return true;
   }
-  // Reads the options from args[3] on. NOVALUES is only an option when the command has it.
-  [[nodiscard]] bool read_options(Context& context, bool allows_no_values) {
-    for (size_t i = 3; i < context.args.size(); ++i) {
-      bool has_value = i + 1 < context.args.size();
-      if (has_value && is_word(context.args[i], "COUNT")) {
-        std::optional<int64_t> value = parse_int64(context.args[++i]);
-        if (!value || *value < 1) {
-          context.error(value ? errors::kSyntax : errors::kNotInteger);
-          return false;
-        }
+  // Reads the options from args[3] on, and returns the error, if any. NOVALUES is only an option
+  // when the command has it.
+  [[nodiscard]] std::string_view read_options(Args args, bool allows_no_values) {
+    for (size_t i = 3; i < args.size(); ++i) {
+      bool has_value = i + 1 < args.size();
+      if (has_value && is_word(args[i], "COUNT")) {
+        std::optional<int64_t> value = parse_int64(args[++i]);
+        if (!value || *value < 1) return value ? errors::kSyntax : errors::kNotInteger;
         count = *value;
-      } else if (has_value && is_word(context.args[i], "MATCH")) {
-        pattern = context.args[++i];
+      } else if (has_value && is_word(args[i], "MATCH")) {
+        pattern = args[++i];
         has_pattern = pattern != "*";
-      } else if (allows_no_values && is_word(context.args[i], "NOVALUES")) {
+      } else if (allows_no_values && is_word(args[i], "NOVALUES")) {
         no_values = true;
       } else {
-        context.error(errors::kSyntax);
-        return false;
+        return errors::kSyntax;
       }
     }
-    return true;
+    return {};
   }
+  // The same for the running command; replies with the error if it returns false.
+  [[nodiscard]] bool read_options(Context& context, bool allows_no_values) {
+    const std::string_view error = read_options(context.args, allows_no_values);
+    if (!error.empty()) context.error(error);
+    return error.empty();
+  }
+  // Whether matches() may be false.
+  [[nodiscard]] bool filters() const { return has_pattern || window_end; }
   [[nodiscard]] bool matches(std::string_view element) const {
+    if (window_end) [[unlikely]] {
+      const uint32_t position = element_position(element);
+      if (position < cursor || position >= *window_end) return false;
+    }
     // Redis' scans let an empty element match "*" and the empty pattern only.
     if (element.empty()) return !has_pattern || pattern.empty();
     return !has_pattern || glob_match(pattern, element);
@@ -73,15 +94,16 @@ struct ElementScan {
     uint64_t next = cursor;
     size_t written = 0;
     // A stretch holds about as many elements as were asked for, so this takes few steps.
-    for (int64_t left = count; next <= UINT32_MAX && left > 0;) {
-      auto wanted = static_cast<uint32_t>(left < kStepElementsMax ? left : kStepElementsMax);
+    const uint64_t end = window_end.value_or(kEnd);
+    for (int64_t left = count; next < end && (left > 0 || window_end);) {
+      auto wanted = static_cast<uint32_t>(std::clamp<int64_t>(left, 1, kStepElementsMax));
       left -= wanted;
       next = step(static_cast<uint32_t>(next), wanted, &written);
-      if (next == 0) break;
+      next = next == 0 ? end : std::min(next, end);
     }
     reply.finish_array(begun, written);
     // The cursor goes before the elements, but is known only now.
-    std::string digits = std::to_string(next > UINT32_MAX ? 0 : next);
+    std::string digits = std::to_string(next >= kEnd ? 0 : next);
     std::string head = "$" + std::to_string(digits.size()) + "\r\n" + digits + "\r\n";
     reply.buffer().insert(begun, head);
   }

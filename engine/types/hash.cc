@@ -12,6 +12,7 @@
 #include <string>
 
 #include "engine/stats.h"
+#include "engine/types/pages.h"
 #include "engine/value.h"
 
 namespace dyno {
@@ -139,10 +140,19 @@ const ValueOps kHashOps = {
     length, value_bytes, destroy, destroy_some, copy, encoding_name, memory_bytes, record,
 };
 
+size_t Hash::away() const {
+  return fields().large().pages->away();
+}
+
+void Hash::note_change(std::string_view field) const {
+  fields().large().pages->change(field);
+}
+
 [[gnu::always_inline]] inline bool Hash::write(std::string_view field, std::string_view value,
                                                HashFields::Deadline deadline) {
   if (!key_.exists()) key_.put(HashFields::make(key_.db(), key_.name()));
   if (key_.records()) record_due(field);
+  if (key_.is_cold()) note_change(field);
   HashFields target = fields();
   bool is_new = target.set(field, value, key_.context().limits, now_ms(), deadline);
   moved_to(target);
@@ -220,15 +230,17 @@ bool Hash::erase(std::string_view field) {
   if (key_.records()) {
     find(field) ? key_.record(EffectKind::kFieldErase, field) : record_due(field);
   }
+  if (key_.is_cold()) note_change(field);
   HashFields target = fields();
   HashFields::Erased erased = target.erase(field, now_ms());
   if (erased == HashFields::Erased::kNothing) return false;
   moved_to(target);
-  if (target.count() == 0) key_.erase_empty();
+  if (target.count() == 0 && (!key_.is_cold() || away() == 0)) key_.erase_empty();
   return erased == HashFields::Erased::kLive;
 }
 
 void Hash::set_deadline(std::string_view field, int64_t deadline_ms) {
+  if (key_.is_cold()) note_change(field);
   HashFields target = fields();
   target.set_deadline(field, deadline_ms);
   moved_to(target);

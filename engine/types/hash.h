@@ -18,7 +18,9 @@ class Hash {
   explicit Hash(Key& key) : key_(key) {}
 
   // Fields that are not due.
-  [[nodiscard]] size_t size() const { return key_.exists() ? fields().count_live(now_ms()) : 0; }
+  [[nodiscard]] size_t size() const {
+    return key_.exists() ? fields().count_live(now_ms()) + (key_.is_cold() ? away() : 0) : 0;
+  }
   // A field that is not due, valid until the next change of the hash.
   [[nodiscard]] FieldPlace find(std::string_view field) const {
     if (!key_.exists()) return {};
@@ -48,6 +50,10 @@ class Hash {
   void moved_to(const HashFields& fields) {
     if (fields.entry() != key_.entry()) key_.moved(fields.entry());
   }
+
+  // For a hash that is paged (pages.h): how many fields are on disk, and that one will change.
+  [[nodiscard]] size_t away() const;
+  [[gnu::cold]] void note_change(std::string_view field) const;
 
   // False when the field existed and was not due.
   bool write(std::string_view field, std::string_view value, HashFields::Deadline deadline);

@@ -32,6 +32,8 @@
 
 namespace dyno {
 
+class Pages;
+
 inline constexpr int64_t kNoDeadline = -1;
 
 // One field with its value, in one allocation; see the grammar above.
@@ -94,6 +96,7 @@ struct FieldTraits {
 struct LargeHash {
   Table<FieldTraits> fields;
   DeadlineHeap<FieldNode> deadlines;
+  Pages* pages = nullptr;     // While some fields may be on disk (pages.h).
   uint32_t destroyed_to = 0;  // Positions before this one have been freed by destroy_some().
 };
 

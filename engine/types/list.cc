@@ -22,6 +22,7 @@
 
 #include "engine/reclaimer.h"
 #include "engine/types/listpack_size.h"
+#include "engine/types/pages.h"
 #include "engine/value.h"
 #include "protocol/check.h"
 
@@ -168,7 +169,12 @@ const ValueOps kListOps = {length, value_bytes,   destroy,      destroy_some,
 // --- Reading
 
 size_t List::size() const {
-  return key_.exists() ? length(key_.entry()) : 0;
+  if (!key_.exists()) return 0;
+  return length(key_.entry()) + (key_.is_cold() ? nodes()->pages->away() : 0);
+}
+
+size_t List::locate_paged(size_t first, size_t count) const {
+  return nodes()->pages->locate({first, count});
 }
 
 const uint8_t* List::packed_at(size_t index) const {
@@ -178,12 +184,14 @@ const uint8_t* List::packed_at(size_t index) const {
 }
 
 packed::Item List::at(size_t index) const {
-  return packed::read(is_packed() ? packed_at(index) : nodes()->at(index));
+  return packed::read(is_packed() ? packed_at(index) : nodes()->at(in_nodes(index, 1)));
 }
 
 packed::Item List::end(ListEnd end) const {
   bool head = end == ListEnd::kHead;
   if (is_packed()) return packed::read(packed_at(head ? 0 : packed::count(value()) - 1));
+  if (key_.is_cold()) [[unlikely]]
+    return at(head ? 0 : size() - 1);
   return packed::read(head ? nodes()->front() : nodes()->back());
 }
 
@@ -199,10 +207,11 @@ void List::reply_range(Reply& reply, size_t first, size_t count, bool reverse) c
   } else if (is_packed()) {
     write_bulks(out, packed_at(first), static_cast<uint32_t>(count), packed::end(value()));
   } else {
-    nodes()->for_each_run(first, count, [&](const uint8_t* at, uint32_t run, const uint8_t* end) {
-      write_bulks(out, at, run, end);
-      return true;
-    });
+    nodes()->for_each_run(in_nodes(first, count), count,
+                          [&](const uint8_t* at, uint32_t run, const uint8_t* end) {
+                            write_bulks(out, at, run, end);
+                            return true;
+                          });
   }
 }
 
@@ -278,7 +287,7 @@ void List::note_removed(const packed::Item& item) {
 // A quicklist that has shrunk to half of a listpack's limit is a listpack again.
 void List::note_shrinkage() {
   ListNodes* list = nodes();
-  if (!list->is_quicklist) return;
+  if (!list->is_quicklist || key_.is_cold()) return;
   ListpackLimit limit = listpack_limit(key_.context().limits.list_packed_size);
   // Most items take one byte more in Redis, for reading backwards.
   size_t estimate = kListpackHeaderBytes + list->items_bytes() + list->size();
@@ -353,6 +362,8 @@ void List::push(ListEnd end, Args elements) {
     push_packed(end, elements);
   } else {
     ListNodes* list = nodes();
+    if (key_.is_cold()) [[unlikely]]
+      list->pages->open({head ? 0 : held, elements.size()}, held);
     for (std::string_view element : elements) {
       packed::Encoded item(element);
       head ? list->push_front(item) : list->push_back(item);
@@ -402,6 +413,9 @@ void List::erase(size_t first, size_t count) {
     const uint8_t* to = from;
     for (size_t i = 0; i < count; ++i) to = next_item(to);
     close_packed(from, to, static_cast<uint32_t>(count));
+  } else if (key_.is_cold()) [[unlikely]] {
+    const RankRange here = nodes()->pages->close({first, count}, size());
+    if (here.count != 0) erase_from_nodes(here.first, here.count);
   } else {
     erase_from_nodes(first, count);
     note_shrinkage();
@@ -416,8 +430,10 @@ void List::set(size_t index, std::string_view element) {
   expect(1, element.size());
   packed::Encoded fresh(element);
   if (!is_packed()) {
-    note_removed(packed::read(nodes()->at(index)));
-    nodes()->replace(index, fresh);
+    const size_t here = in_nodes(index, 1);
+    if (Pages* pages = nodes()->pages) pages->dissolve(pages->span_of({index, 1}));
+    note_removed(packed::read(nodes()->at(here)));
+    nodes()->replace(here, fresh);
     note_added(element);
     note_shrinkage();
   } else {
@@ -441,7 +457,7 @@ void List::insert(size_t index, std::string_view element) {
   if (is_packed()) {
     fresh.write(open_packed(packed_at(index), fresh.size(), 1));
   } else {
-    nodes()->insert(index, fresh);
+    nodes()->insert(key_.is_cold() ? nodes()->pages->open({index, 1}, size()) : index, fresh);
     note_added(element);
   }
   key_.record(EffectKind::kListInsert, element, {}, static_cast<int64_t>(index));

@@ -63,6 +63,11 @@ class List {
   [[nodiscard]] bool is_packed() const { return key_.entry()->encoding() == Encoding::kPacked; }
   [[nodiscard]] uint8_t* value() const { return key_.entry()->value(); }
   [[nodiscard]] ListNodes* nodes() const { return key_.entry()->large<ListNodes>(); }
+  // Where these items begin in the nodes, which lack some of a list that is paged (pages.h).
+  [[nodiscard]] size_t in_nodes(size_t first, size_t count) const {
+    return key_.is_cold() ? locate_paged(first, count) : first;
+  }
+  [[nodiscard, gnu::cold]] size_t locate_paged(size_t first, size_t count) const;
 
   // Prepares for `count` more elements of `bytes` in all: creates the list, or makes it large when
   // they would not fit packed, and notes when it becomes what Redis calls a quicklist.
@@ -86,7 +91,8 @@ template <class Visit>
 void List::for_each_item(size_t first, size_t count, Visit&& visit) const {
   if (count == 0) return;
   if (!is_packed()) {
-    return nodes()->for_each(first, count, [&](const uint8_t* at) { return visit(first++, at); });
+    return nodes()->for_each(in_nodes(first, count), count,
+                             [&](const uint8_t* at) { return visit(first++, at); });
   }
   const uint8_t* item = packed_at(first);
   for (; count > 0 && visit(first++, item); --count) item = next_item(item);
@@ -96,7 +102,7 @@ template <class Visit>
 void List::for_each_item_backwards(size_t last, size_t count, Visit&& visit) const {
   if (count == 0) return;
   if (!is_packed()) {
-    return nodes()->for_each_backwards(last, count,
+    return nodes()->for_each_backwards(in_nodes(last + 1 - count, count) + count - 1, count,
                                        [&](const uint8_t* at) { return visit(last--, at); });
   }
   const uint8_t* starts[ListNodes::kNodeItemsMax];

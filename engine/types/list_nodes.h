@@ -26,6 +26,8 @@
 
 namespace dyno {
 
+class Pages;
+
 struct ListNode {
   static constexpr uint32_t kHeaderBytes = 4;
 
@@ -148,6 +150,7 @@ class ListNodes {
   // Redis listpack is kept up to date.
   bool is_quicklist = false;
   uint64_t listpack_bytes = 0;
+  Pages* pages = nullptr;  // While some items may be on disk (pages.h); size() leaves those out.
 
  private:
   static constexpr uint32_t kTailStarts = 32;

@@ -17,14 +17,6 @@
 namespace dyno {
 namespace {
 
-// The limits of a stretch: elements may lie anywhere in memory, and each may be large.
-constexpr uint64_t kStretchElements = 512;
-constexpr size_t kStretchBytes = size_t{128} << 10;
-// 80 u32, see rdb_load.h.
-constexpr size_t kLengthBytes = 5;
-// Elements that one step of a table's scan asks for: as few as possible.
-constexpr uint32_t kStepElements = 1;
-
 void put_number(std::string* out, uint64_t value, size_t bytes, bool big_endian) {
   for (size_t i = 0; i < bytes; ++i) {
     out->push_back(static_cast<char>(value >> (8 * (big_endian ? bytes - 1 - i : i))));
@@ -129,116 +121,7 @@ uint16_t save_hash(Key& key, std::string* out) {
   return timed ? kRdbVersionTimed : kRdbVersion;
 }
 
-// A stretch that is being written, behind a length that is filled in at the end.
-struct Stretch {
-  std::string* body;
-  uint64_t count = 0;
-
-  void put(const packed::Item& item) {
-    put_item(body, item);
-    ++count;
-  }
-  [[nodiscard]] bool is_full() const {
-    return count >= kStretchElements || body->size() >= kStretchBytes;
-  }
-};
-
-// Writes a stretch of a table. `scan` goes from one position to the next, which it returns; 0 at
-// the end.
-template <class Scan>
-uint64_t scan_stretch(uint64_t from, const Stretch& stretch, Scan&& scan) {
-  uint64_t next = from;
-  do {
-    next = scan(static_cast<uint32_t>(next));
-  } while (next != 0 && !stretch.is_full());
-  return next;
-}
-
-// The index where the next stretch of a sequence begins; 0 at the end.
-uint64_t end_of_stretch(uint64_t from, const Stretch& stretch, uint64_t size) {
-  return from + stretch.count == size ? 0 : from + stretch.count;
-}
-
-uint64_t save_list_stretch(Key& key, uint64_t from, Stretch* stretch) {
-  List list(key);
-  list.for_each(from, list.size() - from, [&](size_t, const packed::Item& item) {
-    stretch->put(item);
-    return !stretch->is_full();
-  });
-  return end_of_stretch(from, *stretch, list.size());
-}
-
-uint64_t save_zset_stretch(Key& key, uint64_t from, Stretch* stretch) {
-  ZSetView set(key);
-  set.for_each(from, set.size() - from, false, [&](std::string_view member, double score) {
-    put_text(stretch->body, member);
-    put_number(stretch->body, std::bit_cast<uint64_t>(score), 8, false);
-    ++stretch->count;
-    return !stretch->is_full();
-  });
-  return end_of_stretch(from, *stretch, set.size());
-}
-
-uint64_t save_set_stretch(Key& key, uint64_t from, Stretch* stretch) {
-  const SetMembers members = Set(key).members();
-  return scan_stretch(from, *stretch, [&](uint32_t at) {
-    return members.scan(at, kStepElements, [&](const packed::Item& item) { stretch->put(item); });
-  });
-}
-
-uint64_t save_hash_stretch(Key& key, uint64_t from, Stretch* stretch) {
-  const HashFields fields = Hash(key).fields();
-  return scan_stretch(from, *stretch, [&](uint32_t at) {
-    return fields.scan(at, kStepElements, HashFields::kBeforeAll, [&](const FieldView& field) {
-      stretch->put(field.field);
-      put_item(stretch->body, field.value);
-    });
-  });
-}
-
-uint64_t save_string_stretch(Key& key, uint64_t from, std::string* out) {
-  String::Buffer buffer;
-  const std::string_view all = String(key).view(&buffer);
-  const std::string_view bytes = all.substr(from, kStretchBytes);
-  out->push_back(kRdbString);
-  put_text(out, bytes);
-  const uint64_t end = from + bytes.size();
-  return end == all.size() ? 0 : end;
-}
-
 }  // namespace
-
-uint64_t save_rdb_stretch(Key& key, uint64_t from, std::string* out) {
-  if (key.type() == Type::kString) return save_string_stretch(key, from, out);
-  static constexpr uint8_t kObjects[] = {kRdbString, kRdbList, kRdbSet, kRdbZSet, kRdbHash};
-  // Only `out` allocates: new memory may take the system milliseconds.
-  const size_t begin = out->size();
-  out->push_back(static_cast<char>(kObjects[static_cast<size_t>(key.type())]));
-  out->append(kLengthBytes, '\x80');
-  Stretch stretch{out};
-  uint64_t end = 0;
-  switch (key.type()) {
-    case Type::kString:
-      DYNO_CHECK(false);
-    case Type::kList:
-      end = save_list_stretch(key, from, &stretch);
-      break;
-    case Type::kSet:
-      end = save_set_stretch(key, from, &stretch);
-      break;
-    case Type::kZSet:
-      end = save_zset_stretch(key, from, &stretch);
-      break;
-    case Type::kHash:
-      end = save_hash_stretch(key, from, &stretch);
-      break;
-  }
-  if (stretch.count == 0) out->resize(begin);
-  for (size_t i = 1; stretch.count != 0 && i < kLengthBytes; ++i) {
-    (*out)[begin + 1 + i] = static_cast<char>(stretch.count >> (8 * (kLengthBytes - 1 - i)));
-  }
-  return end;
-}
 
 void save_rdb_string(std::string_view text, std::string* out) {
   put_text(out, text);

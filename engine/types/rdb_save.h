@@ -20,11 +20,4 @@ void save_rdb_string(std::string_view text, std::string* out);
 // reader must support.
 uint16_t save_rdb_value(Key& key, std::string* out);
 
-// Appends a stretch of a value, without deadlines of a hash's fields, as an object of its own: as
-// much as can be copied in a fraction of a millisecond. Returns the position where the next stretch
-// begins, or 0 at the end. Stretches from position 0 on have every element, or every byte of a
-// string, exactly once if the value does not change meanwhile. Appends nothing when nothing was
-// left.
-uint64_t save_rdb_stretch(Key& key, uint64_t from, std::string* out);
-
 }  // namespace dyno

@@ -9,6 +9,7 @@
 
 #include <new>
 
+#include "engine/types/pages.h"
 #include "engine/value.h"
 
 namespace dyno {
@@ -104,6 +105,10 @@ const ValueOps kSetOps = {
     copy,   encoding_name, memory_bytes, record,
 };
 
+size_t Set::away() const {
+  return members().large().pages->away();
+}
+
 void Set::prepare(std::string_view first, size_t count) {
   const Limits& limits = key_.context().limits;
   if (!key_.exists()) {
@@ -138,6 +143,8 @@ bool Set::add(std::string_view member) {
   SetMembers target = members();
   bool is_new = target.add(member, limits);
   if (is_new) moved_to(target);
+  if (is_new && key_.is_cold()) [[unlikely]]
+    target.large().pages->change(member);
   if (key_.records()) [[unlikely]]
     record_member(key_, member, is_new);
   return is_new;
@@ -149,7 +156,9 @@ bool Set::erase(std::string_view member) {
   if (key_.records() && target.contains(member)) key_.record(EffectKind::kMemberErase, member);
   if (!target.erase(member)) return false;
   moved_to(target);
-  if (target.count() == 0) key_.erase_empty();
+  if (key_.is_cold()) [[unlikely]]
+    target.large().pages->change(member);
+  if (size() == 0) key_.erase_empty();
   return true;
 }
 

@@ -17,7 +17,9 @@ class Set {
  public:
   explicit Set(Key& key) : key_(key) {}
 
-  [[nodiscard]] size_t size() const { return key_.exists() ? members().count() : 0; }
+  [[nodiscard]] size_t size() const {
+    return key_.exists() ? members().count() + (key_.is_cold() ? away() : 0) : 0;
+  }
   [[nodiscard]] bool contains(std::string_view member) const {
     return key_.exists() && members().contains(member);
   }
@@ -44,6 +46,8 @@ class Set {
   bool assign(Entry* fresh);
 
  private:
+  // For a set that is paged (pages.h): how many members are on disk.
+  [[nodiscard]] size_t away() const;
   void moved_to(const SetMembers& members) {
     if (members.entry() != key_.entry()) key_.moved(members.entry());
   }

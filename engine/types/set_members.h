@@ -28,6 +28,8 @@
 
 namespace dyno {
 
+class Pages;
+
 class MemberNode {
  public:
   [[nodiscard]] static MemberNode* make(std::string_view member);
@@ -51,6 +53,7 @@ struct MemberTraits {
 
 struct LargeSet {
   Table<MemberTraits> members;
+  Pages* pages = nullptr;     // While some members may be on disk (pages.h).
   uint32_t destroyed_to = 0;  // Positions before this one have been freed by destroy_some().
 };
 

@@ -9,6 +9,7 @@
 #include "engine/memory.h"
 #include "engine/reclaimer.h"
 #include "engine/types/packed_entry.h"
+#include "engine/types/paged_zset.h"
 #include "engine/value.h"
 
 namespace dyno {
@@ -30,12 +31,6 @@ LargeZSet* make_large_zset() {
 // From this size on, removing more members than stay moves those that stay.
 constexpr uint64_t kMovedFromSize = 4096;
 
-void add_to(LargeZSet& large, std::string_view text, double score) {
-  Member* member = Member::make(score, text);
-  large.tree.insert(member);
-  large.table.insert(element_position(text), member);
-}
-
 // An entry for members in order; without a deadline.
 Entry* make_entry(int db, std::string_view key, const Limits& limits, const MemberList& members) {
   size_t bytes = 0;
@@ -49,7 +44,7 @@ Entry* make_entry(int db, std::string_view key, const Limits& limits, const Memb
   if (!fits) {
     Entry* entry = Entry::make(Type::kZSet, Encoding::kLarge, db, key, false, sizeof(LargeZSet*));
     LargeZSet* large = make_large_zset();
-    for (const MemberList::Item& item : members.items()) add_to(*large, item.member, item.score);
+    for (const MemberList::Item& item : members.items()) large->add(item.member, item.score);
     entry->set_large(large);
     return entry;
   }
@@ -65,6 +60,31 @@ Entry* make_entry(int db, std::string_view key, const Limits& limits, const Memb
 }
 
 }  // namespace
+
+void LargeZSet::add(std::string_view text, double score) {
+  Member* member = Member::make(score, text);
+  tree.insert(member);
+  table.insert(element_position(text), member);
+}
+
+void LargeZSet::erase(uint64_t first, uint64_t count) {
+  Member* run[BTree::kLeafMembers];
+  uint32_t positions[BTree::kLeafMembers];
+  while (count > 0) {
+    size_t taken = tree.erase_run(first, count, run);
+    count -= taken;
+    // Separate passes: each prefetches the cache lines that the next one needs.
+    for (size_t i = 0; i < taken; ++i) __builtin_prefetch(run[i]);
+    for (size_t i = 0; i < taken; ++i) {
+      positions[i] = element_position(run[i]->text());
+      table.prefetch_group(positions[i]);
+    }
+    for (size_t i = 0; i < taken; ++i) {
+      table.erase(positions[i], table.find(positions[i], run[i]->text()));
+      memory::release(run[i]);
+    }
+  }
+}
 
 // --- Reading ------------------------------------------------------------------------------------
 
@@ -90,7 +110,11 @@ ZSetView::Place ZSetView::find(std::string_view member) const {
 }
 
 uint64_t ZSetView::rank(const Place& place) const {
-  if (is_large()) return large().tree.rank(Table<ZSetTraits>::node(*place.word));
+  if (is_large()) {
+    const Member* member = Table<ZSetTraits>::node(*place.word);
+    if (!is_paged()) return large().tree.rank(member);
+    return PagedZSet(large()).count_below(PagedZSet::boundary(member->score, member->text()));
+  }
   const uint8_t* at = packed::begin(entry_->value());
   const uint8_t* end = at + place.offset;
   uint64_t rank = 0;
@@ -175,6 +199,10 @@ double ZSet::write(const ZSetView::Place& place, std::string_view member, double
     set = view();
   }
   LargeZSet& large = set.large();
+  if (large.pages != nullptr) [[unlikely]] {
+    if (place.found) PagedZSet(large).change(place.score, member);
+    PagedZSet(large).change(score, member);
+  }
   if (place.found) {
     // After a conversion, `place` has no word in the table yet.
     const uint64_t* word = place.word;
@@ -242,7 +270,7 @@ void ZSet::erase_packed(uint64_t offset, uint64_t pairs) {
 void ZSet::make_large() {
   LargeZSet* large = make_large_zset();
   view().for_all([&](std::string_view text, double score) {
-    add_to(*large, text, score);
+    large->add(text, score);
     return true;
   });
   Entry* old = key_.entry();
@@ -259,6 +287,8 @@ void ZSet::erase(const ZSetView::Place& place, std::string_view member) {
   if (set.is_large()) {
     LargeZSet& large = set.large();
     Member* erased = Table<ZSetTraits>::node(*place.word);
+    if (large.pages != nullptr) [[unlikely]]
+      PagedZSet(large).change(erased->score, erased->text());
     large.tree.erase(erased);
     large.table.erase(place.position, place.word);
     memory::release(erased);
@@ -278,27 +308,15 @@ void ZSet::erase_range(uint64_t first, uint64_t count) {
   }
   if (count == set.size()) return key_.erase_empty();
   if (set.is_large()) {
-    if (set.size() >= kMovedFromSize && set.size() - count < count) {
-      return keep_outside(first, count);
-    }
     LargeZSet& large = set.large();
-    Member* run[BTree::kLeafMembers];
-    uint32_t positions[BTree::kLeafMembers];
-    while (count > 0) {
-      size_t taken = large.tree.erase_run(first, count, run);
-      count -= taken;
-      // Separate passes: each prefetches the cache lines that the next one needs.
-      for (size_t i = 0; i < taken; ++i) __builtin_prefetch(run[i]);
-      for (size_t i = 0; i < taken; ++i) {
-        positions[i] = element_position(run[i]->text());
-        large.table.prefetch_group(positions[i]);
-      }
-      for (size_t i = 0; i < taken; ++i) {
-        large.table.erase(positions[i], large.table.find(positions[i], run[i]->text()));
-        memory::release(run[i]);
-      }
+    if (large.pages != nullptr) [[unlikely]] {
+      const PagedZSet paged(large);
+      const uint64_t here = paged.locate({first, count});
+      large.pages->dissolve(paged.span_of({first, count}));
+      return large.erase(here, count);
     }
-    return;
+    const bool keeps_few = set.size() >= kMovedFromSize && set.size() - count < count;
+    return keeps_few ? keep_outside(first, count) : large.erase(first, count);
   }
   const uint8_t* begin = packed::begin(key_.entry()->value());
   const uint8_t* from = begin;
@@ -347,7 +365,8 @@ void ZSet::replace(Key& key, MemberList& members) {
 namespace {
 
 size_t zset_length(const Entry* entry) {
-  return ZSetView(entry).size();
+  const ZSetView set(entry);
+  return set.is_large() ? set.large().tree.size() : set.size();
 }
 
 size_t zset_value_bytes(const Entry* entry) {
@@ -381,7 +400,7 @@ Entry* zset_copy(const Entry* entry, int db, std::string_view name) {
   }
   LargeZSet* large = make_large_zset();
   set.for_all([&](std::string_view text, double score) {
-    add_to(*large, text, score);
+    large->add(text, score);
     return true;
   });
   copy->set_large(large);
@@ -398,7 +417,7 @@ size_t zset_memory_bytes(const Entry* entry, size_t samples) {
   if (!set.is_large()) return bytes;
   LargeZSet& large = set.large();
   bytes += memory::usable_bytes(&large) + large.table.memory_bytes() + large.tree.memory_bytes();
-  uint64_t size = set.size();
+  uint64_t size = large.tree.size();
   uint64_t seen = samples == 0 || samples > size ? size : samples;
   uint64_t seen_bytes = 0;
   large.tree.for_each(0, seen, false, [&](const Member* member) {

@@ -28,6 +28,8 @@
 
 namespace dyno {
 
+class Pages;
+
 struct ZSetTraits {
   using Node = Member;
   using Key = std::string_view;
@@ -42,6 +44,12 @@ struct ZSetTraits {
 struct LargeZSet {
   Table<ZSetTraits> table;
   BTree tree;
+  Pages* pages = nullptr;  // While some members may be on disk (pages.h).
+
+  // REQUIRES: it has no such member.
+  void add(std::string_view text, double score);
+  // Removes `count` members from the tree's rank `first` on, all of which exist.
+  void erase(uint64_t first, uint64_t count);
 };
 
 // A sorted set for reading. Texts that it hands out live until the set changes; those of packed
@@ -65,7 +73,8 @@ class ZSetView {
   [[nodiscard]] LargeZSet& large() const { return *entry_->large<LargeZSet>(); }
   [[nodiscard]] uint64_t size() const {
     if (entry_ == nullptr) return 0;
-    return is_large() ? large().tree.size() : packed::count(entry_->value()) / 2;
+    if (!is_large()) return packed::count(entry_->value()) / 2;
+    return large().tree.size() + (is_paged() ? away() : 0);
   }
   [[nodiscard]] Place find(std::string_view member) const;
   [[nodiscard]] std::optional<double> score(std::string_view member) const {
@@ -91,6 +100,13 @@ class ZSetView {
  private:
   template <class Visit>
   void for_each_packed(uint64_t first, uint64_t count, bool reverse, Visit&& visit) const;
+
+  // For a large set; see paged_zset.h.
+  [[nodiscard]] bool is_paged() const { return large().pages != nullptr; }
+  [[nodiscard, gnu::cold]] uint64_t away() const;
+  [[nodiscard, gnu::cold]] uint64_t count_paged(const ScoreBound& bound) const;
+  [[nodiscard, gnu::cold]] uint64_t count_paged(const LexBound& bound) const;
+  [[nodiscard, gnu::cold]] uint64_t locate_paged(uint64_t first, uint64_t count) const;
 
   const Entry* entry_;
 };
@@ -193,7 +209,7 @@ inline void reply_pair_count(Reply& reply, uint64_t pairs) {
 template <class Bound>
 uint64_t ZSetView::count_below(const Bound& bound) const {
   if (entry_ == nullptr) return 0;
-  if (is_large()) return large().tree.count_below(bound);
+  if (is_large()) return is_paged() ? count_paged(bound) : large().tree.count_below(bound);
   const uint8_t* value = entry_->value();
   const uint8_t* end = packed::end(value);
   uint64_t below = 0;
@@ -215,6 +231,10 @@ template <class Visit>
 void ZSetView::for_each(uint64_t first, uint64_t count, bool reverse, Visit&& visit) const {
   if (count == 0) return;
   if (!is_large()) return for_each_packed(first, count, reverse, visit);
+  if (is_paged()) [[unlikely]] {
+    const uint64_t below = reverse ? count - 1 : 0;
+    first = locate_paged(first - below, count) + below;
+  }
   large().tree.for_each(first, count, reverse, [&](const Member* member) {
     if constexpr (std::is_invocable_v<Visit, std::string_view>) {
       return visit(member->text());

@@ -48,6 +48,13 @@ void add_spill(Spill& spill, Section& s) {
   s.add("storage_values_wanted", figures.wanted);
   s.add("storage_values_not_read", figures.read_failures);
   s.add("storage_is_stuck", figures.is_stuck ? 1 : 0);
+  s.add("storage_paged_keys", figures.pager.values);
+  s.add("storage_pages_written", figures.pager.written);
+  s.add("storage_pages_read", figures.pager.read);
+  s.add("storage_pages_read_under_lock", figures.pager.read_under_lock);
+  s.add("storage_pages_disk_bytes", figures.pages.store.disk_bytes);
+  s.add("storage_pages_buffer_bytes", figures.pages.store.memory_bytes);
+  s.add("storage_pages_last_error", figures.pages.write_failure);
 }
 
 void add_scratch_values(const ScratchValues& values, Section& s) {

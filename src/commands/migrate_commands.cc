@@ -169,10 +169,12 @@ void Migration::pack(std::string_view name) {
   std::optional<std::string> payload;
   int64_t ttl_ms = 0;
   bool is_on_disk = false;
+  bool is_refused = false;
   auto pack_value = [&](Context& context) {
     context.db = sent.db = c_.keyspace.physical_db(c_.session.db);
     ColdGate* gate = c_.executor.cold_gate();
     is_on_disk = gate != nullptr && gate->holds_key(context, name, context.db);
+    is_refused = context.failed;
     if (is_on_disk) return;
     Key key(context, name, Key::Use::kRead);
     payload = dump_payload(key);
@@ -183,7 +185,7 @@ void Migration::pack(std::string_view name) {
   with_key(name, sent.session, pack_value);
   // This thread may wait: another one drives its loop meanwhile (network/loop_drivers.h).
   for (int64_t waited_ms = 0; is_on_disk; ++waited_ms) {
-    if (waited_ms == options_.timeout_ms) return fail_io("reading the key from disk");
+    if (is_refused || waited_ms == options_.timeout_ms) return fail_io("reading the key from disk");
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
     with_key(name, sent.session, pack_value);
   }

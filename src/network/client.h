@@ -190,7 +190,7 @@ class Client : public LoopMember, public Session {
   bool scheduled = false;             // Is in its thread's list of clients with input.
   bool paused = false;                // Held back by CLIENT PAUSE, or until the disk is ready.
   bool postponed = false;             // Held back by CLIENT PAUSE: INFO counts it as blocked.
-  ColdName awaited;                   // If awaits_disk: continues when this value is read.
+  AwaitedValue awaited;               // If awaits_disk: continues when this value is read.
   bool monitor = false;
   // Replies wait until the disk has reached this position (storage/write_log.h); 0: they do not
   // wait.

@@ -154,9 +154,9 @@ void RemoteRuns::park(Parked parked) {
   // What it waits for may have arrived before the disk knew that it waits.
   thread_.await_disk();
   const Spill* spill = node_.server().spill();
-  const ColdName& awaited = parked_.back().awaited;
+  const AwaitedValue& awaited = parked_.back().awaited;
   bool is_coming =
-      awaited.text.empty() ? is_full() || parked_.size() > 1 : spill->is_reading(awaited);
+      awaited.request == 0 ? is_full() || parked_.size() > 1 : spill->is_reading(awaited);
   if (!is_coming) thread_.disk_moved();
 }
 
@@ -173,9 +173,8 @@ void RemoteRuns::try_parked() {
   parked_slots_.clear();
   thread_.await_disk();
   for (Parked& each : waiting) {
-    bool waits =
-        has_to_wait(each) || (!each.awaited.text.empty() && spill->is_reading(each.awaited));
-    if (!waits) {
+    if (each.awaited.request != 0 && !spill->is_reading(each.awaited)) each.awaited = {};
+    if (each.awaited.request == 0 && !has_to_wait(each)) {
       if (try_run(each.run, each.progress, &each.disk_asks)) continue;
       each.awaited = Spill::wanted_by_thread();
     }

@@ -77,7 +77,7 @@ class RemoteRuns {
     bool is_write = false;
     bool needs_memory = false;
     uint32_t disk_asks = 0;
-    ColdName awaited;
+    AwaitedValue awaited;
   };
 
   [[nodiscard]] std::unique_ptr<Client> make_session();

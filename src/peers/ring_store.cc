@@ -27,6 +27,8 @@ constexpr size_t kKeysDropped = 16384;
 // When a value is on disk, how many of the following states have theirs read ahead, to merge or to
 // send.
 constexpr size_t kAskedAhead = 64;
+// Frames that are remembered as waiting for values: at most one or two for each link do.
+constexpr size_t kWaitingMax = 64;
 // How many slots that are to be dropped have their values read ahead.
 constexpr uint32_t kSlotsAskedAhead = 256;
 // Memory for deltas, and for the facts of each, that is kept between frames.
@@ -110,8 +112,11 @@ bool RingStore::has_time() {
 }
 
 // Like commands, other nodes' writes wait when memory or the log of writes for the disk is full.
-bool RingStore::has_room() {
+bool RingStore::has_room(std::string_view frames) {
   if (replica_.log() != nullptr && !replica_.log()->has_room()) return false;
+  // The values that a frame has waited for may be what fills memory, and would have to go again.
+  if (!waiting_.empty() && std::erase(waiting_, frames.substr(0, kFrameHeadBytesMax)) != 0)
+    return true;
   ColdKeys* cold = replica_.keyspace().cold_keys();
   return cold == nullptr || cold->has_room();
 }
@@ -179,6 +184,8 @@ Store::Applied RingStore::merge_all(std::string_view frames, FrameOrigin origin,
       applied.to_pull.emplace_back(static_cast<uint8_t>(db), std::move(name));
     }
     if (outcome.lacks_values) {
+      if (waiting_.size() == kWaitingMax) waiting_.erase(waiting_.begin());
+      waiting_.emplace_back(frames.substr(0, kFrameHeadBytesMax));
       ask_ahead(frames.substr(size));
       applied.refusal = Refusal::kNotYet;
       applied.taken = size_of_all - frames.size();
@@ -213,8 +220,9 @@ bool RingStore::export_key(const RequestKey& key, std::string* frames) {
 bool RingStore::export_rest(const RequestKey& key, HistoryPlace* place, std::string* frames) {
   FrameWriter frame;
   std::lock_guard lock(replica_.keyspace().slot(slot_of(key.token)).lock);
-  if (lacks_value(replica_, key.db, key.name)) return false;
-  dyno::export_rest(replica_, key.db, key.name, unix_ms_(), place, &frame);
+  const int64_t unix_ms = unix_ms_();
+  if (lacks_rest(replica_, key.db, key.name, unix_ms, *place)) return false;
+  dyno::export_rest(replica_, key.db, key.name, unix_ms, place, &frame);
   if (!frame.empty()) frames->append(frame.finish());
   return true;
 }
@@ -296,9 +304,9 @@ void RingStore::each_key(SlotIndex slot, TokenRange range, Visit visit) {
 // For a key that awaits collection. It may have been overwritten as a whole since.
 bool RingStore::has_tombstones(SlotIndex slot, int db, std::string_view name) const {
   if (ReplicaSlot::is_inline(replica_.slot(slot).find(replica_.hash().key(db, name)))) return false;
-  // A cold key keeps no tombstones.
+  // A value that is on disk as a whole keeps no tombstones.
   return !replica_.keyspace().has_chilled() ||
-         !replica_.keyspace().is_cold(replica_.keyspace().hash(name), db, name);
+         !replica_.keyspace().is_all_cold(replica_.keyspace().hash(name), db, name);
 }
 
 size_t RingStore::tombstone_keys(SlotIndex slot) {
@@ -393,16 +401,20 @@ size_t RingStore::export_hashes(SlotIndex slot, TokenRange range, std::span<cons
     if (key && !is_within(replica_.keyspace().hash(key->name).token, range)) key.reset();
     return key;
   };
+  auto lacks = [&](const NamedKey& key, bool is_next) {
+    if (part == nullptr) return lacks_value(replica_, key.db, key.name);
+    return lacks_part(replica_, key.db, key.name, is_next ? std::string_view(*part) : "");
+  };
   FrameWriter frame;
   size_t answered = 0;
   for (uint64_t hash : hashes) {
     if (answered > 0 && frames->size() >= bytes_max) break;
     const std::optional<NamedKey> key = find(hash);
-    if (key && lacks_value(replica_, key->db, key->name)) {
+    if (key && lacks(*key, true)) {
       for (uint64_t next :
-           hashes.subspan(answered, std::min(hashes.size() - answered, kAskedAhead))) {
+           hashes.subspan(answered + 1, std::min(hashes.size() - answered - 1, kAskedAhead))) {
         const std::optional<NamedKey> ahead = find(next);
-        if (ahead) (void)lacks_value(replica_, ahead->db, ahead->name);
+        if (ahead) (void)lacks(*ahead, false);
       }
       break;
     }

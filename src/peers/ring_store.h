@@ -43,10 +43,10 @@ class RingStore : public Store {
   void ask_ahead(std::string_view frames) override;
   [[nodiscard]] Applied apply(std::string_view frames) override {
     if (!has_time()) return {.refusal = Refusal::kNoTime};
-    return has_room() ? merge_all(frames, FrameOrigin::kWrite) : kLater;
+    return has_room(frames) ? merge_all(frames, FrameOrigin::kWrite) : kLater;
   }
   [[nodiscard]] Applied apply_state(std::string_view frames) override {
-    return has_room() ? merge_all(frames, FrameOrigin::kState) : kLater;
+    return has_room(frames) ? merge_all(frames, FrameOrigin::kState) : kLater;
   }
   [[nodiscard]] Version version(const RequestKey& key, bool tombstones) override;
   [[nodiscard]] bool export_key(const RequestKey& key, std::string* frames) override;
@@ -90,7 +90,7 @@ class RingStore : public Store {
  private:
   static inline const Applied kLater{.refusal = Refusal::kNotYet};
 
-  [[nodiscard]] bool has_room();
+  [[nodiscard]] bool has_room(std::string_view frames);
   [[nodiscard]] bool has_time();
   using KeyIndex = std::vector<std::pair<uint64_t, uint32_t>>;
   [[nodiscard]] const KeyIndex& index_of(SlotIndex slot);
@@ -112,10 +112,11 @@ class RingStore : public Store {
   const NodeIndex self_;
   const bool owns_all_;  // This node is the only one of its rack.
   const WallClock unix_ms_;
-  std::vector<Delta> deltas_;  // Of the frame that merge_all() works on.
-  int64_t turn_ends_us_ = 0;   // 0: never.
-  uint32_t merged_ = 0;        // Frames in this turn.
-  bool merged_large_ = false;  // The last one took long.
+  std::vector<Delta> deltas_;         // Of the frame that merge_all() works on.
+  std::vector<std::string> waiting_;  // The heads of frames that lacked values.
+  int64_t turn_ends_us_ = 0;          // 0: never.
+  uint32_t merged_ = 0;               // Frames in this turn.
+  bool merged_large_ = false;         // The last one took long.
   bool is_out_of_time_ = false;
   int holds_ = 0;
   Stamp watermark_ = 0;

@@ -2,6 +2,7 @@
 dyno_server_sources += files(
   'hint_file.cc',
   'kept_values.cc',
+  'page_store.cc',
   'scratch_values.cc',
   'spill.cc',
   'spill_readers.cc',

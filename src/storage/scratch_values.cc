@@ -23,23 +23,19 @@ constexpr size_t kForgottenMax = size_t{1} << 20;
 constexpr std::string_view kInParts = "\2";
 // The mark of a value that was not saved; no value has it.
 constexpr std::string_view kUnsaved = "\3";
-// For a value in parts: how much is written at once, the size of a part, and how long its slot is
+// For a value in parts: how much is written at once, and how long its slot is
 // left alone between two parts.
 constexpr size_t kWriteBytes = size_t{1} << 20;
-constexpr size_t kPartBytes = size_t{256} << 10;
 constexpr auto kRest = std::chrono::microseconds(100);
 
 std::string part_name(uint64_t number, uint32_t index) {
-  std::string name = "v";
-  for (int shift = 56; shift >= 0; shift -= 8) name.push_back(static_cast<char>(number >> shift));
-  for (int shift = 24; shift >= 0; shift -= 8) name.push_back(static_cast<char>(index >> shift));
-  return name;
+  return numbered_name(number) + numbered_name(index);
 }
 
 }  // namespace
 
 ScratchValues::ScratchValues(Server& server, Replica* replica)
-    : ValueStore(store_), server_(server), replica_(replica), loader_(server.executor()) {}
+    : ValueStore(store_), server_(server), replica_(replica) {}
 
 std::string ScratchValues::open() {
   RocksStore::Options options = store_options(server_, "spill");
@@ -57,7 +53,7 @@ bool ScratchValues::mark(Key& key, Leaving* value) {
     if (forgotten_.has_all) return false;
   }
   const DiskForm form = disk_form(key.entry(), &value->memory_bytes);
-  if (form == DiskForm::kNone) return false;
+  if (form == DiskForm::kNone || form == DiskForm::kPages) return false;
   if (replica_ != nullptr && !is_all_alive(*replica_, key)) return false;
   value->mark.clear();
   if (key.entry()->has_copy()) return true;
@@ -138,9 +134,8 @@ std::string ScratchValues::save_parts(const ColdName& name, Parts* parts, bool* 
   PartSaver saver;
   RocksStore::Batch records;
   // Allocates the memory before the slot is locked.
-  std::string part(kPartBytes, '\0');
+  std::string part(PartSaver::kPartBytes, '\0');
   while (!saver.is_done()) {
-    part.clear();
     // Without a rest, threads that wait for the slot would find it locked again before they wake
     // up. Also, the system rarely preempts a thread that has just slept, while it holds the lock.
     std::this_thread::sleep_for(kRest);
@@ -149,7 +144,7 @@ std::string ScratchValues::save_parts(const ColdName& name, Parts* parts, bool* 
       LiveKey live(server_.executor(), name.db, name.text, INT64_MIN);
       if (!saver.save(live.key(), &part)) return {};
     }
-    if (!part.empty()) records.put(part_name(parts->number, parts->count++), part);
+    records.put(part_name(parts->number, parts->count++), part);
     if (records.byte_count() < kWriteBytes && !saver.is_done()) continue;
     const size_t bytes = records.byte_count();
     std::string failure = store_.write(records, false);
@@ -169,15 +164,17 @@ void ScratchValues::make(Returning& value, const std::function<void()>& pause) {
     if (found == parts_.end()) return;
     parts = found->second;
   }
-  uint32_t index = 0;
-  auto next = [&](std::string* part) {
-    if (index == parts.count) return true;
+  std::string text;
+  text.reserve(parts.count * PartSaver::kPartBytes);
+  std::string part;
+  for (uint32_t index = 0; index < parts.count; ++index) {
     pause();
-    value.failure = store_.get(part_name(parts.number, index++), part);
-    return value.failure.empty() && !part->empty();
-  };
-  value.value = loader_.load(value.name.db, value.name.text, next);
-  if (value.value.entry == nullptr && value.failure.empty()) value.failure = "a part is damaged";
+    value.failure = store_.get(part_name(parts.number, index), &part);
+    if (value.failure.empty() && part.empty()) value.failure = "a part is missing";
+    if (!value.failure.empty()) return;
+    text.append(part);
+  }
+  value.value = make_loose_string(value.name.db, value.name.text, text);
 }
 
 bool ScratchValues::restore(Key& key, Returning& value) {

@@ -10,8 +10,8 @@
 // data, commands that write are refused with the reason.
 //
 //   record of a key  := bytes                       of its value (cold_value.h)
-//   other record     := part                        of a large value (value_parts.h), under the
-//                                                   name 'v' number:u64 index:u32 (big-endian)
+//   other record     := part                        of a long string (string_parts.h), under the
+//                                                   name number:u64 index:u64 (big-endian)
 //
 // Each such value has its own number. Memory knows each key's number, and how many parts there are.
 #pragma once
@@ -25,7 +25,7 @@
 #include <vector>
 
 #include "engine/disk/rocks_store.h"
-#include "engine/disk/value_parts.h"
+#include "engine/disk/string_parts.h"
 #include "engine/replica/replica.h"
 #include "src/storage/value_store.h"
 
@@ -35,8 +35,7 @@ class Server;
 
 class ScratchValues final : public ValueStore {
  public:
-  // `replica` is the keys' replicated state; null if there is none. REQUIRES: constructed before
-  // other threads use keys.
+  // `replica` is the keys' replicated state; null if there is none.
   ScratchValues(Server& server, Replica* replica);
 
   // Empties the directory. Returns why it cannot be used.
@@ -87,7 +86,6 @@ class ScratchValues final : public ValueStore {
   Server& server_;
   Replica* const replica_;
   RocksStore store_;
-  PartLoader loader_;
   uint64_t next_number_ = 0;  // Used by the writing thread only.
   mutable std::mutex mutex_;
   Forgotten forgotten_;  // Guarded by mutex_, as is what follows.

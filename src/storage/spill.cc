@@ -10,6 +10,7 @@
 #include "engine/reclaimer.h"
 #include "engine/replica/delta_fold.h"
 #include "engine/replica/key_export.h"
+#include "engine/replica/missing_values.h"
 #include "engine/system_clock.h"
 #include "src/network/client.h"
 #include "src/server.h"
@@ -38,14 +39,18 @@ constexpr int64_t kBatchFreedMin = int64_t{1} << 20;
 // Values that take more memory are read one by one.
 constexpr size_t kLargeBytes = size_t{256} << 10;
 constexpr int64_t kFreeUs = 1000;
+// How long reading data after a restart waits for the pages of one value to leave.
+constexpr int64_t kPagingWaitMs = 5000;
 
-thread_local ColdName thread_wanted;
+thread_local AwaitedValue thread_wanted;
 
 }  // namespace
 
 Spill::Spill(Server& server, ValueStore& values)
     : server_(server),
       values_(values),
+      pages_(server),
+      pager_(server.executor(), pages_, {}),
       coldest_(server.executor(), /*moves=*/true),
       gate_(server.keyspace(), *this) {}
 
@@ -129,23 +134,32 @@ bool Spill::holds_back(const Client& client, Args args) const {
   return (spec->flags & (kDenyOom | kRunsScript)) != 0;
 }
 
-bool Spill::is_reading(const ColdName& name) const {
+bool Spill::is_reading(const AwaitedValue& value) const {
   std::lock_guard lock(mutex_);
-  return wanted_.contains(name);
+  const auto want = wanted_.find(value.name);
+  return want != wanted_.end() && want->second.request == value.request;
 }
 
-const ColdName& Spill::wanted_by_thread() {
+const AwaitedValue& Spill::wanted_by_thread() {
   return thread_wanted;
 }
 
 bool Spill::want(SlotIndex slot, int db, std::string_view name) {
-  thread_wanted = {slot, db, std::string(name)};
+  const ColdName& wanted = thread_wanted.name = {slot, db, std::string(name)};
+  const Keyspace& keyspace = server_.keyspace();
+  const bool is_paged =
+      pager_.has_values() && keyspace.find_paged(keyspace.hash(name), db, name) != nullptr;
   std::lock_guard lock(mutex_);
-  const auto [want, is_new] = wanted_.try_emplace(thread_wanted);
+  const auto [want, is_new] = wanted_.try_emplace(wanted);
+  if (is_new) {
+    want->second = {.request = ++requests_,
+                    .is_large = is_paged || large_.erase(wanted) != 0,
+                    .is_paged = is_paged};
+  }
+  thread_wanted.request = want->second.request;
   if (!is_new) return false;
-  want->second.is_large = large_.erase(thread_wanted) != 0;
   std::deque<ColdName>& queue = want->second.is_large ? large_queue_ : queue_;
-  queue.push_back(thread_wanted);
+  queue.push_back(wanted);
   // A reader that leaves work to others wakes them.
   if (queue.size() == 1) wake_readers_.notify_one();
   return true;
@@ -226,7 +240,7 @@ void Spill::move() {
 bool Spill::will_have_room() const {
   if (coldest_.used_bytes() - folding_bytes() <= limit()) return true;
   std::lock_guard lock(mutex_);
-  return large_reads_ > 0;
+  return large_reads_ > paged_reads_ || pager_.figures().whole_reads != 0;
 }
 
 void Spill::let_in() {
@@ -235,7 +249,10 @@ void Spill::let_in() {
 
 bool Spill::move_batch(bool moves) {
   Batch batch;
-  if (moves) batch = gather();
+  // A failure is logged, and the next call tries again.
+  (void)pager_.erase_obsolete();
+  // A value that has just become paged was found to be the next to go.
+  if (moves && (!pager_.has_fresh() || pages_.is_failing())) batch = gather();
   // Commands wait from now on until these values have gone, however long that takes.
   if (!batch.empty()) is_stuck_.store(false);
   if (!values_.write(batch).empty()) {
@@ -243,9 +260,41 @@ bool Spill::move_batch(bool moves) {
     wake_mover_.wait_for(lock, kRetryAfter, [this] { return stopping_; });
     return false;
   }
-  chill(batch);
+  const int64_t freed = chill(batch);
   if (!batch.empty()) free_what_went();
-  return !batch.empty();
+  return (moves && page_out(freed)) || !batch.empty();
+}
+
+int64_t Spill::excess() const {
+  // One value may be more than has to go.
+  return std::max(coldest_.used_bytes() - share_of_limit(kLowShare), kBatchFreedMin);
+}
+
+bool Spill::begin_paging(Key& key) {
+  size_t unused = 0;
+  if (disk_form(key.entry(), &unused) != DiskForm::kPages || pages_.is_failing()) return false;
+  Replica* replica = server_.executor().recorder() == nullptr ? nullptr : server_.replica();
+  if (replica != nullptr && !prepare_paging(*replica, key.db(), key.name())) return false;
+  pager_.begin(key);
+  return true;
+}
+
+bool Spill::page_out(int64_t others_freed) {
+  const int64_t paged = pager_.figures().memory_bytes;
+  int64_t wanted = excess();
+  if (others_freed != 0 && !pager_.has_fresh()) {
+    const auto others = static_cast<double>(std::max(coldest_.used_bytes() - paged, others_freed));
+    const double share = static_cast<double>(others_freed) / others;
+    wanted = std::min(wanted, static_cast<int64_t>(share * static_cast<double>(paged)));
+  }
+  int64_t freed = 0;
+  while (freed < wanted && !is_stopping()) {
+    const int64_t before = freed;
+    if (!pager_.page_out(wanted - freed, &freed).empty() || freed == before) break;
+    is_stuck_.store(false);
+    if (is_over() && !is_beyond(1)) let_in();
+  }
+  return freed != 0;
 }
 
 void Spill::free_what_went() {
@@ -261,9 +310,7 @@ Spill::Batch Spill::gather() {
   Names seen;
   note_arrivals();
   size_t bytes = 0;
-  // One value may be more than has to go.
-  int64_t too_much = coldest_.used_bytes() - share_of_limit(kLowShare);
-  int64_t left = std::max(too_much, kBatchFreedMin);
+  int64_t left = excess();
   int64_t now_ms = unix_time_ms();
   int64_t end_us = monotonic_us() + kGatherUs;
   while (batch.size() < kBatchKeysMax && bytes < kBatchBytesMax && left > 0 &&
@@ -277,6 +324,7 @@ Spill::Batch Spill::gather() {
     LiveKey live(server_.executor(), worst->db, worst->key, INT64_MIN);
     if (!live.key().exists() || live.key().is_cold()) continue;
     if (coldest_.score(live.key().entry(), now_ms) < worst->score) continue;
+    if (begin_paging(live.key())) break;
     ValueStore::Leaving leaving;
     if (!values_.mark(live.key(), &leaving)) continue;
     leaving.name = name;
@@ -325,7 +373,8 @@ void Spill::note_arrivals() {
   }
 }
 
-void Spill::chill(const Batch& batch) {
+int64_t Spill::chill(const Batch& batch) {
+  size_t freed = 0;
   uint64_t moved = 0;
   ValueStore::Leaving now;
   for (const ValueStore::Leaving& each : batch) {
@@ -335,6 +384,7 @@ void Spill::chill(const Batch& batch) {
     Key& key = live.key();
     if (key.exists() && !key.is_cold() && values_.mark(key, &now) && now.mark == each.mark) {
       chill(key, now.memory_bytes);
+      freed += now.memory_bytes;
       ++moved;
     } else if (!each.mark.empty()) {
       values_.forget(each.name);
@@ -343,6 +393,7 @@ void Spill::chill(const Batch& batch) {
   std::lock_guard lock(mutex_);
   figures_.moved += moved;
   figures_.kept += batch.size() - moved;
+  return static_cast<int64_t>(freed);
 }
 
 void Spill::chill(Key& key, size_t memory_bytes) {
@@ -368,17 +419,26 @@ void Spill::let_go(SlotIndex slot, int db, std::string_view name) {
   if (evicts()) return evict_down();
   int64_t room = limit();
   if (room == 0 || coldest_.estimated_bytes() <= share_of_limit(kLowShare)) return;
-  std::lock_guard lock(server_.keyspace().slot(slot).lock);
+  std::unique_lock lock(server_.keyspace().slot(slot).lock);
   LiveKey live(server_.executor(), db, name, INT64_MIN);
   Key& key = live.key();
+  if (!key.exists() || key.is_cold()) return;
+  if (begin_paging(key)) {
+    lock.unlock();
+    // Its pages have to be written first.
+    int64_t patience_ms = kPagingWaitMs;
+    return wait_for_room(&patience_ms);
+  }
   ValueStore::Leaving leaving;
-  if (!key.exists() || key.is_cold() || !values_.mark(key, &leaving)) return;
-  chill(key, leaving.memory_bytes);
+  if (values_.mark(key, &leaving)) chill(key, leaving.memory_bytes);
 }
 
 Spill::Figures Spill::figures() const {
+  PageStore::Figures pages = pages_.figures();
   std::lock_guard lock(mutex_);
   Figures figures = figures_;
+  figures.pager = pager_.figures();
+  figures.pages = std::move(pages);
   figures.wanted = wanted_.size();
   figures.is_stuck = is_stuck_.load();
   return figures;

@@ -14,6 +14,9 @@
 //   room     Moving begins below memory.maxmemory. Above it, commands that need memory wait until
 //            values have moved; if no value may go, they are refused as in Redis.
 //
+// A large collection leaves and comes back in pages (pager.h), by the same threads. Paged values
+// give up their share of the memory that has to be freed, and more if no other value may go.
+//
 // A node that keeps its data over a restart may be configured to evict keys
 // (memory.maxmemory_policy). It then makes room by eviction, and values only come back.
 //
@@ -38,7 +41,9 @@
 #include "engine/cold_gate.h"
 #include "engine/cold_keys.h"
 #include "engine/evictor.h"
+#include "engine/paging/pager.h"
 #include "engine/session.h"
+#include "src/storage/page_store.h"
 #include "src/storage/value_store.h"
 
 namespace dyno {
@@ -61,9 +66,9 @@ class Spill final : public ColdKeys {
   // tried again.
   [[nodiscard]] bool holds_back(const Client& client, Args args) const;
   // Whether the value is being read: disk_moved() will be called.
-  [[nodiscard]] bool is_reading(const ColdName& name) const;
+  [[nodiscard]] bool is_reading(const AwaitedValue& value) const;
   // The value that the calling thread has last asked for.
-  [[nodiscard]] static const ColdName& wanted_by_thread();
+  [[nodiscard]] static const AwaitedValue& wanted_by_thread();
   // Memory is above its limit, and values are moving: disk_moved() will be called.
   [[nodiscard]] bool is_over() const { return is_over_.load(); }
   // True when memory is within its limit, or will be soon. Starts to move values when necessary.
@@ -77,12 +82,14 @@ class Spill final : public ColdKeys {
   struct Figures {
     uint64_t moved = 0;    // Values that went to disk.
     uint64_t kept = 0;     // Values that were written but had changed meanwhile.
-    uint64_t read = 0;     // Values that came back.
+    uint64_t read = 0;     // Values that came back, and batches of pages.
     uint64_t read_us = 0;  // Of all reads together; read_us_max: of the longest.
     uint64_t read_us_max = 0;
     uint64_t wanted = 0;         // Values that commands wait for now.
     uint64_t read_failures = 0;  // Values that could not be read.
     bool is_stuck = false;       // Above maxmemory, and no value may go.
+    Pager::Figures pager;
+    PageStore::Figures pages;
   };
   [[nodiscard]] Figures figures() const;
 
@@ -122,12 +129,19 @@ class Spill final : public ColdKeys {
   [[nodiscard]] bool will_have_room() const;
   // Lets commands that wait for room continue.
   void let_in();
+  // The memory that is to be freed.
+  [[nodiscard]] int64_t excess() const;
   [[nodiscard]] Batch gather();
+  // If the key's value is a large collection, makes it paged. REQUIRES: the slot is locked.
+  [[nodiscard]] bool begin_paging(Key& key);
+  // Frees the share of pages after other values have freed so much; false if that frees nothing.
+  [[nodiscard]] bool page_out(int64_t others_freed);
   // A key whose value may go; nothing if there is none.
   [[nodiscard]] std::optional<Evictor::Candidate> next_candidate(int64_t now_ms);
   // Updates which values have just come back.
   void note_arrivals();
-  void chill(const Batch& batch);
+  // Returns about how much memory that frees.
+  int64_t chill(const Batch& batch);
 
   void evict_down();
   // From now on the value is on disk only. REQUIRES: the slot is locked.
@@ -141,24 +155,30 @@ class Spill final : public ColdKeys {
   // False when there is no work for another reader. REQUIRES for this and the next: mutex_ is
   // locked.
   [[nodiscard]] bool has_work() const;
-  // Takes several small values, or one large one and returns true.
+  // Takes several small values, or one that is large or paged and returns true.
   [[nodiscard]] bool take_work(Returning* values);
   void bring_back(Returning& values, int64_t* patience_ms);
+  void bring_back_pages(const ColdName& name);
   // Waits until memory is within its limit, or the patience is used up.
   void wait_for_room(int64_t* patience_ms);
   void bring_back(ValueStore::Returning& value);
   // A value that is being fetched.
   struct Want {
+    uint64_t request = 0;
     bool is_current = true;  // It still is the key's value.
-    bool is_large = false;   // It takes long to read.
+    bool is_large = false;   // It may take long to read.
+    bool is_paged = false;
   };
   // The value has been read.
   [[nodiscard]] Want end_want(const ColdName& name);
+  void note_failure(const ColdName& name, std::string failure);
   // Returns why the value cannot be restored; empty: it is restored.
   [[nodiscard]] std::string restore(Key& key, ValueStore::Returning& value);
 
   Server& server_;
   ValueStore& values_;
+  PageStore pages_;
+  Pager pager_;
   Evictor coldest_;
   ColdGate gate_;
   std::thread mover_;
@@ -193,7 +213,9 @@ class Spill final : public ColdKeys {
   std::deque<ColdName> large_queue_;
   Names large_;  // Cold keys whose values take long to read, without wanted ones.
   size_t idle_readers_ = 0;
-  size_t large_reads_ = 0;         // Readers that are busy with a large value.
+  size_t large_reads_ = 0;  // Readers that are busy with a large value.
+  size_t paged_reads_ = 0;  // Those of them whose value is paged.
+  uint64_t requests_ = 0;
   bool is_turn_of_large_ = false;  // Applies when both queues have values.
   std::unordered_map<ColdName, std::string, ColdNameHash> read_failures_;
   Arrivals arrived_;  // Those that the mover has not added to staying_ yet.

@@ -58,14 +58,16 @@ void Spill::read() {
     --idle_readers_;
     if (stopping_) return;
     const bool is_large = take_work(&values);
+    const bool is_paged = is_large && wanted_.at(values[0].name).is_paged;
     if (is_large) ++large_reads_;
+    if (is_paged) ++paged_reads_;
     const bool leaves_some = has_work();
     lock.unlock();
     if (leaves_some) wake_readers_.notify_one();
     int64_t patience_ms = is_large ? kLargeRoomWaitMs : kRoomWaitMs;
-    wait_for_room(&patience_ms);
+    if (!is_paged) wait_for_room(&patience_ms);
     const int64_t began_us = monotonic_us();
-    bring_back(values, &patience_ms);
+    is_paged ? bring_back_pages(values[0].name) : bring_back(values, &patience_ms);
     const auto took_us = static_cast<uint64_t>(monotonic_us() - began_us);
     server_.disk_moved();
     memory::return_idle();
@@ -73,6 +75,7 @@ void Spill::read() {
     if (is_beyond(kHighShare)) call_mover();
     lock.lock();
     if (is_large) --large_reads_;
+    if (is_paged) --paged_reads_;
     figures_.read += values.size();
     figures_.read_us += took_us * values.size();
     figures_.read_us_max = std::max(figures_.read_us_max, took_us);
@@ -85,6 +88,18 @@ void Spill::wait_for_room(int64_t* patience_ms) {
     (void)make_room();
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
+}
+
+void Spill::bring_back_pages(const ColdName& name) {
+  int64_t patience_ms = kRoomWaitMs;
+  int64_t long_patience_ms = kLargeRoomWaitMs;
+  const std::optional<std::string> failure =
+      pager_.read_wanted(name.db, name.text, [&](bool are_many) {
+        wait_for_room(are_many ? &long_patience_ms : &patience_ms);
+        return !is_stopping();
+      });
+  if (failure && !failure->empty()) note_failure(name, *failure);
+  (void)end_want(name);
 }
 
 void Spill::bring_back(Returning& values, int64_t* patience_ms) {
@@ -105,14 +120,19 @@ void Spill::bring_back(ValueStore::Returning& value) {
   // If the key has expired meanwhile, the command will notice.
   LiveKey live(server_.executor(), value.name.db, value.name.text, INT64_MIN);
   Key& key = live.key();
-  if (!key.exists() || !key.is_cold()) return;
+  if (!key.exists() || key.entry()->encoding() != Encoding::kCold) return;
   std::string failure = value.failure.empty() ? restore(key, value) : std::move(value.failure);
   if (failure.empty()) return;
+  note_failure(value.name, std::move(failure));
+  std::lock_guard lock(mutex_);
+  if (want.is_large) large_.insert(value.name);
+}
+
+void Spill::note_failure(const ColdName& name, std::string failure) {
   std::lock_guard lock(mutex_);
   ++figures_.read_failures;
   if (read_failures_.size() >= kFailuresMax) read_failures_.clear();
-  read_failures_[value.name] = std::move(failure);
-  if (want.is_large) large_.insert(value.name);
+  read_failures_[name] = std::move(failure);
 }
 
 Spill::Want Spill::end_want(const ColdName& name) {

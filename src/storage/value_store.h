@@ -34,6 +34,12 @@ struct ColdNameHash {
   }
 };
 
+// One request for a value; the same key may be requested again when it is done.
+struct AwaitedValue {
+  ColdName name;
+  uint64_t request = 0;  // 0: nothing is awaited.
+};
+
 class ValueStore {
  public:
   // A value on its way to disk.

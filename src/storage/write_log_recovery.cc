@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/paging/pager.h"
 #include "engine/replica/delta.h"
 #include "engine/replica/key_export.h"
 #include "engine/system_clock.h"
@@ -16,6 +17,29 @@ namespace {
 
 // Slots that are written again from memory go out in batches of about this size.
 constexpr size_t kBatchBytes = size_t{4} << 20;
+
+// A paged value may have changed since the disk failed. Its slot is locked for one part at a time;
+// writes in between are in the queue. Returns why a page cannot be read.
+std::string add_paged(Replica& replica, SlotIndex slot, const NamedKey& key,
+                      RocksStore::Batch* batch) {
+  constexpr size_t kPartBytes = size_t{256} << 10;
+  Keyspace& keyspace = replica.keyspace();
+  const KeyHash hash = keyspace.hash(key.name);
+  std::string place;
+  do {
+    const std::lock_guard lock(keyspace.slot(slot).lock);
+    if (keyspace.is_all_cold(hash, key.db, key.name)) return "a value has left memory meanwhile";
+    if (Entry* paged = keyspace.find_paged(hash, key.db, key.name)) {
+      Reach reach(paged);
+      add_part(replica, place, &reach);
+      if (std::string why = keyspace.pager()->read_now(reach); !why.empty()) return why;
+    }
+    FrameWriter part;
+    export_part(replica, key.db, key.name, unix_time_ms(), kPartBytes, &place, &part);
+    if (!part.empty()) batch->merge({slot, key.db, key.name}, part.finish());
+  } while (!place.empty());
+  return {};
+}
 
 }  // namespace
 
@@ -89,7 +113,7 @@ void WriteLog::recover() {
   kept_.store(upto, std::memory_order_release);
 }
 
-// The state of a cold key was on disk before it became cold, and stays.
+// The state of a value that has left memory as a whole was on disk before, and stays.
 std::string WriteLog::add_anew(SlotIndex slot, bool erases, RocksStore::Batch* batch) {
   std::vector<NamedKey> stored;
   if (erases) {
@@ -99,18 +123,29 @@ std::string WriteLog::add_anew(SlotIndex slot, bool erases, RocksStore::Batch* b
     if (!why.empty()) return why;
   }
   Keyspace& keyspace = replica_.keyspace();
-  const std::lock_guard lock(keyspace.slot(slot).lock);
+  std::unique_lock lock(keyspace.slot(slot).lock);
   auto is_cold = [&](const NamedKey& key) {
     return keyspace.is_cold(keyspace.hash(key.name), key.db, key.name);
   };
   for (const NamedKey& key : stored) {
     if (!is_cold(key)) batch->erase({slot, key.db, key.name});
   }
+  std::vector<NamedKey> paged;
   for (const NamedKey& key : replicated_keys(replica_, slot, -1)) {
+    const Entry* entry = keyspace.find_paged(keyspace.hash(key.name), key.db, key.name);
+    if (entry != nullptr) paged.push_back(key);
     if (is_cold(key)) continue;
     FrameWriter state;
     export_key(replica_, key.db, key.name, unix_time_ms(), &state);
     if (!state.empty()) batch->merge({slot, key.db, key.name}, state.finish());
+  }
+  lock.unlock();
+  for (const NamedKey& key : paged) {
+    // One at a time, since each may be as large as memory.
+    std::string why = store_.write(*batch, false);
+    if (erases) batch->erase({slot, key.db, key.name});
+    if (why.empty()) why = add_paged(replica_, slot, key, batch);
+    if (!why.empty()) return why;
   }
   return {};
 }

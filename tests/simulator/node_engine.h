@@ -57,7 +57,7 @@ class NodeEngine {
   // values are on disk.
   [[nodiscard]] std::optional<std::string> run(std::string_view requests);
   // From now on, values may leave memory and be on disk only.
-  void spill() { cold_ = std::make_unique<ColdValues>(node_.client, node_.replica); }
+  void spill() { cold_ = std::make_unique<ColdValues>(node_.client, &node_.replica); }
   // Null before spill().
   [[nodiscard]] ColdValues* cold() { return cold_.get(); }
   // The frames written since the last call, joined as in a real process unless `apart`.

@@ -57,6 +57,7 @@ void World::make_engine(NodeIndex node) {
   }
   if (conditions_.cold_percent > 0) {
     process.engine->spill();
+    if (conditions_.has_pages) process.engine->cold()->pack_less();
     cool(node);
   }
   NodeEngine::Listener listener;
@@ -302,10 +303,13 @@ void World::cool(NodeIndex node) {
   Process& process = processes_[node];
   ColdValues& cold = *process.engine->cold();
   for (const auto& [family, key] : keys_) {
-    if (!cold_random_.percent(conditions_.cold_percent) || !cold.chill(key)) continue;
+    if (!cold_random_.percent(conditions_.cold_percent)) continue;
+    if (conditions_.has_pages && cold.page(key)) probe("value became paged");
+    if (!cold.chill(key)) continue;
     probe("value left memory");
     note(key, "node " + std::to_string(node) + " has its value on disk");
   }
+  if (conditions_.has_pages) DYNO_CHECK(cold.page_out(cold_random_.between(1, 5000)).empty());
   if (cold_random_.percent(5)) {
     probe("memory was full");
     cold.set_full(true);

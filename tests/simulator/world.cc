@@ -29,6 +29,7 @@ std::string Conditions::describe() const {
          (has_disks ? ", disks synced every " + number(sync_every_us / kMs) + " ms" : "") +
          (syncs_known ? ", what is known too" : "") +
          (cold_percent > 0 ? ", values on disk " + number(cold_percent) + " %" : "") +
+         (has_pages ? ", in pages" : "") +
          (wish_percent > 0 ? ", operator " + number(wish_percent) + " %" : "") +
          (move_percent > 0 ? ", moves " + number(move_percent) + " %" : "") +
          (hint_disk_bytes > 0 ? ", hints on disk " + std::to_string(hint_disk_bytes) : "") +
@@ -100,6 +101,7 @@ void World::draw_conditions() {
   c.history_bytes = histories.percent(60) ? static_cast<size_t>(histories.between(300, 20'000)) : 0;
   if (scene_ != Scene::kNone) return set_scene();
   c.cold_percent = cold_random_.percent(40) ? cold_random_.between(10, 100) : 0;
+  c.has_pages = c.cold_percent % 2 == 1;
   Random refusals(seed_ ^ 0x4ef5);
   c.refused_per_thousand =
       refusals.percent(25) ? static_cast<uint64_t>(refusals.between(2, 100)) : 0;

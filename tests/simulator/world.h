@@ -65,6 +65,7 @@ struct Conditions {
   int64_t sync_every_us = 0;          // Between syncs of a disk; 0: with every write.
   bool syncs_known = false;           // Nodes publish only what is synced.
   int64_t cold_percent = 0;           // Keys whose values leave memory, whenever some do.
+  bool has_pages = false;             // Collections among them leave page by page.
   uint64_t refused_per_thousand = 0;  // Frames that a replica never applies.
   int64_t short_turns_percent = 0;    // Frames that must wait for the next turn.
   int64_t absence_us = 0;             // After which a node is given up; 0: never.

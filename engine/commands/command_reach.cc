@@ -1,0 +1,262 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "engine/commands/command_reach.h"
+
+#include <algorithm>
+#include <optional>
+#include <string_view>
+#include <unordered_map>
+
+#include "engine/commands/zset_query.h"
+#include "engine/types/element_scan.h"
+#include "engine/types/paged_zset.h"
+#include "protocol/number.h"
+#include "protocol/words.h"
+
+namespace dyno {
+namespace {
+
+using Rule = void (*)(const CommandKey& key, Reach* reach);
+using By = ZSetQuery::By;
+
+void nothing(const CommandKey&, Reach*) {}
+
+template <Rule kRule>
+void growing(const CommandKey& key, Reach* reach) {
+  reach->note_growth();
+  kRule(key, reach);
+}
+
+// --- Whole keys ---------------------------------------------------------------------------------
+
+// The key at this index is replaced; the others are read.
+template <size_t kIndex>
+void replaced(const CommandKey& key, Reach* reach) {
+  if (key.index != kIndex) reach->add_all();
+}
+
+// Pages move with their value, but replicas have to be told all elements.
+void renamed(const CommandKey& key, Reach* reach) {
+  if (key.index == 1 && key.is_recorded) reach->add_all();
+}
+
+// --- Fields and members -------------------------------------------------------------------------
+
+template <size_t kIndex>
+void element(const CommandKey& key, Reach* reach) {
+  reach->add_element(key.args[kIndex]);
+}
+
+template <size_t kStep>
+void elements(const CommandKey& key, Reach* reach) {
+  for (size_t i = 2; i < key.args.size(); i += kStep) reach->add_element(key.args[i]);
+}
+
+// The same from the end. An option may be taken for an element, which does no harm.
+template <size_t kStep>
+void last_elements(const CommandKey& key, Reach* reach) {
+  for (size_t past = key.args.size(); past > kStep + 1; past -= kStep) {
+    reach->add_element(key.args[past - 1]);
+  }
+}
+
+void moved_member(const CommandKey& key, Reach* reach) {
+  if (key.index == 2) reach->note_growth();
+  element<3>(key, reach);
+}
+
+void scanned(const CommandKey& key, Reach* reach) {
+  ElementScan scan;
+  scan.cursor = parse_cursor(key.args[2]).value_or(ElementScan::kEnd);
+  const bool is_valid = scan.read_options(key.args, /*allows_no_values=*/true).empty();
+  if (!is_valid || scan.cursor >= ElementScan::kEnd) return;
+  scan.set_window(reach->size());
+  reach->add_positions(static_cast<uint32_t>(scan.cursor), *scan.window_end);
+}
+
+// --- The ends of lists and sorted sets ----------------------------------------------------------
+
+void add_end(bool is_first, std::string_view count, Reach* reach) {
+  const int64_t wanted = std::max<int64_t>(parse_int64(count).value_or(0), 0);
+  reach->add_end(is_first, static_cast<uint64_t>(wanted));
+}
+
+template <bool kIsFirst>
+void one_end(const CommandKey&, Reach* reach) {
+  add_end(kIsFirst, "1", reach);
+}
+
+// key [count]
+template <bool kIsFirst>
+void counted_end(const CommandKey& key, Reach* reach) {
+  add_end(kIsFirst, key.args.size() > 2 ? key.args[2] : "1", reach);
+}
+
+// ... (LEFT | RIGHT | MIN | MAX) [COUNT count]
+void named_end(const CommandKey& key, Reach* reach) {
+  const Args last = key.args.last(3);
+  const bool has_count = is_word(last[1], "COUNT") && parse_int64(last[2]);
+  const std::string_view end = has_count ? last[0] : last[2];
+  add_end(is_word(end, "LEFT") || is_word(end, "MIN"), has_count ? last[2] : "1", reach);
+}
+
+// source destination [(LEFT | RIGHT) (LEFT | RIGHT)] [timeout]
+void moved_item(const CommandKey& key, Reach* reach) {
+  if (key.index == 2) return reach->note_growth();
+  add_end(key.args.size() > 4 && is_word(key.args[3], "LEFT"), "1", reach);
+}
+
+// --- Ranges -------------------------------------------------------------------------------------
+
+std::optional<RankRange> read_items(std::string_view start, std::string_view stop, uint64_t size) {
+  const std::optional<int64_t> first = parse_int64(start);
+  const std::optional<int64_t> last = parse_int64(stop);
+  if (!first || !last) return std::nullopt;
+  return RankRange::between(*first, *last, size);
+}
+
+// From the index at argument 2 to the one at this argument.
+template <size_t kStop>
+void items(const CommandKey& key, Reach* reach) {
+  reach->add_ranks(read_items(key.args[2], key.args[kStop], reach->size()).value_or(RankRange{}));
+}
+
+void trimmed(const CommandKey& key, Reach* reach) {
+  const std::optional<RankRange> kept = read_items(key.args[2], key.args[3], reach->size());
+  if (!kept) return;
+  reach->add_cut(kept->first);
+  reach->add_cut(kept->first + kept->count);
+}
+
+void ranked(const CommandKey& key, Reach* reach) {
+  reach->add_element(key.args[2]);
+  if (const std::optional<double> score = ZSetView(reach->entry()).score(key.args[2])) {
+    reach->add_cut(PagedZSet::boundary(*score, key.args[2]));
+  }
+}
+
+// Adds what is needed to find the ranks of the query's ends. False if the arguments are invalid.
+bool add_ends(Args args, ZSetQuery* query, Reach* reach) {
+  if (!query->read(args).empty()) return false;
+  if (query->by == By::kScore) {
+    reach->add_cut(PagedZSet::boundary(query->low_score));
+    reach->add_cut(PagedZSet::boundary(query->high_score));
+  } else if (query->by == By::kLex) {
+    const PagedZSet set(ZSetView(reach->entry()).large());
+    reach->add_cut(set.boundary(query->low_text));
+    reach->add_cut(set.boundary(query->high_text));
+  }
+  return true;
+}
+
+template <By kBy>
+void counted(const CommandKey& key, Reach* reach) {
+  ZSetQuery query{.by = kBy};
+  (void)add_ends(key.args.subspan(2), &query, reach);
+}
+
+void add_query(Args args, ZSetQuery query, Reach* reach) {
+  if (!add_ends(args, &query, reach) || reach->missing() != 0) return;
+  reach->add_ranks(query.find_in(ZSetView(reach->entry())));
+}
+
+template <By kBy, bool kReverse = false>
+void range(const CommandKey& key, Reach* reach) {
+  add_query(key.args.subspan(2), {.by = kBy, .reverse = kReverse}, reach);
+}
+
+// The range of the key at this index, of the kind that the options give.
+template <size_t kIndex>
+void any_range(const CommandKey& key, Reach* reach) {
+  if (key.index == kIndex) add_query(key.args.subspan(kIndex + 1), {.is_fixed = false}, reach);
+}
+
+// --- The table ----------------------------------------------------------------------------------
+
+// clang-format off
+const std::unordered_map<std::string_view, Rule> kRules = {
+    {"EXPIRE", nothing}, {"EXPIREAT", nothing}, {"PEXPIRE", nothing}, {"PEXPIREAT", nothing},
+    {"PERSIST", nothing}, {"WATCH", nothing}, {"MEMORY|USAGE", nothing},
+    {"OBJECT|ENCODING", nothing}, {"OBJECT|REFCOUNT", nothing},
+    {"RENAME", renamed}, {"RENAMENX", renamed}, {"MOVE", renamed},
+    {"COPY", replaced<2>}, {"RESTORE", replaced<1>},
+
+    {"HLEN", nothing}, {"HSCAN", scanned},
+    {"HGET", element<2>}, {"HEXISTS", element<2>}, {"HSTRLEN", element<2>},
+    {"HMGET", elements<1>}, {"HDEL", elements<1>},
+    {"HSET", growing<elements<2>>}, {"HMSET", growing<elements<2>>},
+    {"HSETNX", growing<element<2>>},
+    {"HINCRBY", growing<element<2>>}, {"HINCRBYFLOAT", growing<element<2>>},
+
+    {"SCARD", nothing}, {"SSCAN", scanned},
+    {"SISMEMBER", element<2>}, {"SMISMEMBER", elements<1>},
+    {"SADD", growing<elements<1>>}, {"SREM", elements<1>}, {"SMOVE", moved_member},
+    {"SUNIONSTORE", replaced<1>}, {"SINTERSTORE", replaced<1>}, {"SDIFFSTORE", replaced<1>},
+
+    {"LLEN", nothing},
+    {"LPUSH", growing<nothing>}, {"LPUSHX", growing<nothing>},
+    {"RPUSH", growing<nothing>}, {"RPUSHX", growing<nothing>},
+    {"LPOP", counted_end<true>}, {"RPOP", counted_end<false>},
+    {"BLPOP", one_end<true>}, {"BRPOP", one_end<false>},
+    {"LMPOP", named_end}, {"BLMPOP", named_end},
+    {"LMOVE", moved_item}, {"BLMOVE", moved_item},
+    {"RPOPLPUSH", moved_item}, {"BRPOPLPUSH", moved_item},
+    {"LINDEX", items<2>}, {"LSET", items<2>}, {"LRANGE", items<3>}, {"LTRIM", trimmed},
+
+    {"ZCARD", nothing}, {"ZSCAN", scanned},
+    {"ZSCORE", element<2>}, {"ZMSCORE", elements<1>}, {"ZREM", elements<1>},
+    {"ZADD", growing<last_elements<2>>}, {"ZINCRBY", growing<last_elements<2>>},
+    {"ZRANK", ranked}, {"ZREVRANK", ranked},
+    {"ZPOPMIN", counted_end<true>}, {"ZPOPMAX", counted_end<false>},
+    {"BZPOPMIN", one_end<true>}, {"BZPOPMAX", one_end<false>},
+    {"ZMPOP", named_end}, {"BZMPOP", named_end},
+    {"ZCOUNT", counted<By::kScore>}, {"ZLEXCOUNT", counted<By::kLex>},
+    {"ZRANGE", any_range<1>}, {"ZRANGESTORE", any_range<2>},
+    {"ZREVRANGE", range<By::kRank, true>}, {"ZREMRANGEBYRANK", range<By::kRank>},
+    {"ZRANGEBYSCORE", range<By::kScore>}, {"ZREMRANGEBYSCORE", range<By::kScore>},
+    {"ZREVRANGEBYSCORE", range<By::kScore, true>},
+    {"ZRANGEBYLEX", range<By::kLex>}, {"ZREMRANGEBYLEX", range<By::kLex>},
+    {"ZREVRANGEBYLEX", range<By::kLex, true>},
+    {"ZUNIONSTORE", replaced<1>}, {"ZINTERSTORE", replaced<1>}, {"ZDIFFSTORE", replaced<1>},
+
+    {"GEOADD", growing<last_elements<3>>}, {"GEOSEARCHSTORE", replaced<1>},
+    {"GEOPOS", elements<1>}, {"GEOHASH", elements<1>}, {"GEODIST", elements<1>},
+};
+// clang-format on
+
+// False if commands of the group refuse or replace a collection of that type without a look at it.
+bool may_read(CommandGroup group, Type type) {
+  switch (group) {
+    case CommandGroup::kString:
+    case CommandGroup::kBitmap:
+    case CommandGroup::kHyperLogLog:
+      return false;
+    case CommandGroup::kHash:
+      return type == Type::kHash;
+    case CommandGroup::kList:
+      return type == Type::kList;
+    case CommandGroup::kSet:
+      return type == Type::kSet;
+    case CommandGroup::kSortedSet:
+    case CommandGroup::kGeo:
+      return type == Type::kZSet;
+    default:
+      return true;
+  }
+}
+
+// Unions, intersections and differences of sorted sets take sets, too.
+bool combines(std::string_view name) {
+  return name.starts_with("ZUNION") || name.starts_with("ZINTER") || name.starts_with("ZDIFF");
+}
+
+}  // namespace
+
+void add_command(const CommandKey& key, Reach* reach) {
+  // The commands of a script come here one by one.
+  if ((key.spec.flags & kRunsScript) != 0) return;
+  if (!may_read(key.spec.group, reach->entry()->type()) && !combines(key.spec.name)) return;
+  const auto rule = kRules.find(key.spec.name);
+  rule == kRules.end() ? reach->add_all() : rule->second(key, reach);
+}
+
+}  // namespace dyno

@@ -1,0 +1,5 @@
+engine_sources += files(
+  'page_elements.cc',
+  'pager.cc',
+  'pager_sweep.cc',
+)

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "engine/types/reach.h"
+
+#include <algorithm>
+
+#include "engine/types/hash_fields.h"
+#include "engine/types/list_nodes.h"
+#include "engine/types/paged_zset.h"
+#include "engine/types/set_members.h"
+#include "engine/value.h"
+#include "protocol/check.h"
+
+namespace dyno {
+namespace {
+
+// How many pages like this one are read together, by those who go through them in order.
+uint64_t pages_at_once(const Page& page) {
+  constexpr uint64_t kBytes = uint64_t{256} << 10;
+  constexpr uint64_t kPagesMax = 32;
+  return std::clamp<uint64_t>(kBytes / page.bytes, 1, kPagesMax);
+}
+
+}  // namespace
+
+Pages*& pages_of(const Entry* large) {
+  DYNO_CHECK(large->encoding() == Encoding::kLarge);
+  switch (large->type()) {
+    case Type::kHash:
+      return large->large<LargeHash>()->pages;
+    case Type::kSet:
+      return large->large<LargeSet>()->pages;
+    case Type::kZSet:
+      return large->large<LargeZSet>()->pages;
+    default:
+      return large->large<ListNodes>()->pages;
+  }
+}
+
+uint64_t Reach::size() const {
+  return value_ops(entry_).length(entry_) + pages_.away();
+}
+
+uint64_t Reach::missing() const {
+  return is_all_ ? pages_.away() : std::min(missing_, pages_.away());
+}
+
+void Reach::add(Pages::Span span) {
+  if (span.begin == span.end) return;
+  spans_.push_back(span);
+  missing_ += pages_.directory().away_in(span);
+}
+
+void Reach::add_members(uint32_t first, uint64_t end) {
+  pages_.members().for_each(first, end,
+                            [&](const Boundary& begin) { add(pages_.directory().holding(begin)); });
+}
+
+void Reach::add_element(std::string_view name) {
+  if (entry_->type() != Type::kZSet) {
+    return add(pages_.directory().holding(Pages::of_element(name)));
+  }
+  const ZSetView::Place place = ZSetView(entry_).find(name);
+  if (!place.found) return add_members(place.position, uint64_t{place.position} + 1);
+  // Its page counts as used, unless the member is a stray.
+  const Pages::Span span = pages_.directory().holding(PagedZSet::boundary(place.score, name));
+  if (pages_.directory().away_in(span) == 0) add(span);
+}
+
+void Reach::add_positions(uint32_t first, uint64_t end) {
+  if (entry_->type() == Type::kZSet) return add_members(first, end);
+  add(pages_.directory().overlapping({first}, {end}));
+}
+
+void Reach::add_ranks(RankRange ranks) {
+  if (ranks.count == 0) return;
+  if (entry_->type() == Type::kList) return add(pages_.span_of(ranks));
+  add(PagedZSet(*entry_->large<LargeZSet>()).span_of(ranks));
+}
+
+void Reach::add_pages(const Boundary& from) {
+  const PageDirectory& directory = pages_.directory();
+  const PageDirectory::Place begin = directory.at_or_after(from);
+  if (begin == directory.end()) return;
+  PageDirectory::Place end = begin;
+  for (uint64_t left = pages_at_once(directory[begin]); left > 0 && end != directory.end();
+       --left) {
+    end = directory.next(end);
+  }
+  add({begin, end});
+}
+
+void Reach::add_end(bool is_first, uint64_t count) {
+  auto add_some = [&](uint64_t some) {
+    some = std::min(some, size());
+    add_ranks({is_first ? 0 : size() - some, some});
+  };
+  const uint64_t missing_before = missing_;
+  add_some(count);
+  if (missing_ == missing_before) return;
+  const Page& page = pages_.directory()[spans_.back().begin];
+  spans_.pop_back();
+  missing_ = missing_before;
+  add_some(count + (pages_at_once(page) - 1) * page.count);
+}
+
+void Reach::add_cut(const Boundary& boundary) {
+  add(pages_.directory().overlapping(boundary, boundary));
+}
+
+}  // namespace dyno

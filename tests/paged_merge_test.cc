@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Replicas whose collections are paged: they converge as others do, their logs hold what they have,
+// and a write of another replica reads only the pages that it changes.
+#include <doctest/doctest.h>
+
+#include <string>
+
+#include "tests/cold_values.h"
+#include "tests/replica_node.h"
+#include "tests/replica_storm.h"
+
+namespace dyno {
+namespace {
+
+struct Pair {
+  Pair() {
+    there.bring_back = [this] { cold.bring_back_wanted(); };
+    for (int i = 0; i < 1000; ++i) {
+      const std::string n = std::to_string(i);
+      here("HSET hash f" + n + " " + n);
+      here("SADD set m" + n);
+      here("ZADD zset " + n + " m" + n);
+      here("RPUSH list " + n);
+    }
+    tell();
+    for (const char* key : {"hash", "set", "zset", "list"}) REQUIRE(cold.page(key));
+  }
+
+  void tell() {
+    for (const ReplicaNode::Written& each : here.written) {
+      REQUIRE(there.receive(each.frame).refused.empty());
+    }
+    here.written.clear();
+  }
+  // How many pages the other replica reads for the write, when all are away.
+  uint64_t pages_for(std::string_view line) {
+    REQUIRE(cold.page_out().empty());
+    const uint64_t before = cold.pager.figures().read;
+    there.client.now_ms = ++here.client.now_ms;
+    here(line);
+    tell();
+    return cold.pager.figures().read - before;
+  }
+  void check_equal() {
+    cold.warm_all();
+    CHECK(there.describe() == here.describe());
+    CHECK(there.digest() == here.digest());
+    CHECK(there.damaged_slot() == -1);
+  }
+
+  ReplicaNode here{1};
+  ReplicaNode there{2};
+  Pager::Options options{.page = {.elements = 8}, .stay_us = 0, .loaded_bytes_min = 0};
+  ColdValues cold{there.client, &there.replica, options};
+};
+
+}  // namespace
+
+TEST_CASE("a write of another replica reads only the pages that it changes") {
+  Pair pair;
+  for (const char* line : {"HSET hash f7 other", "HDEL hash f8", "HINCRBY hash f9 5",
+                           "HINCRBY hash new 5", "SADD set new", "SREM set m7", "ZREM zset m500",
+                           "ZINCRBY zset 700 m7", "LSET list 500 other", "LPOP list"}) {
+    CAPTURE(std::string(line));
+    CHECK(pair.pages_for(line) == 1);
+  }
+  for (const char* line : {"RPUSH list new", "LPUSH list new", "ZADD zset 500.5 new",
+                           "EXPIRE set 100", "PERSIST set"}) {
+    CAPTURE(std::string(line));
+    CHECK(pair.pages_for(line) == 0);
+  }
+  CHECK(pair.cold.pager.figures().values == 4);
+  CHECK(pair.pages_for("DEL set") == 0);
+  pair.check_equal();
+}
+
+TEST_CASE("increments that a deletion had not seen survive in a paged value") {
+  Pair pair;
+  CHECK(pair.there("HINCRBY hash f7 5") == ":12\r\n");
+  (void)pair.pages_for("DEL hash");
+  CHECK(pair.there("HGETALL hash") == "*2\r\n" + bulk_reply("f7") + bulk_reply("5"));
+}
+
+TEST_CASE("a flush that is older than all of a paged value changes nothing") {
+  Pair pair;
+  ReplicaNode third{3};
+  third.client.now_ms = pair.here.client.now_ms - 10;
+  third("FLUSHALL");
+  third.client.now_ms += 20;
+  third("SADD set other");
+  third("DEL set");
+  pair.here.client.now_ms += 20;
+  (void)pair.pages_for("SADD set later and another");
+  (void)pair.there.receive(third.written.back().frame);
+  REQUIRE(pair.cold.page("set"));
+  REQUIRE(pair.cold.page_out().empty());
+  (void)pair.there.receive(third.written.front().frame);
+  CHECK(pair.there("SCARD set") == ":3\r\n");
+}
+
+TEST_CASE("a node that has to drop a key with counters does not count anew in their place") {
+  Pair pair;
+  pair.there("HINCRBY hash count 5");
+  REQUIRE(pair.cold.page_out().empty());
+  pair.cold.pages.read_failure = "the disk is gone";
+  (void)pair.pages_for("HSET hash f7 other");
+  CHECK(pair.there("HINCRBY hash count 1") == ":1\r\n");
+  for (const ReplicaNode::Written& each : pair.there.written) (void)pair.here.receive(each.frame);
+  CHECK(pair.here("HGET hash count") == bulk_reply("6"));
+}
+
+TEST_CASE("a paged value is sent in parts of few pages, also if it is whole in between") {
+  Pair pair;
+  for (const char* line : {"HINCRBY hash f7 5", "HDEL hash f8", "ZINCRBY zset 500.5 m7"}) {
+    (void)pair.pages_for(line);
+  }
+  for (const int whole_at : {-1, 0, 2}) {
+    ReplicaNode third{3};
+    for (const std::string key : {"hash", "set", "zset", "list"}) {
+      CAPTURE(key);
+      std::string place;
+      int parts = 0;
+      do {
+        parts == whole_at ? pair.cold.warm(key) : static_cast<void>(pair.cold.page(key));
+        REQUIRE(pair.cold.page_out().empty());
+        const uint64_t before = pair.cold.pager.figures().read;
+        Replica& replica = pair.there.replica;
+        while (pair.there.locked(key, [&] { return lacks_part(replica, 0, key, place); })) {
+          pair.cold.bring_back_wanted();
+        }
+        if (whole_at != 0) CHECK(pair.cold.pager.figures().read - before <= 32);
+        FrameWriter frame;
+        const int64_t now_ms = pair.there.client.now_ms;
+        pair.there.locked(key, [&] { export_part(replica, 0, key, now_ms, 2000, &place, &frame); });
+        REQUIRE(third.receive(frame.finish(), FrameOrigin::kState).refused.empty());
+        ++parts;
+      } while (!place.empty());
+      CHECK(parts > 3);
+      CHECK(third.version(key, false) == pair.here.version(key, false));
+    }
+    CHECK(third.describe() == pair.here.describe());
+  }
+}
+
+TEST_CASE("a replica that lags is sent the latest changes from their pages") {
+  Pair pair;
+  Replica& replica = pair.there.replica;
+  for (const auto& [key, line] :
+       {std::pair{"hash", "HSET hash f7 other"}, {"list", "LSET list 500 other"}}) {
+    (void)pair.there.version(key);
+    const SlotIndex slot = replica.keyspace().hash(key).slot();
+    HistoryPlace place = replica.slot(slot).history(replica.hash().key(0, key))->end();
+    pair.there.client.now_ms += 10;
+    pair.there(line);
+    REQUIRE(pair.cold.page_out().empty());
+    const uint64_t before = pair.cold.pager.figures().read;
+    const int64_t now_ms = pair.there.client.now_ms;
+    const std::string name = key;
+    while (pair.there.locked(name, [&] { return lacks_rest(replica, 0, name, now_ms, place); })) {
+      pair.cold.bring_back_wanted();
+    }
+    CHECK(pair.cold.pager.figures().read - before == 1);
+    FrameWriter frame;
+    pair.there.locked(name, [&] { export_rest(replica, 0, name, now_ms, &place, &frame); });
+    REQUIRE(pair.here.receive(frame.finish(), FrameOrigin::kState).refused.empty());
+  }
+  pair.check_equal();
+}
+
+TEST_CASE("a value with replicated state does not grow beyond memory") {
+  Pair pair;
+  REQUIRE(pair.cold.page_out().empty());
+  pair.there.client.limits().maxmemory_bytes = 1000;
+  CHECK(pair.there("RPUSH list new").starts_with("-OOM on a ring"));
+  CHECK(pair.there("LSET list 0 other") == "+OK\r\n");
+  // Other replicas have taken their writes, so they are never refused.
+  (void)pair.pages_for("RPUSH list new");
+  CHECK(pair.there("LINDEX list -1") == bulk_reply("new"));
+}
+
+TEST_CASE("replicas converge while their collections are paged") {
+  uint64_t pages = 0;
+  for (uint32_t seed = 1; seed <= 9; ++seed) {
+    CAPTURE(seed);
+    ReplicaStorm storm(seed, 1 + static_cast<int>(seed % 3));
+    storm.keep_logs();
+    storm.page_values();
+    for (int i = 0; i < 600; ++i) storm.step();
+    pages += storm.pages_read();
+    REQUIRE(storm.finish() == "");
+  }
+  CHECK(pages > 200);
+}
+
+}  // namespace dyno

@@ -1,0 +1,385 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Collections that are paged answer as if they were in memory, and read only the pages that they
+// need: the same commands run on two engines, in one of which pages leave again and again.
+#include "engine/paging/pager.h"
+
+#include <doctest/doctest.h>
+
+#include <cstdlib>
+#include <random>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "engine/blocking.h"
+#include "engine/fixed_draws.h"
+#include "tests/cold_storm.h"
+#include "tests/cold_values.h"
+#include "tests/random_command.h"
+
+namespace dyno {
+namespace {
+
+using Words = std::vector<std::string>;
+
+std::vector<std::span<const CommandSpec>> families() {
+  std::vector<std::span<const CommandSpec>> all(std::begin(kEngineFamilies),
+                                                std::end(kEngineFamilies));
+  all.push_back(kScriptCommands);
+  return all;
+}
+
+struct PagedEngine {
+  explicit PagedEngine(const Pager::Options& options) : cold(client, nullptr, options) {}
+
+  // Runs until it has run.
+  std::string run(const Words& words) {
+    for (;;) {
+      std::string reply = client.run(words);
+      if (!client.session().awaits_disk) return reply;
+      cold.bring_back_wanted();
+    }
+  }
+  std::string operator()(std::string_view line) {
+    Words words;
+    REQUIRE(split_words(line, &words));
+    return run(words);
+  }
+  [[nodiscard]] Pager::Figures figures() const { return cold.pager.figures(); }
+
+  EngineClient client{families()};
+  ColdValues cold;
+};
+
+// One collection of each type, and the same in an engine without a disk.
+struct Collections {
+  static constexpr int kCount = 3000;
+
+  explicit Collections(int64_t stay_us = 0)
+      : paged({.page = {.elements = 8}, .stay_us = stay_us, .loaded_bytes_min = 0}) {
+    for (int i = 0; i < kCount; ++i) {
+      const std::string n = std::to_string(i);
+      same("HSET hash f" + n + " v" + n);
+      same("SADD set m" + n);
+      same("ZADD zset " + std::to_string(i / 3) + " m" + n);
+      same("ZADD words 0 w" + n);
+      same("RPUSH list " + n);
+    }
+    for (const char* key : {"hash", "set", "zset", "words", "list"}) REQUIRE(paged.cold.page(key));
+    REQUIRE(paged.cold.page_out().empty());
+  }
+
+  void same(const std::string& line) {
+    CAPTURE(line);
+    REQUIRE(paged(line) == plain(line));
+  }
+  // How many pages the command reads when all are away.
+  uint64_t pages_for(const std::string& line) {
+    REQUIRE(paged.cold.page_out().empty());
+    const uint64_t before = paged.figures().read;
+    same(line);
+    return paged.figures().read - before;
+  }
+  void check_equal() {
+    for (const char* line : {"HGETALL hash", "SMEMBERS set"}) {
+      CHECK(leaves_of(paged(line)) == leaves_of(plain(line)));
+    }
+    same("ZRANGE zset 0 -1 WITHSCORES");
+    same("ZRANGE words 0 -1");
+    same("LRANGE list 0 -1");
+  }
+
+  EngineClient plain{families()};
+  PagedEngine paged;
+};
+
+// Random commands on both engines, also while the disk reads and writes.
+class Storm {
+ public:
+  explicit Storm(uint32_t seed)
+      : random_(seed),
+        paged_({.page = {.elements = size_t{1} << draw_(4), .bytes = 200}, .stay_us = 0}) {
+    fix_element_seed(1);
+    paged_.cold.pack_less();
+    plain_.limits().zset_packed_entries = 1;  // A packed set does not tell 0 from -0.
+    for (const CommandSpec* spec : comparable_commands()) {
+      if (!spec->name.starts_with("PF")) specs_.push_back(spec);
+    }
+  }
+
+  void step() {
+    if (draw_(3) == 0) page_out();
+    if (draw_(4) == 0) grow();
+    if (draw_(12) == 0) {
+      same({"MULTI"});
+      for (uint32_t n = draw_(8); n > 0; --n) same(command());
+      same({"EXEC"});
+    } else {
+      same(command());
+    }
+    if (draw_(100) == 0) plain_.now_ms = paged_.client.now_ms = plain_.now_ms + draw_(2000);
+  }
+
+  Pager::Figures finish() {
+    paged_.cold.warm_all();
+    REQUIRE(CommandStorm::describe(paged_.client, plain_.now_ms) ==
+            CommandStorm::describe(plain_, plain_.now_ms));
+    CHECK(paged_.figures().values == 0);
+    CHECK(paged_.figures().memory_bytes == 0);
+    return paged_.figures();
+  }
+
+ private:
+  Words command() {
+    for (;;) {
+      const CommandSpec& spec = *specs_[draw_(static_cast<uint32_t>(specs_.size()))];
+      const bool is_typed = spec.group >= CommandGroup::kHash && spec.group <= CommandGroup::kGeo;
+      if (!is_typed && draw_(4) != 0) continue;
+      Words words = RandomCommand(spec, plain_.now_ms, draw_).write();
+      if (std::find(words.begin(), words.end(), "BYLEX") == words.end()) return words;
+    }
+  }
+
+  void grow() {
+    static const char* const kNames[] = {"HSET", "RPUSH", "LPUSH", "SADD", "ZADD"};
+    const CommandSpec& spec = *plain_.executor().commands().find_name(kNames[draw_(5)]);
+    same(RandomCommand(spec, plain_.now_ms, draw_).write());
+  }
+
+  void same(const Words& words) {
+    std::string text;
+    for (const std::string& word : words) text += word.substr(0, 80) + " ";
+    CAPTURE(text);
+    const std::string found = paged_.run(words);
+    const std::string expected = plain_.run(words);
+    // Only tables that grew differently may differ in order.
+    const bool has_order = words[0].starts_with('L') || words[0].find("RANGE") != std::string::npos;
+    REQUIRE((has_order ? found == expected : leaves_of(found) == leaves_of(expected)));
+  }
+
+  void page_out() {
+    for (uint32_t key = 0; key < 8 * 3; ++key) {
+      (void)paged_.cold.page("k" + std::to_string(key / 3) + ":" + std::to_string(key % 3));
+    }
+    MapPageDisk& disk = paged_.cold.pages;
+    disk.write_failure = draw_(20) == 0 ? "full" : "";
+    // The pager holds no lock while it reads or writes.
+    disk.meanwhile = [&] {
+      if (std::exchange(is_busy_, true)) return;
+      for (uint32_t n = draw_(4) == 0 ? draw_(8) : 0; n > 0; --n) same(command());
+      is_busy_ = false;
+    };
+    (void)paged_.cold.page_out(draw_(2) == 0 ? 100'000 : draw_(1000));
+    disk.meanwhile = {};
+  }
+
+  std::mt19937 random_;
+  RandomCommand::Draw draw_ = [this](uint32_t n) { return n == 0 ? 0 : random_() % n; };
+  EngineClient plain_{families()};
+  PagedEngine paged_;
+  std::vector<const CommandSpec*> specs_;
+  bool is_busy_ = false;
+};
+
+}  // namespace
+
+// DYNO_PAGER_SEEDS sets the number of seeds, for longer runs.
+TEST_CASE("any command finds the pages that it needs") {
+  const char* seeds = std::getenv("DYNO_PAGER_SEEDS");  // NOLINT(concurrency-mt-unsafe)
+  uint64_t read = 0;
+  uint64_t read_under_lock = 0;
+  for (uint32_t seed = 1; seed <= (seeds == nullptr ? 20 : std::stoul(seeds)); ++seed) {
+    CAPTURE(seed);
+    Storm storm(seed);
+    for (int i = 0; i < 2000; ++i) storm.step();
+    const Pager::Figures figures = storm.finish();
+    read += figures.read;
+    read_under_lock += figures.read_under_lock;
+  }
+  CHECK(read > 10'000);
+  CHECK(read_under_lock > 0);
+}
+
+TEST_CASE("counts, pushes, new scores and what concerns only the key read nothing") {
+  Collections both;
+  for (const char* line :
+       {"HLEN hash", "SCARD set", "ZCARD zset", "LLEN list", "RPUSH list a b", "LPUSH list c",
+        "ZADD zset 500.5 new", "ZSCORE zset nobody", "ZCOUNT zset -inf +inf", "ZLEXCOUNT words - +",
+        "EXPIRE hash 100", "PERSIST hash", "OBJECT ENCODING zset", "GET hash", "LPOP set",
+        "RENAME hash other", "RENAME other hash", "WATCH list", "UNWATCH"}) {
+    CAPTURE(std::string(line));
+    CHECK(both.pages_for(line) == 0);
+  }
+  CHECK(both.paged.figures().values == 5);
+  both.check_equal();
+}
+
+TEST_CASE("elements and short ranges read only their pages") {
+  Collections both;
+  for (const char* line :
+       {"HGET hash f77", "HEXISTS hash none", "HSET hash f78 other", "HSETNX hash f79 other",
+        "HDEL hash f80", "HINCRBY hash n 2", "SISMEMBER set m5", "SADD set new", "SREM set m6",
+        "ZSCORE zset m1500", "ZRANK zset m1501", "ZREVRANK zset m7 WITHSCORE", "ZREM zset m9",
+        "ZINCRBY zset 600 m10",
+
+        "LINDEX list 1500", "LSET list -1500 other",
+
+        "GEOPOS zset m20"}) {
+    CAPTURE(std::string(line));
+    CHECK(both.pages_for(line) <= 1);
+  }
+  for (const char* line :
+       {"HMGET hash f1 f2", "LRANGE list 1000 1010", "LTRIM list 1003 -1003", "ZRANGE zset 700 710",
+        "ZREVRANGE zset 5 15 WITHSCORES", "ZRANGEBYSCORE zset (500 503", "ZCOUNT zset 100 (900",
+        "ZRANGE zset 900 100 BYSCORE REV LIMIT 1000 5", "ZREMRANGEBYSCORE zset 300 303",
+        "ZRANGEBYLEX words [w150 (w151", "ZREVRANGEBYLEX words (w2 - LIMIT 3 4",
+        "ZLEXCOUNT words (w1234 [w2345", "ZREMRANGEBYLEX words (w160 [w1605",
+        "ZRANGE words [w17 + BYLEX LIMIT 0 5", "ZRANGESTORE some zset 50 60"}) {
+    CAPTURE(std::string(line));
+    const uint64_t pages = both.pages_for(line);
+    CHECK((pages >= 1 && pages <= 5));
+  }
+  CHECK(both.paged.figures().values == 5);
+  CHECK(both.paged.figures().read_under_lock == 0);
+  both.check_equal();
+}
+
+TEST_CASE("pops read ahead") {
+  Collections both;
+  for (const char* line :
+       {"ZPOPMIN zset", "BZPOPMAX zset 0", "BZMPOP 0 1 zset MAX COUNT 9", "LPOP list",
+        "BRPOP list 0", "RPOP list 9", "BLMPOP 0 1 list RIGHT COUNT 9",
+        "BLMOVE list to LEFT RIGHT 0", "BRPOPLPUSH list to 0"}) {
+    CAPTURE(std::string(line));
+    const uint64_t pages = both.pages_for(line);
+    CHECK((pages > 8 && pages < 70));
+    const uint64_t before = both.paged.figures().read;
+    for (int i = 0; i < 5; ++i) both.same(line);
+    CHECK(both.paged.figures().read == before);
+  }
+  CHECK(both.paged.figures().values == 5);
+  both.check_equal();
+}
+
+TEST_CASE("a scan sees every element once, a few pages at a time") {
+  Collections both;
+  for (const auto& [command, step] :
+       {std::pair{"HSCAN hash ", size_t{2}}, {"SSCAN set ", 1}, {"ZSCAN zset ", 2}}) {
+    std::multiset<std::string> seen;
+    std::string cursor = "0";
+    do {
+      REQUIRE(both.paged.cold.page_out().empty());
+      const uint64_t before = both.paged.figures().read;
+      const std::string reply = both.paged(command + cursor + " COUNT 20");
+      REQUIRE(both.paged.figures().read - before < 60);
+      ReplyReader reader(reply);
+      cursor = reader.leaves()[0];
+      for (size_t i = 1; i < reader.leaves().size(); i += step) seen.insert(reader.leaves()[i]);
+    } while (cursor != "0");
+    CHECK(seen.size() == Collections::kCount);
+    CHECK(std::set(seen.begin(), seen.end()).size() == seen.size());
+  }
+}
+
+TEST_CASE("a page that was only read leaves without being written") {
+  Collections both;
+  const uint64_t written = both.paged.figures().written;
+  for (int i = 0; i < 2; ++i) CHECK(both.pages_for("LRANGE list 0 999") == 125);
+  CHECK(both.paged.figures().written == written);
+}
+
+TEST_CASE("a page stays for the command that has waited for it") {
+  Collections both(/*stay_us=*/1'000'000);
+  CHECK(both.pages_for("HGET hash f7") == 1);
+  CHECK(both.pages_for("HGET hash f7") == 0);
+}
+
+TEST_CASE("pages keep their size while elements are removed, and their records go") {
+  Collections both;
+  for (const char* key : {"set", "zset", "words"}) both.same("DEL " + std::string(key));
+  both.same("LTRIM list 0 0");
+  for (int i = 0; i < Collections::kCount; ++i) {
+    if (i % 30 != 0) both.same("HDEL hash f" + std::to_string(i));
+    if (i % 100 == 99) REQUIRE(both.paged.cold.page_out().empty());
+  }
+  CHECK(both.paged.cold.pages.records.size() <= Collections::kCount / 30 / 2);
+  both.check_equal();
+  REQUIRE(both.paged.cold.page_out().empty());
+  CHECK(both.paged.cold.pages.records.empty());
+}
+
+TEST_CASE("a transaction or a script reads what turns out to be missing") {
+  Collections both;
+  both.same("MULTI");
+  both.same("LPOP list 100");
+  both.same("HGET hash f7");
+  both.same("EXEC");
+  CHECK(both.paged.figures().read_under_lock == 0);
+  both.same("MULTI");
+  both.same("LPOP list 500");
+  both.same("LPOP list 500");
+  both.same("EXEC");
+  const uint64_t by_transaction = both.paged.figures().read_under_lock;
+  CHECK(by_transaction > 0);
+  CHECK(both.pages_for("EVAL \"return redis.call('HGET', KEYS[1], 'f9')\" 1 hash") == 1);
+  CHECK(both.paged.figures().read_under_lock == by_transaction);
+  CHECK(both.pages_for("EVAL \"redis.call('RPUSH', KEYS[1], 'x') "
+                       "return redis.call('LINDEX', KEYS[1], 1000)\" 1 list") == 1);
+  both.same(
+      "EVAL \"local n = 0 for i = 0, 999 do "
+      "n = n + redis.call('SISMEMBER', KEYS[1], 'm' .. i) end return n\" 1 set");
+  both.check_equal();
+}
+
+TEST_CASE("who waits is served from a paged list that gets the name") {
+  Collections both;
+  Session waiting;
+  waiting.wake = [](const std::shared_ptr<Waiter>&) {};
+  const std::vector<std::string_view> words = {"BLPOP", "awaited", "0"};
+  ByteBuffer out;
+  Reply reply(&out);
+  both.paged.client.executor().run(waiting, words, reply, both.plain.now_ms);
+  REQUIRE(waiting.waiter != nullptr);
+  CHECK(both.paged("RENAME list awaited") == "+OK\r\n");
+  CHECK(waiting.waiter->reply.view() == "*2\r\n" + bulk_reply("awaited") + bulk_reply("0"));
+}
+
+TEST_CASE("what does not fit into memory is refused, and the rest goes on") {
+  Collections both;
+  both.paged.client.limits().maxmemory_bytes = 5000;
+  for (const char* line : {"HGETALL hash", "LRANGE list 0 -1", "SPOP set", "DUMP zset"}) {
+    CHECK(both.paged(line).starts_with("-OOM the command needs more of this value at once"));
+  }
+  both.same("HSET hash new value");
+  both.same("LRANGE list 10 99");
+  both.same("PEXPIRE set 1");
+  both.plain.now_ms = ++both.paged.client.now_ms;
+  both.same("SMEMBERS set");
+}
+
+TEST_CASE("a page that cannot be read fails its command, and nothing is lost") {
+  Collections both;
+  MapPageDisk& disk = both.paged.cold.pages;
+  const std::map<uint64_t, std::string> records = disk.records;
+  auto check_refused = [&] {
+    for (const char* line : {"HSET hash f7 x", "LPOP list", "ZREM zset m7", "SMEMBERS set"}) {
+      CHECK(both.paged(line).starts_with("-MISCONF Errors reading from disk: "));
+    }
+    CHECK(
+        both.paged("EVAL \"redis.call('SET', 'a', 1) return redis.call('LPOP', KEYS[1])\" 2 list a")
+            .starts_with("-MISCONF Errors reading from disk: "));
+  };
+  disk.read_failure = "the disk is gone";
+  check_refused();
+  disk.read_failure.clear();
+  for (auto& [_, bytes] : disk.records) bytes.pop_back();
+  check_refused();
+  disk.records.clear();
+  check_refused();
+  disk.records = records;
+  both.check_equal();
+}
+
+}  // namespace dyno
