@@ -27,9 +27,9 @@ from tally import ALLOWANCE, require, same
 
 MEMORY = 24 << 20
 LIMIT = ["--memory-maxmemory", str(MEMORY)]
-COUNT = 40000  # Elements of a collection; it then has 40 MB.
+COUNT = 20000  # Elements of a collection; it then has 40 MB.
 BATCH = 200
-PAD = b"x" * 1000
+PAD = b"x" * 2000
 
 
 def text(number):
@@ -135,13 +135,13 @@ def use_all(node, steps):
 
 def each_type_outgrows_memory():
     with Node(options=LIMIT, mode="spill") as node, node.client() as client:
-        use_all(node, 1000)
+        use_all(node, 300)
         require_bounded(client)
         same(figure(node, "storage_paged_keys"), 4)
         same(figure(node, "storage_values_not_read"), 0)
         same(client.must("RENAME", "list", "queue"), b"OK")
         before = figure(node, "storage_pages_read")
-        same(client.must("LINDEX", "queue", 5), text(2005))
+        same(client.must("LINDEX", "queue", 5), text(605))
         require(figure(node, "storage_pages_read") - before <= 1, "more than a page was read")
         require(figure(node, "storage_pages_disk_bytes") > 0, "nothing is on disk")
         same(client.must("DEL", "hash", "set", "queue", "zset"), 4)

@@ -83,6 +83,10 @@ class ReplicaNode final : public FrameSink {
   // Merges everything that another node holds, tombstones included.
   void pull(ReplicaNode& other) {
     for (SlotIndex slot : other.slots) {
+      // All slots know the same flushes.
+      const bool is_empty = other.replica.slot(slot).keys().empty() &&
+                            other.client.keyspace().slot(slot).table.empty();
+      if (is_empty && slot != other.slots.front()) continue;
       other.export_slot(slot, [&](std::string_view frame) { take(frame); });
     }
   }
