@@ -171,7 +171,7 @@ process_tests = [
   ['ring_cache', []],
   # A part; by hand it does the rest.
   ['ring_spill', [
-    '--bench', dyno_bench.full_path(), '-k', 'test_spill', '-k', 'test_durable', '-k', 'test_forwarded',
+    '--bench', dyno_bench.full_path(), '-k', 'test_paged', '-k', 'test_durable', '-k', 'test_forwarded',
     '-k', 'test_blocked_client', '-k', 'test_verified_load', '-k', 'test_one_rack',
   ]],
   ['ring_faults', []],

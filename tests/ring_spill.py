@@ -189,7 +189,18 @@ class RingSpillTest(unittest.TestCase):
             ring.start(ring.nodes[2])
             ring.await_normal(ring.nodes)
             self.require_cold(ring, 1)
-            ring.assert_equal(["hash", "zset", "list"])
+            found = [self.read_paged(ring, node, count) for node in ring.nodes]
+            self.assertTrue(found[0] == found[1] == found[2], "the replicas differ")
+
+    def read_paged(self, ring, node, count):
+        with ring.client(node) as client:
+            set_level(client, "DC_ONE")
+            found = [client.must("HLEN", "hash"), client.must("LLEN", "list")]
+            for i in range(0, count + 500, 500):
+                found += client.must("HMGET", "hash", *range(i, i + 500, 3), "count%d" % i)
+                found += client.must("ZRANGE", "zset", i, i + 499, "WITHSCORES")
+                found += client.must("LRANGE", "list", i, i + 499)
+            return found
 
     def use_paged(self, ring, number, count):
         with ring.client(ring.nodes[number]) as client:
