@@ -59,7 +59,9 @@ void Frontier::peer_seen(NodeIndex node, uint32_t incarnation, uint16_t lanes, S
   if (found == peers_.end() || incarnation <= found->second.incarnation) return;
   Peer& peer = found->second;
   await_pulls(node, peer, clock);
-  peer.unsent_after = std::min(peer.unsent_after.value_or(kLargest), peer.watermark());
+  if (!is_planted(PlantedFault::kPredecessorDropped)) {
+    peer.unsent_after = std::min(peer.unsent_after.value_or(kLargest), peer.watermark());
+  }
   // The samples count what the peer's predecessor knew, which may be lost.
   samples_.clear();
   peer.incarnation = incarnation;

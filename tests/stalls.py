@@ -321,7 +321,7 @@ def large_values_move(outer, mode):
         for _ in range(2):
             time.sleep(1.2)
             with stage.probe() as found:
-                client.must("CONFIG", "SET", "maxmemory", "12mb")
+                client.must("CONFIG", "SET", "maxmemory", stage.sized("8mb", "12mb"))
                 # Nobody asks how far it is: INFO itself may wait for RocksDB.
                 time.sleep(stage.sized(2, 6) * tally.ALLOWANCE)
             until(lambda: info(client, "persistence")["storage_cold_keys"] == "1", "it has left")

@@ -106,7 +106,7 @@ struct Control {
   bool dyno::PlantedFaults::*engine = nullptr;  // A mistake in the engines.
 };
 constexpr Control kControls[] = {
-    {dyno::PlantedFault::kUnagedFrontier, "unaged frontier", 201, Scene::kLateAnswers},
+    {dyno::PlantedFault::kUnagedFrontier, "unaged frontier", 207, Scene::kLateAnswers},
     {dyno::PlantedFault::kFixedGrace, "fixed grace", 201},
     {dyno::PlantedFault::kPredecessorDropped, "predecessor dropped", 266, Scene::kLostWithMemory},
     {dyno::PlantedFault::kFirstLaneOnly, "first lane only", 203},
@@ -117,7 +117,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kLateAnswers, "late answers", 201, Scene::kLateAnswers},
     {dyno::PlantedFault::kLiveDigestsOnly, "live digests only", 267},
     {dyno::PlantedFault::kServesEmpty, "serves empty", 202, Scene::kLostWithMemory},
-    {dyno::PlantedFault::kOneDonor, "one donor", 201, Scene::kLostWithMemory},
+    {dyno::PlantedFault::kOneDonor, "one donor", 202, Scene::kLostWithMemory},
     {dyno::PlantedFault::kBlindWrites, "blind writes", 207},
     {dyno::PlantedFault::kHintCounts, "hint counts", 201},
     {dyno::PlantedFault::kSkippedCounts, "skipped counts", 214},
@@ -136,7 +136,7 @@ constexpr Control kControls[] = {
      &dyno::PlantedFaults::no_generations},
     {dyno::PlantedFault::kNone, "observed by winner", 211, Scene::kNone,
      &dyno::PlantedFaults::observed_by_winner},
-    {dyno::PlantedFault::kNone, "patches anything", 208, Scene::kNone,
+    {dyno::PlantedFault::kNone, "patches anything", 204, Scene::kNone,
      &dyno::PlantedFaults::patches_anything},
 };
 
