@@ -60,15 +60,28 @@ TEST_CASE("a request meets a pending one for its key when one of them writes") {
   const std::array<Token, 1> other = {6};
   const std::array<Token, 1> far = {Token{1} << 31};
   auto read = client.ask(false, {5, far[0]});
-  CHECK_FALSE(client.pending.meets(false, near));
-  CHECK(client.pending.meets(true, near));
-  CHECK(client.pending.meets(true, far));
-  CHECK_FALSE(client.pending.meets(true, other));
+  CHECK_FALSE(client.pending.met_by(false, near));
+  CHECK(client.pending.met_by(true, near));
+  CHECK(client.pending.met_by(true, far));
+  CHECK_FALSE(client.pending.met_by(true, other));
   auto write = client.ask(true, {6});
-  CHECK(client.pending.meets(false, other));
+  CHECK(client.pending.met_by(false, other));
   write->settle("");
-  CHECK_FALSE(client.pending.meets(false, other));
+  CHECK_FALSE(client.pending.met_by(false, other));
   read->settle("");
   CHECK(client.hand_over().empty());
-  CHECK_FALSE(client.pending.meets(true, near));
+  CHECK_FALSE(client.pending.met_by(true, near));
+}
+
+TEST_CASE("of several pending requests that a request meets, the latest is found") {
+  Client client;
+  const std::array<Token, 1> key = {5};
+  auto first = client.ask(true, {5});
+  auto second = client.ask(true, {6, 5});
+  auto read = client.ask(false, {5});
+  client.ask(true, {7});
+  CHECK(client.pending.met_by(true, key) == read.get());
+  CHECK(client.pending.met_by(false, key) == second.get());
+  second->settle("");
+  CHECK(client.pending.met_by(false, key) == first.get());
 }

@@ -13,6 +13,7 @@ import unittest
 
 import local_ring
 from local_ring import Ring
+from resp_client import encode
 from tally import require_below
 
 QUORUM = ["--ring-read-consistency=dc_quorum", "--ring-write-consistency=dc_quorum"]
@@ -152,6 +153,18 @@ class LargeTest(unittest.TestCase):
                 # To make it took a while, in which the node was silent.
                 ring.await_true("it goes on", lambda: client.call("STRLEN", "value") == 1 << 20)
             self.assertEqual([node.process.poll() for node in ring.nodes], [None] * 6)
+
+    def test_requests_that_go_together_do_not_add_up_without_bound(self):
+        """Their replies would not fit into one message, and the link would be closed."""
+        size, count = 40 << 20, 30
+        with Ring(racks=1, nodes=2, options=["--ring-timeout=20s"]) as ring:
+            (owner,) = ring.holders("value")
+            with ring.client(ring.nodes[ring.nodes[0] is owner]) as client:
+                client.must("SETRANGE", "value", size - 1, "x")
+                client.send_raw(encode(("GET", "value")) * count)
+                beginnings = {client.read_reply()[:31] for _ in range(count)}
+            self.assertEqual(beginnings, {bytes(31), b"TRYAGAIN too many large replies"})
+            self.assertEqual(ring.ring_info(owner)["ring_links_closed"], "0")
 
 
 if __name__ == "__main__":

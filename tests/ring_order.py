@@ -5,6 +5,8 @@
 The racks have two nodes each, so that some keys belong to the client's node and some to another.
 """
 
+import random
+import time
 import unittest
 
 import local_ring
@@ -58,6 +60,46 @@ class OrderTest(unittest.TestCase):
                 client.must("SET", "a", 1)
                 client.must("SET", "a", 1)
                 self.assertIn(client.call("EXEC")[:3], ([b"OK"] * 3, b"EXE"))
+
+    def test_writes_of_one_key_or_tag_share_round_trips(self):
+        count = 2000
+        with Ring(options=["--ring-write-consistency=dc_quorum"]) as ring:
+            for number, node in enumerate(ring.nodes):
+                with ring.client(node) as client:
+                    lengths = client.pipeline([("RPUSH", "{t}", i) for i in range(count)])
+                    self.assertEqual(lengths, [number * count + i + 1 for i in range(count)])
+                    client.pipeline([("SET", "{t}%d" % i, i) for i in range(count)])
+            time.sleep(0.3)  # INFO shows what the threads have counted a moment ago.
+            forwarded = [int(ring.ring_info(n)["ring_requests_forwarded"]) for n in ring.nodes]
+            self.assertIn(sum(forwarded), range(1, count // 4))
+
+    def test_pipelines_on_few_keys(self):
+        """Requests that go in groups, alone, and to several owners do not overtake each other."""
+        draw = random.Random(1)
+        keys = ["k%d" % i for i in range(4)] + ["{k0}a", "{k0}b"]
+        values = dict.fromkeys(keys, b"")
+
+        def command():
+            key, other = draw.sample(keys, 2)
+            kind = draw.randrange(40)
+            if kind == 0:
+                return ("GET", key), values[key]
+            if kind == 1:
+                values[key] = values[other] = b"m"
+                return ("MSET", key, "m", other, "m"), b"OK"
+            text = b"x" * (5000 if kind == 2 else draw.randrange(1, 4))
+            values[key] += text
+            return ("APPEND", key, text), len(values[key])
+
+        with Ring(racks=2, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
+            for level in "DC_QUORUM", "DC_ONE":
+                client.must("CLIENT", "CONSISTENCY", "READ", level)
+                client.must("CLIENT", "CONSISTENCY", "WRITE", level)
+                for key in keys:
+                    values[key] = b""
+                    client.must("SET", key, "")
+                commands, replies = zip(*(command() for _ in range(4000)))
+                self.assertEqual(client.pipeline(commands), list(replies), level)
 
     def test_a_load_that_is_faster_than_the_ring(self):
         """What may not run yet waits in the socket, not in a buffer that has a limit."""

@@ -39,6 +39,7 @@ class PendingReply {
   bool done = false;
   bool is_quorum = false;  // Its request may run later than others that came after it.
   bool silent = false;     // CLIENT REPLY OFF or SKIP: to be thrown away.
+  uint64_t group = 0;      // The number of the group in which its request goes; 0: it goes alone.
 
  private:
   std::string bytes_;
@@ -65,13 +66,15 @@ class PendingReplies {
     added.has_token = !tokens.empty();
     if (tokens.size() > 1) added.tokens.assign(tokens.begin() + 1, tokens.end());
   }
-  // A pending request is for one of these keys, and it or the new one writes.
-  [[nodiscard]] bool meets(bool write, std::span<const Token> tokens) const {
+  // A new request meets a pending one if they have a token in common, and one of them writes.
+  // Returns the latest that it meets with the first such token, or null.
+  [[nodiscard]] const PendingReply* met_by(bool write, std::span<const Token> tokens) const {
     const Marks& marks = write ? keys_ : written_;
     for (Token token : tokens) {
-      if (marks[mark_of(token)] && meets_one(write, token)) return true;
+      const PendingReply* met = marks[mark_of(token)] ? latest(write, token) : nullptr;
+      if (met != nullptr) return met;
     }
-    return false;
+    return nullptr;
   }
   [[nodiscard]] bool has_quorum() const {
     return std::any_of(waiting_.begin(), waiting_.end(), [](const Waiting& each) {
@@ -100,15 +103,13 @@ class PendingReplies {
   using Marks = std::bitset<512>;
 
   [[nodiscard]] static size_t mark_of(Token token) { return token >> 23; }
-  [[nodiscard]] bool meets_one(bool write, Token token) const {
-    for (const Waiting& each : waiting_) {
-      if (each.place->done || (!write && !each.write) || !each.has_token) continue;
-      if (each.token == token) return true;
-      for (Token other : each.tokens) {
-        if (other == token) return true;
-      }
+  [[nodiscard]] const PendingReply* latest(bool write, Token token) const {
+    for (auto each = waiting_.rbegin(); each != waiting_.rend(); ++each) {
+      if (!each->has_token || (!write && !each->write)) continue;
+      const bool is_met = each->token == token || std::ranges::count(each->tokens, token) != 0;
+      if (is_met && !each->place->done) return each->place.get();
     }
-    return false;
+    return nullptr;
   }
 
   std::deque<Waiting> waiting_;

@@ -25,7 +25,12 @@ namespace {
 constexpr size_t kParserBytesMax = size_t{16} << 10;
 // The largest reply of a command, except for a single string, which may be larger.
 constexpr size_t kReplyBytesMax = size_t{128} << 20;
+// Once the replies of a run are this large, its other commands are refused. With the largest string
+// after that, they still fit into one message.
+constexpr size_t kRunReplyBytesMax = size_t{256} << 20;
 constexpr size_t kAsideMax = 8;
+constexpr std::string_view kTooManyReplies =
+    "TRYAGAIN too many large replies at once: ask for less";
 
 // Calls visit(args) for the requests of a forwarded command.
 void for_each_request(std::string_view bytes, size_t bulk_bytes_max, auto visit) {
@@ -58,13 +63,13 @@ bool RemoteRuns::run_aside(const Outbox::Run& run) {
                        is_word(std::string_view(run.command).substr(kHead.size(), 4), kLong);
   const auto facts = is_long ? decode_session_facts(run.context) : std::nullopt;
   if (!facts || facts->is_transaction || facts->only_node != node_.self()) return false;
-  if (aside_ == kAsideMax) return refuse(run, "-TRYAGAIN too many KEYS run here\r\n"), true;
+  if (aside_ == kAsideMax) return refuse(run, "TRYAGAIN too many KEYS run here"), true;
   ++aside_;
   store_.hold_watermark();
   side_.post([this, run = run, facts = *facts]() mutable {
     const std::unique_ptr<Client> session = make_session();
     RequestParser parser;
-    (void)run_requests(*session, facts, run, parser);
+    (void)run_requests(*session, facts, run, parser, 0);
     // Before every command, keys may be evicted.
     loop_.post([this, id = run.run, reply = std::string(session->out.view()),
                 evicted = WrittenFrames::take()]() mutable {
@@ -78,7 +83,8 @@ bool RemoteRuns::run_aside(const Outbox::Run& run) {
 }
 
 // Answers each command of the run with the error, but a transaction only once.
-void RemoteRuns::refuse(const Outbox::Run& run, std::string_view error) {
+void RemoteRuns::refuse(const Outbox::Run& run, std::string_view text) {
+  const std::string error = "-" + std::string(text) + "\r\n";
   const auto facts = decode_session_facts(run.context);
   std::string replies;
   if (facts && !facts->is_transaction) {
@@ -92,9 +98,7 @@ void RemoteRuns::refuse(const Outbox::Run& run, std::string_view error) {
 void RemoteRuns::run(Outbox::Run& run) {
   const auto reply_bytes_max =
       static_cast<size_t>(node_.server().config().ring.pending_bytes_max.load());
-  if (reply_bytes_ > reply_bytes_max) {
-    return refuse(run, "-TRYAGAIN too many large replies at once: ask for less\r\n");
-  }
+  if (reply_bytes_ > reply_bytes_max) return refuse(run, kTooManyReplies);
   if (run_aside(run)) return;
   if (!parked_.empty() || is_full()) {
     Parked parked = needs_of(run);
@@ -197,7 +201,7 @@ bool RemoteRuns::try_run(Outbox::Run& run, Progress& progress, uint32_t* disk_as
   } else if (facts->only_node != kNoNode && facts->only_node != node_.self()) {
     session.reply.error("TRYAGAIN the request is meant for another node");
   } else {
-    ran = run_requests(session, *facts, run, parser_);
+    ran = run_requests(session, *facts, run, parser_, progress.replies.size());
   }
   if (ran == Ran::kBlocked) {
     const int64_t deadline_ms = session.waiter->deadline_ms;
@@ -265,7 +269,8 @@ void RemoteRuns::limit_watermark() {
 }
 
 RemoteRuns::Ran RemoteRuns::run_requests(Client& session, const SessionFacts& facts,
-                                         Outbox::Run& run, RequestParser& parser) {
+                                         Outbox::Run& run, RequestParser& parser,
+                                         size_t earlier_bytes) {
   Executor& executor = node_.server().executor();
   session.db = facts.db;
   session.protocol = facts.protocol;
@@ -296,7 +301,9 @@ RemoteRuns::Ran RemoteRuns::run_requests(Client& session, const SessionFacts& fa
     if (facts.is_transaction) session.out.clear();
     const size_t replied = session.out.size();
     session.reply.set_bytes_max(replied + kReplyBytesMax);
-    if (!parser.args().empty()) {
+    if (earlier_bytes + replied > kRunReplyBytesMax) {
+      session.reply.error(kTooManyReplies);
+    } else if (!parser.args().empty()) {
       executor.run(session, parser.args(), session.reply, unix_time_ms());
     }
     if (session.reply.take_cut()) [[unlikely]] {

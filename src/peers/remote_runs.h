@@ -81,7 +81,7 @@ class RemoteRuns {
   };
 
   [[nodiscard]] std::unique_ptr<Client> make_session();
-  void refuse(const Outbox::Run& run, std::string_view error);
+  void refuse(const Outbox::Run& run, std::string_view text);
   // Runs it on the other thread, if it belongs there.
   [[nodiscard]] bool run_aside(const Outbox::Run& run);
   // The slots that its commands touch, and whether one of them may need memory.
@@ -97,9 +97,9 @@ class RemoteRuns {
   void try_parked();
   void release_held();
   // Leaves the replies in the session's `out`. If the disk is awaited, the run keeps the commands
-  // that have not run.
+  // that have not run; `earlier_bytes` is the size of the replies from before such waits.
   [[nodiscard]] Ran run_requests(Client& session, const SessionFacts& facts, Outbox::Run& run,
-                                 RequestParser& parser);
+                                 RequestParser& parser, size_t earlier_bytes);
   [[nodiscard]] bool watches_hold(Client& session, const SessionFacts& facts);
   void served(uint64_t run, const std::shared_ptr<Waiter>& waiter);
 

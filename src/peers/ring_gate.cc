@@ -228,15 +228,19 @@ RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Arg
   const bool write = (spec.flags & kWrite) != 0 || !client.remote_watches.empty();
   Level level = level_of(client, write);
   Plan plan = plan_of(tokens, write, may_split(spec), level);
-  if (!client.pending.empty()) {
-    if (client.pending.size() >= kPendingMax) return park(client, kPendingMax / 2);
-    if (client.pending.meets(write, tokens)) {
-      // A request above DC_ONE may run later than requests that came after it.
-      const bool in_order =
-          level == Level::kDcOne && plan.kind != Plan::Kind::kLocal && !client.pending.has_quorum();
-      if (!in_order) return park(client, 0);
-      begin_groups();
-    }
+  if (client.pending.size() >= kPendingMax) return park(client, kPendingMax / 2);
+  Member member{0, write, level, args[static_cast<size_t>(indexes.front())], tokens.front(), bytes};
+  if (plan.kind == Plan::Kind::kBegin && tokens.size() == 1 && may_join(spec, bytes)) {
+    member.companions = lane_.companions(member.token, write, level);
+  }
+  const PendingReply* met = client.pending.met_by(write, tokens);
+  const bool follows = met != nullptr && may_follow(client, member, *met);
+  if (met != nullptr && !follows) {
+    // A request above DC_ONE may run later than requests that came after it.
+    const bool in_order =
+        level == Level::kDcOne && plan.kind != Plan::Kind::kLocal && !client.pending.has_quorum();
+    if (!in_order) return park(client, 0);
+    begin_groups();
   }
   if (plan.kind == Plan::Kind::kLocal) return Take::kHere;
   if (plan.kind == Plan::Kind::kRefuse) {
@@ -249,13 +253,9 @@ RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Arg
     scatter(client, spec, args, indexes, plan, level, write);
     return Take::kTaken;
   }
-  if (tokens.size() == 1 && may_join(spec, bytes)) {
-    const uint32_t companions = lane_.companions(tokens.front(), write, level);
-    if (companions != 0) {
-      std::string_view key = args[static_cast<size_t>(indexes.front())];
-      join(client, companions, write, level, key, tokens.front(), bytes);
-      return Take::kTaken;
-    }
+  if (member.companions != 0) {
+    join(client, member, follows);
+    return Take::kTaken;
   }
   Asked asked;
   for (size_t i = 0; i < indexes.size(); ++i) {

@@ -8,8 +8,8 @@
 // its client's `pending`; replies that are ready earlier get a place behind it. A pipeline
 // continues meanwhile, except where order could show: commands without keys, transactions and
 // blocking commands wait until nothing is pending, and so does a request above DC_ONE for a key
-// that a pending one writes. A request also waits while its thread has more than ring.pending_limit
-// bytes of waiting requests and replies.
+// that a pending one writes, unless both go in one group. A request also waits while its thread has
+// more than ring.pending_limit bytes of waiting requests and replies.
 //
 // Small requests on single keys that go to the same nodes start together, at the end of a turn
 // (ring_gate_group.cc).
@@ -138,8 +138,18 @@ class RingGate {
     bool write = false;
     bool has_deadline = true;
   };
+  // A request that may go in a group.
+  struct Member {
+    uint32_t companions = 0;  // See Coordinator; 0: it goes alone.
+    bool write = false;
+    Level level = Level::kDcOne;
+    std::string_view key;
+    Token token = 0;
+    std::string_view bytes;
+  };
   // Several clients' requests that go as one.
   struct Group {
+    uint64_t number = 0;
     uint32_t companions = 0;  // See Coordinator.
     Asked asked;
     std::vector<Owed> owed;
@@ -168,9 +178,13 @@ class RingGate {
   void settle(uint64_t client, const Place& place, std::string bytes, bool is_counted = false);
   // Groups: ring_gate_group.cc.
   [[nodiscard]] static bool may_join(const CommandSpec& spec, std::string_view bytes);
-  [[nodiscard]] Group& group_of(const Client& client, uint32_t companions, bool write, Level level);
-  void join(Client& client, uint32_t companions, bool write, Level level, std::string_view key,
-            Token token, std::string_view bytes);
+  // The group that has not started yet and that such a request belongs to, or null.
+  [[nodiscard]] Group* open_group(const Client& client, const Member& member);
+  // Whether the request can go in the same group as an earlier one, and so runs after it.
+  [[nodiscard]] bool may_follow(const Client& client, const Member& member,
+                                const PendingReply& earlier);
+  // `follows`: may_follow() has just said so.
+  void join(Client& client, const Member& member, bool follows);
   void begin_group(Group& group);
   void divide(const std::vector<Owed>& owed, const Outbox::Answer& answer);
 
@@ -220,6 +234,7 @@ class RingGate {
   std::unique_ptr<CopiedKeys> copies_;  // Made when first needed.
   Pool<ReplicaWait> waits_;
   TimerQueue wait_looks_;  // One for each of them; may outlive it.
+  uint64_t groups_made_ = 0;
   size_t wide_requests_ = 0;
   std::vector<uint64_t> answered_;  // Clients with replies to be handed over.
   struct HeldBack {

@@ -4,6 +4,9 @@
 // same owners everywhere become one request on several keys. It is forwarded, compared and
 // acknowledged once; these steps cost several times as much as the commands themselves. Clients
 // notice the grouping only when the request fails: all of them get the error.
+//
+// The commands of a group run in their order. So a write may follow its client's earlier write of
+// the same key or hash tag in one group, instead of waiting for its quorum.
 #include <utility>
 
 #include "engine/replica/key_prefetch.h"
@@ -15,6 +18,8 @@ namespace {
 
 // Commands that run together also have their memory prefetched together.
 constexpr size_t kMembersMax = KeyPrefetch::kKeysMax;
+// A group with that many still takes followers, up to this size: each would wait for a round trip.
+constexpr size_t kFollowedMembersMax = 256;
 // A larger request gains nothing from a group, and would delay it.
 constexpr size_t kMemberBytesMax = size_t{4} << 10;
 constexpr size_t kGroupsMax = 16;
@@ -29,38 +34,50 @@ bool RingGate::may_join(const CommandSpec& spec, std::string_view bytes) {
          bytes.size() <= kMemberBytesMax;
 }
 
-RingGate::Group& RingGate::group_of(const Client& client, uint32_t companions, bool write,
-                                    Level level) {
+RingGate::Group* RingGate::open_group(const Client& client, const Member& member) {
   for (Group& group : groups_) {
     const SessionFacts& facts = group.asked.facts;
-    if (group.companions == companions && group.asked.write == write &&
-        group.asked.level == level && facts.db == client.db && facts.protocol == client.protocol &&
-        facts.no_touch == client.no_touch) {
-      return group;
+    if (group.companions == member.companions && group.asked.write == member.write &&
+        group.asked.level == member.level && facts.db == client.db &&
+        facts.protocol == client.protocol && facts.no_touch == client.no_touch) {
+      return &group;
     }
   }
-  if (groups_.size() == kGroupsMax) begin_groups();
-  Group& group = groups_.emplace_back();
-  group.companions = companions;
-  group.owed.reserve(kMembersMax);
-  group.asked.keys.reserve(kMembersMax);
-  group.asked.facts = facts_of(client);
-  group.asked.write = write;
-  group.asked.level = level;
-  return group;
+  return nullptr;
 }
 
-void RingGate::join(Client& client, uint32_t companions, bool write, Level level,
-                    std::string_view key, Token token, std::string_view bytes) {
-  Group& group = group_of(client, companions, write, level);
-  group.asked.keys.push_back({static_cast<uint8_t>(client.db), std::string(key), token});
-  group.asked.command += bytes;
-  group.owed.push_back({client.id, add_place(client, write, {&token, 1}, level)});
-  if (group.owed.size() < kMembersMax) return;
-  Group full = std::move(group);
-  group = std::move(groups_.back());
-  groups_.pop_back();
-  begin_group(full);
+bool RingGate::may_follow(const Client& client, const Member& member, const PendingReply& earlier) {
+  const Group* group = open_group(client, member);
+  return group != nullptr && group->number == earlier.group &&
+         group->owed.size() < kFollowedMembersMax;
+}
+
+void RingGate::join(Client& client, const Member& member, bool follows) {
+  Group* group = open_group(client, member);
+  if (group == nullptr) {
+    if (groups_.size() == kGroupsMax) begin_groups();
+    group = &groups_.emplace_back();
+  } else if (!follows && group->owed.size() >= kMembersMax) {
+    begin_group(*group);
+    *group = {};
+  }
+  std::vector<RequestKey>& keys = group->asked.keys;
+  if (group->number == 0) {
+    group->number = ++groups_made_;
+    group->companions = member.companions;
+    group->owed.reserve(kMembersMax);
+    keys.reserve(kMembersMax);
+    group->asked.facts = facts_of(client);
+    group->asked.write = member.write;
+    group->asked.level = member.level;
+  }
+  if (keys.empty() || keys.back().token != member.token || keys.back().name != member.key) {
+    keys.push_back({static_cast<uint8_t>(client.db), std::string(member.key), member.token});
+  }
+  group->asked.command += member.bytes;
+  Place place = add_place(client, member.write, {&member.token, 1}, member.level);
+  place->group = group->number;
+  group->owed.push_back({client.id, std::move(place)});
 }
 
 void RingGate::begin_group(Group& group) {
