@@ -161,6 +161,52 @@ def too_much_at_once_is_refused():
         require(client.must("LRANGE", "list", 0, -1) == [item] * 10, "the rest differs")
 
 
+def sizes_are_those_of_the_present_elements():
+    """Not those that the collection has had on average."""
+    with Node(options=LIMIT, mode="durable") as node, node.client() as client:
+        for _ in range(30):
+            client.must("RPUSH", "list", b"y" * (1 << 20))
+        node.await_true("it is paged", lambda: figure(node, "storage_paged_keys") == 1)
+        same(client.pipeline([["RPUSH", "list", "x"]] * 1000)[-1], 1030)
+
+
+def members_with_one_score_leave_memory():
+    with Node(options=LIMIT, mode="spill") as node, node.client() as client:
+        fill(client, "ZADD", "zset", lambda i: (0, text(i) + PAD), COUNT // 2)
+        require_bounded(client)
+        same(client.must("ZRANGEBYLEX", "zset", "[77:", "(77;"), [text(77) + PAD])
+
+
+def a_large_read_harms_nobody():
+    """Its pages fill memory for a moment. Other writes go on, and the pages are read once."""
+    with Node(options=LIMIT, mode="spill") as node, node.client() as client:
+        fill(client, "RPUSH", "list", lambda i: (text(i),))
+        fill(client, "HSET", "hash", lambda i: (i, text(i)))
+        fields = [word for i in range(0, COUNT, 2) for word in (i, "short")]
+        for words in (("HSET", "hash", *fields), ("LINSERT", "list", "AFTER", "no", 1)):
+            before = figure(node, "storage_pages_read")
+            with concurrent.futures.ThreadPoolExecutor() as pool, node.client() as other:
+                large = pool.submit(client.must, *words)
+                while not large.done():
+                    other.must("SET", "a", "b")
+                    time.sleep(0.002)
+                large.result()
+            read = figure(node, "storage_pages_read") - before
+            require(read < COUNT // 2, "%s has read %d pages" % (words[0], read))
+
+
+def the_space_of_one_collection_comes_back():
+    with Node(options=LIMIT, mode="spill") as node, node.client() as client:
+        for key, count in ("kept", COUNT), ("deleted", 3 * COUNT):
+            fill(client, "RPUSH", key, lambda _: (os.urandom(1000),), count)
+        before = figure(node, "storage_pages_disk_bytes")
+        client.must("DEL", "deleted")
+        node.await_true(
+            "the space is free", lambda: figure(node, "storage_pages_disk_bytes") < before / 2
+        )
+        same(len(client.must("LINDEX", "kept", 1000)), 1000)
+
+
 def a_paged_value_migrates():
     with Node(options=LIMIT, mode="spill") as node, Node(mode="off") as target:
         with node.client() as client:
@@ -234,6 +280,10 @@ CASES = [
     each_type_outgrows_memory,
     too_much_at_once_is_refused,
     a_paged_value_migrates,
+    sizes_are_those_of_the_present_elements,
+    members_with_one_score_leave_memory,
+    a_large_read_harms_nobody,
+    the_space_of_one_collection_comes_back,
     a_damaged_page_is_told,
     a_full_disk_loses_nothing,
     durable_pages_survive,

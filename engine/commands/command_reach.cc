@@ -34,6 +34,11 @@ void replaced(const CommandKey& key, Reach* reach) {
   if (key.index != kIndex) reach->add_all();
 }
 
+// Only the first key is read; another one is replaced.
+void first_read(const CommandKey& key, Reach* reach) {
+  if (key.index == 1) reach->add_all();
+}
+
 // Pages move with their value, but replicas have to be told all elements.
 void renamed(const CommandKey& key, Reach* reach) {
   if (key.index == 1 && key.is_recorded) reach->add_all();
@@ -178,7 +183,7 @@ const std::unordered_map<std::string_view, Rule> kRules = {
     {"PERSIST", nothing}, {"WATCH", nothing}, {"MEMORY|USAGE", nothing},
     {"OBJECT|ENCODING", nothing}, {"OBJECT|REFCOUNT", nothing},
     {"RENAME", renamed}, {"RENAMENX", renamed}, {"MOVE", renamed},
-    {"COPY", replaced<2>}, {"RESTORE", replaced<1>},
+    {"COPY", replaced<2>}, {"RESTORE", replaced<1>}, {"SORT", first_read},
 
     {"HLEN", nothing}, {"HSCAN", scanned},
     {"HGET", element<2>}, {"HEXISTS", element<2>}, {"HSTRLEN", element<2>},

@@ -332,9 +332,10 @@ std::string RocksStore::snapshot(const std::string& path) {
 std::string RocksStore::compact() {
   std::shared_lock lock(mutex_);
   if (files_ == nullptr) return std::string(kIsShut);
-  if (std::string why = files_->journal->settle(); !why.empty()) return why;
   rocksdb::CompactRangeOptions options;
   options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+  if (options_.is_scratch) return text(files_->db->CompactRange(options, nullptr, nullptr));
+  if (std::string why = files_->journal->settle(); !why.empty()) return why;
   // The first pass folds dead records to empty ones, the second one drops those.
   rocksdb::Status status = files_->db->CompactRange(options, nullptr, nullptr);
   options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;

@@ -60,8 +60,10 @@ class Stretch {
   // A short one between this element, which is not the first, and the one before.
   [[nodiscard]] Boundary boundary_before(size_t index) const {
     const Element& element = elements_[index];
-    const bool needs_name = elements_[index - 1].order == element.order;
-    return {element.order, std::string(needs_name ? element.name : "")};
+    const Element& before = elements_[index - 1];
+    if (before.order != element.order) return {element.order};
+    const auto differs = std::ranges::mismatch(element.name, before.name).in1;
+    return {element.order, std::string(element.name.begin(), differs + 1)};
   }
 
  private:

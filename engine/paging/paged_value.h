@@ -19,7 +19,12 @@ struct Pager::Value final : Pages {
   [[nodiscard]] static Value& of(const Entry* paged) {
     return static_cast<Value&>(*pages_of(paged));
   }
-  // An estimate of the memory that so many elements take.
+  // About the memory that the elements of records take.
+  [[nodiscard]] static uint64_t bytes_of(Type type, uint64_t count, uint64_t record_bytes) {
+    constexpr uint64_t kOverheadBytes[kTypeCount] = {0, 0, 12, 24, 14};
+    return record_bytes + count * kOverheadBytes[static_cast<size_t>(type)];
+  }
+  // A rough estimate for so many elements, by those that it has had.
   [[nodiscard]] uint64_t bytes_of(uint64_t count) const {
     return count * (measured_bytes / measured_count);
   }

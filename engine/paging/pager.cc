@@ -161,11 +161,20 @@ std::string_view Pager::refusal(const Reach& reach) const {
   const int64_t maxmemory = executor_.limits().maxmemory_bytes;
   if (maxmemory <= 0) return {};
   const uint64_t limit = std::max(static_cast<uint64_t>(maxmemory), options_.loaded_bytes_min);
-  const Value& value = Value::of(reach.entry());
-  if (value.bytes_of(reach.missing()) > limit) return kTooMuchAtOnce;
+  const Entry* paged = reach.entry();
+  if (Value::bytes_of(paged->type(), reach.missing(), reach.missing_bytes()) > limit) {
+    return kTooMuchAtOnce;
+  }
   // Repair, compaction and a restart handle a key's state as a whole.
-  const bool has_state = executor_.recorder() != nullptr;
-  return has_state && reach.grows() && value.bytes_of(reach.size()) > limit ? kTooLarge : "";
+  if (executor_.recorder() == nullptr || !reach.grows()) return {};
+  Value& value = Value::of(paged);
+  const uint64_t away =
+      Value::bytes_of(paged->type(), value.away(), value.directory().away_bytes());
+  // The first estimate is cheap, but knows nothing of elements that were removed.
+  const ValueOps& ops = value_ops(paged);
+  const bool is_too_large = away + value.bytes_of(ops.length(paged)) > limit &&
+                            away + ops.memory_bytes(paged, kElementSamples) > limit;
+  return is_too_large ? kTooLarge : "";
 }
 
 bool Pager::admit(const Reach& reach) {

@@ -22,8 +22,6 @@ constexpr int kStepPages = 256;
 // they wake up.
 constexpr int64_t kWorkUs = 400;
 constexpr auto kRest = std::chrono::microseconds(20);
-// About what an element takes in memory besides its bytes, by type.
-constexpr uint64_t kOverheadBytes[kTypeCount] = {0, 0, 12, 24, 14};
 
 }  // namespace
 
@@ -151,8 +149,7 @@ Pager::Sweep::Step Pager::Sweep::cut(Entry* paged, Value& value, Place next) {
   CutPage cut = cut_page(paged, value.hand, end, pager_.options_.page);
   if (cut.page.count == 0 || (cut.is_small && is_last)) return Step::kPassed;
   if (cut.is_small) return absorb(value, next);
-  const uint64_t overhead = kOverheadBytes[static_cast<size_t>(paged->type())];
-  const uint64_t bytes = cut.record.size() + cut.page.count * overhead;
+  const uint64_t bytes = Value::bytes_of(paged->type(), cut.page.count, cut.page.bytes);
   value.measured_count += cut.page.count;
   value.measured_bytes += bytes;
   leaving_bytes_ += static_cast<int64_t>(bytes);
@@ -201,7 +198,8 @@ bool Pager::Sweep::may_leave(const Value& value, const Page& page) const {
 }
 
 void Pager::Sweep::free(Entry* paged, Value& value, Place place) {
-  freed_ += static_cast<int64_t>(value.bytes_of(value.directory()[place].count));
+  const Page& page = value.directory()[place];
+  freed_ += static_cast<int64_t>(Value::bytes_of(paged->type(), page.count, page.bytes));
   send_away(paged, place);
   pager_.count(paged);
 }

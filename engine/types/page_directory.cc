@@ -45,6 +45,7 @@ uint64_t PageDirectory::away_before(Place place) const {
 void PageDirectory::insert(Page page) {
   Place place = at_or_after(page.begin);
   DYNO_CHECK(page.begin < page.end && (place == end() || page.end <= (*this)[place].begin));
+  away_bytes_ += page.away_bytes();
   if (runs_.empty()) {
     runs_.emplace_back();
   } else if (place == end()) {
@@ -68,6 +69,7 @@ void PageDirectory::insert(Page page) {
 
 void PageDirectory::erase(Span span) {
   if (span.begin == span.end) return;
+  for_each(span, [this](const Page& page) { away_bytes_ -= page.away_bytes(); });
   const size_t past = span.end.run + (span.end.index == 0 ? 0 : 1);
   for (size_t i = span.begin.run; i < past; ++i) {
     std::vector<Page>& pages = runs_[i].pages;
@@ -85,7 +87,10 @@ void PageDirectory::erase(Span span) {
 }
 
 void PageDirectory::set_state(Place place, Page::State state) {
-  (*this)[place].state_ = state;
+  Page& page = (*this)[place];
+  away_bytes_ -= page.away_bytes();
+  page.state_ = state;
+  away_bytes_ += page.away_bytes();
   count_pages(runs_[place.run]);
   count_runs(place.run);
 }

@@ -47,6 +47,7 @@ struct Page {
 
   [[nodiscard]] State state() const { return state_; }
   [[nodiscard]] bool is_away() const { return state_ == State::kAway; }
+  [[nodiscard]] uint64_t away_bytes() const { return is_away() ? bytes : 0; }
 
  private:
   friend class PageDirectory;
@@ -101,6 +102,8 @@ class PageDirectory {
 
   // Elements that are only on disk.
   [[nodiscard]] uint64_t away() const { return away_; }
+  // The size of their records.
+  [[nodiscard]] uint64_t away_bytes() const { return away_bytes_; }
   [[nodiscard]] uint64_t away_before(Place place) const;
   [[nodiscard]] uint64_t away_in(Span span) const {
     return away_before(span.end) - away_before(span.begin);
@@ -123,6 +126,7 @@ class PageDirectory {
 
   std::vector<Run> runs_;
   uint64_t away_ = 0;
+  uint64_t away_bytes_ = 0;
 };
 
 template <class IsBefore>

@@ -44,6 +44,16 @@ uint64_t Reach::missing() const {
   return is_all_ ? pages_.away() : std::min(missing_, pages_.away());
 }
 
+uint64_t Reach::missing_bytes() const {
+  PageDirectory& directory = pages_.directory();
+  if (is_all_) return directory.away_bytes();
+  uint64_t bytes = 0;
+  for (const Pages::Span& span : spans_) {
+    directory.for_each(span, [&](const Page& page) { bytes += page.away_bytes(); });
+  }
+  return std::min(bytes, directory.away_bytes());
+}
+
 void Reach::add(Pages::Span span) {
   if (span.begin == span.end) return;
   spans_.push_back(span);

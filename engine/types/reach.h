@@ -48,6 +48,8 @@ class Reach {
   [[nodiscard]] bool grows() const { return grows_; }
   // How many elements have to be read first, at most.
   [[nodiscard]] uint64_t missing() const;
+  // The size of their records, at most.
+  [[nodiscard]] uint64_t missing_bytes() const;
   // The pages; they may repeat. REQUIRES: !is_all().
   [[nodiscard]] const std::vector<Pages::Span>& spans() const { return spans_; }
 

@@ -27,6 +27,8 @@ constexpr auto kLookEvery = std::chrono::milliseconds(100);
 // How long memory may be full with nothing to move before commands are refused: values on their way
 // to disk take memory, too.
 constexpr int64_t kPatienceUs = 1'000'000;
+// By then, pages that a command has needed may leave again.
+constexpr int64_t kPagesStayUs = 2 * Pager::Options().stay_us;
 constexpr auto kRetryAfter = std::chrono::milliseconds(500);
 // How long values stay after they came back.
 constexpr int64_t kStayUs = 100'000;
@@ -128,6 +130,8 @@ void Spill::call_mover() {
 bool Spill::holds_back(const Client& client, Args args) const {
   if (!is_over_.load()) [[likely]]
     return false;
+  // What it has waited for may be what fills memory, and would leave again.
+  if (client.awaits_disk) return false;
   const CommandSpec* spec = server_.commands().find(args);
   if (spec == nullptr) return false;
   if (spec->name == "EXEC") return client.multi_needs_memory;
@@ -211,6 +215,7 @@ void Spill::move() {
   name_thread("mover");
   std::unique_lock lock(mutex_);
   int64_t full_since_us = monotonic_us();
+  int64_t moved_us = full_since_us;
   while (wait_to_move(lock)) {
     is_due_.store(false);
     lock.unlock();
@@ -226,6 +231,8 @@ void Spill::move() {
       // Commands that wait for room continue as soon as memory is within its limit.
       if (is_over() && !is_beyond(1)) let_in();
     } while (may_move && is_due && is_beyond(kLowShare) && !is_stopping());
+    if (may_move || !is_due) moved_us = monotonic_us();
+    finds_nothing_.store(monotonic_us() - moved_us > kPagesStayUs);
     bool is_full = !may_move && is_due && !will_have_room();
     if (!is_full) full_since_us = monotonic_us();
     is_stuck_.store(is_full && monotonic_us() - full_since_us > kPatienceUs);
@@ -236,11 +243,18 @@ void Spill::move() {
   }
 }
 
-// The memory of folds will soon be free, and a large value may go again once it has been read.
+// The memory of folds will soon be free, and a large value or many pages may go again once they
+// have been read.
 bool Spill::will_have_room() const {
   if (coldest_.used_bytes() - folding_bytes() <= limit()) return true;
+  if (monotonic_us() - many_pages_read_us_.load() < kPagesStayUs) return true;
   std::lock_guard lock(mutex_);
   return large_reads_ > paged_reads_ || pager_.figures().whole_reads != 0;
+}
+
+void Spill::note_moving() {
+  is_stuck_.store(false);
+  finds_nothing_.store(false);
 }
 
 void Spill::let_in() {
@@ -254,7 +268,7 @@ bool Spill::move_batch(bool moves) {
   // A value that has just become paged was found to be the next to go.
   if (moves && (!pager_.has_fresh() || pages_.is_failing())) batch = gather();
   // Commands wait from now on until these values have gone, however long that takes.
-  if (!batch.empty()) is_stuck_.store(false);
+  if (!batch.empty()) note_moving();
   if (!values_.write(batch).empty()) {
     std::unique_lock lock(mutex_);
     wake_mover_.wait_for(lock, kRetryAfter, [this] { return stopping_; });
@@ -291,7 +305,7 @@ bool Spill::page_out(int64_t others_freed) {
   while (freed < wanted && !is_stopping()) {
     const int64_t before = freed;
     if (!pager_.page_out(wanted - freed, &freed).empty() || freed == before) break;
-    is_stuck_.store(false);
+    note_moving();
     if (is_over() && !is_beyond(1)) let_in();
   }
   return freed != 0;

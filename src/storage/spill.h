@@ -127,6 +127,7 @@ class Spill final : public ColdKeys {
   [[nodiscard]] bool move_batch(bool moves);
   // Although no value may go, memory is above its limit only for the moment.
   [[nodiscard]] bool will_have_room() const;
+  void note_moving();
   // Lets commands that wait for room continue.
   void let_in();
   // The memory that is to be freed.
@@ -185,7 +186,9 @@ class Spill final : public ColdKeys {
   std::vector<std::thread> readers_;
   std::atomic<bool> is_over_{false};  // Memory is above its limit, and values are moving.
   std::atomic<bool> is_stuck_{false};
-  std::atomic<bool> is_due_{false};  // The mover has been called.
+  std::atomic<bool> finds_nothing_{false};      // The mover has had nothing to move for a while.
+  std::atomic<int64_t> many_pages_read_us_{0};  // When a command last waited for many.
+  std::atomic<bool> is_due_{false};             // The mover has been called.
 
   size_t large_reads_max_ = 1;  // Set before the readers begin.
 

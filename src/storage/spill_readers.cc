@@ -84,7 +84,7 @@ void Spill::read() {
 
 void Spill::wait_for_room(int64_t* patience_ms) {
   for (; *patience_ms > 0; --*patience_ms) {
-    if (!is_beyond(1) || is_stuck_.load()) return;
+    if (!is_beyond(1) || finds_nothing_.load()) return;
     (void)make_room();
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
@@ -95,6 +95,7 @@ void Spill::bring_back_pages(const ColdName& name) {
   int64_t long_patience_ms = kLargeRoomWaitMs;
   const std::optional<std::string> failure =
       pager_.read_wanted(name.db, name.text, [&](bool are_many) {
+        if (are_many) many_pages_read_us_.store(monotonic_us());
         wait_for_room(are_many ? &long_patience_ms : &patience_ms);
         return !is_stopping();
       });
