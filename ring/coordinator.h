@@ -101,6 +101,9 @@ struct CoordinatorCounts {
 
 class Coordinator {
  public:
+  // Of one request that compares versions.
+  static constexpr size_t kCompareKeysMax = 65536;
+
   Coordinator(const Topology& topology, NodeIndex self, const CoordinatorOptions& options,
               Store& store, Leases& leases, Streams& streams, Outbox& outbox);
 
@@ -113,6 +116,10 @@ class Coordinator {
   // same number for them: they run at the same node, and involve the same others. 0: begin the
   // request alone. Valid until the next call that is not const.
   [[nodiscard]] uint32_t companions(Token token, bool write, Level level) const;
+  // Whether this node would now let that one run a read, or a write.
+  [[nodiscard]] bool can_run(NodeIndex node, bool write) const;
+  // The owner that normally runs this data center's quorum writes on the token.
+  [[nodiscard]] NodeIndex origin(Token token) const;
   // Whether requests at this level involve other racks.
   [[nodiscard]] bool is_quorum(Level level) const;
 
@@ -232,11 +239,8 @@ class Coordinator {
   [[nodiscard]] RequestKey key_of(const KeyName& name) const {
     return {name.db, std::string(name.key), token_of(name.key, options_.hash)};
   }
-  [[nodiscard]] bool can_run(NodeIndex node, bool write) const;
   // This node knows everything that a quorum of the data center has acknowledged for these keys.
   [[nodiscard]] bool is_settled(Now now, std::span<const Token> tokens) const;
-  // The owner that normally runs this data center's quorum writes on the token.
-  [[nodiscard]] NodeIndex origin(Token token) const;
   [[nodiscard]] NodeIndex owner_of_all(RackNumber rack, std::span<const Token> tokens) const;
   [[nodiscard]] NodeIndex choose(std::span<const Token> tokens, bool write, Level level,
                                  std::span<const NodeIndex> but) const;

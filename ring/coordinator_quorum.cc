@@ -14,7 +14,6 @@ namespace {
 // No key has this version.
 constexpr Version kNoVersion{std::numeric_limits<uint64_t>::max(),
                              std::numeric_limits<uint64_t>::max()};
-constexpr size_t kCompareKeysMax = 65536;
 // In Operation::later: the node has not reserved the slots.
 constexpr size_t kNoKey = std::numeric_limits<size_t>::max();
 // Marks the questions of a read that asks again. Answers to its first questions that are still to

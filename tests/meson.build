@@ -166,6 +166,7 @@ process_tests = [
   ['ring_locks', []],
   ['redis_cluster', []],
   ['ring_order', []],
+  ['ring_queues', []],
   ['ring_scripts', []],
   ['ring_tls', []],
   ['ring_cache', []],

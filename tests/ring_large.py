@@ -142,6 +142,39 @@ class LargeTest(unittest.TestCase):
             require_below(PAUSE_SECONDS_MOST, longest_pause, "seconds for a PING")
             self.assert_equal(ring, "large")
 
+    def assert_nobody_is_missed(self, ring, work):
+        """Work that takes seconds does not make a node silent."""
+        with self.subTest(work.__name__):
+            before = sum(ring.log(node).count("DOWN") for node in ring.nodes)
+            work()
+            self.assertEqual(sum(ring.log(node).count("DOWN") for node in ring.nodes), before)
+
+    def test_long_work_leaves_the_nodes_up(self):
+        def slow_pipeline():
+            for start in range(0, 4 * FIELDS, 5 * BATCH):
+                client.must("RPUSH", "list", *("job:%d" % (start + i) for i in range(5 * BATCH)))
+            self.assertEqual(client.pipeline([("LPOS", "list", "none")] * 400), [None] * 400)
+
+        def command_on_copies():
+            other = next(key for key in "abcdefgh" if ring.holders(key) != ring.holders("set"))
+            for start in range(0, 4 * FIELDS, 5 * BATCH):
+                client.must("SADD", "set", *("m:%d" % (start + i) for i in range(5 * BATCH)))
+            self.assertEqual(client.must("SINTERCARD", 9, *["set"] * 8, other), 0)
+
+        def one_script_many_times():
+            name = client.must("SCRIPT", "LOAD", "return 1 --" + "x" * (1 << 20))
+            commands = [("MULTI",)] + [("EVALSHA", name, 1, "key")] * 300 + [("EXEC",)]
+            self.assertEqual(client.pipeline(commands)[-1], [1] * 300)
+
+        def many_keys():
+            keys = ["{tag}%d" % i for i in range(65537)]
+            self.assertIn(b"at most 65536 keys", client.call("EXISTS", *keys))
+
+        with Ring(racks=2, nodes=2, options=QUORUM + ["--ring-timeout=20s"]) as ring:
+            with ring.client(ring.nodes[0]) as client:
+                for work in slow_pipeline, command_on_copies, one_script_many_times, many_keys:
+                    self.assert_nobody_is_missed(ring, work)
+
     def test_a_reply_that_is_too_large_is_an_error(self):
         # Until the node says so, a busy machine may take seconds.
         options = ["--ring-read-consistency=dc_quorum", "--ring-timeout=20s"]

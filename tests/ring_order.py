@@ -5,14 +5,20 @@
 The racks have two nodes each, so that some keys belong to the client's node and some to another.
 """
 
+import hashlib
 import random
 import time
 import unittest
 
 import local_ring
 from local_ring import Ring
+from resp_client import encode
 
 COUNT = 40  # Keys; of both nodes.
+
+
+def key_of(ring, node):
+    return next(key for key in ("k%d" % i for i in range(COUNT)) if node in ring.holders(key))
 
 
 class OrderTest(unittest.TestCase):
@@ -43,9 +49,24 @@ class OrderTest(unittest.TestCase):
             client.must("SET", key, 1)
             self.assertIn(client.call("EXEC")[:9], ([b"OK"], b"CROSSSLOT"))
 
+    def check_stray_ends(self, client, other, key):
+        """They are errors, and the key is still watched."""
+        for end in "DISCARD", "EXEC":
+            client.pipeline([("WATCH", key), (end,)])
+            other.must("INCR", key)
+            self.assertIsNone(client.pipeline([("MULTI",), ("INCR", key), ("EXEC",)])[-1])
+
+    def check_scripts_are_known(self, client, far, near):
+        name = hashlib.sha1(b"return 7").hexdigest()
+        self.assertEqual(client.pipeline([("EVAL", "return 7", 1, far)]), [7])
+        self.assertEqual(client.call("EVALSHA", name, 1, near), 7)
+
     def test_in_order_at_all_levels(self):
         with Ring(racks=2, nodes=2) as ring:
             with ring.client(ring.nodes[0]) as client, ring.client(ring.nodes[1]) as other:
+                far, near = key_of(ring, ring.nodes[1]), key_of(ring, ring.nodes[0])
+                self.check_stray_ends(client, other, far)
+                self.check_scripts_are_known(client, far, near)
                 for read in "DC_ONE", "DC_QUORUM":
                     for write in "DC_ONE", "DC_QUORUM":
                         client.must("CLIENT", "CONSISTENCY", "READ", read)
@@ -72,6 +93,34 @@ class OrderTest(unittest.TestCase):
             time.sleep(0.3)  # INFO shows what the threads have counted a moment ago.
             forwarded = [int(ring.ring_info(n)["ring_requests_forwarded"]) for n in ring.nodes]
             self.assertIn(sum(forwarded), range(1, count // 4))
+
+    def test_writes_follow_a_transaction_that_flushes(self):
+        keys = ["b%d" % i for i in range(10)]
+        options = ["--ring-read-consistency=dc_quorum", "--ring-write-consistency=dc_quorum"]
+        with Ring(options=options) as ring, ring.client(ring.nodes[0]) as client:
+            for i in range(COUNT):
+                flush = [("MULTI",), ("FLUSHDB",), ("SET", i, 1), ("EXEC",)]
+                client.pipeline(flush + [("SET", key, 1) for key in keys])
+                self.assertEqual(client.must("EXISTS", *keys), len(keys))
+
+    def test_nothing_overtakes_a_write_whose_owner_stands_still(self):
+        with Ring(racks=2, nodes=2, options=["--ring-timeout=4s"]) as ring:
+            owner = ring.nodes[1]
+            key = key_of(ring, owner)
+            with ring.client(ring.nodes[0]) as client:
+                client.must("SET", key, "old")
+                ring.await_settled()
+                ring.pause(owner)
+                client.send_raw(encode(("SET", key, "first")) + encode(("GET", key)))
+                # By then the owner counts as down, and a read would have asked the other rack.
+                time.sleep(1.5)
+                client.send("SET", key, "second")
+                time.sleep(0.1)
+                ring.resume(owner)
+                self.assertEqual(client.read_all(3), [b"OK", b"first", b"OK"])
+                ring.await_normal(ring.nodes)
+                ring.assert_equal([key])
+                self.assertEqual(client.must("GET", key), b"second")
 
     def test_pipelines_on_few_keys(self):
         """Requests that go in groups, alone, and to several owners do not overtake each other."""

@@ -3,8 +3,10 @@
 // RING: what a node knows of its ring, and what operators can request.
 #include <vector>
 
+#include "engine/blocking.h"
 #include "engine/replica/key_export.h"
 #include "protocol/number.h"
+#include "protocol/words.h"
 #include "src/peers/ring_node.h"
 #include "src/server.h"
 
@@ -94,6 +96,24 @@ void version(Context& c) {
   c.reply.bulk(std::to_string(digest.low) + " " + std::to_string(digest.high));
 }
 
+void name_key(Context& c, std::string_view name) {
+  c.reply.bulk(name);
+}
+
+// For a blocking command whose keys have several origins (peers/ring_gate_block.cc).
+void await_key(Context& c) {
+  const bool is_list = is_word(c.args[2], "LIST");
+  if (!is_list && !is_word(c.args[2], "ZSET")) return c.error(errors::kSyntax);
+  double timeout_s = 0;
+  if (!read_timeout(c, c.args.back(), &timeout_s)) return;
+  const Args keys = c.args.subspan(3, c.args.size() - 4);
+  for (std::string_view name : keys) {
+    if (Key(c, name, Key::Use::kPeek).exists()) return name_key(c, name);
+  }
+  const Type type = is_list ? Type::kList : Type::kZSet;
+  block(c, {.keys = keys, .type = type, .timeout_s = timeout_s, .serve = name_key});
+}
+
 // For WAIT on another node: the stamp to ask with next time, and the numbers of the racks that have
 // applied everything that this process wrote before its clock showed `stamp`. A stamp of 0 means
 // now.
@@ -144,6 +164,10 @@ const CommandSpec kRows[] = {
     {"RING|APPLIED", 4, kAny | kAdmin, {}, kGroup, "7.2.0", "O(N) with N the number of nodes",
      "Returns the racks that have applied what this node wrote up to a stamp.",
      "incarnation stamp", applied},
+    {"RING|AWAIT", -5, kReadonly | kAdmin | kBlocking | kNoScript | kKeepsCold, {3, -2, 1}, kGroup,
+     "7.2.0", "O(N) with N the number of keys",
+     "Returns the first of the keys that exists, or waits until one has the type.",
+     "(LIST | ZSET) key [key ...] timeout", await_key},
     {"RING|VERSION", 3, kReadonly | kAdmin, {2, 2, 1}, kGroup, "7.2.0", "O(1)",
      "Returns the version of a key, the same on replicas that agree.", "key", version},
 };

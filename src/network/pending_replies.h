@@ -37,9 +37,9 @@ class PendingReply {
   [[nodiscard]] const std::string& bytes() const { return bytes_; }
 
   bool done = false;
-  bool is_quorum = false;  // Its request may run later than others that came after it.
-  bool silent = false;     // CLIENT REPLY OFF or SKIP: to be thrown away.
-  uint64_t group = 0;      // The number of the group in which its request goes; 0: it goes alone.
+  bool may_lag = false;  // Its request may run later than others that came after it.
+  bool silent = false;   // CLIENT REPLY OFF or SKIP: to be thrown away.
+  uint64_t group = 0;    // The number of the group in which its request goes; 0: it goes alone.
 
  private:
   std::string bytes_;
@@ -64,7 +64,9 @@ class PendingReplies {
     added.write = write;
     if (!tokens.empty()) added.token = tokens.front();
     added.has_token = !tokens.empty();
-    if (tokens.size() > 1) added.tokens.assign(tokens.begin() + 1, tokens.end());
+    if (tokens.size() <= 1) return;
+    added.tokens.assign(tokens.begin() + 1, tokens.end());
+    std::ranges::sort(added.tokens);
   }
   // A new request meets a pending one if they have a token in common, and one of them writes.
   // Returns the latest that it meets with the first such token, or null.
@@ -76,9 +78,9 @@ class PendingReplies {
     }
     return nullptr;
   }
-  [[nodiscard]] bool has_quorum() const {
+  [[nodiscard]] bool has_laggard() const {
     return std::any_of(waiting_.begin(), waiting_.end(), [](const Waiting& each) {
-      return each.place->is_quorum && !each.place->done;
+      return each.place->may_lag && !each.place->done;
     });
   }
   // Appends the replies that have arrived, up to the first that has not.
@@ -97,7 +99,7 @@ class PendingReplies {
     Token token = 0;  // The first one,
     bool has_token = false;
     bool write = false;
-    std::vector<Token> tokens;  // and the others.
+    std::vector<Token> tokens;  // and the others, sorted.
   };
 
   using Marks = std::bitset<512>;
@@ -106,7 +108,7 @@ class PendingReplies {
   [[nodiscard]] const PendingReply* latest(bool write, Token token) const {
     for (auto each = waiting_.rbegin(); each != waiting_.rend(); ++each) {
       if (!each->has_token || (!write && !each->write)) continue;
-      const bool is_met = each->token == token || std::ranges::count(each->tokens, token) != 0;
+      const bool is_met = each->token == token || std::ranges::binary_search(each->tokens, token);
       if (is_met && !each->place->done) return each->place.get();
     }
     return nullptr;

@@ -97,6 +97,7 @@ void LaneDriver::watch_figures() {
 }
 
 int64_t LaneDriver::sleep_ms() const {
+  if (runs_.is_behind()) return 0;
   int64_t next_us = std::min({lane_->next_timeout(), next_look_us_, gate_.next_look_us()});
   int64_t left_us = next_us - monotonic_us();
   if (gate_.holds_replies()) left_us = std::min(left_us, kMicrosPerMs);
@@ -370,6 +371,7 @@ void LaneDriver::broadcast(const Outbox::Publication& publication) {
 }
 
 void LaneDriver::turn() {
+  if (runs_.is_behind()) publish_written();
   runs_.begin_turn();
   if (watched_until_us_ != 0) {
     renew_figures();

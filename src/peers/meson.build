@@ -9,6 +9,7 @@ dyno_server_sources += files(
   'remote_runs.cc',
   'request_text.cc',
   'ring_gate.cc',
+  'ring_gate_block.cc',
   'ring_gate_exec.cc',
   'ring_gate_gather.cc',
   'ring_gate_group.cc',

@@ -29,6 +29,9 @@ constexpr size_t kReplyBytesMax = size_t{128} << 20;
 // after that, they still fit into one message.
 constexpr size_t kRunReplyBytesMax = size_t{256} << 20;
 constexpr size_t kAsideMax = 8;
+// After so long in a turn, a run begins no further command, and no further run begins.
+constexpr int64_t kRunMs = 5;
+constexpr int64_t kTurnUs = 50 * kMicrosPerMs;
 constexpr std::string_view kTooManyReplies =
     "TRYAGAIN too many large replies at once: ask for less";
 
@@ -95,27 +98,31 @@ void RemoteRuns::refuse(const Outbox::Run& run, std::string_view text) {
   lane_.ran(ring_now(), run.run, std::move(replies), {});
 }
 
+void RemoteRuns::begin_turn() {
+  reply_bytes_ = 0;
+  spent_us_ = 0;
+  if (std::exchange(is_behind_, false)) try_parked();
+}
+
 void RemoteRuns::run(Outbox::Run& run) {
   const auto reply_bytes_max =
       static_cast<size_t>(node_.server().config().ring.pending_bytes_max.load());
   if (reply_bytes_ > reply_bytes_max) return refuse(run, kTooManyReplies);
   if (run_aside(run)) return;
-  if (!parked_.empty() || is_full()) {
+  if (!parked_.empty() || is_full() || is_out_of_time()) {
     Parked parked = needs_of(run);
     if (has_to_wait(parked)) {
       parked.run = std::move(run);
       return park(std::move(parked));
     }
   }
-  uint32_t disk_asks = 0;
   Progress progress;
-  if (try_run(run, progress, &disk_asks)) return;
+  if (try_run(run, progress)) return;
   Parked parked = needs_of(run);
   parked.run = std::move(run);
   parked.progress = std::move(progress);
-  parked.disk_asks = disk_asks;
-  parked.awaited = Spill::wanted_by_thread();
   park(std::move(parked));
+  limit_watermark();
 }
 
 RemoteRuns::Parked RemoteRuns::needs_of(const Outbox::Run& run) {
@@ -142,9 +149,16 @@ bool RemoteRuns::is_full() const {
   return (spill != nullptr && spill->is_over()) || (storage != nullptr && storage->log().is_full());
 }
 
+bool RemoteRuns::is_out_of_time() const {
+  return spent_us_ > kTurnUs;
+}
+
 bool RemoteRuns::has_to_wait(const Parked& parked) const {
+  if (is_out_of_time()) return true;
   const Spill* spill = node_.server().spill();
-  if (parked.needs_memory && spill != nullptr && spill->is_over()) return true;
+  // What it has waited for may be what fills memory: see Spill::holds_back().
+  const bool needs_room = parked.needs_memory && parked.progress.disk_asks == 0;
+  if (needs_room && spill != nullptr && spill->is_over()) return true;
   Storage* storage = node_.server().storage();
   if (parked.is_write && storage != nullptr && storage->log().is_full()) return true;
   return std::any_of(parked.slots.begin(), parked.slots.end(),
@@ -154,13 +168,13 @@ bool RemoteRuns::has_to_wait(const Parked& parked) const {
 void RemoteRuns::park(Parked parked) {
   for (SlotIndex slot : parked.slots) ++parked_slots_[slot];
   parked_.push_back(std::move(parked));
-  limit_watermark();
+  is_behind_ |= is_out_of_time();
   // What it waits for may have arrived before the disk knew that it waits.
   thread_.await_disk();
   const Spill* spill = node_.server().spill();
-  const AwaitedValue& awaited = parked_.back().awaited;
-  bool is_coming =
-      awaited.request == 0 ? is_full() || parked_.size() > 1 : spill->is_reading(awaited);
+  const AwaitedValue& awaited = parked_.back().progress.awaited;
+  const bool is_coming = awaited.request == 0 ? is_behind_ || is_full() || parked_.size() > 1
+                                              : spill->is_reading(awaited);
   if (!is_coming) thread_.disk_moved();
 }
 
@@ -177,23 +191,23 @@ void RemoteRuns::try_parked() {
   parked_slots_.clear();
   thread_.await_disk();
   for (Parked& each : waiting) {
-    if (each.awaited.request != 0 && !spill->is_reading(each.awaited)) each.awaited = {};
-    if (each.awaited.request == 0 && !has_to_wait(each)) {
-      if (try_run(each.run, each.progress, &each.disk_asks)) continue;
-      each.awaited = Spill::wanted_by_thread();
-    }
+    AwaitedValue& awaited = each.progress.awaited;
+    if (awaited.request != 0 && !spill->is_reading(awaited)) awaited = {};
+    if (awaited.request == 0 && !has_to_wait(each) && try_run(each.run, each.progress)) continue;
     park(std::move(each));
   }
+  limit_watermark();
 }
 
-bool RemoteRuns::try_run(Outbox::Run& run, Progress& progress, uint32_t* disk_asks) {
+bool RemoteRuns::try_run(Outbox::Run& run, Progress& progress) {
+  const int64_t began_us = monotonic_us();
   if (!session_) session_ = make_session();
   if (run.keeps_frames) WrittenFrames::keep_apart();
   Stamp before = store_.clock();
   uint64_t position = WriteLog::position_of_thread();
   Client& session = *session_;
   session.out.clear();
-  session.disk_asks = *disk_asks;
+  session.disk_asks = progress.disk_asks;
   Ran ran = Ran::kDone;
   auto facts = decode_session_facts(run.context);
   if (!facts) {
@@ -216,20 +230,22 @@ bool RemoteRuns::try_run(Outbox::Run& run, Progress& progress, uint32_t* disk_as
   position = wrote ? WriteLog::position_of_thread() : 0;
   std::vector<Frame> frames = WrittenFrames::take();
   if (!progress.replies.empty()) {
-    replies.insert(0, progress.replies);
+    replies = std::move(progress.replies.append(replies));
     frames.insert(frames.begin(), std::make_move_iterator(progress.frames.begin()),
                   std::make_move_iterator(progress.frames.end()));
     position = std::max(position, progress.position);
     if (progress.before != 0) before = progress.before;
   }
-  if (ran == Ran::kAwaitsDisk) {
-    *disk_asks = session.disk_asks;
-    progress = {std::move(replies), std::move(frames), position, 0};
+  if (ran == Ran::kDone) {
+    tell({run.run, std::move(replies), std::move(frames), position, before});
+  } else {
+    progress = {std::move(replies), std::move(frames), position, 0, session.disk_asks};
     if (!progress.frames.empty()) progress.before = before;
-    return false;
+    if (ran == Ran::kAwaitsDisk) progress.awaited = Spill::wanted_by_thread();
+    is_behind_ |= ran == Ran::kOutOfTime;
   }
-  tell({run.run, std::move(replies), std::move(frames), position, before});
-  return true;
+  spent_us_ += monotonic_us() - began_us;
+  return ran == Ran::kDone;
 }
 
 void RemoteRuns::tell(Held done) {
@@ -276,6 +292,7 @@ RemoteRuns::Ran RemoteRuns::run_requests(Client& session, const SessionFacts& fa
   session.protocol = facts.protocol;
   session.no_touch = facts.no_touch;
   session.authenticated = true;
+  session.awaits_disk = false;
   session.is_forwarded = true;
   session.script_reach = ScriptReach::kNone;
   session.permissions = facts.user.empty() ? nullptr : node_.server().acl().of_scripts(facts.user);
@@ -292,7 +309,12 @@ RemoteRuns::Ran RemoteRuns::run_requests(Client& session, const SessionFacts& fa
   RequestLimits limits;
   limits.bulk_bytes_max = node_.server().limits().bulk_bytes_max;
   std::string_view requests = run.command;
-  while (!requests.empty()) {
+  const int64_t began_ms = unix_time_ms();
+  for (int64_t now_ms = began_ms; !requests.empty(); now_ms = unix_time_ms()) {
+    if (now_ms - began_ms > kRunMs && !facts.is_transaction) {
+      run.command.erase(0, run.command.size() - requests.size());
+      return Ran::kOutOfTime;
+    }
     if (parser.parse(requests, limits) != RequestParser::Status::kRequest) {
       session.reply.error("ERR the forwarded request cannot be read");
       parser = {};
@@ -304,7 +326,7 @@ RemoteRuns::Ran RemoteRuns::run_requests(Client& session, const SessionFacts& fa
     if (earlier_bytes + replied > kRunReplyBytesMax) {
       session.reply.error(kTooManyReplies);
     } else if (!parser.args().empty()) {
-      executor.run(session, parser.args(), session.reply, unix_time_ms());
+      executor.run(session, parser.args(), session.reply, now_ms);
     }
     if (session.reply.take_cut()) [[unlikely]] {
       session.out.truncate(replied);

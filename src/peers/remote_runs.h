@@ -10,6 +10,10 @@
 // later commands for the same slots, and tried again when the disk has progressed. So commands for
 // one key run in the order in which they arrived.
 //
+// Other nodes take this one for dead if its lanes are silent. So a run of several commands is also
+// parked until the next turn after a few milliseconds, and so are all runs once a turn has had its
+// share of them.
+//
 // A reply that is too large to send to another node is replaced by an error. Requests that follow
 // more than ring.pending_limit of replies in one turn are refused: otherwise a few short requests
 // could fill the memory of one node after another.
@@ -51,7 +55,10 @@ class RemoteRuns {
   RemoteRuns(RingNode& node, NetworkThread& thread, EventLoop& loop, Lane& lane, RingStore& store);
   ~RemoteRuns();
 
-  void begin_turn() { reply_bytes_ = 0; }
+  // Goes on with runs that were out of time. REQUIRES: the thread has no unpublished frames.
+  void begin_turn();
+  // The next turn should begin at once.
+  [[nodiscard]] bool is_behind() const { return is_behind_; }
   // Runs it, and then tells the lane: at once, unless it blocks or is parked.
   void run(Outbox::Run& run);
   // Answers blocked commands whose deadline has come.
@@ -62,13 +69,15 @@ class RemoteRuns {
   [[nodiscard]] size_t parked() const { return parked_.size(); }
 
  private:
-  enum class Ran : uint8_t { kDone, kBlocked, kAwaitsDisk };
+  enum class Ran : uint8_t { kDone, kBlocked, kAwaitsDisk, kOutOfTime };
   // The results of a run's commands that ran before one was parked.
   struct Progress {
     std::string replies;
     std::vector<Frame> frames;
-    uint64_t position = 0;  // As in Held.
-    Stamp before = 0;       // Likewise; 0: they wrote nothing.
+    uint64_t position = 0;   // As in Held.
+    Stamp before = 0;        // Likewise; 0: they wrote nothing.
+    uint32_t disk_asks = 0;  // As in Session, for the command that waits.
+    AwaitedValue awaited;
   };
   struct Parked {
     Outbox::Run run;
@@ -76,8 +85,6 @@ class RemoteRuns {
     std::vector<SlotIndex> slots;
     bool is_write = false;
     bool needs_memory = false;
-    uint32_t disk_asks = 0;
-    AwaitedValue awaited;
   };
 
   [[nodiscard]] std::unique_ptr<Client> make_session();
@@ -88,16 +95,17 @@ class RemoteRuns {
   [[nodiscard]] Parked needs_of(const Outbox::Run& run);
   // Memory, or the log of writes for the disk, is full.
   [[nodiscard]] bool is_full() const;
+  [[nodiscard]] bool is_out_of_time() const;
   [[nodiscard]] bool has_to_wait(const Parked& parked) const;
   void park(Parked parked);
-  // False: it awaits the disk, and keeps the commands that have not run.
-  [[nodiscard]] bool try_run(Outbox::Run& run, Progress& progress, uint32_t* disk_asks);
+  // False: it awaits the disk or the next turn, and keeps the commands that have not run.
+  [[nodiscard]] bool try_run(Outbox::Run& run, Progress& progress);
   // Writes that the lane does not have yet limit the watermark.
   void limit_watermark();
   void try_parked();
   void release_held();
-  // Leaves the replies in the session's `out`. If the disk is awaited, the run keeps the commands
-  // that have not run; `earlier_bytes` is the size of the replies from before such waits.
+  // Leaves the replies in the session's `out`. If it has to wait, the run keeps the commands that
+  // have not run; `earlier_bytes` is the size of the replies from before such waits.
   [[nodiscard]] Ran run_requests(Client& session, const SessionFacts& facts, Outbox::Run& run,
                                  RequestParser& parser, size_t earlier_bytes);
   [[nodiscard]] bool watches_hold(Client& session, const SessionFacts& facts);
@@ -118,6 +126,8 @@ class RemoteRuns {
   Lane& lane_;
   RingStore& store_;
   size_t reply_bytes_ = 0;  // Of this turn.
+  int64_t spent_us_ = 0;    // Likewise.
+  bool is_behind_ = false;  // Some run is parked for lack of time.
   size_t aside_ = 0;        // Runs on the other thread.
   std::unique_ptr<Client> session_;
   RequestParser parser_;

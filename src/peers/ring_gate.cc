@@ -5,13 +5,12 @@
 #include <memory>
 #include <utility>
 
-#include "engine/blocking.h"
 #include "engine/error_counts.h"
 #include "engine/permissions.h"
 #include "engine/script/function_registry.h"
+#include "engine/script/lua_interpreter.h"
 #include "engine/script/script_library.h"
 #include "engine/system_clock.h"
-#include "protocol/number.h"
 #include "protocol/words.h"
 #include "src/acl/acl.h"
 #include "src/commands/copied_keys.h"
@@ -26,9 +25,6 @@ namespace {
 constexpr size_t kPendingMax = 512;
 // The first replies of a pipeline wait this long for the others, so that all are sent at once.
 constexpr int64_t kHeldBackUs = 1000;
-// How long a blocking command waits at its owner in one go. If the client leaves, the owner still
-// waits until then.
-constexpr double kBlockSliceS = 1.0;
 constexpr std::string_view kNoNearOwner =
     "-CROSSSLOT Keys in request don't hash to the same slot, and no node of this rack owns all of "
     "them\r\n";
@@ -66,6 +62,12 @@ std::string merged(const Gather& gather) {
   std::string text = "*" + std::to_string(count) + "\r\n";
   for (std::string_view element : elements) text += element;
   return text;
+}
+
+// The most keys that one node gets.
+size_t largest_part(const Plan& plan, size_t keys) {
+  if (plan.kind != Plan::Kind::kScatter) return keys;
+  return std::ranges::max(plan.groups, {}, &std::vector<uint32_t>::size).size();
 }
 
 bool may_split(const CommandSpec& spec) {
@@ -190,7 +192,7 @@ RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
     case Special::kWatch:
       return client.in_multi ? Take::kHere : take_watch(client, args);
     case Special::kForgetsWatches:
-      client.remote_watches.clear();
+      if (client.in_multi || spec->name != "DISCARD") client.remote_watches.clear();
       return Take::kHere;
     case Special::kSort:
       if (rack_.size() > 1 && spec->locks_all != nullptr && spec->locks_all(args)) {
@@ -225,21 +227,23 @@ RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Arg
     return Take::kHere;
   }
   // After WATCH, reads run where the transaction will run.
-  const bool write = (spec.flags & kWrite) != 0 || !client.remote_watches.empty();
-  Level level = level_of(client, write);
+  bool write = (spec.flags & kWrite) != 0 || !client.remote_watches.empty();
+  const Level level = level_of(client, write);
   Plan plan = plan_of(tokens, write, may_split(spec), level);
   if (client.pending.size() >= kPendingMax) return park(client, kPendingMax / 2);
-  Member member{0, write, level, args[static_cast<size_t>(indexes.front())], tokens.front(), bytes};
+  const PendingReply* met = client.pending.met_by(write, tokens);
+  // A read behind a write goes as a write, which no other rack answers when the owner is slow.
+  if (met != nullptr && !write && keeps_order(client, tokens, level, plan)) {
+    write = true;
+    met = client.pending.met_by(write, tokens);
+  }
+  Member member{0, write, level, &spec, args[static_cast<size_t>(indexes[0])], tokens[0], bytes};
   if (plan.kind == Plan::Kind::kBegin && tokens.size() == 1 && may_join(spec, bytes)) {
     member.companions = lane_.companions(member.token, write, level);
   }
-  const PendingReply* met = client.pending.met_by(write, tokens);
   const bool follows = met != nullptr && may_follow(client, member, *met);
   if (met != nullptr && !follows) {
-    // A request above DC_ONE may run later than requests that came after it.
-    const bool in_order =
-        level == Level::kDcOne && plan.kind != Plan::Kind::kLocal && !client.pending.has_quorum();
-    if (!in_order) return park(client, 0);
+    if (!keeps_order(client, tokens, level, plan)) return park(client, 0);
     begin_groups();
   }
   if (plan.kind == Plan::Kind::kLocal) return Take::kHere;
@@ -249,6 +253,10 @@ RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Arg
     settle(client.id, add_place(client, write, tokens), std::move(plan.refusal));
     return Take::kTaken;
   }
+  if (!write && lane_.coordinator().is_quorum(level) &&
+      largest_part(plan, tokens.size()) > Coordinator::kCompareKeysMax) {
+    return refuse(client, "ERR a read at a quorum level takes at most 65536 keys of one owner");
+  }
   if (plan.kind == Plan::Kind::kScatter) {
     scatter(client, spec, args, indexes, plan, level, write);
     return Take::kTaken;
@@ -257,22 +265,26 @@ RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Arg
     join(client, member, follows);
     return Take::kTaken;
   }
-  Asked asked;
+  Asked asked{.level = level, .write = write};
   for (size_t i = 0; i < indexes.size(); ++i) {
     asked.keys.push_back({static_cast<uint8_t>(client.db),
                           std::string(args[static_cast<size_t>(indexes[i])]), tokens[i]});
   }
+  return take_alone(client, spec, args, bytes, tokens, std::move(asked));
+}
+
+RingGate::Take RingGate::take_alone(Client& client, const CommandSpec& spec, Args args,
+                                    std::string_view bytes, std::span<const Token> tokens,
+                                    Asked asked) {
   asked.facts = facts_of(client);
   if ((spec.flags & kRunsScript) != 0) asked.facts.user = Acl::describe_for(client);
-  asked.level = level;
-  asked.write = write;
   if (bytes.starts_with('*') && (spec.flags & kRunsScript) == 0) {
     asked.command = bytes;
   } else {
     append_for_others(&asked.command, args);
   }
   if ((spec.flags & kBlocking) != 0) return take_blocking(client, spec, args, std::move(asked));
-  Place place = add_place(client, write, tokens, level);
+  Place place = add_place(client, asked.write, tokens, asked.level);
   begin(client.id, place, std::move(asked), {});
   return Take::kTaken;
 }
@@ -337,6 +349,23 @@ bool RingGate::has_near_owner(std::span<const Token> tokens) const {
                      [&](Token token) { return topology.owner(rack, token) == owner; });
 }
 
+bool RingGate::stays_near(std::span<const Token> tokens, bool write) const {
+  const Topology& topology = node_.topology();
+  const RackNumber rack = topology.node(node_.self()).rack_number;
+  return std::ranges::all_of(tokens, [&](Token token) {
+    return lane_.coordinator().can_run(topology.owner(rack, token), write);
+  });
+}
+
+// Requests at DC_ONE for an owner in this rack take one link, and run in the order in which they
+// were sent. Any other may run later than one that came after it.
+bool RingGate::keeps_order(const Client& client, std::span<const Token> tokens, Level level,
+                           const Plan& plan) const {
+  const bool is_sent = plan.kind == Plan::Kind::kBegin || plan.kind == Plan::Kind::kScatter;
+  return level == Level::kDcOne && is_sent && stays_near(tokens, true) &&
+         !client.pending.has_laggard();
+}
+
 bool RingGate::is_full() const {
   return pending_bytes() > node_.server().config().ring.pending_bytes_max.load();
 }
@@ -344,7 +373,7 @@ bool RingGate::is_full() const {
 RingGate::Place RingGate::add_place(Client& client, bool write, std::span<const Token> tokens,
                                     Level level) {
   Place place = thread_.make_place();
-  place->is_quorum = level != Level::kDcOne;
+  place->may_lag = level != Level::kDcOne || !stays_near(tokens, write);
   place->silent = client.reply_mode != ReplyMode::kOn;
   if (client.reply_mode == ReplyMode::kSkipThis) client.reply_mode = ReplyMode::kOn;
   client.pending.add(place, write, tokens);
@@ -378,12 +407,18 @@ void RingGate::send(uint64_t id, Asked asked) {
   lane_.begin(now, std::move(request));
 }
 
-void RingGate::append_for_others(std::string* out, Args args) {
+void RingGate::append_for_others(std::string* out, Args args, SentScripts* sent) {
+  // The client may use the script's name next, with keys that stay here.
+  const bool is_load = args.size() == 3 && is_word(args[0], "SCRIPT") && is_word(args[1], "LOAD");
+  if (is_load || is_word(args[0], "EVAL") || is_word(args[0], "EVAL_RO")) {
+    std::string told_by_owner;
+    (void)LuaInterpreter::of_thread().learn(args[is_load ? 2 : 1], &told_by_owner);
+  }
   std::vector<std::string_view> words(args.begin(), args.end());
   std::shared_ptr<const Script> script;
   bool is_readonly = is_word(words[0], "EVALSHA_RO");
   if (is_readonly || is_word(words[0], "EVALSHA")) script = script_library().find(words[1]);
-  if (script != nullptr) {
+  if (script != nullptr && (sent == nullptr || sent->insert(script).second)) {
     words[0] = is_readonly ? "EVAL_RO" : "EVAL";
     words[1] = script->text;
   }
@@ -437,57 +472,6 @@ void RingGate::flush_answered() {
   for (uint64_t id : clients) {
     if (thread_.hand_over_pending(id, /*flush=*/false)) held_back_.push_back({id, now_us});
   }
-}
-
-// --- Blocking commands --------------------------------------------------------------------------
-
-// They wait at their owner for one slice of their timeout at a time, so that nothing waits there
-// for long on behalf of a client that has gone.
-RingGate::Take RingGate::take_blocking(Client& client, const CommandSpec& spec, Args args,
-                                       Asked asked) {
-  size_t timeout_at = spec.name == "BLMPOP" || spec.name == "BZMPOP" ? 1 : args.size() - 1;
-  auto timeout_s = parse_double(args[timeout_at]);
-  Place place = add_place(client, asked.write, {});
-  // The rest of the client's pipeline waits, as on a node without a ring.
-  (void)park(client, 0);
-  client.waits_on_ring = true;
-  bool is_time = timeout_s && *timeout_s >= 0 && *timeout_s <= kTimeoutSecondsMax;
-  if (!is_time) {
-    // The owner knows the right error.
-    begin(client.id, place, std::move(asked), {});
-    return Take::kTaken;
-  }
-  constexpr double kEndlessS = 1e9;
-  int64_t end_us = kNever;
-  if (*timeout_s > 0 && *timeout_s < kEndlessS)
-    end_us = monotonic_us() + static_cast<int64_t>(*timeout_s * 1e6);
-  asked.has_deadline = false;
-  block_on(client.id, place, asked, {args.begin(), args.end()}, timeout_at, end_us);
-  return Take::kTaken;
-}
-
-void RingGate::block_on(uint64_t client, const Place& place, const Asked& asked,
-                        std::vector<std::string> args, size_t timeout_at, int64_t end_us) {
-  double left_s =
-      end_us == kNever ? kBlockSliceS : static_cast<double>(end_us - monotonic_us()) / 1e6;
-  args[timeout_at] = std::to_string(std::clamp(left_s, 0.001, kBlockSliceS));
-  Asked slice = asked;
-  slice.command.clear();
-  append_request(&slice.command, {args.begin(), args.end()});
-  begin(client, place, std::move(slice),
-        [this, client, place, asked, args, timeout_at, end_us](std::string reply) {
-          const Client* waiting = thread_.find_client(client);
-          bool go_on = is_null_reply(reply) && waiting != nullptr &&
-                       (end_us == kNever || monotonic_us() < end_us);
-          if (!go_on) return settle(client, place, std::move(reply));
-          // The owner does not know the user, whose rules may have changed.
-          const std::vector<std::string_view> words(args.begin(), args.end());
-          const CommandSpec& spec = *node_.server().commands().find(words);
-          const std::string refusal =
-              permission_error(*waiting, spec, words, Permissions::When::kComes);
-          if (!refusal.empty()) return settle(client, place, "-" + refusal + "\r\n");
-          block_on(client, place, asked, args, timeout_at, end_us);
-        });
 }
 
 }  // namespace dyno

@@ -18,6 +18,8 @@
 // UNLINK, EXISTS, TOUCH); otherwise they run here on copies of the values (ring_gate_gather.cc).
 // Commands over the whole data set ask every node of this rack, since a rack holds everything.
 //
+// Blocking commands wait at the owner of their keys (ring_gate_block.cc).
+//
 // For WAIT, the nodes that ran the client's writes say which racks have applied them
 // (ring_gate_wait.cc).
 #pragma once
@@ -26,6 +28,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -35,6 +38,7 @@
 #include "ring/pool.h"
 #include "ring/timer_queue.h"
 #include "src/network/client.h"
+#include "src/network/side_thread.h"
 #include "src/peers/session_facts.h"
 
 namespace dyno {
@@ -42,6 +46,7 @@ namespace dyno {
 class CopiedKeys;
 class NetworkThread;
 class RingNode;
+struct Script;
 
 class RingGate {
  public:
@@ -143,6 +148,7 @@ class RingGate {
     uint32_t companions = 0;  // See Coordinator; 0: it goes alone.
     bool write = false;
     Level level = Level::kDcOne;
+    const CommandSpec* spec = nullptr;
     std::string_view key;
     Token token = 0;
     std::string_view bytes;
@@ -166,14 +172,20 @@ class RingGate {
   [[nodiscard]] bool is_full() const;
   // Whether some node of this rack owns all keys.
   [[nodiscard]] bool has_near_owner(std::span<const Token> tokens) const;
+  // Whether the owners in this rack would run the request.
+  [[nodiscard]] bool stays_near(std::span<const Token> tokens, bool write) const;
+  // Whether the request would run after the client's pending ones without waiting for them.
+  [[nodiscard]] bool keeps_order(const Client& client, std::span<const Token> tokens, Level level,
+                                 const Plan& plan) const;
   // Where a client's request runs: the lane's plan, which at DC_ONE stays in this rack.
   [[nodiscard]] Plan plan_of(std::span<const Token> tokens, bool write, bool may_split,
                              Level level) const;
   void begin(uint64_t client, const Place& place, Asked asked, Then then);
   void send(uint64_t id, Asked asked);
   // Appends a request in a form that any node can run: a script that this node knows is sent as
-  // text.
-  static void append_for_others(std::string* out, Args args);
+  // text, unless it is among `sent`.
+  using SentScripts = std::set<std::shared_ptr<const Script>>;
+  static void append_for_others(std::string* out, Args args, SentScripts* sent = nullptr);
   // `is_counted`: an error has already been counted where it occurred.
   void settle(uint64_t client, const Place& place, std::string bytes, bool is_counted = false);
   // Groups: ring_gate_group.cc.
@@ -193,18 +205,34 @@ class RingGate {
                                 const KeyHash* hash);
   void scatter(Client& client, const CommandSpec& spec, Args args, const std::vector<int>& indexes,
                const Plan& plan, Level level, bool write);
+  // `asked` has the keys, the level and the kind.
+  [[nodiscard]] Take take_alone(Client& client, const CommandSpec& spec, Args args,
+                                std::string_view bytes, std::span<const Token> tokens, Asked asked);
+  // Blocking commands: ring_gate_block.cc.
+  struct Blocking;
+  using Blocked = std::shared_ptr<const Blocking>;
   [[nodiscard]] Take take_blocking(Client& client, const CommandSpec& spec, Args args, Asked asked);
-  void block_on(uint64_t client, const Place& place, const Asked& asked,
-                std::vector<std::string> args, size_t timeout_at, int64_t end_us);
+  [[nodiscard]] bool has_several_origins(const Asked& asked) const;
+  void wait_at_owner(const Blocked& blocked);
+  // Those from `first` up to, not including, `end`; then it waits.
+  void try_sources(const Blocked& blocked, size_t first, size_t end);
+  void wait_for_source(const Blocked& blocked);
+  // False: the client has left, may no longer use the keys, or has waited long enough, and its
+  // reply is settled.
+  [[nodiscard]] bool waits_on(const Blocking& blocking);
   // Commands over several owners' values, which are copied here: ring_gate_gather.cc.
   struct Gathering;
   [[nodiscard]] static bool may_gather(const CommandSpec& spec, Args args,
                                        const std::vector<int>& indexes);
   [[nodiscard]] Take gather(Client& client, const CommandSpec& spec, Args args,
                             std::vector<int> indexes);
-  void run_gathered(const std::shared_ptr<Gathering>& work);
+  void run_gathered(Gathering& work);  // On the side thread.
+  void end_gathering(const std::shared_ptr<Gathering>& work);
   // Transactions: ring_gate_exec.cc.
   [[nodiscard]] Take take_exec(Client& client);
+  [[nodiscard]] bool is_wide(const CommandSpec& spec) const;
+  // False if the texts of its scripts make it too large.
+  [[nodiscard]] static bool append_transaction(const Client& client, std::string* out);
   [[nodiscard]] Take take_watch(Client& client, Args args);
   [[nodiscard]] std::string exec_keys(const Client& client, Asked* asked, int* db) const;
   // Commands over the whole rack or ring: ring_gate_wide.cc.
@@ -231,7 +259,7 @@ class RingGate {
   std::vector<NodeIndex> rack_;         // The nodes of this rack.
   Pool<Waiting> waiting_;               // By request.
   std::vector<Group> groups_;           // Not yet started.
-  std::unique_ptr<CopiedKeys> copies_;  // Made when first needed.
+  std::unique_ptr<CopiedKeys> copies_;  // Made when first needed, and used by side_ only.
   Pool<ReplicaWait> waits_;
   TimerQueue wait_looks_;  // One for each of them; may outlive it.
   uint64_t groups_made_ = 0;
@@ -242,6 +270,7 @@ class RingGate {
     int64_t since_us;
   };
   std::deque<HeldBack> held_back_;  // Clients whose replies wait for others of their pipeline.
+  SideThread side_;                 // Ends first.
 };
 
 }  // namespace dyno

@@ -19,6 +19,9 @@
 namespace dyno {
 namespace {
 
+// What the texts of scripts and libraries may add to a transaction.
+constexpr size_t kScriptBytesMax = size_t{64} << 20;
+
 // The command only concerns the node or the connection that it is sent to. AUTH refuses this
 // itself.
 bool is_of_node(const QueuedCommand& queued) {
@@ -30,6 +33,25 @@ bool is_of_node(const QueuedCommand& queued) {
 
 }  // namespace
 
+// The command concerns all keys.
+bool RingGate::is_wide(const CommandSpec& spec) const {
+  const Special special = special_of(spec);
+  return special != Special::kNone && special != Special::kSort &&
+         special != Special::kForgetsWatches && special != Special::kExec &&
+         special != Special::kWait && spec.group != CommandGroup::kPubSub;
+}
+
+bool RingGate::append_transaction(const Client& client, std::string* out) {
+  SentScripts sent;
+  append_request(out, {"MULTI"});
+  for (const QueuedCommand& queued : client.queue) {
+    append_for_others(out, queued.args, &sent);
+    if (out->size() > client.queue_bytes + kScriptBytesMax) return false;
+  }
+  append_request(out, {"EXEC"});
+  return true;
+}
+
 // Collects the keys that a transaction touches, and the database that it leaves selected. Returns
 // why it cannot run on a ring; empty if it can.
 std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) const {
@@ -39,13 +61,10 @@ std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) con
   std::vector<int> indexes;
   for (const QueuedCommand& queued : client.queue) {
     Special special = special_of(*queued.spec);
-    bool is_wide = special != Special::kNone && special != Special::kSort &&
-                   special != Special::kForgetsWatches && special != Special::kExec &&
-                   special != Special::kWait && queued.spec->group != CommandGroup::kPubSub;
-    if (is_wide && (rack_.size() > 1 || special == Special::kSwap)) {
+    if (is_wide(*queued.spec) && (rack_.size() > 1 || special == Special::kSwap)) {
       return std::string(queued.spec->name) + " needs other nodes";
     }
-    if (is_wide && !may_ask_all(special)) return "a node of this rack is away";
+    if (is_wide(*queued.spec) && !may_ask_all(special)) return "a node of this rack is away";
     // Like a write, PUBLISH must not run twice.
     asked->write = asked->write || (queued.spec->flags & (kWrite | kPubSub)) != 0;
     if (queued.spec->name == "SELECT") {
@@ -77,7 +96,7 @@ std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) con
 
 RingGate::Take RingGate::take_exec(Client& client) {
   if (!client.in_multi || client.multi_failed) {
-    client.remote_watches.clear();
+    if (client.in_multi) client.remote_watches.clear();
     return Take::kHere;
   }
   Executor& executor = node_.server().executor();
@@ -85,16 +104,16 @@ RingGate::Take RingGate::take_exec(Client& client) {
     executor.end_multi(client);
     client.remote_watches.clear();
   };
+  auto discard = [&](const std::string& why) {
+    leave();
+    return refuse(client, "EXECABORT Transaction discarded because of: " + why);
+  };
   Asked asked;
   asked.facts = facts_of(client);
   asked.facts.is_transaction = true;
   asked.facts.user = Acl::describe_for(client);
   int db = 0;
-  std::string why = exec_keys(client, &asked, &db);
-  if (!why.empty()) {
-    leave();
-    return refuse(client, "EXECABORT Transaction discarded because of: " + why);
-  }
+  if (const std::string why = exec_keys(client, &asked, &db); !why.empty()) return discard(why);
   if (asked.keys.empty()) return Take::kHere;
   std::vector<Token> tokens;
   for (const RequestKey& key : asked.keys) tokens.push_back(key.token);
@@ -109,10 +128,11 @@ RingGate::Take RingGate::take_exec(Client& client) {
   }
   const auto of_node = std::find_if(client.queue.begin(), client.queue.end(), is_of_node);
   if (!is_here && of_node != client.queue.end()) {
-    const std::string name(of_node->spec->name);
-    leave();
-    return refuse(client, "EXECABORT Transaction discarded because of: " + name +
-                              " is for this node and connection, and the ring runs the rest");
+    return discard(std::string(of_node->spec->name) +
+                   " is for this node and connection, and the ring runs the rest");
+  }
+  if (!append_transaction(client, &asked.command)) {
+    return discard("the ring would have to carry more than 64 MiB of scripts and libraries");
   }
   Place place = add_place(client, asked.write, tokens, asked.level);
   // The keys were watched at one owner, and the transaction would run at another: whether they have
@@ -122,15 +142,13 @@ RingGate::Take RingGate::take_exec(Client& client) {
     settle(client.id, place, client.protocol == 3 ? "_\r\n" : "*-1\r\n");
     return Take::kTaken;
   }
-  append_request(&asked.command, {"MULTI"});
-  for (const QueuedCommand& queued : client.queue) append_for_others(&asked.command, queued.args);
-  append_request(&asked.command, {"EXEC"});
+  // The rest of the client's pipeline comes after a FLUSHDB in the transaction, whatever its keys,
+  // and is meant for the database that SELECT chooses there.
+  const auto has_all_keys = [this](const QueuedCommand& queued) { return is_wide(*queued.spec); };
+  if (db != client.db || std::ranges::any_of(client.queue, has_all_keys)) (void)park(client, 0);
   leave();
   Then then;
   if (db != client.db) {
-    // The rest of the client's pipeline is meant for the database that SELECT chooses in the
-    // transaction.
-    (void)park(client, 0);
     then = [this, place, db, id = client.id](std::string reply) {
       const bool has_run = reply.starts_with('*') && !is_null_reply(reply);
       Client* found = thread_.find_client(id);

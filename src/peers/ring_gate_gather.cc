@@ -3,12 +3,14 @@
 // Commands such as SUNION that need several keys at one place, when no node owns all of them:
 // copies of the values are fetched, and the command runs on those. Its result is sent to the owner
 // of the destination as a whole. Each value is read at the client's level, but not all at the same
-// moment.
+// moment. The command runs on a side thread: making and freeing large copies takes seconds, and
+// other nodes would take a silent one for dead.
 //
 // Excluded are commands that change a value that they read, and commands whose destination is one
 // of their sources: concurrent writes would be lost.
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "src/commands/copied_keys.h"
@@ -61,10 +63,12 @@ struct RingGate::Gathering {
   Gathering& operator=(const Gathering&) = delete;
 
   uint64_t client = 0;
+  int protocol = 2;
   Place place;
   std::vector<std::string> args;
   std::vector<std::vector<std::string>> names;  // The names of the values in each answer.
   std::vector<std::string> answers;
+  std::string reply;
   size_t missing = 0;
   int64_t bytes = 0;
   int64_t& total;
@@ -86,6 +90,7 @@ RingGate::Take RingGate::gather(Client& client, const CommandSpec& spec, Args ar
                                 std::vector<int> indexes) {
   auto work = std::make_shared<Gathering>(thread_.pending_reply_bytes());
   work->client = client.id;
+  work->protocol = client.protocol;
   work->args.assign(args.begin(), args.end());
   std::vector<Token> tokens;
   auto key_at = [&](int index) -> RequestKey {
@@ -103,7 +108,9 @@ RingGate::Take RingGate::gather(Client& client, const CommandSpec& spec, Args ar
     indexes.erase(at);
   }
   std::vector<RequestKey> sources;
+  std::set<std::string_view> names;
   for (int index : indexes) {
+    if (!names.insert(args[static_cast<size_t>(index)]).second) continue;
     sources.push_back(key_at(index));
     tokens.push_back(sources.back().token);
   }
@@ -138,21 +145,26 @@ RingGate::Take RingGate::gather(Client& client, const CommandSpec& spec, Args ar
       work->bytes += bytes;
       work->total += bytes;
       work->answers[i] = is_full() ? std::string(kTooLarge) : std::move(answer);
-      if (--work->missing == 0) run_gathered(work);
+      if (--work->missing > 0) return;
+      // The work comes back, since only this thread may end it.
+      side_.post([this, work = work]() mutable {
+        run_gathered(*work);
+        thread_.post([this, done = std::move(work)] { end_gathering(done); });
+      });
     });
   }
   return Take::kTaken;
 }
 
-void RingGate::run_gathered(const std::shared_ptr<Gathering>& work) {
+void RingGate::run_gathered(Gathering& work) {
   Server& server = node_.server();
   if (!copies_) {
     copies_ = std::make_unique<CopiedKeys>(server.commands(), server.keyspace().hash_rule());
   }
-  std::string reply;
-  for (size_t i = 0; i < work->answers.size() && reply.empty(); ++i) {
-    std::string_view rest = work->answers[i];
-    for (const std::string& name : work->names[i]) {
+  std::string& reply = work.reply;
+  for (size_t i = 0; i < work.answers.size() && reply.empty(); ++i) {
+    std::string_view rest = work.answers[i];
+    for (const std::string& name : work.names[i]) {
       const std::string_view value = rest.substr(0, reply_size(rest));
       rest.remove_prefix(value.size());
       const std::optional<std::string_view> payload = bulk_of_reply(value);
@@ -161,28 +173,28 @@ void RingGate::run_gathered(const std::shared_ptr<Gathering>& work) {
       if (!reply.empty()) break;
     }
   }
-  std::optional<std::string> stored;
   if (reply.empty()) {
-    const std::vector<std::string_view> args(work->args.begin(), work->args.end());
-    const Client* client = thread_.find_client(work->client);
-    reply = copies_->run(args, client == nullptr ? 2 : client->protocol);
-    if (!work->store.keys.empty()) stored = copies_->dump(work->store.keys.front().name);
+    const std::vector<std::string_view> args(work.args.begin(), work.args.end());
+    reply = copies_->run(args, work.protocol);
+  }
+  if (work.store.write) {
+    const std::string& name = work.store.keys.front().name;
+    if (const std::optional<std::string> stored = copies_->dump(name)) {
+      append_request(&work.store.command, {"RESTORE", name, "0", *stored, "REPLACE"});
+    } else {
+      append_request(&work.store.command, {"DEL", name});
+    }
   }
   copies_->clear();
-  if (work->store.keys.empty() || is_error_reply(reply)) {
-    return settle(work->client, work->place, std::move(reply), /*is_counted=*/true);
+}
+
+void RingGate::end_gathering(const std::shared_ptr<Gathering>& work) {
+  if (!work->store.write || is_error_reply(work->reply)) {
+    return settle(work->client, work->place, std::move(work->reply), /*is_counted=*/true);
   }
-  const std::string name = work->store.keys.front().name;
-  if (stored) {
-    append_request(&work->store.command, {"RESTORE", name, "0", *stored, "REPLACE"});
-  } else {
-    append_request(&work->store.command, {"DEL", name});
-  }
-  begin(work->client, work->place, std::move(work->store),
-        [this, work, reply = std::move(reply)](std::string answer) {
-          if (!is_error_reply(answer)) answer = reply;
-          settle(work->client, work->place, std::move(answer));
-        });
+  begin(work->client, work->place, std::move(work->store), [this, work](std::string answer) {
+    settle(work->client, work->place, std::move(is_error_reply(answer) ? answer : work->reply));
+  });
 }
 
 }  // namespace dyno

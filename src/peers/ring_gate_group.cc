@@ -18,7 +18,8 @@ namespace {
 
 // Commands that run together also have their memory prefetched together.
 constexpr size_t kMembersMax = KeyPrefetch::kKeysMax;
-// A group with that many still takes followers, up to this size: each would wait for a round trip.
+// A group with that many still takes followers, each of which would wait for a round trip, if they
+// are quick: all share one deadline.
 constexpr size_t kFollowedMembersMax = 256;
 // A larger request gains nothing from a group, and would delay it.
 constexpr size_t kMemberBytesMax = size_t{4} << 10;
@@ -48,8 +49,10 @@ RingGate::Group* RingGate::open_group(const Client& client, const Member& member
 
 bool RingGate::may_follow(const Client& client, const Member& member, const PendingReply& earlier) {
   const Group* group = open_group(client, member);
-  return group != nullptr && group->number == earlier.group &&
-         group->owed.size() < kFollowedMembersMax;
+  if (group == nullptr || group->number != earlier.group) return false;
+  const CommandSpec& spec = *member.spec;
+  const bool is_quick = (spec.flags & kFast) != 0 || spec.complexity.starts_with("O(1)");
+  return group->owed.size() < (is_quick ? kFollowedMembersMax : kMembersMax);
 }
 
 void RingGate::join(Client& client, const Member& member, bool follows) {

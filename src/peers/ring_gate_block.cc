@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Blocking commands of a ring's clients. They wait for one slice of their timeout at a time, so
+// that nothing waits for long on behalf of a client that has gone.
+//
+// As a rule a command waits where it would run, and takes there what arrives. At a quorum level
+// only a key's origin may do that: clients that waited at two replicas would both get the same
+// element, and one that waited in an origin's place would keep it from writing. So a command whose
+// keys have several origins tries each source in turn without waiting. In between it waits at a
+// replica of all sources with RING AWAIT, which takes nothing.
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "engine/blocking.h"
+#include "engine/permissions.h"
+#include "engine/system_clock.h"
+#include "protocol/number.h"
+#include "src/peers/request_text.h"
+#include "src/peers/ring_gate.h"
+#include "src/peers/ring_node.h"
+#include "src/server.h"
+
+namespace dyno {
+namespace {
+
+constexpr double kSliceS = 1.0;
+constexpr double kEndlessS = 1e9;
+
+// BLMPOP and BZMPOP: timeout numkeys key... options. The others end with their timeout.
+bool counts_keys(const CommandSpec& spec) {
+  return spec.name.ends_with("MPOP");
+}
+
+// Its second key is a destination.
+bool is_move(const CommandSpec& spec) {
+  return spec.name == "BLMOVE" || spec.name == "BRPOPLPUSH";
+}
+
+size_t timeout_index(const CommandSpec& spec, size_t arg_count) {
+  return counts_keys(spec) ? 1 : arg_count - 1;
+}
+
+// What a blocking pop answers, if its kin that does not block has taken something from the key.
+std::string blocking_reply(const CommandSpec& spec, std::string_view key, std::string reply) {
+  if (counts_keys(spec) || is_move(spec) || is_error_reply(reply)) return reply;
+  constexpr std::string_view kPair = "*2\r\n";
+  const std::string name = "$" + std::to_string(key.size()) + "\r\n" + std::string(key) + "\r\n";
+  if (!reply.starts_with(kPair)) return std::string(kPair) + name + reply;
+  return "*3\r\n" + name + reply.substr(kPair.size());
+}
+
+}  // namespace
+
+struct RingGate::Blocking {
+  [[nodiscard]] std::vector<std::string_view> words() const { return {args.begin(), args.end()}; }
+  [[nodiscard]] std::span<const RequestKey> sources() const {
+    return std::span(asked.keys).first(is_move(*spec) ? 1 : asked.keys.size());
+  }
+  // The command's kin that does not block, on one source.
+  [[nodiscard]] Asked attempt(const RequestKey& source) const {
+    Asked one{.keys = {source}, .facts = asked.facts, .level = asked.level, .write = true};
+    std::vector<std::string_view> parts = {spec->name.substr(1), source.name};
+    if (counts_keys(*spec)) {
+      const auto options = args.begin() + static_cast<ptrdiff_t>(3 + asked.keys.size());
+      parts.insert(parts.begin() + 1, "1");
+      parts.insert(parts.end(), options, args.end());
+    } else if (is_move(*spec)) {
+      one.keys = asked.keys;
+      parts.insert(parts.end(), args.begin() + 2, args.end() - 1);
+    }
+    append_request(&one.command, parts);
+    return one;
+  }
+  [[nodiscard]] std::string next_slice() const {
+    const double left_s =
+        end_us == kNever ? kSliceS : static_cast<double>(end_us - monotonic_us()) / 1e6;
+    return std::to_string(std::clamp(left_s, 0.001, kSliceS));
+  }
+
+  uint64_t client = 0;
+  Place place;
+  const CommandSpec* spec = nullptr;
+  std::vector<std::string> args;
+  Asked asked;  // Without a command.
+  int64_t end_us = kNever;
+};
+
+RingGate::Take RingGate::take_blocking(Client& client, const CommandSpec& spec, Args args,
+                                       Asked asked) {
+  const auto timeout_s = parse_double(args[timeout_index(spec, args.size())]);
+  Place place = add_place(client, asked.write, {});
+  // The rest of the client's pipeline waits, as on a node without a ring.
+  (void)park(client, 0);
+  client.waits_on_ring = true;
+  const bool is_time = timeout_s && *timeout_s >= 0 && *timeout_s <= kTimeoutSecondsMax;
+  if (!is_time) {
+    // The owner knows the right error.
+    begin(client.id, place, std::move(asked), {});
+    return Take::kTaken;
+  }
+  int64_t end_us = kNever;
+  if (*timeout_s > 0 && *timeout_s < kEndlessS) {
+    end_us = monotonic_us() + static_cast<int64_t>(*timeout_s * 1e6);
+  }
+  asked.command.clear();
+  const auto blocked = std::make_shared<const Blocking>(
+      Blocking{client.id, place, &spec, {args.begin(), args.end()}, std::move(asked), end_us});
+  if ((spec.flags & kWrite) != 0 && has_several_origins(blocked->asked)) {
+    try_sources(blocked, 0, blocked->sources().size());
+  } else {
+    wait_at_owner(blocked);
+  }
+  return Take::kTaken;
+}
+
+bool RingGate::has_several_origins(const Asked& asked) const {
+  const Coordinator& coordinator = lane_.coordinator();
+  if (!coordinator.is_quorum(asked.level)) return false;
+  const NodeIndex first = coordinator.origin(asked.keys.front().token);
+  return std::ranges::any_of(
+      asked.keys, [&](const RequestKey& key) { return coordinator.origin(key.token) != first; });
+}
+
+void RingGate::wait_at_owner(const Blocked& blocked) {
+  std::vector<std::string_view> words = blocked->words();
+  const std::string slice = blocked->next_slice();
+  words[timeout_index(*blocked->spec, words.size())] = slice;
+  Asked asked = blocked->asked;
+  asked.has_deadline = false;
+  append_request(&asked.command, words);
+  begin(blocked->client, blocked->place, std::move(asked), [this, blocked](std::string reply) {
+    if (!is_null_reply(reply)) return settle(blocked->client, blocked->place, std::move(reply));
+    if (waits_on(*blocked)) wait_at_owner(blocked);
+  });
+}
+
+void RingGate::try_sources(const Blocked& blocked, size_t first, size_t end) {
+  if (first == end) return wait_for_source(blocked);
+  Then then = [this, blocked, first, end](std::string reply) {
+    if (!is_null_reply(reply) && reply != "*0\r\n") {
+      reply = blocking_reply(*blocked->spec, blocked->sources()[first].name, std::move(reply));
+      return settle(blocked->client, blocked->place, std::move(reply));
+    }
+    if (first + 1 < end || waits_on(*blocked)) try_sources(blocked, first + 1, end);
+  };
+  begin(blocked->client, blocked->place, blocked->attempt(blocked->sources()[first]),
+        std::move(then));
+}
+
+void RingGate::wait_for_source(const Blocked& blocked) {
+  const bool is_list = blocked->spec->group == CommandGroup::kList;
+  std::vector<std::string_view> words = {"RING", "AWAIT", is_list ? "LIST" : "ZSET"};
+  Asked asked{.facts = blocked->asked.facts, .has_deadline = false};
+  for (const RequestKey& source : blocked->sources()) {
+    words.push_back(source.name);
+    asked.keys.push_back(source);
+  }
+  const std::string slice = blocked->next_slice();
+  words.push_back(slice);
+  append_request(&asked.command, words);
+  begin(blocked->client, blocked->place, std::move(asked), [this, blocked](std::string reply) {
+    if (is_error_reply(reply)) return settle(blocked->client, blocked->place, std::move(reply));
+    if (!waits_on(*blocked)) return;
+    const std::span<const RequestKey> sources = blocked->sources();
+    for (size_t i = 0; i < sources.size(); ++i) {
+      if (sources[i].name == bulk_of_reply(reply)) return try_sources(blocked, i, i + 1);
+    }
+    // After a slice without news all are tried again, since the replica may be behind.
+    try_sources(blocked, 0, sources.size());
+  });
+}
+
+bool RingGate::waits_on(const Blocking& blocking) {
+  const Client* client = thread_.find_client(blocking.client);
+  if (client == nullptr || monotonic_us() >= blocking.end_us) {
+    settle(blocking.client, blocking.place,
+           blocking.asked.facts.protocol == 3 ? "_\r\n" : "*-1\r\n");
+    return false;
+  }
+  // The owner does not know the user, whose rules may have changed.
+  const std::string refusal =
+      permission_error(*client, *blocking.spec, blocking.words(), Permissions::When::kComes);
+  if (!refusal.empty()) settle(blocking.client, blocking.place, "-" + refusal + "\r\n");
+  return refusal.empty();
+}
+
+}  // namespace dyno

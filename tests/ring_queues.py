@@ -1,0 +1,100 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Workers that wait for several queues of a ring at dc_quorum, as those of Sidekiq and Celery do.
+
+The queues have different origins. Each job must go to one worker, and replies are those of Redis.
+"""
+
+import concurrent.futures
+import time
+import unittest
+
+import local_ring
+from local_ring import Ring
+from tally import require_below
+
+QUORUM = ["--ring-read-consistency=dc_quorum", "--ring-write-consistency=dc_quorum"]
+QUEUES = ["q%d" % i for i in range(6)]
+OWN, SHARED = ("q0", "q4"), "q5"  # Each has another origin.
+JOBS = 100
+
+
+class QueueTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.ring = cls.enterClassContext(Ring(options=QUORUM))
+
+    def setUp(self):
+        self.client = self.enterContext(self.ring.client(self.ring.nodes[0]))
+        self.client.must("DEL", *QUEUES)
+        self.pool = self.enterContext(concurrent.futures.ThreadPoolExecutor(len(QUEUES)))
+
+    def work(self, number):
+        jobs = []
+        with self.ring.client(self.ring.nodes[number % 3]) as client:
+            while True:
+                reply = client.must("BRPOP", OWN[number % 2], SHARED, 0)
+                if reply[1] == b"end":
+                    return jobs
+                jobs.append(int(reply[1]))
+
+    def test_each_job_goes_to_one_worker(self):
+        workers = [self.pool.submit(self.work, number) for number in range(4)]
+        for job in range(JOBS):
+            time.sleep(0.005)  # The workers wait again.
+            self.client.must("LPUSH", SHARED, job)
+        self.ring.await_true("all is taken", lambda: self.client.must("EXISTS", *QUEUES) == 0)
+        self.client.must("LPUSH", SHARED, *["end"] * len(workers))
+        jobs = [job for worker in workers for job in worker.result()]
+        self.assertEqual(sorted(jobs), list(range(JOBS)))
+
+    def test_a_waiting_move_does_not_hold_its_destination(self):
+        def write_destination():
+            self.client.must("DEL", OWN[1])
+            with self.ring.client(self.ring.nodes[1]) as worker:
+                worker.send("BLMOVE", *OWN, "RIGHT", "LEFT", 0)
+                time.sleep(0.05)
+                began = time.monotonic()
+                self.client.must("RPUSH", OWN[1], "earlier")
+                seconds = time.monotonic() - began
+                self.client.must("RPUSH", OWN[0], "job")
+                self.assertEqual(worker.read_reply(), b"job")
+            return seconds
+
+        require_below(0.1, write_destination, "seconds for a write of the destination")
+        self.assertEqual(self.client.must("BRPOPLPUSH", OWN[1], OWN[0], 0), b"earlier")
+        self.assertEqual(self.client.must("LRANGE", OWN[1], 0, -1), [b"job"])
+
+    def test_replies(self):
+        count = len(QUEUES)
+        push, add = ("RPUSH", "q4", "a", "b"), ("ZADD", "q4", 1, "a", 2, "b")
+        for fill, pop, reply in (
+            (push, ("BLPOP", *QUEUES, 9), [b"q4", b"a"]),
+            (push, ("BLMPOP", 9, count, *QUEUES, "RIGHT", "COUNT", 2), [b"q4", [b"b", b"a"]]),
+            (add, ("BZPOPMAX", *QUEUES, 9), [b"q4", b"b", b"2"]),
+            (add, ("BZMPOP", 9, count, *QUEUES, "MIN"), [b"q4", [[b"a", b"1"]]]),
+        ):
+            with self.subTest(pop[0]), self.ring.client(self.ring.nodes[1]) as worker:
+                self.client.must(*fill)
+                self.assertEqual(worker.must(*pop), reply)
+                self.client.must("DEL", "q4")
+                worker.send(*pop)
+                time.sleep(0.05)
+                self.client.must(*fill)
+                self.assertEqual(worker.read_reply(), reply)
+                self.client.must("DEL", "q4")
+
+    def test_order_time_and_errors(self):
+        self.assertIsNone(self.client.must("BRPOP", *QUEUES, 0.05))
+        self.assertIsNone(self.client.must("BZPOPMIN", *QUEUES, 0.05))
+        for queue in reversed(QUEUES):
+            self.client.must("RPUSH", queue, "job")
+        taken = [self.client.must("BRPOP", *QUEUES, 1)[0].decode() for _ in QUEUES]
+        self.assertEqual(taken, QUEUES)
+        self.assertIn(b"syntax", self.client.call("BLMPOP", 1, len(QUEUES), *QUEUES, "UP"))
+        self.client.must("SET", "q3", "text")
+        self.assertIn(b"WRONGTYPE", self.client.call("BRPOP", *QUEUES, 1))
+
+
+if __name__ == "__main__":
+    local_ring.main()
