@@ -45,11 +45,12 @@ std::string_view status_text(int status) {
   }
 }
 
-// Browsers send these headers with requests that another origin's page makes.
-bool names_an_origin(std::string_view head) {
+// A request for an image names no origin. But all browsers call themselves Mozilla, and a page
+// cannot change that in a request to another origin.
+bool is_from_browser(std::string_view head) {
   std::string lower = to_lower(head);
   return lower.find("\r\norigin:") != std::string::npos ||
-         lower.find("\r\nsec-fetch-site: cross-site") != std::string::npos;
+         lower.find("\r\nuser-agent: mozilla/") != std::string::npos;
 }
 
 // Browsers accept HTML when a user opens a page; programs that read metrics do not ask for it.
@@ -175,7 +176,7 @@ void AdminServer::answer(Connection& connection) {
     page = {.status = 405, .body = "expected GET or POST\n"};
   } else {
     page = admin_page(server_, {.path = line.substr(first + 1, second - first - 1),
-                                .from_browser = names_an_origin(head),
+                                .from_browser = is_from_browser(head),
                                 .wants_html = wants_html(head)});
   }
   connection.out = "HTTP/1.1 " + std::string(status_text(page.status)) +

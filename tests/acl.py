@@ -345,6 +345,16 @@ class AclTest(unittest.TestCase):
         ann.must("ACL", "SAVE")
         ann.must("ACL", "LOAD")
 
+    def test_what_is_saved_can_be_loaded(self):
+        root = self.client(self.serve_users("user default on nopass ~* &* +@all\n")[0])
+        for rule in ("(~f(x) +get)", "+eval|return 1"):
+            self.assertIn(b"Syntax error", root.call("ACL", "SETUSER", "u", rule))
+        root.must("ACL", "SETUSER", "u", "%R~*", "%W~log:*", "%W~*")
+        before = root.must("ACL", "LIST")
+        root.must("ACL", "SAVE")
+        root.must("ACL", "LOAD")
+        self.assertEqual(root.must("ACL", "LIST"), before)
+
     def test_categories_and_tips_are_those_of_redis(self):
         def told(client):
             found = {}
@@ -415,6 +425,12 @@ class AclTest(unittest.TestCase):
                 for words in (["MULTI"], ["GET", far], ["AUTH", "default", ""]):
                     bob.must(*words)
                 self.assertIn(b"the user cannot change", bob.must("EXEC")[1])
+                for words in (["MULTI"], ["EVAL", "return 1", 1, far]):
+                    bob.must(*words)
+                root.must("ACL", "SETUSER", "bob", "-eval")
+                self.assertIn(b"no longer allowed", bob.call("EXEC"))
+                with ring.client(ring.nodes[1]) as owner:
+                    self.assertIn("lua", str(owner.must("ACL", "LOG")))
                 root.must("ACL", "SETUSER", "bob", "+blpop")
                 bob.send("GET", far)
                 bob.send("BLPOP", far, 0)

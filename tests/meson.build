@@ -167,6 +167,7 @@ process_tests = [
   ['redis_cluster', []],
   ['ring_order', []],
   ['ring_queues', []],
+  ['ring_wide', []],
   ['ring_scripts', []],
   ['ring_tls', []],
   ['ring_cache', []],

@@ -199,6 +199,17 @@ class LargeTest(unittest.TestCase):
             self.assertEqual(beginnings, {bytes(31), b"TRYAGAIN too many large replies"})
             self.assertEqual(ring.ring_info(owner)["ring_links_closed"], "0")
 
+    def test_replies_that_take_many_turns_count_together(self):
+        size, count = 1 << 20, 256
+        options = ["--ring-timeout=20s", "--ring-pending-limit=4mb"]
+        with Ring(racks=1, nodes=2, options=options) as ring:
+            (owner,) = ring.holders("value")
+            with ring.client(ring.nodes[ring.nodes[0] is owner]) as client:
+                client.must("SETRANGE", "value", size - 1, "x")
+                client.send_raw(encode(("GET", "value")) * count)
+                beginnings = {client.read_reply()[:31] for _ in range(count)}
+            self.assertEqual(beginnings, {bytes(31), b"TRYAGAIN too many large replies"})
+
 
 if __name__ == "__main__":
     local_ring.main()

@@ -449,8 +449,9 @@ class RingTest(unittest.TestCase):
             for path in ("/set_consistency/read/many", "/state/", "/state/down"):
                 self.assertTrue(self.ask(node, path)[0].startswith(b"HTTP/1.1 400"), path)
             for path in ("/set_consistency/read/dc_one", "/state/standby"):
-                cross = self.ask(node, path, "Origin: http://evil\r\n")[0]
-                self.assertTrue(cross.startswith(b"HTTP/1.1 403"), path)
+                for header in ("Origin: http://evil\r\n", "User-Agent: Mozilla/5.0\r\n"):
+                    cross = self.ask(node, path, header)[0]
+                    self.assertTrue(cross.startswith(b"HTTP/1.1 403"), path)
             self.assertTrue(self.ask(node, "/nothing")[0].startswith(b"HTTP/1.1 404"))
             with socket.create_connection(("127.0.0.1", node.admin), timeout=PATIENCE) as link:
                 link.sendall(b"x" * 20000)

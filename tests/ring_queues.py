@@ -48,22 +48,30 @@ class QueueTest(unittest.TestCase):
         jobs = [job for worker in workers for job in worker.result()]
         self.assertEqual(sorted(jobs), list(range(JOBS)))
 
-    def test_a_waiting_move_does_not_hold_its_destination(self):
-        def write_destination():
-            self.client.must("DEL", OWN[1])
-            with self.ring.client(self.ring.nodes[1]) as worker:
-                worker.send("BLMOVE", *OWN, "RIGHT", "LEFT", 0)
-                time.sleep(0.05)
+    def move_jobs(self, number):
+        """The reliable queue of Redis's manual.  Gives the longest time to finish a job."""
+        longest = 0
+        with self.ring.client(self.ring.nodes[number % 3]) as client:
+            while True:
+                job = client.must("BLMOVE", *OWN, "RIGHT", "LEFT", 1)
+                if job is None:
+                    continue
                 began = time.monotonic()
-                self.client.must("RPUSH", OWN[1], "earlier")
-                seconds = time.monotonic() - began
-                self.client.must("RPUSH", OWN[0], "job")
-                self.assertEqual(worker.read_reply(), b"job")
-            return seconds
+                self.assertEqual(client.must("LREM", OWN[1], 1, job), 1)
+                longest = max(longest, time.monotonic() - began)
+                if job.startswith(b"end"):
+                    return longest
 
-        require_below(0.1, write_destination, "seconds for a write of the destination")
-        self.assertEqual(self.client.must("BRPOPLPUSH", OWN[1], OWN[0], 0), b"earlier")
-        self.assertEqual(self.client.must("LRANGE", OWN[1], 0, -1), [b"job"])
+    def test_a_waiting_move_does_not_hold_its_destination(self):
+        def longest_removal():
+            workers = [self.pool.submit(self.move_jobs, number) for number in range(4)]
+            for job in list(range(30)) + ["end%d" % i for i in range(len(workers))]:
+                time.sleep(0.02)
+                self.client.must("LPUSH", OWN[0], job)
+            return max(worker.result() for worker in workers)
+
+        require_below(0.2, longest_removal, "seconds for a write of the destination")
+        self.assertEqual(self.client.must("EXISTS", *OWN), 0)
 
     def test_replies(self):
         count = len(QUEUES)

@@ -315,5 +315,21 @@ TEST_CASE("a node whose clock was set back keeps its later writes when it drops 
   CHECK(f.node.damaged_slot() == -1);
 }
 
+TEST_CASE("ring store: holds that overlap do not stop the watermark") {
+  Fixture f;
+  RingStore store = f.store();
+  const Stamp first = store.watermark();
+  const Stamp older = store.hold_watermark();
+  REQUIRE(store.observe(first_stamp_of(f.node.client.now_ms + 1)));
+  const Stamp second = store.clock();
+  CHECK(store.watermark() == first);
+  const Stamp newer = store.hold_watermark();
+  REQUIRE(store.observe(first_stamp_of(f.node.client.now_ms + 2)));
+  store.release_watermark(older);
+  CHECK(store.watermark() == second);
+  store.release_watermark(newer);
+  CHECK(store.watermark() > second);
+}
+
 }  // namespace
 }  // namespace dyno

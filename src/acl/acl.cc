@@ -187,7 +187,7 @@ std::shared_ptr<const Permissions> Acl::of_scripts(std::string_view text) {
   }
   if (of_scripts_.size() >= kOfScriptsMax) of_scripts_.clear();
   const std::string name(words.empty() ? "" : words.front());
-  return of_scripts_[std::string(text)] = AclUser::of_scripts(name, std::move(rules));
+  return of_scripts_[std::string(text)] = AclUser::of_scripts(name, std::move(rules), &log_);
 }
 
 }  // namespace dyno

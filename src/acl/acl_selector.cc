@@ -106,7 +106,7 @@ std::string AclSelector::allow_first_argument(const std::string& rule) {
   if (spec->name.find('|') != spec->name.npos) {
     return "Allowing first-arg of a subcommand is not supported";
   }
-  if (bar + 1 == rule.size()) return std::string(kSyntaxError);
+  if (bar + 1 == rule.size() || has_blank(rule)) return std::string(kSyntaxError);
   if (spec->is_container()) return std::string(kUnknownCommand);
   const size_t row = commands_->index_of(*spec);
   if (!allowed_[row]) first_arguments_[row].insert(rule.substr(bar + 1));
@@ -250,7 +250,9 @@ std::string AclSelector::describe_keys() const {
   std::string text;
   for (const KeyPattern& pattern : keys_) {
     const bool is_both = pattern.use.reads && pattern.use.writes;
-    const std::string_view head = is_both ? "~" : pattern.use.reads ? "%R~" : "%W~";
+    // After ~*, no other pattern would be accepted.
+    const std::string_view both = pattern.glob == "*" && keys_.size() > 1 ? "%RW~" : "~";
+    const std::string_view head = is_both ? both : pattern.use.reads ? "%R~" : "%W~";
     add_word(&text, std::string(head) + pattern.glob);
   }
   return text;

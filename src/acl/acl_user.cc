@@ -111,6 +111,8 @@ std::string AclRules::apply_password(std::string_view rule) {
 std::string AclRules::add_selector(std::string_view rule) {
   AclSelector selector(*table);
   for (std::string_view word : split_words(rule)) {
+    // Read from a file, word by word, it would end the selector.
+    if (word.ends_with(')')) return "Syntax error";
     if (std::string why = selector.apply(word); !why.empty()) return why;
   }
   others.push_back(std::move(selector));
@@ -175,8 +177,8 @@ AclUser::AclUser(std::string name, AclRules rules, AclLog* log)
   set_rules(std::move(rules));
 }
 
-std::shared_ptr<const AclUser> AclUser::of_scripts(std::string name, AclRules rules) {
-  auto user = std::make_shared<AclUser>(std::move(name), std::move(rules), nullptr);
+std::shared_ptr<const AclUser> AclUser::of_scripts(std::string name, AclRules rules, AclLog* log) {
+  auto user = std::make_shared<AclUser>(std::move(name), std::move(rules), log);
   user->is_for_scripts_ = true;
   return user;
 }

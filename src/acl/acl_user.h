@@ -56,7 +56,8 @@ class AclUser final : public Permissions {
   AclUser(std::string name, AclRules rules, AclLog* log);
   // The same rules for what scripts and transactions do, while they themselves may run: for one
   // that another node has let in.
-  [[nodiscard]] static std::shared_ptr<const AclUser> of_scripts(std::string name, AclRules rules);
+  [[nodiscard]] static std::shared_ptr<const AclUser> of_scripts(std::string name, AclRules rules,
+                                                                 AclLog* log);
 
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] std::shared_ptr<const AclRules> rules() const;

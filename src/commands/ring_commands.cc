@@ -107,8 +107,10 @@ void await_key(Context& c) {
   double timeout_s = 0;
   if (!read_timeout(c, c.args.back(), &timeout_s)) return;
   const Args keys = c.args.subspan(3, c.args.size() - 4);
+  // A key that exists has just got an element, or this replica has yet to learn that it is gone.
+  constexpr double kBriefS = 0.002;
   for (std::string_view name : keys) {
-    if (Key(c, name, Key::Use::kPeek).exists()) return name_key(c, name);
+    if (Key(c, name, Key::Use::kPeek).exists()) timeout_s = kBriefS;
   }
   const Type type = is_list ? Type::kList : Type::kZSet;
   block(c, {.keys = keys, .type = type, .timeout_s = timeout_s, .serve = name_key});
@@ -166,7 +168,7 @@ const CommandSpec kRows[] = {
      "incarnation stamp", applied},
     {"RING|AWAIT", -5, kReadonly | kAdmin | kBlocking | kNoScript | kKeepsCold, {3, -2, 1}, kGroup,
      "7.2.0", "O(N) with N the number of keys",
-     "Returns the first of the keys that exists, or waits until one has the type.",
+     "Waits until one of the keys gets elements, and returns its name; only briefly if one exists.",
      "(LIST | ZSET) key [key ...] timeout", await_key},
     {"RING|VERSION", 3, kReadonly | kAdmin, {2, 2, 1}, kGroup, "7.2.0", "O(1)",
      "Returns the version of a key, the same on replicas that agree.", "key", version},

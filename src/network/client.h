@@ -9,6 +9,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -111,11 +112,9 @@ enum class CloseReason : uint8_t {
 inline constexpr std::string_view kBadClientName =
     "ERR Client names cannot contain spaces, newlines or special characters.";
 
-// A key under WATCH that another node owns, with its version at that time.
+// The version that a key of another node had when WATCH named it.
 struct RemoteWatch {
-  int db = 0;
-  std::string key;
-  uint64_t low = 0;  // The version.
+  uint64_t low = 0;
   uint64_t high = 0;
 };
 
@@ -180,10 +179,11 @@ class Client : public LoopMember, public Session {
   bool parsed_last_full = false;  // The last parse stopped at a full batch, not at the input's end.
   bool protocol_failed = false;   // The rest of `in` is not a request; parser.error() says why.
   // The client's long command runs on a thread that no longer drives the loop. Until that thread
-  // hands the client back, other threads may only touch the three members that follow.
+  // hands the client back, other threads may only touch the four members that follow.
   bool detached = false;
   std::vector<std::function<void(Client&)>> deferred;  // To be run when the client is back.
   std::vector<std::string_view> held_args;             // Arguments of the long command.
+  Stamp watermark_hold = 0;                            // See RingStore::hold_watermark().
   std::vector<ClientWriter> writers;  // Since WAIT last found all writes in all racks.
   bool waits_for_write = false;       // The socket took no more; EPOLLOUT is armed.
   bool has_sent_all = false;          // The client has closed its sending side, but may still read.
@@ -206,7 +206,8 @@ class Client : public LoopMember, public Session {
   bool waits_on_ring = false;  // Parked until a blocking command, or WAIT, is served.
   std::optional<Level> read_level;
   std::optional<Level> write_level;
-  std::vector<RemoteWatch> remote_watches;
+  // Keys under WATCH that other nodes own, by database and name; they count in `watched_bytes`.
+  std::map<std::pair<int, std::string>, RemoteWatch> remote_watches;
   // Its subscriptions, by ChannelKind; only Channels changes them.
   std::array<std::set<std::string, std::less<>>, kChannelKinds> subscriptions;
   size_t subscription_bytes = 0;            // Their approximate memory.

@@ -31,14 +31,14 @@ bool NetworkThread::take_over(uint64_t taken_turn) {
     schedule(*client);
   }
   serving_.clear();
-  if (lane_) lane_->store().hold_watermark();
+  if (lane_) left_behind.watermark_hold = lane_->store().hold_watermark();
   return true;
 }
 
 void NetworkThread::take_back(Client& client, size_t size, std::vector<Frame> written) {
   if (lane_) {
     lane_->publish(std::move(written));
-    lane_->store().release_watermark();
+    lane_->store().release_watermark(client.watermark_hold);
   }
   client.detached = false;
   client.held_args.clear();

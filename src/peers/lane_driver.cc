@@ -371,8 +371,13 @@ void LaneDriver::broadcast(const Outbox::Publication& publication) {
 }
 
 void LaneDriver::turn() {
-  if (runs_.is_behind()) publish_written();
   runs_.begin_turn();
+  if (runs_.is_behind()) {
+    publish_written();
+    size_t unsent = 0;
+    for (const auto& [_, link] : accepted_) unsent += link->unsent();
+    runs_.catch_up(unsent);
+  }
   if (watched_until_us_ != 0) {
     renew_figures();
     if (monotonic_us() >= watched_until_us_) watched_until_us_ = 0;

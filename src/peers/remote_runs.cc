@@ -68,17 +68,16 @@ bool RemoteRuns::run_aside(const Outbox::Run& run) {
   if (!facts || facts->is_transaction || facts->only_node != node_.self()) return false;
   if (aside_ == kAsideMax) return refuse(run, "TRYAGAIN too many KEYS run here"), true;
   ++aside_;
-  store_.hold_watermark();
-  side_.post([this, run = run, facts = *facts]() mutable {
+  side_.post([this, hold = store_.hold_watermark(), run = run, facts = *facts]() mutable {
     const std::unique_ptr<Client> session = make_session();
     RequestParser parser;
     (void)run_requests(*session, facts, run, parser, 0);
     // Before every command, keys may be evicted.
-    loop_.post([this, id = run.run, reply = std::string(session->out.view()),
+    loop_.post([this, hold, id = run.run, reply = std::string(session->out.view()),
                 evicted = WrittenFrames::take()]() mutable {
       --aside_;
       lane_.publish(std::move(evicted));
-      store_.release_watermark();
+      store_.release_watermark(hold);
       lane_.ran(ring_now(), id, std::move(reply), {});
     });
   });
@@ -101,13 +100,17 @@ void RemoteRuns::refuse(const Outbox::Run& run, std::string_view text) {
 void RemoteRuns::begin_turn() {
   reply_bytes_ = 0;
   spent_us_ = 0;
-  if (std::exchange(is_behind_, false)) try_parked();
+}
+
+void RemoteRuns::catch_up(size_t unsent_bytes) {
+  reply_bytes_ += unsent_bytes;
+  for (const Parked& each : parked_) reply_bytes_ += each.progress.replies.size();
+  is_behind_ = false;
+  try_parked();
 }
 
 void RemoteRuns::run(Outbox::Run& run) {
-  const auto reply_bytes_max =
-      static_cast<size_t>(node_.server().config().ring.pending_bytes_max.load());
-  if (reply_bytes_ > reply_bytes_max) return refuse(run, kTooManyReplies);
+  if (has_too_many_replies()) return refuse(run, kTooManyReplies);
   if (run_aside(run)) return;
   if (!parked_.empty() || is_full() || is_out_of_time()) {
     Parked parked = needs_of(run);
@@ -147,6 +150,10 @@ bool RemoteRuns::is_full() const {
   const Spill* spill = node_.server().spill();
   Storage* storage = node_.server().storage();
   return (spill != nullptr && spill->is_over()) || (storage != nullptr && storage->log().is_full());
+}
+
+bool RemoteRuns::has_too_many_replies() const {
+  return std::cmp_greater(reply_bytes_, node_.server().config().ring.pending_bytes_max.load());
 }
 
 bool RemoteRuns::is_out_of_time() const {
@@ -191,6 +198,10 @@ void RemoteRuns::try_parked() {
   parked_slots_.clear();
   thread_.await_disk();
   for (Parked& each : waiting) {
+    if (each.progress.replies.empty() && has_too_many_replies()) {
+      refuse(each.run, kTooManyReplies);
+      continue;
+    }
     AwaitedValue& awaited = each.progress.awaited;
     if (awaited.request != 0 && !spill->is_reading(awaited)) awaited = {};
     if (awaited.request == 0 && !has_to_wait(each) && try_run(each.run, each.progress)) continue;
@@ -224,6 +235,7 @@ bool RemoteRuns::try_run(Outbox::Run& run, Progress& progress) {
     return true;
   }
   std::string replies(session.out.view());
+  reply_bytes_ += replies.size();
   session.out.clear();
   session.shrink_buffers();
   bool wrote = position != WriteLog::position_of_thread();
@@ -249,7 +261,6 @@ bool RemoteRuns::try_run(Outbox::Run& run, Progress& progress) {
 }
 
 void RemoteRuns::tell(Held done) {
-  reply_bytes_ += done.reply.size();
   Storage* storage = node_.server().storage();
   bool waits = storage != nullptr && storage->replies_wait() && done.position > storage->safe();
   if (!waits) {
@@ -374,6 +385,7 @@ void RemoteRuns::served(uint64_t run, const std::shared_ptr<Waiter>& waiter) {
   if (found == blocked_.end() || found->second->waiter != waiter) return;
   if (waiter->keys.size() > 1) node_.server().executor().leave_queues(waiter);
   std::string reply(waiter->reply.view());
+  reply_bytes_ += reply.size();
   deadlines_.erase({waiter->deadline_ms, run});
   blocked_.erase(found);
   // The element that it received was removed by another client's write.

@@ -55,10 +55,12 @@ class RemoteRuns {
   RemoteRuns(RingNode& node, NetworkThread& thread, EventLoop& loop, Lane& lane, RingStore& store);
   ~RemoteRuns();
 
-  // Goes on with runs that were out of time. REQUIRES: the thread has no unpublished frames.
   void begin_turn();
-  // The next turn should begin at once.
+  // Runs were out of time: the next turn should begin at once, and with catch_up().
   [[nodiscard]] bool is_behind() const { return is_behind_; }
+  // Goes on with them. Their earlier replies, of which the links still have `unsent_bytes`, count
+  // for this turn. REQUIRES: the thread has no unpublished frames.
+  void catch_up(size_t unsent_bytes);
   // Runs it, and then tells the lane: at once, unless it blocks or is parked.
   void run(Outbox::Run& run);
   // Answers blocked commands whose deadline has come.
@@ -95,6 +97,7 @@ class RemoteRuns {
   [[nodiscard]] Parked needs_of(const Outbox::Run& run);
   // Memory, or the log of writes for the disk, is full.
   [[nodiscard]] bool is_full() const;
+  [[nodiscard]] bool has_too_many_replies() const;
   [[nodiscard]] bool is_out_of_time() const;
   [[nodiscard]] bool has_to_wait(const Parked& parked) const;
   void park(Parked parked);

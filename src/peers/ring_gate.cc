@@ -195,10 +195,7 @@ RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
       if (client.in_multi || spec->name != "DISCARD") client.remote_watches.clear();
       return Take::kHere;
     case Special::kSort:
-      if (rack_.size() > 1 && spec->locks_all != nullptr && spec->locks_all(args)) {
-        return refuse(client, "ERR BY and GET patterns of SORT need keys that other nodes own");
-      }
-      return take_keyed(client, *spec, args, indexes, bytes, hash);
+      return take_sort(client, *spec, args, indexes, bytes, hash);
     case Special::kWait:
       return take_wait(client, args);
     case Special::kChannels:
@@ -209,6 +206,28 @@ RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
     default:
       return take_wide(client, special, args);
   }
+}
+
+// With a BY or GET pattern, SORT may read any key.
+RingGate::Take RingGate::take_sort(Client& client, const CommandSpec& spec, Args args,
+                                   const std::vector<int>& indexes, std::string_view bytes,
+                                   const KeyHash* hash) {
+  if (spec.locks_all(args)) {
+    // The command refuses this itself, but another node does not know the user.
+    if (is_limited(client) && !client.permissions->reads_all(spec, args)) return Take::kHere;
+    const Token token = node_.server().keyspace().hash(args[1]).token;
+    const bool write = (spec.flags & kWrite) != 0;
+    const Plan plan = lane_.plan({&token, 1}, write, false, level_of(client, write));
+    if (rack_.size() > 1 || (plan.kind != Plan::Kind::kLocal && has_divided_rack())) {
+      return refuse(client, "ERR BY and GET patterns of SORT need keys that other nodes own");
+    }
+  }
+  return take_keyed(client, spec, args, indexes, bytes, hash);
+}
+
+bool RingGate::has_divided_rack() const {
+  return std::ranges::any_of(node_.topology().racks(),
+                             [](const Topology::Rack& rack) { return rack.nodes.size() > 1; });
 }
 
 RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Args args,
@@ -363,7 +382,7 @@ bool RingGate::keeps_order(const Client& client, std::span<const Token> tokens, 
                            const Plan& plan) const {
   const bool is_sent = plan.kind == Plan::Kind::kBegin || plan.kind == Plan::Kind::kScatter;
   return level == Level::kDcOne && is_sent && stays_near(tokens, true) &&
-         !client.pending.has_laggard();
+         stays_near(tokens, false) && !client.pending.has_laggard();
 }
 
 bool RingGate::is_full() const {

@@ -131,6 +131,7 @@ class RingGate {
     int64_t since_us = 0;
     int64_t end_us = kNever;
     std::vector<AskedWriter> writers;  // The first is this node.
+    std::string reply;                 // Empty: the number of replicas.
   };
   // What a script of this client may use here at present: other nodes know nothing of it.
   [[nodiscard]] ScriptReach script_reach(const Client& client) const;
@@ -200,6 +201,11 @@ class RingGate {
   void begin_group(Group& group);
   void divide(const std::vector<Owed>& owed, const Outbox::Answer& answer);
 
+  [[nodiscard]] Take take_sort(Client& client, const CommandSpec& spec, Args args,
+                               const std::vector<int>& indexes, std::string_view bytes,
+                               const KeyHash* hash);
+  // Some rack of the ring has several nodes.
+  [[nodiscard]] bool has_divided_rack() const;
   [[nodiscard]] Take take_keyed(Client& client, const CommandSpec& spec, Args args,
                                 const std::vector<int>& indexes, std::string_view bytes,
                                 const KeyHash* hash);
@@ -230,7 +236,7 @@ class RingGate {
   void end_gathering(const std::shared_ptr<Gathering>& work);
   // Transactions: ring_gate_exec.cc.
   [[nodiscard]] Take take_exec(Client& client);
-  [[nodiscard]] bool is_wide(const CommandSpec& spec) const;
+  [[nodiscard]] bool is_wide(const QueuedCommand& queued) const;
   // False if the texts of its scripts make it too large.
   [[nodiscard]] static bool append_transaction(const Client& client, std::string* out);
   [[nodiscard]] Take take_watch(Client& client, Args args);
@@ -238,13 +244,23 @@ class RingGate {
   // Commands over the whole rack or ring: ring_gate_wide.cc.
   [[nodiscard]] bool may_ask_all(Special special) const;
   [[nodiscard]] Take take_wide(Client& client, Special special, Args args);
+  // Calls `then` with the replies, in the order of the nodes, once all have come.
+  void ask_all(Client& client, const Place& place, const std::vector<NodeIndex>& nodes, Args args,
+               bool write, std::function<void(std::vector<std::string>&)> then);
   void ask_rack(Client& client, Special special, Args args);
+  void flush_at_quorum(Client& client, Args args);
   [[nodiscard]] Take take_pubsub(Client& client, Special special, Args args);
   void scan(Client& client, Args args);
+  // The node that goes on with a cursor of the ring; kNoNode: no node gave it.
+  [[nodiscard]] NodeIndex node_of_cursor(uint64_t cursor) const;
+  // Makes it a request for this very node, which runs nowhere else.
+  void address(NodeIndex node, const Client& client, Asked* asked) const;
   [[nodiscard]] Asked asked_of(NodeIndex node, const Client& client, Args args, bool write) const;
   // WAIT: ring_gate_wait.cc.
   void note_writer(uint64_t client, NodeIndex node);
   [[nodiscard]] Take take_wait(Client& client, Args args);
+  // `wait` has the place, the replicas, the end and the reply.
+  void begin_wait(const Client& client, ReplicaWait wait);
   void look_at(uint64_t id, int64_t now_us);
   void ask_writer(uint64_t id, size_t index);
   [[nodiscard]] bool answer_wait(uint64_t id, int64_t now_us);

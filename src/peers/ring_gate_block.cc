@@ -166,7 +166,7 @@ void RingGate::wait_for_source(const Blocked& blocked) {
     for (size_t i = 0; i < sources.size(); ++i) {
       if (sources[i].name == bulk_of_reply(reply)) return try_sources(blocked, i, i + 1);
     }
-    // After a slice without news all are tried again, since the replica may be behind.
+    // The replica may be behind, or have had an element already.
     try_sources(blocked, 0, sources.size());
   });
 }

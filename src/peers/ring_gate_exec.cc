@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/blocking.h"
 #include "protocol/number.h"
 #include "src/acl/acl.h"
 #include "src/peers/request_text.h"
@@ -21,6 +22,8 @@ namespace {
 
 // What the texts of scripts and libraries may add to a transaction.
 constexpr size_t kScriptBytesMax = size_t{64} << 20;
+// Each key of a WATCH is a request to its owner.
+constexpr size_t kWatchKeysMax = 4096;
 
 // The command only concerns the node or the connection that it is sent to. AUTH refuses this
 // itself.
@@ -28,17 +31,25 @@ bool is_of_node(const QueuedCommand& queued) {
   const std::string_view name = queued.spec->name;
   const bool is_anywhere = name == "SELECT" || name == "PING" || name == "ECHO" || name == "AUTH";
   return (queued.spec->flags & kAdmin) != 0 || name.starts_with("FUNCTION") ||
-         (queued.spec->group == CommandGroup::kConnection && !is_anywhere);
+         name == "ACL|WHOAMI" || (queued.spec->group == CommandGroup::kConnection && !is_anywhere);
+}
+
+// The first version of a key counts.
+void add_watch(Client& client, int db, const std::string& name, RemoteWatch version) {
+  if (client.remote_watches.try_emplace({db, name}, version).second) {
+    client.watched_bytes += kWatchBytes + name.size();
+  }
 }
 
 }  // namespace
 
 // The command concerns all keys.
-bool RingGate::is_wide(const CommandSpec& spec) const {
-  const Special special = special_of(spec);
-  return special != Special::kNone && special != Special::kSort &&
-         special != Special::kForgetsWatches && special != Special::kExec &&
-         special != Special::kWait && spec.group != CommandGroup::kPubSub;
+bool RingGate::is_wide(const QueuedCommand& queued) const {
+  const Special special = special_of(*queued.spec);
+  if (special == Special::kSort) return queued.spec->locks_all(queued.args);
+  return special != Special::kNone && special != Special::kForgetsWatches &&
+         special != Special::kExec && special != Special::kWait &&
+         queued.spec->group != CommandGroup::kPubSub;
 }
 
 bool RingGate::append_transaction(const Client& client, std::string* out) {
@@ -60,11 +71,16 @@ std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) con
   *db = client.db;
   std::vector<int> indexes;
   for (const QueuedCommand& queued : client.queue) {
+    // The owner checks all other commands again, but gets any script as EVAL.
+    const bool is_script = (queued.spec->flags & kRunsScript) != 0;
+    if (is_script && is_limited(client) && !client.permissions->allows(*queued.spec, queued.args)) {
+      return permission_error(client, *queued.spec, queued.args, Permissions::When::kInExec);
+    }
     Special special = special_of(*queued.spec);
-    if (is_wide(*queued.spec) && (rack_.size() > 1 || special == Special::kSwap)) {
+    if (is_wide(queued) && (rack_.size() > 1 || special == Special::kSwap)) {
       return std::string(queued.spec->name) + " needs other nodes";
     }
-    if (is_wide(*queued.spec) && !may_ask_all(special)) return "a node of this rack is away";
+    if (is_wide(queued) && !may_ask_all(special)) return "a node of this rack is away";
     // Like a write, PUBLISH must not run twice.
     asked->write = asked->write || (queued.spec->flags & (kWrite | kPubSub)) != 0;
     if (queued.spec->name == "SELECT") {
@@ -85,11 +101,10 @@ std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) con
     asked->keys.push_back(
         {static_cast<uint8_t>(watched.db), watched.key, keyspace.hash(watched.key).token});
   }
-  for (const RemoteWatch& watched : client.remote_watches) {
-    asked->keys.push_back(
-        {static_cast<uint8_t>(watched.db), watched.key, keyspace.hash(watched.key).token});
-    Version version{watched.low, watched.high};
-    asked->facts.watched.push_back({static_cast<uint8_t>(watched.db), version, watched.key});
+  for (const auto& [key, watched] : client.remote_watches) {
+    const auto key_db = static_cast<uint8_t>(key.first);
+    asked->keys.push_back({key_db, key.second, keyspace.hash(key.second).token});
+    asked->facts.watched.push_back({key_db, {watched.low, watched.high}, key.second});
   }
   return "";
 }
@@ -114,10 +129,17 @@ RingGate::Take RingGate::take_exec(Client& client) {
   asked.facts.user = Acl::describe_for(client);
   int db = 0;
   if (const std::string why = exec_keys(client, &asked, &db); !why.empty()) return discard(why);
-  if (asked.keys.empty()) return Take::kHere;
+  const auto wide =
+      std::ranges::find_if(client.queue, [this](const auto& queued) { return is_wide(queued); });
+  const bool has_all_keys = wide != client.queue.end();
+  asked.level = level_of(client, asked.write);
+  if (asked.keys.empty()) {
+    // A flush is a write without keys.
+    if (!has_all_keys || !asked.write || !needs_quorum(client, true)) return Take::kHere;
+    address(node_.self(), client, &asked);
+  }
   std::vector<Token> tokens;
   for (const RequestKey& key : asked.keys) tokens.push_back(key.token);
-  asked.level = level_of(client, asked.write);
   Plan plan = plan_of(tokens, asked.write, false, asked.level);
   bool is_here = plan.kind == Plan::Kind::kLocal;
   if (is_here && client.remote_watches.empty()) return Take::kHere;
@@ -130,6 +152,9 @@ RingGate::Take RingGate::take_exec(Client& client) {
   if (!is_here && of_node != client.queue.end()) {
     return discard(std::string(of_node->spec->name) +
                    " is for this node and connection, and the ring runs the rest");
+  }
+  if (!is_here && has_all_keys && asked.facts.only_node == kNoNode && has_divided_rack()) {
+    return discard(std::string(wide->spec->name) + " needs other nodes");
   }
   if (!append_transaction(client, &asked.command)) {
     return discard("the ring would have to carry more than 64 MiB of scripts and libraries");
@@ -144,8 +169,7 @@ RingGate::Take RingGate::take_exec(Client& client) {
   }
   // The rest of the client's pipeline comes after a FLUSHDB in the transaction, whatever its keys,
   // and is meant for the database that SELECT chooses there.
-  const auto has_all_keys = [this](const QueuedCommand& queued) { return is_wide(*queued.spec); };
-  if (db != client.db || std::ranges::any_of(client.queue, has_all_keys)) (void)park(client, 0);
+  if (db != client.db || has_all_keys) (void)park(client, 0);
   leave();
   Then then;
   if (db != client.db) {
@@ -170,6 +194,9 @@ RingGate::Take RingGate::take_watch(Client& client, Args args) {
   if (node_.topology().is_single_replica()) {
     return refuse(client, "ERR WATCH of keys that other nodes own needs a ring with replicas");
   }
+  if (tokens.size() > kWatchKeysMax) {
+    return refuse(client, "ERR WATCH takes at most 4096 keys at once when it needs other nodes");
+  }
   Place place = add_place(client, false, tokens);
   // Later reads must be newer than the version.
   (void)park(client, 0);
@@ -193,7 +220,7 @@ RingGate::Take RingGate::take_watch(Client& client, Args args) {
             if (watcher != nullptr && space != std::string_view::npos) {
               auto low = parse_uint64(bulk->substr(0, space));
               auto high = parse_uint64(bulk->substr(space + 1));
-              if (low && high) watcher->remote_watches.push_back({db, name, *low, *high});
+              if (low && high) add_watch(*watcher, db, name, {*low, *high});
             } else {
               *failure = reply;
             }

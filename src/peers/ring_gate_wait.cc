@@ -77,25 +77,31 @@ RingGate::Take RingGate::take_wait(Client& client, Args args) {
   // The command itself knows the right answer.
   if (!replicas || !timeout_ms || *timeout_ms < 0 || racks == 1) return Take::kHere;
   const int64_t now_us = monotonic_us();
-  const uint64_t id = waits_.add();
-  ReplicaWait& wait = *waits_.find(id);
-  wait.client = client.id;
+  ReplicaWait wait;
   wait.place = add_place(client, false, {});
   wait.replicas = *replicas;
-  wait.since_us = now_us;
   const bool ends = *timeout_ms > 0 && *timeout_ms < kTimeoutMsMax;
   wait.end_us = ends ? now_us + *timeout_ms * kMicrosPerMs : kNever;
   if (*replicas <= 0) {
     wait.replicas = static_cast<int64_t>(racks) - 1;
     wait.end_us = std::min(wait.end_us, now_us + kGlanceUs);
   }
-  wait.writers.push_back({{node_.self(), 0, std::numeric_limits<Stamp>::max()}});
-  for (const ClientWriter& writer : client.writers) wait.writers.push_back({writer});
   // The rest of the client's pipeline waits, as on a node without a ring.
   (void)park(client, 0);
   client.waits_on_ring = true;
-  look_at(id, now_us);
+  begin_wait(client, std::move(wait));
   return Take::kTaken;
+}
+
+void RingGate::begin_wait(const Client& client, ReplicaWait wait) {
+  const int64_t now_us = monotonic_us();
+  wait.client = client.id;
+  wait.since_us = now_us;
+  wait.writers.push_back({{node_.self(), 0, std::numeric_limits<Stamp>::max()}});
+  for (const ClientWriter& writer : client.writers) wait.writers.push_back({writer});
+  const uint64_t id = waits_.add();
+  *waits_.find(id) = std::move(wait);
+  look_at(id, now_us);
 }
 
 void RingGate::look_at_waits() {
@@ -161,7 +167,8 @@ bool RingGate::answer_wait(uint64_t id, int64_t now_us) {
   if (replicas < wait.replicas && now_us < wait.end_us) return false;
   Client* client = thread_.find_client(wait.client);
   if (client != nullptr && static_cast<size_t>(complete) == racks.size()) client->writers.clear();
-  settle(wait.client, wait.place, ":" + std::to_string(replicas) + "\r\n");
+  settle(wait.client, wait.place,
+         wait.reply.empty() ? ":" + std::to_string(replicas) + "\r\n" : wait.reply);
   waits_.erase(id);
   return true;
 }

@@ -6,8 +6,16 @@
 // PUBSUB asks the whole ring, since subscribers may be anywhere. It leaves out nodes that are away:
 // messages do not reach their subscribers either.
 //
-//   cursor of SCAN := rank:16 cursor:48      rank of the node within its rack; its own cursor
+// A flush at a quorum level runs on every node of the data center that is up, since any of them may
+// be the origin of a key. Its reply waits until their racks have applied all of it. So it comes
+// after every acknowledged write, and before every later one, whatever the clocks say.
+//
+//   cursor of SCAN := node:16 cursor:48
+//
+// `node` is 0 for a node that is alone in its rack, else 1 + its index; `cursor` is its own. Nodes
+// with the same tokens understand each other's cursors.
 #include <algorithm>
+#include <iterator>
 #include <memory>
 #include <set>
 #include <utility>
@@ -98,8 +106,13 @@ std::string joined(Joining joining, const std::vector<std::string>& replies) {
   return ":" + std::to_string(sum) + "\r\n";
 }
 
+// Where the ring's SCAN begins with this node.
+uint64_t first_cursor(const Topology::Rack& rack, NodeIndex node) {
+  return rack.nodes.size() == 1 ? 0 : (uint64_t{node} + 1) << kCursorBits;
+}
+
 // A node's reply to SCAN, with the ring's cursor in place of the node's.
-std::string with_ring_cursor(const std::string& reply, uint64_t rank, uint64_t ranks) {
+std::string with_ring_cursor(const std::string& reply, const Topology& topology, NodeIndex node) {
   constexpr std::string_view kHead = "*2\r\n";
   if (!reply.starts_with(kHead)) return reply;
   std::string_view rest = std::string_view(reply).substr(kHead.size());
@@ -107,8 +120,12 @@ std::string with_ring_cursor(const std::string& reply, uint64_t rank, uint64_t r
   auto own = bulk ? parse_uint64(*bulk) : std::nullopt;
   if (!own) return std::string(kNotUnderstood);
   rest.remove_prefix(static_cast<size_t>(bulk->data() - rest.data()) + bulk->size() + 2);
-  uint64_t next = rank << kCursorBits | *own;
-  if (*own == 0) next = rank + 1 < ranks ? (rank + 1) << kCursorBits : 0;
+  const Topology::Rack& rack = topology.rack(topology.node(node).rack_number);
+  uint64_t next = first_cursor(rack, node) | *own;
+  if (*own == 0) {
+    const auto after = std::ranges::find(rack.nodes, node) + 1;
+    next = after == rack.nodes.end() ? 0 : first_cursor(rack, *after);
+  }
   std::string text = std::to_string(next);
   std::string out(kHead);
   out += "$" + std::to_string(text.size()) + "\r\n" + text + "\r\n";
@@ -117,18 +134,22 @@ std::string with_ring_cursor(const std::string& reply, uint64_t rank, uint64_t r
 
 }  // namespace
 
+void RingGate::address(NodeIndex node, const Client& client, Asked* asked) const {
+  const std::string& probe = node_.probe_of(node);
+  asked->keys.push_back(
+      {static_cast<uint8_t>(client.db), probe, node_.server().keyspace().hash(probe).token});
+  asked->facts.only_node = node;
+  // A flush cannot get a new stamp, which a write at the safe levels may need.
+  const bool is_near = std::ranges::find(rack_, node) != rack_.end();
+  const bool needs_racks = asked->write && is_near && level_of(client, true) != Level::kDcOne;
+  asked->level = needs_racks ? Level::kDcQuorum : Level::kDcOne;
+}
+
 RingGate::Asked RingGate::asked_of(NodeIndex node, const Client& client, Args args,
                                    bool write) const {
-  Asked asked;
-  const std::string& probe = node_.probe_of(node);
-  asked.keys.push_back(
-      {static_cast<uint8_t>(client.db), probe, node_.server().keyspace().hash(probe).token});
+  Asked asked{.facts = facts_of(client), .write = write};
   append_request(&asked.command, {args.begin(), args.end()});
-  asked.facts = facts_of(client);
-  asked.facts.only_node = node;
-  asked.write = write;
-  // A flush cannot get a new stamp, which a write at the safe levels may need.
-  if (write && level_of(client, true) != Level::kDcOne) asked.level = Level::kDcQuorum;
+  address(node, client, &asked);
   // Looking through a node may take long.
   asked.has_deadline = write;
   return asked;
@@ -148,16 +169,31 @@ RingGate::Take RingGate::take_wide(Client& client, Special special, Args args) {
   if (!may_ask_all(special)) {
     return refuse(client, "CLUSTERDOWN a node of this rack is away, and the command needs all");
   }
-  const bool awaits_racks = special == Special::kFlush && level_of(client, true) != Level::kDcOne;
-  if (rack_.size() == 1 && !awaits_racks) return Take::kHere;
-  if (special == Special::kScan) {
+  if (special == Special::kFlush && level_of(client, true) != Level::kDcOne) {
+    flush_at_quorum(client, args);
+  } else if (special == Special::kScan) {
+    if (rack_.size() == 1 && parse_cursor(args[1]).value_or(0) <= kCursorMask) return Take::kHere;
     scan(client, args);
   } else {
+    if (rack_.size() == 1) return Take::kHere;
     ask_rack(client, special, args);
   }
   // The rest of the client's pipeline might run here at once, ahead of this node's part.
   (void)park(client, 0);
   return Take::kTaken;
+}
+
+void RingGate::ask_all(Client& client, const Place& place, const std::vector<NodeIndex>& nodes,
+                       Args args, bool write, std::function<void(std::vector<std::string>&)> then) {
+  auto replies = std::make_shared<std::vector<std::string>>(nodes.size());
+  auto missing = std::make_shared<size_t>(nodes.size());
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    begin(client.id, place, asked_of(nodes[i], client, args, write),
+          [replies, missing, i, then](std::string reply) {
+            (*replies)[i] = std::move(reply);
+            if (--*missing == 0) then(*replies);
+          });
+  }
 }
 
 void RingGate::ask_rack(Client& client, Special special, Args args) {
@@ -166,18 +202,39 @@ void RingGate::ask_rack(Client& client, Special special, Args args) {
                     : special == Special::kRandom ? Joining::kFirstFound
                                                   : Joining::kAllOk;
   Place place = add_place(client, false, {});
-  auto replies = std::make_shared<std::vector<std::string>>(rack_.size());
-  auto missing = std::make_shared<size_t>(rack_.size());
   // RANDOMKEY takes the first reply with a key: start with a different node each time.
-  size_t start = wide_requests_++ % rack_.size();
-  for (size_t i = 0; i < rack_.size(); ++i) {
-    NodeIndex node = rack_[(start + i) % rack_.size()];
-    begin(client.id, place, asked_of(node, client, args, special == Special::kFlush),
-          [this, replies, missing, i, place, joining, id = client.id](std::string reply) {
-            (*replies)[i] = std::move(reply);
-            if (--*missing == 0) settle(id, place, joined(joining, *replies));
+  std::vector<NodeIndex> nodes = rack_;
+  std::ranges::rotate(nodes,
+                      nodes.begin() + static_cast<ptrdiff_t>(wide_requests_++ % nodes.size()));
+  ask_all(client, place, nodes, args, special == Special::kFlush,
+          [this, place, joining, id = client.id](const std::vector<std::string>& replies) {
+            settle(id, place, joined(joining, replies));
           });
+}
+
+void RingGate::flush_at_quorum(Client& client, Args args) {
+  const Topology& topology = node_.topology();
+  const SharedView view = node_.view();
+  std::vector<NodeIndex> nodes = rack_;
+  ReplicaWait wait{.place = add_place(client, false, {})};
+  for (RackNumber rack : near_racks()) {
+    if (rack == topology.node(node_.self()).rack_number) continue;
+    const std::vector<NodeIndex>& others = topology.rack(rack).nodes;
+    const size_t before = nodes.size();
+    std::ranges::copy_if(others, std::back_inserter(nodes),
+                         [&](NodeIndex node) { return view->nodes[node].may_write(); });
+    if (nodes.size() - before == others.size()) ++wait.replicas;
   }
+  wait.end_us = monotonic_us() + node_.server().config().ring.timeout_ms.load() * kMicrosPerMs;
+  ask_all(client, wait.place, nodes, args, true,
+          [this, wait, id = client.id](std::vector<std::string>& replies) mutable {
+            // The level is met without the flushes of other racks.
+            replies.resize(rack_.size());
+            wait.reply = joined(Joining::kAllOk, replies);
+            const Client* found = thread_.find_client(id);
+            if (found != nullptr && !is_error_reply(wait.reply)) return begin_wait(*found, wait);
+            settle(id, wait.place, wait.reply);
+          });
 }
 
 RingGate::Take RingGate::take_pubsub(Client& client, Special special, Args args) {
@@ -217,18 +274,42 @@ RingGate::Take RingGate::take_pubsub(Client& client, Special special, Args args)
   return Take::kTaken;
 }
 
+NodeIndex RingGate::node_of_cursor(uint64_t cursor) const {
+  const Topology& topology = node_.topology();
+  if (cursor == 0) return rack_.front();
+  if (cursor <= kCursorMask) {
+    const SharedView view = node_.view();
+    NodeIndex found = kNoNode;
+    for (const Topology::Rack& rack : topology.racks()) {
+      if (rack.nodes.size() != 1) continue;
+      if (found == kNoNode || !view->nodes[found].may_read()) found = rack.nodes.front();
+    }
+    return found;
+  }
+  const uint64_t index = (cursor >> kCursorBits) - 1;
+  if (index >= topology.nodes().size()) return kNoNode;
+  const auto named = static_cast<NodeIndex>(index);
+  const std::vector<NodeIndex>& theirs = topology.rack(topology.node(named).rack_number).nodes;
+  const auto rank = static_cast<size_t>(std::ranges::find(theirs, named) - theirs.begin());
+  if (rank == theirs.size()) return kNoNode;
+  const auto tokens_of = [&](NodeIndex node) -> const auto& {
+    return topology.node(node).tokens;
+  };
+  return std::ranges::equal(theirs, rack_, {}, tokens_of, tokens_of) ? rack_[rank] : named;
+}
+
 void RingGate::scan(Client& client, Args args) {
-  auto cursor = parse_cursor(args[1]);
-  uint64_t rank = cursor.value_or(0) >> kCursorBits;
+  const auto cursor = parse_cursor(args[1]);
   Place place = add_place(client, false, {});
   if (!cursor) return settle(client.id, place, "-ERR invalid cursor\r\n");
-  if (rank >= rack_.size()) return settle(client.id, place, "*2\r\n$1\r\n0\r\n*0\r\n");
+  const NodeIndex node = node_of_cursor(*cursor);
+  if (node == kNoNode) return settle(client.id, place, "*2\r\n$1\r\n0\r\n*0\r\n");
   std::string own = std::to_string(*cursor & kCursorMask);
   std::vector<std::string_view> words(args.begin(), args.end());
   words[1] = own;
-  begin(client.id, place, asked_of(rack_[rank], client, words, false),
-        [this, place, rank, id = client.id](std::string reply) {
-          settle(id, place, with_ring_cursor(reply, rank, rack_.size()));
+  begin(client.id, place, asked_of(node, client, words, false),
+        [this, place, node, id = client.id](const std::string& reply) {
+          settle(id, place, with_ring_cursor(reply, node_.topology(), node));
         });
 }
 

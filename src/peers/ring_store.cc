@@ -551,11 +551,9 @@ void RingStore::ask_for_slots(uint32_t first, Stamp limit) {
 }
 
 Stamp RingStore::watermark() {
-  if (holds_ == 0) {
-    Stamp last = replica_.clock().last();
-    watermark_ = watermark_limit_ == 0 ? last : std::min(last, watermark_limit_);
-  }
-  return watermark_;
+  clock_seen_ = replica_.clock().last();
+  const Stamp least = holds_.empty() ? clock_seen_ : *holds_.begin();
+  return watermark_limit_ == 0 ? least : std::min(least, watermark_limit_);
 }
 
 bool RingStore::observe(Stamp stamp) {

@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -81,9 +82,10 @@ class RingStore : public Store {
   [[nodiscard]] bool is_out_of_time() const { return is_out_of_time_; }
 
   // While a long command of this lane runs on a thread that has left the loop, the ring does not
-  // get its writes: the watermark stays where it is.
-  void hold_watermark() { ++holds_; }
-  void release_watermark() { --holds_; }
+  // get its writes: the watermark stays below them. The command must have begun after the last
+  // call of watermark(). Returns what release_watermark() needs.
+  [[nodiscard]] Stamp hold_watermark() { return *holds_.insert(clock_seen_); }
+  void release_watermark(Stamp hold) { holds_.erase(holds_.find(hold)); }
   // The ring does not have all writes above this stamp yet; 0: it has all.
   void limit_watermark(Stamp stamp) { watermark_limit_ = stamp; }
 
@@ -118,8 +120,8 @@ class RingStore : public Store {
   uint32_t merged_ = 0;               // Frames in this turn.
   bool merged_large_ = false;         // The last one took long.
   bool is_out_of_time_ = false;
-  int holds_ = 0;
-  Stamp watermark_ = 0;
+  std::multiset<Stamp> holds_;
+  Stamp clock_seen_ = 0;  // By the last watermark().
   Stamp watermark_limit_ = 0;
   Stamp dropping_until_ = 0;  // 0: no drop is in progress.
   uint32_t next_dropped_ = 0;

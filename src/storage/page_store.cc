@@ -79,6 +79,8 @@ std::string PageStore::write(RocksStore::Batch& batch) {
 }
 
 std::string PageStore::erase_all() {
+  // It would wait for a compaction. The store that it opens instead compacts again.
+  if (is_open_.load()) store_.end_compacting();
   std::string failure = is_open_.load() ? store_.erase_all() : std::string();
   is_shut_ = !failure.empty();
   records_ = erased_ = 0;

@@ -1,0 +1,107 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Commands that look at all keys, or remove them, on rings whose racks differ or lag."""
+
+import itertools
+import time
+import unittest
+
+import local_ring
+from held_link import HeldLink
+from local_ring import Ring
+
+QUORUM = ["--ring-read-consistency=dc_quorum", "--ring-write-consistency=dc_quorum"]
+MULTI, EXEC = ("MULTI",), ("EXEC",)
+
+
+class UnequalRacksTest(unittest.TestCase):
+    """The first rack has one node, the others have two."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.ring = Ring(racks=3, nodes=2)
+        del cls.ring.nodes[1]
+        cls.enterClassContext(cls.ring)
+
+    def setUp(self):
+        self.clients = [self.enterContext(self.ring.client(node)) for node in self.ring.nodes]
+        self.alone, self.shared = self.clients[:2]
+        self.alone.must("FLUSHALL")
+        self.keys = [b"w_%d" % i for i in range(100)]
+        self.alone.pipeline([("SET", key, key) for key in self.keys])
+        self.assertEqual(self.alone.must("WAIT", 2, 0), 2)
+
+    def test_a_cursor_is_good_on_any_node(self):
+        for pool in itertools.permutations(self.clients[:4], 2):
+            found, cursor = [], 0
+            for client in itertools.cycle(pool):
+                cursor, keys = client.must("SCAN", cursor)
+                found += keys
+                if cursor == b"0":
+                    break
+            self.assertEqual(sorted(found), sorted(self.keys))
+        self.assertEqual(self.shared.must("SCAN", 1 << 63), [b"0", []])
+
+    def test_no_command_sees_a_part_of_the_keys_as_all(self):
+        sort = ("SORT", "list", "GET", "w_*")
+        self.alone.must("RPUSH", "list", *range(8))
+        self.assertEqual(self.alone.must(*sort), self.keys[:8])
+        self.assertEqual(self.alone.pipeline([MULTI, sort, EXEC])[-1], [self.keys[:8]])
+        self.assertIn(b"other nodes", self.shared.call(*sort))
+        self.assertIn(b"other nodes", self.shared.pipeline([MULTI, sort, EXEC])[-1])
+        # Now the origin of the key runs it, which may have a part of the keys only.
+        self.alone.must("CLIENT", "CONSISTENCY", "WRITE", "dc_quorum")
+        self.assertIn(b"other nodes", self.alone.call(*sort))
+        count = [MULTI, ("SET", "key", 1), ("DBSIZE",), EXEC]
+        self.assertIn(b"other nodes", self.alone.pipeline(count)[-1])
+
+
+class QuorumTest(unittest.TestCase):
+    def test_a_flush_is_ordered_with_the_writes_of_all_origins(self):
+        def route(dialer, node):
+            is_slow = {dialer.rack, node.rack} == {"rack0", "rack2"}
+            return HeldLink(node.peer) if is_slow else None
+
+        keys = ["k%d" % i for i in range(12)]
+        with Ring(options=QUORUM, route=route) as ring:
+            first, second, third = (self.enterContext(ring.client(node)) for node in ring.nodes)
+            for link in ring.links.values():
+                link.delay_seconds = 0.02
+            for key in keys:
+                third.must("SET", key, "old")
+                first.must("FLUSHALL")
+                self.assertEqual(second.must("SET", key, "new", "NX"), b"OK")
+                time.sleep(0.03)
+                self.assertEqual(third.must("GET", key), b"new")
+
+    def test_users_watches_and_a_flush_in_a_transaction(self):
+        with Ring(options=QUORUM) as ring, ring.client(ring.nodes[0]) as client:
+            client.must("SET", "secret_1", "text")
+            client.must("ACL", "SETUSER", "app", "on", ">word", "~app*", "+@all")
+            with ring.client(ring.nodes[0]) as user:
+                user.must("AUTH", "app", "word")
+                user.must("RPUSH", "app", 1)
+                for name in ("SORT", "SORT_RO"):
+                    self.assertIn(b"denied", user.call(name, "app", "GET", "secret_*"))
+
+            def memory_after_watch(key):
+                client.must("WATCH", key)
+                return int(client.must("CLIENT", "INFO").split(b"tot-mem=")[1].split()[0])
+
+            names = ["%d" % i + "k" * 10_000 for i in range(100)]
+            self.assertLess(max(memory_after_watch(names[0]) for _ in names), 500_000)
+            self.assertGreater(max(memory_after_watch(name) for name in names), 1_000_000)
+            self.assertIn(b"at most 4096", client.call("WATCH", *range(5000)))
+            client.must("UNWATCH")
+
+            flush = [MULTI, ("FLUSHALL",), EXEC]
+            self.assertEqual(client.pipeline(flush)[-1], [b"OK"])
+            self.assertEqual(client.must("DBSIZE"), 0)
+            for node in ring.nodes[1:]:
+                ring.kill(node)
+            ring.await_true("no quorum", lambda: b"NOREPLICAS" in client.call("SET", "key", 1))
+            self.assertIn(b"NOREPLICAS", client.pipeline(flush)[-1])
+
+
+if __name__ == "__main__":
+    local_ring.main()
