@@ -9,6 +9,7 @@
 #include "engine/evictor.h"
 #include "engine/expirer.h"
 #include "engine/memory.h"
+#include "engine/replica/delta_fold.h"
 #include "engine/replication.h"
 #include "engine/script/script_library.h"
 #include "engine/script/script_run.h"
@@ -115,7 +116,7 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits)
   evictor_->set_other_bytes(
       [](void* argument) {
         auto* server = static_cast<Server*>(argument);
-        return server->other_memory_bytes_.load() - server->uncounted_memory_bytes();
+        return server->lasting_memory_bytes_.load() - server->uncounted_memory_bytes();
       },
       this);
 }
@@ -364,12 +365,22 @@ bool Server::expire(uint32_t begin_slot, uint32_t end_slot, int64_t now_ms, int6
   return expirer_->run(begin_slot, end_slot, now_ms, budget_us);
 }
 
+// Reading and folding large records takes much memory for a moment. No key is evicted for that.
+void Server::note_other_memory(int64_t bytes, int64_t now_ms) {
+  constexpr int64_t kMomentMs = 1000;
+  other_memory_bytes_.store(bytes, std::memory_order_relaxed);
+  const bool is_reading = storage_ != nullptr && !storage_->warm_up().is_done();
+  if (is_reading || folding_bytes() != 0) surged_ms_ = now_ms;
+  if (std::abs(now_ms - surged_ms_) < kMomentMs)
+    bytes = std::min(bytes, lasting_memory_bytes_.load());
+  lasting_memory_bytes_.store(bytes, std::memory_order_relaxed);
+}
+
 void Server::tick(int64_t now_ms) {
   if (storage_ != nullptr) storage_->let_clock_run();
   limit_client_memory();
   int64_t used = read_process_memory().allocated;
-  other_memory_bytes_.store(std::max<int64_t>(used - memory::used_bytes(), 0),
-                            std::memory_order_relaxed);
+  note_other_memory(std::max<int64_t>(used - memory::used_bytes(), 0), now_ms);
   if (used > stats_.used_memory_peak.load()) stats_.used_memory_peak.store(used);
   if (ring_ != nullptr) hint_bytes_.store(ring_->hint_bytes(), std::memory_order_relaxed);
   constexpr size_t kSamples = 16;

@@ -187,6 +187,7 @@ class Server : public CommandObserver {
   // Call after the network threads have ended, or before they start. Afterwards everything is on
   // disk.
   void stop_disk();
+  void note_other_memory(int64_t bytes, int64_t now_ms);
   // Closes the largest clients until the rest are within maxmemory-clients.
   void limit_client_memory();
   [[nodiscard]] int thread_count() const;
@@ -239,6 +240,8 @@ class Server : public CommandObserver {
   // Memory of the process besides the data set, clients' buffers included, as of the last tick.
   // Both together are INFO's used_memory, which maxmemory limits.
   std::atomic<int64_t> other_memory_bytes_{0};
+  std::atomic<int64_t> lasting_memory_bytes_{0};  // The part of it that keys are evicted for.
+  int64_t surged_ms_ = 0;                         // When there last was more for a moment.
   std::atomic<int64_t> hint_bytes_{0};
   std::atomic<int64_t> warned_second_{0};
   std::atomic<int64_t> warnings_{0};  // Of strangers, in that second.

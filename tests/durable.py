@@ -56,6 +56,9 @@ def cases(long):
     yield "eviction", durable_cold.eviction_takes_keys
     yield "eviction of values on disk", durable_cold.eviction_takes_cold_keys
     yield "eviction while reading", durable_cold.eviction_while_reading
+    yield "no eviction for buffers", durable_cold.nothing_is_evicted_for_buffers
+    yield "rewritten values stay on disk", durable_cold.rewritten_values_stay_on_disk
+    yield "keys alone fill memory", durable_cold.keys_alone_fill_memory
     yield "loss at everysec", durable_crash.everysec_loses_little
     yield "answers while reading", durable_restart.at_once_and_right
     yield "scripts while reading", durable_restart.scripts_see_all

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """More data than memory on a durable node: values leave memory, come back, and survive."""
 
+import itertools
 import random
 import resource
 import time
@@ -11,7 +12,7 @@ from durable_crash import Writer, crash_cycles
 from durable_data import fill_collections, fill_moves, fill_strings
 from durable_node import Node, differences, everything
 from durable_snapshot import limit_files
-from tally import ALLOWANCE, require, same
+from tally import ALLOWANCE, PATIENCE, require, same
 
 MEMORY = 40 << 20
 LIMIT = ("--memory-maxmemory", str(MEMORY))
@@ -219,3 +220,55 @@ def eviction_while_reading():
             require(peak < MEMORY * 1.5 * ALLOWANCE, "memory: up to %d of %d" % (peak, MEMORY))
             left = client.must("DBSIZE")
             require(count / 20 < left < count / 2, "%d keys are left" % left)
+
+
+def rewritten_values_stay_on_disk():
+    """Keys that were changed in place do not all come into memory at a start."""
+    with Node(fsync="no", options=list(LIMIT)) as node:
+        with node.client() as client:
+            for i in range(600):
+                writes = [("SET", i, b"v" * 149_999), ("APPEND", i, "v")]
+                node.await_true("room", lambda both=writes: client.pipeline(both)[1] == 150_000)
+            time.sleep(0.3)
+        node.shut_down()
+        node.start()
+        node.await_read()
+        with node.client() as client:
+            peak = int(resp_client.info(client, "memory")["used_memory_peak"])
+            require(peak < MEMORY * 1.5 * ALLOWANCE, "memory: up to %d of %d" % (peak, MEMORY))
+            same(client.pipeline([("STRLEN", i) for i in range(0, 600, 50)]), [150_000] * 12)
+
+
+def nothing_is_evicted_for_buffers():
+    """Neither reading a large record nor buffers from before CONFIG SET cost keys."""
+    with Node(fsync="no", options=["--memory-maxmemory-policy", "allkeys-lru"]) as node:
+        with node.client() as client:
+            client.must("CONFIG", "SET", "maxmemory", MEMORY)
+            fill(client, 1000)
+            time.sleep(1.2)  # The buffers follow once a second.
+            for _ in range(60):
+                client.pipeline([("SET", "hot", random.randbytes(20000))] * 50)
+            same(client.must("DBSIZE"), 1001)
+            client.must("CONFIG", "SET", "maxmemory", 0)
+            for begin in range(0, 150_000, 500):
+                fields = range(begin, begin + 500)
+                client.must("HSET", "large", *(x for i in fields for x in (i, b"v" * 60)))
+        node.shut_down()
+        node.start(options=list(LIMIT))
+        node.await_read()
+        with node.client() as client:
+            same(client.must("DBSIZE"), 1002)
+
+
+def keys_alone_fill_memory():
+    """Then writes are refused, although each brings a value that may go."""
+    with Node(fsync="no", options=["--memory-maxmemory", "24mb"]) as node, node.client() as client:
+        names = ("%05000d" % i for i in itertools.count())
+
+        def is_refused():
+            writes = [("SET", next(names), "v" * 100) for _ in range(20)]
+            return client.pipeline(writes)[-1] != b"OK"
+
+        end = time.monotonic() + PATIENCE
+        while not is_refused():
+            require(time.monotonic() < end, "writes go on beyond maxmemory")

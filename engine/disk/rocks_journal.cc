@@ -79,12 +79,17 @@ rocksdb::Status add_change(const Change& change, rocksdb::SstFileWriter* file) {
 
 }  // namespace
 
-// Each of the two buffers is in memory once more, as pages.
 Journal::Journal(RecordFold& fold, size_t memory_bytes)
     : fold_(fold),
-      buffer_bytes_(memory_bytes / 4),
       first_kept_(std::make_shared<std::atomic<uint64_t>>(0)),
-      filling_(std::make_shared<WriteBuffer>()) {}
+      filling_(std::make_shared<WriteBuffer>()) {
+  set_memory_bytes(memory_bytes);
+}
+
+// Each of the two buffers is in memory once more, as pages.
+void Journal::set_memory_bytes(size_t memory_bytes) {
+  buffer_bytes_.store(memory_bytes / 4);
+}
 
 Journal::~Journal() {
   {

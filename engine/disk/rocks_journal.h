@@ -62,6 +62,7 @@ class Journal {
   Journal(const Journal&) = delete;
   Journal& operator=(const Journal&) = delete;
 
+  void set_memory_bytes(size_t memory_bytes);
   // What the families must be opened with.
   [[nodiscard]] rocksdb::ColumnFamilyOptions family_options() const;
   // The database must outlive this.
@@ -128,7 +129,7 @@ class Journal {
   rocksdb::DB* db_ = nullptr;
   Families families_{};
   RecordFold& fold_;
-  const size_t buffer_bytes_;
+  std::atomic<size_t> buffer_bytes_{0};
   // RocksDB leaves the pages before this one out of the files that it writes.
   const std::shared_ptr<std::atomic<uint64_t>> first_kept_;
   std::thread thread_;

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/disk/rocks_store.h"
 
+#include <rocksdb/cache.h>
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
 #include <rocksdb/snapshot.h>
 #include <rocksdb/statistics.h>
+#include <rocksdb/table.h>
 #include <rocksdb/utilities/checkpoint.h>
 #include <rocksdb/write_batch.h>
 
@@ -111,6 +113,7 @@ std::string apply(RecordFold& fold, std::span<const Change> changes, std::string
 struct RocksStore::Files {
   std::unique_ptr<rocksdb::Env> env;
   std::shared_ptr<rocksdb::Statistics> statistics;
+  std::shared_ptr<rocksdb::Cache> cache;
   std::unique_ptr<rocksdb::DB> db;
   std::vector<std::unique_ptr<rocksdb::ColumnFamilyHandle>> families;  // That of records first.
   std::unique_ptr<Journal> journal;                                    // Null in a scratch store.
@@ -141,6 +144,7 @@ std::string RocksStore::open_files() {
   auto files = std::make_unique<Files>();
   rocksdb::Options options = record_options(options_, fold_);
   files->statistics = options.statistics;
+  files->cache = options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>()->block_cache;
   files->env = rocksdb::NewCompositeEnv(std::make_shared<KeepsSettling>(options_));
   options.env = files->env.get();
   std::vector<rocksdb::ColumnFamilyDescriptor> families{
@@ -169,6 +173,14 @@ std::string RocksStore::open_files() {
   }
   files_ = std::move(files);
   return {};
+}
+
+void RocksStore::shrink_to(const Options& options) {
+  const std::shared_lock lock(mutex_);
+  if (files_ == nullptr || files_->journal == nullptr) return;
+  files_->cache->SetCapacity(std::min(options.cache_bytes, options_.cache_bytes));
+  files_->journal->set_memory_bytes(kBuffersMax *
+                                    std::min(options.buffer_bytes, options_.buffer_bytes));
 }
 
 void RocksStore::close() {

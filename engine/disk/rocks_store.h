@@ -128,6 +128,10 @@ class RocksStore {
   // Makes a running compact() return soon and later ones do nothing. Callable from any thread.
   void end_compacting();
 
+  // Limits the cache and the journal to the sizes in `options`, or to those that it was opened with
+  // if they are smaller. Holds until the files are reopened.
+  void shrink_to(const Options& options);
+
   // Raises the stamp of the database's last flush, and returns the result.
   Stamp set_flushed(int db, Stamp stamp) { return fold_.set_flushed(db, stamp); }
 

@@ -224,17 +224,18 @@ void Spill::move() {
     if (is_beyond(kHighShare)) free_what_went();
     bool is_due = is_beyond(kHighShare);
     // Erases what is to be erased, even when nothing has to move.
+    freed_ = 0;
     do {
       may_move = move_batch(is_due);
-      // A batch may have waited long for the disk.
-      if (may_move) full_since_us = monotonic_us();
       // Commands that wait for room continue as soon as memory is within its limit.
       if (is_over() && !is_beyond(1)) let_in();
     } while (may_move && is_due && is_beyond(kLowShare) && !is_stopping());
     if (may_move || !is_due) moved_us = monotonic_us();
     finds_nothing_.store(monotonic_us() - moved_us > kPagesStayUs);
     bool is_full = !may_move && is_due && !will_have_room();
-    if (!is_full) full_since_us = monotonic_us();
+    // Where keys alone fill memory, each write brings a value that may go, which gains nothing.
+    const bool gains = freed_ >= coldest_.used_bytes() - limit();
+    if (!is_full || gains) full_since_us = monotonic_us();
     is_stuck_.store(is_full && monotonic_us() - full_since_us > kPatienceUs);
     let_in();
     lock.lock();
@@ -275,6 +276,7 @@ bool Spill::move_batch(bool moves) {
     return false;
   }
   const int64_t freed = chill(batch);
+  freed_ += freed;
   if (!batch.empty()) free_what_went();
   return (moves && page_out(freed)) || !batch.empty();
 }
@@ -308,6 +310,7 @@ bool Spill::page_out(int64_t others_freed) {
     note_moving();
     if (is_over() && !is_beyond(1)) let_in();
   }
+  freed_ += freed;
   return freed != 0;
 }
 

@@ -204,8 +204,9 @@ class Spill final : public ColdKeys {
     uint32_t position;
   };
   std::deque<Place> returned_;
-  int64_t bar_ = 0;  // Roughly the score that the last search found.
-  int looks_ = 0;    // How many places in returned_ to try until the next search.
+  int64_t freed_ = 0;  // In this round, which lasts until nothing more may or must go.
+  int64_t bar_ = 0;    // Roughly the score that the last search found.
+  int looks_ = 0;      // How many places in returned_ to try until the next search.
 
   mutable std::mutex mutex_;
   std::condition_variable wake_mover_;

@@ -115,6 +115,10 @@ std::string keep_functions(RocksStore& store, WriteLog& log) {
   return {};
 }
 
+size_t queue_bytes_max(Server& server) {
+  return share_of_memory(server, server.config().storage.queue_bytes_max.load(), kQueueShare);
+}
+
 }  // namespace
 
 size_t share_of_memory(Server& server, int64_t configured, int64_t part) {
@@ -163,9 +167,8 @@ std::string Storage::open(Replica* replica) {
   if (why.empty()) why = read_clock_and_flushes();
   if (why.empty()) why = read_saved();
   if (!why.empty()) return "storage: " + options.path + ": " + why;
-  const Config::Storage& config = server_.config().storage;
-  size_t queue_max = share_of_memory(server_, config.queue_bytes_max.load(), kQueueShare);
-  log_ = std::make_unique<WriteLog>(*replica_, store_, config, queue_max, server_.log());
+  log_ = std::make_unique<WriteLog>(*replica_, store_, server_.config().storage,
+                                    queue_bytes_max(server_), server_.log());
   values_ = std::make_unique<KeptValues>(*replica_, store_, *log_);
   sync_waiters_ = std::make_unique<SyncWaiters>(*log_, store_);
   warm_up_ = std::make_unique<WarmUp>(*replica_, store_, server_.log());
@@ -238,8 +241,11 @@ std::string Storage::start() {
   log_->start(release, [this](const std::string& why) { server_.refuse_writes(why); });
   replica_->set_log(log_.get());
   if (Spill* spill = server_.spill()) {
-    warm_up_->set_on_read(
-        [spill](SlotIndex slot, int db, std::string_view name) { spill->let_go(slot, db, name); });
+    const Stamp horizon = alone_ != nullptr ? replica_->clock().last() : kept_.known.horizon;
+    warm_up_->set_on_read([this, spill, horizon](SlotIndex slot, int db, std::string_view name) {
+      replica_->collect_loaded(slot, db, name, horizon, replica_->clock().now_ms(unix_time_ms()));
+      spill->let_go(slot, db, name);
+    });
   }
   warm_up_->start([this, release] {
     release();
@@ -337,6 +343,7 @@ void Storage::tend() {
   while (!wake_.wait_for(lock, kTendEvery, [this] { return stopping_; })) {
     lock.unlock();
     log_->look();
+    follow_maxmemory();
     if (alone_ != nullptr && warm_up_->is_done() && !log_->is_failing()) forget(&tombstones);
     shorten_log_if_idle();
     if (has_flushed_much()) compact_soon_.store(true);
@@ -347,6 +354,12 @@ void Storage::tend() {
     }
     lock.lock();
   }
+}
+
+// CONFIG SET may have changed it.
+void Storage::follow_maxmemory() {
+  store_.shrink_to(store_options(server_, "db"));
+  log_->set_queue_bytes_max(queue_bytes_max(server_));
 }
 
 // Much flushed data leaves the files at once, not when compaction happens to reach it. For a little

@@ -125,6 +125,7 @@ class Storage {
   [[nodiscard]] std::string read_saved();
   [[nodiscard]] std::string write_saved(int64_t saved_ms);
   void tend();
+  void follow_maxmemory();
   void shorten_log_if_idle();
   // Whether most keys have been flushed since it was last true.
   [[nodiscard]] bool has_flushed_much();

@@ -93,12 +93,14 @@ bool WriteLog::read_known(std::string_view bytes, Known* known) {
 
 WriteLog::WriteLog(Replica& replica, RocksStore& store, const Config::Storage& config,
                    size_t queue_bytes_max, const Log& log)
-    : replica_(replica),
-      store_(store),
-      config_(config),
-      queue_bytes_max_(queue_bytes_max),
-      gather_bytes_(std::min(kGatherBytes, queue_bytes_max / 2)),
-      log_(log) {}
+    : replica_(replica), store_(store), config_(config), log_(log) {
+  set_queue_bytes_max(queue_bytes_max);
+}
+
+void WriteLog::set_queue_bytes_max(size_t bytes) {
+  queue_bytes_max_.store(bytes);
+  gather_bytes_.store(std::min(kGatherBytes, bytes / 2));
+}
 
 WriteLog::~WriteLog() {
   stop();

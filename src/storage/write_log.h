@@ -85,6 +85,8 @@ class WriteLog final : public FrameLog {
   // Sets what the directory has of that. Call before start().
   void begin(const Known& known);
 
+  void set_queue_bytes_max(size_t bytes);
+
   // Whether replies to writes wait until safe() has reached their position.
   [[nodiscard]] bool replies_wait() const;
   // The position after the calling thread's last append().
@@ -171,8 +173,8 @@ class WriteLog final : public FrameLog {
   Replica& replica_;
   RocksStore& store_;
   const Config::Storage& config_;
-  const size_t queue_bytes_max_;
-  const size_t gather_bytes_;  // Enough to write without waiting for more.
+  std::atomic<size_t> queue_bytes_max_{0};
+  std::atomic<size_t> gather_bytes_{0};  // Enough to write without waiting for more.
   const Log& log_;
   std::function<void()> on_progress_;
   std::function<void(std::string)> on_state_;
