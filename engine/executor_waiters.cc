@@ -113,7 +113,11 @@ void Executor::serve_key(Context& context, const std::vector<SlotIndex>& slots, 
       at = slot.side->remove(queue, at);
       continue;
     }
-    if (!ready.is(waiter->type)) {
+    // After a pause of the process, another node may have given up a wait that is long overdue.
+    constexpr int64_t kOverdueMs = 1000;
+    const bool is_overdue =
+        waiter->deadline_ms != 0 && context.now_ms - kOverdueMs > waiter->deadline_ms;
+    if (is_overdue || !ready.is(waiter->type)) {
       ++at;
       continue;
     }

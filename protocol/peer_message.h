@@ -223,6 +223,9 @@ struct Batch {
 // An applied frame that lost to a later write the receiver already had. `stamp` is the stamp of
 // that write, or of the latest if there are several.
 struct DominatedFrame {
+  // In place of a stamp: the frame extends a deadline, at which the data was dropped already.
+  static constexpr uint64_t kByExpiry = 1;
+
   uint64_t number = 0;
   uint64_t stamp = 0;
   void visit(auto& codec) { codec(number, stamp); }

@@ -61,6 +61,8 @@ void Coordinator::Operation::reset() {
   empty(waits);
   empty(later);
   empty(equal);
+  empty(doubted);
+  empty(shown);
 }
 
 Coordinator::Operation& Coordinator::add(Now now, uint64_t id, Request request) {
@@ -72,14 +74,15 @@ Coordinator::Operation& Coordinator::add(Now now, uint64_t id, Request request) 
     charge(op, key.name.size());
   }
   if (op.request.deadline_us != kNever) deadlines_.add(op.request.deadline_us, id);
-  if (!op.request.write || op.request.repeatable) {
-    if (op.request.deadline_us != kNever) {
-      int64_t left = op.request.deadline_us - now.mono_us;
-      op.hedge_us = now.mono_us + left * options_.hedge_percent / 100;
-      hedges_.add(op.hedge_us, id);
-    }
-  }
+  if (!op.request.write || op.request.repeatable) hedge_later(now, id, op);
   return op;
+}
+
+void Coordinator::hedge_later(Now now, uint64_t id, Operation& op) {
+  if (op.request.deadline_us == kNever) return;
+  const int64_t left = op.request.deadline_us - now.mono_us;
+  op.hedge_us = now.mono_us + left * options_.hedge_percent / 100;
+  hedges_.add(op.hedge_us, id);
 }
 
 void Coordinator::charge(Operation& op, size_t bytes) {
@@ -127,6 +130,8 @@ void Coordinator::forward(Now now, uint64_t id, Operation& op, NodeIndex node) {
   body.write = op.request.write;
   if (op.request.deadline_us != kNever) {
     int64_t left = (op.request.deadline_us - now.mono_us) / kMicrosPerMs;
+    // The owner should give up first: it knows better what has happened.
+    left -= left / 16;
     body.timeout_ms = static_cast<uint32_t>(std::clamp<int64_t>(left, 1, 1 << 30));
   }
   body.keys.reserve(op.request.keys.size());
@@ -260,7 +265,7 @@ void Coordinator::ran(Now now, uint64_t run, std::string reply, std::vector<Fram
       for (const SharedFrame& frame : op.frames) streams_.publish(frame, nullptr);
       return read_ran(now, run, op);
     }
-    return write_ran(run, op);
+    return write_ran(now, run, op);
   }
   for (const SharedFrame& frame : op.frames) streams_.publish(frame, nullptr);
   finish(run, Outcome::kDone, std::move(op.reply));
@@ -388,7 +393,7 @@ void Coordinator::expire(Now now, uint64_t id, Operation& op) {
 void Coordinator::give_up(uint64_t id, const Operation& op) {
   std::string text;
   Outcome outcome = Outcome::kNotApplied;
-  if (op.phase == Phase::kAcking) {
+  if (op.phase == Phase::kAcking || op.is_confirming) {
     outcome = Outcome::kUnknown;
     text =
         "UNKNOWN write applied on " + op.quorum.describe() + " required replicas; outcome unknown";

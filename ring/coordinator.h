@@ -13,6 +13,11 @@
 // (leases.h), or that stands in for the usual origin, compares first, as a read does, so that the
 // write does not build on older data. Reservations (reservations.h) keep two such nodes apart.
 //
+// A write that leaves a key as it is has no frame for it. Yet what it found there may be on this
+// node alone, as when a client repeats a DEL whose outcome was unknown. Unless all racks are known
+// to have that, the write is *confirmed*: it goes on as a safe read of such keys does. So does a
+// write that extends a deadline, if a rack says that it had dropped the data already.
+//
 // At a safe level, a frame that met a later write of another data center is stamped anew and sent
 // again, once. A frame that met a later write of this data center is not, since that may come from
 // a client that saw the frame: the outcome is unknown.
@@ -88,6 +93,7 @@ struct CoordinatorCounts {
   uint64_t failed_over = 0;      // Forwarded again, to another node.
   uint64_t compared = 0;         // Reads that asked other racks.
   uint64_t writes_compared = 0;  // Writes that asked other racks.
+  uint64_t confirmed = 0;        // Writes that asked other racks after they had run.
   uint64_t stood_in = 0;         // Writes that ran here in place of their usual origin.
   uint64_t asked_whole = 0;      // Reads whose keys changed while they were compared.
   uint64_t states_merged = 0;    // Keys that a read found outdated here.
@@ -138,7 +144,7 @@ class Coordinator {
   // A command that the outbox requested has run, and wrote these frames.
   void ran(Now now, uint64_t run, std::string reply, std::vector<Frame> frames);
   // A peer has acknowledged frames (StreamSender::acknowledge()).
-  void handle_acknowledged(NodeIndex from, const StreamSender::Acknowledged& acks);
+  void handle_acknowledged(Now now, NodeIndex from, const StreamSender::Acknowledged& acks);
   void link_up(NodeIndex node) { linked_[node] = true; }
   void link_down(Now now, NodeIndex node);
   // The node has been silent for long, although its link is up. Requests without a deadline, such
@@ -193,8 +199,9 @@ class Coordinator {
     std::string reply;
     size_t bytes = 0;  // Its share of bytes_.
     bool restamped = false;
-    bool has_asked = false;     // For reservations (reservations.h), which others may keep for it.
-    bool has_reserved = false;  // It runs by a reservation.
+    bool is_confirming = false;  // It has run as a write, and goes on as a read that does not run.
+    bool has_asked = false;      // For reservations (reservations.h), which others may keep for it.
+    bool has_reserved = false;   // It runs by a reservation.
     int64_t reserves_us = Reservations::kFirstUs;
     bool asks_whole = false;    // For states, even if versions are equal.
     bool is_awaited = true;     // For a pull: its result is waited for.
@@ -225,6 +232,8 @@ class Coordinator {
     // a value has changed that is not the one here. Or they have not reserved its slot (kNoKey).
     std::vector<std::pair<NodeIndex, size_t>> later;
     EqualKeys equal;
+    std::vector<size_t> doubted;  // Indexes of the keys that must be confirmed.
+    std::vector<Version> shown;   // While they are: their versions after the write.
   };
   // What a node has reported about the keys that it owns.
   struct Reported {
@@ -263,6 +272,7 @@ class Coordinator {
   void unreserve(Operation& op);
 
   Operation& add(Now now, uint64_t id, Request request);
+  void hedge_later(Now now, uint64_t id, Operation& op);
   void start(Now now, uint64_t id, Operation& op);
   void forward(Now now, uint64_t id, Operation& op, NodeIndex node);
   void try_elsewhere(Now now, uint64_t id, Operation& op);
@@ -301,8 +311,12 @@ class Coordinator {
   void rack_failed(uint64_t id, Operation& op, NodeIndex node);
   void go_on(uint64_t id, Operation& op);
   void begin_comparing(Now now, uint64_t id, Operation& op);
+  [[nodiscard]] std::vector<Version> versions_of(const Operation& op) const;
   void read_ran(Now now, uint64_t id, Operation& op);
-  void write_ran(uint64_t id, Operation& op);
+  void make_racks_hold(uint64_t id, Operation& op, const std::vector<Version>& current);
+  void write_ran(Now now, uint64_t id, Operation& op);
+  void find_doubted(Operation& op) const;
+  void confirm(Now now, uint64_t id, Operation& op);
   void wait_for_acks(uint64_t id, Operation& op);
   void met_later_write(uint64_t id, Operation& op, Stamp stamp);
   // Pulls these keys from a node. If `id` is not 0, the link is told when they have arrived.

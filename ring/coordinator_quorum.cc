@@ -4,6 +4,7 @@
 // racks hold what it showed, and waiting for acknowledgements after a write.
 #include <algorithm>
 #include <limits>
+#include <numeric>
 
 #include "ring/coordinator.h"
 #include "ring/planted_fault.h"
@@ -34,7 +35,8 @@ constexpr int64_t kPatienceShare = 3;
 // mistake data for new that arrives late and was removed elsewhere.
 bool Coordinator::compares_tombstones(const Operation& op) {
   if (is_planted(PlantedFault::kAliveVersions)) return false;
-  return op.phase == Phase::kPulling || op.request.write || is_safe(op.request.level);
+  return op.phase == Phase::kPulling || op.request.write || op.is_confirming ||
+         is_safe(op.request.level);
 }
 
 // `only_reachable`: the nodes involved owe an answer, and racks where one of them cannot take part
@@ -88,15 +90,18 @@ void Coordinator::begin_comparing(Now now, uint64_t id, Operation& op) {
   op.reported.clear();
   op.equal.clear();
   op.later.clear();
-  ++(op.request.write ? counts_.writes_compared : counts_.compared);
+  ++(op.is_confirming   ? counts_.confirmed
+     : op.request.write ? counts_.writes_compared
+                        : counts_.compared);
   go_on(id, op);
 }
 
 // Takes the next step of an operation after a rack has answered or failed.
 void Coordinator::go_on(uint64_t id, Operation& op) {
   if (op.quorum.reached()) {
-    if (op.phase == Phase::kComparing) return op.request.write ? run_reserved(id, op) : run(id, op);
-    return finish(id, Outcome::kDone, std::move(op.reply));
+    if (op.phase != Phase::kComparing) return finish(id, Outcome::kDone, std::move(op.reply));
+    if (op.is_confirming) return make_racks_hold(id, op, versions_of(op));
+    return op.request.write ? run_reserved(id, op) : run(id, op);
   }
   if (!op.quorum.possible()) return give_up(id, op);
   // A write asks all racks: no other node can take it over while it waits for a slow one.
@@ -347,18 +352,24 @@ bool Coordinator::holds(const Operation& op, NodeIndex node,
   const std::vector<Version>& reported = op.reported.at(node);
   std::vector<size_t> indexes = keys_of(op, node);
   for (size_t i = 0; i < indexes.size(); ++i) {
-    if (reported[i] != current[indexes[i]]) return false;
+    const bool was_equal = op.is_confirming && reported[i] == op.shown[indexes[i]];
+    if (reported[i] != current[indexes[i]] && !was_equal) return false;
   }
   return true;
 }
 
-// The command has read: it may have shown whatever is here at this point.
-void Coordinator::read_ran(Now now, uint64_t id, Operation& op) {
+std::vector<Version> Coordinator::versions_of(const Operation& op) const {
   std::vector<Version> current;
   current.reserve(op.request.keys.size());
   for (const RequestKey& key : op.request.keys) {
     current.push_back(store_.version(key, compares_tombstones(op)));
   }
+  return current;
+}
+
+// The command has read: it may have shown whatever is here at this point.
+void Coordinator::read_ran(Now now, uint64_t id, Operation& op) {
+  const std::vector<Version> current = versions_of(op);
   bool is_overtaken = std::any_of(op.equal.begin(), op.equal.end(), [&](const auto& each) {
     return current[each.first] != each.second;
   });
@@ -367,11 +378,16 @@ void Coordinator::read_ran(Now now, uint64_t id, Operation& op) {
     ++counts_.asked_whole;
     return begin_comparing(now, id, op);
   }
+  make_racks_hold(id, op, current);
+}
+
+void Coordinator::make_racks_hold(uint64_t id, Operation& op, const std::vector<Version>& current) {
   std::vector<NodeIndex> behind;
   for (const auto& [node, reported] : op.reported) {
     if (!holds(op, node, current)) behind.push_back(node);
   }
-  if (!is_safe(op.request.level) || is_planted(PlantedFault::kNoHold)) {
+  const bool waits = is_safe(op.request.level) || op.is_confirming;
+  if (!waits || is_planted(PlantedFault::kNoHold)) {
     for (NodeIndex node : behind) send_hold(0, op, node);
     return finish(id, Outcome::kDone, std::move(op.reply));
   }
@@ -411,11 +427,52 @@ void Coordinator::handle_held(NodeIndex from, uint64_t id, const Held& held) {
   go_on(id, op);
 }
 
-void Coordinator::write_ran(uint64_t id, Operation& op) {
+void Coordinator::write_ran(Now now, uint64_t id, Operation& op) {
   op.phase = Phase::kAcking;
-  if (op.frames.empty()) return finish(id, Outcome::kDone, std::move(op.reply));
+  if (!is_planted(PlantedFault::kNoConfirming)) find_doubted(op);
+  if (op.frames.empty()) {
+    if (!op.doubted.empty()) return confirm(now, id, op);
+    return finish(id, Outcome::kDone, std::move(op.reply));
+  }
   wait_for_acks(id, op);
   go_on(id, op);
+}
+
+void Coordinator::find_doubted(Operation& op) const {
+  if (op.frames.size() == 1 && op.frames.front()->tokens == op.tokens) return;
+  std::vector<Token> written;
+  for (const SharedFrame& frame : op.frames) {
+    written.insert(written.end(), frame->tokens.begin(), frame->tokens.end());
+  }
+  std::ranges::sort(written);
+  const Quorum& quorum = quorums_[static_cast<size_t>(op.request.level)];
+  Stamp everywhere = std::numeric_limits<Stamp>::max();
+  for (NodeIndex node : topology_.node(self_).sharers) {
+    if (!quorum.counts(topology_.node(node).rack_number)) continue;
+    everywhere = std::min(everywhere, view_->nodes[node].complete);
+  }
+  for (size_t i = 0; i < op.tokens.size(); ++i) {
+    if (std::ranges::binary_search(written, op.tokens[i])) continue;
+    if (store_.latest(op.request.keys[i]) > everywhere) op.doubted.push_back(i);
+  }
+}
+
+void Coordinator::confirm(Now now, uint64_t id, Operation& op) {
+  end_standing_in(op);
+  unreserve(op);
+  std::vector<RequestKey> keys;
+  op.tokens.clear();
+  for (size_t index : std::exchange(op.doubted, {})) {
+    op.tokens.push_back(op.request.keys[index].token);
+    keys.push_back(std::move(op.request.keys[index]));
+  }
+  op.request.keys = std::move(keys);
+  op.request.write = false;
+  op.is_confirming = true;
+  op.waits.clear();
+  op.shown = versions_of(op);
+  hedge_later(now, id, op);
+  begin_comparing(now, id, op);
 }
 
 void Coordinator::wait_for_acks(uint64_t id, Operation& op) {
@@ -437,7 +494,8 @@ void Coordinator::wait_for_acks(uint64_t id, Operation& op) {
   }
 }
 
-void Coordinator::handle_acknowledged(NodeIndex from, const StreamSender::Acknowledged& acks) {
+void Coordinator::handle_acknowledged(Now now, NodeIndex from,
+                                      const StreamSender::Acknowledged& acks) {
   std::deque<Awaited>& awaited = awaited_[from];
   while (!awaited.empty() && awaited.front().number <= acks.through) {
     auto [number, id] = awaited.front();
@@ -457,12 +515,15 @@ void Coordinator::handle_acknowledged(NodeIndex from, const StreamSender::Acknow
     for (const DominatedFrame& frame : acks.dominated) {
       if (frame.number == number) dominated = frame.stamp;
     }
-    if (dominated != 0 && is_safe(op.request.level)) {
+    if (dominated == DominatedFrame::kByExpiry) {
+      op.doubted.resize(op.tokens.size());
+      std::iota(op.doubted.begin(), op.doubted.end(), size_t{0});
+    } else if (dominated != 0 && is_safe(op.request.level)) {
       met_later_write(id, op, dominated);
       continue;
     }
     rack_answered(op, from);
-    go_on(id, op);
+    op.quorum.reached() && !op.doubted.empty() ? confirm(now, id, op) : go_on(id, op);
   }
 }
 
@@ -483,7 +544,8 @@ void Coordinator::met_later_write(uint64_t id, Operation& op, Stamp stamp) {
   op.restamped = true;
   op.frames = std::move(later);
   ++counts_.restamped;
-  write_ran(id, op);
+  wait_for_acks(id, op);
+  go_on(id, op);
 }
 
 }  // namespace dyno

@@ -171,11 +171,11 @@ Handled Lane::handle_own(Now now, NodeIndex node, OwnLink& link, const PeerMessa
       if (sender == nullptr || !read_body(message.body, &ack)) return Handled::kBroken;
       StreamSender::Acknowledged acks = sender->acknowledge(ack);
       if (!acks.valid) return Handled::kBroken;
-      coordinator_.handle_acknowledged(node, acks);
+      coordinator_.handle_acknowledged(now, node, acks);
       return Handled::kDone;
     }
     case MessageKind::kRefused:
-      return handle_refused(node, message);
+      return handle_refused(now, node, message);
     case MessageKind::kClean:
       if (streams_.to(node) == nullptr) return Handled::kBroken;
       return take<Clean>(message,
@@ -205,7 +205,7 @@ Handled Lane::handle_own(Now now, NodeIndex node, OwnLink& link, const PeerMessa
 }
 
 // Requests that wait for the frame learn that it was skipped.
-Handled Lane::handle_refused(NodeIndex node, const PeerMessage& message) {
+Handled Lane::handle_refused(Now now, NodeIndex node, const PeerMessage& message) {
   RefusedFrame refused;
   StreamSender* sender = streams_.to(node);
   if (sender == nullptr || !read_body(message.body, &refused)) return Handled::kBroken;
@@ -213,7 +213,7 @@ Handled Lane::handle_refused(NodeIndex node, const PeerMessage& message) {
   if (!skipped.valid) return Handled::kBroken;
   ++own_refused_frames_;
   outbox_.refusals.push_back({identity_.self, node, std::string(refused.reason)});
-  coordinator_.handle_acknowledged(node, skipped);
+  coordinator_.handle_acknowledged(now, node, skipped);
   return Handled::kDone;
 }
 

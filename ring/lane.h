@@ -232,7 +232,7 @@ class Lane {
   void ask_ahead(Inbound& inbound, std::span<const StreamReceiver::NumberedFrame> frames);
   void apply_batch(Now now, NodeIndex origin, uint16_t lane, const Batch& batch);
   void refuse(NodeIndex origin, StreamReceiver& stream, uint64_t number, Store::Refusal refusal);
-  [[nodiscard]] Handled handle_refused(NodeIndex node, const PeerMessage& message);
+  [[nodiscard]] Handled handle_refused(Now now, NodeIndex node, const PeerMessage& message);
   std::string handle_reset(AcceptedLink& link, std::string_view body);
   void tell_dirty(NodeIndex origin, uint16_t lane);
   void hang_up(Now now, NodeIndex node, std::string reason);

@@ -211,6 +211,8 @@ void Lane::apply_batch(Now now, NodeIndex origin, uint16_t lane, const Batch& ba
     const bool is_hint = stream.awaits_hints();
     stream.applied(number);
     if (is_hint && !stream.awaits_hints() && !stream.dirty().empty()) tell_dirty(origin, lane);
+    if (applied.has_expired && applied.dominated == 0)
+      applied.dominated = DominatedFrame::kByExpiry;
     if (applied.dominated != 0) stream.note_dominated(number, applied.dominated);
   }
   if (auto mark = stream.take_mark()) {

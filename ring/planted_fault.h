@@ -27,6 +27,7 @@ enum class PlantedFault : uint8_t {
   kSkippedCounts,       // A skipped frame counts as acknowledged.
   kAliveVersions,       // A safe read compares without tombstones.
   kNoHold,              // A safe read does not wait until others hold what it shows.
+  kNoConfirming,        // A quorum write that changes nothing is answered at once.
   kStaleCompare,        // A quorum read compares, but does not merge.
   kRefusesLate,         // A write whose link broke counts as not applied.
   kTrustsOldData,       // A node that returns with outdated data keeps it.

@@ -73,6 +73,7 @@ class Store {
     std::vector<std::pair<uint8_t, std::string>> to_pull;
     size_t taken = 0;          // Bytes of the frames merged before one that is not yet.
     bool passed_over = false;  // For states: some were refused, and the others merged.
+    bool has_expired = false;  // A key of `to_pull` lost data to a deadline that is now extended.
   };
 
   virtual ~Store() = default;
@@ -119,6 +120,8 @@ class Store {
                        Version /*version*/) {
     return false;
   }
+  // The stamp of the key's latest change, a removal included; 0 if none is known.
+  virtual Stamp latest(const RequestKey& /*key*/) { return 0; }
   // The key changed so recently that the change may still be on its way to other nodes.
   virtual bool was_written_lately(const RequestKey& /*key*/) { return false; }
   // This node's place in `node`'s history of the key, or HistoryPlace::waiting().

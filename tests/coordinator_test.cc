@@ -63,6 +63,43 @@ TEST_CASE("without acknowledgements the outcome of a write is not known") {
   }
 }
 
+TEST_CASE("a write that changes nothing is answered when a majority holds what it found") {
+  SmallRing ring;
+  const NodeIndex origin = origin_of(ring, "a");
+  ring.stores[origin]->registers["a"] = {ring.stores[origin]->next_stamp(), "only here"};
+  ring.stores[origin]->unchanged = {"a"};
+  SUBCASE("the others are reached") {
+    CHECK(ring.ask(origin, "a=1", Level::kDcQuorum) == "0 same");
+    CHECK(ring.stores[(origin + 1) % 3]->registers["a"].value == "only here");
+  }
+  SUBCASE("they are not") {
+    for (NodeIndex node = 0; node < 3; ++node) ring.hold(origin, node);
+    CHECK(ring.ask(origin, "a=1", Level::kDcQuorum) == "nothing");
+    ring.pass(510);
+    REQUIRE(ring.answers.size() == 1);
+    CHECK(ring.answers[0].starts_with("2 -UNKNOWN"));
+  }
+  SUBCASE("they are known to have it") {
+    ring.pass(1000);
+    CHECK(ring.ask(origin, "a=1", Level::kDcQuorum) == "0 same");
+    CHECK(ring.lanes[origin]->coordinator().counts().confirmed == 0);
+  }
+}
+
+TEST_CASE("a rack that had dropped a key at its deadline counts when it has the key again") {
+  SmallRing ring;
+  const NodeIndex origin = origin_of(ring, "a");
+  const auto near = static_cast<NodeIndex>((origin + 1) % 3);
+  ring.stores[near]->patched = ring.stores[near]->expired = {"a"};
+  for (NodeIndex node = 0; node < 3; ++node) ring.hold(origin, node);
+  ring.begin(origin, "a=1", Level::kDcQuorum);
+  ring.deliver(origin, near);
+  CHECK(ring.answers.empty());
+  ring.release();
+  CHECK(ring.answers == std::vector<std::string>{"0 OK"});
+  CHECK(ring.stores[near]->registers["a"].value == "1");
+}
+
 TEST_CASE("whether a quorum is there is looked at before anything runs") {
   SmallRing ring;
   ring.cut(0, 1);
@@ -370,7 +407,8 @@ TEST_CASE("nobody waits for an origin that says that it runs no writes") {
 TEST_CASE("a node whose clock was ahead leaves writes to others until time has caught up") {
   SmallRing ring;
   // What the others take for the far future as long as this lasts.
-  ring.stores[1]->latest = ring.stores[2]->latest = first_stamp_of(ring.now.unix_ms + 1900);
+  ring.stores[1]->latest_accepted = ring.stores[2]->latest_accepted =
+      first_stamp_of(ring.now.unix_ms + 1900);
   CHECK(ring.stores[0]->observe(first_stamp_of(ring.now.unix_ms + 2000)));
   ring.pass(200);
   CHECK(ring.stewards[0]->own_state() == NodeState::kFenced);

@@ -577,7 +577,7 @@ TEST_CASE("repair goes through values that are on disk") {
 
 TEST_CASE("a stamp of the far future is refused, and nothing of it is kept") {
   SmallRing ring;
-  ring.stores[0]->latest = 1000;
+  ring.stores[0]->latest_accepted = 1000;
   Batch batch;
   batch.first = 1;
   batch.frames = {{1, "a=1@256;"}, {2, "b=1@1001;"}};

@@ -73,6 +73,30 @@ class QueueTest(unittest.TestCase):
         require_below(0.2, longest_removal, "seconds for a write of the destination")
         self.assertEqual(self.client.must("EXISTS", *OWN), 0)
 
+    def test_a_worker_that_has_gone_takes_no_job(self):
+        for node in self.ring.nodes:
+            with self.ring.client(node) as worker:
+                worker.send("BRPOP", SHARED, 0)
+                time.sleep(0.05)
+            time.sleep(0.3)  # Less than the second for which it waits at the origin.
+            self.client.must("LPUSH", SHARED, "job")
+            time.sleep(0.05)
+            self.assertEqual(self.client.must("RPOP", SHARED), b"job")
+
+    def test_workers_do_not_notice_that_the_origin_restarts(self):
+        node = self.ring.nodes[2]
+        workers = [self.enterContext(self.ring.client(self.ring.nodes[0])) for _ in QUEUES]
+        for worker, queue in zip(workers, QUEUES):
+            worker.send("BRPOP", queue, 0)
+        time.sleep(0.05)
+        node.process.terminate()
+        node.process.wait()
+        self.ring.start(node)
+        self.ring.await_normal(self.ring.nodes)
+        for worker, queue in zip(workers, QUEUES):
+            self.client.must("LPUSH", queue, "job")
+            self.assertEqual(worker.read_reply(), [queue.encode(), b"job"])
+
     def test_replies(self):
         count = len(QUEUES)
         push, add = ("RPUSH", "q4", "a", "b"), ("ZADD", "q4", 1, "a", 2, "b")

@@ -35,6 +35,7 @@ class RegisterStore : public Store {
     if (command.ends_with('?')) return registers[command.substr(0, command.size() - 1)].value;
     size_t equals = command.find('=');
     std::string key = command.substr(0, equals);
+    if (unchanged.contains(key)) return "same";
     registers[key] = {next_stamp(), command.substr(equals + 1)};
     frames->push_back({registers[key].stamp, {token_of(key, 0)}, frame_of(key, registers[key])});
     return "OK";
@@ -45,6 +46,7 @@ class RegisterStore : public Store {
     return merge(frames, refused);
   }
   Applied apply_state(std::string_view frames) override { return merge(frames, refused_states); }
+  Stamp latest(const RequestKey& key) override { return registers[key.name].stamp; }
   bool was_written_lately(const RequestKey& key) override { return written_lately == key.name; }
   Applied merge(std::string_view frames, const std::set<std::string>& never) {
     Applied applied;
@@ -56,7 +58,7 @@ class RegisterStore : public Store {
       if (end == std::string::npos || sign > end || equals > sign) return {Refusal::kBroken, 0, {}};
       Register reg{std::stoull(text.substr(sign + 1, end - sign - 1)),
                    text.substr(equals + 1, sign - equals - 1)};
-      if (reg.stamp > latest) return {Refusal::kTooEarly, 0, {}};
+      if (reg.stamp > latest_accepted) return {Refusal::kTooEarly, 0, {}};
       std::string key = text.substr(at, equals - at);
       if (never.contains(key)) {
         if (&never == &refused) return {Refusal::kBroken, 0, {}};
@@ -71,6 +73,7 @@ class RegisterStore : public Store {
       }
       if (&never == &refused && patched.contains(key)) {
         applied.to_pull.emplace_back(0, key);
+        applied.has_expired = expired.contains(key);
         at = end + 1;
         continue;
       }
@@ -127,7 +130,7 @@ class RegisterStore : public Store {
   size_t tombstone_keys(SlotIndex) override { return tombstone_count; }
   Stamp watermark() override { return last_; }
   bool observe(Stamp stamp) override {
-    if (stamp > latest) return false;
+    if (stamp > latest_accepted) return false;
     last_ = std::max(last_, stamp);
     return true;
   }
@@ -139,9 +142,11 @@ class RegisterStore : public Store {
   int frames_left = -1;                  // Frames to merge in this turn; -1: no limit.
   std::string written_lately;            // The key for which was_written_lately() is true.
   size_t tombstone_count = 0;            // What tombstone_keys() returns for each slot.
-  Stamp latest = ~Stamp{0};              // Later stamps are refused, as too far in the future.
+  Stamp latest_accepted = ~Stamp{0};     // Later stamps are refused, as too far in the future.
   std::set<std::string> away;            // Keys whose values are on disk.
   std::set<std::string> patched;         // Keys whose writes cannot be merged, only pulled.
+  std::set<std::string> expired;         // Those of them that a deadline has emptied.
+  std::set<std::string> unchanged;       // Keys that writes leave as they are.
   std::set<std::string> refused;         // Keys whose writes are refused,
   std::set<std::string> refused_states;  // and whose states are.
 

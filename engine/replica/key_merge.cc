@@ -527,6 +527,7 @@ void KeyMerge::finish() {
   }
   if (changed_) key().changed();
   if (has_lost_state_) {
+    outcome_->has_expired = true;
     replica_.end_history_by_loss(replica_.keyspace().hash(state_.name()).slot(),
                                  replica_.hash().key(state_->db, state_.name()));
   }

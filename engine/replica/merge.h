@@ -44,6 +44,8 @@ struct MergeOutcome {
   bool is_followed = false;
   // Keys that the frame could not bring up to date: request their state from another replica.
   std::vector<std::pair<int, std::string>> to_pull;
+  // One of them had lost data to a deadline that the frame extends.
+  bool has_expired = false;
 };
 
 // Whether a delta has more actors of one counter than a replica keeps (shared_counter.h). No node

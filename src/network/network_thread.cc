@@ -454,6 +454,7 @@ void NetworkThread::close(Client& client, CloseReason reason) {
     server_.executor().leave_queues(client.waiter);
     forget_waiter(client);
   }
+  if (client.waits_on_ring) lane_->gate().end_waiting(client);
   end_postponement(client);
   server_.executor().end_multi(client);
   server_.forget(client);

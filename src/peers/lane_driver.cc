@@ -383,6 +383,10 @@ void LaneDriver::turn() {
     if (monotonic_us() >= watched_until_us_) watched_until_us_ = 0;
   }
   gate_.look_at_waits();
+  // Clients that wait at a node which is leaving, or in standby, go on at another.
+  const NodeState own = view_ ? view_->nodes[node_.self()].state : NodeState::kLoading;
+  const bool ends_waits = own == NodeState::kLeaving || own == NodeState::kStandby;
+  runs_.time_out(ends_waits ? INT64_MAX : unix_time_ms());
   gate_.begin_groups();
   while (true) {
     publish_written();
@@ -396,7 +400,6 @@ void LaneDriver::turn() {
   }
   gate_.flush_answered();
   int64_t now_us = monotonic_us();
-  runs_.time_out(unix_time_ms());
   if (now_us >= next_look_us_) look_around(now_us);
   closed_.clear();
 }

@@ -226,12 +226,15 @@ bool RemoteRuns::try_run(Outbox::Run& run, Progress& progress) {
   } else if (facts->only_node != kNoNode && facts->only_node != node_.self()) {
     session.reply.error("TRYAGAIN the request is meant for another node");
   } else {
+    if (const auto waits = tickets_.find(facts->ticket); waits != tickets_.end())
+      end_wait(waits->second);
     ran = run_requests(session, *facts, run, parser_, progress.replies.size());
   }
   if (ran == Ran::kBlocked) {
     const int64_t deadline_ms = session.waiter->deadline_ms;
     if (deadline_ms != 0) deadlines_.insert({deadline_ms, run.run});
-    blocked_[run.run] = std::move(session_);
+    blocked_[run.run] = {std::move(session_), facts->ticket};
+    if (facts->ticket != 0) tickets_[facts->ticket] = run.run;
     return true;
   }
   std::string replies(session.out.view());
@@ -382,12 +385,11 @@ bool RemoteRuns::watches_hold(Client& session, const SessionFacts& facts) {
 
 void RemoteRuns::served(uint64_t run, const std::shared_ptr<Waiter>& waiter) {
   auto found = blocked_.find(run);
-  if (found == blocked_.end() || found->second->waiter != waiter) return;
+  if (found == blocked_.end() || found->second.session->waiter != waiter) return;
   if (waiter->keys.size() > 1) node_.server().executor().leave_queues(waiter);
   std::string reply(waiter->reply.view());
   reply_bytes_ += reply.size();
-  deadlines_.erase({waiter->deadline_ms, run});
-  blocked_.erase(found);
+  forget_blocked(run);
   // The element that it received was removed by another client's write.
   Storage* storage = node_.server().storage();
   uint64_t position = storage == nullptr ? 0 : storage->log().appended();
@@ -398,15 +400,26 @@ void RemoteRuns::time_out(int64_t now_ms) {
   while (!deadlines_.empty() && deadlines_.begin()->first <= now_ms) {
     const uint64_t run = deadlines_.begin()->second;
     deadlines_.erase(deadlines_.begin());
-    auto found = blocked_.find(run);
-    std::shared_ptr<Waiter> waiter = found->second->waiter;
-    if (!waiter->claim()) continue;  // It is being served.
-    node_.server().executor().leave_queues(waiter);
-    Reply reply(&waiter->reply, waiter->protocol);
-    reply.null_array();
-    blocked_.erase(found);
-    lane_.ran(ring_now(), run, std::string(waiter->reply.view()), {});
+    end_wait(run);
   }
+}
+
+void RemoteRuns::end_wait(uint64_t run) {
+  const std::shared_ptr<Waiter> waiter = blocked_.at(run).session->waiter;
+  if (!waiter->claim()) return;
+  node_.server().executor().leave_queues(waiter);
+  Reply reply(&waiter->reply, waiter->protocol);
+  reply.null_array();
+  forget_blocked(run);
+  lane_.ran(ring_now(), run, std::string(waiter->reply.view()), {});
+}
+
+void RemoteRuns::forget_blocked(uint64_t run) {
+  const auto found = blocked_.find(run);
+  deadlines_.erase({found->second.session->waiter->deadline_ms, run});
+  const auto ticket = tickets_.find(found->second.ticket);
+  if (ticket != tickets_.end() && ticket->second == run) tickets_.erase(ticket);
+  blocked_.erase(found);
 }
 
 }  // namespace dyno

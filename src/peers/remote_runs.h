@@ -88,6 +88,10 @@ class RemoteRuns {
     bool is_write = false;
     bool needs_memory = false;
   };
+  struct Blocked {
+    std::unique_ptr<Client> session;
+    uint64_t ticket = 0;
+  };
 
   [[nodiscard]] std::unique_ptr<Client> make_session();
   void refuse(const Outbox::Run& run, std::string_view text);
@@ -112,6 +116,9 @@ class RemoteRuns {
   [[nodiscard]] Ran run_requests(Client& session, const SessionFacts& facts, Outbox::Run& run,
                                  RequestParser& parser, size_t earlier_bytes);
   [[nodiscard]] bool watches_hold(Client& session, const SessionFacts& facts);
+  // Answers a blocked command as at its timeout, unless it is being served.
+  void end_wait(uint64_t run);
+  void forget_blocked(uint64_t run);
   void served(uint64_t run, const std::shared_ptr<Waiter>& waiter);
 
   // A command that has run; the lane is told when its writes are on disk.
@@ -134,10 +141,11 @@ class RemoteRuns {
   size_t aside_ = 0;        // Runs on the other thread.
   std::unique_ptr<Client> session_;
   RequestParser parser_;
-  std::unordered_map<uint64_t, std::unique_ptr<Client>> blocked_;  // By run.
-  std::set<std::pair<int64_t, uint64_t>> deadlines_;               // Of those that have one.
-  std::deque<Held> held_;                                          // In the order of the log.
-  std::multiset<Stamp> held_before_;                               // Of each of them.
+  std::unordered_map<uint64_t, Blocked> blocked_;       // By run.
+  std::unordered_map<uint64_t, uint64_t> tickets_;      // Their runs, by SessionFacts::ticket.
+  std::set<std::pair<int64_t, uint64_t>> deadlines_;    // Of those that have one.
+  std::deque<Held> held_;                               // In the order of the log.
+  std::multiset<Stamp> held_before_;                    // Of each of them.
   std::deque<Parked> parked_;                           // In the order in which they came.
   std::unordered_map<SlotIndex, size_t> parked_slots_;  // How many of those touch a slot.
   SideThread side_;                                     // Ends first.

@@ -417,8 +417,8 @@ void RingGate::send(uint64_t id, Asked asked) {
   request.only_node = asked.facts.only_node;
   request.deadline_us = kNever;
   if (asked.has_deadline) {
-    request.deadline_us =
-        now.mono_us + node_.server().config().ring.timeout_ms.load() * kMicrosPerMs;
+    request.deadline_us = now.mono_us + asked.waits_us +
+                          node_.server().config().ring.timeout_ms.load() * kMicrosPerMs;
   }
   request.keys = std::move(asked.keys);
   request.context = encode(asked.facts);

@@ -31,6 +31,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "engine/command.h"
@@ -65,6 +66,8 @@ class RingGate {
   void begin_groups();
   // Handles the lane's answer to a request that was started here.
   void answer(Outbox::Answer& answer);
+  // The client has gone: nothing must be taken from a queue for it any more.
+  void end_waiting(const Client& client);
   // Hands complete replies to their clients.
   void flush_answered();
   // Some replies are held back, and must be sent soon in any case.
@@ -143,6 +146,7 @@ class RingGate {
     Level level = Level::kDcOne;
     bool write = false;
     bool has_deadline = true;
+    int64_t waits_us = 0;  // How long the command may block, which ring.timeout does not cover.
   };
   // A request that may go in a group.
   struct Member {
@@ -277,7 +281,8 @@ class RingGate {
   std::vector<Group> groups_;           // Not yet started.
   std::unique_ptr<CopiedKeys> copies_;  // Made when first needed, and used by side_ only.
   Pool<ReplicaWait> waits_;
-  TimerQueue wait_looks_;  // One for each of them; may outlive it.
+  TimerQueue wait_looks_;                           // One for each of them; may outlive it.
+  std::unordered_map<uint64_t, Blocked> at_owner_;  // By client: in wait_at_owner().
   uint64_t groups_made_ = 0;
   size_t wide_requests_ = 0;
   std::vector<uint64_t> answered_;  // Clients with replies to be handed over.

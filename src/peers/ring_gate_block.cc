@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Blocking commands of a ring's clients. They wait for one slice of their timeout at a time, so
-// that nothing waits for long on behalf of a client that has gone.
+// that they follow the keys to another node. When a client goes, its slice is ended by another
+// request with the same ticket (session_facts.h), which takes the same way.
 //
 // As a rule a command waits where it would run, and takes there what arrives. At a quorum level
 // only a key's origin may do that: clients that waited at two replicas would both get the same
@@ -26,6 +27,7 @@ namespace {
 
 constexpr double kSliceS = 1.0;
 constexpr double kEndlessS = 1e9;
+constexpr int kClientBits = 48;  // Of a ticket.
 
 // BLMPOP and BZMPOP: timeout numkeys key... options. The others end with their timeout.
 bool counts_keys(const CommandSpec& spec) {
@@ -104,6 +106,7 @@ RingGate::Take RingGate::take_blocking(Client& client, const CommandSpec& spec, 
     end_us = monotonic_us() + static_cast<int64_t>(*timeout_s * 1e6);
   }
   asked.command.clear();
+  asked.facts.ticket = uint64_t{node_.self()} << kClientBits | client.id;
   const auto blocked = std::make_shared<const Blocking>(
       Blocking{client.id, place, &spec, {args.begin(), args.end()}, std::move(asked), end_us});
   if ((spec.flags & kWrite) != 0 && has_several_origins(blocked->asked)) {
@@ -127,12 +130,22 @@ void RingGate::wait_at_owner(const Blocked& blocked) {
   const std::string slice = blocked->next_slice();
   words[timeout_index(*blocked->spec, words.size())] = slice;
   Asked asked = blocked->asked;
-  asked.has_deadline = false;
+  asked.waits_us = static_cast<int64_t>(kSliceS * 1e6);
+  at_owner_[blocked->client] = blocked;
   append_request(&asked.command, words);
   begin(blocked->client, blocked->place, std::move(asked), [this, blocked](std::string reply) {
+    at_owner_.erase(blocked->client);
     if (!is_null_reply(reply)) return settle(blocked->client, blocked->place, std::move(reply));
     if (waits_on(*blocked)) wait_at_owner(blocked);
   });
+}
+
+void RingGate::end_waiting(const Client& client) {
+  const auto found = at_owner_.find(client.id);
+  if (found == at_owner_.end()) return;
+  Asked asked = found->second->asked;
+  append_request(&asked.command, {"PING"});
+  begin(client.id, found->second->place, std::move(asked), [](const std::string&) {});
 }
 
 void RingGate::try_sources(const Blocked& blocked, size_t first, size_t end) {

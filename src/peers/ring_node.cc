@@ -314,6 +314,7 @@ LaneFigures RingNode::figures() const {
     sum.counts.forwarded += each.counts.forwarded;
     sum.counts.failed_over += each.counts.failed_over;
     sum.counts.compared += each.counts.compared;
+    sum.counts.confirmed += each.counts.confirmed;
     sum.counts.writes_compared += each.counts.writes_compared;
     sum.counts.stood_in += each.counts.stood_in;
     sum.counts.states_merged += each.counts.states_merged;

@@ -193,6 +193,7 @@ Store::Applied RingStore::merge_all(std::string_view frames, FrameOrigin origin,
     }
     frames.remove_prefix(size);
     applied.dominated = std::max(applied.dominated, outcome.dominated);
+    applied.has_expired |= outcome.has_expired;
   }
   bool is_large = deltas_.capacity() > kDeltasKept ||
                   std::any_of(deltas_.begin(), deltas_.end(), [](const Delta& delta) {
@@ -256,13 +257,16 @@ bool RingStore::has_had(const RequestKey& key, NodeIndex node, HistoryPlace plac
   return has_all;
 }
 
-bool RingStore::was_written_lately(const RequestKey& key) {
-  constexpr int64_t kLatelyMs = 1000;
+Stamp RingStore::latest(const RequestKey& key) {
   const SlotIndex slot = slot_of(key.token);
   std::lock_guard lock(replica_.keyspace().slot(slot).lock);
   const uint64_t word = replica_.slot(slot).find(replica_.hash().key(key.db, key.name));
-  const int64_t now_ms = replica_.clock().now_ms(unix_ms_());
-  return word != 0 && stamp_ms(ReplicaSlot::latest(word)) + kLatelyMs > now_ms;
+  return word == 0 ? 0 : ReplicaSlot::latest(word);
+}
+
+bool RingStore::was_written_lately(const RequestKey& key) {
+  constexpr int64_t kLatelyMs = 1000;
+  return stamp_ms(latest(key)) + kLatelyMs > replica_.clock().now_ms(unix_ms_());
 }
 
 HistoryPlace RingStore::had_from(NodeIndex node, const RequestKey& key) {

@@ -56,6 +56,7 @@ class RingStore : public Store {
   [[nodiscard]] Compared compare(const RequestKey& key, Version known, bool tombstones) override;
   [[nodiscard]] bool has_had(const RequestKey& key, NodeIndex node, HistoryPlace place,
                              Version version) override;
+  [[nodiscard]] Stamp latest(const RequestKey& key) override;
   [[nodiscard]] bool was_written_lately(const RequestKey& key) override;
   [[nodiscard]] HistoryPlace had_from(NodeIndex node, const RequestKey& key) override;
   [[nodiscard]] uint32_t losses() override { return replica_.losses(); }

@@ -11,6 +11,8 @@
 //                     then node:u16 follows
 //                   8 not everything is allowed to a script or a transaction: then size:u32
 //                     byte[size] follows, the user as Acl::describe_for() has it
+//                   16 then ticket:u64 follows, which names the client. The request ends any wait
+//                     of an earlier one with that ticket
 //   watched := db:u8 low:u64 high:u64 size:u32 byte[size]      a key under WATCH, and its version
 #pragma once
 
@@ -36,6 +38,7 @@ struct SessionFacts {
   bool no_touch = false;
   bool is_transaction = false;
   NodeIndex only_node = kNoNode;  // kNoNode: any owner may run it.
+  uint64_t ticket = 0;            // 0: none.
   std::string user;               // Empty: everything is allowed.
   std::vector<WatchedVersion> watched;
 };

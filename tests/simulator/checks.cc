@@ -3,10 +3,11 @@
 // What must hold while clients are at work.
 //
 // With every answer: a read shows only what some client wrote; a node that runs a quorum read knows
-// all that a quorum had acknowledged and all that a safe read had shown; a quorum holds what it
-// acknowledged; a node that runs a quorum write knows the quorum writes acknowledged before in its
-// data center, unless something is amiss that it cannot see; a lock has one winner per data center;
-// while the ring is healthy, a counter returns each number once, and a queue each element once.
+// all that a quorum had acknowledged, that a safe read had shown, and that a quorum write had left
+// as it was; a quorum holds what it acknowledged; a node that runs a quorum write knows the quorum
+// writes acknowledged before in its data center, unless something is amiss that it cannot see; a
+// lock has one winner per data center; while the ring is healthy, a counter returns each number
+// once, and a queue each element once.
 //
 // At any time: a node that claims to know everything up to a stamp does, and none drops its data
 // without cause. checks_end.cc has what must hold at the end.

@@ -114,7 +114,8 @@ struct Op {
   uint64_t healthy = 0;    // The healthy period in which it began; 0: the ring was not healthy.
   std::vector<std::pair<std::string, Due>> must_see;  // By key.
   std::map<NodeIndex, std::string> unseen;  // By node: which due write it lacked in its last run.
-  std::map<std::string, HeldKey> shown;     // By key: what a read's node held when it ran.
+  // By key: what the node held when it ran a safe read, or a quorum write that changed nothing.
+  std::map<std::string, HeldKey> shown;
 };
 
 struct Ledger {

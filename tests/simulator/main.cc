@@ -123,6 +123,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kSkippedCounts, "skipped counts", 214},
     {dyno::PlantedFault::kAliveVersions, "alive versions", 206, Scene::kSlowRemovals},
     {dyno::PlantedFault::kNoHold, "no hold", 202},
+    {dyno::PlantedFault::kNoConfirming, "no confirming", 210},
     {dyno::PlantedFault::kStaleCompare, "stale compare", 202},
     {dyno::PlantedFault::kRefusesLate, "refuses late", 202},
     {dyno::PlantedFault::kTrustsOldData, "trusts old data", 201, Scene::kOldDisk},

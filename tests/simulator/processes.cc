@@ -391,7 +391,7 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
     note_frame(node, "wrote", frame.bytes);
     ledger_.add({id, node, process.incarnation, frame.bytes, op.amount});
   }
-  if (!op.write && is_safe(op.level)) {
+  if (op.write ? frames->empty() && op.level != Level::kDcOne : is_safe(op.level)) {
     for (const std::string& key : op.keys) op.shown[key] = process.engine->held(key);
   }
   return reply;
@@ -498,6 +498,7 @@ void World::collect_probes(const Process& process) {
     probe("request failed over", counts.failed_over);
     probe("read compared", counts.compared);
     probe("write compared first", counts.writes_compared);
+    probe("write confirmed afterwards", counts.confirmed);
     probe("write for another origin", counts.stood_in);
     probe("read merged a state", counts.states_merged);
     probe("read was overtaken", counts.asked_whole);
