@@ -13,4 +13,10 @@ namespace dyno {
 // For measuring durations: it never goes back.
 [[nodiscard]] int64_t monotonic_us();
 
+// From now on Unix time goes on steadily in this process, and jumps only by shift_unix_time().
+void detach_unix_time();
+void shift_unix_time(int64_t ms);
+// How far the machine's clock is ahead of that time.
+[[nodiscard]] int64_t machine_ahead_ms();
+
 }  // namespace dyno

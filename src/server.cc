@@ -111,8 +111,7 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits)
   executor_.set_observer(this);
   executor_.set_clock(unix_time_ms);
   follow_told_events();
-  executor_.set_make_room([](void* evictor) { return static_cast<Evictor*>(evictor)->make_room(); },
-                          evictor_.get());
+  executor_.set_make_room([](void* server) { return static_cast<Server*>(server)->evict(); }, this);
   evictor_->set_other_bytes(
       [](void* argument) {
         auto* server = static_cast<Server*>(argument);
@@ -137,6 +136,13 @@ void Server::stop_disk() {
 Replica* Server::replica() {
   if (ring_ != nullptr) return &ring_->replica();
   return storage_ == nullptr ? nullptr : storage_->replica();
+}
+
+// An eviction goes to the other nodes, which may have more of the key than a loading one.
+bool Server::evict() {
+  const bool must_not =
+      ring_ != nullptr && !ring_->may_write() && limits_.policy() != EvictionPolicy::kNoEviction;
+  return must_not || evictor_->make_room();
 }
 
 int64_t Server::uncounted_memory_bytes() {

@@ -171,6 +171,7 @@ process_tests = [
   ['ring_scripts', []],
   ['ring_tls', []],
   ['ring_cache', []],
+  ['ring_clock', []],
   # A part; by hand it does the rest.
   ['ring_spill', [
     '--bench', dyno_bench.full_path(), '-k', 'test_paged', '-k', 'test_durable', '-k', 'test_forwarded',

@@ -39,6 +39,14 @@ class CacheTest(unittest.TestCase):
 
             ring.await_true("all hold the same", lambda: len(set(map(keys, ring.nodes))) == 1)
 
+    def test_a_replica_with_less_memory_keeps_to_it(self):
+        with Ring(racks=2, options=["--memory-maxmemory-policy=allkeys-lru"]) as ring:
+            with ring.client(ring.nodes[0]) as client, ring.client(ring.nodes[1]) as small:
+                small.must("CONFIG", "SET", "maxmemory", MEMORY)
+                for start in range(0, 15000, 250):
+                    client.pipeline([("SET", i, b"v" * 4000) for i in range(start, start + 250)])
+                ring.await_true("it evicts", lambda: client.must("DBSIZE") < MEMORY // 4000)
+
 
 if __name__ == "__main__":
     local_ring.main()

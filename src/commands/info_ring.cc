@@ -4,6 +4,7 @@
 // replicas.
 #include <set>
 
+#include "engine/system_clock.h"
 #include "src/commands/info_section.h"
 #include "src/peers/ring_node.h"
 
@@ -63,6 +64,7 @@ void add_ring(RingNode& ring, std::string* text) {
     s.add(name, static_cast<int64_t>(value));
   };
   s.add("ring_state", node_state_name(view->nodes[ring.self()].state));
+  s.add("ring_machine_clock_ahead_ms", machine_ahead_ms());
   s.add("ring_cluster", ring.identity().cluster);
   s.add("ring_dc", own.dc);
   s.add("ring_rack", own.rack);

@@ -12,6 +12,7 @@
 #include <cstring>
 #include <utility>
 
+#include "engine/evictor.h"
 #include "engine/replica/key_prefetch.h"
 #include "engine/system_clock.h"
 #include "src/channels.h"
@@ -387,6 +388,7 @@ void LaneDriver::turn() {
   const NodeState own = view_ ? view_->nodes[node_.self()].state : NodeState::kLoading;
   const bool ends_waits = own == NodeState::kLeaving || own == NodeState::kStandby;
   runs_.time_out(ends_waits ? INT64_MAX : unix_time_ms());
+  evict_for_peers();
   gate_.begin_groups();
   while (true) {
     publish_written();
@@ -402,6 +404,16 @@ void LaneDriver::turn() {
   int64_t now_us = monotonic_us();
   if (now_us >= next_look_us_) look_around(now_us);
   closed_.clear();
+}
+
+// As a rule the node that runs a write makes room for it, on all replicas, since it knows best
+// which keys its clients use. That is not enough for a replica with less memory, or more keys.
+void LaneDriver::evict_for_peers() {
+  constexpr int64_t kToleratedShare = 10;
+  Server& server = node_.server();
+  const int64_t limit = server.limits().maxmemory_bytes;
+  if (limit == 0 || server.limits().policy() == EvictionPolicy::kNoEviction) return;
+  if (server.evictor().estimated_bytes() > limit + limit / kToleratedShare) (void)server.evict();
 }
 
 void LaneDriver::act(Outbox& box) {

@@ -124,6 +124,7 @@ class LaneDriver {
   void look_around(int64_t now_us);
   void renew_figures();
   void collect_some();
+  void evict_for_peers();
 
   RingNode& node_;
   NetworkThread& thread_;

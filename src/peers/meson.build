@@ -1,5 +1,6 @@
 # Sources of src/peers/.
 dyno_server_sources += files(
+  'clock_guard.cc',
   'cluster_map.cc',
   'conflict_log.cc',
   'lane_driver.cc',

@@ -68,6 +68,7 @@ RingNode::RingNode(Server& server, RingMembership membership, int lanes)
       encryption_(server.certificates(), server.config().peer.encrypt.load(),
                   topology().node(self())),
       conflict_log_(server.log(), server.config().ring.log_conflicts),
+      clock_guard_(membership_.self, server.log()),
       leases_(topology(), self(), monotonic_us()),
       replica_(server.executor(), topology().node(self()).rack_number, identity_.incarnation,
                digest_secret(identity_)),
@@ -275,6 +276,8 @@ void RingNode::drain() {
 }
 
 void RingNode::publish_steward() {
+  clock_guard_.look(*steward_->view());
+  may_write_.store(steward_->view()->nodes[self()].may_write());
   repaired_.store(steward_->is_repaired());
   if (uint64_t drops = steward_->drops(); drops_.exchange(drops) != drops) {
     server_.log().write(LogLevel::kWarning,

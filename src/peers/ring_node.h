@@ -22,6 +22,7 @@
 #include "ring/lane.h"
 #include "ring/steward.h"
 #include "src/config/ring_membership.h"
+#include "src/peers/clock_guard.h"
 #include "src/peers/cluster_map.h"
 #include "src/peers/conflict_log.h"
 #include "src/peers/lane_driver.h"
@@ -56,7 +57,8 @@ class RingNode {
   // The name of a key whose token the node owns.
   [[nodiscard]] const std::string& probe_of(NodeIndex node) const { return probes_[node]; }
 
-  // Any thread.
+  // Any thread. Whether this node originates writes, or did so a moment ago.
+  [[nodiscard]] bool may_write() const { return may_write_.load(std::memory_order_relaxed); }
   void deliver(const Note& note);
   [[nodiscard]] SharedView view() const;
   // Takes a socket that another node has connected.
@@ -108,6 +110,7 @@ class RingNode {
   Identity identity_;
   LinkEncryption encryption_;
   ConflictLog conflict_log_;
+  ClockGuard clock_guard_;
   Leases leases_;
   Replica replica_;
   Origin origin_;
@@ -117,6 +120,7 @@ class RingNode {
   std::vector<LaneDriver*> lanes_;
   std::vector<std::string> probes_;  // By node.
   std::atomic<bool> repaired_{true};
+  std::atomic<bool> may_write_{false};
   std::atomic<bool> refused_{false};
   std::atomic<uint64_t> drops_{0};
 

@@ -107,7 +107,7 @@ bool Spill::is_beyond(double share) const {
 // --- Network threads ----------------------------------------------------------------------------
 
 bool Spill::make_room() {
-  if (evicts()) return server_.evictor().make_room();
+  if (evicts()) return server_.evict();
   int64_t used = coldest_.estimated_bytes();
   if (used <= share_of_limit(kHighShare)) return true;
   if (used > limit() && !is_stuck_.load(std::memory_order_relaxed)) is_over_.store(true);
@@ -225,16 +225,19 @@ void Spill::move() {
     bool is_due = is_beyond(kHighShare);
     // Erases what is to be erased, even when nothing has to move.
     freed_ = 0;
+    const int64_t began_us = monotonic_us();
     do {
       may_move = move_batch(is_due);
       // Commands that wait for room continue as soon as memory is within its limit.
       if (is_over() && !is_beyond(1)) let_in();
     } while (may_move && is_due && is_beyond(kLowShare) && !is_stopping());
+    // A batch may have waited long for the disk.
+    if (freed_ != 0) full_since_us += monotonic_us() - began_us;
     if (may_move || !is_due) moved_us = monotonic_us();
     finds_nothing_.store(monotonic_us() - moved_us > kPagesStayUs);
     bool is_full = !may_move && is_due && !will_have_room();
     // Where keys alone fill memory, each write brings a value that may go, which gains nothing.
-    const bool gains = freed_ >= coldest_.used_bytes() - limit();
+    const bool gains = freed_ >= std::min(coldest_.used_bytes() - limit(), kBatchFreedMin);
     if (!is_full || gains) full_since_us = monotonic_us();
     is_stuck_.store(is_full && monotonic_us() - full_since_us > kPatienceUs);
     let_in();

@@ -1,0 +1,86 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Rings on machines whose clocks are set while the nodes run."""
+
+import os
+import struct
+import tempfile
+import time
+import unittest
+
+import local_ring
+from local_ring import Ring
+from slow_disk import preloaded
+
+HOUR = 3600
+# Adds the seconds in the file that CLOCK_FILE names to the machine's clock.
+CLOCK = """
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+static volatile long* step;
+__attribute__((constructor)) static void begin(void) {
+  const char* path = getenv("CLOCK_FILE");
+  if (path) step = mmap(0, sizeof *step, PROT_READ, MAP_SHARED, open(path, O_RDONLY), 0);
+}
+int clock_gettime(clockid_t id, struct timespec* now) {
+  int result = syscall(SYS_clock_gettime, id, now);
+  if (id == CLOCK_REALTIME && step) now->tv_sec += *step;
+  return result;
+}
+"""
+
+
+class ClockTest(unittest.TestCase):
+    def setUp(self):
+        self.folder = self.enterContext(tempfile.TemporaryDirectory(prefix="dyno-clock-"))
+        self.enterContext(preloaded(CLOCK, self.folder))
+
+    def set_clock(self, node, seconds):
+        path = os.path.join(self.folder, str(node.port))
+        with open(os.open(path, os.O_RDWR | os.O_CREAT), "r+b") as file:
+            file.write(struct.pack("q", seconds))
+        node.command = ["env", "CLOCK_FILE=" + path]
+
+    def ring(self):
+        return Ring(place=lambda node, _: self.set_clock(node, 0))
+
+    def test_wrong_times_do_no_harm(self):
+        with self.ring() as ring:
+            clients = [self.enterContext(ring.client(node)) for node in ring.nodes]
+            clients[0].must("SET", "session", "text", "EX", 600)
+            for wrong in (ring.nodes[1:2], ring.nodes):
+                for node in wrong:
+                    self.set_clock(node, HOUR)
+                clients[1].must("SET", "key", "earlier")
+                time.sleep(0.5)
+                ahead = int(ring.ring_info(ring.nodes[1])["ring_machine_clock_ahead_ms"])
+                self.assertAlmostEqual(ahead, HOUR * 1000, delta=10)
+                for node in wrong:
+                    self.set_clock(node, 0)
+                clients[0].must("SET", "key", "later")
+                self.assertEqual(clients[0].must("WAIT", 2, 5000), 2)
+                for client in clients:
+                    self.assertEqual(client.must("MGET", "key", "session"), [b"later", b"text"])
+
+    def test_a_correction_is_followed(self):
+        with self.ring() as ring:
+            node = ring.nodes[2]
+            ring.kill(node)
+            time.sleep(1.2)  # A process that seems older than its predecessor is refused.
+            self.set_clock(node, -1)
+            ring.start(node)
+            time.sleep(0.5)
+            self.set_clock(node, 0)
+            ring.await_normal(ring.nodes)
+            ring.await_true("it follows", lambda: "clock again" in ring.log(node))
+            with ring.client(node) as client:
+                seconds, micros = map(int, client.must("TIME"))
+                self.assertAlmostEqual(seconds + micros / 1e6, time.time(), delta=0.5)
+
+
+if __name__ == "__main__":
+    local_ring.main()
