@@ -370,6 +370,13 @@ struct Reserve {
   uint32_t for_ms = 0;   // From the answer on.
   void visit(auto& codec) { codec(asked_us, for_ms); }
 };
+// Extension of a compare: the dialer only asks whether its latest change of each key has arrived.
+// The answer has no states, and repeats the dialer's version where a change that late is known.
+inline constexpr uint8_t kLatestTag = 130;
+struct Latest {
+  std::vector<uint64_t> stamps;  // One for each key.
+  void visit(auto& codec) { codec(stamps); }
+};
 // The dialer's writes that asked for these slots until then have ended. Sent with the flag kSkip.
 struct Unreserve {
   int64_t asked_us = 0;  // The largest such Reserve::asked_us.

@@ -63,6 +63,7 @@ void Coordinator::Operation::reset() {
   empty(equal);
   empty(doubted);
   empty(shown);
+  empty(latest);
 }
 
 Coordinator::Operation& Coordinator::add(Now now, uint64_t id, Request request) {

@@ -15,7 +15,9 @@
 //
 // A write that leaves a key as it is has no frame for it. Yet what it found there may be on this
 // node alone, as when a client repeats a DEL whose outcome was unknown. Unless all racks are known
-// to have that, the write is *confirmed*: it goes on as a safe read of such keys does. So does a
+// to have that, the write is *confirmed*: it asks other racks until enough know the key's latest
+// change, or a later one. No state travels, since as a rule the streams are about to bring it. If
+// they have not after half of its time, the write goes on as a safe read does. So does at once a
 // write that extends a deadline, if a rack says that it had dropped the data already.
 //
 // At a safe level, a frame that met a later write of another data center is stamped anew and sent
@@ -199,6 +201,7 @@ class Coordinator {
     std::string reply;
     size_t bytes = 0;  // Its share of bytes_.
     bool restamped = false;
+    bool has_expired = false;    // Some rack has said that.
     bool is_confirming = false;  // It has run as a write, and goes on as a read that does not run.
     bool has_asked = false;      // For reservations (reservations.h), which others may keep for it.
     bool has_reserved = false;   // It runs by a reservation.
@@ -214,6 +217,8 @@ class Coordinator {
     // By node: the versions that it reported for its keys, to tell which racks hold what is shown.
     std::map<NodeIndex, std::vector<Version>> reported;
   };
+  // In Operation::later: no key is to be pulled from the node.
+  static constexpr size_t kNoKey = SIZE_MAX;
   // Indexes of keys, and the versions that another rack had too, so that it sent no state.
   using EqualKeys = std::vector<std::pair<size_t, Version>>;
   struct Operation : OperationFacts {
@@ -233,7 +238,8 @@ class Coordinator {
     std::vector<std::pair<NodeIndex, size_t>> later;
     EqualKeys equal;
     std::vector<size_t> doubted;  // Indexes of the keys that must be confirmed.
-    std::vector<Version> shown;   // While they are: their versions after the write.
+    std::vector<Version> shown;   // While they are: their versions after the write,
+    std::vector<Stamp> latest;    // and their latest changes, as long as it asks only for those.
   };
   // What a node has reported about the keys that it owns.
   struct Reported {
@@ -306,6 +312,7 @@ class Coordinator {
   void ask_again(Now now, uint64_t id, Operation& op);
   void compared(uint64_t id, Operation& op, NodeIndex from, Reported reported);
   [[nodiscard]] bool holds(const Operation& op, NodeIndex node,
+                           const std::vector<Version>& reported,
                            const std::vector<Version>& current) const;
   void rack_answered(Operation& op, NodeIndex node);
   void rack_failed(uint64_t id, Operation& op, NodeIndex node);
@@ -315,10 +322,14 @@ class Coordinator {
   void read_ran(Now now, uint64_t id, Operation& op);
   void make_racks_hold(uint64_t id, Operation& op, const std::vector<Version>& current);
   void write_ran(Now now, uint64_t id, Operation& op);
-  void find_doubted(Operation& op) const;
-  void confirm(Now now, uint64_t id, Operation& op);
   void wait_for_acks(uint64_t id, Operation& op);
   void met_later_write(uint64_t id, Operation& op, Stamp stamp);
+  // Writes that change nothing: coordinator_confirm.cc.
+  void find_doubted(Operation& op) const;
+  void confirm(Now now, uint64_t id, Operation& op);
+  void answer_latest(LinkId link, uint64_t id, const Compare& compare, const Latest& latest);
+  void ask_latest_again(Now now, uint64_t id, Operation& op, NodeIndex node);
+
   // Pulls these keys from a node. If `id` is not 0, the link is told when they have arrived.
   // Returns the operation, which may have ended already. `catches_up`: for catch_up().
   uint64_t pull(Now now, NodeIndex from, std::vector<RequestKey> keys, LinkId link, uint64_t id,

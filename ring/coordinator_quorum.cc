@@ -4,7 +4,6 @@
 // racks hold what it showed, and waiting for acknowledgements after a write.
 #include <algorithm>
 #include <limits>
-#include <numeric>
 
 #include "ring/coordinator.h"
 #include "ring/planted_fault.h"
@@ -15,8 +14,6 @@ namespace {
 // No key has this version.
 constexpr Version kNoVersion{std::numeric_limits<uint64_t>::max(),
                              std::numeric_limits<uint64_t>::max()};
-// In Operation::later: the node has not reserved the slots.
-constexpr size_t kNoKey = std::numeric_limits<size_t>::max();
 // Marks the questions of a read that asks again. Answers to its first questions that are still to
 // come say nothing about what has changed since, and may be older than `asked_us` tells. Ids leave
 // this bit free.
@@ -99,7 +96,8 @@ void Coordinator::begin_comparing(Now now, uint64_t id, Operation& op) {
 // Takes the next step of an operation after a rack has answered or failed.
 void Coordinator::go_on(uint64_t id, Operation& op) {
   if (op.quorum.reached()) {
-    if (op.phase != Phase::kComparing) return finish(id, Outcome::kDone, std::move(op.reply));
+    const bool is_done = op.phase != Phase::kComparing || !op.latest.empty();
+    if (is_done) return finish(id, Outcome::kDone, std::move(op.reply));
     if (op.is_confirming) return make_racks_hold(id, op, versions_of(op));
     return op.request.write ? run_reserved(id, op) : run(id, op);
   }
@@ -137,12 +135,18 @@ void Coordinator::compare_more(uint64_t id, Operation& op, bool all) {
 void Coordinator::send_compare(uint64_t id, const Operation& op, NodeIndex node) {
   Compare body;
   Had had;
+  Latest latest;
   bool has_places = false;
   body.keys.reserve(op.tokens.size());
   had.places.reserve(op.tokens.size());
   store_.expect_keys(op.request.keys);
   for (size_t index : keys_of(op, node)) {
     const RequestKey& key = op.request.keys[index];
+    if (!op.latest.empty()) {
+      body.keys.push_back({{key.db, key.name}, op.shown[index].low, op.shown[index].high});
+      latest.stamps.push_back(op.latest[index]);
+      continue;
+    }
     Version version = op.asks_whole ? kNoVersion : store_.version(key, compares_tombstones(op));
     body.keys.push_back({{key.db, key.name}, version.low, version.high});
     HistoryPlace place = op.needs_all ? HistoryPlace{} : store_.had_from(node, key);
@@ -153,6 +157,7 @@ void Coordinator::send_compare(uint64_t id, const Operation& op, NodeIndex node)
   body.tombstones = compares_tombstones(op);
   std::string extensions;
   if (has_places) append_extension(kHadTag, had, &extensions);
+  if (!latest.stamps.empty()) append_extension(kLatestTag, latest, &extensions);
   Reserve reserve{op.asked_us, static_cast<uint32_t>(op.reserves_us / kMicrosPerMs)};
   if (is_reserving(op)) append_extension(kReserveTag, reserve, &extensions);
   body.extensions = extensions;
@@ -168,10 +173,13 @@ Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64
   Had had;
   Places reached;
   Reserve reserve;
+  Latest latest;
   if (!read_extension(compare.extensions, kHadTag, &had) ||
+      !read_extension(compare.extensions, kLatestTag, &latest) ||
       !read_extension(compare.extensions, kReserveTag, &reserve)) {
     return Handled::kBroken;
   }
+  if (!latest.stamps.empty()) return answer_latest(link, id, compare, latest), Handled::kDone;
   had.places.resize(compare.keys.size());
   // A node that runs no commands still has its data, and may alone have what it wrote last.
   const NodeState own = view_->nodes[self_].state;
@@ -289,6 +297,8 @@ Handled Coordinator::handle_compare_answer(Now now, NodeIndex from, uint64_t id,
     if (!is_pulling) compare_more(id, op, true);
   } else if (is_pulling) {
     end_pull(now, id, op, is_good);
+  } else if (is_good && !op.latest.empty() && !holds(op, from, reported.versions, op.shown)) {
+    ask_latest_again(now, id, op, from);
   } else if (is_good) {
     compared(id, op, from, std::move(reported));
   } else {
@@ -347,9 +357,8 @@ void Coordinator::rack_failed(uint64_t id, Operation& op, NodeIndex node) {
   }
 }
 
-bool Coordinator::holds(const Operation& op, NodeIndex node,
+bool Coordinator::holds(const Operation& op, NodeIndex node, const std::vector<Version>& reported,
                         const std::vector<Version>& current) const {
-  const std::vector<Version>& reported = op.reported.at(node);
   std::vector<size_t> indexes = keys_of(op, node);
   for (size_t i = 0; i < indexes.size(); ++i) {
     const bool was_equal = op.is_confirming && reported[i] == op.shown[indexes[i]];
@@ -384,7 +393,7 @@ void Coordinator::read_ran(Now now, uint64_t id, Operation& op) {
 void Coordinator::make_racks_hold(uint64_t id, Operation& op, const std::vector<Version>& current) {
   std::vector<NodeIndex> behind;
   for (const auto& [node, reported] : op.reported) {
-    if (!holds(op, node, current)) behind.push_back(node);
+    if (!holds(op, node, reported, current)) behind.push_back(node);
   }
   const bool waits = is_safe(op.request.level) || op.is_confirming;
   if (!waits || is_planted(PlantedFault::kNoHold)) {
@@ -438,43 +447,6 @@ void Coordinator::write_ran(Now now, uint64_t id, Operation& op) {
   go_on(id, op);
 }
 
-void Coordinator::find_doubted(Operation& op) const {
-  if (op.frames.size() == 1 && op.frames.front()->tokens == op.tokens) return;
-  std::vector<Token> written;
-  for (const SharedFrame& frame : op.frames) {
-    written.insert(written.end(), frame->tokens.begin(), frame->tokens.end());
-  }
-  std::ranges::sort(written);
-  const Quorum& quorum = quorums_[static_cast<size_t>(op.request.level)];
-  Stamp everywhere = std::numeric_limits<Stamp>::max();
-  for (NodeIndex node : topology_.node(self_).sharers) {
-    if (!quorum.counts(topology_.node(node).rack_number)) continue;
-    everywhere = std::min(everywhere, view_->nodes[node].complete);
-  }
-  for (size_t i = 0; i < op.tokens.size(); ++i) {
-    if (std::ranges::binary_search(written, op.tokens[i])) continue;
-    if (store_.latest(op.request.keys[i]) > everywhere) op.doubted.push_back(i);
-  }
-}
-
-void Coordinator::confirm(Now now, uint64_t id, Operation& op) {
-  end_standing_in(op);
-  unreserve(op);
-  std::vector<RequestKey> keys;
-  op.tokens.clear();
-  for (size_t index : std::exchange(op.doubted, {})) {
-    op.tokens.push_back(op.request.keys[index].token);
-    keys.push_back(std::move(op.request.keys[index]));
-  }
-  op.request.keys = std::move(keys);
-  op.request.write = false;
-  op.is_confirming = true;
-  op.waits.clear();
-  op.shown = versions_of(op);
-  hedge_later(now, id, op);
-  begin_comparing(now, id, op);
-}
-
 void Coordinator::wait_for_acks(uint64_t id, Operation& op) {
   begin_quorum(op, false);
   for (RackWait& wait : op.racks) wait.asked = true;
@@ -516,14 +488,14 @@ void Coordinator::handle_acknowledged(Now now, NodeIndex from,
       if (frame.number == number) dominated = frame.stamp;
     }
     if (dominated == DominatedFrame::kByExpiry) {
-      op.doubted.resize(op.tokens.size());
-      std::iota(op.doubted.begin(), op.doubted.end(), size_t{0});
+      op.has_expired = true;
     } else if (dominated != 0 && is_safe(op.request.level)) {
       met_later_write(id, op, dominated);
       continue;
     }
     rack_answered(op, from);
-    op.quorum.reached() && !op.doubted.empty() ? confirm(now, id, op) : go_on(id, op);
+    const bool is_in_doubt = op.has_expired || !op.doubted.empty();
+    op.quorum.reached() && is_in_doubt ? confirm(now, id, op) : go_on(id, op);
   }
 }
 

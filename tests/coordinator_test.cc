@@ -69,8 +69,19 @@ TEST_CASE("a write that changes nothing is answered when a majority holds what i
   ring.stores[origin]->registers["a"] = {ring.stores[origin]->next_stamp(), "only here"};
   ring.stores[origin]->unchanged = {"a"};
   SUBCASE("the others are reached") {
-    CHECK(ring.ask(origin, "a=1", Level::kDcQuorum) == "0 same");
+    CHECK(ring.ask(origin, "a=1", Level::kDcQuorum) == "nothing");
+    ring.pass(200);
+    CHECK(ring.stores[(origin + 1) % 3]->registers["a"].value.empty());
+    ring.pass(150);
+    CHECK(ring.answers == std::vector<std::string>{"0 same"});
     CHECK(ring.stores[(origin + 1) % 3]->registers["a"].value == "only here");
+  }
+  SUBCASE("one gets a later write meanwhile, and no state travels") {
+    CHECK(ring.ask(origin, "a=1", Level::kDcQuorum) == "nothing");
+    ring.stores[(origin + 2) % 3]->registers["a"] = {ring.stores[origin]->next_stamp(), "later"};
+    ring.pass(10);
+    CHECK(ring.answers == std::vector<std::string>{"0 same"});
+    CHECK(ring.stores[origin]->registers["a"].value == "only here");
   }
   SUBCASE("they are not") {
     for (NodeIndex node = 0; node < 3; ++node) ring.hold(origin, node);

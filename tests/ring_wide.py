@@ -74,6 +74,16 @@ class QuorumTest(unittest.TestCase):
                 time.sleep(0.03)
                 self.assertEqual(third.must("GET", key), b"new")
 
+    def test_a_node_that_stood_still_does_not_flush_later_writes(self):
+        with Ring(options=QUORUM) as ring, ring.client(ring.nodes[0]) as client:
+            ring.pause(ring.nodes[2])
+            client.must("FLUSHALL")
+            client.must("MSET", *range(200))
+            ring.resume(ring.nodes[2])
+            ring.await_normal(ring.nodes)
+            ring.await_settled()
+            self.assertEqual(client.must("DBSIZE"), 100)
+
     def test_users_watches_and_a_flush_in_a_transaction(self):
         with Ring(options=QUORUM) as ring, ring.client(ring.nodes[0]) as client:
             client.must("SET", "secret_1", "text")

@@ -133,8 +133,8 @@ class RingGate {
     int64_t replicas = 0;
     int64_t since_us = 0;
     int64_t end_us = kNever;
-    std::vector<AskedWriter> writers;  // The first is this node.
-    std::string reply;                 // Empty: the number of replicas.
+    std::vector<AskedWriter> writers;   // The first is this node.
+    std::function<void(Client&)> then;  // Empty: the number of replicas is the reply.
   };
   // What a script of this client may use here at present: other nodes know nothing of it.
   [[nodiscard]] ScriptReach script_reach(const Client& client) const;
@@ -263,8 +263,12 @@ class RingGate {
   // WAIT: ring_gate_wait.cc.
   void note_writer(uint64_t client, NodeIndex node);
   [[nodiscard]] Take take_wait(Client& client, Args args);
-  // `wait` has the place, the replicas, the end and the reply.
+  // `wait` has the place, the replicas, the end, and the writers but this node.
   void begin_wait(const Client& client, ReplicaWait wait);
+  // Calls `then` when the racks that are up have applied what these nodes have written, or after
+  // half of ring.timeout; not if the client has gone.
+  void await_writes(const Client& client, const Place& place, const std::vector<NodeIndex>& nodes,
+                    std::function<void(Client&)> then);
   void look_at(uint64_t id, int64_t now_us);
   void ask_writer(uint64_t id, size_t index);
   [[nodiscard]] bool answer_wait(uint64_t id, int64_t now_us);

@@ -29,6 +29,8 @@ constexpr int64_t kAskAgainFirstUs = 100;
 constexpr int64_t kAskAgainLastUs = 250 * kMicrosPerMs;
 // A client that waits for no racks wants to know how many there are: the answers take a moment.
 constexpr int64_t kGlanceUs = 10 * kMicrosPerMs;
+// No node is ever complete up to here.
+constexpr Stamp kNoStamp = std::numeric_limits<Stamp>::max();
 // A longer timeout counts as none.
 constexpr int64_t kTimeoutMsMax = int64_t{1} << 40;
 
@@ -89,16 +91,33 @@ RingGate::Take RingGate::take_wait(Client& client, Args args) {
   // The rest of the client's pipeline waits, as on a node without a ring.
   (void)park(client, 0);
   client.waits_on_ring = true;
+  for (const ClientWriter& writer : client.writers) wait.writers.push_back({writer});
   begin_wait(client, std::move(wait));
   return Take::kTaken;
+}
+
+void RingGate::await_writes(const Client& client, const Place& place,
+                            const std::vector<NodeIndex>& nodes,
+                            std::function<void(Client&)> then) {
+  const SharedView view = node_.view();
+  const auto is_up = [&](NodeIndex node) { return view->nodes[node].may_write(); };
+  ReplicaWait wait{.place = place, .replicas = -1, .then = std::move(then)};
+  for (RackNumber rack : near_racks()) {
+    if (std::ranges::all_of(node_.topology().rack(rack).nodes, is_up)) ++wait.replicas;
+  }
+  wait.end_us = monotonic_us() + node_.server().config().ring.timeout_ms.load() * kMicrosPerMs / 2;
+  for (NodeIndex node : nodes) {
+    if (node == node_.self() || !is_up(node)) continue;
+    wait.writers.push_back({{node, lane_.incarnation_of(node), kNoStamp}});
+  }
+  begin_wait(client, std::move(wait));
 }
 
 void RingGate::begin_wait(const Client& client, ReplicaWait wait) {
   const int64_t now_us = monotonic_us();
   wait.client = client.id;
   wait.since_us = now_us;
-  wait.writers.push_back({{node_.self(), 0, std::numeric_limits<Stamp>::max()}});
-  for (const ClientWriter& writer : client.writers) wait.writers.push_back({writer});
+  wait.writers.insert(wait.writers.begin(), {{node_.self(), 0, kNoStamp}});
   const uint64_t id = waits_.add();
   *waits_.find(id) = std::move(wait);
   look_at(id, now_us);
@@ -166,9 +185,14 @@ bool RingGate::answer_wait(uint64_t id, int64_t now_us) {
   const int64_t replicas = std::max<int64_t>(complete - 1, 0);
   if (replicas < wait.replicas && now_us < wait.end_us) return false;
   Client* client = thread_.find_client(wait.client);
+  if (wait.then) {
+    const auto then = wait.then;
+    waits_.erase(id);
+    if (client != nullptr) then(*client);
+    return true;
+  }
   if (client != nullptr && static_cast<size_t>(complete) == racks.size()) client->writers.clear();
-  settle(wait.client, wait.place,
-         wait.reply.empty() ? ":" + std::to_string(replicas) + "\r\n" : wait.reply);
+  settle(wait.client, wait.place, ":" + std::to_string(replicas) + "\r\n");
   waits_.erase(id);
   return true;
 }

@@ -6,16 +6,16 @@
 // PUBSUB asks the whole ring, since subscribers may be anywhere. It leaves out nodes that are away:
 // messages do not reach their subscribers either.
 //
-// A flush at a quorum level runs on every node of the data center that is up, since any of them may
-// be the origin of a key. Its reply waits until their racks have applied all of it. So it comes
-// after every acknowledged write, and before every later one, whatever the clocks say.
+// A flush at a quorum level waits until the racks that are up have all earlier writes of the data
+// center, and its reply until they have the flush. So it comes after every acknowledged write and
+// before every later one, whatever the clocks say. It runs in this rack only: a copy for another
+// could be held up, and run after later writes.
 //
 //   cursor of SCAN := node:16 cursor:48
 //
 // `node` is 0 for a node that is alone in its rack, else 1 + its index; `cursor` is its own. Nodes
 // with the same tokens understand each other's cursors.
 #include <algorithm>
-#include <iterator>
 #include <memory>
 #include <set>
 #include <utility>
@@ -140,9 +140,7 @@ void RingGate::address(NodeIndex node, const Client& client, Asked* asked) const
       {static_cast<uint8_t>(client.db), probe, node_.server().keyspace().hash(probe).token});
   asked->facts.only_node = node;
   // A flush cannot get a new stamp, which a write at the safe levels may need.
-  const bool is_near = std::ranges::find(rack_, node) != rack_.end();
-  const bool needs_racks = asked->write && is_near && level_of(client, true) != Level::kDcOne;
-  asked->level = needs_racks ? Level::kDcQuorum : Level::kDcOne;
+  if (asked->write && level_of(client, true) != Level::kDcOne) asked->level = Level::kDcQuorum;
 }
 
 RingGate::Asked RingGate::asked_of(NodeIndex node, const Client& client, Args args,
@@ -213,28 +211,24 @@ void RingGate::ask_rack(Client& client, Special special, Args args) {
 }
 
 void RingGate::flush_at_quorum(Client& client, Args args) {
-  const Topology& topology = node_.topology();
-  const SharedView view = node_.view();
-  std::vector<NodeIndex> nodes = rack_;
-  ReplicaWait wait{.place = add_place(client, false, {})};
+  const Place place = add_place(client, false, {});
+  const auto flushed = [this, place, id = client.id](const std::vector<std::string>& replies) {
+    const std::string reply = joined(Joining::kAllOk, replies);
+    const Client* found = thread_.find_client(id);
+    if (found == nullptr || is_error_reply(reply)) return settle(id, place, reply);
+    await_writes(*found, place, rack_,
+                 [this, id, place, reply](Client&) { settle(id, place, reply); });
+  };
+  std::vector<NodeIndex> origins;
   for (RackNumber rack : near_racks()) {
-    if (rack == topology.node(node_.self()).rack_number) continue;
-    const std::vector<NodeIndex>& others = topology.rack(rack).nodes;
-    const size_t before = nodes.size();
-    std::ranges::copy_if(others, std::back_inserter(nodes),
-                         [&](NodeIndex node) { return view->nodes[node].may_write(); });
-    if (nodes.size() - before == others.size()) ++wait.replicas;
+    const std::vector<NodeIndex>& nodes = node_.topology().rack(rack).nodes;
+    origins.insert(origins.end(), nodes.begin(), nodes.end());
   }
-  wait.end_us = monotonic_us() + node_.server().config().ring.timeout_ms.load() * kMicrosPerMs;
-  ask_all(client, wait.place, nodes, args, true,
-          [this, wait, id = client.id](std::vector<std::string>& replies) mutable {
-            // The level is met without the flushes of other racks.
-            replies.resize(rack_.size());
-            wait.reply = joined(Joining::kAllOk, replies);
-            const Client* found = thread_.find_client(id);
-            if (found != nullptr && !is_error_reply(wait.reply)) return begin_wait(*found, wait);
-            settle(id, wait.place, wait.reply);
-          });
+  const std::vector<std::string> kept(args.begin(), args.end());
+  await_writes(client, place, origins, [this, place, flushed, kept](Client& asker) {
+    const std::vector<std::string_view> words(kept.begin(), kept.end());
+    ask_all(asker, place, rack_, words, true, flushed);
+  });
 }
 
 RingGate::Take RingGate::take_pubsub(Client& client, Special special, Args args) {

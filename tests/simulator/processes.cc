@@ -391,7 +391,10 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
     note_frame(node, "wrote", frame.bytes);
     ledger_.add({id, node, process.incarnation, frame.bytes, op.amount});
   }
-  if (op.write ? frames->empty() && op.level != Level::kDcOne : is_safe(op.level)) {
+  // Only a key's latest change is confirmed, which for a string is all that counts.
+  const bool is_string = op.family == Family::kText || op.family == Family::kLock;
+  const bool is_confirmed = is_string && frames->empty() && op.level != Level::kDcOne;
+  if (op.write ? is_confirmed : is_safe(op.level)) {
     for (const std::string& key : op.keys) op.shown[key] = process.engine->held(key);
   }
   return reply;

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The part of the coordinator that confirms a quorum write: it makes sure that a majority has what
+// the write found and left as it was.
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "ring/coordinator.h"
+
+namespace dyno {
+
+void Coordinator::find_doubted(Operation& op) const {
+  if (op.frames.size() == 1 && op.frames.front()->tokens == op.tokens) return;
+  std::vector<Token> written;
+  for (const SharedFrame& frame : op.frames) {
+    written.insert(written.end(), frame->tokens.begin(), frame->tokens.end());
+  }
+  std::ranges::sort(written);
+  const Quorum& quorum = quorums_[static_cast<size_t>(op.request.level)];
+  Stamp everywhere = std::numeric_limits<Stamp>::max();
+  for (NodeIndex node : topology_.node(self_).sharers) {
+    if (!quorum.counts(topology_.node(node).rack_number)) continue;
+    everywhere = std::min(everywhere, view_->nodes[node].complete);
+  }
+  for (size_t i = 0; i < op.tokens.size(); ++i) {
+    if (std::ranges::binary_search(written, op.tokens[i])) continue;
+    if (store_.latest(op.request.keys[i]) > everywhere) op.doubted.push_back(i);
+  }
+}
+
+void Coordinator::confirm(Now now, uint64_t id, Operation& op) {
+  end_standing_in(op);
+  unreserve(op);
+  if (!op.has_expired) {
+    std::vector<RequestKey> keys;
+    op.tokens.clear();
+    for (size_t index : op.doubted) {
+      op.tokens.push_back(op.request.keys[index].token);
+      op.latest.push_back(store_.latest(op.request.keys[index]));
+      keys.push_back(std::move(op.request.keys[index]));
+    }
+    op.request.keys = std::move(keys);
+  }
+  op.request.write = false;
+  op.is_confirming = true;
+  op.waits.clear();
+  op.shown = versions_of(op);
+  hedge_later(now, id, op);
+  begin_comparing(now, id, op);
+}
+
+void Coordinator::answer_latest(LinkId link, uint64_t id, const Compare& compare,
+                                const Latest& latest) {
+  CompareAnswer answer;
+  const bool has_data = view_->nodes[self_].state > NodeState::kLoading && !view_->is_superseded;
+  for (size_t i = 0; has_data && i < std::min(compare.keys.size(), latest.stamps.size()); ++i) {
+    const KeyVersion& asked = compare.keys[i];
+    const RequestKey key = key_of(asked.name);
+    // A state that was pulled may be equal without having a stamp as late.
+    const Version version = store_.latest(key) >= latest.stamps[i]
+                                ? Version{asked.low, asked.high}
+                                : store_.version(key, compare.tombstones);
+    answer.keys.push_back({version.low, version.high, {}});
+  }
+  write_message(MessageKind::kCompareAnswer, id, answer, &outbox_.to_links[link]);
+}
+
+// The change has not reached that node yet. The pauses grow with the time that this has taken.
+void Coordinator::ask_latest_again(Now now, uint64_t id, Operation& op, NodeIndex node) {
+  constexpr int64_t kPauseMinUs = 100;
+  constexpr int64_t kPauseMaxUs = 50 * kMicrosPerMs;
+  const int64_t waited_us = now.mono_us - op.asked_us;
+  if (waited_us > op.request.deadline_us - now.mono_us) {
+    op.latest.clear();
+    op.again_us = kNever;
+    return begin_comparing(now, id, op);
+  }
+  op.later.emplace_back(node, kNoKey);
+  if (op.again_us == kNever) {
+    op.again_us = now.mono_us + std::clamp(waited_us / 2, kPauseMinUs, kPauseMaxUs);
+    hedges_.add(op.again_us, id);
+  }
+  compare_more(id, op, true);
+}
+
+}  // namespace dyno
