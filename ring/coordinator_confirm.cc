@@ -45,6 +45,8 @@ void Coordinator::confirm(Now now, uint64_t id, Operation& op) {
   op.request.write = false;
   op.is_confirming = true;
   op.waits.clear();
+  op.again_us = kNever;
+  ++counts_.confirmed;
   op.shown = versions_of(op);
   hedge_later(now, id, op);
   begin_comparing(now, id, op);
@@ -71,7 +73,8 @@ void Coordinator::ask_latest_again(Now now, uint64_t id, Operation& op, NodeInde
   constexpr int64_t kPauseMinUs = 100;
   constexpr int64_t kPauseMaxUs = 50 * kMicrosPerMs;
   const int64_t waited_us = now.mono_us - op.asked_us;
-  if (waited_us > op.request.deadline_us - now.mono_us) {
+  // Answers that come much later than the first question count as outdated.
+  if (waited_us > std::min(op.request.deadline_us - now.mono_us, options_.age.answer_max_us / 2)) {
     op.latest.clear();
     op.again_us = kNever;
     return begin_comparing(now, id, op);

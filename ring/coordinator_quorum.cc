@@ -87,17 +87,16 @@ void Coordinator::begin_comparing(Now now, uint64_t id, Operation& op) {
   op.reported.clear();
   op.equal.clear();
   op.later.clear();
-  ++(op.is_confirming   ? counts_.confirmed
-     : op.request.write ? counts_.writes_compared
-                        : counts_.compared);
+  if (!op.is_confirming) ++(op.request.write ? counts_.writes_compared : counts_.compared);
   go_on(id, op);
 }
 
 // Takes the next step of an operation after a rack has answered or failed.
 void Coordinator::go_on(uint64_t id, Operation& op) {
   if (op.quorum.reached()) {
-    const bool is_done = op.phase != Phase::kComparing || !op.latest.empty();
-    if (is_done) return finish(id, Outcome::kDone, std::move(op.reply));
+    const bool has_latest_arrived = !op.latest.empty();
+    if (op.phase != Phase::kComparing || has_latest_arrived)
+      return finish(id, Outcome::kDone, std::move(op.reply));
     if (op.is_confirming) return make_racks_hold(id, op, versions_of(op));
     return op.request.write ? run_reserved(id, op) : run(id, op);
   }
@@ -179,7 +178,10 @@ Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64
       !read_extension(compare.extensions, kReserveTag, &reserve)) {
     return Handled::kBroken;
   }
-  if (!latest.stamps.empty()) return answer_latest(link, id, compare, latest), Handled::kDone;
+  if (!latest.stamps.empty()) {
+    answer_latest(link, id, compare, latest);
+    return Handled::kDone;
+  }
   had.places.resize(compare.keys.size());
   // A node that runs no commands still has its data, and may alone have what it wrote last.
   const NodeState own = view_->nodes[self_].state;
@@ -495,7 +497,11 @@ void Coordinator::handle_acknowledged(Now now, NodeIndex from,
     }
     rack_answered(op, from);
     const bool is_in_doubt = op.has_expired || !op.doubted.empty();
-    op.quorum.reached() && is_in_doubt ? confirm(now, id, op) : go_on(id, op);
+    if (op.quorum.reached() && is_in_doubt) {
+      confirm(now, id, op);
+    } else {
+      go_on(id, op);
+    }
   }
 }
 

@@ -111,7 +111,8 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits)
   executor_.set_observer(this);
   executor_.set_clock(unix_time_ms);
   follow_told_events();
-  executor_.set_make_room([](void* server) { return static_cast<Server*>(server)->evict(); }, this);
+  executor_.set_make_room([](void* server) { return static_cast<Server*>(server)->make_room(); },
+                          this);
   evictor_->set_other_bytes(
       [](void* argument) {
         auto* server = static_cast<Server*>(argument);
@@ -139,7 +140,7 @@ Replica* Server::replica() {
 }
 
 // An eviction goes to the other nodes, which may have more of the key than a loading one.
-bool Server::evict() {
+bool Server::make_room() {
   const bool must_not =
       ring_ != nullptr && !ring_->may_write() && limits_.policy() != EvictionPolicy::kNoEviction;
   return must_not || evictor_->make_room();

@@ -105,7 +105,7 @@ class Server : public CommandObserver {
   [[nodiscard]] ScratchValues* scratch_values() { return scratch_values_.get(); }
   [[nodiscard]] Evictor& evictor() { return *evictor_; }
   // As Evictor::make_room(), but a node of a ring evicts only while it may write.
-  [[nodiscard]] bool evict();
+  [[nodiscard]] bool make_room();
   // Memory in use besides the data set, as of the last tick.
   [[nodiscard]] int64_t other_memory_bytes() const { return other_memory_bytes_.load(); }
   // Memory of hints and of tombstones of deleted keys, which maxmemory leaves out: evicting keys

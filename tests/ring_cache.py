@@ -10,6 +10,7 @@ import unittest
 import local_ring
 import resp_client
 from local_ring import Ring
+from ring_spill import ColdRing
 
 MEMORY = 24 << 20
 VALUE = b"x" * 32
@@ -46,6 +47,15 @@ class CacheTest(unittest.TestCase):
                 for start in range(0, 15000, 250):
                     client.pipeline([("SET", i, b"v" * 4000) for i in range(start, start + 250)])
                 ring.await_true("it evicts", lambda: client.must("DBSIZE") < MEMORY // 4000)
+
+    def test_with_spill_no_replica_evicts(self):
+        with ColdRing("spill", ["--memory-maxmemory-policy=allkeys-lfu"], racks=2) as ring:
+            with ring.client(ring.nodes[0]) as client, ring.client(ring.nodes[1]) as small:
+                for start in range(0, 9000, 250):
+                    client.pipeline([("SET", i, b"v" * 4000) for i in range(start, start + 250)])
+                small.must("CONFIG", "SET", "maxmemory", MEMORY)
+                ring.await_true("values have left", lambda: ring.used(ring.nodes[1]) < MEMORY)
+                self.assertEqual(small.must("DBSIZE"), 9000)
 
 
 if __name__ == "__main__":

@@ -9,6 +9,7 @@ import unittest
 import local_ring
 from held_link import HeldLink
 from local_ring import Ring
+from resp_client import encode
 
 QUORUM = ["--ring-read-consistency=dc_quorum", "--ring-write-consistency=dc_quorum"]
 MULTI, EXEC = ("MULTI",), ("EXEC",)
@@ -104,6 +105,11 @@ class QuorumTest(unittest.TestCase):
             self.assertIn(b"at most 4096", client.call("WATCH", *range(5000)))
             client.must("UNWATCH")
 
+            with ring.client(ring.nodes[0]) as leaving:
+                leaving.send_raw(encode(("SELECT", 0)) + encode(("FLUSHALL",)))
+            ring.await_true("it has run", lambda: client.must("DBSIZE") == 0)
+
+            client.must("SET", "key", 1)
             flush = [MULTI, ("FLUSHALL",), EXEC]
             self.assertEqual(client.pipeline(flush)[-1], [b"OK"])
             self.assertEqual(client.must("DBSIZE"), 0)

@@ -23,12 +23,14 @@ ClockGuard::ClockGuard(NodeIndex self, const Log& log) : self_(self), log_(log) 
 void ClockGuard::look(const View& view) {
   const int64_t step_ms = machine_ahead_ms();
   const bool is_large = std::abs(step_ms) > kSmallStepMs;
-  const bool follows = !is_large || do_peers_agree(view, step_ms);
-  if (follows && step_ms != 0) shift_unix_time(step_ms);
-  if (std::exchange(is_apart_, !follows) == !follows) return;
+  const bool is_apart = is_large && !do_peers_agree(view, step_ms);
+  if (!is_apart && step_ms != 0) shift_unix_time(step_ms);
+  const bool was_apart = std::exchange(is_apart_, is_apart);
+  const bool is_news = is_apart != was_apart || (is_large && !is_apart);
+  if (!is_news) return;
   log_.write(LogLevel::kWarning,
-             follows ? "this node has the time of the machine's clock again"
-                     : "the machine's clock was set: this node keeps the time of the ring",
+             is_apart ? "the machine's clock was set: this node keeps the time of the ring"
+                      : "this node has the time of the machine's clock again",
              {{"step_ms", std::to_string(step_ms)}});
 }
 
@@ -37,10 +39,12 @@ bool ClockGuard::do_peers_agree(const View& view, int64_t step_ms) const {
   for (NodeIndex node = 0; node < view.nodes.size(); ++node) {
     const View::NodeView& peer = view.nodes[node];
     if (node == self_ || peer.state == NodeState::kDown) continue;
-    // A step just above the limit must not count as confirmed by an offset of nearly nothing.
-    lead += std::abs(peer.clock_offset_ms - step_ms) <= kSmallStepMs / 2 ? 1 : -1;
+    const int64_t then_off_ms = std::abs(peer.clock_offset_ms - step_ms);
+    const bool agrees = then_off_ms <= FailureDetector::kOffsetFenceMs &&
+                        then_off_ms < std::abs(peer.clock_offset_ms);
+    lead += agrees ? 1 : -1;
   }
-  return lead > 0;
+  return lead > 0 || view.nodes.size() == 1;
 }
 
 }  // namespace dyno

@@ -413,7 +413,10 @@ void LaneDriver::evict_for_peers() {
   Server& server = node_.server();
   const int64_t limit = server.limits().maxmemory_bytes;
   if (limit == 0 || server.limits().policy() == EvictionPolicy::kNoEviction) return;
-  if (server.evictor().estimated_bytes() > limit + limit / kToleratedShare) (void)server.evict();
+  // With storage.mode = spill the policy only chooses what goes to disk.
+  if (server.spill() != nullptr && server.storage() == nullptr) return;
+  if (server.evictor().estimated_bytes() > limit + limit / kToleratedShare)
+    (void)server.make_room();
 }
 
 void LaneDriver::act(Outbox& box) {

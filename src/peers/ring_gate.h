@@ -133,8 +133,9 @@ class RingGate {
     int64_t replicas = 0;
     int64_t since_us = 0;
     int64_t end_us = kNever;
-    std::vector<AskedWriter> writers;   // The first is this node.
-    std::function<void(Client&)> then;  // Empty: the number of replicas is the reply.
+    std::vector<AskedWriter> writers;  // The first is this node.
+    RackSet up;                        // With `then`: only these racks count.
+    std::function<void()> then;        // Empty: the number of replicas is the reply.
   };
   // What a script of this client may use here at present: other nodes know nothing of it.
   [[nodiscard]] ScriptReach script_reach(const Client& client) const;
@@ -248,9 +249,9 @@ class RingGate {
   // Commands over the whole rack or ring: ring_gate_wide.cc.
   [[nodiscard]] bool may_ask_all(Special special) const;
   [[nodiscard]] Take take_wide(Client& client, Special special, Args args);
-  // Calls `then` with the replies, in the order of the nodes, once all have come.
-  void ask_all(Client& client, const Place& place, const std::vector<NodeIndex>& nodes, Args args,
-               bool write, std::function<void(std::vector<std::string>&)> then);
+  // Calls `then` with the replies, in the order of the requests, once all have come.
+  void ask_all(uint64_t client, const Place& place, std::vector<Asked> requests,
+               const std::function<void(const std::vector<std::string>&)>& then);
   void ask_rack(Client& client, Special special, Args args);
   void flush_at_quorum(Client& client, Args args);
   [[nodiscard]] Take take_pubsub(Client& client, Special special, Args args);
@@ -266,12 +267,13 @@ class RingGate {
   // `wait` has the place, the replicas, the end, and the writers but this node.
   void begin_wait(const Client& client, ReplicaWait wait);
   // Calls `then` when the racks that are up have applied what these nodes have written, or after
-  // half of ring.timeout; not if the client has gone.
+  // half of ring.timeout, or when the client has gone.
   void await_writes(const Client& client, const Place& place, const std::vector<NodeIndex>& nodes,
-                    std::function<void(Client&)> then);
+                    std::function<void()> then);
   void look_at(uint64_t id, int64_t now_us);
   void ask_writer(uint64_t id, size_t index);
   [[nodiscard]] bool answer_wait(uint64_t id, int64_t now_us);
+  void end_wait(uint64_t id);
   // All racks of this data center have every write up to this stamp.
   [[nodiscard]] bool is_everywhere(Stamp until) const;
   [[nodiscard]] const std::vector<RackNumber>& near_racks() const;

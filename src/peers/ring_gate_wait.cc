@@ -97,13 +97,14 @@ RingGate::Take RingGate::take_wait(Client& client, Args args) {
 }
 
 void RingGate::await_writes(const Client& client, const Place& place,
-                            const std::vector<NodeIndex>& nodes,
-                            std::function<void(Client&)> then) {
+                            const std::vector<NodeIndex>& nodes, std::function<void()> then) {
   const SharedView view = node_.view();
   const auto is_up = [&](NodeIndex node) { return view->nodes[node].may_write(); };
   ReplicaWait wait{.place = place, .replicas = -1, .then = std::move(then)};
   for (RackNumber rack : near_racks()) {
-    if (std::ranges::all_of(node_.topology().rack(rack).nodes, is_up)) ++wait.replicas;
+    if (!std::ranges::all_of(node_.topology().rack(rack).nodes, is_up)) continue;
+    wait.up.insert(rack);
+    ++wait.replicas;
   }
   wait.end_us = monotonic_us() + node_.server().config().ring.timeout_ms.load() * kMicrosPerMs / 2;
   for (NodeIndex node : nodes) {
@@ -132,7 +133,7 @@ void RingGate::look_at_waits() {
 void RingGate::look_at(uint64_t id, int64_t now_us) {
   ReplicaWait* wait = waits_.find(id);
   if (wait == nullptr) return;
-  if (!thread_.has_client(wait->client)) return waits_.erase(id);
+  if (!thread_.has_client(wait->client)) return end_wait(id);
   AskedWriter& own = wait->writers.front();
   if (own.stamp == 0) own.stamp = node_.replica().clock().last();
   own.racks = node_.racks_with(own.stamp);
@@ -176,6 +177,7 @@ bool RingGate::answer_wait(uint64_t id, int64_t now_us) {
   SharedView view = node_.view();
   const std::vector<RackNumber>& racks = near_racks();
   auto has_all = [&](RackNumber rack) {
+    if (wait.then && !wait.up.contains(rack)) return false;
     return std::all_of(wait.writers.begin(), wait.writers.end(), [&](const AskedWriter& writer) {
       return writer.racks.contains(rack) ||
              is_complete(*view, node_.topology().rack(rack), writer.known.until);
@@ -184,17 +186,19 @@ bool RingGate::answer_wait(uint64_t id, int64_t now_us) {
   const auto complete = std::count_if(racks.begin(), racks.end(), has_all);
   const int64_t replicas = std::max<int64_t>(complete - 1, 0);
   if (replicas < wait.replicas && now_us < wait.end_us) return false;
-  Client* client = thread_.find_client(wait.client);
-  if (wait.then) {
-    const auto then = wait.then;
-    waits_.erase(id);
-    if (client != nullptr) then(*client);
-    return true;
+  if (!wait.then) {
+    Client* client = thread_.find_client(wait.client);
+    if (client != nullptr && static_cast<size_t>(complete) == racks.size()) client->writers.clear();
+    settle(wait.client, wait.place, ":" + std::to_string(replicas) + "\r\n");
   }
-  if (client != nullptr && static_cast<size_t>(complete) == racks.size()) client->writers.clear();
-  settle(wait.client, wait.place, ":" + std::to_string(replicas) + "\r\n");
-  waits_.erase(id);
+  end_wait(id);
   return true;
+}
+
+void RingGate::end_wait(uint64_t id) {
+  const std::function<void()> then = std::move(waits_.find(id)->then);
+  waits_.erase(id);
+  if (then) then();
 }
 
 }  // namespace dyno

@@ -181,16 +181,15 @@ RingGate::Take RingGate::take_wide(Client& client, Special special, Args args) {
   return Take::kTaken;
 }
 
-void RingGate::ask_all(Client& client, const Place& place, const std::vector<NodeIndex>& nodes,
-                       Args args, bool write, std::function<void(std::vector<std::string>&)> then) {
-  auto replies = std::make_shared<std::vector<std::string>>(nodes.size());
-  auto missing = std::make_shared<size_t>(nodes.size());
-  for (size_t i = 0; i < nodes.size(); ++i) {
-    begin(client.id, place, asked_of(nodes[i], client, args, write),
-          [replies, missing, i, then](std::string reply) {
-            (*replies)[i] = std::move(reply);
-            if (--*missing == 0) then(*replies);
-          });
+void RingGate::ask_all(uint64_t client, const Place& place, std::vector<Asked> requests,
+                       const std::function<void(const std::vector<std::string>&)>& then) {
+  auto replies = std::make_shared<std::vector<std::string>>(requests.size());
+  auto missing = std::make_shared<size_t>(requests.size());
+  for (size_t i = 0; i < requests.size(); ++i) {
+    begin(client, place, std::move(requests[i]), [replies, missing, i, then](std::string reply) {
+      (*replies)[i] = std::move(reply);
+      if (--*missing == 0) then(*replies);
+    });
   }
 }
 
@@ -201,10 +200,13 @@ void RingGate::ask_rack(Client& client, Special special, Args args) {
                                                   : Joining::kAllOk;
   Place place = add_place(client, false, {});
   // RANDOMKEY takes the first reply with a key: start with a different node each time.
-  std::vector<NodeIndex> nodes = rack_;
-  std::ranges::rotate(nodes,
-                      nodes.begin() + static_cast<ptrdiff_t>(wide_requests_++ % nodes.size()));
-  ask_all(client, place, nodes, args, special == Special::kFlush,
+  const size_t start = wide_requests_++;
+  std::vector<Asked> requests;
+  for (size_t i = 0; i < rack_.size(); ++i) {
+    const NodeIndex node = rack_[(start + i) % rack_.size()];
+    requests.push_back(asked_of(node, client, args, special == Special::kFlush));
+  }
+  ask_all(client.id, place, std::move(requests),
           [this, place, joining, id = client.id](const std::vector<std::string>& replies) {
             settle(id, place, joined(joining, replies));
           });
@@ -216,18 +218,17 @@ void RingGate::flush_at_quorum(Client& client, Args args) {
     const std::string reply = joined(Joining::kAllOk, replies);
     const Client* found = thread_.find_client(id);
     if (found == nullptr || is_error_reply(reply)) return settle(id, place, reply);
-    await_writes(*found, place, rack_,
-                 [this, id, place, reply](Client&) { settle(id, place, reply); });
+    await_writes(*found, place, rack_, [this, id, place, reply] { settle(id, place, reply); });
   };
   std::vector<NodeIndex> origins;
   for (RackNumber rack : near_racks()) {
     const std::vector<NodeIndex>& nodes = node_.topology().rack(rack).nodes;
     origins.insert(origins.end(), nodes.begin(), nodes.end());
   }
-  const std::vector<std::string> kept(args.begin(), args.end());
-  await_writes(client, place, origins, [this, place, flushed, kept](Client& asker) {
-    const std::vector<std::string_view> words(kept.begin(), kept.end());
-    ask_all(asker, place, rack_, words, true, flushed);
+  std::vector<Asked> flushes;
+  for (NodeIndex node : rack_) flushes.push_back(asked_of(node, client, args, true));
+  await_writes(client, place, origins, [this, place, flushes, flushed, id = client.id] {
+    ask_all(id, place, flushes, flushed);
   });
 }
 
