@@ -298,7 +298,10 @@ template <class Visit>
 void RingStore::each_key(SlotIndex slot, TokenRange range, Visit visit) {
   const std::vector<uint64_t>& awaiting = replica_.slot(slot).awaiting;
   std::unordered_set<uint64_t> buried(awaiting.begin(), awaiting.end());
-  for_each_replicated_key(replica_, slot, [&](int db, std::string_view name) {
+  std::string name;
+  for_each_replicated_key(replica_, slot, [&](int db, std::string_view kept_name) {
+    // The name of a key that is gone lies in its record, which may move during the visit.
+    name = kept_name;
     if (!is_within(replica_.keyspace().hash(name).token, range)) return;
     const bool may_have_tombstones = buried.contains(replica_.hash().key(db, name));
     visit(db, name, may_have_tombstones && has_tombstones(slot, db, name));
