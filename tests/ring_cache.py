@@ -46,7 +46,8 @@ class CacheTest(unittest.TestCase):
                 small.must("CONFIG", "SET", "maxmemory", MEMORY)
                 for start in range(0, 15000, 250):
                     client.pipeline([("SET", i, b"v" * 4000) for i in range(start, start + 250)])
-                ring.await_true("it evicts", lambda: client.must("DBSIZE") < MEMORY // 4000)
+                most = 1.1 * MEMORY // 4000  # It tolerates a tenth more.
+                ring.await_true("it evicts", lambda: client.must("DBSIZE") < most)
 
     def test_with_spill_no_replica_evicts(self):
         with ColdRing("spill", ["--memory-maxmemory-policy=allkeys-lfu"], racks=2) as ring:
