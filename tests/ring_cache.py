@@ -54,6 +54,7 @@ class CacheTest(unittest.TestCase):
             with ring.client(ring.nodes[0]) as client, ring.client(ring.nodes[1]) as small:
                 for start in range(0, 9000, 250):
                     client.pipeline([("SET", i, b"v" * 4000) for i in range(start, start + 250)])
+                self.assertEqual(client.must("WAIT", 1, 0), 1)
                 small.must("CONFIG", "SET", "maxmemory", MEMORY)
                 ring.await_true("values have left", lambda: ring.used(ring.nodes[1]) < MEMORY)
                 self.assertEqual(small.must("DBSIZE"), 9000)
