@@ -429,12 +429,7 @@ void AntiEntropy::pulled(Now now, NodeIndex from, Round& round, const PullAnswer
   int64_t rate = options_.bytes_per_second;
   bool is_far = topology_.node(from).dc_index != topology_.node(self_).dc_index;
   if (is_far && options_.wan_bytes_per_second != 0) {
-    // The other replicas in this data center may be pulling from that node, too.
-    const int64_t pullers =
-        std::ranges::count_if(topology_.node(from).sharers, [&](NodeIndex node) {
-          return topology_.node(node).dc_index == topology_.node(self_).dc_index;
-        });
-    rate = std::min(rate, options_.wan_bytes_per_second / std::max<int64_t>(pullers, 1) + 1);
+    rate = std::min(rate, options_.wan_bytes_per_second);
   }
   int64_t cost_us = bytes * 1'000'000 / rate;
   if (cost_us > kMicrosPerMs) return pause(round, now.mono_us + cost_us);
