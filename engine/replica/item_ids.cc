@@ -64,8 +64,9 @@ size_t ItemIds::Chunk::last_not_after(const ItemId& id) const {
 }
 
 size_t ItemIds::last_not_after(const ItemId& id) const {
-  return last_where_not(chunks_.size(), id.head,
-                        [&](size_t i) { return comes_before(id, chunks_[i].run(0).id(0)); });
+  const auto is_after = [&](size_t i) { return comes_before(id, chunks_[i].run(0).id(0)); };
+  if (last_chunk_ != 0 && !is_after(last_chunk_) && is_after(last_chunk_ + 1)) return last_chunk_;
+  return last_where_not(chunks_.size(), id.head, is_after);
 }
 
 std::pair<size_t, uint32_t> ItemIds::Chunk::locate(size_t position) const {
@@ -116,14 +117,23 @@ ItemIds::Place ItemIds::lower_place(const ItemId& id) const {
   return place;
 }
 
-size_t ItemIds::position_of(const Place& place) const {
-  size_t position = 0;
-  if (place.chunk * 2 < chunks_.size()) {
-    for (size_t i = 0; i < place.chunk; ++i) position += chunks_[i].size;
-  } else {
-    position = size_;
-    for (size_t i = place.chunk; i < chunks_.size(); ++i) position -= chunks_[i].size;
+// Counts from the nearest of the three chunks for which that is known.
+size_t ItemIds::before(size_t chunk) const {
+  size_t from = last_chunk_;
+  size_t count = before_last_;
+  if (2 * chunk < from) {
+    from = count = 0;
+  } else if (2 * chunk > from + chunks_.size()) {
+    from = chunks_.size();
+    count = size_;
   }
+  while (from < chunk) count += chunks_[from++].size;
+  while (from > chunk) count -= chunks_[--from].size;
+  return count;
+}
+
+size_t ItemIds::position_of(const Place& place) const {
+  size_t position = before(place.chunk);
   const Chunk& chunk = chunks_[place.chunk];
   if (place.run == chunk.rows.size()) return position + chunk.size;
   if (chunk.has_only_singles()) return position + place.run;
@@ -211,6 +221,7 @@ void ItemIds::split(size_t chunk, size_t added) {
   full.rows.erase(first, count);
   full.size -= part.size;
   chunks_.insert(at_head ? chunk : chunk + 1, std::move(part));
+  if (chunk < last_chunk_) ++last_chunk_;
 }
 
 size_t ItemIds::insert(const ItemId& first, uint32_t count) {
@@ -230,7 +241,12 @@ size_t ItemIds::insert_at(Place place, const Run& added) {
   const uint32_t count = added.count;
   if (empty()) chunks_.insert(0, {});
   Chunk& chunk = chunks_[place.chunk];
+  if (place.chunk != 0 && place.chunk + 1 < chunks_.size()) {
+    before_last_ = before(place.chunk);
+    last_chunk_ = place.chunk;
+  }
   size_t position = position_of(place);
+  if (place.chunk < last_chunk_) before_last_ += count;
   size_ += count;
   chunk.size += count;
   if (extend(place, added)) return position;
@@ -290,6 +306,7 @@ size_t ItemIds::erase_in_chunk(const Place& place, size_t from, size_t count) {
 
 void ItemIds::erase(size_t position, size_t count) {
   DYNO_CHECK(position + count <= size_);
+  last_chunk_ = before_last_ = 0;
   while (count > 0) {
     Place place = locate(position);
     size_t erased = erase_in_chunk(place, position - place.before_chunk, count);
@@ -302,7 +319,7 @@ void ItemIds::erase(size_t position, size_t count) {
 
 void ItemIds::clear() {
   chunks_ = {};
-  size_ = 0;
+  size_ = last_chunk_ = before_last_ = 0;
 }
 
 size_t ItemIds::memory_bytes() const {

@@ -10,7 +10,8 @@
 //                                            adjacent
 //
 // Identities are in the order of comes_before(). Indexes ascend in a run at the tail side and
-// descend in one at the head side. Access costs O(1) at the ends and O(chunks) in the middle.
+// descend in one at the head side. Access costs O(1) at the ends and near the last insertion, where
+// a replica that lags goes on, and otherwise O(chunks).
 #pragma once
 
 #include <cstddef>
@@ -128,6 +129,8 @@ class ItemIds {
   [[nodiscard]] size_t last_not_after(const ItemId& id) const;
   // The first element that does not come before `id`.
   [[nodiscard]] Place lower_place(const ItemId& id) const;
+  // Elements in earlier chunks.
+  [[nodiscard]] size_t before(size_t chunk) const;
   [[nodiscard]] size_t position_of(const Place& place) const;
   // `place` is the identity's lower_place().
   [[nodiscard]] std::optional<size_t> find_at(Place place, const ItemId& id) const;
@@ -138,6 +141,8 @@ class ItemIds {
 
   TwoEndedVector<Chunk> chunks_;
   size_t size_ = 0;
+  size_t last_chunk_ = 0;   // Of the last insertion that was not at an end; 0: none.
+  size_t before_last_ = 0;  // Elements in earlier chunks.
 };
 
 }  // namespace dyno
