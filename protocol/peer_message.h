@@ -529,6 +529,13 @@ struct StatePiece {
   void visit(auto& codec) { codec(state, offset, size); }
 };
 
+// Extension of a pull over a slow line: the answer should have at most this many bytes.
+inline constexpr uint8_t kRoomTag = 130;
+struct Room {
+  uint32_t bytes = UINT32_MAX;
+  void visit(auto& codec) { codec(bytes); }
+};
+
 // A message that a client of the dialer has published. Sent with the flag kSkip; neither
 // acknowledged nor repeated.
 struct Published {

@@ -182,6 +182,26 @@ void AntiEntropy::ask_next(Now now, NodeIndex node, Peer& peer) {
   pause(round, now.mono_us + kNextLookUs);
 }
 
+int64_t AntiEntropy::rate_from(NodeIndex node) const {
+  const uint16_t dc = topology_.node(self_).dc_index;
+  if (topology_.node(node).dc_index == dc || options_.wan_bytes_per_second == 0) {
+    return options_.bytes_per_second;
+  }
+  // Every rack of this data center may be pulling from that node.
+  const int64_t share = options_.wan_bytes_per_second / std::ssize(topology_.dcs()[dc].racks);
+  return std::clamp<int64_t>(share, 1, options_.bytes_per_second);
+}
+
+size_t AntiEntropy::flight_bytes(NodeIndex node) const {
+  return std::clamp(static_cast<size_t>(rate_from(node)), kFlightBytesMin, kFlightBytes);
+}
+
+// Over a slow line, a question should not be larger than its answer may be.
+size_t AntiEntropy::keys_at_once(NodeIndex node, const Place& place) const {
+  const size_t most = flight_bytes(node) / (kFlightBytes / kPullBytes) / sizeof(uint64_t);
+  return std::min({kPullKeys, most, place.hashes.size() - place.pulled});
+}
+
 void AntiEntropy::ask_pulls(Now now, NodeIndex node, Round& round) {
   round.answered_bytes = 0;
   // States in pieces come last, so that nothing else waits for them, and one at a time: the other
@@ -196,7 +216,7 @@ void AntiEntropy::ask_pulls(Now now, NodeIndex node, Round& round) {
   }
   for (size_t i = 0; i < count; ++i) {
     const Place& place = round.listed[i];
-    size_t keys = std::min(kPullKeys, place.hashes.size() - place.pulled);
+    size_t keys = keys_at_once(node, place);
     auto from = place.hashes.begin() + static_cast<std::ptrdiff_t>(place.pulled);
     std::vector<uint64_t> hashes(from, from + static_cast<std::ptrdiff_t>(keys));
     Pull pull{place.slot, place.range.first, place.range.last, std::move(hashes), 0};
@@ -205,6 +225,8 @@ void AntiEntropy::ask_pulls(Now now, NodeIndex node, Round& round) {
     append_extension(kPartTag, part, &extensions);
     StatePiece piece{place.piece.state, place.pieces.size(), place.piece.size};
     append_extension(kPieceTag, piece, &extensions);
+    Room room{static_cast<uint32_t>(flight_bytes(node))};
+    if (room.bytes < kFlightBytes) append_extension(kRoomTag, room, &extensions);
     pull.extensions = extensions;
     ask(now, node, round, Step::kPull, MessageKind::kPull, pull);
   }
@@ -402,7 +424,7 @@ Handled AntiEntropy::handle_pull(Now now, NodeIndex from, uint64_t id, const Pul
 void AntiEntropy::pulled(Now now, NodeIndex from, Round& round, const PullAnswer& answer) {
   Place place = std::move(round.listed.front());
   round.listed.pop_front();
-  size_t asked = std::min(kPullKeys, place.hashes.size() - place.pulled);
+  size_t asked = keys_at_once(from, place);
   StatePart part;
   const bool awaits_piece = place.piece.size != 0 && !place.has_all();
   const bool is_good = read_extension(answer.extensions, kPartTag, &part) &&
@@ -420,18 +442,14 @@ void AntiEntropy::pulled(Now now, NodeIndex from, Round& round, const PullAnswer
   round.answered_bytes += answer.states.size();
   if (place.pulled < place.hashes.size()) round.listed.push_back(std::move(place));
   if (!round.questions.empty()) return;
-  if (round.answered_bytes < kFlightBytes / 2) {
+  if (round.answered_bytes < flight_bytes(from) / 2) {
     round.pulls_at_once = std::min(2 * round.pulls_at_once, kPullsAtOnce);
-  } else if (round.answered_bytes > kFlightBytes) {
+  } else if (round.answered_bytes > flight_bytes(from)) {
     round.pulls_at_once = std::max<size_t>(round.pulls_at_once / 2, 1);
   }
-  auto bytes = static_cast<int64_t>(round.answered_bytes);
-  int64_t rate = options_.bytes_per_second;
-  bool is_far = topology_.node(from).dc_index != topology_.node(self_).dc_index;
-  if (is_far && options_.wan_bytes_per_second != 0) {
-    rate = std::min(rate, options_.wan_bytes_per_second);
-  }
-  int64_t cost_us = bytes * 1'000'000 / rate;
+  int64_t cost_us = static_cast<int64_t>(round.answered_bytes) * 1'000'000 / rate_from(from);
+  // The peer does not keep a state for much longer, and would begin with its first piece again.
+  if (awaits_piece) cost_us = std::min(cost_us, options_.age.answer_max_us);
   if (cost_us > kMicrosPerMs) return pause(round, now.mono_us + cost_us);
   ask_next(now, from, peers_[from]);
 }

@@ -27,7 +27,8 @@
 // and how much is requested at once, which grows while answers are small. Large collections come in
 // parts, each read when it is requested, so that none is too large to arrive in time. A value that
 // cannot be divided, such as a long string, is kept by the peer and sent in pieces. It is merged if
-// it was still the key's state when the last piece was sent.
+// it was still the key's state when the last piece was sent. Over a slow line all of these are
+// smaller: no more is requested at once than the rate allows in a second.
 #pragma once
 
 #include <cstdint>
@@ -81,6 +82,7 @@ class AntiEntropy {
   static constexpr size_t kPullBytes = size_t{256} << 10;
   // Of all answers in flight.
   static constexpr size_t kFlightBytes = size_t{1} << 20;
+  static constexpr size_t kFlightBytesMin = size_t{4} << 10;
   static constexpr size_t kPullKeys = 4096;
   static constexpr int kLooks = 5;
   static constexpr int64_t kNextLookUs = 250 * kMicrosPerMs;
@@ -233,7 +235,10 @@ class AntiEntropy {
   [[nodiscard]] Round* find_awaited(Now now, NodeIndex from, uint64_t id, Step step);
   [[nodiscard]] Round* awaited(Now now, NodeIndex from, uint64_t id, Step step);
   void pulled(Now now, NodeIndex from, Round& round, const PullAnswer& answer);
-  void give_piece(const Kept& kept, uint64_t offset, StatePiece* piece, std::string* bytes) const;
+  // In bytes per second.
+  [[nodiscard]] int64_t rate_from(NodeIndex node) const;
+  [[nodiscard]] size_t flight_bytes(NodeIndex node) const;
+  [[nodiscard]] size_t keys_at_once(NodeIndex node, const Place& place) const;
   void pause(Round& round, int64_t until_us);
   void abort(Now now, Peer& peer);
   void end(Now now, NodeIndex node, Peer& peer);

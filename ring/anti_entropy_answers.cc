@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Anti-entropy's answering side: what a node tells a peer that pulls from it. See anti_entropy.h.
+#include <algorithm>
+
 #include "ring/anti_entropy.h"
 #include "ring/planted_fault.h"
 
@@ -72,12 +74,6 @@ ListAnswer AntiEntropy::answer(Store& store, const ListKeys& list) {
   return answer;
 }
 
-void AntiEntropy::give_piece(const Kept& kept, uint64_t offset, StatePiece* piece,
-                             std::string* bytes) const {
-  *piece = {kept.state, offset, kept.bytes.size()};
-  bytes->assign(kept.bytes, offset, options_.piece_bytes);
-}
-
 bool AntiEntropy::answer(Now now, NodeIndex from, const Pull& pull, PullAnswer* answer,
                          std::string* bytes) {
   std::span<const uint64_t> hashes(pull.hashes);
@@ -93,32 +89,41 @@ bool AntiEntropy::answer(Now now, NodeIndex from, const Pull& pull, PullAnswer* 
   std::string part(begins.place);
   StatePiece piece;
   size_t count = 0;
+  Room room;
+  if (!read_extension(pull.extensions, kRoomTag, &room)) room = {};
+  const size_t room_bytes = std::clamp<size_t>(room.bytes, kFlightBytesMin, kFlightBytes);
+  const size_t pull_bytes = room_bytes / (kFlightBytes / kPullBytes);
+  const size_t piece_bytes = std::min(room_bytes, options_.piece_bytes);
+  auto give_piece = [&](const Kept& of, uint64_t offset) {
+    piece = {of.state, offset, of.bytes.size()};
+    bytes->assign(of.bytes, offset, piece_bytes);
+  };
   Kept* kept = takes_pieces && had.size != 0 && kept_.contains(from) ? &kept_[from] : nullptr;
   if (kept != nullptr && kept->state != had.state) kept = nullptr;
   // The offset may be any number.
   const size_t kept_size = kept == nullptr ? 0 : kept->bytes.size();
-  if (had.offset < kept_size && kept_size - had.offset > options_.piece_bytes) {
+  if (had.offset < kept_size && kept_size - had.offset > piece_bytes) {
     kept->asked_us = now.mono_us;
-    give_piece(*kept, had.offset, &piece, bytes);
+    give_piece(*kept, had.offset);
   } else {
     auto read = [&](std::span<const uint64_t> of) {
       part = begins.place;
       bytes->clear();
-      return store_.export_hashes(pull.slot, range, of, kPullBytes, takes_parts ? &part : nullptr,
+      return store_.export_hashes(pull.slot, range, of, pull_bytes, takes_parts ? &part : nullptr,
                                   bytes);
     };
     count = read(hashes);
     if (count == 0 && bytes->empty() && !hashes.empty()) return false;
-    const bool is_large = takes_pieces && bytes->size() > options_.piece_bytes;
+    const bool is_large = takes_pieces && bytes->size() > piece_bytes;
     if (is_large && count > 1) {
       // The last state is the large one. It is left out, until it is the first.
       count = read(hashes.first(count - 1));
     } else if (kept != nullptr && *bytes == kept->bytes && had.offset < bytes->size()) {
-      give_piece(*kept, had.offset, &piece, bytes);
+      give_piece(*kept, had.offset);
       kept_.erase(from);
     } else if (is_large && kept == nullptr) {
       Kept& anew = kept_[from] = {next_question_++, std::move(*bytes), now.mono_us};
-      give_piece(anew, 0, &piece, bytes);
+      give_piece(anew, 0);
       count = 0;
     }
   }

@@ -13,14 +13,19 @@
 namespace dyno {
 namespace {
 
-Topology two_racks() {
+Topology two_racks(const std::string& other_dc) {
   Topology topology;
-  REQUIRE(
-      Topology::make({{"dc", "r1", {0}, "h", 1}, {"dc", "r2", {0}, "h", 2}}, &topology).empty());
+  REQUIRE(Topology::make({{"dc", "r1", {0}, "h", 1}, {other_dc, "r2", {0}, "h", 2}}, &topology)
+              .empty());
   return topology;
 }
 
 struct Example {
+  // With a rate, the peer is in another data center.
+  explicit Example(int64_t wan_rate = 0)
+      : topology(two_racks(wan_rate == 0 ? "dc" : "far")),
+        options{.wan_bytes_per_second = wan_rate} {}
+
   // The question to the peer, if there is one.
   bool asks_digests(Digests* digests) {
     std::string bytes = std::move(outbox.to_nodes[1]);
@@ -35,7 +40,7 @@ struct Example {
     return true;
   }
 
-  Topology topology = two_racks();
+  Topology topology;
   RegisterStore store{1};
   Outbox outbox;
   AntiEntropyOptions options;
@@ -44,6 +49,8 @@ struct Example {
 
 // Plays the peer, whose data is in `peer`, far away: what is asked at once is answered at once.
 struct FarExample : Example {
+  using Example::Example;
+
   void exchange() {
     now.mono_us += 200 * kMicrosPerMs;
     std::string bytes = std::move(outbox.to_nodes[1]);
@@ -54,6 +61,7 @@ struct FarExample : Example {
     PeerMessage message;
     while (decoder.next(&rest, &message) == PeerDecoder::Result::kMessage) answer(message);
     machine.handle_timeout(now);
+    answering.handle_timeout(now);
   }
   void answer(const PeerMessage& message) {
     if (message.kind == MessageKind::kRanges) {
@@ -152,6 +160,22 @@ TEST_CASE("A long string comes in pieces, and is what it was when the last one w
   CHECK(example.exchanges < 30);
   CHECK(example.store.registers["large"].value == new_value);
   CHECK(example.store.registers.size() == 5);
+}
+
+TEST_CASE("A long string arrives over a slow line, in pieces that the line can carry") {
+  constexpr size_t kRate = 50'000;
+  FarExample example(kRate);
+  example.peer.registers["large"] = {256, std::string(3'000'000, 'a')};
+  example.machine.link_up(example.now, 1, true);
+  example.machine.demand(1);
+  example.machine.handle_timeout(example.now);
+  while (!example.machine.is_quiet() && example.exchanges < 1000) {
+    const uint64_t before = example.machine.counts().bytes_pulled;
+    example.exchange();
+    CHECK(example.machine.counts().bytes_pulled - before <= kRate);
+  }
+  CHECK(example.store.registers["large"].value.size() == 3'000'000);
+  CHECK(example.now.mono_us >= 60'000 * kMicrosPerMs);
 }
 
 TEST_CASE("Several long strings come one after the other, beside all else") {
