@@ -30,6 +30,26 @@ Token token_in_redis_cluster(std::string_view tag) {
   return first_token_of(crc % kSlotCount);
 }
 
+Token token_in_dynomite(std::string_view tag) {
+  constexpr uint32_t kMultiplier = 0x5bd1e995;
+  const auto length = static_cast<uint32_t>(tag.size());
+  const auto little_endian = [](std::string_view bytes) {
+    uint32_t word = 0;
+    for (size_t i = 0; i < bytes.size(); ++i) {
+      word |= uint32_t{static_cast<unsigned char>(bytes[i])} << 8 * i;
+    }
+    return word;
+  };
+  uint32_t hash = 0xdeadbeef * length ^ length;
+  for (; tag.size() >= 4; tag.remove_prefix(4)) {
+    const uint32_t word = little_endian(tag.substr(0, 4)) * kMultiplier;
+    hash = hash * kMultiplier ^ (word ^ word >> 24) * kMultiplier;
+  }
+  if (!tag.empty()) hash = (hash ^ little_endian(tag)) * kMultiplier;
+  hash = (hash ^ hash >> 13) * kMultiplier;
+  return hash ^ hash >> 15;
+}
+
 uint64_t xxh3(std::string_view bytes, uint64_t seed) {
   return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
 }
@@ -47,17 +67,15 @@ std::string_view hash_tag(std::string_view key) {
 Token token_of(std::string_view key, const HashRule& rule) {
   std::string_view tag = hash_tag(key);
   if (rule.tokens == TokenHash::kCrc16) return token_in_redis_cluster(tag);
+  if (rule.tokens == TokenHash::kMurmur) return token_in_dynomite(tag);
   return static_cast<Token>(xxh3(tag, rule.seed) >> 32);
 }
 
 KeyHash hash_key(std::string_view key, const HashRule& rule) {
   uint64_t whole = xxh3(key, rule.seed);
   KeyHash hash{static_cast<Token>(whole >> 32), static_cast<uint32_t>(whole)};
-  std::string_view tag = hash_tag(key);
-  if (rule.tokens == TokenHash::kCrc16) [[unlikely]] {
-    hash.token = token_in_redis_cluster(tag);
-  } else if (tag.size() != key.size()) {
-    hash.token = static_cast<Token>(xxh3(tag, rule.seed) >> 32);
+  if (rule.tokens != TokenHash::kXxh3 || hash_tag(key).size() != key.size()) {
+    hash.token = token_of(key, rule);
   }
   return hash;
 }

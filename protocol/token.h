@@ -4,11 +4,13 @@
 // bits, the unit of locking, scanning, expiring and repair).
 //
 // Only the part of a key inside its first {...} is hashed, unless it is empty, so that keys with
-// the same hash tag share a slot. A ring chooses one of two hashes, permanently:
+// the same hash tag share a slot. A ring chooses one of three hashes, permanently:
 //
 //   kXxh3    token := upper half of XXH3 (64 bits, seeded with the ring's hash_seed)
 //   kCrc16   token := slot:14 0:18, the slot that the key has in a Redis Cluster: CRC16 (XMODEM)
 //            modulo 16384
+//   kMurmur  token := the one that Dynomite gives the key: MurmurHash2 (Appleby 2008), seeded with
+//            0xdeadbeef times the length
 #pragma once
 
 #include <cstdint>
@@ -32,7 +34,7 @@ using SlotIndex = uint16_t;
 
 inline constexpr Token kTokensPerSlot = Token{1} << (32 - kSlotBits);
 
-enum class TokenHash : uint8_t { kXxh3 = 0, kCrc16 = 1 };  // Sent in Hello.
+enum class TokenHash : uint8_t { kXxh3 = 0, kCrc16 = 1, kMurmur = 2 };  // Sent in Hello.
 
 // How a ring hashes its keys.
 struct HashRule {

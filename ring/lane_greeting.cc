@@ -121,7 +121,7 @@ std::string Lane::check_hello(const Hello& hello, std::string_view from, NodeInd
   }
   if (hello.hash_kind != static_cast<uint8_t>(identity_.hash.tokens) ||
       hello.hash_seed != identity_.hash.seed) {
-    return "another redis_cluster or hash_seed";
+    return "another hash, hash_seed or redis_cluster";
   }
   if (std::string why = check_list(hello, node); !why.empty()) return why;
   if (hello.lanes == 0 || hello.lanes > kLanesMax) return "a number of lanes that cannot be";

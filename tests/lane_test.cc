@@ -57,7 +57,7 @@ TEST_CASE("who is refused, and why") {
   CHECK(greet(ring, hello) == "cluster 'other': expected 'ring'");
   hello = good;
   hello.hash_seed = 1;
-  CHECK(greet(ring, hello) == "another redis_cluster or hash_seed");
+  CHECK(greet(ring, hello) == "another hash, hash_seed or redis_cluster");
   hello = good;
   hello.topology ^= 1;
   CHECK(greet(ring, hello).starts_with("another topology"));

@@ -167,7 +167,7 @@ class RedisClusterTest(unittest.TestCase):
             time.sleep(0.5)
             ring.await_true(
                 "it is refused",
-                lambda: "another redis_cluster or hash_seed" in ring.log(other),
+                lambda: "another hash, hash_seed or redis_cluster" in ring.log(other),
             )
 
 

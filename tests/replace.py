@@ -206,7 +206,7 @@ class ReplaceTest(unittest.TestCase):
             for flag, why in (
                 ("--ring-cluster=other", "cluster 'other': expected"),
                 ("--ring-tokens=2147483648", "another topology"),
-                ("--ring-hash-seed=7", "another redis_cluster or hash_seed"),
+                ("--ring-hash-seed=7", "another hash, hash_seed or redis_cluster"),
             ):
                 stranger = twin_of(dead)
                 if "tokens" in flag:

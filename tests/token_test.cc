@@ -56,6 +56,24 @@ TEST_CASE("frozen tokens") {
   }
 }
 
+TEST_CASE("with murmur a key has the token that Dynomite gives it") {
+  const HashRule rule(7, TokenHash::kMurmur);
+  for (const auto& [key, token] :
+       std::initializer_list<std::pair<std::string_view, Token>>{{"", 0},
+                                                                 {"a", 1262581116},
+                                                                 {"foo", 3303027599},
+                                                                 {"key", 2006186433},
+                                                                 {"hello", 1377504255},
+                                                                 {"user:1000", 2384768711},
+                                                                 {"dynomite", 2238574922},
+                                                                 {"1234567890", 818598337},
+                                                                 {"{foo}bar", 3303027599}}) {
+    CHECK(token_of(key, rule) == token);
+    CHECK(hash_key(key, rule).token == token);
+    CHECK(hash_key(key, rule).inner == hash_key(key, 7).inner);
+  }
+}
+
 TEST_CASE("with CRC16 a key has the slot that it has in a Redis Cluster") {
   const HashRule rule(7, TokenHash::kCrc16);
   // As redis-server 7.0 answers to CLUSTER KEYSLOT.

@@ -253,7 +253,9 @@ std::optional<std::string> ConfigTable::run_callbacks(std::span<const ConfigRow*
 }
 
 HashRule hash_rule_of(const Config& config) {
-  const TokenHash tokens = config.ring.redis_cluster ? TokenHash::kCrc16 : TokenHash::kXxh3;
+  const TokenHash tokens = config.ring.redis_cluster               ? TokenHash::kCrc16
+                           : config.ring.hash == RingHash::kMurmur ? TokenHash::kMurmur
+                                                                   : TokenHash::kXxh3;
   return {static_cast<uint64_t>(config.ring.hash_seed.load()), tokens};
 }
 

@@ -65,6 +65,7 @@ inline constexpr int kExitBadConfig = 2;
 enum class ClientClass : uint8_t { kNormal, kReplica, kPubsub };
 enum class DebugAccess : uint8_t { kNo, kYes, kLocal };
 // Where a request may run whose owner in this rack is away.
+enum class RingHash : uint8_t { kXxhash, kMurmur };
 enum class RingFailover : uint8_t { kDatacenter, kAll };
 // Nodes share a machine in tests and trials: only there is it given up when another has it.
 inline constexpr std::string_view kAdminListenDefault = "127.0.0.1:22222";
@@ -126,6 +127,7 @@ struct Config {
     ConfigText seeds;   // joined with spaces; src/config/ring_membership.h reads them
     ConfigText dcs;     // likewise
     ConfigText retired;
+    std::atomic<RingHash> hash{RingHash::kXxhash};
     std::atomic<int64_t> hash_seed{0};
     std::atomic<bool> redis_cluster{false};
     std::atomic<Level> read_consistency{Level::kDcOne};

@@ -13,6 +13,7 @@ namespace {
 // In the order of Level.
 constexpr std::array<std::string_view, 4> kLevelNames = {"dc_one", "dc_quorum", "dc_safe_quorum",
                                                          "dc_each_safe_quorum"};
+constexpr std::array<std::string_view, 2> kHashNames = {"xxhash", "murmur"};
 constexpr std::array<std::string_view, 2> kFailoverNames = {"datacenter", "all"};
 constexpr std::array<std::string_view, 3> kStorageModeNames = {"off", "spill", "durable"};
 constexpr std::array<std::string_view, 3> kFsyncNames = {"always", "everysec", "no"};
@@ -58,6 +59,13 @@ void add_place_rows(std::vector<ConfigRow>& rows, Config& config) {
        ring_text("ring.retired", "ring-retired", ConfigKind::kList, "", ring.retired,
                  "Data centers that are no more. Their nodes stay in ring.seeds, since the numbers "
                  "of their racks are not given again."),
+       {.name = "ring.hash",
+        .alias = "ring-hash",
+        .shape = one_of(kHashNames),
+        .fallback = "xxhash",
+        .number = bind(ring.hash),
+        .doc = "The hash that makes a key's token; murmur is Dynomite's, and takes no seed. The "
+               "same on all nodes, for ever."},
        {.name = "ring.hash_seed",
         .alias = "hash-seed",
         .shape = integer(0, kInt64Max),

@@ -99,6 +99,9 @@ std::string read_membership(const Config& config, RingMembership* membership) {
   if (cluster.empty() || cluster.size() > kClusterBytesMax) {
     return "ring.cluster: expected 1 to 128 bytes";
   }
+  if (config.ring.redis_cluster && config.ring.hash == RingHash::kMurmur) {
+    return "ring.hash: expected none, since ring.redis_cluster hashes keys as Redis Cluster does";
+  }
   std::vector<std::string> seeds = split_config_list(config.ring.seeds.get());
   if (seeds.empty()) return "";
   NodeSpec self;

@@ -49,7 +49,8 @@ std::string identity_of(const Config& config) {
   const Config::Ring& ring = config.ring;
   return "format " + std::to_string(kFormatVersion) + ", cluster " + ring.cluster.get() +
          ", data center " + ring.dc.get() + ", rack " + ring.rack.get() + ", hash seed " +
-         std::to_string(ring.hash_seed.load()) + (ring.redis_cluster ? ", redis_cluster" : "");
+         std::to_string(ring.hash_seed.load()) + (ring.redis_cluster ? ", redis_cluster" : "") +
+         (ring.hash == RingHash::kMurmur ? ", murmur" : "");
 }
 
 // When it returns, the folder's names are on disk.
