@@ -139,10 +139,15 @@ Replica* Server::replica() {
   return storage_ == nullptr ? nullptr : storage_->replica();
 }
 
+// With storage.mode = spill the policy only chooses what goes to disk.
+bool Server::evicts() const {
+  return limits_.policy() != EvictionPolicy::kNoEviction &&
+         config_.storage.mode != StorageMode::kSpill;
+}
+
 // An eviction goes to the other nodes, which may have more of the key than a loading one.
 bool Server::make_room() {
-  const bool must_not =
-      ring_ != nullptr && !ring_->may_write() && limits_.policy() != EvictionPolicy::kNoEviction;
+  const bool must_not = ring_ != nullptr && !ring_->may_write() && evicts();
   return must_not || evictor_->make_room();
 }
 

@@ -104,6 +104,8 @@ class Server : public CommandObserver {
   // Null unless those values are discarded when the process ends.
   [[nodiscard]] ScratchValues* scratch_values() { return scratch_values_.get(); }
   [[nodiscard]] Evictor& evictor() { return *evictor_; }
+  // Whether keys are removed to stay within maxmemory.
+  [[nodiscard]] bool evicts() const;
   // As Evictor::make_room(), but a node of a ring evicts only while it may write.
   [[nodiscard]] bool make_room();
   // Memory in use besides the data set, as of the last tick.

@@ -412,9 +412,7 @@ void LaneDriver::evict_for_peers() {
   constexpr int64_t kToleratedShare = 10;
   Server& server = node_.server();
   const int64_t limit = server.limits().maxmemory_bytes;
-  if (limit == 0 || server.limits().policy() == EvictionPolicy::kNoEviction) return;
-  // With storage.mode = spill the policy only chooses what goes to disk.
-  if (server.spill() != nullptr && server.storage() == nullptr) return;
+  if (limit == 0 || !server.evicts()) return;
   if (server.evictor().estimated_bytes() > limit + limit / kToleratedShare)
     (void)server.make_room();
 }

@@ -88,12 +88,8 @@ void Spill::stop() {
   server_.keyspace().set_cold_keys(nullptr);
 }
 
-bool Spill::evicts() const {
-  return server_.storage() != nullptr && server_.limits().policy() != EvictionPolicy::kNoEviction;
-}
-
 int64_t Spill::limit() const {
-  return evicts() ? 0 : int64_t{server_.limits().maxmemory_bytes};
+  return server_.evicts() ? 0 : int64_t{server_.limits().maxmemory_bytes};
 }
 
 int64_t Spill::share_of_limit(double share) const {
@@ -107,7 +103,7 @@ bool Spill::is_beyond(double share) const {
 // --- Network threads ----------------------------------------------------------------------------
 
 bool Spill::make_room() {
-  if (evicts()) return server_.make_room();
+  if (server_.evicts()) return server_.make_room();
   int64_t used = coldest_.estimated_bytes();
   if (used <= share_of_limit(kHighShare)) return true;
   if (used > limit() && !is_stuck_.load(std::memory_order_relaxed)) is_over_.store(true);
@@ -436,7 +432,7 @@ void Spill::evict_down() {
 }
 
 void Spill::let_go(SlotIndex slot, int db, std::string_view name) {
-  if (evicts()) return evict_down();
+  if (server_.evicts()) return evict_down();
   int64_t room = limit();
   if (room == 0 || coldest_.estimated_bytes() <= share_of_limit(kLowShare)) return;
   std::unique_lock lock(server_.keyspace().slot(slot).lock);

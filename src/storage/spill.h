@@ -112,7 +112,6 @@ class Spill final : public ColdKeys {
 
   // The memory above which values move; 0: no limit.
   [[nodiscard]] int64_t limit() const;
-  [[nodiscard]] bool evicts() const;
   [[nodiscard]] int64_t share_of_limit(double share) const;
   // Whether memory is above that share of its limit, if it has one.
   [[nodiscard]] bool is_beyond(double share) const;
