@@ -57,6 +57,36 @@ class UnequalRacksTest(unittest.TestCase):
         self.assertIn(b"other nodes", self.alone.pipeline(count)[-1])
 
 
+class SettingsTest(unittest.TestCase):
+    def test_levels_are_set_on_all_nodes_and_those_that_are_away_are_named(self):
+        with Ring(racks=3) as ring:
+            clients = [self.enterContext(ring.client(node)) for node in ring.nodes]
+
+            def levels(side, asked):
+                return [each.must("CONFIG", "GET", f"{side}-consistency")[1] for each in asked]
+
+            clients[0].must("RING", "CONSISTENCY", "WRITE", "dc_quorum")
+            self.assertEqual(levels("write", clients), [b"dc_quorum"] * 3)
+            self.assertIn(b"dc_one", clients[0].call("RING", "CONSISTENCY", "READ", "many"))
+            self.assertIn(b"syntax", clients[0].call("RING", "CONSISTENCY", "ALL", "dc_one"))
+            clients[1].must("ACL", "SETUSER", "app", "on", "nopass", "~*", "+@all", "-@admin")
+            with ring.client(ring.nodes[1]) as app:
+                app.must("AUTH", "app", "any")
+                self.assertIn(b"NOPERM", app.call("RING", "CONSISTENCY", "READ", "dc_quorum"))
+            self.assertEqual(levels("read", clients), [b"dc_one"] * 3)
+            ring.kill(ring.nodes[2])
+            refusal = clients[0].call("RING", "CONSISTENCY", "WRITE", "dc_one")
+            self.assertIn(b"away: 127.0.0.1:%d" % ring.nodes[2].peer, refusal)
+            self.assertEqual(levels("write", clients[:2]), [b"dc_one"] * 2)
+
+    def test_keys_have_the_tokens_of_dynomite(self):
+        with Ring(racks=1, nodes=2, options=["--ring-hash=murmur"]) as ring:
+            first, second = (self.enterContext(ring.client(node)) for node in ring.nodes)
+            self.assertIn(b"token 3303027599,", first.must("RING", "OWNERS", "foo"))
+            first.must("MSET", "foo", 1, "a", 2)
+            self.assertEqual(second.must("MGET", "foo", "a"), [b"1", b"2"])
+
+
 class QuorumTest(unittest.TestCase):
     def test_a_flush_is_ordered_with_the_writes_of_all_origins(self):
         def route(dialer, node):

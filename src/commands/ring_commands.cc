@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // RING: what a node knows of its ring, and what operators can request.
+#include <array>
+#include <string>
 #include <vector>
 
 #include "engine/blocking.h"
@@ -88,6 +90,21 @@ void forget(Context& c) {
   c.error("ERR no such node: give its address as RING STATUS shows it, host:port");
 }
 
+// On a ring every node gets this command (peers/ring_gate_wide.cc).
+void consistency(Context& c) {
+  const bool is_read = is_word(c.args[2], "READ");
+  if (!is_read && !is_word(c.args[2], "WRITE")) return c.error(errors::kSyntax);
+  const std::array<ConfigTable::Pair, 1> pairs = {ConfigTable::Pair{
+      is_read ? "read-consistency" : "write-consistency", std::string(c.args[3])}};
+  Server& server = client_of(c).server;
+  if (auto why = server.config_table().set(pairs)) return c.error("ERR " + *why);
+  server.log().write(LogLevel::kNotice, "configuration changed",
+                     {{"client", client_of(c).facts.address},
+                      {"name", pairs[0].first},
+                      {"value", pairs[0].second}});
+  c.reply.ok();
+}
+
 // For WATCH on another node: "low high" of the key's version.
 void version(Context& c) {
   RingNode* node = ring_of(c);
@@ -161,6 +178,9 @@ const CommandSpec kRows[] = {
     {"RING|FORGET", 3, kAny | kAdmin, {}, kGroup, "7.2.0", "O(N) with N the number of nodes",
      "Tells the ring that a node which is away will not come back with its data.", "host:port",
      forget},
+    {"RING|CONSISTENCY", 4, kAny | kAdmin | kDangerous | kNoMulti, {}, kGroup, "7.2.0",
+     "O(N) with N the number of nodes", "Sets the level of reads or writes on all nodes.",
+     "(READ | WRITE) level", consistency},
     {"RING|TASKS", 2, kAny | kAdmin, {}, kGroup, "7.2.0", "O(N) with N the number of nodes",
      "Shows what the node does for the ring: failure detection, repair, filling.", "", tasks},
     {"RING|APPLIED", 4, kAny | kAdmin, {}, kGroup, "7.2.0", "O(N) with N the number of nodes",

@@ -32,32 +32,26 @@ constexpr std::string_view kNoNearOwner =
 // How the replies to the parts of a split command are merged.
 enum class Merging : uint8_t { kArray, kSum, kAllOk };
 
-struct Gather {
-  Merging merging = Merging::kArray;
-  size_t missing = 0;
-  std::vector<std::vector<uint32_t>> groups;
-  std::vector<std::string> replies;
-};
-
-std::string merged(const Gather& gather) {
-  for (const std::string& reply : gather.replies) {
+std::string merged(Merging merging, const std::vector<std::vector<uint32_t>>& groups,
+                   const std::vector<std::string>& replies) {
+  for (const std::string& reply : replies) {
     if (is_error_reply(reply)) return reply;
   }
-  if (gather.merging == Merging::kAllOk) return gather.replies.front();
-  if (gather.merging == Merging::kSum) {
+  if (merging == Merging::kAllOk) return replies.front();
+  if (merging == Merging::kSum) {
     int64_t sum = 0;
-    for (const std::string& reply : gather.replies) sum += integer_of_reply(reply).value_or(0);
+    for (const std::string& reply : replies) sum += integer_of_reply(reply).value_or(0);
     return ":" + std::to_string(sum) + "\r\n";
   }
   size_t count = 0;
-  for (const auto& group : gather.groups) count += group.size();
+  for (const auto& group : groups) count += group.size();
   std::vector<std::string_view> elements(count);
-  for (size_t i = 0; i < gather.groups.size(); ++i) {
-    auto parts = elements_of_reply(gather.replies[i]);
-    if (!parts || parts->size() != gather.groups[i].size()) {
+  for (size_t i = 0; i < groups.size(); ++i) {
+    auto parts = elements_of_reply(replies[i]);
+    if (!parts || parts->size() != groups[i].size()) {
       return "-ERR a node of the ring gave an answer that cannot be understood\r\n";
     }
-    for (size_t j = 0; j < parts->size(); ++j) elements[gather.groups[i][j]] = (*parts)[j];
+    for (size_t j = 0; j < parts->size(); ++j) elements[groups[i][j]] = (*parts)[j];
   }
   std::string text = "*" + std::to_string(count) + "\r\n";
   for (std::string_view element : elements) text += element;
@@ -103,6 +97,7 @@ RingGate::RingGate(RingNode& node, NetworkThread& thread, Lane& lane)
       {"PUBSUB|SHARDCHANNELS", Special::kChannels},
       {"PUBSUB|NUMSUB", Special::kSubscribers},
       {"PUBSUB|SHARDNUMSUB", Special::kSubscribers},
+      {"RING|CONSISTENCY", Special::kLevels},
   };
   for (const auto& [name, special] : kSpecials) {
     const CommandSpec* spec = commands.find_name(name);
@@ -201,6 +196,8 @@ RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
     case Special::kChannels:
     case Special::kSubscribers:
       return take_pubsub(client, special, args);
+    case Special::kLevels:
+      return take_levels(client, args);
     case Special::kSwap:
       return refuse(client, "ERR SWAPDB is not possible on a ring");
     default:
@@ -310,20 +307,17 @@ RingGate::Take RingGate::take_alone(Client& client, const CommandSpec& spec, Arg
 
 void RingGate::scatter(Client& client, const CommandSpec& spec, Args args,
                        const std::vector<int>& indexes, const Plan& plan, Level level, bool write) {
-  auto gather = std::make_shared<Gather>();
-  gather->merging = spec.name == "MGET"   ? Merging::kArray
-                    : spec.name == "MSET" ? Merging::kAllOk
-                                          : Merging::kSum;
-  gather->groups = plan.groups;
-  gather->missing = plan.groups.size();
-  gather->replies.resize(plan.groups.size());
+  const Merging merging = spec.name == "MGET"   ? Merging::kArray
+                          : spec.name == "MSET" ? Merging::kAllOk
+                                                : Merging::kSum;
   std::vector<Token> tokens;
   for (int index : indexes) {
     tokens.push_back(node_.server().keyspace().hash(args[static_cast<size_t>(index)]).token);
   }
   Place place = add_place(client, write, tokens, level);
-  for (size_t i = 0; i < plan.groups.size(); ++i) {
-    Asked asked;
+  std::vector<Asked> parts(plan.groups.size());
+  for (size_t i = 0; i < parts.size(); ++i) {
+    Asked& asked = parts[i];
     std::vector<std::string_view> part = {args[0]};
     for (uint32_t key : plan.groups[i]) {
       auto at = static_cast<size_t>(indexes[key]);
@@ -336,12 +330,11 @@ void RingGate::scatter(Client& client, const CommandSpec& spec, Args args,
     asked.facts = facts_of(client);
     asked.level = level;
     asked.write = write;
-    begin(client.id, place, std::move(asked),
-          [this, gather, i, place, id = client.id](std::string reply) {
-            gather->replies[i] = std::move(reply);
-            if (--gather->missing == 0) settle(id, place, merged(*gather));
-          });
   }
+  ask_all(client.id, place, std::move(parts),
+          [this, merging, groups = plan.groups, place, id = client.id](const auto& replies) {
+            settle(id, place, merged(merging, groups, replies));
+          });
 }
 
 int64_t RingGate::pending_bytes() const {

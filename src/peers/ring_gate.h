@@ -101,6 +101,7 @@ class RingGate {
     kWait,
     kChannels,
     kSubscribers,
+    kLevels,
   };
   // Receives the reply of a request; empty: the reply goes to the client as it is.
   using Then = std::function<void(std::string)>;
@@ -250,11 +251,16 @@ class RingGate {
   [[nodiscard]] bool may_ask_all(Special special) const;
   [[nodiscard]] Take take_wide(Client& client, Special special, Args args);
   // Calls `then` with the replies, in the order of the requests, once all have come.
-  void ask_all(uint64_t client, const Place& place, std::vector<Asked> requests,
-               const std::function<void(const std::vector<std::string>&)>& then);
+  using AllThen = std::function<void(const std::vector<std::string>&)>;
+  void ask_all(uint64_t client, const Place& place, std::vector<Asked> requests, AllThen then);
   void ask_rack(Client& client, Special special, Args args);
   void flush_at_quorum(Client& client, Args args);
+  // Runs the command here, and unless that fails at all other nodes that serve reads. `join` gets
+  // their replies, this node's first, and the nodes that were left out.
+  using Join = std::function<std::string(std::vector<std::string>, std::vector<NodeIndex>)>;
+  void ask_ring(Client& client, Args args, const Join& join);
   [[nodiscard]] Take take_pubsub(Client& client, Special special, Args args);
+  [[nodiscard]] Take take_levels(Client& client, Args args);
   void scan(Client& client, Args args);
   // The node that goes on with a cursor of the ring; kNoNode: no node gave it.
   [[nodiscard]] NodeIndex node_of_cursor(uint64_t cursor) const;

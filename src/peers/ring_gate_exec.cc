@@ -200,34 +200,34 @@ RingGate::Take RingGate::take_watch(Client& client, Args args) {
   Place place = add_place(client, false, tokens);
   // Later reads must be newer than the version.
   (void)park(client, 0);
-  auto missing = std::make_shared<size_t>(args.size() - 1);
-  auto failure = std::make_shared<std::string>();
-  for (size_t i = 1; i < args.size(); ++i) {
-    Asked asked;
-    std::string name(args[i]);
-    asked.keys.push_back({static_cast<uint8_t>(client.db), name, tokens[i - 1]});
-    append_request(&asked.command, {"RING", "VERSION", name});
+  const std::vector<std::string> names(args.begin() + 1, args.end());
+  std::vector<Asked> questions(names.size());
+  for (size_t i = 0; i < names.size(); ++i) {
+    Asked& asked = questions[i];
+    asked.keys.push_back({static_cast<uint8_t>(client.db), names[i], tokens[i]});
+    append_request(&asked.command, {"RING", "VERSION", names[i]});
     asked.facts = facts_of(client);
     asked.level = level;
     // As a write, it goes to the node that will run the transaction.
     asked.write = true;
-    int db = client.db;
-    begin(client.id, place, std::move(asked),
-          [this, place, missing, failure, name, db, id = client.id](std::string reply) {
-            auto bulk = bulk_of_reply(reply);
-            Client* watcher = thread_.find_client(id);
-            size_t space = bulk ? bulk->find(' ') : std::string_view::npos;
-            if (watcher != nullptr && space != std::string_view::npos) {
-              auto low = parse_uint64(bulk->substr(0, space));
-              auto high = parse_uint64(bulk->substr(space + 1));
-              if (low && high) add_watch(*watcher, db, name, {*low, *high});
-            } else {
-              *failure = reply;
-            }
-            if (--*missing > 0) return;
-            settle(id, place, failure->empty() ? "+OK\r\n" : *failure);
-          });
   }
+  ask_all(client.id, place, std::move(questions),
+          [this, place, names, db = client.db, id = client.id](const auto& replies) {
+            Client* watcher = thread_.find_client(id);
+            std::string reply = "+OK\r\n";
+            for (size_t i = 0; i < names.size(); ++i) {
+              const auto bulk = bulk_of_reply(replies[i]);
+              const size_t space = bulk ? bulk->find(' ') : std::string_view::npos;
+              if (watcher == nullptr || space == std::string_view::npos) {
+                reply = replies[i];
+                continue;
+              }
+              const auto low = parse_uint64(bulk->substr(0, space));
+              const auto high = parse_uint64(bulk->substr(space + 1));
+              if (low && high) add_watch(*watcher, db, names[i], {*low, *high});
+            }
+            settle(id, place, reply);
+          });
   return Take::kTaken;
 }
 

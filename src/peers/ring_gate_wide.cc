@@ -4,7 +4,7 @@
 // everything. All of them must answer: a part of the keys would be a silently wrong result.
 //
 // PUBSUB asks the whole ring, since subscribers may be anywhere. It leaves out nodes that are away:
-// messages do not reach their subscribers either.
+// messages do not reach their subscribers either. RING CONSISTENCY names the nodes that it missed.
 //
 // A flush at a quorum level waits until the racks that are up have all earlier writes of the data
 // center, and its reply until they have the flush. So it comes after every acknowledged write and
@@ -182,13 +182,18 @@ RingGate::Take RingGate::take_wide(Client& client, Special special, Args args) {
 }
 
 void RingGate::ask_all(uint64_t client, const Place& place, std::vector<Asked> requests,
-                       const std::function<void(const std::vector<std::string>&)>& then) {
-  auto replies = std::make_shared<std::vector<std::string>>(requests.size());
-  auto missing = std::make_shared<size_t>(requests.size());
+                       AllThen then) {
+  struct All {
+    size_t missing;
+    std::vector<std::string> replies;
+    AllThen then;
+  };
+  const auto all = std::make_shared<All>(
+      All{requests.size(), std::vector<std::string>(requests.size()), std::move(then)});
   for (size_t i = 0; i < requests.size(); ++i) {
-    begin(client, place, std::move(requests[i]), [replies, missing, i, then](std::string reply) {
-      (*replies)[i] = std::move(reply);
-      if (--*missing == 0) then(*replies);
+    begin(client, place, std::move(requests[i]), [all, i](std::string reply) {
+      all->replies[i] = std::move(reply);
+      if (--all->missing == 0) all->then(all->replies);
     });
   }
 }
@@ -232,40 +237,61 @@ void RingGate::flush_at_quorum(Client& client, Args args) {
   });
 }
 
+void RingGate::ask_ring(Client& client, Args args, const Join& join) {
+  // Not through the lane, which would refuse it while this node serves no reads.
+  ByteBuffer buffer;
+  Reply reply(&buffer, client.protocol);
+  node_.server().executor().run(client, args, reply, unix_time_ms());
+  const std::string own(buffer.view());
+  const Place place = add_place(client, false, {});
+  if (is_error_reply(own)) return settle(client.id, place, own, /*is_counted=*/true);
+  const SharedView view = node_.view();
+  std::vector<NodeIndex> asked;
+  std::vector<NodeIndex> away;
+  std::vector<Asked> requests;
+  for (NodeIndex node = 0; node < view->nodes.size(); ++node) {
+    if (node == node_.self() || node_.topology().is_retired(node)) continue;
+    (view->nodes[node].may_read() ? asked : away).push_back(node);
+  }
+  if (asked.empty()) return settle(client.id, place, join({own}, away));
+  for (NodeIndex node : asked) {
+    requests.push_back(asked_of(node, client, args, false));
+    requests.back().has_deadline = true;
+  }
+  ask_all(client.id, place, std::move(requests),
+          [=, this, id = client.id](const std::vector<std::string>& replies) {
+            std::vector<std::string> given = {own};
+            std::vector<NodeIndex> left_out = away;
+            for (size_t i = 0; i < replies.size(); ++i) {
+              // A link breaks before the view shows it. A node that is merely busy is not left out.
+              const bool is_away = replies[i].starts_with("-CLUSTERDOWN") ||
+                                   replies[i].starts_with("-LOADING") ||
+                                   !node_.view()->nodes[asked[i]].may_read();
+              is_away&& is_error_reply(replies[i]) ? left_out.push_back(asked[i])
+                                                   : given.push_back(replies[i]);
+            }
+            settle(id, place, join(std::move(given), std::move(left_out)));
+          });
+}
+
 RingGate::Take RingGate::take_pubsub(Client& client, Special special, Args args) {
   // Clients of Redis Cluster ask each node, and add up the answers.
   if (node_.server().config().ring.redis_cluster) return Take::kHere;
-  const SharedView view = node_.view();
-  std::vector<NodeIndex> others;
-  for (NodeIndex node = 0; node < view->nodes.size(); ++node) {
-    if (node != node_.self() && view->nodes[node].may_read()) others.push_back(node);
-  }
-  if (others.empty()) return Take::kHere;
-  // Not through the lane, which would refuse it while this node serves no reads.
-  ByteBuffer own;
-  Reply own_reply(&own, client.protocol);
-  node_.server().executor().run(client, args, own_reply, unix_time_ms());
-  Place place = add_place(client, false, {});
-  if (is_error_reply(own.view())) {
-    settle(client.id, place, std::string(own.view()), /*is_counted=*/true);
-    return Take::kTaken;
-  }
   const Joining joining = special == Special::kChannels ? Joining::kUnion : Joining::kSumByName;
-  auto replies = std::make_shared<std::vector<std::string>>(1, std::string(own.view()));
-  auto missing = std::make_shared<size_t>(others.size());
-  for (NodeIndex node : others) {
-    Asked asked = asked_of(node, client, args, false);
-    asked.has_deadline = true;
-    begin(client.id, place, std::move(asked),
-          [this, replies, missing, node, place, joining, id = client.id](std::string reply) {
-            // A link breaks before the view shows it. A node that is merely busy is not left out.
-            const bool is_away = reply.starts_with("-CLUSTERDOWN") ||
-                                 reply.starts_with("-LOADING") ||
-                                 !node_.view()->nodes[node].may_read();
-            if (!is_away || !is_error_reply(reply)) replies->push_back(std::move(reply));
-            if (--*missing == 0) settle(id, place, joined(joining, *replies));
-          });
-  }
+  ask_ring(client, args,
+           [joining](const auto& replies, const auto&) { return joined(joining, replies); });
+  return Take::kTaken;
+}
+
+RingGate::Take RingGate::take_levels(Client& client, Args args) {
+  ask_ring(client, args, [this](const auto& replies, const auto& left_out) {
+    std::string reply = joined(Joining::kAllOk, replies);
+    if (left_out.empty() || is_error_reply(reply)) return reply;
+    const std::vector<PeerAddress> addresses = node_.addresses();
+    std::string text = "-CLUSTERDOWN the level was set, but not on the nodes that are away:";
+    for (NodeIndex node : left_out) text += " " + addresses[node].text();
+    return text + "\r\n";
+  });
   return Take::kTaken;
 }
 
