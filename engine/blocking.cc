@@ -157,6 +157,7 @@ void block(Context& context, const BlockRequest& request) {
   waiter->destination = request.destination;
   waiter->serve = request.serve;
   waiter->wake = context.session.wake;
+  waiter->takes_only_local = context.session.takes_only_local;
   if (request.timeout_s > 0) {
     // Rounded up: a timeout is never shorter than asked for.
     waiter->deadline_ms =

@@ -33,8 +33,8 @@ namespace dyno {
 struct Context;
 
 // One blocked command. Immutable once queued, except for `db`, which SWAPDB changes under the locks
-// of all slots, and for `state` and the reply, which belongs to the thread that has claimed the
-// waiter.
+// of all slots, for the atomics, and for the reply, which belongs to the thread that has claimed
+// the waiter.
 struct Waiter {
   enum State : int { kWaiting, kClaimed, kServed };
 
@@ -56,6 +56,12 @@ struct Waiter {
   void (*serve)(Context& context, std::string_view key) = nullptr;
   // Answers the command when its time is up; null: it gets a null array.
   void (*give_up)(Reply& reply) = nullptr;
+
+  // It must not take elements that another replica may know of, and give away too. So it takes only
+  // what a command here adds to an empty key: that is taken before anything is replicated. Once a
+  // merge has filled the key, it is told to give up instead, and has to ask again.
+  bool takes_only_local = false;
+  std::atomic<bool> has_to_ask_again{false};
 
   std::atomic<int> state{kWaiting};
   ByteBuffer reply;

@@ -200,6 +200,7 @@ class Executor {
   void serve_waiters(Context& context, const std::vector<SlotIndex>& slots, Served* served);
   void serve_key(Context& context, const std::vector<SlotIndex>& slots, int db,
                  const std::string& key, Served* served);
+  void serve(Context& context, const std::vector<SlotIndex>& slots, int db, Waiter& waiter);
   [[nodiscard]] std::string_view first_ready_key(Context& serving, const Waiter& waiter,
                                                  const std::vector<SlotIndex>& slots) const;
   [[nodiscard]] bool watched_key_expired(Context& exec);

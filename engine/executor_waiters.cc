@@ -104,6 +104,8 @@ void Executor::serve_key(Context& context, const std::vector<SlotIndex>& slots, 
   Slot& slot = keyspace_.slot(keyspace_.hash(key).slot());
   auto* queue = slot.side->waiters(db, key);
   if (queue == nullptr) return;
+  const bool is_merge = context.spec == nullptr;
+  bool has_asker = false;  // One is enough: what it takes is a change, which wakes the next.
   for (auto at = queue->begin(); at != queue->end();) {
     // Usually the first waiter takes everything, and the others go on waiting.
     Key ready(context, key, Key::Use::kPeek, db);
@@ -117,37 +119,42 @@ void Executor::serve_key(Context& context, const std::vector<SlotIndex>& slots, 
     constexpr int64_t kOverdueMs = 1000;
     const bool is_overdue =
         waiter->deadline_ms != 0 && context.now_ms - kOverdueMs > waiter->deadline_ms;
-    if (is_overdue || !ready.is(waiter->type)) {
+    if (is_merge && waiter->takes_only_local) waiter->has_to_ask_again.store(true);
+    const bool asks_again = waiter->has_to_ask_again.load();
+    if (is_overdue || !ready.is(waiter->type) || (asks_again && has_asker)) {
       ++at;
       continue;
     }
     if (!waiter->claim()) continue;
     at = slot.side->remove(queue, at);
-    Session session;
-    session.protocol = waiter->protocol;
-    session.permissions = std::move(waiter->permissions);
-    Reply reply(&waiter->reply, waiter->protocol);
-    constexpr auto kWhen = Permissions::When::kServed;
-    const std::string refusal = permission_error(session, *waiter->spec, waiter->args, kWhen);
-    if (!refusal.empty()) {
-      count_error(refusal);
-      reply.error(refusal);
-      served->push_back(std::move(waiter));
-      continue;
-    }
-    Context serving{*this, keyspace_, limits_, session, reply};
-    serving.spec = waiter->spec;
-    serving.args = waiter->args;
-    serving.now_ms = context.now_ms;
-    serving.db = db;
-    serving.effects = context.effects;
-    if (serving.records()) serving.effects->begin_command(serving.now_ms);
-    const std::string_view name = first_ready_key(serving, *waiter, slots);
-    if (cold_gate_ == nullptr || cold_gate_->read_pages(serving, name))
-      waiter->serve(serving, name);
+    has_asker |= asks_again;
+    asks_again ? waiter->answer_late() : serve(context, slots, db, *waiter);
     served->push_back(std::move(waiter));
   }
   slot.side->tidy(db, key);
+}
+
+void Executor::serve(Context& context, const std::vector<SlotIndex>& slots, int db,
+                     Waiter& waiter) {
+  Session session;
+  session.protocol = waiter.protocol;
+  session.permissions = std::move(waiter.permissions);
+  Reply reply(&waiter.reply, waiter.protocol);
+  constexpr auto kWhen = Permissions::When::kServed;
+  const std::string refusal = permission_error(session, *waiter.spec, waiter.args, kWhen);
+  if (!refusal.empty()) {
+    count_error(refusal);
+    return reply.error(refusal);
+  }
+  Context serving{*this, keyspace_, limits_, session, reply};
+  serving.spec = waiter.spec;
+  serving.args = waiter.args;
+  serving.now_ms = context.now_ms;
+  serving.db = db;
+  serving.effects = context.effects;
+  if (serving.records()) serving.effects->begin_command(serving.now_ms);
+  const std::string_view name = first_ready_key(serving, waiter, slots);
+  if (cold_gate_ == nullptr || cold_gate_->read_pages(serving, name)) waiter.serve(serving, name);
 }
 
 bool Executor::watched_key_expired(Context& exec) {

@@ -54,7 +54,8 @@ struct Session {
   int db = 0;  // As the client numbers it.
   int protocol = 2;
   bool authenticated = true;
-  bool is_forwarded = false;  // Its commands come from another node.
+  bool is_forwarded = false;      // Its commands come from another node.
+  bool takes_only_local = false;  // For its blocking commands: see Waiter.
   bool no_evict = false;
   bool no_touch = false;
   bool tracks_keys = false;  // Keeps copies of values that it reads (key_tracker.h).

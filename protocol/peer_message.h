@@ -234,7 +234,25 @@ struct Ack {
   uint64_t through = 0;  // All frames up to this one are applied.
   bool gap = false;      // Frames are missing: send again from through + 1.
   std::vector<DominatedFrame> dominated;
-  void visit(auto& codec) { codec(through, gap, dominated); }
+  std::string_view extensions = {};  // See append_extension().
+
+  void visit(auto& codec) {
+    codec(through, gap, dominated);
+    codec.rest(extensions);
+  }
+};
+// Extension of an ack: applied frames whose slots another rack had reserved at the acceptor lately.
+// See ring/reservations.h.
+inline constexpr uint8_t kRivalsTag = 128;
+struct Rival {
+  uint64_t number = 0;
+  int64_t turn = 0;       // Of the last such reservation.
+  uint32_t ended_ms = 0;  // How long before the frame they had all ended.
+  void visit(auto& codec) { codec(number, turn, ended_ms); }
+};
+struct Rivals {
+  std::vector<Rival> frames;
+  void visit(auto& codec) { codec(frames); }
 };
 
 // The acceptor can never apply the frame after the last acknowledged one. It accepts nothing more
@@ -413,6 +431,12 @@ struct Reserved {
   int64_t asked_us = 0;
   bool is_reserved = false;  // False: another rack has the slot. Ask again.
   void visit(auto& codec) { codec(asked_us, is_reserved); }
+};
+// Follows it if the slots were reserved: the acceptor numbers its reservations.
+inline constexpr uint8_t kTurnTag = 130;
+struct Turn {
+  int64_t turn = 0;
+  void visit(auto& codec) { codec(turn); }
 };
 
 // Asks the acceptor to pull these keys from the sender and then answer with kHeld: a read is about

@@ -29,6 +29,7 @@ Coordinator::Coordinator(const Topology& topology, NodeIndex self,
       streams_(streams),
       outbox_(outbox),
       linked_(topology.nodes().size()),
+      met_(topology.nodes().size()),
       unawaited_pulls_(topology.nodes().size()),
       awaited_(topology.nodes().size()) {
   for (uint8_t level = 0; level <= static_cast<uint8_t>(Level::kDcEachSafeQuorum); ++level) {
@@ -60,6 +61,7 @@ void Coordinator::Operation::reset() {
   empty(stands_in);
   empty(waits);
   empty(later);
+  empty(turns);
   empty(equal);
   empty(doubted);
   empty(shown);
@@ -224,8 +226,12 @@ void Coordinator::run_here(Now now, uint64_t id, Operation& op) {
   if (!op.request.write) return begin_comparing(now, id, op);
   begin_quorum(op, true);
   if (!op.quorum.possible()) return give_up(id, op);
-  if (is_settled(now, op.tokens) || is_planted(PlantedFault::kBlindWrites)) return run(id, op);
-  stand_in(now, id, op);
+  if (!is_settled(now, op.tokens) && !is_planted(PlantedFault::kBlindWrites)) {
+    return stand_in(now, id, op);
+  }
+  op.asked_us = now.mono_us;
+  op.turns.clear();
+  run(id, op);
 }
 
 void Coordinator::run(uint64_t id, Operation& op) {
@@ -233,6 +239,7 @@ void Coordinator::run(uint64_t id, Operation& op) {
   Outbox::Run& run = outbox_.runs.emplace_back();
   run.run = id;
   run.write = op.request.write;
+  run.is_quorum = is_quorum(op.request.level);
   run.keeps_frames = is_safe(op.request.level);
   run.keys = op.request.keys;
   // A write runs once; a read may run again.
@@ -249,6 +256,7 @@ void Coordinator::ran(Now now, uint64_t run, std::string reply, std::vector<Fram
   Operation* found = operations_.find(run);
   DYNO_CHECK(found != nullptr && found->phase == Phase::kRunning);
   Operation& op = *found;
+  op.has_rival = op.request.write && is_quorum(op.request.level) && has_rival_here(now, op);
   if (std::exchange(op.has_reserved, false)) leases_.reservations().ran(op.tokens);
   op.reply = std::move(reply);
   charge(op, op.reply.size());
@@ -290,6 +298,11 @@ void Coordinator::finish(uint64_t id, Outcome outcome, std::string bytes) {
     write_message(MessageKind::kReply, op.link_id, reply, &outbox_.to_links[op.link]);
   }
   erase(id, op);
+}
+
+void Coordinator::link_up(Now now, NodeIndex node, uint32_t incarnation) {
+  linked_[node] = true;
+  if (met_[node].incarnation != incarnation) met_[node] = {incarnation, now.mono_us};
 }
 
 void Coordinator::link_down(Now now, NodeIndex node) {
@@ -396,6 +409,7 @@ void Coordinator::give_up(uint64_t id, const Operation& op) {
   Outcome outcome = Outcome::kNotApplied;
   if (op.phase == Phase::kAcking || op.is_confirming) {
     outcome = Outcome::kUnknown;
+    if (op.has_rival && !op.is_confirming) ++counts_.overtaken;
     text =
         "UNKNOWN write applied on " + op.quorum.describe() + " required replicas; outcome unknown";
   } else if (op.request.write) {

@@ -12,6 +12,7 @@
 // enough racks have acknowledged its frames. A node that may lack what a quorum has acknowledged
 // (leases.h), or that stands in for the usual origin, compares first, as a read does, so that the
 // write does not build on older data. Reservations (reservations.h) keep two such nodes apart.
+// If a write is held up until another rack has reserved its slot, its outcome is unknown.
 //
 // A write that leaves a key as it is has no frame for it. Yet what it found there may be on this
 // node alone, as when a client repeats a DEL whose outcome was unknown. Unless all racks are known
@@ -103,6 +104,7 @@ struct CoordinatorCounts {
   uint64_t asked_again = 0;      // Nodes that could not yet say what differs in a large key.
   uint64_t racks_behind = 0;     // Racks that a read found behind and told to pull.
   uint64_t restamped = 0;        // Writes at a safe level that met a later one.
+  uint64_t overtaken = 0;        // Writes that were not acknowledged because of a rival.
   uint64_t refused = 0;          // Not applied.
   uint64_t unknown = 0;
 };
@@ -138,16 +140,18 @@ class Coordinator {
   void catch_up(Now now, NodeIndex from, RequestKey key, uint8_t failures = 0);
   [[nodiscard]] Handled handle_compare(Now now, LinkId link, NodeIndex from, uint64_t id,
                                        const Compare& compare);
-  void handle_unreserve(NodeIndex from, const Unreserve& unreserve);
+  void handle_unreserve(Now now, NodeIndex from, const Unreserve& unreserve);
   void handle_reply(Now now, NodeIndex from, uint64_t id, const ForwardReply& reply);
   [[nodiscard]] Handled handle_compare_answer(Now now, NodeIndex from, uint64_t id,
                                               const CompareAnswer& answer);
   void handle_held(NodeIndex from, uint64_t id, const Held& held);
   // A command that the outbox requested has run, and wrote these frames.
   void ran(Now now, uint64_t run, std::string reply, std::vector<Frame> frames);
+  // Such a command has begun to wait for an element. It will write no frames of its own.
+  void blocked(uint64_t run);
   // A peer has acknowledged frames (StreamSender::acknowledge()).
   void handle_acknowledged(Now now, NodeIndex from, const StreamSender::Acknowledged& acks);
-  void link_up(NodeIndex node) { linked_[node] = true; }
+  void link_up(Now now, NodeIndex node, uint32_t incarnation);
   void link_down(Now now, NodeIndex node);
   // The node has been silent for long, although its link is up. Requests without a deadline, such
   // as blocking ones, stop waiting for it.
@@ -195,16 +199,18 @@ class Coordinator {
     Phase phase = Phase::kForwarded;
     int64_t hedge_us = kNever;
     int64_t free_us = kNever;  // When that lease ends, or the pause after a pull.
-    int64_t asked_us = 0;      // When it was forwarded, or racks were asked for states.
+    int64_t asked_us = 0;      // When it was forwarded, racks were asked, or its leases were.
     bool maybe_applied = false;
     NodeIndex writer = kNoNode;  // The other node that ran it, or may have; or that it pulls from.
     std::string reply;
     size_t bytes = 0;  // Its share of bytes_.
     bool restamped = false;
-    bool has_expired = false;    // Some rack has said that.
+    bool has_expired = false;    // A rack had dropped data whose deadline the write extends.
+    bool has_rival = false;      // A rack does not count because of one (reservations.h).
     bool is_confirming = false;  // It has run as a write, and goes on as a read that does not run.
     bool has_asked = false;      // For reservations (reservations.h), which others may keep for it.
     bool has_reserved = false;   // It runs by a reservation.
+    bool was_refused = false;    // Since it asked: time has passed without it being slow.
     int64_t reserves_us = Reservations::kFirstUs;
     bool asks_whole = false;    // For states, even if versions are equal.
     bool is_awaited = true;     // For a pull: its result is waited for.
@@ -236,6 +242,7 @@ class Coordinator {
     // Nodes to ask again, and for which key: they could not yet say what differs, or they told how
     // a value has changed that is not the one here. Or they have not reserved its slot (kNoKey).
     std::vector<std::pair<NodeIndex, size_t>> later;
+    std::vector<std::pair<NodeIndex, int64_t>> turns;  // Of the reservations that it runs by.
     EqualKeys equal;
     std::vector<size_t> doubted;  // Indexes of the keys that must be confirmed.
     std::vector<Version> shown;   // While they are: their versions after the write,
@@ -273,9 +280,17 @@ class Coordinator {
   void run_reserved(uint64_t id, Operation& op);
   void give_way(Now now, uint64_t id, Operation& op);
   void wait_for_turn(uint64_t id, Operation& op, int64_t free_us);
-  [[nodiscard]] bool reserve_for(Now now, NodeIndex from, const Compare& compare,
-                                 const Reserve& reserve);
+  // Returns the turn; 0: refused.
+  [[nodiscard]] int64_t reserve_for(Now now, NodeIndex from, const Compare& compare,
+                                    const Reserve& reserve);
   void unreserve(Operation& op);
+  // 0: that node has not reserved the slots for the write.
+  [[nodiscard]] static int64_t turn_at(const Operation& op, NodeIndex node);
+  // Whether another rack may have been answered by this node without learning of the write.
+  [[nodiscard]] bool has_rival_here(Now now, const Operation& op) const;
+  // The same for a node that acknowledges frame `number`.
+  [[nodiscard]] bool has_rival_at(Now now, const Operation& op, NodeIndex node, uint64_t number,
+                                  const Rivals& rivals) const;
 
   Operation& add(Now now, uint64_t id, Request request);
   void hedge_later(Now now, uint64_t id, Operation& op);
@@ -305,6 +320,10 @@ class Coordinator {
   }
   [[nodiscard]] std::vector<size_t> keys_of(const Operation& op, NodeIndex node) const;
   void compare_more(uint64_t id, Operation& op, bool all);
+  // A node that runs no commands still has its data, and may alone have what it wrote last.
+  [[nodiscard]] bool has_data() const {
+    return view_->nodes[self_].state > NodeState::kLoading && !view_->is_superseded;
+  }
   void send_compare(uint64_t id, const Operation& op, NodeIndex node);
   void send_hold(uint64_t id, const Operation& op, NodeIndex node);
   [[nodiscard]] Handled merge_states(Operation& op, NodeIndex from, const CompareAnswer& answer,
@@ -321,13 +340,15 @@ class Coordinator {
   [[nodiscard]] std::vector<Version> versions_of(const Operation& op) const;
   void read_ran(Now now, uint64_t id, Operation& op);
   void make_racks_hold(uint64_t id, Operation& op, const std::vector<Version>& current);
+  // Acknowledgements: coordinator_acks.cc.
   void write_ran(Now now, uint64_t id, Operation& op);
+  void note_duration(Now now, const Operation& op);
   void wait_for_acks(uint64_t id, Operation& op);
   void met_later_write(uint64_t id, Operation& op, Stamp stamp);
   // Writes that change nothing: coordinator_confirm.cc.
   void find_doubted(Operation& op) const;
   void confirm(Now now, uint64_t id, Operation& op);
-  void answer_latest(LinkId link, uint64_t id, const Compare& compare, const Latest& latest);
+  [[nodiscard]] CompareAnswer answer_latest(const Compare& compare, const Latest& latest) const;
   void ask_latest_again(Now now, uint64_t id, Operation& op, NodeIndex node);
 
   // Pulls these keys from a node. If `id` is not 0, the link is told when they have arrived.
@@ -347,7 +368,12 @@ class Coordinator {
   Streams& streams_;
   Outbox& outbox_;
   SharedView view_;
-  std::vector<bool> linked_;     // By node: this lane's own link is up.
+  std::vector<bool> linked_;  // By node: this lane's own link is up.
+  struct Met {
+    uint32_t incarnation = 0;
+    int64_t since_us = 0;
+  };
+  std::vector<Met> met_;         // By node: its present process.
   std::vector<Quorum> quorums_;  // By level, with nothing done yet.
   Pool<Operation> operations_;
   // The pulls of catch_up() that run, or ended recently: by node, database and key name.

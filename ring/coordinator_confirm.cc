@@ -52,11 +52,10 @@ void Coordinator::confirm(Now now, uint64_t id, Operation& op) {
   begin_comparing(now, id, op);
 }
 
-void Coordinator::answer_latest(LinkId link, uint64_t id, const Compare& compare,
-                                const Latest& latest) {
+// Unlike a comparison it makes no states, so the size of the question is bound enough.
+CompareAnswer Coordinator::answer_latest(const Compare& compare, const Latest& latest) const {
   CompareAnswer answer;
-  const bool has_data = view_->nodes[self_].state > NodeState::kLoading && !view_->is_superseded;
-  for (size_t i = 0; has_data && i < std::min(compare.keys.size(), latest.stamps.size()); ++i) {
+  for (size_t i = 0; has_data() && i < std::min(compare.keys.size(), latest.stamps.size()); ++i) {
     const KeyVersion& asked = compare.keys[i];
     const RequestKey key = key_of(asked.name);
     // A state that was pulled may be equal without having a stamp as late.
@@ -65,7 +64,7 @@ void Coordinator::answer_latest(LinkId link, uint64_t id, const Compare& compare
                                 : store_.version(key, compare.tombstones);
     answer.keys.push_back({version.low, version.high, {}});
   }
-  write_message(MessageKind::kCompareAnswer, id, answer, &outbox_.to_links[link]);
+  return answer;
 }
 
 // The change has not reached that node yet. The pauses grow with the time that this has taken.

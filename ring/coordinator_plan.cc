@@ -175,6 +175,7 @@ std::string Coordinator::refusal_for(std::span<const Token> tokens) const {
 // Begins to compare before a write, once no other node may run a write on its keys unasked.
 void Coordinator::stand_in(Now now, uint64_t id, Operation& op) {
   op.free_us = now.mono_us;
+  op.reserves_us = std::max(op.reserves_us, leases_.reservations().first_us(now, op.tokens));
   for (Token token : op.tokens) {
     NodeIndex node = origin(token);
     bool is_there = std::find(op.stands_in.begin(), op.stands_in.end(), node) != op.stands_in.end();
@@ -213,15 +214,24 @@ void Coordinator::wait_for_turn(uint64_t id, Operation& op, int64_t free_us) {
 // Enough racks have answered and reserved the slots, unless this node has yielded meanwhile.
 void Coordinator::run_reserved(uint64_t id, Operation& op) {
   if (is_planted(PlantedFault::kNoReservations)) return run(id, op);
-  op.has_reserved = leases_.reservations().run(op.tokens, op.asked_us + op.reserves_us);
+  op.has_reserved =
+      leases_.reservations().run(op.tokens, turn_at(op, self_), op.asked_us + op.reserves_us);
   op.has_reserved ? run(id, op) : wait_for_turn(id, op, op.asked_us + kNextTryUs);
 }
 
+// It takes only what another write adds here, and must not keep other racks from writing meanwhile.
+void Coordinator::blocked(uint64_t run) {
+  Operation& op = *operations_.find(run);
+  if (std::exchange(op.has_reserved, false)) leases_.reservations().ran(op.tokens);
+  end_standing_in(op);
+  unreserve(op);
+}
+
 // The data centers do not exclude each other's writes.
-bool Coordinator::reserve_for(Now now, NodeIndex from, const Compare& compare,
-                              const Reserve& reserve) {
+int64_t Coordinator::reserve_for(Now now, NodeIndex from, const Compare& compare,
+                                 const Reserve& reserve) {
   const Topology::Node& asker = topology_.node(from);
-  if (asker.dc_index != topology_.node(self_).dc_index) return true;
+  if (asker.dc_index != topology_.node(self_).dc_index) return 1;
   std::vector<Token> tokens;
   for (const KeyVersion& key : compare.keys) {
     tokens.push_back(token_of(key.name.key, options_.hash));
@@ -241,10 +251,38 @@ void Coordinator::unreserve(Operation& op) {
   }
 }
 
-void Coordinator::handle_unreserve(NodeIndex from, const Unreserve& unreserve) {
+int64_t Coordinator::turn_at(const Operation& op, NodeIndex node) {
+  const auto found = std::ranges::find(op.turns, node, &std::pair<NodeIndex, int64_t>::first);
+  return found == op.turns.end() ? 0 : found->second;
+}
+
+bool Coordinator::has_rival_here(Now now, const Operation& op) const {
+  Reservations& reservations = leases_.reservations();
+  if (!reservations.may_have_rivals(now) || is_planted(PlantedFault::kNoRivals)) return false;
+  const auto rival = reservations.rival(op.tokens, topology_.node(self_).rack_number);
+  return rival.turn > turn_at(op, self_) && rival.end_us >= op.asked_us;
+}
+
+bool Coordinator::has_rival_at(Now now, const Operation& op, NodeIndex node, uint64_t number,
+                               const Rivals& rivals) const {
+  if (!leases_.is_near(node) || is_planted(PlantedFault::kNoRivals)) return false;
+  // That node may have forgotten one.
+  if (met_[node].since_us > op.asked_us || now.mono_us - op.asked_us > Reservations::kReportedUs) {
+    return true;
+  }
+  const auto rival = std::ranges::lower_bound(rivals.frames, number, {}, &Rival::number);
+  // The time that the ack has taken makes the rival seem later than it was, which is safe.
+  return rival != rivals.frames.end() && rival->number == number &&
+         rival->turn > turn_at(op, node) &&
+         now.mono_us - rival->ended_ms * kMicrosPerMs >= op.asked_us;
+}
+
+void Coordinator::handle_unreserve(Now now, NodeIndex from, const Unreserve& unreserve) {
+  const RackNumber rack = topology_.node(from).rack_number;
   for (SlotIndex slot : unreserve.slots) {
-    if (slot >= kSlotCount) continue;
-    leases_.reservations().release(slot, topology_.node(from).rack_number, unreserve.asked_us);
+    // Two nodes that divide a slot share their rack's reservation.
+    if (slot >= kSlotCount || !topology_.is_whole(rack, slot)) continue;
+    leases_.reservations().release(now, slot, rack, unreserve.asked_us);
   }
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The part of the coordinator for levels above DC_ONE: comparing versions before a read, making
-// racks hold what it showed, and waiting for acknowledgements after a write.
+// The part of the coordinator for levels above DC_ONE: comparing versions before a request runs,
+// and making racks hold what a read showed.
 #include <algorithm>
 #include <limits>
 
@@ -70,17 +70,19 @@ std::vector<size_t> Coordinator::keys_of(const Operation& op, NodeIndex node) co
 }
 
 void Coordinator::begin_comparing(Now now, uint64_t id, Operation& op) {
-  const RackNumber own = topology_.node(self_).rack_number;
-  if (op.request.write && !leases_.reservations().reserve(now, op.tokens, own, op.reserves_us)) {
-    return give_way(now, id, op);
+  if (op.request.write) {
+    const RackNumber own = topology_.node(self_).rack_number;
+    const int64_t turn = leases_.reservations().reserve(now, op.tokens, own, op.reserves_us);
+    if (turn == 0) return give_way(now, id, op);
+    op.turns.assign(1, {self_, turn});
   }
-  op.later.clear();
   begin_quorum(op, true);
   op.phase = Phase::kComparing;
   op.asked_us = now.mono_us;
   if (op.request.write) {
     if (op.has_asked) (void)leases_.reservations().ended(op.tokens);
     op.has_asked = true;
+    op.was_refused = false;
     op.asked_us = leases_.reservations().ask(now, op.tokens);
   }
   op.losses = store_.losses();
@@ -179,17 +181,16 @@ Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64
     return Handled::kBroken;
   }
   if (!latest.stamps.empty()) {
-    answer_latest(link, id, compare, latest);
+    answer = answer_latest(compare, latest);
+    write_message(MessageKind::kCompareAnswer, id, answer, &outbox_.to_links[link]);
     return Handled::kDone;
   }
   had.places.resize(compare.keys.size());
-  // A node that runs no commands still has its data, and may alone have what it wrote last.
-  const NodeState own = view_->nodes[self_].state;
-  const bool has_data = own > NodeState::kLoading && !view_->is_superseded;
   // Comes before the versions: no write may begin here between the two.
-  Reserved reserved{reserve.asked_us,
-                    has_data && reserve.asked_us != 0 && reserve_for(now, from, compare, reserve)};
-  if (has_data && compare.keys.size() <= kCompareKeysMax) {
+  Turn turn{has_data() && reserve.asked_us != 0 ? reserve_for(now, from, compare, reserve) : 0};
+  Reserved reserved{reserve.asked_us, turn.turn != 0};
+  // A write may have more keys, and would be refused for ever while a rack is away.
+  if (has_data() && (compare.keys.size() <= kCompareKeysMax || reserve.asked_us != 0)) {
     states.reserve(compare.keys.size());
     answer.keys.reserve(compare.keys.size());
     reached.places.reserve(compare.keys.size());
@@ -217,6 +218,7 @@ Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64
                                       [](HistoryPlace place) { return place != HistoryPlace{}; });
   if (has_places) append_extension(kPlacesTag, reached, &extensions);
   if (reserve.asked_us != 0) append_extension(kReservedTag, reserved, &extensions);
+  if (reserved.is_reserved) append_extension(kTurnTag, turn, &extensions);
   answer.extensions = extensions;
   write_message(MessageKind::kCompareAnswer, id, answer, &outbox_.to_links[link]);
   return Handled::kDone;
@@ -276,7 +278,11 @@ Handled Coordinator::handle_compare_answer(Now now, NodeIndex from, uint64_t id,
   if (!is_owed) return Handled::kDone;
   Reserved reserved{op.asked_us, true};
   const bool reserves = is_reserving(op);
-  if (reserves && !read_extension(answer.extensions, kReservedTag, &reserved)) late = true;
+  Turn turn;
+  if (reserves && !(read_extension(answer.extensions, kReservedTag, &reserved) &&
+                    read_extension(answer.extensions, kTurnTag, &turn))) {
+    late = true;
+  }
   // This answers an earlier question.
   if (reserved.asked_us != op.asked_us) return Handled::kDone;
   Reported reported;
@@ -285,10 +291,11 @@ Handled Coordinator::handle_compare_answer(Now now, NodeIndex from, uint64_t id,
   bool is_good = merged == Handled::kDone;
   if (reserves && is_good) {
     if (now.mono_us - op.asked_us > op.reserves_us / 2) {
-      op.reserves_us = std::min(op.reserves_us * 2, Reservations::kLongestUs);
+      if (!op.was_refused) op.reserves_us = std::min(op.reserves_us * 2, Reservations::kLongestUs);
       begin_comparing(now, id, op);
       return Handled::kDone;
     }
+    op.was_refused |= !reserved.is_reserved;
     if (!reserved.is_reserved) op.later.emplace_back(from, kNoKey);
   }
   const bool is_later = std::any_of(op.later.begin(), op.later.end(),
@@ -302,6 +309,7 @@ Handled Coordinator::handle_compare_answer(Now now, NodeIndex from, uint64_t id,
   } else if (is_good && !op.latest.empty() && !holds(op, from, reported.versions, op.shown)) {
     ask_latest_again(now, id, op, from);
   } else if (is_good) {
+    if (reserves) op.turns.emplace_back(from, turn.turn);
     compared(id, op, from, std::move(reported));
   } else {
     rack_failed(id, op, from);
@@ -435,94 +443,6 @@ void Coordinator::handle_held(NodeIndex from, uint64_t id, const Held& held) {
   Operation& op = *found;
   if (!held.held) return rack_failed(id, op, from);
   rack_answered(op, from);
-  go_on(id, op);
-}
-
-void Coordinator::write_ran(Now now, uint64_t id, Operation& op) {
-  op.phase = Phase::kAcking;
-  if (!is_planted(PlantedFault::kNoConfirming)) find_doubted(op);
-  if (op.frames.empty()) {
-    if (!op.doubted.empty()) return confirm(now, id, op);
-    return finish(id, Outcome::kDone, std::move(op.reply));
-  }
-  wait_for_acks(id, op);
-  go_on(id, op);
-}
-
-void Coordinator::wait_for_acks(uint64_t id, Operation& op) {
-  begin_quorum(op, false);
-  for (RackWait& wait : op.racks) wait.asked = true;
-  for (const SharedFrame& frame : op.frames) {
-    queued_.clear();
-    streams_.publish(frame, &queued_);
-    for (const auto& [node, number] : queued_) {
-      RackNumber rack = topology_.node(node).rack_number;
-      if (!op.quorum.counts(rack)) continue;
-      op.owed.push_back({rack, node});
-      op.waits.push_back({node, number});
-      std::deque<Awaited>& awaited = awaited_[node];
-      while (!awaited.empty() && !operations_.contains(awaited.front().op)) awaited.pop_front();
-      awaited.push_back({number, id});
-      if (is_planted(PlantedFault::kHintCounts)) op.quorum.done(rack);
-    }
-  }
-}
-
-void Coordinator::handle_acknowledged(Now now, NodeIndex from,
-                                      const StreamSender::Acknowledged& acks) {
-  std::deque<Awaited>& awaited = awaited_[from];
-  while (!awaited.empty() && awaited.front().number <= acks.through) {
-    auto [number, id] = awaited.front();
-    awaited.pop_front();
-    // The request may have ended, or its frames were stamped anew.
-    Operation* found = operations_.find(id);
-    if (found == nullptr) continue;
-    Operation& op = *found;
-    auto wait = std::find(op.waits.begin(), op.waits.end(), std::pair{from, number});
-    if (wait == op.waits.end()) continue;
-    op.waits.erase(wait);
-    if (number < acks.first && !is_planted(PlantedFault::kSkippedCounts)) {
-      rack_failed(id, op, from);
-      continue;
-    }
-    Stamp dominated = 0;
-    for (const DominatedFrame& frame : acks.dominated) {
-      if (frame.number == number) dominated = frame.stamp;
-    }
-    if (dominated == DominatedFrame::kByExpiry) {
-      op.has_expired = true;
-    } else if (dominated != 0 && is_safe(op.request.level)) {
-      met_later_write(id, op, dominated);
-      continue;
-    }
-    rack_answered(op, from);
-    const bool is_in_doubt = op.has_expired || !op.doubted.empty();
-    if (op.quorum.reached() && is_in_doubt) {
-      confirm(now, id, op);
-    } else {
-      go_on(id, op);
-    }
-  }
-}
-
-void Coordinator::met_later_write(uint64_t id, Operation& op, Stamp stamp) {
-  op.waits.clear();
-  std::vector<SharedFrame> later;
-  for (const SharedFrame& frame : op.frames) {
-    std::optional<Frame> anew;
-    if (!op.restamped) anew = store_.restamp(*frame, stamp);
-    if (!anew) break;
-    later.push_back(std::make_shared<const Frame>(std::move(*anew)));
-  }
-  // Frames that were stamped anew are merged here already, so they are sent in any case.
-  if (later.size() < op.frames.size()) {
-    for (const SharedFrame& frame : later) streams_.publish(frame, nullptr);
-    return give_up(id, op);
-  }
-  op.restamped = true;
-  op.frames = std::move(later);
-  ++counts_.restamped;
-  wait_for_acks(id, op);
   go_on(id, op);
 }
 

@@ -123,6 +123,7 @@ class Lane {
   }
   void begin(Now now, Request request) { coordinator_.begin(now, std::move(request)); }
   void ran(Now now, uint64_t run, std::string reply, std::vector<Frame> frames);
+  void blocked(uint64_t run) { coordinator_.blocked(run); }
   // Other writes of this thread, in the order in which they were made: under a local plan, by
   // expiry, by eviction.
   void publish(std::vector<Frame> frames);
@@ -231,6 +232,8 @@ class Lane {
   [[nodiscard]] size_t expect(std::span<const StreamReceiver::NumberedFrame> frames);
   void ask_ahead(Inbound& inbound, std::span<const StreamReceiver::NumberedFrame> frames);
   void apply_batch(Now now, NodeIndex origin, uint16_t lane, const Batch& batch);
+  void note_rival(Now now, NodeIndex origin, StreamReceiver& stream, uint64_t number,
+                  std::span<const std::string_view> keys);
   void refuse(NodeIndex origin, StreamReceiver& stream, uint64_t number, Store::Refusal refusal);
   [[nodiscard]] Handled handle_refused(Now now, NodeIndex node, const PeerMessage& message);
   std::string handle_reset(AcceptedLink& link, std::string_view body);
@@ -253,6 +256,7 @@ class Lane {
   const uint16_t number_;
   const LaneOptions options_;
   Store& store_;
+  Leases& leases_;
   Steward* const steward_;
   Outbox outbox_;
   Streams streams_;
@@ -268,6 +272,7 @@ class Lane {
   std::vector<WanBudget> budgets_;  // By data center, as are parcels_ and rooms_.
   std::vector<Parcel> parcels_;
   std::vector<int64_t> rooms_;  // Scratch of fill_far().
+  std::vector<Token> tokens_;   // Scratch of note_rival().
   size_t far_turn_ = 0;         // Rotates which stream goes first.
   Compression compression_;
   WanCounts wan_counts_;

@@ -134,7 +134,7 @@ std::string Lane::handle_accepted(Now now, LinkId id, AcceptedLink& link,
     case MessageKind::kUnreserve: {
       Unreserve unreserve;
       good = read_body(message.body, &unreserve);
-      if (good) coordinator_.handle_unreserve(link.node, unreserve);
+      if (good) coordinator_.handle_unreserve(now, link.node, unreserve);
       return good ? "" : bad();
     }
     case MessageKind::kHold: {
@@ -214,11 +214,25 @@ void Lane::apply_batch(Now now, NodeIndex origin, uint16_t lane, const Batch& ba
     if (applied.has_expired && applied.dominated == 0)
       applied.dominated = DominatedFrame::kByExpiry;
     if (applied.dominated != 0) stream.note_dominated(number, applied.dominated);
+    if (leases_.is_near(origin)) note_rival(now, origin, stream, number, applied.keys);
   }
   if (auto mark = stream.take_mark()) {
     outbox_.notes.push_back(
         MarkSeen{origin, inbound.process.incarnation, lane, mark->watermark, mark->published});
   }
+}
+
+// Comes after the merge: whoever reserves the slots later is told of the frame.
+void Lane::note_rival(Now now, NodeIndex origin, StreamReceiver& stream, uint64_t number,
+                      std::span<const std::string_view> keys) {
+  Reservations& reservations = leases_.reservations();
+  if (!reservations.may_have_rivals(now)) return;
+  tokens_.clear();
+  for (std::string_view key : keys) tokens_.push_back(token_of(key, identity_.hash));
+  const Reservations::Grant rival = reservations.rival(tokens_, topology_.node(origin).rack_number);
+  if (rival.end_us <= now.mono_us - Reservations::kReportedUs) return;
+  const int64_t ended_ms = std::max<int64_t>(now.mono_us - rival.end_us, 0) / kMicrosPerMs;
+  stream.note_rival({number, rival.turn, static_cast<uint32_t>(ended_ms)});
 }
 
 void Lane::refuse(NodeIndex origin, StreamReceiver& stream, uint64_t number,

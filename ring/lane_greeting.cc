@@ -204,7 +204,7 @@ bool Lane::handle_welcome(Now now, NodeIndex node, OwnLink& link, const PeerMess
   link.process = {hello.incarnation, claim.draw};
   outbox_.notes.push_back(PeerSeen{node, hello.incarnation, hello.lanes, std::move(claim),
                                    link.address, lacks_dcs(topology_, hello)});
-  coordinator_.link_up(node);
+  coordinator_.link_up(now, node, hello.incarnation);
   gateways_.link_up(node, hello);
   link.compresses = options_.compresses_wan && is_far(node) && (hello.features & kRestores) != 0;
   link.decoder->allow_compressed();

@@ -6,6 +6,7 @@ ring_sources = files(
   'bootstrap.cc',
   'completeness.cc',
   'coordinator.cc',
+  'coordinator_acks.cc',
   'coordinator_confirm.cc',
   'coordinator_plan.cc',
   'coordinator_pulls.cc',

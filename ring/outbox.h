@@ -30,6 +30,7 @@ struct Outbox {
   struct Run {
     uint64_t run = 0;
     bool write = false;
+    bool is_quorum = false;
     std::string context;
     std::string command;
     // What each of its commands writes must stay a separate frame.

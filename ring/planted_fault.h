@@ -34,6 +34,7 @@ enum class PlantedFault : uint8_t {
   kTrustsGivenUp,       // A node that was given up while running keeps its data.
   kForeignHorizon,      // A horizon is passed on to nodes that it did not wait for.
   kNoReservations,      // Two nodes may compare for a write of the same key at the same time.
+  kNoRivals,            // A write counts although another rack has written without knowing it.
   kSameIncarnation,     // A process that lost its memory keeps its incarnation.
 };
 

@@ -2,6 +2,7 @@
 #include "ring/reservations.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "ring/planted_fault.h"
 
@@ -10,21 +11,30 @@ namespace {
 
 // More than the time between two questions of a node that was refused.
 constexpr int64_t kNextUs = 100 * kMicrosPerMs;
+// If a node dies, its reservations must end before the requests that wait for them do.
+constexpr int64_t kFirstUsMax = 800 * kMicrosPerMs;
+// How long a slow write is remembered.
+constexpr int64_t kSlowUs = 60'000 * kMicrosPerMs;
+
+Reservations::Grant later_of(Reservations::Grant a, Reservations::Grant b) {
+  return {std::max(a.turn, b.turn), std::max(a.end_us, b.end_us)};
+}
 
 }  // namespace
 
-bool Reservations::reserve(Now now, std::span<const Token> tokens, RackNumber rack, int64_t for_us,
-                           int64_t asked_us) {
-  if (is_planted(PlantedFault::kNoReservations)) return true;
+int64_t Reservations::reserve(Now now, std::span<const Token> tokens, RackNumber rack,
+                              int64_t for_us, int64_t asked_us) {
+  if (is_planted(PlantedFault::kNoReservations)) return 1;
   const std::lock_guard lock(mutex_);
   if (slots_.empty()) slots_.resize(kSlotCount);
-  return std::all_of(tokens.begin(), tokens.end(), [&](Token token) {
-    return reserve(now, slot_of(token), rack, for_us, asked_us);
-  });
+  const auto is_free = [&](Token token) { return is_free_for(now, slot_of(token), rack); };
+  if (!std::ranges::all_of(tokens, is_free)) return 0;
+  ++turn_;
+  for (Token token : tokens) grant(now, slots_[slot_of(token)], rack, for_us, asked_us);
+  return turn_;
 }
 
-bool Reservations::reserve(Now now, SlotIndex index, RackNumber rack, int64_t for_us,
-                           int64_t asked_us) {
+bool Reservations::is_free_for(Now now, SlotIndex index, RackNumber rack) {
   Slot& slot = slots_[index];
   const bool is_taken =
       slot.rack != rack && now.mono_us < slot.until_us && !yields_to(index, slot, rack);
@@ -34,21 +44,63 @@ bool Reservations::reserve(Now now, SlotIndex index, RackNumber rack, int64_t fo
     slot.next = rack;
     slot.next_until_us = now.mono_us + kNextUs;
   }
-  if (is_taken || is_anothers_turn) return false;
+  return !is_taken && !is_anothers_turn;
+}
+
+void Reservations::grant(Now now, Slot& slot, RackNumber rack, int64_t for_us, int64_t asked_us) {
   if (slot.next == rack) slot.next_until_us = 0;
   // Another lane's question may have overtaken this one.
   const bool is_renewed = slot.rack == rack && now.mono_us < slot.until_us;
   slot.asked_us = is_renewed ? std::max(slot.asked_us, asked_us) : asked_us;
+  // A renewal never shortens what another write of that rack relies on.
+  const int64_t until_us = now.mono_us + std::clamp<int64_t>(for_us, 0, kLongestUs);
+  slot.until_us = is_renewed ? std::max(slot.until_us, until_us) : until_us;
+  if (slot.rack != rack) slot.before = later_of(slot.before, std::exchange(slot.grant, {}));
+  slot.grant = later_of(slot.grant, {turn_, slot.until_us});
   slot.rack = rack;
-  slot.until_us = now.mono_us + std::clamp<int64_t>(for_us, 0, kLongestUs);
-  return true;
+  last_end_us_.store(std::max(last_end_us_.load(), slot.until_us));
 }
 
-void Reservations::release(SlotIndex slot, RackNumber rack, int64_t asked_us) {
+Reservations::Grant Reservations::rival(std::span<const Token> tokens, RackNumber rack) {
+  const std::lock_guard lock(mutex_);
+  Grant last;
+  if (slots_.empty()) return last;
+  for (Token token : tokens) {
+    const Slot& slot = slots_[slot_of(token)];
+    last = later_of(last, slot.before);
+    if (slot.rack != rack) last = later_of(last, slot.grant);
+  }
+  return last;
+}
+
+void Reservations::release(Now now, SlotIndex slot, RackNumber rack, int64_t asked_us) {
   const std::lock_guard lock(mutex_);
   if (slots_.empty()) return;
   Slot& held = slots_[slot];
-  if (held.rack == rack && held.asked_us <= asked_us) held.until_us = 0;
+  if (held.rack != rack || held.asked_us > asked_us) return;
+  held.until_us = 0;
+  held.grant.end_us = std::min(held.grant.end_us, now.mono_us);
+}
+
+int64_t Reservations::first_us(Now now, std::span<const Token> tokens) {
+  const std::lock_guard lock(mutex_);
+  int64_t for_us = kFirstUs;
+  if (slots_.empty()) return for_us;
+  for (Token token : tokens) {
+    const Slot& slot = slots_[slot_of(token)];
+    if (now.mono_us < slot.slow_until_us) for_us = std::max(for_us, slot.slow_us);
+  }
+  return for_us;
+}
+
+void Reservations::needed(Now now, std::span<const Token> tokens, int64_t took_us) {
+  if (2 * took_us <= kFirstUs) return;
+  const std::lock_guard lock(mutex_);
+  for (Token token : tokens) {
+    Slot& slot = slots_[slot_of(token)];
+    slot.slow_us = std::min(2 * took_us, kFirstUsMax);
+    slot.slow_until_us = now.mono_us + kSlowUs;
+  }
 }
 
 int64_t Reservations::ask(Now now, std::span<const Token> tokens) {
@@ -77,10 +129,11 @@ bool Reservations::yields_to(SlotIndex index, const Slot& slot, RackNumber rack)
   return topology_.preferred_rack(dc_index_, index, both) == rack;
 }
 
-bool Reservations::run(std::span<const Token> tokens, int64_t until_us) {
+bool Reservations::run(std::span<const Token> tokens, int64_t turn, int64_t until_us) {
   const std::lock_guard lock(mutex_);
-  const bool is_own = std::all_of(tokens.begin(), tokens.end(), [this](Token token) {
-    return slots_[slot_of(token)].rack == own_;
+  const bool is_own = std::all_of(tokens.begin(), tokens.end(), [&](Token token) {
+    const Slot& slot = slots_[slot_of(token)];
+    return slot.rack == own_ && slot.before.turn < turn;
   });
   if (!is_own) return false;
   for (Token token : tokens) {

@@ -11,7 +11,8 @@
 //
 //   lasting     As long as the asker wishes: at first kFirstUs. It runs its write within half of
 //               that time since it asked, so that its write arrives before others may ask. If
-//               the answers take longer, it asks anew, for twice as long
+//               the answers take longer, it asks anew, for twice as long. After a slow write, the
+//               next ones of that slot ask for longer at once
 //   own writes  A node reserves its own slots in the same way. That ends as soon as the write has
 //               run, since from then on the node tells others of it
 //   release     Once enough racks have a write, whoever asks next learns of it. So its node tells
@@ -20,10 +21,19 @@
 //               (Topology::preferred_rack) takes over what the other has not yet begun to run
 //   turns       A rack that was refused is next: the present one may not renew its reservation
 //
+// Reservations and leases end by time, and a write may be held up for longer. Another rack, its
+// *rival*, then writes without knowing of it. That cannot be prevented, but one of the two can be
+// left unacknowledged, as in Paxos (Lamport 1998). Some node has both answered the rival and
+// acknowledged the write, in this order. So every node remembers what it has granted, and says with
+// an acknowledgement when another rack last had the slot. The acknowledgement does not count if
+// that was after the write had asked, and after that node had granted it the slot.
+//
 // A rack is enough to name a node, since every key has one owner in each rack.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
+#include <limits>
 #include <mutex>
 #include <span>
 #include <vector>
@@ -39,6 +49,14 @@ class Reservations {
  public:
   static constexpr int64_t kFirstUs = 100 * kMicrosPerMs;
   static constexpr int64_t kLongestUs = 3200 * kMicrosPerMs;
+  // Rivals are reported for this long. A write that takes longer is not acknowledged.
+  static constexpr int64_t kReportedUs = 60'000 * kMicrosPerMs;
+
+  // A reservation that this node has made.
+  struct Grant {
+    int64_t turn = 0;  // Larger for every later grant; 0: there was none.
+    int64_t end_us = std::numeric_limits<int64_t>::min();  // At the latest.
+  };
 
   Reservations(const Topology& topology, NodeIndex self)
       : topology_(topology),
@@ -46,12 +64,24 @@ class Reservations {
         own_(topology.node(self).rack_number) {}
 
   // Reserves the slots of these keys for a rack of this data center, which may be this node's own.
-  // False: at least one is reserved for another rack. `asked_us`: by the clock of the one who asks.
-  [[nodiscard]] bool reserve(Now now, std::span<const Token> tokens, RackNumber rack,
-                             int64_t for_us, int64_t asked_us = 0);
+  // Returns the turn; 0: at least one is reserved for another rack. `asked_us`: by the clock of the
+  // one who asks.
+  [[nodiscard]] int64_t reserve(Now now, std::span<const Token> tokens, RackNumber rack,
+                                int64_t for_us, int64_t asked_us = 0);
   // The writes of that rack on the slot that asked until then have ended.
-  void release(SlotIndex slot, RackNumber rack, int64_t asked_us);
+  void release(Now now, SlotIndex slot, RackNumber rack, int64_t asked_us);
 
+  // False: rival() has nothing to report. Takes no lock.
+  [[nodiscard]] bool may_have_rivals(Now now) const {
+    return last_end_us_.load() > now.mono_us - kReportedUs;
+  }
+  // The last turn and the last end of all grants of these slots to other racks than this one.
+  [[nodiscard]] Grant rival(std::span<const Token> tokens, RackNumber rack);
+
+  // For how long a write of this node should ask first.
+  [[nodiscard]] int64_t first_us(Now now, std::span<const Token> tokens);
+  // A write of this node has needed its reservation for this long.
+  void needed(Now now, std::span<const Token> tokens, int64_t took_us);
   // A write of this node asks others to reserve its slots. Returns when: later than any before it.
   // ended() must follow.
   [[nodiscard]] int64_t ask(Now now, std::span<const Token> tokens);
@@ -62,24 +92,29 @@ class Reservations {
   // Another rack has taken over what this node had reserved here.
   [[nodiscard]] bool is_lost(std::span<const Token> tokens);
   // This node has been answered by a quorum, and is about to run its write. `until_us`: when the
-  // first of the others' reservations may end. False: another rack has taken over; otherwise, ran()
-  // must follow.
-  [[nodiscard]] bool run(std::span<const Token> tokens, int64_t until_us);
+  // first of the others' reservations may end. False: another rack has taken over since `turn`;
+  // otherwise, ran() must follow.
+  [[nodiscard]] bool run(std::span<const Token> tokens, int64_t turn, int64_t until_us);
   void ran(std::span<const Token> tokens);
 
  private:
   struct Slot {
     int64_t until_us = 0;
     int64_t next_until_us = 0;
-    int64_t asked_us = 0;  // When `rack` asked last, by its clock.
+    int64_t asked_us = 0;       // When `rack` asked last, by its clock.
+    int64_t slow_us = 0;        // What first_us() says,
+    int64_t slow_until_us = 0;  // and until when.
+    Grant grant;                // The last one, to `rack`.
+    Grant before;               // Covers the earlier ones, up to the last to another rack.
     RackNumber rack = 0;
     RackNumber next = 0;   // Was refused, and will ask again before next_until_us.
     uint32_t running = 0;  // Writes of this node.
     uint32_t asking = 0;   // Writes of this node between ask() and ended().
   };
 
-  [[nodiscard]] bool reserve(Now now, SlotIndex index, RackNumber rack, int64_t for_us,
-                             int64_t asked_us);
+  // If not, the rack may become the next one.
+  [[nodiscard]] bool is_free_for(Now now, SlotIndex index, RackNumber rack);
+  void grant(Now now, Slot& slot, RackNumber rack, int64_t for_us, int64_t asked_us);
   // Whether this node's own reservation must make way for that rack.
   [[nodiscard]] bool yields_to(SlotIndex index, const Slot& slot, RackNumber rack) const;
 
@@ -89,6 +124,8 @@ class Reservations {
   std::mutex mutex_;
   std::vector<Slot> slots_;    // Guarded by mutex_. Empty until something is reserved.
   int64_t last_asked_us_ = 0;  // Guarded by mutex_.
+  int64_t turn_ = 0;           // Guarded by mutex_.
+  std::atomic<int64_t> last_end_us_{Grant{}.end_us};
 };
 
 }  // namespace dyno

@@ -74,6 +74,8 @@ class Store {
     size_t taken = 0;          // Bytes of the frames merged before one that is not yet.
     bool passed_over = false;  // For states: some were refused, and the others merged.
     bool has_expired = false;  // A key of `to_pull` lost data to a deadline that is now extended.
+    // For writes that were merged: their keys. Valid until the next call.
+    std::span<const std::string_view> keys = {};
   };
 
   virtual ~Store() = default;

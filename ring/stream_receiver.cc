@@ -77,7 +77,10 @@ std::optional<StreamReceiver::Mark> StreamReceiver::take_mark() {
 std::optional<Ack> StreamReceiver::take_ack() {
   if (!ack_due_) return std::nullopt;
   ack_due_ = false;
-  return Ack{next_ - 1, std::exchange(gap_, false), std::exchange(dominated_, {})};
+  ack_extensions_.clear();
+  if (!rivals_.frames.empty()) append_extension(kRivalsTag, rivals_, &ack_extensions_);
+  rivals_.frames.clear();
+  return Ack{next_ - 1, std::exchange(gap_, false), std::exchange(dominated_, {}), ack_extensions_};
 }
 
 std::optional<RefusedFrame> StreamReceiver::take_refusal() {

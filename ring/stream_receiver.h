@@ -45,6 +45,7 @@ class StreamReceiver {
   bool refuse(uint64_t number, std::string_view reason);
   // This node already had a later write than the one in frame `number`.
   void note_dominated(uint64_t number, Stamp stamp) { dominated_.push_back({number, stamp}); }
+  void note_rival(const Rival& rival) { rivals_.frames.push_back(rival); }
 
   // False if the reset is invalid: the link must be closed.
   [[nodiscard]] bool reset(const Reset& reset);
@@ -58,7 +59,7 @@ class StreamReceiver {
 
   // The latest mark, if all frames that it covers are applied. Returned once.
   [[nodiscard]] std::optional<Mark> take_mark();
-  // What must be acknowledged since the last call.
+  // What must be acknowledged since the last call. Valid until the next.
   [[nodiscard]] std::optional<Ack> take_ack();
   // What must be refused after that acknowledgement. Returned once; valid until the next refuse().
   [[nodiscard]] std::optional<RefusedFrame> take_refusal();
@@ -77,6 +78,8 @@ class StreamReceiver {
   uint64_t refused_ = 0;      // The last frame that was refused.
   std::string refusal_;       // Why.
   std::vector<DominatedFrame> dominated_;
+  Rivals rivals_;
+  std::string ack_extensions_;
   std::optional<Mark> mark_;
   uint64_t mark_end_ = 0;  // The mark covers the frames before this number.
 };

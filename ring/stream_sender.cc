@@ -80,6 +80,10 @@ void StreamSender::link_down() {
 StreamSender::Acknowledged StreamSender::acknowledge(const Ack& ack) {
   Acknowledged result;
   if (!link_is_up_ || ack.through > reached_) return result;
+  if (!read_extension(ack.extensions, kRivalsTag, &result.rivals) ||
+      !std::ranges::is_sorted(result.rivals.frames, {}, &Rival::number)) {
+    return result;
+  }
   result.valid = true;
   result.first = first_;
   result.through = ack.through;

@@ -54,10 +54,11 @@ class StreamSender {
 
   // The peer has now applied frames `first` to `through`, which it had not before.
   struct Acknowledged {
-    bool valid = false;  // False: the peer acknowledged frames that were never sent.
+    bool valid = false;  // False: the ack is broken, or names frames that were never sent.
     uint64_t first = 1;
     uint64_t through = 0;
     std::vector<DominatedFrame> dominated;
+    Rivals rivals;  // In the order of the frames.
   };
 
   explicit StreamSender(const StreamLimits& limits, HintDisk* disk = nullptr)

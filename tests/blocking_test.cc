@@ -11,6 +11,8 @@
 #include <vector>
 
 #include "engine/blocking.h"
+#include "engine/live_key.h"
+#include "engine/types/list.h"
 #include "tests/engine_client.h"
 
 namespace dyno {
@@ -84,6 +86,30 @@ TEST_CASE_FIXTURE(Waiters, "a writer serves who waits, by arrival") {
   CHECK(run("LRANGE l 0 -1") == "*1\r\n$1\r\nb\r\n");
   CHECK(sides() == 0);
   CHECK(answer(by_new("BLPOP l 0")) == pair_reply("l", "b"));
+}
+
+TEST_CASE_FIXTURE(Waiters, "who takes only local elements is told to ask again after a merge") {
+  Waiters& run = *this;
+  const auto waiter = [&] {
+    const size_t number = by_new("BLPOP l 0");
+    blocked[number]->session.waiter->takes_only_local = true;
+    return number;
+  };
+  const size_t first = waiter();
+  const size_t second = waiter();
+  const size_t third = waiter();
+  run("RPUSH l a");
+  CHECK(answer(first) == pair_reply("l", "a"));
+  client.executor().run_under_locks({client.keyspace().hash("l").slot()}, false, 0, [&] {
+    LiveKey merged(client.executor(), 0, "l", 0);
+    for (const char* element : {"b", "c"}) List(merged.key()).push(ListEnd::kTail, element);
+    merged.key().changed();
+  });
+  CHECK(answer(second) == "*-1\r\n");
+  CHECK(waits(third));
+  CHECK(run("LPOP l") == bulk_reply("b"));
+  CHECK(answer(third) == "*-1\r\n");
+  CHECK(run("LPOP l") == bulk_reply("c"));
 }
 
 TEST_CASE_FIXTURE(Waiters, "what is pushed to nobody's key waits for nobody") {

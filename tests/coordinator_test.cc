@@ -400,6 +400,40 @@ TEST_CASE("who stands in waits until the origin's lease has ended, and the origi
   CHECK(ring.lanes[stands_in]->coordinator().counts().stood_in == 2);
 }
 
+TEST_CASE("a write that is held up is not acknowledged if another rack has written without it") {
+  SmallRing ring;
+  ring.timeout_ms = 5000;
+  const NodeIndex origin = origin_of(ring, "a");
+  const NodeIndex rival = origin_of(ring, "a", origin);
+  const auto other = static_cast<NodeIndex>(3 - origin - rival);
+  ring.pass(2000);
+  ring.hold(origin, rival);
+  ring.hold(origin, other);
+  ring.begin(origin, "a=1", Level::kDcQuorum);
+  std::string expected = "0 OK";
+  SUBCASE("nobody else writes") {
+    ring.pass(1500);
+  }
+  SUBCASE("the other write knows of it") {
+    ring.hold(other, origin);
+    ring.deliver(origin, other);
+    ring.pass(1500);
+    CHECK(ring.ask(rival, "a=2", Level::kDcQuorum) == "0 OK");
+  }
+  SUBCASE("the other write does not") {
+    ring.pass(1500);
+    CHECK(ring.ask(rival, "a=2", Level::kDcQuorum) == "0 OK");
+    expected = "2 -UNKNOWN write applied on 1 of 2 required replicas; outcome unknown\r\n";
+  }
+  ring.answers.clear();
+  ring.release();
+  CHECK(ring.answers == std::vector<std::string>{expected});
+  CHECK(ring.lanes[origin]->coordinator().counts().overtaken == (expected == "0 OK" ? 0 : 1));
+  // The rival of an earlier time does no harm.
+  ring.pass(5000);
+  CHECK(ring.ask(origin, "a=3", Level::kDcQuorum) == "0 OK");
+}
+
 TEST_CASE("nobody waits for an origin that says that it runs no writes") {
   SmallRing ring;
   NodeIndex origin = origin_of(ring, "a");

@@ -61,6 +61,24 @@ TEST_CASE_FIXTURE(Fixture, "a slot is reserved for one rack at a time") {
   CHECK(reservations.reserve(at(100), std::array<Token, 1>{0}, first, kFor));
 }
 
+TEST_CASE_FIXTURE(Fixture, "a renewal shortens nothing, and a refusal reserves nothing") {
+  CHECK(reservations.reserve(at(0), token, third, kFor));
+  CHECK(reservations.reserve(at(1), token, third, 10 * kMs));
+  const std::array<Token, 2> two{0, token[0]};
+  CHECK_FALSE(reservations.reserve(at(499), two, first, kFor));
+  CHECK(reservations.rival(std::span(two).first(1), own).turn == 0);
+}
+
+TEST_CASE_FIXTURE(Fixture, "after a slow write the next ones of its slot ask for longer") {
+  CHECK(reservations.reserve(at(0), token, own, kFor));
+  reservations.needed(at(10), token, 10 * kMs);
+  CHECK(reservations.first_us(at(10), token) == Reservations::kFirstUs);
+  reservations.needed(at(150), token, 150 * kMs);
+  CHECK(reservations.first_us(at(200), token) == 300 * kMs);
+  CHECK(reservations.first_us(at(200), std::array<Token, 1>{0}) == Reservations::kFirstUs);
+  CHECK(reservations.first_us(at(61'000), token) == Reservations::kFirstUs);
+}
+
 TEST_CASE_FIXTURE(Fixture, "who was refused is next, unless it no longer asks") {
   CHECK(reservations.reserve(at(0), token, third, kFor));
   CHECK_FALSE(reservations.reserve(at(450), token, fourth, kFor));
@@ -74,26 +92,45 @@ TEST_CASE_FIXTURE(Fixture, "who was refused is next, unless it no longer asks") 
 
 TEST_CASE_FIXTURE(Fixture,
                   "a write of this node yields to a preferred rack, but only before it runs") {
-  CHECK(reservations.reserve(at(0), token, own, kFor));
+  const int64_t turn = reservations.reserve(at(0), token, own, kFor);
   CHECK_FALSE(reservations.reserve(at(1), token, third, kFor));
   CHECK_FALSE(reservations.is_lost(token));
-  CHECK(reservations.run(token, kFor));
+  CHECK(reservations.run(token, turn, kFor));
   CHECK_FALSE(reservations.reserve(at(2), token, first, kFor));
   reservations.ran(token);
   // From now on, whoever asks learns of the write.
   CHECK(reservations.reserve(at(3), token, third, kFor));
   CHECK(reservations.is_lost(token));
-  CHECK_FALSE(reservations.run(token, 501 * kMs));
+  CHECK_FALSE(reservations.run(token, turn, 501 * kMs));
 
-  CHECK(reservations.reserve(at(600), token, own, kFor));
+  const int64_t lost = reservations.reserve(at(600), token, own, kFor);
   CHECK(reservations.reserve(at(601), token, first, kFor));
-  CHECK_FALSE(reservations.run(token, 1100 * kMs));
+  CHECK_FALSE(reservations.run(token, lost, 1100 * kMs));
+  // The reservation of another write of this node does not make up for that.
+  const int64_t next = reservations.reserve(at(1200), token, own, kFor);
+  CHECK_FALSE(reservations.run(token, lost, 1700 * kMs));
+  CHECK(reservations.run(token, next, 1700 * kMs));
+}
+
+TEST_CASE_FIXTURE(Fixture, "the rival of a rack is the last other one that had the slot") {
+  CHECK_FALSE(reservations.may_have_rivals(at(0)));
+  const int64_t one = reservations.reserve(at(0), token, third, kFor);
+  CHECK(reservations.rival(token, third).turn == 0);
+  CHECK(reservations.rival(token, first).turn == one);
+  const int64_t two = reservations.reserve(at(600), token, first, kFor);
+  CHECK(reservations.reserve(at(1200), token, third, kFor) > two);
+  CHECK(reservations.reserve(at(1300), token, third, kFor) > two);
+  CHECK(reservations.rival(token, third).turn == two);
+  CHECK(reservations.rival(token, third).end_us == 1100 * kMs);
+  CHECK(reservations.rival(std::array<Token, 1>{0}, third).turn == 0);
+  CHECK(reservations.may_have_rivals(at(61'000)));
+  CHECK_FALSE(reservations.may_have_rivals(at(62'000)));
 }
 
 TEST_CASE_FIXTURE(
     Fixture, "a write that does not end keeps its slot for as long as other nodes keep it for it") {
-  CHECK(reservations.reserve(at(0), token, own, kFor));
-  CHECK(reservations.run(token, 600 * kMs));
+  const int64_t turn = reservations.reserve(at(0), token, own, kFor);
+  CHECK(reservations.run(token, turn, 600 * kMs));
   CHECK_FALSE(reservations.reserve(at(599), token, first, kFor));
   CHECK(reservations.reserve(at(600), token, first, kFor));
   reservations.ran(token);
@@ -107,10 +144,10 @@ TEST_CASE_FIXTURE(Fixture,
   // The rack has asked again since, for a write that has not ended.
   CHECK(reservations.reserve(at(2), token, third, kFor, 1001));
   CHECK(reservations.reserve(at(2), token, third, kFor, 900));
-  reservations.release(slot, third, 1000);
-  reservations.release(slot, fourth, 2000);
+  reservations.release(at(3), slot, third, 1000);
+  reservations.release(at(3), slot, fourth, 2000);
   CHECK_FALSE(reservations.reserve(at(3), token, fourth, kFor, 2));
-  reservations.release(slot, third, 1001);
+  reservations.release(at(3), slot, third, 1001);
   CHECK(reservations.reserve(at(4), token, fourth, kFor, 3));
 }
 

@@ -83,6 +83,18 @@ class QueueTest(unittest.TestCase):
             time.sleep(0.05)
             self.assertEqual(self.client.must("RPOP", SHARED), b"job")
 
+    def test_workers_get_what_other_racks_have_pushed_at_dc_one(self):
+        workers = [self.enterContext(self.ring.client(node)) for node in self.ring.nodes * 2]
+        for node in self.ring.nodes:
+            for worker in workers:
+                worker.send("BRPOP", SHARED, 0)
+            time.sleep(0.05)
+            with self.ring.client(node) as producer:
+                producer.must("CLIENT", "CONSISTENCY", "WRITE", "dc_one")
+                producer.must("LPUSH", SHARED, *range(len(workers)))
+            jobs = sorted(int(worker.read_reply()[1]) for worker in workers)
+            self.assertEqual(jobs, list(range(len(workers))))
+
     def test_workers_do_not_notice_that_the_origin_restarts(self):
         node = self.ring.nodes[2]
         workers = [self.enterContext(self.ring.client(self.ring.nodes[0])) for _ in QUEUES]

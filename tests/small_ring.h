@@ -51,6 +51,7 @@ class RegisterStore : public Store {
   Applied merge(std::string_view frames, const std::set<std::string>& never) {
     Applied applied;
     std::string text(frames);
+    keys_.clear();
     for (size_t at = 0; at < text.size();) {
       size_t equals = text.find('=', at);
       size_t sign = text.find('@', at);
@@ -81,8 +82,10 @@ class RegisterStore : public Store {
       if (own.stamp > reg.stamp) applied.dominated = own.stamp;
       if (reg.stamp > own.stamp) own = reg;
       last_ = std::max(last_, reg.stamp);
+      keys_.push_back(frames.substr(at, key.size()));
       at = end + 1;
     }
+    applied.keys = keys_;
     return applied;
   }
   // A register without a value is a tombstone.
@@ -153,6 +156,7 @@ class RegisterStore : public Store {
  private:
   const uint8_t rack_;
   Stamp last_ = 0;
+  std::vector<std::string_view> keys_;
 };
 
 class SmallRing {
@@ -243,7 +247,7 @@ class SmallRing {
     request.repeatable = repeatable;
     request.level = level;
     request.only_node = only_node;
-    request.deadline_us = now.mono_us + 500 * kMicrosPerMs;
+    request.deadline_us = now.mono_us + timeout_ms * kMicrosPerMs;
     std::string key = command.substr(0, command.find_first_of("=?"));
     request.keys.push_back({0, key, token_of(key, 0)});
     request.command = command;
@@ -262,6 +266,7 @@ class SmallRing {
   std::vector<std::unique_ptr<Leases>> leases;
   std::vector<std::unique_ptr<Steward>> stewards;
   std::vector<std::unique_ptr<Lane>> lanes;
+  int64_t timeout_ms = 500;
   std::vector<std::string> answers;
   std::vector<std::string> heard;  // Node, channel and message of what others published.
 

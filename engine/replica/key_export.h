@@ -74,7 +74,8 @@ void for_each_replicated_key(Replica& replica, SlotIndex index, Visit&& visit) {
   replica.slot(index).keys().for_each([&](uint64_t, uint64_t word) {
     if (!ReplicaSlot::is_gone(word)) return;
     const auto [db, name] = *ReplicaSlot::key_name(word);
-    visit(db, name);
+    // The name lies in the key's record, which may move during the visit.
+    visit(db, std::string(name));
   });
 }
 

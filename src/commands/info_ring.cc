@@ -93,6 +93,7 @@ void add_ring(RingNode& ring, std::string* text) {
       figures.counts.states_merged + figures.counts.parts_merged + figures.counts.racks_behind);
   add("ring_key_histories", ring.replica().history_count());
   add("ring_writes_restamped", figures.counts.restamped);
+  add("ring_writes_overtaken", figures.counts.overtaken);
   add("ring_gateway_writes", figures.gateways.frames);
   add("ring_gateway_copies", figures.gateways.copies);
   add("ring_gateways_left", figures.gateways.left);

@@ -235,6 +235,7 @@ bool RemoteRuns::try_run(Outbox::Run& run, Progress& progress) {
     if (deadline_ms != 0) deadlines_.insert({deadline_ms, run.run});
     blocked_[run.run] = {std::move(session_), facts->ticket};
     if (facts->ticket != 0) tickets_[facts->ticket] = run.run;
+    lane_.blocked(run.run);
     return true;
   }
   std::string replies(session.out.view());
@@ -308,6 +309,7 @@ RemoteRuns::Ran RemoteRuns::run_requests(Client& session, const SessionFacts& fa
   session.authenticated = true;
   session.awaits_disk = false;
   session.is_forwarded = true;
+  session.takes_only_local = run.write && run.is_quorum;
   session.script_reach = ScriptReach::kNone;
   session.permissions = facts.user.empty() ? nullptr : node_.server().acl().of_scripts(facts.user);
   session.reply.set_version(facts.protocol);

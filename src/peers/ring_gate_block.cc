@@ -8,7 +8,9 @@
 // only a key's origin may do that: clients that waited at two replicas would both get the same
 // element, and one that waited in an origin's place would keep it from writing. So a command whose
 // keys have several origins tries each source in turn without waiting. In between it waits at a
-// replica of all sources with RING AWAIT, which takes nothing.
+// replica of all sources with RING AWAIT, which takes nothing. A command may still wait at another
+// node than the origin, just after a failure: there it takes nothing that the origin has sent, but
+// ends its slice (Waiter::takes_only_local).
 #include <algorithm>
 #include <memory>
 #include <utility>

@@ -324,6 +324,7 @@ LaneFigures RingNode::figures() const {
     sum.counts.parts_merged += each.counts.parts_merged;
     sum.counts.racks_behind += each.counts.racks_behind;
     sum.counts.restamped += each.counts.restamped;
+    sum.counts.overtaken += each.counts.overtaken;
     sum.counts.refused += each.counts.refused;
     sum.counts.unknown += each.counts.unknown;
     sum.gateways.frames += each.gateways.frames;

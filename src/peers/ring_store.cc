@@ -160,6 +160,8 @@ Store::Applied RingStore::merge_all(std::string_view frames, FrameOrigin origin,
   Applied applied;
   Refusal refused = Refusal::kNone;
   const size_t size_of_all = frames.size();
+  keys_.clear();
+  if (keys_.capacity() > kDeltasKept) keys_.shrink_to_fit();
   while (!frames.empty()) {
     size_t size = frame_bytes(frames.substr(0, kFrameHeadBytesMax));
     // Without its end, the start of the next frame is unknown.
@@ -194,7 +196,10 @@ Store::Applied RingStore::merge_all(std::string_view frames, FrameOrigin origin,
     frames.remove_prefix(size);
     applied.dominated = std::max(applied.dominated, outcome.dominated);
     applied.has_expired |= outcome.has_expired;
+    if (origin != FrameOrigin::kWrite) continue;
+    for (const Delta& delta : deltas_) keys_.push_back(delta.key);
   }
+  applied.keys = keys_;
   bool is_large = deltas_.capacity() > kDeltasKept ||
                   std::any_of(deltas_.begin(), deltas_.end(), [](const Delta& delta) {
                     return delta.facts.capacity() > kFactsKept;
@@ -298,10 +303,7 @@ template <class Visit>
 void RingStore::each_key(SlotIndex slot, TokenRange range, Visit visit) {
   const std::vector<uint64_t>& awaiting = replica_.slot(slot).awaiting;
   std::unordered_set<uint64_t> buried(awaiting.begin(), awaiting.end());
-  std::string name;
-  for_each_replicated_key(replica_, slot, [&](int db, std::string_view kept_name) {
-    // The name of a key that is gone lies in its record, which may move during the visit.
-    name = kept_name;
+  for_each_replicated_key(replica_, slot, [&](int db, std::string_view name) {
     if (!is_within(replica_.keyspace().hash(name).token, range)) return;
     const bool may_have_tombstones = buried.contains(replica_.hash().key(db, name));
     visit(db, name, may_have_tombstones && has_tombstones(slot, db, name));

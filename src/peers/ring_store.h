@@ -115,11 +115,12 @@ class RingStore : public Store {
   const NodeIndex self_;
   const bool owns_all_;  // This node is the only one of its rack.
   const WallClock unix_ms_;
-  std::vector<Delta> deltas_;         // Of the frame that merge_all() works on.
-  std::vector<std::string> waiting_;  // The heads of frames that lacked values.
-  int64_t turn_ends_us_ = 0;          // 0: never.
-  uint32_t merged_ = 0;               // Frames in this turn.
-  bool merged_large_ = false;         // The last one took long.
+  std::vector<Delta> deltas_;           // Of the frame that merge_all() works on.
+  std::vector<std::string_view> keys_;  // Applied::keys.
+  std::vector<std::string> waiting_;    // The heads of frames that lacked values.
+  int64_t turn_ends_us_ = 0;            // 0: never.
+  uint32_t merged_ = 0;                 // Frames in this turn.
+  bool merged_large_ = false;           // The last one took long.
   bool is_out_of_time_ = false;
   std::multiset<Stamp> holds_;
   Stamp clock_seen_ = 0;  // By the last watermark().

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Runs the simulator over a range of seeds:
-//   simulator [--scene late|lost|old|removals|cut|restarts|uneven] [--seeds A..B] [--seconds S]
-//             [--verbose]
+//   simulator [--scene late|lost|old|removals|cut|restarts|uneven|held] [--seeds A..B]
+//             [--seconds S] [--verbose]
 //   simulator --controls|--control NAME [--seeds A..B] [--seconds S]
 // The first seed of the range runs twice and must do the same both times. Prints what failed, how
 // often each fault was made and how often each rare path was reached; ends with a line "N passed, N
@@ -40,6 +40,7 @@ Scene scene_of(const std::string& name) {
   if (name == "old") return Scene::kOldDisk;
   if (name == "removals") return Scene::kSlowRemovals;
   if (name == "restarts") return Scene::kRestarts;
+  if (name == "held") return Scene::kHeldUpLocks;
   if (name == "uneven") return Scene::kUnevenRacks;
   return name == "cut" ? Scene::kCutOff : Scene::kNone;
 }
@@ -131,6 +132,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kForeignHorizon, "foreign horizon", 205, Scene::kUnevenRacks},
     {dyno::PlantedFault::kSameIncarnation, "same incarnation", 202},
     {dyno::PlantedFault::kNoReservations, "no reservations", 202, Scene::kRestarts},
+    {dyno::PlantedFault::kNoRivals, "no rivals", 222, Scene::kHeldUpLocks},
     {dyno::PlantedFault::kNone, "whole key wins", 201, Scene::kNone,
      &dyno::PlantedFaults::whole_key_wins},
     {dyno::PlantedFault::kNone, "no generations", 202, Scene::kNone,

@@ -509,6 +509,7 @@ void World::collect_probes(const Process& process) {
     probe("state asked for again", counts.asked_again);
     probe("read found a rack behind", counts.racks_behind);
     probe("write stamped anew", counts.restamped);
+    probe("write overtaken by a rival", counts.overtaken);
     probe("request refused", counts.refused);
     probe("request of unknown outcome", counts.unknown);
     probe("message waited for values", lane->held_messages());

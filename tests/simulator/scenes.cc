@@ -34,10 +34,10 @@ void World::set_scene() {
     c.hurry = 10;
     c.keys = static_cast<int>(random_.between(10, 40));
     c.absence_us = 1000 * kMs;
-  } else if (scene_ == Scene::kRestarts) {
+  } else if (is_about_locks()) {
     c.hurry = 10;
     c.burst_us = 0;
-    c.op_every_us = 500;
+    c.op_every_us = scene_ == Scene::kRestarts ? 500 : 5 * kMs;
     c.keys = 1;
   } else if (scene_ == Scene::kUnevenRacks) {
     c.hurry = 10;
@@ -71,6 +71,7 @@ void World::play_scene() {
   if (scene_ == Scene::kOldDisk) return start_on_old_disk(first);
   if (scene_ == Scene::kCutOff) return cut_off(first);
   if (scene_ == Scene::kRestarts) return restart(first);
+  if (scene_ == Scene::kHeldUpLocks) return hold_up(first, second);
   if (scene_ == Scene::kUnevenRacks) return restart_beside_laggards(first);
   if (scene_ == Scene::kSlowRemovals) return slow_removals(first, second);
   late_answers(first, second);
@@ -191,6 +192,27 @@ void World::restart(NodeIndex node) {
     processes_[node].steward->wish(NodeState::kNormal);
     settle(node, 0);
   });
+}
+
+// Two nodes do not reach each other, so that both run the writes of a lock. What they send to the
+// third is held up again and again, for longer than a reservation lasts.
+void World::hold_up(NodeIndex node, NodeIndex unreached) {
+  probe("scene: writes of a lock held up");
+  auto set = [this, node, unreached](bool blocked) {
+    set_blocked(node, unreached, blocked);
+    set_blocked(unreached, node, blocked);
+  };
+  set(true);
+  at(2900 * kMs, [set] { set(false); });
+  for (int64_t after_ms = 1000; after_ms < 2800; after_ms += 10) {
+    at(after_ms * kMs, [this, from = fault_random_.percent(50) ? node : unreached] {
+      for (const auto& [id, connection] : connections_) {
+        const bool is_free = connection.there.open && !connection.there.clogged;
+        if (calm_ || connection.from != from || !is_free || !fault_random_.percent(10)) continue;
+        clog(id, true, fault_random_.between(100, 400) * kMs);
+      }
+    });
+  }
 }
 
 // Two of a node's peers lose their link, which holds back the horizon of their keys only. Then the

@@ -178,7 +178,7 @@ void World::draw_keys() {
       {Family::kTimed, "x"},   {Family::kLong, "b"},
   };
   if (scene_ == Scene::kSlowRemovals) keys_.push_back({Family::kSet, kSceneKey});
-  if (scene_ == Scene::kRestarts) {
+  if (is_about_locks()) {
     keys_.push_back({Family::kLock, "l0"});
     return;
   }
@@ -223,7 +223,7 @@ Op World::draw_op() {
   }
   Speaker(op_random_, &op).speak();
   op.level = static_cast<Level>(op_random_.percent(30) ? 0 : op_random_.below(4));
-  if (scene_ == Scene::kRestarts) op.level = std::max(op.level, Level::kDcQuorum);
+  if (is_about_locks()) op.level = std::max(op.level, Level::kDcQuorum);
   op.node = static_cast<NodeIndex>(op_random_.below(std::ssize(processes_)));
   return op;
 }

@@ -95,6 +95,7 @@ void World::draw_conditions() {
   if (scene_ == Scene::kNone && absences.percent(5)) scene_ = Scene::kCutOff;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0x4e57).percent(5)) scene_ = Scene::kRestarts;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0x0dd5).percent(5)) scene_ = Scene::kUnevenRacks;
+  if (scene_ == Scene::kNone && Random(seed_ ^ 0x10c5).percent(3)) scene_ = Scene::kHeldUpLocks;
   if (staged != Scene::kNone) scene_ = staged;
   Random histories(seed_ ^ 0x4157);
   c.piece_bytes = static_cast<size_t>(histories.fork().between(100, 2000));

@@ -88,6 +88,7 @@ enum class Scene : uint8_t {
   kCutOff,
   kRestarts,
   kUnevenRacks,
+  kHeldUpLocks,
 };
 
 class World {
@@ -225,6 +226,9 @@ class World {
   }
 
   // Scenes.
+  [[nodiscard]] bool is_about_locks() const {
+    return scene_ == Scene::kRestarts || scene_ == Scene::kHeldUpLocks;
+  }
   void set_scene();
   void play_scene();
   void lose_with_memory(NodeIndex node, NodeIndex unaware);
@@ -233,6 +237,7 @@ class World {
   void slow_removals(NodeIndex remover, NodeIndex writer);
   void cut_off(NodeIndex node);
   void restart(NodeIndex node);
+  void hold_up(NodeIndex node, NodeIndex unreached);
   void restart_beside_laggards(NodeIndex node);
   void slow_aware(NodeIndex node, NodeIndex unaware);
   void slow_way(NodeIndex from, NodeIndex to, int64_t for_us, bool both);

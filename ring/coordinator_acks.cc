@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The part of the coordinator that waits until enough racks have acknowledged a quorum write.
+#include <algorithm>
+
+#include "ring/coordinator.h"
+#include "ring/planted_fault.h"
+
+namespace dyno {
+
+void Coordinator::write_ran(Now now, uint64_t id, Operation& op) {
+  op.phase = Phase::kAcking;
+  if (!is_planted(PlantedFault::kNoConfirming)) find_doubted(op);
+  if (op.frames.empty()) {
+    if (!op.doubted.empty()) return confirm(now, id, op);
+    return finish(id, Outcome::kDone, std::move(op.reply));
+  }
+  note_duration(now, op);
+  wait_for_acks(id, op);
+  op.has_rival ? give_up(id, op) : go_on(id, op);
+}
+
+void Coordinator::note_duration(Now now, const Operation& op) {
+  if (!op.has_asked || op.was_refused) return;
+  leases_.reservations().needed(now, op.tokens, now.mono_us - op.asked_us);
+}
+
+void Coordinator::wait_for_acks(uint64_t id, Operation& op) {
+  begin_quorum(op, false);
+  for (RackWait& wait : op.racks) wait.asked = true;
+  for (const SharedFrame& frame : op.frames) {
+    queued_.clear();
+    streams_.publish(frame, &queued_);
+    for (const auto& [node, number] : queued_) {
+      RackNumber rack = topology_.node(node).rack_number;
+      if (!op.quorum.counts(rack)) continue;
+      op.owed.push_back({rack, node});
+      op.waits.push_back({node, number});
+      std::deque<Awaited>& awaited = awaited_[node];
+      while (!awaited.empty() && !operations_.contains(awaited.front().op)) awaited.pop_front();
+      awaited.push_back({number, id});
+      if (is_planted(PlantedFault::kHintCounts)) op.quorum.done(rack);
+    }
+  }
+}
+
+void Coordinator::handle_acknowledged(Now now, NodeIndex from,
+                                      const StreamSender::Acknowledged& acks) {
+  std::deque<Awaited>& awaited = awaited_[from];
+  while (!awaited.empty() && awaited.front().number <= acks.through) {
+    auto [number, id] = awaited.front();
+    awaited.pop_front();
+    // The request may have ended, or its frames were stamped anew.
+    Operation* found = operations_.find(id);
+    if (found == nullptr) continue;
+    Operation& op = *found;
+    auto wait = std::find(op.waits.begin(), op.waits.end(), std::pair{from, number});
+    if (wait == op.waits.end()) continue;
+    op.waits.erase(wait);
+    if (number < acks.first && !is_planted(PlantedFault::kSkippedCounts)) {
+      rack_failed(id, op, from);
+      continue;
+    }
+    if (leases_.is_near(from)) note_duration(now, op);
+    if (has_rival_at(now, op, from, number, acks.rivals)) {
+      op.has_rival = true;
+      rack_failed(id, op, from);
+      continue;
+    }
+    Stamp dominated = 0;
+    for (const DominatedFrame& frame : acks.dominated) {
+      if (frame.number == number) dominated = frame.stamp;
+    }
+    if (dominated == DominatedFrame::kByExpiry) {
+      op.has_expired = true;
+    } else if (dominated != 0 && is_safe(op.request.level)) {
+      met_later_write(id, op, dominated);
+      continue;
+    }
+    rack_answered(op, from);
+    const bool is_in_doubt = op.has_expired || !op.doubted.empty();
+    if (op.quorum.reached() && is_in_doubt) {
+      confirm(now, id, op);
+    } else {
+      go_on(id, op);
+    }
+  }
+}
+
+void Coordinator::met_later_write(uint64_t id, Operation& op, Stamp stamp) {
+  op.waits.clear();
+  std::vector<SharedFrame> later;
+  for (const SharedFrame& frame : op.frames) {
+    std::optional<Frame> anew;
+    if (!op.restamped) anew = store_.restamp(*frame, stamp);
+    if (!anew) break;
+    later.push_back(std::make_shared<const Frame>(std::move(*anew)));
+  }
+  // Frames that were stamped anew are merged here already, so they are sent in any case.
+  if (later.size() < op.frames.size()) {
+    for (const SharedFrame& frame : later) streams_.publish(frame, nullptr);
+    return give_up(id, op);
+  }
+  op.restamped = true;
+  op.frames = std::move(later);
+  ++counts_.restamped;
+  wait_for_acks(id, op);
+  go_on(id, op);
+}
+
+}  // namespace dyno
