@@ -342,7 +342,18 @@ struct Forward {
   std::vector<KeyName> keys;
   std::string_view context;  // What the command needs to know of its session; src/ owns the format.
   std::string_view command;  // As the client sent it.
-  void visit(auto& codec) { codec(hops, level, write, timeout_ms, keys, context, command); }
+  std::string_view extensions = {};  // See append_extension().
+
+  void visit(auto& codec) {
+    codec(hops, level, write, timeout_ms, keys, context, command);
+    codec.rest(extensions);
+  }
+};
+// Extension of a forward: no other node may run the request, so the acceptor waits for its turn.
+inline constexpr uint8_t kPinnedTag = 128;
+struct Pinned {
+  bool is_pinned = false;
+  void visit(auto& codec) { codec(is_pinned); }
 };
 enum class Outcome : uint8_t {
   kDone = 0,        // The reply is the command's own.

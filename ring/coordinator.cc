@@ -141,6 +141,10 @@ void Coordinator::forward(Now now, uint64_t id, Operation& op, NodeIndex node) {
   for (const RequestKey& key : op.request.keys) body.keys.push_back({key.db, key.name});
   body.context = op.request.context;
   body.command = op.request.command;
+  std::string extensions;
+  Pinned pinned{op.request.only_node != kNoNode};
+  if (pinned.is_pinned) append_extension(kPinnedTag, pinned, &extensions);
+  body.extensions = extensions;
   write_message(MessageKind::kForward, id, body, &outbox_.to_nodes[node]);
   ++counts_.forwarded;
   if (op.tried.size() > 1) ++counts_.failed_over;
@@ -157,6 +161,10 @@ void Coordinator::handle_forward(Now now, LinkId link, uint64_t id, const Forwar
   for (const KeyName& name : forward.keys) request.keys.push_back(key_of(name));
   request.context = forward.context;
   request.command = forward.command;
+  Pinned pinned;
+  if (read_extension(forward.extensions, kPinnedTag, &pinned) && pinned.is_pinned) {
+    request.only_node = self_;
+  }
   std::string refusal;
   if (is_full()) {
     refusal = error("TRYAGAIN too many requests wait for other nodes");

@@ -5,6 +5,7 @@
 import itertools
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 import local_ring
 from held_link import HeldLink
@@ -104,6 +105,35 @@ class QuorumTest(unittest.TestCase):
                 self.assertEqual(second.must("SET", key, "new", "NX"), b"OK")
                 time.sleep(0.03)
                 self.assertEqual(third.must("GET", key), b"new")
+
+    def test_nodes_flush_at_the_same_time(self):
+        def flush(node):
+            with ring.client(node) as client:
+                return {client.call("FLUSHALL") for _ in range(5)}
+
+        with Ring(nodes=2, options=QUORUM) as ring, ThreadPoolExecutor(3) as pool:
+            self.assertEqual(set().union(*pool.map(flush, ring.nodes[::2])), {b"OK"})
+
+    def test_a_destination_in_another_database_is_compared_after_a_failure(self):
+        def route(dialer, node):
+            return HeldLink(node.peer) if (dialer.rack, node.rack) == ("rack0", "rack2") else None
+
+        keys = ["k%d" % i for i in range(60)]
+        with Ring(options=QUORUM, route=route) as ring, ring.client(ring.nodes[1]) as client:
+            client.pipeline([("SET", key, "source") for key in keys])
+            ring.await_settled()
+            for link in ring.links.values():
+                link.hold(back=False)
+            writes = [("SET", key, "there") for key in keys]
+            client.pipeline([("SELECT", 1), *writes, ("SELECT", 0)])
+            ring.kill(ring.nodes[0])
+            for link in ring.links.values():
+                link.sever()
+            for node in ring.nodes[1:]:
+                ring.await_nodes_up(node, 2)
+            moves = [("MOVE", key, 1) for key in keys[::2]]
+            copies = [("COPY", key, key, "DB", 1) for key in keys[1::2]]
+            self.assertEqual(set(client.pipeline(moves + copies)), {0})
 
     def test_a_node_that_stood_still_does_not_flush_later_writes(self):
         with Ring(options=QUORUM) as ring, ring.client(ring.nodes[0]) as client:

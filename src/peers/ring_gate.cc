@@ -282,11 +282,29 @@ RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Arg
     return Take::kTaken;
   }
   Asked asked{.level = level, .write = write};
-  for (size_t i = 0; i < indexes.size(); ++i) {
-    asked.keys.push_back({static_cast<uint8_t>(client.db),
-                          std::string(args[static_cast<size_t>(indexes[i])]), tokens[i]});
-  }
+  add_keys(spec, args, indexes, client.db, &asked);
   return take_alone(client, spec, args, bytes, tokens, std::move(asked));
+}
+
+bool RingGate::may_change_db(const CommandSpec& spec) {
+  return spec.name == "MOVE" || spec.name == "COPY";
+}
+
+void RingGate::add_keys(const CommandSpec& spec, Args args, const std::vector<int>& indexes, int db,
+                        Asked* asked) const {
+  for (int index : indexes) {
+    const std::string_view name = args[static_cast<size_t>(index)];
+    asked->keys.push_back(
+        {static_cast<uint8_t>(db), std::string(name), node_.server().keyspace().hash(name).token});
+  }
+  if (!may_change_db(spec)) return;
+  std::optional<int64_t> to = spec.name == "MOVE" ? parse_int64(args[2]) : std::nullopt;
+  for (size_t i = 3; i + 1 < args.size(); ++i) {
+    if (is_word(args[i], "DB")) to = parse_int64(args[++i]);
+  }
+  if (!to || *to < 0 || *to >= kDatabaseCount || *to == db) return;
+  asked->keys.push_back(RequestKey(asked->keys.back()));
+  asked->keys.back().db = static_cast<uint8_t>(*to);
 }
 
 RingGate::Take RingGate::take_alone(Client& client, const CommandSpec& spec, Args args,

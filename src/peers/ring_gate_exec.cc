@@ -89,11 +89,7 @@ std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) con
     }
     indexes.clear();
     if (!CommandTable::key_indexes(*queued.spec, queued.args, &indexes)) continue;
-    for (int index : indexes) {
-      std::string_view name = queued.args[static_cast<size_t>(index)];
-      asked->keys.push_back(
-          {static_cast<uint8_t>(*db), std::string(name), keyspace.hash(name).token});
-    }
+    add_keys(*queued.spec, queued.args, indexes, *db, asked);
   }
   // It runs where writes of the watched keys run.
   asked->write = asked->write || !client.watched.empty() || !client.remote_watches.empty();

@@ -32,7 +32,7 @@ constexpr std::string_view kNoAnswer =
 
 bool RingGate::may_join(const CommandSpec& spec, std::string_view bytes) {
   return (spec.flags & (kBlocking | kRunsScript)) == 0 && bytes.starts_with('*') &&
-         bytes.size() <= kMemberBytesMax;
+         bytes.size() <= kMemberBytesMax && !may_change_db(spec);
 }
 
 RingGate::Group* RingGate::open_group(const Client& client, const Member& member) {
