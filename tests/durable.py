@@ -48,6 +48,7 @@ def cases(long):
     yield "large collections leave and return", durable_cold.large_collections_leave_and_return
     yield "kills beyond memory", durable_cold.kills, "no", 60 if long else 4
     yield "full disk beyond memory", durable_cold.full_disk
+    yield "fields expire while down", durable_cold.fields_expire_while_down
     yield "ends while reading", durable_cold.ends_while_reading
     yield "starts that fail late", durable_end.start_fails
     yield "snapshots at once", durable_end.many_save_at_once
@@ -62,6 +63,7 @@ def cases(long):
     yield "loss at everysec", durable_crash.everysec_loses_little
     yield "answers while reading", durable_restart.at_once_and_right
     yield "scripts while reading", durable_restart.scripts_see_all
+    yield "the disk recovers while reading", durable_restart.disk_recovers_while_reading
     yield "changes while reading", durable_restart.changes_while_reading
     yield "torn tail", durable_damage.torn_tail, 1 if long else 29
     yield "flipped bits in the log", durable_damage.flipped_log, 40 if long else 3

@@ -122,6 +122,23 @@ def full_disk():
                     same(client.must("GET", "cold%d" % i), value_of(i))
 
 
+def fields_expire_while_down(count=1000):
+    """The start removes them.  Their hashes must not leave memory before the disk has that."""
+    names = ["hash%d" % i for i in range(count)]
+    with Node(fsync="no") as node:
+        with node.client() as client:
+            client.pipeline([("HSET", name, "a", value_of(0), "b", 1) for name in names])
+            client.pipeline([("HPEXPIRE", name, 300, "FIELDS", 1, "b") for name in names])
+        node.shut_down()
+        time.sleep(0.3)
+        node.start(options=["--memory-maxmemory", "1mb", "--storage-fsync", "everysec"])
+        limit_files(node, 1)
+        with node.client() as client:
+            client.must("DBSIZE")
+            client.must("CONFIG", "SET", "maxmemory", 0)
+            same(set(client.pipeline([("HLEN", name) for name in names])), {1})
+
+
 def ends_while_reading(times=12):
     """A node that is told to end while it reads its data back, and lets values go, ends well."""
     with Node(fsync="no", options=list(LIMIT)) as node:

@@ -3,6 +3,7 @@
 wait until all data is there, pipelines keep their order, and blocking commands and transactions
 work."""
 
+import os
 import random
 import threading
 import time
@@ -93,6 +94,40 @@ def check_whole(node):
                     cursor, part = client.must("SCAN", cursor, "COUNT", "100000")
                     seen.update(part)
                 require(wanted <= seen, "SCAN missed %d keys" % len(wanted - seen))
+
+
+def disk_recovers_while_reading(keys=3000):
+    """The start removes expired keys from one large slot, which fails for a moment.  The slot must
+    not be written anew from the part of it that has been read."""
+    scored = [word for i in range(500) for word in (i, i)]
+    with Node(fsync="no") as node:
+        with node.client() as client:
+            client.must("ZADD", "{q}", *scored)
+            client.pipeline([("COPY", "{q}", "{q}z%d" % i) for i in range(keys)])
+            # These are read first, and removing them fills the buffer.
+            client.pipeline([("SET", "{q}a%2000d" % i, i, "PX", 700) for i in range(1000)])
+        node.shut_down()
+        time.sleep(0.7)
+        node.start(options=["--storage-buffer", "1mb"])
+        # Unlike a failure of RocksDB's log, this one needs no new opening, which waits for readers.
+        blocker = os.path.join(node.path, "db", "settling")
+        node.await_true("no file is in the way", lambda: makes_folder(blocker))
+        node.await_true("it fails", lambda: "disk fails" in node.log() or "all data" in node.log())
+        os.rmdir(blocker)
+        node.await_read()
+        node.await_true("it recovers", lambda: node.info()["storage_failing_since"] == "0")
+        node.shut_down()
+        node.start()
+        with node.client() as client:
+            same(client.must("DBSIZE"), keys + 1)
+
+
+def makes_folder(path):
+    try:
+        os.mkdir(path)
+    except FileExistsError:
+        return False
+    return True
 
 
 def scripts_see_all():

@@ -38,8 +38,9 @@ bool restore_as_it_lies(Key& key, std::string_view bytes) {
 
 bool restore_object(Key& key, std::string_view bytes) {
   Context& context = key.context();
-  auto string_bytes_max = static_cast<uint64_t>(int64_t{context.limits.bulk_bytes_max});
-  std::optional<RdbValue> value = load_rdb_value(bytes.substr(1), string_bytes_max);
+  // The limit for clients may have been lowered since the value was written.
+  constexpr uint64_t kElementBytesMax = uint64_t{512} << 20;
+  std::optional<RdbValue> value = load_rdb_value(bytes.substr(1), kElementBytesMax);
   if (!value || value->type != key.type()) return false;
   int64_t deadline_ms = key.deadline();
   uint32_t clock = key.entry()->clock();

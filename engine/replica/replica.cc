@@ -120,29 +120,29 @@ bool Replica::collect(SlotIndex index, Stamp horizon, int64_t unix_ms) {
   std::sort(awaiting.begin(), awaiting.end());
   awaiting.erase(std::unique(awaiting.begin(), awaiting.end()), awaiting.end());
   for (uint64_t key_hash : awaiting) {
-    has_more |= collect_key(index, key_hash, horizon, now, unix_ms);
+    has_more |= collect_key(index, key_hash, horizon, now, unix_ms).has_more;
   }
   return has_more;
 }
 
-void Replica::collect_loaded(SlotIndex index, int db, std::string_view name, Stamp horizon,
+bool Replica::collect_loaded(SlotIndex index, int db, std::string_view name, Stamp horizon,
                              int64_t unix_ms) {
   ReplicaSlot& slot = slots_[index];
   const uint64_t key_hash = hash_.key(db, name);
   std::lock_guard lock(keyspace().slot(index).lock);
-  if (slot.awaiting.empty() || slot.awaiting.back() != key_hash) return;
+  if (slot.awaiting.empty() || slot.awaiting.back() != key_hash) return false;
   // Collecting a counter may be a write, which is for the threads that have streams.
-  if (ReplicaSlot::has_counters(slot.find(key_hash))) return;
+  if (ReplicaSlot::has_counters(slot.find(key_hash))) return false;
   slot.awaiting.pop_back();
-  (void)collect_key(index, key_hash, horizon, clock_.draw(unix_ms), unix_ms);
+  return collect_key(index, key_hash, horizon, clock_.draw(unix_ms), unix_ms).has_written;
 }
 
-bool Replica::collect_key(SlotIndex index, uint64_t key_hash, Stamp horizon, Stamp now,
-                          int64_t unix_ms) {
+Replica::KeyCollected Replica::collect_key(SlotIndex index, uint64_t key_hash, Stamp horizon,
+                                           Stamp now, int64_t unix_ms) {
   ReplicaSlot& slot = slots_[index];
   const uint64_t word = slot.find(key_hash);
   const std::optional<ReplicaSlot::KeyName> key = ReplicaSlot::key_name(word);
-  if (!key) return false;
+  if (!key) return {};
   const std::string name(key->name);
   const ReplicaSlot::Tombstone tombstone = ReplicaSlot::tombstone(word);
   const Stamp early = early_horizon(tombstone.is_evicted ? 4 : 2, horizon, unix_ms);
@@ -151,9 +151,11 @@ bool Replica::collect_key(SlotIndex index, uint64_t key_hash, Stamp horizon, Sta
   KeyState(*this, index, key->db, name)
       .collect(tombstone.bytes != 0 ? early : horizon, early, now, &collected);
   if (collected.waits) slot.awaiting.push_back(key_hash);
+  const bool has_written =
+      !collected.told.empty() || !collected.gone_fields.empty() || collected.forgot_more;
   if (!collected.told.empty()) tell(name, collected.told, unix_ms);
   if (log_ != nullptr) log_collected(index, key->db, name, collected, early, unix_ms);
-  return collected.has_more;
+  return {collected.has_more, has_written};
 }
 
 void Replica::tell(std::string_view name, FrameWriter& told, int64_t unix_ms) {

@@ -156,8 +156,9 @@ class Replica {
   // tenths of a second, and it starts later than that.
   void become_new_actor();
   // As collect(), for a key that was just read from disk: until then its value cannot leave memory.
-  void collect_loaded(SlotIndex index, int db, std::string_view name, Stamp horizon,
-                      int64_t unix_ms);
+  // Returns true if it has logged facts, without which the disk would give another value back.
+  [[nodiscard]] bool collect_loaded(SlotIndex index, int db, std::string_view name, Stamp horizon,
+                                    int64_t unix_ms);
   // Drops the replicated state of the slot's keys, but remembers when databases were flushed. The
   // keys themselves are already gone. The slot is locked.
   void forget_slot(SlotIndex index);
@@ -213,9 +214,13 @@ class Replica {
   void forget_all(SlotIndex index, int db, Stamp stamp);
   void release(uint64_t word);
   [[nodiscard]] Stamp early_horizon(int64_t share, Stamp horizon, int64_t unix_ms) const;
-  // Returns whether it has left work that is due. The slot is locked.
-  [[nodiscard]] bool collect_key(SlotIndex index, uint64_t key_hash, Stamp horizon, Stamp now,
-                                 int64_t unix_ms);
+  struct KeyCollected {
+    bool has_more = false;  // It has left work that is due.
+    bool has_written = false;
+  };
+  // The slot is locked.
+  [[nodiscard]] KeyCollected collect_key(SlotIndex index, uint64_t key_hash, Stamp horizon,
+                                         Stamp now, int64_t unix_ms);
   void tell(std::string_view name, FrameWriter& told, int64_t unix_ms);
   void log_collected(SlotIndex index, int db, std::string_view name, Collected& collected,
                      Stamp horizon, int64_t unix_ms);

@@ -442,11 +442,15 @@ void Spill::let_go(SlotIndex slot, int db, std::string_view name) {
   if (begin_paging(key)) {
     lock.unlock();
     // Its pages have to be written first.
-    int64_t patience_ms = kPagingWaitMs;
-    return wait_for_room(&patience_ms);
+    return await_room();
   }
   ValueStore::Leaving leaving;
   if (values_.mark(key, &leaving)) chill(key, leaving.memory_bytes);
+}
+
+void Spill::await_room() {
+  int64_t patience_ms = kPagingWaitMs;
+  wait_for_room(&patience_ms);
 }
 
 Spill::Figures Spill::figures() const {

@@ -78,6 +78,8 @@ class Spill final : public ColdKeys {
   // REQUIRES: nothing about the key has changed since, or changes before this returns; no slot is
   // locked.
   void let_go(SlotIndex slot, int db, std::string_view name);
+  // For a value that cannot leave at once: waits a while if memory is full.
+  void await_room();
 
   struct Figures {
     uint64_t moved = 0;    // Values that went to disk.

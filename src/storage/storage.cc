@@ -239,13 +239,19 @@ std::string Storage::read_clock_and_flushes() {
 
 std::string Storage::start() {
   auto release = [this] { server_.disk_moved(); };
-  log_->start(release, [this](const std::string& why) { server_.refuse_writes(why); });
+  log_->start(
+      release, [this](const std::string& why) { server_.refuse_writes(why); },
+      [this](SlotIndex slot) { return warm_up_->has(slot); });
   replica_->set_log(log_.get());
   if (Spill* spill = server_.spill()) {
     const Stamp horizon = alone_ != nullptr ? replica_->clock().last() : kept_.known.horizon;
     warm_up_->set_on_read([this, spill, horizon](SlotIndex slot, int db, std::string_view name) {
-      replica_->collect_loaded(slot, db, name, horizon, replica_->clock().now_ms(unix_time_ms()));
-      spill->let_go(slot, db, name);
+      const int64_t now_ms = replica_->clock().now_ms(unix_time_ms());
+      if (!replica_->collect_loaded(slot, db, name, horizon, now_ms) || server_.evicts()) {
+        spill->let_go(slot, db, name);
+      } else if (!log_->is_failing()) {
+        spill->await_room();
+      }
     });
   }
   warm_up_->start([this, release] {

@@ -106,7 +106,9 @@ WriteLog::~WriteLog() {
   stop();
 }
 
-void WriteLog::start(std::function<void()> on_progress, std::function<void(std::string)> on_state) {
+void WriteLog::start(std::function<void()> on_progress, std::function<void(std::string)> on_state,
+                     std::function<bool(SlotIndex)> is_read) {
+  is_read_ = std::move(is_read);
   on_progress_ = std::move(on_progress);
   on_state_ = std::move(on_state);
   thread_ = std::thread([this] { run(); });
@@ -336,6 +338,10 @@ void WriteLog::run() {
   if (failing_.load()) recover();
   if (is_unsynced_ && !failing_.load()) {
     if (std::string why = store_.sync(); !why.empty()) fail(why, {});
+  }
+  if (failing_.load()) {
+    log_.write(LogLevel::kWarning, "the disk still fails: the writes that it has missed are lost",
+               {{"slots", std::to_string(figures().dirty_slots)}});
   }
 }
 

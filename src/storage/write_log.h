@@ -71,7 +71,9 @@ class WriteLog final : public FrameLog {
 
   // The writing thread calls `on_progress` whenever safe() has grown or the queue has room again,
   // and `on_state` with the reason when the disk fails, or with nothing when it works again.
-  void start(std::function<void()> on_progress, std::function<void(std::string)> on_state);
+  // `is_read` says whether memory has all that the disk has of a slot, after a restart.
+  void start(std::function<void()> on_progress, std::function<void(std::string)> on_state,
+             std::function<bool(SlotIndex)> is_read);
   // Writes and syncs everything appended, and ends the thread.
   void stop();
 
@@ -166,6 +168,7 @@ class WriteLog final : public FrameLog {
   void mark_replaced(std::span<const Cut> cuts);
   void mark_dirty(std::string_view queue);
   void recover();
+  [[nodiscard]] bool are_dirty_slots_read();
   [[nodiscard]] std::string write_dirty(const Slots& slots, Stamp horizon);
   [[nodiscard]] std::string add_anew(SlotIndex slot, bool erases, RocksStore::Batch* batch);
   void advance(uint64_t position);
@@ -178,6 +181,7 @@ class WriteLog final : public FrameLog {
   const Log& log_;
   std::function<void()> on_progress_;
   std::function<void(std::string)> on_state_;
+  std::function<bool(SlotIndex)> is_read_;
   std::thread thread_;
 
   mutable std::mutex mutex_;

@@ -68,6 +68,17 @@ void WriteLog::fail(const std::string& reason, std::string_view unwritten,
              {{"error", reason}});
 }
 
+// A slot that is written again from a part of its keys would lose the others. At the end such a
+// slot stays as it is on disk: no command has changed it. REQUIRES: mutex_ is locked.
+bool WriteLog::are_dirty_slots_read() {
+  for (size_t i = 0; i < kSlotCount; ++i) {
+    if (!dirty_.changed[i] || is_read_(static_cast<SlotIndex>(i))) continue;
+    if (!stopping_) return false;
+    dirty_.changed.reset(i);
+  }
+  return true;
+}
+
 void WriteLog::recover() {
   if (std::string why = store_.look(); !why.empty()) return fail(why, {});
   bool forgets = false;
@@ -79,9 +90,10 @@ void WriteLog::recover() {
   {
     // From here on frames are queued again: each is in the queue, or in the state of a slot.
     std::lock_guard lock(mutex_);
+    if (forgets) dirty_.add(unsynced_);
+    if (!are_dirty_slots_read()) return;
     failing_.store(false);
     is_restoring_ = true;
-    if (forgets) dirty_.add(unsynced_);
     slots = std::exchange(dirty_, {});
     horizon = known_.horizon;
     upto = appended_;
