@@ -11,6 +11,15 @@ struct Amount {
   __int128 whole = 0;
   long double part = 0;
 
+  // With the digits before the point in `whole`, where adding to them loses nothing.
+  [[nodiscard]] static Amount of(long double number) {
+    constexpr long double kWholeMax = 0x1p100L;
+    if (!(number > -kWholeMax && number < kWholeMax)) return {0, number};
+    const auto whole = static_cast<__int128>(number);
+    return {whole, number - static_cast<long double>(whole)};
+  }
+  [[nodiscard]] long double rounded() const { return static_cast<long double>(whole) + part; }
+
   friend Amount operator+(Amount a, Amount b) {
     return {static_cast<__int128>(Bits(a.whole) + Bits(b.whole)), a.part + b.part};
   }

@@ -275,9 +275,14 @@ class FactDraw {
     parts.item.head = *rc::gen::arbitrary<bool>();
     parts.item.index = *domain_.index;
     parts.item.stamp = std::min(*domain_.stamp, parts.stamp);
+    const Stamp inserted = std::min(*domain_.stamp, parts.stamp);
+    if (inserted > parts.item.stamp && *rc::gen::arbitrary<bool>()) {
+      parts.item.inserted = inserted;
+      parts.item.offset = *rc::gen::element<int64_t>(-1, 1, 2, ItemId::kOffsetMax - 1);
+    }
     random_ = rc::Random(seed() + parts.item.stamp + parts.item.index);
     if (parts.kind == FactKind::kItem) owned_.value = of(domain_.value);
-    if (parts.kind == FactKind::kItemGone) {
+    if (parts.kind == FactKind::kItemGone && parts.item.is_pushed()) {
       const uint32_t most = std::min(UINT32_MAX - parts.item.index, domain_.register_count);
       parts.count = *rc::gen::inRange(1u, most + 1);
     }

@@ -285,13 +285,27 @@ TEST_CASE("scores are numbers") {
   }
 }
 
+TEST_CASE("inserted items") {
+  const auto gone = [](int64_t offset, int64_t age, uint64_t count) {
+    Bytes anchor = one(Kind::kItemGone).u8(2).varint(zigzag(5)).varint(0);
+    return refusal_of(anchor.varint(zigzag(offset)).varint(zigzag(age)).varint(count));
+  };
+  CHECK(gone(1 - ItemId::kOffsetMax, 0, 1) == "");
+  CHECK(gone(ItemId::kOffsetMax - 1, 4, 1) == "");
+  CHECK(gone(0, 0, 1) == "byte 25: expected an offset that is not 0; got 0");
+  CHECK(gone(-ItemId::kOffsetMax, 0, 1).starts_with("byte 25: expected an offset below 2^55"));
+  CHECK(gone(1, 5, 1).starts_with("byte 26: expected an insertion after its anchor"));
+  CHECK(gone(1, -1, 1).starts_with("byte 26: expected an insertion after its anchor"));
+  CHECK(gone(1, 0, 2) == "byte 27: expected one inserted item; got 2");
+}
+
 TEST_CASE("items") {
   const auto gone = [](unsigned side, uint64_t age, uint64_t index, uint64_t count) {
     return refusal_of(one(Kind::kItemGone).u8(side).varint(age).varint(index).varint(count));
   };
   CHECK(gone(0, 0, 0, UINT32_MAX) == "");
   CHECK(gone(1, 0, UINT32_MAX - 1, 1) == "");
-  CHECK(gone(2, 0, 0, 1) == "byte 22: expected a side: 0 for the tail, 1 for the head; got 2");
+  CHECK(gone(4, 0, 0, 1) == "byte 22: expected a side from 0 to 3; got 4");
   CHECK(gone(0, zigzag(-1), 0, 1) ==
         "byte 23: expected an item that is not later than its fact; got " + std::to_string(kS + 1));
   CHECK(gone(0, 2, 0, 1).starts_with("byte 23: expected a stamp with a rack from 1 to 255; got "));

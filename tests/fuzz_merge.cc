@@ -61,7 +61,12 @@ void draw_total(Draws& draws, Fact* fact) {
 
 void draw_item(Draws& draws, Fact* fact) {
   fact->item = {draws(2) != 0, draws(3), std::min(draw_stamp(draws), fact->stamp)};
-  if (fact->kind == FactKind::kItemGone) fact->count = 1 + draws(2);
+  if (fact->stamp > fact->item.stamp && draws(3) == 0) {
+    fact->item.offset = draws(2) == 0 ? -1 : 1;
+    fact->item.inserted = std::clamp(draw_stamp(draws), fact->item.stamp + 1, fact->stamp);
+  } else if (fact->kind == FactKind::kItemGone) {
+    fact->count = 1 + draws(2);
+  }
 }
 
 Fact draw_fact(Draws& draws) {

@@ -261,6 +261,8 @@ TEST_CASE("a write is stamped anew when nobody can have written with it in sight
   CHECK(TwoDcs().restamped(false, "SADD k v", "SREM k v") == "refused");
   CHECK(TwoDcs().restamped(false, "SADD k v", "SADD k w") == "above");
   CHECK(TwoDcs().restamped(false, "SET k v PX 1", "PING") == "refused");
+  // It would be later than its own deadline.
+  CHECK(TwoDcs().restamped(false, "SET k v PX 4", "") == "refused");
   // What it says would be another thing.
   CHECK(TwoDcs().restamped(false, "RPUSH k v", "") == "refused");
   CHECK(TwoDcs().restamped(false, "INCR k", "") == "refused");

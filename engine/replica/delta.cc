@@ -58,9 +58,12 @@ uint8_t* write_parts(uint8_t* at, Stamp base, const Fact& fact, unsigned parts) 
     if (fact.prev != 0) at = write_age(at, base, fact.prev);
   }
   if (parts & kPartItem) {
-    *at++ = fact.item.head ? 1 : 0;
+    *at++ = (fact.item.head ? kSideHead : 0) | (fact.item.is_pushed() ? 0 : kSideInserted);
     at = write_age(at, base, fact.item.stamp);
     at = write_varint(at, fact.item.index);
+    if (!fact.item.is_pushed()) {
+      at = write_age(write_varint(at, zigzag(fact.item.offset)), base, fact.item.inserted);
+    }
   }
   if (parts & kPartElement) at = write_bytes(at, fact.element);
   if (parts & kPartDeadline) at = write_varint(at, zigzag(fact.number));

@@ -35,16 +35,18 @@
 //   prev     := 0:u8 | 1:u8 age:svarint         none, or the delta's stamp minus the previous one
 //   sum      := actor:u32 generation:u64 whole:i128 part:long_double       the fact's stamp is the
 //                                                                          total's own
-//   item     := side:u8 age:svarint index:varint
+//   item     := side:u8 age:svarint index:varint [offset:svarint age:svarint]
+//               side: 0 tail, 1 head; plus 2 for an inserted item, which has the last two
 //   bytes    := size:varint byte[size]
 //   varint   := as in entry.h, in its shortest form; svarint: zigzag varint, an age's of 65 bits.
 //               Fixed-size numbers are little-endian; a long_double is sign_and_exponent:u16
 //               mantissa:u64 of the x87 format.
 //
 // The first fact of a delta has the delta's stamp. A flush shares its delta with no other facts.
-// Items are not later than their fact, and index plus count is below 2^32; a total's generation is
-// not later than the total, and its element is a string's empty one, a field or a member with a
-// score. Keys have at most 512 MB, and patches end within the first 512 MB.
+// Items are not later than their fact, and index plus count is below 2^32. An inserted item is
+// later than its anchor, its offset is not 0, and its count is 1. A total's generation is not later
+// than the total, and its element is a string's empty one, a field or a member with a score. Keys
+// have at most 512 MB, and patches end within the first 512 MB.
 #pragma once
 
 #include <cstddef>
@@ -86,11 +88,23 @@ enum class FactKind : uint8_t {
 // The identity of a list's element, which also determines the order: elements pushed at the head
 // come first, the latest foremost; then those pushed at the tail, the earliest foremost. `index`
 // counts the elements of one command, in the order of its arguments.
+//
+// An element that was inserted between two others has the first three fields of a pushed one, its
+// *anchor*, and lies at a distance before or after it: a dense order, as in Logoot (Weiss, Urso and
+// Molli 2009), with one level. The anchor need not exist any longer, but a floor that covers the
+// anchor covers this element too.
 struct ItemId {
+  static constexpr int64_t kOffsetMax = int64_t{1}
+                                        << 55;  // Offsets are smaller, in both directions.
+
   bool head = false;
   uint32_t index = 0;
   Stamp stamp = 0;
+  int64_t offset = 0;  // Negative: towards the head.
+  Stamp inserted = 0;  // When; 0: it was pushed.
 
+  [[nodiscard]] bool is_pushed() const { return inserted == 0; }
+  [[nodiscard]] ItemId anchor() const { return {head, index, stamp}; }
   friend bool operator==(const ItemId&, const ItemId&) = default;
 };
 // True when `a` is nearer to the head than `b`.
@@ -98,7 +112,9 @@ struct ItemId {
   if (a.head != b.head) return a.head;
   const ItemId& earlier = a.head ? b : a;
   const ItemId& later = a.head ? a : b;
-  return earlier.stamp != later.stamp ? earlier.stamp < later.stamp : earlier.index < later.index;
+  if (earlier.stamp != later.stamp) return earlier.stamp < later.stamp;
+  if (earlier.index != later.index) return earlier.index < later.index;
+  return a.offset != b.offset ? a.offset < b.offset : a.inserted < b.inserted;
 }
 
 // Clients see a HyperLogLog as a string, but for replication it is a type of its own: its registers
@@ -158,6 +174,8 @@ class FrameWriter {
   // Approximate size so far. Callers must stay well below kFrameBytesMax: readers refuse larger
   // frames.
   [[nodiscard]] size_t byte_count() const { return body_.size(); }
+  // Of the key of the last fact.
+  [[nodiscard]] size_t key_bytes() const { return count_at_ - key_at_; }
   // Completes the frame and returns it. Valid until clear().
   [[nodiscard]] std::string_view finish();
   // Begins a new frame; keeps the memory unless it is large.

@@ -79,9 +79,13 @@ Stamp cleared_by(const Fact& fact) {
   }
 }
 
+// Keeps the items that one command pushed together, by ascending index.
+auto place_of(const ItemId& id) {
+  return std::tuple(id.head, id.stamp, id.inserted, id.offset, id.index);
+}
+
 auto identity_of(const Fact& fact) {
-  return std::tuple(group_of(fact), fact.type, fact.element, fact.total.actor, fact.item.head,
-                    fact.item.stamp, fact.item.index);
+  return std::tuple(group_of(fact), fact.type, fact.element, fact.total.actor, place_of(fact.item));
 }
 
 // Whether `a` wins over `b`, which has the same identity.
@@ -114,7 +118,7 @@ void Claims::note(const Fact& fact, bool is_kept) {
   const size_t type = claim_of(fact);
   if (type == kClaims) return;
   Stamp& stamp = (is_kept ? kept_ : all_)[type];
-  stamp = std::max(stamp, fact.stamp);
+  stamp = std::max(stamp, claim_stamp(fact));
 }
 
 std::vector<Fact> Claims::lost() const {
@@ -309,6 +313,7 @@ void Folding::fold_items() {
   if (begin == end) return;
   auto last_index = [](const Fact& fact) { return uint64_t{fact.item.index} + fact.count; };
   auto follows = [](const Fact& a, const Fact& b) {
+    if (!a.item.is_pushed() || !b.item.is_pushed()) return a.item == b.item;
     return a.item.head == b.item.head && a.item.stamp == b.item.stamp;
   };
   std::vector<Fact> ranges;
@@ -326,10 +331,10 @@ void Folding::fold_items() {
   facts_.erase(std::copy(ranges.begin(), ranges.end(), begin), end);
   std::erase_if(facts_, [&](const Fact& fact) {
     if (fact.kind != FactKind::kItem) return false;
-    auto place = [](const Fact& f) { return std::tuple(f.item.head, f.item.stamp, f.item.index); };
-    auto after = std::upper_bound(
-        ranges.begin(), ranges.end(), fact,
-        [&](const Fact& item, const Fact& range) { return place(item) < place(range); });
+    auto after = std::upper_bound(ranges.begin(), ranges.end(), fact,
+                                  [&](const Fact& item, const Fact& range) {
+                                    return place_of(item.item) < place_of(range.item);
+                                  });
     if (after == ranges.begin()) return false;
     const Fact& range = *--after;
     return follows(range, fact) && fact.item.index < last_index(range);

@@ -24,6 +24,10 @@ inline constexpr uint16_t kFrameMagic = 0x44f1;
 inline constexpr uint8_t kFrameVersion = 1;
 inline constexpr size_t kVarintBytesMax = 10;
 
+// Bits of the side of an item.
+inline constexpr uint8_t kSideHead = 1;
+inline constexpr uint8_t kSideInserted = 2;
+
 // A register of kRegisters: index:u16 rank:u8.
 inline constexpr size_t kRegisterBytes = 3;
 
@@ -108,6 +112,12 @@ inline constexpr size_t kClaims = kTypeCount + 1;
     default:
       return kClaims;
   }
+}
+
+// Since when it does. Changing an item, or inserting beside it, says no more than pushing it did:
+// otherwise that would win over another type, and yet be gone with the item.
+[[nodiscard]] inline Stamp claim_stamp(const Fact& fact) {
+  return fact.kind == FactKind::kItem ? fact.item.stamp : fact.stamp;
 }
 
 // Low half of the XXH3 of a frame's body.

@@ -13,7 +13,7 @@
 namespace dyno {
 namespace {
 
-static_assert(sizeof(Fact) <= 160, "what a reader takes for each fact, of at least two bytes");
+static_assert(sizeof(Fact) <= 176, "what a reader takes for each fact, of at least two bytes");
 
 constexpr size_t kFactBytesMin = 2;
 // Limit for keys and for patched strings.
@@ -227,11 +227,21 @@ bool may_count(const Fact& fact) {
 
 ItemId read_item(PartReader& in, const Delta& delta, Stamp stamp) {
   ItemId item;
-  item.head = in.byte("a side: 0 for the tail, 1 for the head", 0, 1) == 1;
+  const uint8_t side = in.byte("a side from 0 to 3", 0, kSideHead | kSideInserted);
+  item.head = (side & kSideHead) != 0;
   const char* start = in.at();
   item.stamp = in.age(delta.stamp);
   if (item.stamp > stamp) in.refuse(start, "an item that is not later than its fact", item.stamp);
   item.index = static_cast<uint32_t>(in.varint("the index of an item", UINT32_MAX - 1));
+  if ((side & kSideInserted) == 0) return item;
+  start = in.at();
+  item.offset = unzigzag(in.varint("an offset below 2^55", zigzag(ItemId::kOffsetMax - 1)));
+  if (item.offset == 0) in.refuse(start, "an offset that is not 0", uint64_t{0});
+  start = in.at();
+  item.inserted = in.age(delta.stamp);
+  if (item.inserted <= item.stamp || item.inserted > stamp) {
+    in.refuse(start, "an insertion after its anchor, and not after its fact", item.inserted);
+  }
   return item;
 }
 
@@ -270,6 +280,8 @@ void read_fact(PartReader& in, const Delta& delta, Fact& fact) {
     const uint64_t most = UINT32_MAX - fact.item.index;
     fact.count = static_cast<uint32_t>(in.varint("items up to the index 4294967294", most));
     if (fact.count == 0) in.refuse(start, "at least one item", uint64_t{0});
+    if (fact.count > 1 && !fact.item.is_pushed())
+      in.refuse(start, "one inserted item", uint64_t{fact.count});
   }
   if (parts & kPartSum) {
     if (!may_count(fact)) {

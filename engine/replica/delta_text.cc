@@ -68,6 +68,9 @@ std::string shown(const Fact& fact) {
   if (row.parts & kPartItem) {
     out += (fact.item.head ? " item=head:" : " item=tail:") + shown(fact.item.stamp) + ":" +
            std::to_string(fact.item.index);
+    if (!fact.item.is_pushed()) {
+      out += " by=" + std::to_string(fact.item.offset) + " inserted=" + shown(fact.item.inserted);
+    }
   }
   if (row.parts & kPartElement) out += " element=" + shown(fact.element);
   if (row.parts & kPartDeadline) {

@@ -46,16 +46,34 @@ void* ItemIds::release_chunk() {
   return chunk;
 }
 
+uint32_t ItemIds::Run::count_before(const ItemId& id) const {
+  if (inserted != 0) return id == this->id(0) ? 0 : 1;
+  // Within the run only the index differs, if the identity belongs to its command at all.
+  if (stamp != id.stamp || head != id.head) return count;
+  const uint64_t distance = head ? index - id.index : id.index - index;
+  return static_cast<uint32_t>(std::min<uint64_t>(distance + (id.offset > 0 ? 1 : 0), count));
+}
+
 ItemIds::Run ItemIds::Chunk::run(size_t i) const {
   const Rows::Row row = rows.at(i);
   Stamp stamp = row[kMs] << kStampMsShift | row[kLogical] << kStampRackBits | row[kRack];
-  return {stamp, static_cast<uint32_t>(row[kIndex]), static_cast<uint32_t>(row[kCountAndHead] >> 1),
-          (row[kCountAndHead] & 1) != 0};
+  return {stamp,
+          static_cast<uint32_t>(row[kIndex]),
+          static_cast<uint32_t>(row[kCountAndHead] >> 1),
+          (row[kCountAndHead] & 1) != 0,
+          unzigzag(row[kOffset]),
+          row[kInsertedMs] << kStampMsShift | row[kInsertedRest]};
 }
 
 ItemIds::Rows::Row ItemIds::Chunk::row_of(const Run& run) {
-  return {run.stamp >> kStampMsShift, stamp_logical(run.stamp), stamp_rack(run.stamp), run.index,
-          uint64_t{run.count} << 1 | (run.head ? 1 : 0)};
+  return {run.stamp >> kStampMsShift,
+          stamp_logical(run.stamp),
+          stamp_rack(run.stamp),
+          run.index,
+          uint64_t{run.count} << 1 | (run.head ? 1 : 0),
+          zigzag(run.offset),
+          run.inserted >> kStampMsShift,
+          run.inserted & ((Stamp{1} << kStampMsShift) - 1)};
 }
 
 size_t ItemIds::Chunk::last_not_after(const ItemId& id) const {
@@ -83,15 +101,15 @@ std::pair<size_t, uint32_t> ItemIds::Chunk::locate(size_t position) const {
 
 ItemIds::Place ItemIds::locate(size_t position) const {
   DYNO_CHECK(position < size_);
-  Place place{0, 0, 0, 0};
-  if (position * 2 < size_) {
-    while (position >= place.before_chunk + chunks_[place.chunk].size) {
-      place.before_chunk += chunks_[place.chunk++].size;
-    }
-  } else {
-    place.chunk = chunks_.size() - 1;
-    place.before_chunk = size_ - chunks_.back().size;
-    while (position < place.before_chunk) place.before_chunk -= chunks_[--place.chunk].size;
+  Place place{last_chunk_, 0, 0, before_last_};
+  if (2 * position < before_last_) {
+    place = {0, 0, 0, 0};
+  } else if (2 * position > before_last_ + size_) {
+    place = {chunks_.size(), 0, 0, size_};
+  }
+  while (position < place.before_chunk) place.before_chunk -= chunks_[--place.chunk].size;
+  while (position >= place.before_chunk + chunks_[place.chunk].size) {
+    place.before_chunk += chunks_[place.chunk++].size;
   }
   std::tie(place.run, place.offset) = chunks_[place.chunk].locate(position - place.before_chunk);
   return place;
@@ -103,14 +121,8 @@ ItemIds::Place ItemIds::lower_place(const ItemId& id) const {
   Place place{chunk, chunks_[chunk].last_not_after(id), 0};
   const Run run = chunks_[chunk].run(place.run);
   if (comes_before(id, run.id(0))) return place;
-  // Within the run only the index differs, if the identity belongs to its command at all.
-  uint32_t offset = run.count;
-  if (run.stamp == id.stamp && run.head == id.head) {
-    uint32_t distance = id.head ? run.index - id.index : id.index - run.index;
-    offset = std::min<uint32_t>(distance, run.count);
-  }
-  place.offset = offset;
-  if (offset == run.count) {
+  place.offset = run.count_before(id);
+  if (place.offset == run.count) {
     place.offset = 0;
     ++place.run;
   }
@@ -155,17 +167,22 @@ std::optional<size_t> ItemIds::find(const ItemId& id) const {
   return find_at(lower_place(id), id);
 }
 
-std::optional<size_t> ItemIds::find_at(Place place, const ItemId& id) const {
+// Moves a place at the end of a chunk to the beginning of the next.
+std::optional<ItemId> ItemIds::id_at(Place* place) const {
   if (empty()) return std::nullopt;
-  if (place.run == chunks_[place.chunk].rows.size()) {
-    if (++place.chunk == chunks_.size()) return std::nullopt;
-    place.run = 0;
+  if (place->run == chunks_[place->chunk].rows.size()) {
+    if (++place->chunk == chunks_.size()) return std::nullopt;
+    place->run = 0;
   }
-  if (!(chunks_[place.chunk].run(place.run).id(place.offset) == id)) return std::nullopt;
+  return chunks_[place->chunk].run(place->run).id(place->offset);
+}
+
+std::optional<size_t> ItemIds::find_at(Place place, const ItemId& id) const {
+  if (id_at(&place) != id) return std::nullopt;
   return position_of(place);
 }
 
-ItemIds::Range ItemIds::range(const ItemId& first, uint32_t count) const {
+ItemIds::Range ItemIds::span(const ItemId& first, uint32_t count) const {
   ItemId last = first;
   last.index += count - 1;
   const auto end = find(first.head ? first : last);
@@ -174,14 +191,34 @@ ItemIds::Range ItemIds::range(const ItemId& first, uint32_t count) const {
   return {position, (end ? *end + 1 : lower_bound(first.head ? first : last)) - position};
 }
 
+std::vector<ItemIds::Range> ItemIds::pushed_in(Range range) const {
+  std::vector<Range> ranges;
+  size_t position = range.position;
+  for_each_run(range.position, range.count, [&](const ItemId& id, uint32_t count) {
+    if (id.is_pushed()) {
+      const bool follows =
+          !ranges.empty() && ranges.back().position + ranges.back().count == position;
+      if (!follows) ranges.push_back({position, 0});
+      ranges.back().count += count;
+    }
+    position += count;
+  });
+  return ranges;
+}
+
+size_t ItemIds::count_of(const ItemId& first, uint32_t count) const {
+  size_t sum = 0;
+  for_each_range(first, count, [&](Range here) { sum += here.count; });
+  return sum;
+}
+
 // Extends the run before the place, or the one at it, by an adjacent run. Returns false if neither
 // fits.
 bool ItemIds::extend(const Place& place, const Run& run) {
   Chunk& chunk = chunks_[place.chunk];
   if (place.offset != 0) return false;
   auto follows = [](const Run& before, const Run& after) {
-    return before.stamp == after.stamp && before.head == after.head &&
-           before.id(before.count).index == after.index;
+    return before.inserted == 0 && before.id(before.count) == after.id(0);
   };
   if (place.run > 0) {
     Run before = chunk.run(place.run - 1);
@@ -225,19 +262,32 @@ void ItemIds::split(size_t chunk, size_t added) {
 }
 
 size_t ItemIds::insert(const ItemId& first, uint32_t count) {
-  ItemId id = first;
-  if (id.head) id.index += count - 1;
-  return insert_at(lower_place(id), {id.stamp, id.index, count, id.head});
+  Run rest = Run::of(first, count);
+  if (rest.head) rest.index += count - 1;
+  std::optional<size_t> foremost;
+  while (rest.count > 0) {
+    const Place place = lower_place(rest.id(0));
+    Run part = rest;
+    if (rest.count > 1) {
+      // An element that was inserted between them divides the run.
+      Place next = place;
+      if (const std::optional<ItemId> id = id_at(&next)) part.count = rest.count_before(*id);
+      DYNO_CHECK(part.count > 0);
+    }
+    const size_t position = insert_at(place, part);
+    foremost = foremost.value_or(position);
+    rest = Run::of(rest.id(part.count), rest.count - part.count);
+  }
+  return foremost.value_or(0);
 }
 
 ItemIds::Inserted ItemIds::find_or_insert(const ItemId& id) {
   const Place place = lower_place(id);
   if (const std::optional<size_t> position = find_at(place, id)) return {*position, false};
-  return {insert_at(place, {id.stamp, id.index, 1, id.head}), true};
+  return {insert_at(place, Run::of(id, 1)), true};
 }
 
 size_t ItemIds::insert_at(Place place, const Run& added) {
-  const ItemId id = added.id(0);
   const uint32_t count = added.count;
   if (empty()) chunks_.insert(0, {});
   Chunk& chunk = chunks_[place.chunk];
@@ -251,10 +301,8 @@ size_t ItemIds::insert_at(Place place, const Run& added) {
   chunk.size += count;
   if (extend(place, added)) return position;
   if (place.offset != 0) {
-    // Any identity that sorts between two identities of a run belongs to the run.
     Run run = chunk.run(place.run);
     Run rest = run;
-    DYNO_CHECK(rest.id(place.offset) == id || !(rest.id(0) == id));
     rest.index = rest.id(place.offset).index;
     rest.count -= place.offset;
     run.count = place.offset;
@@ -306,11 +354,18 @@ size_t ItemIds::erase_in_chunk(const Place& place, size_t from, size_t count) {
 
 void ItemIds::erase(size_t position, size_t count) {
   DYNO_CHECK(position + count <= size_);
-  last_chunk_ = before_last_ = 0;
   while (count > 0) {
     Place place = locate(position);
+    last_chunk_ = before_last_ = 0;
     size_t erased = erase_in_chunk(place, position - place.before_chunk, count);
-    if (chunks_[place.chunk].rows.empty()) chunks_.erase(place.chunk);
+    const size_t runs = chunks_[place.chunk].rows.size();
+    if (runs == 0) chunks_.erase(place.chunk);
+    // Erasing from the middle of a run makes two.
+    if (runs > kChunkRuns) split(place.chunk, place.run);
+    if (place.chunk + 1 < chunks_.size()) {
+      last_chunk_ = place.chunk;
+      before_last_ = place.before_chunk;
+    }
     size_ -= erased;
     count -= erased;
   }
@@ -326,6 +381,29 @@ size_t ItemIds::memory_bytes() const {
   size_t bytes = chunks_.capacity() * sizeof(chunks_[0]);
   for (const Chunk& chunk : chunks_) bytes += chunk.rows.memory_bytes();
   return bytes;
+}
+
+std::optional<ItemId> id_between(const ItemId& left, const ItemId& right, Stamp stamp) {
+  // Insertions often follow each other in one direction. Each then takes so little that there is
+  // room for 2^18 of them, and any two of these leave room to be halved 36 times.
+  constexpr int64_t kStep = int64_t{1} << 36;
+  // Of two anchors the later one is safer from a deletion that has not arrived yet.
+  ItemId id = (left.stamp > right.stamp ? left : right).anchor();
+  const int64_t low = left.anchor() == id ? left.offset : -ItemId::kOffsetMax;
+  const int64_t high = right.anchor() == id ? right.offset : ItemId::kOffsetMax;
+  if (high - low < 2) return std::nullopt;
+  int64_t step = std::min((high - low) / 2, kStep);
+  // Two racks that insert at the same place should leave room between their elements.
+  constexpr uint64_t kMixer = 0x9e3779b97f4a7c15;
+  step -= static_cast<int64_t>(stamp * kMixer >> 24) % (step / 4 + 1);
+  const bool is_first = left.is_pushed() && right.is_pushed();
+  if (is_first && high - low > 4 * kStep) step += (high - low) / 2;
+  id.offset = right.inserted > left.inserted ? high - step : low + step;
+  id.inserted = stamp;
+  // That is the place of the anchor, which was removed here.
+  if (id.offset == 0) id.offset = high > 1 ? 1 : -1;
+  if (id.offset <= low) return std::nullopt;
+  return id;
 }
 
 }  // namespace dyno

@@ -8,16 +8,19 @@
 //   chunk := run*                            packed (packed_rows.h)
 //   run   := stamp, index, count, head       elements that one command pushed and that are still
 //                                            adjacent
+//          | the same, offset, inserted      one element that was inserted
 //
 // Identities are in the order of comes_before(). Indexes ascend in a run at the tail side and
-// descend in one at the head side. Access costs O(1) at the ends and near the last insertion, where
-// a replica that lags goes on, and otherwise O(chunks).
+// descend in one at the head side. Access costs O(1) at the ends and near the last change, where
+// LREM or a replica that lags goes on, and otherwise O(chunks).
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "engine/replica/delta.h"
 #include "engine/replica/packed_rows.h"
@@ -44,14 +47,26 @@ class ItemIds {
   [[nodiscard]] std::optional<size_t> find(const ItemId& id) const;
   // The position where the identity is or would be.
   [[nodiscard]] size_t lower_bound(const ItemId& id) const;
-  // Of one command's `count` items with indexes from that of `first` on, those that are here. They
-  // are adjacent.
+  // The next functions take the `count` items of one command with indexes from that of `first` on.
+  // Those that are here are adjacent, unless others were inserted between them.
   struct Range {
     size_t position = 0;
     size_t count = 0;
   };
-  [[nodiscard]] Range range(const ItemId& first, uint32_t count) const;
-  // Inserts such items, none of which is here yet. Returns the position of the foremost.
+  // Where they lie, together with those others.
+  [[nodiscard]] Range span(const ItemId& first, uint32_t count) const;
+  // Calls visit(Range) for the adjacent ones, the last first. So it may erase them.
+  template <class Visit>
+  void for_each_range(const ItemId& first, uint32_t count, Visit&& visit) const {
+    const Range all = span(first, count);
+    if (all.count == 0) return;
+    if (count == 1) return visit(all);
+    const std::vector<Range> ranges = pushed_in(all);
+    std::for_each(ranges.rbegin(), ranges.rend(), visit);
+  }
+  // How many are here.
+  [[nodiscard]] size_t count_of(const ItemId& first, uint32_t count) const;
+  // Inserts them; none is here yet. Returns the position of the foremost.
   size_t insert(const ItemId& first, uint32_t count = 1);
   // The position of the identity, after inserting it if it was not here.
   struct Inserted {
@@ -91,13 +106,30 @@ class ItemIds {
     uint32_t index;  // That of the run's first element in list order.
     uint32_t count;
     bool head;
+    int64_t offset;
+    Stamp inserted;
 
-    [[nodiscard]] ItemId id(uint32_t offset) const {
-      return {head, head ? index - offset : index + offset, stamp};
+    [[nodiscard]] static Run of(const ItemId& id, uint32_t count) {
+      return {id.stamp, id.index, count, id.head, id.offset, id.inserted};
     }
+    [[nodiscard]] ItemId id(uint32_t nth) const {
+      return {head, head ? index - nth : index + nth, stamp, offset, inserted};
+    }
+    // How many of its elements come before an identity that is not before the first.
+    [[nodiscard]] uint32_t count_before(const ItemId& id) const;
   };
-  enum Column : size_t { kMs, kLogical, kRack, kIndex, kCountAndHead, kColumnCount };
-  using Rows = PackedRows<kColumnCount, RowLayout::kOrdered>;
+  enum Column : size_t {
+    kMs,
+    kLogical,
+    kRack,
+    kIndex,
+    kCountAndHead,
+    kOffset,
+    kInsertedMs,
+    kInsertedRest,
+    kColumnCount
+  };
+  using Rows = PackedRows<kColumnCount, RowLayout::kOrdered, kColumnCount - kOffset>;
   struct Chunk {
     Rows rows;
     size_t size = 0;  // Elements.
@@ -134,6 +166,9 @@ class ItemIds {
   [[nodiscard]] size_t position_of(const Place& place) const;
   // `place` is the identity's lower_place().
   [[nodiscard]] std::optional<size_t> find_at(Place place, const ItemId& id) const;
+  // The identity there; nothing at the end.
+  [[nodiscard]] std::optional<ItemId> id_at(Place* place) const;
+  [[nodiscard]] std::vector<Range> pushed_in(Range range) const;
   size_t insert_at(Place place, const Run& added);
   bool extend(const Place& place, const Run& run);
   void split(size_t chunk, size_t added);
@@ -141,8 +176,13 @@ class ItemIds {
 
   TwoEndedVector<Chunk> chunks_;
   size_t size_ = 0;
-  size_t last_chunk_ = 0;   // Of the last insertion that was not at an end; 0: none.
+  size_t last_chunk_ = 0;   // Of the last change that was not at an end; 0: none.
   size_t before_last_ = 0;  // Elements in earlier chunks.
 };
+
+// An identity for an element between two neighbours; nothing if there is no room between them.
+// REQUIRES: `stamp` is later than both, and is used for no other insertion.
+[[nodiscard]] std::optional<ItemId> id_between(const ItemId& left, const ItemId& right,
+                                               Stamp stamp);
 
 }  // namespace dyno

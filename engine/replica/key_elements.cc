@@ -185,18 +185,18 @@ void KeyState::replace_base(std::string_view element, SharedCounter& counter,
 // --- Lists --------------------------------------------------------------------------------------
 
 Digest KeyState::item_term(const ItemId& id, Stamp stamp) const {
-  return element_term(replica_.hash().item(id.head, id.stamp, id.index), stamp);
+  return element_term(replica_.hash().item(id), stamp);
 }
 
 Stamp KeyState::item_stamp(const ItemId& id) const {
-  Stamp changed = record_->list->changed.find(replica_.hash().item(id.head, id.stamp, id.index));
+  Stamp changed = record_->list->changed.find(replica_.hash().item(id));
   return changed != 0 ? changed : id.stamp;
 }
 
 void KeyState::put_item(const ItemId& id, Stamp changed) {
   add(item_term(id, changed));
   if (changed != id.stamp) {
-    record_->list->changed.set(replica_.hash().item(id.head, id.stamp, id.index), changed);
+    record_->list->changed.set(replica_.hash().item(id), changed);
   }
   note(id.stamp);
   note(changed);
@@ -215,7 +215,7 @@ void KeyState::drop_items(size_t position, size_t count, Stamp stamp) {
       id.index = first.head ? first.index - i : first.index + i;
       subtract(item_term(id, item_stamp(id)));
       if (!list.changed.empty()) {
-        list.changed.erase(replica_.hash().item(id.head, id.stamp, id.index));
+        list.changed.erase(replica_.hash().item(id));
       }
     }
     ItemId lowest = first;
@@ -234,13 +234,13 @@ void KeyState::bury_items(const ItemId& first, uint32_t count, Stamp stamp) {
   ListRecord& list = record_->make_list();
   note(stamp);
   if (list.dead_stamp < stamp) list.dead_stamp = stamp;
-  const ItemIds::Range dead = list.dead.range(first, count);
-  const ItemIds::Range dying = list.dying.range(first, count);
-  const size_t known = dead.count + dying.count;
+  const size_t known = list.dead.count_of(first, count) + list.dying.count_of(first, count);
   if (known == count) return;
   // Merge the new items and the known ones into one run.
-  list.dead.erase(dead.position, dead.count);
-  list.dying.erase(dying.position, dying.count);
+  for (ItemIds* ids : {&list.dead, &list.dying}) {
+    ids->for_each_range(first, count,
+                        [&](ItemIds::Range here) { ids->erase(here.position, here.count); });
+  }
   (void)list.dead.insert(first, count);
   const int64_t added = count - static_cast<int64_t>(known);
   count_tombstones(added, added);

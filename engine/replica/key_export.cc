@@ -55,6 +55,7 @@ Digest items_of(const DigestHash& hash, const ItemIds& ids, Stamp floor) {
   Digest sum;
   ids.for_each_run(0, ids.size(), [&](const ItemId& id, uint32_t count) {
     if (id.stamp < floor) return;
+    if (!id.is_pushed()) return void(sum += hash.term(0, hash.item(id), id.inserted));
     sum += run_of(hash, id, id.head ? id.index - (count - 1) : id.index, count);
   });
   return sum;

@@ -191,7 +191,8 @@ bool KeyFacts::elements(size_t bytes_max, StatePlace* place, std::string* name) 
 
 size_t KeyFacts::index_of(const StatePlace& place) const {
   if (place.stamp == 0) return 0;
-  return state_.record().list->ids.lower_bound({place.is_head, place.index, place.stamp});
+  return state_.record().list->ids.lower_bound(
+      {place.is_head, place.index, place.stamp, place.offset, place.inserted});
 }
 
 std::optional<Boundary> KeyFacts::boundary_of(const StatePlace& place) {
@@ -240,7 +241,11 @@ bool KeyFacts::items(size_t bytes_max, StatePlace* place) {
   } while (at < end && frame_->byte_count() < bytes_max);
   if (at == ids.size()) return true;
   const ItemId id = ids.at(at);
-  *place = {.is_head = id.head, .index = id.index, .stamp = id.stamp};
+  *place = {.is_head = id.head,
+            .index = id.index,
+            .stamp = id.stamp,
+            .offset = id.offset,
+            .inserted = id.inserted};
   return false;
 }
 

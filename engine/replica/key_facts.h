@@ -35,13 +35,15 @@ struct StatePlace {
 
   uint8_t step = kElements;
   uint64_t position = 0;  // In the table of elements or of counters.
-  bool is_head = false;   // These three: identity of a list's next element.
+  bool is_head = false;   // These five: identity of a list's next element.
   uint32_t index = 0;
   uint64_t stamp = 0;
+  int64_t offset = 0;
+  uint64_t inserted = 0;
   std::string_view name;  // Last name written among gone or shelved ones.
   // A paged table is written in the order of its pages: up to {position, name}, or for a sorted set
   // {stamp, name}. The position of a sorted set is then 1, and is_head is set.
-  void visit(auto& codec) { codec(step, position, is_head, index, stamp, name); }
+  void visit(auto& codec) { codec(step, position, is_head, index, stamp, offset, inserted, name); }
 };
 
 class KeyFacts {

@@ -30,7 +30,10 @@ std::string KeyHistory::key_of(const Element& element) {
   if (element.kind == Element::Kind::kNamed) return "." + element.name;
   const ItemId& item = element.item;
   if (element.kind == Element::Kind::kPatch) return "!" + std::to_string(item.stamp);
-  return (item.head ? "<" : ">") + std::to_string(item.stamp) + "." + std::to_string(item.index);
+  return (item.head ? "<" : ">") + std::to_string(item.stamp) + "." + std::to_string(item.index) +
+         (item.is_pushed()
+              ? ""
+              : "." + std::to_string(item.offset) + "." + std::to_string(item.inserted));
 }
 
 size_t KeyHistory::Touched::bytes() const {

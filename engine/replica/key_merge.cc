@@ -422,12 +422,11 @@ void KeyMerge::put_item(const Fact& fact) {
 
 void KeyMerge::erase_items(const Fact& fact) {
   if (fact.item.stamp < floor()) return;
-  const ItemIds::Range here = state_->make_list().ids.range(fact.item, fact.count);
-  if (here.count > 0) {
+  state_->make_list().ids.for_each_range(fact.item, fact.count, [&](ItemIds::Range here) {
     List(key()).erase(here.position, here.count);
     state_.drop_items(here.position, here.count, 0);
     changed_ = true;
-  }
+  });
   state_.bury_items(fact.item, fact.count, fact.stamp);
 }
 
@@ -447,7 +446,7 @@ void KeyMerge::apply(const std::vector<Fact>& facts) {
     if (clears) latest_clear = std::max(latest_clear, fact.stamp);
     if (fact.kind == FactKind::kOtherType) latest_other = std::max(latest_other, fact.stamp);
     const size_t type = claim_of(fact);
-    if (type != kClaims) claims[type] = std::max(claims[type], fact.stamp);
+    if (type != kClaims) claims[type] = std::max(claims[type], claim_stamp(fact));
   }
   clear(latest_clear);
   if (latest_other != 0) {

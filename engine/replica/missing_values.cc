@@ -97,7 +97,7 @@ void add_fact(const KeyState& state, const Fact& fact, int64_t now_ms, Reach* re
     const std::optional<size_t> index = ids.find(fact.item);
     return index ? reach->add_ranks({*index, 1}) : reach->add_cut(ids.lower_bound(fact.item));
   }
-  const ItemIds::Range gone = ids.range(fact.item, fact.count);
+  const ItemIds::Range gone = ids.span(fact.item, fact.count);
   reach->add_ranks({gone.position, gone.count});
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/live_key.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/origin_write.h"
 #include "engine/replica/plain_counter.h"
@@ -59,8 +60,10 @@ FrameWriter& Origin::Pending::frame(Token token) {
     auto known = places.find(token);
     place = known == places.end() ? 0 : known->second;
   }
-  if (place != 0 && frames[place - 1].frame.byte_count() < kFullFrameBytes) {
-    return frames[place - 1].frame;
+  if (place != 0) {
+    // The next frame would begin with the key's name again, which may be long.
+    FrameWriter& open = frames[place - 1].frame;
+    if (open.byte_count() < kFullFrameBytes + 2 * open.key_bytes()) return open;
   }
   if (frame_count >= kFewFrames) frames[frame_count - 1].frame.fit();
   if (frame_count == frames.size()) frames.emplace_back();
@@ -155,8 +158,13 @@ void Origin::Write::clear(Stamp stamp) {
 
 void Origin::Write::observe_counters(Stamp stamp) {
   if (state_->counters == nullptr) return;
+  // Saying again what an earlier write has observed helps a replica which that one has not reached.
+  // With many counters, each further removal of the key would cost as much as all before it.
+  constexpr size_t kRepeatedMax = 16;
+  const bool repeats = state_->counters->size() <= kRepeatedMax;
   state_->counters->change_all([&](std::string_view name, SharedCounter& counter) {
-    observe(KeyRecord::bare_element(name), counter, stamp);
+    if (repeats || counter.has_unobserved({}))
+      observe(KeyRecord::bare_element(name), counter, stamp);
   });
 }
 
@@ -178,7 +186,10 @@ void Origin::Write::evict() {
 // The first write after a key's deadline makes the expiry final: an extension that is still on its
 // way cannot bring back what this node took for gone.
 void Origin::Write::revive() {
-  Stamp stamp = stamp_after(state_->deadline_stamp);
+  // Another thread may have seen the deadline pass just after this command had read the time.
+  const int64_t due_ms =
+      std::min(state_->deadline_ms, pending().now_ms + HybridClock::kLeadMaxMs / 2);
+  Stamp stamp = stamp_after(std::max(state_->deadline_stamp, make_stamp(due_ms, 0, 1)));
   state_.settle_expiry(pending().frame(hash_.token));
   state_.note(stamp);
   if (!state_->lapsed) return;
@@ -212,6 +223,25 @@ void Origin::Write::set_deadline() {
   emit({.kind = FactKind::kDeadline, .stamp = stamp, .number = effect_.position});
 }
 
+// A deadline hides what is older than its time. But a command goes by the time at which it began,
+// and its stamp may be later: what it has written would then stay for ever.
+bool Origin::Write::is_overtaken(int64_t deadline_ms) {
+  const Pending& p = pending();
+  return deadline_ms > p.now_ms && p.stamp != 0 && deadline_ms <= stamp_ms(p.stamp);
+}
+
+void Origin::Write::delay_deadline() {
+  LiveKey live(replica_.executor(), effect_.db, effect_.key, INT64_MIN);
+  // The command may have set another one, whose effect is still to come.
+  if (live.key().deadline() != state_->deadline_ms) return;
+  // With its old stamp it beats only its old time, and no deadline that another rack has set since.
+  const Stamp stamp = state_->deadline_stamp;
+  const int64_t at_ms = stamp_ms(pending().stamp) + 1;
+  live.key().set_deadline(at_ms);
+  state_.set_deadline(stamp, at_ms);
+  emit({.kind = FactKind::kDeadline, .stamp = stamp, .number = at_ms});
+}
+
 // --- Effects ------------------------------------------------------------------------------------
 
 bool Origin::Write::ends_key() const {
@@ -221,6 +251,14 @@ bool Origin::Write::ends_key() const {
 void Origin::Write::run() {
   if (!replica_.slot(hash_.slot()).is_adopted) return;
   if (state_->lapsed && !ends_key()) revive();
+  translate();
+  if (state_->is_live && !state_->lapsed && is_overtaken(state_->deadline_ms)) delay_deadline();
+  const bool may_count =
+      effect_.kind == EffectKind::kFieldIncrement || effect_.kind == EffectKind::kFieldDeadline;
+  if (may_count && state_->field_deadlines != nullptr) delay_field_deadline();
+}
+
+void Origin::Write::translate() {
   switch (effect_.kind) {
     case EffectKind::kErase:
       return clear(stamp_after(state_->latest));
@@ -312,6 +350,7 @@ bool Origin::record_plain(const Effect& effect, KeyHash hash) {
   if (!state.is_plain() || !replica_.slot(hash.slot()).is_adopted) return false;
   if (!is_value && (state.stamp() != p.stamp || state.is_timed())) return false;
   if (!is_value && effect.position < 0) return true;
+  if (!is_value && effect.position <= stamp_ms(p.stamp)) return false;
   Fact fact{.stamp = is_value ? p.stamp_after(replica_.clock(), state.stamp()) : p.stamp,
             .prev = state.stamp(),
             .value = effect.element,
@@ -337,6 +376,7 @@ bool Origin::record_plain_increment(const Effect& effect, KeyHash hash) {
     return false;
   }
   const Stamp stamp = p.stamp_after(replica_.clock(), state.counter().latest());
+  if (!state.is_plain(stamp_ms(stamp))) return false;
   FrameWriter& frame = p.frame(hash.token);
   if (effect.is_new) {
     frame.add(effect.db, effect.key, {.kind = FactKind::kDeadline, .stamp = stamp, .number = -1});

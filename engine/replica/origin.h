@@ -7,10 +7,11 @@
 //   Effects that commit together on keys with one token make one frame, or several if they have
 //   more than 1 MB.
 //   A write that replaces a counter states which increments it had seen.
+//   A deadline that passes while a command writes under it is moved behind the command's stamp.
 //   A patch of a string travels as the whole string if that has at most kWholeStringBytes, else as
 //   the changed bytes.
-//   An element inserted into the middle of a list is pushed at the nearer end: the elements between
-//   are removed and pushed again with it.
+//   An element inserted into a list gets an identity between those of its neighbours. If there is
+//   none, it is pushed at the nearer end: the elements between are removed and pushed again.
 #pragma once
 
 #include <string_view>

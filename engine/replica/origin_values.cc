@@ -2,6 +2,8 @@
 //
 // Translates writes to strings, elements, counters and lists into facts. See origin.h.
 #include <algorithm>
+#include <cmath>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -42,6 +44,11 @@ void Origin::Write::set_string() {
   SharedCounter* counter = state_->counter(Type::kString, {});
   Stamp prev = counter != nullptr ? counter->base().stamp : state_->base;
   if (!state_->is_live || state_->type != Type::kString) prev = 0;
+  // Without a clear, so that a deadline which another rack sets meanwhile applies.
+  if (effect_.keeps_deadline && state_->is_live && !state_->lapsed &&
+      state_->type == Type::kString) {
+    return put_value(effect_.element, stamp, prev);
+  }
   // The deadline of an earlier key of that name, which was emptied or expired, is not kept.
   int64_t deadline_ms = state_->is_live ? state_->deadline_ms : -1;
   clear(stamp);
@@ -192,6 +199,19 @@ void Origin::Write::set_field_deadline() {
   emit(fact);
 }
 
+// As delay_deadline(). Only increments can outlast the deadline of a field.
+void Origin::Write::delay_field_deadline() {
+  const Stamp old = state_.field_deadline_stamp(element_hash());
+  if (old == 0 || !state_->has_counter(Type::kHash, effect_.element)) return;
+  LiveKey live(replica_.executor(), effect_.db, effect_.key, INT64_MIN);
+  Hash hash(live.key());
+  if (!is_overtaken(hash.find(effect_.element).deadline_ms)) return;
+  Fact fact{.kind = FactKind::kFieldDeadline, .stamp = old, .element = effect_.element};
+  fact.number = stamp_ms(pending().stamp) + 1;
+  hash.set_deadline(effect_.element, fact.number);
+  emit(fact);
+}
+
 // --- Counters -----------------------------------------------------------------------------------
 
 void Origin::Write::increment(Type type, std::string_view element) {
@@ -216,12 +236,30 @@ void Origin::Write::increment(Type type, std::string_view element) {
   Total total;
   bool has_generations = !replica_.faults.no_generations;
   const Actor actor = replica_.actor();
+  const Amount amount = rounded_amount(type, element, counter);
   state_.change_total(element, counter, actor,
-                      [&] { total = counter.add(actor, stamp, effect_.amount, has_generations); });
+                      [&] { total = counter.add(actor, stamp, amount, has_generations); });
   come_alive();
   if (type == Type::kHash && effect_.is_new) end_field_deadline(stamp);
   emit_total(element, type, total);
   write_back(type, element, counter);
+}
+
+// The command has rounded its result. Adding what leads to that result, instead of what it was
+// given, keeps the counter at what the command has answered.
+Amount Origin::Write::rounded_amount(Type type, std::string_view element,
+                                     const SharedCounter& counter) {
+  if (effect_.amount.part == 0) return effect_.amount;
+  const std::optional<long double> result =
+      type == Type::kZSet
+          ? std::optional<long double>(effect_.score)
+          : parse_long_double(type == Type::kHash ? effect_.value : effect_.element);
+  const std::optional<Amount> before =
+      effect_.is_new ? Amount{} : counter.sum(state_.cut(element, counter));
+  if (!result || !before) return effect_.amount;
+  const Amount amount = Amount::of(*result) - *before;
+  return std::isfinite(amount.part) && counter.can_add(replica_.actor(), amount) ? amount
+                                                                                 : effect_.amount;
 }
 
 // Records an increment as a write of its result.
@@ -232,8 +270,8 @@ void Origin::Write::put_sum(Type type, const SharedCounter& counter) {
   put_value(effect_.element, stamp_after(prev), prev);
 }
 
-// Stores the counter's sum, which every replica shows. It may differ in its last digit from what
-// the command stored, or include increments that a removal had not seen.
+// Stores the counter's sum, which every replica shows. It may include increments that a removal had
+// not seen, or differ from what the command stored if that is tiny beside earlier values.
 void Origin::Write::write_back(Type type, std::string_view element, const SharedCounter& counter) {
   const SharedCounter::Cut cut = state_.cut(element, counter);
   if (type == Type::kZSet) {
@@ -256,8 +294,11 @@ void Origin::Write::write_back(Type type, std::string_view element, const Shared
 
 // --- Lists --------------------------------------------------------------------------------------
 
-void Origin::Write::put_item(bool head, std::string_view value, Stamp stamp) {
-  ItemId id{head, pending().next_item++, stamp};
+void Origin::Write::push_item(bool head, std::string_view value, Stamp stamp) {
+  put_item({head, pending().next_item++, stamp}, value, stamp);
+}
+
+void Origin::Write::put_item(const ItemId& id, std::string_view value, Stamp stamp) {
   (void)state_->make_list().ids.insert(id);
   state_.put_item(id, stamp);
   Fact fact{.kind = FactKind::kItem, .stamp = stamp, .value = value};
@@ -277,22 +318,28 @@ void Origin::Write::emit_gone_items(size_t position, size_t count, Stamp stamp) 
 }
 
 void Origin::Write::insert_item() {
-  Stamp stamp = stamp_after(state_->is_live ? 0 : state_->clear);
-  claim(Type::kList, stamp);
+  const size_t size = state_->list == nullptr ? 0 : state_->list->ids.size();
+  const auto position = static_cast<size_t>(effect_.position);
+  if (position != 0 && position != size) return insert_in_middle(position);
+  claim(Type::kList, stamp_after(state_->is_live ? 0 : state_->clear));
   // Must come first, or a past deadline would cover the new element.
   come_alive();
-  stamp = pending().stamp;
-  size_t size = state_->make_list().ids.size();
-  auto position = static_cast<size_t>(effect_.position);
-  if (position != 0 && position != size) {
-    insert_in_middle(position);
-  } else {
-    put_item(size == 0 ? effect_.at_head : position == 0, effect_.element, stamp);
-  }
+  push_item(size == 0 ? effect_.at_head : position == 0, effect_.element, pending().stamp);
 }
 
 void Origin::Write::insert_in_middle(size_t position) {
+  const ItemId left = state_->list->ids.at(position - 1);
+  const ItemId right = state_->list->ids.at(position);
+  // No earlier effect has this stamp, not even one of the same command.
+  const Stamp stamp = stamp_after(std::max({pending().stamp, left.stamp, right.stamp}));
+  const std::optional<ItemId> id = id_between(left, right, stamp);
+  id ? put_item(*id, effect_.element, stamp) : push_through(position);
+}
+
+// Pushes the new element at the nearer end, and again all that lie between the two.
+void Origin::Write::push_through(size_t position) {
   Stamp stamp = pending().stamp;
+  claim(Type::kList, stamp);
   size_t size = state_->list->ids.size();
   LiveKey live(replica_.executor(), effect_.db, effect_.key, INT64_MIN);
   List list(live.key());
@@ -302,7 +349,7 @@ void Origin::Write::insert_in_middle(size_t position) {
   emit_gone_items(first, moved, stamp);
   auto put = [&](size_t, const packed::Item& item) {
     packed::Item::Buffer buffer;
-    put_item(head, item.view(&buffer), stamp);
+    push_item(head, item.view(&buffer), stamp);
     return true;
   };
   // At the head, the innermost element is pushed first.
@@ -313,7 +360,6 @@ void Origin::Write::insert_in_middle(size_t position) {
 void Origin::Write::set_item() {
   ItemId id = state_->list->ids.at(static_cast<size_t>(effect_.position));
   Stamp stamp = stamp_after(state_.item_stamp(id));
-  claim(Type::kList, stamp);
   state_.change_item(id, stamp);
   Fact fact{.kind = FactKind::kItem, .stamp = stamp, .value = effect_.element};
   fact.item = id;

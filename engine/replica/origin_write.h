@@ -66,6 +66,7 @@ class Origin::Write {
   [[nodiscard]] uint64_t element_hash() const { return state_.element_hash(effect_.element); }
   [[nodiscard]] std::string live_string();
 
+  void translate();
   void claim(Type type, Stamp stamp);
   void clear(Stamp stamp);
   void set_string();
@@ -82,11 +83,15 @@ class Origin::Write {
   // The latest stamp of a deadline of the field.
   [[nodiscard]] Stamp field_deadline_stamp() const;
   void increment(Type type, std::string_view element);
+  [[nodiscard]] Amount rounded_amount(Type type, std::string_view element,
+                                      const SharedCounter& counter);
   void put_sum(Type type, const SharedCounter& counter);
   void write_back(Type type, std::string_view element, const SharedCounter& counter);
   void insert_item();
   void insert_in_middle(size_t position);
-  void put_item(bool head, std::string_view value, Stamp stamp);
+  void push_through(size_t position);
+  void push_item(bool head, std::string_view value, Stamp stamp);
+  void put_item(const ItemId& id, std::string_view value, Stamp stamp);
   void emit_gone_items(size_t position, size_t count, Stamp stamp);
   void set_item();
   void end_deadline();
@@ -94,6 +99,9 @@ class Origin::Write {
   void revive();
   [[nodiscard]] bool ends_key() const;
   void set_deadline();
+  [[nodiscard]] static bool is_overtaken(int64_t deadline_ms);
+  void delay_deadline();
+  void delay_field_deadline();
   void evict();
 
   Replica& replica_;

@@ -137,8 +137,19 @@ void SharedCounter::clear() {
 
 // Adds floating-point parts to the base in the order of the actors, so that every replica gets the
 // same bits.
-Amount SharedCounter::unobserved(const Cut& cut, long double base_part) const {
-  Amount sum{0, base_part};
+std::optional<Amount> SharedCounter::sum(const Cut& cut) const {
+  Amount sum;
+  if (has_base(cut)) {
+    if (type_ == Type::kZSet) {
+      sum = Amount::of(base_.score);
+    } else if (const auto whole = parse_int64(base_.text)) {
+      sum.whole = *whole;
+    } else if (const auto number = parse_long_double(base_.text)) {
+      sum = Amount::of(*number);
+    } else {
+      return std::nullopt;
+    }
+  }
   for_each_unobserved(cut, [&](const Total& total, const Total* seen) {
     sum = sum + (seen != nullptr ? total.sum - seen->sum : total.sum);
     return true;
@@ -147,26 +158,14 @@ Amount SharedCounter::unobserved(const Cut& cut, long double base_part) const {
 }
 
 std::string SharedCounter::text(const Cut& cut) const {
-  bool based = has_base(cut);
-  if (based && !has_unobserved(cut)) return base_.text;
-  Amount sum;
-  if (auto whole = based ? parse_int64(base_.text) : 0) {
-    sum = unobserved(cut, 0) + Amount{.whole = *whole};
-    if (sum.part == 0) return format_whole(sum.whole);
-  } else if (auto part = parse_long_double(base_.text)) {
-    sum = unobserved(cut, *part);
-  } else {
-    return base_.text;
-  }
-  return format_long_double(static_cast<long double>(sum.whole) + sum.part);
+  const std::optional<Amount> all = sum(cut);
+  if (!all || (has_base(cut) && !has_unobserved(cut))) return base_.text;
+  return all->part == 0 ? format_whole(all->whole) : format_long_double(all->rounded());
 }
 
 double SharedCounter::score(const Cut& cut) const {
-  bool based = has_base(cut);
-  if (based && !has_unobserved(cut)) return base_.score;
-  Amount sum = unobserved(cut, based ? static_cast<long double>(base_.score) : 0);
-  auto score = static_cast<double>(static_cast<long double>(sum.whole) + sum.part);
-  return std::isnan(score) ? 0 : score;
+  const auto score = static_cast<double>(sum(cut).value_or(Amount{}).rounded());
+  return std::isnan(score) || score == 0 ? 0 : score;
 }
 
 Stamp SharedCounter::latest() const {

@@ -23,6 +23,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -106,6 +107,8 @@ class SharedCounter {
     return true;
   }
 
+  // Nothing if the base is no number.
+  [[nodiscard]] std::optional<Amount> sum(const Cut& cut) const;
   // What GET or HGET shows. Text that is not a number stays as it is, whatever was added to it.
   [[nodiscard]] std::string text(const Cut& cut) const;
   [[nodiscard]] double score(const Cut& cut) const;
@@ -121,8 +124,6 @@ class SharedCounter {
 
  private:
   friend struct CounterBytes;
-
-  [[nodiscard]] Amount unobserved(const Cut& cut, long double base_part) const;
 
   Type type_;
   Base base_;

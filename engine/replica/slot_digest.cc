@@ -3,14 +3,17 @@
 // Inlined for an input of known size, XXH3 takes half as many instructions as in the library.
 #include "engine/replica/slot_digest.h"
 
+#include "engine/replica/delta.h"
+
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
 namespace dyno {
 
-[[gnu::flatten]] uint64_t DigestHash::item(bool head, Stamp stamp, uint32_t index) const {
-  const uint64_t words[] = {stamp, uint64_t{index} << 1 | (head ? 1 : 0)};
-  return XXH3_64bits_withSeed(words, sizeof(words), ~secret_);
+[[gnu::flatten]] uint64_t DigestHash::item(const ItemId& id) const {
+  const uint64_t words[] = {id.stamp, uint64_t{id.index} << 1 | (id.head ? 1 : 0)};
+  const uint64_t anchor = XXH3_64bits_withSeed(words, sizeof(words), ~secret_);
+  return id.is_pushed() ? anchor : term(anchor, static_cast<uint64_t>(id.offset), id.inserted).low;
 }
 
 [[gnu::flatten]] Digest DigestHash::term(uint64_t key, uint64_t element, Stamp stamp,

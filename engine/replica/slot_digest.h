@@ -17,6 +17,8 @@
 
 namespace dyno {
 
+struct ItemId;
+
 struct Digest {
   uint64_t low = 0;
   uint64_t high = 0;
@@ -55,7 +57,7 @@ class DigestHash {
     return element.empty() ? empty_ : bytes(element, ~secret_);
   }
   // The hash of a list's element.
-  [[nodiscard]] uint64_t item(bool head, Stamp stamp, uint32_t index) const;
+  [[nodiscard]] uint64_t item(const ItemId& id) const;
   // Stands for "the element has this stamp". `detail` is anything else that must be equal.
   [[nodiscard]] Digest term(uint64_t key, uint64_t element, Stamp stamp, uint64_t detail = 0) const;
 

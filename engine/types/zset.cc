@@ -32,7 +32,10 @@ LargeZSet* make_large_zset() {
 constexpr uint64_t kMovedFromSize = 4096;
 
 // An entry for members in order; without a deadline.
-Entry* make_entry(int db, std::string_view key, const Limits& limits, const MemberList& members) {
+Entry* make_entry(Key& of, const MemberList& members) {
+  const int db = of.db();
+  const std::string_view key = of.name();
+  const Limits& limits = of.context().limits;
   size_t bytes = 0;
   bool fits = members.items().size() <= static_cast<uint64_t>(limits.zset_packed_entries);
   for (const MemberList::Item& item : members.items()) {
@@ -44,7 +47,9 @@ Entry* make_entry(int db, std::string_view key, const Limits& limits, const Memb
   if (!fits) {
     Entry* entry = Entry::make(Type::kZSet, Encoding::kLarge, db, key, false, sizeof(LargeZSet*));
     LargeZSet* large = make_large_zset();
-    for (const MemberList::Item& item : members.items()) large->add(item.member, item.score);
+    for (const MemberList::Item& item : members.items()) {
+      large->add(item.member, item.score == 0 && of.records() ? 0 : item.score);
+    }
     entry->set_large(large);
     return entry;
   }
@@ -182,6 +187,7 @@ void ZSet::expect(size_t members, size_t text_bytes) {
 
 double ZSet::write(const ZSetView::Place& place, std::string_view member, double score) {
   ZSetView set = view();
+  if (score == 0 && key_.records()) score = 0;
   if (!set.is_large()) {
     const Limits& limits = key_.context().limits;
     uint32_t count = packed::count(key_.entry()->value()) / 2 + (place.found ? 0 : 1);
@@ -354,7 +360,7 @@ void ZSet::replace(Key& key, MemberList& members) {
     return;
   }
   members.sort();
-  Entry* fresh = make_entry(key.db(), key.name(), key.context().limits, members);
+  Entry* fresh = make_entry(key, members);
   key.record(EffectKind::kErase);
   key.put(fresh);
   if (key.records()) kZSetOps.record(key);

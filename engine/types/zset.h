@@ -7,7 +7,8 @@
 //               in the set's order
 //
 // A set starts packed and turns large once, when it outgrows limits.zset_packed_*. No score is NaN.
-// A packed score of -0 is 0, as in Redis' listpacks.
+// A packed score of -0 is 0, as in Redis' listpacks. So is any score that is replicated, since a
+// replica may have the other encoding.
 //
 // Everything that asks for a range works in ranks: the position of a member counted from the
 // lowest, 0 first. Bounds (btree.h) translate scores and texts to ranks.

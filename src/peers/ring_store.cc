@@ -67,10 +67,25 @@ bool may_be_restamped(FactKind kind) {
          kind != FactKind::kOtherType && kind != FactKind::kItem;
 }
 
+// Whether the key's deadline, or one that the delta sets, has come by then. It would not hide what
+// is written later.
+bool is_due_by(Replica& replica, const Delta& delta, int64_t at_ms) {
+  const auto is_due = [at_ms](int64_t deadline_ms) {
+    return deadline_ms >= 0 && deadline_ms <= at_ms;
+  };
+  for (const Fact& fact : delta.facts) {
+    if (fact.kind == FactKind::kDeadline && is_due(fact.number)) return true;
+  }
+  const SlotIndex slot = replica.keyspace().hash(delta.key).slot();
+  const std::lock_guard lock(replica.keyspace().slot(slot).lock);
+  const KeyState state(replica, slot, delta.db, delta.key);
+  return !state.record().lapsed && is_due(state.record().deadline_ms);
+}
+
 // Represents a flush of the database among the hashes of keys: repair compares and pulls it like a
 // key.
 uint64_t flush_hash(const Replica& replica, int db) {
-  return replica.hash().item(/*head=*/true, static_cast<Stamp>(db) + 1, 0);
+  return replica.hash().item({.head = true, .stamp = static_cast<Stamp>(db) + 1});
 }
 
 // The version that is compared for a key with tombstones: the sum over its facts, so that
@@ -478,6 +493,10 @@ std::optional<Frame> RingStore::restamp(const Frame& frame, Stamp stamp) {
   for (size_t i = 0; i < old_stamps.size(); ++i) {
     new_stamps.push_back(replica_.clock().draw(now_ms));
   }
+  const auto outlasts = [&](const Delta& delta) {
+    return is_due_by(replica_, delta, stamp_ms(new_stamps.back()));
+  };
+  if (std::ranges::any_of(deltas, outlasts)) return std::nullopt;
   FrameWriter writer;
   for (Delta& delta : deltas) {
     for (Fact& fact : delta.facts) {

@@ -12,6 +12,7 @@ namespace {
 constexpr Stamp kForGood = std::numeric_limits<Stamp>::max();
 
 Place place_of(const ItemId& id) {
+  DYNO_CHECK(id.is_pushed());
   return std::string(id.head ? "#h" : "#t") + std::to_string(id.stamp) + "." +
          std::to_string(id.index);
 }
