@@ -111,6 +111,8 @@ class Lane {
   void accepted_from(LinkId link, std::string host);
   size_t accepted(Now now, LinkId link, std::string_view bytes);
   void accepted_closed(LinkId link);
+  // kNoNode before its hello.
+  [[nodiscard]] NodeIndex dialer_of(LinkId link) const;
 
   // Requests: see coordinator.h.
   [[nodiscard]] Plan plan(std::span<const Token> tokens, bool write, bool may_split,

@@ -84,6 +84,11 @@ void Lane::accepted_closed(LinkId id) {
   accepted_.erase(found);
 }
 
+NodeIndex Lane::dialer_of(LinkId id) const {
+  const auto found = accepted_.find(id);
+  return found == accepted_.end() ? kNoNode : found->second.node;
+}
+
 void Lane::close(LinkId id, std::string reason) {
   accepted_closed(id);
   ++closed_links_;

@@ -6,11 +6,13 @@ The queues have different origins. Each job must go to one worker, and replies a
 """
 
 import concurrent.futures
+import socket
 import time
 import unittest
 
 import local_ring
 from local_ring import Ring
+from resp_client import encode
 from tally import require_below
 
 QUORUM = ["--ring-read-consistency=dc_quorum", "--ring-write-consistency=dc_quorum"]
@@ -82,6 +84,33 @@ class QueueTest(unittest.TestCase):
             self.client.must("LPUSH", SHARED, "job")
             time.sleep(0.05)
             self.assertEqual(self.client.must("RPOP", SHARED), b"job")
+
+    def test_the_workers_of_a_node_that_has_ended_take_no_jobs(self):
+        node = self.ring.nodes[2]
+        for queue in QUEUES:
+            self.enterContext(self.ring.client(node)).send("BRPOP", queue, 0)
+        time.sleep(0.05)
+        self.ring.kill(node)
+        time.sleep(0.05)
+        with self.ring.client(self.ring.nodes[0]) as producer:
+            producer.must("CLIENT", "CONSISTENCY", "WRITE", "dc_one")
+            producer.pipeline([("LPUSH", queue, "job") for queue in QUEUES])
+        self.ring.start(node)
+        self.ring.await_normal(self.ring.nodes)
+        self.assertEqual(self.client.must("EXISTS", *QUEUES), len(QUEUES))
+
+    def test_a_client_that_has_sent_all_gets_what_is_there(self):
+        requests = [("RPUSH", SHARED, "a"), *[("BLPOP", SHARED, 0)] * 2, ("RPUSH", SHARED, "b")]
+        with self.ring.client(self.ring.nodes[0]) as client:
+            client.send_raw(b"".join(map(encode, requests)))
+            client.sock.shutdown(socket.SHUT_WR)
+            self.assertEqual(client.read_until_closed()[0], b":1\r\n" + encode((SHARED, "a")))
+        self.assertEqual(self.client.must("EXISTS", SHARED), 0)
+
+    def test_the_pipeline_of_a_client_that_has_gone_runs(self):
+        with self.ring.client(self.ring.nodes[0]) as client:
+            client.send_raw(b"MULTI\r\nRPUSH q0 job\r\nEXEC\r\n" * 20)
+        self.ring.await_true("all has run", lambda: self.client.must("LLEN", "q0") == 20)
 
     def test_workers_get_what_other_racks_have_pushed_at_dc_one(self):
         workers = [self.enterContext(self.ring.client(node)) for node in self.ring.nodes * 2]

@@ -151,7 +151,7 @@ class Client : public LoopMember, public Session {
   // Its replies wait for other nodes or for the disk, not for other clients. Writes that CLIENT
   // PAUSE holds back do not happen when their client leaves.
   [[nodiscard]] bool is_owed_replies() const {
-    return !waits_on_ring && !postponed && (!pending.empty() || held || paused);
+    return (!waits_on_ring || pops_on_ring) && !postponed && (!pending.empty() || held || paused);
   }
   // The client sends no more, and has received all its replies.
   [[nodiscard]] bool is_done() const {
@@ -187,6 +187,7 @@ class Client : public LoopMember, public Session {
   std::vector<ClientWriter> writers;  // Since WAIT last found all writes in all racks.
   bool waits_for_write = false;       // The socket took no more; EPOLLOUT is armed.
   bool has_sent_all = false;          // The client has closed its sending side, but may still read.
+  bool is_gone = false;               // It reads no more, but what it has sent is still to run.
   bool scheduled = false;             // Is in its thread's list of clients with input.
   bool paused = false;                // Held back by CLIENT PAUSE, or until the disk is ready.
   bool postponed = false;             // Held back by CLIENT PAUSE: INFO counts it as blocked.
@@ -204,6 +205,7 @@ class Client : public LoopMember, public Session {
   bool held_back = false;      // Replies that have arrived wait for the others.
   size_t parked_until = 0;     // Continues when at most this many replies are pending.
   bool waits_on_ring = false;  // Parked until a blocking command, or WAIT, is served.
+  bool pops_on_ring = false;   // It is the former, which may have taken an element already.
   std::optional<Level> read_level;
   std::optional<Level> write_level;
   // Keys under WATCH that other nodes own, by database and name; they count in `watched_bytes`.

@@ -111,7 +111,7 @@ bool NetworkThread::hand_over_pending(uint64_t id, bool flush) {
 bool NetworkThread::hand_over(Client& client, bool flush) {
   client.pending.hand_over(&client.out);
   if (client.parked && client.pending.size() <= client.parked_until) {
-    client.parked = client.waits_on_ring = false;
+    client.parked = client.waits_on_ring = client.pops_on_ring = false;
     schedule(client);
   }
   const bool owes_more = !flush && !client.pending.empty();
@@ -144,12 +144,7 @@ void NetworkThread::on_ready(std::span<const EventLoop::Ready> ready) {
       add_to(stats_.reads, 1);
       const bool is_gone = (each.events & (EPOLLHUP | EPOLLERR)) != 0;
       if (!client.receive()) {
-        // A client that has only finished sending still gets its replies.
-        if (is_gone || !client.has_sent_all || !client.is_owed_replies()) {
-          close(client, CloseReason::kPeerClosed);
-        } else {
-          watch_socket(client);
-        }
+        is_gone || !client.has_sent_all ? lose(client) : end_input(client);
       } else if (over_query_limit(client)) {
         close(client, CloseReason::kQueryLimit);
       } else {
@@ -408,7 +403,8 @@ void NetworkThread::flush(Client& client) {
   if (is_durable() && disk_holds_reply(client)) return;
   int64_t in_before = client.net_in;
   int64_t out_before = client.net_out;
-  bool open = client.send(kSentBytesMax);
+  if (client.is_gone) client.out.clear();
+  const bool open = client.is_gone || client.send(kSentBytesMax);
   if (client.net_out != out_before) {
     client.last_use_ms = now_ms_;
     add_to(stats_.writes, 1);
@@ -416,7 +412,7 @@ void NetworkThread::flush(Client& client) {
   add_to(stats_.input_bytes, in_before);
   add_to(stats_.output_bytes, client.net_out - out_before);
   client.net_in = 0;
-  if (!open) return close(client, CloseReason::kPeerClosed);
+  if (!open) return lose(client);
   bool wants = client.wants_room();
   if (wants != client.waits_for_write) {
     client.waits_for_write = wants;
@@ -427,7 +423,26 @@ void NetworkThread::flush(Client& client) {
   }
 }
 
+// A client that has only finished sending still gets its replies, but waits for no element.
+void NetworkThread::end_input(Client& client) {
+  if (!client.is_owed_replies()) return close(client, CloseReason::kPeerClosed);
+  if (client.pops_on_ring) lane_->gate().end_waiting(client);
+  watch_socket(client);
+}
+
+// Requests that have arrived run in any case, as they would have if none had had to wait.
+void NetworkThread::lose(Client& client) {
+  if (client.in.empty() || client.waits_on_ring ||
+      !(client.scheduled || client.is_owed_replies())) {
+    return close(client, CloseReason::kPeerClosed);
+  }
+  client.is_gone = client.has_sent_all = true;
+  client.out.clear();
+  loop_.remove(client.facts.fd);
+}
+
 void NetworkThread::watch_socket(Client& client) {
+  if (client.is_gone) return;
   uint32_t events = 0;
   if (!client.has_sent_all && !client.is_backed_up) events |= EPOLLIN;
   if (client.waits_for_write) events |= EPOLLOUT;

@@ -236,6 +236,8 @@ class NetworkThread {
   [[nodiscard]] const OutputLimit& output_limit(const Client& client) const;
   [[nodiscard]] bool over_limits(Client& client, int64_t now_ms);
   void flush(Client& client);
+  void end_input(Client& client);
+  void lose(Client& client);
   // Makes the loop watch for the events that the client waits for.
   void watch_socket(Client& client);
   void limit_unread(Client& client);

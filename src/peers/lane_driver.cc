@@ -188,6 +188,7 @@ void LaneDriver::lost(PeerLink& link) {
       lane_->link_closed(ring_now(), link.node);
       break;
     case PeerLink::Role::kAccepted:
+      runs_.end_waits_of(lane_->dialer_of(link.id));
       lane_->accepted_closed(link.id);
       break;
     case PeerLink::Role::kGreeting:

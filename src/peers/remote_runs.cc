@@ -406,6 +406,14 @@ void RemoteRuns::time_out(int64_t now_ms) {
   }
 }
 
+void RemoteRuns::end_waits_of(NodeIndex node) {
+  std::vector<uint64_t> runs;
+  for (const auto& [ticket, run] : tickets_) {
+    if (ticket >> SessionFacts::kClientBits == node) runs.push_back(run);
+  }
+  for (uint64_t run : runs) end_wait(run);
+}
+
 void RemoteRuns::end_wait(uint64_t run) {
   const std::shared_ptr<Waiter> waiter = blocked_.at(run).session->waiter;
   if (!waiter->claim()) return;

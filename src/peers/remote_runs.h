@@ -65,6 +65,8 @@ class RemoteRuns {
   void run(Outbox::Run& run);
   // Answers blocked commands whose deadline has come.
   void time_out(int64_t now_ms);
+  // The clients of that node could not be told of an element: they take none.
+  void end_waits_of(NodeIndex node);
   // Tells the lane of commands whose writes are on disk by now, and tries the parked ones again.
   void disk_moved();
   [[nodiscard]] size_t blocked() const { return blocked_.size(); }

@@ -151,10 +151,16 @@ RingGate::Take RingGate::refuse(Client& client, std::string_view error) {
 RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
                               const KeyHash* hash) {
   const CommandSpec* spec = node_.server().commands().find(args);
-  if (spec == nullptr || !client.authenticated || !spec->has_arity(args)) return Take::kHere;
+  if (spec == nullptr || !client.authenticated) return Take::kHere;
+  // An EXEC that is refused ends the transaction, too.
+  const auto refuse_here = [&] {
+    if (special_of(*spec) == Special::kExec) client.remote_watches.clear();
+    return Take::kHere;
+  };
+  if (!spec->has_arity(args)) return refuse_here();
   if (is_limited(client) && !spec->is_container()) {
     if (client.in_multi) {
-      if (!client.permissions->allows(*spec, args)) return Take::kHere;
+      if (!client.permissions->allows(*spec, args)) return refuse_here();
     } else if (const std::string refusal =
                    permission_error(client, *spec, args, Permissions::When::kComes);
                !refusal.empty()) {

@@ -29,7 +29,6 @@ namespace {
 
 constexpr double kSliceS = 1.0;
 constexpr double kEndlessS = 1e9;
-constexpr int kClientBits = 48;  // Of a ticket.
 
 // BLMPOP and BZMPOP: timeout numkeys key... options. The others end with their timeout.
 bool counts_keys(const CommandSpec& spec) {
@@ -107,8 +106,11 @@ RingGate::Take RingGate::take_blocking(Client& client, const CommandSpec& spec, 
   if (*timeout_s > 0 && *timeout_s < kEndlessS) {
     end_us = monotonic_us() + static_cast<int64_t>(*timeout_s * 1e6);
   }
+  client.pops_on_ring = true;
+  // A client that has sent all gets only what is there.
+  if (client.has_sent_all) end_us = 0;
   asked.command.clear();
-  asked.facts.ticket = uint64_t{node_.self()} << kClientBits | client.id;
+  asked.facts.ticket = uint64_t{node_.self()} << SessionFacts::kClientBits | client.id;
   const auto blocked = std::make_shared<const Blocking>(
       Blocking{client.id, place, &spec, {args.begin(), args.end()}, std::move(asked), end_us});
   if ((spec.flags & kWrite) != 0 && has_several_origins(blocked->asked)) {
@@ -187,7 +189,13 @@ void RingGate::wait_for_source(const Blocked& blocked) {
 }
 
 bool RingGate::waits_on(const Blocking& blocking) {
-  const Client* client = thread_.find_client(blocking.client);
+  Client* client = thread_.find_client(blocking.client);
+  if (client != nullptr && client->has_sent_all) {
+    // As in Redis, it ends without a reply, and the rest of its pipeline does not run.
+    client->close_after_reply = true;
+    settle(blocking.client, blocking.place, {});
+    return false;
+  }
   if (client == nullptr || monotonic_us() >= blocking.end_us) {
     settle(blocking.client, blocking.place,
            blocking.asked.facts.protocol == 3 ? "_\r\n" : "*-1\r\n");

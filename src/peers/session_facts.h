@@ -38,8 +38,9 @@ struct SessionFacts {
   bool no_touch = false;
   bool is_transaction = false;
   NodeIndex only_node = kNoNode;  // kNoNode: any owner may run it.
-  uint64_t ticket = 0;            // 0: none.
-  std::string user;               // Empty: everything is allowed.
+  static constexpr int kClientBits = 48;
+  uint64_t ticket = 0;  // 0: none. The index of the node, then the id of its client.
+  std::string user;     // Empty: everything is allowed.
   std::vector<WatchedVersion> watched;
 };
 
