@@ -248,8 +248,16 @@ def a_full_disk_loses_nothing():
         for i in range(0, length, 997):
             same(client.must("LINDEX", "list", i), text(i))
         limit_files(node, resource.RLIM_INFINITY)
-        node.await_true("it recovers", lambda: client.call("RPUSH", "list", "x") == length + 1)
-        same(client.must("LINDEX", "list", -2), text(length - 1))
+
+        def has_recovered():
+            # Only a write that does not fit makes it try again.
+            reply = client.call("RPUSH", "list", text(length))
+            return not isinstance(reply, Error) and node.info()["storage_pages_last_error"] == ""
+
+        node.await_true("it recovers", has_recovered)
+        fill(client, "RPUSH", "list", lambda i: (text(i),), COUNT // 4)
+        for i in (*range(0, length, 997), length - 1):
+            same(client.must("LINDEX", "list", i), text(i))
 
 
 def durable_pages_survive():

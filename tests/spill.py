@@ -10,6 +10,7 @@ that asks for an unreadable value gets an error; and nothing on disk outlives th
 import glob
 import os
 import random
+import resource
 import shlex
 import sys
 import threading
@@ -290,6 +291,9 @@ def a_failing_disk_is_told():
         for i in range(0, written, 7):
             reply = client.call("GET", "key:%d" % i)
             require(reply == ("%d:%s" % (i, PAD)).encode(), "key:%d: %.60r" % (i, reply))
+        limit_files(node, resource.RLIM_INFINITY)
+        node.await_true("it recovers", lambda: client.call("SET", "after", "x") == b"OK")
+        fill(client, written + 10000)
 
 
 def a_slow_disk_holds_up_only_its_values():

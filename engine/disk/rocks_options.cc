@@ -113,6 +113,16 @@ class Yielding final : public rocksdb::EventListener {
   }
 };
 
+// After any failure to write but a full disk, RocksDB wants to be opened again. A scratch store has
+// no log, and would lose its latest records. So it resumes instead, which writes new files.
+class Resumable final : public rocksdb::EventListener {
+ public:
+  void OnBackgroundError(rocksdb::BackgroundErrorReason, rocksdb::Status* error) override {
+    if (!error->IsIOError() || error->severity() != rocksdb::Status::kFatalError) return;
+    *error = rocksdb::Status(*error, rocksdb::Status::kHardError);
+  }
+};
+
 // Gives a large record a block of its own, so that reading its neighbours does not read it.
 class LargeApart final : public rocksdb::FlushBlockPolicy {
  public:
@@ -137,6 +147,7 @@ class LargeApartFactory final : public rocksdb::FlushBlockPolicyFactory {
 
 void set_up_scratch(rocksdb::Options* db, rocksdb::BlockBasedTableOptions* table) {
   db->avoid_flush_during_shutdown = true;
+  db->listeners.push_back(std::make_shared<Resumable>());
   // Most reads are for values that left memory long ago, and so are not among the latest writes.
   db->memtable_whole_key_filtering = true;
   db->memtable_prefix_bloom_size_ratio = kGatheredFilterShare;

@@ -231,7 +231,12 @@ std::string RocksStore::resume(bool* forgets) {
   *forgets = false;
   {
     std::shared_lock lock(mutex_);
-    if (options_.is_scratch) return files_ == nullptr ? std::string() : text(files_->db->Resume());
+    if (options_.is_scratch) {
+      if (files_ == nullptr) return {};
+      // RocksDB 7 may wait for ever if it fails again while it resumes.
+      const std::string why = try_disk(*files_->db->GetFileSystem(), options_.path);
+      return why.empty() ? text(files_->db->Resume()) : why;
+    }
     if (files_ != nullptr && !files_->journal->is_broken() && files_->db->Resume().ok()) {
       return files_->journal->resume();
     }
