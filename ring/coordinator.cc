@@ -271,6 +271,12 @@ void Coordinator::ran(Now now, uint64_t run, std::string reply, std::vector<Fram
   for (Frame& frame : frames) {
     op.frames.push_back(std::make_shared<const Frame>(std::move(frame)));
   }
+  // It was admitted before this node began to drop its data, and may have found only a part.
+  if (view_->nodes[self_].state == NodeState::kLoading) {
+    for (const SharedFrame& frame : op.frames) streams_.publish(frame, nullptr);
+    if (op.request.write) return finish(run, Outcome::kUnknown, error(kUnknownText));
+    return finish(run, Outcome::kNotApplied, refusal_for(op.tokens));
+  }
   if (is_quorum(op.request.level)) {
     int64_t least = now.mono_us + kAfterRunUs;
     if (op.request.deadline_us == kNever || op.request.deadline_us <= now.mono_us) {

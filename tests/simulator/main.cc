@@ -132,14 +132,14 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kForeignHorizon, "foreign horizon", 205, Scene::kUnevenRacks},
     {dyno::PlantedFault::kSameIncarnation, "same incarnation", 202},
     {dyno::PlantedFault::kNoReservations, "no reservations", 202, Scene::kRestarts},
-    {dyno::PlantedFault::kNoRivals, "no rivals", 222, Scene::kHeldUpLocks},
+    {dyno::PlantedFault::kNoRivals, "no rivals", 202, Scene::kHeldUpLocks},
     {dyno::PlantedFault::kNone, "whole key wins", 201, Scene::kNone,
      &dyno::PlantedFaults::whole_key_wins},
     {dyno::PlantedFault::kNone, "no generations", 202, Scene::kNone,
      &dyno::PlantedFaults::no_generations},
     {dyno::PlantedFault::kNone, "observed by winner", 246, Scene::kNone,
      &dyno::PlantedFaults::observed_by_winner},
-    {dyno::PlantedFault::kNone, "patches anything", 204, Scene::kNone,
+    {dyno::PlantedFault::kNone, "patches anything", 211, Scene::kNone,
      &dyno::PlantedFaults::patches_anything},
 };
 

@@ -215,7 +215,8 @@ Op World::draw_op() {
   if (family == Family::kPair) {
     op.keys = {name + "}a", name + "}b"};
   } else if (family == Family::kLock) {
-    op.keys = {name + "." + std::to_string(op.id / kLockRequests)};
+    const uint64_t requests = scene_ == Scene::kHeldUpLocks ? kLockRequests / 8 : kLockRequests;
+    op.keys = {name + "." + std::to_string(op.id / requests)};
   } else if (family == Family::kTimed && op_random_.percent(40)) {
     op.keys = {name + "n"};
   } else {
