@@ -138,7 +138,7 @@ void NetworkThread::on_ready(std::span<const EventLoop::Ready> ready) {
       flush(client);
       if (client.is_done()) close(client, CloseReason::kPeerClosed);
     }
-    if (client.closing != CloseReason::kNone) continue;
+    if (client.closing != CloseReason::kNone || client.is_gone) continue;
     // A client with requests left over from the last turn is read when those have run.
     if (!client.scheduled && (each.events & (EPOLLIN | EPOLLHUP | EPOLLERR))) {
       add_to(stats_.reads, 1);
@@ -351,7 +351,8 @@ void NetworkThread::after_requests(Client& client) {
   flush(client);
   if (client.closing != CloseReason::kNone) return;
   if (client.close_after_reply && client.out.empty()) return close(client, CloseReason::kAsked);
-  if (client.is_done()) return close(client, CloseReason::kPeerClosed);
+  if (client.is_done() || (client.is_gone && client.waiter != nullptr))
+    return close(client, CloseReason::kPeerClosed);
   if (over_limits(client, now_ms_)) return;
   limit_unread(client);
   client.publish();
@@ -430,13 +431,15 @@ void NetworkThread::end_input(Client& client) {
   watch_socket(client);
 }
 
-// Requests that have arrived run in any case, as they would have if none had had to wait.
+// The requests that have been read still run, as they would have if none had had to wait, but for
+// kLastRepliesMs at most.
 void NetworkThread::lose(Client& client) {
-  if (client.in.empty() || client.waits_on_ring ||
-      !(client.scheduled || client.is_owed_replies())) {
+  const bool is_blocked = client.waits_on_ring || client.waiter != nullptr;
+  if (client.in.empty() || is_blocked || !(client.scheduled || client.is_owed_replies())) {
     return close(client, CloseReason::kPeerClosed);
   }
   client.is_gone = client.has_sent_all = true;
+  client.last_use_ms = now_ms_;
   client.out.clear();
   loop_.remove(client.facts.fd);
 }

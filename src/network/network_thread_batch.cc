@@ -31,7 +31,7 @@ std::string_view likely_element(Args args) {
 void NetworkThread::serve() {
   for (Client* client : serving_) {
     client->scheduled = false;
-    client->last_use_ms = now_ms_;
+    if (!client->is_gone) client->last_use_ms = now_ms_;
   }
   // Serves in rounds until no client has a complete request left. Each round takes at most one
   // batch from a client, so that a long pipeline does not make others wait for its end. Clients

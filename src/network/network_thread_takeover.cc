@@ -48,7 +48,7 @@ void NetworkThread::take_back(Client& client, size_t size, std::vector<Frame> wr
   client.protocol_failed = false;
   client.waits_for_write = false;
   hold_for_others(client);  // Its last write ran on another thread.
-  loop_.add(client.facts.fd, EPOLLIN, &client);
+  if (!client.is_gone) loop_.add(client.facts.fd, EPOLLIN, &client);
   end_request(client, size);
   std::vector<std::function<void(Client&)>> deferred;
   deferred.swap(client.deferred);

@@ -188,7 +188,7 @@ void LaneDriver::lost(PeerLink& link) {
       lane_->link_closed(ring_now(), link.node);
       break;
     case PeerLink::Role::kAccepted:
-      runs_.end_waits_of(lane_->dialer_of(link.id));
+      lost_dialers_.push_back(lane_->dialer_of(link.id));
       lane_->accepted_closed(link.id);
       break;
     case PeerLink::Role::kGreeting:
@@ -397,9 +397,11 @@ void LaneDriver::turn() {
     if (now.mono_us >= lane_->next_timeout()) lane_->handle_timeout(now);
     std::swap(box_, lane_->drain());
     // Everything that this wake-up has for a peer is sent at once.
-    if (box_.empty() && flush_links()) break;
+    if (box_.empty() && flush_links() && lost_dialers_.empty()) break;
     act(box_);
     box_.clear();
+    // Only now, since the last bytes of a link may have brought another wait.
+    for (NodeIndex node : std::exchange(lost_dialers_, {})) runs_.end_waits_of(node);
   }
   gate_.flush_answered();
   int64_t now_us = monotonic_us();

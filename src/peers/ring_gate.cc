@@ -170,7 +170,7 @@ RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
     }
   }
   const bool is_refused = client.is_restricted() && (spec->flags & kWhileSubscribed) == 0;
-  if (is_refused) return Take::kHere;
+  if (is_refused) return refuse_here();
   Special special = special_of(*spec);
   if ((spec->flags & kRunsScript) != 0 || special == Special::kExec) {
     client.script_reach = script_reach(client);
