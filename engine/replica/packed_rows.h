@@ -153,9 +153,13 @@ class PackedRows {
     std::array<uint8_t, kPacked> widths{};
 
     [[nodiscard]] bool has_rare() const {
-      static_assert(kRare <= sizeof(uint32_t));
       uint32_t rare = 0;
-      std::memcpy(&rare, widths.data() + kUsualColumns, kRare);
+      if constexpr (kRare == sizeof(rare)) {
+        std::memcpy(&rare, widths.data() + kUsualColumns, kRare);
+      } else {
+        // Reading a word of which only a part was just written would stall.
+        for (size_t c = kUsualColumns; c < kPacked; ++c) rare |= widths[c];
+      }
       return rare != 0;
     }
     [[nodiscard]] size_t row_bits() const {
