@@ -2,6 +2,8 @@
 //
 // CONFIG: the configuration table as clients see it, and the reset of INFO's counters.
 
+#include "src/commands/config_commands.h"
+
 #include "src/log.h"
 #include "src/server.h"
 
@@ -20,23 +22,9 @@ void config_get(Context& c) {
 
 void config_set(Context& c) {
   if (c.args.size() % 2 != 0) return c.error(errors::kSyntax);
-  Server& server = client_of(c).server;
   std::vector<ConfigTable::Pair> pairs;
   for (size_t i = 2; i < c.args.size(); i += 2) pairs.emplace_back(c.args[i], c.args[i + 1]);
-  if (const std::optional<std::string> error = server.config_table().set(pairs)) {
-    return c.error("ERR " + *error);
-  }
-  for (const auto& [name, value] : pairs) {
-    const bool sensitive = server.config_table().is_sensitive(name);
-    const bool is_ignored = server.config_table().ignores(name);
-    server.log().write(
-        LogLevel::kNotice,
-        is_ignored ? "setting of Redis without a meaning here, ignored" : "configuration changed",
-        {{"client", client_of(c).facts.address},
-         {"name", name},
-         {"value", sensitive ? "(not shown)" : value}});
-  }
-  c.reply.ok();
+  set_config(c, pairs);
 }
 
 void config_rewrite(Context& c) {
@@ -74,6 +62,24 @@ const CommandSpec kRows[] = {
 // clang-format on
 
 }  // namespace
+
+void set_config(Context& c, std::span<const ConfigTable::Pair> pairs) {
+  Server& server = client_of(c).server;
+  if (const std::optional<std::string> error = server.config_table().set(pairs)) {
+    return c.error("ERR " + *error);
+  }
+  for (const auto& [name, value] : pairs) {
+    const bool sensitive = server.config_table().is_sensitive(name);
+    const bool is_ignored = server.config_table().ignores(name);
+    server.log().write(
+        LogLevel::kNotice,
+        is_ignored ? "setting of Redis without a meaning here, ignored" : "configuration changed",
+        {{"client", client_of(c).facts.address},
+         {"name", name},
+         {"value", sensitive ? "(not shown)" : value}});
+  }
+  c.reply.ok();
+}
 
 const std::span<const CommandSpec> kConfigCommands{kRows};
 

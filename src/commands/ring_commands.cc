@@ -9,6 +9,7 @@
 #include "engine/replica/key_export.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
+#include "src/commands/config_commands.h"
 #include "src/peers/ring_node.h"
 #include "src/server.h"
 
@@ -96,13 +97,7 @@ void consistency(Context& c) {
   if (!is_read && !is_word(c.args[2], "WRITE")) return c.error(errors::kSyntax);
   const std::array<ConfigTable::Pair, 1> pairs = {ConfigTable::Pair{
       is_read ? "read-consistency" : "write-consistency", std::string(c.args[3])}};
-  Server& server = client_of(c).server;
-  if (auto why = server.config_table().set(pairs)) return c.error("ERR " + *why);
-  server.log().write(LogLevel::kNotice, "configuration changed",
-                     {{"client", client_of(c).facts.address},
-                      {"name", pairs[0].first},
-                      {"value", pairs[0].second}});
-  c.reply.ok();
+  set_config(c, pairs);
 }
 
 // For WATCH on another node: "low high" of the key's version.

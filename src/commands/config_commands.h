@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What CONFIG SET does, for the other commands that change a setting.
+#pragma once
+
+#include <span>
+
+#include "src/config/config.h"
+
+namespace dyno {
+
+struct Context;
+
+// Changes all of these settings or none, logs who has changed them, and replies.
+void set_config(Context& c, std::span<const ConfigTable::Pair> pairs);
+
+}  // namespace dyno
