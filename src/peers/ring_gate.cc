@@ -280,7 +280,7 @@ RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Arg
     return refuse(client, "ERR a read at a quorum level takes at most 65536 keys of one owner");
   }
   if (plan.kind == Plan::Kind::kScatter) {
-    scatter(client, spec, args, indexes, plan, level, write);
+    scatter(client, spec, args, indexes, tokens, plan, level, write);
     return Take::kTaken;
   }
   if (member.companions != 0) {
@@ -288,7 +288,7 @@ RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Arg
     return Take::kTaken;
   }
   Asked asked{.level = level, .write = write};
-  add_keys(spec, args, indexes, client.db, &asked);
+  add_keys(spec, args, indexes, tokens, client.db, &asked);
   return take_alone(client, spec, args, bytes, tokens, std::move(asked));
 }
 
@@ -296,12 +296,11 @@ bool RingGate::may_change_db(const CommandSpec& spec) {
   return spec.name == "MOVE" || spec.name == "COPY";
 }
 
-void RingGate::add_keys(const CommandSpec& spec, Args args, const std::vector<int>& indexes, int db,
-                        Asked* asked) const {
-  for (int index : indexes) {
-    const std::string_view name = args[static_cast<size_t>(index)];
-    asked->keys.push_back(
-        {static_cast<uint8_t>(db), std::string(name), node_.server().keyspace().hash(name).token});
+void RingGate::add_keys(const CommandSpec& spec, Args args, const std::vector<int>& indexes,
+                        std::span<const Token> tokens, int db, Asked* asked) {
+  for (size_t i = 0; i < indexes.size(); ++i) {
+    const std::string_view name = args[static_cast<size_t>(indexes[i])];
+    asked->keys.push_back({static_cast<uint8_t>(db), std::string(name), tokens[i]});
   }
   if (!may_change_db(spec)) return;
   std::optional<int64_t> to = spec.name == "MOVE" ? parse_int64(args[2]) : std::nullopt;
@@ -330,14 +329,11 @@ RingGate::Take RingGate::take_alone(Client& client, const CommandSpec& spec, Arg
 }
 
 void RingGate::scatter(Client& client, const CommandSpec& spec, Args args,
-                       const std::vector<int>& indexes, const Plan& plan, Level level, bool write) {
+                       const std::vector<int>& indexes, std::span<const Token> tokens,
+                       const Plan& plan, Level level, bool write) {
   const Merging merging = spec.name == "MGET"   ? Merging::kArray
                           : spec.name == "MSET" ? Merging::kAllOk
                                                 : Merging::kSum;
-  std::vector<Token> tokens;
-  for (int index : indexes) {
-    tokens.push_back(node_.server().keyspace().hash(args[static_cast<size_t>(index)]).token);
-  }
   Place place = add_place(client, write, tokens, level);
   std::vector<Asked> parts(plan.groups.size());
   for (size_t i = 0; i < parts.size(); ++i) {

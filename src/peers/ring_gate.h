@@ -216,12 +216,12 @@ class RingGate {
                                 const std::vector<int>& indexes, std::string_view bytes,
                                 const KeyHash* hash);
   void scatter(Client& client, const CommandSpec& spec, Args args, const std::vector<int>& indexes,
-               const Plan& plan, Level level, bool write);
+               std::span<const Token> tokens, const Plan& plan, Level level, bool write);
   // Whether the command may name a key of another database: MOVE and COPY.
   [[nodiscard]] static bool may_change_db(const CommandSpec& spec);
-  // Adds all keys that a command in this database touches.
-  void add_keys(const CommandSpec& spec, Args args, const std::vector<int>& indexes, int db,
-                Asked* asked) const;
+  // Adds all keys that a command in this database touches. `tokens` are those of `indexes`.
+  static void add_keys(const CommandSpec& spec, Args args, const std::vector<int>& indexes,
+                       std::span<const Token> tokens, int db, Asked* asked);
   // `asked` has the keys, the level and the kind.
   [[nodiscard]] Take take_alone(Client& client, const CommandSpec& spec, Args args,
                                 std::string_view bytes, std::span<const Token> tokens, Asked asked);

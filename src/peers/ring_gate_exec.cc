@@ -70,6 +70,7 @@ std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) con
   const int64_t databases = node_.server().config().client.databases.load();
   *db = client.db;
   std::vector<int> indexes;
+  std::vector<Token> tokens;
   for (const QueuedCommand& queued : client.queue) {
     // The owner checks all other commands again, but gets any script as EVAL.
     const bool is_script = (queued.spec->flags & kRunsScript) != 0;
@@ -89,7 +90,10 @@ std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) con
     }
     indexes.clear();
     if (!CommandTable::key_indexes(*queued.spec, queued.args, &indexes)) continue;
-    add_keys(*queued.spec, queued.args, indexes, *db, asked);
+    tokens.clear();
+    for (int at : indexes)
+      tokens.push_back(keyspace.hash(queued.args[static_cast<size_t>(at)]).token);
+    add_keys(*queued.spec, queued.args, indexes, tokens, *db, asked);
   }
   // It runs where writes of the watched keys run.
   asked->write = asked->write || !client.watched.empty() || !client.remote_watches.empty();

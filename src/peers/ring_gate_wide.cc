@@ -267,8 +267,11 @@ void RingGate::ask_ring(Client& client, Args args, const Join& join) {
               const bool is_away = replies[i].starts_with("-CLUSTERDOWN") ||
                                    replies[i].starts_with("-LOADING") ||
                                    !node_.view()->nodes[asked[i]].may_read();
-              is_away&& is_error_reply(replies[i]) ? left_out.push_back(asked[i])
-                                                   : given.push_back(replies[i]);
+              if (is_away && is_error_reply(replies[i])) {
+                left_out.push_back(asked[i]);
+              } else {
+                given.push_back(replies[i]);
+              }
             }
             settle(id, place, join(std::move(given), std::move(left_out)));
           });
