@@ -64,9 +64,9 @@ inline constexpr int kExitBadConfig = 2;
 
 enum class ClientClass : uint8_t { kNormal, kReplica, kPubsub };
 enum class DebugAccess : uint8_t { kNo, kYes, kLocal };
-// Where a request may run whose owner in this rack is away.
+// What makes a key's token, unless ring.redis_cluster does.
 enum class RingHash : uint8_t { kXxhash, kMurmur };
-enum class RingFailover : uint8_t { kDatacenter, kAll };
+enum class RingFailover : uint8_t { kDatacenter, kAll };  // Where to go if the near owner is away.
 // Nodes share a machine in tests and trials: only there is it given up when another has it.
 inline constexpr std::string_view kAdminListenDefault = "127.0.0.1:22222";
 // Whether clients show a certificate on client.tls_listen.
