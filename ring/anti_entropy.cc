@@ -198,7 +198,7 @@ size_t AntiEntropy::flight_bytes(NodeIndex node) const {
 
 // Over a slow line, a question should not be larger than its answer may be.
 size_t AntiEntropy::keys_at_once(NodeIndex node, const Place& place) const {
-  const size_t most = flight_bytes(node) / (kFlightBytes / kPullBytes) / sizeof(uint64_t);
+  const size_t most = flight_bytes(node) / kPullsInFlight / sizeof(uint64_t);
   return std::min({kPullKeys, most, place.hashes.size() - place.pulled});
 }
 

@@ -83,6 +83,8 @@ class AntiEntropy {
   // Of all answers in flight.
   static constexpr size_t kFlightBytes = size_t{1} << 20;
   static constexpr size_t kFlightBytesMin = size_t{4} << 10;
+  // An answer's share of the bytes that may be in flight.
+  static constexpr size_t kPullsInFlight = kFlightBytes / kPullBytes;
   static constexpr size_t kPullKeys = 4096;
   static constexpr int kLooks = 5;
   static constexpr int64_t kNextLookUs = 250 * kMicrosPerMs;

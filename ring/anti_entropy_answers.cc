@@ -92,7 +92,7 @@ bool AntiEntropy::answer(Now now, NodeIndex from, const Pull& pull, PullAnswer* 
   Room room;
   if (!read_extension(pull.extensions, kRoomTag, &room)) room = {};
   const size_t room_bytes = std::clamp<size_t>(room.bytes, kFlightBytesMin, kFlightBytes);
-  const size_t pull_bytes = room_bytes / (kFlightBytes / kPullBytes);
+  const size_t pull_bytes = room_bytes / kPullsInFlight;
   const size_t piece_bytes = std::min(room_bytes, options_.piece_bytes);
   auto give_piece = [&](const Kept& of, uint64_t offset) {
     piece = {of.state, offset, of.bytes.size()};

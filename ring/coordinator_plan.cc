@@ -256,27 +256,6 @@ int64_t Coordinator::turn_at(const Operation& op, NodeIndex node) {
   return found == op.turns.end() ? 0 : found->second;
 }
 
-bool Coordinator::has_rival_here(Now now, const Operation& op) const {
-  Reservations& reservations = leases_.reservations();
-  if (!reservations.may_have_rivals(now) || is_planted(PlantedFault::kNoRivals)) return false;
-  const auto rival = reservations.rival(op.tokens, topology_.node(self_).rack_number);
-  return rival.turn > turn_at(op, self_) && rival.end_us >= op.asked_us;
-}
-
-bool Coordinator::has_rival_at(Now now, const Operation& op, NodeIndex node, uint64_t number,
-                               const Rivals& rivals) const {
-  if (!leases_.is_near(node) || is_planted(PlantedFault::kNoRivals)) return false;
-  // That node may have forgotten one.
-  if (met_[node].since_us > op.asked_us || now.mono_us - op.asked_us > Reservations::kReportedUs) {
-    return true;
-  }
-  const auto rival = std::ranges::lower_bound(rivals.frames, number, {}, &Rival::number);
-  // The time that the ack has taken makes the rival seem later than it was, which is safe.
-  return rival != rivals.frames.end() && rival->number == number &&
-         rival->turn > turn_at(op, node) &&
-         now.mono_us - rival->ended_ms * kMicrosPerMs >= op.asked_us;
-}
-
 void Coordinator::handle_unreserve(Now now, NodeIndex from, const Unreserve& unreserve) {
   const RackNumber rack = topology_.node(from).rack_number;
   for (SlotIndex slot : unreserve.slots) {
