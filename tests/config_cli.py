@@ -126,6 +126,7 @@ class Cases:
             ('tokens = [""]\nseeds = ["h:1:r2:dc1:0"]', "ring.tokens: expected at least one"),
             ('tokens = ["1e3"]\nseeds = ["h:1:r2:dc1:0"]', "from 0 to 4294967295"),
             ('tokens = ["%d"]\nseeds = ["h:1:r2:dc1:0"]' % (1 << 128), "from 0 to 4294967295"),
+            ('tokens = ["80", "9"]\nseeds = ["h:1:r2:dc1:0"]', "ascending numbers; got 9 after 80"),
             ('tokens = ["7", "7"]\nseeds = ["h:1:r2:dc1:0"]', "token 7 twice in rack 'r1'"),
             ('seeds = ["h:1:r2:dc1:0", "i:1:r2:dc1:1"]', "h:1 owns next to no keys"),
             ('seeds = ["h:1:r2:dc1"]', "expected host:port:rack:dc:token"),

@@ -47,8 +47,8 @@ void add_place_rows(std::vector<ConfigRow>& rows, Config& config) {
                  "Rack of this node. Every rack holds the whole data, so that a data center has "
                  "as many copies as racks."),
        ring_text("ring.tokens", "ring-tokens", ConfigKind::kList, "0", ring.tokens,
-                 "Tokens of this node, 0 to 4294967295: it owns from each of them up to the next "
-                 "one in its rack."),
+                 "Tokens of this node, 0 to 4294967295, ascending: it owns from each of them up to "
+                 "the next one in its rack."),
        ring_text("ring.seeds", "ring-seeds", ConfigKind::kList, "", ring.seeds,
                  "All other nodes, as host:port:rack:dc:token; of a node with several tokens one "
                  "entry each. This node's own entry may be among them, so that all nodes can "

@@ -32,10 +32,14 @@ std::string read_self(const Config& config, NodeSpec* self) {
   for (const std::string& text : split_config_list(config.ring.tokens.get())) {
     auto token = parse_token(text);
     if (!token) return "ring.tokens: expected numbers from 0 to 4294967295; got '" + text + "'";
+    // A token out of order has probably lost or gained a digit.
+    if (!self->tokens.empty() && *token < self->tokens.back()) {
+      return "ring.tokens: expected ascending numbers; got " + text + " after " +
+             std::to_string(self->tokens.back());
+    }
     self->tokens.push_back(*token);
   }
   if (self->tokens.empty()) return "ring.tokens: expected at least one";
-  std::sort(self->tokens.begin(), self->tokens.end());
   return "";
 }
 
