@@ -64,6 +64,14 @@ bool World::came_back_late(const std::string& key, const HeldKey& held, const Wr
   });
 }
 
+// The same for the increments that a removal had observed.
+bool World::total_came_back_late(const HeldKey& held, const Write& observed) const {
+  const std::pair place(observed.place, observed.total.actor);
+  const auto total = held.totals.find(place);
+  return late_from_ != 0 && total != held.totals.end() && !held.observed.contains(place) &&
+         total->second.stamp > late_from_ && !is_later(total->second, observed.total);
+}
+
 // Describes a due write that is unknown to a node about to run the request; empty when there is
 // none. Racks compare only what commands can see, so a removal need not have left a trace.
 std::string World::unseen(NodeIndex node, const Op& op) {

@@ -133,10 +133,13 @@ void World::check_disk(NodeIndex node) {
     // Memory has forgotten the removal of what came back late, but the log may still have it.
     const HeldKey held = process.engine->held(key);
     auto is_undone = [&, &name = key](const Write& write) {
+      if (write.kind == FactKind::kObserved) return total_came_back_late(held, write);
       return !write.alive && write.kind != FactKind::kTotal &&
              !ledger_.is_known(name, held, write, horizon_) && came_back_late(name, held, write);
     };
     if (std::ranges::any_of(history.writes, is_undone)) continue;
+    note_frame(node, "holds", process.engine->state_of(key));
+    note_frame(node, "would hold after a restart", again.state_of(key));
     return fail("the disk of node " + std::to_string(node) + " has another " + key, key);
   }
 }

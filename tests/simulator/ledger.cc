@@ -12,9 +12,10 @@ namespace {
 constexpr Stamp kForGood = std::numeric_limits<Stamp>::max();
 
 Place place_of(const ItemId& id) {
-  DYNO_CHECK(id.is_pushed());
-  return std::string(id.head ? "#h" : "#t") + std::to_string(id.stamp) + "." +
-         std::to_string(id.index);
+  const Place anchor = std::string(id.head ? "#h" : "#t") + std::to_string(id.stamp) + "." +
+                       std::to_string(id.index);
+  if (id.is_pushed()) return anchor;
+  return anchor + "@" + std::to_string(id.offset) + "." + std::to_string(id.inserted);
 }
 
 std::string due_name(const Write& write) {

@@ -83,7 +83,7 @@ enum class Family : uint8_t {
   kHash,     // h  fields, some of them counters
   kSet,      // s
   kZSet,     // z  members, some of them counters
-  kQueue,    // q  LPUSH and RPOP
+  kQueue,    // q  LPUSH, LINSERT and RPOP
   kPair,     // {  two counters that a transaction increments together
   kLock,     // l  SET NX, a new key every few requests
   kTimed,    // x  strings with deadlines; their values are not judged

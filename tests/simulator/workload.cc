@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <initializer_list>
 #include <string_view>
+#include <utility>
 
 #include "engine/replica/origin.h"
 #include "src/peers/request_text.h"
@@ -32,7 +33,9 @@ bool is_timed_counter(const std::string& key) {
 // Draws a command of the request's family.
 class Speaker {
  public:
-  Speaker(Random& random, Op* op) : random_(random), op_(*op), key_(op->keys.front()) {}
+  // `newest`: the last value that a request wanted to add to the key, if it is a list.
+  Speaker(Random& random, Op* op, std::string* newest)
+      : random_(random), op_(*op), key_(op->keys.front()), newest_(*newest) {}
 
   void speak() {
     switch (op_.family) {
@@ -119,9 +122,12 @@ class Speaker {
   }
   void queue() {
     int64_t dice = random_.below(100);
-    if (dice < 35) return say(true, {"LPUSH", key_, value()});
+    const std::string pivot = dice < 38 ? std::exchange(newest_, value()) : newest_;
+    if (dice < 28) return say(true, {"LPUSH", key_, value()});
+    if (dice < 33) return say(true, {"LINSERT", key_, "BEFORE", pivot, value()});
+    if (dice < 38) return say(true, {"LINSERT", key_, "AFTER", pivot, value()});
     if (dice < 70) return say(true, {"RPOP", key_});
-    if (dice < 72) return say(true, {"LREM", key_, "1", "v" + std::to_string(op_.id - 1)});
+    if (dice < 72) return say(true, {"LREM", key_, "1", pivot});
     if (dice < 74) return say(true, {"LTRIM", key_, "0", "5"});
     if (dice < 75) return say(true, {"DEL", key_});
     say(false, {"LRANGE", key_, "0", "-1"});
@@ -166,6 +172,7 @@ class Speaker {
   Random& random_;
   Op& op_;
   const std::string key_;
+  std::string& newest_;
 };
 
 }  // namespace
@@ -222,7 +229,7 @@ Op World::draw_op() {
   } else {
     op.keys = {name};
   }
-  Speaker(op_random_, &op).speak();
+  Speaker(op_random_, &op, &newest_[name]).speak();
   op.level = static_cast<Level>(op_random_.percent(30) ? 0 : op_random_.below(4));
   if (is_about_locks()) op.level = std::max(op.level, Level::kDcQuorum);
   op.node = static_cast<NodeIndex>(op_random_.below(std::ssize(processes_)));

@@ -256,7 +256,8 @@ std::string World::history() const {
   constexpr size_t kLinesMax = 400;
   std::vector<const std::string*> lines;
   for (const auto& [key, what] : history_) {
-    if (key.empty() || key == failed_key_) lines.push_back(&what);
+    const bool repeats = !lines.empty() && *lines.back() == what;
+    if (!repeats && (key.empty() || key == failed_key_)) lines.push_back(&what);
   }
   std::string text;
   for (size_t i = lines.size() > kLinesMax ? lines.size() - kLinesMax : 0; i < lines.size(); ++i) {

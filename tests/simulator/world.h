@@ -282,6 +282,7 @@ class World {
   [[nodiscard]] std::string unseen(NodeIndex node, const Op& op);
   [[nodiscard]] bool came_back_late(const std::string& key, const HeldKey& held,
                                     const Write& write) const;
+  [[nodiscard]] bool total_came_back_late(const HeldKey& held, const Write& observed) const;
   void check_seen(const Op& op);
   void check_answer(const Op& op, const std::string& reply);
   void check_shown(const Op& op, const std::string& reply);
@@ -327,9 +328,10 @@ class World {
   std::vector<std::unique_ptr<NodeEngine>> graveyard_;
   std::vector<Process> processes_;
   std::vector<std::pair<Family, std::string>> keys_;
-  std::vector<SlotIndex> slots_;  // Those that may hold something.
-  SlotSet used_;                  // The same slots.
-  std::vector<Event> events_;     // A heap: the earliest is in front.
+  std::map<std::string, std::string> newest_;  // By key: the last value for a list.
+  std::vector<SlotIndex> slots_;               // Those that may hold something.
+  SlotSet used_;                               // The same slots.
+  std::vector<Event> events_;                  // A heap: the earliest is in front.
   uint64_t next_event_ = 0;
   int64_t now_us_ = 0;
   std::map<uint64_t, Connection> connections_;
