@@ -240,6 +240,26 @@ TEST_CASE("registers that everybody knows become one fact") {
   node.check_restart();
 }
 
+TEST_CASE("the shortcut for SETs gives the bytes that the long way gives") {
+  ReplicaNode node(1);
+  for (const char* line : {"SET k a", "SET k b PX 5000", "SET k c", "SET k d EX 7"}) node(line);
+  const Stamp last = node.replica.clock().last();
+  for (unsigned choice = 1; choice < 16; ++choice) {
+    for (const FoldBounds bounds : {FoldBounds{}, {0, true}, {last, true}, {last + 1, false}}) {
+      std::vector<std::string_view> entries;
+      for (unsigned i : {1, 3, 0, 2}) {
+        if ((choice >> i & 1) != 0) entries.push_back(node.written[i].frame);
+      }
+      std::string by_shortcut;
+      REQUIRE(fold(entries, bounds, &by_shortcut) == "");
+      entries.emplace_back();  // Says nothing, and is no SET.
+      std::string the_long_way;
+      REQUIRE(fold(entries, bounds, &the_long_way) == "");
+      CHECK(by_shortcut == the_long_way);
+    }
+  }
+}
+
 TEST_CASE("frames that do not belong together are refused") {
   ReplicaNode node(1);
   node("SET a 1");

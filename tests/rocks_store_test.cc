@@ -151,6 +151,32 @@ TEST_CASE("a scratch store is emptied, and takes values again") {
   }
 }
 
+TEST_CASE("the changes of many slots become records in their order, few to a slot or many") {
+  Disk disk;
+  std::mt19937 random(1);
+  std::map<SlotIndex, std::map<std::string, std::string>> wanted;
+  RocksStore::Batch batch;
+  for (int i = 0; i < 2000; ++i) {
+    const auto slot = static_cast<SlotIndex>(kSlotCount - 1 - random() % (1 + random() % 300));
+    const std::string name = "k" + std::to_string(random() % 5);
+    batch.put({slot, 0, name}, wanted[slot][name] = std::to_string(i));
+    batch.put("other", std::to_string(i));
+  }
+  REQUIRE(disk.store.write(batch, false) == "");
+  REQUIRE(disk.store.compact() == "");
+  for (const auto& [slot, records] : wanted) {
+    std::map<std::string, std::string> found;
+    auto add = [&](int, std::string_view name, std::string_view bytes) {
+      found.emplace(name, bytes);
+    };
+    CHECK(disk.store.read_slot(slot, add) == "");
+    CHECK(found == records);
+  }
+  std::string other;
+  CHECK(disk.store.get("other", &other) == "");
+  CHECK(other == "1999");
+}
+
 TEST_CASE("other records are kept apart") {
   Disk disk;
   RocksStore::Batch batch;

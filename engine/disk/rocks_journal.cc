@@ -318,17 +318,17 @@ rocksdb::Status Journal::fill_file(const WriteBuffer& buffer, uint64_t end,
     status = change ? add_change(*change, file) : not_folded();
     return status.ok();
   };
-  std::vector<Change> changes;
-  for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
-    buffer.find(static_cast<SlotIndex>(slot), &changes);
-    if (!for_each_key(changes, add)) return status;
-    changes.clear();
-  }
-  buffer.find(RecordKey::kOther, &changes);
+  std::vector<Change> others;
+  auto add_slot = [&](std::span<Change> changes) {
+    const bool has_keys = RecordKey::read(changes.front().key).slot != RecordKey::kOther;
+    if (!has_keys) others.assign(changes.begin(), changes.end());
+    return !has_keys || for_each_key(changes, add);
+  };
+  if (!buffer.for_each_slot(add_slot)) return status;
   const std::string settled_key = RecordKey::other(kSettledName).bytes();
   const std::string first_unsettled = numbered_name(end);
-  changes.push_back({settled_key, first_unsettled, true});
-  (void)for_each_key(changes, add);
+  others.push_back({settled_key, first_unsettled, true});
+  (void)for_each_key(others, add);
   return status;
 }
 

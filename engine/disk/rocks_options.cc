@@ -29,30 +29,37 @@ constexpr double kGatheredFilterShare = 0.02;
 // store has smaller ones, since its values are read one by one.
 constexpr size_t kBlockBytes = size_t{16} << 10;
 constexpr size_t kScratchBlockBytes = size_t{4} << 10;
-// Number of files from gathered writes that triggers a compaction.
-constexpr int kFilesToCompact = 8;
+// Number of files from gathered writes that triggers a compaction. Each compaction rewrites the
+// whole next level, so a durable store, which is written far more often than read, waits longer.
+constexpr int kFilesToCompact = 24;
+constexpr int kScratchFilesToCompact = 8;
 
 class FoldOperator final : public rocksdb::MergeOperator {
  public:
   explicit FoldOperator(RecordFold& fold) : fold_(fold) {}
 
   bool FullMergeV2(const MergeOperationInput& in, MergeOperationOutput* out) const override {
-    std::vector<std::string_view> entries;
-    entries.reserve(in.operand_list.size() + 1);
+    std::vector<std::string_view>& entries = no_entries();
     if (in.existing_value != nullptr) entries.push_back(in.existing_value->ToStringView());
     for (const rocksdb::Slice& each : in.operand_list) entries.push_back(each.ToStringView());
     return fold_.fold(in.key.ToStringView(), entries, true, &out->new_value);
   }
   bool PartialMergeMulti(const rocksdb::Slice& key, const std::deque<rocksdb::Slice>& operands,
                          std::string* out, rocksdb::Logger*) const override {
-    std::vector<std::string_view> entries;
-    entries.reserve(operands.size());
+    std::vector<std::string_view>& entries = no_entries();
     for (const rocksdb::Slice& each : operands) entries.push_back(each.ToStringView());
     return fold_.fold(key.ToStringView(), entries, false, out);
   }
   const char* Name() const override { return "dyno.fold.1"; }
 
  private:
+  // Keeps its memory from one record to the next.
+  static std::vector<std::string_view>& no_entries() {
+    static thread_local std::vector<std::string_view> entries;
+    entries.clear();
+    return entries;
+  }
+
   RecordFold& fold_;
 };
 
@@ -146,6 +153,7 @@ class LargeApartFactory final : public rocksdb::FlushBlockPolicyFactory {
 };
 
 void set_up_scratch(rocksdb::Options* db, rocksdb::BlockBasedTableOptions* table) {
+  db->level0_file_num_compaction_trigger = kScratchFilesToCompact;
   db->avoid_flush_during_shutdown = true;
   db->listeners.push_back(std::make_shared<Resumable>());
   // Most reads are for values that left memory long ago, and so are not among the latest writes.
@@ -163,6 +171,9 @@ void set_up_durable(RecordFold& fold, rocksdb::Options* db,
                     rocksdb::BlockBasedTableOptions* table) {
   db->merge_operator = std::make_shared<FoldOperator>(fold);
   db->compaction_filter_factory = std::make_shared<FlushFilterFactory>(fold);
+  db->level0_file_num_compaction_trigger = kFilesToCompact;
+  db->level0_slowdown_writes_trigger = 2 * kFilesToCompact;
+  db->level0_stop_writes_trigger = 3 * kFilesToCompact;
   db->create_missing_column_families = true;
   // The default would silently stop at the first damaged record, wherever it is.
   db->wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
@@ -187,7 +198,6 @@ rocksdb::Options record_options(const RocksStore::Options& options, RecordFold& 
   db.paranoid_checks = true;
   db.write_buffer_size = options.buffer_bytes;
   db.max_write_buffer_number = kBuffersMax;
-  db.level0_file_num_compaction_trigger = kFilesToCompact;
   db.max_background_jobs = 2;
   db.allow_concurrent_memtable_write = false;
   db.bytes_per_sync = size_t{1} << 20;
@@ -196,7 +206,7 @@ rocksdb::Options record_options(const RocksStore::Options& options, RecordFold& 
   db.info_log = std::make_shared<NoLog>();
   db.listeners.push_back(std::make_shared<Yielding>());
   db.statistics = rocksdb::CreateDBStatistics();
-  db.statistics->set_stats_level(rocksdb::StatsLevel::kExceptDetailedTimers);
+  db.statistics->set_stats_level(rocksdb::StatsLevel::kExceptHistogramOrTimers);
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = rocksdb::NewLRUCache(options.cache_bytes);
   table.format_version = 5;

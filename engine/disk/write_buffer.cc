@@ -1,15 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/disk/write_buffer.h"
 
-#include <functional>
+#include <numeric>
 #include <optional>
 #include <utility>
 
 namespace dyno {
 namespace {
 
-uint32_t hash_of(std::string_view key) {
-  return static_cast<uint32_t>(std::hash<std::string_view>()(key));
+uint16_t hash_of(std::string_view key) {
+  return static_cast<uint16_t>(std::hash<std::string_view>()(key));
+}
+
+[[gnu::always_inline]] inline void prefetch_change(const char* change) {
+  for (uintptr_t line = 0; line < 3; ++line) {
+    __builtin_prefetch(reinterpret_cast<void*>(reinterpret_cast<uintptr_t>(change) + 64 * line));
+  }
 }
 
 }  // namespace
@@ -22,9 +28,29 @@ bool WriteBuffer::add(std::string changes) {
     const char* const first = rest.data();
     const std::optional<Change> change = Change::take(&rest);
     if (!change) return false;
-    uint32_t& last = last_[index_of(RecordKey::read(change->key).slot)];
-    links_.push_back({first, last, hash_of(change->key)});
-    last = static_cast<uint32_t>(links_.size() - 1);
+    const uint16_t index = index_of(RecordKey::read(change->key).slot);
+    links_.push_back({first, last_[index], hash_of(change->key), index});
+    last_[index] = static_cast<uint32_t>(links_.size() - 1);
+  }
+  return true;
+}
+
+// Following the links would wait for memory at every step. This is a counting sort.
+bool WriteBuffer::for_each_slot(const std::function<bool(std::span<Change>)>& visit) const {
+  constexpr size_t kAhead = 16;
+  std::vector<uint32_t> ends(kSlotCount + 1);
+  for (const Link& link : links_) ++ends[link.index];
+  std::exclusive_scan(ends.begin(), ends.end(), ends.begin(), 0U);
+  std::vector<const char*> sorted(size() + kAhead);
+  for (const Link& link : links_) sorted[ends[link.index]++] = link.change;
+  std::vector<Change> changes;
+  size_t at = 0;
+  for (const uint32_t end : ends) {
+    for (changes.clear(); at < end; ++at) {
+      prefetch_change(sorted[at + kAhead]);
+      changes.push_back(Change::at(sorted[at]));
+    }
+    if (!changes.empty() && !visit(changes)) return false;
   }
   return true;
 }
@@ -33,8 +59,7 @@ void WriteBuffer::find(SlotIndex slot, std::vector<Change>* changes) const {
   // They lie far apart, so all are fetched before the first is read.
   size_t count = 0;
   for (uint32_t at = last_[index_of(slot)]; at != kNone; at = links_[at].before, ++count) {
-    __builtin_prefetch(links_[at].change);
-    __builtin_prefetch(links_[at].change + 64);
+    prefetch_change(links_[at].change);
   }
   changes->resize(changes->size() + count);
   auto place = changes->end();
@@ -45,7 +70,7 @@ void WriteBuffer::find(SlotIndex slot, std::vector<Change>* changes) const {
 
 void WriteBuffer::find(std::string_view key, std::vector<Change>* changes) const {
   const auto others = static_cast<ptrdiff_t>(changes->size());
-  const uint32_t key_hash = hash_of(key);
+  const uint16_t key_hash = hash_of(key);
   const uint32_t last = last_[index_of(RecordKey::read(key).slot)];
   for (uint32_t at = last; at != kNone; at = links_[at].before) {
     if (links_[at].key_hash != key_hash) continue;
@@ -53,6 +78,22 @@ void WriteBuffer::find(std::string_view key, std::vector<Change>* changes) const
     if (change.key == key) changes->push_back(change);
   }
   std::reverse(changes->begin() + others, changes->end());
+}
+
+void sort_by_key(std::span<Change> changes) {
+  // stable_sort() allocates, which takes longer than sorting the usual few.
+  constexpr size_t kFew = 32;
+  if (changes.size() > kFew) {
+    std::ranges::stable_sort(changes, {}, &Change::key);
+    return;
+  }
+  for (auto next = changes.begin(); next != changes.end(); ++next) {
+    const Change change = *next;
+    const auto place =
+        std::ranges::upper_bound(changes.begin(), next, change.key, {}, &Change::key);
+    std::move_backward(place, next, next + 1);
+    *place = change;
+  }
 }
 
 }  // namespace dyno

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -28,8 +29,10 @@ class WriteBuffer {
   [[nodiscard]] bool empty() const { return links_.empty(); }
   [[nodiscard]] size_t memory_bytes() const { return text_bytes_ + size() * sizeof(Link); }
 
-  // Append the changes of a slot, which may be RecordKey::kOther, or those of one key, in the order
-  // of their arrival.
+  // Calls visit(changes of a slot) for each slot that has any, in the order of their records, until
+  // it returns false. Returns whether it reached the end.
+  [[nodiscard]] bool for_each_slot(const std::function<bool(std::span<Change>)>& visit) const;
+  // Append the changes of a slot, or those of one key. All are in the order of their arrival.
   void find(SlotIndex slot, std::vector<Change>* changes) const;
   void find(std::string_view key, std::vector<Change>* changes) const;
 
@@ -39,11 +42,12 @@ class WriteBuffer {
   struct Link {
     const char* change;
     uint32_t before;
-    uint32_t key_hash;
+    uint16_t key_hash;
+    uint16_t index;  // See index_of().
   };
 
-  [[nodiscard]] static size_t index_of(SlotIndex slot) {
-    return std::min<size_t>(slot, kSlotCount);
+  [[nodiscard]] static uint16_t index_of(SlotIndex slot) {
+    return std::min<uint16_t>(slot, kSlotCount);
   }
 
   std::deque<std::string> texts_;
@@ -52,11 +56,14 @@ class WriteBuffer {
   std::vector<uint32_t> last_ = std::vector<uint32_t>(kSlotCount + 1, kNone);  // By index_of().
 };
 
+// Changes of one key keep their order.
+void sort_by_key(std::span<Change> changes);
+
 // Sorts the changes by their keys, and calls visit(changes of one key, in their former order) until
 // it returns false. Returns whether it reached the end.
 template <class Visit>
 [[nodiscard]] bool for_each_key(std::span<Change> changes, Visit&& visit) {
-  std::ranges::stable_sort(changes, {}, &Change::key);
+  sort_by_key(changes);
   for (auto first = changes.begin(), end = first; first != changes.end(); first = end) {
     while (end != changes.end() && end->key == first->key) ++end;
     if (!visit(std::span<const Change>(first, end))) return false;

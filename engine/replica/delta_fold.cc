@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "engine/replica/delta_kinds.h"
+#include "engine/replica/plain_string.h"
 #include "engine/types/sketch.h"
 
 namespace dyno {
@@ -433,6 +434,27 @@ std::string OneKey::read(Visit&& visit) {
   return {};
 }
 
+// A shortcut for the most common entries: of short SETs of one key, the latest one is the result.
+// Empty if there are others.
+std::string_view latest_set(std::span<const std::string_view> entries, Stamp flushed) {
+  // Bounds the memory that `deltas` keeps.
+  constexpr size_t kBytesMax = 2048;
+  static thread_local std::vector<Delta> deltas;
+  std::string_view latest;
+  Delta head;
+  for (const std::string_view entry : entries) {
+    if (entry.empty() || entry.size() > kBytesMax || entry.front() == kMarkTag) return {};
+    if (!read_frame(entry, &deltas).empty() || deltas.size() != 1) return {};
+    const Delta& delta = deltas.front();
+    if (!is_plain_set(delta) || delta.stamp == head.stamp) return {};
+    if (!latest.empty() && (delta.db != head.db || delta.key != head.key)) return {};
+    if (delta.stamp < head.stamp) continue;
+    latest = entry;
+    head = {delta.db, delta.stamp, delta.key, {}};
+  }
+  return head.stamp < flushed ? std::string_view() : latest;
+}
+
 }  // namespace
 
 std::string horizon_mark(Stamp horizon) {
@@ -443,6 +465,10 @@ std::string horizon_mark(Stamp horizon) {
 
 std::string fold(std::span<const std::string_view> entries, const FoldBounds& bounds,
                  std::string* out) {
+  if (const std::string_view set = latest_set(entries, bounds.flushed); !set.empty()) {
+    out->append(set);
+    return {};
+  }
   OneKey key(entries);
   size_t bytes = 0;
   Stamp horizon = 0;

@@ -13,7 +13,9 @@ namespace {
 // The facts of a SET, all with one stamp; the last is optional.
 constexpr FactKind kFactsOfSet[] = {FactKind::kClear, FactKind::kValue, FactKind::kDeadline};
 
-bool is_set(const Delta& delta) {
+}  // namespace
+
+bool is_plain_set(const Delta& delta) {
   if (delta.facts.size() < 2 || delta.facts.size() > std::size(kFactsOfSet)) return false;
   return InlineRecord::fits(delta.stamp) &&
          std::equal(delta.facts.begin(), delta.facts.end(), kFactsOfSet,
@@ -21,8 +23,6 @@ bool is_set(const Delta& delta) {
                       return fact.kind == kind && fact.stamp == delta.stamp;
                     });
 }
-
-}  // namespace
 
 PlainString::PlainString(Replica& replica, SlotIndex slot, int db, std::string_view name)
     : replica_(replica),
@@ -53,7 +53,8 @@ void PlainString::set(Stamp stamp, bool is_timed) {
 
 bool merge_plain_string(Replica& replica, const Delta& delta, KeyHash hash, bool is_write,
                         int64_t now_ms) {
-  if (!is_set(delta) || delta.stamp < replica.slot(hash.slot()).flushed(delta.db)) return false;
+  if (!is_plain_set(delta) || delta.stamp < replica.slot(hash.slot()).flushed(delta.db))
+    return false;
   const Fact& value = delta.facts[1];
   const bool is_timed = delta.facts.back().kind == FactKind::kDeadline;
   const int64_t deadline_ms = delta.facts.back().number;

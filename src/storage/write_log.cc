@@ -32,6 +32,9 @@ constexpr auto kAttempt = std::chrono::milliseconds(500);
 constexpr auto kGather = std::chrono::milliseconds(100);
 // At most this much gathers.
 constexpr size_t kGatherBytes = size_t{8} << 20;
+// What has gathered is written in batches of about this size. Each is copied several times, which
+// is much cheaper while it fits the processor's cache.
+constexpr size_t kBatchBytes = size_t{128} << 10;
 
 thread_local uint64_t thread_position = 0;
 
@@ -144,7 +147,7 @@ void WriteLog::enqueue(std::span<const std::string_view> frames,
     const size_t uncut = queue_.size() - (cuts_.empty() ? 0 : cuts_.back().offset);
     if (failing_.load(std::memory_order_relaxed)) {
       if (replaced) dirty_.add(*replaced, true);
-    } else if (replaced || uncut >= gather_bytes_) {
+    } else if (replaced || uncut >= kBatchBytes) {
       cuts_.push_back({queue_.size(), replaced});
     }
     for (std::string_view frame : frames) {
@@ -436,7 +439,7 @@ void WriteLog::sync_if_due() {
 
 void WriteLog::add(std::string_view queue, RocksStore::Batch* batch) {
   // Each frame comes with its key once more.
-  batch->reserve(queue.size() + std::min(queue.size(), kGatherBytes));
+  batch->reserve(queue.size() + std::min(queue.size(), kBatchBytes));
   FrameWriter alone;
   auto add_delta = [&](const Delta& delta, std::string_view frame, bool is_only) {
     if (is_flush(delta)) return add_flush(delta.db, delta.facts[0].stamp, batch);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The queue of writes to disk. Any thread appends the frames that it wrote; one thread writes all
-// that has gathered, as a rule in one batch, and publishes how far the disk has got.
+// that has gathered, and publishes how far the disk has got.
 //
 //   queue      frames (delta.h), and between them changes (record.h) for what the node forgets
 //   position   bytes of frames appended so far; a reply waits for its write's position
