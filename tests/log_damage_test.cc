@@ -44,6 +44,14 @@ struct WrittenLog {
     return find_log_damage(path, part);
   }
 
+  // The size to which such a log is cut when zeros follow it; nothing if it is damaged.
+  std::optional<size_t> cut(const std::string& content) const {
+    const std::string path = folder + "/log";
+    std::ofstream(path, std::ios::binary | std::ios::trunc) << content << std::string(9000, '\0');
+    if (cut_log_zeros(path)) return std::nullopt;
+    return std::filesystem::file_size(path);
+  }
+
   std::string folder =
       std::filesystem::temp_directory_path() / ("dyno-log-damage-" + std::to_string(::getpid()));
   std::string bytes;
@@ -86,6 +94,33 @@ TEST_CASE("damage in an earlier block is found when all is looked at") {
   auto damage = log.look(flipped, LogPart::kAll);
   REQUIRE(damage);
   CHECK(damage->offset == 0);
+}
+
+TEST_CASE("zeros are cut off, with the last write if it lacks a sector") {
+  const size_t last = WrittenLog(2, 40000).bytes.size();
+  WrittenLog log(3, 40000);
+  CHECK(log.cut(log.bytes) == log.bytes.size());
+  for (size_t at = last; at < log.bytes.size(); at += kSectorBytes - at % kSectorBytes) {
+    std::string torn = log.bytes;
+    const size_t count = std::min(kSectorBytes - at % kSectorBytes, torn.size() - at);
+    CHECK(log.cut(torn.replace(at, count, count, '\0')) == last);
+  }
+}
+
+TEST_CASE("before zeros, a lost sector or a flipped bit of an earlier write is damage") {
+  WrittenLog log(60, 700);
+  const size_t last = log.bytes.size() - 800;
+  for (size_t at = 0; at + kSectorBytes < last; at += kSectorBytes) {
+    CHECK_FALSE(log.cut(std::string(log.bytes).replace(at, kSectorBytes, kSectorBytes, '\0')));
+  }
+  for (size_t at = 0; at < last; at += 97) {
+    std::string flipped = log.bytes;
+    flipped[at] = static_cast<char>(flipped[at] ^ (1 << (at % 8)));
+    CHECK_FALSE(log.cut(flipped));
+  }
+  std::string flipped = log.bytes;
+  flipped[last + 400] ^= 1;
+  CHECK_FALSE(log.cut(flipped));
 }
 
 TEST_CASE("a log that cannot be read says so") {

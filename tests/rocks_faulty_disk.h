@@ -7,13 +7,18 @@
 #include <doctest/doctest.h>
 #include <rocksdb/file_system.h>
 
+#include <algorithm>
 #include <atomic>
 #include <filesystem>
+#include <fstream>
 #include <map>
 #include <memory>
 #include <mutex>
+#include <random>
 #include <string>
 #include <utility>
+
+#include "engine/disk/log_damage.h"
 
 namespace dyno {
 
@@ -31,16 +36,23 @@ class FaultyDisk final : public rocksdb::FileSystemWrapper {
   std::string ending = ".log";
   IOStatus failure = IOStatus::IOError("the disk failed");
 
+  // Of the sectors that replaced zeros and were not synced, so many in a hundred survive.
+  unsigned lucky_percent = 0;
+
   // Nothing changes any more, and then what was not synced is lost.
   void cut_power() { is_off_.store(true); }
   void lose_unsynced() {
     std::lock_guard lock(mutex_);
     for (const auto& [path, size] : synced_) {
       std::error_code error;
-      if (std::filesystem::exists(path)) std::filesystem::resize_file(path, size, error);
+      if (!std::filesystem::exists(path)) continue;
+      const size_t room = synced_room_[path];
+      std::filesystem::resize_file(path, std::max(size, room), error);
       CHECK_FALSE(error);
+      if (room > size) lose_sectors(path, size, room);
     }
     synced_.clear();
+    synced_room_.clear();
     is_off_.store(false);
   }
 
@@ -109,6 +121,10 @@ class FaultyDisk final : public rocksdb::FileSystemWrapper {
                     rocksdb::IODebugContext* context) override {
       return Append(bytes, options, context);
     }
+    IOStatus Truncate(uint64_t size, const rocksdb::IOOptions& options,
+                      rocksdb::IODebugContext* context) override {
+      return disk_.is_off_ ? off() : FSWritableFileOwnerWrapper::Truncate(size, options, context);
+    }
     IOStatus Sync(const rocksdb::IOOptions& options, rocksdb::IODebugContext* context) override {
       return synced(FSWritableFileOwnerWrapper::Sync(options, context));
     }
@@ -121,7 +137,9 @@ class FaultyDisk final : public rocksdb::FileSystemWrapper {
       if (disk_.is_off_) return off();
       if (disk_.fails(&disk_.failing_syncs, path_)) return disk_.failure;
       std::lock_guard lock(disk_.mutex_);
-      if (status.ok()) disk_.synced_[path_] = size_;
+      if (!status.ok()) return status;
+      disk_.synced_[path_] = size_;
+      if (path_.ends_with(".log")) disk_.synced_room_[path_] = std::filesystem::file_size(path_);
       return status;
     }
 
@@ -130,6 +148,14 @@ class FaultyDisk final : public rocksdb::FileSystemWrapper {
     size_t size_;
   };
 
+  void lose_sectors(const std::string& path, size_t at, size_t end) {
+    std::fstream file(path, std::ios::binary | std::ios::in | std::ios::out);
+    while (at < end) {
+      const std::string zeros(std::min(kSectorBytes - at % kSectorBytes, end - at), '\0');
+      if (random_() % 100 >= lucky_percent) file.seekp(static_cast<std::streamoff>(at)) << zeros;
+      at += zeros.size();
+    }
+  }
   static IOStatus off() { return IOStatus::IOError("the power is off"); }
   bool fails(std::atomic<int>* left, const std::string& path) {
     return left->load() > 0 && path.ends_with(ending) && spared.fetch_sub(1) <= 0 &&
@@ -138,7 +164,9 @@ class FaultyDisk final : public rocksdb::FileSystemWrapper {
 
   std::atomic<bool> is_off_{false};
   std::mutex mutex_;
-  std::map<std::string, size_t> synced_;  // Guarded by mutex_.
+  std::map<std::string, size_t> synced_;       // Guarded by mutex_.
+  std::map<std::string, size_t> synced_room_;  // The sizes of logs, with their zeros. Likewise.
+  std::mt19937 random_{1};
 };
 
 }  // namespace dyno

@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <iterator>
 #include <map>
 #include <memory>
 #include <random>
@@ -63,6 +64,16 @@ struct Disk {
       }
     }) == "");
     return found;
+  }
+  // Whether the newest log ends with more zeros than a value of these tests has.
+  bool log_has_zeros() const {
+    std::filesystem::path newest;
+    for (const auto& each : std::filesystem::directory_iterator(options.path)) {
+      if (each.path().extension() == ".log") newest = std::max(newest, each.path());
+    }
+    std::ifstream log(newest, std::ios::binary);
+    const std::string bytes(std::istreambuf_iterator<char>(log), {});
+    return bytes.ends_with(std::string(kZeroedWriteBytesMax / 2, '\0'));
   }
   void reopen() {
     store.close();
@@ -405,6 +416,41 @@ TEST_CASE("the loss of power takes only what was not synced") {
     disk.lose_power();
     CHECK(disk.read() == wanted);
   }
+}
+
+TEST_CASE("the loss of power may leave any sectors of writes that replace zeros") {
+  Disk disk;
+  std::mt19937 random(1);
+  std::map<std::string, std::string> wanted;
+  Stamp writes = 0;
+  auto set = [&](const std::string& name, size_t bytes_max, bool sync) {
+    wanted[name] = std::string(random() % bytes_max, random() % 4 == 0 ? '\0' : 'x') + ".";
+    REQUIRE(disk.set(name, ++writes << 8 | 1, wanted[name], sync) == "");
+  };
+  int with_zeros = 0;  // Not in every turn, since a new log may have just begun.
+  for (int turn = 0; turn < 60; ++turn) {
+    CAPTURE(turn);
+    for (auto left = 20 + random() % 20; left > 0; --left) set("synced", 16'000, true);
+    with_zeros += disk.log_has_zeros() ? 1 : 0;
+    std::vector<std::map<std::string, std::string>> allowed{wanted};
+    for (int left = turn % 3; left >= 0; --left) {
+      set("unsynced" + std::to_string(left), turn % 2 == 0 ? 2'000 : 90'000, false);
+      allowed.push_back(wanted);
+    }
+    disk.faults->lucky_percent = turn % 5 * 25;
+    disk.lose_power();
+    wanted = disk.read();
+    REQUIRE(std::ranges::find(allowed, wanted) != allowed.end());
+  }
+  CHECK(with_zeros > 50);
+}
+
+TEST_CASE("a directory that another has open keeps the zeros of its log") {
+  Disk disk;
+  for (int i = 0; i < 30; ++i) REQUIRE(disk.set("k", 10 + i, "v", true) == "");
+  RocksStore second;
+  CHECK(second.open(disk.options).find("another process") != std::string::npos);
+  CHECK(disk.log_has_zeros());
 }
 
 TEST_CASE("sync() makes all that was written before survive") {

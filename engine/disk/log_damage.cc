@@ -4,15 +4,18 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <cstring>
+#include <filesystem>
 #include <fstream>
 #include <string_view>
+#include <system_error>
 
 namespace dyno {
 namespace {
 
 constexpr size_t kBlockBytes = size_t{32} << 10;
 constexpr size_t kHeadBytes = 7;
-constexpr unsigned kTypeMax = 4;
+enum RecordType : uint8_t { kWhole = 1, kFirst, kMiddle, kLast };
 
 constexpr std::array<uint32_t, 256> kCrcTable = [] {
   constexpr uint32_t kCastagnoli = 0x82f63b78;
@@ -35,16 +38,23 @@ uint32_t masked(uint32_t crc) {
   return ((crc >> 15) | (crc << 17)) + 0xa282ead8;
 }
 
+// The size that the record claims, and its type. REQUIRES: at least kHeadBytes.
+size_t size_of(std::string_view record) {
+  return kHeadBytes +
+         (static_cast<uint8_t>(record[4]) | size_t{static_cast<uint8_t>(record[5])} << 8);
+}
+uint8_t type_of(std::string_view record) {
+  return static_cast<uint8_t>(record[kHeadBytes - 1]);
+}
+
 // The size of the intact record with which `bytes` begins; 0 if there is none.
 size_t whole_record(std::string_view bytes) {
   if (bytes.size() < kHeadBytes) return 0;
-  auto byte = [&](size_t i) { return static_cast<uint32_t>(static_cast<uint8_t>(bytes[i])); };
-  size_t length = byte(4) | byte(5) << 8;
-  uint32_t type = byte(6);
-  if (type == 0 || type > kTypeMax || kHeadBytes + length > bytes.size()) return 0;
-  uint32_t crc = byte(0) | byte(1) << 8 | byte(2) << 16 | byte(3) << 24;
-  if (crc != masked(crc32c(bytes.substr(kHeadBytes - 1, length + 1)))) return 0;
-  return kHeadBytes + length;
+  const size_t size = size_of(bytes);
+  if (type_of(bytes) < kWhole || type_of(bytes) > kLast || size > bytes.size()) return 0;
+  uint32_t crc;
+  std::memcpy(&crc, bytes.data(), sizeof(crc));
+  return crc == masked(crc32c(bytes.substr(0, size).substr(kHeadBytes - 1))) ? size : 0;
 }
 
 // Where the intact records of a block end, because no more follow or the next one is broken.
@@ -61,7 +71,76 @@ bool has_record_behind(std::string_view block, size_t at) {
   return false;
 }
 
+// The next functions take the end of a log, from the beginning of a block on.
+
+std::string_view rest_of_block(std::string_view tail, size_t at) {
+  return tail.substr(at, kBlockBytes - at % kBlockBytes);
+}
+
+struct Intact {
+  size_t records_end = 0;  // Where the first broken record begins, or the zeros.
+  size_t writes_end = 0;   // The end of the last record before that which completes a write.
+};
+
+Intact intact_part(std::string_view tail) {
+  Intact intact;
+  for (size_t& at = intact.records_end; at < tail.size();) {
+    const std::string_view rest = rest_of_block(tail, at);
+    const size_t size = whole_record(rest);
+    if (size == 0 && rest.size() >= kHeadBytes) break;
+    at += size == 0 ? rest.size() : size;
+    if (size != 0 && (type_of(rest) == kWhole || type_of(rest) == kLast)) intact.writes_end = at;
+  }
+  return intact;
+}
+
+// Whether the part of the record at `at` that lies in some sector has not been written.
+bool lacks_sector(std::string_view tail, size_t at) {
+  if (at == tail.size()) return true;
+  const size_t end = std::min(at + size_of(tail.substr(at)), tail.size());
+  while (at < end) {
+    const std::string_view part = tail.substr(at, kSectorBytes - at % kSectorBytes);
+    if (part.find_first_not_of('\0') == std::string_view::npos) return true;
+    at += part.size();
+  }
+  return false;
+}
+
+bool has_write_behind(std::string_view tail, size_t at) {
+  for (++at; at + kHeadBytes <= tail.size(); ++at) {
+    const std::string_view rest = rest_of_block(tail, at);
+    if (rest.size() >= kHeadBytes && type_of(rest) <= kFirst && whole_record(rest) != 0)
+      return true;
+  }
+  return false;
+}
+
 }  // namespace
+
+std::optional<LogDamage> cut_log_zeros(const std::string& path) {
+  // More than the zeros and the last write take, so that the write before it ends here, too.
+  constexpr size_t kTailBytes = kZerosAheadMax + 2 * kZeroedWriteBytesMax;
+  std::ifstream file(path, std::ios::binary | std::ios::ate);
+  if (!file) return LogDamage{0, "it cannot be read"};
+  const auto size = static_cast<size_t>(file.tellg());
+  const size_t first = (size - std::min(size, kTailBytes)) / kBlockBytes * kBlockBytes;
+  std::string tail(size - first, '\0');
+  file.seekg(static_cast<std::streamoff>(first));
+  if (!file.read(tail.data(), std::ssize(tail))) return LogDamage{first, "it cannot be read"};
+  const size_t written_end = tail.find_last_not_of('\0') + 1;
+  if (tail.size() - written_end < kSectorBytes) return std::nullopt;
+  const auto [records_end, writes_end] = intact_part(tail);
+  if (!lacks_sector(tail, records_end) || has_write_behind(tail, records_end)) {
+    return LogDamage{first + records_end, {}};
+  }
+  // Such zeros are no advance, but the end of a long value or of a file that had just grown.
+  const bool is_long = written_end > writes_end + kZeroedWriteBytesMax;
+  if (is_long || (writes_end == 0 && first != 0)) return std::nullopt;
+  std::error_code error;
+  std::filesystem::resize_file(path, first + writes_end, error);
+  if (error) return LogDamage{first + writes_end, "it cannot be cut: " + error.message()};
+  return std::nullopt;
+}
 
 std::optional<LogDamage> find_log_damage(const std::string& path, LogPart part) {
   std::ifstream file(path, std::ios::binary | std::ios::ate);

@@ -3,6 +3,7 @@ engine_sources += files(
   'log_damage.cc',
   'record.cc',
   'rocks_journal.cc',
+  'rocks_log_file.cc',
   'rocks_options.cc',
   'rocks_store.cc',
   'state_loader.cc',

@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "engine/disk/rocks_journal.h"
+#include "engine/disk/rocks_log_file.h"
 #include "engine/disk/rocks_options.h"
 #include "engine/disk/rocks_status.h"
 #include "engine/disk/store_damage.h"
@@ -86,6 +87,17 @@ std::string refusal(const rocksdb::Status& status) {
   return is_taken ? "another process has it (" + status.ToString() + ")" : text(status);
 }
 
+// Makes the logs of the last process fit to be read. Another one may still be writing them.
+std::string prepare_logs(rocksdb::FileSystem& files, const std::string& path) {
+  rocksdb::FileLock* lock = nullptr;
+  const rocksdb::IOStatus status = files.LockFile(path + "/LOCK", {}, &lock, nullptr);
+  if (!status.ok()) return refusal(status);
+  std::string why = cut_zeros_of_logs(path);
+  if (why.empty()) why = sync_logs(files, path);
+  files.UnlockFile(lock, {}, nullptr).PermitUncheckedError();
+  return why;
+}
+
 // Values stay in memory once they are read, and their neighbours are no likelier than others to be
 // read next.
 rocksdb::ReadOptions uncached(const rocksdb::Snapshot* snapshot) {
@@ -145,7 +157,8 @@ std::string RocksStore::open_files() {
   rocksdb::Options options = record_options(options_, fold_);
   files->statistics = options.statistics;
   files->cache = options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>()->block_cache;
-  files->env = rocksdb::NewCompositeEnv(std::make_shared<KeepsSettling>(options_));
+  files->env =
+      rocksdb::NewCompositeEnv(with_zeroed_logs(std::make_shared<KeepsSettling>(options_)));
   options.env = files->env.get();
   std::vector<rocksdb::ColumnFamilyDescriptor> families{
       {rocksdb::kDefaultColumnFamilyName, options}};
@@ -154,7 +167,7 @@ std::string RocksStore::open_files() {
     for (const char* name : kPageFamilies) {
       families.emplace_back(name, files->journal->family_options());
     }
-    std::string why = sync_logs(*options.env->GetFileSystem(), options_.path);
+    std::string why = prepare_logs(*options.env->GetFileSystem(), options_.path);
     if (!why.empty()) return why;
   }
   rocksdb::DB* db = nullptr;

@@ -22,6 +22,11 @@ std::string list_of_files(const std::string& path) {
   return name.empty() ? name : path + "/" + name;
 }
 
+std::string describe(const std::string& log, const LogDamage& damage) {
+  const std::string place = log + " at byte " + std::to_string(damage.offset);
+  return "Corruption: " + place + (damage.reason.empty() ? "" : ", " + damage.reason);
+}
+
 }  // namespace
 
 std::string find_store_damage(const std::string& path, LogPart part) {
@@ -45,11 +50,18 @@ std::string find_store_damage(const std::string& path, LogPart part) {
   if (std::filesystem::exists(list, error)) logs.push_back(list);
   for (const std::string& log : logs) {
     auto damage = find_log_damage(log, log == list ? LogPart::kAll : part);
-    if (!damage) continue;
-    std::string place = log + " at byte " + std::to_string(damage->offset);
-    return "Corruption: " + place + (damage->reason.empty() ? "" : ", " + damage->reason);
+    if (damage) return describe(log, *damage);
   }
   return {};
+}
+
+std::string cut_zeros_of_logs(const std::string& path) {
+  std::error_code error;
+  for (const auto& each : std::filesystem::directory_iterator(path, error)) {
+    if (each.path().extension() != ".log") continue;
+    if (const auto damage = cut_log_zeros(each.path())) return describe(each.path(), *damage);
+  }
+  return error ? error.message() : std::string();
 }
 
 void note_opened(const std::string& path) {

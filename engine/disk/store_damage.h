@@ -14,6 +14,9 @@ namespace dyno {
 // each log to look at. REQUIRES: no process has the store open.
 [[nodiscard]] std::string find_store_damage(const std::string& path, LogPart part);
 
+// The same for the ends of logs that were filled with zeros in advance; cuts those that are sound.
+[[nodiscard]] std::string cut_zeros_of_logs(const std::string& path);
+
 // Notes that a process has opened the store, so that from now on it must have a log.
 void note_opened(const std::string& path);
 
