@@ -15,6 +15,7 @@ constexpr int64_t kAfterRunUs = 500 * kMicrosPerMs;
 
 constexpr std::string_view kUnknownText =
     "UNKNOWN write applied on 0 or more replicas; outcome unknown";
+constexpr std::string_view kNoReplicasText = "NOREPLICAS Not enough good replicas to write.";
 
 }  // namespace
 
@@ -233,7 +234,11 @@ void Coordinator::run_here(Now now, uint64_t id, Operation& op) {
   if (!is_quorum(op.request.level)) return run(id, op);
   if (!op.request.write) return begin_comparing(now, id, op);
   begin_quorum(op, true);
-  if (!op.quorum.possible()) return give_up(id, op);
+  if (!op.quorum.possible()) {
+    // The node that has sent it may reach racks that this one does not.
+    return finish(id, op.is_client ? Outcome::kNotApplied : Outcome::kElsewhere,
+                  error(kNoReplicasText));
+  }
   if (!is_settled(now, op.tokens) && !is_planted(PlantedFault::kBlindWrites)) {
     return stand_in(now, id, op);
   }
@@ -427,8 +432,7 @@ void Coordinator::give_up(uint64_t id, const Operation& op) {
     text =
         "UNKNOWN write applied on " + op.quorum.describe() + " required replicas; outcome unknown";
   } else if (op.request.write) {
-    text = "NOREPLICAS Not enough good replicas to write.";
-    return finish(id, outcome, error(text));
+    return finish(id, outcome, error(kNoReplicasText));
   } else {
     text = "CLUSTERDOWN quorum unavailable, " + op.quorum.describe() + " answered";
   }

@@ -4,9 +4,9 @@
 //
 // Where a request runs. Reads, and writes at DC_ONE, run at the owner of the keys in this rack.
 // When that node is down or not filled, they run at the owner in another rack of the data center,
-// then in another data center if allowed. A write at a quorum level runs at the owner in the slot's
-// preferred rack, so that one node normally originates all quorum writes of a key. A node never
-// forwards a request that was forwarded to it.
+// then in another data center if that is allowed and none of the keys is served in this one. A
+// write at a quorum level runs at the owner in the slot's preferred rack, so that one node normally
+// originates all quorum writes of a key. A node never forwards a request that was forwarded to it.
 //
 // A write at a quorum level first checks that enough racks are up, then runs, and waits until
 // enough racks have acknowledged its frames. A node that may lack what a quorum has acknowledged

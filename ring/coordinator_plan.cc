@@ -80,6 +80,12 @@ NodeIndex Coordinator::choose(std::span<const Token> tokens, bool write, Level l
   const bool is_usual = write && tokens.size() == 1 && but.empty();
   NodeIndex node = is_usual ? runner(tokens.front()) : choose_in(own.dc_index, tokens, write, but);
   if (node != kNoNode || !options_.may_leave_dc) return node;
+  // While any of the keys is served here, another data center would run the request without knowing
+  // of that. A quorum write that was refused here is not served there either.
+  const auto failed = write && is_quorum(level) ? std::span<const NodeIndex>() : but;
+  for (size_t i = 0; i < tokens.size(); ++i) {
+    if (choose_in(own.dc_index, tokens.subspan(i, 1), write, failed) != kNoNode) return kNoNode;
+  }
   for (uint16_t dc = 0; dc < topology_.dcs().size() && node == kNoNode; ++dc) {
     if (dc != own.dc_index) node = choose_in(dc, tokens, write, but);
   }
@@ -152,11 +158,9 @@ Plan Coordinator::split(std::span<const Token> tokens, bool write, Level level) 
 }
 
 std::string Coordinator::refusal_for(std::span<const Token> tokens) const {
-  bool owned = false;
-  for (const Topology::Rack& rack : topology_.racks()) {
-    owned = owned || owner_of_all(rack.number, tokens) != kNoNode;
-  }
-  if (!owned) return error(kCrossSlot);
+  const Topology::DataCenter& dc = topology_.dcs()[topology_.node(self_).dc_index];
+  auto has_owner = [&](RackNumber rack) { return owner_of_all(rack, tokens) != kNoNode; };
+  if (std::ranges::none_of(dc.racks, has_owner)) return error(kCrossSlot);
   const NodeState state = view_->nodes[self_].state;
   if (state == NodeState::kLoading || state == NodeState::kRefilling) {
     return error("LOADING Dyno is filling its memory from its replicas");
@@ -165,9 +169,8 @@ std::string Coordinator::refusal_for(std::span<const Token> tokens) const {
     return error(
         "TRYAGAIN this node writes nothing: its clock is too far off, or its disk is full");
   }
-  const Topology::Node& own = topology_.node(self_);
   return error("CLUSTERDOWN no live owner for slot " + std::to_string(slot_of(tokens.front())) +
-               " in " + topology_.dcs()[own.dc_index].name);
+               " in " + dc.name);
 }
 
 // --- When a write may run -----------------------------------------------------------------------

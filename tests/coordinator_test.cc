@@ -239,7 +239,7 @@ uint64_t writes_compared(const SmallRing& ring, NodeIndex node) {
   return ring.lanes[node]->coordinator().counts().writes_compared;
 }
 
-TEST_CASE("nobody stands in for an origin that refuses a write and may run the next") {
+TEST_CASE("another stands in for an origin that answers, but reaches no quorum") {
   SmallRing ring;
   NodeIndex origin = origin_of(ring, "a");
   auto one = static_cast<NodeIndex>((origin + 1) % 3);
@@ -247,8 +247,12 @@ TEST_CASE("nobody stands in for an origin that refuses a write and may run the n
   auto view = std::make_shared<View>(*ring.stewards[origin]->view());
   view->nodes[one].state = view->nodes[two].state = NodeState::kDown;
   ring.lanes[origin]->handle_note(ring.now, ViewChanged{view});
-  CHECK(ring.ask(one, "a=1", Level::kDcQuorum).starts_with("1 -NOREPLICAS"));
-  CHECK(ring.stores[one]->registers["a"].value.empty());
+  CHECK(ring.ask(origin, "a=1", Level::kDcQuorum).starts_with("1 -NOREPLICAS"));
+  ring.answers.clear();
+  ring.begin(one, "a=2", Level::kDcQuorum);
+  ring.pass(600);
+  CHECK(ring.answers == std::vector<std::string>{"0 OK"});
+  CHECK(ring.stores[two]->registers["a"].value == "2");
 }
 
 TEST_CASE("another stands in for an origin that says that it runs nothing") {

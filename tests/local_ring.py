@@ -43,6 +43,7 @@ class Node:
 class Ring:
     """Nodes of `racks` racks in each of `dcs` data centers.
 
+    `nodes` is their number in each rack, or a function of the numbers of data center and rack.
     `route`, given a node that dials and the one dialed, may start a HeldLink between them, or not.
     """
 
@@ -57,11 +58,12 @@ class Ring:
     ):
         self.options = list(options)
         self.directory = tempfile.mkdtemp(prefix="dyno-ring-")
+        count = nodes if callable(nodes) else lambda *_: nodes
         self.nodes = [
-            Node("dc%d" % dc, "rack%d" % rack, TOKENS // nodes * node)
+            Node("dc%d" % dc, "rack%d" % rack, TOKENS // count(dc, rack) * node)
             for dc in range(dcs)
             for rack in range(racks)
-            for node in range(nodes)
+            for node in range(count(dc, rack))
         ]
         for number, node in enumerate(self.nodes):
             place(node, number)

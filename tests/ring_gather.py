@@ -121,6 +121,25 @@ class GatherTest(unittest.TestCase):
                     self.assertTrue(any(b"CROSSSLOT" in str(r).encode() for r in replies), line)
             ring.assert_equal(KEYS)
 
+    def test_a_node_of_another_data_center_that_owns_all_keys_is_not_used(self):
+        with Ring(2, lambda dc, _: 1 + dc, dcs=2, options=["--ring-failover=all"]) as ring:
+            with ring.client(ring.nodes[-1]) as client:
+                for level in "DC_QUORUM", "DC_ONE":
+                    client.must("CLIENT", "CONSISTENCY", "WRITE", level)
+                    pairs = [word for key in KEYS for word in (key, 1)]
+                    self.assertIn(b"CROSSSLOT", client.call("MSETNX", *pairs))
+                self.check(client)
+
+    def test_keys_are_gathered_while_the_node_that_owns_all_is_away(self):
+        with Ring(racks=3, nodes=lambda _, rack: 2 if rack else 1) as ring:
+            ring.kill(ring.nodes[0])
+            for node in ring.nodes[1:]:
+                ring.await_nodes_up(node, 4)
+            with ring.client(ring.nodes[1]) as client:
+                for kind in "READ", "WRITE":
+                    client.must("CLIENT", "CONSISTENCY", kind, "DC_QUORUM")
+                self.check(client)
+
     def test_copies_are_bounded(self):
         with Ring(racks=1, nodes=2, options=["--ring-pending-limit=1mb"]) as ring:
             with ring.client(ring.nodes[0]) as client:

@@ -270,7 +270,9 @@ RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Arg
   }
   if (plan.kind == Plan::Kind::kLocal) return Take::kHere;
   if (plan.kind == Plan::Kind::kRefuse) {
-    const bool has_owners = plan.refusal.starts_with("-CROSSSLOT");
+    // The one node that has all keys may be away, while others have each of them.
+    const bool has_owners = plan.refusal.starts_with("-CROSSSLOT") ||
+                            lane_.plan(tokens, write, true, level).kind != Plan::Kind::kRefuse;
     if (has_owners && may_gather(spec, args, indexes)) return gather(client, spec, args, indexes);
     settle(client.id, add_place(client, write, tokens), std::move(plan.refusal));
     return Take::kTaken;
@@ -366,7 +368,8 @@ Plan RingGate::plan_of(std::span<const Token> tokens, bool write, bool may_split
                        Level level) const {
   Plan plan = lane_.plan(tokens, write, may_split, level);
   // Another rack may have a node that owns all keys, but may lack this client's latest writes.
-  if (level == Level::kDcOne && plan.kind == Plan::Kind::kBegin && !has_near_owner(tokens)) {
+  const bool needs_one_owner = !may_split && plan.kind != Plan::Kind::kLocal;
+  if (level == Level::kDcOne && needs_one_owner && !has_near_owner(tokens)) {
     plan.kind = Plan::Kind::kRefuse;
     plan.refusal = kNoNearOwner;
   }
