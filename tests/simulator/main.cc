@@ -22,6 +22,7 @@
 
 namespace {
 
+using dyno::simulator::Conditions;
 using dyno::simulator::Scene;
 using dyno::simulator::World;
 
@@ -92,11 +93,34 @@ bool run_seed(uint64_t seed, bool verbose, uint64_t hash, std::map<std::string, 
   return good;
 }
 
-// Runs a failed seed again, which fails in the same way, and prints what led to the failure.
+constexpr World::Simplify kSimplifications[] = {
+    [](Conditions& c) { c.load_us /= 2; },
+    [](Conditions& c) { c.load_us -= c.load_us / 4; },
+    [](Conditions& c) { c.reset_per_million = 0; },
+    [](Conditions& c) { c.partition_percent = 0; },
+    [](Conditions& c) { c.pause_percent = 0; },
+    [](Conditions& c) { c.crash_percent = 0; },
+    [](Conditions& c) { c.clock_percent = 0; },
+    [](Conditions& c) { c.clog_percent = 0; },
+    [](Conditions& c) { c.wish_percent = 0; },
+    [](Conditions& c) { c.cold_percent = 0; },
+    [](Conditions& c) { c.refused_per_thousand = 0; },
+    [](Conditions& c) { c.short_turns_percent = 0; },
+    [](Conditions& c) { c.op_every_us *= 4; },
+};
+
+// Runs a failed seed again, with each simplification that leaves it failing, and prints what led to
+// the failure.
 void tell_history(uint64_t seed) {
-  World world(seed, true);
+  std::vector<World::Simplify> kept;
+  for (const World::Simplify each : kSimplifications) {
+    kept.push_back(each);
+    if (World(seed, false, kept).run()) kept.pop_back();
+  }
+  World world(seed, true, kept);
   world.run();
-  std::printf("%s\n", world.history().c_str());
+  std::printf("the smallest case that was found: %s%s\n", world.summary().c_str(),
+              world.history().c_str());
 }
 
 struct Control {
@@ -161,6 +185,7 @@ int run_controls(const Arguments& arguments) {
       if (world.run()) return false;
       std::printf("%s: seed %s: %s\n", control.name, std::to_string(seed).c_str(),
                   world.failures().front().c_str());
+      if (arguments.verbose) tell_history(seed);
       return true;
     };
     bool caught =

@@ -1,4 +1,4 @@
-# The simulator: see world.h. A few seconds of it run with every test; run it longer by hand:
+# The simulator: see world.h. A minute of it runs with every test; run it longer by hand:
 #   build/tests/simulator/simulator --seeds 1..10000
 simulator_sources = files(
   'checks.cc',
@@ -30,7 +30,8 @@ simulator = executable(
   override_options: ['b_lto=false'],
   link_args: without_lto,
 )
-test('simulator', simulator, args: ['--seeds', '1..1000', '--seconds', '7'], suite: ['unit', 'ring'], timeout: hung_s)
+test('simulator', simulator, args: ['--seeds', '1..1000', '--seconds', '60'], suite: ['unit', 'ring'],
+     priority: 6, timeout: hung_s)
 # Checks that the simulator finds planted mistakes. About one seed in a hundred finds the rarest. If
 # a change of the ring makes these seeds miss it, others find it (--control NAME --seeds 601..1000).
 test('simulator_controls', simulator, args: ['--controls', '--seeds', '201..600'], suite: ['unit', 'ring'],

@@ -41,7 +41,7 @@ std::string Conditions::describe() const {
          (short_turns_percent > 0 ? ", short turns " + number(short_turns_percent) + " %" : "");
 }
 
-World::World(uint64_t seed, bool verbose)
+World::World(uint64_t seed, bool verbose, std::span<const Simplify> simplify)
     : seed_(seed),
       verbose_(verbose),
       random_(seed),
@@ -55,6 +55,7 @@ World::World(uint64_t seed, bool verbose)
   draw_conditions();
   build_topology();
   draw_keys();
+  for (const Simplify each : simplify) each(conditions_);
 }
 
 World::~World() = default;
@@ -131,6 +132,10 @@ void World::draw_conditions() {
 
 void World::build_topology() {
   std::vector<NodeSpec> specs;
+  Random shapes(seed_ ^ 0x70c5);
+  const int64_t tokens_max = shapes.percent(25) ? 3 : 1;
+  // Large rings take most of the time.
+  const bool is_large = shapes.percent(4);
   int64_t dcs = churn_ || random_.percent(40) ? 1 : random_.percent(75) ? 2 : random_.between(3, 4);
   for (int64_t dc = 0; dc < dcs; ++dc) {
     // A ring with one rack has no replicas, and nothing to agree on.
@@ -138,15 +143,18 @@ void World::build_topology() {
                         ? 3
                         : random_.between(dcs == 1 ? 2 : 1, 3);
     for (int64_t rack = 0; rack < racks; ++rack) {
-      int64_t nodes = churn_ || random_.percent(50) ? 1 : random_.between(1, dcs > 1 ? 2 : 4);
+      const int64_t nodes_max = dcs == 1 || is_large ? 4 : 2;
+      int64_t nodes = churn_ || random_.percent(50) ? 1 : random_.between(1, nodes_max);
       if (scene_ == Scene::kUnevenRacks) nodes = random_.between(rack == 0 ? 1 : 2, 3);
       for (int64_t node = 0; node < nodes; ++node) {
         auto port = static_cast<uint16_t>(1000 + specs.size());
-        specs.push_back({"dc" + std::to_string(dc),
-                         "r" + std::to_string(rack),
-                         {static_cast<Token>(random_.next())},
-                         "host",
-                         port});
+        std::vector<Token> tokens{static_cast<Token>(random_.next())};
+        for (int64_t more = shapes.below(tokens_max); more > 0; --more) {
+          tokens.push_back(static_cast<Token>(shapes.next()));
+        }
+        std::ranges::sort(tokens);
+        specs.push_back(
+            {"dc" + std::to_string(dc), "r" + std::to_string(rack), tokens, "host", port});
       }
     }
   }
@@ -301,10 +309,15 @@ bool World::run() {
   return failures_.empty();
 }
 
-std::string World::describe() const {
+std::string World::summary() const {
   std::string text = "seed " + std::to_string(seed_) + ": " + conditions_.describe() + "\n" +
                      topology_.describe(topology_.addresses());
   for (const std::string& failure : failures_) text += failure + "\n";
+  return text;
+}
+
+std::string World::describe() const {
+  std::string text = summary();
   for (NodeIndex node = 0; node < processes_.size() && verbose_; ++node) {
     const Process& process = processes_[node];
     text += "node " + std::to_string(node) + "\n";

@@ -20,6 +20,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -93,7 +94,10 @@ enum class Scene : uint8_t {
 
 class World {
  public:
-  explicit World(uint64_t seed, bool verbose = false);
+  // Changes what the seed has drawn.
+  using Simplify = void (*)(Conditions&);
+
+  explicit World(uint64_t seed, bool verbose = false, std::span<const Simplify> simplify = {});
   ~World();
 
   // Plants a mistake in the engines of all further worlds; null: none.
@@ -107,6 +111,9 @@ class World {
   [[nodiscard]] uint64_t trace_hash() const { return trace_hash_; }
   // How often each fault was made and each rare path was reached.
   [[nodiscard]] const std::map<std::string, uint64_t>& probes() const { return probes_; }
+  // The conditions, the topology and the failures.
+  [[nodiscard]] std::string summary() const;
+  // The same; a verbose world adds the state of its nodes.
   [[nodiscard]] std::string describe() const;
   // The last events before the first failure: faults, and everything about its key. Only a verbose
   // world records them.
