@@ -398,8 +398,8 @@ void Origin::begin_command(int64_t now_ms) {
 void Origin::commit() {
   Pending& p = pending();
   p.close();
-  if (p.frame_count == 0) return;
-  p.finished.clear();
+  if (p.frame_count == 0 && p.flushes.empty()) return;
+  p.finished.assign(p.flushes.begin(), p.flushes.end());
   for (size_t i = 0; i < p.frame_count; ++i) {
     Pending::TokenFrame& each = p.frames[i];
     p.finished.push_back(each.frame.finish());
@@ -410,6 +410,7 @@ void Origin::commit() {
   }
   if (replica_.log() != nullptr) replica_.log()->append(p.finished);
   p.clear_frames();
+  p.flushes.clear();
 }
 
 // --- Flushing -----------------------------------------------------------------------------------
@@ -442,7 +443,7 @@ void Origin::flush(const Effect& effect) {
   replica_.forget_flushed(effect.db, p.stamp);
   std::string_view bytes = frame.finish();
   if (replica_.sink() != nullptr) replica_.sink()->emit_everywhere(p.stamp, bytes);
-  if (replica_.log() != nullptr) replica_.log()->append({&bytes, 1});
+  p.flushes.emplace_back(bytes);
 }
 
 }  // namespace dyno

@@ -29,6 +29,7 @@ struct Origin::Pending {
   size_t frame_count = 0;
   // The token's latest frame, counted from 1. Used only if there are more than a few frames.
   std::unordered_map<Token, size_t> places;
+  std::vector<std::string> flushes;        // Logged with the frames: a crash leaves all or none.
   std::vector<std::string_view> finished;  // Used while commit() hands the frames on.
   // The key whose elements are being written: one command may write a million.
   std::string key;
