@@ -69,6 +69,7 @@ def cases(long):
     yield "flipped bits in the log", durable_damage.flipped_log, 40 if long else 3
     yield "damaged files", durable_damage.damaged_files
     yield "missing log", durable_damage.missing_log
+    yield "flush in a script", durable_damage.flush_in_a_script
     yield "foreign directories", durable_damage.foreign_directories
     yield "deleted directory", durable_damage.deleted_directory
     yield "disk that hangs", durable_damage.hanging_disk

@@ -74,6 +74,7 @@ def torn_tail(every):
                     same(client.must("DBSIZE"), 11)
                     same(client.must("GET", "k10"), b"value10")
                     client.must("SET", "k11", "again")
+                same("unfinished write" in copy.log(), size > begin)
                 copy.crash()
                 with copy.client() as client:
                     same(client.must("DBSIZE"), 12)
@@ -172,17 +173,39 @@ def damaged_files():
 
 
 def missing_log():
-    """A log that is gone though it held what no file has."""
-    node = Node(fsync="always")
-    node.start()
+    """A log that is gone or cut short though it held what no file has: any of three."""
+    node = killed_node(30)
     try:
-        with node.client() as client:
-            client.must("SET", "k", "v")
-        node.kill()
-        os.remove(node.files(".log")[-1])
-        node.start_refused("log", node.path)
+        for _ in range(2):
+            node.start()
+            with node.client() as client:
+                client.must("SET", "k", "v")
+            node.kill()
+        same(len(node.files(".log")), 3)
+        damages = [(os.remove, which) for which in range(3)]
+        damages += [(lambda log: truncated(log, os.path.getsize(log) // 2), 0)]
+        for damage, which in damages:
+            copy = node.copy()
+            try:
+                damage(copy.files(".log")[which])
+                copy.start_refused("log", copy.path)
+            finally:
+                copy.remove()
     finally:
         node.remove()
+
+
+def flush_in_a_script():
+    """A kill between the flush and the next write leaves neither."""
+    script = "redis.call('FLUSHDB') while true do end"
+    with Node(fsync="always") as node:
+        with node.client() as client:
+            client.must("SET", "k", "v")
+            client.send("EVAL", script, 0)
+            time.sleep(0.3)
+            node.crash()
+        with node.client() as client:
+            same(client.must("GET", "k"), b"v")
 
 
 def foreign_directories():

@@ -123,7 +123,11 @@ class FaultyDisk final : public rocksdb::FileSystemWrapper {
     }
     IOStatus Truncate(uint64_t size, const rocksdb::IOOptions& options,
                       rocksdb::IODebugContext* context) override {
-      return disk_.is_off_ ? off() : FSWritableFileOwnerWrapper::Truncate(size, options, context);
+      if (disk_.is_off_) return off();
+      const std::lock_guard lock(disk_.mutex_);
+      // The new size may reach the disk before what was written.
+      CHECK_GE(disk_.synced_[path_], size);
+      return FSWritableFileOwnerWrapper::Truncate(size, options, context);
     }
     IOStatus Sync(const rocksdb::IOOptions& options, rocksdb::IODebugContext* context) override {
       return synced(FSWritableFileOwnerWrapper::Sync(options, context));

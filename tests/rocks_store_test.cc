@@ -65,13 +65,16 @@ struct Disk {
     }) == "");
     return found;
   }
-  // Whether the newest log ends with more zeros than a value of these tests has.
-  bool log_has_zeros() const {
+  std::filesystem::path newest_log() const {
     std::filesystem::path newest;
     for (const auto& each : std::filesystem::directory_iterator(options.path)) {
       if (each.path().extension() == ".log") newest = std::max(newest, each.path());
     }
-    std::ifstream log(newest, std::ios::binary);
+    return newest;
+  }
+  // Whether it ends with more zeros than a value of these tests has.
+  bool log_has_zeros() const {
+    std::ifstream log(newest_log(), std::ios::binary);
     const std::string bytes(std::istreambuf_iterator<char>(log), {});
     return bytes.ends_with(std::string(kZeroedWriteBytesMax / 2, '\0'));
   }
@@ -369,6 +372,17 @@ TEST_CASE("a log whose last write has failed is not synced") {
   CHECK(disk.store.compact() != "");
   disk.resume_until_it_works();
   CHECK(disk.read().contains("before"));
+}
+
+TEST_CASE("a log whose sync has failed is not needed once the store goes on") {
+  Disk disk;
+  REQUIRE(disk.set("before", 10, "v", true) == "");
+  const std::filesystem::path failed = disk.newest_log();
+  disk.faults->failing_syncs = 1;
+  REQUIRE(disk.set("during", 10, "v", true) != "");
+  disk.resume_until_it_works();
+  disk.store.close();
+  CHECK_FALSE(std::filesystem::exists(failed));
 }
 
 TEST_CASE("a file that a crash left half taken over is not overwritten") {

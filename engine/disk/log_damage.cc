@@ -71,7 +71,24 @@ bool has_record_behind(std::string_view block, size_t at) {
   return false;
 }
 
-// The next functions take the end of a log, from the beginning of a block on.
+// The end of a log, from the beginning of a block on.
+struct Tail {
+  size_t offset = 0;
+  std::string bytes;
+};
+
+std::optional<Tail> read_tail(const std::string& path) {
+  // More than the zeros and the last write take, so that the write before it ends here, too.
+  constexpr size_t kTailBytes = kZerosAheadMax + 2 * kZeroedWriteBytesMax;
+  std::ifstream file(path, std::ios::binary | std::ios::ate);
+  if (!file) return std::nullopt;
+  const auto size = static_cast<size_t>(file.tellg());
+  const size_t offset = (size - std::min(size, kTailBytes)) / kBlockBytes * kBlockBytes;
+  Tail tail{offset, std::string(size - offset, '\0')};
+  file.seekg(static_cast<std::streamoff>(offset));
+  if (!file.read(tail.bytes.data(), std::ssize(tail.bytes))) return std::nullopt;
+  return tail;
+}
 
 std::string_view rest_of_block(std::string_view tail, size_t at) {
   return tail.substr(at, kBlockBytes - at % kBlockBytes);
@@ -117,16 +134,16 @@ bool has_write_behind(std::string_view tail, size_t at) {
 
 }  // namespace
 
+bool is_log_torn(const std::string& path) {
+  const std::optional<Tail> tail = read_tail(path);
+  return tail && tail->bytes.find_first_not_of('\0', intact_part(tail->bytes).writes_end) !=
+                     std::string::npos;
+}
+
 std::optional<LogDamage> cut_log_zeros(const std::string& path) {
-  // More than the zeros and the last write take, so that the write before it ends here, too.
-  constexpr size_t kTailBytes = kZerosAheadMax + 2 * kZeroedWriteBytesMax;
-  std::ifstream file(path, std::ios::binary | std::ios::ate);
-  if (!file) return LogDamage{0, "it cannot be read"};
-  const auto size = static_cast<size_t>(file.tellg());
-  const size_t first = (size - std::min(size, kTailBytes)) / kBlockBytes * kBlockBytes;
-  std::string tail(size - first, '\0');
-  file.seekg(static_cast<std::streamoff>(first));
-  if (!file.read(tail.data(), std::ssize(tail))) return LogDamage{first, "it cannot be read"};
+  const std::optional<Tail> read = read_tail(path);
+  if (!read) return LogDamage{0, "it cannot be read"};
+  const auto& [first, tail] = *read;
   const size_t written_end = tail.find_last_not_of('\0') + 1;
   if (tail.size() - written_end < kSectorBytes) return std::nullopt;
   const auto [records_end, writes_end] = intact_part(tail);

@@ -41,4 +41,7 @@ enum class LogPart { kLastBlock, kAll };
 // near there. REQUIRES: nobody writes to the log.
 [[nodiscard]] std::optional<LogDamage> cut_log_zeros(const std::string& path);
 
+// Whether anything but zeros follows the last whole write.
+[[nodiscard]] bool is_log_torn(const std::string& path);
+
 }  // namespace dyno

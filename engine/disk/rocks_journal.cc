@@ -136,10 +136,13 @@ std::string Journal::open(rocksdb::DB& db, Families families) {
       page.swap(other);
     }
     const uint64_t number = page_number(page->key().ToStringView());
+    if (number != next_page_) {
+      return "Corruption: the logs lack page " + std::to_string(next_page_) + " of the journal";
+    }
     if (!filling_->add(page->value().ToString())) {
       return "Corruption: page " + std::to_string(number) + " of the journal is malformed";
     }
-    next_page_ = number + 1;
+    ++next_page_;
   }
   const rocksdb::Status status = page->status().ok() ? other->status() : page->status();
   if (status.ok()) thread_ = std::thread([this] { run(); });

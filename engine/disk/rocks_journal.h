@@ -9,7 +9,8 @@
 //   settle   A thread turns a full buffer into a file with one change for each record, which
 //            RocksDB takes over as it is. Then the pages are deleted. There are two families, which
 //            take turns with the buffers: so one can be flushed when it has no page to write.
-//   open     The pages that are not settled are read into the buffer.
+//   open     The pages that are not settled are read into the buffer. A gap in their numbers is
+//            damage: RocksDB overlooks some logs that are missing or cut short.
 //
 //   page := number:u64 (big-endian)  ->  changes
 //

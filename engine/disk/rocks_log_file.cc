@@ -55,6 +55,12 @@ class ZeroedLog final : public rocksdb::FSWritableFileOwnerWrapper {
     }
     return target()->Sync(options, context);
   }
+  // RocksDB cuts the file to the size that it knows.
+  IOStatus Close(const IOOptions& options, IODebugContext* context) override {
+    const IOStatus cut = zeros_end_ == 0 || writes_ == 0 ? IOStatus::OK() : cut_zeros(options);
+    const IOStatus closed = target()->Close(options, context);
+    return cut.ok() ? closed : cut;
+  }
 
  private:
   // Page by page: Linux would cache more as one unit, and write all of that with each sync.
@@ -68,9 +74,11 @@ class ZeroedLog final : public rocksdb::FSWritableFileOwnerWrapper {
     }
     return true;
   }
+  // The last write must not have gaps once the zeros are gone, and the next one must not meet them.
   IOStatus cut_zeros(const IOOptions& options) {
     zeros_end_ = 0;
-    const IOStatus status = target()->Truncate(size_, options, nullptr);
+    IOStatus status = target()->Sync(options, nullptr);
+    if (status.ok()) status = target()->Truncate(size_, options, nullptr);
     return status.ok() ? target()->Sync(options, nullptr) : status;
   }
 

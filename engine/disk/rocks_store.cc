@@ -83,8 +83,9 @@ class KeepsSettling final : public rocksdb::FileSystemWrapper {
 
 // Why a directory cannot be used.
 std::string refusal(const rocksdb::Status& status) {
-  bool is_taken = status.IsIOError() && status.ToString().find("lock") != std::string::npos;
-  return is_taken ? "another process has it (" + status.ToString() + ")" : text(status);
+  const std::string why = text(status);
+  const bool is_taken = why.find("While lock") != why.npos || why.find("lock hold") != why.npos;
+  return is_taken ? "another process has it (" + why + ")" : why;
 }
 
 // Makes the logs of the last process fit to be read. Another one may still be writing them.
@@ -92,8 +93,8 @@ std::string prepare_logs(rocksdb::FileSystem& files, const std::string& path) {
   rocksdb::FileLock* lock = nullptr;
   const rocksdb::IOStatus status = files.LockFile(path + "/LOCK", {}, &lock, nullptr);
   if (!status.ok()) return refusal(status);
-  std::string why = cut_zeros_of_logs(path);
-  if (why.empty()) why = sync_logs(files, path);
+  std::string why = sync_logs(files, path);
+  if (why.empty()) why = cut_zeros_of_logs(path);
   files.UnlockFile(lock, {}, nullptr).PermitUncheckedError();
   return why;
 }
@@ -146,6 +147,7 @@ std::string RocksStore::open(const Options& options) {
     return why.empty() ? open_files() : why;
   }
   std::string why = find_store_damage(options.path, LogPart::kLastBlock);
+  had_torn_write_ = why.empty() && has_torn_write(options.path);
   if (why.empty()) why = open_files();
   if (!why.empty()) return why;
   note_opened(options.path);
@@ -260,9 +262,14 @@ std::string RocksStore::resume(bool* forgets) {
   }
   // RocksDB recovers from some failures only by being reopened.
   *forgets = true;
-  std::unique_lock lock(mutex_);
-  files_.reset();
-  return open_files();
+  {
+    const std::unique_lock lock(mutex_);
+    files_.reset();
+    if (std::string why = open_files(); !why.empty()) return why;
+  }
+  // After a failed sync, Linux shows bytes of the log that it will never write.
+  const std::shared_lock lock(mutex_);
+  return files_ == nullptr ? std::string(kIsShut) : files_->journal->settle();
 }
 
 std::string RocksStore::look() const {

@@ -85,6 +85,8 @@ class RocksStore {
   // Opens the directory, and creates it if it does not exist.
   [[nodiscard]] std::string open(const Options& options);
   void close();
+  // Whether open() has dropped a write that the last process did not finish.
+  [[nodiscard]] bool had_torn_write() const { return had_torn_write_; }
 
   // Returns when the whole batch is in the log: handed to the operating system, which survives the
   // end of this process, or with `sync` on the disk, which survives a power failure. Empties the
@@ -99,8 +101,8 @@ class RocksStore {
   // enough to be worth a file.
   [[nodiscard]] std::string shorten_log();
   // Tries to continue after a failure. Writes that were not known to be on disk are written again.
-  // If this sets `forgets`, they may be lost, since the files were reopened as after a crash. A
-  // scratch store is not reopened here, since it would be empty.
+  // If this sets `forgets`, even when it fails, they may be lost, since the files were reopened as
+  // after a crash. A scratch store is not reopened here, since it would be empty.
   [[nodiscard]] std::string resume(bool* forgets);
   // Checks that the directory still exists: open files remain usable without it.
   [[nodiscard]] std::string look() const;
@@ -146,6 +148,7 @@ class RocksStore {
   [[nodiscard]] std::string open_files();
 
   Options options_;
+  bool had_torn_write_ = false;
   RecordFold fold_;
   mutable std::shared_mutex mutex_;  // Held exclusively while files_ changes.
   std::unique_ptr<Files> files_;     // Null if they could not be reopened.

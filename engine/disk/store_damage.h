@@ -17,7 +17,11 @@ namespace dyno {
 // The same for the ends of logs that were filled with zeros in advance; cuts those that are sound.
 [[nodiscard]] std::string cut_zeros_of_logs(const std::string& path);
 
-// Notes that a process has opened the store, so that from now on it must have a log.
+// Whether the latest log ends with a part of a write.
+[[nodiscard]] bool has_torn_write(const std::string& path);
+
+// Notes that a process has opened the store, so that from now on it must have the log that this
+// has begun, or a later one.
 void note_opened(const std::string& path);
 
 }  // namespace dyno

@@ -122,7 +122,7 @@ const CommandSpec kRows[] = {
      "Waits until the connection's writes are on disk here and on replicas.",
      "numlocal numreplicas timeout", waitaof},
     {"LASTSAVE", 1, kLoading | kStale | kFast | kAdmin | kDangerous, {}, kGroup, "1.0.0", "O(1)",
-     "Returns when a snapshot was last made; before the first, when the process began.", "",
+     "Returns when a snapshot was last made; before the first, when the data began.", "",
      lastsave},
     {"SAVE", 1, kPower | kNoMulti, {}, kGroup, "1.0.0", "O(N) with N the size of the buffers",
      "Makes a snapshot of the data on disk. Refused while storage is off.", "", save},

@@ -168,6 +168,10 @@ std::string Storage::open(Replica* replica) {
   if (why.empty()) why = read_clock_and_flushes();
   if (why.empty()) why = read_saved();
   if (!why.empty()) return "storage: " + options.path + ": " + why;
+  if (store_.had_torn_write()) {
+    server_.log().write(LogLevel::kNotice, "the log ended with an unfinished write: it is dropped",
+                        {{"path", options.path}});
+  }
   log_ = std::make_unique<WriteLog>(*replica_, store_, server_.config().storage,
                                     queue_bytes_max(server_), server_.log());
   values_ = std::make_unique<KeptValues>(*replica_, store_, *log_);

@@ -82,15 +82,19 @@ bool WriteLog::are_dirty_slots_read() {
 void WriteLog::recover() {
   if (std::string why = store_.look(); !why.empty()) return fail(why, {});
   bool forgets = false;
-  if (std::string why = store_.resume(&forgets); !why.empty()) return fail(why, {});
-  if (forgets) written_known_ = {safe_known_.load(), safe_horizon_};
+  const std::string failure = store_.resume(&forgets);
+  if (forgets) {
+    written_known_ = {safe_known_.load(), safe_horizon_};
+    const std::lock_guard lock(mutex_);
+    dirty_.add(unsynced_);
+  }
+  if (!failure.empty()) return fail(failure, {});
   Slots slots;
   Stamp horizon = 0;
   uint64_t upto = 0;
   {
     // From here on frames are queued again: each is in the queue, or in the state of a slot.
     std::lock_guard lock(mutex_);
-    if (forgets) dirty_.add(unsynced_);
     if (!are_dirty_slots_read()) return;
     failing_.store(false);
     is_restoring_ = true;
