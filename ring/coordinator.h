@@ -270,8 +270,9 @@ class Coordinator {
   [[nodiscard]] NodeIndex next_node(const Operation& op) const;
   // choose() for a quorum write on one key.
   [[nodiscard]] NodeIndex runner(Token token) const;
+  // Prefers racks as the slot of `by` does.
   [[nodiscard]] NodeIndex choose_in(uint16_t dc_index, std::span<const Token> tokens, bool write,
-                                    std::span<const NodeIndex> but) const;
+                                    std::span<const NodeIndex> but, Token by) const;
   [[nodiscard]] Plan split(std::span<const Token> tokens, bool write, Level level) const;
   [[nodiscard]] std::string refusal_for(std::span<const Token> tokens) const;
   // When a write may run: also there.

@@ -54,40 +54,45 @@ NodeIndex Coordinator::owner_of_all(RackNumber rack, std::span<const Token> toke
 }
 
 NodeIndex Coordinator::choose_in(uint16_t dc_index, std::span<const Token> tokens, bool write,
-                                 std::span<const NodeIndex> but) const {
+                                 std::span<const NodeIndex> but, Token by) const {
   RackSet healthy;
   for (RackNumber rack : topology_.dcs()[dc_index].racks) {
     NodeIndex owner = owner_of_all(rack, tokens);
     if (owner != kNoNode && can_run(owner, write) && !has(but, owner)) healthy.insert(rack);
   }
-  RackNumber rack = topology_.preferred_rack(dc_index, slot_of(tokens.front()), healthy);
+  RackNumber rack = topology_.preferred_rack(dc_index, slot_of(by), healthy);
   return rack == 0 ? kNoNode : owner_of_all(rack, tokens);
 }
 
 NodeIndex Coordinator::runner(Token token) const {
   const NodeIndex usual = origin(token);
   if (can_run(usual, true)) return usual;
-  return choose_in(topology_.node(self_).dc_index, {&token, 1}, true, {});
+  return choose_in(topology_.node(self_).dc_index, {&token, 1}, true, {}, token);
 }
 
 NodeIndex Coordinator::choose(std::span<const Token> tokens, bool write, Level level,
                               std::span<const NodeIndex> but) const {
   const Topology::Node& own = topology_.node(self_);
-  if (!write || !is_quorum(level)) {
-    NodeIndex near = owner_of_all(own.rack_number, tokens);
-    if (near != kNoNode && can_run(near, write) && !has(but, near)) return near;
+  const bool has_origin = write && is_quorum(level);
+  Token by = tokens.front();
+  if (const NodeIndex near = has_origin ? kNoNode : owner_of_all(own.rack_number, tokens);
+      near != kNoNode) {
+    if (can_run(near, write) && !has(but, near)) return near;
+    // One rack stands in for all its keys, so that a command on several sees what those on each of
+    // them have written.
+    by = topology_.node(near).tokens.front();
   }
-  const bool is_usual = write && tokens.size() == 1 && but.empty();
-  NodeIndex node = is_usual ? runner(tokens.front()) : choose_in(own.dc_index, tokens, write, but);
+  const bool is_usual = has_origin && tokens.size() == 1 && but.empty();
+  NodeIndex node = is_usual ? runner(by) : choose_in(own.dc_index, tokens, write, but, by);
   if (node != kNoNode || !options_.may_leave_dc) return node;
   // While any of the keys is served here, another data center would run the request without knowing
   // of that. A quorum write that was refused here is not served there either.
-  const auto failed = write && is_quorum(level) ? std::span<const NodeIndex>() : but;
+  const auto failed = has_origin ? std::span<const NodeIndex>() : but;
   for (size_t i = 0; i < tokens.size(); ++i) {
-    if (choose_in(own.dc_index, tokens.subspan(i, 1), write, failed) != kNoNode) return kNoNode;
+    if (choose_in(own.dc_index, tokens.subspan(i, 1), write, failed, by) != kNoNode) return kNoNode;
   }
   for (uint16_t dc = 0; dc < topology_.dcs().size() && node == kNoNode; ++dc) {
-    if (dc != own.dc_index) node = choose_in(dc, tokens, write, but);
+    if (dc != own.dc_index) node = choose_in(dc, tokens, write, but, by);
   }
   return node;
 }
@@ -128,7 +133,9 @@ Plan Coordinator::plan(std::span<const Token> tokens, bool write, bool may_split
   if (may_split && tokens.size() > 1) return split(tokens, write, level);
   NodeIndex node = choose(tokens, write, level, {});
   if (node == kNoNode) {
-    plan.refusal = refusal_for(tokens);
+    auto has_owner = [&](RackNumber rack) { return owner_of_all(rack, tokens) != kNoNode; };
+    const auto& racks = topology_.dcs()[topology_.node(self_).dc_index].racks;
+    plan.refusal = std::ranges::any_of(racks, has_owner) ? refusal_for(tokens) : error(kCrossSlot);
   } else {
     plan.kind = node == self_ && !quorum ? Plan::Kind::kLocal : Plan::Kind::kBegin;
   }
@@ -158,9 +165,6 @@ Plan Coordinator::split(std::span<const Token> tokens, bool write, Level level) 
 }
 
 std::string Coordinator::refusal_for(std::span<const Token> tokens) const {
-  const Topology::DataCenter& dc = topology_.dcs()[topology_.node(self_).dc_index];
-  auto has_owner = [&](RackNumber rack) { return owner_of_all(rack, tokens) != kNoNode; };
-  if (std::ranges::none_of(dc.racks, has_owner)) return error(kCrossSlot);
   const NodeState state = view_->nodes[self_].state;
   if (state == NodeState::kLoading || state == NodeState::kRefilling) {
     return error("LOADING Dyno is filling its memory from its replicas");
@@ -169,8 +173,9 @@ std::string Coordinator::refusal_for(std::span<const Token> tokens) const {
     return error(
         "TRYAGAIN this node writes nothing: its clock is too far off, or its disk is full");
   }
+  const Topology::Node& own = topology_.node(self_);
   return error("CLUSTERDOWN no live owner for slot " + std::to_string(slot_of(tokens.front())) +
-               " in " + dc.name);
+               " in " + topology_.dcs()[own.dc_index].name);
 }
 
 // --- When a write may run -----------------------------------------------------------------------

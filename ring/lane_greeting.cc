@@ -112,7 +112,7 @@ Hello Lane::own_hello(uint16_t lane, uint64_t next) const {
 std::string Lane::check_hello(const Hello& hello, std::string_view from, NodeIndex* node,
                               PlaceClaim* claim) const {
   if (hello.magic != kPeerMagic) return "not a Dyno node";
-  if (hello.version + 1 < kPeerVersion || hello.version > kPeerVersion + 1) {
+  if (hello.version < std::max(kPeerVersion - 1, 1) || hello.version > kPeerVersion + 1) {
     return "protocol version " + std::to_string(hello.version) + ": expected one next to " +
            std::to_string(kPeerVersion);
   }

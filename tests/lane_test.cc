@@ -52,6 +52,8 @@ TEST_CASE("who is refused, and why") {
   hello = good;
   hello.version = kPeerVersion + 2;
   CHECK(greet(ring, hello) == "protocol version 3: expected one next to 1");
+  hello.version = 0;
+  CHECK(greet(ring, hello) == "protocol version 0: expected one next to 1");
   hello = good;
   hello.cluster = "other";
   CHECK(greet(ring, hello) == "cluster 'other': expected 'ring'");

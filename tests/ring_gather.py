@@ -140,6 +140,20 @@ class GatherTest(unittest.TestCase):
                     client.must("CLIENT", "CONSISTENCY", kind, "DC_QUORUM")
                 self.check(client)
 
+    def test_one_rack_stands_in_for_all_keys_of_a_node(self):
+        """Otherwise a command on two of its keys may miss what a command on one has written."""
+        with Ring(racks=3, nodes=2) as ring:
+            ring.kill(ring.nodes[1])
+            ring.await_nodes_up(ring.nodes[0], 5)
+            with ring.client(ring.nodes[0]) as client:
+                for i in range(60):
+                    client.must("LPUSH", "list%d" % i, "x")
+            pushed = []
+            for node in ring.nodes[3], ring.nodes[5]:
+                with ring.client(node) as client:
+                    pushed.append(b"cmdstat_lpush" in client.must("INFO", "commandstats"))
+            self.assertEqual(sorted(pushed), [False, True])
+
     def test_copies_are_bounded(self):
         with Ring(racks=1, nodes=2, options=["--ring-pending-limit=1mb"]) as ring:
             with ring.client(ring.nodes[0]) as client:
