@@ -33,6 +33,7 @@ class FaultyDisk final : public rocksdb::FileSystemWrapper {
   std::atomic<int> spared{0};
   std::atomic<int> failing_appends{0};
   std::atomic<int> failing_syncs{0};
+  size_t taken_percent = 0;  // Of the bytes of an append that fails.
   std::string ending = ".log";
   IOStatus failure = IOStatus::IOError("the disk failed");
 
@@ -112,7 +113,11 @@ class FaultyDisk final : public rocksdb::FileSystemWrapper {
     IOStatus Append(const rocksdb::Slice& bytes, const rocksdb::IOOptions& options,
                     rocksdb::IODebugContext* context) override {
       if (disk_.is_off_) return off();
-      if (disk_.fails(&disk_.failing_appends, path_)) return disk_.failure;
+      if (disk_.fails(&disk_.failing_appends, path_)) {
+        const rocksdb::Slice part(bytes.data(), bytes.size() * disk_.taken_percent / 100);
+        CHECK(FSWritableFileOwnerWrapper::Append(part, options, context).ok());
+        return disk_.failure;
+      }
       size_ += bytes.size();
       return FSWritableFileOwnerWrapper::Append(bytes, options, context);
     }

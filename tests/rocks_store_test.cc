@@ -375,14 +375,46 @@ TEST_CASE("a log whose last write has failed is not synced") {
 }
 
 TEST_CASE("a log whose sync has failed is not needed once the store goes on") {
+  for (int failing_files = 0; failing_files < 2; ++failing_files) {
+    Disk disk;
+    REQUIRE(disk.set("before", 10, "v", true) == "");
+    REQUIRE(disk.store.compact() == "");
+    const std::filesystem::path failed = disk.newest_log();
+    disk.faults->failing_syncs = 1;
+    REQUIRE(disk.set("during", 10, "v", true) != "");
+    disk.faults->ending = "settling";
+    disk.faults->failing_appends = failing_files;
+    disk.resume_until_it_works();
+    disk.store.close();
+    CHECK_FALSE(std::filesystem::exists(failed));
+  }
+}
+
+TEST_CASE("after a part of a write into zeros the store goes on, and needs no room for a file") {
   Disk disk;
-  REQUIRE(disk.set("before", 10, "v", true) == "");
-  const std::filesystem::path failed = disk.newest_log();
-  disk.faults->failing_syncs = 1;
+  for (int i = 0; i < 30; ++i) REQUIRE(disk.set("before", 10 + i, "v", true) == "");
+  disk.faults->taken_percent = 50;
+  disk.faults->failing_appends = 1;
   REQUIRE(disk.set("during", 10, "v", true) != "");
+  disk.faults->ending = "settling";
+  disk.faults->failing_appends = 1000;
   disk.resume_until_it_works();
-  disk.store.close();
-  CHECK_FALSE(std::filesystem::exists(failed));
+  CHECK(disk.read() == std::map<std::string, std::string>{{"before", "v"}, {"probe", "x"}});
+}
+
+TEST_CASE("a log is synced before RocksDB begins the next one by itself") {
+  Disk disk;
+  disk.options.buffer_bytes = size_t{16} << 10;
+  disk.reopen();
+  const std::filesystem::path first = disk.newest_log();
+  REQUIRE(disk.set("large", 10, std::string(1 << 20, 'x'), false) == "");
+  // The journal's thread cannot settle, so it syncs nothing.
+  disk.faults->ending = "settling";
+  disk.faults->failing_appends = 1000;
+  REQUIRE(disk.set("small", 10, "v", false) == "");
+  REQUIRE(disk.newest_log() != first);
+  disk.lose_power();
+  CHECK(disk.read().contains("large"));
 }
 
 TEST_CASE("a file that a crash left half taken over is not overwritten") {

@@ -5,10 +5,13 @@
 
 #include <algorithm>
 #include <array>
+#include <filesystem>
 #include <string>
+#include <system_error>
 #include <utility>
 
 #include "engine/disk/log_damage.h"
+#include "engine/disk/rocks_status.h"
 
 namespace dyno {
 namespace {
@@ -22,12 +25,21 @@ using rocksdb::IOStatus;
 constexpr size_t kSmallSyncsLeast = 16;
 constexpr size_t kSmallBytes = size_t{16} << 10;
 
+IOStatus sync_file(rocksdb::FileSystem& files, const std::string& path) {
+  std::unique_ptr<rocksdb::FSWritableFile> file;
+  const IOStatus status = files.ReopenWritableFile(path, {}, &file, nullptr);
+  return status.ok() ? file->Fsync({}, nullptr) : status;
+}
+
 // RocksDB hands over each record by itself, in one piece unless it is of about a megabyte.
-class ZeroedLog final : public rocksdb::FSWritableFileOwnerWrapper {
+class LogFile final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
   // `ahead` is the same file once more.
-  ZeroedLog(std::unique_ptr<FSWritableFile> file, std::unique_ptr<rocksdb::FSRandomRWFile> ahead)
-      : FSWritableFileOwnerWrapper(std::move(file)), ahead_(std::move(ahead)) {}
+  LogFile(std::unique_ptr<FSWritableFile> file, std::unique_ptr<rocksdb::FSRandomRWFile> ahead,
+          std::atomic<bool>* sync_failed)
+      : FSWritableFileOwnerWrapper(std::move(file)),
+        ahead_(std::move(ahead)),
+        sync_failed_(*sync_failed) {}
 
   IOStatus Append(const rocksdb::Slice& bytes, const IOOptions& options,
                   IODebugContext* context) override {
@@ -37,15 +49,18 @@ class ZeroedLog final : public rocksdb::FSWritableFileOwnerWrapper {
       if (IOStatus status = cut_zeros(options); !status.ok()) return status;
     }
     if (++writes_ > 1 || bytes.size() > kSmallBytes) small_syncs_ = 0;
-    size_ += bytes.size();
-    return target()->Append(bytes, options, context);
+    const IOStatus status = target()->Append(bytes, options, context);
+    if (status.ok()) size_ += bytes.size();
+    // A part of a record before zeros would look damaged.
+    if (!status.ok() && zeros_end_ != 0) cut_zeros(options).PermitUncheckedError();
+    return status;
   }
   IOStatus Append(const rocksdb::Slice& bytes, const IOOptions& options,
                   const rocksdb::DataVerificationInfo&, IODebugContext* context) override {
     return Append(bytes, options, context);
   }
 
-  IOStatus Sync(const IOOptions& options, IODebugContext* context) override {
+  IOStatus Sync(const IOOptions& options, IODebugContext*) override {
     const bool pays = std::exchange(writes_, 0) == 1 && ++small_syncs_ > kSmallSyncsLeast;
     const bool has_enough = size_ + kZeroedWriteBytesMax + kSectorBytes <= zeros_end_;
     if (pays && !has_enough && !add_zeros(options)) {
@@ -53,7 +68,7 @@ class ZeroedLog final : public rocksdb::FSWritableFileOwnerWrapper {
       small_syncs_ = 0;
       return cut_zeros(options);
     }
-    return target()->Sync(options, context);
+    return sync(options);
   }
   // RocksDB cuts the file to the size that it knows.
   IOStatus Close(const IOOptions& options, IODebugContext* context) override {
@@ -63,6 +78,11 @@ class ZeroedLog final : public rocksdb::FSWritableFileOwnerWrapper {
   }
 
  private:
+  IOStatus sync(const IOOptions& options) {
+    IOStatus status = target()->Sync(options, nullptr);
+    if (!status.ok()) sync_failed_.store(true);
+    return status;
+  }
   // Page by page: Linux would cache more as one unit, and write all of that with each sync.
   bool add_zeros(const IOOptions& options) {
     static constexpr std::array<char, 4096> kPage{};
@@ -77,40 +97,59 @@ class ZeroedLog final : public rocksdb::FSWritableFileOwnerWrapper {
   // The last write must not have gaps once the zeros are gone, and the next one must not meet them.
   IOStatus cut_zeros(const IOOptions& options) {
     zeros_end_ = 0;
-    IOStatus status = target()->Sync(options, nullptr);
+    IOStatus status = sync(options);
     if (status.ok()) status = target()->Truncate(size_, options, nullptr);
-    return status.ok() ? target()->Sync(options, nullptr) : status;
+    return status.ok() ? sync(options) : status;
   }
 
   const std::unique_ptr<rocksdb::FSRandomRWFile> ahead_;
+  std::atomic<bool>& sync_failed_;
   size_t size_ = 0;       // Of the records.
   size_t zeros_end_ = 0;  // 0: there are none.
   size_t writes_ = 0;     // Since the last sync.
   size_t small_syncs_ = 0;
 };
 
-class ZeroedLogs final : public rocksdb::FileSystemWrapper {
+class LogFiles final : public rocksdb::FileSystemWrapper {
  public:
-  using FileSystemWrapper::FileSystemWrapper;
+  LogFiles(const std::shared_ptr<FileSystem>& files, std::atomic<bool>* sync_failed)
+      : FileSystemWrapper(files), sync_failed_(sync_failed) {}
 
   IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
                            std::unique_ptr<rocksdb::FSWritableFile>* file,
                            IODebugContext* context) override {
-    IOStatus status = target()->NewWritableFile(path, options, file, context);
-    if (!status.ok() || !path.ends_with(".log")) return status;
+    if (!path.ends_with(".log")) return target()->NewWritableFile(path, options, file, context);
+    IOStatus status = last_.empty() ? IOStatus::OK() : sync_file(*target(), last_);
+    if (!status.ok()) sync_failed_->store(true);
+    if (status.ok()) status = target()->NewWritableFile(path, options, file, context);
     std::unique_ptr<rocksdb::FSRandomRWFile> ahead;
-    status = target()->NewRandomRWFile(path, options, &ahead, context);
-    if (status.ok()) *file = std::make_unique<ZeroedLog>(std::move(*file), std::move(ahead));
+    if (status.ok()) status = target()->NewRandomRWFile(path, options, &ahead, context);
+    if (!status.ok()) return status;
+    *file = std::make_unique<LogFile>(std::move(*file), std::move(ahead), sync_failed_);
+    last_ = path;
     return status;
   }
-  const char* Name() const override { return "dyno.zeroed_logs"; }
+  const char* Name() const override { return "dyno.log_files"; }
+
+ private:
+  std::atomic<bool>* const sync_failed_;
+  std::string last_;  // RocksDB begins one log at a time, and writes to none meanwhile.
 };
 
 }  // namespace
 
-std::shared_ptr<rocksdb::FileSystem> with_zeroed_logs(
-    const std::shared_ptr<rocksdb::FileSystem>& files) {
-  return std::make_shared<ZeroedLogs>(files);
+std::shared_ptr<rocksdb::FileSystem> with_log_files(
+    const std::shared_ptr<rocksdb::FileSystem>& files, std::atomic<bool>* sync_failed) {
+  return std::make_shared<LogFiles>(files, sync_failed);
+}
+
+std::string sync_logs(rocksdb::FileSystem& files, const std::string& folder) {
+  std::error_code error;
+  for (const auto& each : std::filesystem::directory_iterator(folder, error)) {
+    if (each.path().extension() != ".log") continue;
+    if (const IOStatus status = sync_file(files, each.path()); !status.ok()) return text(status);
+  }
+  return error ? error.message() : std::string();
 }
 
 }  // namespace dyno

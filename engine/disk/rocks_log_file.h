@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Makes syncs of RocksDB's log cheaper. A sync of a file that has grown must also store its size
-// and its new blocks, which takes about as long again. So while every small write is synced by
-// itself, the file is filled with zeros in advance, and the writes only replace these, as in the
-// logs of PostgreSQL and etcd.
+// The files of RocksDB's log, with two things that it does not do itself.
 //
-// Sectors that are replaced reach the disk in any order, so a crash may leave gaps. To tell these
-// from damage (log_damage.h), this always holds while a log ends with zeros:
+// A log is synced before the next one begins, so that a power failure leaves no gap between them.
+//
+// Syncs are made cheaper. A sync of a file that has grown must also store its size and its new
+// blocks, which takes as long again, or longer. So while every small write is synced by itself, the
+// file is filled with zeros in advance, and the writes only replace these, as in the logs of
+// PostgreSQL and etcd. Sectors that are replaced reach the disk in any order, so a crash may leave
+// gaps. To tell these from damage (log_damage.h), this always holds while a log ends with zeros:
 //
 // - at most one record is not synced, and it takes at most kZeroedWriteBytesMax;
 // - at least a sector of zeros follows it.
@@ -14,8 +16,9 @@
 // Before any other write the zeros are cut off.
 #pragma once
 
-#include <cstddef>
+#include <atomic>
 #include <memory>
+#include <string>
 
 namespace rocksdb {
 class FileSystem;
@@ -23,8 +26,13 @@ class FileSystem;
 
 namespace dyno {
 
-// The same files, but logs are written in that way.
-[[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_zeroed_logs(
-    const std::shared_ptr<rocksdb::FileSystem>& files);
+// The same files, but logs are written in that way. `sync_failed` is set whenever a sync of a log
+// fails, and must outlive the result.
+[[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_log_files(
+    const std::shared_ptr<rocksdb::FileSystem>& files, std::atomic<bool>* sync_failed);
+
+// Syncs the logs of a process that was killed, which may be only in the system's cache. RocksDB
+// reads them but syncs only logs that it writes itself. Returns the reason for a failure.
+[[nodiscard]] std::string sync_logs(rocksdb::FileSystem& files, const std::string& folder);
 
 }  // namespace dyno

@@ -39,27 +39,22 @@ class FoldOperator final : public rocksdb::MergeOperator {
   explicit FoldOperator(RecordFold& fold) : fold_(fold) {}
 
   bool FullMergeV2(const MergeOperationInput& in, MergeOperationOutput* out) const override {
-    std::vector<std::string_view>& entries = no_entries();
+    std::vector<std::string_view> entries;
+    entries.reserve(in.operand_list.size() + 1);
     if (in.existing_value != nullptr) entries.push_back(in.existing_value->ToStringView());
     for (const rocksdb::Slice& each : in.operand_list) entries.push_back(each.ToStringView());
     return fold_.fold(in.key.ToStringView(), entries, true, &out->new_value);
   }
   bool PartialMergeMulti(const rocksdb::Slice& key, const std::deque<rocksdb::Slice>& operands,
                          std::string* out, rocksdb::Logger*) const override {
-    std::vector<std::string_view>& entries = no_entries();
+    std::vector<std::string_view> entries;
+    entries.reserve(operands.size());
     for (const rocksdb::Slice& each : operands) entries.push_back(each.ToStringView());
     return fold_.fold(key.ToStringView(), entries, false, out);
   }
   const char* Name() const override { return "dyno.fold.1"; }
 
  private:
-  // Keeps its memory from one record to the next.
-  static std::vector<std::string_view>& no_entries() {
-    static thread_local std::vector<std::string_view> entries;
-    entries.clear();
-    return entries;
-  }
-
   RecordFold& fold_;
 };
 

@@ -32,21 +32,6 @@ namespace {
 constexpr const char* kPageFamilies[] = {"journal_a", "journal_b"};
 constexpr std::string_view kIsShut = "the files are not open";
 
-// Syncs the logs of a process that was killed, which may be only in the system's cache. RocksDB
-// reads them but syncs only logs that it writes itself, so a power failure could lose them while
-// keeping later writes that were synced.
-std::string sync_logs(rocksdb::FileSystem& files, const std::string& path) {
-  std::error_code error;
-  for (const auto& each : std::filesystem::directory_iterator(path, error)) {
-    if (each.path().extension() != ".log") continue;
-    std::unique_ptr<rocksdb::FSWritableFile> log;
-    rocksdb::IOStatus status = files.ReopenWritableFile(each.path().string(), {}, &log, nullptr);
-    if (status.ok()) status = log->Fsync({}, nullptr);
-    if (!status.ok()) return text(status);
-  }
-  return error ? error.message() : std::string();
-}
-
 // Tests whether the disk accepts writes, as opening the files requires. Returns the reason if not.
 std::string try_disk(rocksdb::FileSystem& files, const std::string& folder) {
   constexpr size_t kBytes = size_t{64} << 10;
@@ -159,8 +144,8 @@ std::string RocksStore::open_files() {
   rocksdb::Options options = record_options(options_, fold_);
   files->statistics = options.statistics;
   files->cache = options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>()->block_cache;
-  files->env =
-      rocksdb::NewCompositeEnv(with_zeroed_logs(std::make_shared<KeepsSettling>(options_)));
+  files->env = rocksdb::NewCompositeEnv(
+      with_log_files(std::make_shared<KeepsSettling>(options_), &sync_failed_));
   options.env = files->env.get();
   std::vector<rocksdb::ColumnFamilyDescriptor> families{
       {rocksdb::kDefaultColumnFamilyName, options}};
@@ -243,6 +228,16 @@ std::string RocksStore::shorten_log() {
 }
 
 std::string RocksStore::resume(bool* forgets) {
+  if (std::string why = resume_files(forgets); !why.empty()) return why;
+  // After a failed sync, Linux shows bytes of the log that it will never write.
+  if (options_.is_scratch || !sync_failed_.exchange(false)) return {};
+  const std::shared_lock lock(mutex_);
+  std::string why = files_ == nullptr ? std::string(kIsShut) : files_->journal->settle();
+  if (!why.empty()) sync_failed_.store(true);
+  return why;
+}
+
+std::string RocksStore::resume_files(bool* forgets) {
   *forgets = false;
   {
     std::shared_lock lock(mutex_);
@@ -262,14 +257,9 @@ std::string RocksStore::resume(bool* forgets) {
   }
   // RocksDB recovers from some failures only by being reopened.
   *forgets = true;
-  {
-    const std::unique_lock lock(mutex_);
-    files_.reset();
-    if (std::string why = open_files(); !why.empty()) return why;
-  }
-  // After a failed sync, Linux shows bytes of the log that it will never write.
-  const std::shared_lock lock(mutex_);
-  return files_ == nullptr ? std::string(kIsShut) : files_->journal->settle();
+  std::unique_lock lock(mutex_);
+  files_.reset();
+  return open_files();
 }
 
 std::string RocksStore::look() const {

@@ -16,6 +16,7 @@
 // except for open(). Nothing outside this folder knows RocksDB.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -146,9 +147,11 @@ class RocksStore {
  private:
   struct Files;
   [[nodiscard]] std::string open_files();
+  [[nodiscard]] std::string resume_files(bool* forgets);
 
   Options options_;
   bool had_torn_write_ = false;
+  std::atomic<bool> sync_failed_{false};  // Of a log that may still be needed.
   RecordFold fold_;
   mutable std::shared_mutex mutex_;  // Held exclusively while files_ changes.
   std::unique_ptr<Files> files_;     // Null if they could not be reopened.
