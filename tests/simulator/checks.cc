@@ -64,12 +64,19 @@ bool World::came_back_late(const std::string& key, const HeldKey& held, const Wr
   });
 }
 
-// The same for the increments that a removal had observed.
+// The same for the increments that a removal had observed; that node may have added to them.
 bool World::total_came_back_late(const HeldKey& held, const Write& observed) const {
   const std::pair place(observed.place, observed.total.actor);
   const auto total = held.totals.find(place);
-  return late_from_ != 0 && total != held.totals.end() && !held.observed.contains(place) &&
-         total->second.stamp > late_from_ && !is_later(total->second, observed.total);
+  if (late_from_ == 0 || total == held.totals.end()) return false;
+  const auto seen = held.observed.find(place);
+  auto is_unseen = [&](const Total& each) {
+    return seen == held.observed.end() || is_later(each, seen->second);
+  };
+  const Total& back = total->second;
+  const bool had_removed =
+      !is_later(back, observed.total) || back.generation == observed.total.generation;
+  return had_removed && back.stamp > late_from_ && is_unseen(back) && is_unseen(observed.total);
 }
 
 // Describes a due write that is unknown to a node about to run the request; empty when there is
