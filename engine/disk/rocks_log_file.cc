@@ -49,7 +49,7 @@ class LogFile final : public rocksdb::FSWritableFileOwnerWrapper {
       if (IOStatus status = cut_zeros(options); !status.ok()) return status;
     }
     if (++writes_ > 1 || bytes.size() > kSmallBytes) small_syncs_ = 0;
-    const IOStatus status = target()->Append(bytes, options, context);
+    IOStatus status = target()->Append(bytes, options, context);
     if (status.ok()) size_ += bytes.size();
     // A part of a record before zeros would look damaged.
     if (!status.ok() && zeros_end_ != 0) cut_zeros(options).PermitUncheckedError();
