@@ -271,9 +271,10 @@ RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Arg
   if (plan.kind == Plan::Kind::kLocal) return Take::kHere;
   if (plan.kind == Plan::Kind::kRefuse) {
     // The one node that has all keys may be away, while others have each of them.
-    const bool has_owners = plan.refusal.starts_with("-CROSSSLOT") ||
-                            lane_.plan(tokens, write, true, level).kind != Plan::Kind::kRefuse;
-    if (has_owners && may_gather(spec, args, indexes)) return gather(client, spec, args, indexes);
+    const bool gathers = may_gather(spec, args, indexes) &&
+                         (plan.refusal.starts_with("-CROSSSLOT") ||
+                          lane_.plan(tokens, write, true, level).kind != Plan::Kind::kRefuse);
+    if (gathers) return gather(client, spec, args, indexes);
     settle(client.id, add_place(client, write, tokens), std::move(plan.refusal));
     return Take::kTaken;
   }
