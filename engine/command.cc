@@ -124,7 +124,7 @@ const CommandSpec* CommandTable::find(Args args) const {
 }
 
 bool CommandTable::key_indexes(const CommandSpec& spec, Args args, std::vector<int>* indexes) {
-  if (spec.find_keys != nullptr) return spec.find_keys(args, indexes);
+  if (spec.find_keys != nullptr) return spec.has_arity(args) && spec.find_keys(args, indexes);
   if (spec.keys.first == 0) return true;
   int count = static_cast<int>(args.size());
   int last = spec.keys.last < 0 ? count + spec.keys.last : spec.keys.last;

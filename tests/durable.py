@@ -46,6 +46,7 @@ def cases(long):
         yield "kills with small buffers", durable_crash.crash_cycles, "no", 100, 12, small
     yield "values leave and return", durable_cold.values_leave_and_return
     yield "large collections leave and return", durable_cold.large_collections_leave_and_return
+    yield "hot values are read first", durable_cold.hot_values_are_read_first
     yield "kills beyond memory", durable_cold.kills, "no", 60 if long else 4
     yield "full disk beyond memory", durable_cold.full_disk
     yield "fields expire while down", durable_cold.fields_expire_while_down
@@ -62,11 +63,13 @@ def cases(long):
     yield "keys alone fill memory", durable_cold.keys_alone_fill_memory
     yield "loss at everysec", durable_crash.everysec_loses_little
     yield "answers while reading", durable_restart.at_once_and_right
+    yield "the slot that is being read", durable_restart.slot_that_is_being_read
     yield "scripts while reading", durable_restart.scripts_see_all
     yield "the disk recovers while reading", durable_restart.disk_recovers_while_reading
     yield "changes while reading", durable_restart.changes_while_reading
     yield "torn tail", durable_damage.torn_tail, 1 if long else 29
     yield "flipped bits in the log", durable_damage.flipped_log, 40 if long else 3
+    yield "salvaged log", durable_damage.salvaged_log
     yield "damaged files", durable_damage.damaged_files
     yield "missing log", durable_damage.missing_log
     yield "flush in a script", durable_damage.flush_in_a_script
@@ -83,6 +86,7 @@ def cases(long):
     yield "figures", durable_snapshot.figures
     yield "a node of a ring is killed", durable_ring.one_is_killed, "always"
     yield "all of a ring are killed", durable_ring.all_are_killed, "always", 10 if long else 1
+    yield "a node of a ring has a damaged log", durable_ring.one_log_is_damaged
     yield "one disk of a ring is full", durable_ring.one_disk_is_full
     yield "hints wait on disk", durable_ring.hints_on_disk
     yield "hints on disk are damaged", durable_ring.hints_on_disk, True

@@ -36,6 +36,23 @@ def require_bounded(node, client):
     require(used < MEMORY * 1.25 * ALLOWANCE, "memory: %d of %d" % (used, MEMORY))
 
 
+def hot_values_are_read_first():
+    """Memory has room for a quarter of the values: after a restart, for those that were in use."""
+    hot = [("STRLEN", "cold%d" % i) for i in range(100)]
+    with Node(fsync="no", options=list(LIMIT)) as node:
+        with node.client() as client:
+            fill(client, 30000)
+            for _ in range(500):
+                client.pipeline(hot)
+        node.shut_down()
+        node.start()
+        node.await_read()
+        require(int(node.info()["storage_cold_keys"]) > 15000, "most values are in memory")
+        with node.client() as client:
+            client.pipeline(hot)
+        same(int(node.info()["storage_values_read"]), 0)
+
+
 def values_leave_and_return():
     """Strings of four times the memory and keys of every type: away, changed, killed, restarted."""
     count = 30000

@@ -105,6 +105,45 @@ def flipped_log(places):
         node.remove()
 
 
+def salvaged_log():
+    """With storage.salvage the writes before the damage are there, and no later one, for good."""
+    node = killed_node(30)
+    try:
+        for first in (30, 60):
+            node.start()
+            with node.client() as client:
+                for i in range(first, first + 30):
+                    client.must("SET", "k%d" % i, "value%d" % i)
+            node.kill()
+
+        def flip(log):
+            flipped(log, records(log)[-10][1] - 1, 3)
+
+        def halve(log):
+            truncated(log, records(log)[-10][0])
+
+        damages = [(flip, 0, 20), (flip, 2, 80), (halve, 1, 50), (os.remove, 1, 30)]
+        for damage, which, count in damages + [(os.remove, 2, 60)]:
+            copy = node.copy()
+            damage(copy.files(".log")[which])
+            names = [os.path.basename(log) for log in copy.files(".log")]
+            wanted = {b"k%d" % i for i in range(count)}
+            copy.start_refused("corruption")
+            copy.options = node.options + ["--storage-salvage", "yes"]
+            with copy:
+                require("the log was damaged" in copy.log(), copy.log())
+                require(set(names) <= set(os.listdir(os.path.join(copy.path, "damaged"))), names)
+                copy.options = node.options
+                for key in (b"new", b"newer"):
+                    with copy.client() as client:
+                        same(set(client.must("KEYS", "*")), wanted)
+                        client.must("SET", key, "v")
+                    wanted.add(key)
+                    copy.crash()
+    finally:
+        node.remove()
+
+
 def node_with_files():
     """A stopped node with data in .sst files."""
     node = Node(fsync="no", options=["--storage-buffer", "1mb"])
@@ -164,6 +203,7 @@ def damaged_files():
             damage(copy)
             try:
                 copy.start_refused(copy.path, *words)
+                copy.start_refused(copy.path, *words, options=["--storage-salvage", "yes"])
             except AssertionError as error:
                 raise AssertionError("%s: %s" % (what, error)) from None
             finally:

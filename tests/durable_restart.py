@@ -23,6 +23,22 @@ def load(client):
     client.must("HSET", "h", "f", "1")
 
 
+def slot_that_is_being_read():
+    """The first slot takes long, and so do the last ones: who waits for the first gets it first."""
+    first, last = "{06S}", "{6ZJ}"  # Slots 0 and 16383 of Redis Cluster.
+    with Node(fsync="no", options=["--ring-redis-cluster", "yes"]) as node:
+        with node.client() as client:
+            for key in [first] + ["%s%d" % (last, i) for i in range(4)]:
+                client.must("SADD", key, *range(300_000))
+        node.crash()
+        with node.client() as client, node.client() as counting:
+            counting.send("CLUSTER", "COUNTKEYSINSLOT", 16383)
+            require(b"wrong number" in client.call("SORT"), "a command without its key")
+            same(client.must("SCARD", first), 300_000)
+            same(resp_client.info(client, "persistence")["async_loading"], "1")
+            same(counting.read_reply(), 4)
+
+
 def at_once_and_right():
     rng = random.Random(3)
     with Node(fsync="no") as node:

@@ -13,6 +13,7 @@ import time
 import durable_node
 import local_ring
 import resp_client
+from durable_damage import flipped, records
 from durable_snapshot import limit_files
 from local_ring import FEW_HINTS, Ring
 from tally import Skip, require, same, until
@@ -112,6 +113,29 @@ def one_is_killed(fsync):
         require(read >= 3000, "only %d keys were read from disk" % read)
         three.assert_equal(list(acked)[::11] + ["still%d" % i for i in range(0, 3000, 97)])
         check(three, acked)
+
+
+def one_log_is_damaged():
+    """It starts by itself, and the others give it the writes and removals that it has lost."""
+    with ring("always", "dc_quorum") as three:
+        node = three.nodes[2]
+        with three.client(node) as client:
+            for i in range(100):
+                client.must("SET", "k%d" % i, i)
+            for i in range(50):
+                client.must("DEL", "k%d" % i)
+        three.await_settled()
+        three.kill(node)
+        log = max(glob.glob("%s/data%d/db/*.log" % (three.directory, node.port)))
+        found = records(log)
+        flipped(log, found[len(found) // 3][1] - 1, 0)
+        three.start(node)
+        three.await_normal(three.nodes)
+        require("the log was damaged" in three.log(node), three.log(node))
+        three.await_settled()
+        for each in three.nodes:
+            with three.client(each) as client:
+                same(set(client.must("KEYS", "*")), {b"k%d" % i for i in range(50, 100)})
 
 
 def all_are_killed(fsync, cycles):

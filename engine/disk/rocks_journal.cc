@@ -122,11 +122,18 @@ rocksdb::ColumnFamilyOptions Journal::family_options() const {
   return options;
 }
 
-std::string Journal::open(rocksdb::DB& db, Families families) {
+std::string Journal::open(rocksdb::DB& db, Families families, bool salvages) {
   db_ = &db;
   families_ = families;
   if (std::string why = read_settled(nullptr, &sealed_end_); !why.empty()) return why;
   *first_kept_ = next_page_ = sealed_end_;
+  std::string why = read_pages(salvages);
+  if (why.empty() && salvages) why = delete_pages_from(next_page_);
+  if (why.empty()) thread_ = std::thread([this] { run(); });
+  return why;
+}
+
+std::string Journal::read_pages(bool salvages) {
   std::unique_ptr<rocksdb::Iterator> page(db_->NewIterator({}, families_[0]));
   std::unique_ptr<rocksdb::Iterator> other(db_->NewIterator({}, families_[1]));
   page->Seek(numbered_name(sealed_end_));
@@ -137,6 +144,7 @@ std::string Journal::open(rocksdb::DB& db, Families families) {
     }
     const uint64_t number = page_number(page->key().ToStringView());
     if (number != next_page_) {
+      if (salvages) break;
       return "Corruption: the logs lack page " + std::to_string(next_page_) + " of the journal";
     }
     if (!filling_->add(page->value().ToString())) {
@@ -144,9 +152,22 @@ std::string Journal::open(rocksdb::DB& db, Families families) {
     }
     ++next_page_;
   }
-  const rocksdb::Status status = page->status().ok() ? other->status() : page->status();
-  if (status.ok()) thread_ = std::thread([this] { run(); });
-  return text(status);
+  return text(page->status().ok() ? other->status() : page->status());
+}
+
+std::string Journal::delete_pages_from(uint64_t first) {
+  rocksdb::WriteBatch batch;
+  for (rocksdb::ColumnFamilyHandle* family : families_) {
+    const std::unique_ptr<rocksdb::Iterator> page(db_->NewIterator({}, family));
+    for (page->Seek(numbered_name(first)); page->Valid(); page->Next()) {
+      // A batch in memory cannot fail.
+      batch.Delete(family, page->key()).PermitUncheckedError();
+    }
+    if (!page->status().ok()) return text(page->status());
+  }
+  rocksdb::WriteOptions options;
+  options.sync = true;
+  return text(db_->Write(options, &batch));
 }
 
 std::string Journal::write(std::string changes, bool sync) {

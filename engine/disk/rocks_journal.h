@@ -66,8 +66,9 @@ class Journal {
   void set_memory_bytes(size_t memory_bytes);
   // What the families must be opened with.
   [[nodiscard]] rocksdb::ColumnFamilyOptions family_options() const;
-  // The database must outlive this.
-  [[nodiscard]] std::string open(rocksdb::DB& db, Families families);
+  // The database must outlive this. `salvages`: a gap is no failure, but the end; the pages behind
+  // it are deleted.
+  [[nodiscard]] std::string open(rocksdb::DB& db, Families families, bool salvages);
 
   // As RocksStore::write(). Waits while both buffers are full. Once settling has failed, it fails
   // too, until resume() succeeds.
@@ -120,6 +121,9 @@ class Journal {
   [[nodiscard]] std::string use_log(const std::function<rocksdb::Status()>& use);
   // Reads the number of the first page that is not settled.
   [[nodiscard]] std::string read_settled(const rocksdb::Snapshot* snapshot, uint64_t* end) const;
+
+  [[nodiscard]] std::string read_pages(bool salvages);
+  [[nodiscard]] std::string delete_pages_from(uint64_t first);
 
   void run();
   [[nodiscard]] std::string add_file(const WriteBuffer& buffer, uint64_t end);

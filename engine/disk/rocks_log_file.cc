@@ -5,13 +5,10 @@
 
 #include <algorithm>
 #include <array>
-#include <filesystem>
 #include <string>
-#include <system_error>
 #include <utility>
 
 #include "engine/disk/log_damage.h"
-#include "engine/disk/rocks_status.h"
 
 namespace dyno {
 namespace {
@@ -24,12 +21,6 @@ using rocksdb::IOStatus;
 // at most this size.
 constexpr size_t kSmallSyncsLeast = 16;
 constexpr size_t kSmallBytes = size_t{16} << 10;
-
-IOStatus sync_file(rocksdb::FileSystem& files, const std::string& path) {
-  std::unique_ptr<rocksdb::FSWritableFile> file;
-  const IOStatus status = files.ReopenWritableFile(path, {}, &file, nullptr);
-  return status.ok() ? file->Fsync({}, nullptr) : status;
-}
 
 // RocksDB hands over each record by itself, in one piece unless it is of about a megabyte.
 class LogFile final : public rocksdb::FSWritableFileOwnerWrapper {
@@ -143,13 +134,10 @@ std::shared_ptr<rocksdb::FileSystem> with_log_files(
   return std::make_shared<LogFiles>(files, sync_failed);
 }
 
-std::string sync_logs(rocksdb::FileSystem& files, const std::string& folder) {
-  std::error_code error;
-  for (const auto& each : std::filesystem::directory_iterator(folder, error)) {
-    if (each.path().extension() != ".log") continue;
-    if (const IOStatus status = sync_file(files, each.path()); !status.ok()) return text(status);
-  }
-  return error ? error.message() : std::string();
+IOStatus sync_file(rocksdb::FileSystem& files, const std::string& path) {
+  std::unique_ptr<rocksdb::FSWritableFile> file;
+  const IOStatus status = files.ReopenWritableFile(path, {}, &file, nullptr);
+  return status.ok() ? file->Fsync({}, nullptr) : status;
 }
 
 }  // namespace dyno

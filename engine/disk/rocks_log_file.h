@@ -22,7 +22,8 @@
 
 namespace rocksdb {
 class FileSystem;
-}
+class IOStatus;
+}  // namespace rocksdb
 
 namespace dyno {
 
@@ -31,8 +32,7 @@ namespace dyno {
 [[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_log_files(
     const std::shared_ptr<rocksdb::FileSystem>& files, std::atomic<bool>* sync_failed);
 
-// Syncs the logs of a process that was killed, which may be only in the system's cache. RocksDB
-// reads them but syncs only logs that it writes itself. Returns the reason for a failure.
-[[nodiscard]] std::string sync_logs(rocksdb::FileSystem& files, const std::string& folder);
+// Syncs a log that is closed, or that another process has written.
+[[nodiscard]] rocksdb::IOStatus sync_file(rocksdb::FileSystem& files, const std::string& path);
 
 }  // namespace dyno

@@ -212,4 +212,10 @@ rocksdb::Options record_options(const RocksStore::Options& options, RecordFold& 
   return db;
 }
 
+void pass_over_log_damage(rocksdb::Options* db) {
+  db->wal_recovery_mode = rocksdb::WALRecoveryMode::kSkipAnyCorruptedRecords;
+  db->track_and_verify_wals_in_manifest = false;
+  db->avoid_flush_during_recovery = false;
+}
+
 }  // namespace dyno

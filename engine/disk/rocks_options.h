@@ -15,5 +15,7 @@ inline constexpr int kBuffersMax = 3;
 
 // For the database and its records. `fold` must outlive it.
 [[nodiscard]] rocksdb::Options record_options(const RocksStore::Options& options, RecordFold& fold);
+// Makes RocksDB open a store whatever its logs lack, and replace them by files.
+void pass_over_log_damage(rocksdb::Options* db);
 
 }  // namespace dyno

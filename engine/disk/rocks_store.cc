@@ -78,7 +78,11 @@ std::string prepare_logs(rocksdb::FileSystem& files, const std::string& path) {
   rocksdb::FileLock* lock = nullptr;
   const rocksdb::IOStatus status = files.LockFile(path + "/LOCK", {}, &lock, nullptr);
   if (!status.ok()) return refusal(status);
-  std::string why = sync_logs(files, path);
+  std::string why;
+  // They may be only in the system's cache, and RocksDB syncs only logs that it writes itself.
+  for (const std::filesystem::path& log : logs_in(path)) {
+    if (why.empty()) why = text(sync_file(files, log));
+  }
   if (why.empty()) why = cut_zeros_of_logs(path);
   files.UnlockFile(lock, {}, nullptr).PermitUncheckedError();
   return why;
@@ -131,17 +135,37 @@ std::string RocksStore::open(const Options& options) {
     std::string why = refusal(rocksdb::DestroyDB(options.path, rocksdb::Options()));
     return why.empty() ? open_files() : why;
   }
-  std::string why = find_store_damage(options.path, LogPart::kLastBlock);
-  had_torn_write_ = why.empty() && has_torn_write(options.path);
-  if (why.empty()) why = open_files();
-  if (!why.empty()) return why;
-  note_opened(options.path);
-  return {};
+  // RocksDB would take a damaged list for a shorter one, and delete the files that it lacks.
+  if (std::string why = find_list_damage(options.path); !why.empty()) return why;
+  std::string damage = open_intact();
+  if (!damage.starts_with(kCorruption) || options.salvage_path.empty()) return damage;
+  if (std::string why = salvage(); !why.empty()) return why;
+  salvaged_damage_ = std::move(damage);
+  return open_intact();
 }
 
-std::string RocksStore::open_files() {
+std::string RocksStore::open_intact() {
+  std::string why = find_damaged_log(options_.path, LogPart::kLastBlock);
+  had_torn_write_ = why.empty() && has_torn_write(options_.path);
+  if (why.empty()) why = open_files();
+  if (why.empty()) note_opened(options_.path);
+  return why;
+}
+
+// RocksDB moves all that it can read from the logs to files, and the journal drops the pages behind
+// the first gap. If the process ends in between, the gap is still there.
+std::string RocksStore::salvage() {
+  std::string why = copy_logs(options_.path, options_.salvage_path);
+  if (why.empty()) why = open_files(/*salvages=*/true);
+  files_.reset();
+  if (why.empty()) note_opened(options_.path);
+  return why;
+}
+
+std::string RocksStore::open_files(bool salvages) {
   auto files = std::make_unique<Files>();
   rocksdb::Options options = record_options(options_, fold_);
+  if (salvages) pass_over_log_damage(&options);
   files->statistics = options.statistics;
   files->cache = options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>()->block_cache;
   files->env = rocksdb::NewCompositeEnv(
@@ -154,6 +178,8 @@ std::string RocksStore::open_files() {
     for (const char* name : kPageFamilies) {
       families.emplace_back(name, files->journal->family_options());
     }
+  }
+  if (!options_.is_scratch && !salvages) {
     std::string why = prepare_logs(*options.env->GetFileSystem(), options_.path);
     if (!why.empty()) return why;
   }
@@ -162,13 +188,13 @@ std::string RocksStore::open_files() {
   const rocksdb::Status status = rocksdb::DB::Open(options, options_.path, families, &handles, &db);
   if (!status.ok()) {
     std::string damage;
-    if (status.IsCorruption()) damage = find_store_damage(options_.path, LogPart::kAll);
+    if (status.IsCorruption() && !salvages) damage = find_damaged_log(options_.path, LogPart::kAll);
     return damage.empty() ? refusal(status) : damage;
   }
   files->db.reset(db);
   for (rocksdb::ColumnFamilyHandle* handle : handles) files->families.emplace_back(handle);
   if (!options_.is_scratch) {
-    std::string why = files->journal->open(*db, {handles[1], handles[2]});
+    std::string why = files->journal->open(*db, {handles[1], handles[2]}, salvages);
     if (!why.empty()) return why;
   }
   files_ = std::move(files);

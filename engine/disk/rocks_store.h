@@ -10,7 +10,8 @@
 // They are only put, erased and read by name.
 //
 // The write-ahead log is RocksDB's own. A torn end, which a crash leaves behind, is cut off; damage
-// anywhere else is reported, and the store is not opened.
+// anywhere else is reported, and the store is not opened. A damaged log can be *salvaged*: the
+// store then has all changes up to some moment before the damage, and no later one.
 //
 // Functions that return a string return the reason for a failure, empty on success. Thread-safe,
 // except for open(). Nothing outside this folder knows RocksDB.
@@ -42,6 +43,8 @@ class RocksStore {
     size_t cache_bytes = size_t{64} << 20;   // For blocks that were read.
     size_t buffer_bytes = size_t{16} << 20;  // Writes gathered before they become a file.
     bool is_scratch = false;
+    // If not empty, open() salvages damaged logs, after it has copied them to this directory.
+    std::string salvage_path;
     // Null: the machine's file system. Tests of failing disks set their own.
     std::shared_ptr<rocksdb::FileSystem> files;
   };
@@ -88,6 +91,8 @@ class RocksStore {
   void close();
   // Whether open() has dropped a write that the last process did not finish.
   [[nodiscard]] bool had_torn_write() const { return had_torn_write_; }
+  // What was wrong with the logs that open() has salvaged; empty if it has not.
+  [[nodiscard]] const std::string& salvaged_damage() const { return salvaged_damage_; }
 
   // Returns when the whole batch is in the log: handed to the operating system, which survives the
   // end of this process, or with `sync` on the disk, which survives a power failure. Empties the
@@ -146,11 +151,14 @@ class RocksStore {
 
  private:
   struct Files;
-  [[nodiscard]] std::string open_files();
+  [[nodiscard]] std::string open_intact();
+  [[nodiscard]] std::string salvage();
+  [[nodiscard]] std::string open_files(bool salvages = false);
   [[nodiscard]] std::string resume_files(bool* forgets);
 
   Options options_;
   bool had_torn_write_ = false;
+  std::string salvaged_damage_;
   std::atomic<bool> sync_failed_{false};  // Of a log that may still be needed.
   RecordFold fold_;
   mutable std::shared_mutex mutex_;  // Held exclusively while files_ changes.

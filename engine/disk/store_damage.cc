@@ -4,10 +4,8 @@
 #include <algorithm>
 #include <cstdint>
 #include <cstdlib>
-#include <filesystem>
 #include <fstream>
 #include <system_error>
-#include <vector>
 
 namespace dyno {
 namespace {
@@ -27,7 +25,13 @@ uint64_t number_of(const std::filesystem::path& log) {
   return std::strtoull(log.filename().c_str(), nullptr, 10);
 }
 
-// The oldest first.
+std::string describe(const std::string& log, const LogDamage& damage) {
+  const std::string place = log + " at byte " + std::to_string(damage.offset);
+  return std::string(kCorruption) + place + (damage.reason.empty() ? "" : ", " + damage.reason);
+}
+
+}  // namespace
+
 std::vector<std::filesystem::path> logs_in(const std::string& path) {
   std::vector<std::filesystem::path> logs;
   std::error_code error;
@@ -38,14 +42,7 @@ std::vector<std::filesystem::path> logs_in(const std::string& path) {
   return logs;
 }
 
-std::string describe(const std::string& log, const LogDamage& damage) {
-  const std::string place = log + " at byte " + std::to_string(damage.offset);
-  return "Corruption: " + place + (damage.reason.empty() ? "" : ", " + damage.reason);
-}
-
-}  // namespace
-
-std::string find_store_damage(const std::string& path, LogPart part) {
+std::string find_list_damage(const std::string& path) {
   bool has_data = false;  // Written after the list, which a first start may not have reached.
   bool has_list = false;
   bool was_opened = false;
@@ -58,15 +55,23 @@ std::string find_store_damage(const std::string& path, LogPart part) {
   }
   if (error) return error.message();
   if ((has_data || was_opened) && !has_list) return path + "/CURRENT is missing";
-  std::vector<std::filesystem::path> logs = logs_in(path);
-  uint64_t begun = 0;
-  std::ifstream(path + "/" + kOpenedName) >> begun;
-  if (was_opened && (logs.empty() || number_of(logs.back()) < begun)) return "the log is missing";
   const std::string list = list_of_files(path);
-  if (std::filesystem::exists(list, error)) logs.emplace_back(list);
+  if (!std::filesystem::exists(list, error)) return {};
+  const auto damage = find_log_damage(list, LogPart::kAll);
+  return damage ? describe(list, *damage) : std::string();
+}
+
+std::string find_damaged_log(const std::string& path, LogPart part) {
+  const std::vector<std::filesystem::path> logs = logs_in(path);
+  std::ifstream opened(path + "/" + kOpenedName);
+  const bool was_opened = opened.is_open();
+  uint64_t begun = 0;
+  opened >> begun;
+  if (was_opened && (logs.empty() || number_of(logs.back()) < begun)) {
+    return std::string(kCorruption) + "the log is missing";
+  }
   for (const std::filesystem::path& log : logs) {
-    auto damage = find_log_damage(log, log == list ? LogPart::kAll : part);
-    if (damage) return describe(log, *damage);
+    if (const auto damage = find_log_damage(log, part)) return describe(log, *damage);
   }
   return {};
 }
@@ -81,6 +86,16 @@ std::string cut_zeros_of_logs(const std::string& path) {
 bool has_torn_write(const std::string& path) {
   const std::vector<std::filesystem::path> logs = logs_in(path);
   return !logs.empty() && is_log_torn(logs.back());
+}
+
+std::string copy_logs(const std::string& path, const std::string& to) {
+  std::error_code error;
+  std::filesystem::create_directories(to, error);
+  for (const std::filesystem::path& log : logs_in(path)) {
+    if (error) break;
+    std::filesystem::copy(log, to, std::filesystem::copy_options::overwrite_existing, error);
+  }
+  return error ? "its damaged logs cannot be copied to " + to + ": " + error.message() : "";
 }
 
 void note_opened(const std::string& path) {

@@ -4,21 +4,36 @@
 // if the list of files is missing, and ignores logs that are missing or damaged near their end.
 #pragma once
 
+#include <filesystem>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "engine/disk/log_damage.h"
 
 namespace dyno {
 
-// Says what is wrong with the files in that directory; empty: nothing is. `part` is how much of
-// each log to look at. REQUIRES: no process has the store open.
-[[nodiscard]] std::string find_store_damage(const std::string& path, LogPart part);
+// Begins the text of all damage to logs, as in RocksDB.
+inline constexpr std::string_view kCorruption = "Corruption: ";
+
+// The oldest first.
+[[nodiscard]] std::vector<std::filesystem::path> logs_in(const std::string& path);
+
+// Says what is wrong with the list of files in that directory; empty: nothing is. REQUIRES, as all
+// below: no process has the store open.
+[[nodiscard]] std::string find_list_damage(const std::string& path);
+
+// The same for its logs. `part` is how much of each to look at.
+[[nodiscard]] std::string find_damaged_log(const std::string& path, LogPart part);
 
 // The same for the ends of logs that were filled with zeros in advance; cuts those that are sound.
 [[nodiscard]] std::string cut_zeros_of_logs(const std::string& path);
 
 // Whether the latest log ends with a part of a write.
 [[nodiscard]] bool has_torn_write(const std::string& path);
+
+// Copies the logs to another directory. Returns why that failed.
+[[nodiscard]] std::string copy_logs(const std::string& path, const std::string& to);
 
 // Notes that a process has opened the store, so that from now on it must have the log that this
 // has begun, or a later one.

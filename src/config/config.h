@@ -147,6 +147,7 @@ struct Config {
     std::atomic<StorageMode> mode{StorageMode::kOff};
     ConfigText path;
     std::atomic<StorageFsync> fsync{StorageFsync::kEverysec};
+    std::atomic<bool> salvage{false};
     std::atomic<int64_t> queue_bytes_max{0};
     std::atomic<int64_t> cache_bytes{0};
     std::atomic<int64_t> buffer_bytes{0};

@@ -206,6 +206,12 @@ void add_storage_rows(std::vector<ConfigRow>& rows, Config& config) {
         .doc = "What a write that was answered survives. always: the loss of power; the answer "
                "waits for the disk, many clients for one sync. everysec: the loss of power, but "
                "for the last second. no: the end of the process."},
+       {.name = "storage.salvage",
+        .shape = flag(),
+        .fallback = "no",
+        .number = bind(storage.salvage),
+        .doc = "Start although the log on disk is damaged, without the writes from the damage on. "
+               "A node that has replicas always does, and gets these writes from them."},
        {.name = "storage.queue_limit",
         .shape = bytes(1 << 20, int64_t{1} << 36),
         .fallback = "64mb",

@@ -4,6 +4,7 @@ dyno_server_sources += files(
   'kept_values.cc',
   'page_store.cc',
   'scratch_values.cc',
+  'slot_heat.cc',
   'spill.cc',
   'spill_readers.cc',
   'storage.cc',

@@ -28,11 +28,16 @@ constexpr std::string_view kIdentityName = "identity";
 // When the last snapshot was made; it may have been deleted since.
 constexpr std::string_view kSavedName = "saved";
 constexpr std::string_view kFunctionsName = "functions";
+constexpr std::string_view kHeatName = "heat";
+// Where the logs are copied before they are salvaged, in storage.path.
+constexpr std::string_view kDamagedFolder = "damaged";
 constexpr int kFormatVersion = 1;
 // The suffix of a snapshot's name while it is being made.
 constexpr std::string_view kUnfinished = ".new";
 // How often tombstones are collected.
 constexpr auto kTendEvery = std::chrono::milliseconds(1000);
+// The heat of slots is stored every so many times.
+constexpr uint64_t kTendsPerHeat = 60;
 // Writes this old have been appended to the log.
 constexpr int64_t kCommitMs = 100;
 // A clock that is so far ahead is worth a warning.
@@ -96,7 +101,16 @@ bool needs_all_slots(const CommandSpec& spec, Args args) {
   if (!has_keys && (spec.flags & (kReadonly | kWrite)) != 0) return true;
   // Which keys a script uses besides those in KEYS is not known before it runs.
   if ((spec.flags & kRunsScript) != 0) return true;
-  return (spec.flags & kLocksAll) != 0 || (spec.locks_all != nullptr && spec.locks_all(args));
+  return (spec.flags & (kLocksAll | kLocksItself)) != 0 ||
+         (spec.locks_all != nullptr && spec.locks_all(args));
+}
+
+std::vector<SlotIndex> slots_of(const Keyspace& keyspace, const CommandSpec& spec, Args args) {
+  std::vector<int> indexes;
+  std::vector<SlotIndex> slots;
+  if (!CommandTable::key_indexes(spec, args, &indexes)) return slots;
+  for (int index : indexes) slots.push_back(keyspace.hash(args[static_cast<size_t>(index)]).slot());
+  return slots;
 }
 
 // Loads the stored libraries of functions, and stores every later change of them.
@@ -163,15 +177,17 @@ std::string Storage::open(Replica* replica) {
   }
   replica_ = replica;
   RocksStore::Options options = store_options(server_, "db");
+  const bool has_replicas = alone_ == nullptr && !server_.ring()->topology().is_single_replica();
+  if (has_replicas || server_.config().storage.salvage) {
+    options.salvage_path = server_.config().storage.path.get() + "/" + std::string(kDamagedFolder);
+  }
   std::string why = store_.open(options);
+  if (why.empty()) log_repairs(options);
   if (why.empty()) why = check_identity();
   if (why.empty()) why = read_clock_and_flushes();
   if (why.empty()) why = read_saved();
+  if (why.empty()) why = read_heat();
   if (!why.empty()) return "storage: " + options.path + ": " + why;
-  if (store_.had_torn_write()) {
-    server_.log().write(LogLevel::kNotice, "the log ended with an unfinished write: it is dropped",
-                        {{"path", options.path}});
-  }
   log_ = std::make_unique<WriteLog>(*replica_, store_, server_.config().storage,
                                     queue_bytes_max(server_), server_.log());
   values_ = std::make_unique<KeptValues>(*replica_, store_, *log_);
@@ -180,6 +196,17 @@ std::string Storage::open(Replica* replica) {
   why = alone_ == nullptr ? read_known() : std::string();
   if (why.empty()) why = keep_functions(store_, *log_);
   return why.empty() ? why : "storage: " + options.path + ": " + why;
+}
+
+void Storage::log_repairs(const RocksStore::Options& options) {
+  if (!store_.salvaged_damage().empty()) {
+    server_.log().write(LogLevel::kWarning,
+                        "the log was damaged: the writes from the damage on are dropped",
+                        {{"error", store_.salvaged_damage()}, {"copy", options.salvage_path}});
+  } else if (store_.had_torn_write()) {
+    server_.log().write(LogLevel::kNotice, "the log ended with an unfinished write: it is dropped",
+                        {{"path", options.path}});
+  }
 }
 
 // A node that had no ring knew all its writes. One that starts with an empty directory knows
@@ -224,6 +251,21 @@ std::string Storage::write_saved(int64_t saved_ms) {
   return store_.write(batch, false);
 }
 
+std::string Storage::read_heat() {
+  std::string bytes;
+  std::string why = store_.get(kHeatName, &bytes);
+  heat_.restore(bytes);
+  return why;
+}
+
+void Storage::write_heat() {
+  const std::optional<std::string> bytes = log_->is_failing() ? std::nullopt : heat_.take();
+  if (!bytes) return;
+  RocksStore::Batch batch;
+  batch.put(kHeatName, *bytes);
+  if (const std::string why = store_.write(batch, false); !why.empty()) log_->report_failure(why);
+}
+
 std::string Storage::read_clock_and_flushes() {
   std::string bytes;
   if (std::string why = store_.get(WriteLog::kClockName, &bytes); !why.empty()) return why;
@@ -258,7 +300,7 @@ std::string Storage::start() {
       }
     });
   }
-  warm_up_->start([this, release] {
+  warm_up_->start(heat_.order(), [this, release] {
     release();
     if (!warm_up_->failure().empty()) server_.fail("the data on disk cannot be read");
   });
@@ -297,6 +339,7 @@ void Storage::quiesce() {
   if (tender_.joinable()) {
     store_.end_compacting();
     tender_.join();
+    write_heat();
   }
   if (snapshot_thread_.joinable()) snapshot_thread_.join();
   if (sync_waiters_) sync_waiters_->stop();
@@ -313,24 +356,25 @@ void Storage::stop() {
 
 // --- Network threads ----------------------------------------------------------------------------
 
+void Storage::note_use(Args args) {
+  const CommandSpec* spec = server_.commands().find(args);
+  if (spec == nullptr) return;
+  for (SlotIndex slot : slots_of(server_.keyspace(), *spec, args)) heat_.add(slot);
+}
+
 bool Storage::holds_back(const Client& client, Args args) {
+  // A node of a ring reads all slots before it serves.
+  if (SlotHeat::is_sampled() && alone_ != nullptr) [[unlikely]]
+    note_use(args);
   bool is_full = log_->is_full();
   if (warm_up_->is_done() && !is_full) [[likely]]
     return false;
   const CommandSpec* spec = server_.commands().find(args);
-  if (spec == nullptr) return false;
+  if (spec == nullptr || !spec->has_arity(args)) return false;
   if (is_full && is_writing(client, *spec)) return true;
   if (warm_up_->is_done()) return false;
   if (needs_all_slots(*spec, args)) return true;
-  std::vector<int> indexes;
-  if (!CommandTable::key_indexes(*spec, args, &indexes)) return false;
-  std::vector<SlotIndex> missing;
-  for (int index : indexes) {
-    SlotIndex slot = server_.keyspace().hash(args[static_cast<size_t>(index)]).slot();
-    if (!warm_up_->has(slot)) missing.push_back(slot);
-  }
-  if (!missing.empty()) warm_up_->want(missing);
-  return !missing.empty();
+  return warm_up_->want(slots_of(server_.keyspace(), *spec, args));
 }
 
 void Storage::let_clock_run() {
@@ -351,11 +395,12 @@ void Storage::tend() {
   name_thread("storage");
   Tombstones tombstones;
   std::unique_lock lock(mutex_);
-  while (!wake_.wait_for(lock, kTendEvery, [this] { return stopping_; })) {
+  for (uint64_t i = 1; !wake_.wait_for(lock, kTendEvery, [this] { return stopping_; }); ++i) {
     lock.unlock();
     log_->look();
     follow_maxmemory();
     if (alone_ != nullptr && warm_up_->is_done() && !log_->is_failing()) forget(&tombstones);
+    if (i % kTendsPerHeat == 0) write_heat();
     shorten_log_if_idle();
     if (has_flushed_much()) compact_soon_.store(true);
     if (warm_up_->is_done() && !is_compacting_.load() && compact_soon_.load()) {

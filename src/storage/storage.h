@@ -26,6 +26,7 @@
 #include "engine/replica/replica.h"
 #include "src/network/side_thread.h"
 #include "src/storage/kept_values.h"
+#include "src/storage/slot_heat.h"
 #include "src/storage/sync_waiters.h"
 #include "src/storage/warm_up.h"
 #include "src/storage/write_log.h"
@@ -124,6 +125,10 @@ class Storage {
   [[nodiscard]] std::string look_for_strangers() const;
   [[nodiscard]] std::string read_saved();
   [[nodiscard]] std::string write_saved(int64_t saved_ms);
+  [[nodiscard]] std::string read_heat();
+  void note_use(std::span<const std::string_view> args);
+  void write_heat();
+  void log_repairs(const RocksStore::Options& options);
   void tend();
   void follow_maxmemory();
   void shorten_log_if_idle();
@@ -147,6 +152,7 @@ class Storage {
   std::unique_ptr<KeptValues> values_;
   std::unique_ptr<SyncWaiters> sync_waiters_;
   std::unique_ptr<WarmUp> warm_up_;
+  SlotHeat heat_;
   Kept kept_;
   std::atomic<bool> compact_soon_{false};
   std::atomic<bool> is_compacting_{false};

@@ -20,7 +20,8 @@ WarmUp::~WarmUp() {
   stop();
 }
 
-void WarmUp::start(std::function<void()> on_progress) {
+void WarmUp::start(std::vector<SlotIndex> order, std::function<void()> on_progress) {
+  order_ = std::move(order);
   on_progress_ = std::move(on_progress);
   thread_ = std::thread([this] { run(); });
 }
@@ -36,12 +37,16 @@ std::string WarmUp::finish() {
   return failure_;
 }
 
-void WarmUp::want(std::span<const SlotIndex> slots) {
-  std::lock_guard lock(mutex_);
+bool WarmUp::want(std::span<const SlotIndex> slots) {
+  bool lacks = false;
   for (SlotIndex slot : slots) {
-    bool is_known = std::find(wanted_.begin(), wanted_.end(), slot) != wanted_.end();
-    if (!has(slot) && !is_known) wanted_.push_back(slot);
+    if (has(slot)) continue;
+    std::lock_guard lock(mutex_);
+    if (has(slot)) continue;
+    lacks = true;
+    if (std::ranges::find(wanted_, slot) == wanted_.end()) wanted_.push_back(slot);
   }
+  return lacks;
 }
 
 std::string WarmUp::failure() const {
@@ -49,33 +54,31 @@ std::string WarmUp::failure() const {
   return failure_;
 }
 
-int WarmUp::next(bool* was_wanted) {
+bool WarmUp::note_read(SlotIndex slot) {
+  std::lock_guard lock(mutex_);
+  slots_[slot].store(true, std::memory_order_release);
+  slots_done_.fetch_add(1, std::memory_order_relaxed);
+  return std::erase(wanted_, slot) != 0;
+}
+
+int WarmUp::next() {
   {
     std::lock_guard lock(mutex_);
-    while (!wanted_.empty()) {
-      SlotIndex slot = wanted_.front();
-      wanted_.pop_front();
-      *was_wanted = true;
-      if (!has(slot)) return slot;
-    }
+    if (!wanted_.empty()) return wanted_.front();
   }
-  *was_wanted = false;
-  while (next_slot_ < kSlotCount && has(static_cast<SlotIndex>(next_slot_))) ++next_slot_;
-  return next_slot_ == kSlotCount ? -1 : static_cast<int>(next_slot_);
+  while (next_ < order_.size() && has(order_[next_])) ++next_;
+  return next_ == order_.size() ? -1 : order_[next_];
 }
 
 void WarmUp::run() {
   name_thread("warm_up");
   int64_t began_us = monotonic_us();
   std::string failure;
-  bool was_wanted = false;
-  for (int slot = next(&was_wanted); slot >= 0 && !stopping_; slot = next(&was_wanted)) {
+  for (int slot = next(); slot >= 0 && !stopping_; slot = next()) {
     auto index = static_cast<SlotIndex>(slot);
     failure = read(index);
     if (!failure.empty()) break;
-    slots_[index].store(true, std::memory_order_release);
-    slots_done_.fetch_add(1, std::memory_order_relaxed);
-    if (was_wanted) on_progress_();
+    if (note_read(index)) on_progress_();
   }
   bool is_whole = slots_done_.load() == kSlotCount;
   done_.store(is_whole, std::memory_order_release);

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Reads the data back from disk after a restart, slot by slot, while the node serves: slots that
-// commands ask for come first, the others in order. A command waits until its slot is read, with
-// its client parked; no network thread reads the disk. Commands over the whole data set, and
-// scripts, wait for the end.
+// commands ask for come first, then the hottest (slot_heat.h). A command waits until its slot is
+// read, with its client parked; no network thread reads the disk. Commands over the whole data set,
+// and scripts, wait for the end.
 //
 // A slot is the right unit: its records are adjacent on disk, and with ten million keys it is read
 // in about a millisecond.
@@ -22,6 +22,7 @@
 #include <string_view>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "engine/disk/rocks_store.h"
 #include "engine/replica/replica.h"
@@ -38,9 +39,9 @@ class WarmUp {
   // Set before start().
   using OnRead = std::function<void(SlotIndex slot, int db, std::string_view name)>;
   void set_on_read(OnRead on_read) { on_read_ = std::move(on_read); }
-  // Starts. The reading thread calls `on_progress` when it has read slots that were asked for, and
-  // at the end.
-  void start(std::function<void()> on_progress);
+  // Starts. `order` has all slots. The reading thread calls `on_progress` when it has read slots
+  // that were asked for, and at the end.
+  void start(std::vector<SlotIndex> order, std::function<void()> on_progress);
   // Stops, finished or not.
   void stop();
   // Waits until all data is read. Returns why it is not; empty if it is.
@@ -50,8 +51,8 @@ class WarmUp {
   [[nodiscard]] bool has(SlotIndex slot) const {
     return slots_[slot].load(std::memory_order_acquire);
   }
-  // Any thread: reads these slots next.
-  void want(std::span<const SlotIndex> slots);
+  // Any thread: reads these slots next. False if it has all; otherwise `on_progress` will follow.
+  [[nodiscard]] bool want(std::span<const SlotIndex> slots);
   [[nodiscard]] uint64_t slots_done() const { return slots_done_.load(); }
   [[nodiscard]] uint64_t keys_read() const { return keys_read_.load(); }
   // Why reading stopped early: the disk failed, or its data is damaged.
@@ -60,7 +61,9 @@ class WarmUp {
  private:
   void run();
   // The next slot that has not been read; -1: none.
-  [[nodiscard]] int next(bool* was_wanted);
+  [[nodiscard]] int next();
+  // Returns whether anybody waits for the slot.
+  [[nodiscard]] bool note_read(SlotIndex slot);
   [[nodiscard]] std::string read(SlotIndex slot);
 
   Replica& replica_;
@@ -74,7 +77,8 @@ class WarmUp {
   std::atomic<bool> stopping_{false};
   std::atomic<uint64_t> slots_done_{0};
   std::atomic<uint64_t> keys_read_{0};
-  uint32_t next_slot_ = 0;  // Used by the reading thread only.
+  std::vector<SlotIndex> order_;  // Used by the reading thread only, as is next_.
+  size_t next_ = 0;
 
   mutable std::mutex mutex_;
   std::condition_variable ended_;
