@@ -359,7 +359,8 @@ bool Executor::queue_lacks_values(Context& exec, const LockSet& locks) {
   const std::vector<QueuedCommand>& queue = exec.session.queue;
   // Which database these select is known only when they run, so the others may read any database.
   bool changes_db = std::any_of(queue.begin(), queue.end(), [](const QueuedCommand& queued) {
-    return queued.spec->name == "SELECT" || queued.spec->name == "SWAPDB";
+    return queued.spec->name == "SELECT" || queued.spec->name == "SWAPDB" ||
+           (queued.spec->flags & kRunsScript) != 0;
   });
   for (const QueuedCommand& queued : queue) {
     Context context{*this, keyspace_, limits_, exec.session, exec.reply};

@@ -323,7 +323,11 @@ def scripts_find_values():
         names = ["{%d}%s" % (i, part) for i in range(100) for part in "abc"]
         for name in names:
             require(client.call("SET", name, name + PAD) == b"OK", name)
+        client.pipeline([("SELECT", 1), ("SET", "other", PAD), ("SELECT", 0)])
         chill(client)
+        swap = ("EVAL", "return redis.call('SWAPDB', 0, 1)", 0)
+        replies = client.pipeline([("MULTI",), swap, ("GET", "other"), swap, ("EXEC",)])
+        same(replies[-1], [b"OK", PAD.encode(), b"OK"])
         both = "return {redis.call('GET', KEYS[1]), redis.call('GET', ARGV[1])}"
         for a, b in zip(names[::3], names[1::3]):
             expected = [(name + PAD).encode() for name in (a, b)]
