@@ -202,6 +202,15 @@ struct Horizons {
   void visit(auto& codec) { codec(nodes); }
 };
 
+// Extension of the answer to a heartbeat: the latest changes of the consistency levels that the
+// sender knows. See ring/shared_level.h.
+inline constexpr uint8_t kLevelsTag = 130;
+struct LevelChanges {
+  uint64_t read = 0;
+  uint64_t write = 0;
+  void visit(auto& codec) { codec(read, write); }
+};
+
 struct StreamFrame {
   uint64_t stamp = 0;  // The smallest stamp in the frame.
   std::string_view bytes;

@@ -193,7 +193,7 @@ void Lane::apply_batch(Now now, NodeIndex origin, uint16_t lane, const Batch& ba
   for (size_t i = 0; i < fresh.size(); ++i) {
     if (i == expected) expected += expect(std::span(fresh).subspan(i));
     const auto& [number, frame] = fresh[i];
-    Store::Applied applied = store_.apply(frame.bytes);
+    Store::Applied applied = store_.apply(frame.bytes, topology_.node(origin).rack_number);
     for (auto& [db, name] : applied.to_pull) {
       Token token = token_of(name, identity_.hash);
       coordinator_.catch_up(now, origin, {db, std::move(name), token});

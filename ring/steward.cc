@@ -15,6 +15,7 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
       self_(self),
       store_(store),
       leases_(leases),
+      levels_(options.levels),
       detector_(topology, self),
       absence_(topology, self, options.absence),
       frontier_(topology, self, options.anti_entropy.age),
@@ -221,6 +222,10 @@ void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, Heart
   Horizons horizons = completeness_.horizons_for(to);
   std::string extensions = missing_;
   if (horizons.nodes.size() > 1) append_extension(kHorizonsTag, horizons, &extensions);
+  if (levels_ != nullptr) {
+    LevelChanges levels{levels_->read.change(), levels_->write.change()};
+    if (levels.read != 0 || levels.write != 0) append_extension(kLevelsTag, levels, &extensions);
+  }
   heartbeat.stamp = store_.clock();
   heartbeat.state = static_cast<uint8_t>(own_state());
   heartbeat.complete = completeness_.complete();

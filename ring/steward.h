@@ -22,6 +22,7 @@
 #include "ring/machine.h"
 #include "ring/note.h"
 #include "ring/outbox.h"
+#include "ring/shared_level.h"
 #include "ring/store.h"
 #include "ring/topology.h"
 #include "ring/view.h"
@@ -33,6 +34,7 @@ struct StewardOptions {
   PlaceClaim claim;
   AbsenceOptions absence;
   AntiEntropyOptions anti_entropy;
+  SharedLevels* levels = nullptr;  // Kept equal on all nodes; must outlive the steward. Null: none.
 };
 
 class Steward {
@@ -106,6 +108,7 @@ class Steward {
   [[nodiscard]] std::vector<KnownNode> known() const;
   void look_at_peers(Now now);
   // Messages: steward_messages.cc.
+  [[nodiscard]] bool is_in_future(Now now, Stamp horizon) const;
   [[nodiscard]] Handled take_heartbeat(Now now, NodeIndex from, const PeerMessage& message);
   [[nodiscard]] Handled take_addresses(NodeIndex from, const PeerMessage& message);
   void answer_heartbeat(Now now, NodeIndex from, uint64_t id, Heartbeat heartbeat,
@@ -140,6 +143,7 @@ class Steward {
   const NodeIndex self_;
   Store& store_;
   Leases& leases_;
+  SharedLevels* const levels_;
   Outbox outbox_;
   FailureDetector detector_;
   Absence absence_;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What other nodes ask the steward, and what they answer to its questions. See steward.h.
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -17,15 +18,26 @@ bool Steward::is_answer(MessageKind kind) {
          kind == MessageKind::kAddresses;
 }
 
+// Such a horizon would make this node drop all its data, now and whenever it is filled again.
+bool Steward::is_in_future(Now now, Stamp horizon) const {
+  return horizon > store_.clock() && HybridClock::is_too_far_ahead(horizon, now.unix_ms);
+}
+
 Handled Steward::take_heartbeat(Now now, NodeIndex from, const PeerMessage& message) {
   Heartbeat answer;
   Missing missing;
   Horizons horizons;
+  LevelChanges levels;
   if (!read_body(message.body, &answer) ||
+      !read_extension(answer.extensions, kLevelsTag, &levels) ||
       !read_extension(answer.extensions, kMissingTag, &missing) ||
       !read_extension(answer.extensions, kHorizonsTag, &horizons) ||
       horizons.nodes.size() > kNodesMax + 1 || missing.nodes.size() > kNodesMax ||
       missing.ordered.size() > kNodesMax) {
+    return Handled::kBroken;
+  }
+  if (levels_ != nullptr &&
+      !(levels_->read.merge(levels.read) && levels_->write.merge(levels.write))) {
     return Handled::kBroken;
   }
   if (absence_.is_outdated(now, from, answer.sent_us)) return Handled::kDone;
@@ -33,13 +45,17 @@ Handled Steward::take_heartbeat(Now now, NodeIndex from, const PeerMessage& mess
   detector_.handle_answer(now, from, answer);
   completes_[from] = answer.complete;
   clocks_[from] = answer.stamp;
+  // A clock that is too far ahead is not followed; the detector measures by how much.
+  (void)store_.observe(answer.stamp);
+  auto is_early = [&](const NodeHorizon& each) { return is_in_future(now, each.horizon); };
+  if (is_in_future(now, answer.horizon) || std::ranges::any_of(horizons.nodes, is_early)) {
+    return Handled::kDone;
+  }
   bool serves = detector_.state_of(from) > NodeState::kLoading;
   Stamp complete = lacks_dcs_[from] ? 0 : answer.complete;
   completeness_.heard(from, {serves, complete, answer.sound, answer.horizon, std::move(horizons)});
   anti_entropy_.allow(from, may_pull_from(from));
   bootstrap_.heard(from, state_of(from), completeness_.can_fill(from));
-  // A clock that is too far ahead is not followed; the detector measures by how much.
-  (void)store_.observe(answer.stamp);
   return Handled::kDone;
 }
 
@@ -148,7 +164,9 @@ Handled Steward::handle_question(Now now, LinkId link, NodeIndex from, const Pee
       Heartbeat heartbeat;
       if (!read_body(message.body, &heartbeat)) return Handled::kBroken;
       absence_.heard(now, from);
-      completeness_.heard_horizon(from, heartbeat.horizon);
+      if (!is_in_future(now, heartbeat.horizon)) {
+        completeness_.heard_horizon(from, heartbeat.horizon);
+      }
       answer_heartbeat(now, from, message.id, heartbeat, out);
       return Handled::kDone;
     }

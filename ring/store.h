@@ -87,11 +87,13 @@ class Store {
   // Hint: this frame waits behind one that is not yet merged. Requests its values from disk.
   virtual void ask_ahead(std::string_view /*frame*/) {}
   // Merges frames in order, each as a whole or not at all. Skips keys that this node does not own.
-  // `applied.dominated` is meaningful only for a single frame.
-  virtual Applied apply(std::string_view frames) = 0;
+  // `applied.dominated` is meaningful only for a single frame. They are writes of a node of the
+  // rack `writer`: one that adds data in another rack's name, or has nothing for this node, is
+  // broken.
+  virtual Applied apply(std::string_view frames, RackNumber writer) = 0;
   // The same for requested states, which do not say what their writes replaced. Skips states that
   // are refused, and reports the refusal at the end.
-  virtual Applied apply_state(std::string_view frames) { return apply(frames); }
+  virtual Applied apply_state(std::string_view frames) = 0;
 
   // Zero for a key that never existed. With `tombstones`, the version covers tombstones;
   // without, it need not.

@@ -89,9 +89,9 @@ AdminPage ready_page(Server& server) {
 
 AdminPage levels_page(Server& server) {
   const Config::Ring& ring = server.config().ring;
-  return {.body = "Read Consistency: " + std::string(level_name(ring.read_consistency.load())) +
-                  "\r\nWrite Consistency: " +
-                  std::string(level_name(ring.write_consistency.load())) + "\r\n"};
+  return {.body = "Read Consistency: " + std::string(level_name(ring.levels.read.get())) +
+                  "\r\nWrite Consistency: " + std::string(level_name(ring.levels.write.get())) +
+                  "\r\n"};
 }
 
 // "<read|write>/<level>"

@@ -269,6 +269,24 @@ TEST_CASE("another stands in for an origin that says that it runs nothing") {
   CHECK(ring.answers == std::vector<std::string>{"0 OK"});
 }
 
+TEST_CASE("nobody stands in for an origin that refuses a write, but goes on writing") {
+  LaneOptions options;
+  options.coordinator.request_bytes_max = 100;
+  SmallRing ring(options);
+  NodeIndex origin = origin_of(ring, "a");
+  auto one = static_cast<NodeIndex>((origin + 1) % 3);
+  auto two = static_cast<NodeIndex>((origin + 2) % 3);
+  ring.hold(origin, one);
+  ring.hold(origin, two);
+  ring.begin(origin, "a=" + std::string(200, 'v'), Level::kDcQuorum);
+  ring.begin(one, "a=1", Level::kDcQuorum);
+  ring.release();
+  CHECK(std::ranges::count(ring.answers,
+                           "1 -TRYAGAIN too many requests wait for other nodes\r\n") == 1);
+  CHECK(ring.lanes[one]->coordinator().counts().stood_in == 0);
+  CHECK(ring.lanes[one]->coordinator().counts().failed_over == 0);
+}
+
 TEST_CASE("while all is well, the origin writes without asking") {
   SmallRing ring;
   NodeIndex origin = origin_of(ring, "a");

@@ -78,6 +78,24 @@ TEST_CASE("who is refused, and why") {
   CHECK(greet(ring, hello) == "welcome");
 }
 
+TEST_CASE("a horizon in the future makes no node drop its data") {
+  SmallRing ring;
+  Heartbeat heartbeat;
+  heartbeat.state = static_cast<uint8_t>(NodeState::kNormal);
+  heartbeat.sent_us = ring.now.mono_us;
+  heartbeat.unix_ms = ring.now.unix_ms;
+  heartbeat.horizon = first_stamp_of(ring.now.unix_ms + 1000);
+  std::string answer;
+  write_message(MessageKind::kHeartbeatAnswer, 0, heartbeat, &answer);
+  CHECK(ring.lanes[0]->received(ring.now, 1, answer) == answer.size());
+  std::string question;
+  write_message(MessageKind::kHeartbeat, 0, heartbeat, &question);
+  CHECK(ring.lanes[0]->accepted(ring.now, SmallRing::link_of(2, 0), question) == question.size());
+  ring.pass(5000);
+  CHECK(ring.stewards[0]->drops() == 0);
+  CHECK(ring.stewards[0]->own_state() == NodeState::kNormal);
+}
+
 TEST_CASE("a list of nodes may be longer by a data center") {
   SmallRing ring;
   Hello hello = hello_of(ring, 1);

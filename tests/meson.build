@@ -36,7 +36,7 @@ bench_tests = [
 ring_tests = [
   'absence', 'address_book', 'anti_entropy', 'bootstrap', 'completeness', 'coordinator',
   'failure_detector', 'frontier', 'gateways', 'joined_frames', 'lane', 'leases', 'quorum',
-  'reservations', 'stream',
+  'reservations', 'shared_level', 'stream',
   'timer_queue', 'topology', 'wan_budget',
 ]
 src_tests = [

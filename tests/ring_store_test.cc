@@ -70,7 +70,7 @@ TEST_CASE("keys that the node does not own are passed over, and nothing else of 
     both.delta(1, key).fact(FactKind::kMember).text("m");
   }
   const std::string frame = frame_of(both);
-  CHECK(f.store().apply(frame).refusal == Store::Refusal::kNone);
+  CHECK(f.store().apply(frame, 1).refusal == Store::Refusal::kNone);
   CHECK(f.node("SCARD " + own) == ":1\r\n");
   CHECK(f.node("SCARD " + foreign) == ":0\r\n");
   CHECK(is_nothing(f.version(foreign)));
@@ -79,6 +79,28 @@ TEST_CASE("keys that the node does not own are passed over, and nothing else of 
   CHECK(f.store().apply_state(frame).refusal == Store::Refusal::kNone);
   CHECK(is_nothing(f.version(foreign)));
   CHECK(f.node.damaged_slot() == -1);
+}
+
+TEST_CASE("a write is refused if it has nothing for the node, or data in another rack's name") {
+  Fixture f;
+  const std::string own = f.key("k", true);
+  Bytes foreign;
+  Bytes member;
+  Bytes total;
+  Bytes flush;
+  foreign.delta(1, f.key("k", false)).fact(FactKind::kMember).text("m");
+  member.delta(1, own).fact(FactKind::kMember).text("m");
+  add_total(total.delta(1, own), make_actor(2, 1), 1);
+  flush.delta(1, "").fact(FactKind::kFlush);
+  CHECK(f.store().apply(frame_of(foreign), 1).refusal == Store::Refusal::kBroken);
+  CHECK(f.store().apply(frame_of(total), 1).refusal == Store::Refusal::kBroken);
+  for (const Bytes& bytes : {member, total, flush}) {
+    CHECK(f.store().apply(frame_of(bytes), 2).refusal == Store::Refusal::kBroken);
+  }
+  CHECK(is_nothing(f.version(own)));
+  // A state has the writes of all racks.
+  CHECK(f.store().apply_state(frame_of(member)).refusal == Store::Refusal::kNone);
+  CHECK(f.node("SCARD " + own) == ":1\r\n");
 }
 
 TEST_CASE("of a frame with one fact that nobody may have written nothing is taken") {
@@ -97,16 +119,16 @@ TEST_CASE("of a frame with one fact that nobody may have written nothing is take
   for (const Bytes& bad : {unknown, flush, future}) {
     Fixture f;
     bool is_future = bad.str() == future.str();
-    CHECK(f.store().apply(frame_of(bad)).refusal ==
+    CHECK(f.store().apply(frame_of(bad), 1).refusal ==
           (is_future ? Store::Refusal::kTooEarly : Store::Refusal::kBroken));
     CHECK(is_nothing(f.version(key)));
     CHECK(f.node("EXISTS " + key) == ":0\r\n");
-    CHECK(f.store().apply(frame_of(whole)).refusal == Store::Refusal::kNone);
+    CHECK(f.store().apply(frame_of(whole), 1).refusal == Store::Refusal::kNone);
     CHECK(f.node("SCARD " + key) == ":2\r\n");
     // Frames before a broken one are whole; what follows it is not looked at.
     Bytes third;
     third.delta(1, key).fact(FactKind::kMember).text("o");
-    CHECK(f.store().apply(frame_of(third) + frame_of(unknown) + frame_of(flush)).refusal ==
+    CHECK(f.store().apply(frame_of(third) + frame_of(unknown) + frame_of(flush), 1).refusal ==
           Store::Refusal::kBroken);
     CHECK(f.node("SCARD " + key) == ":3\r\n");
     // Of states that were asked for it is passed over.
@@ -145,11 +167,11 @@ TEST_CASE("a write is merged when its value has come back, even if that has fill
   other("SADD " + key + " two");
   other("SADD " + key + " three");
   RingStore store = f.store();
-  CHECK(store.apply(other.written[0].frame).refusal == Store::Refusal::kNotYet);
+  CHECK(store.apply(other.written[0].frame, 2).refusal == Store::Refusal::kNotYet);
   cold.bring_back_wanted();
   cold.set_full(true);
-  CHECK(store.apply(other.written[1].frame).refusal == Store::Refusal::kNotYet);
-  CHECK(store.apply(other.written[0].frame).refusal == Store::Refusal::kNone);
+  CHECK(store.apply(other.written[1].frame, 2).refusal == Store::Refusal::kNotYet);
+  CHECK(store.apply(other.written[0].frame, 2).refusal == Store::Refusal::kNone);
 }
 
 TEST_CASE("in a turn as many writes are merged as there is time for, and a few in any case") {
@@ -164,14 +186,14 @@ TEST_CASE("in a turn as many writes are merged as there is time for, and a few i
   auto merged_in = [&](int64_t budget_us) {
     store.begin_turn(budget_us);
     int merged = 0;
-    while (merged < 100 && store.apply(frame(merged)).refusal == Store::Refusal::kNone) ++merged;
+    while (merged < 100 && store.apply(frame(merged), 1).refusal == Store::Refusal::kNone) ++merged;
     return merged;
   };
   const int least = merged_in(0);
   CHECK(least > 0);
   CHECK(least < 10);
   CHECK(store.is_out_of_time());
-  CHECK(store.apply(frame(0)).refusal == Store::Refusal::kNoTime);
+  CHECK(store.apply(frame(0), 1).refusal == Store::Refusal::kNoTime);
   // States are not concerned: an answer has no more of them than so much.
   CHECK(store.apply_state(frame(0)).refusal == Store::Refusal::kNone);
   CHECK(merged_in(60'000'000) == 100);
@@ -191,7 +213,7 @@ TEST_CASE("totals that no counter reaches add up the same in any order, and are 
       int turn = order == 0 ? i : 2 - i;
       add_total(bytes, make_actor(static_cast<uint8_t>(1 + turn), 1),
                 turn == 2 ? kMost : -kMost - 1);
-      CHECK(f.store().apply(frame_of(bytes)).refusal == Store::Refusal::kNone);
+      CHECK(f.store().apply_state(frame_of(bytes)).refusal == Store::Refusal::kNone);
     }
     values[order] = f.node("GET " + key);
     values[order] += f.node("INCR " + key);
@@ -210,7 +232,7 @@ TEST_CASE("a frame of more actors than a counter has is refused, and nothing of 
     bytes.delta(2 * count, key);
     // Whoever counts twice in a transaction is one actor.
     for (uint32_t i = 0; i < 2 * count; ++i) add_total(bytes, make_actor(1, i / 2), 1);
-    const auto refusal = f.store().apply(frame_of(bytes)).refusal;
+    const auto refusal = f.store().apply(frame_of(bytes), 1).refusal;
     CHECK(refusal == (more == 0 ? Store::Refusal::kNone : Store::Refusal::kBroken));
     CHECK(f.node("GET " + key) == (more == 0 ? "$5\r\n65536\r\n" : "$-1\r\n"));
     CHECK(is_nothing(f.version(key)) == (more != 0));

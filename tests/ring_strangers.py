@@ -15,6 +15,7 @@ import unittest
 
 import local_ring
 import resp_client
+from impostor import Impostor, sized
 from local_ring import Ring
 from server_process import free_port
 
@@ -166,6 +167,21 @@ class StrangersTest(unittest.TestCase):
     def value(self, ring, node, key="k"):
         with ring.client(node) as client:
             return client.must("GET", key)
+
+
+class ImpostorTest(unittest.TestCase):
+    def test_a_forwarded_request_harms_no_other(self):
+        with Ring(racks=1, nodes=3, options=["--server-threads=1"]) as ring:
+            owner, other, ended = ring.nodes
+            client = self.enterContext(ring.client(other))
+            there = b":%d" % owner.peer
+            key = next(b"%d" % i for i in range(99) if there in client.must("RING", "OWNERS", i))
+            with Impostor(ring, ended, owner) as peer:
+                self.assertEqual(peer.forward(key, ["MULTI"]), b"+OK\r\n")
+                self.assertEqual(client.call("SET", key, 1), b"OK")
+                self.assertIn(b"wrong number", peer.forward(key, ["SORT"]))
+                watched = b"\xff" + bytes(16) + sized(key)
+                self.assertIn(b"cannot be read", peer.forward(key, ["GET", key], watched))
 
 
 if __name__ == "__main__":

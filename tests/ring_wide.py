@@ -80,12 +80,83 @@ class SettingsTest(unittest.TestCase):
             self.assertIn(b"away: 127.0.0.1:%d" % ring.nodes[2].peer, refusal)
             self.assertEqual(levels("write", clients[:2]), [b"dc_one"] * 2)
 
+    def test_a_level_that_is_set_at_one_node_reaches_all_and_outlives_their_restarts(self):
+        def levels(node):
+            with ring.client(node) as client:
+                return client.must("CONFIG", "GET", "read-consistency", "write-consistency")[1::2]
+
+        def set_at(node, *words):
+            with ring.client(node) as client:
+                client.must("CONFIG", "SET", *words)
+
+        wanted = [b"dc_safe_quorum", b"dc_quorum"]
+        with Ring(racks=3) as ring:
+            set_at(ring.nodes[0], "write-consistency", "dc_quorum")
+            set_at(ring.nodes[1], "read-consistency", "dc_safe_quorum")
+            ring.await_true("all know", lambda: [*map(levels, ring.nodes)] == [wanted] * 3)
+            for node in ring.nodes:
+                ring.kill(node)
+                ring.start(node)
+                ring.await_normal(ring.nodes)
+                self.assertEqual(levels(node), wanted)
+
     def test_keys_have_the_tokens_of_dynomite(self):
         with Ring(racks=1, nodes=2, options=["--ring-hash=murmur"]) as ring:
             first, second = (self.enterContext(ring.client(node)) for node in ring.nodes)
             self.assertIn(b"token 3303027599,", first.must("RING", "OWNERS", "foo"))
             first.must("MSET", "foo", 1, "a", 2)
             self.assertEqual(second.must("MGET", "foo", "a"), [b"1", b"2"])
+
+
+class OneRackTest(unittest.TestCase):
+    """Keys have no versions: their owner watches them for the clients of other nodes."""
+
+    def setUp(self):
+        self.ring = self.enterContext(Ring(racks=1, nodes=2))
+        self.client, self.owner = (self.enterContext(self.ring.client(n)) for n in self.ring.nodes)
+        there = b":%d" % self.ring.nodes[1].peer
+        self.key = next(i for i in range(99) if there in self.client.must("RING", "OWNERS", i))
+
+    def runs_after(self, *commands):
+        self.assertEqual(self.client.call("WATCH", self.key), b"OK")
+        self.owner.pipeline(commands)
+        return self.client.pipeline([MULTI, ("INCR", self.key), EXEC])[-1] is not None
+
+    def test_exec_fails_after_any_change(self):
+        key = self.key
+        self.assertFalse(self.runs_after(("SET", key, 1), ("DEL", key)))
+        self.assertTrue(self.runs_after(("GET", key)))
+        self.assertFalse(self.runs_after(("SET", key, 1)))
+        self.assertTrue(self.runs_after(("SELECT", 1), ("SET", key, 1), ("SELECT", 0)))
+        self.assertFalse(self.runs_after(("FLUSHALL",)))
+        self.owner.must("SET", key, 1, "PX", 300)
+        self.client.must("WATCH", key)
+        time.sleep(0.31)
+        self.assertIsNone(self.client.pipeline([MULTI, ("INCR", key), EXEC])[-1])
+
+    def test_no_update_is_lost(self):
+        def count(node):
+            with self.ring.client(node) as client:
+                for _ in range(100):
+                    done = None
+                    while done is None:
+                        client.must("WATCH", self.key)
+                        number = int(client.must("GET", self.key) or 0)
+                        done = client.pipeline([MULTI, ("SET", self.key, number + 1), EXEC])[-1]
+
+        with ThreadPoolExecutor(4) as pool:
+            list(pool.map(count, self.ring.nodes * 2))
+        self.assertEqual(self.client.must("GET", self.key), b"400")
+
+    def test_watches_that_nobody_ends_are_bounded(self):
+        self.client.must("WATCH", self.key)
+        with self.ring.client(self.ring.nodes[0]) as other:
+            for i in range(200):
+                other.pipeline([("WATCH", "{%d}%d" % (self.key, i) + "k" * 100_000), ("UNWATCH",)])
+        held = self.ring.ring_info(self.ring.nodes[1])["ring_watched_here_for_others"]
+        self.assertIn(int(held), range(1, 60))
+        self.assertIsNone(self.client.pipeline([MULTI, ("INCR", self.key), EXEC])[-1])
+        self.assertTrue(self.runs_after())
 
 
 class QuorumTest(unittest.TestCase):
@@ -144,6 +215,27 @@ class QuorumTest(unittest.TestCase):
             ring.await_normal(ring.nodes)
             ring.await_settled()
             self.assertEqual(client.must("DBSIZE"), 100)
+
+    def test_a_watch_sees_changes_that_were_undone_and_no_expiry_before_it(self):
+        write = [MULTI, ("SET", "{k}other", 1), EXEC]
+        with Ring(options=QUORUM) as ring:
+            one, other = (self.enterContext(ring.client(node)) for node in ring.nodes[:2])
+            one.must("SADD", "k", "a")
+            for key in ("k", "{k}new"):
+                one.must("WATCH", key)
+                other.pipeline([("SADD", key, "b"), ("SREM", key, "b")])
+                self.assertIsNone(one.pipeline(write)[-1])
+                self.assertEqual(one.pipeline([("WATCH", key), *write])[-1], [b"OK"])
+            for _ in range(15):
+                one.must("SET", "k", "lock", "PX", 2)
+                time.sleep(0.006)
+                self.assertEqual(one.pipeline([("WATCH", "k"), *write])[-1], [b"OK"])
+
+    def test_a_transaction_that_reads_many_keys(self):
+        with Ring(options=QUORUM) as ring, ring.client(ring.nodes[0]) as client:
+            self.assertEqual(client.pipeline([MULTI, ("EXISTS", *["k"] * 70_000), EXEC])[-1], [0])
+            many = [MULTI, ("EXISTS", *range(70_000)), EXEC]
+            self.assertIn(b"at most 65536", client.pipeline(many)[-1])
 
     def test_users_watches_and_a_flush_in_a_transaction(self):
         with Ring(options=QUORUM) as ring, ring.client(ring.nodes[0]) as client:

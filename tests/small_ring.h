@@ -40,7 +40,7 @@ class RegisterStore : public Store {
     frames->push_back({registers[key].stamp, {token_of(key, 0)}, frame_of(key, registers[key])});
     return "OK";
   }
-  Applied apply(std::string_view frames) override {
+  Applied apply(std::string_view frames, RackNumber) override {
     if (frames_left == 0) return {Refusal::kNoTime, 0, {}};
     if (frames_left > 0) --frames_left;
     return merge(frames, refused);
@@ -161,7 +161,7 @@ class RegisterStore : public Store {
 
 class SmallRing {
  public:
-  SmallRing() {
+  explicit SmallRing(const LaneOptions& options = {}) {
     std::vector<NodeSpec> specs;
     for (uint16_t i = 0; i < kNodes; ++i) {
       specs.push_back({"dc", "r" + std::to_string(i), {0}, "h", static_cast<uint16_t>(i + 1)});
@@ -173,7 +173,7 @@ class SmallRing {
       stewards.push_back(std::make_unique<Steward>(topology, node, 1, StewardOptions{},
                                                    *stores.back(), *leases.back()));
       lanes.push_back(std::make_unique<Lane>(topology, Identity{"ring", 0, node, 1, 1}, uint16_t{0},
-                                             LaneOptions{}, *stores.back(), *leases.back(),
+                                             options, *stores.back(), *leases.back(),
                                              stewards.back().get()));
     }
     pass(1000);
@@ -259,6 +259,9 @@ class SmallRing {
     return answers.empty() ? "nothing" : answers.front();
   }
 
+  // The number of the link that `from` dialed to `to`.
+  static LinkId link_of(NodeIndex from, NodeIndex to) { return 100 + from * 10u + to; }
+
   static constexpr NodeIndex kNodes = 3;
   Topology topology;
   Now now{1'000'000, 1'800'000'000'000};
@@ -271,9 +274,6 @@ class SmallRing {
   std::vector<std::string> heard;  // Node, channel and message of what others published.
 
  private:
-  // The number of the link that `from` dialed to `to`.
-  static LinkId link_of(NodeIndex from, NodeIndex to) { return 100 + from * 10u + to; }
-
   void carry(NodeIndex from, LinkId link, const std::string& bytes) {
     std::string& unread = unread_[{from, link}];
     unread += bytes;

@@ -100,12 +100,30 @@ void consistency(Context& c) {
   set_config(c, pairs);
 }
 
-// For WATCH on another node: "low high" of the key's version.
+void answer_version(Context& c, Version version) {
+  c.reply.bulk(std::to_string(version.low) + " " + std::to_string(version.high));
+}
+
 void version(Context& c) {
   RingNode* node = ring_of(c);
   if (node == nullptr) return;
-  Digest digest = key_version(node->replica(), c.db, c.args[2]);
-  c.reply.bulk(std::to_string(digest.low) + " " + std::to_string(digest.high));
+  const Digest digest = key_version(node->replica(), c.db, c.args[2]);
+  answer_version(c, {digest.low, digest.high});
+}
+
+// For WATCH on another node. EXEC may run at another replica, so this is half of the key's version,
+// and the time: a change that was undone leaves the same version, but a later stamp.
+void watch(Context& c) {
+  RingNode* node = ring_of(c);
+  if (node == nullptr) return;
+  const std::string_view name = c.args[2];
+  // Removes an expired key now, so that its later removal does not count as a change.
+  static_cast<void>(Key(c, name, Key::Use::kPeek));
+  if (node->topology().is_single_replica()) {
+    return answer_version(c, node->held_watches().watch(c, name));
+  }
+  Replica& replica = node->replica();
+  answer_version(c, {key_version(replica, c.db, name).low, replica.clock().last()});
 }
 
 void name_key(Context& c, std::string_view name) {
@@ -187,6 +205,9 @@ const CommandSpec kRows[] = {
      "(LIST | ZSET) key [key ...] timeout", await_key},
     {"RING|VERSION", 3, kReadonly | kAdmin, {2, 2, 1}, kGroup, "7.2.0", "O(1)",
      "Returns the version of a key, the same on replicas that agree.", "key", version},
+    {"RING|WATCH", 3, kReadonly | kAdmin, {2, 2, 1}, kGroup, "7.2.0", "O(1)",
+     "Returns what a transaction of another node brings along to show that a key is unchanged.",
+     "key", watch},
 };
 // clang-format on
 

@@ -109,7 +109,7 @@ std::optional<std::string> ConfigTable::set(std::span<const Pair> pairs) {
   }
   std::vector<const ConfigRow*> changed;
   for (size_t i = 0; i < rows.size(); ++i) {
-    if (values[i] == old_values[i] && !rows[i]->names_file) continue;
+    if (values[i] == old_values[i] && !rows[i]->is_reapplied) continue;
     write(*rows[i], values[i]);
     changed.push_back(rows[i]);
   }

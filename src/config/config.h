@@ -26,7 +26,7 @@
 #include <vector>
 
 #include "protocol/token.h"
-#include "ring/request.h"
+#include "ring/shared_level.h"
 #include "src/config/config_value.h"
 
 namespace dyno {
@@ -130,8 +130,7 @@ struct Config {
     std::atomic<RingHash> hash{RingHash::kXxhash};
     std::atomic<int64_t> hash_seed{0};
     std::atomic<bool> redis_cluster{false};
-    std::atomic<Level> read_consistency{Level::kDcOne};
-    std::atomic<Level> write_consistency{Level::kDcOne};
+    SharedLevels levels;
     std::atomic<RingFailover> failover{RingFailover::kDatacenter};
     std::atomic<int64_t> timeout_ms{0};
     std::atomic<int64_t> hint_bytes_max{0};       // of one thread for one peer

@@ -47,7 +47,8 @@ struct ConfigRow {
   ConfigCheck check = nullptr;
   void (*commit)(Config&, const std::string&) = nullptr;  // spreads a text into typed members
   bool sensitive = false;
-  bool names_file = false;  // Whose content counts: CONFIG SET to the same name applies it again.
+  // CONFIG SET to the same value applies it again: a file may have changed, or other nodes differ.
+  bool is_reapplied = false;
   // Of a fixed row: other values are accepted too, and change nothing.
   bool is_ignored = false;
   // Likewise: where its value comes from, when it is not always the default.

@@ -2,6 +2,7 @@
 //
 // The settings of the ring and of the data on disk: what concerns more than this process' memory.
 #include <array>
+#include <chrono>
 #include <utility>
 
 #include "src/config/config_checks.h"
@@ -17,6 +18,18 @@ constexpr std::array<std::string_view, 2> kHashNames = {"xxhash", "murmur"};
 constexpr std::array<std::string_view, 2> kFailoverNames = {"datacenter", "all"};
 constexpr std::array<std::string_view, 3> kStorageModeNames = {"off", "spill", "durable"};
 constexpr std::array<std::string_view, 3> kFsyncNames = {"always", "everysec", "no"};
+
+NumberBinding bind_level(SharedLevel& level) {
+  return {&level,
+          [](const void* at) {
+            return static_cast<int64_t>(static_cast<const SharedLevel*>(at)->get());
+          },
+          [](void* at, int64_t value) {
+            const auto now = std::chrono::system_clock::now().time_since_epoch();
+            static_cast<SharedLevel*>(at)->set(static_cast<Level>(value),
+                                               now / std::chrono::milliseconds(1));
+          }};
+}
 
 ConfigRow ring_text(std::string_view name, std::string_view alias, ConfigKind kind,
                     std::string_view fallback, ConfigText& text, std::string_view doc) {
@@ -92,15 +105,18 @@ void add_request_rows(std::vector<ConfigRow>& rows, Config& config) {
         .shape = one_of(kLevelNames),
         .fallback = "dc_one",
         .change = ConfigChange::kLive,
-        .number = bind(ring.read_consistency),
+        .number = bind_level(ring.levels.read),
+        .is_reapplied = true,
         .doc = "How many racks a read asks: one; a majority of the data center's; a majority that "
-               "holds what is answered; the same in every data center."},
+               "holds what is answered; the same in every data center. A change at run time is "
+               "for all nodes, also those that start later."},
        {.name = "ring.write_consistency",
         .alias = "write-consistency",
         .shape = one_of(kLevelNames),
         .fallback = "dc_one",
         .change = ConfigChange::kLive,
-        .number = bind(ring.write_consistency),
+        .number = bind_level(ring.levels.write),
+        .is_reapplied = true,
         .doc = "How many racks have applied a write before it is answered; as read_consistency."},
        {.name = "ring.failover",
         .alias = "ring-failover",

@@ -21,7 +21,7 @@ ConfigRow file(std::string_view name, std::string_view alias, ConfigText& text,
           .fallback = "",
           .change = ConfigChange::kLive,
           .text = &text,
-          .names_file = true,
+          .is_reapplied = true,
           .doc = doc};
 }
 

@@ -3,6 +3,7 @@ dyno_server_sources += files(
   'clock_guard.cc',
   'cluster_map.cc',
   'conflict_log.cc',
+  'held_watches.cc',
   'lane_driver.cc',
   'lane_driver_greetings.cc',
   'link_encryption.cc',

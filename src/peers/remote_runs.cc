@@ -327,7 +327,7 @@ RemoteRuns::Ran RemoteRuns::run_requests(Client& session, const SessionFacts& fa
   std::string_view requests = run.command;
   const int64_t began_ms = unix_time_ms();
   for (int64_t now_ms = began_ms; !requests.empty(); now_ms = unix_time_ms()) {
-    if (now_ms - began_ms > kRunMs && !facts.is_transaction) {
+    if (now_ms - began_ms > kRunMs && !facts.is_transaction && !session.in_multi) {
       run.command.erase(0, run.command.size() - requests.size());
       return Ran::kOutOfTime;
     }
@@ -364,7 +364,8 @@ RemoteRuns::Ran RemoteRuns::run_requests(Client& session, const SessionFacts& fa
       return Ran::kAwaitsDisk;
     }
   }
-  if (facts.is_transaction) executor.end_multi(session);
+  // The session serves all peers, whatever one of them has left unfinished.
+  if (facts.is_transaction || session.in_multi) executor.end_multi(session);
   return Ran::kDone;
 }
 
@@ -372,17 +373,25 @@ RemoteRuns::Ran RemoteRuns::run_requests(Client& session, const SessionFacts& fa
 // notices any change in between.
 bool RemoteRuns::watches_hold(Client& session, const SessionFacts& facts) {
   Executor& executor = node_.server().executor();
-  const Keyspace& keyspace = node_.server().keyspace();
   for (const WatchedVersion& watched : facts.watched) {
     session.db = watched.db;
     std::array<std::string_view, 2> args = {"WATCH", watched.key};
     executor.run(session, args, session.reply, unix_time_ms());
-    RequestKey key{watched.db, watched.key, keyspace.hash(watched.key).token};
-    if (store_.version(key, false) != watched.version) return false;
+    if (!is_unchanged(watched)) return false;
   }
   session.db = facts.db;
   session.out.clear();
   return true;
+}
+
+// See RING WATCH in commands/ring_commands.cc.
+bool RemoteRuns::is_unchanged(const WatchedVersion& watched) {
+  if (node_.topology().is_single_replica()) {
+    return node_.held_watches().holds(watched.db, watched.key, watched.version);
+  }
+  const RequestKey key{watched.db, watched.key, node_.server().keyspace().hash(watched.key).token};
+  return store_.version(key, false).low == watched.version.low &&
+         store_.latest(key) <= watched.version.high;
 }
 
 void RemoteRuns::served(uint64_t run, const std::shared_ptr<Waiter>& waiter) {

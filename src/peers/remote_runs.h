@@ -118,6 +118,7 @@ class RemoteRuns {
   [[nodiscard]] Ran run_requests(Client& session, const SessionFacts& facts, Outbox::Run& run,
                                  RequestParser& parser, size_t earlier_bytes);
   [[nodiscard]] bool watches_hold(Client& session, const SessionFacts& facts);
+  [[nodiscard]] bool is_unchanged(const WatchedVersion& watched);
   // Answers a blocked command as at its timeout, unless it is being served.
   void end_wait(uint64_t run);
   void forget_blocked(uint64_t run);

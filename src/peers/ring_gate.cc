@@ -118,10 +118,9 @@ RingGate::Take RingGate::park(Client& client, size_t until) {
 }
 
 Level RingGate::level_of(const Client& client, bool write) const {
-  const Config::Ring& ring = node_.server().config().ring;
+  const SharedLevels& levels = node_.server().config().ring.levels;
   const auto& own = write ? client.write_level : client.read_level;
-  const auto& common = write ? ring.write_consistency : ring.read_consistency;
-  return own.value_or(common.load(std::memory_order_relaxed));
+  return own.value_or((write ? levels.write : levels.read).get());
 }
 
 ScriptReach RingGate::script_reach(const Client& client) const {

@@ -7,6 +7,7 @@
 // WATCH of a key that another node owns stores the key's version there. EXEC sends it along, and
 // the owner runs nothing if the key's version has changed.
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "engine/blocking.h"
@@ -39,6 +40,15 @@ void add_watch(Client& client, int db, const std::string& name, RemoteWatch vers
   if (client.remote_watches.try_emplace({db, name}, version).second) {
     client.watched_bytes += kWatchBytes + name.size();
   }
+}
+
+// Whether racks can compare these keys. If there are too many, drops those that are repeated.
+bool fits_comparison(std::vector<RequestKey>* keys) {
+  if (keys->size() <= Coordinator::kCompareKeysMax) return true;
+  auto name_of = [](const RequestKey& key) { return std::tie(key.db, key.name); };
+  std::ranges::sort(*keys, {}, name_of);
+  keys->erase(std::ranges::unique(*keys, {}, name_of).begin(), keys->end());
+  return keys->size() <= Coordinator::kCompareKeysMax;
 }
 
 }  // namespace
@@ -106,7 +116,8 @@ std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) con
     asked->keys.push_back({key_db, key.second, keyspace.hash(key.second).token});
     asked->facts.watched.push_back({key_db, {watched.low, watched.high}, key.second});
   }
-  return "";
+  const bool fits = asked->write || !needs_quorum(client, false) || fits_comparison(&asked->keys);
+  return fits ? "" : "a read at a quorum level takes at most 65536 keys";
 }
 
 RingGate::Take RingGate::take_exec(Client& client) {
@@ -191,9 +202,6 @@ RingGate::Take RingGate::take_watch(Client& client, Args args) {
   }
   Level level = level_of(client, true);
   if (lane_.plan(tokens, true, false, level).kind == Plan::Kind::kLocal) return Take::kHere;
-  if (node_.topology().is_single_replica()) {
-    return refuse(client, "ERR WATCH of keys that other nodes own needs a ring with replicas");
-  }
   if (tokens.size() > kWatchKeysMax) {
     return refuse(client, "ERR WATCH takes at most 4096 keys at once when it needs other nodes");
   }
@@ -205,7 +213,7 @@ RingGate::Take RingGate::take_watch(Client& client, Args args) {
   for (size_t i = 0; i < names.size(); ++i) {
     Asked& asked = questions[i];
     asked.keys.push_back({static_cast<uint8_t>(client.db), names[i], tokens[i]});
-    append_request(&asked.command, {"RING", "VERSION", names[i]});
+    append_request(&asked.command, {"RING", "WATCH", names[i]});
     asked.facts = facts_of(client);
     asked.level = level;
     // As a write, it goes to the node that will run the transaction.

@@ -291,7 +291,7 @@ RingGate::Take RingGate::take_levels(Client& client, Args args) {
     std::string reply = joined(Joining::kAllOk, replies);
     if (left_out.empty() || is_error_reply(reply)) return reply;
     const std::vector<PeerAddress> addresses = node_.addresses();
-    std::string text = "-CLUSTERDOWN the level was set, but not on the nodes that are away:";
+    std::string text = "-CLUSTERDOWN the level was set, but not yet on the nodes that are away:";
     for (NodeIndex node : left_out) text += " " + addresses[node].text();
     return text + "\r\n";
   });

@@ -73,7 +73,8 @@ RingNode::RingNode(Server& server, RingMembership membership, int lanes)
       replica_(server.executor(), topology().node(self()).rack_number, identity_.incarnation,
                digest_secret(identity_)),
       origin_(replica_),
-      sink_(topology()) {
+      sink_(topology()),
+      held_watches_(server.executor(), identity_.claim.draw) {
   replica_.clock().advance_to(first_stamp_of(unix_time_ms()));
   replica_.set_sink(&sink_);
   replica_.set_conflict_log([this](std::string_view key, Type type, Stamp lost) {
@@ -87,6 +88,10 @@ RingNode::RingNode(Server& server, RingMembership membership, int lanes)
   StewardOptions steward;
   steward.lanes = identity_.lanes;
   steward.claim = identity_.claim;
+  steward.levels = &server.config().ring.levels;
+  steward.levels->read.set_configured();
+  steward.levels->write.set_configured();
+  logged_levels_ = levels();
   steward.anti_entropy.wan_bytes_per_second = server.config().ring.wan_rate.load();
   const int64_t window_s = server.config().ring.hint_window_s.load();
   if (window_s != 0) steward.absence.window_us = window_s * 1000 * kMicrosPerMs;
@@ -275,7 +280,18 @@ void RingNode::drain() {
   }
 }
 
+std::pair<Level, Level> RingNode::levels() const {
+  const SharedLevels& levels = server_.config().ring.levels;
+  return {levels.read.get(), levels.write.get()};
+}
+
 void RingNode::publish_steward() {
+  held_watches_.look(monotonic_us() / kMicrosPerMs);
+  if (const auto now = levels(); std::exchange(logged_levels_, now) != now) {
+    server_.log().write(LogLevel::kNotice, "the ring has other consistency levels",
+                        {{"read", std::string(level_name(now.first))},
+                         {"write", std::string(level_name(now.second))}});
+  }
   clock_guard_.look(*steward_->view());
   may_write_.store(steward_->view()->nodes[self()].may_write());
   repaired_.store(steward_->is_repaired());

@@ -15,6 +15,7 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/replica/origin.h"
@@ -25,6 +26,7 @@
 #include "src/peers/clock_guard.h"
 #include "src/peers/cluster_map.h"
 #include "src/peers/conflict_log.h"
+#include "src/peers/held_watches.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/link_encryption.h"
 #include "src/peers/written_frames.h"
@@ -53,6 +55,8 @@ class RingNode {
   [[nodiscard]] const LinkEncryption& encryption() const { return encryption_; }
   [[nodiscard]] Replica& replica() { return replica_; }
   [[nodiscard]] Leases& leases() { return leases_; }
+  // Used only if the ring has no replicas.
+  [[nodiscard]] HeldWatches& held_watches() { return held_watches_; }
   [[nodiscard]] LaneDriver& lane_of(uint16_t number) { return *lanes_[number % lanes_.size()]; }
   // The name of a key whose token the node owns.
   [[nodiscard]] const std::string& probe_of(NodeIndex node) const { return probes_[node]; }
@@ -104,6 +108,8 @@ class RingNode {
   void note_changes(const SharedView& changed);
   void note_superseded(const Superseded& note);
   void draw_cluster_map(const View& view);
+  // Of reads, and of writes.
+  [[nodiscard]] std::pair<Level, Level> levels() const;
 
   Server& server_;
   RingMembership membership_;
@@ -115,6 +121,8 @@ class RingNode {
   Replica replica_;
   Origin origin_;
   WrittenFrames sink_;
+  HeldWatches held_watches_;
+  std::pair<Level, Level> logged_levels_;
   std::unique_ptr<RingStore> store_;
   std::unique_ptr<Steward> steward_;
   std::vector<LaneDriver*> lanes_;

@@ -67,6 +67,26 @@ bool may_be_restamped(FactKind kind) {
          kind != FactKind::kOtherType && kind != FactKind::kItem;
 }
 
+// New data and flushes have stamps of the rack that writes them. Other facts may have the stamps of
+// what they remove, observe or delay.
+bool may_have_written(RackNumber writer, const Fact& fact) {
+  switch (fact.kind) {
+    case FactKind::kTotal:
+      return actor_rack(fact.total.actor) == writer && stamp_rack(fact.stamp) == writer;
+    case FactKind::kValue:
+    case FactKind::kPatch:
+    case FactKind::kRegisters:
+    case FactKind::kField:
+    case FactKind::kMember:
+    case FactKind::kScore:
+    case FactKind::kItem:
+    case FactKind::kFlush:
+      return stamp_rack(fact.stamp) == writer;
+    default:
+      return true;
+  }
+}
+
 // Whether the key's deadline, or one that the delta sets, has come by then. It would not hide what
 // is written later.
 bool is_due_by(Replica& replica, const Delta& delta, int64_t at_ms) {
@@ -153,12 +173,8 @@ void RingStore::ask_ahead(std::string_view frames) {
   }
 }
 
-Store::Applied RingStore::merge_all(std::string_view frames, FrameOrigin origin) {
-  return merge_all(frames, origin, unix_ms_());
-}
-
 // Reads the next frame, without its deltas for keys of other nodes.
-Store::Refusal RingStore::read_next(std::string_view frame) {
+Store::Refusal RingStore::read_next(std::string_view frame, RackNumber writer) {
   const bool is_good = read_frame(frame, &deltas_).empty() &&
                        std::none_of(deltas_.begin(), deltas_.end(), has_too_many_actors);
   if (!is_good) return Refusal::kBroken;
@@ -168,10 +184,15 @@ Store::Refusal RingStore::read_next(std::string_view frame) {
       return !is_flush(delta) && !topology_.owns(self_, token);
     });
   }
-  return Refusal::kNone;
+  if (writer == kNoWriter) return Refusal::kNone;
+  auto is_own = [writer](const Fact& fact) { return may_have_written(writer, fact); };
+  auto has_own = [&](const Delta& delta) { return std::ranges::all_of(delta.facts, is_own); };
+  return !deltas_.empty() && std::ranges::all_of(deltas_, has_own) ? Refusal::kNone
+                                                                   : Refusal::kBroken;
 }
 
-Store::Applied RingStore::merge_all(std::string_view frames, FrameOrigin origin, int64_t unix_ms) {
+Store::Applied RingStore::merge_all(std::string_view frames, RackNumber writer, int64_t unix_ms) {
+  const FrameOrigin origin = writer == kNoWriter ? FrameOrigin::kState : FrameOrigin::kWrite;
   Applied applied;
   Refusal refused = Refusal::kNone;
   const size_t size_of_all = frames.size();
@@ -182,7 +203,7 @@ Store::Applied RingStore::merge_all(std::string_view frames, FrameOrigin origin,
     // Without its end, the start of the next frame is unknown.
     if (size == 0 || size > frames.size()) size = frames.size();
     std::string_view frame = frames.substr(0, size);
-    Refusal refusal = read_next(frame);
+    Refusal refusal = read_next(frame, writer);
     MergeOutcome outcome;
     merged_large_ |= size >= kLargeFrameBytes;
     // Deltas for other nodes' keys in the logged frame are skipped when it is read back.
@@ -510,7 +531,8 @@ std::optional<Frame> RingStore::restamp(const Frame& frame, Stamp stamp) {
   }
   if (writer.empty()) return std::nullopt;
   Frame anew{new_stamps.front(), frame.tokens, std::string(writer.finish())};
-  if (merge_all(anew.bytes, FrameOrigin::kWrite).refusal != Refusal::kNone) return std::nullopt;
+  const RackNumber own = topology_.node(self_).rack_number;
+  if (merge_all(anew.bytes, own, unix_ms_()).refusal != Refusal::kNone) return std::nullopt;
   return anew;
 }
 
@@ -530,7 +552,7 @@ bool RingStore::is_crowded() const {
 bool RingStore::merge_later() {
   // The data may be ahead of this node's clock, if that has been set back since.
   const int64_t now_ms = replica_.clock().now_ms(unix_ms_());
-  const Refusal refusal = merge_all(later_, FrameOrigin::kState, now_ms).refusal;
+  const Refusal refusal = merge_all(later_, kNoWriter, now_ms).refusal;
   if (refusal == Refusal::kNotYet) return false;
   DYNO_CHECK(refusal == Refusal::kNone);
   later_.clear();

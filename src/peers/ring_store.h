@@ -42,12 +42,12 @@ class RingStore : public Store {
   }
   void expect_keys(std::span<const RequestKey> keys) override;
   void ask_ahead(std::string_view frames) override;
-  [[nodiscard]] Applied apply(std::string_view frames) override {
+  [[nodiscard]] Applied apply(std::string_view frames, RackNumber writer) override {
     if (!has_time()) return {.refusal = Refusal::kNoTime};
-    return has_room(frames) ? merge_all(frames, FrameOrigin::kWrite) : kLater;
+    return has_room(frames) ? merge_all(frames, writer, unix_ms_()) : kLater;
   }
   [[nodiscard]] Applied apply_state(std::string_view frames) override {
-    return has_room(frames) ? merge_all(frames, FrameOrigin::kState) : kLater;
+    return has_room(frames) ? merge_all(frames, kNoWriter, unix_ms_()) : kLater;
   }
   [[nodiscard]] Version version(const RequestKey& key, bool tombstones) override;
   [[nodiscard]] bool export_key(const RequestKey& key, std::string* frames) override;
@@ -92,6 +92,7 @@ class RingStore : public Store {
 
  private:
   static inline const Applied kLater{.refusal = Refusal::kNotYet};
+  static constexpr RackNumber kNoWriter = 0;  // The frames are states.
 
   [[nodiscard]] bool has_room(std::string_view frames);
   [[nodiscard]] bool has_time();
@@ -106,9 +107,8 @@ class RingStore : public Store {
   [[nodiscard]] bool is_of_another_dc(Stamp stamp) const;
   [[nodiscard]] bool merge_later();
   void ask_for_slots(uint32_t first, Stamp limit);
-  [[nodiscard]] Refusal read_next(std::string_view frame);
-  [[nodiscard]] Applied merge_all(std::string_view frames, FrameOrigin origin);
-  [[nodiscard]] Applied merge_all(std::string_view frames, FrameOrigin origin, int64_t unix_ms);
+  [[nodiscard]] Refusal read_next(std::string_view frame, RackNumber writer);
+  [[nodiscard]] Applied merge_all(std::string_view frames, RackNumber writer, int64_t unix_ms);
 
   Replica& replica_;
   const Topology& topology_;

@@ -67,7 +67,7 @@ std::optional<SessionFacts> decode_session_facts(std::string_view bytes) {
   uint8_t version = 0;
   uint8_t flags = 0;
   bool good = get(&bytes, &version) && version == kVersion && get(&bytes, &facts.db) &&
-              facts.db < 16 && get(&bytes, &facts.protocol) &&
+              facts.db < kDatabaseCount && get(&bytes, &facts.protocol) &&
               (facts.protocol == 2 || facts.protocol == 3) && get(&bytes, &flags);
   if (good && (flags & kOnlyNode) != 0) good = get(&bytes, &facts.only_node);
   if (good && (flags & kLimited) != 0) good = get_text(&bytes, &facts.user);
@@ -76,8 +76,9 @@ std::optional<SessionFacts> decode_session_facts(std::string_view bytes) {
   facts.is_transaction = (flags & kTransaction) != 0;
   while (good && !bytes.empty()) {
     WatchedVersion& watched = facts.watched.emplace_back();
-    good = get(&bytes, &watched.db) && get(&bytes, &watched.version.low) &&
-           get(&bytes, &watched.version.high) && get_text(&bytes, &watched.key);
+    good = get(&bytes, &watched.db) && watched.db < kDatabaseCount &&
+           get(&bytes, &watched.version.low) && get(&bytes, &watched.version.high) &&
+           get_text(&bytes, &watched.key);
   }
   if (!good) return std::nullopt;
   return facts;

@@ -20,11 +20,13 @@ class ToldStore final : public RingStore {
         listener_(std::move(listener)),
         used_(used) {}
 
-  Applied apply(std::string_view frames) override {
+  Applied apply(std::string_view frames, RackNumber writer) override {
     if (listener_.has_no_time && listener_.has_no_time()) return {.refusal = Refusal::kNoTime};
     if (listener_.refuses && listener_.refuses(frames)) return {.refusal = Refusal::kBroken};
     if (listener_.applied) listener_.applied(frames, false);
-    return RingStore::apply(frames);
+    Applied applied = RingStore::apply(frames, writer);
+    DYNO_CHECK(applied.refusal != Refusal::kBroken);
+    return applied;
   }
   Applied apply_state(std::string_view frames) override {
     if (listener_.applied) listener_.applied(frames, true);

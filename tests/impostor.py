@@ -1,0 +1,72 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Takes the place of a node of a ring, and sends well-formed messages that no node would send.
+
+docs/PROTOCOL.md has the formats.
+"""
+
+import ctypes
+import ctypes.util
+import socket
+import struct
+
+import resp_client
+
+HELLO, WELCOME, FORWARD, REPLY = 1, 2, 10, 11
+HEAD = struct.Struct("<IIBBHQ")
+
+xxh3 = ctypes.CDLL(ctypes.util.find_library("xxhash")).XXH3_64bits
+xxh3.restype = ctypes.c_uint64
+xxh3.argtypes = [ctypes.c_char_p, ctypes.c_size_t]
+
+
+def sized(data):
+    return struct.pack("<I", len(data)) + data
+
+
+class Impostor:
+    """Ends `node`, and dials `victim` as its successor."""
+
+    def __init__(self, ring, node, victim):
+        ring.kill(node)
+        with socket.create_server(("127.0.0.1", node.peer)) as listener:
+            self.link = listener.accept()[0]
+        with self.link:
+            hello = self.receive(HELLO)
+
+        def behind(at, item_bytes=1):
+            return at + 4 + item_bytes * struct.unpack_from("<I", hello, at)[0]
+
+        place_at = behind(6) + 9
+        rest_at = behind(behind(behind(place_at)), 4)
+        incarnation, _, _, topology, features = struct.unpack_from("<IHHQQ", hello, rest_at)
+        own = hello[:place_at] + sized(node.dc.encode()) + sized(node.rack.encode())
+        own += struct.pack("<II", 1, node.token)
+        own += struct.pack("<IHHQQQ", incarnation + 1000, 0, 1, topology, features, 0)
+        self.link = socket.create_connection(("127.0.0.1", victim.peer), timeout=20)
+        self.send(HELLO, own)
+        self.receive(WELCOME)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.link.close()
+
+    def send(self, kind, body):
+        checked = struct.pack("<BBHQ", kind, 0, 0, 0) + body
+        check = xxh3(checked, len(checked)) & 0xFFFFFFFF
+        self.link.sendall(struct.pack("<II", len(body), check) + checked)
+
+    def receive(self, wanted):
+        """The body of the next message of that kind."""
+        while True:
+            size, _, kind, *_ = HEAD.unpack(self.link.recv(HEAD.size, socket.MSG_WAITALL))
+            body = self.link.recv(size, socket.MSG_WAITALL) if size else b""
+            if kind == wanted:
+                return body
+
+    def forward(self, key, command, watched=b""):
+        """Has a write run at dc_one, and returns the reply."""
+        body = struct.pack("<BBBIIB", 1, 0, 1, 1000, 1, 0) + sized(key)
+        self.send(FORWARD, body + sized(b"\1\0\2\0" + watched) + sized(resp_client.encode(command)))
+        return self.receive(REPLY)[5:]
