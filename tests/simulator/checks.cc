@@ -32,9 +32,8 @@ bool World::must_survive(const WrittenFrame& frame) const {
   if (is_alive(frame)) return true;
   const Op& op = ledger_.ops.at(frame.op);
   if (drained_.contains({frame.origin, frame.incarnation})) return op.began_us > void_before_us_;
-  uint16_t dc = topology_.node(op.node).dc_index;
   return op.done && op.level != Level::kDcOne && op.began_us > void_before_us_ &&
-         topology_.dcs()[dc].racks.size() > 1;
+         topology_.dcs()[op.dc].racks.size() > 1;
 }
 
 // True when the node holds a write of the key that began after the read did, or that began after
@@ -83,7 +82,9 @@ bool World::total_came_back_late(const HeldKey& held, const Write& observed) con
 // none. Racks compare only what commands can see, so a removal need not have left a trace.
 std::string World::unseen(NodeIndex node, const Op& op) {
   std::map<std::string, HeldKey> held;
-  for (const auto& [key, due] : op.must_see) {
+  const auto dues = op.must_see.find(op.dc);
+  if (dues == op.must_see.end()) return {};
+  for (const auto& [key, due] : dues->second) {
     if (due.began_us <= void_before_us_ || !is_judged(key)) continue;
     auto [at, is_new] = held.try_emplace(key);
     if (is_new) at->second = processes_[node].engine->held(key);
@@ -159,8 +160,8 @@ void World::check_once(const Op& op, const std::string& reply) {
                 (op.family == Family::kLock && !is_null_reply(reply));
   if (!counts) return;
   probe("answered in a healthy time: " + op.verb);
-  std::string name = std::to_string(op.healthy) + " " +
-                     std::to_string(topology_.node(op.node).dc_index) + " " + op.keys.front();
+  std::string name =
+      std::to_string(op.healthy) + " " + std::to_string(op.dc) + " " + op.keys.front();
   if (op.family != Family::kLock) name += " " + reply;
   if (seen_once_.insert(name).second) return;
   fail(op.verb + " " + op.keys.front() + " at " + std::string(level_name(op.level)) +
@@ -170,12 +171,11 @@ void World::check_once(const Op& op, const std::string& reply) {
 
 // A lock has one winner in each data center, whatever happens to nodes and links.
 void World::check_lock(const Op& op, const std::string& reply) {
-  const uint16_t dc = topology_.node(op.node).dc_index;
   const bool counts = op.family == Family::kLock && op.level != Level::kDcOne &&
-                      !is_null_reply(reply) && topology_.dcs()[dc].racks.size() > 1;
+                      !is_null_reply(reply) && topology_.dcs()[op.dc].racks.size() > 1;
   if (!counts) return;
   probe("lock given");
-  const std::string name = "lock " + std::to_string(dc) + " " + op.keys.front();
+  const std::string name = "lock " + std::to_string(op.dc) + " " + op.keys.front();
   // Too many faults may also have lost the first winner's write.
   if (seen_once_.insert(name + " " + std::to_string(void_before_us_)).second) return;
   fail("the lock " + op.keys.front() + " was given twice", op.keys.front());
@@ -190,7 +190,6 @@ size_t World::known_dcs() const {
 
 // A quorum must hold the writes that it acknowledged.
 void World::check_held(const Op& op) {
-  uint16_t own_dc = topology_.node(op.node).dc_index;
   auto written = ledger_.by_op.find(op.id);
   if (op.level == Level::kDcOne || written == ledger_.by_op.end()) return;
   if (op.began_us <= last_disturbed_us_ || op.began_us <= void_before_us_) return;
@@ -203,7 +202,7 @@ void World::check_held(const Op& op) {
     }
     for (uint16_t dc = 0; dc < known_dcs(); ++dc) {
       const Topology::DataCenter& center = topology_.dcs()[dc];
-      if (dc != own_dc && op.level != Level::kDcEachSafeQuorum) continue;
+      if (dc != op.dc && op.level != Level::kDcEachSafeQuorum) continue;
       auto holds = [&](RackNumber rack) {
         const Process& process = processes_[owner(rack, key)];
         if (!process.up) return false;
@@ -226,11 +225,10 @@ void World::check_held(const Op& op) {
 
 // Later quorum requests must know what this request wrote or showed.
 void World::make_due(const Op& op) {
-  uint16_t own_dc = topology_.node(op.node).dc_index;
-  if (op.level == Level::kDcOne || topology_.dcs()[own_dc].racks.size() < 2) return;
+  if (op.level == Level::kDcOne || topology_.dcs()[op.dc].racks.size() < 2) return;
   auto tell = [&](const std::string& key, const Write& write) {
     for (uint16_t dc = 0; dc < topology_.dcs().size(); ++dc) {
-      bool counts = dc == own_dc || (op.write && op.level == Level::kDcEachSafeQuorum);
+      bool counts = dc == op.dc || (op.write && op.level == Level::kDcEachSafeQuorum);
       if (counts) ledger_.make_due(key, dc, {write, op.id, op.began_us});
     }
   };

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <sstream>
 
+#include "src/peers/request_text.h"
 #include "tests/replica_storm.h"
 #include "tests/simulator/world.h"
 #include "tests/small_world/oracle.h"
@@ -119,6 +120,27 @@ void World::check_end() {
   for (NodeIndex node = 0; conditions_.has_disks && node < processes_.size(); ++node) {
     check_disk(node);
   }
+  for (const auto& [key, history] : ledger_.keys) {
+    if (key.front() == 'x') check_timed(key);
+  }
+}
+
+// By now no deadline is so near that clocks could disagree about it.
+void World::check_timed(const std::string& key) {
+  std::set<std::string> shown;
+  for (const Topology::Rack& rack : topology_.racks()) {
+    const NodeIndex node = owner(rack.number, key);
+    NodeEngine& engine = *processes_[node].engine;
+    engine.set_time(now_of(node).unix_ms);
+    note_frame(node, "holds", engine.state_of(key));
+    std::string requests;
+    append_request(&requests, {"MULTI"});
+    append_request(&requests, {"GET", key});
+    append_request(&requests, {"PEXPIRETIME", key});
+    append_request(&requests, {"EXEC"});
+    shown.insert(engine.run(requests).value());
+  }
+  if (shown.size() > 1) fail("the racks show other values or deadlines of " + key, key);
 }
 
 // A restart must bring back the data that is in memory, and nothing else.

@@ -68,6 +68,7 @@ void World::next_fault() {
     void_before_us_ = now_us_;
   }
   const Conditions& c = conditions_;
+  if (c.fails_over && fault_random_.percent(25)) return make_outage();
   if (c.wish_percent > 0 && fault_random_.percent(c.wish_percent)) return make_wish();
   int64_t sum =
       c.partition_percent + c.pause_percent + c.crash_percent + c.clock_percent + c.clog_percent;
@@ -123,6 +124,10 @@ void World::make_partition() {
     pairs.push_back({a, b});
     if (!one_way) pairs.push_back({b, a});
   }
+  cut_links(pairs);
+}
+
+void World::cut_links(const std::vector<std::pair<NodeIndex, NodeIndex>>& pairs) {
   for (auto [a, b] : pairs) set_blocked(a, b, true);
   std::string text = "cut:";
   for (auto [a, b] : pairs) text += " " + std::to_string(a) + ">" + std::to_string(b);
@@ -253,24 +258,51 @@ void World::make_wish() {
   static constexpr NodeState kWishes[] = {NodeState::kStandby, NodeState::kWritesOnly,
                                           NodeState::kLeaving};
   auto node = static_cast<NodeIndex>(fault_random_.below(std::ssize(processes_)));
-  const NodeState wish = kWishes[fault_random_.below(std::ssize(kWishes))];
+  const NodeState state = kWishes[fault_random_.below(std::ssize(kWishes))];
   if (!processes_[node].up) return;
-  probe("fault: an operator wants " + std::string(node_state_name(wish)));
-  trace(14, node);
-  note("", "node " + std::to_string(node) + " is to be " + std::string(node_state_name(wish)));
-  on(node, 0, [this, node, wish] {
-    processes_[node].steward->wish(wish);
-    upset();
-    settle(node, 0);
-  });
-  if (wish == NodeState::kLeaving) {
+  probe("fault: an operator wants " + std::string(node_state_name(state)));
+  if (state == NodeState::kLeaving) {
     on(node, fault_random_.between(200, 2000) * kMs, [this, node] { end_drained(node); });
   }
-  on(node, fault_random_.between(50, 6000) * kMs, [this, node] {
-    processes_[node].steward->wish(NodeState::kNormal);
-    upset();
-    settle(node, 0);
-  });
+  wish(node, state, fault_random_.between(50, 6000) * kMs);
+}
+
+void World::wish(NodeIndex node, NodeState state, int64_t for_us) {
+  trace(14, node);
+  note("", "node " + std::to_string(node) + " is to be " + std::string(node_state_name(state)));
+  auto tell = [this, node](int64_t after_us, NodeState wished) {
+    on(node, after_us, [this, node, wished] {
+      processes_[node].steward->wish(wished);
+      upset();
+      settle(node, 0);
+    });
+  };
+  tell(0, state);
+  tell(for_us, NodeState::kNormal);
+}
+
+// A data center serves nothing, or its nodes lose each other, while the others can be reached.
+void World::make_outage() {
+  const auto dc = static_cast<uint16_t>(fault_random_.below(std::ssize(topology_.dcs())));
+  std::vector<NodeIndex> nodes;
+  for (NodeIndex node = 0; node < joined_; ++node) {
+    if (topology_.node(node).dc_index == dc && processes_[node].up) nodes.push_back(node);
+  }
+  if (fault_random_.percent(50)) {
+    probe("fault: data center on standby");
+    for (NodeIndex node : nodes) {
+      wish(node, NodeState::kStandby, fault_random_.between(500, 4000) * kMs);
+    }
+    return;
+  }
+  probe("fault: data center in pieces");
+  std::vector<std::pair<NodeIndex, NodeIndex>> pairs;
+  for (NodeIndex a : nodes) {
+    for (NodeIndex b : nodes) {
+      if (a != b) pairs.push_back({a, b});
+    }
+  }
+  cut_links(pairs);
 }
 
 // Ends a process as SIGTERM does: once its peers have everything, if nothing else is amiss.

@@ -86,7 +86,7 @@ enum class Family : uint8_t {
   kQueue,    // q  LPUSH, LINSERT and RPOP
   kPair,     // {  two counters that a transaction increments together
   kLock,     // l  SET NX, a new key every few requests
-  kTimed,    // x  strings with deadlines; their values are not judged
+  kTimed,    // x  strings with deadlines; replicas must be equal at the end
   kLong,     // b  strings that are changed in part; replicas must be equal at the end
 };
 
@@ -105,6 +105,7 @@ struct Op {
   std::string command;  // One request or more.
   Level level = Level::kDcOne;
   NodeIndex node = kNoNode;  // The node that the client sent it to.
+  uint16_t dc = 0;           // Where it ran last; the promises of its level hold there.
   int lane = -1;             // The lane of that node; -1: any.
   int64_t began_us = 0;
   int64_t ended_us = -1;   // When it was answered or its node died; -1: not yet.
@@ -112,7 +113,8 @@ struct Op {
   bool refused = false;    // Answered that nothing was or will be applied.
   bool saw_amiss = false;  // The node that ran this quorum write saw that something was amiss.
   uint64_t healthy = 0;    // The healthy period in which it began; 0: the ring was not healthy.
-  std::vector<std::pair<std::string, Due>> must_see;  // By key.
+  // By the data center in which it may run, and by key.
+  std::map<uint16_t, std::vector<std::pair<std::string, Due>>> must_see;
   std::map<NodeIndex, std::string> unseen;  // By node: which due write it lacked in its last run.
   // By key: what the node held when it ran a safe read, or a quorum write that changed nothing.
   std::map<std::string, HeldKey> shown;

@@ -165,6 +165,8 @@ constexpr Control kControls[] = {
      &dyno::PlantedFaults::observed_by_winner},
     {dyno::PlantedFault::kNone, "patches anything", 211, Scene::kNone,
      &dyno::PlantedFaults::patches_anything},
+    {dyno::PlantedFault::kNone, "digest without deadlines", 368, Scene::kNone,
+     &dyno::PlantedFaults::digest_without_deadlines},
 };
 
 double seconds_since(std::chrono::steady_clock::time_point started) {

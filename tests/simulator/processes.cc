@@ -128,6 +128,7 @@ void World::make_machines(NodeIndex node) {
   }
   LaneOptions options;
   options.coordinator.age = age;
+  options.coordinator.may_leave_dc = conditions_.fails_over;
   options.coordinator.hash = NodeEngine::kHashSeed;
   options.stream.log_bytes_max = conditions_.log_bytes_max;
   options.stream.window_bytes_max = 4096;
@@ -375,6 +376,11 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
   Process& process = processes_[node];
   process.engine->set_time(now_of(node).unix_ms);
   Op& op = ledger_.ops.at(id);
+  op.dc = topology_.node(node).dc_index;
+  if (op.dc != topology_.node(op.node).dc_index) {
+    if (!conditions_.fails_over) fail("request " + std::to_string(id) + " left its data center");
+    probe(std::string(op.write ? "write" : "read") + " run in another data center");
+  }
   if (!op.write || !op.must_see.empty()) op.unseen[node] = unseen(node, op);
   op.saw_amiss |= op.write && op.level != Level::kDcOne && !sees_all_well(node);
   std::optional<std::string> reply = process.engine->run(command);

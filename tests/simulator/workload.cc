@@ -150,6 +150,7 @@ class Speaker {
   void timed() {
     int64_t dice = random_.below(100);
     std::string soon = std::to_string(random_.between(1, 4000));
+    if (dice < 8) return say(true, {"EXPIRE", key_, "3600"});
     if (dice < 20) return say(true, {"PEXPIRE", key_, soon});
     if (dice < 25) return say(true, {"PERSIST", key_});
     if (dice < 30) return say(true, {"DEL", key_});
@@ -260,10 +261,9 @@ void World::submit(Op op) {
   on(node, 0, [this, id] { issue(id); });
 }
 
-// Gathers the writes that a node must know to run the request. For a write, these are only the
-// quorum writes of its own data center.
-void World::gather_dues(Op* op) {
-  uint16_t dc = topology_.node(op->node).dc_index;
+// Gathers the writes that a node of the data center must know to run the request. For a write,
+// these are only the quorum writes that ran there.
+void World::gather_dues(Op* op, uint16_t dc) {
   if (op->level == Level::kDcOne || topology_.dcs()[dc].racks.size() < 2) return;
   for (const std::string& key : op->keys) {
     auto history = ledger_.keys.find(key);
@@ -271,9 +271,9 @@ void World::gather_dues(Op* op) {
     for (const auto& [where, due] : history->second.dues) {
       if (where.first != dc && op->level != Level::kDcEachSafeQuorum) continue;
       const Op& teller = ledger_.ops.at(due.op);
-      bool is_near_write = teller.write && topology_.node(teller.node).dc_index == dc;
+      bool is_near_write = teller.write && teller.dc == dc;
       if (op->write && !is_near_write) continue;
-      op->must_see.emplace_back(key, due);
+      op->must_see[dc].emplace_back(key, due);
     }
   }
 }
@@ -282,7 +282,10 @@ void World::issue(uint64_t id) {
   Op& op = ledger_.ops.at(id);
   op.began_us = now_us_;
   if (op.write && op.level != Level::kDcOne) op.healthy = health();
-  gather_dues(&op);
+  op.dc = topology_.node(op.node).dc_index;
+  for (uint16_t dc = 0; dc < topology_.dcs().size(); ++dc) {
+    if (dc == op.dc || conditions_.fails_over) gather_dues(&op, dc);
+  }
   note(op.keys.front(), "node " + std::to_string(op.node) + " gets request " + std::to_string(id) +
                             " at " + std::string(level_name(op.level)) + ": " + op.verb + " " +
                             op.place);

@@ -33,7 +33,7 @@ std::string Conditions::describe() const {
          (wish_percent > 0 ? ", operator " + number(wish_percent) + " %" : "") +
          (move_percent > 0 ? ", moves " + number(move_percent) + " %" : "") +
          (hint_disk_bytes > 0 ? ", hints on disk " + std::to_string(hint_disk_bytes) : "") +
-         (grows ? ", grows" : "") +
+         (grows ? ", grows" : "") + (fails_over ? ", fails over to other data centers" : "") +
          (absence_us > 0 ? ", gives up after " + number(absence_us / kMs) + " ms" : "") +
          (refused_per_thousand > 0
               ? ", frames refused " + std::to_string(refused_per_thousand) + "/K"
@@ -161,6 +161,7 @@ void World::build_topology() {
   DYNO_CHECK(Topology::make(specs, &topology_).empty());
   processes_.resize(topology_.nodes().size());
   draw_growth(specs);
+  conditions_.fails_over = scene_ == Scene::kNone && dcs > 1 && Random(seed_ ^ 0xfa11).percent(50);
   // Large rings have many links as it is.
   if (processes_.size() > 6) conditions_.lanes = 1;
   for (NodeIndex node = 0; node < processes_.size(); ++node) {

@@ -74,6 +74,7 @@ struct Conditions {
   int64_t move_percent = 0;           // Restarted processes that get another address.
   size_t hint_disk_bytes = 0;         // Of each stream.
   bool grows = false;                 // The last data center is added while clients are at work.
+  bool fails_over = false;            // Requests may run in other data centers.
   int64_t hurry = 1;                  // Divides waits of seconds, so that more happens in a run.
 
   [[nodiscard]] std::string describe() const;
@@ -252,6 +253,8 @@ class World {
   // Faults.
   void next_fault();
   void make_partition();
+  // From the first node of each pair to the second, for a while.
+  void cut_links(const std::vector<std::pair<NodeIndex, NodeIndex>>& pairs);
   void make_pause();
   void make_crash();
   void crash_one(NodeIndex node);
@@ -259,6 +262,8 @@ class World {
   void make_clock_fault();
   void make_clog();
   void make_wish();
+  void make_outage();
+  void wish(NodeIndex node, NodeState state, int64_t for_us);
   void end_drained(NodeIndex node);
   void slow_refill(NodeIndex node);
   void heal();
@@ -277,7 +282,7 @@ class World {
   void say(int64_t after_us, NodeIndex node, int lane, const char* verb);
   void submit(Op op);
   void next_op();
-  void gather_dues(Op* op);
+  void gather_dues(Op* op, uint16_t dc);
   void issue(uint64_t id);
   void route(uint64_t id, uint16_t lane);
   void answered(uint64_t id, Outcome outcome, const std::string& bytes);
@@ -303,6 +308,7 @@ class World {
   void check_end();
   void check_key(const std::string& key, const KeyHistory& history);
   void check_values();
+  void check_timed(const std::string& key);
   void check_disk(NodeIndex node);
   [[nodiscard]] std::string difference() const;
   [[nodiscard]] bool is_settled(std::string* why) const;
