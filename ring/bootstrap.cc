@@ -31,7 +31,7 @@ void Bootstrap::heard(NodeIndex node, NodeState state, bool can_fill) {
   peer.silent_us = -1;
   bool serves = state != NodeState::kLoading;
   // A peer that was filling its memory at first is no donor later: it has only what others had.
-  bool may_give = needs_donor_ || (!peer.settled && (!filled_ || alone_));
+  bool may_give = needs_donor_ || awaits_all_ || (!peer.settled && (!filled_ || alone_));
   if (may_give && serves) peer.donor = true;
   peer.settled = true;
 }
@@ -99,13 +99,22 @@ void Bootstrap::handle_timeout(Now now) {
                                  [](const auto& entry) { return entry.second.settled; });
   if ((!all_settled || !unheard_.empty()) && now.mono_us - started_us_ < kGraceUs) return;
   if (needs_donor_ && !may_begin_again(now)) return;
+  if (awaits_all_ && !has_pulled_all()) return;
   filled_ = true;
-  needs_donor_ = false;
+  needs_donor_ = awaits_all_ = false;
   // A donor that fell silent before it could be pulled from may come back.
   bool was_missed = std::any_of(peers_.begin(), peers_.end(), [](const auto& entry) {
     return entry.second.donor && !entry.second.pulled;
   });
   alone_ = !any_donor && (!all_settled || was_missed);
+}
+
+bool Bootstrap::has_pulled_all() const {
+  const bool has_near =
+      std::ranges::any_of(peers_, [](const auto& entry) { return entry.second.near; });
+  return std::ranges::all_of(peers_, [&](const auto& entry) {
+    return entry.second.pulled || (has_near && !entry.second.near);
+  });
 }
 
 bool Bootstrap::may_begin_again(Now now) const {

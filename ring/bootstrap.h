@@ -50,6 +50,11 @@ class Bootstrap {
   // If only some of its keys have a donor, it waits for kLongPatienceUs.
   void begin_anew(Now now);
 
+  // The node has lost writes that it had acknowledged, and any one peer may be alone in having
+  // them. It serves only when it has pulled from all of its data center, or from all if it has
+  // none there, however long they are away.
+  void await_all() { awaits_all_ = true; }
+
   // No peer that is up accepts this node: it counts as not started yet.
   void postpone(Now now) { started_us_ = now.mono_us; }
   // A peer that has the data does not accept this node: it counts as not started yet, unless a
@@ -77,6 +82,7 @@ class Bootstrap {
     int64_t silent_us = -1;  // Since when it is away; -1: it is up.
   };
   [[nodiscard]] bool lacks(Now now) const;
+  [[nodiscard]] bool has_pulled_all() const;
   [[nodiscard]] bool may_begin_again(Now now) const;
 
   const Topology& topology_;
@@ -84,6 +90,7 @@ class Bootstrap {
   std::map<NodeIndex, Peer> peers_;  // Those that share keys.
   std::set<NodeIndex> unheard_;      // If none does: the nodes that are still waited for.
   bool filled_ = false;
+  bool awaits_all_ = false;
   bool needs_donor_ = false;  // Since anew_us_.
   int64_t anew_us_ = 0;
   bool alone_ = false;  // Began to serve without a donor.

@@ -52,6 +52,8 @@ class Steward {
   // The node starts with data from disk, for which Store::keep_known() was last given these stamps.
   // Called before anything else, and not at all if there is no data.
   void begin(Stamp known, Stamp horizon);
+  // Likewise: see Bootstrap::await_all().
+  void await_all_donors() { bootstrap_.await_all(); }
 
   // Called by lane 0, for its own links.
   void link_up(Now now, NodeIndex node, uint64_t features);

@@ -36,6 +36,24 @@ struct Example {
   Now now{1000, 0};
 };
 
+TEST_CASE("A node that has lost writes waits for all racks, even for one that fills its memory") {
+  Example example;
+  Bootstrap machine(example.topology, 0);
+  machine.await_all();
+  machine.heard(1, NodeState::kNormal);
+  machine.unreachable(2);
+  machine.pulled(1);
+  for (int i = 0; i < 2; ++i) example.pass(machine, 2 * Bootstrap::kLongPatienceUs);
+  machine.heard(2, NodeState::kLoading);
+  example.pass(machine, 1);
+  CHECK(!machine.is_filled());
+  machine.heard(2, NodeState::kNormal);
+  CHECK(machine.wanted() == std::vector<NodeIndex>{2});
+  machine.pulled(2);
+  example.pass(machine, 1);
+  CHECK(machine.is_filled());
+}
+
 TEST_CASE("A donor that is slow is waited for") {
   Example example;
   Bootstrap machine = example.half_filled();

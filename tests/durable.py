@@ -70,6 +70,7 @@ def cases(long):
     yield "torn tail", durable_damage.torn_tail, 1 if long else 29
     yield "flipped bits in the log", durable_damage.flipped_log, 40 if long else 3
     yield "salvaged log", durable_damage.salvaged_log
+    yield "salvaged twice", durable_damage.salvaged_twice
     yield "damaged files", durable_damage.damaged_files
     yield "missing log", durable_damage.missing_log
     yield "flush in a script", durable_damage.flush_in_a_script

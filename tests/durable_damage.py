@@ -144,6 +144,31 @@ def salvaged_log():
         node.remove()
 
 
+def salvaged_twice():
+    """Records of several blocks are damaged, and then those that have taken their numbers."""
+    value = b"v" * 40_000
+    wanted = set()
+    with Node(fsync="always", options=["--storage-salvage", "yes"]) as node:
+        for name, kept in ((b"old", 3), (b"new", 1)):
+            log = node.files(".log")[-1]
+            with node.client() as client:
+                for i in range(6):
+                    if i == kept:
+                        begin = os.path.getsize(log)
+                    client.must("SET", b"%s%d" % (name, i), value)
+            node.kill()
+            flipped(log, begin + len(value) - 100, 0)
+            node.start()
+            wanted |= {b"%s%d" % (name, i) for i in range(kept)}
+            with node.client() as client:
+                same(set(client.must("KEYS", "*")), wanted)
+        node.kill()
+        os.remove(node.files(".log")[-1])
+        node.start()
+        with node.client() as client:
+            same(set(client.must("KEYS", "*")), wanted)
+
+
 def node_with_files():
     """A stopped node with data in .sst files."""
     node = Node(fsync="no", options=["--storage-buffer", "1mb"])
@@ -183,6 +208,10 @@ def damaged_files():
             start, _ = found[len(found) // 2]
             flipped(path, start + 5, 1)  # Beyond the end of the file, as if it were torn.
 
+        def cut_manifest(copy, divisor):
+            found = records(manifest(copy))
+            truncated(manifest(copy), found[len(found) // divisor][1])
+
         def manifest(copy):
             names = os.listdir(os.path.join(copy.path, "db"))
             name = next(name for name in names if name.startswith("MANIFEST"))
@@ -195,6 +224,8 @@ def damaged_files():
              lambda copy: os.remove(os.path.join(copy.path, "db", "CURRENT")), ["CURRENT"]),
             ("CURRENT is garbled", garble_current, ["CURRENT"]),
             ("MANIFEST is missing", lambda copy: os.remove(manifest(copy)), ["MANIFEST"]),
+            ("MANIFEST has lost half", lambda copy: cut_manifest(copy, 2), []),
+            ("MANIFEST has lost nearly all", lambda copy: cut_manifest(copy, 100), []),
             ("MANIFEST is flipped", flip_manifest, []),
             ("a length in MANIFEST is flipped", flip_length, ["MANIFEST"]),
         ]
@@ -202,8 +233,10 @@ def damaged_files():
             copy = node.copy()
             damage(copy)
             try:
+                files = copy.files(".sst")
                 copy.start_refused(copy.path, *words)
                 copy.start_refused(copy.path, *words, options=["--storage-salvage", "yes"])
+                require("MANIFEST" not in what or copy.files(".sst") == files, "files are gone")
             except AssertionError as error:
                 raise AssertionError("%s: %s" % (what, error)) from None
             finally:

@@ -116,26 +116,36 @@ def one_is_killed(fsync):
 
 
 def one_log_is_damaged():
-    """It starts by itself, and the others give it the writes and removals that it has lost."""
+    """It starts by itself, and waits for the only other node that has what it has lost."""
     with ring("always", "dc_quorum") as three:
-        node = three.nodes[2]
+        keeper, unaware, node = three.nodes
+        folder = "%s/data%d/db" % (three.directory, node.port)
         with three.client(node) as client:
-            for i in range(100):
-                client.must("SET", "k%d" % i, i)
+            client.pipeline([("SET", "k%d" % i, i) for i in range(100)])
+            three.await_settled()
+            three.kill(unaware)
+            for each in (keeper, node):
+                three.await_nodes_up(each, 2)
+            log = max(glob.glob(folder + "/*.log"))
+            first = len(records(log))
             for i in range(50):
                 client.must("DEL", "k%d" % i)
-        three.await_settled()
+        three.kill(keeper)
         three.kill(node)
-        log = max(glob.glob("%s/data%d/db/*.log" % (three.directory, node.port)))
-        found = records(log)
-        flipped(log, found[len(found) // 3][1] - 1, 0)
+        flipped(log, records(log)[first][1] - 1, 0)
+        three.start(unaware)
         three.start(node)
+        three.await_true("it says so", lambda: "the log was damaged" in three.log(node))
+        three.kill(node)
+        three.start(node)
+        three.await_true("one serves", lambda: three.ring_info(unaware)["ring_state"] == "NORMAL")
+        time.sleep(1.5)
+        same(three.ring_info(node)["ring_state"], "LOADING")
+        three.start(keeper)
         three.await_normal(three.nodes)
-        require("the log was damaged" in three.log(node), three.log(node))
-        three.await_settled()
-        for each in three.nodes:
-            with three.client(each) as client:
-                same(set(client.must("KEYS", "*")), {b"k%d" % i for i in range(50, 100)})
+        with three.client(node) as client:
+            same(set(client.must("KEYS", "*")), {b"k%d" % i for i in range(50, 100)})
+        three.await_true("it is noted", lambda: not os.path.exists(folder + "/salvaged"))
 
 
 def all_are_killed(fsync, cycles):

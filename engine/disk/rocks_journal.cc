@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "engine/disk/rocks_status.h"
+#include "engine/disk/store_damage.h"
 #include "protocol/check.h"
 
 namespace dyno {
@@ -145,7 +146,10 @@ std::string Journal::read_pages(bool salvages) {
     const uint64_t number = page_number(page->key().ToStringView());
     if (number != next_page_) {
       if (salvages) break;
-      return "Corruption: the logs lack page " + std::to_string(next_page_) + " of the journal";
+      const std::string page_name = next_page_ == sealed_end_
+                                        ? std::string(kFirstPage)
+                                        : "page " + std::to_string(next_page_);
+      return "Corruption: the logs lack " + page_name + " of the journal";
     }
     if (!filling_->add(page->value().ToString())) {
       return "Corruption: page " + std::to_string(number) + " of the journal is malformed";
@@ -165,9 +169,12 @@ std::string Journal::delete_pages_from(uint64_t first) {
     }
     if (!page->status().ok()) return text(page->status());
   }
-  rocksdb::WriteOptions options;
-  options.sync = true;
-  return text(db_->Write(options, &batch));
+  rocksdb::Status status = db_->Write({}, &batch);
+  // The numbers are used again, so these pages must not return if the next log is damaged, too.
+  for (rocksdb::ColumnFamilyHandle* family : families_) {
+    if (status.ok()) status = db_->Flush({}, family);
+  }
+  return text(status);
 }
 
 std::string Journal::write(std::string changes, bool sync) {

@@ -30,6 +30,8 @@ namespace dyno {
 namespace {
 
 constexpr const char* kPageFamilies[] = {"journal_a", "journal_b"};
+// An empty file: see RocksStore::lacks_writes().
+constexpr const char* kSalvagedName = "/salvaged";
 constexpr std::string_view kIsShut = "the files are not open";
 
 // Tests whether the disk accepts writes, as opening the files requires. Returns the reason if not.
@@ -73,19 +75,31 @@ std::string refusal(const rocksdb::Status& status) {
   return is_taken ? "another process has it (" + why + ")" : why;
 }
 
-// Makes the logs of the last process fit to be read. Another one may still be writing them.
-std::string prepare_logs(rocksdb::FileSystem& files, const std::string& path) {
+// Another process may still be writing the files.
+std::string while_locked(rocksdb::FileSystem& files, const std::string& path,
+                         const std::function<std::string()>& change) {
   rocksdb::FileLock* lock = nullptr;
   const rocksdb::IOStatus status = files.LockFile(path + "/LOCK", {}, &lock, nullptr);
   if (!status.ok()) return refusal(status);
-  std::string why;
-  // They may be only in the system's cache, and RocksDB syncs only logs that it writes itself.
-  for (const std::filesystem::path& log : logs_in(path)) {
-    if (why.empty()) why = text(sync_file(files, log));
-  }
-  if (why.empty()) why = cut_zeros_of_logs(path);
+  std::string why = change();
   files.UnlockFile(lock, {}, nullptr).PermitUncheckedError();
   return why;
+}
+
+// Makes the logs of the last process fit to be read.
+std::string prepare_logs(rocksdb::FileSystem& files, const std::string& path) {
+  // They may be only in the system's cache, and RocksDB syncs only logs that it writes itself.
+  for (const std::filesystem::path& log : logs_in(path)) {
+    if (std::string why = text(sync_file(files, log)); !why.empty()) return why;
+  }
+  return cut_zeros_of_logs(path);
+}
+
+// The same for damaged ones. RocksDB cannot pass over damage in a record of several blocks.
+std::string cut_damaged_logs(rocksdb::FileSystem& files, const RocksStore::Options& options) {
+  std::string why = copy_logs(options.path, options.salvage_path);
+  if (why.empty()) why = text(sync_file(files, options.path + kSalvagedName));
+  return why.empty() ? cut_logs_at_damage(options.path) : why;
 }
 
 // Values stay in memory once they are read, and their neighbours are no likelier than others to be
@@ -138,7 +152,9 @@ std::string RocksStore::open(const Options& options) {
   // RocksDB would take a damaged list for a shorter one, and delete the files that it lacks.
   if (std::string why = find_list_damage(options.path); !why.empty()) return why;
   std::string damage = open_intact();
-  if (!damage.starts_with(kCorruption) || options.salvage_path.empty()) return damage;
+  if (damage.empty() || options.salvage_path.empty()) return damage;
+  // The last process may have ended while it salvaged.
+  if (!blames_logs(options.path, damage) && !lacks_writes()) return damage;
   if (std::string why = salvage(); !why.empty()) return why;
   salvaged_damage_ = std::move(damage);
   return open_intact();
@@ -155,8 +171,7 @@ std::string RocksStore::open_intact() {
 // RocksDB moves all that it can read from the logs to files, and the journal drops the pages behind
 // the first gap. If the process ends in between, the gap is still there.
 std::string RocksStore::salvage() {
-  std::string why = copy_logs(options_.path, options_.salvage_path);
-  if (why.empty()) why = open_files(/*salvages=*/true);
+  std::string why = open_files(/*salvages=*/true);
   files_.reset();
   if (why.empty()) note_opened(options_.path);
   return why;
@@ -178,9 +193,10 @@ std::string RocksStore::open_files(bool salvages) {
     for (const char* name : kPageFamilies) {
       families.emplace_back(name, files->journal->family_options());
     }
-  }
-  if (!options_.is_scratch && !salvages) {
-    std::string why = prepare_logs(*options.env->GetFileSystem(), options_.path);
+    rocksdb::FileSystem& system = *options.env->GetFileSystem();
+    std::string why = while_locked(system, options_.path, [&] {
+      return salvages ? cut_damaged_logs(system, options_) : prepare_logs(system, options_.path);
+    });
     if (!why.empty()) return why;
   }
   rocksdb::DB* db = nullptr;
@@ -199,6 +215,16 @@ std::string RocksStore::open_files(bool salvages) {
   }
   files_ = std::move(files);
   return {};
+}
+
+bool RocksStore::lacks_writes() const {
+  std::error_code error;
+  return std::filesystem::exists(options_.path + kSalvagedName, error);
+}
+
+void RocksStore::note_repaired() const {
+  std::error_code error;
+  std::filesystem::remove(options_.path + kSalvagedName, error);
 }
 
 void RocksStore::shrink_to(const Options& options) {

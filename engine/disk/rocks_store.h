@@ -93,6 +93,9 @@ class RocksStore {
   [[nodiscard]] bool had_torn_write() const { return had_torn_write_; }
   // What was wrong with the logs that open() has salvaged; empty if it has not.
   [[nodiscard]] const std::string& salvaged_damage() const { return salvaged_damage_; }
+  // Whether this or an earlier process has salvaged logs, and not called note_repaired() since.
+  [[nodiscard]] bool lacks_writes() const;
+  void note_repaired() const;
 
   // Returns when the whole batch is in the log: handed to the operating system, which survives the
   // end of this process, or with `sync` on the disk, which survives a power failure. Empties the

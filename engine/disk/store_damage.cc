@@ -10,7 +10,8 @@
 namespace dyno {
 namespace {
 
-// Has the number of the log with which the last process began. A snapshot lacks this file.
+// Has the number of the log with which the last process began, and the name and the size that the
+// list of files had then. A snapshot lacks this file.
 constexpr char kOpenedName[] = "opened";
 
 // The list of files is a log, too. Returns its name, or an empty string if it cannot be read.
@@ -19,6 +20,20 @@ std::string list_of_files(const std::string& path) {
   std::string name;
   std::getline(current, name);
   return name.empty() ? name : path + "/" + name;
+}
+
+struct Opened {
+  bool exists = false;
+  uint64_t log = 0;
+  std::string list;
+  uint64_t list_bytes = 0;
+};
+
+Opened read_opened(const std::string& path) {
+  std::ifstream file(path + "/" + kOpenedName);
+  Opened opened{file.is_open()};
+  file >> opened.log >> opened.list >> opened.list_bytes;
+  return opened;
 }
 
 uint64_t number_of(const std::filesystem::path& log) {
@@ -45,29 +60,29 @@ std::vector<std::filesystem::path> logs_in(const std::string& path) {
 std::string find_list_damage(const std::string& path) {
   bool has_data = false;  // Written after the list, which a first start may not have reached.
   bool has_list = false;
-  bool was_opened = false;
   std::error_code error;
   for (const auto& each : std::filesystem::directory_iterator(path, error)) {
     std::string name = each.path().filename().string();
     has_data |= name.ends_with(".log") || name.ends_with(".sst");
     has_list |= name == "CURRENT";
-    was_opened |= name == kOpenedName;
   }
   if (error) return error.message();
-  if ((has_data || was_opened) && !has_list) return path + "/CURRENT is missing";
+  const Opened opened = read_opened(path);
+  if ((has_data || opened.exists) && !has_list) return path + "/CURRENT is missing";
   const std::string list = list_of_files(path);
   if (!std::filesystem::exists(list, error)) return {};
+  const uint64_t size = std::filesystem::file_size(list, error);
+  if (list == path + "/" + opened.list && size < opened.list_bytes) {
+    return describe(list, {size, "it is cut short"});
+  }
   const auto damage = find_log_damage(list, LogPart::kAll);
   return damage ? describe(list, *damage) : std::string();
 }
 
 std::string find_damaged_log(const std::string& path, LogPart part) {
   const std::vector<std::filesystem::path> logs = logs_in(path);
-  std::ifstream opened(path + "/" + kOpenedName);
-  const bool was_opened = opened.is_open();
-  uint64_t begun = 0;
-  opened >> begun;
-  if (was_opened && (logs.empty() || number_of(logs.back()) < begun)) {
+  const Opened opened = read_opened(path);
+  if (opened.exists && (logs.empty() || number_of(logs.back()) < opened.log)) {
     return std::string(kCorruption) + "the log is missing";
   }
   for (const std::filesystem::path& log : logs) {
@@ -88,19 +103,45 @@ bool has_torn_write(const std::string& path) {
   return !logs.empty() && is_log_torn(logs.back());
 }
 
+bool blames_logs(const std::string& path, std::string_view refusal) {
+  constexpr std::string_view kMissing = "Missing WAL with log number: ";  // RocksDB's words.
+  if (!refusal.starts_with(kCorruption) || refusal.find(kFirstPage) != refusal.npos) return false;
+  const size_t at = refusal.find(kMissing);
+  if (at == refusal.npos) return true;
+  const std::vector<std::filesystem::path> logs = logs_in(path);
+  return !logs.empty() && number_of(logs.front()) < number_of(refusal.substr(at + kMissing.size()));
+}
+
+std::string cut_logs_at_damage(const std::string& path) {
+  for (const std::filesystem::path& log : logs_in(path)) {
+    const auto damage = find_log_damage(log, LogPart::kAll);
+    if (!damage) continue;
+    if (!damage->reason.empty()) return describe(log, *damage);
+    std::error_code error;
+    std::filesystem::resize_file(log, damage->offset, error);
+    if (error) return log.string() + " cannot be cut: " + error.message();
+  }
+  return {};
+}
+
 std::string copy_logs(const std::string& path, const std::string& to) {
   std::error_code error;
   std::filesystem::create_directories(to, error);
   for (const std::filesystem::path& log : logs_in(path)) {
     if (error) break;
-    std::filesystem::copy(log, to, std::filesystem::copy_options::overwrite_existing, error);
+    std::filesystem::copy(log, to, std::filesystem::copy_options::skip_existing, error);
   }
   return error ? "its damaged logs cannot be copied to " + to + ": " + error.message() : "";
 }
 
 void note_opened(const std::string& path) {
   const std::vector<std::filesystem::path> logs = logs_in(path);
-  std::ofstream(path + "/" + kOpenedName) << (logs.empty() ? 0 : number_of(logs.back())) << "\n";
+  const std::filesystem::path list = list_of_files(path);
+  std::error_code error;
+  const uint64_t size = std::filesystem::file_size(list, error);
+  std::ofstream(path + "/" + kOpenedName)
+      << (logs.empty() ? 0 : number_of(logs.back())) << " " << list.filename().string() << " "
+      << (error ? 0 : size) << "\n";
 }
 
 }  // namespace dyno

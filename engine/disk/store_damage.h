@@ -15,6 +15,8 @@ namespace dyno {
 
 // Begins the text of all damage to logs, as in RocksDB.
 inline constexpr std::string_view kCorruption = "Corruption: ";
+// In that text: the journal (rocks_journal.h) does not go on where the files end.
+inline constexpr std::string_view kFirstPage = "the first page";
 
 // The oldest first.
 [[nodiscard]] std::vector<std::filesystem::path> logs_in(const std::string& path);
@@ -32,11 +34,18 @@ inline constexpr std::string_view kCorruption = "Corruption: ";
 // Whether the latest log ends with a part of a write.
 [[nodiscard]] bool has_torn_write(const std::string& path);
 
+// Whether the store was refused because of its logs. If the oldest of them seems to be missing, the
+// list of files may have lost its end instead, and with it files that RocksDB would then delete.
+[[nodiscard]] bool blames_logs(const std::string& path, std::string_view refusal);
+
+// Cuts each log where it is damaged. Returns why that failed.
+[[nodiscard]] std::string cut_logs_at_damage(const std::string& path);
+
 // Copies the logs to another directory. Returns why that failed.
 [[nodiscard]] std::string copy_logs(const std::string& path, const std::string& to);
 
 // Notes that a process has opened the store, so that from now on it must have the log that this
-// has begun, or a later one.
+// has begun, or a later one, and all that is in its list of files.
 void note_opened(const std::string& path);
 
 }  // namespace dyno

@@ -226,8 +226,10 @@ void add_storage_rows(std::vector<ConfigRow>& rows, Config& config) {
         .shape = flag(),
         .fallback = "no",
         .number = bind(storage.salvage),
-        .doc = "Start although the log on disk is damaged, without the writes from the damage on. "
-               "A node that has replicas always does, and gets these writes from them."},
+        .doc =
+            "Start although the log on disk is damaged, without the writes from the damage on. "
+            "A node that has replicas always does, and gets these writes from them: without this "
+            "setting it serves only when all other racks have been there."},
        {.name = "storage.queue_limit",
         .shape = bytes(1 << 20, int64_t{1} << 36),
         .fallback = "64mb",

@@ -46,6 +46,8 @@ class RingNode {
 
   // The node starts with data: see Steward::begin(). Call before the threads start.
   void begin(Stamp known, Stamp horizon);
+  // Likewise: see Bootstrap::await_all().
+  void await_all_donors() { steward_->await_all_donors(); }
 
   [[nodiscard]] Server& server() { return server_; }
   [[nodiscard]] const Topology& topology() const { return membership_.topology; }

@@ -182,7 +182,11 @@ std::string Storage::open(Replica* replica) {
     options.salvage_path = server_.config().storage.path.get() + "/" + std::string(kDamagedFolder);
   }
   std::string why = store_.open(options);
-  if (why.empty()) log_repairs(options);
+  if (why.empty()) {
+    if (!has_replicas || server_.config().storage.salvage) store_.note_repaired();
+    kept_.lacks_writes = awaits_repair_ = store_.lacks_writes();
+    log_repairs(options);
+  }
   if (why.empty()) why = check_identity();
   if (why.empty()) why = read_clock_and_flushes();
   if (why.empty()) why = read_saved();
@@ -207,6 +211,19 @@ void Storage::log_repairs(const RocksStore::Options& options) {
     server_.log().write(LogLevel::kNotice, "the log ended with an unfinished write: it is dropped",
                         {{"path", options.path}});
   }
+  if (!awaits_repair_) return;
+  server_.log().write(LogLevel::kWarning,
+                      "this node has lost writes, and serves when it has compared its data with "
+                      "all other racks; with storage.salvage it does not wait for absent ones");
+}
+
+// What the node has pulled must be on disk before a successor may trust it.
+void Storage::look_at_repair() {
+  const RingNode& ring = *server_.ring();
+  if (!ring.view()->nodes[ring.self()].may_read()) return;
+  if (!log_->drain(kDrainMs) || !store_.sync().empty()) return;
+  store_.note_repaired();
+  awaits_repair_ = false;
 }
 
 // A node that had no ring knew all its writes. One that starts with an empty directory knows
@@ -400,6 +417,7 @@ void Storage::tend() {
     log_->look();
     follow_maxmemory();
     if (alone_ != nullptr && warm_up_->is_done() && !log_->is_failing()) forget(&tombstones);
+    if (awaits_repair_) look_at_repair();
     if (i % kTendsPerHeat == 0) write_heat();
     shorten_log_if_idle();
     if (has_flushed_much()) compact_soon_.store(true);
