@@ -107,7 +107,7 @@ class EffectRecorder {
 
   virtual void record(const Effect& effect) = 0;
 
-  // A string is about to take the place of this collection; its kString follows.
+  // The key is about to lose its value before that is recorded: by a kString, or by a kErase.
   virtual void will_overwrite(int /*db*/, std::string_view /*key*/) {}
 
   // The time at which a request or a background removal runs, given the machine's; asked once for

@@ -114,6 +114,50 @@ TEST_CASE("a flush leaves nothing of a key") {
   CHECK(node.log.bytes() == 0);
 }
 
+TEST_CASE(
+    "a type that was written and removed hides earlier increments, until they are forgotten") {
+  LoggedNode node;
+  ReplicaNode other{2};
+  other("INCRBY k 5");
+  node.node.client.now_ms += 10;
+  node("SADD k x");
+  node("DEL k");
+  node.receive(other);
+  CHECK(node("EXISTS k") == ":0\r\n");
+  node.check_restart();
+  node.forget();
+  CHECK(node.log.bytes() == 0);
+  CHECK(node.node.replica.counts().records.load() == 0);
+}
+
+TEST_CASE("a field keeps its deadline when an increment is logged as its result") {
+  LoggedNode node;
+  node("HSET k f -1e4932");
+  node("HINCRBYFLOAT k f 1e4932");
+  node("HEXPIRE k 1000 FIELDS 1 f");
+  node("HINCRBYFLOAT k f 1e4932");
+  node.check_restart();
+}
+
+TEST_CASE("a replica that gets only the first frames of a RENAME still has the source") {
+  for (const std::string target : {"{k}to", "to"}) {
+    ReplicaNode origin{1};
+    ReplicaNode replica{2};
+    for (int i = 0; i < 30; ++i) (void)origin.run({"RPUSH", "k", std::string(100'000, 'v')});
+    for (const auto& written : std::exchange(origin.written, {})) {
+      (void)replica.receive(written.frame);
+    }
+    origin("RENAME k " + target);
+    REQUIRE(origin.written.size() > 2);
+    for (const auto& written : origin.written) {
+      CHECK(replica("LLEN k") == ":30\r\n");
+      (void)replica.receive(written.frame);
+    }
+    CHECK(replica.digest() == origin.digest());
+    CHECK(replica("EXISTS k") == ":0\r\n");
+  }
+}
+
 TEST_CASE("what has expired does not come back when its key is made anew") {
   LoggedNode node;
   for (const char* line : {"SET n 5", "HSET h a 1", "SADD s a", "RPUSH l a", "PFADD p a"})

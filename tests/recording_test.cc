@@ -170,8 +170,8 @@ TEST_CASE_FIXTURE(Recording, "what replaces a key begins with its erasure") {
   CHECK(run("SORT {s}a STORE {s}t") ==
         Texts{"0 erase {s}t", "0 list-insert {s}t 1 @0", "0 list-insert {s}t 2 @1"});
   CHECK(run("COPY {s}z {s}t REPLACE") == Texts{"0 erase {s}t", "0 score {s}t m =1 new"});
-  CHECK(run("RENAME {s}t {s}a") == Texts{"0 erase {s}a", "0 erase {s}t", "0 score {s}a m =1 new"});
-  CHECK(run("MOVE {s}a 1") == Texts{"1 erase {s}a", "0 erase {s}a", "1 score {s}a m =1 new"});
+  CHECK(run("RENAME {s}t {s}a") == Texts{"0 erase {s}a", "0 score {s}a m =1 new", "0 erase {s}t"});
+  CHECK(run("MOVE {s}a 1") == Texts{"1 erase {s}a", "1 score {s}a m =1 new", "0 erase {s}a"});
   run("SET {s}n 7");
   std::string dump = elements_of("*1\r\n" + client("DUMP {s}n"))[0];
   CHECK(client.run({"RESTORE", "{s}z", "5000", dump, "REPLACE"}) == "+OK\r\n");

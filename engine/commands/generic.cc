@@ -53,10 +53,13 @@ void record_whole(Key& key) {
 
 // Moves the value of `from` to `to`, which may exist, and removes `from`. Changing one key may move
 // the other in the slot's table, hence the calls of find().
+//
+// The removal is recorded last: a large value reaches replicas in parts, and if this node dies in
+// between, they still have the source.
 void move_value(Key& from, Key& to) {
   to.begin_anew();
   from.find();
-  from.record(EffectKind::kErase);
+  if (from.records()) from.context().effects->will_overwrite(from.db(), from.name());
   bool expires = word_expires(from);
   // Taking a cold key out of its table would forget its pages.
   const bool is_paged = from.is_cold();
@@ -76,6 +79,7 @@ void move_value(Key& from, Key& to) {
   if (is_paged) keyspace.pager()->rename(to);
   keep_deadline_flag(to, expires);
   record_whole(to);
+  from.record(EffectKind::kErase);
 }
 
 // --- Commands.

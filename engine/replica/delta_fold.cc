@@ -106,11 +106,15 @@ bool beats(const Fact& a, const Fact& b) {
 // The latest stamp of each type, over all slices.
 class Claims {
  public:
+  // A flush forgets types, while a clear does not: they still hide increments of other types.
+  explicit Claims(Stamp flushed) : flushed_(flushed) {}
+
   void note(const Fact& fact, bool is_kept);
   // Dropped facts that were the latest for their type, as kType facts.
   [[nodiscard]] std::vector<Fact> lost() const;
 
  private:
+  const Stamp flushed_;
   std::array<Stamp, kClaims> all_{};
   std::array<Stamp, kClaims> kept_{};
 };
@@ -125,7 +129,7 @@ void Claims::note(const Fact& fact, bool is_kept) {
 std::vector<Fact> Claims::lost() const {
   std::vector<Fact> lost;
   for (size_t type = 0; type < kClaims; ++type) {
-    if (all_[type] <= kept_[type]) continue;
+    if (all_[type] <= kept_[type] || all_[type] < flushed_) continue;
     lost.push_back({.kind = FactKind::kType, .type = static_cast<Type>(type), .stamp = all_[type]});
   }
   return lost;
@@ -166,8 +170,8 @@ class Folding {
 void Folding::run() {
   // Must come before drop_cleared(), which may remove the string that a later patch changed.
   fold_string();
-  drop_cleared();
   for (const Fact& fact : facts_) claims_.note(fact, false);
+  drop_cleared();
   std::sort(facts_.begin(), facts_.end(), [](const Fact& a, const Fact& b) {
     auto left = identity_of(a);
     auto right = identity_of(b);
@@ -488,7 +492,7 @@ std::string fold(std::span<const std::string_view> entries, const FoldBounds& bo
     if (!why.empty()) return why;
   }
   const size_t slices = std::min(count / bounds.facts_at_once + 1, kSlicesMax);
-  Claims claims;
+  Claims claims(bounds.flushed);
   FrameWriter writer;
   bool is_flushed = true;  // Nothing is left but the types that the key had before a flush.
   auto write = [&](const Fact& fact) {

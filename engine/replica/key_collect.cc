@@ -57,20 +57,27 @@ void KeyState::collect_list(Stamp horizon) {
 }
 
 // In steps: a key that is gone may have had a million counters, which would take many seconds.
-bool KeyState::collect_counters(Stamp horizon, Stamp now) {
+bool KeyState::collect_counters(Stamp horizon, Stamp now, FrameWriter& told) {
   constexpr uint32_t kCountersAtOnce = 3000;
   KeyRecord& record = *record_;
+  // No command removes increments that another type has hidden, once the key is gone.
+  auto is_forsaken = [&](const SharedCounter& counter) {
+    return !record.is_live && record.latest <= horizon && counter.type() != record.type &&
+           counter.has_unobserved({});
+  };
   std::vector<std::string> names;
   const bool is_all = record.counters->visit_next(
       kCountersAtOnce, [&](std::string_view name, const SharedCounter& counter) {
         const SharedCounter::Cut cut = this->cut(KeyRecord::bare_element(name), counter);
-        const bool is_due = counter.is_settling() || !counter.has_unobserved({cut.base, 0});
+        const bool is_due =
+            counter.is_settling() || is_forsaken(counter) || !counter.has_unobserved({cut.base, 0});
         if (is_due) names.emplace_back(name);
         return is_due;
       });
   for (const std::string& name : names) {
     SharedCounter& counter = *record.counters->find(name);
     std::string_view element = KeyRecord::bare_element(name);
+    if (is_forsaken(counter)) observe_older(element, counter, UINT64_MAX, told);
     const SharedCounter::Cut cut = this->cut(element, counter);
     if (!counter.collect({cut.base, 0}, horizon, now)) continue;
     // Only the base is left: an ordinary element, or nothing.
@@ -188,7 +195,7 @@ void KeyState::collect(Stamp horizon, Stamp early, Stamp now, Collected* collect
   collect_field_deadlines(horizon, collected);
   if (record.counters != nullptr) {
     const size_t counters = record.counters->size();
-    collected->has_more = !collect_counters(horizon, now);
+    collected->has_more = !collect_counters(horizon, now, collected->told);
     const bool has_fewer = record.counters == nullptr || record.counters->size() < counters;
     // In the log of a large key, their totals stay: they cancel out.
     collected->forgot_more |= has_fewer && is_small(record);

@@ -205,7 +205,7 @@ class KeyState {
   void forget_gone(Stamp horizon);
   void collect_list(Stamp horizon);
   // Returns false if it has not looked at all of them.
-  [[nodiscard]] bool collect_counters(Stamp horizon, Stamp now);
+  [[nodiscard]] bool collect_counters(Stamp horizon, Stamp now, FrameWriter& told);
   void collect_deadline(Stamp horizon, Collected* collected);
   void collect_field_deadlines(Stamp horizon, Collected* collected);
   void observe_older(std::string_view element, SharedCounter& counter, Stamp upto,

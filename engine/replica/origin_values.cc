@@ -192,10 +192,14 @@ void Origin::Write::set_field_deadline() {
   Stamp stamp = stamp_after(std::max(std::max(old, Stamp{1}) - 1, field_deadline_stamp()));
   drop_field_deadline();
   if (effect_.position < 0) return end_field_deadline(stamp);
+  emit_field_deadline(stamp, effect_.position);
+}
+
+void Origin::Write::emit_field_deadline(Stamp stamp, int64_t deadline_ms) {
   state_.set_field_deadline(element_hash(), stamp);
   Fact fact{.kind = FactKind::kFieldDeadline, .stamp = stamp};
   fact.element = effect_.element;
-  fact.number = effect_.position;
+  fact.number = deadline_ms;
   emit(fact);
 }
 
@@ -262,9 +266,17 @@ Amount Origin::Write::rounded_amount(Type type, std::string_view element,
                                                                                  : effect_.amount;
 }
 
+// A write of a field ends its deadline, but an increment must not.
+void Origin::Write::put_field_sum() {
+  put_element(Type::kHash, FactKind::kField);
+  LiveKey live(replica_.executor(), effect_.db, effect_.key, INT64_MIN);
+  const int64_t deadline_ms = Hash(live.key()).find(effect_.element).deadline_ms;
+  if (deadline_ms != kNoDeadline) emit_field_deadline(pending().stamp, deadline_ms);
+}
+
 // Records an increment as a write of its result.
 void Origin::Write::put_sum(Type type, const SharedCounter& counter) {
-  if (type == Type::kHash) return put_element(type, FactKind::kField);
+  if (type == Type::kHash) return put_field_sum();
   if (type == Type::kZSet) return put_element(type, FactKind::kScore);
   const Stamp prev = counter.latest();
   put_value(effect_.element, stamp_after(prev), prev);

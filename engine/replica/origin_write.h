@@ -78,6 +78,7 @@ class Origin::Write {
   void erase_element(Type type, FactKind kind);
   void expire_field();
   void set_field_deadline();
+  void emit_field_deadline(Stamp stamp, int64_t deadline_ms);
   void drop_field_deadline();
   void end_field_deadline(Stamp stamp);
   void revive_field();
@@ -86,6 +87,7 @@ class Origin::Write {
   void increment(Type type, std::string_view element);
   [[nodiscard]] Amount rounded_amount(Type type, std::string_view element,
                                       const SharedCounter& counter);
+  void put_field_sum();
   void put_sum(Type type, const SharedCounter& counter);
   void write_back(Type type, std::string_view element, const SharedCounter& counter);
   void insert_item();
