@@ -18,7 +18,12 @@ Bootstrap::Bootstrap(const Topology& topology, NodeIndex self) : topology_(topol
   }
 }
 
-void Bootstrap::heard(NodeIndex node, NodeState state, bool can_fill) {
+void Bootstrap::greeted(NodeIndex node, bool has_data) {
+  auto found = peers_.find(node);
+  if (found != peers_.end()) found->second.has_data = has_data;
+}
+
+void Bootstrap::heard(NodeIndex node, NodeState state, bool can_fill, bool is_trusted) {
   if (state == NodeState::kLoading) unheard_.erase(node);
   if (state > NodeState::kLoading) unheard_.clear();
   auto found = peers_.find(node);
@@ -29,10 +34,14 @@ void Bootstrap::heard(NodeIndex node, NodeState state, bool can_fill) {
   if (!peer.there) return;
   peer.unreachable = false;
   peer.silent_us = -1;
-  bool serves = state != NodeState::kLoading;
-  // A peer that was filling its memory at first is no donor later: it has only what others had.
-  bool may_give = needs_donor_ || awaits_all_ || (!peer.settled && (!filled_ || alone_));
+  const bool is_loading = state == NodeState::kLoading;
+  const bool serves = !is_loading && is_trusted;
+  peer.distrusted = !is_loading && !is_trusted;
+  // A peer that was filling an empty memory at first is no donor later: it has only what others had.
+  const bool is_new = !peer.settled || peer.expected;
+  const bool may_give = needs_donor_ || awaits_all_ || (is_new && (!filled_ || alone_));
   if (may_give && serves) peer.donor = true;
+  peer.expected = began_empty_ && is_new && !serves && (peer.has_data || peer.distrusted);
   peer.settled = true;
 }
 
@@ -64,6 +73,17 @@ void Bootstrap::keep_out(Now now) {
   for (auto& [node, peer] : peers_) peer.settled = false;
 }
 
+bool Bootstrap::expects_donor(Now now) const {
+  std::vector<NodeIndex> donors;
+  bool expects = false;
+  for (const auto& [node, peer] : peers_) {
+    if (peer.pulled) donors.push_back(node);
+    expects |= peer.expected && peer.there &&
+               (peer.distrusted || now.mono_us - peer.expected_us < kLongPatienceUs);
+  }
+  return expects && !topology_.is_covered(self_, donors);
+}
+
 bool Bootstrap::lacks(Now now) const {
   const bool has_some = std::any_of(peers_.begin(), peers_.end(),
                                     [](const auto& entry) { return entry.second.pulled; });
@@ -87,8 +107,9 @@ void Bootstrap::handle_timeout(Now now) {
   if (started_us_ < 0) started_us_ = now.mono_us;
   for (auto& [node, peer] : peers_) {
     if (!peer.there && peer.silent_us < 0) peer.silent_us = now.mono_us;
+    if (peer.expected && peer.expected_us < 0) peer.expected_us = now.mono_us;
   }
-  if (lacks(now)) {
+  if (lacks(now) || expects_donor(now)) {
     if (alone_) filled_ = false;
     return;
   }
@@ -143,6 +164,7 @@ std::string Bootstrap::describe() const {
   std::string text = filled_ ? (alone_ ? "filled alone" : "filled") : "filling";
   for (const auto& [node, peer] : peers_) {
     if (peer.donor) text += " " + std::to_string(node) + (peer.pulled ? " pulled" : " to pull");
+    if (peer.expected && !filled_) text += " " + std::to_string(node) + " expected";
   }
   return text + "\n";
 }

@@ -10,6 +10,10 @@
 // filled it, since it would otherwise serve without the data. It does not wait for an unreachable
 // donor.
 //
+// A node without data also waits for a peer that has data but is no donor yet, as long as some of
+// its keys have no other: for kLongPatienceUs if that peer does not serve, since it may wait for
+// this node in turn; without end if it serves but is not trusted (completeness.h).
+//
 // When a ring starts for the first time, no node serves. So a node whose peers are all away, or
 // filling their memory too, begins to serve, at the latest kGraceUs after it started. If a donor
 // appears later, the node had only been cut off: it stops serving and pulls. What it wrote in the
@@ -39,9 +43,13 @@ class Bootstrap {
 
   Bootstrap(const Topology& topology, NodeIndex self);
 
+  // The node starts with data from disk.
+  void begin_with_data() { began_empty_ = false; }
+  // A link to the peer is up. `has_data`: it has started with data, and does not serve yet.
+  void greeted(NodeIndex node, bool has_data);
   // What the peer reports about itself; kDown: it is silent. `can_fill`: it has everything that an
-  // empty node needs.
-  void heard(NodeIndex node, NodeState state, bool can_fill = true);
+  // empty node needs. `is_trusted`: this node may pull from it.
+  void heard(NodeIndex node, NodeState state, bool can_fill = true, bool is_trusted = true);
   // The peer could not be reached.
   void unreachable(NodeIndex node);
   void pulled(NodeIndex node);
@@ -75,6 +83,10 @@ class Bootstrap {
     bool near = false;     // Of this data center.
     bool settled = false;  // Its initial state is known.
     bool donor = false;
+    bool has_data = false;     // As in greeted().
+    bool expected = false;     // It is to be a donor, but cannot yet.
+    bool distrusted = false;   // It serves, but is not trusted.
+    int64_t expected_us = -1;  // Since when; -1: not known yet.
     bool can_fill = true;
     bool pulled = false;
     bool there = false;
@@ -82,6 +94,7 @@ class Bootstrap {
     int64_t silent_us = -1;  // Since when it is away; -1: it is up.
   };
   [[nodiscard]] bool lacks(Now now) const;
+  [[nodiscard]] bool expects_donor(Now now) const;
   [[nodiscard]] bool has_pulled_all() const;
   [[nodiscard]] bool may_begin_again(Now now) const;
 
@@ -90,6 +103,7 @@ class Bootstrap {
   std::map<NodeIndex, Peer> peers_;  // Those that share keys.
   std::set<NodeIndex> unheard_;      // If none does: the nodes that are still waited for.
   bool filled_ = false;
+  bool began_empty_ = true;
   bool awaits_all_ = false;
   bool needs_donor_ = false;  // Since anew_us_.
   int64_t anew_us_ = 0;

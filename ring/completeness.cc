@@ -113,6 +113,24 @@ bool Completeness::can_replace(std::vector<NodeIndex> nodes, Stamp limit) const 
   return topology_.is_covered(self_, nodes);
 }
 
+SlotSet Completeness::best_slots() const {
+  SlotSet best;
+  // A node that was given up while it ran is behind all others.
+  if (published_ != 0) return best;
+  auto is_best = [this](Token token) {
+    return topology_.owns(self_, token) && std::ranges::all_of(peers_, [&](const auto& entry) {
+             const auto& [node, peer] = entry;
+             return !topology_.owns(node, token) ||
+                    (peer.has_spoken && peer.said.horizon <= sound_ &&
+                     peer.said.complete <= complete_);
+           });
+  };
+  for (SlotIndex slot = 0; slot < kSlotCount; ++slot) {
+    if (is_best(first_token_of(slot)) || is_best(last_token_of(slot))) best.insert(slot);
+  }
+  return best;
+}
+
 void Completeness::dropped(Stamp limit) {
   dropped_ = std::max(dropped_, limit);
   complete_ = own_horizon_ = known_ = 0;

@@ -33,6 +33,8 @@
 //    them under rule 5. And a node is only as complete as the least complete part of its keys.
 // 8. A stale node stops serving at once, but keeps its data until it reaches peers that have all
 //    that it drops: they may fail first. It waits only so long for peers that have less.
+// 9. Even then it keeps the slots of which it has the best copy. Where racks have different tokens,
+//    the peer that makes it stale may own none of these.
 #pragma once
 
 #include <limits>
@@ -42,6 +44,7 @@
 
 #include "engine/replica/stamp.h"
 #include "protocol/peer_message.h"
+#include "ring/slot_set.h"
 #include "ring/topology.h"
 
 namespace dyno {
@@ -86,6 +89,9 @@ class Completeness {
   [[nodiscard]] Stamp stale_until() const;
   // Rule 8: those of the peers that are complete up to the stamp have all keys of this node.
   [[nodiscard]] bool can_replace(std::vector<NodeIndex> nodes, Stamp limit) const;
+  // Rule 9: the slots with keys whose other owners have all been heard, have no more than this node,
+  // and have forgotten nothing that it does not know.
+  [[nodiscard]] SlotSet best_slots() const;
   void dropped(Stamp limit);
   [[nodiscard]] std::string describe() const;
 

@@ -37,6 +37,7 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
 
 void Steward::begin(Stamp known, Stamp horizon) {
   completeness_.begin(known);
+  bootstrap_.begin_with_data();
   frontier_.begin(horizon);
   completeness_.set_horizon(horizon, 0);
   anti_entropy_.take_hints(true);
@@ -51,6 +52,7 @@ void Steward::link_up(Now now, NodeIndex node, uint64_t features) {
   detector_.link_up(now, node);
   anti_entropy_.allow(node, may_pull_from(node));
   anti_entropy_.link_up(now, node, (features & kSumsRanges) != 0);
+  bootstrap_.greeted(node, (features & kTakesHints) != 0);
   absence_.greeted(node, (features & kDropsOld) != 0);
 }
 
@@ -205,11 +207,16 @@ void Steward::look_at_list(Now now) {
   has_wrong_list_ |= now.mono_us - outvoted_since_us_ >= kOutvotedUs;
 }
 
+void Steward::tell_bootstrap(NodeIndex node) {
+  bootstrap_.heard(node, detector_.state_of(node), completeness_.can_fill(node),
+                   completeness_.trusts(node));
+}
+
 void Steward::look_at_peers(Now now) {
   if (!View::may_write(own_state())) leases_.drop(now);
   for (NodeIndex node = 0; node < topology_.nodes().size(); ++node) {
     if (node == self_) continue;
-    bootstrap_.heard(node, state_of(node), completeness_.can_fill(node));
+    tell_bootstrap(node);
     anti_entropy_.set_silent(node, detector_.state_of(node) == NodeState::kDown);
     if (!detector_.is_due(now, node)) continue;
     write_heartbeat(MessageKind::kHeartbeat, 0, node, detector_.heartbeat(now, node),
@@ -262,7 +269,7 @@ bool Steward::drop_if_stale(Now now) {
   for (NodeIndex node : topology_.node(self_).sharers) anti_entropy_.allow(node, false);
   // Nothing is dropped before all lanes know that no command may run here.
   if (is_first) bootstrap_.begin_anew(now);
-  if (is_first || !may_drop(now) || !store_.drop_until(limit)) return false;
+  if (is_first || !may_drop(now) || !store_.drop_until(limit, spared_)) return false;
   dropping_until_ = 0;
   drops_anyway_us_ = kNever;
   ++drops_;
@@ -284,9 +291,11 @@ bool Steward::may_drop(Now now) {
   const int64_t late_us = now.mono_us + Bootstrap::kPatienceUs;
   drops_anyway_us_ = peers.empty() ? kNever : std::min(drops_anyway_us_, late_us);
   std::erase_if(peers, [this](NodeIndex node) { return state_of(node) == NodeState::kLoading; });
-  if (now.mono_us >= drops_anyway_us_ || completeness_.can_replace(peers, dropping_until_))
-    drops_anyway_us_ = 0;
-  return drops_anyway_us_ == 0;
+  const bool can_replace = completeness_.can_replace(peers, dropping_until_);
+  if (!can_replace && now.mono_us < drops_anyway_us_) return false;
+  spared_ = can_replace ? SlotSet() : completeness_.best_slots();
+  drops_anyway_us_ = 0;
+  return true;
 }
 
 void Steward::publish() {

@@ -23,6 +23,7 @@
 #include "ring/note.h"
 #include "ring/outbox.h"
 #include "ring/shared_level.h"
+#include "ring/slot_set.h"
 #include "ring/store.h"
 #include "ring/topology.h"
 #include "ring/view.h"
@@ -108,6 +109,7 @@ class Steward {
 
  private:
   [[nodiscard]] std::vector<KnownNode> known() const;
+  void tell_bootstrap(NodeIndex node);
   void look_at_peers(Now now);
   // Messages: steward_messages.cc.
   [[nodiscard]] bool is_in_future(Now now, Stamp horizon) const;
@@ -156,6 +158,7 @@ class Steward {
   Stamp dropping_until_ = 0;  // 0: the node drops nothing.
   // When it does so although no peers can replace the data; kNever: no peer is up; 0: it has begun.
   int64_t drops_anyway_us_ = kNever;
+  SlotSet spared_;  // From the drop that has begun.
   uint64_t drops_ = 0;
   Stamp published_ = 0;  // As in the view; known_, too.
   Stamp known_ = 0;

@@ -55,7 +55,7 @@ Handled Steward::take_heartbeat(Now now, NodeIndex from, const PeerMessage& mess
   Stamp complete = lacks_dcs_[from] ? 0 : answer.complete;
   completeness_.heard(from, {serves, complete, answer.sound, answer.horizon, std::move(horizons)});
   anti_entropy_.allow(from, may_pull_from(from));
-  bootstrap_.heard(from, state_of(from), completeness_.can_fill(from));
+  tell_bootstrap(from);
   return Handled::kDone;
 }
 

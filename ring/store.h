@@ -24,6 +24,7 @@
 #include "protocol/peer_message.h"
 #include "ring/frame.h"
 #include "ring/request.h"
+#include "ring/slot_set.h"
 #include "ring/topology.h"
 
 namespace dyno {
@@ -164,9 +165,9 @@ class Store {
   // up to `horizon`, which is not larger, may be dropped. Returns up to which stamp the node would
   // know every write after a restart; `known`, if no data outlives the process.
   virtual Stamp keep_known(Stamp known, Stamp /*horizon*/) { return known; }
-  // Drops everything up to `limit`, including tombstones, and nothing later. Called repeatedly
-  // until it returns true: everything is dropped.
-  virtual bool drop_until(Stamp limit) = 0;
+  // Drops everything up to `limit`, including tombstones, and nothing later or in the slots
+  // `spared`. Called repeatedly until it returns true: everything is dropped.
+  virtual bool drop_until(Stamp limit, const SlotSet& spared) = 0;
 
   // Tombstones take up much of the memory.
   [[nodiscard]] virtual bool is_crowded() const { return false; }

@@ -49,6 +49,9 @@ struct View {
     bool is_given_up = false;
 
     [[nodiscard]] ProcessId process() const { return {incarnation, draw}; }
+    [[nodiscard]] bool is_being_filled() const {
+      return state == NodeState::kLoading || state == NodeState::kRefilling;
+    }
     // It is up, and neither new nor about to end.
     [[nodiscard]] bool holds_its_place() const {
       return state != NodeState::kDown && state != NodeState::kLoading &&

@@ -54,6 +54,26 @@ TEST_CASE("A node that has lost writes waits for all racks, even for one that fi
   CHECK(machine.is_filled());
 }
 
+TEST_CASE("An empty node waits for a peer that has data, and is no donor yet") {
+  for (const bool is_loading : {true, false}) {
+    Example example;
+    Bootstrap machine(example.topology, 0);
+    machine.greeted(1, is_loading);
+    machine.heard(1, is_loading ? NodeState::kLoading : NodeState::kNormal, true, is_loading);
+    machine.heard(2, NodeState::kLoading);
+    for (int i = 0; i < 2; ++i) example.pass(machine, Bootstrap::kPatienceUs);
+    CHECK(!machine.is_filled());
+    Bootstrap waiting = machine;
+    machine.heard(1, NodeState::kNormal);
+    CHECK(machine.wanted() == std::vector<NodeIndex>{1});
+    machine.pulled(1);
+    example.pass(machine, 1);
+    CHECK(machine.is_filled());
+    example.pass(waiting, Bootstrap::kLongPatienceUs);
+    CHECK(waiting.is_filled() == is_loading);
+  }
+}
+
 TEST_CASE("A donor that is slow is waited for") {
   Example example;
   Bootstrap machine = example.half_filled();

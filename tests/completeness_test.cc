@@ -42,6 +42,23 @@ Stamp reported(const Completeness& own, NodeIndex to) {
   return std::ranges::max(own.horizons_for(to).nodes, {}, &NodeHorizon::horizon).horizon;
 }
 
+TEST_CASE("a stale node keeps the slots of which no other owner has a better copy") {
+  const Topology topology = uneven_racks();
+  Completeness own(topology, 0);
+  own.begin(500);
+  own.heard(2, {true, 900, 900, 800});
+  REQUIRE(own.stale_until() == 800);
+  own.heard(1, {false, 200, 200, 100});
+  own.heard(3, {});
+  own.heard(4, {});
+  CHECK(own.best_slots().empty());
+  own.heard(5, {});
+  CHECK(own.best_slots().size() == kSlotCount / 2);
+  CHECK(own.best_slots().contains(0));
+  own.heard(3, {false, 600, 600, 100});
+  CHECK(own.best_slots().empty());
+}
+
 TEST_CASE("who begins without data is never stale") {
   Example example;
   Completeness own(example.topology, 0);

@@ -88,6 +88,7 @@ def cases(long):
     yield "a node of a ring is killed", durable_ring.one_is_killed, "always"
     yield "all of a ring are killed", durable_ring.all_are_killed, "always", 10 if long else 1
     yield "a node of a ring has a damaged log", durable_ring.one_log_is_damaged
+    yield "a ring starts with one node emptied", durable_ring.one_is_emptied_while_all_are_down
     yield "one disk of a ring is full", durable_ring.one_disk_is_full
     yield "hints wait on disk", durable_ring.hints_on_disk
     yield "hints on disk are damaged", durable_ring.hints_on_disk, True

@@ -148,6 +148,22 @@ def one_log_is_damaged():
         three.await_true("it is noted", lambda: not os.path.exists(folder + "/salvaged"))
 
 
+def one_is_emptied_while_all_are_down():
+    """It does not take the others for empty, too, while they compare what they have read."""
+    with ring("always", "dc_one") as three:
+        with three.client(three.nodes[0]) as client:
+            client.pipeline([("SET", "k%d" % i, i) for i in range(3000)])
+        three.await_settled()
+        for node in three.nodes:
+            three.kill(node)
+        shutil.rmtree("%s/data%d" % (three.directory, three.nodes[2].port))
+        for node in three.nodes:
+            three.start(node)
+        three.await_normal(three.nodes)
+        with three.client(three.nodes[2]) as client:
+            same(client.must("DBSIZE"), 3000)
+
+
 def all_are_killed(fsync, cycles):
     """Nothing that a quorum has answered is lost."""
     acked = {}

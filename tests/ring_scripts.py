@@ -112,6 +112,14 @@ class ScriptsTest(unittest.TestCase):
                     self.assertEqual(b.must("SET", key, "b", "NX", "PX", 60000), b"OK")
                 ring.assert_equal(KEYS)
 
+    def test_they_reach_undeclared_keys_through_a_node_that_is_drained(self):
+        move = "redis.call('DECR', KEYS[1]) return redis.call('INCR', ARGV[1])"
+        with Ring() as ring, ring.client(ring.nodes[0]) as client:
+            client.must("RING", "DRAIN")
+            state = lambda: ring.ring_info(ring.nodes[0])["ring_state"]
+            ring.await_true("it leaves", lambda: state() == "LEAVING")
+            self.assertEqual(client.call("EVAL", move, 1, "from", "to"), 1)
+
     def test_endless_ones_end(self):
         with Ring(racks=2, nodes=2) as ring:
             with ring.client(ring.nodes[0]) as client:

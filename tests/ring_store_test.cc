@@ -332,7 +332,7 @@ TEST_CASE("a node whose clock was set back keeps its later writes when it drops 
   f.node("SET " + new_key + " v");
   f.node.client.now_ms -= 10'000;
   RingStore store = f.store();
-  for (int i = 0; i < 100000 && !store.drop_until(limit); ++i) {
+  for (int i = 0; i < 100000 && !store.drop_until(limit, {}); ++i) {
   }
   CHECK(f.node("EXISTS " + old_key) == ":0\r\n");
   CHECK(f.node("GET " + new_key) == "$1\r\nv\r\n");

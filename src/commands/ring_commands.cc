@@ -44,15 +44,20 @@ void hints(Context& c) {
   RingNode* node = ring_of(c);
   if (node == nullptr) return;
   LaneFigures figures = node->figures();
+  const SharedView view = node->view();
   std::vector<PeerAddress> addresses = node->addresses();
   std::string text;
   for (NodeIndex index : node->topology().node(node->self()).sharers) {
     const Topology::Node& peer = node->topology().node(index);
     const LaneFigures::Peer& hint = figures.peers[index];
+    const bool is_filling = view->nodes[index].is_being_filled();
     text += peer.dc + " " + peer.rack + " " + addresses[index].text() + " writes " +
             std::to_string(hint.unacked_frames) + " bytes " +
             std::to_string(hint.unacked_bytes + hint.disk_bytes) + " slots " +
-            std::to_string(hint.dirty_slots) + (hint.linked ? " linked\n" : " away\n");
+            std::to_string(hint.dirty_slots) +
+            (!hint.linked ? " away\n"
+             : is_filling ? " loading\n"
+                          : " linked\n");
   }
   c.reply.verbatim(text);
 }

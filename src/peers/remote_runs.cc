@@ -310,7 +310,7 @@ RemoteRuns::Ran RemoteRuns::run_requests(Client& session, const SessionFacts& fa
   session.awaits_disk = false;
   session.is_forwarded = true;
   session.takes_only_local = run.write && run.is_quorum;
-  session.script_reach = ScriptReach::kNone;
+  session.script_reach = facts.scripts_reach_keys ? ScriptReach::kKeys : ScriptReach::kNone;
   session.permissions = facts.user.empty() ? nullptr : node_.server().acl().of_scripts(facts.user);
   session.reply.set_version(facts.protocol);
   session.wake = [this, id = run.run](const std::shared_ptr<Waiter>& waiter) {

@@ -139,6 +139,8 @@ SessionFacts RingGate::facts_of(const Client& client) const {
   facts.db = static_cast<uint8_t>(client.db);
   facts.protocol = static_cast<uint8_t>(client.protocol);
   facts.no_touch = client.no_touch;
+  facts.scripts_reach_keys =
+      !needs_quorum(client, true) && !needs_quorum(client, false) && !has_divided_rack();
   return facts;
 }
 

@@ -256,6 +256,15 @@ void RingNode::forget(NodeIndex node) {
   lanes_.front()->run_here([this, node] { steward_->forget(node); });
 }
 
+NodeIndex RingNode::replica_being_filled() const {
+  const SharedView seen = view();
+  if (seen->nodes[self()].is_being_filled()) return kNoNode;
+  for (NodeIndex node : topology().node(self()).sharers) {
+    if (seen->nodes[node].is_being_filled()) return node;
+  }
+  return kNoNode;
+}
+
 void RingNode::drain() {
   constexpr int kLooks = 20;
   // Longer than the age of the figures.
@@ -270,7 +279,11 @@ void RingNode::drain() {
       // A peer acknowledges nothing in dirty slots until it has pulled them from here.
       return !peer.linked || (peer.unacked_frames == 0 && peer.dirty_slots == 0);
     });
-    if (is_done) break;
+    if (is_done && replica_being_filled() == kNoNode) break;
+  }
+  if (const NodeIndex node = replica_being_filled(); node != kNoNode) {
+    server_.log().write(LogLevel::kWarning, "a node is still copying data, and may need this one's",
+                        {{"node", name_of(topology().node(node), addresses()[node])}});
   }
   for (NodeIndex node = 0; node < sum.peers.size(); ++node) {
     if (sum.peers[node].unacked_frames == 0) continue;

@@ -110,6 +110,8 @@ class RingNode {
   void note_changes(const SharedView& changed);
   void note_superseded(const Superseded& note);
   void draw_cluster_map(const View& view);
+  // One that may be copying from this node, or kNoNode.
+  [[nodiscard]] NodeIndex replica_being_filled() const;
   // Of reads, and of writes.
   [[nodiscard]] std::pair<Level, Level> levels() const;
 

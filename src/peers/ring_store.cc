@@ -560,7 +560,7 @@ bool RingStore::merge_later() {
 }
 
 // Drops only some slots at a time, so that other work can continue.
-bool RingStore::drop_until(Stamp limit) {
+bool RingStore::drop_until(Stamp limit, const SlotSet& spared) {
   if (dropping_until_ != limit) {
     next_dropped_ = 0;
     replica_.become_new_actor();
@@ -572,6 +572,7 @@ bool RingStore::drop_until(Stamp limit) {
        next_dropped_ < std::min<uint32_t>(end, kSlotCount) && keys < kKeysDropped;
        ++next_dropped_) {
     auto index = static_cast<SlotIndex>(next_dropped_);
+    if (spared.contains(index)) continue;
     {
       std::lock_guard lock(replica_.keyspace().slot(index).lock);
       if (wants_later(replica_, index, limit)) break;

@@ -72,7 +72,7 @@ class RingStore : public Store {
   [[nodiscard]] Stamp watermark() override;
   [[nodiscard]] bool observe(Stamp stamp) override;
   Stamp keep_known(Stamp known, Stamp horizon) override;
-  bool drop_until(Stamp limit) override;
+  bool drop_until(Stamp limit, const SlotSet& spared) override;
   [[nodiscard]] bool is_crowded() const override;
   [[nodiscard]] Stamp clock() override { return replica_.clock().last(); }
 

@@ -13,6 +13,7 @@ constexpr uint8_t kTransaction = 2;
 constexpr uint8_t kOnlyNode = 4;
 constexpr uint8_t kLimited = 8;
 constexpr uint8_t kTicket = 16;
+constexpr uint8_t kReachesKeys = 32;
 
 template <class Number>
 void put(std::string* out, Number number) {
@@ -46,7 +47,7 @@ bool get_text(std::string_view* bytes, std::string* text) {
 std::string encode(const SessionFacts& facts) {
   int flags = (facts.no_touch ? kNoTouch : 0) | (facts.is_transaction ? kTransaction : 0) |
               (facts.only_node != kNoNode ? kOnlyNode : 0) | (facts.user.empty() ? 0 : kLimited) |
-              (facts.ticket != 0 ? kTicket : 0);
+              (facts.ticket != 0 ? kTicket : 0) | (facts.scripts_reach_keys ? kReachesKeys : 0);
   const char head[] = {static_cast<char>(kVersion), static_cast<char>(facts.db),
                        static_cast<char>(facts.protocol), static_cast<char>(flags)};
   std::string out(head, sizeof head);
@@ -74,6 +75,7 @@ std::optional<SessionFacts> decode_session_facts(std::string_view bytes) {
   if (good && (flags & kTicket) != 0) good = get(&bytes, &facts.ticket);
   facts.no_touch = (flags & kNoTouch) != 0;
   facts.is_transaction = (flags & kTransaction) != 0;
+  facts.scripts_reach_keys = (flags & kReachesKeys) != 0;
   while (good && !bytes.empty()) {
     WatchedVersion& watched = facts.watched.emplace_back();
     good = get(&bytes, &watched.db) && watched.db < kDatabaseCount &&

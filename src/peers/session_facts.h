@@ -13,6 +13,7 @@
 //                     byte[size] follows, the user as Acl::describe_for() has it
 //                   16 then ticket:u64 follows, which names the client. The request ends any wait
 //                     of an earlier one with that ticket
+//                   32 scripts may use keys that they have not declared
 //   watched := db:u8 low:u64 high:u64 size:u32 byte[size]      a key under WATCH, and its version
 #pragma once
 
@@ -37,6 +38,7 @@ struct SessionFacts {
   uint8_t protocol = 2;
   bool no_touch = false;
   bool is_transaction = false;
+  bool scripts_reach_keys = false;
   NodeIndex only_node = kNoNode;  // kNoNode: any owner may run it.
   static constexpr int kClientBits = 48;
   uint64_t ticket = 0;  // 0: none. The index of the node, then the id of its client.

@@ -48,9 +48,9 @@ class ToldStore final : public RingStore {
     return RingStore::export_hashes(slot, range, hashes, kBytesMax, part, frames);
   }
 
-  bool drop_until(Stamp limit) override {
-    if (!RingStore::drop_until(limit)) return false;
-    listener_.dropped(limit);
+  bool drop_until(Stamp limit, const SlotSet& spared) override {
+    if (!RingStore::drop_until(limit, spared)) return false;
+    listener_.dropped(limit, !spared.empty());
     return true;
   }
 

@@ -34,7 +34,7 @@ class NodeEngine {
   struct Listener {
     std::function<void(const Frame& old, const Frame& anew)> restamped;
     std::function<void(std::string_view frames, bool is_state)> applied;  // May be empty.
-    std::function<void(Stamp limit)> dropped;
+    std::function<void(Stamp limit, bool spares)> dropped;
     // Asked about each write; may be empty.
     std::function<bool(std::string_view frame)> refuses;
     std::function<bool()> has_no_time;

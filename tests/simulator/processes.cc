@@ -64,8 +64,8 @@ void World::make_engine(NodeIndex node) {
   listener.restamped = [this, node](const Frame& old, const Frame& anew) {
     note_restamped(node, old, anew);
   };
-  listener.dropped = [this, node](Stamp limit) {
-    probe("old data dropped");
+  listener.dropped = [this, node](Stamp limit, bool spares) {
+    probe(spares ? "old data dropped, but for the best copies" : "old data dropped");
     note("",
          "node " + std::to_string(node) + " drops what is not later than " + std::to_string(limit));
     check_drop(node);
