@@ -37,7 +37,7 @@ void Bootstrap::heard(NodeIndex node, NodeState state, bool can_fill, bool is_tr
   const bool is_loading = state == NodeState::kLoading;
   const bool serves = !is_loading && is_trusted;
   peer.distrusted = !is_loading && !is_trusted;
-  // A peer that was filling an empty memory at first is no donor later: it has only what others had.
+  // A peer that began empty, and was filling its memory, is no donor: it has only what others had.
   const bool is_new = !peer.settled || peer.expected;
   const bool may_give = needs_donor_ || awaits_all_ || (is_new && (!filled_ || alone_));
   if (may_give && serves) peer.donor = true;

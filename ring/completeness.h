@@ -89,8 +89,8 @@ class Completeness {
   [[nodiscard]] Stamp stale_until() const;
   // Rule 8: those of the peers that are complete up to the stamp have all keys of this node.
   [[nodiscard]] bool can_replace(std::vector<NodeIndex> nodes, Stamp limit) const;
-  // Rule 9: the slots with keys whose other owners have all been heard, have no more than this node,
-  // and have forgotten nothing that it does not know.
+  // Rule 9: the slots with keys whose other owners have all been heard, have no more than this
+  // node, and have forgotten nothing that it does not know.
   [[nodiscard]] SlotSet best_slots() const;
   void dropped(Stamp limit);
   [[nodiscard]] std::string describe() const;

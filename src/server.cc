@@ -20,6 +20,7 @@
 #include "src/acl/secrets.h"
 #include "src/admin_server.h"
 #include "src/channels.h"
+#include "src/key_slots.h"
 #include "src/latency_events.h"
 #include "src/monitors.h"
 #include "src/network/client_placement.h"
@@ -59,12 +60,8 @@ bool may_take_long(Executor& executor, const Client& client, Args args) {
   if (locks_all || (spec->flags & (kLocksAll | kLocksItself | kRunsScript)) != 0) return true;
   if (spec->name.starts_with("FUNCTION")) return (spec->flags & kWrite) != 0;
   Keyspace& keyspace = executor.keyspace();
-  std::vector<int> indexes;
-  if (!CommandTable::key_indexes(*spec, args, &indexes)) return false;
-  return std::any_of(indexes.begin(), indexes.end(), [&](int index) {
-    const KeyHash hash = keyspace.hash(args[static_cast<size_t>(index)]);
-    return keyspace.slot(hash.slot()).lock.is_locked();
-  });
+  return std::ranges::any_of(key_slots(keyspace, *spec, args),
+                             [&](SlotIndex slot) { return keyspace.slot(slot).lock.is_locked(); });
 }
 
 }  // namespace

@@ -32,7 +32,7 @@ namespace dyno {
 [[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_log_files(
     const std::shared_ptr<rocksdb::FileSystem>& files, std::atomic<bool>* sync_failed);
 
-// Syncs a log that is closed, or that another process has written.
+// Syncs a file that this process does not have open, and creates it if need be.
 [[nodiscard]] rocksdb::IOStatus sync_file(rocksdb::FileSystem& files, const std::string& path);
 
 }  // namespace dyno

@@ -50,14 +50,11 @@ void hints(Context& c) {
   for (NodeIndex index : node->topology().node(node->self()).sharers) {
     const Topology::Node& peer = node->topology().node(index);
     const LaneFigures::Peer& hint = figures.peers[index];
-    const bool is_filling = view->nodes[index].is_being_filled();
+    const char* linked = view->nodes[index].is_being_filled() ? " loading\n" : " linked\n";
     text += peer.dc + " " + peer.rack + " " + addresses[index].text() + " writes " +
             std::to_string(hint.unacked_frames) + " bytes " +
             std::to_string(hint.unacked_bytes + hint.disk_bytes) + " slots " +
-            std::to_string(hint.dirty_slots) +
-            (!hint.linked ? " away\n"
-             : is_filling ? " loading\n"
-                          : " linked\n");
+            std::to_string(hint.dirty_slots) + (hint.linked ? linked : " away\n");
   }
   c.reply.verbatim(text);
 }

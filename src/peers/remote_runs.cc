@@ -10,6 +10,7 @@
 #include "engine/system_clock.h"
 #include "protocol/words.h"
 #include "src/acl/acl.h"
+#include "src/key_slots.h"
 #include "src/network/event_loop.h"
 #include "src/network/network_thread.h"
 #include "src/peers/ring_node.h"
@@ -132,16 +133,11 @@ RemoteRuns::Parked RemoteRuns::needs_of(const Outbox::Run& run) {
   Server& server = node_.server();
   Parked parked;
   parked.is_write = run.write;
-  std::vector<int> indexes;
   for_each_request(run.command, server.limits().bulk_bytes_max, [&](Args args) {
     const CommandSpec* spec = server.commands().find(args);
     if (spec == nullptr) return;
     parked.needs_memory |= (spec->flags & (kDenyOom | kRunsScript)) != 0;
-    indexes.clear();
-    if (!CommandTable::key_indexes(*spec, args, &indexes)) return;
-    for (int index : indexes) {
-      parked.slots.push_back(server.keyspace().hash(args[static_cast<size_t>(index)]).slot());
-    }
+    std::ranges::copy(key_slots(server.keyspace(), *spec, args), std::back_inserter(parked.slots));
   });
   return parked;
 }

@@ -15,6 +15,7 @@
 #include "engine/commands/function_dump.h"
 #include "engine/system_clock.h"
 #include "protocol/number.h"
+#include "src/key_slots.h"
 #include "src/network/client.h"
 #include "src/peers/ring_node.h"
 #include "src/server.h"
@@ -105,14 +106,6 @@ bool needs_all_slots(const CommandSpec& spec, Args args) {
          (spec.locks_all != nullptr && spec.locks_all(args));
 }
 
-std::vector<SlotIndex> slots_of(const Keyspace& keyspace, const CommandSpec& spec, Args args) {
-  std::vector<int> indexes;
-  std::vector<SlotIndex> slots;
-  if (!CommandTable::key_indexes(spec, args, &indexes)) return slots;
-  for (int index : indexes) slots.push_back(keyspace.hash(args[static_cast<size_t>(index)]).slot());
-  return slots;
-}
-
 // Loads the stored libraries of functions, and stores every later change of them.
 std::string keep_functions(RocksStore& store, WriteLog& log) {
   std::string payload;
@@ -184,7 +177,7 @@ std::string Storage::open(Replica* replica) {
   std::string why = store_.open(options);
   if (why.empty()) {
     if (!has_replicas || server_.config().storage.salvage) store_.note_repaired();
-    kept_.lacks_writes = awaits_repair_ = store_.lacks_writes();
+    kept_.lacks_writes = store_.lacks_writes();
     log_repairs(options);
   }
   if (why.empty()) why = check_identity();
@@ -211,7 +204,7 @@ void Storage::log_repairs(const RocksStore::Options& options) {
     server_.log().write(LogLevel::kNotice, "the log ended with an unfinished write: it is dropped",
                         {{"path", options.path}});
   }
-  if (!awaits_repair_) return;
+  if (!kept_.lacks_writes) return;
   server_.log().write(LogLevel::kWarning,
                       "this node has lost writes, and serves when it has compared its data with "
                       "all other racks; with storage.salvage it does not wait for absent ones");
@@ -223,7 +216,7 @@ void Storage::look_at_repair() {
   if (!ring.view()->nodes[ring.self()].may_read()) return;
   if (!log_->drain(kDrainMs) || !store_.sync().empty()) return;
   store_.note_repaired();
-  awaits_repair_ = false;
+  kept_.lacks_writes = false;
 }
 
 // A node that had no ring knew all its writes. One that starts with an empty directory knows
@@ -376,7 +369,7 @@ void Storage::stop() {
 void Storage::note_use(Args args) {
   const CommandSpec* spec = server_.commands().find(args);
   if (spec == nullptr) return;
-  for (SlotIndex slot : slots_of(server_.keyspace(), *spec, args)) heat_.add(slot);
+  for (SlotIndex slot : key_slots(server_.keyspace(), *spec, args)) heat_.add(slot);
 }
 
 bool Storage::holds_back(const Client& client, Args args) {
@@ -391,7 +384,7 @@ bool Storage::holds_back(const Client& client, Args args) {
   if (is_full && is_writing(client, *spec)) return true;
   if (warm_up_->is_done()) return false;
   if (needs_all_slots(*spec, args)) return true;
-  return warm_up_->want(slots_of(server_.keyspace(), *spec, args));
+  return warm_up_->want(key_slots(server_.keyspace(), *spec, args));
 }
 
 void Storage::let_clock_run() {
@@ -417,7 +410,7 @@ void Storage::tend() {
     log_->look();
     follow_maxmemory();
     if (alone_ != nullptr && warm_up_->is_done() && !log_->is_failing()) forget(&tombstones);
-    if (awaits_repair_) look_at_repair();
+    if (kept_.lacks_writes) look_at_repair();
     if (i % kTendsPerHeat == 0) write_heat();
     shorten_log_if_idle();
     if (has_flushed_much()) compact_soon_.store(true);

@@ -105,7 +105,7 @@ class Storage {
   // For a node of a ring: whether it starts with data, and what that data is known to contain.
   struct Kept {
     bool has_data = false;
-    bool lacks_writes = false;  // That it has acknowledged: its log was damaged.
+    bool lacks_writes = false;  // Acknowledged ones, by damage; until the others have repaired it.
     WriteLog::Known known;
   };
   [[nodiscard]] const Kept& kept() const { return kept_; }
@@ -159,7 +159,6 @@ class Storage {
   std::atomic<bool> compact_soon_{false};
   std::atomic<bool> is_compacting_{false};
   bool is_ahead_ = false;         // As let_clock_run() has told in the log.
-  bool awaits_repair_ = false;    // Of Kept::lacks_writes.
   uint64_t appended_before_ = 0;  // As of tend()'s last look.
   int64_t keys_max_ = 0;          // Since has_flushed_much() was last true.
   std::thread tender_;
