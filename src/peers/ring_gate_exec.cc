@@ -47,7 +47,8 @@ bool fits_comparison(std::vector<RequestKey>* keys) {
   if (keys->size() <= Coordinator::kCompareKeysMax) return true;
   auto name_of = [](const RequestKey& key) { return std::tie(key.db, key.name); };
   std::ranges::sort(*keys, {}, name_of);
-  keys->erase(std::ranges::unique(*keys, {}, name_of).begin(), keys->end());
+  auto is_same = [&](const auto& a, const auto& b) { return name_of(a) == name_of(b); };
+  keys->erase(std::unique(keys->begin(), keys->end(), is_same), keys->end());
   return keys->size() <= Coordinator::kCompareKeysMax;
 }
 

@@ -4,11 +4,19 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/access_clock.h"
+#include "engine/live_key.h"
 #include "engine/replica/merge.h"
 #include "engine/system_clock.h"
 #include "src/thread_name.h"
 
 namespace dyno {
+namespace {
+
+// The clocks of keys have seconds.
+constexpr int64_t kOlderPerSlotMs = 10;
+
+}  // namespace
 
 WarmUp::WarmUp(Replica& replica, RocksStore& store, const Log& log)
     : replica_(replica),
@@ -22,6 +30,7 @@ WarmUp::~WarmUp() {
 
 void WarmUp::start(std::vector<SlotIndex> order, std::function<void()> on_progress) {
   order_ = std::move(order);
+  began_ms_ = unix_time_ms();
   on_progress_ = std::move(on_progress);
   thread_ = std::thread([this] { run(); });
 }
@@ -98,14 +107,25 @@ void WarmUp::run() {
   on_progress_();
 }
 
+void WarmUp::set_last_use(SlotIndex slot, int db, std::string_view name, int64_t used_ms) {
+  const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
+  LiveKey live(replica_.executor(), db, name, INT64_MIN);
+  if (!live.key().exists()) return;
+  set_initial_clock(live.key().entry(), replica_.executor().limits(), used_ms);
+}
+
 std::string WarmUp::read(SlotIndex slot) {
   std::string refused;
   // Writes of this node may be ahead of its clock, if that has been set back since.
   int64_t now_ms = std::max(unix_time_ms(), stamp_ms(replica_.clock().last()));
+  // What is read first is the hottest, and must not be the first to leave memory for being old.
+  const bool has_limit = replica_.executor().limits().maxmemory_bytes != 0;
+  const int64_t used_ms = began_ms_ - static_cast<int64_t>(slots_done()) * kOlderPerSlotMs;
   std::string failed =
       store_.read_slot(slot, [&](int db, std::string_view name, std::string_view frame) {
         MergeOutcome outcome = merge(replica_, frame, FrameOrigin::kState, now_ms);
         if (!outcome.refused.empty()) refused = outcome.refused;
+        if (has_limit) set_last_use(slot, db, name, used_ms);
         if (on_read_) on_read_(slot, db, name);
         keys_read_.fetch_add(1, std::memory_order_relaxed);
       });

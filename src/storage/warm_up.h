@@ -64,6 +64,7 @@ class WarmUp {
   [[nodiscard]] int next();
   // Returns whether anybody waits for the slot.
   [[nodiscard]] bool note_read(SlotIndex slot);
+  void set_last_use(SlotIndex slot, int db, std::string_view name, int64_t used_ms);
   [[nodiscard]] std::string read(SlotIndex slot);
 
   Replica& replica_;
@@ -79,6 +80,7 @@ class WarmUp {
   std::atomic<uint64_t> keys_read_{0};
   std::vector<SlotIndex> order_;  // Used by the reading thread only, as is next_.
   size_t next_ = 0;
+  int64_t began_ms_ = 0;
 
   mutable std::mutex mutex_;
   std::condition_variable ended_;
