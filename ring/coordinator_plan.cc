@@ -165,11 +165,11 @@ Plan Coordinator::split(std::span<const Token> tokens, bool write, Level level) 
 }
 
 std::string Coordinator::refusal_for(std::span<const Token> tokens) const {
-  const NodeState state = view_->nodes[self_].state;
-  if (state == NodeState::kLoading || state == NodeState::kRefilling) {
+  const View::NodeView& seen = view_->nodes[self_];
+  if (seen.is_being_filled()) {
     return error("LOADING Dyno is filling its memory from its replicas");
   }
-  if (state == NodeState::kFenced) {
+  if (seen.state == NodeState::kFenced) {
     return error(
         "TRYAGAIN this node writes nothing: its clock is too far off, or its disk is full");
   }

@@ -149,10 +149,11 @@ std::string Journal::read_pages(bool salvages) {
       const std::string page_name = next_page_ == sealed_end_
                                         ? std::string(kFirstPage)
                                         : "page " + std::to_string(next_page_);
-      return "Corruption: the logs lack " + page_name + " of the journal";
+      return std::string(kCorruption) + "the logs lack " + page_name + " of the journal";
     }
     if (!filling_->add(page->value().ToString())) {
-      return "Corruption: page " + std::to_string(number) + " of the journal is malformed";
+      return std::string(kCorruption) + "page " + std::to_string(number) +
+             " of the journal is malformed";
     }
     ++next_page_;
   }
