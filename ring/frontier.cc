@@ -11,6 +11,11 @@ namespace {
 
 constexpr Stamp kLargest = std::numeric_limits<Stamp>::max();
 
+// No clock that is accepted is further ahead.
+Stamp furthest_ahead(Stamp clock) {
+  return clock + (static_cast<Stamp>(HybridClock::kLeadMaxMs) << kStampMsShift);
+}
+
 }  // namespace
 
 Stamp Frontier::Peer::watermark() const {
@@ -44,8 +49,7 @@ void Frontier::await_pulls(NodeIndex node, Peer& peer, Stamp clock) {
   if (peer.predecessor) {
     predecessor.reached = std::min(predecessor.reached, peer.predecessor->reached);
   }
-  // No clock that is accepted is further ahead.
-  predecessor.since = clock + (static_cast<Stamp>(HybridClock::kLeadMaxMs) << kStampMsShift);
+  predecessor.since = furthest_ahead(clock);
   for (const auto& [other, state] : peers_) {
     if (other != node && !state.forgotten) predecessor.unpulled.insert(other);
   }
@@ -70,15 +74,15 @@ void Frontier::peer_seen(NodeIndex node, uint32_t incarnation, uint16_t lanes, S
 }
 
 void Frontier::mark(NodeIndex node, uint32_t incarnation, uint16_t lane, Stamp watermark,
-                    Stamp published) {
+                    Stamp published, Stamp clock) {
   auto found = peers_.find(node);
   if (found == peers_.end() || found->second.incarnation != incarnation ||
       lane >= found->second.lanes.size()) {
     return;
   }
   Lane& entry = found->second.lanes[lane];
-  entry.watermark = std::max(entry.watermark, watermark);
-  entry.published = std::max(entry.published, published);
+  entry.watermark = std::max(entry.watermark, std::min(watermark, furthest_ahead(clock)));
+  entry.published = std::max(entry.published, std::min(published, furthest_ahead(clock)));
 }
 
 void Frontier::pulled(NodeIndex node, Stamp watermark, const std::vector<KnownNode>& known) {

@@ -55,7 +55,9 @@ class Frontier {
   void begin(Stamp horizon) { horizon_ = horizon; }
   // A peer was heard from, as this incarnation and with this many lanes. `clock` is this node's.
   void peer_seen(NodeIndex node, uint32_t incarnation, uint16_t lanes, Stamp clock);
-  void mark(NodeIndex node, uint32_t incarnation, uint16_t lane, Stamp watermark, Stamp published);
+  // A mark counts only as far as any clock may be ahead of `clock`, so a false one does not last.
+  void mark(NodeIndex node, uint32_t incarnation, uint16_t lane, Stamp watermark, Stamp published,
+            Stamp clock);
   // Everything that the peer knew when it was asked is pulled. `watermark` is what watermark()
   // returned when the pull began; `known` are the incarnations that the peer reported.
   void pulled(NodeIndex node, Stamp watermark, const std::vector<KnownNode>& known);

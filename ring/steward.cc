@@ -97,7 +97,8 @@ void Steward::handle_note(const Note& note) {
     } else {
       // The peer does not know what is written in data centers that it lacks.
       Stamp published = lacks_dcs_[mark->node] ? 0 : mark->published;
-      frontier_.mark(mark->node, mark->incarnation, mark->lane, mark->watermark, published);
+      frontier_.mark(mark->node, mark->incarnation, mark->lane, mark->watermark, published,
+                     store_.clock());
     }
   } else if (const auto* dirty = std::get_if<SlotsDirty>(&note)) {
     anti_entropy_.demand_dirty(*dirty);

@@ -26,7 +26,7 @@ struct Example {
   Now now{};
 
   void mark(NodeIndex node, Stamp watermark, Stamp published, uint32_t incarnation = 1) {
-    frontier.mark(node, incarnation, 0, watermark, published);
+    frontier.mark(node, incarnation, 0, watermark, published, watermark);
   }
   // Both peers known and pulled from, and everything known up to `stamp`.
   void settle(Stamp stamp) {
@@ -45,6 +45,19 @@ struct Example {
     }
   }
 };
+
+TEST_CASE("a mark of the far future does not vouch for what the peer writes later") {
+  Example example;
+  const Stamp clock = 10 * kLead;
+  const Stamp later = 20 * kLead;
+  example.settle(clock);
+  example.frontier.mark(1, 1, 0, UINT64_MAX, UINT64_MAX, clock);
+  example.mark(2, later, later);
+  CHECK(example.frontier.watermark(later) == clock + kLead);
+  example.mark(1, later, 0);
+  example.pass(StateAge().kept_us, later);
+  CHECK(example.frontier.horizon() == clock + kLead);
+}
 
 TEST_CASE("the horizon is the least of all published stamps, long enough ago") {
   Example example;
@@ -66,7 +79,7 @@ TEST_CASE("a peer that was never heard of, or a lane of it, holds everything bac
   example.mark(1, stamp, stamp);
   example.mark(2, stamp, stamp);
   CHECK(example.frontier.watermark(stamp) == 0);
-  example.frontier.mark(1, 1, 1, stamp - 3, stamp - 3);
+  example.frontier.mark(1, 1, 1, stamp - 3, stamp - 3, stamp);
   CHECK(example.frontier.watermark(stamp) == stamp - 3);
   CHECK(example.frontier.published(stamp) == 0);
 }
@@ -79,7 +92,7 @@ TEST_CASE("what is known of this data center does not wait for another one") {
               .empty());
   Frontier frontier{topology, 0};
   frontier.peer_seen(1, 1, 1, 0);
-  frontier.mark(1, 1, 0, kLead + 100, 0);
+  frontier.mark(1, 1, 0, kLead + 100, 0, kLead);
   CHECK(frontier.known_near(kLead + 200) == 0);  // Its predecessor may have written.
   frontier.pulled(2, kLead + 100, {{1, 1}});
   CHECK(frontier.known_near(kLead + 200) == kLead + 100);
