@@ -263,6 +263,12 @@ struct Rivals {
   std::vector<Rival> frames;
   void visit(auto& codec) { codec(frames); }
 };
+// Extension of an ack: the frames are in memory only, although they should be on disk.
+inline constexpr uint8_t kUnloggedTag = 129;
+struct Unlogged {
+  bool is_unlogged = false;
+  void visit(auto& codec) { codec(is_unlogged); }
+};
 
 // The acceptor can never apply the frame after the last acknowledged one. It accepts nothing more
 // of the stream until a reset says where the stream continues and marks the frame's slots dirty.

@@ -21,13 +21,14 @@ constexpr std::string_view kNoReplicasText = "NOREPLICAS Not enough good replica
 
 Coordinator::Coordinator(const Topology& topology, NodeIndex self,
                          const CoordinatorOptions& options, Store& store, Leases& leases,
-                         Streams& streams, Outbox& outbox)
+                         Streams& streams, LogDisk* log, Outbox& outbox)
     : topology_(topology),
       self_(self),
       options_(options),
       store_(store),
       leases_(leases),
       streams_(streams),
+      log_(log),
       outbox_(outbox),
       linked_(topology.nodes().size()),
       met_(topology.nodes().size()),
@@ -72,6 +73,7 @@ void Coordinator::Operation::reset() {
 Coordinator::Operation& Coordinator::add(Now now, uint64_t id, Request request) {
   Operation& op = *operations_.find(id);
   op.request = std::move(request);
+  op.asker.id = op.request.id;
   charge(op, op.request.command.size() + op.request.context.size());
   for (const RequestKey& key : op.request.keys) {
     op.tokens.push_back(key.token);
@@ -174,9 +176,7 @@ void Coordinator::handle_forward(Now now, LinkId link, uint64_t id, const Forwar
   }
   uint64_t op_id = operations_.add();
   Operation& op = add(now, op_id, std::move(request));
-  op.is_client = false;
-  op.link = link;
-  op.link_id = id;
+  op.asker = {false, link, id};
   if (refusal.empty() && owner_of_all(topology_.node(self_).rack_number, op.tokens) != self_) {
     refusal = error("TRYAGAIN this node does not own the keys");
   }
@@ -236,7 +236,7 @@ void Coordinator::run_here(Now now, uint64_t id, Operation& op) {
   begin_quorum(op, true);
   if (!op.quorum.possible()) {
     // The node that has sent it may reach racks that this one does not.
-    return finish(id, op.is_client ? Outcome::kNotApplied : Outcome::kElsewhere,
+    return finish(id, op.asker.is_client ? Outcome::kNotApplied : Outcome::kElsewhere,
                   error(kNoReplicasText));
   }
   if (!is_settled(now, op.tokens) && !is_planted(PlantedFault::kBlindWrites)) {
@@ -265,38 +265,34 @@ void Coordinator::run(uint64_t id, Operation& op) {
   }
 }
 
-void Coordinator::ran(Now now, uint64_t run, std::string reply, std::vector<Frame> frames) {
+void Coordinator::ran(Now now, uint64_t run, std::string reply, std::vector<Frame> frames,
+                      LogPosition logged) {
   Operation* found = operations_.find(run);
   DYNO_CHECK(found != nullptr && found->phase == Phase::kRunning);
   Operation& op = *found;
   op.has_rival = op.request.write && is_quorum(op.request.level) && has_rival_here(now, op);
   if (std::exchange(op.has_reserved, false)) leases_.reservations().ran(op.tokens);
   op.reply = std::move(reply);
+  op.logged = is_planted(PlantedFault::kRepliesBeforeSync) ? 0 : logged;
   charge(op, op.reply.size());
   for (Frame& frame : frames) {
     op.frames.push_back(std::make_shared<const Frame>(std::move(frame)));
   }
   // It was admitted before this node began to drop its data, and may have found only a part.
-  if (view_->nodes[self_].state == NodeState::kLoading) {
+  const bool is_void = view_->nodes[self_].state == NodeState::kLoading;
+  const bool has_quorum = is_quorum(op.request.level);
+  // Even a command that only reads may have removed expired keys.
+  if (is_void || !has_quorum || !op.request.write) {
     for (const SharedFrame& frame : op.frames) streams_.publish(frame, nullptr);
-    if (op.request.write) return finish(run, Outcome::kUnknown, error(kUnknownText));
-    return finish(run, Outcome::kNotApplied, refusal_for(op.tokens));
   }
-  if (is_quorum(op.request.level)) {
-    int64_t least = now.mono_us + kAfterRunUs;
-    if (op.request.deadline_us == kNever || op.request.deadline_us <= now.mono_us) {
-      op.request.deadline_us = least;
-      deadlines_.add(least, run);
-    }
-    // Even a command that only reads may have removed expired keys.
-    if (!op.request.write) {
-      for (const SharedFrame& frame : op.frames) streams_.publish(frame, nullptr);
-      return read_ran(now, run, op);
-    }
-    return write_ran(now, run, op);
+  if (is_void && op.request.write) return finish(run, Outcome::kUnknown, error(kUnknownText));
+  if (is_void) return finish(run, Outcome::kNotApplied, refusal_for(op.tokens));
+  if (!has_quorum) return finish(run, Outcome::kDone, std::move(op.reply));
+  if (op.request.deadline_us == kNever || op.request.deadline_us <= now.mono_us) {
+    op.request.deadline_us = now.mono_us + kAfterRunUs;
+    deadlines_.add(op.request.deadline_us, run);
   }
-  for (const SharedFrame& frame : op.frames) streams_.publish(frame, nullptr);
-  finish(run, Outcome::kDone, std::move(op.reply));
+  op.request.write ? write_ran(now, run, op) : read_ran(now, run, op);
 }
 
 void Coordinator::finish(uint64_t id, Outcome outcome, std::string bytes) {
@@ -310,13 +306,30 @@ void Coordinator::finish(uint64_t id, Outcome outcome, std::string bytes) {
   if (outcome == Outcome::kNotApplied || outcome == Outcome::kElsewhere) ++counts_.refused;
   if (outcome == Outcome::kUnknown) ++counts_.unknown;
   if (outcome != Outcome::kUnknown) unreserve(op);
-  if (op.is_client) {
-    outbox_.answers.push_back({op.request.id, outcome, std::move(bytes), op.writer});
+  if (outcome == Outcome::kDone && op.logged != 0 && !log_->has(op.logged)) {
+    bytes_ += bytes.size();
+    unlogged_.emplace(op.logged, HeldReply{op.asker, std::move(bytes), op.writer});
   } else {
-    ForwardReply reply{static_cast<uint8_t>(outcome), bytes};
-    write_message(MessageKind::kReply, op.link_id, reply, &outbox_.to_links[op.link]);
+    answer(op.asker, outcome, std::move(bytes), op.writer);
   }
   erase(id, op);
+}
+
+void Coordinator::answer_logged() {
+  while (!unlogged_.empty() && log_->has(unlogged_.begin()->first)) {
+    HeldReply held = std::move(unlogged_.extract(unlogged_.begin()).mapped());
+    bytes_ -= held.reply.size();
+    answer(held.asker, Outcome::kDone, std::move(held.reply), held.writer);
+  }
+}
+
+void Coordinator::answer(const Asker& asker, Outcome outcome, std::string bytes, NodeIndex writer) {
+  if (asker.is_client) {
+    outbox_.answers.push_back({asker.id, outcome, std::move(bytes), writer});
+  } else {
+    ForwardReply reply{static_cast<uint8_t>(outcome), bytes};
+    write_message(MessageKind::kReply, asker.id, reply, &outbox_.to_links[asker.link]);
+  }
 }
 
 void Coordinator::link_up(Now now, NodeIndex node, uint32_t incarnation) {

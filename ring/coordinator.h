@@ -52,6 +52,7 @@
 #include "protocol/peer_message.h"
 #include "ring/held_message.h"
 #include "ring/leases.h"
+#include "ring/log_disk.h"
 #include "ring/machine.h"
 #include "ring/outbox.h"
 #include "ring/pool.h"
@@ -115,7 +116,7 @@ class Coordinator {
   static constexpr size_t kCompareKeysMax = 65536;
 
   Coordinator(const Topology& topology, NodeIndex self, const CoordinatorOptions& options,
-              Store& store, Leases& leases, Streams& streams, Outbox& outbox);
+              Store& store, Leases& leases, Streams& streams, LogDisk* log, Outbox& outbox);
 
   // Whether and where a command on keys with these tokens can run. `may_split`: it can run key by
   // key. A command without keys runs here. Does not allocate if the answer is kLocal.
@@ -145,8 +146,11 @@ class Coordinator {
   [[nodiscard]] Handled handle_compare_answer(Now now, NodeIndex from, uint64_t id,
                                               const CompareAnswer& answer);
   void handle_held(NodeIndex from, uint64_t id, const Held& held);
-  // A command that the outbox requested has run, and wrote these frames.
-  void ran(Now now, uint64_t run, std::string reply, std::vector<Frame> frames);
+  // A command that the outbox requested has run, and wrote these frames. They are sent at once, but
+  // kDone is answered only when the log has reached `logged`.
+  void ran(Now now, uint64_t run, std::string reply, std::vector<Frame> frames, LogPosition logged);
+  // Gives the answers that the log has reached by now.
+  void answer_logged();
   // Such a command has begun to wait for an element. It will write no frames of its own.
   void blocked(uint64_t run);
   // A peer has acknowledged frames (StreamSender::acknowledge()).
@@ -162,7 +166,7 @@ class Coordinator {
   [[nodiscard]] int64_t next_timeout() const;
 
   [[nodiscard]] const CoordinatorCounts& counts() const { return counts_; }
-  [[nodiscard]] size_t unanswered() const { return operations_.size(); }
+  [[nodiscard]] size_t unanswered() const { return operations_.size() + unlogged_.size(); }
   [[nodiscard]] size_t unanswered_bytes() const { return bytes_; }
   [[nodiscard]] std::string describe() const;
 
@@ -190,12 +194,22 @@ class Coordinator {
     uint64_t number = 0;  // In the stream.
     uint64_t op = 0;
   };
+  // Who gets the answer.
+  struct Asker {
+    bool is_client = true;  // Otherwise the request came on `link`.
+    LinkId link = 0;
+    uint64_t id = 0;
+  };
+  // The answer to a write that is done, but for this node's disk.
+  struct HeldReply {
+    Asker asker;
+    std::string reply;
+    NodeIndex writer = kNoNode;
+  };
   // The fields of an operation, except its buffers.
   struct OperationFacts {
     Request request;
-    bool is_client = true;  // Otherwise it came on `link`, as `link_id`.
-    LinkId link = 0;
-    uint64_t link_id = 0;
+    Asker asker;
     Phase phase = Phase::kForwarded;
     int64_t hedge_us = kNever;
     int64_t free_us = kNever;  // When that lease ends, or the pause after a pull.
@@ -203,7 +217,8 @@ class Coordinator {
     bool maybe_applied = false;
     NodeIndex writer = kNoNode;  // The other node that ran it, or may have; or that it pulls from.
     std::string reply;
-    size_t bytes = 0;  // Its share of bytes_.
+    LogPosition logged = 0;  // See ran().
+    size_t bytes = 0;        // Its share of bytes_.
     bool restamped = false;
     bool has_expired = false;    // A rack had dropped data whose deadline the write extends.
     bool has_rival = false;      // A rack does not count because of one (reservations.h).
@@ -303,11 +318,12 @@ class Coordinator {
   void run_here(Now now, uint64_t id, Operation& op);
   void run(uint64_t id, Operation& op);
   void finish(uint64_t id, Outcome outcome, std::string bytes);
+  void answer(const Asker& asker, Outcome outcome, std::string bytes, NodeIndex writer);
   void expire(Now now, uint64_t id, Operation& op);
   void hedge(Now now, uint64_t id, Operation& op);
   void lose(Now now, uint64_t id, Operation& op, NodeIndex node);
   [[nodiscard]] bool is_full() const {
-    return operations_.size() >= options_.requests_max || bytes_ > options_.request_bytes_max;
+    return unanswered() >= options_.requests_max || bytes_ > options_.request_bytes_max;
   }
   void charge(Operation& op, size_t bytes);
   void erase(uint64_t id, Operation& op);
@@ -367,6 +383,7 @@ class Coordinator {
   Store& store_;
   Leases& leases_;
   Streams& streams_;
+  LogDisk* const log_;  // May be null.
   Outbox& outbox_;
   SharedView view_;
   std::vector<bool> linked_;  // By node: this lane's own link is up.
@@ -380,7 +397,8 @@ class Coordinator {
   // The pulls of catch_up() that run, or ended recently: by node, database and key name.
   std::map<std::tuple<NodeIndex, uint8_t, std::string>, uint64_t> catching_up_;
   std::vector<int> unawaited_pulls_;  // By the node pulled from.
-  size_t bytes_ = 0;                  // Of operations_.
+  std::multimap<LogPosition, HeldReply> unlogged_;
+  size_t bytes_ = 0;  // Of operations_ and unlogged_.
   TimerQueue deadlines_;
   TimerQueue hedges_;
   // By node, in stream order. Entries of requests that have ended leave in that order, too.

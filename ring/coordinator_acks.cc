@@ -102,6 +102,7 @@ void Coordinator::met_later_write(uint64_t id, Operation& op, Stamp stamp) {
     return give_up(id, op);
   }
   op.restamped = true;
+  if (op.logged != 0) op.logged = std::max(op.logged, log_->end());
   op.frames = std::move(later);
   ++counts_.restamped;
   wait_for_acks(id, op);

@@ -209,7 +209,7 @@ void Coordinator::give_way(Now now, uint64_t id, Operation& op) {
   }
   end_standing_in(op);
   unreserve(op);
-  if (op.is_client) return start(now, id, op);
+  if (op.asker.is_client) return start(now, id, op);
   finish(id, Outcome::kElsewhere, error("TRYAGAIN another node runs the writes of these keys"));
 }
 

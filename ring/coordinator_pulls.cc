@@ -44,9 +44,7 @@ uint64_t Coordinator::pull(Now now, NodeIndex from, std::vector<RequestKey> keys
   request.keys = std::move(keys);
   uint64_t op_id = operations_.add();
   Operation& op = add(now, op_id, std::move(request));
-  op.is_client = false;
-  op.link = link;
-  op.link_id = id;
+  op.asker = {false, link, id};
   op.phase = Phase::kPulling;
   op.asked_us = now.mono_us;
   op.losses = store_.losses();
@@ -109,9 +107,9 @@ void Coordinator::rested(Now now, uint64_t id, const Operation& op) {
 void Coordinator::answer_hold(uint64_t id, bool held) {
   Operation& op = *operations_.find(id);
   if (!op.is_awaited) --unawaited_pulls_[op.writer];
-  if (op.link_id != 0) {
+  if (op.asker.id != 0) {
     Held body{held};
-    write_message(MessageKind::kHeld, op.link_id, body, &outbox_.to_links[op.link]);
+    write_message(MessageKind::kHeld, op.asker.id, body, &outbox_.to_links[op.asker.link]);
   }
   if (op.catches_up) {
     const RequestKey& key = op.request.keys.front();

@@ -37,7 +37,8 @@ Lane::Lane(const Topology& topology, const Identity& identity, uint16_t number,
       leases_(leases),
       steward_(steward),
       streams_(topology, identity.self, options.stream, options.hint_disk),
-      coordinator_(topology, identity.self, options.coordinator, store, leases, streams_, outbox_),
+      coordinator_(topology, identity.self, options.coordinator, store, leases, streams_,
+                   options.log_disk, outbox_),
       gateways_(topology, identity.self, number, identity.lanes, options.stream, streams_),
       budgets_(topology.dcs().size(), WanBudget(options.wan_bytes_per_second)),
       parcels_(topology.dcs().size()) {
@@ -218,10 +219,6 @@ Handled Lane::handle_refused(Now now, NodeIndex node, const PeerMessage& message
   return Handled::kDone;
 }
 
-void Lane::ran(Now now, uint64_t run, std::string reply, std::vector<Frame> frames) {
-  coordinator_.ran(now, run, std::move(reply), std::move(frames));
-}
-
 void Lane::publish(std::vector<Frame> frames) {
   for (Frame& frame : frames) {
     streams_.publish(std::make_shared<const Frame>(std::move(frame)), nullptr);
@@ -397,10 +394,11 @@ void Lane::pack(NodeIndex node, bool compresses, std::string* bytes) {
 }
 
 Outbox& Lane::drain() {
+  coordinator_.answer_logged();
   fill_streams();
   for (auto& [key, inbound] : inbound_) {
     if (inbound.link == 0) continue;
-    if (auto ack = inbound.stream.take_ack()) {
+    while (auto ack = inbound.stream.take_ack(options_.log_disk)) {
       write_message(MessageKind::kAck, 0, *ack, &outbox_.to_links[inbound.link]);
     }
     if (auto refusal = inbound.stream.take_refusal()) {

@@ -45,6 +45,7 @@
 #include "ring/coordinator.h"
 #include "ring/gateways.h"
 #include "ring/held_message.h"
+#include "ring/log_disk.h"
 #include "ring/machine.h"
 #include "ring/outbox.h"
 #include "ring/store.h"
@@ -72,6 +73,7 @@ struct Identity {
 struct LaneOptions {
   StreamLimits stream;
   HintDisk* hint_disk = nullptr;  // Must outlive the lane. Null: hints are in memory only.
+  LogDisk* log_disk = nullptr;    // Likewise. Null: the node keeps no log.
   CoordinatorOptions coordinator;
   int64_t dial_again_first_us = 100 * kMicrosPerMs;
   int64_t dial_again_last_us = 2000 * kMicrosPerMs;
@@ -124,7 +126,10 @@ class Lane {
     return coordinator_.companions(token, write, level);
   }
   void begin(Now now, Request request) { coordinator_.begin(now, std::move(request)); }
-  void ran(Now now, uint64_t run, std::string reply, std::vector<Frame> frames);
+  void ran(Now now, uint64_t run, std::string reply, std::vector<Frame> frames,
+           LogPosition logged = 0) {
+    coordinator_.ran(now, run, std::move(reply), std::move(frames), logged);
+  }
   void blocked(uint64_t run) { coordinator_.blocked(run); }
   // Other writes of this thread, in the order in which they were made: under a local plan, by
   // expiry, by eviction.

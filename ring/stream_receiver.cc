@@ -10,6 +10,11 @@
 
 namespace dyno {
 
+void StreamReceiver::link_up() {
+  is_stopped_ = refusal_due_ = false;
+  held_acks_.clear();
+}
+
 std::vector<StreamReceiver::NumberedFrame> StreamReceiver::receive(const Batch& batch) {
   std::vector<NumberedFrame> fresh;
   if (is_stopped_) return fresh;
@@ -74,17 +79,29 @@ std::optional<StreamReceiver::Mark> StreamReceiver::take_mark() {
   return std::exchange(mark_, std::nullopt);
 }
 
-std::optional<Ack> StreamReceiver::take_ack() {
-  if (!ack_due_) return std::nullopt;
-  ack_due_ = false;
+std::optional<Ack> StreamReceiver::take_ack(LogDisk* log) {
+  if (ack_due_ && held_acks_.size() < kHeldAcksMax) {
+    ack_due_ = false;
+    const bool waits = log != nullptr && !is_planted(PlantedFault::kAcksBeforeSync);
+    held_acks_.push_back({waits ? log->end() : 0,
+                          {next_ - 1, std::exchange(gap_, false), std::exchange(dominated_, {})},
+                          std::exchange(rivals_, {})});
+  }
+  if (held_acks_.empty()) return std::nullopt;
+  HeldAck& first = held_acks_.front();
+  Unlogged unlogged{log != nullptr && !log->has(first.logged)};
+  if (unlogged.is_unlogged && !log->is_failing()) return std::nullopt;
   ack_extensions_.clear();
-  if (!rivals_.frames.empty()) append_extension(kRivalsTag, rivals_, &ack_extensions_);
-  rivals_.frames.clear();
-  return Ack{next_ - 1, std::exchange(gap_, false), std::exchange(dominated_, {}), ack_extensions_};
+  if (!first.rivals.frames.empty()) append_extension(kRivalsTag, first.rivals, &ack_extensions_);
+  if (unlogged.is_unlogged) append_extension(kUnloggedTag, unlogged, &ack_extensions_);
+  Ack ack = std::move(first.ack);
+  ack.extensions = ack_extensions_;
+  held_acks_.pop_front();
+  return ack;
 }
 
 std::optional<RefusedFrame> StreamReceiver::take_refusal() {
-  if (!std::exchange(refusal_due_, false)) return std::nullopt;
+  if (!held_acks_.empty() || !std::exchange(refusal_due_, false)) return std::nullopt;
   return RefusedFrame{refused_, refusal_};
 }
 

@@ -8,15 +8,20 @@
 // A frame that can never be applied is refused. Its sender then sends a reset, which says that the
 // stream continues after the frame, and which slots to pull instead. Until then the receiver
 // accepts nothing more.
+//
+// Where writes wait for the disk, so do acks. A disk that fails holds up no stream: the acks then
+// say that they count for no quorum.
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "engine/replica/stamp.h"
 #include "protocol/peer_message.h"
+#include "ring/log_disk.h"
 #include "ring/slot_set.h"
 
 namespace dyno {
@@ -35,7 +40,7 @@ class StreamReceiver {
   // For a welcome: the number expected next, 0 before the first frame or reset.
   [[nodiscard]] uint64_t next() const { return is_known_ ? next_ : 0; }
   // A refused frame comes again on a new link, unless its sender has received the refusal.
-  void link_up() { is_stopped_ = refusal_due_ = false; }
+  void link_up();
 
   // Takes a batch and returns the frames that must be applied next, in order. Call applied() after
   // each, before anything else of this stream is passed in. Frames that are not applied come again.
@@ -59,13 +64,21 @@ class StreamReceiver {
 
   // The latest mark, if all frames that it covers are applied. Returned once.
   [[nodiscard]] std::optional<Mark> take_mark();
-  // What must be acknowledged since the last call. Valid until the next.
-  [[nodiscard]] std::optional<Ack> take_ack();
-  // What must be refused after that acknowledgement. Returned once; valid until the next refuse().
+  // The next ack to send, if any; valid until the next call. `log` may be null.
+  [[nodiscard]] std::optional<Ack> take_ack(LogDisk* log = nullptr);
+  // What must be refused after all acks. Returned once; valid until the next refuse().
   [[nodiscard]] std::optional<RefusedFrame> take_refusal();
   [[nodiscard]] std::string describe() const;
 
  private:
+  // Beyond so many acks that wait for the disk, the next one covers more frames.
+  static constexpr size_t kHeldAcksMax = 64;
+  struct HeldAck {
+    LogPosition logged = 0;
+    Ack ack;
+    Rivals rivals;
+  };
+
   bool is_known_ = false;
   uint64_t next_ = 1;
   SlotSet dirty_;
@@ -79,6 +92,7 @@ class StreamReceiver {
   std::string refusal_;       // Why.
   std::vector<DominatedFrame> dominated_;
   Rivals rivals_;
+  std::deque<HeldAck> held_acks_;
   std::string ack_extensions_;
   std::optional<Mark> mark_;
   uint64_t mark_end_ = 0;  // The mark covers the frames before this number.

@@ -80,12 +80,15 @@ void StreamSender::link_down() {
 StreamSender::Acknowledged StreamSender::acknowledge(const Ack& ack) {
   Acknowledged result;
   if (!link_is_up_ || ack.through > reached_) return result;
-  if (!read_extension(ack.extensions, kRivalsTag, &result.rivals) ||
+  Unlogged unlogged;
+  if (!read_extension(ack.extensions, kUnloggedTag, &unlogged) ||
+      !read_extension(ack.extensions, kRivalsTag, &result.rivals) ||
       !std::ranges::is_sorted(result.rivals.frames, {}, &Rival::number)) {
     return result;
   }
   result.valid = true;
-  result.first = first_;
+  const bool counts = !unlogged.is_unlogged || is_planted(PlantedFault::kUnloggedCounts);
+  result.first = counts ? first_ : ack.through + 1;
   result.through = ack.through;
   for (const DominatedFrame& frame : ack.dominated) {
     if (frame.number >= first_ && frame.number <= ack.through) result.dominated.push_back(frame);

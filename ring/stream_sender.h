@@ -52,7 +52,8 @@ class StreamSender {
  public:
   static constexpr size_t kNoLimit = std::numeric_limits<size_t>::max();
 
-  // The peer has now applied frames `first` to `through`, which it had not before.
+  // The peer is done with the frames up to `through`. Those from `first` on it has now applied, and
+  // they count towards a quorum.
   struct Acknowledged {
     bool valid = false;  // False: the ack is broken, or names frames that were never sent.
     uint64_t first = 1;

@@ -40,6 +40,10 @@ def cases(long):
     yield "space", durable_data.space_comes_back
     for fsync, count in kills.items():
         yield "kills at " + fsync, durable_crash.crash_cycles, fsync, count, 11
+    for fsync in "always", "everysec", "no":
+        cycles = 50 if long else 3
+        yield "power lost at " + fsync, durable_crash.power_cycles, fsync, cycles, fsync != "always"
+    yield "power lost: the control", durable_crash.replies_before_the_sync_are_found
     if long:
         # Files and compactions all the time.
         small = ("--storage-buffer", "1mb")

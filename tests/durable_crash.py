@@ -12,6 +12,7 @@ import time
 
 import resp_client
 from durable_node import Node
+from slow_disk import lose_power, volatile_logs
 from tally import in_time, require
 
 GONE = (OSError, resp_client.Closed)
@@ -123,32 +124,59 @@ class Writer:
             self.values[key] = [[value]]
 
 
-def crash_cycles(fsync, cycles, seed, options=(), also=()):
-    """`also`: writers of other kinds."""
+def crash_cycles(fsync, cycles, seed, options=(), also=(), end=Node.kill, loses=None):
+    """`also`: writers of other kinds. `end` ends a process. `loses`: as in Writer.check()."""
+    loses = fsync == "everysec" if loses is None else loses
     rng = random.Random(seed)
     writers = [Writer(i, random.Random(rng.random())) for i in range(6)]
     writers += also
+    total = 0
+
+    def answered():
+        return sum(sum(writer.acked.values()) for writer in writers)
+
     with Node(fsync=fsync, options=options) as node:
         for cycle in range(cycles):
+            before = answered()
             threads = [threading.Thread(target=writer.run, args=(node,)) for writer in writers]
             for thread in threads:
                 thread.start()
             time.sleep(rng.uniform(0.02, 0.5))
-            node.kill()
+            end(node)
             for thread in threads:
                 thread.join()
+            total += answered() - before
             node.start()
             if rng.random() < 0.2:
                 node.crash()  # While it reads back.
             with node.client() as client:
                 try:
                     for writer in writers:
-                        writer.check(client, fsync == "everysec")
+                        writer.check(client, loses)
                 except AssertionError as error:
                     raise AssertionError("cycle %d: %s" % (cycle, error)) from None
-        total = sum(sum(writer.acked.values()) for writer in writers)
         require(total > cycles, "only %d writes" % total)
         print("%s: %d kills, %d groups of writes" % (fsync, cycles, total), flush=True)
+
+
+def power_cycles(fsync, cycles, loses):
+    """The same with a loss of power, which only `always` promises to survive with all writes."""
+
+    def end(node):
+        node.kill()
+        lose_power(node.path)
+
+    with volatile_logs(sync_ms=2):
+        crash_cycles(fsync, cycles, 13, end=end, loses=loses)
+
+
+def replies_before_the_sync_are_found():
+    """A control: at `no`, replies do not wait for a sync."""
+    try:
+        power_cycles("no", 3, loses=False)
+    except AssertionError as error:
+        return require("answered" in str(error), error)
+    raise AssertionError("no write was missed")
 
 
 def everysec_loses_little():

@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Simulates slow disks for processes that are started meanwhile, by a preloaded library."""
+"""Simulates slow disks, and disks that lose power, for processes that are started meanwhile, by a
+preloaded library."""
 
 import contextlib
+import glob
 import os
+import shutil
 import subprocess
 import tempfile
 
@@ -23,6 +26,31 @@ ssize_t pread64(int file, void* bytes, size_t size, off_t at) {
 ssize_t pread(int file, void* bytes, size_t size, off_t at) {
   return pread64(file, bytes, size, at);
 }
+"""
+# A sync of a log waits, and then brings a copy up to date: what the medium has. The zeros that a
+# log replaces (rocks_log_file.h) lie in its last 320 KiB.
+VOLATILE = """
+#define _GNU_SOURCE
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/sendfile.h>
+#include <unistd.h>
+int fdatasync(int file) {
+  char link[64], path[4096] = {0};
+  sprintf(link, "/proc/self/fd/%%d", file);
+  ssize_t length = readlink(link, path, sizeof path - 16);
+  if (length < 4 || strcmp(path + length - 4, ".log") != 0) return 0;
+  usleep(%d);
+  int from = open(link, O_RDONLY);
+  int to = open(strcat(path, ".synced"), O_WRONLY | O_CREAT, 0644);
+  off_t size = lseek(from, 0, SEEK_END), at = lseek(to, 0, SEEK_END);
+  at = (at < size ? at : size) - (400 << 10);
+  at = lseek(to, at < 0 ? 0 : at, SEEK_SET);
+  while (at < size && sendfile(to, from, &at, size - at) > 0) {}
+  return ftruncate(to, size) | close(from) | close(to);
+}
+int fsync(int file) { return fdatasync(file); }
 """
 
 
@@ -58,3 +86,16 @@ def slow_reads(read_ms):
         switch = os.path.join(folder, "is_slow")
         with preloaded(READ % (switch, read_ms * 1000), folder):
             yield switch
+
+
+@contextlib.contextmanager
+def volatile_logs(sync_ms):
+    """For lose_power()."""
+    with tempfile.TemporaryDirectory() as folder, preloaded(VOLATILE % (sync_ms * 1000), folder):
+        yield
+
+
+def lose_power(storage_path):
+    """The logs of a process that has ended lose all that it has not synced."""
+    for log in glob.glob(storage_path + "/db/*.log"):
+        shutil.copyfile(log + ".synced" if os.path.exists(log + ".synced") else os.devnull, log)

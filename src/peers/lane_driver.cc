@@ -16,6 +16,7 @@
 #include "engine/replica/key_prefetch.h"
 #include "engine/system_clock.h"
 #include "src/channels.h"
+#include "src/peers/lane_log.h"
 #include "src/peers/ring_node.h"
 #include "src/peers/written_frames.h"
 #include "src/server.h"
@@ -58,10 +59,14 @@ LaneDriver::LaneDriver(RingNode& node, NetworkThread& thread, EventLoop& loop, u
       store_(node.replica(), node.topology(), node.self(), unix_time_ms),
       hint_file_(node.server().config().storage.path.get(), node.server().log(),
                  [&loop] { loop.post([] {}); }),
+      log_(node.server().config().storage.mode.load() == StorageMode::kDurable
+               ? std::make_unique<LaneLog>(node.server(), thread)
+               : nullptr),
       lane_(std::make_unique<Lane>(node.topology(), node.identity(), number,
-                                   node.lane_options(hint_file_), store_, node.leases(), steward)),
+                                   node.lane_options(hint_file_, log_.get()), store_, node.leases(),
+                                   steward)),
       gate_(node, thread, *lane_),
-      runs_(node, thread, loop, *lane_, store_),
+      runs_(node, thread, loop, *lane_, store_, log_.get()),
       dials_(node.topology().nodes().size()) {
   figures_.peers.resize(node.topology().nodes().size());
 }
@@ -165,7 +170,7 @@ void LaneDriver::take_accepted(PeerLink& link) {
 
 void LaneDriver::disk_moved() {
   publish_written();
-  runs_.disk_moved();
+  runs_.try_parked();
   for (auto& [node, link] : own_links_) {
     if (lane_->is_held(node)) take_own(*link);
   }

@@ -132,6 +132,7 @@ class LaneDriver {
   const uint16_t number_;
   RingStore store_;
   HintFile hint_file_;
+  const std::unique_ptr<LogDisk> log_;  // Null unless the node is durable.
   std::unique_ptr<Lane> lane_;
   RingGate gate_;
   RemoteRuns runs_;

@@ -51,8 +51,8 @@ void for_each_request(std::string_view bytes, size_t bulk_bytes_max, auto visit)
 }  // namespace
 
 RemoteRuns::RemoteRuns(RingNode& node, NetworkThread& thread, EventLoop& loop, Lane& lane,
-                       RingStore& store)
-    : node_(node), thread_(thread), loop_(loop), lane_(lane), store_(store) {}
+                       RingStore& store, LogDisk* log)
+    : node_(node), thread_(thread), loop_(loop), lane_(lane), store_(store), log_(log) {}
 
 RemoteRuns::~RemoteRuns() = default;
 
@@ -181,11 +181,6 @@ void RemoteRuns::park(Parked parked) {
   if (!is_coming) thread_.disk_moved();
 }
 
-void RemoteRuns::disk_moved() {
-  release_held();
-  try_parked();
-}
-
 void RemoteRuns::try_parked() {
   if (parked_.empty()) return;
   const Spill* spill = node_.server().spill();
@@ -211,7 +206,7 @@ bool RemoteRuns::try_run(Outbox::Run& run, Progress& progress) {
   if (!session_) session_ = make_session();
   if (run.keeps_frames) WrittenFrames::keep_apart();
   Stamp before = store_.clock();
-  uint64_t position = WriteLog::position_of_thread();
+  const uint64_t position = WriteLog::position_of_thread();
   Client& session = *session_;
   session.out.clear();
   session.disk_asks = progress.disk_asks;
@@ -238,20 +233,19 @@ bool RemoteRuns::try_run(Outbox::Run& run, Progress& progress) {
   reply_bytes_ += replies.size();
   session.out.clear();
   session.shrink_buffers();
-  bool wrote = position != WriteLog::position_of_thread();
-  position = wrote ? WriteLog::position_of_thread() : 0;
+  const bool is_logged = progress.is_logged || position != WriteLog::position_of_thread();
   std::vector<Frame> frames = WrittenFrames::take();
   if (!progress.replies.empty()) {
     replies = std::move(progress.replies.append(replies));
     frames.insert(frames.begin(), std::make_move_iterator(progress.frames.begin()),
                   std::make_move_iterator(progress.frames.end()));
-    position = std::max(position, progress.position);
     if (progress.before != 0) before = progress.before;
   }
   if (ran == Ran::kDone) {
-    tell({run.run, std::move(replies), std::move(frames), position, before});
+    lane_.ran(ring_now(), run.run, std::move(replies), std::move(frames),
+              is_logged ? log_->end() : 0);
   } else {
-    progress = {std::move(replies), std::move(frames), position, 0, session.disk_asks};
+    progress = {std::move(replies), std::move(frames), is_logged, 0, session.disk_asks};
     if (!progress.frames.empty()) progress.before = before;
     if (ran == Ran::kAwaitsDisk) progress.awaited = Spill::wanted_by_thread();
     is_behind_ |= ran == Ran::kOutOfTime;
@@ -260,34 +254,8 @@ bool RemoteRuns::try_run(Outbox::Run& run, Progress& progress) {
   return ran == Ran::kDone;
 }
 
-void RemoteRuns::tell(Held done) {
-  Storage* storage = node_.server().storage();
-  bool waits = storage != nullptr && storage->replies_wait() && done.position > storage->safe();
-  if (!waits) {
-    return lane_.ran(ring_now(), done.run, std::move(done.reply), std::move(done.frames));
-  }
-  held_before_.insert(done.before);
-  held_.push_back(std::move(done));
-  limit_watermark();
-  release_held();
-}
-
-void RemoteRuns::release_held() {
-  if (held_.empty()) return;
-  // Before looking: the disk then reports anything that it writes afterwards.
-  thread_.await_disk();
-  uint64_t safe = node_.server().storage()->safe();
-  while (!held_.empty() && held_.front().position <= safe) {
-    Held held = std::move(held_.front());
-    held_.pop_front();
-    held_before_.erase(held_before_.find(held.before));
-    lane_.ran(ring_now(), held.run, std::move(held.reply), std::move(held.frames));
-  }
-  limit_watermark();
-}
-
 void RemoteRuns::limit_watermark() {
-  Stamp least = held_before_.empty() ? 0 : *held_before_.begin();
+  Stamp least = 0;
   for (const Parked& each : parked_) {
     const Stamp before = each.progress.before;
     if (before != 0 && (least == 0 || before < least)) least = before;
@@ -398,9 +366,7 @@ void RemoteRuns::served(uint64_t run, const std::shared_ptr<Waiter>& waiter) {
   reply_bytes_ += reply.size();
   forget_blocked(run);
   // The element that it received was removed by another client's write.
-  Storage* storage = node_.server().storage();
-  uint64_t position = storage == nullptr ? 0 : storage->log().appended();
-  tell({run, std::move(reply), {}, position, store_.clock()});
+  lane_.ran(ring_now(), run, std::move(reply), {}, log_ == nullptr ? 0 : log_->end());
 }
 
 void RemoteRuns::time_out(int64_t now_ms) {

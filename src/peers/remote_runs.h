@@ -21,9 +21,7 @@
 // KEYS looks at all keys, which may take seconds, so another thread runs it: other nodes would take
 // this node for dead if it were silent for that long.
 //
-// A blocking command keeps its session until it is served or times out. Where replies to writes
-// wait for the disk (storage/write_log.h), the lane learns that a command has run only when its
-// writes are on disk. Network thread only.
+// A blocking command keeps its session until it is served or times out. Network thread only.
 #pragma once
 
 #include <cstdint>
@@ -52,7 +50,8 @@ class RingNode;
 
 class RemoteRuns {
  public:
-  RemoteRuns(RingNode& node, NetworkThread& thread, EventLoop& loop, Lane& lane, RingStore& store);
+  RemoteRuns(RingNode& node, NetworkThread& thread, EventLoop& loop, Lane& lane, RingStore& store,
+             LogDisk* log);
   ~RemoteRuns();
 
   void begin_turn();
@@ -67,8 +66,8 @@ class RemoteRuns {
   void time_out(int64_t now_ms);
   // The clients of that node could not be told of an element: they take none.
   void end_waits_of(NodeIndex node);
-  // Tells the lane of commands whose writes are on disk by now, and tries the parked ones again.
-  void disk_moved();
+  // Tries the parked commands again, when the disk has progressed.
+  void try_parked();
   [[nodiscard]] size_t blocked() const { return blocked_.size(); }
   [[nodiscard]] size_t parked() const { return parked_.size(); }
 
@@ -78,8 +77,8 @@ class RemoteRuns {
   struct Progress {
     std::string replies;
     std::vector<Frame> frames;
-    uint64_t position = 0;   // As in Held.
-    Stamp before = 0;        // Likewise; 0: they wrote nothing.
+    bool is_logged = false;  // They have written to the log.
+    Stamp before = 0;        // All their writes have later stamps; 0: they have no frames.
     uint32_t disk_asks = 0;  // As in Session, for the command that waits.
     AwaitedValue awaited;
   };
@@ -111,8 +110,6 @@ class RemoteRuns {
   [[nodiscard]] bool try_run(Outbox::Run& run, Progress& progress);
   // Writes that the lane does not have yet limit the watermark.
   void limit_watermark();
-  void try_parked();
-  void release_held();
   // Leaves the replies in the session's `out`. If it has to wait, the run keeps the commands that
   // have not run; `earlier_bytes` is the size of the replies from before such waits.
   [[nodiscard]] Ran run_requests(Client& session, const SessionFacts& facts, Outbox::Run& run,
@@ -124,20 +121,12 @@ class RemoteRuns {
   void forget_blocked(uint64_t run);
   void served(uint64_t run, const std::shared_ptr<Waiter>& waiter);
 
-  // A command that has run; the lane is told when its writes are on disk.
-  struct Held {
-    uint64_t run;
-    std::string reply;
-    std::vector<Frame> frames;
-    uint64_t position;  // Where its writes end in the log; 0: it has none.
-    Stamp before;       // All its writes have later stamps.
-  };
-  void tell(Held done);
   RingNode& node_;
   NetworkThread& thread_;
   EventLoop& loop_;
   Lane& lane_;
   RingStore& store_;
+  LogDisk* const log_;      // Null unless the node is durable.
   size_t reply_bytes_ = 0;  // Of this turn.
   int64_t spent_us_ = 0;    // Likewise.
   bool is_behind_ = false;  // Some run is parked for lack of time.
@@ -147,8 +136,6 @@ class RemoteRuns {
   std::unordered_map<uint64_t, Blocked> blocked_;       // By run.
   std::unordered_map<uint64_t, uint64_t> tickets_;      // Their runs, by SessionFacts::ticket.
   std::set<std::pair<int64_t, uint64_t>> deadlines_;    // Of those that have one.
-  std::deque<Held> held_;                               // In the order of the log.
-  std::multiset<Stamp> held_before_;                    // Of each of them.
   std::deque<Parked> parked_;                           // In the order in which they came.
   std::unordered_map<SlotIndex, size_t> parked_slots_;  // How many of those touch a slot.
   SideThread side_;                                     // Ends first.

@@ -111,12 +111,13 @@ RingNode::RingNode(Server& server, RingMembership membership, int lanes)
 
 RingNode::~RingNode() = default;
 
-LaneOptions RingNode::lane_options(HintDisk& disk) const {
+LaneOptions RingNode::lane_options(HintDisk& disk, LogDisk* log) const {
   const Config::Ring& ring = server_.config().ring;
   LaneOptions options;
   options.stream.log_bytes_max = static_cast<size_t>(ring.hint_bytes_max.load());
   options.stream.shelf.disk_bytes_max = static_cast<size_t>(ring.hint_disk_bytes_max.load());
   if (server_.config().storage.mode.load() != StorageMode::kOff) options.hint_disk = &disk;
+  options.log_disk = log;
   options.coordinator.hash = identity_.hash;
   options.coordinator.request_bytes_max = static_cast<size_t>(ring.pending_bytes_max.load());
   options.coordinator.may_leave_dc = ring.failover.load() == RingFailover::kAll;

@@ -53,7 +53,7 @@ class RingNode {
   [[nodiscard]] const Topology& topology() const { return membership_.topology; }
   [[nodiscard]] NodeIndex self() const { return membership_.self; }
   [[nodiscard]] const Identity& identity() const { return identity_; }
-  [[nodiscard]] LaneOptions lane_options(HintDisk& disk) const;
+  [[nodiscard]] LaneOptions lane_options(HintDisk& disk, LogDisk* log) const;
   [[nodiscard]] const LinkEncryption& encryption() const { return encryption_; }
   [[nodiscard]] Replica& replica() { return replica_; }
   [[nodiscard]] Leases& leases() { return leases_; }

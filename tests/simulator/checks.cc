@@ -240,6 +240,8 @@ void World::make_due(const Op& op) {
       for (const auto& [key, write] : writes_of(frame.bytes)) tell(key, write);
     }
   }
+  // Only writes wait for the disks.
+  if (scene_ == Scene::kBlackout) return;
   for (const auto& [key, held] : op.shown) {
     for (const auto& [place, cell] : held.cells) tell(key, cell);
     for (const auto& [where, total] : held.totals) {

@@ -41,7 +41,18 @@ void Disk::hand_over(Stamp clock) {
   handed_ = records_.size();
 }
 
+bool Disk::sync() {
+  if (!is_failing_) synced_ = handed_;
+  return std::exchange(is_awaited_, false);
+}
+
+bool Disk::has(LogPosition position) {
+  is_awaited_ |= position > synced_;
+  return position <= synced_;
+}
+
 void Disk::cut(size_t count) {
+  is_failing_ = false;
   appended_.clear();
   records_.resize(count);
   handed_ = synced_ = count;

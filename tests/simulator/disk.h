@@ -15,13 +15,15 @@
 #include <functional>
 #include <span>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "engine/replica/replica.h"
+#include "ring/log_disk.h"
 
 namespace dyno::simulator {
 
-class Disk final : public FrameLog {
+class Disk final : public FrameLog, public LogDisk {
  public:
   // `syncs_known`: keep_known() counts only what survives a loss of power.
   void use(bool syncs_known) { syncs_known_ = syncs_known; }
@@ -34,7 +36,15 @@ class Disk final : public FrameLog {
   // What the log's thread does when it wakes up. `clock` is the largest stamp that the node has
   // issued.
   void hand_over(Stamp clock);
-  void sync() { synced_ = handed_; }
+  // Returns whether a lane has waited for that.
+  [[nodiscard]] bool sync();
+  // While it fails, syncs achieve nothing.
+  void set_failing(bool is_failing) { is_failing_ = is_failing; }
+
+  // Positions count records.
+  LogPosition end() override { return records_.size() + (appended_.empty() ? 0 : 1); }
+  bool has(LogPosition position) override;
+  bool is_failing() override { return is_failing_; }
 
   // After the end of the process; after a loss of power, which `kept` of the unsynced records
   // survive.
@@ -72,6 +82,8 @@ class Disk final : public FrameLog {
   Stamp known_ = 0;
   Stamp horizon_ = 0;
   bool syncs_known_ = false;
+  bool is_failing_ = false;
+  bool is_awaited_ = false;
 };
 
 }  // namespace dyno::simulator

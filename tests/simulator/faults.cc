@@ -187,6 +187,15 @@ HintDisk* World::make_hint_disk(NodeIndex node) {
   return &disk;
 }
 
+void World::lose_power(NodeIndex node) {
+  probe("fault: power lost");
+  note("", "its machine lost power");
+  Disk& disk = processes_[node].disk;
+  const auto unsynced = static_cast<int64_t>(disk.unsynced());
+  disk.lose_power(static_cast<size_t>(disk_random_.below(unsynced + 1)));
+  if (!conditions_.syncs_known) may_be_stale_.insert(node);
+}
+
 void World::damage_disk(NodeIndex node) {
   Process& process = processes_[node];
   int64_t dice = disk_random_.below(100);
@@ -194,11 +203,7 @@ void World::damage_disk(NodeIndex node) {
     note("", "the process ended, its disk is there");
     process.disk.end_process();
   } else if (dice < 70) {
-    probe("fault: power lost");
-    note("", "its machine lost power");
-    auto unsynced = static_cast<int64_t>(process.disk.unsynced());
-    process.disk.lose_power(static_cast<size_t>(disk_random_.below(unsynced + 1)));
-    if (!conditions_.syncs_known) may_be_stale_.insert(node);
+    lose_power(node);
   } else if (dice < 85) {
     probe("fault: disk replaced by an older copy");
     note("", "it starts on an older copy of its disk");

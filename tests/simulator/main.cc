@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Runs the simulator over a range of seeds:
-//   simulator [--scene late|lost|old|removals|cut|restarts|uneven|held] [--seeds A..B]
+//   simulator [--scene late|lost|old|removals|cut|restarts|uneven|held|blackout] [--seeds A..B]
 //             [--seconds S] [--verbose]
 //   simulator --controls|--control NAME [--seeds A..B] [--seconds S]
 // The first seed of the range runs twice and must do the same both times. Prints what failed, how
@@ -42,6 +42,7 @@ Scene scene_of(const std::string& name) {
   if (name == "removals") return Scene::kSlowRemovals;
   if (name == "restarts") return Scene::kRestarts;
   if (name == "held") return Scene::kHeldUpLocks;
+  if (name == "blackout") return Scene::kBlackout;
   if (name == "uneven") return Scene::kUnevenRacks;
   return name == "cut" ? Scene::kCutOff : Scene::kNone;
 }
@@ -157,6 +158,9 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kSameIncarnation, "same incarnation", 202},
     {dyno::PlantedFault::kNoReservations, "no reservations", 202, Scene::kRestarts},
     {dyno::PlantedFault::kNoRivals, "no rivals", 202, Scene::kHeldUpLocks},
+    {dyno::PlantedFault::kAcksBeforeSync, "acks before sync", 224, Scene::kBlackout},
+    {dyno::PlantedFault::kRepliesBeforeSync, "replies before sync", 206, Scene::kBlackout},
+    {dyno::PlantedFault::kUnloggedCounts, "failed sync counts", 224, Scene::kBlackout},
     {dyno::PlantedFault::kNone, "whole key wins", 201, Scene::kNone,
      &dyno::PlantedFaults::whole_key_wins},
     {dyno::PlantedFault::kNone, "no generations", 202, Scene::kNone,

@@ -135,6 +135,7 @@ void World::make_machines(NodeIndex node) {
   options.stream.batch_bytes_max = 1024;
   options.stream.shelf = {conditions_.hint_disk_bytes, 400};
   options.hint_disk = make_hint_disk(node);
+  if (conditions_.awaits_syncs) options.log_disk = &process.disk;
   options.compresses_wan = conditions_.compresses;
   options.wan_bytes_per_second = conditions_.wan_rate;
   Identity identity{"simulated",
@@ -205,8 +206,12 @@ void World::write_disk(NodeIndex node) {
   Process& process = processes_[node];
   process.disk.hand_over(process.engine->clock());
   int64_t every_us = conditions_.sync_every_us;
-  if (now_us_ / kGatherUs % std::max<int64_t>(every_us / kGatherUs, 1) == 0) process.disk.sync();
   on(node, kGatherUs, [this, node] { write_disk(node); });
+  const bool is_due = now_us_ / kGatherUs % std::max<int64_t>(every_us / kGatherUs, 1) == 0;
+  if (!is_due || !process.disk.sync()) return;
+  probe("reply or ack waited for a sync");
+  for (size_t lane = 0; lane < process.lanes.size(); ++lane)
+    settle(node, static_cast<uint16_t>(lane));
 }
 
 void World::copy_disk() {
@@ -362,7 +367,8 @@ void World::run_command(NodeIndex node, uint16_t lane, const Outbox::Run& run) {
   Process& process = processes_[node];
   auto reply = run_op(node, std::stoull(run.context), run.command, &frames);
   if (reply) {
-    process.lanes[lane]->ran(now_of(node), run.run, std::move(*reply), std::move(frames));
+    const LogPosition logged = conditions_.awaits_syncs && !frames.empty() ? process.disk.end() : 0;
+    process.lanes[lane]->ran(now_of(node), run.run, std::move(*reply), std::move(frames), logged);
   } else {
     process.parked.push_back([this, node, lane, run] {
       run_command(node, lane, run);

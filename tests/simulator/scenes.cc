@@ -46,6 +46,12 @@ void World::set_scene() {
     c.has_disks = c.syncs_known = random_.percent(50);
     c.sync_every_us = 100 * kMs;
     c.absence_us = random_.percent(50) ? 1000 * kMs : 0;
+  } else if (scene_ == Scene::kBlackout) {
+    c.hurry = 10;
+    c.op_every_us = 5 * kMs;
+    c.keys = static_cast<int>(random_.between(40, 120));
+    c.has_disks = c.syncs_known = c.awaits_syncs = true;
+    c.sync_every_us = random_.between(10, 50) * kMs;
   } else if (scene_ == Scene::kOldDisk) {
     c.lanes = 1;
     c.hurry = 10;
@@ -69,6 +75,7 @@ void World::play_scene() {
   auto second = static_cast<NodeIndex>((first + step) % processes_.size());
   if (scene_ == Scene::kLostWithMemory) return lose_with_memory(first, second);
   if (scene_ == Scene::kOldDisk) return start_on_old_disk(first);
+  if (scene_ == Scene::kBlackout) return black_out(first);
   if (scene_ == Scene::kCutOff) return cut_off(first);
   if (scene_ == Scene::kRestarts) return restart(first);
   if (scene_ == Scene::kHeldUpLocks) return hold_up(first, second);
@@ -241,6 +248,30 @@ void World::restart_beside_laggards(NodeIndex node) {
     at(fault_random_.between(10, 2500) * kMs, [this, node] {
       if (!processes_[node].up) start(node);
     });
+  });
+}
+
+// All machines lose power at once, some after their disks have begun to fail. One of them stays
+// away until the others have served for a while.
+void World::black_out(NodeIndex last) {
+  if (!is_whole()) return;
+  for (Process& process : processes_) {
+    if (!fault_random_.percent(35)) continue;
+    probe("fault: syncs fail");
+    process.disk.set_failing(true);
+  }
+  at(fault_random_.between(20, 300) * kMs, [this, last] {
+    for (Process& process : processes_) process.disk.set_failing(false);
+    if (calm_) return;
+    probe("scene: all lost power");
+    last_disturbed_us_ = now_us_;
+    for (NodeIndex node = 0; node < processes_.size(); ++node) {
+      crash(node);
+      lose_power(node);
+      at(node == last ? 5500 * kMs : fault_random_.between(10, 100) * kMs, [this, node] {
+        if (!processes_[node].up) start(node);
+      });
+    }
   });
 }
 

@@ -27,6 +27,7 @@ std::string Conditions::describe() const {
          " bytes, wan rate " + number(wan_rate) + (compresses ? " compressed" : "") +
          (history_bytes > 0 ? ", histories of " + std::to_string(history_bytes) + " bytes" : "") +
          (has_disks ? ", disks synced every " + number(sync_every_us / kMs) + " ms" : "") +
+         (awaits_syncs ? ", which writes wait for" : "") +
          (syncs_known ? ", what is known too" : "") +
          (cold_percent > 0 ? ", values on disk " + number(cold_percent) + " %" : "") +
          (has_pages ? ", in pages" : "") +
@@ -97,6 +98,7 @@ void World::draw_conditions() {
   if (scene_ == Scene::kNone && Random(seed_ ^ 0x4e57).percent(5)) scene_ = Scene::kRestarts;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0x0dd5).percent(5)) scene_ = Scene::kUnevenRacks;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0x10c5).percent(3)) scene_ = Scene::kHeldUpLocks;
+  if (scene_ == Scene::kNone && Random(seed_ ^ 0xb1ac).percent(5)) scene_ = Scene::kBlackout;
   if (staged != Scene::kNone) scene_ = staged;
   Random histories(seed_ ^ 0x4157);
   c.piece_bytes = static_cast<size_t>(histories.fork().between(100, 2000));
@@ -116,6 +118,7 @@ void World::draw_conditions() {
   c.has_disks = disk_random_.percent(40);
   c.sync_every_us = disk_random_.percent(40) ? 0 : disk_random_.between(100, 5000) * kMs;
   c.syncs_known = disk_random_.percent(60);
+  c.awaits_syncs = c.has_disks && c.sync_every_us == 0;
   churn_ = random_.percent(50);
   if (!churn_) return;
   c.keys = static_cast<int>(random_.between(1, 4));

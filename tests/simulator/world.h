@@ -65,6 +65,7 @@ struct Conditions {
   bool has_disks = false;
   int64_t sync_every_us = 0;          // Between syncs of a disk; 0: with every write.
   bool syncs_known = false;           // Nodes publish only what is synced.
+  bool awaits_syncs = false;          // Replies and acks do: storage.fsync is `always`.
   int64_t cold_percent = 0;           // Keys whose values leave memory, whenever some do.
   bool has_pages = false;             // Collections among them leave page by page.
   uint64_t refused_per_thousand = 0;  // Frames that a replica never applies.
@@ -91,6 +92,7 @@ enum class Scene : uint8_t {
   kRestarts,
   kUnevenRacks,
   kHeldUpLocks,
+  kBlackout,
 };
 
 class World {
@@ -247,6 +249,7 @@ class World {
   void restart(NodeIndex node);
   void hold_up(NodeIndex node, NodeIndex unreached);
   void restart_beside_laggards(NodeIndex node);
+  void black_out(NodeIndex last);
   void slow_aware(NodeIndex node, NodeIndex unaware);
   void slow_way(NodeIndex from, NodeIndex to, int64_t for_us, bool both);
 
@@ -259,6 +262,7 @@ class World {
   void make_crash();
   void crash_one(NodeIndex node);
   void damage_disk(NodeIndex node);
+  void lose_power(NodeIndex node);
   void make_clock_fault();
   void make_clog();
   void make_wish();
