@@ -11,9 +11,14 @@
 namespace dyno {
 
 uint64_t StreamSender::append(SharedFrame frame, uint64_t order) {
-  if (shelf_.empty() && log_bytes_ + memory_of(*frame) <= limits_.log_bytes_max) {
+  const size_t bytes = memory_of(*frame);
+  const bool is_oversized = bytes > limits_.log_bytes_max;
+  if (is_oversized && link_is_up_ && shelf_.empty() && oversized_bytes_ == 0) {
+    oversized_bytes_ = bytes;
+  }
+  if (shelf_.empty() && log_bytes_ + bytes <= limits_.log_bytes_max + oversized_bytes_) {
     push_back({order, std::move(frame)});
-  } else if (memory_of(*frame) > limits_.log_bytes_max) {
+  } else if (is_oversized) {
     // It could never be loaded within the limit.
     push_back({order, std::move(frame)});
     collapse();
@@ -46,8 +51,8 @@ bool StreamSender::link_up(uint64_t next, bool keeps_hints) {
   reset_due_ = false;
   mark_due_ = watermark_ != 0;
   sent_ = first_ - 1;
-  if (next == 0 && first_ == 1 && dirty_.empty()) {
-    // Nothing was ever acknowledged or dropped: the stream begins with its first frame.
+  if (next == 0 && reached_ == 0) {
+    // Nothing was ever sent or dropped: the stream begins with its first frame.
     return true;
   }
   if (next == 0) {
@@ -206,7 +211,9 @@ Stamp StreamSender::applied(Stamp watermark) const {
 }
 
 void StreamSender::drop_front() {
-  log_bytes_ -= memory_of(*log_.front().frame);
+  const size_t bytes = memory_of(*log_.front().frame);
+  log_bytes_ -= bytes;
+  if (bytes == oversized_bytes_) oversized_bytes_ = 0;
   log_.pop_front();
   ++first_;
 }
@@ -222,7 +229,7 @@ void StreamSender::collapse() {
   first_ = last() + 1;
   log_.clear();
   shelf_.clear();
-  log_bytes_ = 0;
+  log_bytes_ = oversized_bytes_ = 0;
   window_bytes_ = 0;
   sent_ = first_ - 1;
   reached_ = std::max(reached_, sent_);

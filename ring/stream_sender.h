@@ -7,7 +7,8 @@
 // no room for waits on a shelf (hint_shelf.h). If that has none either, or loses frames, the log
 // collapses: the slots of its frames become dirty, the frames are dropped, and the stream continues
 // after them. The peer is told, pulls the dirty slots, and confirms that. The same happens to a
-// single frame that the peer refuses.
+// single frame that the peer refuses. While the link is up, one frame that alone exceeds the limit
+// of memory does not count towards it.
 //
 //   numbers   1 .. acked | first .. sent | .. loaded | .. last
 //   always    first <= sent + 1 <= loaded + 1; memory holds first to loaded, the shelf the rest
@@ -15,10 +16,10 @@
 // Frames are sent by fill(), or taken one by one to be sent through a gateway (gateways.h). The
 // peer cannot tell the difference, and frames that get lost there are sent again after rewind().
 //
-// A peer that does not know the stream (it is new, or lost its memory) gets it from frame 1, if the
-// log still has that and the peer was always waited for. Otherwise all slots are dirty for it.
-// It may still get the frames that were never sent: they are what a node that restarts from its
-// disk has missed. No mark has covered them, so no node has forgotten a removal that came after
+// A peer that does not know the stream (it is new, or lost its memory) gets it from frame 1, if no
+// frame was sent or dropped yet and the peer was always waited for. Otherwise all slots are dirty
+// for it. It may still get the frames that were never sent: they are what a node that restarts from
+// its disk has missed. No mark has covered them, so no node has forgotten a removal that came after
 // them (frontier.h). That does not hold for frames that were sent and are not acknowledged.
 //
 // A mark (Batch::watermark) is sent after all frames that it covers, and never while slots are
@@ -153,7 +154,8 @@ class StreamSender {
   uint64_t reached_ = 0;    // The largest value of sent_ so far.
   uint64_t last_hint_ = 0;  // The last frame that resume() kept.
   size_t log_bytes_ = 0;
-  size_t window_bytes_ = 0;  // Of frames first to sent.
+  size_t oversized_bytes_ = 0;  // Of these, those of a frame that exceeds the limit.
+  size_t window_bytes_ = 0;     // Of frames first to sent.
   bool link_is_up_ = false;
   bool reset_due_ = false;  // The peer must be told where the stream continues.
   SlotSet dirty_;

@@ -83,6 +83,69 @@ TEST_CASE("a peer's next process gets the frames that were never sent, and no ot
   CHECK(sender.acknowledge(*second.stream.take_ack()).first == 3);
 }
 
+TEST_CASE("not even the first frame is sent to two processes: a mark may have covered it") {
+  for (bool keeps_hints : {false, true}) {
+    StreamSender sender(kSmall);
+    REQUIRE(sender.link_up(0));
+    sender.append(frame(1, 0));
+    std::string out;
+    CHECK(sender.fill(&out));
+    sender.link_down();
+    Receiver second;
+    REQUIRE(sender.link_up(second.stream.next(), keeps_hints));
+    out.clear();
+    CHECK((sender.fill(&out) && second.take(out)));
+    CHECK(second.applied.empty());
+    CHECK(second.stream.dirty().size() == kSlotCount);
+  }
+}
+
+TEST_CASE("one frame that is larger than the log may be is sent to a peer that is up") {
+  StreamSender sender(kSmall);
+  Receiver receiver;
+  REQUIRE(sender.link_up(0));
+  for (Stamp stamp : {1, 3}) {
+    sender.append(frame(stamp, 0, 2 * kSmall.log_bytes_max));
+    sender.append(frame(stamp + 1, 0));
+    for (std::string out; sender.fill(&out); out.clear()) {
+      CHECK((receiver.take(out) && sender.acknowledge(*receiver.stream.take_ack()).valid));
+    }
+  }
+  CHECK(receiver.applied == std::vector<Stamp>{1, 2, 3, 4});
+  for (Stamp stamp : {5, 6}) sender.append(frame(stamp, 0, 2 * kSmall.log_bytes_max));
+  CHECK(sender.collapses() == 1);
+}
+
+TEST_CASE("acks wait for the log, and count for no quorum if its disk fails") {
+  struct Log : LogDisk {
+    LogPosition end() override { return appended; }
+    bool has(LogPosition position) override { return position <= synced; }
+    bool is_failing() override { return fails; }
+    LogPosition appended = 0;
+    LogPosition synced = 0;
+    bool fails = false;
+  } log;
+  StreamSender sender(kSmall);
+  Receiver receiver;
+  receiver.refuses = [](Stamp stamp) { return stamp == 3; };
+  REQUIRE(sender.link_up(0));
+  for (Stamp stamp : {1, 2, 3}) {
+    sender.append(frame(stamp, 0));
+    std::string out;
+    CHECK((sender.fill(&out) && receiver.take(out)));
+    ++log.appended;
+    CHECK(!receiver.stream.take_ack(&log));
+  }
+  log.synced = 1;
+  StreamSender::Acknowledged acks = sender.acknowledge(*receiver.stream.take_ack(&log));
+  CHECK((acks.first == 1 && acks.through == 1));
+  CHECK((!receiver.stream.take_ack(&log) && !receiver.stream.take_refusal()));
+  log.fails = true;
+  acks = sender.acknowledge(*receiver.stream.take_ack(&log));
+  CHECK((acks.valid && acks.first == 3 && acks.through == 2));
+  CHECK((receiver.stream.take_ack(&log) && receiver.stream.take_refusal()));
+}
+
 TEST_CASE("frames arrive in order, once, and are acknowledged together") {
   StreamSender sender(kSmall);
   Receiver receiver;
@@ -144,14 +207,16 @@ TEST_CASE("what is not acknowledged waits in the log and is sent again on the ne
   std::string lost;
   CHECK_FALSE(sender.fill(&lost));
   REQUIRE(sender.link_up(0));
+  CHECK((sender.fill(&lost) && receiver.take(lost)));
+  sender.append(frame(2, 0));
   CHECK(sender.fill(&lost));
   sender.link_down();
-  sender.append(frame(2, 0));
+  sender.append(frame(3, 0));
   REQUIRE(sender.link_up(receiver.stream.next()));
   std::string out;
   CHECK(sender.fill(&out));
   CHECK(receiver.take(out));
-  CHECK(receiver.applied == std::vector<Stamp>{1, 2});
+  CHECK(receiver.applied == std::vector<Stamp>{1, 2, 3});
 }
 
 TEST_CASE("the window bounds what is on its way") {
