@@ -523,7 +523,19 @@ struct ListKeys {
   uint16_t slot = 0;
   uint32_t first_token = 0;
   uint32_t last_token = 0;
-  void visit(auto& codec) { codec(slot, first_token, last_token); }
+  std::string_view extensions = {};  // See append_extension().
+
+  void visit(auto& codec) {
+    codec(slot, first_token, last_token);
+    codec.rest(extensions);
+  }
+};
+// Extension of a list: only so many keys, those with the smallest hashes from `first_hash` on.
+inline constexpr uint8_t kListPageTag = 128;
+struct ListPage {
+  uint64_t first_hash = 0;
+  uint32_t keys_max = UINT32_MAX;
+  void visit(auto& codec) { codec(first_hash, keys_max); }
 };
 struct ListedKey {
   uint64_t hash = 0;
@@ -532,7 +544,18 @@ struct ListedKey {
 };
 struct ListAnswer {
   std::vector<ListedKey> keys;
-  void visit(auto& codec) { codec(keys); }
+  std::string_view extensions = {};  // See append_extension().
+
+  void visit(auto& codec) {
+    codec(keys);
+    codec.rest(extensions);
+  }
+};
+// Extension of its answer: the hash with which the next page begins; 0: there is none.
+inline constexpr uint8_t kNextPageTag = 128;
+struct NextPage {
+  uint64_t first_hash = 0;
+  void visit(auto& codec) { codec(first_hash); }
 };
 
 // Asks for the states of the keys with these hashes in a slot, beginning with entry `skip`.

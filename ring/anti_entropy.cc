@@ -233,10 +233,15 @@ void AntiEntropy::ask_pulls(Now now, NodeIndex node, Round& round) {
 }
 
 void AntiEntropy::ask_lists(Now now, NodeIndex node, Round& round) {
-  size_t count = std::min(kListsAtOnce, round.differ.size());
+  round.answered_bytes = 0;
+  const size_t count = std::min(kListsAtOnce, round.differ.size());
+  const size_t room = std::max(static_cast<size_t>(rate_from(node)), kFlightBytesMin);
   for (size_t i = 0; i < count; ++i) {
     const Place& place = round.differ[i];
-    ListKeys list{place.slot, place.range.first, place.range.last};
+    std::string extensions;
+    ListPage page{place.first_hash, static_cast<uint32_t>(room / count / sizeof(ListedKey))};
+    append_extension(kListPageTag, page, &extensions);
+    ListKeys list{place.slot, place.range.first, place.range.last, extensions};
     ask(now, node, round, Step::kList, MessageKind::kList, list);
   }
 }
@@ -355,6 +360,11 @@ void AntiEntropy::handle_list(Now now, NodeIndex from, uint64_t id, const ListAn
   if (round == nullptr) return;
   Place place = std::move(round->differ.front());
   round->differ.pop_front();
+  NextPage next;
+  const bool is_good = read_extension(answer.extensions, kNextPageTag, &next) &&
+                       (next.first_hash == 0 || next.first_hash > place.first_hash);
+  if (!is_good) return abort(now, peers_[from]);
+  if (next.first_hash != 0) round->differ.emplace_back(place).first_hash = next.first_hash;
   std::vector<KeyDigest> own;
   store_.list(place.slot, place.range, &own);
   std::unordered_map<uint64_t, Version> versions;
@@ -366,7 +376,8 @@ void AntiEntropy::handle_list(Now now, NodeIndex from, uint64_t id, const ListAn
     }
   }
   if (!place.hashes.empty()) round->listed.push_back(std::move(place));
-  if (round->questions.empty()) ask_next(now, from, peers_[from]);
+  round->answered_bytes += answer.keys.size() * sizeof(ListedKey);
+  if (round->questions.empty()) pace(now, from, *round, kNever);
 }
 
 bool AntiEntropy::Place::take(const StatePiece& next, std::string_view bytes) {
@@ -447,9 +458,13 @@ void AntiEntropy::pulled(Now now, NodeIndex from, Round& round, const PullAnswer
   } else if (round.answered_bytes > flight_bytes(from)) {
     round.pulls_at_once = std::max<size_t>(round.pulls_at_once / 2, 1);
   }
-  int64_t cost_us = static_cast<int64_t>(round.answered_bytes) * 1'000'000 / rate_from(from);
   // The peer does not keep a state for much longer, and would begin with its first piece again.
-  if (awaits_piece) cost_us = std::min(cost_us, options_.age.answer_max_us);
+  pace(now, from, round, awaits_piece ? options_.age.answer_max_us : kNever);
+}
+
+void AntiEntropy::pace(Now now, NodeIndex from, Round& round, int64_t most_us) {
+  const int64_t cost_us =
+      std::min(static_cast<int64_t>(round.answered_bytes) * 1'000'000 / rate_from(from), most_us);
   if (cost_us > kMicrosPerMs) return pause(round, now.mono_us + cost_us);
   ask_next(now, from, peers_[from]);
 }

@@ -28,7 +28,8 @@
 // parts, each read when it is requested, so that none is too large to arrive in time. A value that
 // cannot be divided, such as a long string, is kept by the peer and sent in pieces. It is merged if
 // it was still the key's state when the last piece was sent. Over a slow line all of these are
-// smaller: no more is requested at once than the rate allows in a second.
+// smaller: no more is requested at once than the rate allows in a second, so that long lists come
+// in pages.
 #pragma once
 
 #include <cstdint>
@@ -140,8 +141,9 @@ class AntiEntropy {
   [[nodiscard]] static bool may_be_asked(const Ranges& ranges);
   static DigestsAnswer answer(Store& store, const Ranges& ranges, std::vector<KnownNode> known);
   static DigestsAnswer answer(Store& store, const Digests& digests, std::vector<KnownNode> known);
-  static ListAnswer answer(Store& store, const ListKeys& list);
-  // The answer's views point into `bytes`. False: not yet.
+  // The answers' views point into `bytes`.
+  static ListAnswer answer(Store& store, const ListKeys& list, std::string* bytes);
+  // False: not yet.
   [[nodiscard]] bool answer(Now now, NodeIndex from, const Pull& pull, PullAnswer* answer,
                             std::string* bytes);
 
@@ -161,6 +163,7 @@ class AntiEntropy {
     std::string part;              // Where the next key's state continues; empty: it begins.
     StatePiece piece;              // The last piece of that state; size 0: none.
     std::string pieces;            // All its pieces so far.
+    uint64_t first_hash = 0;       // Before it is listed: where the next page begins.
 
     // Adds a piece if it is the next one of that state, or the first of another.
     [[nodiscard]] bool take(const StatePiece& next, std::string_view bytes);
@@ -192,7 +195,7 @@ class AntiEntropy {
     std::deque<uint64_t> questions;  // Not answered yet.
     size_t ranges_asked = 0;         // By the last question about ranges.
     size_t pulls_at_once = 1;
-    size_t answered_bytes = 0;  // Of the pulls that were requested together.
+    size_t answered_bytes = 0;  // Of the lists or pulls that were requested together.
     size_t merged_bytes = 0;    // Already merged of the next answer's states.
     bool lacks_states = false;  // Some states were refused.
     int64_t asked_us = 0;
@@ -241,6 +244,8 @@ class AntiEntropy {
   [[nodiscard]] int64_t rate_from(NodeIndex node) const;
   [[nodiscard]] size_t flight_bytes(NodeIndex node) const;
   [[nodiscard]] size_t keys_at_once(NodeIndex node, const Place& place) const;
+  // When all answers of a step have come: asks on once the rate allows it, or after `most_us`.
+  void pace(Now now, NodeIndex from, Round& round, int64_t most_us);
   void pause(Round& round, int64_t until_us);
   void abort(Now now, Peer& peer);
   void end(Now now, NodeIndex node, Peer& peer);

@@ -193,7 +193,8 @@ Handled Steward::handle_question(Now now, LinkId link, NodeIndex from, const Pee
     case MessageKind::kList: {
       ListKeys list;
       if (!read_body(message.body, &list) || list.slot >= kSlotCount) return Handled::kBroken;
-      ListAnswer answer = AntiEntropy::answer(store_, list);
+      std::string bytes;
+      ListAnswer answer = AntiEntropy::answer(store_, list, &bytes);
       write_message(MessageKind::kListAnswer, message.id, answer, out);
       return Handled::kDone;
     }

@@ -76,7 +76,10 @@ struct FarExample : Example {
     } else if (message.kind == MessageKind::kList) {
       ListKeys list;
       REQUIRE(read_body(message.body, &list));
-      machine.handle_list(now, 1, message.id, AntiEntropy::answer(peer, list));
+      std::string bytes;
+      const ListAnswer answer = AntiEntropy::answer(peer, list, &bytes);
+      longest_list = std::max(longest_list, answer.keys.size());
+      machine.handle_list(now, 1, message.id, answer);
     } else {
       REQUIRE(message.kind == MessageKind::kPull);
       Pull pull;
@@ -104,6 +107,7 @@ struct FarExample : Example {
   Now now;
   size_t exchanges = 0;
   size_t bytes_asked = 0;
+  size_t longest_list = 0;
 };
 
 TEST_CASE("Equal data cost a few exchanges of a few bytes") {
@@ -176,6 +180,17 @@ TEST_CASE("A long string arrives over a slow line, in pieces that the line can c
   }
   CHECK(example.store.registers["large"].value.size() == 3'000'000);
   CHECK(example.now.mono_us >= 60'000 * kMicrosPerMs);
+}
+
+TEST_CASE("The many keys of one slot are listed in pages that a slow line can carry") {
+  constexpr size_t kRate = 4800;
+  FarExample example(kRate);
+  for (int i = 0; example.peer.registers.size() < 450; ++i) {
+    const std::string key = std::to_string(i);
+    if (slot_of(token_of(key, 0)) == 7) example.peer.registers[key] = {256, "v"};
+  }
+  example.pull(true);
+  CHECK(example.longest_list * sizeof(ListedKey) == kRate);
 }
 
 TEST_CASE("Several long strings come one after the other, beside all else") {
