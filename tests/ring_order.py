@@ -11,6 +11,7 @@ import time
 import unittest
 
 import local_ring
+from held_link import HeldLink
 from local_ring import Ring
 from resp_client import encode
 
@@ -121,6 +122,21 @@ class OrderTest(unittest.TestCase):
                 ring.await_normal(ring.nodes)
                 ring.assert_equal([key])
                 self.assertEqual(client.must("GET", key), b"second")
+
+    def test_a_read_that_another_rack_answers_does_not_show_a_later_write(self):
+        def route(dialer, node):
+            return HeldLink(node.peer) if dialer.rack == node.rack == "rack0" else None
+
+        with Ring(racks=2, nodes=2, route=route) as ring, ring.client(ring.nodes[0]) as client:
+            key = key_of(ring, ring.nodes[1])
+            client.must("RPUSH", key, "job")
+            ring.await_settled()
+            link = ring.links[ring.nodes[0], ring.nodes[1]]
+            link.hold(forth=False)
+            client.send_raw(encode(("LRANGE", key, 0, -1)) + encode(("DEL", key)))
+            time.sleep(0.7)  # After a quarter of ring.timeout, the other rack is asked.
+            link.release()
+            self.assertEqual(client.read_all(2), [[b"job"], 1])
 
     def test_pipelines_on_few_keys(self):
         """Requests that go in groups, alone, and to several owners do not overtake each other."""

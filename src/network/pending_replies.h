@@ -37,9 +37,8 @@ class PendingReply {
   [[nodiscard]] const std::string& bytes() const { return bytes_; }
 
   bool done = false;
-  bool may_lag = false;  // Its request may run later than others that came after it.
-  bool silent = false;   // CLIENT REPLY OFF or SKIP: to be thrown away.
-  uint64_t group = 0;    // The number of the group in which its request goes; 0: it goes alone.
+  bool silent = false;  // CLIENT REPLY OFF or SKIP: to be thrown away.
+  uint64_t group = 0;   // The number of the group in which its request goes; 0: it goes alone.
 
  private:
   std::string bytes_;
@@ -77,11 +76,6 @@ class PendingReplies {
       if (met != nullptr) return met;
     }
     return nullptr;
-  }
-  [[nodiscard]] bool has_laggard() const {
-    return std::any_of(waiting_.begin(), waiting_.end(), [](const Waiting& each) {
-      return each.place->may_lag && !each.place->done;
-    });
   }
   // Appends the replies that have arrived, up to the first that has not.
   void hand_over(ByteBuffer* out) {

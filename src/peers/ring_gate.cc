@@ -255,8 +255,8 @@ RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Arg
   Plan plan = plan_of(tokens, write, may_split(spec), level);
   if (client.pending.size() >= kPendingMax) return park(client, kPendingMax / 2);
   const PendingReply* met = client.pending.met_by(write, tokens);
-  // A read behind a write goes as a write, which no other rack answers when the owner is slow.
-  if (met != nullptr && !write && keeps_order(client, tokens, level, plan)) {
+  // As a write, a read can go in the group of the write before it.
+  if (met != nullptr && !write && level == Level::kDcOne) {
     write = true;
     met = client.pending.met_by(write, tokens);
   }
@@ -265,10 +265,8 @@ RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Arg
     member.companions = lane_.companions(member.token, write, level);
   }
   const bool follows = met != nullptr && may_follow(client, member, *met);
-  if (met != nullptr && !follows) {
-    if (!keeps_order(client, tokens, level, plan)) return park(client, 0);
-    begin_groups();
-  }
+  // Not even one link keeps the order: the earlier request may be tried again in another rack.
+  if (met != nullptr && !follows) return park(client, 0);
   if (plan.kind == Plan::Kind::kLocal) return Take::kHere;
   if (plan.kind == Plan::Kind::kRefuse) {
     // The one node that has all keys may be away, while others have each of them.
@@ -327,7 +325,7 @@ RingGate::Take RingGate::take_alone(Client& client, const CommandSpec& spec, Arg
     append_for_others(&asked.command, args);
   }
   if ((spec.flags & kBlocking) != 0) return take_blocking(client, spec, args, std::move(asked));
-  Place place = add_place(client, asked.write, tokens, asked.level);
+  Place place = add_place(client, asked.write, tokens);
   begin(client.id, place, std::move(asked), {});
   return Take::kTaken;
 }
@@ -338,7 +336,7 @@ void RingGate::scatter(Client& client, const CommandSpec& spec, Args args,
   const Merging merging = spec.name == "MGET"   ? Merging::kArray
                           : spec.name == "MSET" ? Merging::kAllOk
                                                 : Merging::kSum;
-  Place place = add_place(client, write, tokens, level);
+  Place place = add_place(client, write, tokens);
   std::vector<Asked> parts(plan.groups.size());
   for (size_t i = 0; i < parts.size(); ++i) {
     Asked& asked = parts[i];
@@ -386,31 +384,12 @@ bool RingGate::has_near_owner(std::span<const Token> tokens) const {
                      [&](Token token) { return topology.owner(rack, token) == owner; });
 }
 
-bool RingGate::stays_near(std::span<const Token> tokens, bool write) const {
-  const Topology& topology = node_.topology();
-  const RackNumber rack = topology.node(node_.self()).rack_number;
-  return std::ranges::all_of(tokens, [&](Token token) {
-    return lane_.coordinator().can_run(topology.owner(rack, token), write);
-  });
-}
-
-// Requests at DC_ONE for an owner in this rack take one link, and run in the order in which they
-// were sent. Any other may run later than one that came after it.
-bool RingGate::keeps_order(const Client& client, std::span<const Token> tokens, Level level,
-                           const Plan& plan) const {
-  const bool is_sent = plan.kind == Plan::Kind::kBegin || plan.kind == Plan::Kind::kScatter;
-  return level == Level::kDcOne && is_sent && stays_near(tokens, true) &&
-         stays_near(tokens, false) && !client.pending.has_laggard();
-}
-
 bool RingGate::is_full() const {
   return pending_bytes() > node_.server().config().ring.pending_bytes_max.load();
 }
 
-RingGate::Place RingGate::add_place(Client& client, bool write, std::span<const Token> tokens,
-                                    Level level) {
+RingGate::Place RingGate::add_place(Client& client, bool write, std::span<const Token> tokens) {
   Place place = thread_.make_place();
-  place->may_lag = level != Level::kDcOne || !stays_near(tokens, write);
   place->silent = client.reply_mode != ReplyMode::kOn;
   if (client.reply_mode == ReplyMode::kSkipThis) client.reply_mode = ReplyMode::kOn;
   client.pending.add(place, write, tokens);

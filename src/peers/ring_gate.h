@@ -7,9 +7,9 @@
 // Replies keep the order of the requests. Every request that is not answered at once has a place in
 // its client's `pending`; replies that are ready earlier get a place behind it. A pipeline
 // continues meanwhile, except where order could show: commands without keys, transactions and
-// blocking commands wait until nothing is pending, and so does a request above DC_ONE for a key
-// that a pending one writes, unless both go in one group. A request also waits while its thread has
-// more than ring.pending_limit bytes of waiting requests and replies.
+// blocking commands wait until nothing is pending, and so does a request for a key of a pending
+// one, unless both only read or go in one group. A request also waits while its thread has more
+// than ring.pending_limit bytes of waiting requests and replies.
 //
 // Small requests on single keys that go to the same nodes start together, at the end of a turn
 // (ring_gate_group.cc).
@@ -174,16 +174,10 @@ class RingGate {
   [[nodiscard]] SessionFacts facts_of(const Client& client) const;
   [[nodiscard]] Take refuse(Client& client, std::string_view error);
   // `tokens` are those of the keys that the request touches.
-  Place add_place(Client& client, bool write, std::span<const Token> tokens,
-                  Level level = Level::kDcOne);
+  Place add_place(Client& client, bool write, std::span<const Token> tokens);
   [[nodiscard]] bool is_full() const;
   // Whether some node of this rack owns all keys.
   [[nodiscard]] bool has_near_owner(std::span<const Token> tokens) const;
-  // Whether the owners in this rack would run the request.
-  [[nodiscard]] bool stays_near(std::span<const Token> tokens, bool write) const;
-  // Whether the request would run after the client's pending ones without waiting for them.
-  [[nodiscard]] bool keeps_order(const Client& client, std::span<const Token> tokens, Level level,
-                                 const Plan& plan) const;
   // Where a client's request runs: the lane's plan, which at DC_ONE stays in this rack.
   [[nodiscard]] Plan plan_of(std::span<const Token> tokens, bool write, bool may_split,
                              Level level) const;

@@ -171,7 +171,7 @@ RingGate::Take RingGate::take_exec(Client& client) {
   if (!append_transaction(client, &asked.command)) {
     return discard("the ring would have to carry more than 64 MiB of scripts and libraries");
   }
-  Place place = add_place(client, asked.write, tokens, asked.level);
+  Place place = add_place(client, asked.write, tokens);
   // The keys were watched at one owner, and the transaction would run at another: whether they have
   // changed is unknown.
   if (is_here || !client.watched.empty()) {

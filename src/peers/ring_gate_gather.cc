@@ -121,7 +121,7 @@ RingGate::Take RingGate::gather(Client& client, const CommandSpec& spec, Args ar
     for (uint32_t i = 0; i < sources.size(); ++i) plan.groups.front()[i] = i;
   }
   if (!work->store.keys.empty()) tokens.push_back(work->store.keys.front().token);
-  work->place = add_place(client, work->store.write, tokens, level);
+  work->place = add_place(client, work->store.write, tokens);
   if (plan.kind == Plan::Kind::kRefuse) {
     settle(client.id, work->place, std::move(plan.refusal));
     return Take::kTaken;

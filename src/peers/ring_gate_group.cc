@@ -78,7 +78,7 @@ void RingGate::join(Client& client, const Member& member, bool follows) {
     keys.push_back({static_cast<uint8_t>(client.db), std::string(member.key), member.token});
   }
   group->asked.command += member.bytes;
-  Place place = add_place(client, member.write, {&member.token, 1}, member.level);
+  Place place = add_place(client, member.write, {&member.token, 1});
   place->group = group->number;
   group->owed.push_back({client.id, std::move(place)});
 }
