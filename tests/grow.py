@@ -39,10 +39,11 @@ class GrowTest(unittest.TestCase):
                 for i in range(300):
                     client.must("SET", "key:%d" % i, i)
                 client.must("INCRBY", "count", 7)
+                cursor, scanned = client.must("SCAN", 0)
             # Larger, and its name comes first in the alphabet.
             ring.options += ["--ring-dcs=dc0,amsterdam"]
             added = [Node("amsterdam", "r1", 0), Node("amsterdam", "r1", TOKENS // 2)]
-            added.append(Node("amsterdam", "r2", 5))
+            added += [Node("amsterdam", "r2", 5), Node("amsterdam", "r2", TOKENS // 3)]
             ring.listed += added
 
             writers = []
@@ -86,6 +87,10 @@ class GrowTest(unittest.TestCase):
             with ring.client(added[0]) as client:
                 self.assertEqual(client.must("INCR", "count"), 8)
                 self.assertNotIn(b"dc0", client.must("RING", "STATUS"))
+                while cursor != b"0":
+                    cursor, more = client.must("SCAN", cursor, "COUNT", 100)
+                    scanned += more
+                self.assertLessEqual({b"key:%d" % i for i in range(300)}, set(scanned))
 
     def test_new_nodes_that_are_started_first_wait_for_the_data(self):
         with GrowingRing(racks=2) as ring:

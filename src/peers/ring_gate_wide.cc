@@ -111,6 +111,18 @@ uint64_t first_cursor(const Topology::Rack& rack, NodeIndex node) {
   return rack.nodes.size() == 1 ? 0 : (uint64_t{node} + 1) << kCursorBits;
 }
 
+// Whether only a node that is retired by now can go on with the cursor.
+bool is_cursor_of_retired(const Topology& topology, uint64_t cursor) {
+  bool is_known = false;
+  for (NodeIndex node = 0; node < topology.nodes().size(); ++node) {
+    const Topology::Rack& rack = topology.rack(topology.node(node).rack_number);
+    if (first_cursor(rack, node) != (cursor & ~kCursorMask)) continue;
+    if (!topology.is_retired(node)) return false;
+    is_known = true;
+  }
+  return is_known;
+}
+
 // A node's reply to SCAN, with the ring's cursor in place of the node's.
 std::string with_ring_cursor(const std::string& reply, const Topology& topology, NodeIndex node) {
   constexpr std::string_view kHead = "*2\r\n";
@@ -323,9 +335,11 @@ NodeIndex RingGate::node_of_cursor(uint64_t cursor) const {
 }
 
 void RingGate::scan(Client& client, Args args) {
-  const auto cursor = parse_cursor(args[1]);
+  auto cursor = parse_cursor(args[1]);
   Place place = add_place(client, false, {});
   if (!cursor) return settle(client.id, place, "-ERR invalid cursor\r\n");
+  // SCAN may repeat keys, but must not leave any out.
+  if (is_cursor_of_retired(node_.topology(), *cursor)) cursor = 0;
   const NodeIndex node = node_of_cursor(*cursor);
   if (node == kNoNode) return settle(client.id, place, "*2\r\n$1\r\n0\r\n*0\r\n");
   std::string own = std::to_string(*cursor & kCursorMask);
