@@ -16,6 +16,7 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
       store_(store),
       leases_(leases),
       levels_(options.levels),
+      may_leave_dc_(options.may_leave_dc),
       detector_(topology, self),
       absence_(topology, self, options.absence),
       frontier_(topology, self, options.anti_entropy.age),
@@ -362,14 +363,12 @@ bool Steward::others_write() const {
     const NodeState state = state_of(node);
     return View::may_write(state) || (state == NodeState::kFenced && node < self_);
   };
-  const auto stands_in = [&](RackNumber rack) {
-    return rack != own.rack_number &&
-           std::all_of(own.sharers.begin(), own.sharers.end(), [&](NodeIndex node) {
-             return topology_.node(node).rack_number != rack || writes(node);
+  return std::ranges::any_of(topology_.racks(), [&](const Topology::Rack& rack) {
+    return rack.number != own.rack_number && (may_leave_dc_ || rack.dc_index == own.dc_index) &&
+           std::ranges::all_of(own.sharers, [&](NodeIndex node) {
+             return topology_.node(node).rack_number != rack.number || writes(node);
            });
-  };
-  const std::vector<RackNumber>& racks = topology_.dcs()[own.dc_index].racks;
-  return std::any_of(racks.begin(), racks.end(), stands_in);
+  });
 }
 
 NodeState Steward::own_state() const {

@@ -33,6 +33,7 @@ namespace dyno {
 struct StewardOptions {
   uint16_t lanes = 1;  // Of this node.
   PlaceClaim claim;
+  bool may_leave_dc = false;  // As in CoordinatorOptions.
   AbsenceOptions absence;
   AntiEntropyOptions anti_entropy;
   SharedLevels* levels = nullptr;  // Kept equal on all nodes; must outlive the steward. Null: none.
@@ -125,8 +126,8 @@ class Steward {
   // Adds what this node reports about itself to `to`, and writes the message.
   void write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, Heartbeat heartbeat,
                        std::string* out) const;
-  // Another rack of the data center can run the writes of all keys of this node. Of nodes that all
-  // have a full disk, the first says so to clients.
+  // Another rack that requests may go to can run the writes of all keys of this node. Of nodes that
+  // all have a full disk, the first says so to clients.
   [[nodiscard]] bool others_write() const;
   // No replica would accept this node's writes: its clock was ahead, and stamps never go back.
   [[nodiscard]] bool is_ahead(Now now) const;
@@ -148,6 +149,7 @@ class Steward {
   Store& store_;
   Leases& leases_;
   SharedLevels* const levels_;
+  const bool may_leave_dc_;
   Outbox outbox_;
   FailureDetector detector_;
   Absence absence_;

@@ -88,6 +88,7 @@ RingNode::RingNode(Server& server, RingMembership membership, int lanes)
   StewardOptions steward;
   steward.lanes = identity_.lanes;
   steward.claim = identity_.claim;
+  steward.may_leave_dc = server.config().ring.failover.load() == RingFailover::kAll;
   steward.levels = &server.config().ring.levels;
   steward.levels->read.set_configured();
   steward.levels->write.set_configured();
