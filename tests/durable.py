@@ -92,8 +92,11 @@ def cases(long):
     yield "a node of a ring is killed", durable_ring.one_is_killed, "always"
     yield "all of a ring are killed", durable_ring.all_are_killed, "always", 10 if long else 1
     yield "a node of a ring has a damaged log", durable_ring.one_log_is_damaged
+    yield "a node of a ring has damaged files", durable_ring.one_has_damaged_files, 1 if long else 4
+    yield "all of a ring lose power", durable_ring.all_lose_power, 10 if long else 1
     yield "a ring starts with one node emptied", durable_ring.one_is_emptied_while_all_are_down
     yield "one disk of a ring is full", durable_ring.one_disk_is_full
+    yield "the only disk is full", durable_ring.the_only_disk_of_a_data_center_is_full
     yield "hints wait on disk", durable_ring.hints_on_disk
     yield "hints on disk are damaged", durable_ring.hints_on_disk, True
     yield "hints outlive a restart", durable_ring.hints_outlive_a_restart

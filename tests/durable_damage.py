@@ -3,6 +3,7 @@
 
 import contextlib
 import ctypes
+import glob
 import os
 import random
 import re
@@ -182,56 +183,43 @@ def node_with_files():
     return node
 
 
+def damages_to_files(folder):
+    """What can happen to the stopped store in `folder`: name, action, words of the refusal."""
+    current = os.path.join(folder, "CURRENT")
+    (manifest,) = glob.glob(folder + "/MANIFEST-*")
+    data = max(glob.glob(folder + "/*.sst"), key=os.path.getsize)
+    found = records(manifest)
+    start, end = found[len(found) // 2]
+
+    def garble_current():
+        with open(current, "w", encoding="ascii") as file:
+            file.write("nonsense")
+
+    with open(os.path.join(folder, "opened"), encoding="ascii") as file:
+        size_at_start = int(file.read().split()[-1])
+    return [
+        ("a bit in a file", lambda: flipped(data, os.path.getsize(data) // 3, 5), [".sst"]),
+        ("a file is missing", lambda: os.remove(data), [os.path.basename(data)[:-4]]),
+        ("CURRENT is missing", lambda: os.remove(current), ["CURRENT"]),
+        ("CURRENT is garbled", garble_current, ["CURRENT"]),
+        ("MANIFEST is missing", lambda: os.remove(manifest), ["MANIFEST"]),
+        ("MANIFEST has lost half", lambda: truncated(manifest, end), []),
+        ("MANIFEST is as at start", lambda: truncated(manifest, size_at_start), []),
+        ("MANIFEST has lost nearly all", lambda: truncated(manifest, found[0][1]), []),
+        ("MANIFEST is flipped", lambda: flipped(manifest, end - 1, 1), []),
+        # Beyond the end of the file, as if it were torn.
+        ("a length in MANIFEST is flipped", lambda: flipped(manifest, start + 5, 1), ["MANIFEST"]),
+    ]
+
+
 def damaged_files():
     """A flipped bit in a file, a missing one, and a missing or garbled list of files."""
     node = node_with_files()
     try:
-        name_of_first = os.path.basename(node.files(".sst")[0]).removesuffix(".sst")
-
-        def flip_sst(copy):
-            path = max(copy.files(".sst"), key=os.path.getsize)
-            flipped(path, os.path.getsize(path) // 3, 5)
-
-        def garble_current(copy):
-            with open(os.path.join(copy.path, "db", "CURRENT"), "w", encoding="ascii") as file:
-                file.write("nonsense")
-
-        def flip_manifest(copy):
-            path = manifest(copy)
-            found = records(path)
-            _, end = found[len(found) // 2]
-            flipped(path, end - 1, 1)
-
-        def flip_length(copy):
-            path = manifest(copy)
-            found = records(path)
-            start, _ = found[len(found) // 2]
-            flipped(path, start + 5, 1)  # Beyond the end of the file, as if it were torn.
-
-        def cut_manifest(copy, divisor):
-            found = records(manifest(copy))
-            truncated(manifest(copy), found[len(found) // divisor][1])
-
-        def manifest(copy):
-            names = os.listdir(os.path.join(copy.path, "db"))
-            name = next(name for name in names if name.startswith("MANIFEST"))
-            return os.path.join(copy.path, "db", name)
-
-        damages = [
-            ("a flipped bit in a file", flip_sst, [".sst"]),
-            ("a file is missing", lambda copy: os.remove(copy.files(".sst")[0]), [name_of_first]),
-            ("CURRENT is missing",
-             lambda copy: os.remove(os.path.join(copy.path, "db", "CURRENT")), ["CURRENT"]),
-            ("CURRENT is garbled", garble_current, ["CURRENT"]),
-            ("MANIFEST is missing", lambda copy: os.remove(manifest(copy)), ["MANIFEST"]),
-            ("MANIFEST has lost half", lambda copy: cut_manifest(copy, 2), []),
-            ("MANIFEST has lost nearly all", lambda copy: cut_manifest(copy, 100), []),
-            ("MANIFEST is flipped", flip_manifest, []),
-            ("a length in MANIFEST is flipped", flip_length, ["MANIFEST"]),
-        ]
-        for what, damage, words in damages:
+        for index in range(len(damages_to_files(node.path + "/db"))):
             copy = node.copy()
-            damage(copy)
+            what, damage, words = damages_to_files(copy.path + "/db")[index]
+            damage()
             try:
                 files = copy.files(".sst")
                 copy.start_refused(copy.path, *words)

@@ -13,10 +13,11 @@ import time
 import durable_node
 import local_ring
 import resp_client
-from durable_damage import flipped, records
+from durable_damage import damages_to_files, flipped, records
 from durable_snapshot import limit_files
 from local_ring import FEW_HINTS, Ring
-from tally import Skip, require, same, until
+from slow_disk import lose_power, volatile_logs
+from tally import PATIENCE, Skip, require, same, until
 
 GONE = (OSError, resp_client.Closed)
 
@@ -24,10 +25,10 @@ GONE = (OSError, resp_client.Closed)
 class DurableRing(Ring):
     """Each node has a directory of its own, which outlives its processes."""
 
-    def __init__(self, fsync, level, more=()):
+    def __init__(self, fsync, level, more=(), **shape):
         options = ["--storage-mode=durable", "--storage-fsync=" + fsync, *more]
         options += ["--ring-read-consistency=" + level, "--ring-write-consistency=" + level]
-        super().__init__(options=options)
+        super().__init__(options=options, **shape)
 
     def start(self, node):
         shared = self.options
@@ -36,9 +37,9 @@ class DurableRing(Ring):
         self.options = shared
 
 
-def ring(fsync, level, more=()):
+def ring(fsync, level, more=(), **shape):
     local_ring.SERVER[:] = durable_node.SERVER
-    return DurableRing(fsync, level, more)
+    return DurableRing(fsync, level, more, **shape)
 
 
 def write(nodes, number, acked, stop):
@@ -59,11 +60,11 @@ def write(nodes, number, acked, stop):
 class Load:
     """Writers while the `with` block runs; `acked` has what was answered and what was sent."""
 
-    def __init__(self, nodes, first, acked):
+    def __init__(self, nodes, first, acked, writers=4):
         self.stop = threading.Event()
         self.threads = [
             threading.Thread(target=write, args=(nodes, first + i, acked, self.stop))
-            for i in range(4)
+            for i in range(writers)
         ]
 
     def __enter__(self):
@@ -80,9 +81,9 @@ class Load:
             thread.join()
 
 
-def check(nodes, acked):
+def check(nodes, acked, only=None):
     """Every node tells every counter, between what was answered and what was sent."""
-    for node in nodes.nodes:
+    for node in only or nodes.nodes:
         with nodes.client(node) as client:
             for key, (least, most) in acked.items():
                 found = int(client.must("GET", key) or 0)
@@ -146,6 +147,65 @@ def one_log_is_damaged():
         with three.client(node) as client:
             same(set(client.must("KEYS", "*")), {b"k%d" % i for i in range(50, 100)})
         three.await_true("it is noted", lambda: not os.path.exists(folder + "/salvaged"))
+
+
+def one_has_damaged_files(every):
+    """It sets them aside and is filled again, but does not pile up damaged data."""
+    with ring("no", "dc_one", ["--storage-buffer=1mb"]) as three:
+        node = three.nodes[2]
+        path = "%s/data%d" % (three.directory, node.port)
+        values = {b"k%d" % i: random.randbytes(500) for i in range(6000)}
+        with three.client(node) as client:
+            client.pipeline([("SET", *pair) for pair in values.items()])
+        three.await_settled()
+        node.process.terminate()
+        node.process.wait()
+        shutil.copytree(path + "/db", path + "/intact")
+
+        def start_damaged(index):
+            shutil.rmtree(path + "/db")
+            shutil.copytree(path + "/intact", path + "/db")
+            what, damage, _ = damages_to_files(path + "/db")[index]
+            damage()
+            three.start(node)
+            return what
+
+        for index in range(0, len(damages_to_files(path + "/db")), every):
+            shutil.rmtree(path + "/damaged", ignore_errors=True)
+            what = start_damaged(index)
+            three.await_normal(three.nodes)
+            with three.client(node) as client:
+                require(client.must("MGET", *values) == list(values.values()), what)
+            require(glob.glob(path + "/damaged/db/*.sst"), what + ": nothing was set aside")
+            three.kill(node)
+        start_damaged(0)
+        same(node.process.wait(PATIENCE), 1)
+        require("cannot be moved to " + path + "/damaged/db" in three.log(node), three.log(node))
+        node.process = None
+
+
+def all_lose_power(cycles):
+    """Any two racks have what a quorum has answered: the third does not come back in time."""
+    acked = {}
+    with volatile_logs(sync_ms=20), ring("always", "dc_quorum") as three:
+        for cycle in range(cycles):
+            with Load(three.nodes, 10 * cycle, acked, writers=10) as load:
+                time.sleep(0.7)
+                three.pause(*three.nodes)
+                for node in three.nodes:
+                    three.kill(node)
+                    lose_power("%s/data%d" % (three.directory, node.port))
+                load.end()
+            *early, late = three.nodes[cycle % 3 :] + three.nodes[: cycle % 3]
+            for node in early:
+                three.start(node)
+            for node in early:
+                three.await_true("two serve", lambda each=node: (
+                    three.ring_info(each)["ring_nodes_normal"] == "2"))
+            check(three, acked, early)
+            three.start(late)
+            three.await_normal(three.nodes)
+        require(sum(least for least, _ in acked.values()) > 10 * cycles, "few writes were answered")
 
 
 def one_is_emptied_while_all_are_down():
@@ -216,6 +276,19 @@ def one_disk_is_full():
         three.start(full)
         three.await_normal(three.nodes)
         three.assert_equal(["later%d" % i for i in range(0, 3000, 37)] + ["last7"])
+
+
+def the_only_disk_of_a_data_center_is_full():
+    """With ring.failover = all, the other data center runs its writes."""
+    with ring("everysec", "dc_one", ["--ring-failover=all"], racks=1, dcs=2) as two:
+        full, other = two.nodes
+        limit_files(full, 1)
+        with two.client(full) as client:
+            client.must("SET", "k", "before")
+            until(lambda: two.ring_info(full)["ring_state"] == "FENCED", "it writes nothing")
+            same(client.call("SET", "k", "after"), b"OK")
+        same(two.client(other).must("GET", "k"), b"after")
+        two.kill(full)
 
 
 def hint_files(node):

@@ -47,25 +47,38 @@ std::string try_disk(rocksdb::FileSystem& files, const std::string& folder) {
   return text(status);
 }
 
-// When RocksDB fails to take over the journal's file, it deletes its own name for it, although its
-// list of files may already have that name: the directory could never be opened again. Here the
-// name stays. If the list lacks it, RocksDB deletes it later, like any file that it does not know.
-class KeepsSettling final : public rocksdb::FileSystemWrapper {
+// Keeps the data files that RocksDB would wrongly delete:
+//
+// - While the store is opened, all that its list of files lacks. The list may have lost its end,
+//   which only the journal can tell afterwards.
+// - When it fails to take over the journal's file, its own name for that, although its list may
+//   already have the name: the directory could never be opened again. If the list lacks it, RocksDB
+//   deletes it later, like any file that it does not know.
+class KeepsData final : public rocksdb::FileSystemWrapper {
  public:
-  explicit KeepsSettling(const RocksStore::Options& options)
+  explicit KeepsData(const RocksStore::Options& options)
       : FileSystemWrapper(options.files != nullptr ? options.files : Default()),
         settling_(options.path + "/" + std::string(Journal::kFileName)) {}
 
   rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
                                rocksdb::IODebugContext* context) override {
     std::error_code error;
-    if (path.ends_with(".sst") && std::filesystem::equivalent(path, settling_, error)) return {};
-    return target()->DeleteFile(path, options, context);
+    const bool is_kept = path.ends_with(".sst") &&
+                         (!is_open_.load() || std::filesystem::equivalent(path, settling_, error));
+    return is_kept ? rocksdb::IOStatus() : target()->DeleteFile(path, options, context);
   }
-  const char* Name() const override { return "dyno.keeps_settling"; }
+  const char* Name() const override { return "dyno.keeps_data"; }
+
+  // The list is sound. Switching deletions on makes RocksDB look for obsolete files at once.
+  std::string note_open(rocksdb::DB& db) {
+    is_open_.store(true);
+    const rocksdb::Status status = db.DisableFileDeletions();
+    return text(status.ok() ? db.EnableFileDeletions(/*force=*/false) : status);
+  }
 
  private:
   const std::string settling_;
+  std::atomic<bool> is_open_{false};
 };
 
 // Why a directory cannot be used.
@@ -149,14 +162,40 @@ std::string RocksStore::open(const Options& options) {
     std::string why = refusal(rocksdb::DestroyDB(options.path, rocksdb::Options()));
     return why.empty() ? open_files() : why;
   }
+  std::string why = open_or_salvage();
+  if (!options.replaces_damaged) return why;
+  if (why.empty()) why = text(files_->db->VerifyChecksum());
+  if (!why.starts_with(kCorruption)) return why;
+  files_.reset();
+  if (std::string failure = replace(); !failure.empty()) return why + "; " + failure;
+  damage_ = std::move(why);
+  was_replaced_ = true;
+  return open_intact();
+}
+
+std::string RocksStore::replace() {
+  namespace fs = std::filesystem;
+  const fs::path aside = options_.salvage_path / fs::path(options_.path).filename();
+  KeepsData files(options_);
+  return while_locked(files, options_.path, [&] {
+    std::error_code error;
+    fs::create_directories(options_.salvage_path, error);
+    if (!error) fs::rename(options_.path, aside, error);
+    if (!error) fs::create_directory(options_.path, error);
+    if (error) return "it cannot be moved to " + aside.string() + ": " + error.message();
+    return text(sync_file(files, options_.path + kSalvagedName));
+  });
+}
+
+std::string RocksStore::open_or_salvage() {
   // RocksDB would take a damaged list for a shorter one, and delete the files that it lacks.
-  if (std::string why = find_list_damage(options.path); !why.empty()) return why;
+  if (std::string why = find_list_damage(options_.path); !why.empty()) return why;
   std::string damage = open_intact();
-  if (damage.empty() || options.salvage_path.empty()) return damage;
+  if (damage.empty() || options_.salvage_path.empty()) return damage;
   // The last process may have ended while it salvaged.
-  if (!blames_logs(options.path, damage) && !lacks_writes()) return damage;
+  if (!blames_logs(options_.path, damage) && !lacks_writes()) return damage;
   if (std::string why = salvage(); !why.empty()) return why;
-  salvaged_damage_ = std::move(damage);
+  damage_ = std::move(damage);
   return open_intact();
 }
 
@@ -183,8 +222,8 @@ std::string RocksStore::open_files(bool salvages) {
   if (salvages) pass_over_log_damage(&options);
   files->statistics = options.statistics;
   files->cache = options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>()->block_cache;
-  files->env = rocksdb::NewCompositeEnv(
-      with_log_files(std::make_shared<KeepsSettling>(options_), &sync_failed_));
+  const auto keeps_data = std::make_shared<KeepsData>(options_);
+  files->env = rocksdb::NewCompositeEnv(with_log_files(keeps_data, &sync_failed_));
   options.env = files->env.get();
   std::vector<rocksdb::ColumnFamilyDescriptor> families{
       {rocksdb::kDefaultColumnFamilyName, options}};
@@ -213,6 +252,7 @@ std::string RocksStore::open_files(bool salvages) {
     std::string why = files->journal->open(*db, {handles[1], handles[2]}, salvages);
     if (!why.empty()) return why;
   }
+  if (std::string why = keeps_data->note_open(*db); !why.empty()) return why;
   files_ = std::move(files);
   return {};
 }

@@ -11,7 +11,8 @@
 //
 // The write-ahead log is RocksDB's own. A torn end, which a crash leaves behind, is cut off; damage
 // anywhere else is reported, and the store is not opened. A damaged log can be *salvaged*: the
-// store then has all changes up to some moment before the damage, and no later one.
+// store then has all changes up to some moment before the damage, and no later one. A store with
+// other damage can be *replaced* by an empty one.
 //
 // Functions that return a string return the reason for a failure, empty on success. Thread-safe,
 // except for open(). Nothing outside this folder knows RocksDB.
@@ -45,6 +46,9 @@ class RocksStore {
     bool is_scratch = false;
     // If not empty, open() salvages damaged logs, after it has copied them to this directory.
     std::string salvage_path;
+    // open() checks all files, and replaces a store that is beyond salvage. It moves that into
+    // `salvage_path`, unless an earlier one is still there.
+    bool replaces_damaged = false;
     // Null: the machine's file system. Tests of failing disks set their own.
     std::shared_ptr<rocksdb::FileSystem> files;
   };
@@ -91,9 +95,10 @@ class RocksStore {
   void close();
   // Whether open() has dropped a write that the last process did not finish.
   [[nodiscard]] bool had_torn_write() const { return had_torn_write_; }
-  // What was wrong with the logs that open() has salvaged; empty if it has not.
-  [[nodiscard]] const std::string& salvaged_damage() const { return salvaged_damage_; }
-  // Whether this or an earlier process has salvaged logs, and not called note_repaired() since.
+  // What was wrong with the store that open() has salvaged or replaced; empty if it has not.
+  [[nodiscard]] const std::string& damage() const { return damage_; }
+  [[nodiscard]] bool was_replaced() const { return was_replaced_; }
+  // Whether this or an earlier process has done either, and not called note_repaired() since.
   [[nodiscard]] bool lacks_writes() const;
   void note_repaired() const;
 
@@ -154,14 +159,17 @@ class RocksStore {
 
  private:
   struct Files;
+  [[nodiscard]] std::string open_or_salvage();
   [[nodiscard]] std::string open_intact();
+  [[nodiscard]] std::string replace();
   [[nodiscard]] std::string salvage();
   [[nodiscard]] std::string open_files(bool salvages = false);
   [[nodiscard]] std::string resume_files(bool* forgets);
 
   Options options_;
   bool had_torn_write_ = false;
-  std::string salvaged_damage_;
+  bool was_replaced_ = false;
+  std::string damage_;
   std::atomic<bool> sync_failed_{false};  // Of a log that may still be needed.
   RecordFold fold_;
   mutable std::shared_mutex mutex_;  // Held exclusively while files_ changes.

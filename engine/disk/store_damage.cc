@@ -68,9 +68,14 @@ std::string find_list_damage(const std::string& path) {
   }
   if (error) return error.message();
   const Opened opened = read_opened(path);
-  if ((has_data || opened.exists) && !has_list) return path + "/CURRENT is missing";
+  const auto missing = [](const std::string& file) {
+    return std::string(kCorruption) + file + " is missing";
+  };
+  if (!has_list) return has_data || opened.exists ? missing(path + "/CURRENT") : "";
   const std::string list = list_of_files(path);
-  if (!std::filesystem::exists(list, error)) return {};
+  if (!std::filesystem::exists(list, error)) {
+    return error ? error.message() : missing(list + ", which CURRENT names,");
+  }
   const uint64_t size = std::filesystem::file_size(list, error);
   if (list == path + "/" + opened.list && size < opened.list_bytes) {
     return describe(list, {size, "it is cut short"});

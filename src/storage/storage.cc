@@ -30,7 +30,7 @@ constexpr std::string_view kIdentityName = "identity";
 constexpr std::string_view kSavedName = "saved";
 constexpr std::string_view kFunctionsName = "functions";
 constexpr std::string_view kHeatName = "heat";
-// Where the logs are copied before they are salvaged, in storage.path.
+// Where damaged logs are copied, and damaged stores moved, in storage.path.
 constexpr std::string_view kDamagedFolder = "damaged";
 constexpr int kFormatVersion = 1;
 // The suffix of a snapshot's name while it is being made.
@@ -174,6 +174,7 @@ std::string Storage::open(Replica* replica) {
   if (has_replicas || server_.config().storage.salvage) {
     options.salvage_path = server_.config().storage.path.get() + "/" + std::string(kDamagedFolder);
   }
+  options.replaces_damaged = has_replicas;
   std::string why = store_.open(options);
   if (why.empty()) {
     if (!has_replicas || server_.config().storage.salvage) store_.note_repaired();
@@ -183,7 +184,7 @@ std::string Storage::open(Replica* replica) {
   if (why.empty()) why = check_identity();
   if (why.empty()) why = read_clock_and_flushes();
   if (why.empty()) why = read_saved();
-  if (why.empty()) why = read_heat();
+  if (why.empty() && alone_ != nullptr) why = read_heat();
   if (!why.empty()) return "storage: " + options.path + ": " + why;
   log_ = std::make_unique<WriteLog>(*replica_, store_, server_.config().storage,
                                     queue_bytes_max(server_), server_.log());
@@ -196,10 +197,13 @@ std::string Storage::open(Replica* replica) {
 }
 
 void Storage::log_repairs(const RocksStore::Options& options) {
-  if (!store_.salvaged_damage().empty()) {
-    server_.log().write(LogLevel::kWarning,
-                        "the log was damaged: the writes from the damage on are dropped",
-                        {{"error", store_.salvaged_damage()}, {"copy", options.salvage_path}});
+  if (!store_.damage().empty()) {
+    server_.log().write(
+        LogLevel::kWarning,
+        store_.was_replaced()
+            ? "the data on disk was damaged: it is set aside, and copied from the replicas"
+            : "the log was damaged: the writes from the damage on are dropped",
+        {{"error", store_.damage()}, {"copy", options.salvage_path}});
   } else if (store_.had_torn_write()) {
     server_.log().write(LogLevel::kNotice, "the log ended with an unfinished write: it is dropped",
                         {{"path", options.path}});
