@@ -133,9 +133,11 @@ void Bootstrap::handle_timeout(Now now) {
 bool Bootstrap::has_pulled_all() const {
   const bool has_near =
       std::ranges::any_of(peers_, [](const auto& entry) { return entry.second.near; });
-  return std::ranges::all_of(peers_, [&](const auto& entry) {
-    return entry.second.pulled || (has_near && !entry.second.near);
-  });
+  const bool has_donor =
+      std::ranges::any_of(peers_, [](const auto& entry) { return entry.second.donor; });
+  return (has_donor || !began_empty_) && std::ranges::all_of(peers_, [&](const auto& entry) {
+           return entry.second.pulled || (has_near && !entry.second.near);
+         });
 }
 
 bool Bootstrap::may_begin_again(Now now) const {

@@ -60,7 +60,7 @@ class Bootstrap {
 
   // The node has lost writes that it had acknowledged, and any one peer may be alone in having
   // them. It serves only when it has pulled from all of its data center, or from all if it has
-  // none there, however long they are away.
+  // none there, however long they are away. If it has lost everything, one of them must serve.
   void await_all() { awaits_all_ = true; }
 
   // No peer that is up accepts this node: it counts as not started yet.

@@ -54,6 +54,21 @@ TEST_CASE("A node that has lost writes waits for all racks, even for one that fi
   CHECK(machine.is_filled());
 }
 
+TEST_CASE("Nodes that have all lost their data do not take each other's word that there is none") {
+  for (const bool has_data : {true, false}) {
+    Example example;
+    Bootstrap machine(example.topology, 0);
+    if (has_data) machine.begin_with_data();
+    machine.await_all();
+    for (NodeIndex node = 1; node <= 2; ++node) {
+      machine.heard(node, NodeState::kLoading);
+      machine.pulled(node);
+    }
+    for (int i = 0; i < 2; ++i) example.pass(machine, 2 * Bootstrap::kLongPatienceUs);
+    CHECK(machine.is_filled() == has_data);
+  }
+}
+
 TEST_CASE("An empty node waits for a peer that has data, and is no donor yet") {
   for (const bool is_loading : {true, false}) {
     Example example;

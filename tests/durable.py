@@ -93,6 +93,7 @@ def cases(long):
     yield "all of a ring are killed", durable_ring.all_are_killed, "always", 10 if long else 1
     yield "a node of a ring has a damaged log", durable_ring.one_log_is_damaged
     yield "a node of a ring has damaged files", durable_ring.one_has_damaged_files, 1 if long else 4
+    yield "a node of a ring cannot read its files", durable_ring.one_cannot_read_its_files
     yield "all of a ring lose power", durable_ring.all_lose_power, 10 if long else 1
     yield "a ring starts with one node emptied", durable_ring.one_is_emptied_while_all_are_down
     yield "one disk of a ring is full", durable_ring.one_disk_is_full

@@ -184,6 +184,25 @@ def one_has_damaged_files(every):
         node.process = None
 
 
+def one_cannot_read_its_files():
+    """That is no damage: they stay where they are, and it does not start."""
+    with ring("no", "dc_one", racks=2) as two:
+        node = two.nodes[1]
+        two.kill(node)
+        if os.getuid() == 0:
+            node.command = ["setpriv", "--bounding-set=-dac_override,-dac_read_search"]
+        path = "%s/data%d" % (two.directory, node.port)
+        for pattern in "CURRENT", "MANIFEST-*", "*.log":
+            file = max(glob.glob(path + "/db/" + pattern))
+            os.chmod(file, 0)
+            two.start(node)
+            same(node.process.wait(PATIENCE), 1)
+            require(not os.path.exists(path + "/damaged"), two.log(node))
+            os.chmod(file, 0o644)
+        two.start(node)
+        two.await_normal(two.nodes)
+
+
 def all_lose_power(cycles):
     """Any two racks have what a quorum has answered: the third does not come back in time."""
     acked = {}

@@ -42,7 +42,7 @@ uint64_t number_of(const std::filesystem::path& log) {
 
 std::string describe(const std::string& log, const LogDamage& damage) {
   const std::string place = log + " at byte " + std::to_string(damage.offset);
-  return std::string(kCorruption) + place + (damage.reason.empty() ? "" : ", " + damage.reason);
+  return damage.reason.empty() ? std::string(kCorruption) + place : place + ", " + damage.reason;
 }
 
 }  // namespace
@@ -73,12 +73,14 @@ std::string find_list_damage(const std::string& path) {
   };
   if (!has_list) return has_data || opened.exists ? missing(path + "/CURRENT") : "";
   const std::string list = list_of_files(path);
+  // RocksDB tells whether CURRENT is empty or cannot be read.
+  if (list.empty()) return {};
   if (!std::filesystem::exists(list, error)) {
     return error ? error.message() : missing(list + ", which CURRENT names,");
   }
   const uint64_t size = std::filesystem::file_size(list, error);
   if (list == path + "/" + opened.list && size < opened.list_bytes) {
-    return describe(list, {size, "it is cut short"});
+    return describe(list, {size, {}}) + ", it is cut short";
   }
   const auto damage = find_log_damage(list, LogPart::kAll);
   return damage ? describe(list, *damage) : std::string();

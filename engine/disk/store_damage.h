@@ -13,7 +13,7 @@
 
 namespace dyno {
 
-// Begins the text of all damage, as in RocksDB.
+// Begins the text of all damage, as in RocksDB. A file that cannot be read is not damaged.
 inline constexpr std::string_view kCorruption = "Corruption: ";
 // In that text: the journal (rocks_journal.h) does not go on where the files end.
 inline constexpr std::string_view kFirstPage = "the first page";
