@@ -8,12 +8,14 @@
 
 #include <array>
 #include <memory>
+#include <span>
 #include <string>
 
 using dyno::ByteBuffer;
 using dyno::PendingReplies;
 using dyno::PendingReply;
 using dyno::Token;
+using Meeting = PendingReplies::Meeting;
 
 namespace {
 
@@ -25,6 +27,9 @@ struct Client {
     auto place = std::make_shared<PendingReply>(total);
     pending.add(place, write, tokens);
     return place;
+  }
+  bool meets(bool write, std::span<const Token> tokens) const {
+    return pending.meeting(write, tokens, 0) != Meeting::kNone;
   }
   std::string hand_over() {
     ByteBuffer out;
@@ -60,28 +65,46 @@ TEST_CASE("a request meets a pending one for its key when one of them writes") {
   const std::array<Token, 1> other = {6};
   const std::array<Token, 1> far = {Token{1} << 31};
   auto read = client.ask(false, {5, far[0]});
-  CHECK_FALSE(client.pending.met_by(false, near));
-  CHECK(client.pending.met_by(true, near));
-  CHECK(client.pending.met_by(true, far));
-  CHECK_FALSE(client.pending.met_by(true, other));
+  CHECK_FALSE(client.meets(false, near));
+  CHECK(client.meets(true, near));
+  CHECK(client.meets(true, far));
+  CHECK_FALSE(client.meets(true, other));
   auto write = client.ask(true, {6});
-  CHECK(client.pending.met_by(false, other));
+  CHECK(client.meets(false, other));
   write->settle("");
-  CHECK_FALSE(client.pending.met_by(false, other));
+  CHECK_FALSE(client.meets(false, other));
   read->settle("");
   CHECK(client.hand_over().empty());
-  CHECK_FALSE(client.pending.met_by(true, near));
+  CHECK_FALSE(client.meets(true, near));
 }
 
-TEST_CASE("of several pending requests that a request meets, the latest is found") {
+TEST_CASE("a request can follow in a group only if all that it meets are in that group") {
   Client client;
   const std::array<Token, 1> key = {5};
+  const std::array<Token, 2> both = {6, 7};
+  auto first = client.ask(false, {5});
+  client.ask(false, {5})->group = 1;
+  client.ask(true, {6})->group = 1;
+  auto other = client.ask(true, {7});
+  CHECK(client.pending.meeting(true, key, 1) == Meeting::kElsewhere);
+  CHECK(client.pending.meeting(false, both, 1) == Meeting::kElsewhere);
+  first->settle("");
+  other->settle("");
+  CHECK(client.pending.meeting(true, key, 1) == Meeting::kInGroup);
+  CHECK(client.pending.meeting(true, key, 2) == Meeting::kElsewhere);
+  CHECK(client.pending.meeting(false, both, 1) == Meeting::kInGroup);
+}
+
+TEST_CASE("a chain lasts from a request that was held up until nothing is pending") {
+  Client client;
   auto first = client.ask(true, {5});
-  auto second = client.ask(true, {6, 5});
-  auto read = client.ask(false, {5});
-  client.ask(true, {7});
-  CHECK(client.pending.met_by(true, key) == read.get());
-  CHECK(client.pending.met_by(false, key) == second.get());
+  client.pending.hold_up();
+  first->settle("");
+  client.hand_over();
+  CHECK(client.pending.is_chained());
+  auto second = client.ask(true, {5});
+  CHECK(client.pending.is_chained());
   second->settle("");
-  CHECK(client.pending.met_by(false, key) == first.get());
+  client.hand_over();
+  CHECK_FALSE(client.pending.is_chained());
 }

@@ -95,6 +95,19 @@ class OrderTest(unittest.TestCase):
             forwarded = [int(ring.ring_info(n)["ring_requests_forwarded"]) for n in ring.nodes]
             self.assertIn(sum(forwarded), range(1, count // 4))
 
+    def test_requests_that_depend_on_each_other_share_round_trips_at_dc_one(self):
+        count = 400
+        with Ring(racks=2, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
+            tag = "{%s}" % key_of(ring, ring.nodes[1])
+            commands, replies = [], []
+            for i in range(count):
+                commands += [("GET", tag + "v"), ("MSET", tag + "v", i, tag + "w", "x" * 5000)]
+                commands += [("EVAL", "return redis.call('INCR', KEYS[1])", 1, tag + "v")]
+                replies += [b"%d" % i if i else None, b"OK", i + 1]
+            self.assertEqual(client.pipeline(commands), replies)
+            time.sleep(0.3)  # INFO shows what the threads have counted a moment ago.
+            self.assertLess(int(ring.ring_info(ring.nodes[0])["ring_requests_forwarded"]), count)
+
     def test_writes_follow_a_transaction_that_flushes(self):
         keys = ["b%d" % i for i in range(10)]
         options = ["--ring-read-consistency=dc_quorum", "--ring-write-consistency=dc_quorum"]

@@ -54,6 +54,7 @@ class PendingReplies {
 
   // For a request on keys with these tokens; without tokens if its order does not matter.
   void add(Place place, bool write, std::span<const Token> tokens) {
+    if (waiting_.empty()) is_chained_ = std::exchange(is_held_up_, false);
     for (Token token : tokens) {
       keys_[mark_of(token)] = true;
       if (write) written_[mark_of(token)] = true;
@@ -68,15 +69,20 @@ class PendingReplies {
     std::ranges::sort(added.tokens);
   }
   // A new request meets a pending one if they have a token in common, and one of them writes.
-  // Returns the latest that it meets with the first such token, or null.
-  [[nodiscard]] const PendingReply* met_by(bool write, std::span<const Token> tokens) const {
+  // `group` is the one that it would go in; 0: none.
+  enum class Meeting : uint8_t { kNone, kInGroup, kElsewhere };
+  [[nodiscard]] Meeting meeting(bool write, std::span<const Token> tokens, uint64_t group) const {
     const Marks& marks = write ? keys_ : written_;
+    Meeting worst = Meeting::kNone;
     for (Token token : tokens) {
-      const PendingReply* met = marks[mark_of(token)] ? latest(write, token) : nullptr;
-      if (met != nullptr) return met;
+      if (marks[mark_of(token)]) worst = std::max(worst, meeting(write, token, group));
     }
-    return nullptr;
+    return worst;
   }
+  // A request has to wait for one that it meets. It begins a chain, which the later ones belong to
+  // until nothing is pending again: they are likely to depend on each other, too.
+  void hold_up() { is_held_up_ = true; }
+  [[nodiscard]] bool is_chained() const { return waiting_.empty() ? is_held_up_ : is_chained_; }
   // Appends the replies that have arrived, up to the first that has not.
   void hand_over(ByteBuffer* out) {
     while (!waiting_.empty() && waiting_.front().place->done) {
@@ -99,19 +105,26 @@ class PendingReplies {
   using Marks = std::bitset<512>;
 
   [[nodiscard]] static size_t mark_of(Token token) { return token >> 23; }
-  [[nodiscard]] const PendingReply* latest(bool write, Token token) const {
+  [[nodiscard]] Meeting meeting(bool write, Token token, uint64_t group) const {
+    Meeting found = Meeting::kNone;
     for (auto each = waiting_.rbegin(); each != waiting_.rend(); ++each) {
       if (!each->has_token || (!write && !each->write)) continue;
       const bool is_met = each->token == token || std::ranges::binary_search(each->tokens, token);
-      if (is_met && !each->place->done) return each->place.get();
+      if (!is_met || each->place->done) continue;
+      if (group == 0 || each->place->group != group) return Meeting::kElsewhere;
+      // A write has met all earlier ones itself.
+      if (each->write) return Meeting::kInGroup;
+      found = Meeting::kInGroup;
     }
-    return nullptr;
+    return found;
   }
 
   std::deque<Waiting> waiting_;
   // A bit for each token of all requests, and of those that write, since nothing was last pending.
   Marks keys_;
   Marks written_;
+  bool is_held_up_ = false;
+  bool is_chained_ = false;
 };
 
 }  // namespace dyno

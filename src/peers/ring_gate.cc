@@ -250,23 +250,23 @@ RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Arg
     return Take::kHere;
   }
   // After WATCH, reads run where the transaction will run.
-  bool write = (spec.flags & kWrite) != 0 || !client.remote_watches.empty();
+  const bool write = (spec.flags & kWrite) != 0 || !client.remote_watches.empty();
   const Level level = level_of(client, write);
   Plan plan = plan_of(tokens, write, may_split(spec), level);
   if (client.pending.size() >= kPendingMax) return park(client, kPendingMax / 2);
-  const PendingReply* met = client.pending.met_by(write, tokens);
-  // As a write, a read can go in the group of the write before it.
-  if (met != nullptr && !write && level == Level::kDcOne) {
-    write = true;
-    met = client.pending.met_by(write, tokens);
+  Member member{0, 0, write, level, &spec, args, indexes, tokens, bytes};
+  if (plan.kind == Plan::Kind::kBegin) find_companions(client, &member);
+  PendingReplies::Meeting meeting = meeting_of(client, member);
+  if (meeting == PendingReplies::Meeting::kElsewhere && !write && level == Level::kDcOne) {
+    // As a write, a read can go in the group of the write before it.
+    member.write = true;
+    meeting = meeting_of(client, member);
   }
-  Member member{0, write, level, &spec, args[static_cast<size_t>(indexes[0])], tokens[0], bytes};
-  if (plan.kind == Plan::Kind::kBegin && tokens.size() == 1 && may_join(spec, bytes)) {
-    member.companions = lane_.companions(member.token, write, level);
-  }
-  const bool follows = met != nullptr && may_follow(client, member, *met);
   // Not even one link keeps the order: the earlier request may be tried again in another rack.
-  if (met != nullptr && !follows) return park(client, 0);
+  if (meeting == PendingReplies::Meeting::kElsewhere) {
+    client.pending.hold_up();
+    return park(client, 0);
+  }
   if (plan.kind == Plan::Kind::kLocal) return Take::kHere;
   if (plan.kind == Plan::Kind::kRefuse) {
     // The one node that has all keys may be away, while others have each of them.
@@ -286,7 +286,7 @@ RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Arg
     return Take::kTaken;
   }
   if (member.companions != 0) {
-    join(client, member, follows);
+    join(client, member, meeting == PendingReplies::Meeting::kInGroup);
     return Take::kTaken;
   }
   Asked asked{.level = level, .write = write};
@@ -298,7 +298,7 @@ bool RingGate::may_change_db(const CommandSpec& spec) {
   return spec.name == "MOVE" || spec.name == "COPY";
 }
 
-void RingGate::add_keys(const CommandSpec& spec, Args args, const std::vector<int>& indexes,
+void RingGate::add_keys(const CommandSpec& spec, Args args, std::span<const int> indexes,
                         std::span<const Token> tokens, int db, Asked* asked) {
   for (size_t i = 0; i < indexes.size(); ++i) {
     const std::string_view name = args[static_cast<size_t>(indexes[i])];
@@ -314,16 +314,22 @@ void RingGate::add_keys(const CommandSpec& spec, Args args, const std::vector<in
   asked->keys.back().db = static_cast<uint8_t>(*to);
 }
 
+void RingGate::add_command(const Client& client, const CommandSpec& spec, Args args,
+                           std::string_view bytes, Asked* asked) {
+  const bool runs_script = (spec.flags & kRunsScript) != 0;
+  if (runs_script) asked->facts.user = Acl::describe_for(client);
+  if (bytes.starts_with('*') && !runs_script) {
+    asked->command += bytes;
+  } else {
+    append_for_others(&asked->command, args);
+  }
+}
+
 RingGate::Take RingGate::take_alone(Client& client, const CommandSpec& spec, Args args,
                                     std::string_view bytes, std::span<const Token> tokens,
                                     Asked asked) {
   asked.facts = facts_of(client);
-  if ((spec.flags & kRunsScript) != 0) asked.facts.user = Acl::describe_for(client);
-  if (bytes.starts_with('*') && (spec.flags & kRunsScript) == 0) {
-    asked.command = bytes;
-  } else {
-    append_for_others(&asked.command, args);
-  }
+  add_command(client, spec, args, bytes, &asked);
   if ((spec.flags & kBlocking) != 0) return take_blocking(client, spec, args, std::move(asked));
   Place place = add_place(client, asked.write, tokens);
   begin(client.id, place, std::move(asked), {});

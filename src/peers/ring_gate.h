@@ -153,17 +153,20 @@ class RingGate {
   // A request that may go in a group.
   struct Member {
     uint32_t companions = 0;  // See Coordinator; 0: it goes alone.
+    uint64_t chain = 0;       // As in Group.
     bool write = false;
     Level level = Level::kDcOne;
     const CommandSpec* spec = nullptr;
-    std::string_view key;
-    Token token = 0;
+    Args args;
+    std::span<const int> indexes;   // Of its keys,
+    std::span<const Token> tokens;  // and their tokens.
     std::string_view bytes;
   };
   // Several clients' requests that go as one.
   struct Group {
     uint64_t number = 0;
     uint32_t companions = 0;  // See Coordinator.
+    uint64_t chain = 0;       // The one client whose requests it takes; 0: it takes those of all.
     Asked asked;
     std::vector<Owed> owed;
   };
@@ -190,13 +193,13 @@ class RingGate {
   // `is_counted`: an error has already been counted where it occurred.
   void settle(uint64_t client, const Place& place, std::string bytes, bool is_counted = false);
   // Groups: ring_gate_group.cc.
-  [[nodiscard]] static bool may_join(const CommandSpec& spec, std::string_view bytes);
+  // Sets the member's `companions` and `chain`, if it may go in a group.
+  void find_companions(const Client& client, Member* member) const;
   // The group that has not started yet and that such a request belongs to, or null.
   [[nodiscard]] Group* open_group(const Client& client, const Member& member);
-  // Whether the request can go in the same group as an earlier one, and so runs after it.
-  [[nodiscard]] bool may_follow(const Client& client, const Member& member,
-                                const PendingReply& earlier);
-  // `follows`: may_follow() has just said so.
+  // kInGroup: all pending requests that it meets are in a group that has room for it after them.
+  [[nodiscard]] PendingReplies::Meeting meeting_of(const Client& client, const Member& member);
+  // `follows`: meeting_of() has just said kInGroup.
   void join(Client& client, const Member& member, bool follows);
   void begin_group(Group& group);
   void divide(const std::vector<Owed>& owed, const Outbox::Answer& answer);
@@ -214,8 +217,11 @@ class RingGate {
   // Whether the command may name a key of another database: MOVE and COPY.
   [[nodiscard]] static bool may_change_db(const CommandSpec& spec);
   // Adds all keys that a command in this database touches. `tokens` are those of `indexes`.
-  static void add_keys(const CommandSpec& spec, Args args, const std::vector<int>& indexes,
+  static void add_keys(const CommandSpec& spec, Args args, std::span<const int> indexes,
                        std::span<const Token> tokens, int db, Asked* asked);
+  // Adds the command itself, in a form that any node can run.
+  static void add_command(const Client& client, const CommandSpec& spec, Args args,
+                          std::string_view bytes, Asked* asked);
   // `asked` has the keys, the level and the kind.
   [[nodiscard]] Take take_alone(Client& client, const CommandSpec& spec, Args args,
                                 std::string_view bytes, std::span<const Token> tokens, Asked asked);

@@ -7,6 +7,9 @@
 //
 // The commands of a group run in their order. So a write may follow its client's earlier write of
 // the same key or hash tag in one group, instead of waiting for its quorum.
+//
+// Where no quorum is involved, a chain of one client's requests (pending_replies.h) has groups of
+// its own. These take reads and writes alike, and also scripts, several keys and larger requests.
 #include <utility>
 
 #include "engine/replica/key_prefetch.h"
@@ -23,6 +26,7 @@ constexpr size_t kMembersMax = KeyPrefetch::kKeysMax;
 constexpr size_t kFollowedMembersMax = 256;
 // A larger request gains nothing from a group, and would delay it.
 constexpr size_t kMemberBytesMax = size_t{4} << 10;
+constexpr size_t kGroupBytesMax = kFollowedMembersMax * kMemberBytesMax;
 constexpr size_t kGroupsMax = 16;
 
 constexpr std::string_view kNoAnswer =
@@ -30,16 +34,32 @@ constexpr std::string_view kNoAnswer =
 
 }  // namespace
 
-bool RingGate::may_join(const CommandSpec& spec, std::string_view bytes) {
-  return (spec.flags & (kBlocking | kRunsScript)) == 0 && bytes.starts_with('*') &&
-         bytes.size() <= kMemberBytesMax && !may_change_db(spec);
+void RingGate::find_companions(const Client& client, Member* member) const {
+  const CommandSpec& spec = *member->spec;
+  if ((spec.flags & kBlocking) != 0) return;
+  const bool is_chained =
+      client.pending.is_chained() && !needs_quorum(client, true) && !needs_quorum(client, false);
+  const bool is_plain = member->tokens.size() == 1 && (spec.flags & kRunsScript) == 0 &&
+                        member->bytes.starts_with('*') && member->bytes.size() <= kMemberBytesMax &&
+                        !may_change_db(spec);
+  if (!is_chained && !is_plain) return;
+  const auto companions_of = [&](Token token) {
+    return lane_.companions(token, member->write, member->level);
+  };
+  const uint32_t companions = companions_of(member->tokens.front());
+  for (Token token : member->tokens.subspan(1)) {
+    if (companions_of(token) != companions) return;
+  }
+  member->companions = companions;
+  member->chain = is_chained ? client.id : 0;
 }
 
 RingGate::Group* RingGate::open_group(const Client& client, const Member& member) {
   for (Group& group : groups_) {
     const SessionFacts& facts = group.asked.facts;
-    if (group.companions == member.companions && group.asked.write == member.write &&
-        group.asked.level == member.level && facts.db == client.db &&
+    const bool is_alike = group.asked.write == member.write && group.asked.level == member.level;
+    if (group.companions == member.companions && group.chain == member.chain &&
+        (is_alike || member.chain != 0) && facts.db == client.db &&
         facts.protocol == client.protocol && facts.no_touch == client.no_touch) {
       return &group;
     }
@@ -47,12 +67,18 @@ RingGate::Group* RingGate::open_group(const Client& client, const Member& member
   return nullptr;
 }
 
-bool RingGate::may_follow(const Client& client, const Member& member, const PendingReply& earlier) {
+PendingReplies::Meeting RingGate::meeting_of(const Client& client, const Member& member) {
+  using Meeting = PendingReplies::Meeting;
+  if (client.pending.empty()) return Meeting::kNone;
   const Group* group = open_group(client, member);
-  if (group == nullptr || group->number != earlier.group) return false;
+  const Meeting meeting =
+      client.pending.meeting(member.write, member.tokens, group == nullptr ? 0 : group->number);
+  if (group == nullptr || meeting != Meeting::kInGroup) return meeting;
   const CommandSpec& spec = *member.spec;
   const bool is_quick = (spec.flags & kFast) != 0 || spec.complexity.starts_with("O(1)");
-  return group->owed.size() < (is_quick ? kFollowedMembersMax : kMembersMax);
+  const bool has_room = group->owed.size() < (is_quick ? kFollowedMembersMax : kMembersMax) &&
+                        group->asked.command.size() < kGroupBytesMax;
+  return has_room ? meeting : Meeting::kElsewhere;
 }
 
 void RingGate::join(Client& client, const Member& member, bool follows) {
@@ -60,25 +86,30 @@ void RingGate::join(Client& client, const Member& member, bool follows) {
   if (group == nullptr) {
     if (groups_.size() == kGroupsMax) begin_groups();
     group = &groups_.emplace_back();
-  } else if (!follows && group->owed.size() >= kMembersMax) {
+  } else if (!follows &&
+             (group->owed.size() >= kMembersMax || group->asked.command.size() >= kGroupBytesMax)) {
     begin_group(*group);
     *group = {};
   }
-  std::vector<RequestKey>& keys = group->asked.keys;
+  Asked& asked = group->asked;
   if (group->number == 0) {
     group->number = ++groups_made_;
     group->companions = member.companions;
+    group->chain = member.chain;
     group->owed.reserve(kMembersMax);
-    keys.reserve(kMembersMax);
-    group->asked.facts = facts_of(client);
-    group->asked.write = member.write;
-    group->asked.level = member.level;
+    asked.keys.reserve(kMembersMax);
+    asked.facts = facts_of(client);
+    asked.level = member.level;
   }
-  if (keys.empty() || keys.back().token != member.token || keys.back().name != member.key) {
-    keys.push_back({static_cast<uint8_t>(client.db), std::string(member.key), member.token});
-  }
-  group->asked.command += member.bytes;
-  Place place = add_place(client, member.write, {&member.token, 1});
+  asked.write |= member.write;
+  const bool has_key =
+      member.chain == 0 && !asked.keys.empty() &&
+      asked.keys.back().token == member.tokens.front() &&
+      asked.keys.back().name == member.args[static_cast<size_t>(member.indexes[0])];
+  if (!has_key)
+    add_keys(*member.spec, member.args, member.indexes, member.tokens, client.db, &asked);
+  add_command(client, *member.spec, member.args, member.bytes, &asked);
+  Place place = add_place(client, member.write, member.tokens);
   place->group = group->number;
   group->owed.push_back({client.id, std::move(place)});
 }
