@@ -330,6 +330,7 @@ class Coordinator {
 
   // Quorums: coordinator_quorum.cc.
   void begin_quorum(Operation& op, bool only_reachable);
+  [[nodiscard]] bool takes_part(NodeIndex node, bool write) const;
   [[nodiscard]] static bool compares_tombstones(const Operation& op);
   // It asks other racks before it writes, and has them reserve its slots.
   [[nodiscard]] static bool is_reserving(const Operation& op) {

@@ -54,10 +54,17 @@ void Coordinator::begin_quorum(Operation& op, bool only_reachable) {
                                   [node](const Owed& owed) { return owed.node == node; });
       if (is_there) continue;
       op.owed.push_back({rack.number, node});
-      bool takes_part = can_run(node, false) || (op.request.write && can_run(node, true));
-      if (!takes_part) op.quorum.failed(rack.number);
+      if (!takes_part(node, op.request.write)) op.quorum.failed(rack.number);
     }
   }
+}
+
+bool Coordinator::takes_part(NodeIndex node, bool write) const {
+  if (!write) return can_run(node, false);
+  if (can_run(node, true)) return true;
+  // A node whose disk fails serves reads, but its acks count for nothing.
+  const StreamSender* sender = streams_.to(node);
+  return can_run(node, false) && (sender == nullptr || !sender->is_unlogged());
 }
 
 std::vector<size_t> Coordinator::keys_of(const Operation& op, NodeIndex node) const {

@@ -92,6 +92,7 @@ StreamSender::Acknowledged StreamSender::acknowledge(const Ack& ack) {
     return result;
   }
   result.valid = true;
+  is_unlogged_ = unlogged.is_unlogged;
   const bool counts = !unlogged.is_unlogged || is_planted(PlantedFault::kUnloggedCounts);
   result.first = counts ? first_ : ack.through + 1;
   result.through = ack.through;

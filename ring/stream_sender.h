@@ -123,6 +123,8 @@ class StreamSender {
   [[nodiscard]] size_t log_bytes() const { return log_bytes_ + shelf_.memory_bytes(); }
   [[nodiscard]] size_t disk_bytes() const { return shelf_.disk_bytes(); }
   [[nodiscard]] const SlotSet& dirty() const { return dirty_; }
+  // The peer's last ack counted for no quorum, because its disk failed.
+  [[nodiscard]] bool is_unlogged() const { return is_unlogged_; }
   [[nodiscard]] uint64_t collapses() const { return collapses_; }
   [[nodiscard]] std::string describe() const;
 
@@ -157,6 +159,7 @@ class StreamSender {
   size_t oversized_bytes_ = 0;  // Of these, those of a frame that exceeds the limit.
   size_t window_bytes_ = 0;     // Of frames first to sent.
   bool link_is_up_ = false;
+  bool is_unlogged_ = false;
   bool reset_due_ = false;  // The peer must be told where the stream continues.
   SlotSet dirty_;
   uint64_t epoch_ = 0;  // Of dirty_.

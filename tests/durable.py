@@ -97,6 +97,7 @@ def cases(long):
     yield "all of a ring lose power", durable_ring.all_lose_power, 10 if long else 1
     yield "a ring starts with one node emptied", durable_ring.one_is_emptied_while_all_are_down
     yield "one disk of a ring is full", durable_ring.one_disk_is_full
+    yield "two disks of a ring are full", durable_ring.two_disks_are_full
     yield "the only disk is full", durable_ring.the_only_disk_of_a_data_center_is_full
     yield "hints wait on disk", durable_ring.hints_on_disk
     yield "hints on disk are damaged", durable_ring.hints_on_disk, True

@@ -297,6 +297,27 @@ def one_disk_is_full():
         three.assert_equal(["later%d" % i for i in range(0, 3000, 37)] + ["last7"])
 
 
+def two_disks_are_full():
+    """At always no quorum can be had then. Those nodes still get all writes, and serve reads."""
+    with ring("always", "dc_one") as three, three.client(three.nodes[0]) as client:
+        for node in three.nodes[1:]:
+            limit_files(node, 1)
+
+        def is_refused():
+            client.must("CLIENT", "CONSISTENCY", "WRITE", "DC_ONE")
+            client.must("INCR", "n")
+            client.must("CLIENT", "CONSISTENCY", "WRITE", "DC_QUORUM")
+            return client.call("SET", "k", "v").startswith(b"NOREPLICAS")
+
+        until(is_refused, "quorum writes are refused")
+        three.await_settled()
+        for node in three.nodes[1:]:
+            with three.client(node) as reader:
+                same(reader.must("GET", "n"), client.must("GET", "n"))
+            limit_files(node, resource.RLIM_INFINITY)
+        until(lambda: client.call("SET", "k", "v") == b"OK", "quorum writes succeed")
+
+
 def the_only_disk_of_a_data_center_is_full():
     """With ring.failover = all, the other data center runs its writes."""
     with ring("everysec", "dc_one", ["--ring-failover=all"], racks=1, dcs=2) as two:
@@ -306,7 +327,8 @@ def the_only_disk_of_a_data_center_is_full():
             client.must("SET", "k", "before")
             until(lambda: two.ring_info(full)["ring_state"] == "FENCED", "it writes nothing")
             same(client.call("SET", "k", "after"), b"OK")
-        same(two.client(other).must("GET", "k"), b"after")
+        with two.client(other) as client:
+            same(client.must("GET", "k"), b"after")
         two.kill(full)
 
 

@@ -11,6 +11,7 @@
 #include "src/network/client.h"
 #include "src/peers/lane_driver.h"
 #include "src/server.h"
+#include "src/storage/write_log.h"
 
 namespace dyno {
 namespace {
@@ -29,6 +30,8 @@ std::string_view likely_element(Args args) {
 }  // namespace
 
 void NetworkThread::serve() {
+  // No client waits for what the thread has written on behalf of other nodes.
+  if (is_durable()) written_position_ = WriteLog::position_of_thread();
   for (Client* client : serving_) {
     client->scheduled = false;
     if (!client->is_gone) client->last_use_ms = now_ms_;
