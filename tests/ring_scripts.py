@@ -5,6 +5,7 @@
 What they write reaches the other racks, and a script that never ends does not stop a node.
 """
 
+import time
 import unittest
 
 import local_ring
@@ -119,6 +120,20 @@ class ScriptsTest(unittest.TestCase):
             state = lambda: ring.ring_info(ring.nodes[0])["ring_state"]
             ring.await_true("it leaves", lambda: state() == "LEAVING")
             self.assertEqual(client.call("EVAL", move, 1, "from", "to"), 1)
+
+    def test_a_node_that_ends_passes_on_what_a_running_one_writes(self):
+        slow = """redis.call('SET', KEYS[1], 'begun')
+                  local stop = redis.call('TIME')[1] + 2
+                  while tonumber(redis.call('TIME')[1]) < stop do end
+                  return redis.call('SET', KEYS[1], 'done')"""
+        with Ring(racks=2) as ring, ring.client(ring.nodes[0]) as client:
+            client.send("EVAL", slow, 1, "k")
+            time.sleep(0.3)
+            ring.nodes[0].process.terminate()
+            self.assertEqual(client.read_reply(), b"OK")
+            ring.nodes[0].process.wait()
+            with ring.client(ring.nodes[1]) as other:
+                self.assertEqual(other.must("GET", "k"), b"done")
 
     def test_endless_ones_end(self):
         with Ring(racks=2, nodes=2) as ring:

@@ -88,7 +88,10 @@ void LaneDriver::adopt(PeerSocket socket, std::string bytes) {
 
 void LaneDriver::tell(const Note& note) {
   loop_.post([this, note] {
-    if (const auto* changed = std::get_if<ViewChanged>(&note)) view_ = changed->view;
+    if (const auto* changed = std::get_if<ViewChanged>(&note)) {
+      view_ = changed->view;
+      horizon_.store(view_->horizon);
+    }
     lane_->handle_note(ring_now(), note);
   });
 }
@@ -505,6 +508,7 @@ void LaneDriver::renew_figures() {
   figures.refused_frames = lane_->refused_frames();
   figures.own_refused_frames = lane_->own_refused_frames();
   figures.closed_links = lane_->closed_links() + closed_greetings_;
+  figures.long_commands = store_.hold_count();
   figures.blocked_runs = runs_.blocked();
   figures.parked_runs = runs_.parked();
   figures.held_messages = lane_->held_messages();
@@ -534,14 +538,15 @@ void LaneDriver::collect_some() {
   // Data that the disk has missed is written again from memory, including tombstones.
   Storage* storage = node_.server().storage();
   if (storage != nullptr && storage->log().is_failing()) return;
-  if (unfinished_ && !replica.collect(*unfinished_, view_->horizon, unix_time_ms())) {
+  const Stamp horizon = node_.horizon();
+  if (unfinished_ && !replica.collect(*unfinished_, horizon, unix_time_ms())) {
     unfinished_.reset();
   }
   // Without a new horizon there is nothing to forget, unless there are too many tombstones.
   if (next_collected_ == 0) {
-    collects_ = view_->horizon != collected_horizon_ || store_.is_crowded();
+    collects_ = horizon != collected_horizon_ || store_.is_crowded();
     if (!collects_ && replica.history_count() == 0) return;
-    collected_horizon_ = view_->horizon;
+    collected_horizon_ = horizon;
   }
   uint32_t lanes = node_.identity().lanes;
   uint32_t count = kSlotCount / lanes / kCollectLooks + 1;
@@ -553,7 +558,7 @@ void LaneDriver::collect_some() {
     }
     const auto index = static_cast<SlotIndex>(slot);
     const bool is_unfinished =
-        collects_ && unfinished_ != index && replica.collect(index, view_->horizon, unix_time_ms());
+        collects_ && unfinished_ != index && replica.collect(index, horizon, unix_time_ms());
     if (is_unfinished && !unfinished_) unfinished_ = index;
     ++next_collected_;
     if (replica.history_count() != 0) replica.end_idle_histories(index);

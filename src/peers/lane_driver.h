@@ -56,6 +56,7 @@ struct LaneFigures {
   uint64_t closed_links = 0;
   uint64_t refused_frames = 0;      // Frames of other nodes that this node refused.
   uint64_t own_refused_frames = 0;  // Frames of this node that others refused.
+  uint64_t long_commands = 0;  // They run beside the loop; the ring gets their writes at the end.
   uint64_t blocked_runs = 0;
   uint64_t parked_runs = 0;    // Waiting for values on disk, or for memory.
   uint64_t held_messages = 0;  // Messages that ever had to wait like that.
@@ -76,6 +77,8 @@ class LaneDriver {
   void tell(const Note& note);                       // A note for this lane.
   void run_here(std::function<void()> task) { loop_.post(std::move(task)); }
   [[nodiscard]] LaneFigures figures() const;
+  // The latest horizon that this lane has heard of.
+  [[nodiscard]] Stamp horizon() const { return horizon_.load(); }
   // Someone waits for the figures to change: for a while they are renewed in every turn.
   void watch_figures();
 
@@ -138,6 +141,7 @@ class LaneDriver {
   RemoteRuns runs_;
   Outbox box_;  // Empty between turns; keeps its buffers.
   SharedView view_;
+  std::atomic<Stamp> horizon_{0};  // That of view_.
 
   std::map<NodeIndex, std::unique_ptr<PeerLink>> own_links_;
   std::map<LinkId, std::unique_ptr<PeerLink>> accepted_;

@@ -12,6 +12,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "engine/script/script_run.h"
 #include "engine/system_clock.h"
 #include "protocol/check.h"
 #include "src/network/listener.h"
@@ -269,13 +270,19 @@ NodeIndex RingNode::replica_being_filled() const {
 
 void RingNode::drain() {
   constexpr int kLooks = 20;
+  constexpr int kCommandLooks = 60;
   // Longer than the age of the figures.
   constexpr auto kLook = std::chrono::milliseconds(150);
   if (topology().is_single_replica()) return;
   wish(NodeState::kLeaving);
-  LaneFigures sum;
-  for (int i = 0; i < kLooks; ++i) {
+  std::this_thread::sleep_for(kLook);
+  // Other nodes get the writes of a script when it has ended, which it soon has to.
+  if (figures().long_commands != 0) ScriptRun::end_all();
+  for (int i = 0; i < kCommandLooks && figures().long_commands != 0; ++i) {
     std::this_thread::sleep_for(kLook);
+  }
+  LaneFigures sum;
+  for (int i = 0; i < kLooks; ++i, std::this_thread::sleep_for(kLook)) {
     sum = figures();
     bool is_done = std::all_of(sum.peers.begin(), sum.peers.end(), [](const auto& peer) {
       // A peer acknowledges nothing in dirty slots until it has pulled them from here.
@@ -331,6 +338,12 @@ std::string RingNode::describe_steward() const {
   return steward_text_;
 }
 
+Stamp RingNode::horizon() const {
+  Stamp least = UINT64_MAX;
+  for (const LaneDriver* lane : lanes_) least = std::min(least, lane->horizon());
+  return least;
+}
+
 int64_t RingNode::hint_bytes() const {
   uint64_t bytes = 0;
   for (const LaneFigures::Peer& peer : figures().peers) {
@@ -369,6 +382,7 @@ LaneFigures RingNode::figures() const {
     sum.closed_links += each.closed_links;
     sum.refused_frames += each.refused_frames;
     sum.own_refused_frames += each.own_refused_frames;
+    sum.long_commands += each.long_commands;
     sum.blocked_runs += each.blocked_runs;
     sum.parked_runs += each.parked_runs;
     sum.held_messages += each.held_messages;

@@ -90,6 +90,9 @@ class RingNode {
   // Memory of the writes that the peer furthest behind has not acknowledged. The other peers share
   // it.
   [[nodiscard]] int64_t hint_bytes() const;
+  // Up to which stamp tombstones may go: the least horizon that the lanes have heard of. A lane may
+  // find a state recent enough, and then wait long for the lock of its slot (frontier.h, rule 1).
+  [[nodiscard]] Stamp horizon() const;
   // The racks, including this node's own, known to have applied all that this node wrote before its
   // clock showed this stamp. Also makes the lanes look again, so ask repeatedly.
   [[nodiscard]] RackSet racks_with(Stamp stamp) const;

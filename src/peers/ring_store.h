@@ -87,6 +87,7 @@ class RingStore : public Store {
   // call of watermark(). Returns what release_watermark() needs.
   [[nodiscard]] Stamp hold_watermark() { return *holds_.insert(clock_seen_); }
   void release_watermark(Stamp hold) { holds_.erase(holds_.find(hold)); }
+  [[nodiscard]] size_t hold_count() const { return holds_.size(); }
   // The ring does not have all writes above this stamp yet; 0: it has all.
   void limit_watermark(Stamp stamp) { watermark_limit_ = stamp; }
 
