@@ -321,6 +321,10 @@ void Coordinator::answer_logged() {
     bytes_ -= held.reply.size();
     answer(held.asker, Outcome::kDone, std::move(held.reply), held.writer);
   }
+  while (!confirmations_.empty() && log_->has(confirmations_.front().logged)) {
+    outbox_.to_links[confirmations_.front().link] += confirmations_.front().message;
+    confirmations_.pop_front();
+  }
 }
 
 void Coordinator::answer(const Asker& asker, Outcome outcome, std::string bytes, NodeIndex writer) {

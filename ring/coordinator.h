@@ -19,7 +19,8 @@
 // to have that, the write is *confirmed*: it asks other racks until enough know the key's latest
 // change, or a later one. No state travels, since as a rule the streams are about to bring it. If
 // they have not after half of its time, the write goes on as a safe read does. So does at once a
-// write that extends a deadline, if a rack says that it had dropped the data already.
+// write that extends a deadline, if a rack says that it had dropped the data already. Where writes
+// wait for the disk (log_disk.h), so do the answers to that question, and nothing replaces them.
 //
 // At a safe level, a frame that met a later write of another data center is stamped anew and sent
 // again, once. A frame that met a later write of this data center is not, since that may come from
@@ -149,7 +150,7 @@ class Coordinator {
   // A command that the outbox requested has run, and wrote these frames. They are sent at once, but
   // kDone is answered only when the log has reached `logged`.
   void ran(Now now, uint64_t run, std::string reply, std::vector<Frame> frames, LogPosition logged);
-  // Gives the answers that the log has reached by now.
+  // Gives the replies and confirmations that the log has reached by now.
   void answer_logged();
   // Such a command has begun to wait for an element. It will write no frames of its own.
   void blocked(uint64_t run);
@@ -205,6 +206,12 @@ class Coordinator {
     Asker asker;
     std::string reply;
     NodeIndex writer = kNoNode;
+  };
+  // A message that confirms another node's write.
+  struct HeldConfirmation {
+    LogPosition logged = 0;
+    LinkId link = 0;
+    std::string message;
   };
   // The fields of an operation, except its buffers.
   struct OperationFacts {
@@ -366,7 +373,7 @@ class Coordinator {
   // Writes that change nothing: coordinator_confirm.cc.
   void find_doubted(Operation& op) const;
   void confirm(Now now, uint64_t id, Operation& op);
-  [[nodiscard]] CompareAnswer answer_latest(const Compare& compare, const Latest& latest) const;
+  void answer_latest(LinkId link, uint64_t id, const Compare& compare, const Latest& latest);
   void ask_latest_again(Now now, uint64_t id, Operation& op, NodeIndex node);
 
   // Pulls these keys from a node. If `id` is not 0, the link is told when they have arrived.
@@ -399,6 +406,7 @@ class Coordinator {
   std::map<std::tuple<NodeIndex, uint8_t, std::string>, uint64_t> catching_up_;
   std::vector<int> unawaited_pulls_;  // By the node pulled from.
   std::multimap<LogPosition, HeldReply> unlogged_;
+  std::deque<HeldConfirmation> confirmations_;
   size_t bytes_ = 0;  // Of operations_ and unlogged_.
   TimerQueue deadlines_;
   TimerQueue hedges_;

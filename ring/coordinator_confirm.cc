@@ -44,6 +44,7 @@ void Coordinator::confirm(Now now, uint64_t id, Operation& op) {
   }
   op.request.write = false;
   op.is_confirming = true;
+  if (log_ != nullptr && !log_->is_failing()) op.logged = std::max(op.logged, log_->end());
   op.waits.clear();
   op.again_us = kNever;
   ++counts_.confirmed;
@@ -53,9 +54,15 @@ void Coordinator::confirm(Now now, uint64_t id, Operation& op) {
 }
 
 // Unlike a comparison it makes no states, so the size of the question is bound enough.
-CompareAnswer Coordinator::answer_latest(const Compare& compare, const Latest& latest) const {
+void Coordinator::answer_latest(LinkId link, uint64_t id, const Compare& compare,
+                                const Latest& latest) {
+  constexpr size_t kConfirmationsMax = 4096;
+  const bool is_stuck = confirmations_.size() == kConfirmationsMax ||
+                        (log_ != nullptr && log_->is_failing() && log_->end() != 0);
+  // An answer without keys counts for nothing.
+  const bool confirms = has_data() && !is_stuck;
   CompareAnswer answer;
-  for (size_t i = 0; has_data() && i < std::min(compare.keys.size(), latest.stamps.size()); ++i) {
+  for (size_t i = 0; confirms && i < std::min(compare.keys.size(), latest.stamps.size()); ++i) {
     const KeyVersion& asked = compare.keys[i];
     const RequestKey key = key_of(asked.name);
     // A state that was pulled may be equal without having a stamp as late.
@@ -64,7 +71,13 @@ CompareAnswer Coordinator::answer_latest(const Compare& compare, const Latest& l
                                 : store_.version(key, compare.tombstones);
     answer.keys.push_back({version.low, version.high, {}});
   }
-  return answer;
+  const LogPosition logged = confirms && log_ != nullptr ? log_->end() : 0;
+  std::string* out = &outbox_.to_links[link];
+  if (logged != 0 && !log_->has(logged)) {
+    confirmations_.push_back({logged, link, {}});
+    out = &confirmations_.back().message;
+  }
+  write_message(MessageKind::kCompareAnswer, id, answer, out);
 }
 
 // The change has not reached that node yet. The pauses grow with the time that this has taken.
@@ -74,7 +87,7 @@ void Coordinator::ask_latest_again(Now now, uint64_t id, Operation& op, NodeInde
   const int64_t waited_us = now.mono_us - op.asked_us;
   // Answers that come much later than the first question count as outdated.
   if (waited_us > std::min(op.request.deadline_us - now.mono_us, options_.age.answer_max_us / 2)) {
-    op.latest.clear();
+    op.logged == 0 ? op.latest.clear() : send_hold(0, op, node);
     op.again_us = kNever;
     return begin_comparing(now, id, op);
   }

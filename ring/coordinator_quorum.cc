@@ -188,8 +188,7 @@ Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64
     return Handled::kBroken;
   }
   if (!latest.stamps.empty()) {
-    answer = answer_latest(compare, latest);
-    write_message(MessageKind::kCompareAnswer, id, answer, &outbox_.to_links[link]);
+    answer_latest(link, id, compare, latest);
     return Handled::kDone;
   }
   had.places.resize(compare.keys.size());

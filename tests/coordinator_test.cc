@@ -83,6 +83,19 @@ TEST_CASE("a write that changes nothing is answered when a majority holds what i
     CHECK(ring.answers == std::vector<std::string>{"0 same"});
     CHECK(ring.stores[origin]->registers["a"].value == "only here");
   }
+  SUBCASE("on disk, where writes wait for that") {
+    for (ModelLogDisk& log : ring.logs) log.appended = 1;
+    for (const bool is_origin_first : {true, false}) {
+      for (NodeIndex node = 0; node < 3; ++node) {
+        ring.stores[node]->registers["a"] = {UINT64_MAX, "in memory"};
+        ring.logs[node].synced = (node == origin) == is_origin_first ? 1 : 0;
+      }
+      CHECK(ring.ask(origin, "a=1", Level::kDcQuorum) == "nothing");
+      for (ModelLogDisk& log : ring.logs) log.synced = 1;
+      ring.settle();
+      CHECK(ring.answers == std::vector<std::string>{"0 same"});
+    }
+  }
   SUBCASE("they are not") {
     for (NodeIndex node = 0; node < 3; ++node) ring.hold(origin, node);
     CHECK(ring.ask(origin, "a=1", Level::kDcQuorum) == "nothing");

@@ -6,6 +6,7 @@
 
 #include <doctest/doctest.h>
 
+#include <array>
 #include <map>
 #include <memory>
 #include <set>
@@ -15,6 +16,7 @@
 #include "ring/lane.h"
 #include "ring/leases.h"
 #include "ring/steward.h"
+#include "tests/model_log_disk.h"
 
 namespace dyno {
 
@@ -161,7 +163,7 @@ class RegisterStore : public Store {
 
 class SmallRing {
  public:
-  explicit SmallRing(const LaneOptions& options = {}) {
+  explicit SmallRing(LaneOptions options = {}) {
     std::vector<NodeSpec> specs;
     for (uint16_t i = 0; i < kNodes; ++i) {
       specs.push_back({"dc", "r" + std::to_string(i), {0}, "h", static_cast<uint16_t>(i + 1)});
@@ -172,6 +174,7 @@ class SmallRing {
       leases.push_back(std::make_unique<Leases>(topology, node, now.mono_us));
       stewards.push_back(std::make_unique<Steward>(topology, node, 1, StewardOptions{},
                                                    *stores.back(), *leases.back()));
+      options.log_disk = &logs[node];
       lanes.push_back(std::make_unique<Lane>(topology, Identity{"ring", 0, node, 1, 1}, uint16_t{0},
                                              options, *stores.back(), *leases.back(),
                                              stewards.back().get()));
@@ -265,6 +268,7 @@ class SmallRing {
   static constexpr NodeIndex kNodes = 3;
   Topology topology;
   Now now{1'000'000, 1'800'000'000'000};
+  std::array<ModelLogDisk, kNodes> logs;
   std::vector<std::unique_ptr<RegisterStore>> stores;
   std::vector<std::unique_ptr<Leases>> leases;
   std::vector<std::unique_ptr<Steward>> stewards;

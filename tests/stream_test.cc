@@ -12,6 +12,7 @@
 #include "ring/stream_receiver.h"
 #include "ring/stream_sender.h"
 #include "tests/model_hint_disk.h"
+#include "tests/model_log_disk.h"
 
 namespace dyno {
 namespace {
@@ -117,14 +118,7 @@ TEST_CASE("one frame that is larger than the log may be is sent to a peer that i
 }
 
 TEST_CASE("acks wait for the log, and count for no quorum if its disk fails") {
-  struct Log : LogDisk {
-    LogPosition end() override { return appended; }
-    bool has(LogPosition position) override { return position <= synced; }
-    bool is_failing() override { return fails; }
-    LogPosition appended = 0;
-    LogPosition synced = 0;
-    bool fails = false;
-  } log;
+  ModelLogDisk log;
   StreamSender sender(kSmall);
   Receiver receiver;
   receiver.refuses = [](Stamp stamp) { return stamp == 3; };

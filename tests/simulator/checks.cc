@@ -241,7 +241,7 @@ void World::make_due(const Op& op) {
     }
   }
   // Only writes wait for the disks.
-  if (scene_ == Scene::kBlackout) return;
+  if (scene_ == Scene::kBlackout && !op.write) return;
   for (const auto& [key, held] : op.shown) {
     for (const auto& [place, cell] : held.cells) tell(key, cell);
     for (const auto& [where, total] : held.totals) {

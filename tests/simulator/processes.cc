@@ -207,7 +207,10 @@ void World::write_disk(NodeIndex node) {
   process.disk.hand_over(process.engine->clock());
   int64_t every_us = conditions_.sync_every_us;
   on(node, kGatherUs, [this, node] { write_disk(node); });
-  const bool is_due = now_us_ / kGatherUs % std::max<int64_t>(every_us / kGatherUs, 1) == 0;
+  // Disks that wait for each other must not sync in step.
+  const bool is_due = conditions_.awaits_syncs
+                          ? disk_random_.below(every_us + kGatherUs) < kGatherUs
+                          : now_us_ / kGatherUs % std::max<int64_t>(every_us / kGatherUs, 1) == 0;
   if (!is_due || !process.disk.sync()) return;
   probe("reply or ack waited for a sync");
   for (size_t lane = 0; lane < process.lanes.size(); ++lane)
