@@ -227,6 +227,23 @@ def all_lose_power(cycles):
         require(sum(least for least, _ in acked.values()) > 10 * cycles, "few writes were answered")
 
 
+def waitaof_covers_forwarded_writes():
+    """They survive a loss of power at everysec, too."""
+    names = ["k%d" % i for i in range(20)]
+    with volatile_logs(sync_ms=2), ring("everysec", "dc_one", racks=1, nodes=2) as two:
+        with two.client(two.nodes[0]) as client:
+            for value in "old", "new":
+                writes = [("SET", name, value) for name in names]
+                same(client.pipeline(writes + [("WAITAOF", 1, 0, 0)])[-1], [1, 0])
+        for node in two.nodes:
+            two.kill(node)
+            lose_power("%s/data%d" % (two.directory, node.port))
+            two.start(node)
+        two.await_normal(two.nodes)
+        with two.client(two.nodes[0]) as client:
+            same(client.must("MGET", *names), [b"new"] * len(names))
+
+
 def one_is_emptied_while_all_are_down():
     """It does not take the others for empty, too, while they compare what they have read."""
     with ring("always", "dc_one") as three:

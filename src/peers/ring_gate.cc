@@ -93,6 +93,7 @@ RingGate::RingGate(RingNode& node, NetworkThread& thread, Lane& lane)
       {"SORT", Special::kSort},
       {"SORT_RO", Special::kSort},
       {"WAIT", Special::kWait},
+      {"WAITAOF", Special::kWaitForDisks},
       {"PUBSUB|CHANNELS", Special::kChannels},
       {"PUBSUB|SHARDCHANNELS", Special::kChannels},
       {"PUBSUB|NUMSUB", Special::kSubscribers},
@@ -200,6 +201,8 @@ RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
       return take_sort(client, *spec, args, indexes, bytes, hash);
     case Special::kWait:
       return take_wait(client, args);
+    case Special::kWaitForDisks:
+      return take_wait_for_disks(client, args);
     case Special::kChannels:
     case Special::kSubscribers:
       return take_pubsub(client, special, args);

@@ -99,6 +99,7 @@ class RingGate {
     kSwap,
     kSort,
     kWait,
+    kWaitForDisks,
     kChannels,
     kSubscribers,
     kLevels,
@@ -272,9 +273,10 @@ class RingGate {
   // Makes it a request for this very node, which runs nowhere else.
   void address(NodeIndex node, const Client& client, Asked* asked) const;
   [[nodiscard]] Asked asked_of(NodeIndex node, const Client& client, Args args, bool write) const;
-  // WAIT: ring_gate_wait.cc.
+  // WAIT and WAITAOF: ring_gate_wait.cc.
   void note_writer(uint64_t client, NodeIndex node);
   [[nodiscard]] Take take_wait(Client& client, Args args);
+  [[nodiscard]] Take take_wait_for_disks(Client& client, Args args);
   // `wait` has the place, the replicas, the end, and the writers but this node.
   void begin_wait(const Client& client, ReplicaWait wait);
   // Calls `then` when the racks that are up have applied what these nodes have written, or after

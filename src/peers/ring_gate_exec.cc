@@ -60,7 +60,7 @@ bool RingGate::is_wide(const QueuedCommand& queued) const {
   if (special == Special::kSort) return queued.spec->locks_all(queued.args);
   return special != Special::kNone && special != Special::kForgetsWatches &&
          special != Special::kExec && special != Special::kWait &&
-         queued.spec->group != CommandGroup::kPubSub;
+         special != Special::kWaitForDisks && queued.spec->group != CommandGroup::kPubSub;
 }
 
 bool RingGate::append_transaction(const Client& client, std::string* out) {

@@ -9,6 +9,8 @@
 //
 // One of these racks counts as the place of the write itself. As a rule it is the client's own, but
 // the owner there may be away.
+//
+// WAITAOF runs on this node and on all others that ran writes of the client.
 #include <algorithm>
 #include <limits>
 #include <utility>
@@ -93,6 +95,30 @@ RingGate::Take RingGate::take_wait(Client& client, Args args) {
   client.waits_on_ring = true;
   for (const ClientWriter& writer : client.writers) wait.writers.push_back({writer});
   begin_wait(client, std::move(wait));
+  return Take::kTaken;
+}
+
+RingGate::Take RingGate::take_wait_for_disks(Client& client, Args args) {
+  if (client.writers.empty() || node_.server().storage() == nullptr) return Take::kHere;
+  static constexpr std::string_view kUnsynced = "*2\r\n:0\r\n:0\r\n";
+  const Place place = add_place(client, false, {});
+  std::vector<Asked> requests{asked_of(node_.self(), client, args, false)};
+  for (const ClientWriter& writer : client.writers) {
+    if (lane_.is_linked(writer.node) && lane_.incarnation_of(writer.node) == writer.incarnation) {
+      requests.push_back(asked_of(writer.node, client, args, false));
+    } else if (!is_everywhere(writer.until)) {
+      settle(client.id, place, std::string(kUnsynced));
+      return Take::kTaken;
+    }
+  }
+  ask_all(
+      client.id, place, std::move(requests), [this, place, id = client.id](const auto& replies) {
+        // A node whose time is up answers with a null.
+        const bool agree = std::ranges::count(replies, replies.front()) == std::ssize(replies) &&
+                           !is_null_reply(replies.front());
+        settle(id, place, agree ? replies.front() : std::string(kUnsynced));
+      });
+  (void)park(client, 0);
   return Take::kTaken;
 }
 
@@ -188,7 +214,9 @@ bool RingGate::answer_wait(uint64_t id, int64_t now_us) {
   if (replicas < wait.replicas && now_us < wait.end_us) return false;
   if (!wait.then) {
     Client* client = thread_.find_client(wait.client);
-    if (client != nullptr && static_cast<size_t>(complete) == racks.size()) client->writers.clear();
+    // WAITAOF still needs them.
+    const bool is_over = node_.server().storage() == nullptr && complete == std::ssize(racks);
+    if (client != nullptr && is_over) client->writers.clear();
     settle(wait.client, wait.place, ":" + std::to_string(replicas) + "\r\n");
   }
   end_wait(id);
