@@ -165,7 +165,8 @@ std::string RocksStore::open(const Options& options) {
   std::string why = open_or_salvage();
   if (!options.replaces_damaged) return why;
   if (why.empty()) why = text(files_->db->VerifyChecksum());
-  if (!why.starts_with(kCorruption)) return why;
+  // RocksDB calls the files of its later versions corrupt, too.
+  if (!why.starts_with(kCorruption) || why.find("format_version") != why.npos) return why;
   files_.reset();
   if (std::string failure = replace(); !failure.empty()) return why + "; " + failure;
   damage_ = std::move(why);
