@@ -5,6 +5,7 @@ import resource
 import signal
 import socket
 import threading
+import time
 
 import resp_client
 from durable_cold import LIMIT, fill
@@ -96,3 +97,19 @@ def waiting_blocks_nobody(count=20):
 
 def is_refused(client):
     return isinstance(client.call("SET", "more", "x" * 500), resp_client.Error)
+
+
+def long_script_on_a_full_disk():
+    """It ends after the network threads, and gets no reply for a write that the disk lacks."""
+    script = """redis.call('SET', KEYS[1], 'v')
+                local stop = redis.call('TIME')[1] + 2
+                while tonumber(redis.call('TIME')[1]) < stop do end
+                return 'committed'"""
+    with Node() as node, node.client() as client:
+        node.await_read()
+        limit_files(node, 1)
+        client.send("EVAL", script, 1, "k")
+        time.sleep(0.3)
+        node.process.terminate()
+        same(client.read_until_closed(timeout=PATIENCE), (b"", True))
+        node.process.wait(PATIENCE)

@@ -10,7 +10,7 @@ import unittest
 
 import local_ring
 from local_ring import Ring
-from resp_client import Error
+from resp_client import Error, encode
 
 ADD = "return redis.call('INCRBY', KEYS[1], ARGV[1])"
 RELEASE = """
@@ -134,6 +134,18 @@ class ScriptsTest(unittest.TestCase):
             ring.nodes[0].process.wait()
             with ring.client(ring.nodes[1]) as other:
                 self.assertEqual(other.must("GET", "k"), b"done")
+
+    def test_a_node_that_ends_finishes_a_group_that_it_has_begun(self):
+        slow = """local function ms() local t = redis.call('TIME') return t[1]*1e3 + t[2]/1e3 end
+                  local stop = ms() + 50
+                  while ms() < stop do end
+                  return redis.call('INCR', KEYS[1])"""
+        with Ring(racks=2, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
+            key = next(key for key in KEYS if ring.nodes[1] in ring.holders(key))
+            client.send_raw(encode(("INCR", key)) + encode(("EVAL", slow, 1, key)) * 15)
+            time.sleep(0.1)
+            ring.nodes[1].process.terminate()
+            self.assertEqual(client.read_all(16), list(range(1, 17)))
 
     def test_endless_ones_end(self):
         with Ring(racks=2, nodes=2) as ring:

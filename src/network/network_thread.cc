@@ -92,6 +92,7 @@ void NetworkThread::end() {
   // that did not reach the disk are dropped.
   while (!clients_.empty()) {
     Client& client = *clients_.begin()->second;
+    if (client.detached) hold_for_others(client);
     if (storage_ == nullptr || client.held_until <= storage_->safe()) {
       [[maybe_unused]] bool open = client.send(SIZE_MAX);
     }

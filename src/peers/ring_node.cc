@@ -276,19 +276,21 @@ void RingNode::drain() {
   if (topology().is_single_replica()) return;
   wish(NodeState::kLeaving);
   std::this_thread::sleep_for(kLook);
-  // Other nodes get the writes of a script when it has ended, which it soon has to.
-  if (figures().long_commands != 0) ScriptRun::end_all();
-  for (int i = 0; i < kCommandLooks && figures().long_commands != 0; ++i) {
+  // Other nodes get the writes of a command or group when it has ended. Scripts soon have to.
+  LaneFigures sum = figures();
+  if (sum.long_commands != 0) ScriptRun::end_all();
+  for (int i = 0; i < kCommandLooks && sum.long_commands + sum.parked_runs != 0; ++i) {
     std::this_thread::sleep_for(kLook);
-  }
-  LaneFigures sum;
-  for (int i = 0; i < kLooks; ++i, std::this_thread::sleep_for(kLook)) {
     sum = figures();
+  }
+  for (int i = 0; i < kLooks; ++i) {
     bool is_done = std::all_of(sum.peers.begin(), sum.peers.end(), [](const auto& peer) {
       // A peer acknowledges nothing in dirty slots until it has pulled them from here.
       return !peer.linked || (peer.unacked_frames == 0 && peer.dirty_slots == 0);
     });
     if (is_done && replica_being_filled() == kNoNode) break;
+    std::this_thread::sleep_for(kLook);
+    sum = figures();
   }
   if (const NodeIndex node = replica_being_filled(); node != kNoNode) {
     server_.log().write(LogLevel::kWarning, "a node is still copying data, and may need this one's",
