@@ -121,6 +121,33 @@ TEST_CASE("items that were taken from a list count for what their tombstones tak
   CHECK(node.replica.counts().kept_bytes() == 0);
 }
 
+TEST_CASE("counters that are gone count as tombstones, but never go before their time") {
+  ReplicaNode node(1);
+  const Replica::Counts& counts = node.replica.counts();
+  node("INCR n");
+  node.evict("n");
+  CHECK(counts.tombstone_bytes > 0);
+  CHECK(counts.tombstone_bytes <= 100);
+  node("HINCRBY h f 1");
+  node("DEL h");
+  CHECK(counts.gone_keys == 2);
+  SUBCASE("by themselves") {}
+  SUBCASE("through a flush") {
+    node("FLUSHALL");
+  }
+  node.client.limits().maxmemory_bytes = 1;
+  node.client.now_ms += 11'000;
+  node.collect(0);
+  CHECK(counts.gone_keys == 2);
+  for (int step = 0; step < 3; ++step) {
+    node.client.now_ms += 1000;
+    node.collect(first_stamp_of(node.client.now_ms - 1));
+  }
+  CHECK(counts.records == 0);
+  CHECK(counts.tombstones() == 0);
+  CHECK(counts.kept_bytes() == 0);
+}
+
 TEST_CASE("tombstones leave room for data while a replica is away, those of evictions first") {
   ReplicaNode node(1);
   for (const char* key : {"a", "b", "c"}) node(std::string("SET ") + key + " v");

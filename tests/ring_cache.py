@@ -40,6 +40,19 @@ class CacheTest(unittest.TestCase):
 
             ring.await_true("all hold the same", lambda: len(set(map(keys, ring.nodes))) == 1)
 
+    def test_counters_are_evicted_a_few_at_a_time(self):
+        options = ["--memory-maxmemory=%d" % MEMORY, "--memory-maxmemory-policy=allkeys-lru"]
+        for command in ("INCR",), ("HINCRBY", "f", 1):
+            with Ring(racks=2, options=options) as ring, ring.client(ring.nodes[0]) as client:
+                start = most = 0
+                while int(resp_client.info(client, "stats")["evicted_keys"]) < 10 * BATCH:
+                    keys = ["%0100d" % i for i in range(start, start + BATCH)]
+                    replies = client.pipeline([(command[0], key, *command[1:]) for key in keys])
+                    self.assertEqual(replies, [1] * BATCH)
+                    most = max(most, client.must("DBSIZE"))
+                    start += BATCH
+                self.assertGreater(client.must("DBSIZE"), most * 0.8)
+
     def test_a_replica_with_less_memory_keeps_to_it(self):
         with Ring(racks=2, options=["--memory-maxmemory-policy=allkeys-lru"]) as ring:
             with ring.client(ring.nodes[0]) as client, ring.client(ring.nodes[1]) as small:

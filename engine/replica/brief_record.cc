@@ -203,6 +203,13 @@ void read_gone(uint32_t head, KeyRecord* record) {
   if (evicted == kDying) list.dying_stamp = record->latest;
 }
 
+// Whether it is a string's counter, which the record can hold itself. REQUIRES: it has counters.
+bool is_one_counter(const KeyRecord& record) {
+  if (record.type != Type::kString || record.counters->size() != 1) return false;
+  const SharedCounter* counter = record.counter(Type::kString, {});
+  return counter != nullptr && CounterBytes::can_tell(*counter);
+}
+
 // Moves the object whose address is at `at`.
 void leave_thin_span(uint8_t* at) {
   const uint8_t* from = at;
@@ -219,7 +226,7 @@ bool BriefRecord::can_tell(const KeyRecord& record, std::string_view name) {
   }
   if (!record.is_live) {
     return record.awaits_collection && !name.empty() && name.size() <= kNameBytesMax &&
-           record.counters == nullptr && record.stamps.empty() &&
+           (record.counters == nullptr || is_one_counter(record)) && record.stamps.empty() &&
            record.field_deadlines == nullptr && record.digest == Digest{} && eviction_of(record);
   }
   if (record.lapsed || record.awaits_collection) return false;
@@ -228,9 +235,7 @@ bool BriefRecord::can_tell(const KeyRecord& record, std::string_view name) {
   }
   if (record.type != Type::kString) return true;
   if (record.counters == nullptr) return record.base != 0;
-  const SharedCounter* counter = record.counter(Type::kString, {});
-  return counter != nullptr && record.counters->size() == 1 && record.base == 0 &&
-         CounterBytes::can_tell(*counter);
+  return record.base == 0 && is_one_counter(record);
 }
 
 BriefRecord* BriefRecord::write(KeyRecord& record, BriefRecord* old, std::string_view name) {
@@ -238,7 +243,7 @@ BriefRecord* BriefRecord::write(KeyRecord& record, BriefRecord* old, std::string
     return write(record, nullptr, old, name);
   }
   const std::unique_ptr<CounterMap> counters = std::move(record.counters);
-  return write(record, &counters->all().begin()->second, old, {});
+  return write(record, &counters->all().begin()->second, old, name);
 }
 
 BriefRecord* BriefRecord::write(KeyRecord& record, const SharedCounter* counter, BriefRecord* old,
@@ -317,17 +322,17 @@ const uint8_t* BriefRecord::read_numbers(KeyRecord* record) const {
 void BriefRecord::read(KeyRecord* record) {
   const uint32_t head = this->head();
   const uint8_t* at = read_numbers(record);
-  if (is_of_gone(head)) return read_gone(head, record);
-  at = read_owned(at, head, record);
+  if (!is_of_gone(head)) at = read_owned(at, head, record);
   if (has_own_counter(head)) {
     CounterBytes::read(at, counter_stamps(*record), &record->add_counter(Type::kString, {}));
   }
+  if (is_of_gone(head)) return read_gone(head, record);
   const uint32_t left = head & ~kParts;
   std::memcpy(bytes(), &left, kBitsBytes);
 }
 
 bool BriefRecord::copy_counter(KeyRecord* record, SharedCounter* counter) const {
-  if (!has_own_counter(head()) || owns_parts(head())) return false;
+  if (!has_own_counter(head()) || owns_parts(head()) || is_gone()) return false;
   const uint8_t* at = read_numbers(record);
   CounterBytes::read(at, counter_stamps(*record), counter);
   return true;

@@ -17,9 +17,10 @@
 //              A string has its one counter in place of an address, see counter_bytes.h; near is
 //              clear or, if there is none, deadline_stamp
 //
-// The record of a key that is gone has the name, which is kept nowhere else, and no digest. The
-// bits for the list then say that the key is gone, those for the stamps where the item that stands
-// for an eviction (origin.cc) is kept, and the one for field deadlines whether the key lapsed.
+// The record of a key that is gone has the name, which is kept nowhere else, and no digest; that
+// of a string may still have its counter. The bits for the list then say that the key is gone,
+// those for the stamps where the item that stands for an eviction (origin.cc) is kept, and the one
+// for field deadlines whether the key lapsed.
 //
 // `Small` means a map of one block or a list whose identities fit one chunk; the address is that of
 // the block or chunk. The digest of a string is not kept, since it follows from the stamps.

@@ -17,6 +17,8 @@ constexpr unsigned kBaseShift = 2 * kCountBits;
 constexpr uint32_t kExists = 1U << (kBaseShift + StampCode::kBits);
 constexpr uint32_t kMany = kExists << 1;
 static_assert(kMany == 1U << 7);
+constexpr uint32_t kIsSettling = 1U << 7;
+static_assert(CounterBytes::kTotalsMax < kIsSettling);
 constexpr unsigned kGenerationShift = StampCode::kBits;
 constexpr uint32_t kIsWide = 1U << (2 * StampCode::kBits);
 constexpr uint32_t kHasPart = kIsWide << 1;
@@ -65,22 +67,25 @@ bool CounterBytes::can_tell(const SharedCounter& counter) {
   const SharedCounter::Base& base = counter.base();
   const bool is_score = base.exists && counter.type() == Type::kZSet;
   const size_t text_max = base.exists && !is_score ? kTextMax : 0;
-  return !counter.is_settling() && counter.totals().size() <= kTotalsMax &&
-         counter.observed().size() <= kTotalsMax && base.text.size() <= text_max &&
-         (is_score || base.score == 0);
+  return counter.totals().size() <= kTotalsMax && counter.observed().size() <= kTotalsMax &&
+         base.text.size() <= text_max && (is_score || base.score == 0);
 }
 
 uint8_t* CounterBytes::write(uint8_t* at, const SharedCounter& counter, const StampCode& stamps) {
   const SharedCounter::Base& base = counter.base();
   const size_t totals = counter.totals().size();
   const size_t observed = counter.observed().size();
-  const bool is_many = std::max(totals, observed) > kCountMask;
+  const bool is_many = std::max(totals, observed) > kCountMask || counter.is_settling();
   uint32_t head = stamps.of(base.stamp) << kBaseShift | (base.exists ? kExists : 0);
   head |= is_many ? kMany : static_cast<uint32_t>(totals | observed << kCountBits);
   *at++ = static_cast<uint8_t>(head);
   if (is_many) {
-    *at++ = static_cast<uint8_t>(totals);
+    *at++ = static_cast<uint8_t>(totals | (counter.is_settling() ? kIsSettling : 0));
     *at++ = static_cast<uint8_t>(observed);
+  }
+  if (counter.is_settling()) {
+    std::memcpy(at, &counter.settled_at_, sizeof(Stamp));
+    at += sizeof(Stamp);
   }
   at = stamps.write(at, base.stamp);
   if (base.exists && counter.type() == Type::kZSet) {
@@ -104,6 +109,12 @@ void CounterBytes::read(const uint8_t* at, const StampCode& stamps, SharedCounte
     totals = *at++;
     observed = *at++;
   }
+  counter->settled_at_ = 0;
+  if ((totals & kIsSettling) != 0) {
+    totals &= ~kIsSettling;
+    std::memcpy(&counter->settled_at_, at, sizeof(Stamp));
+    at += sizeof(Stamp);
+  }
   SharedCounter::Base& base = counter->base_ = {};
   base.exists = (head & kExists) != 0;
   at = stamps.read(at, head >> kBaseShift, &base.stamp);
@@ -120,7 +131,6 @@ void CounterBytes::read(const uint8_t* at, const StampCode& stamps, SharedCounte
   counter->observed_.assign(observed, {});
   for (Total& total : counter->totals_) at = read_total(at, stamps, &total);
   for (Total& total : counter->observed_) at = read_total(at, stamps, &total);
-  counter->settled_at_ = 0;
 }
 
 }  // namespace dyno

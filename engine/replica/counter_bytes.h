@@ -3,10 +3,11 @@
 // A compact encoding for counters: about a dozen bytes, and about fifteen for each process that has
 // incremented the counter. It is limited to kTotalsMax processes, a few years of restarts.
 //
-//   counter  := head:u8 [totals:u8 observed:u8] [stamp] [text | score] total*     stamp, text and
-//               score are the base's; observed totals come last
+//   counter  := head:u8 [many] [stamp] [text | score] total*     stamp, text and score are the
+//               base's; observed totals come last
 //   head     := totals:2 observed:2 stamp:2 exists:1 many:1     low bits first; see stamp_code.h.
-//               If many is set, both counts follow
+//               If many is set, it has the counts
+//   many     := totals:7 is_settling:1 observed:u8 [u64]       the stamp of collect()'s first step
 //   text     := size:varint byte[size]                        if the base exists; a score: 8 bytes
 //   total    := head:u8 actor:u32 [stamp] [generation] whole [part]
 //   head     := stamp:2 generation:2 is_wide:1 has_part:1
@@ -30,9 +31,10 @@ struct CounterBytes {
   static constexpr size_t kPartBytes =
       std::numeric_limits<long double>::digits == 64 ? 10 : sizeof(long double);
   static constexpr size_t kTotalBytesMax = 1 + sizeof(Actor) + 2 * 10 + 16 + kPartBytes;
-  static constexpr size_t kBytesMax = 3 + 10 + 1 + kTextMax + 2 * kTotalsMax * kTotalBytesMax;
+  static constexpr size_t kBytesMax =
+      3 + sizeof(Stamp) + 10 + 1 + kTextMax + 2 * kTotalsMax * kTotalBytesMax;
 
-  // Whether the encoding can hold the counter. It cannot while collect() has taken its first step.
+  // Whether the encoding can hold the counter.
   [[nodiscard]] static bool can_tell(const SharedCounter& counter);
   // REQUIRES: room for kBytesMax bytes. Returns the end.
   [[nodiscard]] static uint8_t* write(uint8_t* at, const SharedCounter& counter,

@@ -135,6 +135,15 @@ struct KeyRecord {
   [[nodiscard]] int64_t gone_item_count() const {
     return list == nullptr ? 0 : static_cast<int64_t>(list->dead.size() + list->dying.size());
   }
+  // The memory of a record without elements, rather too much than too little: it does not count
+  // towards maxmemory, and each eviction must lower what does.
+  [[nodiscard]] int64_t estimated_bytes() const {
+    constexpr size_t kPartBytes = 96;  // Of a counter, a first chunk or table, or lost by rounding.
+    size_t bytes = sizeof(KeyRecord) + name.size() + kPartBytes;
+    if (list != nullptr) bytes += sizeof(ListRecord) + kPartBytes;
+    if (counters != nullptr) bytes += sizeof(CounterMap) + (counters->size() + 1) * kPartBytes;
+    return static_cast<int64_t>(bytes);
+  }
   [[nodiscard]] ListRecord& make_list() {
     if (list == nullptr) list = std::make_unique<ListRecord>();
     return *list;

@@ -149,7 +149,7 @@ Replica::KeyCollected Replica::collect_key(SlotIndex index, uint64_t key_hash, S
   raise(collected_, early);
   Collected collected;
   KeyState(*this, index, key->db, name)
-      .collect(tombstone.bytes != 0 ? early : horizon, early, now, &collected);
+      .collect(tombstone.is_bare ? early : horizon, early, now, &collected);
   if (collected.waits) slot.awaiting.push_back(key_hash);
   const bool has_written =
       !collected.told.empty() || !collected.gone_fields.empty() || collected.forgot_more;

@@ -70,8 +70,11 @@ void Replica::forget_all(SlotIndex index, int db, Stamp stamp) {
   });
   for (const NamedKey& key : counting) {
     const uint64_t key_hash = hash_.key(key.db, key.name);
-    KeyRecord* record = without_digest(keys.find(key_hash), key.name);
+    const uint64_t word = keys.find(key_hash);
+    counts_.add_tombstone(ReplicaSlot::tombstone(word), -1);
+    KeyRecord* record = without_digest(word, key.name);
     record->awaits_collection = false;
+    counts_.add_tombstone(ReplicaSlot::tombstone(ReplicaSlot::word(record)), 1);
     slot.set(key_hash, ReplicaSlot::word(record));
     KeyState state(*this, index, key.db, key.name);
     state.drop_all();

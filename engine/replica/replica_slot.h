@@ -81,16 +81,18 @@ class ReplicaSlot {
     return KeyName{brief(word)->db(), brief(word)->name()};
   }
 
-  // What remains of a key that is gone and has no other state.
+  // What remains of a key that is gone, besides the tombstones of its elements.
   struct Tombstone {
     int64_t bytes = 0;  // Including its place in the map; 0: no tombstone.
     bool is_evicted = false;
+    bool is_bare = false;  // The key has no other state.
   };
   [[nodiscard]] static Tombstone tombstone(uint64_t word) {
     constexpr int64_t kPlaceBytes = 16;
-    if (!is_brief(word) || !brief(word)->is_gone()) return {};
+    if (!is_gone(word)) return {};
+    if (is_record(word)) return {.bytes = record(word)->estimated_bytes() + kPlaceBytes};
     return {static_cast<int64_t>(memory::usable_bytes(brief(word))) + kPlaceBytes,
-            brief(word)->tombstone_count() != 0};
+            brief(word)->tombstone_count() != 0, !brief(word)->has_counters()};
   }
 
   [[nodiscard]] uint64_t find(uint64_t key_hash) const { return keys_.find(key_hash); }
