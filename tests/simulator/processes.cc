@@ -406,9 +406,11 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
     note_frame(node, "wrote", frame.bytes);
     ledger_.add({id, node, process.incarnation, frame.bytes, op.amount});
   }
-  // Only a key's latest change is confirmed, which for a string is all that counts.
+  // Only a key's latest change is confirmed, which for a string is all that counts. With a failing
+  // disk, a real node would have answered with an error instead of what it found.
   const bool is_string = op.family == Family::kText || op.family == Family::kLock;
-  const bool is_confirmed = is_string && frames->empty() && op.level != Level::kDcOne;
+  const bool is_confirmed =
+      is_string && frames->empty() && op.level != Level::kDcOne && !process.disk.is_failing();
   if (op.write ? is_confirmed : is_safe(op.level)) {
     for (const std::string& key : op.keys) op.shown[key] = process.engine->held(key);
   }
