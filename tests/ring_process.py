@@ -254,7 +254,7 @@ class RingTest(unittest.TestCase):
                 for i in range(100):
                     self.assertEqual(client.must("GET", "k%d" % i), b"%d" % i)
                     client.must("SET", "k%d" % i, i + 1)
-                self.assertTrue(client.call("DBSIZE").startswith(b"CLUSTERDOWN"))
+                self.assertTrue(client.call("FLUSHALL").startswith(b"CLUSTERDOWN"))
                 ring.start(ring.nodes[1])
                 ring.await_normal(ring.nodes)
                 ring.assert_equal(["k%d" % i for i in range(0, 100, 9)])
@@ -484,9 +484,9 @@ class RingTest(unittest.TestCase):
                 ring.await_settled()
                 become("standby", b"STANDBY")
                 self.assertTrue(self.ask(node, "/readyz")[0].startswith(b"HTTP/1.1 503"))
-                # It may hold a part of the data only, and its flush would be one that it began.
-                for command in ("DBSIZE", "FLUSHALL"):
-                    self.assertTrue(client.call(command).startswith(b"CLUSTERDOWN"), command)
+                # Its flush would be a write that it began.
+                self.assertTrue(client.call("FLUSHALL").startswith(b"CLUSTERDOWN"))
+                self.assertEqual(client.must("DBSIZE"), 1)
                 client.must("SET", "k", "by the other")
                 self.assertEqual(client.must("GET", "k"), b"by the other")
                 self.assertEqual(near.must("GET", "k"), b"by the other")

@@ -59,6 +59,21 @@ class UnequalRacksTest(unittest.TestCase):
 
 
 class SettingsTest(unittest.TestCase):
+    def test_another_rack_tells_all_keys_while_a_node_of_this_one_is_away(self):
+        keys = [b"k%d" % i for i in range(100)]
+        with Ring(racks=2, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
+            client.pipeline([("SET", key, 1) for key in keys] + [("WAIT", 1, 0)])
+            cursor, scanned = client.must("SCAN", 0)
+            ring.kill(ring.nodes[1])
+            ring.await_nodes_up(ring.nodes[0], 3)
+            while cursor != b"0":
+                cursor, more = client.must("SCAN", cursor)
+                scanned += more
+            self.assertCountEqual(scanned, keys)
+            self.assertCountEqual(client.must("KEYS", "*"), keys)
+            self.assertEqual(client.must("DBSIZE"), len(keys))
+            self.assertIn(b"CLUSTERDOWN", client.call("FLUSHALL"))
+
     def test_levels_are_set_on_all_nodes_and_those_that_are_away_are_named(self):
         with Ring(racks=3) as ring:
             clients = [self.enterContext(ring.client(node)) for node in ring.nodes]

@@ -16,7 +16,7 @@
 //
 // Commands over keys of several owners are split if their keys are independent (MGET, MSET, DEL,
 // UNLINK, EXISTS, TOUCH); otherwise they run here on copies of the values (ring_gate_gather.cc).
-// Commands over the whole data set ask every node of this rack, since a rack holds everything.
+// Commands over the whole data set ask every node of one rack, since a rack holds everything.
 //
 // Blocking commands wait at the owner of their keys (ring_gate_block.cc).
 //
@@ -254,12 +254,15 @@ class RingGate {
   [[nodiscard]] Take take_watch(Client& client, Args args);
   [[nodiscard]] std::string exec_keys(const Client& client, Asked* asked, int* db) const;
   // Commands over the whole rack or ring: ring_gate_wide.cc.
-  [[nodiscard]] bool may_ask_all(Special special) const;
+  using Nodes = std::span<const NodeIndex>;
+  [[nodiscard]] bool may_ask_all(Special special, Nodes rack) const;
+  // This rack, or for a read another one of the data center, whose nodes all serve; empty: none.
+  [[nodiscard]] Nodes rack_to_ask(Special special) const;
   [[nodiscard]] Take take_wide(Client& client, Special special, Args args);
   // Calls `then` with the replies, in the order of the requests, once all have come.
   using AllThen = std::function<void(const std::vector<std::string>&)>;
   void ask_all(uint64_t client, const Place& place, std::vector<Asked> requests, AllThen then);
-  void ask_rack(Client& client, Special special, Args args);
+  void ask_rack(Client& client, Nodes rack, Special special, Args args);
   void flush_at_quorum(Client& client, Args args);
   // Runs the command here, and unless that fails at all other nodes that serve reads. `join` gets
   // their replies, this node's first, and the nodes that were left out.
@@ -267,9 +270,9 @@ class RingGate {
   void ask_ring(Client& client, Args args, const Join& join);
   [[nodiscard]] Take take_pubsub(Client& client, Special special, Args args);
   [[nodiscard]] Take take_levels(Client& client, Args args);
-  void scan(Client& client, Args args);
+  void scan(Client& client, Nodes rack, Args args);
   // The node that goes on with a cursor of the ring; kNoNode: no node gave it.
-  [[nodiscard]] NodeIndex node_of_cursor(uint64_t cursor) const;
+  [[nodiscard]] NodeIndex node_of_cursor(Nodes rack, uint64_t cursor) const;
   // Makes it a request for this very node, which runs nowhere else.
   void address(NodeIndex node, const Client& client, Asked* asked) const;
   [[nodiscard]] Asked asked_of(NodeIndex node, const Client& client, Args args, bool write) const;

@@ -165,28 +165,41 @@ RingGate::Asked RingGate::asked_of(NodeIndex node, const Client& client, Args ar
   return asked;
 }
 
-bool RingGate::may_ask_all(Special special) const {
+bool RingGate::may_ask_all(Special special, Nodes rack) const {
   SharedView view = node_.view();
-  return std::all_of(rack_.begin(), rack_.end(), [&](NodeIndex node) {
+  return std::ranges::all_of(rack, [&](NodeIndex node) {
     const View::NodeView& seen = view->nodes[node];
     return special == Special::kFlush ? seen.may_write() : seen.may_read();
   });
 }
 
+// A flush stays here: the client's next write must not get an earlier stamp.
+RingGate::Nodes RingGate::rack_to_ask(Special special) const {
+  if (may_ask_all(special, rack_)) return rack_;
+  if (special == Special::kFlush) return {};
+  for (RackNumber number : near_racks()) {
+    const Nodes other = node_.topology().rack(number).nodes;
+    if (may_ask_all(special, other)) return other;
+  }
+  return {};
+}
+
 RingGate::Take RingGate::take_wide(Client& client, Special special, Args args) {
   // Clients of Redis Cluster ask each node for the keys that it shows (Keyspace::is_hidden()).
   if (node_.server().config().ring.redis_cluster && special != Special::kFlush) return Take::kHere;
-  if (!may_ask_all(special)) {
+  const Nodes rack = rack_to_ask(special);
+  const bool is_all_here = rack.size() == 1 && rack.front() == node_.self();
+  if (rack.empty()) {
     return refuse(client, "CLUSTERDOWN a node of this rack is away, and the command needs all");
   }
   if (special == Special::kFlush && level_of(client, true) != Level::kDcOne) {
     flush_at_quorum(client, args);
   } else if (special == Special::kScan) {
-    if (rack_.size() == 1 && parse_cursor(args[1]).value_or(0) <= kCursorMask) return Take::kHere;
-    scan(client, args);
+    if (is_all_here && parse_cursor(args[1]).value_or(0) <= kCursorMask) return Take::kHere;
+    scan(client, rack, args);
   } else {
-    if (rack_.size() == 1) return Take::kHere;
-    ask_rack(client, special, args);
+    if (is_all_here) return Take::kHere;
+    ask_rack(client, rack, special, args);
   }
   // The rest of the client's pipeline might run here at once, ahead of this node's part.
   (void)park(client, 0);
@@ -210,7 +223,7 @@ void RingGate::ask_all(uint64_t client, const Place& place, std::vector<Asked> r
   }
 }
 
-void RingGate::ask_rack(Client& client, Special special, Args args) {
+void RingGate::ask_rack(Client& client, Nodes rack, Special special, Args args) {
   Joining joining = special == Special::kCount    ? Joining::kSum
                     : special == Special::kNames  ? Joining::kConcatenate
                     : special == Special::kRandom ? Joining::kFirstFound
@@ -219,8 +232,8 @@ void RingGate::ask_rack(Client& client, Special special, Args args) {
   // RANDOMKEY takes the first reply with a key: start with a different node each time.
   const size_t start = wide_requests_++;
   std::vector<Asked> requests;
-  for (size_t i = 0; i < rack_.size(); ++i) {
-    const NodeIndex node = rack_[(start + i) % rack_.size()];
+  for (size_t i = 0; i < rack.size(); ++i) {
+    const NodeIndex node = rack[(start + i) % rack.size()];
     requests.push_back(asked_of(node, client, args, special == Special::kFlush));
   }
   ask_all(client.id, place, std::move(requests),
@@ -310,15 +323,15 @@ RingGate::Take RingGate::take_levels(Client& client, Args args) {
   return Take::kTaken;
 }
 
-NodeIndex RingGate::node_of_cursor(uint64_t cursor) const {
+NodeIndex RingGate::node_of_cursor(Nodes rack, uint64_t cursor) const {
   const Topology& topology = node_.topology();
-  if (cursor == 0) return rack_.front();
+  if (cursor == 0) return rack.front();
   if (cursor <= kCursorMask) {
     const SharedView view = node_.view();
     NodeIndex found = kNoNode;
-    for (const Topology::Rack& rack : topology.racks()) {
-      if (rack.nodes.size() != 1) continue;
-      if (found == kNoNode || !view->nodes[found].may_read()) found = rack.nodes.front();
+    for (const Topology::Rack& each : topology.racks()) {
+      if (each.nodes.size() != 1) continue;
+      if (found == kNoNode || !view->nodes[found].may_read()) found = each.nodes.front();
     }
     return found;
   }
@@ -331,16 +344,16 @@ NodeIndex RingGate::node_of_cursor(uint64_t cursor) const {
   const auto tokens_of = [&](NodeIndex node) -> const auto& {
     return topology.node(node).tokens;
   };
-  return std::ranges::equal(theirs, rack_, {}, tokens_of, tokens_of) ? rack_[rank] : named;
+  return std::ranges::equal(theirs, rack, {}, tokens_of, tokens_of) ? rack[rank] : named;
 }
 
-void RingGate::scan(Client& client, Args args) {
+void RingGate::scan(Client& client, Nodes rack, Args args) {
   auto cursor = parse_cursor(args[1]);
   Place place = add_place(client, false, {});
   if (!cursor) return settle(client.id, place, "-ERR invalid cursor\r\n");
   // SCAN may repeat keys, but must not leave any out.
   if (is_cursor_of_retired(node_.topology(), *cursor)) cursor = 0;
-  const NodeIndex node = node_of_cursor(*cursor);
+  const NodeIndex node = node_of_cursor(rack, *cursor);
   if (node == kNoNode) return settle(client.id, place, "*2\r\n$1\r\n0\r\n*0\r\n");
   std::string own = std::to_string(*cursor & kCursorMask);
   std::vector<std::string_view> words(args.begin(), args.end());
