@@ -12,6 +12,7 @@ import os
 import random
 import resource
 import shlex
+import shutil
 import sys
 import threading
 import time
@@ -271,6 +272,26 @@ def a_damaged_file_is_told():
         require(client.call("GET", "a") == (None if refused else b"b"), "reads go on")
 
 
+def a_failed_read_is_not_told_later():
+    """One command asks for many values, and is told of one failure. Then the disk works again."""
+    names = ["key:%d" % i for i in range(0, 2000, 100)]
+    with spilling() as node, node.client() as client:
+        fill(client, 2000)
+        chill(client)
+        time.sleep(1)  # For compactions, which the damage would stop.
+        paths = glob.glob(os.path.join(node.path, "spill", "*.sst"))
+        for path in paths:
+            shutil.copyfile(path, path + ".kept")
+            os.truncate(path, 0)
+        require(isinstance(client.call("MGET", *names), Error), "all values were read")
+        time.sleep(0.2)
+        for path in paths:
+            shutil.copyfile(path + ".kept", path)
+        time.sleep(1)
+        for name in names:
+            client.must("GET", name)
+
+
 def a_failing_disk_is_told():
     """Values that the disk does not take stay in memory: writes are refused, all can be read."""
     with spilling() as node, node.client() as client:
@@ -349,6 +370,7 @@ CASES = [
     scripts_find_values,
     a_full_memory_is_told,
     a_damaged_file_is_told,
+    a_failed_read_is_not_told_later,
     a_failing_disk_is_told,
 ]
 

@@ -170,9 +170,11 @@ std::string Spill::take_failure(SlotIndex slot, int db, std::string_view name) {
   if (read_failures_.empty()) return {};
   auto found = read_failures_.find(ColdName{slot, db, std::string(name)});
   if (found == read_failures_.end()) return {};
-  std::string failure = std::move(found->second);
+  ReadFailure failure = std::move(found->second);
   read_failures_.erase(found);
-  return failure;
+  // Whoever waited for that read may have been refused for another key. The disk may work again.
+  constexpr int64_t kFreshUs = 500'000;
+  return monotonic_us() - failure.at_us < kFreshUs ? std::move(failure.text) : std::string();
 }
 
 void Spill::forget(SlotIndex slot, int db, std::string_view name) {

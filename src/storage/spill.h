@@ -222,7 +222,11 @@ class Spill final : public ColdKeys {
   size_t paged_reads_ = 0;  // Those of them whose value is paged.
   uint64_t requests_ = 0;
   bool is_turn_of_large_ = false;  // Applies when both queues have values.
-  std::unordered_map<ColdName, std::string, ColdNameHash> read_failures_;
+  struct ReadFailure {
+    std::string text;
+    int64_t at_us = 0;
+  };
+  std::unordered_map<ColdName, ReadFailure, ColdNameHash> read_failures_;
   Arrivals arrived_;  // Those that the mover has not added to staying_ yet.
   Figures figures_;
 };

@@ -133,7 +133,7 @@ void Spill::note_failure(const ColdName& name, std::string failure) {
   std::lock_guard lock(mutex_);
   ++figures_.read_failures;
   if (read_failures_.size() >= kFailuresMax) read_failures_.clear();
-  read_failures_[name] = std::move(failure);
+  read_failures_[name] = {std::move(failure), monotonic_us()};
 }
 
 Spill::Want Spill::end_want(const ColdName& name) {
