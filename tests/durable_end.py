@@ -113,3 +113,14 @@ def long_script_on_a_full_disk():
         node.process.terminate()
         same(client.read_until_closed(timeout=PATIENCE), (b"", True))
         node.process.wait(PATIENCE)
+
+
+def ends_after_a_snapshot():
+    """That it compacts nothing any more is no failure of its disk."""
+    with Node(fsync="everysec", options=["--storage-buffer", "1mb"]) as node:
+        with node.client() as client:
+            client.must("SET", "k", "v")
+            client.must("RING", "SNAPSHOT", "one")
+            client.pipeline([("SET", "k%d" % i, "v" * 1000) for i in range(3000)])
+        node.shut_down()
+        require("disk fails" not in node.log(), node.log())

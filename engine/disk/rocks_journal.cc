@@ -337,7 +337,9 @@ std::string Journal::drop_pages(size_t family) {
     std::vector<std::string> names;
     for (const rocksdb::SstFileMetaData& file : files.levels[0].files) names.push_back(file.name);
     if (!status.ok() || names.empty()) return status;
-    return db_->CompactFiles({}, families_[family], names, 0);
+    status = db_->CompactFiles({}, families_[family], names, 0);
+    // The process is ending, and the next one rewrites them.
+    return status.IsManualCompactionPaused() ? rocksdb::Status() : status;
   });
 }
 
