@@ -196,3 +196,16 @@ def changes_while_reading():
         with node.client() as client:
             same(client.must("DBSIZE"), 1)
             same(client.must("GET", "k1"), b"after")
+
+
+def small_files_are_read_once():
+    """Thousands of slots share each of their blocks."""
+    with Node(fsync="no", options=["--storage-buffer", "1mb"]) as node:
+        with node.client() as client:
+            client.pipeline([("SET", "k%d" % i, os.urandom(1000)) for i in range(5000)])
+        node.shut_down()
+        node.start()
+        node.await_read()
+        with open("/proc/%d/io" % node.process.pid, encoding="ascii") as file:
+            read = int(file.readline().split()[1])
+        require(read < 50 << 20, "%d bytes were read for 5 MB" % read)

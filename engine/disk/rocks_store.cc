@@ -276,6 +276,11 @@ void RocksStore::shrink_to(const Options& options) {
                                     std::min(options.buffer_bytes, options_.buffer_bytes));
 }
 
+void RocksStore::empty_cache() {
+  const std::shared_lock lock(mutex_);
+  if (files_ != nullptr) files_->cache->EraseUnRefEntries();
+}
+
 void RocksStore::close() {
   std::unique_lock lock(mutex_);
   files_.reset();
@@ -410,7 +415,9 @@ std::string RocksStore::read_slot(SlotIndex slot, const Visit& visit) {
   if (!why.empty()) return why;
   const std::string end = RecordKey{static_cast<SlotIndex>(slot + 1), 0, {}}.bytes();
   const rocksdb::Slice upper(end);
-  rocksdb::ReadOptions options = uncached(moment.snapshot());
+  // Slots are read one after the other, and many of them share a block of a small file.
+  rocksdb::ReadOptions options;
+  options.snapshot = moment.snapshot();
   options.iterate_upper_bound = &upper;
   const std::unique_ptr<rocksdb::Iterator> record(files_->db->NewIterator(options));
   record->Seek(RecordKey{slot, 0, {}}.bytes());

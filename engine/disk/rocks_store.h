@@ -136,6 +136,8 @@ class RocksStore {
   // Calls visit(db, name, frame) for each key of the slot.
   using Visit = std::function<void(int db, std::string_view name, std::string_view frame)>;
   [[nodiscard]] std::string read_slot(SlotIndex slot, const Visit& visit);
+  // Frees the blocks that were kept for the next slots.
+  void empty_cache();
 
   // Copies everything that was written before, with hard links if the file system supports them.
   [[nodiscard]] std::string snapshot(const std::string& path);
