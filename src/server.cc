@@ -227,6 +227,8 @@ std::optional<std::string> Server::open_admin() {
 
 std::optional<std::string> Server::open_storage() {
   if (config_.storage.mode.load() == StorageMode::kOff) return std::nullopt;
+  const std::string path = config_.storage.path.get();
+  if (!claim_folder(path)) return "storage: " + path + ": another process has it";
   if (config_.storage.mode.load() == StorageMode::kSpill) return open_spill();
   if (!kHasReplication) return std::nullopt;
   storage_ = std::make_unique<Storage>(*this);

@@ -276,6 +276,7 @@ def foreign_directories():
             client.must("SET", "k", "v")
         port, process = node.port, node.process
         node.start_refused(node.path, "process")
+        node.start_refused(node.path, "process", options=["--storage-mode", "spill"])
         node.port, node.process = port, process
         with node.client() as client:
             same(client.must("GET", "k"), b"v")

@@ -14,7 +14,8 @@ namespace dyno {
 PageStore::PageStore(Server& server) : server_(server) {
   // If they cannot be deleted, opening the store fails later and says why.
   std::error_code ignored;
-  std::filesystem::remove_all(options().path, ignored);
+  const bool is_store = std::filesystem::exists(options().path + "/CURRENT", ignored);
+  if (is_store) std::filesystem::remove_all(options().path, ignored);
 }
 
 PageStore::~PageStore() {

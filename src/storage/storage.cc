@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -133,6 +134,13 @@ size_t share_of_memory(Server& server, int64_t configured, int64_t part) {
   int64_t limit = server.limits().maxmemory_bytes;
   int64_t bytes = limit == 0 ? configured : std::min(configured, limit / part);
   return static_cast<size_t>(std::max(bytes, kShareBytesMin));
+}
+
+bool claim_folder(const std::string& path) {
+  std::error_code ignored;
+  std::filesystem::create_directories(path, ignored);
+  const int fd = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  return fd < 0 || ::flock(fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK;
 }
 
 RocksStore::Options store_options(Server& server, std::string_view folder) {

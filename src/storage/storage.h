@@ -38,6 +38,9 @@ class Server;
 
 // The configured size of something besides the data, limited to 1/`part` of memory.maxmemory.
 [[nodiscard]] size_t share_of_memory(Server& server, int64_t configured, int64_t part);
+// Locks the folder for as long as this process lives. False if another one has done so; all else
+// that may be wrong with the folder shows when it is used.
+[[nodiscard]] bool claim_folder(const std::string& path);
 // The options for opening the files in that folder of storage.path.
 [[nodiscard]] RocksStore::Options store_options(Server& server, std::string_view folder);
 
