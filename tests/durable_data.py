@@ -285,8 +285,6 @@ def space_comes_back():
             in_time(full > 12 * MIB, "only %d bytes were written" % full)
             client.pipeline([("UNLINK", "del%d" % i) for i in range(12000)])
             node.await_true("keys end", lambda: client.must("DBSIZE") == 2)
-            time.sleep(2.5)  # Traces are kept for a second.
-            client.must("BGREWRITEAOF")
             node.await_true("space comes back", lambda: used_bytes(node) < full / 20)
             print("space: %d bytes before, %d after" % (full, used_bytes(node)))
             same(content(client, "stays")[1], value)

@@ -425,8 +425,9 @@ void Storage::tend() {
     if (alone_ != nullptr && warm_up_->is_done() && !log_->is_failing()) forget(&tombstones);
     if (kept_.lacks_writes) look_at_repair();
     if (i % kTendsPerHeat == 0) write_heat();
-    shorten_log_if_idle();
-    if (has_flushed_much()) compact_soon_.store(true);
+    const bool is_idle = std::exchange(appended_before_, log_->appended()) == log_->appended();
+    if (is_idle) shorten_log();
+    if (has_much_to_reclaim(is_idle)) compact_soon_.store(true);
     if (warm_up_->is_done() && !is_compacting_.load() && compact_soon_.load()) {
       is_compacting_.store(true);
       compact_soon_.store(false);
@@ -442,14 +443,26 @@ void Storage::follow_maxmemory() {
   log_->set_queue_bytes_max(queue_bytes_max(server_));
 }
 
-// Much flushed data leaves the files at once, not when compaction happens to reach it. For a little
-// it does not pay to rewrite all the rest.
-bool Storage::has_flushed_much() {
+// When most keys are gone, they leave the files at once if they were flushed. Otherwise compaction
+// reaches them as long as something is written. On an idle node it would not, so that all is
+// rewritten there, but no more than a few times what was written since the last time.
+bool Storage::has_much_to_reclaim(bool is_idle) {
+  constexpr uint64_t kRewrittenPerWritten = 4;
+  constexpr uint64_t kWorthBytes = uint64_t{1} << 20;
   int64_t keys = 0;
   for (int db = 0; db < kDatabaseCount; ++db) keys += server_.keyspace().key_count(db);
   keys_max_ = std::max(keys_max_, keys);
-  if (!log_->take_flushed() || keys > keys_max_ / 2) return false;
+  const bool was_flushed = log_->take_flushed();
+  if (keys > keys_max_ / 2) return false;
+  if (!was_flushed) {
+    if (!is_idle || keys == keys_max_ || replica_->counts().tombstones() != 0) return false;
+    const uint64_t disk_bytes = store_.figures().disk_bytes;
+    const uint64_t written = appended_before_ - appended_at_reclaim_;
+    const bool is_paid = appended_at_reclaim_ == 0 || written >= disk_bytes / kRewrittenPerWritten;
+    if (!is_paid || disk_bytes < kWorthBytes) return false;
+  }
   keys_max_ = keys;
+  appended_at_reclaim_ = appended_before_;
   return true;
 }
 
@@ -461,9 +474,8 @@ void Storage::compact() {
 }
 
 // When nothing is written, the disk has time to shorten the next restart.
-void Storage::shorten_log_if_idle() {
-  bool is_idle = std::exchange(appended_before_, log_->appended()) == log_->appended();
-  if (!is_idle || !warm_up_->is_done() || log_->is_failing()) return;
+void Storage::shorten_log() {
+  if (!warm_up_->is_done() || log_->is_failing()) return;
   std::string why = store_.shorten_log();
   if (why.empty() || ends()) return;
   server_.log().write(LogLevel::kWarning, "writing the log's data to files failed",
@@ -505,7 +517,7 @@ std::string Storage::make_snapshot(std::string_view name) {
   fs::path fresh = folder / ("." + std::string(name).append(kUnfinished));
   std::error_code error;
   std::string why;
-  if (!log_->drain(kDrainMs)) why = "the disk does not take what was written";
+  if (log_->is_failing() || !log_->drain(kDrainMs)) why = "the disk does not take what was written";
   if (why.empty()) {
     fs::create_directories(folder, error);
     if (!error) error = remove_unfinished(folder);

@@ -136,9 +136,8 @@ class Storage {
   void look_at_repair();
   void tend();
   void follow_maxmemory();
-  void shorten_log_if_idle();
-  // Whether most keys have been flushed since it was last true.
-  [[nodiscard]] bool has_flushed_much();
+  void shorten_log();
+  [[nodiscard]] bool has_much_to_reclaim(bool is_idle);
   void compact();
   [[nodiscard]] bool ends() const;
   [[nodiscard]] std::string make_snapshot(std::string_view name);
@@ -161,9 +160,10 @@ class Storage {
   Kept kept_;
   std::atomic<bool> compact_soon_{false};
   std::atomic<bool> is_compacting_{false};
-  bool is_ahead_ = false;         // As let_clock_run() has told in the log.
-  uint64_t appended_before_ = 0;  // As of tend()'s last look.
-  int64_t keys_max_ = 0;          // Since has_flushed_much() was last true.
+  bool is_ahead_ = false;             // As let_clock_run() has told in the log.
+  uint64_t appended_before_ = 0;      // As of tend()'s last look.
+  int64_t keys_max_ = 0;              // Since has_much_to_reclaim() was last true,
+  uint64_t appended_at_reclaim_ = 0;  // and the position of the log then.
   std::thread tender_;
   std::thread snapshot_thread_;
 
