@@ -103,6 +103,7 @@ def cases(long):
     yield "one disk of a ring is full", durable_ring.one_disk_is_full
     yield "two disks of a ring are full", durable_ring.two_disks_are_full
     yield "the only disk is full", durable_ring.the_only_disk_of_a_data_center_is_full
+    yield "hints do not fill memory", durable_ring.hints_do_not_fill_memory
     yield "hints wait on disk", durable_ring.hints_on_disk
     yield "hints on disk are damaged", durable_ring.hints_on_disk, True
     yield "hints outlive a restart", durable_ring.hints_outlive_a_restart

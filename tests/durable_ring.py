@@ -349,6 +349,17 @@ def the_only_disk_of_a_data_center_is_full():
         two.kill(full)
 
 
+def hints_do_not_fill_memory():
+    """They do not count towards maxmemory, with a disk as without."""
+    with ring("everysec", "dc_one", ["--memory-maxmemory=24mb"]) as three:
+        three.kill(three.nodes[2])
+        with three.client(three.nodes[0]) as client:
+            for _ in range(250):
+                writes = [("SET", i, "x" * 1000) for i in range(100)]
+                three.await_true("writes are taken", lambda words=writes: (
+                    client.pipeline(words) == [b"OK"] * 100))
+
+
 def hint_files(node):
     """They have no names, but can be opened through the process."""
     paths = glob.glob("/proc/%d/fd/*" % node.process.pid)

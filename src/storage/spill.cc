@@ -64,7 +64,11 @@ Spill::~Spill() {
 
 void Spill::start() {
   coldest_.set_other_bytes(
-      [](void* server) { return static_cast<Server*>(server)->other_memory_bytes(); }, &server_);
+      [](void* argument) {
+        auto* server = static_cast<Server*>(argument);
+        return server->other_memory_bytes() - server->uncounted_memory_bytes();
+      },
+      &server_);
   server_.keyspace().set_cold_keys(this);
   server_.executor().set_cold_gate(&gate_);
   server_.executor().set_make_room(
