@@ -137,7 +137,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kPredecessorDropped, "predecessor dropped", 266, Scene::kLostWithMemory},
     {dyno::PlantedFault::kFirstLaneOnly, "first lane only", 203},
     {dyno::PlantedFault::kMarksWhileDirty, "marks while dirty", 214},
-    {dyno::PlantedFault::kShelfForgotten, "shelf forgotten", 252},
+    {dyno::PlantedFault::kShelfForgotten, "shelf forgotten", 262},
     {dyno::PlantedFault::kSkipsAway, "skips away", 202},
     {dyno::PlantedFault::kRefusedCounts, "refused counts", 214},
     {dyno::PlantedFault::kLateAnswers, "late answers", 201, Scene::kLateAnswers},
