@@ -15,26 +15,18 @@ import local_ring
 import resp_client
 from durable_damage import damages_to_files, flipped, records
 from durable_snapshot import limit_files
-from local_ring import FEW_HINTS, Ring
+from local_ring import FEW_HINTS, DiskRing
 from slow_disk import lose_power, volatile_logs
 from tally import PATIENCE, Skip, require, same, until
 
 GONE = (OSError, resp_client.Closed)
 
 
-class DurableRing(Ring):
-    """Each node has a directory of its own, which outlives its processes."""
-
+class DurableRing(DiskRing):
     def __init__(self, fsync, level, more=(), **shape):
         options = ["--storage-mode=durable", "--storage-fsync=" + fsync, *more]
         options += ["--ring-read-consistency=" + level, "--ring-write-consistency=" + level]
         super().__init__(options=options, **shape)
-
-    def start(self, node):
-        shared = self.options
-        self.options = shared + ["--storage-path=%s/data%d" % (self.directory, node.port)]
-        super().start(node)
-        self.options = shared
 
 
 def ring(fsync, level, more=(), **shape):
@@ -120,7 +112,7 @@ def one_log_is_damaged():
     """It starts by itself, and waits for the only other node that has what it has lost."""
     with ring("always", "dc_quorum") as three:
         keeper, unaware, node = three.nodes
-        folder = "%s/data%d/db" % (three.directory, node.port)
+        folder = three.path(node) + "/db"
         with three.client(node) as client:
             client.pipeline([("SET", "k%d" % i, i) for i in range(100)])
             three.await_settled()
@@ -153,7 +145,7 @@ def one_has_damaged_files(every):
     """It sets them aside and is filled again, but does not pile up damaged data."""
     with ring("no", "dc_one", ["--storage-buffer=1mb"]) as three:
         node = three.nodes[2]
-        path = "%s/data%d" % (three.directory, node.port)
+        path = three.path(node)
         values = {b"k%d" % i: random.randbytes(500) for i in range(6000)}
         with three.client(node) as client:
             client.pipeline([("SET", *pair) for pair in values.items()])
@@ -191,7 +183,7 @@ def one_cannot_read_its_files():
         two.kill(node)
         if os.getuid() == 0:
             node.command = ["setpriv", "--bounding-set=-dac_override,-dac_read_search"]
-        path = "%s/data%d" % (two.directory, node.port)
+        path = two.path(node)
         for pattern in "CURRENT", "MANIFEST-*", "*.log":
             file = max(glob.glob(path + "/db/" + pattern))
             os.chmod(file, 0)
@@ -213,7 +205,7 @@ def all_lose_power(cycles):
                 three.pause(*three.nodes)
                 for node in three.nodes:
                     three.kill(node)
-                    lose_power("%s/data%d" % (three.directory, node.port))
+                    lose_power(three.path(node))
                 load.end()
             *early, late = three.nodes[cycle % 3 :] + three.nodes[: cycle % 3]
             for node in early:
@@ -237,7 +229,7 @@ def waitaof_covers_forwarded_writes():
                 same(client.pipeline(writes + [("WAITAOF", 1, 0, 0)])[-1], [1, 0])
         for node in two.nodes:
             two.kill(node)
-            lose_power("%s/data%d" % (two.directory, node.port))
+            lose_power(two.path(node))
             two.start(node)
         two.await_normal(two.nodes)
         with two.client(two.nodes[0]) as client:
@@ -252,7 +244,7 @@ def one_is_emptied_while_all_are_down():
         three.await_settled()
         for node in three.nodes:
             three.kill(node)
-        shutil.rmtree("%s/data%d" % (three.directory, three.nodes[2].port))
+        shutil.rmtree(three.path(three.nodes[2]))
         for node in three.nodes:
             three.start(node)
         three.await_normal(three.nodes)
@@ -495,10 +487,10 @@ def one_is_old(count=600, others_are_new=False):
             client.must("SET", "while away", "1")
         for node in (one, other) if others_are_new else ():
             three.kill(node)
-            shutil.rmtree("%s/data%d" % (three.directory, node.port))
+            shutil.rmtree(three.path(node))
             three.start(node)
             three.await_normal([one, other])
-        data = "%s/data%d" % (three.directory, old.port)
+        data = three.path(old)
         shutil.rmtree(data + "/db")
         shutil.copytree(data + "/snapshots/old/db", data + "/db")
         for drops in (1, 0):

@@ -244,6 +244,19 @@ class Ring:
             self.await_true(["equal replicas of", key, seen], are_equal)
 
 
+class DiskRing(Ring):
+    """Each node has a directory of its own, which outlives its processes."""
+
+    def path(self, node):
+        return "%s/data%d" % (self.directory, node.port)
+
+    def start(self, node):
+        shared = self.options
+        self.options = shared + ["--storage-path=" + self.path(node)]
+        super().start(node)
+        self.options = shared
+
+
 def ended(process):
     """The exit code of a process that was told to end; of one that has to be killed, None."""
     try:

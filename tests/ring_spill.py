@@ -21,7 +21,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import local_ring
 import resp_client
 import ring_verify
-from local_ring import FEW_HINTS, Ring
+from local_ring import FEW_HINTS, DiskRing
 from tally import ALLOWANCE
 
 MEMORY = 48 << 20
@@ -34,19 +34,11 @@ def value_of(number, turn=0):
     return ("%d:%d:%s" % (number, turn, PAD)).encode()
 
 
-class ColdRing(Ring):
-    """Each node has a directory of its own, which outlives its processes."""
-
+class ColdRing(DiskRing):
     def __init__(self, mode, more=(), **layout):
         options = ["--storage-mode=" + mode, "--memory-maxmemory=%d" % MEMORY, *more]
         options += ["--storage-fsync=no"] if mode == "durable" else []
         super().__init__(options=options, **layout)
-
-    def start(self, node):
-        shared = self.options
-        self.options = shared + ["--storage-path=%s/data%d" % (self.directory, node.port)]
-        super().start(node)
-        self.options = shared
 
     def await_normal(self, nodes):
         """With more patience: a node copies much, from disks, and beside a load."""
