@@ -97,6 +97,19 @@ TEST_CASE("a longer deadline in time brings back a field, and ends it in its tur
   pair.check_both("");
 }
 
+TEST_CASE("one state is enough for a replica that has missed the longer deadline") {
+  for (bool is_swept : {false, true}) {
+    Pair pair;
+    begin(pair);
+    pair.b("HPEXPIRE k 5000 FIELDS 1 f");
+    pair.advance(100);
+    if (is_swept) Pair::sweep(pair.a);
+    pair.a.pull(pair.b);
+    CHECK(pair.a("HGET k f") == "$1\r\nv\r\n");
+    CHECK(pair.a.digest() == pair.b.digest());
+  }
+}
+
 TEST_CASE("HSET in time outlives the deadline that it did not know of") {
   Pair pair;
   pair.a("HSET k f v");

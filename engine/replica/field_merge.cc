@@ -6,6 +6,7 @@
 // brings the field back (key_record.h).
 #include <algorithm>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/replica/key_merge.h"
@@ -45,6 +46,13 @@ KeyRecord::FieldDeadline KeyMerge::field_deadline(std::string_view field) {
   }
   const KeyRecord::FieldDeadline* shelved = state_.shelved_deadline(field);
   return shelved == nullptr ? KeyRecord::FieldDeadline{} : *shelved;
+}
+
+// Such a deadline has to be merged before the field's value, which the former one would hide. Any
+// other waits for the value, beside which it is kept.
+bool KeyMerge::replaces_due_deadline(const Fact& fact) {
+  const KeyRecord::FieldDeadline old = field_deadline(fact.element);
+  return is_due(old.at_ms) && std::pair(old.stamp, old.at_ms) < std::pair(fact.stamp, fact.number);
 }
 
 // Stores the deadline with the field if that exists and will expire, else in the record.

@@ -460,6 +460,9 @@ void KeyMerge::apply(const std::vector<Fact>& facts) {
     if (fact.kind == FactKind::kDeadline) apply(fact);
   }
   for (const Fact& fact : facts) {
+    if (fact.kind == FactKind::kFieldDeadline && replaces_due_deadline(fact)) apply(fact);
+  }
+  for (const Fact& fact : facts) {
     if (fact.kind != FactKind::kDeadline) apply(fact);
   }
   raise_registers();

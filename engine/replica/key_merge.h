@@ -75,6 +75,7 @@ class KeyMerge {
 
   // Deadlines of fields (field_merge.cc).
   void set_field_deadline(const Fact& fact);
+  [[nodiscard]] bool replaces_due_deadline(const Fact& fact);
   [[nodiscard]] KeyRecord::FieldDeadline field_deadline(std::string_view field);
   void place_field_deadline(std::string_view field, const KeyRecord::FieldDeadline& deadline);
   void expire_field(std::string_view field);
