@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "engine/replica/brief_record.h"
 
@@ -22,6 +23,15 @@ KeyRecord timed_string(Stamp base, Stamp deadline_stamp, int64_t deadline_ms) {
   record.deadline_ms = deadline_ms;
   record.latest = base > deadline_stamp ? base : deadline_stamp;
   return record;
+}
+
+KeyRecord round_trip(KeyRecord& record) {
+  REQUIRE(BriefRecord::can_tell(record));
+  BriefRecord* brief = BriefRecord::write(record, nullptr);
+  KeyRecord read;
+  brief->read(&read);
+  BriefRecord::release(brief);
+  return read;
 }
 
 }  // namespace
@@ -103,6 +113,41 @@ TEST_CASE("a key that is gone has its name, its stamps, and the item of its evic
 TEST_CASE("a record that says another time before the first one is not told in brief") {
   const Stamp base = make_stamp(kNowMs, 3, 1);
   CHECK_FALSE(BriefRecord::can_tell(timed_string(base, base + 256, -2)));
+}
+
+TEST_CASE("a collection has the stamps of its elements, be they few or not") {
+  const Stamp latest = make_stamp(kNowMs, 3, 1);
+  for (uint64_t middle_bits : {uint64_t{0}, uint64_t{0xabcdef} << 16}) {
+    for (uint64_t count = 1; count < 2 * ListedStamps::kFewMax; ++count) {
+      auto key = [&](uint64_t i) { return (255 - i) << 48 | (i == 0 ? middle_bits : 0) | i; };
+      auto stamp = [&](uint64_t i) { return latest - (i * i << 2 * i); };
+      KeyRecord record = timed_string(latest - 256, latest, -1);
+      record.type = Type::kSet;
+      record.unlisted = 200;
+      for (uint64_t i = 0; i < count; ++i) record.stamps.set(key(i), stamp(i));
+      const KeyRecord read = round_trip(record);
+      CHECK(read.unlisted == 200);
+      REQUIRE(read.stamps.size() == count);
+      for (uint64_t i = 0; i < count; ++i) {
+        CHECK(read.stamps.find_first({key(i), key(i), key(i)}).second == stamp(i));
+      }
+    }
+  }
+}
+
+TEST_CASE("a list has the identities of its items, pushed or inserted") {
+  const Stamp first = make_stamp(kNowMs, 3, 1);
+  const Stamp latest = make_stamp(kNowMs + 100'000, 0, 2);
+  std::vector<ItemId> ids = {{true, UINT32_MAX, latest}, {true, 0, first + 256}, {false, 7, first}};
+  for (bool has_inserted : {false, true}) {
+    if (has_inserted) ids.push_back({false, 7, first, 1, latest});
+    KeyRecord record = timed_string(latest, first, -1);
+    record.type = Type::kList;
+    for (const ItemId& id : ids) (void)record.make_list().ids.insert(id);
+    const KeyRecord read = round_trip(record);
+    REQUIRE(read.list->ids.size() == ids.size());
+    for (size_t i = 0; i < ids.size(); ++i) CHECK(read.list->ids.at(i) == ids[i]);
+  }
 }
 
 TEST_CASE("a string's counter lies in the record, those of a hash are owned by it") {

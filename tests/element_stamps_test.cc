@@ -53,7 +53,7 @@ TEST_CASE("an element that is written by itself takes at most nine bytes") {
     KeyRecord record;
     for (uint64_t i = 0; i < count; ++i) ElementStamps(record).add(random(), stamp_at(i));
     CAPTURE(count);
-    CHECK(record.stamps.memory_bytes() <= 9 * count);
+    CHECK(record.stamps.pack().memory_bytes() <= 9 * count);
   }
 }
 

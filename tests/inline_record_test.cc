@@ -59,6 +59,18 @@ TEST_CASE("a key that one command made is told, whenever its deadline was change
   }
 }
 
+TEST_CASE("so is one whose whole value one command has written again") {
+  for (Type type : {Type::kString, Type::kSet, Type::kZSet, Type::kHash}) {
+    for (int64_t deadline_ms : {int64_t{-1}, kNowMs * 3}) {
+      KeyRecord record = made(type);
+      record.latest = record.type_stamp = record.base = make_stamp(kNowMs + 1, 0, 1);
+      record.deadline_ms = deadline_ms;
+      if (deadline_ms >= 0) record.deadline_stamp = kMade;
+      check_round_trip(record);
+    }
+  }
+}
+
 TEST_CASE("a record that has more to tell is declined") {
   auto is_declined = [](Type type, auto change) {
     KeyRecord record = made(type);
@@ -69,7 +81,7 @@ TEST_CASE("a record that has more to tell is declined") {
   CHECK(is_declined(Type::kSet, [](KeyRecord& of) { of.keeps_digest = true; }));
   CHECK(is_declined(Type::kSet, [](KeyRecord& of) { of.awaits_collection = true; }));
   CHECK(is_declined(Type::kHash, [](KeyRecord& of) { of.clear = kMade - 1; }));
-  CHECK(is_declined(Type::kHash, [](KeyRecord& of) { of.deadline_stamp = kMade - 1; }));
+  CHECK(is_declined(Type::kHash, [](KeyRecord& of) { of.deadline_stamp = 0; }));
   for (size_t position : {0, 1}) {
     CHECK(is_declined(Type::kList, [=](KeyRecord& of) { of.list->ids.erase(position, 1); }));
   }

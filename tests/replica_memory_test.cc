@@ -48,9 +48,9 @@ double cost_per_key(int keys, const std::vector<std::string>& commands) {
   return with - bytes_per_key(*node, keys, commands);
 }
 
-std::vector<std::string> one_by_one(const std::string& command) {
+std::vector<std::string> one_by_one(const std::string& command, int count = 10) {
   std::vector<std::string> commands;
-  for (int i = 0; i < 10; ++i) {
+  for (int i = 0; i < count; ++i) {
     std::string each = command;
     each.replace(each.find('#'), 1, std::to_string(i));
     commands.push_back(each);
@@ -80,6 +80,12 @@ TEST_CASE("so do small collections that one command made") {
   CHECK(cost_per_key(kKeys, {"HSET KEY a 1 b 2", "EXPIRE KEY 100000"}) <= 16 + 2);
 }
 
+TEST_CASE("so do keys whose whole value was written again") {
+  CHECK(cost_per_key(kKeys, {"HSET KEY a 1", "HSET KEY a 2"}) <= 16 + 2);
+  CHECK(cost_per_key(kKeys, {"HSET KEY a 1 b 2", "HSET KEY a 3 b 4"}) <= 16 + 2);
+  CHECK(cost_per_key(kKeys, {"SET KEY value", "APPEND KEY more"}) <= 16 + 2);
+}
+
 TEST_CASE("a key that was removed takes some dozen bytes until all know of it") {
   ReplicaNode node(uint8_t{1});
   CHECK(bytes_per_key(node, kKeys, {"SET KEY value", "DEL KEY"}) <= 64);
@@ -97,9 +103,16 @@ TEST_CASE("fields and scores that were incremented take some dozen bytes more") 
   CHECK(cost_per_key(kKeys / 4, one_by_one("ZINCRBY KEY 2 member#")) <= 10 * 60);
 }
 
-TEST_CASE("elements that were written one by one take less than nine bytes each") {
-  CHECK(cost_per_key(kKeys, one_by_one("SADD KEY member#")) <= 16 + 9 * 10);
-  CHECK(cost_per_key(kKeys, one_by_one("RPUSH KEY member#")) <= 16 + 9 * 10);
+TEST_CASE("elements that were written one by one take nine bytes each at most") {
+  for (const char* command : {"SADD KEY member#", "RPUSH KEY member#"}) {
+    for (int count : {2, 3, 4, 5, 6, 7, 8, 9, 10}) {
+      CAPTURE(command);
+      CAPTURE(count);
+      // The smallest ones miss it by the rounding of their one allocation.
+      const int allowed = 16 + 9 * count + (count <= 3 ? 2 : 0);
+      CHECK(cost_per_key(kKeys, one_by_one(command, count)) <= allowed);
+    }
+  }
 }
 
 TEST_CASE("so do those of a large collection whose first command wrote several") {

@@ -11,6 +11,7 @@
 #include "engine/memory.h"
 #include "engine/replica/counter_bytes.h"
 #include "engine/replica/delta_kinds.h"
+#include "engine/replica/few_stamps.h"
 #include "engine/replica/stamp_code.h"
 
 namespace dyno {
@@ -44,7 +45,8 @@ constexpr size_t kHeadBytes = kBitsBytes + sizeof(Stamp);
 constexpr size_t kNameBytesMax = 255;
 constexpr size_t kAddressBytes = 6;  // As in table.h.
 constexpr size_t kBytesMax = kHeadBytes + 1 + kNameBytesMax + (kStampCount + 2) * kVarintBytesMax +
-                             sizeof(Digest) + 2 + 4 * kAddressBytes + CounterBytes::kBytesMax;
+                             sizeof(Digest) + 2 + 4 * kAddressBytes + FewStamps::kBytesMax +
+                             CounterBytes::kBytesMax;
 
 std::array<Stamp*, kStampCount> stamps_of(KeyRecord& record) {
   return {&record.base, &record.type_stamp, &record.clear, &record.deadline_stamp,
@@ -125,9 +127,10 @@ int64_t coded_deadline_ms(Stamp stamp, uint64_t code) {
 
 // Writes the parts that the record owns, and sets their bits in the head.
 uint8_t* write_owned(uint8_t* at, KeyRecord& record, uint32_t* head) {
-  const Form stamps = stamps_form(record.stamps);
-  if (stamps == kSmall) at = put_address(at, record.stamps.release_block());
-  if (stamps == kObject) at = put_address(at, new StampMap(std::move(record.stamps)));
+  StampMap& map = record.stamps.pack();
+  const Form stamps = stamps_form(map);
+  if (stamps == kSmall) at = put_address(at, map.release_block());
+  if (stamps == kObject) at = put_address(at, new StampMap(std::move(map)));
   if (record.field_deadlines != nullptr) {
     *head |= kHasFieldDeadlines;
     at = put_address(at, record.field_deadlines.release());
@@ -151,10 +154,10 @@ uint8_t* write_owned(uint8_t* at, KeyRecord& record, uint32_t* head) {
 
 const uint8_t* read_owned(const uint8_t* at, uint32_t head, KeyRecord* record) {
   const uint32_t stamps = head >> kStampsShift & kFormMask;
-  if (stamps == kSmall) record->stamps = StampMap(take_address<void>(&at));
+  if (stamps == kSmall) record->stamps = ListedStamps(StampMap(take_address<void>(&at)));
   if (stamps == kObject) {
     const std::unique_ptr<StampMap> object(take_address<StampMap>(&at));
-    record->stamps = std::move(*object);
+    record->stamps = ListedStamps(std::move(*object));
   }
   if ((head & kHasFieldDeadlines) != 0) record->field_deadlines.reset(take_address<StampMap>(&at));
   const uint32_t list = head >> kListShift & kFormMask;
@@ -271,8 +274,10 @@ BriefRecord* BriefRecord::write(KeyRecord& record, const SharedCounter* counter,
     at = write_varint(at, deadline_code(record.deadline_stamp, record.deadline_ms));
   }
   if (record.is_live && !is_string(head)) {
-    *at++ = record.keeps_digest ? 1 : 0;
+    const uint8_t shape = FewStamps::shape_of(record);
+    *at++ = static_cast<uint8_t>(shape << 1 | (record.keeps_digest ? 1 : 0));
     if (record.keeps_digest) at = put(at, record.digest);
+    at = FewStamps::write(at, shape, record);
   }
   if (has_unlisted(record, head)) *at++ = record.unlisted;
   if (record.is_live) at = write_owned(at, record, &head);
@@ -312,8 +317,10 @@ const uint8_t* BriefRecord::read_numbers(KeyRecord* record) const {
     record->deadline_ms = coded_deadline_ms(record->deadline_stamp, deadline);
   }
   if (!is_string(head) && !is_of_gone(head)) {
-    record->keeps_digest = *at++ != 0;
+    const uint8_t contents = *at++;
+    record->keeps_digest = (contents & 1) != 0;
     if (record->keeps_digest) record->digest = take<Digest>(&at);
+    at = FewStamps::read(at, contents >> 1, record);
   }
   if (has_unlisted(*record, head)) record->unlisted = *at++;
   return at;

@@ -6,13 +6,14 @@
 // a key's stamps equal that of its last write.
 //
 //   brief   := head:u24 latest:u64 [size:u8 name] [base] [type_stamp] [clear] [deadline_stamp]
-//              [other_stamp] [deadline:varint] [digest] [unlisted:u8] [stamps]
+//              [other_stamp] [deadline:varint] [contents] [unlisted:u8] [stamps]
 //              [field deadlines] [list] [counters]
 //   head    := db:4 type:3, the code of each optional stamp (stamp_code.h; near is the base), a bit
 //              each for whether deadline, field deadlines and counters follow, two bits each for
 //              stamps and list: none, small, object
 //   deadline := the time since deadline_stamp, modulo 2^63 ms: ms * 2, or seconds * 2 + 1
-//   digest  := 0:u8 | 1:u8 byte[16]          of a collection; see KeyRecord::keeps_digest
+//   contents := keeps_digest:1 shape:7 [digest:byte[16]] [elements | items]
+//              Of a collection. Stamps that fit here (few_stamps.h) need no `stamps` or `list`
 //   stamps, field deadlines, list, counters := address:u48; for a small list, size:varint follows.
 //              A string has its one counter in place of an address, see counter_bytes.h; near is
 //              clear or, if there is none, deadline_stamp
@@ -51,7 +52,7 @@ class BriefRecord {
   static void release(BriefRecord* brief);
   // Moves the record and its small parts out of thin spans (memory.h). Returns its new address.
   [[nodiscard]] static BriefRecord* leave_thin_spans(BriefRecord* brief);
-  // Prefetches the stamps of its elements, if they are few.
+  // Prefetches the stamps of its elements, if they are one block.
   void prefetch_stamps() const;
 
   [[nodiscard]] int db() const;

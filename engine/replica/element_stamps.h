@@ -55,7 +55,7 @@ class ElementStamps {
   void count_unlisted(int change);
   void rebase(uint64_t hash, Stamp stamp);
 
-  StampMap& listed_;
+  ListedStamps& listed_;
   Stamp& base_;
   uint8_t& unlisted_;
 };

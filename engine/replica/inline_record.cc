@@ -8,11 +8,18 @@ namespace {
 
 constexpr uint64_t kTypeMask = 7;
 constexpr uint64_t kIsUncleared = 8;
-constexpr unsigned kElementsShift = 4;
+constexpr uint64_t kIsRewritten = 16;
+constexpr unsigned kElementsShift = 5;
 
 // A key that was cleared when it was made needs no other fact to say that it has no deadline.
-Stamp deadline_stamp_of(const KeyRecord& record, bool is_timed) {
-  return record.clear == record.latest && !is_timed ? 0 : record.latest;
+Stamp deadline_stamp_of(const KeyRecord& record, Stamp decided, bool is_timed) {
+  return record.clear == decided && !is_timed ? 0 : decided;
+}
+
+// When the key was cleared, or got a deadline or none, if its value is later than that; else 0.
+Stamp before_rewrite(const KeyRecord& record) {
+  const Stamp made = record.clear != 0 ? record.clear : record.deadline_stamp;
+  return record.type_stamp == record.latest && made < record.latest ? made : 0;
 }
 
 bool has_more(const KeyRecord& record) {
@@ -46,16 +53,20 @@ std::optional<uint64_t> elements_of(const KeyRecord& record) {
 }  // namespace
 
 InlineRecord InlineRecord::of(const KeyRecord& record) {
-  const Stamp made = record.type_stamp;
+  const Stamp before = before_rewrite(record);
+  const bool is_rewritten = before != 0;
+  const Stamp made = is_rewritten ? before : record.type_stamp;
   const bool is_timed = record.deadline_ms >= 0;
   if (has_more(record) || !fits(record.latest) || stamp_rack(made) == 0) return {};
   if (record.clear != 0 && record.clear != made) return {};
-  if (record.deadline_stamp != deadline_stamp_of(record, is_timed)) return {};
+  const Stamp decided = is_rewritten ? made : record.latest;
+  if (record.deadline_stamp != deadline_stamp_of(record, decided, is_timed)) return {};
   const std::optional<uint64_t> elements = elements_of(record);
   if (!elements) return {};
   const uint64_t word = is_timed ? record.latest | kTimedMark : record.latest;
   const uint64_t shape = static_cast<uint64_t>(record.type) |
-                         (record.clear == 0 ? kIsUncleared : 0) | *elements << kElementsShift;
+                         (record.clear == 0 ? kIsUncleared : 0) |
+                         (is_rewritten ? kIsRewritten : 0) | *elements << kElementsShift;
   if (made == record.latest) return {word, {shape}};
   const auto age_ms = static_cast<uint64_t>(stamp_ms(record.latest) - stamp_ms(made));
   return {word, {shape, age_ms, stamp_logical(made), stamp_rack(made)}};
@@ -68,16 +79,18 @@ void InlineRecord::read(KeyRecord* record) const {
                          : make_stamp(stamp_ms(latest()) - static_cast<int64_t>(age_ms),
                                       static_cast<uint32_t>(logical), static_cast<uint8_t>(rack));
   const auto elements = static_cast<uint32_t>(shape >> kElementsShift);
+  const bool is_rewritten = (shape & kIsRewritten) != 0;
+  const Stamp written = is_rewritten ? latest() : made;
   record->is_live = true;
   record->type = static_cast<Type>(shape & kTypeMask);
   record->latest = latest();
-  record->type_stamp = made;
+  record->type_stamp = written;
   record->clear = (shape & kIsUncleared) != 0 ? 0 : made;
-  record->deadline_stamp = deadline_stamp_of(*record, is_timed());
+  record->deadline_stamp = deadline_stamp_of(*record, is_rewritten ? made : latest(), is_timed());
   if (record->type == Type::kList) {
-    (void)record->make_list().ids.insert({elements % 2 != 0, 0, made}, elements / 2);
+    (void)record->make_list().ids.insert({elements % 2 != 0, 0, written}, elements / 2);
   } else {
-    record->base = made;
+    record->base = written;
     record->unlisted = static_cast<uint8_t>(elements);
   }
 }

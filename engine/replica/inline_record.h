@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The replicated state of most keys, which needs no allocation: it is a row of the slot's map. It
-// fits a string or a small collection that one command made, and whose deadline may have been set
-// or removed since.
+// fits a string or a small collection that one command made, and of which at most one has changed
+// since: its deadline, or all of its value.
 //
 //   word  := the latest stamp, with kTimedMark if the key has a deadline; the time is in its entry
 //   notes := shape age_ms logical rack    the last three tell when the key was made, and are 0 if
 //                                         that is the latest stamp
-//   shape := type:3 is_uncleared:1 elements    low bits first. For a list, elements is twice their
+//   shape := type:3 is_uncleared:1 is_rewritten:1 elements
+//                                         low bits first. For a list, elements is twice their
 //                                         number, + 1 if they were pushed at the head; else it is
 //                                         KeyRecord::unlisted
 //

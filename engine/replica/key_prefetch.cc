@@ -107,13 +107,14 @@ void KeyPrefetch::finish_run() {
   const uint64_t* word = look.slot->table.find(look.position, {run_.name, look.db});
   if (word == nullptr || EntryTable::node(*word)->encoding() != Encoding::kLarge) return;
   KeyState state(replica_, run_.slot, look.db, run_.name);
+  const StampMap& stamps = state->stamps.pack();
   std::array<uint64_t, kKeysMax> hashes;
   for (size_t i = 0; i < elements.size(); ++i) {
     hashes[i] = state.element_hash(elements[i]);
-    state->stamps.prefetch(hashes[i]);
+    stamps.prefetch(hashes[i]);
   }
   prefetch_elements(EntryTable::node(*word), elements);
-  for (size_t i = 0; i < elements.size(); ++i) state->stamps.prefetch_block(hashes[i]);
+  for (size_t i = 0; i < elements.size(); ++i) stamps.prefetch_block(hashes[i]);
 }
 
 void KeyPrefetch::finish() {

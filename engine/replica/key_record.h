@@ -32,6 +32,7 @@
 #include "engine/replica/counter_map.h"
 #include "engine/replica/gone_elements.h"
 #include "engine/replica/item_ids.h"
+#include "engine/replica/listed_stamps.h"
 #include "engine/replica/shared_counter.h"
 #include "engine/replica/slot_digest.h"
 #include "engine/replica/stamp.h"
@@ -85,7 +86,7 @@ struct KeyRecord {
   Digest digest;  // The key's share of the slot's digest.
   std::string name;
 
-  StampMap stamps;
+  ListedStamps stamps;
   // When fields and members were removed, by element_name(). The counters have the same keys.
   std::unique_ptr<GoneElements> gone;
   std::unique_ptr<CounterMap> counters;

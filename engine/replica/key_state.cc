@@ -88,6 +88,7 @@ uint64_t KeyState::store() {
     return ReplicaSlot::word(BriefRecord::write(*record_, std::exchange(brief_, nullptr), name_));
   }
   if (record_->counters != nullptr) record_->counters->pack();
+  record_->stamps.pack();
   if (record_ != &scratch_) return found_.word;
   auto* kept = new KeyRecord(std::move(scratch_));
   kept->name = name_;
