@@ -286,10 +286,10 @@ std::string Lane::handle_relayed(Now now, const AcceptedLink& link, std::string_
   Relayed relayed;
   if (!read_body(body, &relayed) || relayed.origin == link.node) return "a broken relayed";
   auto found = inbound_.find({relayed.origin, relayed.lane});
-  if (found == inbound_.end() || found->second.process.incarnation != relayed.incarnation ||
-      found->second.link == 0) {
-    return "";
-  }
+  if (found == inbound_.end() || found->second.link == 0) return "";
+  // The frames of a former process have numbers that its successor gives to others.
+  const bool is_former = found->second.process.incarnation != relayed.incarnation;
+  if (is_former && !is_planted(PlantedFault::kAnyIncarnation)) return "";
   apply_batch(now, relayed.origin, relayed.lane, relayed.batch);
   return "";
 }

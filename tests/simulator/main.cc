@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Runs the simulator over a range of seeds:
-//   simulator [--scene late|lost|old|removals|cut|restarts|uneven|held|blackout] [--seeds A..B]
-//             [--seconds S] [--verbose]
+//   simulator [--scene late|lost|old|removals|cut|restarts|uneven|held|blackout|relays]
+//             [--seeds A..B] [--seconds S] [--verbose]
 //   simulator --controls|--control NAME [--seeds A..B] [--seconds S]
 // The first seed of the range runs twice and must do the same both times. Prints what failed, how
 // often each fault was made and how often each rare path was reached; ends with a line "N passed, N
@@ -43,6 +43,7 @@ Scene scene_of(const std::string& name) {
   if (name == "restarts") return Scene::kRestarts;
   if (name == "held") return Scene::kHeldUpLocks;
   if (name == "blackout") return Scene::kBlackout;
+  if (name == "relays") return Scene::kLateRelays;
   if (name == "uneven") return Scene::kUnevenRacks;
   return name == "cut" ? Scene::kCutOff : Scene::kNone;
 }
@@ -156,6 +157,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kTrustsGivenUp, "trusts given up", 281, Scene::kCutOff},
     {dyno::PlantedFault::kForeignHorizon, "foreign horizon", 205, Scene::kUnevenRacks},
     {dyno::PlantedFault::kSameIncarnation, "same incarnation", 202},
+    {dyno::PlantedFault::kAnyIncarnation, "any incarnation", 204, Scene::kLateRelays},
     {dyno::PlantedFault::kNoReservations, "no reservations", 202, Scene::kRestarts},
     {dyno::PlantedFault::kNoRivals, "no rivals", 202, Scene::kHeldUpLocks},
     {dyno::PlantedFault::kAcksBeforeSync, "acks before sync", 228, Scene::kBlackout},

@@ -52,6 +52,11 @@ void World::set_scene() {
     c.keys = static_cast<int>(random_.between(40, 120));
     c.has_disks = c.syncs_known = c.awaits_syncs = true;
     c.sync_every_us = random_.between(10, 50) * kMs;
+  } else if (scene_ == Scene::kLateRelays) {
+    c.lanes = 1;
+    c.hurry = 10;
+    c.op_every_us = 5 * kMs;
+    c.keys = static_cast<int>(random_.between(40, 120));
   } else if (scene_ == Scene::kOldDisk) {
     c.lanes = 1;
     c.hurry = 10;
@@ -76,6 +81,7 @@ void World::play_scene() {
   if (scene_ == Scene::kLostWithMemory) return lose_with_memory(first, second);
   if (scene_ == Scene::kOldDisk) return start_on_old_disk(first);
   if (scene_ == Scene::kBlackout) return black_out(first);
+  if (scene_ == Scene::kLateRelays) return is_whole() ? restart_twice(first) : void();
   if (scene_ == Scene::kCutOff) return cut_off(first);
   if (scene_ == Scene::kRestarts) return restart(first);
   if (scene_ == Scene::kHeldUpLocks) return hold_up(first, second);
@@ -272,6 +278,39 @@ void World::black_out(NodeIndex last) {
         if (!processes_[node].up) start(node);
       });
     }
+  });
+}
+
+// The first process is so young that the second one gives the same numbers to its frames.
+void World::restart_twice(NodeIndex origin) {
+  restart_at_once(origin);
+  at(20 * kMs, [this, origin] { hold_relays(origin); });
+}
+
+void World::restart_at_once(NodeIndex node) {
+  crash(node);
+  last_disturbed_us_ = now_us_;
+  at(10 * kMs, [this, node] {
+    if (!processes_[node].up) start(node);
+  });
+}
+
+// What the gateways of the other data center pass on arrives only when its origin has restarted.
+void World::hold_relays(NodeIndex origin) {
+  if (calm_) return;
+  if (!is_whole()) return at(10 * kMs, [this, origin] { hold_relays(origin); });
+  const auto is_far = [&](NodeIndex node) {
+    return topology_.node(node).dc_index != topology_.node(origin).dc_index;
+  };
+  const int64_t held_us = fault_random_.between(600, 1500) * kMs;
+  for (const auto& [id, connection] : connections_) {
+    const bool is_free = connection.there.open && !connection.there.clogged;
+    if (is_free && is_far(connection.from) && is_far(connection.to)) clog(id, true, held_us);
+  }
+  at(fault_random_.between(200, 400) * kMs, [this, origin] {
+    if (calm_ || !processes_[origin].up) return;
+    probe("scene: relayed after its origin's end");
+    restart_at_once(origin);
   });
 }
 

@@ -99,6 +99,7 @@ void World::draw_conditions() {
   if (scene_ == Scene::kNone && Random(seed_ ^ 0x0dd5).percent(5)) scene_ = Scene::kUnevenRacks;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0x10c5).percent(3)) scene_ = Scene::kHeldUpLocks;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0xb1ac).percent(5)) scene_ = Scene::kBlackout;
+  if (scene_ == Scene::kNone && Random(seed_ ^ 0x4e1a).percent(2)) scene_ = Scene::kLateRelays;
   if (staged != Scene::kNone) scene_ = staged;
   Random histories(seed_ ^ 0x4157);
   c.piece_bytes = static_cast<size_t>(histories.fork().between(100, 2000));
@@ -140,6 +141,7 @@ void World::build_topology() {
   // Large rings take most of the time.
   const bool is_large = shapes.percent(4);
   int64_t dcs = churn_ || random_.percent(40) ? 1 : random_.percent(75) ? 2 : random_.between(3, 4);
+  if (scene_ == Scene::kLateRelays) dcs = 2;
   for (int64_t dc = 0; dc < dcs; ++dc) {
     // A ring with one rack has no replicas, and nothing to agree on.
     int64_t racks = (random_.percent(70) && dcs < 3) || scene_ != Scene::kNone

@@ -93,6 +93,7 @@ enum class Scene : uint8_t {
   kUnevenRacks,
   kHeldUpLocks,
   kBlackout,
+  kLateRelays,
 };
 
 class World {
@@ -250,6 +251,9 @@ class World {
   void hold_up(NodeIndex node, NodeIndex unreached);
   void restart_beside_laggards(NodeIndex node);
   void black_out(NodeIndex last);
+  void restart_twice(NodeIndex origin);
+  void restart_at_once(NodeIndex node);
+  void hold_relays(NodeIndex origin);
   void slow_aware(NodeIndex node, NodeIndex unaware);
   void slow_way(NodeIndex from, NodeIndex to, int64_t for_us, bool both);
 
