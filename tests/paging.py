@@ -23,10 +23,12 @@ import tally
 from durable_node import Node
 from durable_snapshot import limit_files
 from resp_client import Error
+from slow_disk import slow_reads
 from tally import ALLOWANCE, require, same
 
 MEMORY = 24 << 20
 LIMIT = ["--memory-maxmemory", str(MEMORY)]
+ONE_THREAD = ["--server-threads", "1"]
 COUNT = 20000  # Elements of a collection; it then has 40 MB.
 BATCH = 200
 PAD = b"x" * 2000
@@ -284,6 +286,26 @@ def durable_pages_survive():
             require(figure(node, "storage_pages_read") < 100, "much more than its pages was read")
 
 
+def a_script_that_waits_for_a_page_holds_up_nobody():
+    """After its first write it cannot begin anew. Another thread then serves the other clients."""
+    script = "redis.call('SET', KEYS[2], 1) return redis.call('LINDEX', KEYS[1], ARGV[1])"
+    with slow_reads(300) as switch, Node(mode="spill", options=LIMIT + ONE_THREAD) as node:
+        with node.client() as client, node.client() as other:
+            fill(client, "RPUSH", "list", lambda i: [text(i)])
+            with open(switch, "w", encoding="utf-8"):
+                pass
+            client.send("EVAL", script, 2, "list", "flag", 100)
+            time.sleep(0.1)
+            began = time.monotonic()
+            same(other.must("GET", "other"), None)
+            other_s = time.monotonic() - began
+            same(client.read_reply(), text(100))
+            script_s = time.monotonic() - began
+            os.remove(switch)
+            require(figure(node, "storage_pages_read_under_lock") > 0, "the page was in memory")
+            require(other_s < script_s / 2, "it took %.3f s of %.3f" % (other_s, script_s))
+
+
 CASES = [
     each_type_outgrows_memory,
     too_much_at_once_is_refused,
@@ -291,6 +313,7 @@ CASES = [
     sizes_are_those_of_the_present_elements,
     members_with_one_score_leave_memory,
     a_large_read_harms_nobody,
+    a_script_that_waits_for_a_page_holds_up_nobody,
     the_space_of_one_collection_comes_back,
     a_damaged_page_is_told,
     a_full_disk_loses_nothing,

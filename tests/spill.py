@@ -229,6 +229,72 @@ def nothing_outlives_the_process():
                 require(value.startswith(b"again %d " % i), "key:%d: %r" % (i, value))
 
 
+class Overwriter:
+    """Writes more strings and list items than memory holds, and checks what it reads back."""
+
+    def __init__(self, name, draw):
+        self.name, self.draw = name, draw
+        self.versions, self.items = [], 0
+        self.failure = None
+
+    def value(self, number):
+        return b"%s:%d:" % (self.name, number) + PAD.encode() * 20
+
+    def step(self, client):
+        key = self.draw.randrange(min(len(self.versions) + 50, 1000))
+        key = min(key, len(self.versions))
+        self.versions[key : key + 1] = [self.draw.getrandbits(32)]
+        old, index = self.draw.randrange(len(self.versions)), self.draw.randrange(self.items + 1)
+        replies = client.pipeline([
+            ("SET", b"%s:%d" % (self.name, key), self.value(self.versions[key])),
+            ("RPUSH", self.name, self.value(self.items)),
+            ("GET", b"%s:%d" % (self.name, old)),
+            ("LINDEX", self.name, index),
+        ])
+        self.items += 1
+        same(replies, [b"OK", self.items, self.value(self.versions[old]), self.value(index)])
+
+    def run(self, node):
+        try:
+            with node.client() as client:
+                while True:
+                    self.step(client)
+        except (OSError, resp_client.Closed):
+            pass
+        except AssertionError as error:
+            self.failure = "%.300s" % error
+
+
+def kills_leave_nothing(cycles):
+    """Kill -9 while values move: each process starts empty, and serves only what it was given."""
+    draw = random.Random(21)
+    with spilling() as node:
+        for cycle in range(cycles):
+            with node.client() as client:
+                same(client.must("DBSIZE"), 0)
+                writers = [Overwriter(b"w%d" % i, random.Random(draw.random())) for i in range(2)]
+                threads = [threading.Thread(target=each.run, args=(node,)) for each in writers]
+                for thread in threads:
+                    thread.start()
+                try:
+                    until(lambda: int(info(client)["storage_values_read"]) > 0, "a value comes back")
+                    time.sleep(draw.uniform(0, 0.3))
+                finally:
+                    node.kill()
+            for thread, writer in zip(threads, writers):
+                thread.join()
+                require(writer.failure is None, "cycle %d: %s" % (cycle, writer.failure))
+            if draw.random() < 0.2:
+                # While it removes the files of the last one.
+                node.process = node.launch()
+                time.sleep(draw.uniform(0, 0.05))
+                node.kill()
+            node.start()
+            left = sum(map(os.path.getsize, glob.glob(node.path + "/*/*.sst")))
+            require(left == 0, "cycle %d: %d bytes of the last process are left" % (cycle, left))
+        print("spill: %d kills" % cycles, flush=True)
+
+
 def a_full_memory_is_told():
     """Values too small to move fill memory: writes are refused, the rest goes on."""
     with spilling() as node, node.client() as client:
@@ -386,6 +452,8 @@ def main():
     for case in CASES:
         if options.only in case.__name__:
             counts.run(case.__name__, case)
+    if options.only in kills_leave_nothing.__name__:
+        counts.run("kills_leave_nothing", kills_leave_nothing, 500 if options.long else 3)
     counts.finish()
 
 
