@@ -58,8 +58,9 @@ void Gateways::set_view(SharedView view) {
 void Gateways::handle_timeout(Now now) {
   now_us_ = now.mono_us;
   for (auto& [node, peer] : peers_) {
-    if (peer.gateway == kNoNode) continue;
     const StreamSender& sender = *streams_.to(node);
+    if (peer.acked != sender.acked()) peer.is_stuck = false;
+    if (peer.gateway == kNoNode) continue;
     bool waits = sender.sent() != sender.acked();
     if (!waits || peer.waits_since_us < 0 || peer.acked != sender.acked()) {
       peer.acked = sender.acked();
@@ -68,6 +69,7 @@ void Gateways::handle_timeout(Now now) {
       peers_.at(peer.gateway).avoid_until_us = now.mono_us + kDirectUs;
       set_way(node, kNoNode);
       peer.direct_until_us = now.mono_us + kDirectUs;
+      peer.is_stuck = true;
     }
   }
 }
@@ -90,7 +92,8 @@ NodeIndex Gateways::choose(const std::vector<NodeIndex>& nodes) const {
 
 bool Gateways::is_eligible(NodeIndex node) const {
   const Peer& peer = peers_.at(node);
-  return peer.able && peer.direct_until_us <= now_us_ && streams_.to(node)->is_plain();
+  return peer.able && !peer.is_stuck && peer.direct_until_us <= now_us_ &&
+         streams_.to(node)->is_plain();
 }
 
 // Frames in flight through the old gateway may be lost, so they are sent again.

@@ -14,7 +14,8 @@
 //
 // A stream leaves its gateway when the gateway or its link is down, when the gateway has no link to
 // the peer, and when the peer acknowledges nothing for kStuckUs. In the last two cases the stream
-// is sent directly for kDirectUs.
+// is sent directly for kDirectUs, and in the last one until the peer acknowledges something: each
+// change of route sends all unacknowledged frames again.
 #pragma once
 
 #include <cstdint>
@@ -73,6 +74,7 @@ class Gateways {
     // Since when `acked` has not changed while frames are unacknowledged; -1: all are acknowledged.
     int64_t waits_since_us = -1;
     uint64_t acked = 0;
+    bool is_stuck = false;  // It has left its gateway for that, and `acked` is still the same.
   };
 
   [[nodiscard]] NodeIndex choose(const std::vector<NodeIndex>& nodes) const;

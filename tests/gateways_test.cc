@@ -147,6 +147,26 @@ TEST_CASE("a gateway that goes is left, and what it had is sent again") {
   }
 }
 
+TEST_CASE("a peer that acknowledges nothing is not sent the same again and again") {
+  Near near;
+  near.publish(1);
+  CHECK(near.fill() == "3: 7");
+  near.acknowledge(3, 1);
+  near.acknowledge(4, 1);
+  near.pass(100);
+  near.pass(1100);
+  CHECK_FALSE(near.gateways->carries(5));
+  near.pass(6000);
+  near.publish(2);
+  CHECK(near.fill() == "3: 3");
+  std::string direct;
+  CHECK(near.streams->to(5)->fill(&direct));
+  near.acknowledge(5, 2);
+  near.pass(100);
+  near.publish(3);
+  CHECK(near.fill() == "3: 7");
+}
+
 TEST_CASE("who cannot take part is sent to directly") {
   Near near;
   near.link_up(4, 2);
