@@ -11,11 +11,6 @@ namespace {
 
 constexpr Stamp kLargest = std::numeric_limits<Stamp>::max();
 
-// No clock that is accepted is further ahead.
-Stamp furthest_ahead(Stamp clock) {
-  return clock + (static_cast<Stamp>(HybridClock::kLeadMaxMs) << kStampMsShift);
-}
-
 }  // namespace
 
 Stamp Frontier::Peer::watermark() const {
@@ -49,7 +44,7 @@ void Frontier::await_pulls(NodeIndex node, Peer& peer, Stamp clock) {
   if (peer.predecessor) {
     predecessor.reached = std::min(predecessor.reached, peer.predecessor->reached);
   }
-  predecessor.since = furthest_ahead(clock);
+  predecessor.since = HybridClock::furthest_ahead(clock);
   for (const auto& [other, state] : peers_) {
     if (other != node && !state.forgotten) predecessor.unpulled.insert(other);
   }
@@ -81,8 +76,10 @@ void Frontier::mark(NodeIndex node, uint32_t incarnation, uint16_t lane, Stamp w
     return;
   }
   Lane& entry = found->second.lanes[lane];
-  entry.watermark = std::max(entry.watermark, std::min(watermark, furthest_ahead(clock)));
-  entry.published = std::max(entry.published, std::min(published, furthest_ahead(clock)));
+  entry.watermark =
+      std::max(entry.watermark, std::min(watermark, HybridClock::furthest_ahead(clock)));
+  entry.published =
+      std::max(entry.published, std::min(published, HybridClock::furthest_ahead(clock)));
 }
 
 void Frontier::pulled(NodeIndex node, Stamp watermark, const std::vector<KnownNode>& known) {

@@ -46,8 +46,7 @@ void Leases::hold(Now now, NodeIndex node, int64_t sent_us, Stamp clock) {
   if (until_us <= now.mono_us) return;
   // Comes before held_us_: no lane may see the lease without the writes that it may have missed.
   if (peer.held_us <= now.mono_us) {
-    disturbed_.store(std::max(
-        disturbed_.load(), clock + (static_cast<Stamp>(HybridClock::kLeadMaxMs) << kStampMsShift)));
+    disturbed_.store(std::max(disturbed_.load(), HybridClock::furthest_ahead(clock)));
   }
   peer.held_us = std::max(peer.held_us, until_us);
   int64_t least_us = kNever;

@@ -89,6 +89,11 @@ class HybridClock {
     return stamp_ms(stamp) > unix_ms + kLeadMaxMs;
   }
 
+  // No stamp that a node accepts while its clock shows `clock` is later.
+  [[nodiscard]] static Stamp furthest_ahead(Stamp clock) {
+    return clock + (static_cast<Stamp>(kLeadMaxMs) << kStampMsShift);
+  }
+
   // Makes every later stamp larger than this one, however far ahead it is.
   void advance_to(Stamp stamp) { raise(last_, stamp); }
 

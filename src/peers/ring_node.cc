@@ -32,6 +32,10 @@ uint32_t new_incarnation() {
   return tenths < 1 ? 1 : static_cast<uint32_t>(tenths);
 }
 
+bool may_leave_dc(const Config::Ring& ring) {
+  return ring.failover.load() == RingFailover::kAll;
+}
+
 uint64_t draw_anew() {
   uint64_t drawn = 0;
   while (drawn == 0) DYNO_CHECK(::getrandom(&drawn, sizeof drawn, 0) == sizeof drawn);
@@ -89,7 +93,7 @@ RingNode::RingNode(Server& server, RingMembership membership, int lanes)
   StewardOptions steward;
   steward.lanes = identity_.lanes;
   steward.claim = identity_.claim;
-  steward.may_leave_dc = server.config().ring.failover.load() == RingFailover::kAll;
+  steward.may_leave_dc = may_leave_dc(server.config().ring);
   steward.levels = &server.config().ring.levels;
   steward.levels->read.set_configured();
   steward.levels->write.set_configured();
@@ -122,7 +126,7 @@ LaneOptions RingNode::lane_options(HintDisk& disk, LogDisk* log) const {
   options.log_disk = log;
   options.coordinator.hash = identity_.hash;
   options.coordinator.request_bytes_max = static_cast<size_t>(ring.pending_bytes_max.load());
-  options.coordinator.may_leave_dc = ring.failover.load() == RingFailover::kAll;
+  options.coordinator.may_leave_dc = may_leave_dc(ring);
   options.compresses_wan = ring.wan_compression.load();
   int64_t rate = ring.wan_rate.load();
   // Each lane has its share.

@@ -61,6 +61,22 @@ World::World(uint64_t seed, bool verbose, std::span<const Simplify> simplify)
 
 World::~World() = default;
 
+void World::draw_scene(Random& absences) {
+  if (random_.percent(10)) {
+    scene_ = random_.percent(50) ? Scene::kLostWithMemory : Scene::kLateAnswers;
+  }
+  if (scene_ == Scene::kNone && disk_random_.percent(10)) {
+    scene_ = disk_random_.percent(50) ? Scene::kOldDisk : Scene::kSlowRemovals;
+  }
+  if (scene_ == Scene::kNone && absences.percent(5)) scene_ = Scene::kCutOff;
+  if (scene_ == Scene::kNone && Random(seed_ ^ 0x4e57).percent(5)) scene_ = Scene::kRestarts;
+  if (scene_ == Scene::kNone && Random(seed_ ^ 0x0dd5).percent(5)) scene_ = Scene::kUnevenRacks;
+  if (scene_ == Scene::kNone && Random(seed_ ^ 0x10c5).percent(3)) scene_ = Scene::kHeldUpLocks;
+  if (scene_ == Scene::kNone && Random(seed_ ^ 0xb1ac).percent(5)) scene_ = Scene::kBlackout;
+  if (scene_ == Scene::kNone && Random(seed_ ^ 0x4e1a).percent(2)) scene_ = Scene::kLateRelays;
+  if (staged != Scene::kNone) scene_ = staged;
+}
+
 void World::draw_conditions() {
   Conditions& c = conditions_;
   c.move_percent = move_random_.percent(30) ? move_random_.between(20, 100) : 0;
@@ -87,20 +103,8 @@ void World::draw_conditions() {
       random_.percent(30) ? static_cast<size_t>(random_.between(500, 5000)) : size_t{1} << 20;
   c.wan_rate = random_.percent(40) ? random_.between(3000, 40'000) : 0;
   c.compresses = random_.percent(70);
-  if (random_.percent(10)) {
-    scene_ = random_.percent(50) ? Scene::kLostWithMemory : Scene::kLateAnswers;
-  }
-  if (scene_ == Scene::kNone && disk_random_.percent(10)) {
-    scene_ = disk_random_.percent(50) ? Scene::kOldDisk : Scene::kSlowRemovals;
-  }
   Random absences(seed_ ^ 0xab5e);
-  if (scene_ == Scene::kNone && absences.percent(5)) scene_ = Scene::kCutOff;
-  if (scene_ == Scene::kNone && Random(seed_ ^ 0x4e57).percent(5)) scene_ = Scene::kRestarts;
-  if (scene_ == Scene::kNone && Random(seed_ ^ 0x0dd5).percent(5)) scene_ = Scene::kUnevenRacks;
-  if (scene_ == Scene::kNone && Random(seed_ ^ 0x10c5).percent(3)) scene_ = Scene::kHeldUpLocks;
-  if (scene_ == Scene::kNone && Random(seed_ ^ 0xb1ac).percent(5)) scene_ = Scene::kBlackout;
-  if (scene_ == Scene::kNone && Random(seed_ ^ 0x4e1a).percent(2)) scene_ = Scene::kLateRelays;
-  if (staged != Scene::kNone) scene_ = staged;
+  draw_scene(absences);
   Random histories(seed_ ^ 0x4157);
   c.piece_bytes = static_cast<size_t>(histories.fork().between(100, 2000));
   c.history_bytes = histories.percent(60) ? static_cast<size_t>(histories.between(300, 20'000)) : 0;

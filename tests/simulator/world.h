@@ -179,6 +179,7 @@ class World {
   };
 
   // Time and processes.
+  void draw_scene(Random& absences);
   void draw_conditions();
   void build_topology();
   void draw_growth(const std::vector<NodeSpec>& specs);
