@@ -234,6 +234,7 @@ std::optional<std::string> Server::open_storage() {
   storage_ = std::make_unique<Storage>(*this);
   std::string why = storage_->open(ring_ ? &ring_->replica() : nullptr);
   if (!why.empty()) return why;
+  ScratchValues::remove_former(*this);
   start_spill(storage_->values());
   const Storage::Kept& kept = storage_->kept();
   if (kept.lacks_writes) ring_->await_all_donors();

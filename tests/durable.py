@@ -38,6 +38,7 @@ def cases(long):
     yield "expired keys", durable_data.expired_keys
     yield "an idle log", durable_data.idle_log
     yield "space", durable_data.space_comes_back
+    yield "space of what expired while down", durable_data.space_comes_back_after_a_restart
     for fsync, count in kills.items():
         yield "kills at " + fsync, durable_crash.crash_cycles, fsync, count, 11
     for fsync in "always", "everysec", "no":
@@ -63,6 +64,7 @@ def cases(long):
     yield "many wait for the disk", durable_end.waiting_blocks_nobody
     yield "eviction", durable_cold.eviction_takes_keys
     yield "eviction of values on disk", durable_cold.eviction_takes_cold_keys
+    yield "nothing to evict", durable_cold.values_move_when_nothing_may_be_evicted
     yield "eviction while reading", durable_cold.eviction_while_reading
     yield "no eviction for buffers", durable_cold.nothing_is_evicted_for_buffers
     yield "rewritten values stay on disk", durable_cold.rewritten_values_stay_on_disk

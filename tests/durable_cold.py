@@ -218,6 +218,24 @@ def eviction_takes_keys():
             require(len(found) > len(left) * 0.98, "%d of %d are back" % (len(found), len(left)))
 
 
+def values_move_when_nothing_may_be_evicted():
+    """A policy that takes only keys with a deadline finds none."""
+    count = 20000
+    with Node(fsync="no", options=[*LIMIT, "--memory-maxmemory-policy", "volatile-lru"]) as node:
+        with node.client() as client:
+            fill(client, count)
+        node.shut_down()
+        node.start()
+        node.await_read()
+        with node.client() as client:
+            require_bounded(node, client)
+            for begin in range(0, count, 100):
+                numbers = range(begin, begin + 100)
+                found = client.pipeline([("GET", "cold%d" % i) for i in numbers])
+                require(found == [value_of(i) for i in numbers], "values from %d on" % begin)
+            require_bounded(node, client)
+
+
 def eviction_takes_cold_keys():
     """A policy that evicts, set while the node runs, also takes keys whose values are on disk."""
     count = 12000

@@ -293,6 +293,20 @@ def space_comes_back():
             same(client.must("DBSIZE"), 2)
 
 
+def space_comes_back_after_a_restart():
+    with Node(fsync="no") as node:
+        with node.client() as client:
+            client.pipeline([("SET", i, os.urandom(3000)) for i in range(2000)])
+            client.must("BGREWRITEAOF")
+            node.await_true("files are written", lambda: node.files(".sst"))
+            client.pipeline([("PEXPIRE", i, 1000) for i in range(2000)])
+        node.shut_down()
+        full = used_bytes(node)
+        time.sleep(1)
+        node.start()
+        node.await_true("space comes back", lambda: used_bytes(node) < full / 10)
+
+
 def flushes_rewrite_little():
     """A flush of a few keys leaves the files of the others alone; one of all frees the disk."""
     with Node(options=["--storage-buffer", "1mb"]) as node, node.client() as client:

@@ -277,7 +277,7 @@ def kills_leave_nothing(cycles):
                 for thread in threads:
                     thread.start()
                 try:
-                    until(lambda: int(info(client)["storage_values_read"]) > 0, "a value comes back")
+                    until(lambda: int(info(client)["storage_values_read"]) > 0, "values return")
                     time.sleep(draw.uniform(0, 0.3))
                 finally:
                     node.kill()
@@ -293,6 +293,20 @@ def kills_leave_nothing(cycles):
             left = sum(map(os.path.getsize, glob.glob(node.path + "/*/*.sst")))
             require(left == 0, "cycle %d: %d bytes of the last process are left" % (cycle, left))
         print("spill: %d kills" % cycles, flush=True)
+
+
+def space_comes_back():
+    """Of values that expire on an idle node; and of all, when it is started in another mode."""
+    with spilling() as node:
+        with node.client() as client:
+            fill(client, 8000, value=lambda _: os.urandom(10000))
+            before = int(info(client)["storage_disk_bytes"])
+            client.pipeline([("PEXPIRE", "key:%d" % i, 1) for i in range(100, 8000)])
+            until(lambda: int(info(client)["storage_disk_bytes"]) < before / 4, "the space is free")
+            same(client.must("STRLEN", "key:7"), 10000)
+        node.mode = "durable"
+        node.crash()
+        same(glob.glob(node.path + "/spill/*"), [])
 
 
 def a_full_memory_is_told():
@@ -433,6 +447,7 @@ CASES = [
     commands_meet_cold_keys,
     a_slow_disk_holds_up_only_its_values,
     nothing_outlives_the_process,
+    space_comes_back,
     scripts_find_values,
     a_full_memory_is_told,
     a_damaged_file_is_told,

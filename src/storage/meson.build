@@ -3,6 +3,7 @@ dyno_server_sources += files(
   'hint_file.cc',
   'kept_values.cc',
   'page_store.cc',
+  'scratch_space.cc',
   'scratch_values.cc',
   'slot_heat.cc',
   'spill.cc',

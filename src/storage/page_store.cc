@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/storage/page_store.h"
 
-#include <algorithm>
-#include <filesystem>
-#include <system_error>
 #include <utility>
 
 #include "src/server.h"
@@ -11,15 +8,8 @@
 
 namespace dyno {
 
-PageStore::PageStore(Server& server) : server_(server) {
-  // If they cannot be deleted, opening the store fails later and says why.
-  std::error_code ignored;
-  const bool is_store = std::filesystem::exists(options().path + "/CURRENT", ignored);
-  if (is_store) std::filesystem::remove_all(options().path, ignored);
-}
-
-PageStore::~PageStore() {
-  if (is_open_.load()) store_.end_compacting();
+PageStore::PageStore(Server& server) : server_(server), space_(store_, server.log()) {
+  ScratchSpace::remove_former(options().path);
 }
 
 RocksStore::Options PageStore::options() const {
@@ -38,7 +28,7 @@ std::string PageStore::read(uint64_t number, std::string* bytes) {
 std::string PageStore::write(std::span<const Record> records) {
   RocksStore::Batch batch;
   for (const Record& each : records) batch.put(numbered_name(each.number), each.bytes);
-  records_ += records.size();
+  space_.note_written(records.size());
   return note(write(batch));
 }
 
@@ -46,23 +36,9 @@ std::string PageStore::erase(std::span<const uint64_t> numbers) {
   RocksStore::Batch batch;
   for (uint64_t number : numbers) batch.erase(numbered_name(number));
   std::string failure = note(write(batch));
-  if (failure.empty()) erased_ += numbers.size();
-  compact_if_mostly_erased();
+  if (failure.empty()) space_.note_erased(numbers.size());
+  space_.reclaim();
   return failure;
-}
-
-void PageStore::compact_if_mostly_erased() {
-  constexpr uint64_t kWorthBytes = uint64_t{16} << 20;
-  if (erased_ * 2 <= records_ || store_.figures().disk_bytes < kWorthBytes) return;
-  records_ -= std::min(records_, std::exchange(erased_, 0));
-  // One that has not begun yet will see these erasures, too.
-  if (is_compaction_due_.exchange(true)) return;
-  compacting_.post([this] {
-    is_compaction_due_.store(false);
-    if (const std::string why = store_.compact(); !why.empty()) {
-      server_.log().write(LogLevel::kVerbose, "pages were not compacted", {{"error", why}});
-    }
-  });
 }
 
 std::string PageStore::write(RocksStore::Batch& batch) {
@@ -80,11 +56,8 @@ std::string PageStore::write(RocksStore::Batch& batch) {
 }
 
 std::string PageStore::erase_all() {
-  // It would wait for a compaction. The store that it opens instead compacts again.
-  if (is_open_.load()) store_.end_compacting();
-  std::string failure = is_open_.load() ? store_.erase_all() : std::string();
+  std::string failure = is_open_.load() ? space_.erase_all() : std::string();
   is_shut_ = !failure.empty();
-  records_ = erased_ = 0;
   return note(std::move(failure));
 }
 

@@ -14,7 +14,7 @@
 
 #include "engine/disk/rocks_store.h"
 #include "engine/paging/page_disk.h"
-#include "src/network/side_thread.h"
+#include "src/storage/scratch_space.h"
 
 namespace dyno {
 
@@ -24,7 +24,6 @@ class PageStore final : public PageDisk {
  public:
   // Deletes the pages of an earlier process. REQUIRES: no other process uses storage.path.
   explicit PageStore(Server& server);
-  ~PageStore() override;
 
   struct Figures {
     std::string write_failure;  // Why the disk takes no pages at the moment.
@@ -45,8 +44,6 @@ class PageStore final : public PageDisk {
   [[nodiscard]] std::string write(RocksStore::Batch& batch);
   // Returns its argument.
   std::string note(std::string failure);
-  // RocksDB would keep erased records until enough others are written.
-  void compact_if_mostly_erased();
 
   Server& server_;
   RocksStore store_;
@@ -54,10 +51,7 @@ class PageStore final : public PageDisk {
   bool is_shut_ = false;  // Emptying it has failed, and has to be repeated before a write.
   mutable std::mutex mutex_;
   std::string write_failure_;  // Guarded by mutex_.
-  uint64_t records_ = 0;       // In the files, whether erased or not.
-  uint64_t erased_ = 0;        // Those of them that are.
-  std::atomic<bool> is_compaction_due_{false};
-  SideThread compacting_;  // Ends first.
+  ScratchSpace space_;         // Ends first.
 };
 
 }  // namespace dyno

@@ -11,12 +11,14 @@
 #include "engine/disk/cold_value.h"
 #include "engine/disk/state_loader.h"
 #include "engine/live_key.h"
+#include "engine/system_clock.h"
 #include "src/server.h"
 #include "src/storage/storage.h"
 
 namespace dyno {
 namespace {
 
+constexpr const char* kFolder = "spill";
 // The maximum number of remembered records to erase.
 constexpr size_t kForgottenMax = size_t{1} << 20;
 // The mark of a value that is stored in parts; no other mark begins like this (cold_value.h).
@@ -27,6 +29,8 @@ constexpr std::string_view kUnsaved = "\3";
 // left alone between two parts.
 constexpr size_t kWriteBytes = size_t{1} << 20;
 constexpr auto kRest = std::chrono::microseconds(100);
+// While values are written, RocksDB's own compactions return the space of erased ones.
+constexpr int64_t kIdleUs = 1'000'000;
 
 std::string part_name(uint64_t number, uint32_t index) {
   return numbered_name(number) + numbered_name(index);
@@ -35,10 +39,14 @@ std::string part_name(uint64_t number, uint32_t index) {
 }  // namespace
 
 ScratchValues::ScratchValues(Server& server, Replica* replica)
-    : ValueStore(store_), server_(server), replica_(replica) {}
+    : ValueStore(store_), server_(server), replica_(replica), space_(store_, server.log()) {}
+
+void ScratchValues::remove_former(Server& server) {
+  ScratchSpace::remove_former(store_options(server, kFolder).path);
+}
 
 std::string ScratchValues::open() {
-  RocksStore::Options options = store_options(server_, "spill");
+  RocksStore::Options options = store_options(server_, kFolder);
   options.is_scratch = true;
   std::string why = store_.open(options);
   if (!why.empty()) return "storage: " + options.path + ": " + why;
@@ -72,7 +80,11 @@ std::string ScratchValues::write(std::vector<Leaving>& values) {
   }
   const bool has_new = std::any_of(values.begin(), values.end(),
                                    [](const Leaving& each) { return !each.mark.empty(); });
-  if (!has_new && forgotten.is_empty() && !is_failing) return {};
+  if (has_new) written_us_ = monotonic_us();
+  if (!has_new && forgotten.is_empty() && !is_failing) {
+    if (monotonic_us() - written_us_ > kIdleUs) space_.reclaim();
+    return {};
+  }
   bool forgets_data = false;
   if (is_failing) (void)store_.resume(&forgets_data);
   std::string failure = write(forgotten, values);
@@ -88,7 +100,9 @@ std::string ScratchValues::write(std::vector<Leaving>& values) {
 std::string ScratchValues::write(const Forgotten& forgotten, const std::vector<Leaving>& values) {
   RocksStore::Batch records;
   for (const ColdName& name : forgotten.names) records.erase({name.slot, name.db, name.text});
+  uint64_t erased = forgotten.names.size();
   for (const Parts& parts : forgotten.parts) {
+    erased += parts.count;
     for (uint32_t i = 0; i < parts.count; ++i) records.erase(part_name(parts.number, i));
   }
   uint64_t bytes = 0;
@@ -100,9 +114,11 @@ std::string ScratchValues::write(const Forgotten& forgotten, const std::vector<L
     bytes += each.mark.size();
   }
   std::string failure;
-  if (forgotten.has_all) failure = store_.erase_all();
+  if (forgotten.has_all) failure = space_.erase_all();
   if (failure.empty()) failure = store_.write(records, false);
   if (!failure.empty()) return failure;
+  space_.note_erased(erased);
+  space_.note_written(written);
   std::lock_guard lock(mutex_);
   figures_.written_bytes += bytes;
   figures_.written += written;
@@ -113,6 +129,7 @@ std::string ScratchValues::write_parts(Leaving& value) {
   Parts parts{next_number_++, 0};
   bool is_whole = false;
   std::string failure = save_parts(value.name, &parts, &is_whole);
+  space_.note_written(parts.count);
   std::lock_guard slot_lock(server_.keyspace().slot(value.name.slot).lock);
   LiveKey live(server_.executor(), value.name.db, value.name.text, INT64_MIN);
   const Key& key = live.key();

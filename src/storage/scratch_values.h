@@ -27,6 +27,7 @@
 #include "engine/disk/rocks_store.h"
 #include "engine/disk/string_parts.h"
 #include "engine/replica/replica.h"
+#include "src/storage/scratch_space.h"
 #include "src/storage/value_store.h"
 
 namespace dyno {
@@ -38,9 +39,10 @@ class ScratchValues final : public ValueStore {
   // `replica` is the keys' replicated state; null if there is none.
   ScratchValues(Server& server, Replica* replica);
 
+  // For a node that had this mode before: deletes what is left.
+  static void remove_former(Server& server);
   // Empties the directory. Returns why it cannot be used.
   [[nodiscard]] std::string open();
-  void close() { store_.close(); }
 
   struct Figures {
     uint64_t written = 0;  // Values that had no copy.
@@ -86,7 +88,9 @@ class ScratchValues final : public ValueStore {
   Server& server_;
   Replica* const replica_;
   RocksStore store_;
-  uint64_t next_number_ = 0;  // Used by the writing thread only.
+  ScratchSpace space_;  // Used by the writing thread only, as are the next two.
+  uint64_t next_number_ = 0;
+  int64_t written_us_ = 0;  // When values were last written.
   mutable std::mutex mutex_;
   Forgotten forgotten_;  // Guarded by mutex_, as is what follows.
   std::unordered_map<ColdName, Parts, ColdNameHash> parts_;

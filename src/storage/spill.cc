@@ -93,7 +93,8 @@ void Spill::stop() {
 }
 
 int64_t Spill::limit() const {
-  return server_.evicts() ? 0 : int64_t{server_.limits().maxmemory_bytes};
+  const bool moves = !server_.evicts() || lacks_victims_.load(std::memory_order_relaxed);
+  return moves ? int64_t{server_.limits().maxmemory_bytes} : 0;
 }
 
 int64_t Spill::share_of_limit(double share) const {
@@ -107,7 +108,10 @@ bool Spill::is_beyond(double share) const {
 // --- Network threads ----------------------------------------------------------------------------
 
 bool Spill::make_room() {
-  if (server_.evicts()) return server_.make_room();
+  if (server_.evicts()) {
+    if (server_.make_room()) return true;
+    lacks_victims_.store(true);
+  }
   int64_t used = coldest_.estimated_bytes();
   if (used <= share_of_limit(kHighShare)) return true;
   if (used > limit() && !is_stuck_.load(std::memory_order_relaxed)) is_over_.store(true);
@@ -233,6 +237,7 @@ void Spill::move() {
       // Commands that wait for room continue as soon as memory is within its limit.
       if (is_over() && !is_beyond(1)) let_in();
     } while (may_move && is_due && is_beyond(kLowShare) && !is_stopping());
+    if (!is_beyond(kHighShare)) lacks_victims_.store(false);
     // A batch may have waited long for the disk.
     if (freed_ != 0) full_since_us += monotonic_us() - began_us;
     if (may_move || !is_due) moved_us = monotonic_us();
@@ -433,7 +438,10 @@ void Spill::evict_down() {
   if (server_.ring() != nullptr) return;
   Evictor& evictor = server_.evictor();
   const int64_t limit = server_.limits().maxmemory_bytes;
-  while (limit > 0 && evictor.estimated_bytes() > limit && evictor.make_room()) {
+  while (limit > 0 && evictor.estimated_bytes() > limit) {
+    if (evictor.make_room()) continue;
+    lacks_victims_.store(true);
+    return await_room();
   }
 }
 

@@ -187,6 +187,8 @@ class Spill final : public ColdKeys {
   std::vector<std::thread> readers_;
   std::atomic<bool> is_over_{false};  // Memory is above its limit, and values are moving.
   std::atomic<bool> is_stuck_{false};
+  // The policy evicts, but has found no key, so that values move until there is room again.
+  std::atomic<bool> lacks_victims_{false};
   std::atomic<bool> finds_nothing_{false};      // The mover has had nothing to move for a while.
   std::atomic<int64_t> many_pages_read_us_{0};  // When a command last waited for many.
   std::atomic<bool> is_due_{false};             // The mover has been called.

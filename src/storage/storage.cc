@@ -452,6 +452,10 @@ bool Storage::has_much_to_reclaim(bool is_idle) {
   int64_t keys = 0;
   for (int db = 0; db < kDatabaseCount; ++db) keys += server_.keyspace().key_count(db);
   keys_max_ = std::max(keys_max_, keys);
+  // Some keys in the files may have expired while no process ran.
+  if (!std::exchange(has_counted_files_, warm_up_->is_done())) {
+    keys_max_ = std::max(keys_max_, static_cast<int64_t>(warm_up_->keys_read()));
+  }
   const bool was_flushed = log_->take_flushed();
   if (keys > keys_max_ / 2) return false;
   if (!was_flushed) {

@@ -164,6 +164,7 @@ class Storage {
   uint64_t appended_before_ = 0;      // As of tend()'s last look.
   int64_t keys_max_ = 0;              // Since has_much_to_reclaim() was last true,
   uint64_t appended_at_reclaim_ = 0;  // and the position of the log then.
+  bool has_counted_files_ = false;
   std::thread tender_;
   std::thread snapshot_thread_;
 

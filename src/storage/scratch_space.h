@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Returns the disk space of a scratch store. RocksDB keeps erased records until enough others are
+// written, which may be never. So the files are rewritten once half of their records are erased.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <string>
+
+#include "engine/disk/rocks_store.h"
+#include "src/log.h"
+#include "src/network/side_thread.h"
+
+namespace dyno {
+
+// For the thread that writes the store.
+class ScratchSpace {
+ public:
+  ScratchSpace(RocksStore& store, const Log& log) : store_(store), log_(log) {}
+  // Ends a rewrite that is running.
+  ~ScratchSpace() { store_.end_compacting(); }
+  ScratchSpace(const ScratchSpace&) = delete;
+  ScratchSpace& operator=(const ScratchSpace&) = delete;
+
+  // Deletes the scratch store that an earlier process has left there, if any. If that fails, so
+  // does opening another in its place. REQUIRES: no process uses it.
+  static void remove_former(const std::string& path);
+
+  void note_written(uint64_t records) { records_ += records; }
+  void note_erased(uint64_t records) { erased_ += records; }
+  // Begins a rewrite on a thread of its own, if that is worth it.
+  void reclaim();
+  // As RocksStore::erase_all(), without waiting for a rewrite.
+  [[nodiscard]] std::string erase_all();
+
+ private:
+  RocksStore& store_;
+  const Log& log_;
+  uint64_t records_ = 0;  // In the files, whether erased or not.
+  uint64_t erased_ = 0;   // Those of them that are.
+  std::atomic<bool> is_due_{false};
+  SideThread rewriting_;  // Ends first.
+};
+
+}  // namespace dyno
