@@ -2,20 +2,31 @@
 """The rows of bench/compare --without: a single node of this build, beside one of a build without
 some feature, such as replication. The feature should cost a single node nothing.
 
-Throughput and processor time are medians over the rounds' ratios, as everywhere. To see how much
-they vary on a shared machine, compare a build with itself.
+A shared machine changes its speed by a tenth from one second to the next, which would hide a
+difference of one percent. So both servers run at the same time, on the same processor, with their
+clients on the others: whatever slows one slows the other. Each round has fresh processes, and a
+goal counts as met only if the whole confidence interval of the rounds' mean meets it. To check the
+method, compare a build with itself.
 """
 
+import argparse
+import concurrent.futures
+import math
+import os
 import statistics
 
+from contestant import measure, start_node
+
 COMMANDS = [
-    ("SET", ["--load", "--ratio", "1:0"]),
-    ("GET", ["--load", "--ratio", "0:1"]),
+    ("SET", ["--ratio", "1:0"]),
+    ("GET", ["--ratio", "0:1"]),
     ("HSET, 10 fields", ["-t", "hset_many"]),
     ("HSET, one hash", ["-t", "hset"]),
     ("ZADD, one zset", ["-t", "zadd"]),
 ]
 TIME_SHARE, MEMORY_SHARE = 0.01, 0.001
+# Standard errors for 95 percent, from some twenty rounds on.
+CONFIDENCE = 2.1
 
 
 class WithoutRows:
@@ -34,21 +45,50 @@ class WithoutRows:
     def time_row(self, name, flags):
         if not self.comparison.wanted(name):
             return
-        keys = ["-r", str(self.arguments.keys), "-d", "32", "-c", "50", "-P", "32"]
-        keys += ["--duration", self.arguments.duration, "--warmup", "0.3s"]
-        result = self.comparison.compare(name, keys + flags)
-        if result is None:
-            return
-        without, normal = both(result)
-        for label, what, sign in (
-            ("requests/s", "throughput", 1),
-            ("CPU/request", "server_cpu_us", -1),
-        ):
-            pairs = [(one[what], two[what]) for one, two in zip(without, normal)]
-            ratio = statistics.median(two / one for one, two in pairs)
+        flags = flags + ["-r", str(self.arguments.keys), "-d", "32", "-P", "32"]
+        builds = [self.arguments.without, self.arguments.server]
+        rounds = []
+        for i in range(max(self.arguments.rounds, 2)):
+            step = 1 if i % 2 == 0 else -1
+            rounds.append(self.run_together(builds[::step], flags)[::step])
+            if None in rounds[-1]:
+                self.comparison.fail(name, "the load tool failed")
+                return
+        for column, (label, sign) in enumerate((("requests/s", 1), ("CPU/request", -1))):
+            pairs = [(one[column], two[column]) for one, two in rounds]
+            ratios = [two / one for one, two in pairs]
+            mean = statistics.mean(ratios)
+            margin = CONFIDENCE * statistics.stdev(ratios) / math.sqrt(len(ratios))
             shown = [f"{statistics.median(each):.4g}" for each in zip(*pairs)]
-            goal = 1 - sign * TIME_SHARE
-            self.comparison.report(name, label, *shown, ratio, goal, sign > 0)
+            self.comparison.report(name, label, *shown, mean, None, sign > 0)
+            goal = f"within {TIME_SHARE:.0%}, {mean - 1:+.2%} +- {margin:.2%}"
+            self.comparison.judge(goal, sign * (1 - mean) + margin <= TIME_SHARE)
+
+    def run_together(self, builds, flags):
+        """What measure() gives for each of the servers."""
+        *for_clients, for_servers = sorted(os.sched_getaffinity(0))
+        nodes = []
+
+        # Processes inherit the processors of the thread that starts them.
+        def start(build):
+            os.sched_setaffinity(0, [for_servers])
+            arguments = argparse.Namespace(**vars(self.arguments) | {"server": build})
+            nodes.append(start_node(arguments, "--server-threads", "1"))
+
+        def load(node, more):
+            os.sched_setaffinity(0, for_clients or [for_servers])
+            return measure(self.arguments, node, flags + more)
+
+        with concurrent.futures.ThreadPoolExecutor(len(builds)) as pool:
+            try:
+                for build in builds:
+                    pool.submit(start, build).result()
+                # Both have their data before either is measured.
+                list(pool.map(lambda node: load(node, ["--load", "--duration", "0.3s"]), nodes))
+                return list(pool.map(lambda node: load(node, []), nodes))
+            finally:
+                for node in nodes:
+                    node.stop()
 
     def memory_row(self, name, group, command):
         if not self.comparison.wanted(name):
