@@ -45,6 +45,10 @@ std::string wrong_number_of_arguments(const std::string& name) {
   return "ERR wrong number of arguments for '" + name + "' command";
 }
 
+bool is_queued_for_ring(const Session& session, const CommandSpec& spec) {
+  return session.queues_for_ring && session.in_multi && !(spec.flags & kControlsMulti);
+}
+
 // Exactly one key, the first argument: the usual case, locked without any bookkeeping.
 bool has_one_key(const CommandSpec& spec, Args args) {
   if (spec.find_keys != nullptr || spec.keys.first != 1) return false;
@@ -85,7 +89,8 @@ bool Executor::refuse(Session& session, const CommandSpec* spec, Args args, Repl
   } else if (is_limited(session) &&
              !(text = permission_error(session, *spec, args, Permissions::When::kComes)).empty()) {
     // permission_error() has set the text.
-  } else if (refuses_writes_.load(std::memory_order_relaxed) && is_writing(session, *spec)) {
+  } else if (refuses_writes_.load(std::memory_order_relaxed) && is_writing(session, *spec) &&
+             !is_queued_for_ring(session, *spec)) {
     std::lock_guard lock(refusal_mutex_);
     text = write_refusal_;
   } else if (limits_.maxmemory_bytes > 0 && lacks_memory(session, *spec)) {
@@ -148,7 +153,7 @@ void Executor::set_write_refusal(std::string text) {
 // refused; queuing in MULTI needs memory, too.
 bool Executor::lacks_memory(Session& session, const CommandSpec& spec) {
   session.lacks_memory = !make_room();
-  if (!session.lacks_memory) return false;
+  if (!session.lacks_memory || is_queued_for_ring(session, spec)) return false;
   if (spec.name == "EXEC") return session.multi_needs_memory;
   return (spec.flags & kDenyOom) || (session.in_multi && !(spec.flags & kControlsMulti));
 }

@@ -74,6 +74,8 @@ struct Session {
   bool in_multi = false;
   bool multi_failed = false;        // A queued command was refused; EXEC will abort.
   bool multi_needs_memory = false;  // Some queued command may need memory.
+  // Another node may run the queue, so this one's disk and memory are no reason to refuse a part.
+  bool queues_for_ring = false;
   std::vector<QueuedCommand> queue;
   size_t queue_bytes = 0;
   std::vector<WatchedKey> watched;

@@ -114,8 +114,15 @@ void Coordinator::begin(Now now, Request request) {
     ++counts_.refused;
     return;
   }
-  uint64_t id = operations_.add();
-  start(now, id, add(now, id, std::move(request)));
+  const uint64_t id = operations_.add();
+  Operation& op = add(now, id, std::move(request));
+  // The other node would take a larger message for a broken link.
+  constexpr size_t kFramingBytes = 64;
+  if (op.bytes + (op.tokens.size() + 1) * kFramingBytes > kBodyBytesMax) {
+    return finish(id, Outcome::kNotApplied,
+                  error("ERR a request and its keys take more than 1 GiB, too much for the ring"));
+  }
+  start(now, id, op);
 }
 
 void Coordinator::start(Now now, uint64_t id, Operation& op) {

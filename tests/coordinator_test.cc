@@ -300,6 +300,18 @@ TEST_CASE("nobody stands in for an origin that refuses a write, but goes on writ
   CHECK(ring.lanes[one]->coordinator().counts().failed_over == 0);
 }
 
+TEST_CASE("a request that would not fit a message is refused") {
+  SmallRing ring;
+  const NodeIndex other = (origin_of(ring, "a") + 1) % 3;
+  Request request{.id = 1, .write = true, .level = Level::kDcQuorum, .deadline_us = kNever};
+  request.keys.assign(2, {0, std::string(kBodyBytesMax / 4, 'a'), token_of("a", 0)});
+  request.command.resize(kBodyBytesMax / 2);
+  ring.lanes[other]->begin(ring.now, std::move(request));
+  const Outbox& box = ring.lanes[other]->drain();
+  REQUIRE(box.answers.size() == 1);
+  CHECK(box.answers[0].outcome == Outcome::kNotApplied);
+}
+
 TEST_CASE("while all is well, the origin writes without asking") {
   SmallRing ring;
   NodeIndex origin = origin_of(ring, "a");

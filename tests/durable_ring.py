@@ -295,6 +295,7 @@ def one_disk_is_full():
                 client.must("CLIENT", "CONSISTENCY", "WRITE", "DC_ONE")
             same(client.call("SET", "later%d" % i, i), b"OK", "a write while one disk is full")
             client.must("CLIENT", "CONSISTENCY", "WRITE", "DEFAULT")
+        same(clients[1].pipeline([("MULTI",), ("SET", "queued", 1), ("EXEC",)])[-1], [b"OK"])
         limit_files(full, resource.RLIM_INFINITY)
         until(lambda: not is_fenced(), "the node writes again")
         for i in range(300):

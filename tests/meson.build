@@ -166,6 +166,7 @@ process_tests = [
   ['ring_large', []],
   ['ring_locks', []],
   ['redis_cluster', []],
+  ['ring_levels', []],
   ['ring_order', []],
   ['ring_queues', []],
   ['ring_wide', []],

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """CLIENT TRACKING on rings of real processes: clients hear of changes made at other nodes."""
 
+import time
 import unittest
 
 import local_ring
@@ -22,6 +23,16 @@ class TrackingTest(unittest.TestCase):
     def test_a_node_that_has_all_keys(self):
         with Ring() as ring:
             self.assertLess(self.assert_stay_current(ring), 0.95)
+
+    def test_a_client_hears_of_changes_while_it_waits_at_another_node(self):
+        with Ring() as ring, ring.client(ring.nodes[0], resp=3) as client:
+            client.must("CLIENT", "CONSISTENCY", "WRITE", "DC_QUORUM")
+            client.must("CLIENT", "TRACKING", "ON", "BCAST")
+            client.send("BLPOP", "queue", 0)
+            with ring.client(ring.nodes[0]) as other:
+                time.sleep(0.1)
+                other.must("SET", "key", 1)
+            self.assertEqual(list(client.read()), [b"invalidate", [b"key"]])
 
     def test_several_nodes_to_a_rack(self):
         with Ring(racks=2, nodes=2) as ring:

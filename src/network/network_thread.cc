@@ -493,6 +493,7 @@ void NetworkThread::visit_clients(int64_t now_ms) {
   std::vector<Client*> idle;
   for (auto& [_, client] : clients_) {
     if (client->detached) continue;
+    if (is_of_ring() && client->waiter != nullptr) hand_waiter_to_ring(*client);
     client->shrink_buffers(now_ms - client->last_use_ms > kQuietMs);
     // When all clients together use too much memory, these figures show the largest.
     client->publish();

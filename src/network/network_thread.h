@@ -245,6 +245,8 @@ class NetworkThread {
   void schedule(Client& client);
   void unblock_now(Client& client, bool error);
   void finish_waiter(Client& client, const std::shared_ptr<Waiter>& waiter);
+  // If its command may no longer run on this node.
+  void hand_waiter_to_ring(Client& client);
   void forget_waiter(Client& client);
   void time_out_waiters(int64_t now_ms);
   void visit_clients(int64_t now_ms);

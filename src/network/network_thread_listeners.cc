@@ -67,7 +67,8 @@ bool NetworkThread::try_reach(uint64_t id, size_t size, Act act) {
 }
 
 void NetworkThread::send_message(Client& client, std::string_view bytes) {
-  put_in_order(client, bytes);
+  // A command that waits may do so for ever, and no reply of a read is pending beside it.
+  client.waits_on_ring ? client.out.append(bytes) : put_in_order(client, bytes);
   send_heard(client);
 }
 

@@ -7,6 +7,7 @@
 #include "engine/blocking.h"
 #include "engine/error_counts.h"
 #include "src/network/client.h"
+#include "src/peers/lane_driver.h"
 #include "src/server.h"
 
 namespace dyno {
@@ -28,6 +29,14 @@ void NetworkThread::unblock_now(Client& client, bool error) {
     waiter->answer_late();
   }
   finish_waiter(client, waiter);
+}
+
+void NetworkThread::hand_waiter_to_ring(Client& client) {
+  const std::shared_ptr<Waiter> waiter = client.waiter;
+  if (lane_->gate().may_wait_here(client) || !waiter->claim()) return;
+  server_.executor().leave_queues(waiter);
+  forget_waiter(client);
+  lane_->gate().take_waiter(client, *waiter);
 }
 
 void NetworkThread::resume_paused() {

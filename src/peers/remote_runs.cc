@@ -286,8 +286,8 @@ RemoteRuns::Ran RemoteRuns::run_requests(Client& session, const SessionFacts& fa
     session.reply.null_array();
     return Ran::kDone;
   }
-  RequestLimits limits;
-  limits.bulk_bytes_max = node_.server().limits().bulk_bytes_max;
+  // proto-max-bulk-len is a matter of the client's node.
+  const RequestLimits limits;
   std::string_view requests = run.command;
   const int64_t began_ms = unix_time_ms();
   for (int64_t now_ms = began_ms; !requests.empty(); now_ms = unix_time_ms()) {
@@ -295,12 +295,12 @@ RemoteRuns::Ran RemoteRuns::run_requests(Client& session, const SessionFacts& fa
       run.command.erase(0, run.command.size() - requests.size());
       return Ran::kOutOfTime;
     }
+    if (facts.is_transaction) session.out.clear();
     if (parser.parse(requests, limits) != RequestParser::Status::kRequest) {
       session.reply.error("ERR the forwarded request cannot be read");
       parser = {};
       break;
     }
-    if (facts.is_transaction) session.out.clear();
     const size_t replied = session.out.size();
     session.reply.set_bytes_max(replied + kReplyBytesMax);
     if (earlier_bytes + replied > kRunReplyBytesMax) {

@@ -178,7 +178,10 @@ RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
     client.script_reach = script_reach(client);
   }
   if (!client.pending.empty() && is_full()) return park(client, 0);
-  if (client.in_multi && (spec->flags & kControlsMulti) == 0) return Take::kHere;
+  if (client.in_multi && (spec->flags & kControlsMulti) == 0) {
+    client.queues_for_ring = true;
+    return Take::kHere;
+  }
   static thread_local std::vector<int> indexes;
   indexes.clear();
   if (!CommandTable::key_indexes(*spec, args, &indexes)) return Take::kHere;
@@ -237,6 +240,13 @@ bool RingGate::has_divided_rack() const {
                              [](const Topology::Rack& rack) { return rack.nodes.size() > 1; });
 }
 
+// After WATCH, reads run where the transaction will run. If that is at DC_ONE, a quorum read runs
+// there anyway, and would lose its quorum as a write.
+bool RingGate::reads_at_origin(const Client& client) const {
+  return !client.remote_watches.empty() &&
+         (needs_quorum(client, true) || !needs_quorum(client, false));
+}
+
 RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Args args,
                                     const std::vector<int>& indexes, std::string_view bytes,
                                     const KeyHash* hash) {
@@ -252,9 +262,9 @@ RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Arg
   if (may_split(spec) && (args.size() - 1) % static_cast<size_t>(spec.keys.step) != 0) {
     return Take::kHere;
   }
-  // After WATCH, reads run where the transaction will run.
-  const bool write = (spec.flags & kWrite) != 0 || !client.remote_watches.empty();
-  const Level level = level_of(client, write);
+  const bool is_write = (spec.flags & kWrite) != 0;
+  const bool write = is_write || reads_at_origin(client);
+  const Level level = std::max(level_of(client, write), level_of(client, is_write));
   Plan plan = plan_of(tokens, write, may_split(spec), level);
   if (client.pending.size() >= kPendingMax) return park(client, kPendingMax / 2);
   Member member{0, 0, write, level, &spec, args, indexes, tokens, bytes};
@@ -280,9 +290,8 @@ RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Arg
     settle(client.id, add_place(client, write, tokens), std::move(plan.refusal));
     return Take::kTaken;
   }
-  if (!write && lane_.coordinator().is_quorum(level) &&
-      largest_part(plan, tokens.size()) > Coordinator::kCompareKeysMax) {
-    return refuse(client, "ERR a read at a quorum level takes at most 65536 keys of one owner");
+  if (!write && is_too_much_to_compare(plan, tokens.size(), level)) {
+    return refuse(client, kTooManyKeys);
   }
   if (plan.kind == Plan::Kind::kScatter) {
     scatter(client, spec, args, indexes, tokens, plan, level, write);
@@ -295,6 +304,11 @@ RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Arg
   Asked asked{.level = level, .write = write};
   add_keys(spec, args, indexes, tokens, client.db, &asked);
   return take_alone(client, spec, args, bytes, tokens, std::move(asked));
+}
+
+bool RingGate::is_too_much_to_compare(const Plan& plan, size_t keys, Level level) const {
+  return lane_.coordinator().is_quorum(level) &&
+         largest_part(plan, keys) > Coordinator::kCompareKeysMax;
 }
 
 bool RingGate::may_change_db(const CommandSpec& spec) {

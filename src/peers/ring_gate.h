@@ -66,6 +66,11 @@ class RingGate {
   void begin_groups();
   // Handles the lane's answer to a request that was started here.
   void answer(Outbox::Answer& answer);
+  // Whether the blocking command that a client waits in would still run here: the node's state or
+  // the ring's level may have changed since it began.
+  [[nodiscard]] bool may_wait_here(const Client& client) const;
+  // Lets such a command go on where it would run now. REQUIRES: the waiter has left its queues.
+  void take_waiter(Client& client, const Waiter& waiter);
   // The client has gone: nothing must be taken from a queue for it any more.
   void end_waiting(const Client& client);
   // Hands complete replies to their clients.
@@ -86,6 +91,9 @@ class RingGate {
   [[nodiscard]] int64_t pending_bytes() const;
 
  private:
+  static constexpr std::string_view kTooManyKeys =
+      "ERR a read at a quorum level takes at most 65536 keys of one owner";
+
   enum class Special : uint8_t {
     kNone,
     kExec,
@@ -210,11 +218,13 @@ class RingGate {
                                const KeyHash* hash);
   // Some rack of the ring has several nodes.
   [[nodiscard]] bool has_divided_rack() const;
+  [[nodiscard]] bool reads_at_origin(const Client& client) const;
   [[nodiscard]] Take take_keyed(Client& client, const CommandSpec& spec, Args args,
                                 const std::vector<int>& indexes, std::string_view bytes,
                                 const KeyHash* hash);
   void scatter(Client& client, const CommandSpec& spec, Args args, const std::vector<int>& indexes,
                std::span<const Token> tokens, const Plan& plan, Level level, bool write);
+  [[nodiscard]] bool is_too_much_to_compare(const Plan& plan, size_t keys, Level level) const;
   // Whether the command may name a key of another database: MOVE and COPY.
   [[nodiscard]] static bool may_change_db(const CommandSpec& spec);
   // Adds all keys that a command in this database touches. `tokens` are those of `indexes`.
@@ -231,6 +241,8 @@ class RingGate {
   using Blocked = std::shared_ptr<const Blocking>;
   [[nodiscard]] Take take_blocking(Client& client, const CommandSpec& spec, Args args, Asked asked);
   [[nodiscard]] bool has_several_origins(const Asked& asked) const;
+  // Begins a slice, at the level that the client has now.
+  void begin_slice(const Client& client, Blocked blocked);
   void wait_at_owner(const Blocked& blocked);
   // Those from `first` up to, not including, `end`; then it waits.
   void try_sources(const Blocked& blocked, size_t first, size_t end);

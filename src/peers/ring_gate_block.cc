@@ -111,14 +111,38 @@ RingGate::Take RingGate::take_blocking(Client& client, const CommandSpec& spec, 
   if (client.has_sent_all) end_us = 0;
   asked.command.clear();
   asked.facts.ticket = uint64_t{node_.self()} << SessionFacts::kClientBits | client.id;
-  const auto blocked = std::make_shared<const Blocking>(
-      Blocking{client.id, place, &spec, {args.begin(), args.end()}, std::move(asked), end_us});
-  if ((spec.flags & kWrite) != 0 && has_several_origins(blocked->asked)) {
-    try_sources(blocked, 0, blocked->sources().size());
-  } else {
-    wait_at_owner(blocked);
-  }
+  Blocking blocking{client.id, place, &spec, {args.begin(), args.end()}, std::move(asked), end_us};
+  begin_slice(client, std::make_shared<const Blocking>(std::move(blocking)));
   return Take::kTaken;
+}
+
+void RingGate::begin_slice(const Client& client, Blocked blocked) {
+  const bool is_write = (blocked->spec->flags & kWrite) != 0;
+  if (const Level level = level_of(client, true); is_write && level != blocked->asked.level) {
+    Blocking changed = *blocked;
+    changed.asked.level = level;
+    blocked = std::make_shared<const Blocking>(std::move(changed));
+  }
+  if (is_write && has_several_origins(blocked->asked)) {
+    return try_sources(blocked, 0, blocked->sources().size());
+  }
+  wait_at_owner(blocked);
+}
+
+bool RingGate::may_wait_here(const Client& client) const {
+  const Waiter& waiter = *client.waiter;
+  const Token token = node_.server().keyspace().hash(waiter.keys.front()).token;
+  return (waiter.spec->flags & kWrite) == 0 ||
+         lane_.plan({&token, 1}, true, false, level_of(client, true)).kind == Plan::Kind::kLocal;
+}
+
+void RingGate::take_waiter(Client& client, const Waiter& waiter) {
+  std::vector<std::string_view> args = waiter.args;
+  const int64_t left_ms = std::max<int64_t>(waiter.deadline_ms - unix_time_ms(), 1);
+  const std::string left_s = std::to_string(static_cast<double>(left_ms) / 1000);
+  if (waiter.deadline_ms != 0) args[timeout_index(*waiter.spec, args.size())] = left_s;
+  if (take(client, args, {}, nullptr) == Take::kTaken) return;
+  (void)refuse(client, "TRYAGAIN this node no longer runs the command that has waited");
 }
 
 bool RingGate::has_several_origins(const Asked& asked) const {
@@ -140,7 +164,7 @@ void RingGate::wait_at_owner(const Blocked& blocked) {
   begin(blocked->client, blocked->place, std::move(asked), [this, blocked](std::string reply) {
     at_owner_.erase(blocked->client);
     if (!is_null_reply(reply)) return settle(blocked->client, blocked->place, std::move(reply));
-    if (waits_on(*blocked)) wait_at_owner(blocked);
+    if (waits_on(*blocked)) begin_slice(*thread_.find_client(blocked->client), blocked);
   });
 }
 
@@ -184,7 +208,7 @@ void RingGate::wait_for_source(const Blocked& blocked) {
       if (sources[i].name == bulk_of_reply(reply)) return try_sources(blocked, i, i + 1);
     }
     // The replica may be behind, or have had an element already.
-    try_sources(blocked, 0, sources.size());
+    begin_slice(*thread_.find_client(blocked->client), blocked);
   });
 }
 

@@ -3,8 +3,9 @@
 // Commands such as SUNION that need several keys at one place, when no node owns all of them:
 // copies of the values are fetched, and the command runs on those. Its result is sent to the owner
 // of the destination as a whole. Each value is read at the client's level, but not all at the same
-// moment. The command runs on a side thread: making and freeing large copies takes seconds, and
-// other nodes would take a silent one for dead.
+// moment; for a write at the stronger of its two levels, so that a quorum write misses no other.
+// The command runs on a side thread: making and freeing large copies takes seconds, and other nodes
+// would take a silent one for dead.
 //
 // Excluded are commands that change a value that they read, and commands whose destination is one
 // of their sources: concurrent writes would be lost.
@@ -114,8 +115,9 @@ RingGate::Take RingGate::gather(Client& client, const CommandSpec& spec, Args ar
     sources.push_back(key_at(index));
     tokens.push_back(sources.back().token);
   }
-  const Level level = level_of(client, false);
+  const Level level = std::max(level_of(client, false), work->store.level);
   Plan plan = lane_.plan(tokens, false, true, level);
+  if (is_too_much_to_compare(plan, tokens.size(), level)) return refuse(client, kTooManyKeys);
   if (plan.kind != Plan::Kind::kScatter) {
     plan.groups.assign(1, std::vector<uint32_t>(sources.size()));
     for (uint32_t i = 0; i < sources.size(); ++i) plan.groups.front()[i] = i;

@@ -1,0 +1,107 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Reads and writes at different levels, and commands that wait while levels or states change."""
+
+import time
+import unittest
+
+import local_ring
+import resp_client
+from held_link import HeldLink
+from local_ring import Ring
+
+
+def towards_first_rack(dialer, node):
+    return HeldLink(node.peer) if node.rack == "rack0" and dialer.rack != "rack0" else None
+
+
+def beside_first_rack(dialer, node):
+    return HeldLink(node.peer) if {node.rack, dialer.rack} == {"rack1", "rack2"} else None
+
+
+class LaggingRackTest(unittest.TestCase):
+    """The client's rack gets the writes of the others 50 ms late."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.ring = cls.enterClassContext(Ring(nodes=2, route=towards_first_rack))
+        keys = ["k%d" % i for i in range(40)]
+        cls.near = [key for key in keys if cls.ring.nodes[0] in cls.ring.holders(key)]
+        cls.far = next(key for key in keys if key not in cls.near)
+        for link in cls.ring.links.values():
+            link.delay_seconds = 0.05
+
+    def connect(self, node, kind, level):
+        client = self.enterContext(self.ring.client(self.ring.nodes[node]))
+        client.must("CLIENT", "CONSISTENCY", kind, level)
+        return client
+
+    def test_a_quorum_write_on_copies_misses_no_quorum_write(self):
+        client = self.connect(0, "WRITE", "dc_quorum")
+        for key in self.near[:9]:
+            client.must("SADD", key, "x")
+            self.assertEqual(client.must("SUNIONSTORE", self.far, key), 1)
+
+    def test_reads_keep_their_quorum_after_watch(self):
+        writer = self.connect(2, "WRITE", "dc_quorum")
+        reader = self.connect(0, "READ", "dc_safe_quorum")
+        reader.must("WATCH", self.far)
+        for i in range(12):
+            writer.must("SET", "later%d" % i, i)
+            self.assertEqual(reader.must("GET", "later%d" % i), b"%d" % i)
+
+
+class WaitingTest(unittest.TestCase):
+    def worker(self, ring, node, *command):
+        client = self.enterContext(ring.client(node))
+        client.send(*command)
+        return client
+
+    def test_workers_follow_a_change_of_level(self):
+        # Some wait at the owner of their queue, and some at the other node of its rack.
+        with Ring(nodes=2, route=beside_first_rack) as ring, ring.client(ring.nodes[0]) as client:
+            queues = ["q%02d" % i for i in range(18)]
+            waiting = [(node, queue) for node in ring.nodes[2:] for queue in queues]
+            workers = [self.worker(ring, node, "BLPOP", queue, 4) for node, queue in waiting]
+            time.sleep(0.2)
+            client.must("RING", "CONSISTENCY", "WRITE", "dc_quorum")
+            time.sleep(2)
+            for link in ring.links.values():
+                link.delay_seconds = 0.02
+            for queue in queues:
+                client.must("RPUSH", queue, "job")
+            replies = [worker.read_reply() for worker in workers]
+            taken = sorted(reply for reply in replies if reply is not None)
+            self.assertEqual(taken, [[queue.encode(), b"job"] for queue in queues])
+
+    def test_a_drained_node_runs_nothing_for_its_waiting_client(self):
+        with Ring() as ring, ring.client(ring.nodes[0]) as own, ring.client(ring.nodes[1]) as other:
+            worker = self.worker(ring, ring.nodes[0], "BLMOVE", "from", "to", "LEFT", "LEFT", 0)
+            time.sleep(0.2)
+            own.must("RING", "DRAIN")
+
+            def blocked():
+                return resp_client.info(own, "clients")["blocked_clients"]
+
+            time.sleep(0.15)  # INFO may be 0.1 s old.
+            ring.await_true("it waits elsewhere", lambda: blocked() == "0")
+            other.must("RPUSH", "from", "job")
+            self.assertEqual(worker.read_reply(), b"job")
+
+
+class TransactionTest(unittest.TestCase):
+    def test_its_size_is_up_to_the_clients_node_and_its_memory_to_the_owner(self):
+        with Ring(racks=1, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
+            far = next(key for key in "abcdefgh" if ring.nodes[0] not in ring.holders(key))
+            with ring.client(ring.nodes[1]) as owner:
+                owner.must("CONFIG", "SET", "proto-max-bulk-len", "1mb")
+            commands = [("MULTI",), ("SET", far, "x" * 2_000_000), ("EXEC",), ("ECHO", "next")]
+            self.assertEqual(client.pipeline(commands), [b"OK", b"QUEUED", [b"OK"], b"next"])
+            client.must("CONFIG", "SET", "maxmemory", 1)
+            self.assertEqual(client.pipeline(commands), [b"OK", b"QUEUED", [b"OK"], b"next"])
+            near = next(key for key in "abcdefgh" if ring.nodes[0] in ring.holders(key))
+            self.assertIn(b"OOM", client.pipeline([("MULTI",), ("SET", near, 1), ("EXEC",)])[-1])
+
+
+if __name__ == "__main__":
+    local_ring.main()
