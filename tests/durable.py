@@ -101,6 +101,7 @@ def cases(long):
     yield "a node of a ring cannot read its files", durable_ring.one_cannot_read_its_files
     yield "all of a ring lose power", durable_ring.all_lose_power, 10 if long else 1
     yield "WAITAOF on a ring", durable_ring.waitaof_covers_forwarded_writes
+    yield "a long WAITAOF on a ring", durable_ring.waitaof_outlasts_a_look_at_waiting_clients
     yield "a ring starts with one node emptied", durable_ring.one_is_emptied_while_all_are_down
     yield "one disk of a ring is full", durable_ring.one_disk_is_full
     yield "two disks of a ring are full", durable_ring.two_disks_are_full

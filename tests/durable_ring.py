@@ -16,7 +16,7 @@ import resp_client
 from durable_damage import damages_to_files, flipped, records
 from durable_snapshot import limit_files
 from local_ring import FEW_HINTS, DiskRing
-from slow_disk import lose_power, volatile_logs
+from slow_disk import lose_power, slow_syncs, volatile_logs
 from tally import PATIENCE, Skip, require, same, until
 
 GONE = (OSError, resp_client.Closed)
@@ -272,6 +272,12 @@ def all_are_killed(fsync, cycles):
             check(three, acked)
         print("ring, %s: %d writes answered by a quorum" %
               (fsync, sum(least for least, _ in acked.values())))
+
+
+def waitaof_outlasts_a_look_at_waiting_clients():
+    with slow_syncs(250), ring("no", "dc_one") as three, three.client(three.nodes[0]) as client:
+        client.must("SET", "key", 1)
+        same(client.must("WAITAOF", 1, 0, 0), [1, 0])
 
 
 def one_disk_is_full():

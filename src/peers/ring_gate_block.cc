@@ -131,9 +131,10 @@ void RingGate::begin_slice(const Client& client, Blocked blocked) {
 
 bool RingGate::may_wait_here(const Client& client) const {
   const Waiter& waiter = *client.waiter;
+  // WAITAOF waits for no key, and RING AWAIT takes nothing.
+  if (waiter.keys.empty() || (waiter.spec->flags & kWrite) == 0) return true;
   const Token token = node_.server().keyspace().hash(waiter.keys.front()).token;
-  return (waiter.spec->flags & kWrite) == 0 ||
-         lane_.plan({&token, 1}, true, false, level_of(client, true)).kind == Plan::Kind::kLocal;
+  return lane_.plan({&token, 1}, true, false, level_of(client, true)).kind == Plan::Kind::kLocal;
 }
 
 void RingGate::take_waiter(Client& client, const Waiter& waiter) {
