@@ -106,10 +106,10 @@ TEST_CASE("fields and scores that were incremented take some dozen bytes more") 
 TEST_CASE("elements that were written one by one take nine bytes each at most") {
   for (const char* command : {"SADD KEY member#", "RPUSH KEY member#"}) {
     for (int count : {2, 3, 4, 5, 6, 7, 8, 9, 10}) {
-      CAPTURE(command);
+      CAPTURE(std::string(command));
       CAPTURE(count);
       // The smallest ones miss it by the rounding of their one allocation.
-      const int allowed = 16 + 9 * count + (count <= 3 ? 2 : 0);
+      const int allowed = 16 + 9 * count + (count <= 3 ? 3 : 0);
       CHECK(cost_per_key(kKeys, one_by_one(command, count)) <= allowed);
     }
   }

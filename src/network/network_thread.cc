@@ -219,7 +219,7 @@ void NetworkThread::run_request(Request request) {
   if ((client.subscribed || client.monitor) && !args.empty() && awaits_messages(client, args))
       [[unlikely]]
     return;
-  bool uses_disk = is_durable() || spill_ != nullptr;
+  const bool uses_disk = spill_ != nullptr;  // In either mode.
   if (uses_disk && !args.empty() && disk_holds_back(client, args)) [[unlikely]]
     return pause(client);
   if (is_of_ring() && !args.empty() && ring_takes(request, args)) [[unlikely]]
@@ -323,7 +323,7 @@ void NetworkThread::after_command(Client& client) {
     stats_.blocked_clients.fetch_add(1, std::memory_order_relaxed);
     if (client.waiter->deadline_ms != 0) timeouts_.insert({client.waiter->deadline_ms, client.id});
   }
-  if (kHasReplication && !client.pending.empty()) [[unlikely]] {
+  if (is_of_ring() && !client.pending.empty()) [[unlikely]] {
     const std::string reply(client.out.view().substr(client.reply_begun));
     client.out.truncate(client.reply_begun);
     put_in_order(client, reply);
