@@ -20,7 +20,6 @@
 #include "src/acl/secrets.h"
 #include "src/admin_server.h"
 #include "src/channels.h"
-#include "src/key_slots.h"
 #include "src/latency_events.h"
 #include "src/monitors.h"
 #include "src/network/client_placement.h"
@@ -49,19 +48,6 @@ HashRule own_hash_rule(const Config& config) {
   const bool is_alone = config.ring.seeds.empty() && config.storage.mode == StorageMode::kOff;
   if (rule.seed == 0 && is_alone) rule.seed = element_seed();
   return rule;
-}
-
-// Whether the command may have to wait for a slot, or keep others from many, for long.
-bool may_take_long(Executor& executor, const Client& client, Args args) {
-  const CommandSpec* spec = executor.commands().find(args);
-  if (spec == nullptr || !spec->has_arity(args)) return false;
-  if (client.in_multi) return spec->name == "EXEC";
-  const bool locks_all = spec->locks_all != nullptr && spec->locks_all(args);
-  if (locks_all || (spec->flags & (kLocksAll | kLocksItself | kRunsScript)) != 0) return true;
-  if (spec->name.starts_with("FUNCTION")) return (spec->flags & kWrite) != 0;
-  Keyspace& keyspace = executor.keyspace();
-  return std::ranges::any_of(key_slots(keyspace, *spec, args),
-                             [&](SlotIndex slot) { return keyspace.slot(slot).lock.is_locked(); });
 }
 
 }  // namespace
@@ -356,7 +342,7 @@ bool Server::pause_is_on() {
 }
 
 bool Server::holds_back(const Client& client, Args args) {
-  if (LoopDrivers::are_crowded() && may_take_long(executor_, client, args)) [[unlikely]]
+  if (LoopDrivers::are_crowded() && may_take_long(executor_, args, client.in_multi)) [[unlikely]]
     return true;
   if (!pause_is_on()) return false;
   const CommandSpec* spec = commands_.find(args);

@@ -7,8 +7,7 @@
 # looks further.
 #
 # A process-level test is a Python program that starts the servers itself and ends with the line
-# "N passed, N failed, N skipped". They run one at a time, the quick ones first, since each may take
-# all cores.
+# "N passed, N failed, N skipped". They wait for about half of their time, so several run at once.
 
 # Seconds after which a test counts as hung; a process-level test gets twice as many. All need far
 # fewer, but on a machine that is busy with others.
@@ -137,96 +136,54 @@ executable(
 
 subdir('small_world')
 
-# Name, further arguments.
+# Name, further arguments. The longest come first, so that none of them runs alone at the end.
+with_bench = ['--bench', dyno_bench.full_path()]
 process_tests = [
-  ['config_cli', []],
-  ['commands_page', []],
-  ['golden', []],
-  ['scripts', []],
-  ['undeclared', []],
-  ['tracking', []],
-  ['script_libraries', []],
-  ['flush_race', []],
-  ['takeover', []],
-  ['placement', []],
-  ['migrate', []],
-  ['pubsub', []],
-  ['notifications', []],
+  ['durable', ['--part', '1/2']],
+  ['durable', ['--part', '2/2']],
   ['spill', []],
-  ['paging', []],
-  ['atomicity', []],
-  ['acl', []],
-  ['tls', ['--bench', dyno_bench.full_path()]],
-  ['ring_script', []],
-  ['ring_process', []],
-  ['ring_wait', []],
-  ['ring_tracking', []],
-  ['console', []],
-  ['ring_gather', []],
-  ['ring_large', []],
-  ['ring_locks', []],
-  ['redis_cluster', []],
-  ['ring_levels', []],
-  ['ring_order', []],
-  ['ring_queues', []],
-  ['ring_wide', []],
-  ['ring_scripts', []],
-  ['ring_tls', []],
-  ['ring_cache', []],
-  ['ring_clock', []],
   # A part; by hand it does the rest.
-  ['ring_spill', [
-    '--bench', dyno_bench.full_path(), '-k', 'test_paged', '-k', 'test_durable', '-k', 'test_forwarded',
-    '-k', 'test_blocked_client', '-k', 'test_verified_load', '-k', 'test_one_rack',
+  ['ring_spill', with_bench + [
+    '-k', 'test_paged', '-k', 'test_durable', '-k', 'test_forwarded', '-k', 'test_blocked_client',
+    '-k', 'test_verified_load', '-k', 'test_one_rack',
   ]],
-  ['ring_faults', []],
-  ['ring_strangers', []],
-  ['grow', []],
+  ['bench_failures', with_bench],
+  ['paging', []],
+  ['scripts', []],
+  ['ring_large', []],
   ['bad_input', []],
-  ['clients', []],
-  ['bench_end_to_end', ['--bench', dyno_bench.full_path()]],
-  ['ring_verify', ['--bench', dyno_bench.full_path()]],
+  ['bench_end_to_end', with_bench],
   # A part; by hand it does the rest, for minutes.
-  ['ring_namespaces', ['--bench', dyno_bench.full_path(), 'NamespaceTest.test_cut_off', 'NamespaceTest.test_far_and_lossy']],
-  ['stalls', []],
-  ['differential', []],
+  ['ring_namespaces', with_bench + ['NamespaceTest.test_cut_off', 'NamespaceTest.test_far_and_lossy']],
+  ['tls', with_bench],
+  ['ring_verify', with_bench],
 ]
+foreach name : [
+  'acl', 'atomicity', 'clients', 'commands_page', 'config_cli', 'console', 'differential',
+  'flush_race', 'golden', 'grow', 'long_absence', 'migrate', 'notifications', 'placement', 'pubsub',
+  'redis_cluster', 'replace', 'ring_cache', 'ring_clock', 'ring_faults', 'ring_gather',
+  'ring_levels', 'ring_locks', 'ring_order', 'ring_process', 'ring_queues', 'ring_script',
+  'ring_scripts', 'ring_strangers', 'ring_takeover', 'ring_tls', 'ring_tracking', 'ring_wait',
+  'ring_wide', 'script_libraries', 'stalls', 'takeover', 'tracking', 'undeclared',
+]
+  process_tests += [[name, []]]
+endforeach
 # These measure the machine, and need it for themselves. The others are in the suite 'first', beside
 # which scripts/test compiles the unit tests.
 undisturbed = ['placement', 'stalls']
-priority = 50
+priority = 100
 foreach row : process_tests
-  test(
-    row[0],
-    python,
-    args: [files(row[0] + '.py'), '--server', dyno_server.full_path()] + row[1],
-    depends: [dyno_server, dyno_bench],
-    suite: row[0] in undisturbed ? ['process'] : ['process', 'first'],
-    is_parallel: false,
-    priority: priority,
-    timeout: 2 * hung_s,
-  )
-  priority = priority - 1
-endforeach
-
-# They wait most of the time, for the disk, for a node to be missed or for servers that do not
-# answer, and other tests may run beside them.
-foreach row : [
-  ['durable', ['--part', '1/2']],
-  ['durable', ['--part', '2/2']],
-  ['bench_failures', ['--bench', dyno_bench.full_path()]],
-  ['replace', []],
-  ['long_absence', []],
-]
   test(
     row[0] == 'durable' ? 'durable_' + row[1][1].substring(0, 1) : row[0],
     python,
     args: [files(row[0] + '.py'), '--server', dyno_server.full_path()] + row[1],
     depends: [dyno_server, dyno_bench],
-    suite: ['process', 'first'],
-    priority: 10,
+    suite: row[0] in undisturbed ? ['process'] : ['process', 'first'],
+    is_parallel: row[0] not in undisturbed,
+    priority: priority,
     timeout: 2 * hung_s,
   )
+  priority = priority - 1
 endforeach
 
 # Fuzz targets are fuzz_NAME.cc; scripts/fuzz builds and runs them with clang. Every build runs each

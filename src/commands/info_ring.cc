@@ -104,6 +104,7 @@ void add_ring(RingNode& ring, std::string* text) {
   add("ring_links_closed", figures.closed_links);
   add("ring_writes_rejected", figures.refused_frames);
   add("ring_own_writes_rejected", figures.own_refused_frames);
+  add("ring_long_commands", figures.long_commands);
   add("ring_blocked_here_for_others", figures.blocked_runs);
   add("ring_watched_here_for_others", ring.held_watches().size());
   add("ring_requests_await_disk", figures.parked_runs);

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/network/loop_drivers.h"
 
+#include <algorithm>
 #include <chrono>
 
+#include "engine/executor.h"
 #include "engine/script/script_run.h"
+#include "src/key_slots.h"
 #include "src/network/client_placement.h"
 #include "src/network/network_thread.h"
 #include "src/thread_name.h"
@@ -20,6 +23,18 @@ constexpr int kQuietLooks = 50;
 constexpr int kTryAgainLooks = 10;
 
 }  // namespace
+
+bool may_take_long(Executor& executor, Args args, bool in_multi) {
+  const CommandSpec* spec = executor.commands().find(args);
+  if (spec == nullptr || !spec->has_arity(args)) return false;
+  if (in_multi) return spec->name == "EXEC";
+  const bool locks_all = spec->locks_all != nullptr && spec->locks_all(args);
+  if (locks_all || (spec->flags & (kLocksAll | kLocksItself | kRunsScript)) != 0) return true;
+  if (spec->name.starts_with("FUNCTION")) return (spec->flags & kWrite) != 0;
+  Keyspace& keyspace = executor.keyspace();
+  return std::ranges::any_of(key_slots(keyspace, *spec, args),
+                             [&](SlotIndex slot) { return keyspace.slot(slot).lock.is_locked(); });
+}
 
 LoopDrivers::LoopDrivers(std::span<const std::unique_ptr<NetworkThread>> loops,
                          ClientPlacement& placement)

@@ -23,10 +23,16 @@
 #include <thread>
 #include <vector>
 
+#include "engine/command.h"
+
 namespace dyno {
 
 class ClientPlacement;
+class Executor;
 class NetworkThread;
+
+// Whether the command may have to wait for a slot, or keep others from many, for long.
+[[nodiscard]] bool may_take_long(Executor& executor, Args args, bool in_multi);
 
 class LoopDrivers {
  public:

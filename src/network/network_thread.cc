@@ -290,10 +290,23 @@ void NetworkThread::end_turn(const Client& client, size_t size, uint64_t turn) {
     now_ms_ = unix_time_ms();
     return;
   }
-  loop_.post([this, id = client.id, size, written = WrittenFrames::take()]() mutable {
+  leave_loop([this, id = client.id, size, written = WrittenFrames::take()]() mutable {
     take_back(*clients_.at(id), size, std::move(written));
   });
-  throw TakenOver{};
+}
+
+bool NetworkThread::run_for_lane(Client& session, Args args, int64_t now_ms) {
+  uint64_t turn = turn_.load(std::memory_order_relaxed) + 1;
+  running_ = nullptr;
+  if (is_short(args)) {
+    SleepMark mark(&turn_, turn);
+    server_.executor().run(session, args, session.reply, now_ms);
+    if (!mark.is_set()) return true;
+  } else {
+    turn_.store(turn, std::memory_order_release);
+    server_.executor().run(session, args, session.reply, now_ms);
+  }
+  return turn_.compare_exchange_strong(turn, turn + 1, std::memory_order_acq_rel);
 }
 
 // Other replies may still have to arrive before these bytes.

@@ -125,6 +125,12 @@ class NetworkThread {
   }
   [[nodiscard]] const TurnTimes& turn_times() const { return loop_.times(); }
 
+  // This thread only: runs a command of the lane's (peers/remote_runs.h). False if the loop was
+  // taken over meanwhile: the caller must then touch nothing of it, and end with leave_loop().
+  [[nodiscard]] bool run_for_lane(Client& session, Args args, int64_t now_ms);
+  // For a thread whose loop was taken over: has the loop run `hand_back`, and leaves drive().
+  [[noreturn]] void leave_loop(std::function<void()> hand_back);
+
   // This thread only: called when a client's waiter has been served.
   void served(uint64_t id, const std::shared_ptr<Waiter>& waiter);
   // This thread only: the client has replies from the ring. Without `flush` they are sent only if
@@ -264,7 +270,8 @@ class NetworkThread {
   int64_t pending_reply_bytes_ = 0;  // Outlives all members that hold pending replies.
   EventLoop loop_;
   std::atomic<uint64_t> turn_{0};
-  Client* running_ = nullptr;  // Whose command runs; read by the thread that takes over.
+  // Whose command runs, null for the lane's; read by the thread that takes over.
+  Client* running_ = nullptr;
   NetworkStats stats_;
   std::unique_ptr<LaneDriver> lane_;  // Null on a node without a ring.
   Storage* storage_ = nullptr;        // Null unless data outlives the process.

@@ -14,6 +14,10 @@ bool NetworkThread::take_over(uint64_t taken_turn) {
   if (!turn_.compare_exchange_strong(taken_turn, taken_turn + 1, std::memory_order_acq_rel)) {
     return false;
   }
+  if (running_ == nullptr) {
+    lane_->runs().take_over();
+    return true;
+  }
   Client& left_behind = *running_;
   left_behind.detached = true;
   left_behind.held_args = std::move(batch_args_);
@@ -33,6 +37,11 @@ bool NetworkThread::take_over(uint64_t taken_turn) {
   serving_.clear();
   if (lane_) left_behind.watermark_hold = lane_->store().hold_watermark();
   return true;
+}
+
+void NetworkThread::leave_loop(std::function<void()> hand_back) {
+  loop_.post(std::move(hand_back));
+  throw TakenOver{};
 }
 
 void NetworkThread::take_back(Client& client, size_t size, std::vector<Frame> written) {

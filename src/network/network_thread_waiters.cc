@@ -40,7 +40,10 @@ void NetworkThread::hand_waiter_to_ring(Client& client) {
 }
 
 void NetworkThread::resume_paused() {
-  loop_.post([this] { resume_all(); });
+  loop_.post([this] {
+    resume_all();
+    if (lane_) lane_->runs().retry_soon();
+  });
 }
 
 void NetworkThread::resume_all() {

@@ -13,7 +13,6 @@
 #include <utility>
 
 #include "engine/evictor.h"
-#include "engine/replica/key_prefetch.h"
 #include "engine/system_clock.h"
 #include "src/channels.h"
 #include "src/peers/lane_log.h"
@@ -29,6 +28,7 @@ constexpr int64_t kConnectUs = 1000 * kMicrosPerMs;
 constexpr int64_t kGreetingUs = 2000 * kMicrosPerMs;
 // How long a link may merge in a turn while clients and other links wait.
 constexpr int64_t kMergeUs = 1000;
+constexpr int64_t kSlotRetryUs = 2 * kMicrosPerMs;
 constexpr int64_t kLookUs = 100 * kMicrosPerMs;
 constexpr int64_t kRefusalLogUs = 1000 * kMicrosPerMs;  // Between two lines of refused writes.
 constexpr int64_t kWatchedUs = 10 * kMicrosPerMs;
@@ -107,7 +107,8 @@ void LaneDriver::watch_figures() {
 
 int64_t LaneDriver::sleep_ms() const {
   if (runs_.is_behind()) return 0;
-  int64_t next_us = std::min({lane_->next_timeout(), next_look_us_, gate_.next_look_us()});
+  int64_t next_us =
+      std::min({lane_->next_timeout(), next_look_us_, gate_.next_look_us(), slot_retry_us_});
   int64_t left_us = next_us - monotonic_us();
   if (gate_.holds_replies()) left_us = std::min(left_us, kMicrosPerMs);
   return std::max<int64_t>((left_us + kMicrosPerMs - 1) / kMicrosPerMs, 0);
@@ -156,10 +157,12 @@ void LaneDriver::take_accepted(PeerLink& link) {
     link.in.consume(lane_->accepted(ring_now(), link.id, link.in.view()));
     return !lane_->is_held_accepted(link.id);
   };
-  if (!take() && !store_.is_out_of_time()) {
+  if (!take() && !store_.is_out_of_time() && !store_.awaits_slot()) {
     thread_.await_disk();
     (void)take();
   }
+  if (store_.awaits_slot())
+    slot_retry_us_ = std::min(slot_retry_us_, monotonic_us() + kSlotRetryUs);
   link.hold(lane_->is_held_accepted(link.id));
   if (!store_.is_out_of_time()) return;
   link.late = true;
@@ -173,7 +176,11 @@ void LaneDriver::take_accepted(PeerLink& link) {
 
 void LaneDriver::disk_moved() {
   publish_written();
-  runs_.try_parked();
+  runs_.retry_soon();
+  take_held();
+}
+
+void LaneDriver::take_held() {
   for (auto& [node, link] : own_links_) {
     if (lane_->is_held(node)) take_own(*link);
   }
@@ -383,10 +390,15 @@ void LaneDriver::broadcast(const Outbox::Publication& publication) {
 void LaneDriver::turn() {
   runs_.begin_turn();
   if (runs_.is_behind()) {
-    publish_written();
     size_t unsent = 0;
     for (const auto& [_, link] : accepted_) unsent += link->unsent();
     runs_.catch_up(unsent);
+  }
+  runs_.run_queued();
+  if (slot_retry_us_ != INT64_MAX && monotonic_us() >= slot_retry_us_) {
+    slot_retry_us_ = INT64_MAX;
+    publish_written();
+    take_held();
   }
   if (watched_until_us_ != 0) {
     renew_figures();
@@ -408,6 +420,7 @@ void LaneDriver::turn() {
     if (box_.empty() && flush_links() && lost_dialers_.empty()) break;
     act(box_);
     box_.clear();
+    runs_.run_queued();
     // Only now, since the last bytes of a link may have brought another wait.
     for (NodeIndex node : std::exchange(lost_dialers_, {})) runs_.end_waits_of(node);
   }
@@ -443,7 +456,7 @@ void LaneDriver::act(Outbox& box) {
   for (const Outbox::Close& close : box.closes) close_link(close.link, close.reason);
   for (const Outbox::Dial& wanted : box.dials) dial(wanted);
   if (box.is_urgent && !box.runs.empty()) (void)flush_links();
-  run_all(box.runs);
+  runs_.queue(box.runs);
   for (Outbox::Answer& answer : box.answers) gate_.answer(answer);
   for (const Outbox::Refusal& refusal : box.refusals) log_refusal(refusal);
   for (const Outbox::Publication& each : box.publications) {
@@ -451,26 +464,6 @@ void LaneDriver::act(Outbox& box) {
     node_.server().channels().publish(kind, each.channel, each.message);
   }
   for (const Note& note : box.notes) node_.deliver(note);
-}
-
-// Takes as many runs at a time as have keys worth prefetching together.
-void LaneDriver::run_all(std::span<Outbox::Run> runs) {
-  KeyPrefetch prefetch(node_.replica());
-  while (!runs.empty()) {
-    size_t runs_taken = 0;
-    do {
-      for (const RequestKey& key : runs[runs_taken].keys) {
-        if (prefetch.room() != 0) prefetch.add(key.db, key.name);
-      }
-      ++runs_taken;
-    } while (runs_taken < runs.size() && runs[runs_taken].keys.size() <= prefetch.room());
-    prefetch.finish();
-    for (Outbox::Run& run : runs.first(runs_taken)) {
-      publish_written();
-      runs_.run(run);
-    }
-    runs = runs.subspan(runs_taken);
-  }
 }
 
 void LaneDriver::look_around(int64_t now_us) {
@@ -539,7 +532,8 @@ void LaneDriver::collect_some() {
   Storage* storage = node_.server().storage();
   if (storage != nullptr && storage->log().is_failing()) return;
   const Stamp horizon = node_.horizon();
-  if (unfinished_ && !replica.collect(*unfinished_, horizon, unix_time_ms())) {
+  if (unfinished_ && !store_.is_taken(*unfinished_) &&
+      !replica.collect(*unfinished_, horizon, unix_time_ms())) {
     unfinished_.reset();
   }
   // Without a new horizon there is nothing to forget, unless there are too many tombstones.
@@ -557,10 +551,11 @@ void LaneDriver::collect_some() {
       return;
     }
     const auto index = static_cast<SlotIndex>(slot);
+    ++next_collected_;
+    if (store_.is_taken(index)) continue;
     const bool is_unfinished =
         collects_ && unfinished_ != index && replica.collect(index, horizon, unix_time_ms());
     if (is_unfinished && !unfinished_) unfinished_ = index;
-    ++next_collected_;
     if (replica.history_count() != 0) replica.end_idle_histories(index);
   }
 }

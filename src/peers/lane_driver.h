@@ -19,7 +19,6 @@
 #include <memory>
 #include <mutex>
 #include <set>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -58,7 +57,7 @@ struct LaneFigures {
   uint64_t own_refused_frames = 0;  // Frames of this node that others refused.
   uint64_t long_commands = 0;  // They run beside the loop; the ring gets their writes at the end.
   uint64_t blocked_runs = 0;
-  uint64_t parked_runs = 0;    // Waiting for values on disk, or for memory.
+  uint64_t parked_runs = 0;    // Waiting for values on disk, for memory, or for a long command.
   uint64_t held_messages = 0;  // Messages that ever had to wait like that.
   uint64_t held_bytes = 0;     // Of those that wait now, and of what is behind them.
   uint64_t missing_links = 0;  // To nodes that are up. Only set in a sum.
@@ -84,7 +83,8 @@ class LaneDriver {
 
   // The rest is for the lane's own thread.
   void on_ready(PeerLink& link, uint32_t events);
-  // Completes a wake-up: hands new writes to the lane, and does what the lane asks for.
+  // Completes a wake-up: hands new writes to the lane, and does what the lane asks for. Does not
+  // return if the loop is taken over while a command runs; the next call goes on from there.
   void turn();
   // How long the loop may sleep.
   [[nodiscard]] int64_t sleep_ms() const;
@@ -98,11 +98,12 @@ class LaneDriver {
   [[nodiscard]] Lane& lane() { return *lane_; }
   [[nodiscard]] RingStore& store() { return store_; }
   [[nodiscard]] RingGate& gate() { return gate_; }
+  [[nodiscard]] RemoteRuns& runs() { return runs_; }
 
  private:
   void act(Outbox& box);
-  // Runs commands for the lane, and prefetches together what they will touch.
-  void run_all(std::span<Outbox::Run> runs);
+  // Tries the messages again that could not be handled yet.
+  void take_held();
   void publish_written();
   void dial(const Outbox::Dial& wanted);
   void connect(NodeIndex node, const sockaddr* address, socklen_t size);
@@ -157,8 +158,9 @@ class LaneDriver {
   uint64_t closed_greetings_ = 0;
   int64_t next_warning_us_ = 0;  // For refused links: until then they are logged as verbose.
   int64_t next_look_us_ = 0;
-  int64_t next_refusal_us_ = 0;   // When a refused write may be logged again.
-  int64_t watched_until_us_ = 0;  // Figures are renewed in every turn until then.
+  int64_t slot_retry_us_ = INT64_MAX;  // When frames whose slot was taken are tried again.
+  int64_t next_refusal_us_ = 0;        // When a refused write may be logged again.
+  int64_t watched_until_us_ = 0;       // Figures are renewed in every turn until then.
   uint32_t next_collected_ = 0;
   Stamp collected_horizon_ = 0;  // Of the last pass.
   bool collects_ = false;        // In this pass.

@@ -9,6 +9,7 @@ dyno_server_sources += files(
   'link_encryption.cc',
   'peer_link.cc',
   'remote_runs.cc',
+  'remote_runs_waits.cc',
   'request_text.cc',
   'ring_gate.cc',
   'ring_gate_block.cc',

@@ -6,12 +6,14 @@
 #include <iterator>
 #include <utility>
 
-#include "engine/blocking.h"
+#include "engine/replica/key_prefetch.h"
 #include "engine/system_clock.h"
-#include "protocol/words.h"
+#include "protocol/check.h"
+#include "protocol/resp_request.h"
 #include "src/acl/acl.h"
 #include "src/key_slots.h"
 #include "src/network/event_loop.h"
+#include "src/network/loop_drivers.h"
 #include "src/network/network_thread.h"
 #include "src/peers/ring_node.h"
 #include "src/peers/written_frames.h"
@@ -29,7 +31,6 @@ constexpr size_t kReplyBytesMax = size_t{128} << 20;
 // Once the replies of a run are this large, its other commands are refused. With the largest string
 // after that, they still fit into one message.
 constexpr size_t kRunReplyBytesMax = size_t{256} << 20;
-constexpr size_t kAsideMax = 8;
 // After so long in a turn, a run begins no further command, and no further run begins.
 constexpr int64_t kRunMs = 5;
 constexpr int64_t kTurnUs = 50 * kMicrosPerMs;
@@ -60,31 +61,6 @@ std::unique_ptr<Client> RemoteRuns::make_session() {
   return std::make_unique<Client>(node_.server(), thread_, -1, "ring", "ring", false);
 }
 
-bool RemoteRuns::run_aside(const Outbox::Run& run) {
-  constexpr std::string_view kHead = "*2\r\n$4\r\n";
-  constexpr std::string_view kLong = "KEYS";
-  const bool is_long = run.command.starts_with(kHead) &&
-                       is_word(std::string_view(run.command).substr(kHead.size(), 4), kLong);
-  const auto facts = is_long ? decode_session_facts(run.context) : std::nullopt;
-  if (!facts || facts->is_transaction || facts->only_node != node_.self()) return false;
-  if (aside_ == kAsideMax) return refuse(run, "TRYAGAIN too many KEYS run here"), true;
-  ++aside_;
-  side_.post([this, hold = store_.hold_watermark(), run = run, facts = *facts]() mutable {
-    const std::unique_ptr<Client> session = make_session();
-    RequestParser parser;
-    (void)run_requests(*session, facts, run, parser, 0);
-    // Before every command, keys may be evicted.
-    loop_.post([this, hold, id = run.run, reply = std::string(session->out.view()),
-                evicted = WrittenFrames::take()]() mutable {
-      --aside_;
-      lane_.publish(std::move(evicted));
-      store_.release_watermark(hold);
-      lane_.ran(ring_now(), id, std::move(reply), {});
-    });
-  });
-  return true;
-}
-
 // Answers each command of the run with the error, but a transaction only once.
 void RemoteRuns::refuse(const Outbox::Run& run, std::string_view text) {
   const std::string error = "-" + std::string(text) + "\r\n";
@@ -104,42 +80,83 @@ void RemoteRuns::begin_turn() {
 }
 
 void RemoteRuns::catch_up(size_t unsent_bytes) {
-  reply_bytes_ += unsent_bytes;
-  for (const Parked& each : parked_) reply_bytes_ += each.progress.replies.size();
   is_behind_ = false;
-  try_parked();
+  if (parked_.empty()) return;
+  reply_bytes_ += unsent_bytes;
+  for (const auto& job : parked_) reply_bytes_ += job->progress.replies.size();
+  std::ranges::move(retried_, std::back_inserter(parked_));
+  retried_ = std::exchange(parked_, {});
+  parked_slots_.clear();
+  thread_.await_disk();
 }
 
-void RemoteRuns::run(Outbox::Run& run) {
-  if (has_too_many_replies()) return refuse(run, kTooManyReplies);
-  if (run_aside(run)) return;
-  if (!parked_.empty() || is_full() || is_out_of_time()) {
-    Parked parked = needs_of(run);
-    if (has_to_wait(parked)) {
-      parked.run = std::move(run);
-      return park(std::move(parked));
-    }
+void RemoteRuns::queue(std::vector<Outbox::Run>& runs) {
+  DYNO_CHECK(fresh_.empty());
+  fresh_.swap(runs);
+}
+
+void RemoteRuns::run_queued() {
+  while (!retried_.empty()) {
+    std::unique_ptr<Job> job = std::move(retried_.front());
+    retried_.pop_front();
+    retry(std::move(job));
   }
-  Progress progress;
-  if (try_run(run, progress)) return;
-  Parked parked = needs_of(run);
-  parked.run = std::move(run);
-  parked.progress = std::move(progress);
-  park(std::move(parked));
+  while (next_fresh_ < fresh_.size()) {
+    const size_t end = next_fresh_ + prefetch(std::span(fresh_).subspan(next_fresh_));
+    while (next_fresh_ < end) start(fresh_[next_fresh_++]);
+  }
+  fresh_.clear();
+  next_fresh_ = 0;
   limit_watermark();
 }
 
-RemoteRuns::Parked RemoteRuns::needs_of(const Outbox::Run& run) {
+size_t RemoteRuns::prefetch(std::span<const Outbox::Run> runs) {
+  KeyPrefetch keys(node_.replica());
+  size_t taken = 0;
+  do {
+    for (const RequestKey& key : runs[taken].keys) {
+      if (keys.room() != 0) keys.add(key.db, key.name);
+    }
+    ++taken;
+  } while (taken < runs.size() && runs[taken].keys.size() <= keys.room());
+  keys.finish();
+  return taken;
+}
+
+void RemoteRuns::start(Outbox::Run& run) {
+  if (has_too_many_replies()) return refuse(run, kTooManyReplies);
+  if (!current_) current_ = std::make_unique<Job>();
+  current_->run = std::move(run);
+  if (!parked_.empty() || is_full() || is_out_of_time() || LoopDrivers::are_crowded()) {
+    note_needs(*current_);
+    if (has_to_wait(*current_)) return park(std::move(current_));
+  }
+  try_current();
+}
+
+void RemoteRuns::retry(std::unique_ptr<Job> job) {
+  if (job->away) return park(std::move(job));
+  if (job->progress.replies.empty() && has_too_many_replies())
+    return refuse(job->run, kTooManyReplies);
+  AwaitedValue& awaited = job->progress.awaited;
+  if (awaited.request != 0 && !node_.server().spill()->is_reading(awaited)) awaited = {};
+  if (awaited.request != 0 || has_to_wait(*job)) return park(std::move(job));
+  current_ = std::move(job);
+  try_current();
+}
+
+void RemoteRuns::note_needs(Job& job) {
   Server& server = node_.server();
-  Parked parked;
-  parked.is_write = run.write;
-  for_each_request(run.command, server.limits().bulk_bytes_max, [&](Args args) {
+  const auto facts = decode_session_facts(job.run.context);
+  job.ticket = facts ? facts->ticket : 0;
+  job.slots.clear();
+  job.needs_memory = false;
+  for_each_request(job.run.command, server.limits().bulk_bytes_max, [&](Args args) {
     const CommandSpec* spec = server.commands().find(args);
     if (spec == nullptr) return;
-    parked.needs_memory |= (spec->flags & (kDenyOom | kRunsScript)) != 0;
-    std::ranges::copy(key_slots(server.keyspace(), *spec, args), std::back_inserter(parked.slots));
+    job.needs_memory |= (spec->flags & (kDenyOom | kRunsScript)) != 0;
+    std::ranges::copy(key_slots(server.keyspace(), *spec, args), std::back_inserter(job.slots));
   });
-  return parked;
 }
 
 bool RemoteRuns::is_full() const {
@@ -156,117 +173,152 @@ bool RemoteRuns::is_out_of_time() const {
   return spent_us_ > kTurnUs;
 }
 
-bool RemoteRuns::has_to_wait(const Parked& parked) const {
+bool RemoteRuns::lacks_thread(const Job& job) const {
+  if (!LoopDrivers::are_crowded()) return false;
+  Server& server = node_.server();
+  bool needs_one = false;
+  for_each_request(job.run.command, server.limits().bulk_bytes_max, [&](Args args) {
+    needs_one |= may_take_long(server.executor(), args, /*in_multi=*/false);
+  });
+  return needs_one;
+}
+
+bool RemoteRuns::has_to_wait(const Job& job) const {
   if (is_out_of_time()) return true;
   const Spill* spill = node_.server().spill();
   // What it has waited for may be what fills memory: see Spill::holds_back().
-  const bool needs_room = parked.needs_memory && parked.progress.disk_asks == 0;
+  const bool needs_room = job.needs_memory && job.progress.disk_asks == 0;
   if (needs_room && spill != nullptr && spill->is_over()) return true;
   Storage* storage = node_.server().storage();
-  if (parked.is_write && storage != nullptr && storage->log().is_full()) return true;
-  return std::any_of(parked.slots.begin(), parked.slots.end(),
-                     [this](SlotIndex slot) { return parked_slots_.contains(slot); });
+  if (job.run.write && storage != nullptr && storage->log().is_full()) return true;
+  const auto is_parked = [this](SlotIndex slot) { return parked_slots_.contains(slot); };
+  return std::ranges::any_of(job.slots, is_parked) || lacks_thread(job);
 }
 
-void RemoteRuns::park(Parked parked) {
-  for (SlotIndex slot : parked.slots) ++parked_slots_[slot];
-  parked_.push_back(std::move(parked));
+void RemoteRuns::park(std::unique_ptr<Job> job) {
+  for (SlotIndex slot : job->slots) ++parked_slots_[slot];
+  const Job& parked = *parked_.emplace_back(std::move(job));
+  if (parked.away) return;
   is_behind_ |= is_out_of_time();
   // What it waits for may have arrived before the disk knew that it waits.
   thread_.await_disk();
-  const Spill* spill = node_.server().spill();
-  const AwaitedValue& awaited = parked_.back().progress.awaited;
-  const bool is_coming = awaited.request == 0 ? is_behind_ || is_full() || parked_.size() > 1
-                                              : spill->is_reading(awaited);
+  const AwaitedValue& awaited = parked.progress.awaited;
+  const bool is_coming = awaited.request == 0 ? is_behind_ || is_full() || parked_.size() > 1 ||
+                                                    LoopDrivers::are_crowded()
+                                              : node_.server().spill()->is_reading(awaited);
   if (!is_coming) thread_.disk_moved();
 }
 
-void RemoteRuns::try_parked() {
-  if (parked_.empty()) return;
-  const Spill* spill = node_.server().spill();
-  std::deque<Parked> waiting;
-  waiting.swap(parked_);
-  parked_slots_.clear();
-  thread_.await_disk();
-  for (Parked& each : waiting) {
-    if (each.progress.replies.empty() && has_too_many_replies()) {
-      refuse(each.run, kTooManyReplies);
-      continue;
-    }
-    AwaitedValue& awaited = each.progress.awaited;
-    if (awaited.request != 0 && !spill->is_reading(awaited)) awaited = {};
-    if (awaited.request == 0 && !has_to_wait(each) && try_run(each.run, each.progress)) continue;
-    park(std::move(each));
-  }
-  limit_watermark();
-}
-
-bool RemoteRuns::try_run(Outbox::Run& run, Progress& progress) {
+void RemoteRuns::try_current() {
   const int64_t began_us = monotonic_us();
   if (!session_) session_ = make_session();
-  if (run.keeps_frames) WrittenFrames::keep_apart();
-  Stamp before = store_.clock();
-  const uint64_t position = WriteLog::position_of_thread();
+  if (!WrittenFrames::empty()) lane_.publish(WrittenFrames::take());
+  Job& job = *current_;
   Client& session = *session_;
-  session.out.clear();
-  session.disk_asks = progress.disk_asks;
-  Ran ran = Ran::kDone;
-  auto facts = decode_session_facts(run.context);
+  if (job.run.keeps_frames) WrittenFrames::keep_apart();
+  const uint64_t position = WriteLog::position_of_thread();
+  session.disk_asks = job.progress.disk_asks;
+  Attempt attempt;
+  Progress& made = attempt.progress;
+  made.before = store_.clock();
+  const auto facts = decode_session_facts(job.run.context);
   if (!facts) {
     session.reply.error("ERR the forwarded request cannot be read");
   } else if (facts->only_node != kNoNode && facts->only_node != node_.self()) {
     session.reply.error("TRYAGAIN the request is meant for another node");
   } else {
-    if (const auto waits = tickets_.find(facts->ticket); waits != tickets_.end())
-      end_wait(waits->second);
-    ran = run_requests(session, *facts, run, parser_, progress.replies.size());
+    attempt.ticket = facts->ticket;
+    if (facts->ticket != 0) abandon(facts->ticket);
+    run_requests(session, *facts, job, &attempt);
   }
-  if (ran == Ran::kBlocked) {
-    const int64_t deadline_ms = session.waiter->deadline_ms;
-    if (deadline_ms != 0) deadlines_.insert({deadline_ms, run.run});
-    blocked_[run.run] = {std::move(session_), facts->ticket};
-    if (facts->ticket != 0) tickets_[facts->ticket] = run.run;
-    lane_.blocked(run.run);
-    return true;
-  }
-  std::string replies(session.out.view());
-  reply_bytes_ += replies.size();
+  made.replies = session.out.view();
   session.out.clear();
   session.shrink_buffers();
-  const bool is_logged = progress.is_logged || position != WriteLog::position_of_thread();
-  std::vector<Frame> frames = WrittenFrames::take();
-  if (!progress.replies.empty()) {
-    replies = std::move(progress.replies.append(replies));
-    frames.insert(frames.begin(), std::make_move_iterator(progress.frames.begin()),
-                  std::make_move_iterator(progress.frames.end()));
-    if (progress.before != 0) before = progress.before;
-  }
-  if (ran == Ran::kDone) {
-    lane_.ran(ring_now(), run.run, std::move(replies), std::move(frames),
-              is_logged ? log_->end() : 0);
-  } else {
-    progress = {std::move(replies), std::move(frames), is_logged, 0, session.disk_asks};
-    if (!progress.frames.empty()) progress.before = before;
-    if (ran == Ran::kAwaitsDisk) progress.awaited = Spill::wanted_by_thread();
-    is_behind_ |= ran == Ran::kOutOfTime;
+  made.frames = WrittenFrames::take();
+  made.is_logged = position != WriteLog::position_of_thread();
+  made.disk_asks = session.disk_asks;
+  if (attempt.ran == Ran::kAwaitsDisk) made.awaited = Spill::wanted_by_thread();
+  if (!attempt.has_loop) [[unlikely]] {
+    thread_.leave_loop([this, &job, attempt = std::move(attempt)]() mutable {
+      take_back(job, std::move(attempt));
+    });
   }
   spent_us_ += monotonic_us() - began_us;
-  return ran == Ran::kDone;
+  if (!conclude(job, std::move(attempt), session_)) return park(std::move(current_));
+  // Moving a run out frees its bytes, which may be many.
+  (void)std::exchange(job.run, {});
+  job.is_abandoned = false;
+}
+
+bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& session) {
+  Progress& made = attempt.progress;
+  reply_bytes_ += made.replies.size();
+  Progress earlier = std::exchange(job.progress, {});
+  if (!earlier.replies.empty() || !earlier.frames.empty()) {
+    made.replies = std::move(earlier.replies.append(made.replies));
+    made.frames.insert(made.frames.begin(), std::make_move_iterator(earlier.frames.begin()),
+                       std::make_move_iterator(earlier.frames.end()));
+    made.is_logged |= earlier.is_logged;
+    if (earlier.before != 0) made.before = earlier.before;
+  }
+  if (attempt.ran == Ran::kDone) {
+    lane_.ran(ring_now(), job.run.run, std::move(made.replies), std::move(made.frames),
+              made.is_logged ? log_->end() : 0);
+    return true;
+  }
+  if (attempt.ran == Ran::kBlocked) {
+    // Before every command, keys may be evicted.
+    lane_.publish(std::move(made.frames));
+    begin_wait(job, attempt.ticket, std::move(session));
+    return true;
+  }
+  if (made.frames.empty()) made.before = 0;
+  job.progress = std::move(made);
+  job.run.command.erase(0, attempt.ran_bytes);
+  note_needs(job);
+  is_behind_ |= attempt.ran == Ran::kOutOfTime;
+  return false;
+}
+
+void RemoteRuns::take_over() {
+  current_->away = {std::move(session_), store_.hold_watermark(), nullptr};
+  note_needs(*current_);
+  park(std::move(current_));
+}
+
+// The job stays in its place among the parked ones if it is not done.
+void RemoteRuns::take_back(Job& job, Attempt attempt) {
+  Away away = *std::exchange(job.away, std::nullopt);
+  const uint64_t run = job.run.run;
+  for (SlotIndex slot : job.slots) {
+    if (--parked_slots_.at(slot) == 0) parked_slots_.erase(slot);
+  }
+  if (conclude(job, std::move(attempt), away.session)) {
+    std::erase_if(parked_, [&](const auto& each) { return each.get() == &job; });
+  } else {
+    for (SlotIndex slot : job.slots) ++parked_slots_[slot];
+  }
+  if (away.served) served(run, away.served);
+  limit_watermark();
+  store_.release_watermark(away.watermark_hold);
+  retry_soon();
 }
 
 void RemoteRuns::limit_watermark() {
   Stamp least = 0;
-  for (const Parked& each : parked_) {
-    const Stamp before = each.progress.before;
+  for (const auto& job : parked_) {
+    const Stamp before = job->progress.before;
     if (before != 0 && (least == 0 || before < least)) least = before;
   }
   store_.limit_watermark(least);
 }
 
-RemoteRuns::Ran RemoteRuns::run_requests(Client& session, const SessionFacts& facts,
-                                         Outbox::Run& run, RequestParser& parser,
-                                         size_t earlier_bytes) {
+void RemoteRuns::run_requests(Client& session, const SessionFacts& facts, const Job& job,
+                              Attempt* attempt) {
   Executor& executor = node_.server().executor();
+  const Outbox::Run& run = job.run;
+  // Read now, since the job may be away later.
+  const size_t earlier_bytes = job.progress.replies.size();
   session.db = facts.db;
   session.protocol = facts.protocol;
   session.no_touch = facts.no_touch;
@@ -280,20 +332,20 @@ RemoteRuns::Ran RemoteRuns::run_requests(Client& session, const SessionFacts& fa
   session.wake = [this, id = run.run](const std::shared_ptr<Waiter>& waiter) {
     loop_.post([this, id, waiter] { served(id, waiter); });
   };
-  if (!facts.watched.empty() && !watches_hold(session, facts)) {
+  if (!facts.watched.empty() && !watches_hold(session, facts, attempt)) {
     executor.end_multi(session);
     session.out.clear();
-    session.reply.null_array();
-    return Ran::kDone;
+    return session.reply.null_array();
   }
   // proto-max-bulk-len is a matter of the client's node.
   const RequestLimits limits;
+  RequestParser& parser = session.parser;
   std::string_view requests = run.command;
   const int64_t began_ms = unix_time_ms();
   for (int64_t now_ms = began_ms; !requests.empty(); now_ms = unix_time_ms()) {
     if (now_ms - began_ms > kRunMs && !facts.is_transaction && !session.in_multi) {
-      run.command.erase(0, run.command.size() - requests.size());
-      return Ran::kOutOfTime;
+      attempt->ran = Ran::kOutOfTime;
+      return;
     }
     if (facts.is_transaction) session.out.clear();
     if (parser.parse(requests, limits) != RequestParser::Status::kRequest) {
@@ -306,41 +358,48 @@ RemoteRuns::Ran RemoteRuns::run_requests(Client& session, const SessionFacts& fa
     if (earlier_bytes + replied > kRunReplyBytesMax) {
       session.reply.error(kTooManyReplies);
     } else if (!parser.args().empty()) {
-      executor.run(session, parser.args(), session.reply, now_ms);
+      run_command(session, parser.args(), now_ms, attempt);
     }
     if (session.reply.take_cut()) [[unlikely]] {
       session.out.truncate(replied);
       session.reply.error(
           "ERR the reply is too large for another node to tell; what the command wrote stays");
     }
-    const size_t parsed = parser.size();
-    requests.remove_prefix(parsed);
+    requests.remove_prefix(parser.size());
     parser.next();
     if (parser.memory_bytes() > kParserBytesMax) parser = {};
-    if (session.waiter != nullptr) return Ran::kBlocked;
+    if (session.waiter != nullptr) {
+      attempt->ran = Ran::kBlocked;
+      return;
+    }
     if (session.awaits_disk) {
       // Nothing of a transaction runs before its EXEC: all of it is queued again.
       executor.end_multi(session);
       session.out.truncate(facts.is_transaction ? 0 : replied);
-      if (!facts.is_transaction) {
-        run.command.erase(0, run.command.size() - requests.size() - parsed);
-      }
-      return Ran::kAwaitsDisk;
+      attempt->ran = Ran::kAwaitsDisk;
+      return;
     }
+    if (!facts.is_transaction) attempt->ran_bytes = run.command.size() - requests.size();
   }
   // The session serves all peers, whatever one of them has left unfinished.
   if (facts.is_transaction || session.in_multi) executor.end_multi(session);
-  return Ran::kDone;
+}
+
+void RemoteRuns::run_command(Client& session, Args args, int64_t now_ms, Attempt* attempt) {
+  if (attempt->has_loop) [[likely]] {
+    attempt->has_loop = thread_.run_for_lane(session, args, now_ms);
+  } else {
+    node_.server().executor().run(session, args, session.reply, now_ms);
+  }
 }
 
 // Watches the keys first, and then checks that their versions are unchanged: so one of the two
 // notices any change in between.
-bool RemoteRuns::watches_hold(Client& session, const SessionFacts& facts) {
-  Executor& executor = node_.server().executor();
+bool RemoteRuns::watches_hold(Client& session, const SessionFacts& facts, Attempt* attempt) {
   for (const WatchedVersion& watched : facts.watched) {
     session.db = watched.db;
     std::array<std::string_view, 2> args = {"WATCH", watched.key};
-    executor.run(session, args, session.reply, unix_time_ms());
+    run_command(session, args, unix_time_ms(), attempt);
     if (!is_unchanged(watched)) return false;
   }
   session.db = facts.db;
@@ -356,51 +415,6 @@ bool RemoteRuns::is_unchanged(const WatchedVersion& watched) {
   const RequestKey key{watched.db, watched.key, node_.server().keyspace().hash(watched.key).token};
   return store_.version(key, false).low == watched.version.low &&
          store_.latest(key) <= watched.version.high;
-}
-
-void RemoteRuns::served(uint64_t run, const std::shared_ptr<Waiter>& waiter) {
-  auto found = blocked_.find(run);
-  if (found == blocked_.end() || found->second.session->waiter != waiter) return;
-  if (waiter->keys.size() > 1) node_.server().executor().leave_queues(waiter);
-  std::string reply(waiter->reply.view());
-  reply_bytes_ += reply.size();
-  forget_blocked(run);
-  // The element that it received was removed by another client's write.
-  lane_.ran(ring_now(), run, std::move(reply), {}, log_ == nullptr ? 0 : log_->end());
-}
-
-void RemoteRuns::time_out(int64_t now_ms) {
-  while (!deadlines_.empty() && deadlines_.begin()->first <= now_ms) {
-    const uint64_t run = deadlines_.begin()->second;
-    deadlines_.erase(deadlines_.begin());
-    end_wait(run);
-  }
-}
-
-void RemoteRuns::end_waits_of(NodeIndex node) {
-  std::vector<uint64_t> runs;
-  for (const auto& [ticket, run] : tickets_) {
-    if (ticket >> SessionFacts::kClientBits == node) runs.push_back(run);
-  }
-  for (uint64_t run : runs) end_wait(run);
-}
-
-void RemoteRuns::end_wait(uint64_t run) {
-  const std::shared_ptr<Waiter> waiter = blocked_.at(run).session->waiter;
-  if (!waiter->claim()) return;
-  node_.server().executor().leave_queues(waiter);
-  Reply reply(&waiter->reply, waiter->protocol);
-  reply.null_array();
-  forget_blocked(run);
-  lane_.ran(ring_now(), run, std::string(waiter->reply.view()), {});
-}
-
-void RemoteRuns::forget_blocked(uint64_t run) {
-  const auto found = blocked_.find(run);
-  deadlines_.erase({found->second.session->waiter->deadline_ms, run});
-  const auto ticket = tickets_.find(found->second.ticket);
-  if (ticket != tickets_.end() && ticket->second == run) tickets_.erase(ticket);
-  blocked_.erase(found);
 }
 
 }  // namespace dyno

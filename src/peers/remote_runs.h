@@ -18,26 +18,27 @@
 // more than ring.pending_limit of replies in one turn are refused: otherwise a few short requests
 // could fill the memory of one node after another.
 //
-// KEYS looks at all keys, which may take seconds, so another thread runs it: other nodes would take
-// this node for dead if it were silent for that long.
+// While one command takes long, another thread takes over the loop (network/loop_drivers.h). The
+// run is then away: it counts as parked until its thread hands in the result.
 //
-// A blocking command keeps its session until it is served or times out. Network thread only.
+// A blocking command keeps its session until it is served or times out. For the thread that drives
+// the loop only.
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
 #include <utility>
 #include <vector>
 
-#include "protocol/resp_request.h"
 #include "ring/lane.h"
 #include "src/network/client.h"
-#include "src/network/side_thread.h"
 #include "src/peers/ring_store.h"
 #include "src/peers/session_facts.h"
 #include "src/storage/value_store.h"
@@ -55,25 +56,30 @@ class RemoteRuns {
   ~RemoteRuns();
 
   void begin_turn();
-  // Runs were out of time: the next turn should begin at once, and with catch_up().
+  // Parked runs may be able to go on: the next turn should begin at once, and with catch_up().
   [[nodiscard]] bool is_behind() const { return is_behind_; }
-  // Goes on with them. Their earlier replies, of which the links still have `unsent_bytes`, count
-  // for this turn. REQUIRES: the thread has no unpublished frames.
+  // What parked runs wait for may have come.
+  void retry_soon() { is_behind_ |= !parked_.empty(); }
+  // Queues them for run_queued(). Their earlier replies, of which the links still have
+  // `unsent_bytes`, count for this turn.
   void catch_up(size_t unsent_bytes);
-  // Runs it, and then tells the lane: at once, unless it blocks or is parked.
-  void run(Outbox::Run& run);
+  // Queues new runs, and empties `runs`. REQUIRES: run_queued() has returned since the last call.
+  void queue(std::vector<Outbox::Run>& runs);
+  // Runs them, and tells the lane of each: at once, unless it blocks or is parked. Does not return
+  // if the loop is taken over meanwhile; the next call goes on with the rest.
+  void run_queued();
+  // For the thread that takes over the loop from one in run_queued().
+  void take_over();
   // Answers blocked commands whose deadline has come.
   void time_out(int64_t now_ms);
   // The clients of that node could not be told of an element: they take none.
   void end_waits_of(NodeIndex node);
-  // Tries the parked commands again, when the disk has progressed.
-  void try_parked();
   [[nodiscard]] size_t blocked() const { return blocked_.size(); }
   [[nodiscard]] size_t parked() const { return parked_.size(); }
 
  private:
   enum class Ran : uint8_t { kDone, kBlocked, kAwaitsDisk, kOutOfTime };
-  // The results of a run's commands that ran before one was parked.
+  // The results of some commands of a run.
   struct Progress {
     std::string replies;
     std::vector<Frame> frames;
@@ -82,12 +88,30 @@ class RemoteRuns {
     uint32_t disk_asks = 0;  // As in Session, for the command that waits.
     AwaitedValue awaited;
   };
-  struct Parked {
+  // One go at a run. It belongs to the thread that runs the commands.
+  struct Attempt {
+    Ran ran = Ran::kDone;
+    size_t ran_bytes = 0;  // Of the requests that are done with.
+    uint64_t ticket = 0;
+    bool has_loop = true;
+    Progress progress;
+  };
+  // What a run has while its thread is without the loop.
+  struct Away {
+    std::unique_ptr<Client> session;
+    Stamp watermark_hold = 0;
+    std::shared_ptr<Waiter> served;  // It has blocked, and was served before it was back.
+  };
+  // A run, and how far it has come. While it is away, `run` must not change.
+  struct Job {
     Outbox::Run run;
     Progress progress;
+    std::optional<Away> away;
+    // These are set by note_needs().
     std::vector<SlotIndex> slots;
-    bool is_write = false;
     bool needs_memory = false;
+    uint64_t ticket = 0;
+    bool is_abandoned = false;  // Its client has gone, so it must not block.
   };
   struct Blocked {
     std::unique_ptr<Client> session;
@@ -96,26 +120,33 @@ class RemoteRuns {
 
   [[nodiscard]] std::unique_ptr<Client> make_session();
   void refuse(const Outbox::Run& run, std::string_view text);
-  // Runs it on the other thread, if it belongs there.
-  [[nodiscard]] bool run_aside(const Outbox::Run& run);
-  // The slots that its commands touch, and whether one of them may need memory.
-  [[nodiscard]] Parked needs_of(const Outbox::Run& run);
+  // Prefetches what the next new runs will touch. Returns for how many, at least one.
+  [[nodiscard]] size_t prefetch(std::span<const Outbox::Run> runs);
+  void start(Outbox::Run& run);
+  void retry(std::unique_ptr<Job> job);
+  void note_needs(Job& job);
   // Memory, or the log of writes for the disk, is full.
   [[nodiscard]] bool is_full() const;
   [[nodiscard]] bool has_too_many_replies() const;
   [[nodiscard]] bool is_out_of_time() const;
-  [[nodiscard]] bool has_to_wait(const Parked& parked) const;
-  void park(Parked parked);
-  // False: it awaits the disk or the next turn, and keeps the commands that have not run.
-  [[nodiscard]] bool try_run(Outbox::Run& run, Progress& progress);
+  [[nodiscard]] bool lacks_thread(const Job& job) const;
+  [[nodiscard]] bool has_to_wait(const Job& job) const;
+  void park(std::unique_ptr<Job> job);
+  // Runs current_, and parks it if it has to wait.
+  void try_current();
+  // Tells the lane the result. False: the job keeps the commands that have not run, and must wait.
+  [[nodiscard]] bool conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& session);
+  void take_back(Job& job, Attempt attempt);
   // Writes that the lane does not have yet limit the watermark.
   void limit_watermark();
-  // Leaves the replies in the session's `out`. If it has to wait, the run keeps the commands that
-  // have not run; `earlier_bytes` is the size of the replies from before such waits.
-  [[nodiscard]] Ran run_requests(Client& session, const SessionFacts& facts, Outbox::Run& run,
-                                 RequestParser& parser, size_t earlier_bytes);
-  [[nodiscard]] bool watches_hold(Client& session, const SessionFacts& facts);
+  // These leave the replies in the session's `out`, and use nothing that belongs to the loop.
+  void run_requests(Client& session, const SessionFacts& facts, const Job& job, Attempt* attempt);
+  void run_command(Client& session, Args args, int64_t now_ms, Attempt* attempt);
+  [[nodiscard]] bool watches_hold(Client& session, const SessionFacts& facts, Attempt* attempt);
   [[nodiscard]] bool is_unchanged(const WatchedVersion& watched);
+  void begin_wait(const Job& job, uint64_t ticket, std::unique_ptr<Client> session);
+  // Ends the wait of the command with that ticket, also if it has not begun yet.
+  void abandon(uint64_t ticket);
   // Answers a blocked command as at its timeout, unless it is being served.
   void end_wait(uint64_t run);
   void forget_blocked(uint64_t run);
@@ -129,16 +160,19 @@ class RemoteRuns {
   LogDisk* const log_;      // Null unless the node is durable.
   size_t reply_bytes_ = 0;  // Of this turn.
   int64_t spent_us_ = 0;    // Likewise.
-  bool is_behind_ = false;  // Some run is parked for lack of time.
-  size_t aside_ = 0;        // Runs on the other thread.
+  bool is_behind_ = false;
   std::unique_ptr<Client> session_;
-  RequestParser parser_;
-  std::unordered_map<uint64_t, Blocked> blocked_;       // By run.
-  std::unordered_map<uint64_t, uint64_t> tickets_;      // Their runs, by SessionFacts::ticket.
-  std::set<std::pair<int64_t, uint64_t>> deadlines_;    // Of those that have one.
-  std::deque<Parked> parked_;                           // In the order in which they came.
-  std::unordered_map<SlotIndex, size_t> parked_slots_;  // How many of those touch a slot.
-  SideThread side_;                                     // Ends first.
+  std::unordered_map<uint64_t, Blocked> blocked_;     // By run.
+  std::unordered_map<uint64_t, uint64_t> tickets_;    // Their runs, by SessionFacts::ticket.
+  std::set<std::pair<int64_t, uint64_t>> deadlines_;  // Of those that have one.
+
+  // The runs that are not done, in the order in which they came.
+  std::deque<std::unique_ptr<Job>> parked_;
+  std::unique_ptr<Job> current_;  // Used again for the next, unless it is parked.
+  std::deque<std::unique_ptr<Job>> retried_;
+  std::vector<Outbox::Run> fresh_;
+  size_t next_fresh_ = 0;
+  std::unordered_map<SlotIndex, size_t> parked_slots_;  // How many of parked_ touch a slot.
 };
 
 }  // namespace dyno

@@ -4,6 +4,7 @@
 #include <xxhash.h>
 
 #include <algorithm>
+#include <array>
 #include <mutex>
 #include <unordered_map>
 #include <unordered_set>
@@ -44,12 +45,24 @@ constexpr uint32_t kFramesPerLook = 4;
 // After a frame of this size the clock is read in any case.
 constexpr size_t kLargeFrameBytes = size_t{64} << 10;
 
+// A slot that stays locked for so long is taken by a long command. The next ones, for a while, are
+// not waited for: the command may have them all.
+constexpr int64_t kPatienceUs = 5'000;
+constexpr int64_t kImpatientUs = 100'000;
+
 Digest digest_of(Version version) {
   return {version.low, version.high};
 }
 
 Version version_of(Digest digest) {
   return {digest.low, digest.high};
+}
+
+// Equal to no other, here or on another node.
+Version unique_version(NodeIndex node, SlotIndex slot) {
+  const std::array<int64_t, 3> parts = {node, slot, monotonic_us()};
+  const XXH128_hash_t hash = XXH3_128bits(parts.data(), sizeof parts);
+  return {hash.low64, hash.high64};
 }
 
 bool is_within(Token token, TokenRange range) {
@@ -136,7 +149,27 @@ Version facts_version(Replica& replica, int db, std::string_view name, int64_t u
 void RingStore::begin_turn(int64_t budget_us) {
   turn_ends_us_ = monotonic_us() + budget_us;
   merged_ = 0;
-  is_out_of_time_ = false;
+  is_out_of_time_ = awaits_slot_ = false;
+}
+
+bool RingStore::is_taken(SlotIndex slot) {
+  SlotLock& lock = replica_.keyspace().slot(slot).lock;
+  if (!lock.is_locked()) [[likely]]
+    return false;
+  const int64_t now_us = monotonic_us();
+  if (now_us < impatient_until_us_ ? lock.try_lock_soon() : lock.lock_within(kPatienceUs)) {
+    lock.unlock();
+    return false;
+  }
+  if (now_us >= impatient_until_us_) impatient_until_us_ = now_us + kImpatientUs;
+  return true;
+}
+
+bool RingStore::needs_taken_slot() {
+  awaits_slot_ = std::ranges::any_of(deltas_, [this](const Delta& delta) {
+    return is_taken(replica_.keyspace().hash(delta.key).slot());
+  });
+  return awaits_slot_;
 }
 
 bool RingStore::has_time() {
@@ -191,7 +224,8 @@ Store::Refusal RingStore::read_next(std::string_view frame, RackNumber writer) {
                                                                    : Refusal::kBroken;
 }
 
-Store::Applied RingStore::merge_all(std::string_view frames, RackNumber writer, int64_t unix_ms) {
+Store::Applied RingStore::merge_all(std::string_view frames, RackNumber writer, int64_t unix_ms,
+                                    bool may_wait) {
   const FrameOrigin origin = writer == kNoWriter ? FrameOrigin::kState : FrameOrigin::kWrite;
   Applied applied;
   Refusal refused = Refusal::kNone;
@@ -204,6 +238,8 @@ Store::Applied RingStore::merge_all(std::string_view frames, RackNumber writer, 
     if (size == 0 || size > frames.size()) size = frames.size();
     std::string_view frame = frames.substr(0, size);
     Refusal refusal = read_next(frame, writer);
+    if (may_wait && refusal == Refusal::kNone && needs_taken_slot())
+      return {.refusal = Refusal::kNoTime, .taken = size_of_all - frames.size()};
     MergeOutcome outcome;
     merged_large_ |= size >= kLargeFrameBytes;
     // Deltas for other nodes' keys in the logged frame are skipped when it is read back.
@@ -362,6 +398,8 @@ size_t RingStore::tombstone_keys(SlotIndex slot) {
 SlotDigest RingStore::digest(SlotIndex slot, TokenRange range, bool live_only) {
   if (!indexes_.empty() && monotonic_us() - indexed_us_ > kIndexUs) indexes_.clear();
   SlotDigest sum;
+  // It is compared again later, like any slot that differs because it is being written.
+  if (live_only && is_taken(slot)) return {.live = unique_version(self_, slot)};
   bool whole = covers(range, slot);
   std::lock_guard lock(replica_.keyspace().slot(slot).lock);
   if (whole) sum.live = version_of(replica_.slot(slot).digest);

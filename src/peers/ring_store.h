@@ -44,7 +44,7 @@ class RingStore : public Store {
   void ask_ahead(std::string_view frames) override;
   [[nodiscard]] Applied apply(std::string_view frames, RackNumber writer) override {
     if (!has_time()) return {.refusal = Refusal::kNoTime};
-    return has_room(frames) ? merge_all(frames, writer, unix_ms_()) : kLater;
+    return has_room(frames) ? merge_all(frames, writer, unix_ms_(), /*may_wait=*/true) : kLater;
   }
   [[nodiscard]] Applied apply_state(std::string_view frames) override {
     return has_room(frames) ? merge_all(frames, kNoWriter, unix_ms_()) : kLater;
@@ -81,6 +81,10 @@ class RingStore : public Store {
   void begin_turn(int64_t budget_us);
   // There was more to merge than the time allowed.
   [[nodiscard]] bool is_out_of_time() const { return is_out_of_time_; }
+  // apply() has stopped in this turn with kNoTime, since a long command has a slot that it needs.
+  [[nodiscard]] bool awaits_slot() const { return awaits_slot_; }
+  // Whether a long command has locked the slot. Waits some milliseconds to find out.
+  [[nodiscard]] bool is_taken(SlotIndex slot);
 
   // While a long command of this lane runs on a thread that has left the loop, the ring does not
   // get its writes: the watermark stays below them. The command must have begun after the last
@@ -109,7 +113,9 @@ class RingStore : public Store {
   [[nodiscard]] bool merge_later();
   void ask_for_slots(uint32_t first, Stamp limit);
   [[nodiscard]] Refusal read_next(std::string_view frame, RackNumber writer);
-  [[nodiscard]] Applied merge_all(std::string_view frames, RackNumber writer, int64_t unix_ms);
+  [[nodiscard]] Applied merge_all(std::string_view frames, RackNumber writer, int64_t unix_ms,
+                                  bool may_wait = false);
+  [[nodiscard]] bool needs_taken_slot();
 
   Replica& replica_;
   const Topology& topology_;
@@ -123,6 +129,8 @@ class RingStore : public Store {
   uint32_t merged_ = 0;                 // Frames in this turn.
   bool merged_large_ = false;           // The last one took long.
   bool is_out_of_time_ = false;
+  bool awaits_slot_ = false;
+  int64_t impatient_until_us_ = 0;  // A slot was taken lately.
   std::multiset<Stamp> holds_;
   Stamp clock_seen_ = 0;  // By the last watermark().
   Stamp watermark_limit_ = 0;

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The part of RemoteRuns for blocking commands that wait: until they are served, time out, or lose
+// their client.
+#include <utility>
+#include <vector>
+
+#include "engine/blocking.h"
+#include "src/peers/lane_driver.h"
+#include "src/peers/remote_runs.h"
+#include "src/peers/ring_node.h"
+#include "src/server.h"
+
+namespace dyno {
+
+void RemoteRuns::begin_wait(const Job& job, uint64_t ticket, std::unique_ptr<Client> session) {
+  const uint64_t run = job.run.run;
+  const int64_t deadline_ms = session->waiter->deadline_ms;
+  if (deadline_ms != 0) deadlines_.insert({deadline_ms, run});
+  blocked_[run] = {std::move(session), ticket};
+  if (ticket != 0) tickets_[ticket] = run;
+  lane_.blocked(run);
+  if (job.is_abandoned) end_wait(run);
+}
+
+void RemoteRuns::abandon(uint64_t ticket) {
+  if (const auto waits = tickets_.find(ticket); waits != tickets_.end()) end_wait(waits->second);
+  for (const auto& job : parked_) job->is_abandoned |= job->ticket == ticket;
+}
+
+void RemoteRuns::served(uint64_t run, const std::shared_ptr<Waiter>& waiter) {
+  auto found = blocked_.find(run);
+  if (found == blocked_.end()) {
+    for (const auto& job : parked_) {
+      if (job->run.run == run && job->away) job->away->served = waiter;
+    }
+    return;
+  }
+  if (found->second.session->waiter != waiter) return;
+  if (waiter->keys.size() > 1) node_.server().executor().leave_queues(waiter);
+  std::string reply(waiter->reply.view());
+  reply_bytes_ += reply.size();
+  forget_blocked(run);
+  // The element that it received was removed by another client's write.
+  lane_.ran(ring_now(), run, std::move(reply), {}, log_ == nullptr ? 0 : log_->end());
+}
+
+void RemoteRuns::time_out(int64_t now_ms) {
+  while (!deadlines_.empty() && deadlines_.begin()->first <= now_ms) {
+    const uint64_t run = deadlines_.begin()->second;
+    deadlines_.erase(deadlines_.begin());
+    end_wait(run);
+  }
+}
+
+void RemoteRuns::end_waits_of(NodeIndex node) {
+  const auto is_of_node = [node](uint64_t ticket) {
+    return ticket != 0 && ticket >> SessionFacts::kClientBits == node;
+  };
+  std::vector<uint64_t> runs;
+  for (const auto& [ticket, run] : tickets_) {
+    if (is_of_node(ticket)) runs.push_back(run);
+  }
+  for (uint64_t run : runs) end_wait(run);
+  for (const auto& job : parked_) job->is_abandoned |= is_of_node(job->ticket);
+}
+
+void RemoteRuns::end_wait(uint64_t run) {
+  const std::shared_ptr<Waiter> waiter = blocked_.at(run).session->waiter;
+  if (!waiter->claim()) return;
+  node_.server().executor().leave_queues(waiter);
+  Reply reply(&waiter->reply, waiter->protocol);
+  reply.null_array();
+  forget_blocked(run);
+  lane_.ran(ring_now(), run, std::string(waiter->reply.view()), {});
+}
+
+void RemoteRuns::forget_blocked(uint64_t run) {
+  const auto found = blocked_.find(run);
+  deadlines_.erase({found->second.session->waiter->deadline_ms, run});
+  const auto ticket = tickets_.find(found->second.ticket);
+  if (ticket != tickets_.end() && ticket->second == run) tickets_.erase(ticket);
+  blocked_.erase(found);
+}
+
+}  // namespace dyno

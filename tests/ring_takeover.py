@@ -1,0 +1,138 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Long commands that were forwarded, or wait for a quorum, hold up no other client and no node.
+
+Each node has one network thread. The long command is a script that runs until SCRIPT KILL, or for
+a given time, so that "meanwhile" needs no stopwatch.
+"""
+
+import contextlib
+import time
+import unittest
+
+import local_ring
+from local_ring import Ring
+from resp_client import encode
+
+OPTIONS = ["--server-threads=1", "--ring-timeout=60s"]
+ENDLESS = "while true do end"
+SLOW = """local function ms() local t = redis.call('TIME') return t[1]*1e3 + t[2]/1e3 end
+          redis.call('RPUSH', KEYS[1], 'begun')
+          local stop = ms() + ARGV[1]
+          while ms() < stop do end
+          return redis.call('RPUSH', KEYS[1], 'done')"""
+
+
+def keys_of(ring, node, count):
+    names = ("k%d" % i for i in range(10 * count + 50))
+    found = (name for name in names if node in ring.holders(name))
+    return [next(found) for _ in range(count)]
+
+
+def await_long_ones(ring, node, count):
+    ring.await_true(
+        "%d commands run beside the loop" % count,
+        lambda: int(ring.ring_info(node)["ring_long_commands"]) >= count,
+    )
+
+
+def kill_scripts(ring, node):
+    with ring.client(node) as client:
+        ring.await_true("the script ends", lambda: client.call("SCRIPT", "KILL") == b"OK")
+
+
+class TakeoverTest(unittest.TestCase):
+    def test_others_are_served_while_a_forwarded_script_runs(self):
+        with Ring(racks=2, nodes=2, options=OPTIONS) as ring:
+            near, owner, _, replica = ring.nodes
+            taken, free = keys_of(ring, owner, 2)
+            with ring.client(near) as slow, ring.client(near) as other:
+                slow.send("EVAL", ENDLESS, 1, taken)
+                await_long_ones(ring, owner, 1)
+                with ring.client(owner) as own, ring.client(replica) as far:
+                    # The owner cannot merge this yet.
+                    far.must("SET", taken, "meanwhile")
+                    for i in range(20):
+                        self.assertEqual(other.must("INCR", free), 2 * i + 1)
+                        self.assertEqual(own.must("INCR", free), 2 * i + 2)
+                        time.sleep(0.02)
+                    self.assertEqual(ring.ring_info(near)["ring_nodes_up"], "4")
+                kill_scripts(ring, owner)
+                self.assertIn(b"killed", slow.read_reply())
+                ring.assert_equal([taken, free])
+                self.assertEqual(other.must("GET", taken), b"meanwhile")
+
+    def test_at_a_quorum_later_commands_for_its_key_keep_their_order(self):
+        with Ring(options=OPTIONS) as ring, ring.client(ring.nodes[0]) as client:
+            client.must("CLIENT", "CONSISTENCY", "WRITE", "DC_QUORUM")
+            pushes = [("RPUSH", "list", i) for i in range(100)]
+            client.send_raw(b"".join(map(encode, [("EVAL", SLOW, 1, "list", 700)] + pushes)))
+            ring.await_true(
+                "a node answers while it runs the script",
+                lambda: any(ring.ring_info(n)["ring_long_commands"] != "0" for n in ring.nodes),
+            )
+            self.assertEqual(client.read_all(101), list(range(2, 103)))
+            ring.assert_equal(["list"])
+
+    def test_a_group_goes_on_after_each_long_command(self):
+        with Ring(racks=2, nodes=2, options=OPTIONS) as ring:
+            keys = keys_of(ring, ring.nodes[1], 3)
+            with ring.client(ring.nodes[0]) as client:
+                for transaction in (False, True):
+                    client.must("DEL", *keys)
+                    commands = [("EVAL", SLOW, 1, key, 20) for _ in range(3) for key in keys]
+                    if transaction:
+                        replies = client.pipeline([["MULTI"]] + commands + [["EXEC"]])[-1]
+                    else:
+                        replies = client.pipeline(commands)
+                    self.assertEqual(replies, [2] * 3 + [4] * 3 + [6] * 3)
+                    ring.assert_equal(keys)
+
+    def test_a_worker_that_leaves_before_it_could_block_takes_nothing(self):
+        with Ring(racks=1, nodes=2, options=OPTIONS) as ring:
+            near, owner = ring.nodes
+            (queue,) = keys_of(ring, owner, 1)
+            with ring.client(owner) as slow, ring.client(near) as stays:
+                slow.send("EVAL", ENDLESS, 1, queue)
+                await_long_ones(ring, owner, 1)
+                with ring.client(near) as leaves:
+                    leaves.send("BLPOP", queue, 0)
+                    await_long_ones(ring, owner, 2)
+                stays.send("BLPOP", queue, 0)
+                kill_scripts(ring, owner)
+                self.assertIn(b"killed", slow.read_reply())
+                await_rest(ring, owner)
+                slow.must("RPUSH", queue, "job")
+                self.assertEqual(stays.read_reply(), [queue.encode(), b"job"])
+
+    def test_more_commands_wait_for_a_script_than_there_are_threads(self):
+        with Ring(racks=1, nodes=2, options=OPTIONS) as ring, contextlib.ExitStack() as stack:
+            near, owner = ring.nodes
+            keys = keys_of(ring, owner, 61)
+            free = keys.pop()
+            slow = stack.enter_context(ring.client(owner))
+            slow.send("EVAL", ENDLESS, len(keys), *keys)
+            await_long_ones(ring, owner, 1)
+            clients = [stack.enter_context(ring.client(near)) for _ in keys]
+            for client, key in zip(clients, keys):
+                client.send("INCR", key)
+                # Those that arrive together would share one thread.
+                time.sleep(0.01)
+            await_long_ones(ring, owner, 16)
+            with ring.client(near) as other:
+                self.assertEqual(other.must("INCR", free), 1)
+            kill_scripts(ring, owner)
+            self.assertIn(b"killed", slow.read_reply())
+            self.assertEqual([client.read_reply() for client in clients], [1] * len(keys))
+
+
+def await_rest(ring, node):
+    def judge():
+        found = ring.ring_info(node)
+        return found["ring_long_commands"] == found["ring_requests_await_disk"] == "0"
+
+    ring.await_true("no command is under way", judge)
+
+
+if __name__ == "__main__":
+    local_ring.main()
