@@ -48,9 +48,10 @@ class DigestHash {
   explicit DigestHash(uint64_t secret) : secret_(secret), empty_(bytes("", ~secret)) {}
   [[nodiscard]] uint64_t secret() const { return secret_; }
 
-  // The hash of a key in a database.
+  // The hash of a key in a database. The database must not go into the seed: XXH3 only XORs that
+  // into a short name, so similar names in neighbouring databases would have equal hashes.
   [[nodiscard]] uint64_t key(int db, std::string_view name) const {
-    return bytes(name, secret_ + static_cast<uint64_t>(db) + 1);
+    return bytes(name, secret_ + 1) ^ (static_cast<uint64_t>(db) * kDatabaseFactor);
   }
   // The hash of an element of a collection. The empty element stands for a whole string.
   [[nodiscard]] uint64_t element(std::string_view element) const {
@@ -62,6 +63,8 @@ class DigestHash {
   [[nodiscard]] Digest term(uint64_t key, uint64_t element, Stamp stamp, uint64_t detail = 0) const;
 
  private:
+  static constexpr uint64_t kDatabaseFactor = 0x9e3779b97f4a7c15;
+
   [[nodiscard]] static uint64_t bytes(std::string_view text, uint64_t seed);
 
   uint64_t secret_;
