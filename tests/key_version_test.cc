@@ -104,5 +104,56 @@ TEST_CASE("replicas that were told the same agree, in whatever order it came") {
   }
 }
 
+// A quorum write that changes nothing waits until the replicas' versions are equal.
+TEST_CASE("so do the node that removes a key, in whatever way, and one that learns of it") {
+  const std::vector<std::string> writes = {"HSET k f 7",
+                                           "HINCRBY k f 1",
+                                           "HINCRBY k n 1",
+                                           "HDEL k f",
+                                           "HDEL k n",
+                                           "HPEXPIRE k 300000 FIELDS 1 f",
+                                           "HPEXPIRE k 300000 FIELDS 2 f n",
+                                           "HPERSIST k FIELDS 1 f",
+                                           "PEXPIRE k 300000"};
+  const std::vector<std::string> removals = {"DEL k", "FLUSHDB", "FLUSHALL", "SET k 1",
+                                             "HDEL k f n"};
+  std::mt19937 random(20261227);
+  for (int round = 0; round < 300; ++round) {
+    ReplicaNode one(1);
+    ReplicaNode other(2);
+    std::string history;
+    for (int i = 0; i < 14; ++i) {
+      const std::vector<std::string>& commands = i % 7 == 6 ? removals : writes;
+      const std::string& command = commands[random() % commands.size()];
+      const bool is_one = random() % 2 == 0;
+      ReplicaNode& node = is_one ? one : other;
+      other.client.now_ms = ++one.client.now_ms;
+      (void)node(command);
+      history += command + (is_one ? " at one; " : " at the other; ");
+      for (const std::string& frame : frames_of(node)) {
+        REQUIRE((is_one ? other : one).receive(frame).refused.empty());
+      }
+      CAPTURE(history);
+      CHECK(one.version("k", true) == other.version("k", true));
+    }
+  }
+}
+
+TEST_CASE("similar names in different databases have different hashes") {
+  for (uint64_t secret : {uint64_t{0}, uint64_t{0x0123456789abcdef}}) {
+    const DigestHash hash(secret);
+    std::vector<uint64_t> hashes;
+    for (int db = 0; db < kDatabaseCount; ++db) {
+      for (int i = 0; i < 20'000; ++i) {
+        for (const char* prefix : {"", "id:", "session:"}) {
+          hashes.push_back(hash.key(db, prefix + std::to_string(i)) << (64 - KeyMap::kHashBits));
+        }
+      }
+    }
+    std::ranges::sort(hashes);
+    CHECK(std::ranges::adjacent_find(hashes) == hashes.end());
+  }
+}
+
 }  // namespace
 }  // namespace dyno

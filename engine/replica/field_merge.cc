@@ -26,7 +26,11 @@ void KeyMerge::put_field(const Fact& fact) {
   packed::Item::Buffer buffer;
   bool larger = place && old == fact.stamp && fact.value > place.value().view(&buffer);
   if (!wins(fact, old, state_->gone_stamp(Type::kHash, fact.element), larger)) return;
-  if (place) shelve_field_deadline(fact.element);
+  if (place && state_->field_deadlines != nullptr) {
+    // Shelving an older one would make the key await collection, unlike at the write's origin.
+    end_field_deadline(fact.element, fact.stamp);
+    shelve_field_deadline(fact.element);
+  }
   const KeyRecord::FieldDeadline* shelved = state_.shelved_deadline(fact.element);
   if (shelved != nullptr && shelved->lapsed && shelved->stamp >= fact.stamp) return;
   hash.set(fact.element, fact.value);
@@ -126,7 +130,8 @@ void KeyMerge::shelve_field_deadline(std::string_view field) {
   deadline.lapsed = is_due(deadline.at_ms);
   Hash(key()).set_deadline(field, kNoDeadline);
   state_.set_field_deadline(state_.element_hash(field), 0);
-  state_.shelve_deadline(field, deadline);
+  // As end_old_deadlines() would have it: the node that removed the key has kept none either.
+  if (deadline.stamp >= state_.floor()) state_.shelve_deadline(field, deadline);
 }
 
 void KeyMerge::shelve_field_deadlines() {
