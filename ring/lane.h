@@ -217,6 +217,7 @@ class Lane {
     StreamReceiver stream;
     LinkId link = 0;           // 0: none.
     uint64_t asked_ahead = 0;  // The last frame whose values were requested before its turn.
+    uint64_t expired_in = 0;   // The last frame of which a part met a value that had expired.
   };
 
   [[nodiscard]] Hello own_hello(uint16_t lane, uint64_t next) const;

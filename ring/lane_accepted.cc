@@ -198,6 +198,8 @@ void Lane::apply_batch(Now now, NodeIndex origin, uint16_t lane, const Batch& ba
       Token token = token_of(name, identity_.hash);
       coordinator_.catch_up(now, origin, {db, std::move(name), token});
     }
+    // The store tells this only once, even if the rest of the frame has to wait.
+    if (applied.has_expired) inbound.expired_in = number;
     if (applied.refusal == Store::Refusal::kNotYet && !is_planted(PlantedFault::kSkipsAway)) {
       ask_ahead(inbound, std::span(fresh).subspan(i + 1));
       not_yet_ = true;
@@ -216,7 +218,7 @@ void Lane::apply_batch(Now now, NodeIndex origin, uint16_t lane, const Batch& ba
     const bool is_hint = stream.awaits_hints();
     stream.applied(number);
     if (is_hint && !stream.awaits_hints() && !stream.dirty().empty()) tell_dirty(origin, lane);
-    if (applied.has_expired && applied.dominated == 0)
+    if (std::exchange(inbound.expired_in, 0) == number && applied.dominated == 0)
       applied.dominated = DominatedFrame::kByExpiry;
     if (applied.dominated != 0) stream.note_dominated(number, applied.dominated);
     if (leases_.is_near(origin)) note_rival(now, origin, stream, number, applied.keys);

@@ -116,8 +116,13 @@ TEST_CASE("a rack that had dropped a key at its deadline counts when it has the 
   const auto near = static_cast<NodeIndex>((origin + 1) % 3);
   ring.stores[near]->patched = ring.stores[near]->expired = {"a"};
   for (NodeIndex node = 0; node < 3; ++node) ring.hold(origin, node);
+  SUBCASE("the frame is merged at once") {}
+  SUBCASE("the rest of the frame waits for the disk") {
+    ring.stores[near]->waits_after_expiry = true;
+  }
   ring.begin(origin, "a=1", Level::kDcQuorum);
   ring.deliver(origin, near);
+  ring.bring_back(near);
   CHECK(ring.answers.empty());
   ring.release();
   CHECK(ring.answers == std::vector<std::string>{"0 OK"});

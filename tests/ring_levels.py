@@ -4,6 +4,7 @@
 
 import time
 import unittest
+import urllib.request
 
 import local_ring
 import resp_client
@@ -50,6 +51,18 @@ class LaggingRackTest(unittest.TestCase):
             writer.must("SET", "later%d" % i, i)
             self.assertEqual(reader.must("GET", "later%d" % i), b"%d" % i)
 
+    def test_a_read_of_several_owners_after_watch_shows_the_watched_version(self):
+        writer = self.connect(2, "WRITE", "dc_quorum")
+        reader = self.connect(0, "WRITE", "dc_quorum")
+        for link in self.ring.links.values():
+            link.delay_seconds = 0.15
+            self.addCleanup(setattr, link, "delay_seconds", 0.05)
+        for key in self.near[9:15]:
+            writer.must("SADD", key, "x")
+            reader.must("WATCH", key)
+            self.assertIn(b"x", reader.must("SUNION", key, "{%s}none" % self.far))
+            reader.must("UNWATCH")
+
 
 class WaitingTest(unittest.TestCase):
     def worker(self, ring, node, *command):
@@ -87,6 +100,31 @@ class WaitingTest(unittest.TestCase):
             ring.await_true("it waits elsewhere", lambda: blocked() == "0")
             other.must("RPUSH", "from", "job")
             self.assertEqual(worker.read_reply(), b"job")
+
+    def test_a_pipeline_goes_on_when_its_waiting_command_is_refused(self):
+        with Ring(racks=1, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
+            node = ring.nodes[0]
+            key = next(key for key in "abcdefgh" if node in ring.holders(key))
+            client.send_raw(resp_client.encode(["BLPOP", key, 0]) + resp_client.encode(["PING"]))
+            time.sleep(0.2)
+            urllib.request.urlopen("http://127.0.0.1:%d/state/standby" % node.admin).close()
+            self.assertIn(b"CLUSTERDOWN", client.read_reply())
+            self.assertEqual(client.read_reply(), b"PONG")
+
+
+class DatabasesTest(unittest.TestCase):
+    def test_similar_keys_of_different_databases_have_nothing_in_common(self):
+        keys = ["{a}%dh0" % i for i in range(1000)]
+        with Ring(racks=2) as ring:
+            with ring.client(ring.nodes[0]) as client:
+                for db in range(4):
+                    client.must("SELECT", db)
+                    client.pipeline([("INCRBY", key, 10**db) for key in keys])
+            ring.await_settled()
+            with ring.client(ring.nodes[1]) as client:
+                for db in range(4):
+                    client.must("SELECT", db)
+                    self.assertEqual(set(client.must("MGET", *keys)), {b"%d" % 10**db})
 
 
 class TransactionTest(unittest.TestCase):

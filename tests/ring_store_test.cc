@@ -201,6 +201,29 @@ TEST_CASE("in a turn as many writes are merged as there is time for, and a few i
   CHECK(f.node("SCARD " + key) == ":100\r\n");
 }
 
+TEST_CASE("writes that came together wait together while a long command has the slot of one") {
+  Fixture f;
+  const std::string free = f.key("free", true);
+  const std::string taken = f.key("taken", true);
+  std::string frames;
+  for (const std::string& key : {free, taken}) {
+    Bytes write;
+    write.delta(1, key).fact(FactKind::kMember).text("m");
+    frames += frame_of(write);
+  }
+  RingStore store = f.store();
+  SlotLock& lock = f.node.client.keyspace().slot(slot_of(f.token(taken))).lock;
+  lock.lock();
+  CHECK(store.apply(frames, 1).refusal == Store::Refusal::kNoTime);
+  CHECK(store.awaits_slot());
+  const SlotDigest meanwhile = store.digest(slot_of(f.token(taken)), {0, UINT32_MAX}, true);
+  lock.unlock();
+  CHECK(f.node("EXISTS " + free) == ":0\r\n");
+  CHECK(!(store.digest(slot_of(f.token(taken)), {0, UINT32_MAX}, true) == meanwhile));
+  CHECK(store.apply(frames, 1).refusal == Store::Refusal::kNone);
+  CHECK(f.node("EXISTS " + free + " " + taken) == ":2\r\n");
+}
+
 TEST_CASE("totals that no counter reaches add up the same in any order, and are answered") {
   constexpr __int128 kMost = static_cast<__int128>(~static_cast<unsigned __int128>(0) >> 1);
   const std::string key = Fixture().key("k", true);

@@ -108,7 +108,7 @@ class TakeoverTest(unittest.TestCase):
     def test_more_commands_wait_for_a_script_than_there_are_threads(self):
         with Ring(racks=1, nodes=2, options=OPTIONS) as ring, contextlib.ExitStack() as stack:
             near, owner = ring.nodes
-            keys = keys_of(ring, owner, 61)
+            keys = keys_of(ring, owner, 41)
             free = keys.pop()
             slow = stack.enter_context(ring.client(owner))
             slow.send("EVAL", ENDLESS, len(keys), *keys)
@@ -118,12 +118,25 @@ class TakeoverTest(unittest.TestCase):
                 client.send("INCR", key)
                 # Those that arrive together would share one thread.
                 time.sleep(0.01)
-            await_long_ones(ring, owner, 16)
+            await_long_ones(ring, owner, 3)
             with ring.client(near) as other:
                 self.assertEqual(other.must("INCR", free), 1)
             kill_scripts(ring, owner)
             self.assertIn(b"killed", slow.read_reply())
             self.assertEqual([client.read_reply() for client in clients], [1] * len(keys))
+
+    def test_a_node_answers_between_scripts_that_are_each_just_long(self):
+        with Ring(racks=1, nodes=2, options=OPTIONS) as ring:
+            near, owner = ring.nodes
+            keys = keys_of(ring, owner, 300)
+            with ring.client(near) as slow, ring.client(owner) as own:
+                slow.send_raw(b"".join(encode(("EVAL", SLOW, 1, key, 7)) for key in keys))
+                counts = [0]
+                while counts[-1] < len(keys):
+                    counts.append(own.must("EXISTS", *keys))
+                steps = [later - earlier for earlier, later in zip(counts, counts[1:])]
+                self.assertLess(max(steps), len(keys) / 3)
+                self.assertEqual(slow.read_all(len(keys)), [2] * len(keys))
 
 
 def await_rest(ring, node):

@@ -77,6 +77,11 @@ class RegisterStore : public Store {
       if (&never == &refused && patched.contains(key)) {
         applied.to_pull.emplace_back(0, key);
         applied.has_expired = expired.contains(key);
+        if (std::exchange(waits_after_expiry, false)) {
+          expired.clear();
+          applied.refusal = Refusal::kNotYet;
+          return applied;
+        }
         at = end + 1;
         continue;
       }
@@ -151,6 +156,7 @@ class RegisterStore : public Store {
   std::set<std::string> away;            // Keys whose values are on disk.
   std::set<std::string> patched;         // Keys whose writes cannot be merged, only pulled.
   std::set<std::string> expired;         // Those of them that a deadline has emptied.
+  bool waits_after_expiry = false;       // The rest of the next such frame is on disk.
   std::set<std::string> unchanged;       // Keys that writes leave as they are.
   std::set<std::string> refused;         // Keys whose writes are refused,
   std::set<std::string> refused_states;  // and whose states are.

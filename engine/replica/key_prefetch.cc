@@ -45,21 +45,29 @@ std::string_view first_element(std::string_view rest) {
   return take_bytes(&rest);
 }
 
-// Takes a frame off the front, and adds its first key. Follows the grammar of delta.h without
-// validating the frame, which merge() does.
-void take_frame(std::string_view* frames, const Keyspace& keyspace, KeyPrefetch& prefetch) {
+struct FirstKey {
+  uint8_t db = 0;
+  std::string_view name;
+  std::string_view rest;  // Of the frame.
+};
+
+FirstKey take_frame(std::string_view* frames) {
   constexpr size_t kBeforeSize = 7;
   constexpr size_t kBeforeKey = 9;
   frames->remove_prefix(std::min(kBeforeSize, frames->size()));
   std::string_view body = take_bytes(frames);
-  if (body.size() < kBeforeKey) return;
+  if (body.size() < kBeforeKey) return {};
   const auto db = static_cast<uint8_t>(body.front());
   body.remove_prefix(kBeforeKey);
-  const std::string_view key = take_bytes(&body);
-  prefetch.add(db, key, keyspace.hash(key), first_element(body));
+  const std::string_view name = take_bytes(&body);
+  return {db, name, body};
 }
 
 }  // namespace
+
+std::string_view take_first_key(std::string_view* frames) {
+  return take_frame(frames).name;
+}
 
 size_t prefetch_merges(Replica& replica, std::span<const std::string_view> texts) {
   KeyPrefetch prefetch(replica);
@@ -69,7 +77,8 @@ size_t prefetch_merges(Replica& replica, std::span<const std::string_view> texts
     std::string_view rest = texts[taken];
     for (size_t i = 0; i < KeyPrefetch::kKeysMax && !rest.empty(); ++i) {
       if (prefetch.room() == 0) prefetch.finish();
-      take_frame(&rest, replica.keyspace(), prefetch);
+      const FirstKey key = take_frame(&rest);
+      prefetch.add(key.db, key.name, replica.keyspace().hash(key.name), first_element(key.rest));
       ++frames;
     }
   }

@@ -55,6 +55,10 @@ class KeyPrefetch {
   Run run_;  // Of the last look.
 };
 
+// Takes a frame off the front, and returns the name of its first key; empty if it has none. Follows
+// the grammar of delta.h without validating the frame, which merge() does.
+[[nodiscard]] std::string_view take_first_key(std::string_view* frames);
+
 // Prefetches the first key of each frame. A text may hold several frames, one after the other,
 // and its bytes may be malformed. Returns the number of texts that were covered.
 size_t prefetch_merges(Replica& replica, std::span<const std::string_view> texts);

@@ -37,6 +37,8 @@ void NetworkThread::hand_waiter_to_ring(Client& client) {
   server_.executor().leave_queues(waiter);
   forget_waiter(client);
   lane_->gate().take_waiter(client, *waiter);
+  // If it was refused, the rest of its pipeline goes on.
+  schedule(client);
 }
 
 void NetworkThread::resume_paused() {

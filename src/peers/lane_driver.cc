@@ -388,7 +388,6 @@ void LaneDriver::broadcast(const Outbox::Publication& publication) {
 }
 
 void LaneDriver::turn() {
-  runs_.begin_turn();
   if (runs_.is_behind()) {
     size_t unsent = 0;
     for (const auto& [_, link] : accepted_) unsent += link->unsent();
@@ -428,6 +427,7 @@ void LaneDriver::turn() {
   int64_t now_us = monotonic_us();
   if (now_us >= next_look_us_) look_around(now_us);
   closed_.clear();
+  runs_.end_turn();
 }
 
 // As a rule the node that runs a write makes room for it, on all replicas, since it knows best

@@ -34,13 +34,14 @@ constexpr size_t kRunReplyBytesMax = size_t{256} << 20;
 // After so long in a turn, a run begins no further command, and no further run begins.
 constexpr int64_t kRunMs = 5;
 constexpr int64_t kTurnUs = 50 * kMicrosPerMs;
+// More long commands at once would only take the processors from each other, and from the loop.
+constexpr size_t kAwayMax = 4;
 constexpr std::string_view kTooManyReplies =
     "TRYAGAIN too many large replies at once: ask for less";
 
 // Calls visit(args) for the requests of a forwarded command.
-void for_each_request(std::string_view bytes, size_t bulk_bytes_max, auto visit) {
-  RequestLimits limits;
-  limits.bulk_bytes_max = bulk_bytes_max;
+void for_each_request(std::string_view bytes, auto visit) {
+  const RequestLimits limits;
   RequestParser parser;
   while (!bytes.empty() && parser.parse(bytes, limits) == RequestParser::Status::kRequest) {
     visit(parser.args());
@@ -67,14 +68,13 @@ void RemoteRuns::refuse(const Outbox::Run& run, std::string_view text) {
   const auto facts = decode_session_facts(run.context);
   std::string replies;
   if (facts && !facts->is_transaction) {
-    for_each_request(run.command, node_.server().limits().bulk_bytes_max,
-                     [&](Args) { replies += error; });
+    for_each_request(run.command, [&](Args) { replies += error; });
   }
   if (replies.empty()) replies = error;
   lane_.ran(ring_now(), run.run, std::move(replies), {});
 }
 
-void RemoteRuns::begin_turn() {
+void RemoteRuns::end_turn() {
   reply_bytes_ = 0;
   spent_us_ = 0;
 }
@@ -151,7 +151,7 @@ void RemoteRuns::note_needs(Job& job) {
   job.ticket = facts ? facts->ticket : 0;
   job.slots.clear();
   job.needs_memory = false;
-  for_each_request(job.run.command, server.limits().bulk_bytes_max, [&](Args args) {
+  for_each_request(job.run.command, [&](Args args) {
     const CommandSpec* spec = server.commands().find(args);
     if (spec == nullptr) return;
     job.needs_memory |= (spec->flags & (kDenyOom | kRunsScript)) != 0;
@@ -174,10 +174,10 @@ bool RemoteRuns::is_out_of_time() const {
 }
 
 bool RemoteRuns::lacks_thread(const Job& job) const {
-  if (!LoopDrivers::are_crowded()) return false;
+  if (away_count_ < kAwayMax && !LoopDrivers::are_crowded()) return false;
   Server& server = node_.server();
   bool needs_one = false;
-  for_each_request(job.run.command, server.limits().bulk_bytes_max, [&](Args args) {
+  for_each_request(job.run.command, [&](Args args) {
     needs_one |= may_take_long(server.executor(), args, /*in_multi=*/false);
   });
   return needs_one;
@@ -210,7 +210,7 @@ void RemoteRuns::park(std::unique_ptr<Job> job) {
 }
 
 void RemoteRuns::try_current() {
-  const int64_t began_us = monotonic_us();
+  began_us_ = monotonic_us();
   if (!session_) session_ = make_session();
   if (!WrittenFrames::empty()) lane_.publish(WrittenFrames::take());
   Job& job = *current_;
@@ -228,6 +228,8 @@ void RemoteRuns::try_current() {
     session.reply.error("TRYAGAIN the request is meant for another node");
   } else {
     attempt.ticket = facts->ticket;
+    // Later requests could overtake it, and nobody knows which keys its scripts will use.
+    attempt.keeps_loop = facts->scripts_reach_keys;
     if (facts->ticket != 0) abandon(facts->ticket);
     run_requests(session, *facts, job, &attempt);
   }
@@ -243,7 +245,7 @@ void RemoteRuns::try_current() {
       take_back(job, std::move(attempt));
     });
   }
-  spent_us_ += monotonic_us() - began_us;
+  spent_us_ += monotonic_us() - began_us_;
   if (!conclude(job, std::move(attempt), session_)) return park(std::move(current_));
   // Moving a run out frees its bytes, which may be many.
   (void)std::exchange(job.run, {});
@@ -281,6 +283,8 @@ bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& se
 }
 
 void RemoteRuns::take_over() {
+  spent_us_ += monotonic_us() - began_us_;
+  ++away_count_;
   current_->away = {std::move(session_), store_.hold_watermark(), nullptr};
   note_needs(*current_);
   park(std::move(current_));
@@ -289,6 +293,7 @@ void RemoteRuns::take_over() {
 // The job stays in its place among the parked ones if it is not done.
 void RemoteRuns::take_back(Job& job, Attempt attempt) {
   Away away = *std::exchange(job.away, std::nullopt);
+  --away_count_;
   const uint64_t run = job.run.run;
   for (SlotIndex slot : job.slots) {
     if (--parked_slots_.at(slot) == 0) parked_slots_.erase(slot);
@@ -386,7 +391,7 @@ void RemoteRuns::run_requests(Client& session, const SessionFacts& facts, const 
 }
 
 void RemoteRuns::run_command(Client& session, Args args, int64_t now_ms, Attempt* attempt) {
-  if (attempt->has_loop) [[likely]] {
+  if (attempt->has_loop && !attempt->keeps_loop) [[likely]] {
     attempt->has_loop = thread_.run_for_lane(session, args, now_ms);
   } else {
     node_.server().executor().run(session, args, session.reply, now_ms);

@@ -55,7 +55,8 @@ class RemoteRuns {
              LogDisk* log);
   ~RemoteRuns();
 
-  void begin_turn();
+  // A turn that another thread has taken over has not ended: it gets no new share of time.
+  void end_turn();
   // Parked runs may be able to go on: the next turn should begin at once, and with catch_up().
   [[nodiscard]] bool is_behind() const { return is_behind_; }
   // What parked runs wait for may have come.
@@ -94,6 +95,7 @@ class RemoteRuns {
     size_t ran_bytes = 0;  // Of the requests that are done with.
     uint64_t ticket = 0;
     bool has_loop = true;
+    bool keeps_loop = false;  // However long it takes.
     Progress progress;
   };
   // What a run has while its thread is without the loop.
@@ -160,6 +162,8 @@ class RemoteRuns {
   LogDisk* const log_;      // Null unless the node is durable.
   size_t reply_bytes_ = 0;  // Of this turn.
   int64_t spent_us_ = 0;    // Likewise.
+  int64_t began_us_ = 0;    // When current_ began to run.
+  size_t away_count_ = 0;
   bool is_behind_ = false;
   std::unique_ptr<Client> session_;
   std::unordered_map<uint64_t, Blocked> blocked_;     // By run.

@@ -115,15 +115,17 @@ RingGate::Take RingGate::gather(Client& client, const CommandSpec& spec, Args ar
     sources.push_back(key_at(index));
     tokens.push_back(sources.back().token);
   }
-  const Level level = std::max(level_of(client, false), work->store.level);
-  Plan plan = lane_.plan(tokens, false, true, level);
+  const bool as_write = reads_at_origin(client);
+  const Level level =
+      std::max({level_of(client, false), level_of(client, as_write), work->store.level});
+  Plan plan = lane_.plan(tokens, as_write, true, level);
   if (is_too_much_to_compare(plan, tokens.size(), level)) return refuse(client, kTooManyKeys);
   if (plan.kind != Plan::Kind::kScatter) {
     plan.groups.assign(1, std::vector<uint32_t>(sources.size()));
     for (uint32_t i = 0; i < sources.size(); ++i) plan.groups.front()[i] = i;
   }
   if (!work->store.keys.empty()) tokens.push_back(work->store.keys.front().token);
-  work->place = add_place(client, work->store.write, tokens);
+  work->place = add_place(client, work->store.write || as_write, tokens);
   if (plan.kind == Plan::Kind::kRefuse) {
     settle(client.id, work->place, std::move(plan.refusal));
     return Take::kTaken;
@@ -142,6 +144,7 @@ RingGate::Take RingGate::gather(Client& client, const CommandSpec& spec, Args ar
     }
     asked.facts = facts_of(client);
     asked.level = level;
+    asked.write = as_write;
     begin(client.id, work->place, std::move(asked), [this, work, i](std::string answer) {
       const auto bytes = static_cast<int64_t>(answer.size());
       work->bytes += bytes;

@@ -274,6 +274,7 @@ NodeIndex RingNode::replica_being_filled() const {
 
 void RingNode::drain() {
   constexpr int kLooks = 20;
+  constexpr int kScriptLooks = 2;
   constexpr int kCommandLooks = 60;
   // Longer than the age of the figures.
   constexpr auto kLook = std::chrono::milliseconds(150);
@@ -282,8 +283,8 @@ void RingNode::drain() {
   std::this_thread::sleep_for(kLook);
   // Other nodes get the writes of a command or group when it has ended. Scripts soon have to.
   LaneFigures sum = figures();
-  if (sum.long_commands != 0) ScriptRun::end_all();
   for (int i = 0; i < kCommandLooks && sum.long_commands + sum.parked_runs != 0; ++i) {
+    if (i == kScriptLooks && sum.long_commands != 0) ScriptRun::end_all();
     std::this_thread::sleep_for(kLook);
     sum = figures();
   }

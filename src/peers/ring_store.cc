@@ -45,10 +45,11 @@ constexpr uint32_t kFramesPerLook = 4;
 // After a frame of this size the clock is read in any case.
 constexpr size_t kLargeFrameBytes = size_t{64} << 10;
 
-// A slot that stays locked for so long is taken by a long command. The next ones, for a while, are
-// not waited for: the command may have them all.
-constexpr int64_t kPatienceUs = 5'000;
-constexpr int64_t kImpatientUs = 100'000;
+// A slot that stays locked for so long is taken by a long command. With less patience, a series of
+// short scripts would never let a merge have it. For a while after a wait in vain begins, no slot is
+// waited for: the command may have them all.
+constexpr int64_t kPatienceUs = 20'000;
+constexpr int64_t kImpatientUs = 80'000;
 
 Digest digest_of(Version version) {
   return {version.low, version.high};
@@ -165,10 +166,12 @@ bool RingStore::is_taken(SlotIndex slot) {
   return true;
 }
 
-bool RingStore::needs_taken_slot() {
-  awaits_slot_ = std::ranges::any_of(deltas_, [this](const Delta& delta) {
-    return is_taken(replica_.keyspace().hash(delta.key).slot());
-  });
+// Looks at all frames before any is merged: some of what a merge finds, it reports only once.
+bool RingStore::needs_taken_slot(std::string_view frames) {
+  awaits_slot_ = false;
+  while (!frames.empty() && !awaits_slot_) {
+    awaits_slot_ = is_taken(replica_.keyspace().hash(take_first_key(&frames)).slot());
+  }
   return awaits_slot_;
 }
 
@@ -224,8 +227,7 @@ Store::Refusal RingStore::read_next(std::string_view frame, RackNumber writer) {
                                                                    : Refusal::kBroken;
 }
 
-Store::Applied RingStore::merge_all(std::string_view frames, RackNumber writer, int64_t unix_ms,
-                                    bool may_wait) {
+Store::Applied RingStore::merge_all(std::string_view frames, RackNumber writer, int64_t unix_ms) {
   const FrameOrigin origin = writer == kNoWriter ? FrameOrigin::kState : FrameOrigin::kWrite;
   Applied applied;
   Refusal refused = Refusal::kNone;
@@ -238,8 +240,6 @@ Store::Applied RingStore::merge_all(std::string_view frames, RackNumber writer, 
     if (size == 0 || size > frames.size()) size = frames.size();
     std::string_view frame = frames.substr(0, size);
     Refusal refusal = read_next(frame, writer);
-    if (may_wait && refusal == Refusal::kNone && needs_taken_slot())
-      return {.refusal = Refusal::kNoTime, .taken = size_of_all - frames.size()};
     MergeOutcome outcome;
     merged_large_ |= size >= kLargeFrameBytes;
     // Deltas for other nodes' keys in the logged frame are skipped when it is read back.

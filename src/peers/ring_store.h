@@ -43,8 +43,8 @@ class RingStore : public Store {
   void expect_keys(std::span<const RequestKey> keys) override;
   void ask_ahead(std::string_view frames) override;
   [[nodiscard]] Applied apply(std::string_view frames, RackNumber writer) override {
-    if (!has_time()) return {.refusal = Refusal::kNoTime};
-    return has_room(frames) ? merge_all(frames, writer, unix_ms_(), /*may_wait=*/true) : kLater;
+    if (!has_time() || needs_taken_slot(frames)) return {.refusal = Refusal::kNoTime};
+    return has_room(frames) ? merge_all(frames, writer, unix_ms_()) : kLater;
   }
   [[nodiscard]] Applied apply_state(std::string_view frames) override {
     return has_room(frames) ? merge_all(frames, kNoWriter, unix_ms_()) : kLater;
@@ -83,7 +83,7 @@ class RingStore : public Store {
   [[nodiscard]] bool is_out_of_time() const { return is_out_of_time_; }
   // apply() has stopped in this turn with kNoTime, since a long command has a slot that it needs.
   [[nodiscard]] bool awaits_slot() const { return awaits_slot_; }
-  // Whether a long command has locked the slot. Waits some milliseconds to find out.
+  // Whether a long command has locked the slot. May wait 20 ms to find out.
   [[nodiscard]] bool is_taken(SlotIndex slot);
 
   // While a long command of this lane runs on a thread that has left the loop, the ring does not
@@ -113,9 +113,8 @@ class RingStore : public Store {
   [[nodiscard]] bool merge_later();
   void ask_for_slots(uint32_t first, Stamp limit);
   [[nodiscard]] Refusal read_next(std::string_view frame, RackNumber writer);
-  [[nodiscard]] Applied merge_all(std::string_view frames, RackNumber writer, int64_t unix_ms,
-                                  bool may_wait = false);
-  [[nodiscard]] bool needs_taken_slot();
+  [[nodiscard]] Applied merge_all(std::string_view frames, RackNumber writer, int64_t unix_ms);
+  [[nodiscard]] bool needs_taken_slot(std::string_view frames);
 
   Replica& replica_;
   const Topology& topology_;
