@@ -236,10 +236,11 @@ void AntiEntropy::ask_lists(Now now, NodeIndex node, Round& round) {
   round.answered_bytes = 0;
   const size_t count = std::min(kListsAtOnce, round.differ.size());
   const size_t room = std::max(static_cast<size_t>(rate_from(node)), kFlightBytesMin);
+  const size_t keys = std::min(room / sizeof(ListedKey), kListedKeys);
   for (size_t i = 0; i < count; ++i) {
     const Place& place = round.differ[i];
     std::string extensions;
-    ListPage page{place.first_hash, static_cast<uint32_t>(room / count / sizeof(ListedKey))};
+    ListPage page{place.first_hash, static_cast<uint32_t>(keys / count)};
     append_extension(kListPageTag, page, &extensions);
     ListKeys list{place.slot, place.range.first, place.range.last, extensions};
     ask(now, node, round, Step::kList, MessageKind::kList, list);
@@ -366,7 +367,7 @@ void AntiEntropy::handle_list(Now now, NodeIndex from, uint64_t id, const ListAn
   if (!is_good) return abort(now, peers_[from]);
   if (next.first_hash != 0) round->differ.emplace_back(place).first_hash = next.first_hash;
   std::vector<KeyDigest> own;
-  store_.list(place.slot, place.range, &own);
+  store_.list_same(place.slot, place.first_hash == 0, answer.keys, &own);
   std::unordered_map<uint64_t, Version> versions;
   for (const KeyDigest& key : own) versions[key.hash] = key.version;
   for (const ListedKey& key : answer.keys) {

@@ -75,6 +75,7 @@ class AntiEntropy {
   static constexpr size_t kRanges = 16;  // Per question, each of kChunkSlots slots at most.
   static constexpr size_t kDigestsAtOnce = 8;
   static constexpr size_t kListsAtOnce = 32;
+  static constexpr size_t kListedKeys = 65'536;  // In all of those: listing blocks both nodes.
   static constexpr size_t kPullsAtOnce = 16;
   // How many keys with tombstones one question covers, unless its first slots have more: comparing
   // them blocks both nodes.

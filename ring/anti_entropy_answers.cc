@@ -66,18 +66,13 @@ DigestsAnswer AntiEntropy::answer(Store& store, const Digests& digests,
 
 ListAnswer AntiEntropy::answer(Store& store, const ListKeys& list, std::string* bytes) {
   std::vector<KeyDigest> keys;
-  store.list(list.slot, {list.first_token, list.last_token}, &keys);
   ListAnswer answer;
   ListPage page;
   if (!read_extension(list.extensions, kListPageTag, &page)) page = {};
-  std::erase_if(keys, [&](const KeyDigest& key) { return key.hash < page.first_hash; });
-  if (keys.size() > page.keys_max) {
-    const auto end = keys.begin() + page.keys_max;
-    std::ranges::nth_element(keys, end, {}, &KeyDigest::hash);
-    NextPage next{end->hash};
+  NextPage next{store.list(list.slot, {list.first_token, list.last_token}, page, &keys)};
+  if (next.first_hash != 0) {
     append_extension(kNextPageTag, next, bytes);
     answer.extensions = *bytes;
-    keys.erase(end, keys.end());
   }
   for (const KeyDigest& key : keys) {
     answer.keys.push_back({key.hash, key.version.low, key.version.high});

@@ -141,12 +141,19 @@ class Store {
     return apply_state(frames);
   }
 
-  // `live_only`: leaves out `dead`, which takes longer.
+  // `live_only`: leaves out `dead`, which takes longer. Where finding out would take long, digests
+  // and listed versions may be such that they equal no others.
   virtual SlotDigest digest(SlotIndex slot, TokenRange range, bool live_only) = 0;
   // How many keys of the slot have tombstones, which is what `dead` costs.
   virtual size_t tombstone_keys(SlotIndex /*slot*/) { return 0; }
-  // Lists every key with any state, including those of which only tombstones remain.
-  virtual void list(SlotIndex slot, TokenRange range, std::vector<KeyDigest>* keys) = 0;
+  // Lists keys with any state, including those of which only tombstones remain: about
+  // `page.keys_max` of them, by ascending hash. Returns the first hash of the next page, or 0. Later
+  // pages need not have keys that got their first state after the first page was listed.
+  virtual uint64_t list(SlotIndex slot, TokenRange range, ListPage page,
+                        std::vector<KeyDigest>* keys) = 0;
+  // The same for the keys of another node's page.
+  virtual void list_same(SlotIndex slot, bool is_first_page, std::span<const ListedKey> others,
+                         std::vector<KeyDigest>* keys) = 0;
   // Appends the states of the keys with these hashes, at least one and up to about `bytes_max`
   // bytes. Returns how many hashes are answered completely; 0 and no bytes: not yet. `part` says
   // where the first state continues. If it is not null, the last state may be incomplete; `part`

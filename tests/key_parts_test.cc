@@ -25,7 +25,7 @@ int move_in_parts(ReplicaNode& from, ReplicaNode& to, const std::string& name, s
       export_part(from.replica, 0, name, from.client.now_ms, bytes_max, &place, &frame);
     });
     const std::string bytes(frame.finish());
-    CHECK(bytes.size() < 2 * bytes_max + 8000);
+    CHECK(bytes.size() < 2 * std::max(bytes_max, name.size()) + 8000);
     REQUIRE(to.receive(bytes, FrameOrigin::kState).refused.empty());
     ++parts;
     between();
@@ -89,6 +89,30 @@ TEST_CASE("tombstones come in parts, too") {
   other.client.now_ms = one.client.now_ms;
   CHECK(move_in_parts(one, other, "z", 20'000, [] {}) >= 4);
   CHECK(one.version("z") == other.version("z"));
+}
+
+TEST_CASE("so do the removed items of a list, also when they grow old between two parts") {
+  for (const std::string push : {"LPUSH k a", "RPUSH k a b c"}) {
+    ReplicaNode one(1);
+    ReplicaNode other(2);
+    for (int i = 0; i < 5000; ++i) {
+      (void)one(push);
+      (void)one("RPOP k 3");
+    }
+    other.client.now_ms = one.client.now_ms;
+    CHECK(move_in_parts(one, other, "k", 2000, [&] { one.collect(1); }) >= 10);
+    CHECK(one.version("k") == other.version("k"));
+  }
+}
+
+TEST_CASE("a long name is not most of every part") {
+  const std::string name(30'000, 'k');
+  ReplicaNode one(1);
+  ReplicaNode other(2);
+  for (int i = 0; i < 1000; ++i) (void)one.run({"RPUSH", name, "item"});
+  other.client.now_ms = one.client.now_ms;
+  CHECK(move_in_parts(one, other, name, 20'000, [] {}) < 10);
+  CHECK(one.version(name) == other.version(name));
 }
 
 TEST_CASE("what is there all the time arrives, whatever changes between the parts") {

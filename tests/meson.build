@@ -49,13 +49,16 @@ doctest_main = static_library(
   implicit_include_directories: false,
 )
 # Files of the process that stand for themselves.
-foreach name : ['request_text', 'ring_store']
+foreach name, sources : {
+  'request_text': files('../src/peers/request_text.cc'),
+  'ring_store': files('../src/peers/ring_store.cc', '../src/peers/ring_store_repair.cc'),
+}
   test(
     name,
     executable(
       name + '_test',
       name + '_test.cc',
-      '../src/peers' / name + '.cc',
+      sources,
       include_directories: root,
       implicit_include_directories: false,
       link_with: doctest_main,

@@ -6,6 +6,7 @@
 
 #include <doctest/doctest.h>
 
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -222,6 +223,36 @@ TEST_CASE("writes that came together wait together while a long command has the 
   CHECK(!(store.digest(slot_of(f.token(taken)), {0, UINT32_MAX}, true) == meanwhile));
   CHECK(store.apply(frames, 1).refusal == Store::Refusal::kNone);
   CHECK(f.node("EXISTS " + free + " " + taken) == ":2\r\n");
+}
+
+TEST_CASE("the pages of a slot have each key once, and a removed key that is written again") {
+  Fixture f;
+  const std::string tag = "{" + f.key("tag", true) + "}";
+  const SlotIndex slot = slot_of(f.token(tag));
+  constexpr size_t kKeys = 1000;
+  constexpr TokenRange kAll{0, UINT32_MAX};
+  for (size_t i = 0; i < kKeys; ++i) {
+    (void)f.node("SET " + tag + std::to_string(i) + " v");
+    if (i % 2 == 0) (void)f.node("DEL " + tag + std::to_string(i));
+  }
+  RingStore store = f.store();
+  std::set<uint64_t> hashes;
+  ListPage page{.keys_max = 100};
+  do {
+    std::vector<KeyDigest> keys;
+    page.first_hash = store.list(slot, kAll, page, &keys);
+    CHECK(keys.size() == 100);
+    for (const KeyDigest& key : keys) hashes.insert(key.hash);
+    for (size_t i = 0; i < kKeys; i += 2) (void)f.node("SET " + tag + std::to_string(i) + " again");
+  } while (page.first_hash != 0);
+  CHECK(hashes.size() == kKeys);
+  std::string frames;
+  const std::vector<uint64_t> asked(hashes.begin(), hashes.end());
+  REQUIRE(store.export_hashes(slot, kAll, asked, SIZE_MAX, nullptr, &frames) == kKeys);
+  Fixture other;
+  other.node.client.now_ms = f.node.client.now_ms;
+  CHECK(other.store().apply_state(frames).refusal == Store::Refusal::kNone);
+  CHECK(other.node.digest() == f.node.digest());
 }
 
 TEST_CASE("totals that no counter reaches add up the same in any order, and are answered") {

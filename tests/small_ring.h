@@ -112,11 +112,21 @@ class RegisterStore : public Store {
     }
     return digest;
   }
-  void list(SlotIndex slot, TokenRange, std::vector<KeyDigest>* keys) override {
+  uint64_t list(SlotIndex slot, TokenRange, ListPage page, std::vector<KeyDigest>* keys) override {
     for (const auto& [key, reg] : registers) {
       Token token = token_of(key, 0);
-      if (slot_of(token) == slot) keys->push_back({token, {reg.stamp, 0}});
+      if (slot_of(token) == slot && token >= page.first_hash)
+        keys->push_back({token, {reg.stamp, 0}});
     }
+    if (keys->size() <= page.keys_max) return 0;
+    std::ranges::sort(*keys, {}, &KeyDigest::hash);
+    const uint64_t next = (*keys)[page.keys_max].hash;
+    keys->resize(page.keys_max);
+    return next;
+  }
+  void list_same(SlotIndex slot, bool, std::span<const ListedKey>,
+                 std::vector<KeyDigest>* keys) override {
+    (void)list(slot, {}, {}, keys);
   }
   size_t export_hashes(SlotIndex, TokenRange, std::span<const uint64_t> hashes, size_t,
                        std::string*, std::string* frames) override {

@@ -146,6 +146,10 @@ size_t ItemIds::before(size_t chunk) const {
 
 size_t ItemIds::position_of(const Place& place) const {
   size_t position = before(place.chunk);
+  if (place.chunk != 0 && place.chunk + 1 < chunks_.size()) {
+    last_chunk_ = place.chunk;
+    before_last_ = position;
+  }
   const Chunk& chunk = chunks_[place.chunk];
   if (place.run == chunk.rows.size()) return position + chunk.size;
   if (chunk.has_only_singles()) return position + place.run;
@@ -291,10 +295,6 @@ size_t ItemIds::insert_at(Place place, const Run& added) {
   const uint32_t count = added.count;
   if (empty()) chunks_.insert(0, {});
   Chunk& chunk = chunks_[place.chunk];
-  if (place.chunk != 0 && place.chunk + 1 < chunks_.size()) {
-    before_last_ = before(place.chunk);
-    last_chunk_ = place.chunk;
-  }
   size_t position = position_of(place);
   if (place.chunk < last_chunk_) before_last_ += count;
   size_ += count;

@@ -11,8 +11,8 @@
 //          | the same, offset, inserted      one element that was inserted
 //
 // Identities are in the order of comes_before(). Indexes ascend in a run at the tail side and
-// descend in one at the head side. Access costs O(1) at the ends and near the last change, where
-// LREM or a replica that lags goes on, and otherwise O(chunks).
+// descend in one at the head side. Access costs O(1) at the ends and near the last change or search,
+// where LREM, a repair or a replica that lags goes on, and otherwise O(chunks).
 #pragma once
 
 #include <algorithm>
@@ -176,8 +176,8 @@ class ItemIds {
 
   TwoEndedVector<Chunk> chunks_;
   size_t size_ = 0;
-  size_t last_chunk_ = 0;   // Of the last change that was not at an end; 0: none.
-  size_t before_last_ = 0;  // Elements in earlier chunks.
+  mutable size_t last_chunk_ = 0;   // Of the last change or search that was not at an end; 0: none.
+  mutable size_t before_last_ = 0;  // Elements in earlier chunks.
 };
 
 // An identity for an element between two neighbours; nothing if there is no room between them.

@@ -32,7 +32,16 @@ bool is_large(Replica& replica, int db, std::string_view name, KeyHash hash) {
 }
 
 // Keeps the terms of different kinds of tombstones in tombstones_of() apart.
-enum Tombstone : uint64_t { kCleared = 1, kOtherType, kCounterBases, kDeadline, kTotal, kObserved };
+enum Tombstone : uint64_t {
+  kCleared = 1,
+  kOtherType,
+  kCounterBases,
+  kDeadline,
+  kTotal,
+  kObserved,
+  kType,
+  kKeyDeadline
+};
 
 // The digest of `count` items with indexes from `first` on. It is made of their count, the sum of
 // their indexes and that of the squares, so that it does not depend on how they are split into
@@ -100,6 +109,15 @@ Digest totals_of(const DigestHash& hash, const KeyRecord& record, std::string_vi
     }
   });
   return sum;
+}
+
+// The type and the deadline of a key that is gone are in no other digest.
+Digest header_of(const DigestHash& hash, const KeyRecord& record, std::string_view name) {
+  const uint64_t key = hash.key(record.db, name);
+  const uint64_t type = record.type_stamp == 0 ? 0 : static_cast<uint64_t>(record.type);
+  return hash.term(key, type, record.type_stamp, kType) +
+         hash.term(key, static_cast<uint64_t>(record.deadline_ms), record.deadline_stamp,
+                   kKeyDeadline);
 }
 
 // Bytes that are not a place mean the beginning, so everything is sent again. The place points into
@@ -197,9 +215,16 @@ std::optional<Digest> tombstones_version(Replica& replica, int db, std::string_v
   const KeyRecord& record = state.record();
   // Any collection may be paged on one replica and not on another.
   const bool is_summed = record.is_collection() || is_large(replica, db, name, hash);
-  if (!record.is_live || record.sketch != nullptr || !is_summed) return std::nullopt;
-  return tombstones_of(replica.hash(), record, name, state.floor()) +
-         totals_of(replica.hash(), record, name);
+  if (record.sketch != nullptr || (record.is_live && !is_summed)) return std::nullopt;
+  const Digest sum = tombstones_of(replica.hash(), record, name, state.floor()) +
+                     totals_of(replica.hash(), record, name);
+  return record.is_live ? sum : sum + header_of(replica.hash(), record, name);
+}
+
+size_t tombstones_to_visit(const KeyRecord& record) {
+  return static_cast<size_t>(record.gone_item_count()) +
+         (record.counters == nullptr ? 0 : record.counters->size()) +
+         (record.shelved_deadlines == nullptr ? 0 : record.shelved_deadlines->size());
 }
 
 std::vector<NamedKey> replicated_keys(Replica& replica, SlotIndex index, int db) {

@@ -58,10 +58,13 @@ void keep_version(Replica& replica, int db, std::string_view name);
 [[nodiscard]] Digest compared_version(Replica& replica, int db, std::string_view name,
                                       bool tombstones);
 
-// A digest of the tombstones and counters of a collection or a long string, whose value it does not
-// look at. Nothing for other keys: comparing all of their facts costs no more.
+// A digest of the tombstones and counters of a collection, a long string or a key that is gone. It
+// does not look at the value. Nothing for other keys: comparing all of their facts costs no more.
 [[nodiscard]] std::optional<Digest> tombstones_version(Replica& replica, int db,
                                                        std::string_view name);
+
+// What tombstones_version() has to visit. The slot is locked.
+[[nodiscard]] size_t tombstones_to_visit(const KeyRecord& record);
 
 // Calls visit(db, name) for each key with replicated state, live or not. The slot is locked.
 template <class Visit>

@@ -36,6 +36,21 @@ std::vector<ItemId> ids_from(const ItemIds& ids, size_t first, size_t count) {
   return found;
 }
 
+// The position of the identity that a place names, or of the next one.
+size_t position_of(const ItemIds& ids, const StatePlace& place) {
+  if (place.stamp == 0) return 0;
+  return ids.lower_bound({place.is_head, place.index, place.stamp, place.offset, place.inserted});
+}
+
+StatePlace place_at(uint8_t step, const ItemId& id) {
+  return {.step = step,
+          .is_head = id.head,
+          .index = id.index,
+          .stamp = id.stamp,
+          .offset = id.offset,
+          .inserted = id.inserted};
+}
+
 }  // namespace
 
 void KeyFacts::write_all(int64_t now_ms) {
@@ -51,6 +66,8 @@ void KeyFacts::write_part(int64_t now_ms, size_t bytes_max, StatePlace* place, s
     return;
   }
   header();
+  // Every part repeats the name, which must not be most of it.
+  bytes_max = std::max(bytes_max, 2 * state_.name().size());
   // Counters that exist go with the elements. But one may have come alive since an earlier part.
   const bool is_first = place->step == StatePlace::kElements && place->position == 0;
   if (place->step == StatePlace::kElements) {
@@ -65,9 +82,11 @@ void KeyFacts::write_part(int64_t now_ms, size_t bytes_max, StatePlace* place, s
     if (!shelved_from(bytes_max, place, name)) return;
     *place = {.step = StatePlace::kCounters};
   }
-  if (!counters_from(bytes_max, place, is_first && shows_value(now_ms))) return;
-  gone_items();
-  *place = {.step = StatePlace::kEnd};
+  if (place->step == StatePlace::kCounters) {
+    if (!counters_from(bytes_max, place, is_first && shows_value(now_ms))) return;
+    *place = {.step = StatePlace::kDead};
+  }
+  if (gone_items_from(bytes_max, place)) *place = {.step = StatePlace::kEnd};
 }
 
 bool KeyFacts::write_latest(const KeyHistory& history, uint64_t begin) {
@@ -190,9 +209,7 @@ bool KeyFacts::elements(size_t bytes_max, StatePlace* place, std::string* name) 
 }
 
 size_t KeyFacts::index_of(const StatePlace& place) const {
-  if (place.stamp == 0) return 0;
-  return state_.record().list->ids.lower_bound(
-      {place.is_head, place.index, place.stamp, place.offset, place.inserted});
+  return position_of(state_.record().list->ids, place);
 }
 
 std::optional<Boundary> KeyFacts::boundary_of(const StatePlace& place) {
@@ -240,12 +257,7 @@ bool KeyFacts::items(size_t bytes_max, StatePlace* place) {
     });
   } while (at < end && frame_->byte_count() < bytes_max);
   if (at == ids.size()) return true;
-  const ItemId id = ids.at(at);
-  *place = {.is_head = id.head,
-            .index = id.index,
-            .stamp = id.stamp,
-            .offset = id.offset,
-            .inserted = id.inserted};
+  *place = place_at(StatePlace::kElements, ids.at(at));
   return false;
 }
 
@@ -423,20 +435,35 @@ bool KeyFacts::shelved_from(size_t bytes_max, StatePlace* place, std::string* na
                     [&](const auto& each) { shelved_deadline(each.first, each.second); });
 }
 
-void KeyFacts::gone_items() {
-  if (state_->list == nullptr) return;
-  gone_items(state_->list->dead, state_->list->dead_stamp);
-  gone_items(state_->list->dying, state_->list->dying_stamp);
+// In this order, since collection may move the dead ones to the dying between two parts.
+bool KeyFacts::gone_items_from(size_t bytes_max, StatePlace* place) {
+  if (state_->list == nullptr) return true;
+  const ListRecord& list = *state_->list;
+  if (place->step == StatePlace::kDead) {
+    if (!gone_items(list.dead, list.dead_stamp, bytes_max, place)) return false;
+    *place = {.step = StatePlace::kDying};
+  }
+  return gone_items(list.dying, list.dying_stamp, bytes_max, place);
 }
 
-void KeyFacts::gone_items(const ItemIds& ids, Stamp stamp) {
-  ids.for_each_run(0, ids.size(), [&](const ItemId& first, uint32_t count) {
-    Fact fact{.kind = FactKind::kItemGone, .stamp = stamp};
-    fact.item = first;
-    if (first.head) fact.item.index = first.index - (count - 1);
-    fact.count = count;
-    add(fact);
-  });
+bool KeyFacts::gone_items(const ItemIds& ids, Stamp stamp, size_t bytes_max, StatePlace* place) {
+  constexpr size_t kFactBytes = 32;
+  const size_t stretch = std::max<size_t>(bytes_max / kFactBytes, 1);
+  for (size_t at = position_of(ids, *place); at < ids.size();) {
+    const size_t taken = std::min(stretch, ids.size() - at);
+    ids.for_each_run(at, taken, [&](const ItemId& first, uint32_t count) {
+      Fact fact{.kind = FactKind::kItemGone, .stamp = stamp};
+      fact.item = first;
+      if (first.head) fact.item.index = first.index - (count - 1);
+      fact.count = count;
+      add(fact);
+    });
+    at += taken;
+    if (at == ids.size() || frame_->byte_count() < bytes_max) continue;
+    *place = place_at(place->step, ids.at(at));
+    return false;
+  }
+  return true;
 }
 
 void KeyFacts::shelved_deadline(std::string_view name, const KeyRecord::FieldDeadline& deadline) {

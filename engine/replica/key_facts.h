@@ -31,11 +31,11 @@ namespace dyno {
 
 // Where the next part of a state begins. Meaningful only to the node that issued it.
 struct StatePlace {
-  enum Step : uint8_t { kElements, kGone, kShelved, kCounters, kEnd };
+  enum Step : uint8_t { kElements, kGone, kShelved, kCounters, kDead, kDying, kEnd };
 
   uint8_t step = kElements;
   uint64_t position = 0;  // In the table of elements or of counters.
-  bool is_head = false;   // These five: identity of a list's next element.
+  bool is_head = false;   // These five: identity of a list's next element, or removed one.
   uint32_t index = 0;
   uint64_t stamp = 0;
   int64_t offset = 0;
@@ -108,8 +108,9 @@ class KeyFacts {
                                 std::string* name, Write write);
   [[nodiscard]] bool gone_from(size_t bytes_max, StatePlace* place, std::string* name);
   [[nodiscard]] bool shelved_from(size_t bytes_max, StatePlace* place, std::string* name);
-  void gone_items();
-  void gone_items(const ItemIds& ids, Stamp stamp);
+  [[nodiscard]] bool gone_items_from(size_t bytes_max, StatePlace* place);
+  [[nodiscard]] bool gone_items(const ItemIds& ids, Stamp stamp, size_t bytes_max,
+                                StatePlace* place);
   // `skips_live`: counters of existing elements were already written with them.
   [[nodiscard]] bool counters_from(size_t bytes_max, StatePlace* place, bool skips_live);
   [[nodiscard]] std::optional<SharedCounter> counter_of(Type type, std::string_view name) const;

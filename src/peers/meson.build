@@ -20,6 +20,7 @@ dyno_server_sources += files(
   'ring_gate_wide.cc',
   'ring_node.cc',
   'ring_store.cc',
+  'ring_store_repair.cc',
   'session_facts.cc',
   'written_frames.cc',
 )

@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/peers/ring_store.h"
 
-#include <xxhash.h>
-
 #include <algorithm>
-#include <array>
 #include <mutex>
-#include <unordered_map>
-#include <unordered_set>
 #include <utility>
 
 #include "engine/cold_keys.h"
@@ -25,9 +20,6 @@ namespace {
 // How much old data is dropped at a time: takes some milliseconds.
 constexpr uint32_t kSlotsDropped = 4096;
 constexpr size_t kKeysDropped = 16384;
-// When a value is on disk, how many of the following states have theirs read ahead, to merge or to
-// send.
-constexpr size_t kAskedAhead = 64;
 // Frames that are remembered as waiting for values: at most one or two for each link do.
 constexpr size_t kWaitingMax = 64;
 // How many slots that are to be dropped have their values read ahead.
@@ -35,10 +27,6 @@ constexpr uint32_t kSlotsAskedAhead = 256;
 // Memory for deltas, and for the facts of each, that is kept between frames.
 constexpr size_t kDeltasKept = 64;
 constexpr size_t kFactsKept = 64;
-
-// A peer pulls from at most this many slots at a time, and then from none for long.
-constexpr size_t kIndexesMax = 16;
-constexpr int64_t kIndexUs = 10'000'000;
 
 // Reading the clock costs some hundredths of merging a small frame.
 constexpr uint32_t kFramesPerLook = 4;
@@ -50,29 +38,6 @@ constexpr size_t kLargeFrameBytes = size_t{64} << 10;
 // waited for: the command may have them all.
 constexpr int64_t kPatienceUs = 20'000;
 constexpr int64_t kImpatientUs = 80'000;
-
-Digest digest_of(Version version) {
-  return {version.low, version.high};
-}
-
-Version version_of(Digest digest) {
-  return {digest.low, digest.high};
-}
-
-// Equal to no other, here or on another node.
-Version unique_version(NodeIndex node, SlotIndex slot) {
-  const std::array<int64_t, 3> parts = {node, slot, monotonic_us()};
-  const XXH128_hash_t hash = XXH3_128bits(parts.data(), sizeof parts);
-  return {hash.low64, hash.high64};
-}
-
-bool is_within(Token token, TokenRange range) {
-  return token >= range.first && token <= range.last;
-}
-
-bool covers(TokenRange range, SlotIndex slot) {
-  return range.first <= first_token_of(slot) && range.last >= last_token_of(slot);
-}
 
 // If a fact's stamp is also an identity or a condition, another stamp would change its meaning.
 bool may_be_restamped(FactKind kind) {
@@ -114,35 +79,6 @@ bool is_due_by(Replica& replica, const Delta& delta, int64_t at_ms) {
   const std::lock_guard lock(replica.keyspace().slot(slot).lock);
   const KeyState state(replica, slot, delta.db, delta.key);
   return !state.record().lapsed && is_due(state.record().deadline_ms);
-}
-
-// Represents a flush of the database among the hashes of keys: repair compares and pulls it like a
-// key.
-uint64_t flush_hash(const Replica& replica, int db) {
-  return replica.hash().item({.head = true, .stamp = static_cast<Stamp>(db) + 1});
-}
-
-// The version that is compared for a key with tombstones: the sum over its facts, so that
-// their order does not matter, or over its tombstones alone, since live data is compared anyway.
-Version facts_version(Replica& replica, int db, std::string_view name, int64_t unix_ms) {
-  if (const std::optional<Digest> tombstones = tombstones_version(replica, db, name)) {
-    return version_of(*tombstones);
-  }
-  FrameWriter whole;
-  export_key(replica, db, name, unix_ms, &whole);
-  Version sum;
-  std::vector<Delta> deltas;
-  if (whole.empty() || !read_frame(whole.finish(), &deltas).empty()) return sum;
-  for (const Delta& delta : deltas) {
-    for (const Fact& fact : delta.facts) {
-      FrameWriter one;
-      one.add(db, delta.key, fact);
-      std::string_view bytes = one.finish();
-      XXH128_hash_t hash = XXH3_128bits(bytes.data(), bytes.size());
-      sum += {hash.low64, hash.high64};
-    }
-  }
-  return sum;
 }
 
 }  // namespace
@@ -368,155 +304,6 @@ Store::Applied RingStore::apply_rest(const RequestKey& key, NodeIndex from, Hist
   KeyHistory* history = history_of(key);
   if (history != nullptr && replica_.losses() == losses) history->set_had(from, place);
   return applied;
-}
-
-// Calls visit(db, name, whether tombstones are kept). REQUIRES: the slot is locked.
-template <class Visit>
-void RingStore::each_key(SlotIndex slot, TokenRange range, Visit visit) {
-  const std::vector<uint64_t>& awaiting = replica_.slot(slot).awaiting;
-  std::unordered_set<uint64_t> buried(awaiting.begin(), awaiting.end());
-  for_each_replicated_key(replica_, slot, [&](int db, std::string_view name) {
-    if (!is_within(replica_.keyspace().hash(name).token, range)) return;
-    const bool may_have_tombstones = buried.contains(replica_.hash().key(db, name));
-    visit(db, name, may_have_tombstones && has_tombstones(slot, db, name));
-  });
-}
-
-// For a key that awaits collection. It may have been overwritten as a whole since.
-bool RingStore::has_tombstones(SlotIndex slot, int db, std::string_view name) const {
-  if (ReplicaSlot::is_inline(replica_.slot(slot).find(replica_.hash().key(db, name)))) return false;
-  // A value that is on disk as a whole keeps no tombstones.
-  return !replica_.keyspace().has_chilled() ||
-         !replica_.keyspace().is_all_cold(replica_.keyspace().hash(name), db, name);
-}
-
-size_t RingStore::tombstone_keys(SlotIndex slot) {
-  std::lock_guard lock(replica_.keyspace().slot(slot).lock);
-  return replica_.slot(slot).awaiting.size();
-}
-
-SlotDigest RingStore::digest(SlotIndex slot, TokenRange range, bool live_only) {
-  if (!indexes_.empty() && monotonic_us() - indexed_us_ > kIndexUs) indexes_.clear();
-  SlotDigest sum;
-  // It is compared again later, like any slot that differs because it is being written.
-  if (live_only && is_taken(slot)) return {.live = unique_version(self_, slot)};
-  bool whole = covers(range, slot);
-  std::lock_guard lock(replica_.keyspace().slot(slot).lock);
-  if (whole) sum.live = version_of(replica_.slot(slot).digest);
-  if (whole && live_only) return sum;
-  if (whole) {
-    std::vector<uint64_t> awaiting = replica_.slot(slot).awaiting;
-    std::sort(awaiting.begin(), awaiting.end());
-    awaiting.erase(std::unique(awaiting.begin(), awaiting.end()), awaiting.end());
-    for (uint64_t key_hash : awaiting) {
-      const auto key = ReplicaSlot::key_name(replica_.slot(slot).find(key_hash));
-      if (!key) continue;
-      const std::string name(key->name);
-      if (!has_tombstones(slot, key->db, name)) continue;
-      sum.dead += facts_version(replica_, key->db, name, unix_ms_());
-    }
-    return sum;
-  }
-  each_key(slot, range, [&](int db, std::string_view name, bool has_tombstones) {
-    sum.live += version_of(key_version(replica_, db, name));
-    if (has_tombstones && !live_only) sum.dead += facts_version(replica_, db, name, unix_ms_());
-  });
-  return sum;
-}
-
-void RingStore::list(SlotIndex slot, TokenRange range, std::vector<KeyDigest>* keys) {
-  indexes_.erase(slot);
-  std::lock_guard lock(replica_.keyspace().slot(slot).lock);
-  each_key(slot, range, [&](int db, std::string_view name, bool has_tombstones) {
-    Version version = version_of(key_version(replica_, db, name));
-    if (has_tombstones) version += facts_version(replica_, db, name, unix_ms_());
-    keys->push_back({replica_.hash().key(db, name), version});
-  });
-  for (int db = 0; db < kDatabaseCount; ++db) {
-    Stamp flushed = replica_.slot(slot).flushed(db);
-    if (flushed != 0) keys->push_back({flush_hash(replica_, db), {flushed, 0}});
-  }
-}
-
-// The positions of a slot's keys in its table, by hash. A slot may have millions of keys, all with
-// one hash tag, and each request asks for a few: so the index is kept until the slot is listed
-// again.
-const RingStore::KeyIndex& RingStore::index_of(SlotIndex slot) {
-  indexed_us_ = monotonic_us();
-  auto known = indexes_.find(slot);
-  if (known != indexes_.end()) return known->second;
-  if (indexes_.size() >= kIndexesMax) indexes_.clear();
-  KeyIndex& index = indexes_[slot];
-  replica_.keyspace().slot(slot).table.for_each([&](uint64_t* word) {
-    const Entry* entry = EntryTable::node(*word);
-    index.emplace_back(replica_.hash().key(entry->db(), entry->key()),
-                       EntryTraits::position(entry));
-    return true;
-  });
-  std::sort(index.begin(), index.end());
-  return index;
-}
-
-std::optional<NamedKey> RingStore::find_key(SlotIndex slot, uint64_t hash) {
-  const uint64_t word = replica_.slot(slot).find(hash);
-  if (const auto buried = ReplicaSlot::key_name(word)) {
-    return NamedKey{buried->db, std::string(buried->name)};
-  }
-  const KeyIndex& index = index_of(slot);
-  const auto at = std::lower_bound(index.begin(), index.end(), std::pair(hash, uint32_t{0}));
-  if (at == index.end() || at->first != hash) return std::nullopt;
-  std::optional<NamedKey> found;
-  (void)replica_.keyspace().slot(slot).table.scan(at->second, 1, [&](uint64_t* each) {
-    const Entry* entry = EntryTable::node(*each);
-    if (replica_.hash().key(entry->db(), entry->key()) != hash) return;
-    found = {entry->db(), std::string(entry->key())};
-  });
-  return found;
-}
-
-size_t RingStore::export_hashes(SlotIndex slot, TokenRange range, std::span<const uint64_t> hashes,
-                                size_t bytes_max, std::string* part, std::string* frames) {
-  std::lock_guard lock(replica_.keyspace().slot(slot).lock);
-  std::unordered_map<uint64_t, int> flushes;
-  for (int db = 0; db < kDatabaseCount; ++db) flushes[flush_hash(replica_, db)] = db;
-  auto find = [&](uint64_t hash) {
-    std::optional<NamedKey> key = find_key(slot, hash);
-    if (key && !is_within(replica_.keyspace().hash(key->name).token, range)) key.reset();
-    return key;
-  };
-  auto lacks = [&](const NamedKey& key, bool is_next) {
-    if (part == nullptr) return lacks_value(replica_, key.db, key.name);
-    return lacks_part(replica_, key.db, key.name, is_next ? std::string_view(*part) : "");
-  };
-  FrameWriter frame;
-  size_t answered = 0;
-  for (uint64_t hash : hashes) {
-    if (answered > 0 && frames->size() >= bytes_max) break;
-    const std::optional<NamedKey> key = find(hash);
-    if (key && lacks(*key, true)) {
-      for (uint64_t next :
-           hashes.subspan(answered + 1, std::min(hashes.size() - answered - 1, kAskedAhead))) {
-        const std::optional<NamedKey> ahead = find(next);
-        if (ahead) (void)lacks(*ahead, false);
-      }
-      break;
-    }
-    if (key && part != nullptr) {
-      export_part(replica_, key->db, key->name, unix_ms_(), bytes_max - frames->size(), part,
-                  &frame);
-    } else if (key) {
-      dyno::export_key(replica_, key->db, key->name, unix_ms_(), &frame);
-    } else {
-      if (part != nullptr) part->clear();
-      auto flush = flushes.find(hash);
-      if (flush != flushes.end()) export_flush(replica_, slot, flush->second, &frame);
-    }
-    if (!frame.empty()) frames->append(frame.finish());
-    frame.clear();
-    if (part != nullptr && !part->empty()) break;
-    ++answered;
-  }
-  return answered;
 }
 
 bool RingStore::is_of_another_dc(Stamp stamp) const {

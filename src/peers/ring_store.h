@@ -25,6 +25,13 @@
 
 namespace dyno {
 
+[[nodiscard]] inline Digest digest_of(Version version) {
+  return {version.low, version.high};
+}
+[[nodiscard]] inline Version version_of(Digest digest) {
+  return {digest.low, digest.high};
+}
+
 class RingStore : public Store {
  public:
   // The node's wall clock, in ms of Unix time.
@@ -64,7 +71,10 @@ class RingStore : public Store {
                                    uint32_t losses, std::string_view frames) override;
   [[nodiscard]] SlotDigest digest(SlotIndex slot, TokenRange range, bool live_only) override;
   [[nodiscard]] size_t tombstone_keys(SlotIndex slot) override;
-  void list(SlotIndex slot, TokenRange range, std::vector<KeyDigest>* keys) override;
+  uint64_t list(SlotIndex slot, TokenRange range, ListPage page,
+                std::vector<KeyDigest>* keys) override;
+  void list_same(SlotIndex slot, bool is_first_page, std::span<const ListedKey> others,
+                 std::vector<KeyDigest>* keys) override;
   [[nodiscard]] size_t export_hashes(SlotIndex slot, TokenRange range,
                                      std::span<const uint64_t> hashes, size_t bytes_max,
                                      std::string* part, std::string* frames) override;
@@ -98,6 +108,9 @@ class RingStore : public Store {
  private:
   static inline const Applied kLater{.refusal = Refusal::kNotYet};
   static constexpr RackNumber kNoWriter = 0;  // The frames are states.
+  // When a value is on disk, how many of the following states have theirs read ahead, to merge or to
+  // send.
+  static constexpr size_t kAskedAhead = 64;
 
   [[nodiscard]] bool has_room(std::string_view frames);
   [[nodiscard]] bool has_time();
@@ -106,9 +119,11 @@ class RingStore : public Store {
   // Null if it has none. REQUIRES: the slot is locked.
   [[nodiscard]] KeyHistory* history_of(const RequestKey& key);
   [[nodiscard]] std::optional<NamedKey> find_key(SlotIndex slot, uint64_t hash);
-  template <class Visit>
-  void each_key(SlotIndex slot, TokenRange range, Visit visit);
+  // These four require that the slot is locked.
   [[nodiscard]] bool has_tombstones(SlotIndex slot, int db, std::string_view name) const;
+  [[nodiscard]] Version dead_version(SlotIndex slot, int db, std::string_view name);
+  [[nodiscard]] Version listed_version(SlotIndex slot, const NamedKey& key);
+  [[nodiscard]] std::vector<KeyDigest> flushes_of(SlotIndex slot) const;
   [[nodiscard]] bool is_of_another_dc(Stamp stamp) const;
   [[nodiscard]] bool merge_later();
   void ask_for_slots(uint32_t first, Stamp limit);
@@ -135,7 +150,7 @@ class RingStore : public Store {
   Stamp watermark_limit_ = 0;
   Stamp dropping_until_ = 0;  // 0: no drop is in progress.
   uint32_t next_dropped_ = 0;
-  std::map<SlotIndex, KeyIndex> indexes_;  // Of slots that a peer pulls from.
+  std::map<SlotIndex, KeyIndex> indexes_;  // Of slots that are being listed or pulled.
   int64_t indexed_us_ = 0;                 // When they were last used.
   std::string later_;  // Of a dropped slot: data that stays, but is not stored again yet.
 };

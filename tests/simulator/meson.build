@@ -16,6 +16,7 @@ simulator_sources = files(
   # From the server: the ring's access to the data, and requests as bytes.
   '../../src/peers/request_text.cc',
   '../../src/peers/ring_store.cc',
+  '../../src/peers/ring_store_repair.cc',
 )
 simulator = executable(
   'simulator',

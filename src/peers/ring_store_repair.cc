@@ -1,0 +1,257 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The part of RingStore that anti-entropy uses: digests of slots, their keys in pages, and states.
+//
+// A slot may have millions of keys, all with one hash tag, and a key millions of tombstones. An
+// answer that takes seconds would stop the node, and be discarded as late. So what has too much to
+// visit is said to differ, and is then listed or pulled in parts.
+#include <xxhash.h>
+
+#include <algorithm>
+#include <array>
+#include <mutex>
+#include <unordered_map>
+
+#include "engine/replica/key_state.h"
+#include "engine/replica/missing_values.h"
+#include "engine/system_clock.h"
+#include "src/peers/ring_store.h"
+
+namespace dyno {
+namespace {
+
+// Peers list and pull at most this many slots at a time, and then none for long.
+constexpr size_t kIndexesMax = 64;
+constexpr int64_t kIndexUs = 10'000'000;
+
+// What a digest may visit: keys with tombstones in a slot, and tombstones and counters in a key.
+constexpr size_t kDeadKeysMax = 50'000;
+constexpr size_t kDeadElementsMax = 1'000'000;
+
+// Equal to no other, here or on another node.
+Version unique_version(NodeIndex node, SlotIndex slot) {
+  const std::array<int64_t, 3> parts = {node, slot, monotonic_us()};
+  const XXH128_hash_t hash = XXH3_128bits(parts.data(), sizeof parts);
+  return {hash.low64, hash.high64};
+}
+
+bool is_within(Token token, TokenRange range) {
+  return token >= range.first && token <= range.last;
+}
+
+bool covers(TokenRange range, SlotIndex slot) {
+  return range.first <= first_token_of(slot) && range.last >= last_token_of(slot);
+}
+
+// Represents a flush of the database among the hashes of keys: repair compares and pulls it like a
+// key.
+uint64_t flush_hash(const Replica& replica, int db) {
+  return replica.hash().item({.head = true, .stamp = static_cast<Stamp>(db) + 1});
+}
+
+// The version that is compared for a key with tombstones: the sum over its facts, so that
+// their order does not matter, or over its tombstones alone, since live data is compared anyway.
+Version facts_version(Replica& replica, int db, std::string_view name, int64_t unix_ms) {
+  if (const std::optional<Digest> tombstones = tombstones_version(replica, db, name)) {
+    return version_of(*tombstones);
+  }
+  FrameWriter whole;
+  export_key(replica, db, name, unix_ms, &whole);
+  Version sum;
+  std::vector<Delta> deltas;
+  if (whole.empty() || !read_frame(whole.finish(), &deltas).empty()) return sum;
+  for (const Delta& delta : deltas) {
+    for (const Fact& fact : delta.facts) {
+      FrameWriter one;
+      one.add(db, delta.key, fact);
+      std::string_view bytes = one.finish();
+      XXH128_hash_t hash = XXH3_128bits(bytes.data(), bytes.size());
+      sum += {hash.low64, hash.high64};
+    }
+  }
+  return sum;
+}
+
+}  // namespace
+
+// A key that awaits collection may have been overwritten as a whole since.
+bool RingStore::has_tombstones(SlotIndex slot, int db, std::string_view name) const {
+  const uint64_t word = replica_.slot(slot).find(replica_.hash().key(db, name));
+  const bool awaits = ReplicaSlot::is_record(word) ? ReplicaSlot::record(word)->awaits_collection
+                                                   : ReplicaSlot::is_gone(word);
+  // A value that is on disk as a whole keeps no tombstones.
+  return awaits && (!replica_.keyspace().has_chilled() ||
+                    !replica_.keyspace().is_all_cold(replica_.keyspace().hash(name), db, name));
+}
+
+Version RingStore::dead_version(SlotIndex slot, int db, std::string_view name) {
+  if (!has_tombstones(slot, db, name)) return {};
+  const uint64_t word = replica_.slot(slot).find(replica_.hash().key(db, name));
+  if (ReplicaSlot::is_record(word) &&
+      tombstones_to_visit(*ReplicaSlot::record(word)) > kDeadElementsMax) {
+    return unique_version(self_, slot);
+  }
+  return facts_version(replica_, db, name, unix_ms_());
+}
+
+Version RingStore::listed_version(SlotIndex slot, const NamedKey& key) {
+  Version version = version_of(key_version(replica_, key.db, key.name));
+  return version += dead_version(slot, key.db, key.name);
+}
+
+std::vector<KeyDigest> RingStore::flushes_of(SlotIndex slot) const {
+  std::vector<KeyDigest> flushes;
+  for (int db = 0; db < kDatabaseCount; ++db) {
+    const Stamp flushed = replica_.slot(slot).flushed(db);
+    if (flushed != 0) flushes.push_back({flush_hash(replica_, db), {flushed, 0}});
+  }
+  return flushes;
+}
+
+size_t RingStore::tombstone_keys(SlotIndex slot) {
+  std::lock_guard lock(replica_.keyspace().slot(slot).lock);
+  return replica_.slot(slot).awaiting.size();
+}
+
+SlotDigest RingStore::digest(SlotIndex slot, TokenRange range, bool live_only) {
+  if (!indexes_.empty() && monotonic_us() - indexed_us_ > kIndexUs) indexes_.clear();
+  // It is compared again later, like any slot that differs because it is being written.
+  if (live_only && is_taken(slot)) return {.live = unique_version(self_, slot)};
+  const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
+  const ReplicaSlot& state = replica_.slot(slot);
+  const bool is_whole = covers(range, slot);
+  const auto counts = [&](std::string_view name) {
+    return is_whole || is_within(replica_.keyspace().hash(name).token, range);
+  };
+  SlotDigest sum;
+  if (is_whole) {
+    sum.live = version_of(state.digest);
+  } else {
+    for_each_replicated_key(replica_, slot, [&](int db, std::string_view name) {
+      if (counts(name)) sum.live += version_of(key_version(replica_, db, name));
+    });
+  }
+  if (live_only) return sum;
+  if (state.awaiting.size() > kDeadKeysMax) return {sum.live, unique_version(self_, slot)};
+  std::vector<uint64_t> awaiting = state.awaiting;
+  std::sort(awaiting.begin(), awaiting.end());
+  awaiting.erase(std::unique(awaiting.begin(), awaiting.end()), awaiting.end());
+  for (uint64_t key_hash : awaiting) {
+    const auto key = ReplicaSlot::key_name(state.find(key_hash));
+    if (key && counts(key->name)) sum.dead += dead_version(slot, key->db, std::string(key->name));
+  }
+  return sum;
+}
+
+uint64_t RingStore::list(SlotIndex slot, TokenRange range, ListPage page,
+                         std::vector<KeyDigest>* keys) {
+  if (page.first_hash == 0) indexes_.erase(slot);
+  const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
+  const KeyIndex& index = index_of(slot);
+  auto at = std::lower_bound(index.begin(), index.end(), std::pair(page.first_hash, uint32_t{0}));
+  const auto end = at + std::min<ptrdiff_t>(index.end() - at, std::max(page.keys_max, 1U));
+  for (; at != end; ++at) {
+    const std::optional<NamedKey> key = find_key(slot, at->first);
+    if (key && is_within(replica_.keyspace().hash(key->name).token, range)) {
+      keys->push_back({at->first, listed_version(slot, *key)});
+    }
+  }
+  const uint64_t next = end == index.end() ? 0 : end->first;
+  for (const KeyDigest& flush : flushes_of(slot)) {
+    if (flush.hash >= page.first_hash && (next == 0 || flush.hash < next)) keys->push_back(flush);
+  }
+  return next;
+}
+
+void RingStore::list_same(SlotIndex slot, bool is_first_page, std::span<const ListedKey> others,
+                          std::vector<KeyDigest>* keys) {
+  if (is_first_page) indexes_.erase(slot);
+  const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
+  *keys = flushes_of(slot);
+  for (const ListedKey& other : others) {
+    if (const std::optional<NamedKey> key = find_key(slot, other.hash)) {
+      keys->push_back({other.hash, listed_version(slot, *key)});
+    }
+  }
+}
+
+// The positions of a slot's keys in its table, by hash; also of those that are gone, since they may
+// be written again. Each request asks for a few, so the index is kept until the slot is listed again.
+const RingStore::KeyIndex& RingStore::index_of(SlotIndex slot) {
+  indexed_us_ = monotonic_us();
+  auto known = indexes_.find(slot);
+  if (known != indexes_.end()) return known->second;
+  if (indexes_.size() >= kIndexesMax) indexes_.clear();
+  KeyIndex& index = indexes_[slot];
+  for_each_replicated_key(replica_, slot, [&](int db, std::string_view name) {
+    index.emplace_back(replica_.hash().key(db, name),
+                       position_in_slot(replica_.keyspace().hash(name).inner, db));
+  });
+  std::sort(index.begin(), index.end());
+  return index;
+}
+
+std::optional<NamedKey> RingStore::find_key(SlotIndex slot, uint64_t hash) {
+  const uint64_t word = replica_.slot(slot).find(hash);
+  if (word == 0) return std::nullopt;
+  if (const auto buried = ReplicaSlot::key_name(word)) {
+    return NamedKey{buried->db, std::string(buried->name)};
+  }
+  const KeyIndex& index = index_of(slot);
+  const auto at = std::lower_bound(index.begin(), index.end(), std::pair(hash, uint32_t{0}));
+  if (at == index.end() || at->first != hash) return std::nullopt;
+  std::optional<NamedKey> found;
+  (void)replica_.keyspace().slot(slot).table.scan(at->second, 1, [&](uint64_t* each) {
+    const Entry* entry = EntryTable::node(*each);
+    if (replica_.hash().key(entry->db(), entry->key()) != hash) return;
+    found = {entry->db(), std::string(entry->key())};
+  });
+  return found;
+}
+
+size_t RingStore::export_hashes(SlotIndex slot, TokenRange range, std::span<const uint64_t> hashes,
+                                size_t bytes_max, std::string* part, std::string* frames) {
+  std::lock_guard lock(replica_.keyspace().slot(slot).lock);
+  std::unordered_map<uint64_t, int> flushes;
+  for (int db = 0; db < kDatabaseCount; ++db) flushes[flush_hash(replica_, db)] = db;
+  auto find = [&](uint64_t hash) {
+    std::optional<NamedKey> key = find_key(slot, hash);
+    if (key && !is_within(replica_.keyspace().hash(key->name).token, range)) key.reset();
+    return key;
+  };
+  auto lacks = [&](const NamedKey& key, bool is_next) {
+    if (part == nullptr) return lacks_value(replica_, key.db, key.name);
+    return lacks_part(replica_, key.db, key.name, is_next ? std::string_view(*part) : "");
+  };
+  FrameWriter frame;
+  size_t answered = 0;
+  for (uint64_t hash : hashes) {
+    if (answered > 0 && frames->size() >= bytes_max) break;
+    const std::optional<NamedKey> key = find(hash);
+    if (key && lacks(*key, true)) {
+      for (uint64_t next :
+           hashes.subspan(answered + 1, std::min(hashes.size() - answered - 1, kAskedAhead))) {
+        const std::optional<NamedKey> ahead = find(next);
+        if (ahead) (void)lacks(*ahead, false);
+      }
+      break;
+    }
+    if (key && part != nullptr) {
+      export_part(replica_, key->db, key->name, unix_ms_(), bytes_max - frames->size(), part,
+                  &frame);
+    } else if (key) {
+      dyno::export_key(replica_, key->db, key->name, unix_ms_(), &frame);
+    } else {
+      if (part != nullptr) part->clear();
+      auto flush = flushes.find(hash);
+      if (flush != flushes.end()) export_flush(replica_, slot, flush->second, &frame);
+    }
+    if (!frame.empty()) frames->append(frame.finish());
+    frame.clear();
+    if (part != nullptr && !part->empty()) break;
+    ++answered;
+  }
+  return answered;
+}
+
+}  // namespace dyno
