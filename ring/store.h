@@ -147,8 +147,8 @@ class Store {
   // How many keys of the slot have tombstones, which is what `dead` costs.
   virtual size_t tombstone_keys(SlotIndex /*slot*/) { return 0; }
   // Lists keys with any state, including those of which only tombstones remain: about
-  // `page.keys_max` of them, by ascending hash. Returns the first hash of the next page, or 0. Later
-  // pages need not have keys that got their first state after the first page was listed.
+  // `page.keys_max` of them, by ascending hash. Returns the first hash of the next page, or 0.
+  // Later pages need not have keys that got their first state after the first page was listed.
   virtual uint64_t list(SlotIndex slot, TokenRange range, ListPage page,
                         std::vector<KeyDigest>* keys) = 0;
   // The same for the keys of another node's page.

@@ -32,7 +32,7 @@ HARMFUL = [
     ("return unpack({}, -2, 2147483646)", b"too many results"),
     ("return unpack({}, 1, 1e8)", b"too many results"),
     ("return loadstring(string.rep('(', 1e6))()", b"nil value"),
-    ("local t = {} for i = 1, 40 do t = {t, t} end return t", b"too long"),
+    ("local t = ('x'):rep(200) for i = 1, 40 do t = {t, t} end return t", b"too long"),
     ("return redis.call(unpack({}, 1, 7000))", b"must be strings or integers"),
     ("error({})", b"unknown error"),
     ("error(setmetatable({}, {__index = error}))", b"unknown error"),

@@ -11,8 +11,8 @@
 //          | the same, offset, inserted      one element that was inserted
 //
 // Identities are in the order of comes_before(). Indexes ascend in a run at the tail side and
-// descend in one at the head side. Access costs O(1) at the ends and near the last change or search,
-// where LREM, a repair or a replica that lags goes on, and otherwise O(chunks).
+// descend in one at the head side. Access costs O(1) at the ends and near the last change or
+// search, where LREM, a repair or a replica that lags goes on, and otherwise O(chunks).
 #pragma once
 
 #include <algorithm>

@@ -274,7 +274,7 @@ NodeIndex RingNode::replica_being_filled() const {
 
 void RingNode::drain() {
   constexpr int kLooks = 20;
-  constexpr int kScriptLooks = 2;
+  constexpr int kScriptLooks = 20;  // A forwarded group of short scripts ends by itself.
   constexpr int kCommandLooks = 60;
   // Longer than the age of the figures.
   constexpr auto kLook = std::chrono::milliseconds(150);

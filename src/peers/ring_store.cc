@@ -34,8 +34,8 @@ constexpr uint32_t kFramesPerLook = 4;
 constexpr size_t kLargeFrameBytes = size_t{64} << 10;
 
 // A slot that stays locked for so long is taken by a long command. With less patience, a series of
-// short scripts would never let a merge have it. For a while after a wait in vain begins, no slot is
-// waited for: the command may have them all.
+// short scripts would never let a merge have it. For a while after a wait in vain begins, no slot
+// is waited for: the command may have them all.
 constexpr int64_t kPatienceUs = 20'000;
 constexpr int64_t kImpatientUs = 80'000;
 

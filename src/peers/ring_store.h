@@ -108,8 +108,8 @@ class RingStore : public Store {
  private:
   static inline const Applied kLater{.refusal = Refusal::kNotYet};
   static constexpr RackNumber kNoWriter = 0;  // The frames are states.
-  // When a value is on disk, how many of the following states have theirs read ahead, to merge or to
-  // send.
+  // When a value is on disk, how many of the following states have theirs read ahead, to merge or
+  // to send.
   static constexpr size_t kAskedAhead = 64;
 
   [[nodiscard]] bool has_room(std::string_view frames);

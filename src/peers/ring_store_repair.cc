@@ -176,7 +176,8 @@ void RingStore::list_same(SlotIndex slot, bool is_first_page, std::span<const Li
 }
 
 // The positions of a slot's keys in its table, by hash; also of those that are gone, since they may
-// be written again. Each request asks for a few, so the index is kept until the slot is listed again.
+// be written again. Each request asks for a few, so the index is kept until the slot is listed
+// again.
 const RingStore::KeyIndex& RingStore::index_of(SlotIndex slot) {
   indexed_us_ = monotonic_us();
   auto known = indexes_.find(slot);
