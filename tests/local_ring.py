@@ -228,6 +228,12 @@ class Ring:
             text = client.must("RING", "OWNERS", key).decode()
         return [node for node in self.nodes if ":%d" % self.peer_port(first, node) in text]
 
+    def keys_of(self, node, count):
+        """The first of the keys k0, k1, ... that the node owns."""
+        names = ("k%d" % i for i in range(10 * count + 50))
+        found = (name for name in names if node in self.holders(name))
+        return [next(found) for _ in range(count)]
+
     def assert_equal(self, keys):
         """The replicas are equal, or soon will be: a node that was killed may have written what
         nobody heard of, which the others pull when it is back."""

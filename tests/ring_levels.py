@@ -104,7 +104,7 @@ class WaitingTest(unittest.TestCase):
     def test_a_pipeline_goes_on_when_its_waiting_command_is_refused(self):
         with Ring(racks=1, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
             node = ring.nodes[0]
-            key = next(key for key in "abcdefgh" if node in ring.holders(key))
+            (key,) = ring.keys_of(node, 1)
             client.send_raw(resp_client.encode(["BLPOP", key, 0]) + resp_client.encode(["PING"]))
             time.sleep(0.2)
             urllib.request.urlopen("http://127.0.0.1:%d/state/standby" % node.admin).close()

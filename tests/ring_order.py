@@ -18,10 +18,6 @@ from resp_client import encode
 COUNT = 40  # Keys; of both nodes.
 
 
-def key_of(ring, node):
-    return next(key for key in ("k%d" % i for i in range(COUNT)) if node in ring.holders(key))
-
-
 class OrderTest(unittest.TestCase):
     def check_flushes(self, client):
         for i in range(COUNT):
@@ -65,7 +61,7 @@ class OrderTest(unittest.TestCase):
     def test_in_order_at_all_levels(self):
         with Ring(racks=2, nodes=2) as ring:
             with ring.client(ring.nodes[0]) as client, ring.client(ring.nodes[1]) as other:
-                far, near = key_of(ring, ring.nodes[1]), key_of(ring, ring.nodes[0])
+                far, near = ring.keys_of(ring.nodes[1], 1)[0], ring.keys_of(ring.nodes[0], 1)[0]
                 self.check_stray_ends(client, other, far)
                 self.check_scripts_are_known(client, far, near)
                 for read in "DC_ONE", "DC_QUORUM":
@@ -98,7 +94,7 @@ class OrderTest(unittest.TestCase):
     def test_requests_that_depend_on_each_other_share_round_trips_at_dc_one(self):
         count = 400
         with Ring(racks=2, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
-            tag = "{%s}" % key_of(ring, ring.nodes[1])
+            tag = "{%s}" % ring.keys_of(ring.nodes[1], 1)[0]
             commands, replies = [], []
             for i in range(count):
                 commands += [("GET", tag + "v"), ("MSET", tag + "v", i, tag + "w", "x" * 5000)]
@@ -120,7 +116,7 @@ class OrderTest(unittest.TestCase):
     def test_nothing_overtakes_a_write_whose_owner_stands_still(self):
         with Ring(racks=2, nodes=2, options=["--ring-timeout=4s"]) as ring:
             owner = ring.nodes[1]
-            key = key_of(ring, owner)
+            key = ring.keys_of(owner, 1)[0]
             with ring.client(ring.nodes[0]) as client:
                 client.must("SET", key, "old")
                 ring.await_settled()
@@ -141,7 +137,7 @@ class OrderTest(unittest.TestCase):
             return HeldLink(node.peer) if dialer.rack == node.rack == "rack0" else None
 
         with Ring(racks=2, nodes=2, route=route) as ring, ring.client(ring.nodes[0]) as client:
-            key = key_of(ring, ring.nodes[1])
+            key = ring.keys_of(ring.nodes[1], 1)[0]
             client.must("RPUSH", key, "job")
             ring.await_settled()
             link = ring.links[ring.nodes[0], ring.nodes[1]]

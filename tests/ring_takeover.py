@@ -23,12 +23,6 @@ SLOW = """local function ms() local t = redis.call('TIME') return t[1]*1e3 + t[2
           return redis.call('RPUSH', KEYS[1], 'done')"""
 
 
-def keys_of(ring, node, count):
-    names = ("k%d" % i for i in range(10 * count + 50))
-    found = (name for name in names if node in ring.holders(name))
-    return [next(found) for _ in range(count)]
-
-
 def await_long_ones(ring, node, count):
     ring.await_true(
         "%d commands run beside the loop" % count,
@@ -45,7 +39,7 @@ class TakeoverTest(unittest.TestCase):
     def test_others_are_served_while_a_forwarded_script_runs(self):
         with Ring(racks=2, nodes=2, options=OPTIONS) as ring:
             near, owner, _, replica = ring.nodes
-            taken, free = keys_of(ring, owner, 2)
+            taken, free = ring.keys_of(owner, 2)
             with ring.client(near) as slow, ring.client(near) as other:
                 slow.send("EVAL", ENDLESS, 1, taken)
                 await_long_ones(ring, owner, 1)
@@ -76,7 +70,7 @@ class TakeoverTest(unittest.TestCase):
 
     def test_a_group_goes_on_after_each_long_command(self):
         with Ring(racks=2, nodes=2, options=OPTIONS) as ring:
-            keys = keys_of(ring, ring.nodes[1], 3)
+            keys = ring.keys_of(ring.nodes[1], 3)
             with ring.client(ring.nodes[0]) as client:
                 for transaction in (False, True):
                     client.must("DEL", *keys)
@@ -91,7 +85,7 @@ class TakeoverTest(unittest.TestCase):
     def test_a_worker_that_leaves_before_it_could_block_takes_nothing(self):
         with Ring(racks=1, nodes=2, options=OPTIONS) as ring:
             near, owner = ring.nodes
-            (queue,) = keys_of(ring, owner, 1)
+            (queue,) = ring.keys_of(owner, 1)
             with ring.client(owner) as slow, ring.client(near) as stays:
                 slow.send("EVAL", ENDLESS, 1, queue)
                 await_long_ones(ring, owner, 1)
@@ -108,7 +102,7 @@ class TakeoverTest(unittest.TestCase):
     def test_more_commands_wait_for_a_script_than_there_are_threads(self):
         with Ring(racks=1, nodes=2, options=OPTIONS) as ring, contextlib.ExitStack() as stack:
             near, owner = ring.nodes
-            keys = keys_of(ring, owner, 41)
+            keys = ring.keys_of(owner, 41)
             free = keys.pop()
             slow = stack.enter_context(ring.client(owner))
             slow.send("EVAL", ENDLESS, len(keys), *keys)
@@ -128,7 +122,7 @@ class TakeoverTest(unittest.TestCase):
     def test_a_node_answers_between_scripts_that_are_each_just_long(self):
         with Ring(racks=1, nodes=2, options=OPTIONS) as ring:
             near, owner = ring.nodes
-            keys = keys_of(ring, owner, 300)
+            keys = ring.keys_of(owner, 300)
             with ring.client(near) as slow, ring.client(owner) as own:
                 slow.send_raw(b"".join(encode(("EVAL", SLOW, 1, key, 7)) for key in keys))
                 counts = [0]
