@@ -54,6 +54,21 @@ TEST_CASE("a counter that comes alive between two parts is in one of them, with 
   CHECK(other("HEXISTS h n") == ":1\r\n");
 }
 
+TEST_CASE("a part has only a few elements that are larger than it") {
+  constexpr size_t kValueBytes = 10'000;
+  ReplicaNode node(1);
+  for (int i = 0; i < 100; ++i) {
+    node.run({"HSET", "k", std::to_string(i), std::string(kValueBytes, 'v')});
+  }
+  std::string place;
+  do {
+    FrameWriter part;
+    node.locked("k",
+                [&] { export_part(node.replica, 0, "k", node.client.now_ms, 1, &place, &part); });
+    CHECK(part.byte_count() < 25 * kValueBytes);
+  } while (!place.empty());
+}
+
 TEST_CASE("a large key of every type moves in parts") {
   for (const std::string command : {"HSET k # value#", "SADD k member#", "ZADD k # member#",
                                     "RPUSH k item#", "LPUSH k item#", "HINCRBY k field# #"}) {

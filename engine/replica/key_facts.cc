@@ -19,8 +19,8 @@ namespace dyno {
 namespace {
 
 constexpr size_t kNoLimit = std::numeric_limits<size_t>::max();
-// Elements of a table that are visited per step.
-constexpr uint32_t kStretch = 64;
+// A step visits one group of a table, since a few elements may fill a part.
+constexpr uint32_t kStretch = 1;
 // Identities that are looked up together: finding one by its position takes longer the longer the
 // list is, but its neighbours then cost little.
 constexpr size_t kIdsAtOnce = 1024;
