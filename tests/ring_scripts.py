@@ -68,8 +68,9 @@ class ScriptsTest(unittest.TestCase):
             self.assertEqual(a.pipeline([["MULTI"], ["FCALL", "step", 1, key], ["EXEC"]])[2], [13])
         a.must("CLIENT", "CONSISTENCY", "WRITE", "DC_QUORUM")
         self.assertEqual(replies(a, "FCALL", "step"), {15})
-        flush = [["MULTI"], ["DEL", KEYS[0]], ["FUNCTION", "FLUSH"], ["EXEC"]]
-        self.assertIn(b"is for this node", a.pipeline(flush)[3])
+        for family in ("FUNCTION", "SCRIPT"):
+            flush = [["MULTI"], ["DEL", KEYS[0]], [family, "FLUSH"], ["EXEC"]]
+            self.assertIn(b"is for this node", a.pipeline(flush)[3])
         self.assertEqual(replies(b, "FCALL_RO", "may_get"), {1})
         b.must("ACL", "SETUSER", "bob", "on", "nopass", "~*", "+fcall_ro")
         b.must("AUTH", "bob", "")

@@ -31,8 +31,11 @@ constexpr size_t kWatchKeysMax = 4096;
 bool is_of_node(const QueuedCommand& queued) {
   const std::string_view name = queued.spec->name;
   const bool is_anywhere = name == "SELECT" || name == "PING" || name == "ECHO" || name == "AUTH";
-  return (queued.spec->flags & kAdmin) != 0 || name.starts_with("FUNCTION") ||
-         name == "ACL|WHOAMI" || (queued.spec->group == CommandGroup::kConnection && !is_anywhere);
+  // A script that is loaded elsewhere is learnt here too: see append_for_others().
+  const bool is_of_scripts =
+      name.starts_with("FUNCTION") || (name.starts_with("SCRIPT") && name != "SCRIPT|LOAD");
+  return (queued.spec->flags & kAdmin) != 0 || is_of_scripts || name == "ACL|WHOAMI" ||
+         (queued.spec->group == CommandGroup::kConnection && !is_anywhere);
 }
 
 // The first version of a key counts.
