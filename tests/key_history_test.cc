@@ -102,7 +102,7 @@ TEST_CASE("a key's history knows where the key had a version, while nothing was 
   fill(node, 200);
   const SlotIndex slot = node.client.keyspace().hash("h").slot();
   auto place_of = [&](Digest version) {
-    return node.replica.slot(slot).history(node.replica.hash().key(0, "h"))->place_of(version);
+    return node.replica.slot(slot).history(node.replica.key_hash(0, "h"))->place_of(version);
   };
   const Digest before = node.version("h");
   const HistoryPlace place = place_of(before);
@@ -264,7 +264,7 @@ TEST_CASE_FIXTURE(LargeKey, "an answer from before a deletion does not stand in 
 TEST_CASE_FIXTURE(LargeKey, "a node that has removed a deadline is not taken to be behind") {
   const Digest untimed = node.version("k");
   const ReplicaSlot& slot = node.replica.slot(node.client.keyspace().hash("k").slot());
-  const KeyHistory* history = slot.history(node.replica.hash().key(0, "k"));
+  const KeyHistory* history = slot.history(node.replica.key_hash(0, "k"));
   REQUIRE(history->place_of(untimed).is_somewhere());
   node("EXPIRE k 100");
   CHECK(!history->place_of(untimed).is_somewhere());

@@ -148,6 +148,24 @@ TEST_CASE("counters that are gone count as tombstones, but never go before their
   CHECK(counts.kept_bytes() == 0);
 }
 
+TEST_CASE("the tombstones of many keys with one tag go in steps") {
+  constexpr int kKeys = 40'000;
+  ReplicaNode node(1);
+  for (int i = 0; i < kKeys; ++i) node("SET {t}" + std::to_string(i) + " v");
+  for (int i = 0; i < kKeys; ++i) node("DEL {t}" + std::to_string(i));
+  const SlotIndex slot = node.client.keyspace().hash("{t}").slot();
+  const auto collect = [&](Stamp horizon) {
+    return node.replica.collect(slot, horizon, node.client.now_ms);
+  };
+  CHECK_FALSE(collect(0));
+  const Stamp horizon = node.replica.clock().last();
+  CHECK(collect(horizon));
+  CHECK(node.replica.counts().gone_keys > kKeys / 2);
+  while (collect(horizon)) {
+  }
+  CHECK(node.replica.counts().gone_keys == 0);
+}
+
 TEST_CASE("tombstones leave room for data while a replica is away, those of evictions first") {
   ReplicaNode node(1);
   for (const char* key : {"a", "b", "c"}) node(std::string("SET ") + key + " v");

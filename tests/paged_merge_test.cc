@@ -150,7 +150,7 @@ TEST_CASE("a replica that lags is sent the latest changes from their pages") {
        {std::pair{"hash", "HSET hash f7 other"}, {"list", "LSET list 500 other"}}) {
     (void)pair.there.version(key);
     const SlotIndex slot = replica.keyspace().hash(key).slot();
-    HistoryPlace place = replica.slot(slot).history(replica.hash().key(0, key))->end();
+    HistoryPlace place = replica.slot(slot).history(replica.key_hash(0, key))->end();
     pair.there.client.now_ms += 10;
     pair.there(line);
     REQUIRE(pair.cold.page_out().empty());

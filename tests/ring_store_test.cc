@@ -46,6 +46,14 @@ struct Fixture {
   ReplicaNode node{1};
 };
 
+// XXH3 multiplies the first two words of a name, so the second is lost if the first cancels out
+// with its secret.
+std::string colliding_name(uint64_t seed, char distinct, const std::string& end) {
+  const uint64_t first = 0xbe4ba423396cfeb8 + seed;
+  return std::string(reinterpret_cast<const char*>(&first), sizeof first) +
+         std::string(8, distinct) + std::string(16 - end.size(), '.') + end;
+}
+
 // A total of the string counter "k", as part of a delta.
 Bytes& add_total(Bytes& bytes, Actor actor, __int128 whole) {
   return bytes.fact(FactKind::kTotal)
@@ -253,6 +261,44 @@ TEST_CASE("the pages of a slot have each key once, and a removed key that is wri
   other.node.client.now_ms = f.node.client.now_ms;
   CHECK(other.store().apply_state(frames).refusal == Store::Refusal::kNone);
   CHECK(other.node.digest() == f.node.digest());
+}
+
+TEST_CASE("keys and fields whose hashes a client has made equal stay apart, and are repaired") {
+  Fixture f;
+  const DigestHash& hash = f.node.replica.hash();
+  const std::string tag = "{" + f.key("tag", true) + "}";
+  std::vector<std::string> keys;
+  std::vector<std::string> fields;
+  for (char i = 'a'; i <= 'd'; ++i) {
+    keys.push_back(colliding_name(hash.secret() + 1, i, tag));
+    fields.push_back(colliding_name(~hash.secret(), i, tag));
+    REQUIRE(hash.key(0, keys.back()) == hash.key(0, keys[0]));
+    REQUIRE(hash.element(fields.back()) == hash.element(fields[0]));
+  }
+  f.node.run({"INCR", keys[0]});
+  f.node.run({"RPUSH", keys[1], "x", "y"});
+  f.node.run({"SET", keys[2], "v"});
+  f.node.run({"DEL", keys[2]});
+  for (const std::string& field : fields) f.node.run({"HSET", keys[3], field, "v"});
+  f.node.run({"HEXPIRE", keys[3], "100", "FIELDS", "1", fields[0]});
+  f.node.run({"HDEL", keys[3], fields[1]});
+  CHECK(f.node.run({"LPOP", keys[1]}) == bulk_reply("x"));
+  CHECK(f.node.damaged_slot() == -1);
+
+  ReplicaNode other(2);
+  for (size_t i = 0; i < 3; ++i) REQUIRE(other.receive(f.node.written[i].frame).refused == "");
+  const SlotIndex slot = slot_of(f.token(tag));
+  const TokenRange all{0, UINT32_MAX};
+  RingStore store = f.store();
+  std::vector<KeyDigest> listed;
+  CHECK(store.list(slot, all, {.keys_max = 1}, &listed) == 0);
+  REQUIRE(listed.size() == 1);
+  std::string part;
+  std::string frames;
+  CHECK(store.export_hashes(slot, all, {&listed[0].hash, 1}, 1, &part, &frames) == 1);
+  REQUIRE(other.receive(frames, FrameOrigin::kState).refused == "");
+  CHECK(other.describe() == f.node.describe());
+  CHECK(other.digest() == f.node.digest());
 }
 
 TEST_CASE("totals that no counter reaches add up the same in any order, and are answered") {

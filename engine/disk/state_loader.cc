@@ -34,7 +34,7 @@ bool may_go(Replica& replica, const Key& key, size_t* memory_bytes) {
 
 bool is_all_alive(Replica& replica, const Key& key) {
   SlotIndex index = replica.keyspace().hash(key.name()).slot();
-  uint64_t word = replica.slot(index).find(replica.hash().key(key.db(), key.name()));
+  uint64_t word = replica.slot(index).find(replica.key_hash(key.db(), key.name()));
   return word != 0 && !ReplicaSlot::key_name(word) && !ReplicaSlot::has_counters(word);
 }
 

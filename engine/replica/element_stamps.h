@@ -23,7 +23,7 @@
 
 namespace dyno {
 
-// A view of the record. Elements are given by DigestHash::element().
+// A view of the record. Elements are given by Replica::element_hash().
 class ElementStamps {
  public:
   explicit ElementStamps(KeyRecord& record)

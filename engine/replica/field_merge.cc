@@ -19,7 +19,7 @@ void KeyMerge::put_field(const Fact& fact) {
   expire_field(fact.element);
   if (is_of_counter(fact, Type::kHash)) return;
   Hash hash(key());
-  uint64_t element_hash = state_.element_hash(fact.element);
+  ElementHash element_hash = state_.element_hash(fact.element);
   FieldPlace place =
       key().exists() ? hash.fields().find(fact.element, HashFields::kBeforeAll) : FieldPlace{};
   Stamp old = place ? state_.element_stamp(element_hash) : 0;
@@ -62,7 +62,7 @@ bool KeyMerge::replaces_due_deadline(const Fact& fact) {
 // Stores the deadline with the field if that exists and will expire, else in the record.
 void KeyMerge::place_field_deadline(std::string_view field,
                                     const KeyRecord::FieldDeadline& deadline) {
-  uint64_t hash = state_.element_hash(field);
+  ElementHash hash = state_.element_hash(field);
   SharedCounter::Base unused;
   bool is_here = has_live(Type::kHash, field, &unused);
   bool expires = deadline.at_ms != kNoDeadline && !deadline.lapsed;
@@ -105,7 +105,7 @@ void KeyMerge::set_field_deadline(const Fact& fact) {
 void KeyMerge::expire_field(std::string_view field) {
   mark_lapsed_deadline(field);
   if (state_->field_deadlines == nullptr) return;
-  uint64_t hash = state_.element_hash(field);
+  ElementHash hash = state_.element_hash(field);
   if (state_.field_deadline_stamp(hash) == 0 || !is_due(field_deadline(field).at_ms)) return;
   shelve_field_deadline(field);
   if (const SharedCounter* counter = state_->counter(Type::kHash, field)) {
@@ -156,7 +156,7 @@ void KeyMerge::unshelve_field_deadline(std::string_view field, Stamp value_stamp
 
 // Drops a deadline that is older than the field's value or its removal.
 void KeyMerge::end_field_deadline(std::string_view field, Stamp value_stamp) {
-  uint64_t hash = state_.element_hash(field);
+  ElementHash hash = state_.element_hash(field);
   Stamp stamp = state_.field_deadline_stamp(hash);
   if (stamp != 0 && stamp < value_stamp) {
     Hash(key()).set_deadline(field, kNoDeadline);

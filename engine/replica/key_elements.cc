@@ -16,29 +16,29 @@ namespace dyno {
 
 // --- Elements -----------------------------------------------------------------------------------
 
-Stamp KeyState::element_stamp(uint64_t element_hash) const {
-  return ElementStamps(*record_).get(element_hash);
+Stamp KeyState::element_stamp(ElementHash element_hash) const {
+  return ElementStamps(*record_).get(element_hash.local);
 }
 
-void KeyState::put_element(uint64_t element_hash, Stamp old, Stamp stamp) {
-  if (old != 0) subtract(element_term(element_hash, old));
-  add(element_term(element_hash, stamp));
+void KeyState::put_element(ElementHash element_hash, Stamp old, Stamp stamp) {
+  if (old != 0) subtract(element_term(element_hash.shared, old));
+  add(element_term(element_hash.shared, stamp));
   if (record_->type == Type::kString) {
     record_->base = stamp;
   } else if (old == 0) {
-    ElementStamps(*record_).add(element_hash, stamp);
+    ElementStamps(*record_).add(element_hash.local, stamp);
   } else if (old != stamp) {
-    ElementStamps(*record_).change(element_hash, stamp);
+    ElementStamps(*record_).change(element_hash.local, stamp);
   }
   note(stamp);
 }
 
-void KeyState::drop_element(uint64_t element_hash, Stamp old) {
-  subtract(element_term(element_hash, old));
+void KeyState::drop_element(ElementHash element_hash, Stamp old) {
+  subtract(element_term(element_hash.shared, old));
   if (record_->type == Type::kString) {
     record_->base = 0;
   } else {
-    ElementStamps(*record_).erase(element_hash);
+    ElementStamps(*record_).erase(element_hash.local);
   }
 }
 
@@ -58,12 +58,12 @@ void KeyState::unbury(Type type, std::string_view element) {
   if (record_->gone->empty()) record_->gone.reset();
 }
 
-void KeyState::set_field_deadline(uint64_t element_hash, Stamp stamp) {
+void KeyState::set_field_deadline(ElementHash element_hash, Stamp stamp) {
   Stamp old = field_deadline_stamp(element_hash);
   if (old == stamp) return;
   if (old != 0) subtract(field_deadline_term(element_hash, old));
   if (stamp == 0) {
-    record_->field_deadlines->erase(element_hash);
+    record_->field_deadlines->erase(element_hash.local);
     if (record_->field_deadlines->empty()) record_->field_deadlines.reset();
     return;
   }
@@ -71,7 +71,7 @@ void KeyState::set_field_deadline(uint64_t element_hash, Stamp stamp) {
   if (record_->field_deadlines == nullptr) {
     record_->field_deadlines = std::make_unique<StampMap>();
   }
-  record_->field_deadlines->set(element_hash, stamp);
+  record_->field_deadlines->set(element_hash.local, stamp);
   note(stamp);
 }
 
@@ -122,18 +122,18 @@ SharedCounter::Cut KeyState::cut(std::string_view element, const SharedCounter& 
 }
 
 Digest KeyState::counter_terms(std::string_view element, const SharedCounter& counter) const {
-  uint64_t element_hash = this->element_hash(element);
+  const uint64_t shared_hash = replica_.hash().element(element);
   const SharedCounter::Cut cut = this->cut(element, counter);
-  const Digest totals = total_terms(element_hash, counter, cut, std::nullopt);
-  return counter.has_base(cut) ? totals + element_term(element_hash, counter.base().stamp) : totals;
+  const Digest totals = total_terms(shared_hash, counter, cut, std::nullopt);
+  return counter.has_base(cut) ? totals + element_term(shared_hash, counter.base().stamp) : totals;
 }
 
-Digest KeyState::total_terms(uint64_t element_hash, const SharedCounter& counter,
+Digest KeyState::total_terms(uint64_t shared_hash, const SharedCounter& counter,
                              const SharedCounter::Cut& cut, std::optional<Actor> only) const {
   Digest sum;
   counter.for_each_unobserved(cut, [&](const Total& total, const Total* seen) {
     if (only && total.actor != *only) return total.actor < *only;
-    sum += total_term(replica_.hash(), hash_, element_hash, total, seen);
+    sum += total_term(replica_.hash(), shared_hash_, shared_hash, total, seen);
     return true;
   });
   return sum;
@@ -157,7 +157,7 @@ SharedCounter& KeyState::make_counter(Type type, std::string_view element, bool 
   KeyRecord& record = *record_;
   if (SharedCounter* counter = record.counter(type, element)) return *counter;
   if (was_there) {
-    uint64_t element_hash = this->element_hash(element);
+    ElementHash element_hash = this->element_hash(element);
     base.stamp = element_stamp(element_hash);
     base.exists = true;
     drop_element(element_hash, base.stamp);

@@ -140,7 +140,7 @@ void export_rest(Replica& replica, int db, std::string_view name, int64_t unix_m
   const int64_t now_ms = replica.clock().now_ms(unix_ms);
   const HistoryPlace from = std::exchange(*place, {});
   KeyFacts state(replica, db, name, frame);
-  KeyHistory* history = replica.slot(slot).history(replica.hash().key(db, name));
+  KeyHistory* history = replica.slot(slot).history(replica.key_hash(db, name));
   if (history == nullptr || state.is_expired(now_ms)) return state.write_all(now_ms);
   *place = history->end();
   if (history->reaches_back_to(from) && state.write_latest(*history, from.next)) return;
@@ -169,7 +169,7 @@ void add_rest(Replica& replica, int64_t unix_ms, HistoryPlace place, Reach* reac
   const std::string_view name = reach->entry()->key();
   const SlotIndex slot = replica.keyspace().hash(name).slot();
   KeyFacts state(replica, db, name, nullptr);
-  const KeyHistory* history = replica.slot(slot).history(replica.hash().key(db, name));
+  const KeyHistory* history = replica.slot(slot).history(replica.key_hash(db, name));
   if (history == nullptr || state.is_expired(replica.clock().now_ms(unix_ms))) {
     return reach->add_all();
   }
@@ -201,7 +201,7 @@ Digest compared_version(Replica& replica, int db, std::string_view name, bool to
   if (plain.is_plain() && !is_large(replica, db, name, hash)) return plain.digest();
   KeyState state(replica, hash.slot(), db, name);
   if (state.record().is_live && is_large(replica, db, name, hash)) {
-    KeyHistory* history = replica.make_history(hash.slot(), replica.hash().key(db, name));
+    KeyHistory* history = replica.make_history(hash.slot(), replica.key_hash(db, name));
     if (history != nullptr) history->set_used();
   }
   const Digest live = state.version();

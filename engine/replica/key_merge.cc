@@ -185,7 +185,7 @@ bool KeyMerge::is_of_counter(const Fact& fact, Type type) {
 void KeyMerge::put_member(const Fact& fact) {
   if (!admits(fact, Type::kSet)) return;
   Set set(key());
-  uint64_t element_hash = state_.element_hash(fact.element);
+  ElementHash element_hash = state_.element_hash(fact.element);
   Stamp old = set.contains(fact.element) ? state_.element_stamp(element_hash) : 0;
   Stamp here = std::max(old, state_->gone_stamp(Type::kSet, fact.element));
   if (fact.stamp < here) return lose(fact, here);
@@ -199,7 +199,7 @@ void KeyMerge::put_score(const Fact& fact) {
   if (!admits(fact, Type::kZSet)) return;
   if (is_of_counter(fact, Type::kZSet)) return;
   ZSet zset(key());
-  uint64_t element_hash = state_.element_hash(fact.element);
+  ElementHash element_hash = state_.element_hash(fact.element);
   ZSetView::Place place = zset.find(fact.element);
   Stamp old = place.found ? state_.element_stamp(element_hash) : 0;
   bool larger = old == fact.stamp &&
@@ -262,7 +262,7 @@ void KeyMerge::erase_element(const Fact& fact, Type type) {
   if (fact.stamp < floor()) return;
   if (type == Type::kHash) expire_field(fact.element);
   if (is_of_counter(fact, type)) return;
-  uint64_t element_hash = state_.element_hash(fact.element);
+  ElementHash element_hash = state_.element_hash(fact.element);
   SharedCounter::Base base;
   if (state_->type == type && has_live(type, fact.element, &base)) {
     Stamp old = state_.element_stamp(element_hash);
@@ -531,7 +531,7 @@ void KeyMerge::finish() {
   if (has_lost_state_) {
     outcome_->has_expired = true;
     replica_.end_history_by_loss(replica_.keyspace().hash(state_.name()).slot(),
-                                 replica_.hash().key(state_->db, state_.name()));
+                                 replica_.key_hash(state_->db, state_.name()));
   }
   if (lacks_state_) outcome_->to_pull.emplace_back(state_->db, state_.name());
 }

@@ -90,7 +90,7 @@ void KeyPrefetch::add(int db, std::string_view name, KeyHash hash, std::string_v
   if (room() == 0 || db >= kDatabaseCount) return;
   Keyspace& keyspace = replica_.keyspace();
   db = keyspace.physical_db(db);
-  const uint64_t key_hash = replica_.hash().key(db, name);
+  const uint64_t key_hash = replica_.key_hash(db, name);
   const bool repeats = count_ != 0 && looks_[count_ - 1].key_hash == key_hash;
   if (!repeats || run_.count == kKeysMax) finish_run();
   has_elements_ |= !element.empty();
@@ -119,7 +119,7 @@ void KeyPrefetch::finish_run() {
   const StampMap& stamps = state->stamps.pack();
   std::array<uint64_t, kKeysMax> hashes;
   for (size_t i = 0; i < elements.size(); ++i) {
-    hashes[i] = state.element_hash(elements[i]);
+    hashes[i] = replica_.element_hash(elements[i]);
     stamps.prefetch(hashes[i]);
   }
   prefetch_elements(EntryTable::node(*word), elements);

@@ -93,7 +93,7 @@ void KeyMerge::purge_hash(Stamp floor) {
   Hash(key()).fields().for_each(HashFields::kBeforeAll, [&](const FieldView& view) {
     packed::Item::Buffer buffer;
     std::string_view field = view.field.view(&buffer);
-    uint64_t hash = state_.element_hash(field);
+    ElementHash hash = state_.element_hash(field);
     Stamp deadline = state_.field_deadline_stamp(hash);
     if (state_->has_counter(Type::kHash, field)) {
       if (deadline != 0 && deadline < floor) timed.emplace_back(field);
@@ -104,7 +104,7 @@ void KeyMerge::purge_hash(Stamp floor) {
   });
   for (const std::string& field : timed) end_field_deadline(field, floor);
   for (const std::string& field : victims) {
-    uint64_t hash = state_.element_hash(field);
+    ElementHash hash = state_.element_hash(field);
     shelve_field_deadline(field);
     state_.drop_element(hash, state_.element_stamp(hash));
     remove_live(Type::kHash, field);
@@ -121,7 +121,7 @@ void KeyMerge::purge_set(Stamp floor) {
     return true;
   });
   for (const std::string& member : victims) {
-    uint64_t hash = state_.element_hash(member);
+    ElementHash hash = state_.element_hash(member);
     state_.drop_element(hash, state_.element_stamp(hash));
     remove_live(Type::kSet, member);
   }
@@ -135,7 +135,7 @@ void KeyMerge::purge_zset(Stamp floor) {
     return true;
   });
   for (const std::string& member : victims) {
-    uint64_t hash = state_.element_hash(member);
+    ElementHash hash = state_.element_hash(member);
     state_.drop_element(hash, state_.element_stamp(hash));
     remove_live(Type::kZSet, member);
   }

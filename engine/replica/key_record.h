@@ -90,8 +90,8 @@ struct KeyRecord {
   // When fields and members were removed, by element_name(). The counters have the same keys.
   std::unique_ptr<GoneElements> gone;
   std::unique_ptr<CounterMap> counters;
-  // Stamps of the deadlines of existing fields that will expire, by DigestHash::element. The times
-  // themselves are in the hash.
+  // Stamps of the deadlines of existing fields that will expire, by Replica::element_hash(). The
+  // times themselves are in the hash.
   std::unique_ptr<StampMap> field_deadlines;
   // All other deadlines of fields: of fields that don't exist; those that say "no deadline"; and
   // those that `lapsed`, whose time has come, so that they hide what they cover.

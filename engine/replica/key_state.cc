@@ -14,7 +14,8 @@ namespace dyno {
 KeyState::KeyState(Replica& replica, SlotIndex slot, int db, std::string_view name)
     : replica_(replica),
       slot_(replica.slot(slot)),
-      hash_(replica.hash().key(db, name)),
+      hash_(replica.key_hash(db, name)),
+      shared_hash_(replica.hash().key(db, name)),
       name_(name),
       record_(&scratch_),
       found_(slot_.find_with_notes(hash_)),
@@ -208,14 +209,14 @@ Digest KeyState::deadline_term() const {
   return counts ? element_term(DigestHash::kDeadlinePart, record_->deadline_stamp) : Digest{};
 }
 
-Digest KeyState::field_deadline_term(uint64_t element_hash, Stamp stamp) const {
+Digest KeyState::field_deadline_term(ElementHash element_hash, Stamp stamp) const {
   return replica_.faults.digest_without_deadlines
              ? Digest{}
-             : element_term(element_hash ^ DigestHash::kDeadlinePart, stamp);
+             : element_term(element_hash.shared ^ DigestHash::kDeadlinePart, stamp);
 }
 
 Digest KeyState::sketch_term(uint64_t registers_hash) const {
-  return replica_.hash().term(hash_, DigestHash::kSketchPart, registers_hash);
+  return replica_.hash().term(shared_hash_, DigestHash::kSketchPart, registers_hash);
 }
 
 void KeyState::set_sketch_term(uint64_t registers_hash) {

@@ -32,6 +32,11 @@ struct Collected {
   FrameWriter gone_fields;         // The removals of fields whose deadlines are forgotten.
 };
 
+struct ElementHash {
+  uint64_t local;   // Finds the element's stamp: Replica::element_hash().
+  uint64_t shared;  // Stands for the element in digests: DigestHash::element().
+};
+
 class KeyState {
  public:
   KeyState(Replica& replica, SlotIndex slot, int db, std::string_view name);
@@ -67,25 +72,26 @@ class KeyState {
 
   // --- Elements that are not counters: fields, members, and a whole string as the empty element.
 
-  [[nodiscard]] uint64_t element_hash(std::string_view element) const {
-    return replica_.hash().element(element);
+  [[nodiscard]] ElementHash element_hash(std::string_view element) const {
+    return {replica_.element_hash(element), replica_.hash().element(element)};
   }
   // The stamp of an existing element.
-  [[nodiscard]] Stamp element_stamp(uint64_t element_hash) const;
+  [[nodiscard]] Stamp element_stamp(ElementHash element_hash) const;
   // The element exists with `stamp`; `old` is its former stamp, 0 if it did not exist.
-  void put_element(uint64_t element_hash, Stamp old, Stamp stamp);
+  void put_element(ElementHash element_hash, Stamp old, Stamp stamp);
   // The element was removed.
-  void drop_element(uint64_t element_hash, Stamp old);
+  void drop_element(ElementHash element_hash, Stamp old);
   // Keeps a tombstone of its removal, so that an older write is not taken for a new one.
   void bury(Type type, std::string_view element, Stamp stamp);
   void unbury(Type type, std::string_view element);
 
   // The stamp of an existing field's deadline, 0: none. The field itself is up to put_element().
-  void set_field_deadline(uint64_t element_hash, Stamp stamp);
-  [[nodiscard]] Stamp field_deadline_stamp(uint64_t element_hash) const {
-    return record_->field_deadlines == nullptr ? 0 : record_->field_deadlines->find(element_hash);
+  void set_field_deadline(ElementHash element_hash, Stamp stamp);
+  [[nodiscard]] Stamp field_deadline_stamp(ElementHash element_hash) const {
+    return record_->field_deadlines == nullptr ? 0
+                                               : record_->field_deadlines->find(element_hash.local);
   }
-  [[nodiscard]] Digest field_deadline_term(uint64_t element_hash, Stamp stamp) const;
+  [[nodiscard]] Digest field_deadline_term(ElementHash element_hash, Stamp stamp) const;
   // Any other deadline of a field (key_record.h). A field has one deadline, in either place.
   void shelve_deadline(std::string_view field, const KeyRecord::FieldDeadline& deadline);
   void drop_shelved_deadline(std::string_view field);
@@ -110,7 +116,7 @@ class KeyState {
       return change_counter(element, counter, change);
     }
     const SharedCounter::Cut cut = this->cut(element, counter);
-    const uint64_t hash = element_hash(element);
+    const uint64_t hash = replica_.hash().element(element);
     subtract(total_terms(hash, counter, cut, actor));
     change();
     add(total_terms(hash, counter, cut, actor));
@@ -174,8 +180,8 @@ class KeyState {
 
   // The parts of the digest that stand for an element, a counter, a list item, the deadline,
   // registers.
-  [[nodiscard]] Digest element_term(uint64_t element_hash, Stamp stamp) const {
-    return replica_.hash().term(hash_, element_hash, stamp);
+  [[nodiscard]] Digest element_term(uint64_t shared_hash, Stamp stamp) const {
+    return replica_.hash().term(shared_hash_, shared_hash, stamp);
   }
   [[nodiscard]] Digest counter_terms(std::string_view element, const SharedCounter& counter) const;
   [[nodiscard]] Digest item_term(const ItemId& id, Stamp stamp) const;
@@ -195,7 +201,7 @@ class KeyState {
   void add(Digest term);
   void subtract(Digest term);
   // The part of the digest that stands for the total of one actor, or for those of all.
-  [[nodiscard]] Digest total_terms(uint64_t element_hash, const SharedCounter& counter,
+  [[nodiscard]] Digest total_terms(uint64_t shared_hash, const SharedCounter& counter,
                                    const SharedCounter::Cut& cut, std::optional<Actor> only) const;
   void add_counter_terms(std::string_view element, const SharedCounter& counter, int sign);
   // `items`: how many of them are list items.
@@ -216,6 +222,7 @@ class KeyState {
   Replica& replica_;
   ReplicaSlot& slot_;
   uint64_t hash_;
+  uint64_t shared_hash_;  // As in digests.
   std::string_view name_;
   KeyRecord* record_;
   KeyRecord scratch_;

@@ -50,7 +50,7 @@ void KeyState::settle_version() {
 Digest KeyState::recomputed_version() {
   const KeyRecord& record = *record_;
   Digest sum = deadline_term();
-  auto add_field_deadline = [&](uint64_t hash) {
+  auto add_field_deadline = [&](ElementHash hash) {
     const Stamp deadline = field_deadline_stamp(hash);
     if (deadline != 0) sum += field_deadline_term(hash, deadline);
   };
@@ -62,7 +62,7 @@ Digest KeyState::recomputed_version() {
     });
   }
   if (record.type == Type::kString) {
-    return record.base == 0 ? sum : sum + element_term(element_hash({}), record.base);
+    return record.base == 0 ? sum : sum + element_term(element_hash({}).shared, record.base);
   }
   if (record.type == Type::kList) {
     for (size_t i = 0; record.list != nullptr && i < record.list->ids.size(); ++i) {
@@ -81,8 +81,8 @@ Digest KeyState::recomputed_version() {
   }
   for_each_element(key, [&](std::string_view element, bool) {
     if (record.has_counter(record.type, element)) return;
-    const uint64_t hash = element_hash(element);
-    sum += element_term(hash, element_stamp(hash));
+    const ElementHash hash = element_hash(element);
+    sum += element_term(hash.shared, element_stamp(hash));
     add_field_deadline(hash);
   });
   return sum;
@@ -102,7 +102,7 @@ void KeyState::shorten_stamps() {
   if (key.is_cold() || value_ops(key.entry()).length(key.entry()) > listed + listed / 4) return;
   std::vector<std::pair<uint64_t, Stamp>> elements;
   for_each_element(key, [&](std::string_view element, bool) {
-    const uint64_t hash = element_hash(element);
+    const uint64_t hash = replica_.element_hash(element);
     elements.emplace_back(hash, stamps.get(hash));
   });
   stamps.relist(elements);

@@ -32,7 +32,7 @@ bool ask(Replica& replica, int db, std::string_view name, Keys* to_pull) {
     return true;
   }
   // Otherwise this node would count from nothing again, in place of the totals that others have.
-  if (ReplicaSlot::has_counters(replica.slot(slot).find(replica.hash().key(db, name)))) {
+  if (ReplicaSlot::has_counters(replica.slot(slot).find(replica.key_hash(db, name)))) {
     replica.become_new_actor();
   }
   replica.forget_key(slot, db, name);

@@ -420,7 +420,7 @@ void Origin::observe_flushed(SlotIndex index, int db, Stamp stamp) {
   // Increments survive a flush that has not seen them, so the flush states which ones it has seen.
   if (!slot.has_counters()) return;
   for (const NamedKey& key : replicated_keys(replica_, index, db)) {
-    if (!ReplicaSlot::has_counters(slot.find(replica_.hash().key(key.db, key.name)))) continue;
+    if (!ReplicaSlot::has_counters(slot.find(replica_.key_hash(key.db, key.name)))) continue;
     const Effect erase{.kind = EffectKind::kErase, .db = key.db, .key = key.name};
     KeyState state(replica_, index, key.db, key.name);
     Write(replica_, erase, replica_.keyspace().hash(key.name), state).observe_counters(stamp);

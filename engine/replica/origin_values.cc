@@ -98,7 +98,7 @@ void Origin::Write::raise_registers() {
 // --- Fields, members and scores -----------------------------------------------------------------
 
 void Origin::Write::put_element(Type type, FactKind kind) {
-  uint64_t hash = element_hash();
+  ElementHash hash = element_hash();
   SharedCounter* counter = state_->counter(type, effect_.element);
   Stamp old = effect_.is_new || counter != nullptr ? 0 : state_.element_stamp(hash);
   Stamp prev = counter != nullptr ? counter->latest() : old;
@@ -124,7 +124,7 @@ void Origin::Write::put_element(Type type, FactKind kind) {
 }
 
 void Origin::Write::erase_element(Type type, FactKind kind) {
-  uint64_t hash = element_hash();
+  ElementHash hash = element_hash();
   const Stamp deadline = type == Type::kHash ? field_deadline_stamp() : 0;
   Stamp stamp;
   if (SharedCounter* counter = state_->counter(type, effect_.element)) {
@@ -145,7 +145,7 @@ void Origin::Write::erase_element(Type type, FactKind kind) {
 void Origin::Write::expire_field() {
   LiveKey live(replica_.executor(), effect_.db, effect_.key, INT64_MIN);
   FieldPlace place = Hash(live.key()).find(effect_.element);
-  uint64_t hash = element_hash();
+  ElementHash hash = element_hash();
   Stamp stamp = state_.field_deadline_stamp(hash);
   state_.set_field_deadline(hash, 0);
   if (!state_->has_counter(Type::kHash, effect_.element)) {

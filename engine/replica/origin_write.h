@@ -64,7 +64,7 @@ class Origin::Write {
   void emit_observed(std::string_view element, const SharedCounter& counter, Stamp stamp);
   void observe(std::string_view element, SharedCounter& counter, Stamp stamp);
   void emit_total(std::string_view element, Type type, const Total& total);
-  [[nodiscard]] uint64_t element_hash() const { return state_.element_hash(effect_.element); }
+  [[nodiscard]] ElementHash element_hash() const { return state_.element_hash(effect_.element); }
   [[nodiscard]] std::string live_string();
 
   void translate();

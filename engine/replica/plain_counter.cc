@@ -22,7 +22,8 @@ SharedCounter& thread_counter() {
 PlainCounter::PlainCounter(Replica& replica, SlotIndex slot, int db, std::string_view name)
     : replica_(replica),
       slot_(replica.slot(slot)),
-      hash_(replica.hash().key(db, name)),
+      hash_(replica.key_hash(db, name)),
+      shared_hash_(replica.hash().key(db, name)),
       counter_(thread_counter()) {
   const uint64_t word = slot_.find(hash_);
   if (word == 0) {
@@ -55,7 +56,7 @@ std::string PlainCounter::text() const {
 Digest PlainCounter::term_of(Actor actor) const {
   const auto total = std::ranges::find(counter_.totals(), actor, &Total::actor);
   if (total == counter_.totals().end()) return {};
-  return total_term(replica_.hash(), hash_, replica_.hash().element({}), *total, nullptr);
+  return total_term(replica_.hash(), shared_hash_, replica_.hash().element({}), *total, nullptr);
 }
 
 Total PlainCounter::add(Stamp stamp, Amount amount) {

@@ -40,6 +40,7 @@ class PlainCounter {
   Replica& replica_;
   ReplicaSlot& slot_;
   uint64_t hash_;
+  uint64_t shared_hash_;          // As in digests.
   BriefRecord* brief_ = nullptr;  // Null if the key is no such counter.
   bool is_new_ = false;
   KeyRecord record_;

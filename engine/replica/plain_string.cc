@@ -27,7 +27,8 @@ bool is_plain_set(const Delta& delta) {
 PlainString::PlainString(Replica& replica, SlotIndex slot, int db, std::string_view name)
     : replica_(replica),
       slot_(replica.slot(slot)),
-      hash_(replica.hash().key(db, name)),
+      hash_(replica.key_hash(db, name)),
+      shared_hash_(replica.hash().key(db, name)),
       found_(slot_.find_with_notes(hash_)) {}
 
 bool PlainString::is_plain() const {
@@ -39,9 +40,9 @@ bool PlainString::is_plain() const {
 Digest PlainString::digest() const {
   if (found_.word == 0) return {};
   const DigestHash& hash = replica_.hash();
-  const Digest value = hash.term(hash_, hash.element({}), stamp());
+  const Digest value = hash.term(shared_hash_, hash.element({}), stamp());
   if (!is_timed() || replica_.faults.digest_without_deadlines) return value;
-  return value + hash.term(hash_, DigestHash::kDeadlinePart, stamp());
+  return value + hash.term(shared_hash_, DigestHash::kDeadlinePart, stamp());
 }
 
 void PlainString::set(Stamp stamp, bool is_timed) {

@@ -34,6 +34,7 @@ class PlainString {
   Replica& replica_;
   ReplicaSlot& slot_;
   uint64_t hash_;
+  uint64_t shared_hash_;  // As in digests.
   InlineRecord found_;
 };
 

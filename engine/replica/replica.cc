@@ -18,6 +18,11 @@
 namespace dyno {
 namespace {
 
+// Keys with one hash tag share a slot. Of those that await collection, one call visits so many, or
+// one kShare-th if that is more.
+constexpr size_t kKeysCollectedMin = 16384;
+constexpr size_t kShare = 16;
+
 // Gives the stamp to every element of a key that has no replicated state yet.
 void adopt_key(Replica& replica, SlotIndex index, const NamedKey& named, Stamp stamp) {
   KeyState state(replica, index, named.db, named.name);
@@ -25,7 +30,7 @@ void adopt_key(Replica& replica, SlotIndex index, const NamedKey& named, Stamp s
   Key& key = live.key();
   (void)state.claim_type(key.type(), stamp);
   for_each_element(key, [&](std::string_view element, bool is_timed) {
-    uint64_t hash = state.element_hash(element);
+    ElementHash hash = state.element_hash(element);
     state.put_element(hash, 0, stamp);
     if (is_timed) state.set_field_deadline(hash, stamp);
   });
@@ -47,7 +52,8 @@ Replica::Replica(Executor& executor, uint8_t rack, uint32_t incarnation, uint64_
     : executor_(executor),
       clock_(rack),
       actor_(make_actor(rack, incarnation)),
-      hash_(digest_secret) {}
+      hash_(digest_secret),
+      local_hash_(element_seed() ^ actor_) {}
 
 KeyHistory* Replica::make_history(SlotIndex index, uint64_t key_hash) {
   KeyHistory* history = slots_[index].history(key_hash);
@@ -60,7 +66,7 @@ KeyHistory* Replica::make_history(SlotIndex index, uint64_t key_hash) {
 void Replica::remember(const Delta& delta) {
   if (delta.facts.empty() || is_flush(delta)) return;
   ReplicaSlot& slot = slots_[keyspace().hash(delta.key).slot()];
-  KeyHistory* history = slot.history(hash_.key(delta.db, delta.key));
+  KeyHistory* history = slot.history(key_hash(delta.db, delta.key));
   if (history == nullptr) return;
   for (const Fact& fact : delta.facts) history->add(fact);
 }
@@ -114,21 +120,28 @@ bool Replica::collect(SlotIndex index, Stamp horizon, int64_t unix_ms) {
   ReplicaSlot& slot = slots_[index];
   std::lock_guard lock(keyspace().slot(index).lock);
   if (slot.awaiting.empty()) return false;
+  const Stamp now = clock_.draw(unix_ms);
+  // A share, so that collection keeps up with any rate of removals.
+  const size_t count =
+      std::min(slot.awaiting.size(), std::max(kKeysCollectedMin, slot.awaiting.size() / kShare));
+  const size_t total = slot.awaiting.size();
+  std::vector<uint64_t> visited = std::exchange(slot.awaiting, {});
+  slot.awaiting.assign(visited.begin() + static_cast<ptrdiff_t>(count), visited.end());
+  visited.resize(count);
+  std::sort(visited.begin(), visited.end());
+  visited.erase(std::unique(visited.begin(), visited.end()), visited.end());
   bool has_more = false;
-  Stamp now = clock_.draw(unix_ms);
-  std::vector<uint64_t> awaiting = std::exchange(slot.awaiting, {});
-  std::sort(awaiting.begin(), awaiting.end());
-  awaiting.erase(std::unique(awaiting.begin(), awaiting.end()), awaiting.end());
-  for (uint64_t key_hash : awaiting) {
+  for (uint64_t key_hash : visited) {
     has_more |= collect_key(index, key_hash, horizon, now, unix_ms).has_more;
   }
-  return has_more;
+  // Those that came later are unlikely to be due if none of these was.
+  return has_more || (count < total && slot.awaiting.size() < total);
 }
 
 bool Replica::collect_loaded(SlotIndex index, int db, std::string_view name, Stamp horizon,
                              int64_t unix_ms) {
   ReplicaSlot& slot = slots_[index];
-  const uint64_t key_hash = hash_.key(db, name);
+  const uint64_t key_hash = this->key_hash(db, name);
   std::lock_guard lock(keyspace().slot(index).lock);
   if (slot.awaiting.empty() || slot.awaiting.back() != key_hash) return false;
   // Collecting a counter may be a write, which is for the threads that have streams.
@@ -167,7 +180,7 @@ void Replica::tell(std::string_view name, FrameWriter& told, int64_t unix_ms) {
 
 void Replica::log_collected(SlotIndex index, int db, std::string_view name, Collected& collected,
                             Stamp horizon, int64_t unix_ms) {
-  const uint64_t word = slots_[index].find(hash_.key(db, name));
+  const uint64_t word = slots_[index].find(key_hash(db, name));
   if (word == 0) return log_->replace_key(index, db, name, {});
   const bool has_fields = !collected.gone_fields.empty();
   const bool is_gone = ReplicaSlot::is_gone(word);

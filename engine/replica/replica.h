@@ -121,6 +121,14 @@ class Replica {
   [[nodiscard]] HybridClock& clock() { return clock_; }
   [[nodiscard]] Actor actor() const { return actor_.load(std::memory_order_relaxed); }
   [[nodiscard]] const DigestHash& hash() const { return hash_; }
+  // A key's record and an element's stamp are found by these hashes alone, so two names must never
+  // share one. Clients may know the secret of the digests; this one is drawn by the process.
+  [[nodiscard]] uint64_t key_hash(int db, std::string_view name) const {
+    return local_hash_.key(db, name);
+  }
+  [[nodiscard]] uint64_t element_hash(std::string_view element) const {
+    return local_hash_.element(element);
+  }
   [[nodiscard]] ReplicaSlot& slot(SlotIndex index) { return slots_[index]; }
   [[nodiscard]] Counts& counts() { return counts_; }
 
@@ -233,6 +241,7 @@ class Replica {
   Stamp adoption_stamp_ = 0;
   std::atomic<Actor> actor_;
   DigestHash hash_;
+  DigestHash local_hash_;
   std::atomic<int> histories_{0};
   std::atomic<uint32_t> last_history_{0};
   std::atomic<uint32_t> losses_{0};

@@ -30,7 +30,7 @@ std::vector<NamedKey> counting_keys(Replica& replica, SlotIndex index) {
   if (!slot.has_counters()) return {};
   std::vector<NamedKey> keys = replicated_keys(replica, index, -1);
   std::erase_if(keys, [&](const NamedKey& key) {
-    return !ReplicaSlot::has_counters(slot.find(replica.hash().key(key.db, key.name)));
+    return !ReplicaSlot::has_counters(slot.find(replica.key_hash(key.db, key.name)));
   });
   return keys;
 }
@@ -69,7 +69,7 @@ void Replica::forget_all(SlotIndex index, int db, Stamp stamp) {
     if (!ReplicaSlot::has_counters(word)) release(word);
   });
   for (const NamedKey& key : counting) {
-    const uint64_t key_hash = hash_.key(key.db, key.name);
+    const uint64_t key_hash = this->key_hash(key.db, key.name);
     const uint64_t word = keys.find(key_hash);
     counts_.add_tombstone(ReplicaSlot::tombstone(word), -1);
     KeyRecord* record = without_digest(word, key.name);
@@ -95,7 +95,7 @@ void Replica::forget_slot(SlotIndex index) {
 void Replica::forget_key(SlotIndex index, int db, std::string_view name) {
   ReplicaSlot& slot = slots_[index];
   slot.digest -= key_version(*this, db, name);
-  const uint64_t key_hash = hash_.key(db, name);
+  const uint64_t key_hash = this->key_hash(db, name);
   if (const uint64_t word = slot.find(key_hash); word != 0) {
     slot.erase(key_hash);
     release(word);

@@ -6,8 +6,9 @@
 // costs one subtraction and one addition, whatever the size of the slot, and the order in which
 // writes arrive does not matter. It covers stamps, not values: equal stamps mean equal values.
 // Removed elements have no part in it, so it does not matter when the tombstones of a removal are
-// collected. The hash is keyed with a secret of the cluster, so that clients, who choose the keys,
-// cannot make sums collide.
+// collected. The hash is keyed with a secret of the cluster, which follows from its name and its
+// hash seed. A client that knows both can find names with equal hashes: nothing may rely on these
+// to tell names apart.
 #pragma once
 
 #include <cstdint>
@@ -38,7 +39,7 @@ struct Digest {
   friend bool operator==(const Digest&, const Digest&) = default;
 };
 
-// The cluster's keyed hash, the same on all nodes.
+// A keyed hash. That of the digests is the same on all nodes.
 class DigestHash {
  public:
   // Stand for parts of a key that are not elements, among the hashes of elements.

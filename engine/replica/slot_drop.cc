@@ -53,7 +53,7 @@ bool wants_later(Replica& replica, SlotIndex index, Stamp limit) {
   }
   bool wants = false;
   for (const NamedKey& key : replicated_keys(replica, index, -1)) {
-    uint64_t word = replica.slot(index).find(replica.hash().key(key.db, key.name));
+    uint64_t word = replica.slot(index).find(replica.key_hash(key.db, key.name));
     if (word == 0 || ReplicaSlot::latest(word) <= limit) continue;
     wants |= lacks_value(replica, key.db, key.name);
   }

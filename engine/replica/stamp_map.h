@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A map from hashes to stamps or other words: the stamps of a collection's elements, the records of
-// a slot's keys. The lower kHashBits of a hash identify what was hashed. Hashes are keyed, so
-// nobody can choose them, and the odds that two of a million collide are one in 140,000.
+// a slot's keys. The lower kHashBits of a hash identify what was hashed. Hashes of names are
+// keyed with a secret of the process (Replica::key_hash()), so nobody can choose them, and the odds
+// that two of a million collide are one in 140,000.
 //
 //   map   := block*       the lowest bits of the hash select the block
 //   block := row*         the word split like a stamp, its notes, and the rest of the hash, whose

@@ -242,7 +242,7 @@ bool RingStore::export_rest(const RequestKey& key, HistoryPlace* place, std::str
 }
 
 KeyHistory* RingStore::history_of(const RequestKey& key) {
-  return replica_.slot(slot_of(key.token)).history(replica_.hash().key(key.db, key.name));
+  return replica_.slot(slot_of(key.token)).history(replica_.key_hash(key.db, key.name));
 }
 
 Store::Compared RingStore::compare(const RequestKey& key, Version known, bool tombstones) {
@@ -273,7 +273,7 @@ bool RingStore::has_had(const RequestKey& key, NodeIndex node, HistoryPlace plac
 Stamp RingStore::latest(const RequestKey& key) {
   const SlotIndex slot = slot_of(key.token);
   std::lock_guard lock(replica_.keyspace().slot(slot).lock);
-  const uint64_t word = replica_.slot(slot).find(replica_.hash().key(key.db, key.name));
+  const uint64_t word = replica_.slot(slot).find(replica_.key_hash(key.db, key.name));
   return word == 0 ? 0 : ReplicaSlot::latest(word);
 }
 

@@ -114,15 +114,20 @@ class RingStore : public Store {
 
   [[nodiscard]] bool has_room(std::string_view frames);
   [[nodiscard]] bool has_time();
-  using KeyIndex = std::vector<std::pair<uint64_t, uint32_t>>;
+  struct IndexedKey {
+    uint64_t listed_hash;  // Several keys may have the same.
+    uint64_t key_hash;
+    uint32_t position;  // In the slot's table.
+  };
+  using KeyIndex = std::vector<IndexedKey>;
   [[nodiscard]] const KeyIndex& index_of(SlotIndex slot);
   // Null if it has none. REQUIRES: the slot is locked.
   [[nodiscard]] KeyHistory* history_of(const RequestKey& key);
-  [[nodiscard]] std::optional<NamedKey> find_key(SlotIndex slot, uint64_t hash);
-  // These four require that the slot is locked.
-  [[nodiscard]] bool has_tombstones(SlotIndex slot, int db, std::string_view name) const;
+  // These five require that the slot is locked.
   [[nodiscard]] Version dead_version(SlotIndex slot, int db, std::string_view name);
-  [[nodiscard]] Version listed_version(SlotIndex slot, const NamedKey& key);
+  [[nodiscard]] Version listed_version(SlotIndex slot, std::span<const NamedKey> keys);
+  [[nodiscard]] std::optional<NamedKey> find_key(SlotIndex slot, const IndexedKey& indexed) const;
+  [[nodiscard]] std::vector<NamedKey> find_keys(SlotIndex slot, TokenRange range, uint64_t hash);
   [[nodiscard]] std::vector<KeyDigest> flushes_of(SlotIndex slot) const;
   [[nodiscard]] bool is_of_another_dc(Stamp stamp) const;
   [[nodiscard]] bool merge_later();

@@ -5,6 +5,9 @@
 // A slot may have millions of keys, all with one hash tag, and a key millions of tombstones. An
 // answer that takes seconds would stop the node, and be discarded as late. So what has too much to
 // visit is said to differ, and is then listed or pulled in parts.
+//
+// Keys are listed and pulled by a hash that clients can make collide (slot_digest.h). All keys with
+// one hash count as one.
 #include <xxhash.h>
 
 #include <algorithm>
@@ -27,6 +30,8 @@ constexpr int64_t kIndexUs = 10'000'000;
 // What a digest may visit: keys with tombstones in a slot, and tombstones and counters in a key.
 constexpr size_t kDeadKeysMax = 50'000;
 constexpr size_t kDeadElementsMax = 1'000'000;
+
+constexpr TokenRange kAllTokens{0, UINT32_MAX};
 
 // Equal to no other, here or on another node.
 Version unique_version(NodeIndex node, SlotIndex slot) {
@@ -74,19 +79,15 @@ Version facts_version(Replica& replica, int db, std::string_view name, int64_t u
 
 }  // namespace
 
-// A key that awaits collection may have been overwritten as a whole since.
-bool RingStore::has_tombstones(SlotIndex slot, int db, std::string_view name) const {
-  const uint64_t word = replica_.slot(slot).find(replica_.hash().key(db, name));
+Version RingStore::dead_version(SlotIndex slot, int db, std::string_view name) {
+  // A key that awaits collection may have been overwritten as a whole since.
+  const uint64_t word = replica_.slot(slot).find(replica_.key_hash(db, name));
   const bool awaits = ReplicaSlot::is_record(word) ? ReplicaSlot::record(word)->awaits_collection
                                                    : ReplicaSlot::is_gone(word);
+  if (!awaits) return {};
   // A value that is on disk as a whole keeps no tombstones.
-  return awaits && (!replica_.keyspace().has_chilled() ||
-                    !replica_.keyspace().is_all_cold(replica_.keyspace().hash(name), db, name));
-}
-
-Version RingStore::dead_version(SlotIndex slot, int db, std::string_view name) {
-  if (!has_tombstones(slot, db, name)) return {};
-  const uint64_t word = replica_.slot(slot).find(replica_.hash().key(db, name));
+  Keyspace& keyspace = replica_.keyspace();
+  if (keyspace.has_chilled() && keyspace.is_all_cold(keyspace.hash(name), db, name)) return {};
   if (ReplicaSlot::is_record(word) &&
       tombstones_to_visit(*ReplicaSlot::record(word)) > kDeadElementsMax) {
     return unique_version(self_, slot);
@@ -94,9 +95,13 @@ Version RingStore::dead_version(SlotIndex slot, int db, std::string_view name) {
   return facts_version(replica_, db, name, unix_ms_());
 }
 
-Version RingStore::listed_version(SlotIndex slot, const NamedKey& key) {
-  Version version = version_of(key_version(replica_, key.db, key.name));
-  return version += dead_version(slot, key.db, key.name);
+Version RingStore::listed_version(SlotIndex slot, std::span<const NamedKey> keys) {
+  Version version;
+  for (const NamedKey& key : keys) {
+    version += version_of(key_version(replica_, key.db, key.name));
+    version += dead_version(slot, key.db, key.name);
+  }
+  return version;
 }
 
 std::vector<KeyDigest> RingStore::flushes_of(SlotIndex slot) const {
@@ -148,15 +153,15 @@ uint64_t RingStore::list(SlotIndex slot, TokenRange range, ListPage page,
   if (page.first_hash == 0) indexes_.erase(slot);
   const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
   const KeyIndex& index = index_of(slot);
-  auto at = std::lower_bound(index.begin(), index.end(), std::pair(page.first_hash, uint32_t{0}));
+  auto at = std::ranges::lower_bound(index, page.first_hash, {}, &IndexedKey::listed_hash);
   const auto end = at + std::min<ptrdiff_t>(index.end() - at, std::max(page.keys_max, 1U));
-  for (; at != end; ++at) {
-    const std::optional<NamedKey> key = find_key(slot, at->first);
-    if (key && is_within(replica_.keyspace().hash(key->name).token, range)) {
-      keys->push_back({at->first, listed_version(slot, *key)});
-    }
+  while (at < end) {
+    const uint64_t hash = at->listed_hash;
+    const std::vector<NamedKey> found = find_keys(slot, range, hash);
+    if (!found.empty()) keys->push_back({hash, listed_version(slot, found)});
+    while (at != index.end() && at->listed_hash == hash) ++at;
   }
-  const uint64_t next = end == index.end() ? 0 : end->first;
+  const uint64_t next = at == index.end() ? 0 : at->listed_hash;
   for (const KeyDigest& flush : flushes_of(slot)) {
     if (flush.hash >= page.first_hash && (next == 0 || flush.hash < next)) keys->push_back(flush);
   }
@@ -169,9 +174,8 @@ void RingStore::list_same(SlotIndex slot, bool is_first_page, std::span<const Li
   const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
   *keys = flushes_of(slot);
   for (const ListedKey& other : others) {
-    if (const std::optional<NamedKey> key = find_key(slot, other.hash)) {
-      keys->push_back({other.hash, listed_version(slot, *key)});
-    }
+    const std::vector<NamedKey> found = find_keys(slot, kAllTokens, other.hash);
+    if (!found.empty()) keys->push_back({other.hash, listed_version(slot, found)});
   }
 }
 
@@ -185,29 +189,37 @@ const RingStore::KeyIndex& RingStore::index_of(SlotIndex slot) {
   if (indexes_.size() >= kIndexesMax) indexes_.clear();
   KeyIndex& index = indexes_[slot];
   for_each_replicated_key(replica_, slot, [&](int db, std::string_view name) {
-    index.emplace_back(replica_.hash().key(db, name),
-                       position_in_slot(replica_.keyspace().hash(name).inner, db));
+    index.push_back({replica_.hash().key(db, name), replica_.key_hash(db, name),
+                     position_in_slot(replica_.keyspace().hash(name).inner, db)});
   });
-  std::sort(index.begin(), index.end());
+  std::ranges::sort(index, {}, &IndexedKey::listed_hash);
   return index;
 }
 
-std::optional<NamedKey> RingStore::find_key(SlotIndex slot, uint64_t hash) {
-  const uint64_t word = replica_.slot(slot).find(hash);
+std::optional<NamedKey> RingStore::find_key(SlotIndex slot, const IndexedKey& indexed) const {
+  const uint64_t word = replica_.slot(slot).find(indexed.key_hash);
   if (word == 0) return std::nullopt;
   if (const auto buried = ReplicaSlot::key_name(word)) {
     return NamedKey{buried->db, std::string(buried->name)};
   }
-  const KeyIndex& index = index_of(slot);
-  const auto at = std::lower_bound(index.begin(), index.end(), std::pair(hash, uint32_t{0}));
-  if (at == index.end() || at->first != hash) return std::nullopt;
   std::optional<NamedKey> found;
-  (void)replica_.keyspace().slot(slot).table.scan(at->second, 1, [&](uint64_t* each) {
+  (void)replica_.keyspace().slot(slot).table.scan(indexed.position, 1, [&](uint64_t* each) {
     const Entry* entry = EntryTable::node(*each);
-    if (replica_.hash().key(entry->db(), entry->key()) != hash) return;
+    if (replica_.key_hash(entry->db(), entry->key()) != indexed.key_hash) return;
     found = {entry->db(), std::string(entry->key())};
   });
   return found;
+}
+
+std::vector<NamedKey> RingStore::find_keys(SlotIndex slot, TokenRange range, uint64_t hash) {
+  std::vector<NamedKey> keys;
+  for (const IndexedKey& indexed :
+       std::ranges::equal_range(index_of(slot), hash, {}, &IndexedKey::listed_hash)) {
+    std::optional<NamedKey> key = find_key(slot, indexed);
+    if (!key || !is_within(replica_.keyspace().hash(key->name).token, range)) continue;
+    keys.push_back(std::move(*key));
+  }
+  return keys;
 }
 
 size_t RingStore::export_hashes(SlotIndex slot, TokenRange range, std::span<const uint64_t> hashes,
@@ -215,37 +227,41 @@ size_t RingStore::export_hashes(SlotIndex slot, TokenRange range, std::span<cons
   std::lock_guard lock(replica_.keyspace().slot(slot).lock);
   std::unordered_map<uint64_t, int> flushes;
   for (int db = 0; db < kDatabaseCount; ++db) flushes[flush_hash(replica_, db)] = db;
-  auto find = [&](uint64_t hash) {
-    std::optional<NamedKey> key = find_key(slot, hash);
-    if (key && !is_within(replica_.keyspace().hash(key->name).token, range)) key.reset();
-    return key;
+  auto is_in_parts = [&](std::span<const NamedKey> keys) {
+    return part != nullptr && keys.size() == 1;
   };
-  auto lacks = [&](const NamedKey& key, bool is_next) {
-    if (part == nullptr) return lacks_value(replica_, key.db, key.name);
-    return lacks_part(replica_, key.db, key.name, is_next ? std::string_view(*part) : "");
+  // Asks for all that is lacking.
+  auto lacks = [&](std::span<const NamedKey> keys, std::string_view place) {
+    if (is_in_parts(keys)) return lacks_part(replica_, keys[0].db, keys[0].name, place);
+    return std::ranges::count_if(keys, [&](const NamedKey& key) {
+             return lacks_value(replica_, key.db, key.name);
+           }) != 0;
   };
   FrameWriter frame;
   size_t answered = 0;
   for (uint64_t hash : hashes) {
     if (answered > 0 && frames->size() >= bytes_max) break;
-    const std::optional<NamedKey> key = find(hash);
-    if (key && lacks(*key, true)) {
+    const std::vector<NamedKey> keys = find_keys(slot, range, hash);
+    if (lacks(keys, part == nullptr ? std::string_view() : *part)) {
       for (uint64_t next :
            hashes.subspan(answered + 1, std::min(hashes.size() - answered - 1, kAskedAhead))) {
-        const std::optional<NamedKey> ahead = find(next);
-        if (ahead) (void)lacks(*ahead, false);
+        (void)lacks(find_keys(slot, range, next), {});
       }
       break;
     }
-    if (key && part != nullptr) {
-      export_part(replica_, key->db, key->name, unix_ms_(), bytes_max - frames->size(), part,
-                  &frame);
-    } else if (key) {
-      dyno::export_key(replica_, key->db, key->name, unix_ms_(), &frame);
+    if (const auto flush = flushes.find(hash); flush != flushes.end()) {
+      FrameWriter alone;
+      export_flush(replica_, slot, flush->second, &alone);
+      if (!alone.empty()) frames->append(alone.finish());
+    }
+    if (is_in_parts(keys)) {
+      const size_t room = bytes_max - std::min(bytes_max, frames->size());
+      export_part(replica_, keys[0].db, keys[0].name, unix_ms_(), room, part, &frame);
     } else {
       if (part != nullptr) part->clear();
-      auto flush = flushes.find(hash);
-      if (flush != flushes.end()) export_flush(replica_, slot, flush->second, &frame);
+      for (const NamedKey& key : keys) {
+        dyno::export_key(replica_, key.db, key.name, unix_ms_(), &frame);
+      }
     }
     if (!frame.empty()) frames->append(frame.finish());
     frame.clear();
