@@ -83,13 +83,13 @@ void Frontier::mark(NodeIndex node, uint32_t incarnation, uint16_t lane, Stamp w
 }
 
 void Frontier::pulled(NodeIndex node, Stamp watermark, const std::vector<KnownNode>& known) {
-  for (const KnownNode& said : known) {
-    auto found = peers_.find(said.node);
-    if (found == peers_.end()) continue;
-    Peer& peer = found->second;
-    if (said.node == node && said.incarnation >= peer.incarnation) peer.unsent_after.reset();
+  for (auto& [other, peer] : peers_) {
+    const auto said = std::ranges::find(known, other, &KnownNode::node);
+    const bool has_heard = said != known.end() && said->incarnation >= peer.incarnation;
+    if (other == node && has_heard) peer.unsent_after.reset();
     if (!peer.predecessor || watermark < peer.predecessor->since) continue;
-    if (said.incarnation < peer.incarnation) continue;
+    // A node that has restarted since will never hear of a peer that is given up.
+    if (!has_heard && !peer.forgotten) continue;
     peer.predecessor->unpulled.erase(node);
     if (peer.predecessor->unpulled.empty()) peer.predecessor.reset();
   }

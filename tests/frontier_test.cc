@@ -171,6 +171,18 @@ TEST_CASE("a node that is forgotten no longer counts, until it comes back as ano
   CHECK(example.frontier.published(stamp + 60) == 0);
 }
 
+TEST_CASE("a pull counts for a node that is given up, even if the peer has never met it") {
+  Example example;
+  example.settle(2 * kLead);
+  example.frontier.give_up(2, 2 * kLead);
+  const Stamp later = 5 * kLead;
+  example.mark(1, later, later);
+  CHECK(example.frontier.published(later) == 2 * kLead);
+  example.frontier.pulled(1, later, {{1, 1}});
+  CHECK(example.frontier.published(later) == later);
+  CHECK(example.frontier.wanted(later).empty());
+}
+
 TEST_CASE("a node without replicas is complete") {
   Topology topology;
   REQUIRE(Topology::make({{"dc", "r1", {0}, "h", 1}}, &topology).empty());
