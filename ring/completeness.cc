@@ -23,8 +23,17 @@ void Completeness::published(Stamp stamp) {
   sound_ = is_known ? published_ : std::max(sound_, published_);
 }
 
-void Completeness::set_horizon(Stamp horizon, Stamp known_by_all) {
+void Completeness::joins(Stamp clock) {
+  if (joined_ == kAll) joined_ = std::max(clock, horizon_);
+}
+
+void Completeness::raise_horizon(Stamp horizon) {
   horizon_ = std::max(horizon_, horizon);
+  if (horizon_ > joined_ && !takes_part()) limit_sound(joined_);
+}
+
+void Completeness::set_horizon(Stamp horizon, Stamp known_by_all) {
+  raise_horizon(horizon);
   own_horizon_ = std::max(own_horizon_, horizon);
   known_by_all_ = std::max(known_by_all_, known_by_all);
   std::erase_if(inherited_, [this](const auto& entry) { return entry.second <= own_horizon_; });
@@ -34,13 +43,13 @@ void Completeness::heard(NodeIndex node, Said said) {
   auto found = peers_.find(node);
   if (found == peers_.end()) return;
   if (said.sources.nodes.empty()) said.sources.nodes.push_back({node, said.horizon});
-  horizon_ = std::max(horizon_, said.horizon);
+  raise_horizon(said.horizon);
   Peer& peer = found->second = {true, std::move(said)};
   if (peer.said.serves && trusts(node)) limit_sound(peer.said.sound);
 }
 
 void Completeness::heard_horizon(NodeIndex node, Stamp horizon) {
-  if (peers_.contains(node)) horizon_ = std::max(horizon_, horizon);
+  if (peers_.contains(node)) raise_horizon(horizon);
 }
 
 void Completeness::peer_seen(NodeIndex node) {
@@ -104,8 +113,8 @@ bool Completeness::can_fill(NodeIndex node) const {
 Stamp Completeness::stale_until() const {
   if (is_planted(PlantedFault::kTrustsOldData)) return 0;
   if (sound_ >= horizon_) return 0;
-  // Rule 6.
-  return published_ == 0 ? horizon_ : std::max<Stamp>(known_by_all_, 1);
+  // Rules 10 and 6.
+  return published_ == 0 ? std::min(horizon_, serves_since_) : std::max<Stamp>(known_by_all_, 1);
 }
 
 bool Completeness::can_replace(std::vector<NodeIndex> nodes, Stamp limit) const {
@@ -137,8 +146,10 @@ void Completeness::dropped(Stamp limit) {
   donors_.clear();
   inherited_.clear();
   const bool was_given_up = std::exchange(published_, 0) != 0;
+  if (was_given_up) serves_since_ = limit;
+  joined_ = kAll;
   // A peer may have reported a later horizon in the meantime.
-  if (was_given_up || horizon_ <= limit) sound_ = kAll;
+  if (std::min(horizon_, serves_since_) <= limit) sound_ = kAll;
 }
 
 std::string Completeness::describe() const {

@@ -35,8 +35,12 @@
 //    that it drops: they may fail first. It waits only so long for peers that have less.
 // 9. Even then it keeps the slots of which it has the best copy. Where racks have different tokens,
 //    the peer that makes it stale may own none of these.
+// 10. A process publishes nothing while it is filled, or until it has heard of every peer, which
+//    may take hours. Meanwhile no horizon passes the time at which it joined, unless it is given
+//    up. It then drops nothing that was written since it began to serve, for the reason of rule 6.
 #pragma once
 
+#include <algorithm>
 #include <limits>
 #include <map>
 #include <string>
@@ -57,6 +61,10 @@ class Completeness {
 
   // The node starts with data that is complete up to this stamp. Not called if it starts empty.
   void begin(Stamp complete) { complete_ = sound_ = known_ = complete; }
+  // Rule 10. From this stamp on, the node may get data from peers, and may run writes. Only the
+  // first call counts; after dropped(), joins() counts again.
+  void joins(Stamp clock);
+  void serves(Stamp clock) { serves_since_ = std::min(serves_since_, std::max<Stamp>(clock, 1)); }
   // The node knows all writes up to this stamp, and would after a restart.
   void published(Stamp stamp);
   // This node's horizon, and the stamp up to which all nodes that it waits for have every write.
@@ -103,6 +111,7 @@ class Completeness {
 
   [[nodiscard]] Stamp complete_by_donors() const;
   void limit_sound(Stamp sound);
+  void raise_horizon(Stamp horizon);
   [[nodiscard]] bool takes_part() const { return published_ != 0 && published_ >= horizon_; }
 
   const Topology& topology_;
@@ -118,6 +127,8 @@ class Completeness {
   Stamp own_horizon_ = 0;
   Stamp known_by_all_ = 0;
   Stamp dropped_ = 0;
+  Stamp joined_ = kAll;
+  Stamp serves_since_ = kAll;  // Later writes may exist only here.
 };
 
 }  // namespace dyno

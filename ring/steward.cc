@@ -395,6 +395,7 @@ std::vector<KnownNode> Steward::known() const {
 }
 
 void Steward::make_view() {
+  if (bootstrap_.is_filled()) completeness_.serves(store_.clock());
   auto view = std::make_shared<View>();
   for (NodeIndex node = 0; node < processes_.size(); ++node) {
     View::NodeView seen;

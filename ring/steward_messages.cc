@@ -54,6 +54,7 @@ Handled Steward::take_heartbeat(Now now, NodeIndex from, const PeerMessage& mess
   bool serves = detector_.state_of(from) > NodeState::kLoading;
   Stamp complete = lacks_dcs_[from] ? 0 : answer.complete;
   completeness_.heard(from, {serves, complete, answer.sound, answer.horizon, std::move(horizons)});
+  if (topology_.overlap(self_, from)) completeness_.joins(store_.clock());
   anti_entropy_.allow(from, may_pull_from(from));
   tell_bootstrap(from);
   return Handled::kDone;

@@ -225,6 +225,35 @@ TEST_CASE("a node that has its disk does not become stale through a peer that is
   CHECK(own.stale_until() == 0);
 }
 
+TEST_CASE("a node that began empty is stale when it is given up before it has published") {
+  Example example;
+  Completeness own(example.topology, 0);
+  own.heard(1, {true, 300, kAll, 200});
+  own.joins(500);
+  own.heard(1, {true, 600, kAll, 500});
+  CHECK(own.stale_until() == 0);
+  CHECK(own.sound() == kAll);
+  own.heard_horizon(1, 900);
+  CHECK(own.stale_until() == 900);
+  CHECK(own.sound() < 900);
+  own.dropped(900);
+  own.joins(1000);
+  own.heard_horizon(1, 950);
+  CHECK(own.stale_until() == 0);
+}
+
+TEST_CASE("a node that has served keeps its writes, even if it has never published") {
+  Example example;
+  Completeness own(example.topology, 0);
+  own.begin(500);
+  own.serves(600);
+  own.serves(700);
+  own.heard(1, {true, 950, kAll, 900});
+  CHECK(own.stale_until() == 600);
+  own.dropped(600);
+  CHECK(own.stale_until() == 0);
+}
+
 TEST_CASE("data can be replaced by peers that have all keys, and all writes that are dropped") {
   const Topology topology = uneven_racks();
   Completeness own(topology, 0);
