@@ -148,6 +148,21 @@ TEST_CASE("counters that are gone count as tombstones, but never go before their
   CHECK(counts.kept_bytes() == 0);
 }
 
+TEST_CASE("a node that is alone forgets a removed counter as soon as it has loaded the key") {
+  ReplicaNode writer(1);
+  writer("HSET h f v");
+  writer("HINCRBY h n 1");
+  writer("HDEL h n");
+  ReplicaNode node(1);
+  node.replica.set_sink(nullptr);
+  node.pull(writer);
+  const SlotIndex slot = node.client.keyspace().hash("h").slot();
+  (void)node.replica.collect_loaded(slot, 0, "h", writer.replica.clock().last(),
+                                    node.client.now_ms);
+  CHECK_FALSE(node.replica.slot(slot).has_counters());
+  CHECK(node.describe() == writer.describe());
+}
+
 TEST_CASE("the tombstones of many keys with one tag go in steps") {
   constexpr int kKeys = 40'000;
   ReplicaNode node(1);

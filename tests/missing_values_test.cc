@@ -62,6 +62,32 @@ void expire(ReplicaNode& node) {
 
 }  // namespace
 
+TEST_CASE("values leave memory although their tombstones wait, which go without them") {
+  Pair pair;
+  for (const char* command : {"HSET h a 1 b 2", "HDEL h a", "RPUSH from 1 2 3", "RENAME from list",
+                              "LPOP list", "SET s v", "EXPIRE s 100"}) {
+    pair.here(command);
+  }
+  pair.there.pull(pair.here);
+  for (const char* key : {"h", "list", "s"}) CHECK(pair.cold.chill(key));
+  pair.there.collect(pair.here.replica.clock().last());
+  CHECK(pair.there.replica.counts().tombstones() == 0);
+  CHECK(pair.cold.take_wanted().empty());
+  pair.check_equal();
+}
+
+TEST_CASE("a flush that comes late does not need the lists that were written after it") {
+  Pair pair;
+  pair.here("FLUSHDB");
+  const std::vector<std::string> flush = pair.take_written();
+  pair.here("RPUSH list 1 2");
+  pair.here("LPUSH list 0");
+  CHECK(pair.tell() == 0);
+  REQUIRE(pair.cold.chill("list"));
+  CHECK_FALSE(pair.there.receive(flush.at(0)).lacks_values);
+  pair.check_equal();
+}
+
 TEST_CASE("a write that replaces all of a key needs nothing of it") {
   Pair pair;
   pair.here("SET a one");

@@ -301,6 +301,14 @@ TEST_CASE("keys and fields whose hashes a client has made equal stay apart, and 
   CHECK(other.digest() == f.node.digest());
 }
 
+TEST_CASE("a node that has missed a flush differs, even if neither has a key") {
+  Fixture flushed;
+  flushed.node("FLUSHALL");
+  const TokenRange range{0, kMiddle - 1};
+  CHECK(flushed.store().digest(0, range, false).dead !=
+        Fixture().store().digest(0, range, false).dead);
+}
+
 TEST_CASE("totals that no counter reaches add up the same in any order, and are answered") {
   constexpr __int128 kMost = static_cast<__int128>(~static_cast<unsigned __int128>(0) >> 1);
   const std::string key = Fixture().key("k", true);

@@ -316,16 +316,17 @@ TEST_CASE("watchers do not take a value's return for a change") {
   CHECK(node("EXEC") == "*1\r\n:100\r\n");
 }
 
-TEST_CASE("tombstones keep a value in memory until they are collected") {
+TEST_CASE("a value with tombstones comes back the same, before they are collected and after") {
   KeptNode node;
   node("SADD set one two " + kLong);
   node("SREM set two");
   node.chill_all();
-  CHECK(node.chilled == 0);
-  node.client.now_ms += 5000;
-  node.forget_tombstones();
-  node.chill_all();
   CHECK(node.chilled == 1);
+  node.client.now_ms += 5000;
+  SUBCASE("before") {}
+  SUBCASE("after") {
+    node.forget_tombstones();
+  }
   CHECK(node("SCARD set") == ":2\r\n");
 }
 

@@ -28,14 +28,17 @@ StateLoader::StateLoader(Replica& replica)
       scratch_(executor_, replica.clock().rack(), 1, replica.hash().secret()) {}
 
 bool may_go(Replica& replica, const Key& key, size_t* memory_bytes) {
-  return is_all_alive(replica, key) && disk_form(key.entry(), memory_bytes) != DiskForm::kNone &&
+  return may_be_cold(replica, key) && disk_form(key.entry(), memory_bytes) != DiskForm::kNone &&
          *memory_bytes <= kColdBytesMax;
 }
 
-bool is_all_alive(Replica& replica, const Key& key) {
+bool may_be_cold(Replica& replica, const Key& key) {
   SlotIndex index = replica.keyspace().hash(key.name()).slot();
   uint64_t word = replica.slot(index).find(replica.key_hash(key.db(), key.name()));
-  return word != 0 && !ReplicaSlot::key_name(word) && !ReplicaSlot::has_counters(word);
+  if (word == 0 || ReplicaSlot::is_gone(word) || ReplicaSlot::has_counters(word)) return false;
+  if (!ReplicaSlot::is_record(word)) return true;
+  const KeyRecord& record = *ReplicaSlot::record(word);
+  return !record.lapsed && record.shelved_deadlines == nullptr && record.sketch == nullptr;
 }
 
 void StateLoader::merge_part(const Delta& delta) {

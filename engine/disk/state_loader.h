@@ -21,10 +21,12 @@
 namespace dyno {
 
 // Whether the value of a key with replicated state may leave memory: it must be worth it
-// (cold_value.h), and the key must have neither tombstones nor counters, which sweeps visit. The
-// slot is locked. Sets `memory_bytes` to the approximate size in memory.
+// (cold_value.h), and may_be_cold(). The slot is locked. Sets `memory_bytes` to the approximate
+// size in memory.
 [[nodiscard]] bool may_go(Replica& replica, const Key& key, size_t* memory_bytes);
-[[nodiscard]] bool is_all_alive(Replica& replica, const Key& key);
+// Whether collection can do without the value: it needs it for counters, registers and deadlines
+// that have passed, but not for tombstones, which may stay for hours.
+[[nodiscard]] bool may_be_cold(Replica& replica, const Key& key);
 
 // Thread-safe, except that it must be constructed before other threads access keys, since it has a
 // keyspace of its own. REQUIRES: only one value is loaded per key at a time.

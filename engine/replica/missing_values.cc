@@ -168,8 +168,15 @@ bool waiters_lack_values(Replica& replica, const std::vector<SlotIndex>& held, K
 }  // namespace
 
 bool is_whole_above(const KeyRecord& record, Stamp floor) {
-  if (record.type == Type::kList || record.base < floor) return false;
   bool is_whole = true;
+  if (record.type == Type::kList) {
+    if (record.list == nullptr || record.list->ids.empty()) return false;
+    const ItemIds& ids = record.list->ids;
+    ids.for_each_run(0, ids.size(),
+                     [&](const ItemId& id, uint32_t) { is_whole &= id.stamp >= floor; });
+    return is_whole;
+  }
+  if (record.base < floor) return false;
   record.stamps.for_each([&](uint64_t, uint64_t stamp) { is_whole &= stamp >= floor; });
   return is_whole;
 }

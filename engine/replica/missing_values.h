@@ -43,8 +43,8 @@ namespace dyno {
 // another one. Locks slots.
 void ask_for_values(Replica& replica, std::string_view frame, int64_t now_ms);
 
-// For a cold key: whether its whole value is at or above `floor`, or below it. Neither is true of a
-// list if only its items could tell.
+// For a cold key: whether its whole value is at or above `floor`, or below it. The second is
+// not for lists.
 [[nodiscard]] bool is_whole_above(const KeyRecord& record, Stamp floor);
 [[nodiscard]] bool is_whole_below(const KeyRecord& record, Stamp floor);
 

@@ -144,10 +144,13 @@ bool Replica::collect_loaded(SlotIndex index, int db, std::string_view name, Sta
   const uint64_t key_hash = this->key_hash(db, name);
   std::lock_guard lock(keyspace().slot(index).lock);
   if (slot.awaiting.empty() || slot.awaiting.back() != key_hash) return false;
-  // Collecting a counter may be a write, which is for the threads that have streams.
-  if (ReplicaSlot::has_counters(slot.find(key_hash))) return false;
+  // Collecting a counter may be a write, which is for the threads that have streams. A node without
+  // any has no writes to wait for either, and takes both steps at once.
+  const bool is_alone = sink_ == nullptr;
+  if (!is_alone && ReplicaSlot::has_counters(slot.find(key_hash))) return false;
   slot.awaiting.pop_back();
-  return collect_key(index, key_hash, horizon, clock_.draw(unix_ms), unix_ms).has_written;
+  const Stamp now = is_alone ? horizon : clock_.draw(unix_ms);
+  return collect_key(index, key_hash, horizon, now, unix_ms).has_written;
 }
 
 Replica::KeyCollected Replica::collect_key(SlotIndex index, uint64_t key_hash, Stamp horizon,

@@ -10,6 +10,14 @@
 #include "protocol/check.h"
 
 namespace dyno {
+namespace {
+
+bool has_later(Replica& replica, SlotIndex index, const NamedKey& key, Stamp limit) {
+  const uint64_t word = replica.slot(index).find(replica.key_hash(key.db, key.name));
+  return word != 0 && ReplicaSlot::latest(word) > limit;
+}
+
+}  // namespace
 
 void keep_later(std::string_view frame, Stamp limit, std::string* later) {
   std::vector<Delta> deltas;
@@ -35,6 +43,7 @@ size_t drop_slot(Replica& replica, SlotIndex index, Stamp limit, int64_t unix_ms
   Keyspace& keyspace = replica.keyspace();
   const std::vector<NamedKey> keys = replicated_keys(replica, index, -1);
   for (const NamedKey& key : keys) {
+    if (!has_later(replica, index, key, limit)) continue;
     if (keyspace.is_cold(keyspace.hash(key.name), key.db, key.name)) continue;
     FrameWriter state;
     export_key(replica, key.db, key.name, unix_ms, &state);
@@ -53,9 +62,7 @@ bool wants_later(Replica& replica, SlotIndex index, Stamp limit) {
   }
   bool wants = false;
   for (const NamedKey& key : replicated_keys(replica, index, -1)) {
-    uint64_t word = replica.slot(index).find(replica.key_hash(key.db, key.name));
-    if (word == 0 || ReplicaSlot::latest(word) <= limit) continue;
-    wants |= lacks_value(replica, key.db, key.name);
+    wants |= has_later(replica, index, key, limit) && lacks_value(replica, key.db, key.name);
   }
   return wants;
 }

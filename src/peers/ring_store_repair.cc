@@ -54,12 +54,8 @@ uint64_t flush_hash(const Replica& replica, int db) {
   return replica.hash().item({.head = true, .stamp = static_cast<Stamp>(db) + 1});
 }
 
-// The version that is compared for a key with tombstones: the sum over its facts, so that
-// their order does not matter, or over its tombstones alone, since live data is compared anyway.
+// The sum over a key's facts, so that their order does not matter.
 Version facts_version(Replica& replica, int db, std::string_view name, int64_t unix_ms) {
-  if (const std::optional<Digest> tombstones = tombstones_version(replica, db, name)) {
-    return version_of(*tombstones);
-  }
   FrameWriter whole;
   export_key(replica, db, name, unix_ms, &whole);
   Version sum;
@@ -85,13 +81,16 @@ Version RingStore::dead_version(SlotIndex slot, int db, std::string_view name) {
   const bool awaits = ReplicaSlot::is_record(word) ? ReplicaSlot::record(word)->awaits_collection
                                                    : ReplicaSlot::is_gone(word);
   if (!awaits) return {};
-  // A value that is on disk as a whole keeps no tombstones.
-  Keyspace& keyspace = replica_.keyspace();
-  if (keyspace.has_chilled() && keyspace.is_all_cold(keyspace.hash(name), db, name)) return {};
   if (ReplicaSlot::is_record(word) &&
       tombstones_to_visit(*ReplicaSlot::record(word)) > kDeadElementsMax) {
     return unique_version(self_, slot);
   }
+  if (const std::optional<Digest> tombstones = tombstones_version(replica_, db, name)) {
+    return version_of(*tombstones);
+  }
+  // The facts of a string include its value, which may be on disk.
+  const Keyspace& keyspace = replica_.keyspace();
+  if (keyspace.is_cold(keyspace.hash(name), db, name)) return unique_version(self_, slot);
   return facts_version(replica_, db, name, unix_ms_());
 }
 
@@ -137,6 +136,12 @@ SlotDigest RingStore::digest(SlotIndex slot, TokenRange range, bool live_only) {
     });
   }
   if (live_only) return sum;
+  // All slots know the same flushes, which must be passed on even if no key differs.
+  if (slot == slot_of(range.first)) {
+    for (const KeyDigest& flush : flushes_of(slot)) {
+      sum.dead += version_of(replica_.hash().term(flush.hash, 0, flush.version.low));
+    }
+  }
   if (state.awaiting.size() > kDeadKeysMax) return {sum.live, unique_version(self_, slot)};
   std::vector<uint64_t> awaiting = state.awaiting;
   std::sort(awaiting.begin(), awaiting.end());
