@@ -17,6 +17,9 @@ class AbsenceTest(unittest.TestCase):
     def tombstones(self, ring, node):
         return int(ring.ring_info(node)["ring_tombstones"])
 
+    def state(self, ring, node):
+        return ring.ring_info(node)["ring_state"]
+
     def assert_given_up(self, ring, observer, node):
         self.assertIn(b"given up", ring.status_line(observer, node))
         self.assertRegex(ring.log(observer), "a node is given up.*:%d" % node.peer)
@@ -54,6 +57,34 @@ class AbsenceTest(unittest.TestCase):
                     self.assertEqual(client.must("DBSIZE"), 2)
                     self.assertEqual(client.must("SMEMBERS", "set"), [b"kept"])
                     self.assertEqual(client.must("GET", "new"), b"v")
+
+    def test_who_started_while_another_was_away_brings_nothing_back(self):
+        with Ring(racks=5, options=["--ring-hint-window=6"]) as ring:
+            first, second, restarted, stopped, dead = ring.nodes
+            with ring.client(first) as client:
+                client.pipeline([("SET", key, "old") for key in KEYS])
+                ring.await_settled()
+                ring.kill(dead)
+                for node in restarted, stopped:
+                    ring.kill(node)
+                    ring.start(node)
+                    ring.await_true("it serves", lambda: self.state(ring, node) == "NORMAL")
+                ring.pause(stopped)
+                # More than its socket takes, so that it does not get the removals.
+                for _ in range(60):
+                    client.must("SET", "filler", "v" * 100_000)
+                client.pipeline([("DEL", key) for key in KEYS])
+                for node in first, second, restarted:
+                    ring.await_true("it is forgotten", lambda: self.tombstones(ring, node) == 0)
+                ring.resume(stopped)
+                ring.await_true(
+                    "it has dropped what it had",
+                    lambda: int(ring.ring_info(stopped)["ring_old_data_dropped"]) > 0,
+                )
+                ring.await_true("it serves", lambda: self.state(ring, stopped) == "NORMAL")
+            for node in first, stopped:
+                with ring.client(node) as client:
+                    self.assertEqual(client.must("EXISTS", *KEYS), 0)
 
     def test_an_operator_says_that_a_node_is_gone(self):
         with Ring(racks=2) as ring:
