@@ -28,6 +28,7 @@
 #include "tests/engine_client.h"
 #include "tests/engine_families.h"
 #include "tests/random_command.h"
+#include "tests/replica_node.h"
 
 namespace dyno {
 namespace {
@@ -314,6 +315,25 @@ TEST_CASE("watchers do not take a value's return for a change") {
   node("MULTI");
   node("STRLEN a");
   CHECK(node("EXEC") == "*1\r\n:100\r\n");
+}
+
+TEST_CASE("a value that is leaving is seen to have changed, even if the change was undone") {
+  ReplicaNode node(1);
+  ReplicaNode late(2);
+  const auto version = [&] {
+    return node.locked("k", [&] { return written_version(node.replica, 0, "k"); });
+  };
+  late("SADD k x");
+  late("SREM k x");
+  node.client.now_ms += 10;
+  node("SADD k one");
+  const Digest first = version();
+  for (const ReplicaNode::Written& each : late.written) node.receive(each.frame);
+  const Digest second = version();
+  CHECK(second != first);
+  node("EXPIRE k 100");
+  node("PERSIST k");
+  CHECK(version() != second);
 }
 
 TEST_CASE("a value with tombstones comes back the same, before they are collected and after") {

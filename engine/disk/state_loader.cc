@@ -41,6 +41,14 @@ bool may_be_cold(Replica& replica, const Key& key) {
   return !record.lapsed && record.shelved_deadlines == nullptr && record.sketch == nullptr;
 }
 
+// The latest stamp alone would miss writes of other racks that arrive late.
+Digest written_version(Replica& replica, int db, std::string_view name) {
+  const SlotIndex index = replica.keyspace().hash(name).slot();
+  const Stamp latest = ReplicaSlot::latest(replica.slot(index).find(replica.key_hash(db, name)));
+  return key_version(replica, db, name) + tombstones_version(replica, db, name).value_or(Digest{}) +
+         Digest{.low = latest};
+}
+
 void StateLoader::merge_part(const Delta& delta) {
   std::lock_guard lock(keyspace_.slot(keyspace_.hash(delta.key).slot()).lock);
   const Uncounted uncounted;

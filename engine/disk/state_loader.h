@@ -27,6 +27,9 @@ namespace dyno {
 // Whether collection can do without the value: it needs it for counters, registers and deadlines
 // that have passed, but not for tombstones, which may stay for hours.
 [[nodiscard]] bool may_be_cold(Replica& replica, const Key& key);
+// Differs after every write, even one that undoes another: the disk may have only the first of the
+// two. REQUIRES: the key exists, and the slot is locked.
+[[nodiscard]] Digest written_version(Replica& replica, int db, std::string_view name);
 
 // Thread-safe, except that it must be constructed before other threads access keys, since it has a
 // keyspace of its own. REQUIRES: only one value is loaded per key at a time.

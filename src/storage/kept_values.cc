@@ -15,8 +15,7 @@ constexpr int64_t kDrainMs = 500;
 
 bool KeptValues::mark(Key& key, Leaving* value) {
   if (!may_go(replica_, key, &value->memory_bytes)) return false;
-  // Every write of the value, or of its expiry time, changes the version.
-  Digest version = key_version(replica_, key.db(), key.name());
+  const Digest version = written_version(replica_, key.db(), key.name());
   value->mark.assign(reinterpret_cast<const char*>(&version), sizeof(version));
   return true;
 }
