@@ -29,7 +29,8 @@ void Completeness::joins(Stamp clock) {
 
 void Completeness::raise_horizon(Stamp horizon) {
   horizon_ = std::max(horizon_, horizon);
-  if (horizon_ > joined_ && !takes_part()) limit_sound(joined_);
+  const bool is_given_up = horizon_ > joined_ && !takes_part();
+  if (is_given_up && !is_planted(PlantedFault::kTrustsGivenUp)) limit_sound(joined_);
 }
 
 void Completeness::set_horizon(Stamp horizon, Stamp known_by_all) {

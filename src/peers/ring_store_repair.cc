@@ -218,9 +218,10 @@ std::optional<NamedKey> RingStore::find_key(SlotIndex slot, const IndexedKey& in
 
 std::vector<NamedKey> RingStore::find_keys(SlotIndex slot, TokenRange range, uint64_t hash) {
   std::vector<NamedKey> keys;
-  for (const IndexedKey& indexed :
-       std::ranges::equal_range(index_of(slot), hash, {}, &IndexedKey::listed_hash)) {
-    std::optional<NamedKey> key = find_key(slot, indexed);
+  const KeyIndex& index = index_of(slot);
+  auto at = std::ranges::lower_bound(index, hash, {}, &IndexedKey::listed_hash);
+  for (; at != index.end() && at->listed_hash == hash; ++at) {
+    std::optional<NamedKey> key = find_key(slot, *at);
     if (!key || !is_within(replica_.keyspace().hash(key->name).token, range)) continue;
     keys.push_back(std::move(*key));
   }
