@@ -20,7 +20,8 @@ constexpr Version kNoVersion{std::numeric_limits<uint64_t>::max(),
 constexpr uint64_t kAsksAgain = uint64_t{1} << 63;
 // When to ask a node again that would have to send all of a large key. Once both nodes have the
 // same version for a moment, it can tell what changes from then on. If that takes longer than
-// kPatienceUs or a third of the request's time, the whole key is pulled.
+// kPatienceUs or a third of the request's time, the whole key is pulled. For a value on disk only
+// the third counts: reading all of it may take longer than the request has, and holds up the link.
 constexpr int64_t kAgainUs = 20 * kMicrosPerMs;
 constexpr int64_t kPatienceUs = 60 * kMicrosPerMs;
 constexpr int64_t kPatienceShare = 3;
@@ -328,14 +329,16 @@ Handled Coordinator::handle_compare_answer(Now now, NodeIndex from, uint64_t id,
 void Coordinator::ask_again(Now now, uint64_t id, Operation& op) {
   op.again_us = kNever;
   if (is_reserving(op) && leases_.reservations().is_lost(op.tokens)) return give_way(now, id, op);
-  const int64_t patience_us =
-      std::min(kPatienceUs, (op.request.deadline_us - op.asked_us) / kPatienceShare);
+  const int64_t waited_us = now.mono_us - op.asked_us;
+  const bool is_late = waited_us > (op.request.deadline_us - op.asked_us) / kPatienceShare;
   std::vector<std::pair<NodeIndex, RequestKey>> pulled;
   std::vector<NodeIndex> nodes;
   for (const auto& [node, index] : std::exchange(op.later, {})) {
     if (nodes.empty() || nodes.back() != node) nodes.push_back(node);
-    if (index == kNoKey || now.mono_us - op.asked_us <= patience_us) continue;
-    pulled.emplace_back(node, op.request.keys[index]);
+    if (index == kNoKey) continue;
+    const RequestKey& key = op.request.keys[index];
+    if (is_late || (waited_us > kPatienceUs && !store_.is_cold(key)))
+      pulled.emplace_back(node, key);
   }
   counts_.asked_again += nodes.size();
   for (NodeIndex node : nodes) send_compare(id, op, node);

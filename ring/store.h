@@ -127,6 +127,8 @@ class Store {
   }
   // The stamp of the key's latest change, a removal included; 0 if none is known.
   virtual Stamp latest(const RequestKey& /*key*/) { return 0; }
+  // Whether all or some of the key's value is only on disk.
+  [[nodiscard]] virtual bool is_cold(const RequestKey& /*key*/) { return false; }
   // The key changed so recently that the change may still be on its way to other nodes.
   virtual bool was_written_lately(const RequestKey& /*key*/) { return false; }
   // This node's place in `node`'s history of the key, or HistoryPlace::waiting().

@@ -282,6 +282,12 @@ bool RingStore::was_written_lately(const RequestKey& key) {
   return stamp_ms(latest(key)) + kLatelyMs > replica_.clock().now_ms(unix_ms_());
 }
 
+bool RingStore::is_cold(const RequestKey& key) {
+  Keyspace& keyspace = replica_.keyspace();
+  std::lock_guard lock(keyspace.slot(slot_of(key.token)).lock);
+  return keyspace.is_cold(keyspace.hash(key.name), key.db, key.name);
+}
+
 HistoryPlace RingStore::had_from(NodeIndex node, const RequestKey& key) {
   if (replica_.history_count() == 0) return {};
   std::lock_guard lock(replica_.keyspace().slot(slot_of(key.token)).lock);

@@ -65,6 +65,7 @@ class RingStore : public Store {
                              Version version) override;
   [[nodiscard]] Stamp latest(const RequestKey& key) override;
   [[nodiscard]] bool was_written_lately(const RequestKey& key) override;
+  [[nodiscard]] bool is_cold(const RequestKey& key) override;
   [[nodiscard]] HistoryPlace had_from(NodeIndex node, const RequestKey& key) override;
   [[nodiscard]] uint32_t losses() override { return replica_.losses(); }
   [[nodiscard]] Applied apply_rest(const RequestKey& key, NodeIndex from, HistoryPlace place,
