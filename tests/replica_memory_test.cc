@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/fixed_draws.h"
 #include "engine/memory.h"
 #include "protocol/check.h"
 #include "tests/replica_node.h"
@@ -40,7 +41,10 @@ double bytes_per_key(ReplicaNode& node, int keys, const std::vector<std::string>
   return static_cast<double>(memory::used_bytes() - before) / keys;
 }
 
+// All keys have the same elements, so a seed under which two of their short hashes are equal
+// (element_stamps.h) would make every key larger.
 double cost_per_key(int keys, const std::vector<std::string>& commands) {
+  fix_element_seed(1);
   auto node = std::make_unique<ReplicaNode>(uint8_t{1}, kIncarnation);
   const double with = bytes_per_key(*node, keys, commands);
   node = std::make_unique<ReplicaNode>(uint8_t{1});
