@@ -15,8 +15,6 @@ constexpr int64_t kAgainUs = 500 * kMicrosPerMs;  // After an aborted pull.
 // After a pull with refused states, which may only become valid with time.
 constexpr int64_t kRefusedAgainUs = 2000 * kMicrosPerMs;
 
-constexpr TokenRange kAllTokens{0, UINT32_MAX};
-
 // Whether these are all slots of the range.
 bool is_whole(TokenRange range, size_t slots) {
   return slots == size_t{slot_of(range.last)} - slot_of(range.first) + 1;

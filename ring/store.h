@@ -29,6 +29,8 @@
 
 namespace dyno {
 
+inline constexpr TokenRange kAllTokens{0, UINT32_MAX};
+
 // 128 bits that are equal for equal states and, except by chance, differ for different ones.
 struct Version {
   uint64_t low = 0;

@@ -238,7 +238,6 @@ TEST_CASE("the pages of a slot have each key once, and a removed key that is wri
   const std::string tag = "{" + f.key("tag", true) + "}";
   const SlotIndex slot = slot_of(f.token(tag));
   constexpr size_t kKeys = 1000;
-  constexpr TokenRange kAll{0, UINT32_MAX};
   for (size_t i = 0; i < kKeys; ++i) {
     (void)f.node("SET " + tag + std::to_string(i) + " v");
     if (i % 2 == 0) (void)f.node("DEL " + tag + std::to_string(i));
@@ -248,7 +247,7 @@ TEST_CASE("the pages of a slot have each key once, and a removed key that is wri
   ListPage page{.keys_max = 100};
   do {
     std::vector<KeyDigest> keys;
-    page.first_hash = store.list(slot, kAll, page, &keys);
+    page.first_hash = store.list(slot, kAllTokens, page, &keys);
     CHECK(keys.size() == 100);
     for (const KeyDigest& key : keys) hashes.insert(key.hash);
     for (size_t i = 0; i < kKeys; i += 2) (void)f.node("SET " + tag + std::to_string(i) + " again");
@@ -256,7 +255,7 @@ TEST_CASE("the pages of a slot have each key once, and a removed key that is wri
   CHECK(hashes.size() == kKeys);
   std::string frames;
   const std::vector<uint64_t> asked(hashes.begin(), hashes.end());
-  REQUIRE(store.export_hashes(slot, kAll, asked, SIZE_MAX, nullptr, &frames) == kKeys);
+  REQUIRE(store.export_hashes(slot, kAllTokens, asked, SIZE_MAX, nullptr, &frames) == kKeys);
   Fixture other;
   other.node.client.now_ms = f.node.client.now_ms;
   CHECK(other.store().apply_state(frames).refusal == Store::Refusal::kNone);
@@ -288,14 +287,13 @@ TEST_CASE("keys and fields whose hashes a client has made equal stay apart, and 
   ReplicaNode other(2);
   for (size_t i = 0; i < 3; ++i) REQUIRE(other.receive(f.node.written[i].frame).refused == "");
   const SlotIndex slot = slot_of(f.token(tag));
-  const TokenRange all{0, UINT32_MAX};
   RingStore store = f.store();
   std::vector<KeyDigest> listed;
-  CHECK(store.list(slot, all, {.keys_max = 1}, &listed) == 0);
+  CHECK(store.list(slot, kAllTokens, {.keys_max = 1}, &listed) == 0);
   REQUIRE(listed.size() == 1);
   std::string part;
   std::string frames;
-  CHECK(store.export_hashes(slot, all, {&listed[0].hash, 1}, 1, &part, &frames) == 1);
+  CHECK(store.export_hashes(slot, kAllTokens, {&listed[0].hash, 1}, 1, &part, &frames) == 1);
   REQUIRE(other.receive(frames, FrameOrigin::kState).refused == "");
   CHECK(other.describe() == f.node.describe());
   CHECK(other.digest() == f.node.digest());

@@ -31,8 +31,6 @@ constexpr int64_t kIndexUs = 10'000'000;
 constexpr size_t kDeadKeysMax = 50'000;
 constexpr size_t kDeadElementsMax = 1'000'000;
 
-constexpr TokenRange kAllTokens{0, UINT32_MAX};
-
 // Equal to no other, here or on another node.
 Version unique_version(NodeIndex node, SlotIndex slot) {
   const std::array<int64_t, 3> parts = {node, slot, monotonic_us()};
