@@ -365,7 +365,7 @@ void AntiEntropy::handle_list(Now now, NodeIndex from, uint64_t id, const ListAn
   if (!is_good) return abort(now, peers_[from]);
   if (next.first_hash != 0) round->differ.emplace_back(place).first_hash = next.first_hash;
   std::vector<KeyDigest> own;
-  store_.list_same(place.slot, place.first_hash == 0, answer.keys, &own);
+  store_.list_same(place.slot, place.range, place.first_hash == 0, answer.keys, &own);
   std::unordered_map<uint64_t, Version> versions;
   for (const KeyDigest& key : own) versions[key.hash] = key.version;
   for (const ListedKey& key : answer.keys) {

@@ -29,8 +29,6 @@
 
 namespace dyno {
 
-inline constexpr TokenRange kAllTokens{0, UINT32_MAX};
-
 // 128 bits that are equal for equal states and, except by chance, differ for different ones.
 struct Version {
   uint64_t low = 0;
@@ -156,8 +154,8 @@ class Store {
   virtual uint64_t list(SlotIndex slot, TokenRange range, ListPage page,
                         std::vector<KeyDigest>* keys) = 0;
   // The same for the keys of another node's page.
-  virtual void list_same(SlotIndex slot, bool is_first_page, std::span<const ListedKey> others,
-                         std::vector<KeyDigest>* keys) = 0;
+  virtual void list_same(SlotIndex slot, TokenRange range, bool is_first_page,
+                         std::span<const ListedKey> others, std::vector<KeyDigest>* keys) = 0;
   // Appends the states of the keys with these hashes, at least one and up to about `bytes_max`
   // bytes. Returns how many hashes are answered completely; 0 and no bytes: not yet. `part` says
   // where the first state continues. If it is not null, the last state may be incomplete; `part`

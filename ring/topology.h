@@ -24,7 +24,7 @@
 #include <string_view>
 #include <vector>
 
-#include "protocol/token.h"
+#include "protocol/token_range.h"
 #include "ring/slot_table.h"
 
 namespace dyno {
@@ -69,14 +69,6 @@ struct NodeSpec {
 struct DataCenterPlan {
   std::vector<std::string> order;  // All data centers; empty: sorted by name.
   std::vector<std::string> retired;
-};
-
-// Tokens from first to last, both included; first <= last.
-struct TokenRange {
-  Token first = 0;
-  Token last = 0;
-
-  friend bool operator==(const TokenRange&, const TokenRange&) = default;
 };
 
 // A set of racks, by their numbers.

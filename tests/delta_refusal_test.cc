@@ -326,7 +326,8 @@ TEST_CASE("flushes share a delta with nothing") {
         "byte 21: expected a flush beside no other facts; got flush");
   CHECK(both("", Kind::kFlush, Kind::kClear) ==
         "byte 21: expected a flush beside no other facts; got clear");
-  CHECK(both("k", Kind::kFlush, Kind::kFlush) == "byte 20: expected a flush of no key; got 1");
+  CHECK(both("k", Kind::kFlush, Kind::kFlush) ==
+        "byte 20: expected a flush whose key is ascending ranges of tokens; got 1");
 }
 
 TEST_CASE("a frame that ends early is refused wherever it ends") {

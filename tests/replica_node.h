@@ -96,7 +96,7 @@ class ReplicaNode final : public FrameSink {
   void export_slot(SlotIndex slot, Visit&& visit) {
     for (int db = 0; db < kDatabaseCount; ++db) {
       FrameWriter frame;
-      export_flush(replica, slot, db, &frame);
+      export_flushes(replica, db, &frame);
       if (!frame.empty()) visit(frame.finish());
     }
     std::vector<std::pair<int, std::string>> keys;

@@ -3,13 +3,14 @@
 """Commands that look at all keys, or remove them, on rings whose racks differ or lag."""
 
 import itertools
+import shutil
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import local_ring
 from held_link import HeldLink
-from local_ring import Ring
+from local_ring import DiskRing, Ring
 from resp_client import encode
 
 QUORUM = ["--ring-read-consistency=dc_quorum", "--ring-write-consistency=dc_quorum"]
@@ -172,6 +173,33 @@ class OneRackTest(unittest.TestCase):
         self.assertIn(int(held), range(1, 60))
         self.assertIsNone(self.client.pipeline([MULTI, ("INCR", self.key), EXEC])[-1])
         self.assertTrue(self.runs_after())
+
+
+class PartsOfAFlushTest(unittest.TestCase):
+    def test_a_late_part_removes_no_keys_of_other_nodes(self):
+        options = ["--storage-mode=durable"]
+        with DiskRing(racks=2, nodes=lambda _, rack: 2 - rack, options=options) as ring:
+            early, late, whole = ring.nodes
+            new, old = ring.keys_of(early, 20), ring.keys_of(late, 20)
+            with ring.client(early) as flusher, ring.client(early) as writer:
+                writer.pipeline([("SET", key, "old") for key in old + new])
+                ring.await_settled()
+                ring.pause(late)
+                flusher.send("FLUSHALL")
+                ring.await_true("its own part", lambda: not writer.must("EXISTS", *new))
+                writer.pipeline([("SET", key, "new") for key in new])
+                ring.resume(late)
+                self.assertEqual(flusher.read(), b"OK")
+            for is_wiped in (None, False, True):
+                ring.await_settled()
+                if is_wiped is not None:
+                    ring.kill(whole)
+                    if is_wiped:
+                        shutil.rmtree(ring.path(whole))
+                    ring.start(whole)
+                    ring.await_normal(ring.nodes)
+                with ring.client(whole) as client:
+                    self.assertEqual(client.must("MGET", *new, *old), [b"new"] * 20 + [None] * 20)
 
 
 class QuorumTest(unittest.TestCase):

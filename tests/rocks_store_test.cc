@@ -434,17 +434,25 @@ TEST_CASE("a file that a crash left half taken over is not overwritten") {
   FAIL("there is no file");
 }
 
-TEST_CASE("a flush reaches what is older in its database alone") {
+TEST_CASE("a flush reaches what is older in its database and its tokens alone") {
   Disk disk;
   Fact old{.kind = FactKind::kValue, .stamp = 10, .value = "old"};
   Fact fresh{.kind = FactKind::kValue, .stamp = 30, .value = "fresh"};
   CHECK(disk.put("old", old) == "");
   CHECK(disk.put("other database", old, false, 1) == "");
   CHECK(disk.put("fresh", fresh) == "");
-  CHECK(disk.store.set_flushed(0, 20) == 20);
-  CHECK(disk.store.set_flushed(0, 15) == 20);
+  CHECK(disk.put("other token", old) == "");
+  const Token token = token_of("old", 0);
+  FlushMap late;
+  late.raise({.db = 0, .stamp = 20, .ranges = {{token, token}}});
+  late.raise({.db = 0, .stamp = 20, .ranges = {tokens_of(slot_of(token_of("fresh", 0)))}});
+  FlushMap early;
+  early.raise({.db = 0, .stamp = 5});
+  disk.store.raise_flushes(late);
+  CHECK(disk.store.raise_flushes(early).of_key(0, "old", 0) == 20);
   CHECK(disk.store.compact() == "");
-  std::map<std::string, std::string> wanted = {{"other database", "old"}, {"fresh", "fresh"}};
+  std::map<std::string, std::string> wanted = {
+      {"other database", "old"}, {"other token", "old"}, {"fresh", "fresh"}};
   CHECK(disk.read() == wanted);
 }
 

@@ -124,7 +124,7 @@ class RegisterStore : public Store {
     keys->resize(page.keys_max);
     return next;
   }
-  void list_same(SlotIndex slot, bool, std::span<const ListedKey>,
+  void list_same(SlotIndex slot, TokenRange, bool, std::span<const ListedKey>,
                  std::vector<KeyDigest>* keys) override {
     (void)list(slot, {}, {}, keys);
   }

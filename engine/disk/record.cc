@@ -2,6 +2,7 @@
 #include "engine/disk/record.h"
 
 #include <cstring>
+#include <mutex>
 #include <vector>
 
 #include "engine/replica/delta_fold.h"
@@ -83,10 +84,17 @@ Change Change::at(const char* first) {
   return {{key, head.key_size}, {key + head.key_size, head.size}, head.replaces != 0};
 }
 
+FlushMap RecordFold::raise_flushes(const FlushMap& more) {
+  const std::unique_lock lock(mutex_);
+  flushes_.raise(more);
+  return flushes_;
+}
+
 Stamp RecordFold::flushed(std::string_view key) const {
   const RecordKey read = RecordKey::read(key);
   if (read.slot == RecordKey::kOther) return 0;
-  return flushed_[static_cast<size_t>(read.db)].load(std::memory_order_relaxed);
+  const std::shared_lock lock(mutex_);
+  return flushes_.of_key(read.db, read.name, hash_rule_);
 }
 
 bool RecordFold::fold(std::string_view key, std::span<const std::string_view> entries,

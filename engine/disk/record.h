@@ -12,15 +12,16 @@
 // (delta_fold.h).
 #pragma once
 
-#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <shared_mutex>
 #include <span>
 #include <string>
 #include <string_view>
 
+#include "engine/replica/flush_map.h"
 #include "engine/replica/stamp.h"
 #include "protocol/token.h"
 
@@ -60,9 +61,11 @@ struct Change {
 // Folds the entries of records, and drops what is older than a flush. Thread-safe.
 class RecordFold {
  public:
-  // Raises the stamp of the database's last flush, and returns the result.
-  Stamp set_flushed(int db, Stamp stamp) { return raise(flushed_[static_cast<size_t>(db)], stamp); }
-  // 0 if the record's database was never flushed, or it has none.
+  // Called before anything is folded.
+  void set_hash_rule(const HashRule& rule) { hash_rule_ = rule; }
+  // Returns all flushes that are known then.
+  FlushMap raise_flushes(const FlushMap& more);
+  // 0 if the record's key was never flushed, or it has none.
   [[nodiscard]] Stamp flushed(std::string_view key) const;
 
   // Sets `out` to the folded entries. `is_first` as in FoldBounds. False if they are refused.
@@ -76,7 +79,9 @@ class RecordFold {
   [[nodiscard]] uint64_t refused() const { return refused_.load(); }
 
  private:
-  std::array<std::atomic<Stamp>, kDatabaseCount> flushed_{};
+  HashRule hash_rule_{0};
+  mutable std::shared_mutex mutex_;
+  FlushMap flushes_;  // Guarded by mutex_.
   std::atomic<uint64_t> refused_{0};
 };
 

@@ -155,6 +155,7 @@ RocksStore::~RocksStore() {
 
 std::string RocksStore::open(const Options& options) {
   options_ = options;
+  fold_.set_hash_rule(options.hash_rule);
   std::error_code error;
   std::filesystem::create_directories(options.path, error);
   if (error) return "it cannot be made: " + error.message();

@@ -43,6 +43,7 @@ class RocksStore {
     std::string path;
     size_t cache_bytes = size_t{64} << 20;   // For blocks that were read.
     size_t buffer_bytes = size_t{16} << 20;  // Writes gathered before they become a file.
+    HashRule hash_rule{0};                   // A flush may cover only some tokens.
     bool is_scratch = false;
     // If not empty, open() salvages damaged logs, after it has copied them to this directory.
     std::string salvage_path;
@@ -150,8 +151,8 @@ class RocksStore {
   // if they are smaller. Holds until the files are reopened.
   void shrink_to(const Options& options);
 
-  // Raises the stamp of the database's last flush, and returns the result.
-  Stamp set_flushed(int db, Stamp stamp) { return fold_.set_flushed(db, stamp); }
+  // What they cover leaves the files as these are rewritten. Returns all known flushes.
+  FlushMap raise_flushes(const FlushMap& more) { return fold_.raise_flushes(more); }
 
   // All are 0 while the files are being reopened, since this never waits.
   [[nodiscard]] Figures figures() const;

@@ -34,7 +34,7 @@ bool may_go(Replica& replica, const Key& key, size_t* memory_bytes) {
 
 bool may_be_cold(Replica& replica, const Key& key) {
   SlotIndex index = replica.keyspace().hash(key.name()).slot();
-  uint64_t word = replica.slot(index).find(replica.key_hash(key.db(), key.name()));
+  uint64_t word = replica.word_of(index, key.db(), key.name());
   if (word == 0 || ReplicaSlot::is_gone(word) || ReplicaSlot::has_counters(word)) return false;
   if (!ReplicaSlot::is_record(word)) return true;
   const KeyRecord& record = *ReplicaSlot::record(word);
@@ -44,7 +44,7 @@ bool may_be_cold(Replica& replica, const Key& key) {
 // The latest stamp alone would miss writes of other racks that arrive late.
 Digest written_version(Replica& replica, int db, std::string_view name) {
   const SlotIndex index = replica.keyspace().hash(name).slot();
-  const Stamp latest = ReplicaSlot::latest(replica.slot(index).find(replica.key_hash(db, name)));
+  const Stamp latest = ReplicaSlot::latest(replica.word_of(index, db, name));
   return key_version(replica, db, name) + tombstones_version(replica, db, name).value_or(Digest{}) +
          Digest{.low = latest};
 }

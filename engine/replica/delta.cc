@@ -101,7 +101,7 @@ void FrameWriter::add(int db, std::string_view key, const Fact& fact) {
   ++fact_total_;
 }
 
-// Flushes and other facts never share a delta, since the empty key of a flush is also a valid key.
+// Flushes and other facts never share a delta, since the key of a flush is also a valid key.
 bool FrameWriter::continues_delta(int db, std::string_view key, FactKind kind) const {
   if (fact_count_ == 0 || db != db_) return false;
   const std::string_view current = body_.view().substr(key_at_, count_at_ - key_at_);

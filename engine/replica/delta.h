@@ -31,7 +31,7 @@
 //   kind 16 item gone       item count:varint
 //   kind 17 type            type:u8
 //   kind 18 other type      -
-//   kind 19 flush           -                   the delta's key is empty
+//   kind 19 flush           -                   the delta's key names tokens (flush_map.h)
 //   prev     := 0:u8 | 1:u8 age:svarint         none, or the delta's stamp minus the previous one
 //   sum      := actor:u32 generation:u64 whole:i128 part:long_double       the fact's stamp is the
 //                                                                          total's own
@@ -82,7 +82,7 @@ enum class FactKind : uint8_t {
   kItemGone = 16,       // `count` of a list's elements from `item` on, by ascending index.
   kType = 17,           // The stamp of the latest fact that gave the key this type.
   kOtherType = 18,      // The stamp of the latest fact of any other type.
-  kFlush = 19,          // Everything in the database that is older than the stamp is gone.
+  kFlush = 19,          // Everything with these tokens that is older than the stamp is gone.
 };
 
 // The identity of a list's element, which also determines the order: elements pushed at the head
@@ -161,6 +161,11 @@ struct Delta {
 
   friend bool operator==(const Delta&, const Delta&) = default;
 };
+
+// Whether the delta flushes a database instead of changing a key.
+[[nodiscard]] inline bool is_flush(const Delta& delta) {
+  return !delta.facts.empty() && delta.facts[0].kind == FactKind::kFlush;
+}
 
 // Appends deltas to a frame. Not thread-safe; each thread reuses its own.
 class FrameWriter {

@@ -9,6 +9,7 @@
 
 #include "engine/replica/delta.h"
 #include "engine/replica/delta_kinds.h"
+#include "engine/replica/flush_map.h"
 
 namespace dyno {
 namespace {
@@ -318,7 +319,9 @@ void read_facts(PartReader& in, Delta& delta, uint64_t count, std::optional<bool
       in.refuse(start, "a first fact with the delta's stamp", fact.stamp);
     }
     const bool is_flush = fact.kind == FactKind::kFlush;
-    if (is_flush && !delta.key.empty()) in.refuse(start, "a flush of no key", delta.key.size());
+    if (is_flush && is_first && !read_flush_key(delta.key)) {
+      in.refuse(start, "a flush whose key is ascending ranges of tokens", delta.key.size());
+    }
     if (is_first) *has_flush = is_flush;
     if (is_flush != **has_flush) {
       in.refuse(start, "a flush beside no other facts", row_of(fact.kind).name);

@@ -8,6 +8,7 @@
 
 #include "engine/replica/delta.h"
 #include "engine/replica/delta_kinds.h"
+#include "engine/replica/flush_map.h"
 #include "protocol/number.h"
 #include "protocol/quote.h"
 
@@ -92,10 +93,20 @@ std::string shown(const Fact& fact) {
   return out;
 }
 
+std::string shown_subject(const Delta& delta) {
+  if (!is_flush(delta) || delta.key.empty()) return " key=" + shown(delta.key);
+  std::string out;
+  for (const TokenRange& range : flush_of(delta).ranges) {
+    out += out.empty() ? " tokens=" : ",";
+    out += std::to_string(range.first) + ".." + std::to_string(range.last);
+  }
+  return out;
+}
+
 }  // namespace
 
 std::string describe(const Delta& delta) {
-  std::string out = "db=" + std::to_string(delta.db) + " key=" + shown(delta.key) +
+  std::string out = "db=" + std::to_string(delta.db) + shown_subject(delta) +
                     " stamp=" + shown(delta.stamp) + "\n";
   for (const Fact& fact : delta.facts) out += "  " + shown(fact) + "\n";
   return out;

@@ -2,6 +2,7 @@
 #include "engine/replica/key_export.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -182,9 +183,14 @@ void add_part(Replica& replica, std::string_view place, Reach* reach) {
       .add_part(read_place(place), reach);
 }
 
-void export_flush(Replica& replica, SlotIndex index, int db, FrameWriter* frame) {
-  Stamp stamp = replica.slot(index).flushed(db);
-  if (stamp != 0) frame->add(db, {}, {.kind = FactKind::kFlush, .stamp = stamp});
+void export_flushes(const Replica& replica, int db, FrameWriter* frame) {
+  std::map<Stamp, std::vector<TokenRange>> by_stamp;
+  for (const TokenRange& own : replica.ranges()) {
+    for (const FlushMap::Piece& piece : replica.flushes().pieces(db, own)) {
+      by_stamp[piece.stamp].push_back(piece.range);
+    }
+  }
+  for (auto& [stamp, ranges] : by_stamp) write_flush({db, stamp, std::move(ranges)}, frame);
 }
 
 Digest key_version(Replica& replica, int db, std::string_view name) {

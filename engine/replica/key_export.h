@@ -40,9 +40,9 @@ void export_rest(Replica& replica, int db, std::string_view name, int64_t unix_m
 void add_part(Replica& replica, std::string_view place, Reach* reach);
 void add_rest(Replica& replica, int64_t unix_ms, HistoryPlace place, Reach* reach);
 
-// Adds the database's last flush; nothing if it was never flushed. The state of a key does not
-// include flushes, so a replica that missed one learns of it with the slot. The slot is locked.
-void export_flush(Replica& replica, SlotIndex index, int db, FrameWriter* frame);
+// Adds the last flushes of this node's tokens in the database, if any. The state of a key does not
+// include flushes, so a replica that missed one learns of it with the slot. A slot is locked.
+void export_flushes(const Replica& replica, int db, FrameWriter* frame);
 
 // The digest by which replicas compare a key: equal if the live state is equal, zero if there is
 // none. The slot is locked.

@@ -140,7 +140,7 @@ void KeyPrefetch::finish() {
   };
   step([](const Look& look) __attribute__((always_inline)) {
     look.slot->table.prefetch_group(look.position);
-    look.replica_slot->prefetch(look.db, look.key_hash);
+    look.replica_slot->prefetch(look.key_hash);
   });
   step([](const Look& look) __attribute__((always_inline)) {
     look.slot->table.prefetch_node(look.position);

@@ -16,6 +16,7 @@ KeyState::KeyState(Replica& replica, SlotIndex slot, int db, std::string_view na
       slot_(replica.slot(slot)),
       hash_(replica.key_hash(db, name)),
       shared_hash_(replica.hash().key(db, name)),
+      flushed_(replica.flushed(db, name)),
       name_(name),
       record_(&scratch_),
       found_(slot_.find_with_notes(hash_)),
@@ -99,8 +100,7 @@ uint64_t KeyState::store() {
 // Flushes are never forgotten, so nothing older than the last one needs a tombstone.
 bool KeyState::is_worth_keeping() const {
   if (record_->latest == 0) return false;
-  return record_->is_live || record_->counters != nullptr ||
-         record_->latest >= slot_.flushed(record_->db);
+  return record_->is_live || record_->counters != nullptr || record_->latest >= flushed_;
 }
 
 // Called when the record is dropped: its tombstones no longer count.
@@ -126,7 +126,7 @@ void KeyState::subtract(Digest term) {
 
 Stamp KeyState::floor() const {
   Stamp other = record_->other_stamp == 0 ? 0 : record_->other_stamp + 1;
-  return std::max({record_->clear, other, slot_.flushed(record_->db)});
+  return std::max({record_->clear, other, flushed_});
 }
 
 Stamp KeyState::expiry_floor(int64_t now_ms) const {

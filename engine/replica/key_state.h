@@ -223,6 +223,7 @@ class KeyState {
   ReplicaSlot& slot_;
   uint64_t hash_;
   uint64_t shared_hash_;  // As in digests.
+  Stamp flushed_;         // No state is open while a flush takes effect.
   std::string_view name_;
   KeyRecord* record_;
   KeyRecord scratch_;

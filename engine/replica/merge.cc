@@ -36,7 +36,8 @@ Stamp latest_stamp(const std::vector<Delta>& deltas) {
 bool flushes_all(const std::vector<Delta>& deltas) {
   return deltas.size() == kDatabaseCount &&
          std::all_of(deltas.begin(), deltas.end(), [&](const Delta& delta) {
-           return is_flush(delta) && delta.facts[0].stamp == deltas[0].facts[0].stamp;
+           return is_flush(delta) && delta.stamp == deltas[0].stamp && delta.key == deltas[0].key &&
+                  delta.db == &delta - deltas.data();
          });
 }
 
@@ -122,7 +123,7 @@ void FrameMerge::run() {
   bool all = false;
   for (const Delta& delta : deltas) {
     // Repair repeats known flushes, for which taking all locks would be a waste.
-    all |= is_flush(delta) && !replica.has_flushed(delta.db, delta.facts[0].stamp);
+    all |= is_flush(delta) && !replica.has_flushed(flush_of(delta));
     if (!is_flush(delta)) slots.push_back(keyspace.hash(delta.key).slot());
   }
   auto may_run = [&](const std::vector<SlotIndex>& held) {
@@ -130,12 +131,16 @@ void FrameMerge::run() {
            !lacks_values(replica, deltas, held, all, now_ms, &outcome.to_pull);
   };
   auto merge_all = [&] {
-    if (all && flushes_all(deltas)) return replica.flush(-1, deltas[0].facts[0].stamp, now_ms);
+    if (all && flushes_all(deltas)) {
+      Flush flush = flush_of(deltas[0]);
+      flush.db = -1;
+      return replica.flush(std::move(flush), now_ms);
+    }
     for (const Delta& delta : deltas) {
       if (!is_flush(delta)) {
         merge_key(delta, keyspace.hash(delta.key));
       } else if (all) {
-        replica.flush(delta.db, delta.facts[0].stamp, now_ms);
+        replica.flush(flush_of(delta), now_ms);
       }
     }
   };

@@ -19,11 +19,6 @@
 
 namespace dyno {
 
-// Whether the delta flushes a database instead of changing a key.
-[[nodiscard]] inline bool is_flush(const Delta& delta) {
-  return !delta.facts.empty() && delta.facts[0].kind == FactKind::kFlush;
-}
-
 // Where a frame comes from. kWrite: a write on another replica. kState: the requested state of a
 // key, which does not say what its writes replaced. kKnown: a frame that was merged here before and
 // is merged again for comparison; it is refused if tombstones of later removals may have been

@@ -9,6 +9,7 @@ engine_sources += files(
   'element_stamps.cc',
   'few_stamps.cc',
   'field_merge.cc',
+  'flush_map.cc',
   'inline_record.cc',
   'item_ids.cc',
   'key_collect.cc',

@@ -32,7 +32,7 @@ bool ask(Replica& replica, int db, std::string_view name, Keys* to_pull) {
     return true;
   }
   // Otherwise this node would count from nothing again, in place of the totals that others have.
-  if (ReplicaSlot::has_counters(replica.slot(slot).find(replica.key_hash(db, name)))) {
+  if (ReplicaSlot::has_counters(replica.word_of(slot, db, name))) {
     replica.become_new_actor();
   }
   replica.forget_key(slot, db, name);
@@ -126,16 +126,17 @@ bool needs_value(Replica& replica, const Delta& delta, int64_t now_ms) {
 }
 
 // Whether a flush removes only parts of some cold values, which it then needs in memory.
-bool flush_lacks_values(Replica& replica, int db, Stamp stamp, int64_t now_ms, Keys* to_pull) {
+bool flush_lacks_values(Replica& replica, const Flush& flush, int64_t now_ms, Keys* to_pull) {
   bool lacks = false;
   for (uint32_t i = 0; i < kSlotCount; ++i) {
     auto index = static_cast<SlotIndex>(i);
-    if (replica.slot(index).is_all_before(stamp)) continue;
-    for (const NamedKey& key : replicated_keys(replica, index, db)) {
+    if (!flush.overlaps(tokens_of(i)) || replica.slot(index).is_all_before(flush.stamp)) continue;
+    for (const NamedKey& key : replicated_keys(replica, index, flush.db)) {
       if (!is_cold(replica, key.db, key.name)) continue;
+      if (!flush.contains(replica.keyspace().hash(key.name).token)) continue;
       {
         const KeyState state(replica, index, key.db, key.name);
-        Stamp floor = std::max(stamp, state.floor(now_ms));
+        Stamp floor = std::max(flush.stamp, state.floor(now_ms));
         const KeyRecord& record = state.record();
         const bool is_undivided = record.latest < floor || is_whole_above(record, floor);
         if (is_undivided && record.counters == nullptr) continue;
@@ -222,9 +223,7 @@ bool lacks_values(Replica& replica, const std::vector<Delta>& deltas,
       lacks |= needs_value(replica, delta, now_ms) && ask(replica, delta.db, delta.key, to_pull);
       continue;
     }
-    if (!locks_all) continue;
-    Stamp stamp = delta.facts[0].stamp;
-    lacks |= flush_lacks_values(replica, delta.db, stamp, now_ms, to_pull);
+    if (locks_all) lacks |= flush_lacks_values(replica, flush_of(delta), now_ms, to_pull);
   }
   return lacks;
 }

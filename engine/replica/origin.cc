@@ -416,11 +416,10 @@ void Origin::commit() {
 // --- Flushing -----------------------------------------------------------------------------------
 
 void Origin::observe_flushed(SlotIndex index, int db, Stamp stamp) {
-  ReplicaSlot& slot = replica_.slot(index);
   // Increments survive a flush that has not seen them, so the flush states which ones it has seen.
-  if (!slot.has_counters()) return;
+  if (!replica_.slot(index).has_counters()) return;
   for (const NamedKey& key : replicated_keys(replica_, index, db)) {
-    if (!ReplicaSlot::has_counters(slot.find(replica_.key_hash(key.db, key.name)))) continue;
+    if (!ReplicaSlot::has_counters(replica_.word_of(index, key.db, key.name))) continue;
     const Effect erase{.kind = EffectKind::kErase, .db = key.db, .key = key.name};
     KeyState state(replica_, index, key.db, key.name);
     Write(replica_, erase, replica_.keyspace().hash(key.name), state).observe_counters(stamp);
@@ -432,11 +431,7 @@ void Origin::flush(const Effect& effect) {
   p.close();
   p.stamp = replica_.clock().draw(p.now_ms);
   FrameWriter frame;
-  for (int db = 0; db < kDatabaseCount; ++db) {
-    if (effect.db < 0 || db == effect.db) {
-      frame.add(db, {}, {.kind = FactKind::kFlush, .stamp = p.stamp});
-    }
-  }
+  write_flush({.db = effect.db, .stamp = p.stamp, .ranges = replica_.ranges()}, &frame);
   for (uint32_t i = 0; i < kSlotCount; ++i) {
     observe_flushed(static_cast<SlotIndex>(i), effect.db, p.stamp);
   }

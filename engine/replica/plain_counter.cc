@@ -24,6 +24,7 @@ PlainCounter::PlainCounter(Replica& replica, SlotIndex slot, int db, std::string
       slot_(replica.slot(slot)),
       hash_(replica.key_hash(db, name)),
       shared_hash_(replica.hash().key(db, name)),
+      flushed_(replica.flushed(db, name)),
       counter_(thread_counter()) {
   const uint64_t word = slot_.find(hash_);
   if (word == 0) {
@@ -50,7 +51,7 @@ bool PlainCounter::is_plain(int64_t now_ms) const {
 }
 
 std::string PlainCounter::text() const {
-  return counter_.text({.base = std::max(record_.clear, slot_.flushed(record_.db))});
+  return counter_.text({.base = std::max(record_.clear, flushed_)});
 }
 
 Digest PlainCounter::term_of(Actor actor) const {
@@ -96,8 +97,8 @@ bool merge_plain_counter(Replica& replica, const Delta& delta, KeyHash hash, boo
   PlainCounter state(replica, hash.slot(), delta.db, delta.key);
   if (!state.is_plain(now_ms) || state.is_new() != (delta.facts.size() == 2)) return false;
   const Fact no_deadline{.kind = FactKind::kDeadline, .stamp = fact.stamp, .number = -1};
-  if (state.is_new() && (delta.facts.front() != no_deadline ||
-                         fact.stamp < replica.slot(hash.slot()).flushed(delta.db))) {
+  if (state.is_new() &&
+      (delta.facts.front() != no_deadline || fact.stamp < replica.flushed(delta.db, delta.key))) {
     return false;
   }
   LiveKey live(replica.executor(), delta.db, delta.key, hash, INT64_MIN);

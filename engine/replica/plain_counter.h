@@ -40,7 +40,8 @@ class PlainCounter {
   Replica& replica_;
   ReplicaSlot& slot_;
   uint64_t hash_;
-  uint64_t shared_hash_;          // As in digests.
+  uint64_t shared_hash_;  // As in digests.
+  Stamp flushed_;
   BriefRecord* brief_ = nullptr;  // Null if the key is no such counter.
   bool is_new_ = false;
   KeyRecord record_;

@@ -54,8 +54,7 @@ void PlainString::set(Stamp stamp, bool is_timed) {
 
 bool merge_plain_string(Replica& replica, const Delta& delta, KeyHash hash, bool is_write,
                         int64_t now_ms) {
-  if (!is_plain_set(delta) || delta.stamp < replica.slot(hash.slot()).flushed(delta.db))
-    return false;
+  if (!is_plain_set(delta) || delta.stamp < replica.flushed(delta.db, delta.key)) return false;
   const Fact& value = delta.facts[1];
   const bool is_timed = delta.facts.back().kind == FactKind::kDeadline;
   const int64_t deadline_ms = delta.facts.back().number;

@@ -103,7 +103,7 @@ void Replica::adopt_locked(SlotIndex index) {
   ReplicaSlot& slot = slots_[index];
   if (std::exchange(slot.is_adopted, true)) return;
   for (const NamedKey& key : replicated_keys(*this, index, -1)) {
-    adopt_key(*this, index, key, std::max(adoption_stamp_, slot.flushed(key.db)));
+    adopt_key(*this, index, key, std::max(adoption_stamp_, flushed(key.db, key.name)));
   }
 }
 
@@ -183,7 +183,7 @@ void Replica::tell(std::string_view name, FrameWriter& told, int64_t unix_ms) {
 
 void Replica::log_collected(SlotIndex index, int db, std::string_view name, Collected& collected,
                             Stamp horizon, int64_t unix_ms) {
-  const uint64_t word = slots_[index].find(key_hash(db, name));
+  const uint64_t word = word_of(index, db, name);
   if (word == 0) return log_->replace_key(index, db, name, {});
   const bool has_fields = !collected.gone_fields.empty();
   const bool is_gone = ReplicaSlot::is_gone(word);

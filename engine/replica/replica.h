@@ -17,9 +17,11 @@
 #include <memory>
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include "engine/executor.h"
 #include "engine/keyspace.h"
+#include "engine/replica/flush_map.h"
 #include "engine/replica/replica_slot.h"
 #include "engine/replica/slot_digest.h"
 #include "engine/replica/stamp.h"
@@ -36,7 +38,7 @@ class FrameSink {
   virtual ~FrameSink() = default;
   // All keys of the frame have this token. The frame is valid only during the call.
   virtual void emit(Token token, Stamp stamp, std::string_view frame) = 0;
-  // Sends a flush of a database to every node.
+  // Sends a flush to every node that shares keys with this one.
   virtual void emit_everywhere(Stamp stamp, std::string_view frame) = 0;
 };
 
@@ -130,8 +132,15 @@ class Replica {
     return local_hash_.element(element);
   }
   [[nodiscard]] ReplicaSlot& slot(SlotIndex index) { return slots_[index]; }
+  // The word of a key (replica_slot.h); 0 if it has no state. The slot is locked.
+  [[nodiscard]] uint64_t word_of(SlotIndex index, int db, std::string_view name) {
+    return slots_[index].find(key_hash(db, name));
+  }
   [[nodiscard]] Counts& counts() { return counts_; }
 
+  // The tokens that this node owns: all, unless some are set before it has any state.
+  void set_ranges(std::vector<TokenRange> ranges) { ranges_ = std::move(ranges); }
+  [[nodiscard]] const std::vector<TokenRange>& ranges() const { return ranges_; }
   void set_sink(FrameSink* sink) { sink_ = sink; }
   [[nodiscard]] FrameSink* sink() { return sink_; }
   void set_log(FrameLog* log) { log_ = log; }
@@ -154,11 +163,6 @@ class Replica {
   void adopt(SlotIndex index);
   void adopt_locked(SlotIndex index);
 
-  // Applies a flush at `stamp` of one database, or with -1 of all: drops everything older,
-  // tombstones included. All slots are locked. flush() drops the keys from the data set as well;
-  // forget_flushed() leaves that to the command that flushes on this node.
-  void flush(int db, Stamp stamp, int64_t now_ms);
-  void forget_flushed(int db, Stamp stamp);
   // Gives this node the next incarnation, before it drops its data and with it totals of which its
   // peers may know only smaller ones. The next process cannot get the same one: incarnations count
   // tenths of a second, and it starts later than that.
@@ -167,8 +171,7 @@ class Replica {
   // Returns true if it has logged facts, without which the disk would give another value back.
   [[nodiscard]] bool collect_loaded(SlotIndex index, int db, std::string_view name, Stamp horizon,
                                     int64_t unix_ms);
-  // Drops the replicated state of the slot's keys, but remembers when databases were flushed. The
-  // keys themselves are already gone. The slot is locked.
+  // Drops the replicated state of the slot's keys, which are already gone. The slot is locked.
   void forget_slot(SlotIndex index);
   // Drops one key together with its replicated state, as if it had never existed. The log keeps
   // it, since it may be the last copy. The slot is locked.
@@ -176,8 +179,6 @@ class Replica {
   // Replaces what the log has of a key by its state in memory, which has lost something without a
   // write that says so. The slot is locked.
   void log_anew(SlotIndex index, int db, std::string_view name, int64_t unix_ms);
-  // Whether the database was flushed at `stamp` or later. Locks a slot.
-  [[nodiscard]] bool has_flushed(int db, Stamp stamp);
 
   // Drops the tombstones up to `horizon`, up to which every replica has every write. When too many
   // are kept, as happens while a replica is away, tombstones go after ten seconds: those of
@@ -188,6 +189,22 @@ class Replica {
   // Tombstones up to this stamp may have been dropped. It changes under the lock of the
   // slot whose tombstones go.
   [[nodiscard]] Stamp collected() const { return collected_.load(std::memory_order_relaxed); }
+
+  // --- Flushes. They change under the locks of all slots, so any one lock lets them be read.
+
+  // Drops everything that the flush covers, tombstones included. All slots are locked.
+  void flush(Flush flush, int64_t now_ms);
+  // The same for a command that flushes on this node, and drops the keys from the data set itself.
+  void forget_flushed(int db, Stamp stamp);
+  // Takes the flushes that an earlier process knew. REQUIRES: there are no keys yet.
+  void restore_flushes(FlushMap flushes);
+  // Whether the flush would change nothing. Locks a slot.
+  [[nodiscard]] bool has_flushed(const Flush& flush);
+  // What it says of tokens that this node does not own means nothing.
+  [[nodiscard]] const FlushMap& flushes() const { return flushes_; }
+  [[nodiscard]] Stamp flushed(int db, std::string_view name) {
+    return flushes_.of_key(db, name, keyspace().hash_rule());
+  }
 
   // --- Histories of large keys (key_history.h). The slots are locked, except for the last
   // function.
@@ -219,7 +236,8 @@ class Replica {
 
  private:
   [[nodiscard]] bool concerns_all(SlotIndex index, int db) const;
-  void forget_all(SlotIndex index, int db, Stamp stamp);
+  void raise_floors(const Flush& flush, const std::vector<bool>& goes_whole);
+  void forget_all(SlotIndex index);
   void release(uint64_t word);
   [[nodiscard]] Stamp early_horizon(int64_t share, Stamp horizon, int64_t unix_ms) const;
   struct KeyCollected {
@@ -232,8 +250,8 @@ class Replica {
   void tell(std::string_view name, FrameWriter& told, int64_t unix_ms);
   void log_collected(SlotIndex index, int db, std::string_view name, Collected& collected,
                      Stamp horizon, int64_t unix_ms);
-  void flush_keys(SlotIndex index, int db, Stamp stamp, int64_t now_ms);
-  void forget_keys(SlotIndex index, int db, Stamp stamp);
+  void flush_keys(SlotIndex index, const Flush& flush, int64_t now_ms);
+  void forget_keys(SlotIndex index, int db);
   void remember_all(std::string_view frame);
 
   Executor& executor_;
@@ -246,6 +264,8 @@ class Replica {
   std::atomic<uint32_t> last_history_{0};
   std::atomic<uint32_t> losses_{0};
   std::atomic<Stamp> collected_{0};
+  std::vector<TokenRange> ranges_ = {kAllTokens};
+  FlushMap flushes_;
   SlotArray<ReplicaSlot> slots_;
   Counts counts_;
   FrameSink* sink_ = nullptr;

@@ -26,11 +26,10 @@ bool is_all_older(const ReplicaSlot& slot, Stamp stamp) {
 
 // The keys of a slot that have counters.
 std::vector<NamedKey> counting_keys(Replica& replica, SlotIndex index) {
-  ReplicaSlot& slot = replica.slot(index);
-  if (!slot.has_counters()) return {};
+  if (!replica.slot(index).has_counters()) return {};
   std::vector<NamedKey> keys = replicated_keys(replica, index, -1);
   std::erase_if(keys, [&](const NamedKey& key) {
-    return !ReplicaSlot::has_counters(slot.find(replica.key_hash(key.db, key.name)));
+    return !ReplicaSlot::has_counters(replica.word_of(index, key.db, key.name));
   });
   return keys;
 }
@@ -55,13 +54,27 @@ bool Replica::concerns_all(SlotIndex index, int db) const {
   return db < 0 || slots_[index].is_only_of(db);
 }
 
+// The digest of a counter depends on its floor. Slots that go as a whole get a new digest anyway.
+void Replica::raise_floors(const Flush& flush, const std::vector<bool>& goes_whole) {
+  const auto add_counter_terms = [&](int sign) {
+    for (uint32_t i = 0; i < kSlotCount; ++i) {
+      if (goes_whole[i] || !flush.overlaps(tokens_of(i))) continue;
+      const auto index = static_cast<SlotIndex>(i);
+      for (const NamedKey& key : counting_keys(*this, index)) {
+        if (flush.concerns(key.db))
+          KeyState(*this, index, key.db, key.name).add_all_counter_terms(sign);
+      }
+    }
+  };
+  add_counter_terms(-1);
+  flushes_.raise(flush);
+  add_counter_terms(1);
+}
+
 // Counters stay, with the increments that no write has observed.
-void Replica::forget_all(SlotIndex index, int db, Stamp stamp) {
+void Replica::forget_all(SlotIndex index) {
   ReplicaSlot& slot = slots_[index];
   const std::vector<NamedKey> counting = counting_keys(*this, index);
-  for (int each = 0; each < kDatabaseCount; ++each) {
-    if (db < 0 || each == db) slot.set_flushed(each, stamp);
-  }
   const KeyMap keys = slot.take_keys();
   slot.digest = {};
   slot.awaiting.clear();
@@ -122,36 +135,21 @@ void Replica::release(uint64_t word) {
   delete record;
 }
 
-void Replica::forget_keys(SlotIndex index, int db, Stamp stamp) {
-  std::vector<NamedKey> keys = replicated_keys(*this, index, db);
-  for (const NamedKey& key : keys) {
-    KeyState(*this, index, key.db, key.name).add_all_counter_terms(-1);
-  }
-  slots_[index].set_flushed(db, stamp);
-  for (const NamedKey& key : keys) {
+void Replica::forget_keys(SlotIndex index, int db) {
+  for (const NamedKey& key : replicated_keys(*this, index, db)) {
     KeyState state(*this, index, key.db, key.name);
-    state.add_all_counter_terms(1);
     state.drop_all();
     state.end_old_deadlines();
   }
 }
 
-void Replica::flush_keys(SlotIndex index, int db, Stamp stamp, int64_t now_ms) {
-  if (stamp <= slots_[index].flushed(db)) return;
-  std::vector<NamedKey> keys = replicated_keys(*this, index, db);
-  for (const NamedKey& key : keys) {
-    KeyState(*this, index, key.db, key.name).add_all_counter_terms(-1);
-  }
-  slots_[index].set_flushed(db, stamp);
+void Replica::flush_keys(SlotIndex index, const Flush& flush, int64_t now_ms) {
   MergeOutcome unused;
-  for (const NamedKey& key : keys) {
-    {
-      KeyState state(*this, index, key.db, key.name);
-      state.add_all_counter_terms(1);
-      state.end_old_deadlines();
-    }
-    KeyMerge merge(*this, key.db, key.name, keyspace().hash(key.name), FrameOrigin::kState, now_ms,
-                   &unused);
+  for (const NamedKey& key : replicated_keys(*this, index, flush.db)) {
+    const KeyHash hash = keyspace().hash(key.name);
+    if (!flush.contains(hash.token)) continue;
+    KeyState(*this, index, key.db, key.name).end_old_deadlines();
+    KeyMerge merge(*this, key.db, key.name, hash, FrameOrigin::kState, now_ms, &unused);
     merge.rise();
     merge.finish();
   }
@@ -160,42 +158,59 @@ void Replica::flush_keys(SlotIndex index, int db, Stamp stamp, int64_t now_ms) {
 void Replica::forget_flushed(int db, Stamp stamp) {
   // Databases keep their numbers, since SWAPDB is refused.
   const bool is_alone = db < 0 || keyspace().is_alone(db);
+  std::vector<bool> goes_whole(kSlotCount);
   for (uint32_t i = 0; i < kSlotCount; ++i) {
-    auto index = static_cast<SlotIndex>(i);
-    const bool is_all = is_alone && concerns_all(index, db);
-    is_all ? forget_all(index, db, stamp) : forget_keys(index, db, stamp);
+    goes_whole[i] = is_alone && concerns_all(static_cast<SlotIndex>(i), db);
+  }
+  raise_floors({.db = db, .stamp = stamp}, goes_whole);
+  for (uint32_t i = 0; i < kSlotCount; ++i) {
+    const auto index = static_cast<SlotIndex>(i);
+    goes_whole[i] ? forget_all(index) : forget_keys(index, db);
   }
 }
 
-// A flush takes effect in all slots under all locks, so any slot can answer.
-bool Replica::has_flushed(int db, Stamp stamp) {
-  std::lock_guard lock(keyspace().slot(0).lock);
-  return slots_[0].flushed(db) >= stamp;
+// With one stamp for all tokens, no key has to be hashed to find its own.
+void Replica::restore_flushes(FlushMap flushes) {
+  flushes_ = std::move(flushes);
+  for (int db = 0; db < kDatabaseCount; ++db) {
+    if (flushes_.was_flushed(db)) flushes_.raise({.db = db, .stamp = flushes_.least(db, ranges_)});
+  }
 }
 
-void Replica::flush(int db, Stamp stamp, int64_t now_ms) {
-  const bool is_alone = db < 0 || keyspace().is_alone(db);
-  auto goes_whole = [&](uint32_t i) {
-    return is_alone && is_all_older(slots_[i], stamp) &&
-           concerns_all(static_cast<SlotIndex>(i), db);
-  };
-  bool wholesale = true;
-  for (uint32_t i = 0; wholesale && i < kSlotCount; ++i) wholesale = goes_whole(i);
-  if (wholesale) {
-    keyspace().flush(-1, /*lazy=*/true);
-    return forget_flushed(db, stamp);
+bool Replica::has_flushed(const Flush& flush) {
+  const std::lock_guard lock(keyspace().slot(0).lock);
+  for (int db = 0; db < kDatabaseCount; ++db) {
+    if (flush.concerns(db) && flushes_.least(db, flush.ranges) < flush.stamp) return false;
   }
+  return true;
+}
+
+void Replica::flush(Flush flush, int64_t now_ms) {
+  // Where racks have the same tokens, this lets all slots go at once.
+  if (std::ranges::all_of(ranges_, [&](TokenRange own) { return flush.covers(own); })) {
+    flush.ranges = {kAllTokens};
+  }
+  const bool is_alone = flush.db < 0 || keyspace().is_alone(flush.db);
+  std::vector<bool> goes_whole(kSlotCount);
+  for (uint32_t i = 0; is_alone && i < kSlotCount; ++i) {
+    goes_whole[i] = flush.covers(tokens_of(i)) && is_all_older(slots_[i], flush.stamp) &&
+                    concerns_all(static_cast<SlotIndex>(i), flush.db);
+  }
+  // Writes that followed the flush usually arrive before it, but only in a few slots.
+  const bool all_go = std::find(goes_whole.begin(), goes_whole.end(), false) == goes_whole.end();
+  if (all_go) keyspace().flush(-1, /*lazy=*/true);
+  raise_floors(flush, goes_whole);
   for (uint32_t i = 0; i < kSlotCount; ++i) {
-    auto index = static_cast<SlotIndex>(i);
-    // Writes that followed the flush usually arrive before it, but only in a few slots.
-    const bool is_whole = goes_whole(i);
-    Slot& slot = keyspace().slot(index);
-    for (int each = 0; each < kDatabaseCount; ++each) {
-      if (db >= 0 && each != db) continue;
-      if (!is_whole) flush_keys(index, each, stamp, now_ms);
-      if (is_whole && !slot.table.empty()) keyspace().flush_slot(slot, each);
+    const auto index = static_cast<SlotIndex>(i);
+    if (!goes_whole[i]) {
+      if (flush.overlaps(tokens_of(i))) flush_keys(index, flush, now_ms);
+      continue;
     }
-    if (is_whole) forget_all(index, db, stamp);
+    Slot& slot = keyspace().slot(index);
+    for (int db = 0; db < kDatabaseCount && !slot.table.empty(); ++db) {
+      if (flush.concerns(db)) keyspace().flush_slot(slot, db);
+    }
+    forget_all(index);
   }
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The replicated state of one slot: the records of its keys, its digest, and when its databases
-// were flushed. Guarded by the slot's lock.
+// The replicated state of one slot: the records of its keys and its digest. Guarded by the slot's
+// lock.
 //
 //   word of a key := that of an InlineRecord                its low byte, the rack, is not 0
 //                  | address of a KeyRecord << 8            addresses are even
@@ -164,16 +164,6 @@ class ReplicaSlot {
     });
   }
 
-  [[nodiscard]] Stamp flushed(int db) const {
-    return flushed_ == nullptr ? 0 : (*flushed_)[static_cast<size_t>(db)];
-  }
-  // Does nothing if the database was flushed later.
-  void set_flushed(int db, Stamp stamp) {
-    if (flushed_ == nullptr) flushed_ = std::make_unique<std::array<Stamp, kDatabaseCount>>();
-    Stamp& flushed = (*flushed_)[static_cast<size_t>(db)];
-    flushed = std::max(flushed, stamp);
-  }
-
   // Forgets everything.
   void clear() {
     keys_.for_each([](uint64_t, uint64_t word) {
@@ -184,16 +174,12 @@ class ReplicaSlot {
     histories_.reset();
     digest = {};
     awaiting.clear();
-    flushed_.reset();
   }
 
   // Prefetches what every write reads: the cache line from `digest` on. Needs no lock.
   [[gnu::always_inline]] void prefetch() const { __builtin_prefetch(&digest); }
-  // The next step, for a key: what these members point to.
-  [[gnu::always_inline]] void prefetch(int db, uint64_t key_hash) const {
-    keys_.prefetch(key_hash);
-    if (flushed_ != nullptr) __builtin_prefetch(flushed_->data() + db);
-  }
+  // The next step, for a key: what the map points to.
+  [[gnu::always_inline]] void prefetch(uint64_t key_hash) const { keys_.prefetch(key_hash); }
 
   // Hashes of the keys whose records hold tombstones.
   std::vector<uint64_t> awaiting;
@@ -208,7 +194,6 @@ class ReplicaSlot {
 
   KeyMap keys_;
   std::unique_ptr<Histories> histories_;  // By the hash of the key.
-  std::unique_ptr<std::array<Stamp, kDatabaseCount>> flushed_;
 };
 
 }  // namespace dyno

@@ -13,7 +13,7 @@ namespace dyno {
 namespace {
 
 bool has_later(Replica& replica, SlotIndex index, const NamedKey& key, Stamp limit) {
-  const uint64_t word = replica.slot(index).find(replica.key_hash(key.db, key.name));
+  const uint64_t word = replica.word_of(index, key.db, key.name);
   return word != 0 && ReplicaSlot::latest(word) > limit;
 }
 

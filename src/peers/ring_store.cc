@@ -178,7 +178,6 @@ Store::Applied RingStore::merge_all(std::string_view frames, RackNumber writer, 
     Refusal refusal = read_next(frame, writer);
     MergeOutcome outcome;
     merged_large_ |= size >= kLargeFrameBytes;
-    // Deltas for other nodes' keys in the logged frame are skipped when it is read back.
     const std::string_view logged = deltas_.empty() ? std::string_view() : frame;
     if (refusal == Refusal::kNone) outcome = merge(replica_, deltas_, origin, unix_ms, logged);
     // The frame is readable, so only its time can be refused.
@@ -273,7 +272,7 @@ bool RingStore::has_had(const RequestKey& key, NodeIndex node, HistoryPlace plac
 Stamp RingStore::latest(const RequestKey& key) {
   const SlotIndex slot = slot_of(key.token);
   std::lock_guard lock(replica_.keyspace().slot(slot).lock);
-  const uint64_t word = replica_.slot(slot).find(replica_.key_hash(key.db, key.name));
+  const uint64_t word = replica_.word_of(slot, key.db, key.name);
   return word == 0 ? 0 : ReplicaSlot::latest(word);
 }
 

@@ -74,8 +74,8 @@ class RingStore : public Store {
   [[nodiscard]] size_t tombstone_keys(SlotIndex slot) override;
   uint64_t list(SlotIndex slot, TokenRange range, ListPage page,
                 std::vector<KeyDigest>* keys) override;
-  void list_same(SlotIndex slot, bool is_first_page, std::span<const ListedKey> others,
-                 std::vector<KeyDigest>* keys) override;
+  void list_same(SlotIndex slot, TokenRange range, bool is_first_page,
+                 std::span<const ListedKey> others, std::vector<KeyDigest>* keys) override;
   [[nodiscard]] size_t export_hashes(SlotIndex slot, TokenRange range,
                                      std::span<const uint64_t> hashes, size_t bytes_max,
                                      std::string* part, std::string* frames) override;
@@ -129,7 +129,7 @@ class RingStore : public Store {
   [[nodiscard]] Version listed_version(SlotIndex slot, std::span<const NamedKey> keys);
   [[nodiscard]] std::optional<NamedKey> find_key(SlotIndex slot, const IndexedKey& indexed) const;
   [[nodiscard]] std::vector<NamedKey> find_keys(SlotIndex slot, TokenRange range, uint64_t hash);
-  [[nodiscard]] std::vector<KeyDigest> flushes_of(SlotIndex slot) const;
+  [[nodiscard]] std::vector<KeyDigest> flushes_of(TokenRange range) const;
   [[nodiscard]] bool is_of_another_dc(Stamp stamp) const;
   [[nodiscard]] bool merge_later();
   void ask_for_slots(uint32_t first, Stamp limit);

@@ -38,16 +38,7 @@ Version unique_version(NodeIndex node, SlotIndex slot) {
   return {hash.low64, hash.high64};
 }
 
-bool is_within(Token token, TokenRange range) {
-  return token >= range.first && token <= range.last;
-}
-
-bool covers(TokenRange range, SlotIndex slot) {
-  return range.first <= first_token_of(slot) && range.last >= last_token_of(slot);
-}
-
-// Represents a flush of the database among the hashes of keys: repair compares and pulls it like a
-// key.
+// Stands for the flushes of a database among the hashes of keys: repair treats them like a key.
 uint64_t flush_hash(const Replica& replica, int db) {
   return replica.hash().item({.head = true, .stamp = static_cast<Stamp>(db) + 1});
 }
@@ -75,7 +66,7 @@ Version facts_version(Replica& replica, int db, std::string_view name, int64_t u
 
 Version RingStore::dead_version(SlotIndex slot, int db, std::string_view name) {
   // A key that awaits collection may have been overwritten as a whole since.
-  const uint64_t word = replica_.slot(slot).find(replica_.key_hash(db, name));
+  const uint64_t word = replica_.word_of(slot, db, name);
   const bool awaits = ReplicaSlot::is_record(word) ? ReplicaSlot::record(word)->awaits_collection
                                                    : ReplicaSlot::is_gone(word);
   if (!awaits) return {};
@@ -101,11 +92,16 @@ Version RingStore::listed_version(SlotIndex slot, std::span<const NamedKey> keys
   return version;
 }
 
-std::vector<KeyDigest> RingStore::flushes_of(SlotIndex slot) const {
+std::vector<KeyDigest> RingStore::flushes_of(TokenRange range) const {
   std::vector<KeyDigest> flushes;
   for (int db = 0; db < kDatabaseCount; ++db) {
-    const Stamp flushed = replica_.slot(slot).flushed(db);
-    if (flushed != 0) flushes.push_back({flush_hash(replica_, db), {flushed, 0}});
+    const std::vector<FlushMap::Piece> pieces = replica_.flushes().pieces(db, range);
+    if (pieces.empty()) continue;
+    KeyDigest& sum = flushes.emplace_back(KeyDigest{flush_hash(replica_, db), {}});
+    for (const auto& [tokens, stamp] : pieces) {
+      const uint64_t ends = uint64_t{tokens.first} << 32 | tokens.last;
+      sum.version += version_of(replica_.hash().term(sum.hash, ends, stamp));
+    }
   }
   return flushes;
 }
@@ -121,9 +117,9 @@ SlotDigest RingStore::digest(SlotIndex slot, TokenRange range, bool live_only) {
   if (live_only && is_taken(slot)) return {.live = unique_version(self_, slot)};
   const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
   const ReplicaSlot& state = replica_.slot(slot);
-  const bool is_whole = covers(range, slot);
+  const bool is_whole = range.covers(tokens_of(slot));
   const auto counts = [&](std::string_view name) {
-    return is_whole || is_within(replica_.keyspace().hash(name).token, range);
+    return is_whole || range.contains(replica_.keyspace().hash(name).token);
   };
   SlotDigest sum;
   if (is_whole) {
@@ -134,11 +130,9 @@ SlotDigest RingStore::digest(SlotIndex slot, TokenRange range, bool live_only) {
     });
   }
   if (live_only) return sum;
-  // All slots know the same flushes, which must be passed on even if no key differs.
+  // The first slot stands for the flushes of the range: they are passed on even if no key differs.
   if (slot == slot_of(range.first)) {
-    for (const KeyDigest& flush : flushes_of(slot)) {
-      sum.dead += version_of(replica_.hash().term(flush.hash, 0, flush.version.low));
-    }
+    for (const KeyDigest& flush : flushes_of(range)) sum.dead += flush.version;
   }
   if (state.awaiting.size() > kDeadKeysMax) return {sum.live, unique_version(self_, slot)};
   std::vector<uint64_t> awaiting = state.awaiting;
@@ -165,19 +159,19 @@ uint64_t RingStore::list(SlotIndex slot, TokenRange range, ListPage page,
     while (at != index.end() && at->listed_hash == hash) ++at;
   }
   const uint64_t next = at == index.end() ? 0 : at->listed_hash;
-  for (const KeyDigest& flush : flushes_of(slot)) {
+  for (const KeyDigest& flush : flushes_of(range)) {
     if (flush.hash >= page.first_hash && (next == 0 || flush.hash < next)) keys->push_back(flush);
   }
   return next;
 }
 
-void RingStore::list_same(SlotIndex slot, bool is_first_page, std::span<const ListedKey> others,
-                          std::vector<KeyDigest>* keys) {
+void RingStore::list_same(SlotIndex slot, TokenRange range, bool is_first_page,
+                          std::span<const ListedKey> others, std::vector<KeyDigest>* keys) {
   if (is_first_page) indexes_.erase(slot);
   const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
-  *keys = flushes_of(slot);
+  *keys = flushes_of(range);
   for (const ListedKey& other : others) {
-    const std::vector<NamedKey> found = find_keys(slot, kAllTokens, other.hash);
+    const std::vector<NamedKey> found = find_keys(slot, range, other.hash);
     if (!found.empty()) keys->push_back({other.hash, listed_version(slot, found)});
   }
 }
@@ -220,7 +214,7 @@ std::vector<NamedKey> RingStore::find_keys(SlotIndex slot, TokenRange range, uin
   auto at = std::ranges::lower_bound(index, hash, {}, &IndexedKey::listed_hash);
   for (; at != index.end() && at->listed_hash == hash; ++at) {
     std::optional<NamedKey> key = find_key(slot, *at);
-    if (!key || !is_within(replica_.keyspace().hash(key->name).token, range)) continue;
+    if (!key || !range.contains(replica_.keyspace().hash(key->name).token)) continue;
     keys.push_back(std::move(*key));
   }
   return keys;
@@ -255,7 +249,7 @@ size_t RingStore::export_hashes(SlotIndex slot, TokenRange range, std::span<cons
     }
     if (const auto flush = flushes.find(hash); flush != flushes.end()) {
       FrameWriter alone;
-      export_flush(replica_, slot, flush->second, &alone);
+      export_flushes(replica_, flush->second, &alone);
       if (!alone.empty()) frames->append(alone.finish());
     }
     if (is_in_parts(keys)) {

@@ -147,6 +147,7 @@ RocksStore::Options store_options(Server& server, std::string_view folder) {
   const Config::Storage& config = server.config().storage;
   RocksStore::Options options;
   options.path = config.path.get() + "/" + std::string(folder);
+  options.hash_rule = server.keyspace().hash_rule();
   options.cache_bytes = share_of_memory(server, config.cache_bytes.load(), kCacheShare);
   options.buffer_bytes = share_of_memory(server, config.buffer_bytes.load(), kBufferShare);
   return options;
@@ -292,16 +293,12 @@ std::string Storage::read_clock_and_flushes() {
   std::string bytes;
   if (std::string why = store_.get(WriteLog::kClockName, &bytes); !why.empty()) return why;
   replica_->clock().advance_to(WriteLog::stamp_of(bytes));
-  Keyspace& keyspace = server_.keyspace();
+  FlushMap flushes;
   for (int db = 0; db < kDatabaseCount; ++db) {
     if (std::string why = store_.get(WriteLog::flush_name(db), &bytes); !why.empty()) return why;
-    Stamp flushed = WriteLog::stamp_of(bytes);
-    if (flushed == 0) continue;
-    (void)store_.set_flushed(db, flushed);
-    keyspace.lock_all();
-    replica_->flush(db, flushed, unix_time_ms());
-    keyspace.unlock_all();
+    if (!flushes.read(db, bytes)) return "the record of its flushes is damaged";
   }
+  replica_->restore_flushes(store_.raise_flushes(flushes));
   return {};
 }
 

@@ -442,7 +442,11 @@ void WriteLog::add(std::string_view queue, RocksStore::Batch* batch) {
   batch->reserve(queue.size() + std::min(queue.size(), kBatchBytes));
   FrameWriter alone;
   auto add_delta = [&](const Delta& delta, std::string_view frame, bool is_only) {
-    if (is_flush(delta)) return add_flush(delta.db, delta.facts[0].stamp, batch);
+    if (is_flush(delta)) {
+      FlushMap one;
+      one.raise(flush_of(delta));
+      return add_flushes(one, batch);
+    }
     if (!is_only) {
       alone.clear();
       for (const Fact& fact : delta.facts) alone.add(delta.db, delta.key, fact);
@@ -458,9 +462,13 @@ void WriteLog::add(std::string_view queue, RocksStore::Batch* batch) {
   });
 }
 
-void WriteLog::add_flush(int db, Stamp stamp, RocksStore::Batch* batch) {
-  batch->put(flush_name(db), bytes_of(store_.set_flushed(db, stamp)));
-  flushed_.store(true);
+void WriteLog::add_flushes(const FlushMap& more, RocksStore::Batch* batch) {
+  const FlushMap all = store_.raise_flushes(more);
+  for (int db = 0; db < kDatabaseCount; ++db) {
+    if (!more.was_flushed(db)) continue;
+    batch->put(flush_name(db), all.bytes(db));
+    flushed_.store(true);
+  }
 }
 
 // A restart that misses tombstones must also find the horizon up to which they went.

@@ -161,7 +161,7 @@ class WriteLog final : public FrameLog {
   void sync_if_due();
   // Turns a part of the queue into changes of records.
   void add(std::string_view queue, RocksStore::Batch* batch);
-  void add_flush(int db, Stamp stamp, RocksStore::Batch* batch);
+  void add_flushes(const FlushMap& more, RocksStore::Batch* batch);
   void add_horizon(Stamp horizon, RocksStore::Batch* batch);
   void add_clock(RocksStore::Batch* batch);
   void fail(const std::string& reason, std::string_view unwritten, std::span<const Cut> cuts = {});

@@ -175,10 +175,9 @@ std::string WriteLog::write_dirty(const Slots& slots, Stamp horizon) {
     if (why.empty() && batch.byte_count() >= kBatchBytes) why = store_.write(batch, false);
     if (!why.empty()) return why;
   }
-  for (int db = 0; db < kDatabaseCount; ++db) {
-    std::lock_guard lock(replica_.keyspace().slot(0).lock);
-    Stamp flushed = replica_.slot(0).flushed(db);
-    if (flushed != 0) add_flush(db, flushed, &batch);
+  {
+    const std::lock_guard lock(replica_.keyspace().slot(0).lock);
+    add_flushes(replica_.flushes(), &batch);
   }
   add_clock(&batch);
   return store_.write(batch, true);
