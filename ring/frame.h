@@ -19,7 +19,8 @@ struct Frame {
   Stamp stamp = 0;            // The smallest stamp in it.
   std::vector<Token> tokens;  // Of its keys; none: the frame is for every node.
   std::string bytes;
-  uint16_t owner_set = 0;  // Of all its tokens (topology.h); 0: they may differ.
+  uint16_t owner_set = 0;     // Of all its tokens (topology.h); 0: they may differ.
+  mutable uint16_t logs = 0;  // How many streams hold it; all are of one thread.
 };
 using SharedFrame = std::shared_ptr<const Frame>;
 

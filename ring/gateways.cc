@@ -7,6 +7,11 @@
 #include <utility>
 
 namespace dyno {
+namespace {
+
+constexpr size_t kFrameOverheadBytes = 20;  // Of a RelayFrame: its stamp, targets and size.
+
+}  // namespace
 
 Gateways::Gateways(const Topology& topology, NodeIndex self, uint16_t lane, uint16_t lanes,
                    const StreamLimits& limits, Streams& streams)
@@ -123,15 +128,18 @@ void Gateways::fill(std::map<NodeIndex, std::string>* to_nodes, std::span<int64_
       if (goes) targets.push_back(node);
     }
     if (targets.size() < 2) targets.clear();
+    // Streams that are sent directly come afterwards, and must not starve.
+    int64_t spared = 0;
     for (NodeIndex node : nodes) {
       bool goes = std::find(targets.begin(), targets.end(), node) != targets.end();
       set_way(node, goes ? gateway : kNoNode);
+      if (!goes && streams_.to(node)->has_work()) spared = room / 2;
     }
     if (targets.empty()) continue;
     std::string& out = (*to_nodes)[gateway];
-    for (bool goes_on = true; goes_on && room > 0;) {
+    for (bool goes_on = true; goes_on && room > spared;) {
       size_t before = out.size();
-      goes_on = write_relay(targets, static_cast<size_t>(room), &out);
+      goes_on = write_relay(targets, static_cast<size_t>(room - spared), &out);
       room -= static_cast<int64_t>(out.size() - before);
     }
   }
@@ -180,7 +188,7 @@ void Gateways::take_frames(const std::vector<NodeIndex>& targets, size_t bytes_m
       sender.take_next();
     }
     relay->frames.push_back({frame->stamp, goes_to, frame->bytes});
-    bytes += frame->bytes.size() + 1;
+    bytes += frame->bytes.size() + kFrameOverheadBytes;
     ++counts_.frames;
     counts_.copies += static_cast<uint64_t>(std::popcount(goes_to));
   }

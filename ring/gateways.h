@@ -58,7 +58,7 @@ class Gateways {
 
   // Chooses the route of every stream, and appends what can be sent through gateways. `rooms`: how
   // many bytes each data center may get, plus at most one frame; what was appended is subtracted.
-  // Empty: no limit.
+  // Half is left if a direct stream needs it. Empty: no limit.
   void fill(std::map<NodeIndex, std::string>* to_nodes, std::span<int64_t> rooms = {});
   // The last fill() chose a gateway for the stream to this node: do not send it directly.
   [[nodiscard]] bool carries(NodeIndex node) const;

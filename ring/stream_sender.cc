@@ -2,6 +2,7 @@
 #include "ring/stream_sender.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "protocol/check.h"
@@ -9,6 +10,26 @@
 #include "ring/planted_fault.h"
 
 namespace dyno {
+namespace {
+
+// As jemalloc rounds: to one of four sizes between two powers of two.
+size_t allocated_bytes(size_t size) {
+  const size_t step = std::max<size_t>(std::bit_floor(size) / 4, 16);
+  return (size + step - 1) & ~(step - 1);
+}
+
+}  // namespace
+
+size_t StreamSender::memory_of(const Frame& frame) {
+  constexpr size_t kCountsBytes = 16;  // Of the shared pointer.
+  return allocated_bytes(sizeof(frame) + kCountsBytes) +
+         allocated_bytes(frame.bytes.capacity() + 1) +
+         allocated_bytes(frame.tokens.capacity() * sizeof(Token)) + sizeof(OrderedFrame);
+}
+
+int64_t StreamSender::share_bytes() const {
+  return share_bytes_ + static_cast<int64_t>(shelf_.memory_bytes());
+}
 
 uint64_t StreamSender::append(SharedFrame frame, uint64_t order) {
   const size_t bytes = memory_of(*frame);
@@ -168,6 +189,7 @@ bool StreamSender::fill(std::string* out, size_t bytes_max) {
     Reset reset{sent_ + 1, epoch_, dirty, extensions};
     write_message(MessageKind::kReset, 0, reset, out);
     reset_due_ = false;
+    reset_at_ = reset.next;
   }
   auto left = [&] { return bytes_max - std::min(bytes_max, out->size() - before); };
   while (sent_ < loaded() && window_bytes_ < limits_.window_bytes_max && left() > 0) {
@@ -212,25 +234,28 @@ Stamp StreamSender::applied(Stamp watermark) const {
 }
 
 void StreamSender::drop_front() {
-  const size_t bytes = memory_of(*log_.front().frame);
+  const Frame& frame = *log_.front().frame;
+  const size_t bytes = memory_of(frame);
   log_bytes_ -= bytes;
+  share_bytes_ -= static_cast<int64_t>(--frame.logs == 0 ? bytes : sizeof(OrderedFrame));
   if (bytes == oversized_bytes_) oversized_bytes_ = 0;
   log_.pop_front();
   ++first_;
 }
 
 void StreamSender::push_back(OrderedFrame entry) {
-  log_bytes_ += memory_of(*entry.frame);
+  const size_t bytes = memory_of(*entry.frame);
+  log_bytes_ += bytes;
+  share_bytes_ += static_cast<int64_t>(entry.frame->logs++ == 0 ? bytes : sizeof(OrderedFrame));
   log_.push_back(std::move(entry));
 }
 
 void StreamSender::collapse() {
-  for (const auto& [order, frame] : log_) dirty_.insert_tokens(frame->tokens);
+  for (; !log_.empty(); drop_front()) dirty_.insert_tokens(log_.front().frame->tokens);
   if (!is_planted(PlantedFault::kShelfForgotten)) dirty_.merge(shelf_.slots());
   first_ = last() + 1;
-  log_.clear();
   shelf_.clear();
-  log_bytes_ = oversized_bytes_ = 0;
+  oversized_bytes_ = 0;
   window_bytes_ = 0;
   sent_ = first_ - 1;
   reached_ = std::max(reached_, sent_);

@@ -104,8 +104,11 @@ class StreamSender {
     Stamp watermark = 0;
     Stamp published = 0;
   };
-  // The link is up, and only frames and marks must be sent.
-  [[nodiscard]] bool is_plain() const { return link_is_up_ && !reset_due_ && dirty_.empty(); }
+  // The link is up, and only frames and marks must be sent. They may take another route than a
+  // reset once the peer is known to have that: it has acknowledged a frame behind it.
+  [[nodiscard]] bool is_plain() const {
+    return link_is_up_ && !reset_due_ && (dirty_.empty() || first_ > reset_at_);
+  }
   // The next frame that may be sent; null: none at present. take_next() counts it as sent.
   [[nodiscard]] const OrderedFrame* next_unsent() const;
   void take_next();
@@ -121,6 +124,9 @@ class StreamSender {
   // node's clock reached it. `watermark` as in set_mark(). 0: the peer is away, or has dirty slots.
   [[nodiscard]] Stamp applied(Stamp watermark) const;
   [[nodiscard]] size_t log_bytes() const { return log_bytes_ + shelf_.memory_bytes(); }
+  // The streams of a lane share frames. The sum of this over all of them is the memory that they
+  // take; for one alone it may be negative.
+  [[nodiscard]] int64_t share_bytes() const;
   [[nodiscard]] size_t disk_bytes() const { return shelf_.disk_bytes(); }
   [[nodiscard]] const SlotSet& dirty() const { return dirty_; }
   // The peer's last ack counted for no quorum, because its disk failed.
@@ -134,11 +140,7 @@ class StreamSender {
   static constexpr int kRefusedMax = 16;
   // What a frame costs in the window, and what it takes in memory.
   [[nodiscard]] static size_t cost_of(const Frame& frame) { return frame.bytes.size() + 64; }
-  [[nodiscard]] static size_t memory_of(const Frame& frame) {
-    // Includes the pointers to the frame, and the overhead of every allocation.
-    constexpr size_t kMore = 64;
-    return sizeof(frame) + frame.bytes.capacity() + frame.tokens.capacity() * sizeof(Token) + kMore;
-  }
+  [[nodiscard]] static size_t memory_of(const Frame& frame);
   [[nodiscard]] bool may_mark() const;
   [[nodiscard]] uint64_t loaded() const { return first_ + log_.size() - 1; }
   void push_back(OrderedFrame entry);
@@ -155,7 +157,9 @@ class StreamSender {
   uint64_t sent_ = 0;       // Number of the last frame that counts as sent.
   uint64_t reached_ = 0;    // The largest value of sent_ so far.
   uint64_t last_hint_ = 0;  // The last frame that resume() kept.
+  uint64_t reset_at_ = 0;   // The first frame behind the last reset.
   size_t log_bytes_ = 0;
+  int64_t share_bytes_ = 0;
   size_t oversized_bytes_ = 0;  // Of these, those of a frame that exceeds the limit.
   size_t window_bytes_ = 0;     // Of frames first to sent.
   bool link_is_up_ = false;

@@ -22,17 +22,25 @@ void WanBudget::refill(Now now) {
   filled_us_ = now.mono_us;
   room_ = std::min(room_ + gained, burst());
   taking_ = std::min(taking_ + gained / 2, rate_);
+  if (room_ >= half_burst()) is_drained_ = false;
+}
+
+void WanBudget::spend(size_t bytes) {
+  if (rate_ == 0) return;
+  room_ -= static_cast<int64_t>(bytes);
+  if (room_ <= 0) is_drained_ = true;
 }
 
 void WanBudget::take(size_t bytes) {
   int64_t taken = std::min(static_cast<int64_t>(bytes), taking_);
   taking_ -= taken;
-  room_ -= taken;
+  spend(static_cast<size_t>(taken));
 }
 
 int64_t WanBudget::next_us() const {
-  if (rate_ == 0 || room_ > 0) return kNever;
-  double missing_us = static_cast<double>(1 - room_) * kSecondUs / static_cast<double>(rate_);
+  if (!is_drained_) return kNever;
+  double missing_us =
+      static_cast<double>(half_burst() - room_) * kSecondUs / static_cast<double>(rate_);
   return std::max(filled_us_, int64_t{0}) + static_cast<int64_t>(missing_us) + 1;
 }
 

@@ -381,7 +381,7 @@ void Server::tick(int64_t now_ms) {
   int64_t used = read_process_memory().allocated;
   note_other_memory(std::max<int64_t>(used - memory::used_bytes(), 0), now_ms);
   if (used > stats_.used_memory_peak.load()) stats_.used_memory_peak.store(used);
-  if (ring_ != nullptr) hint_bytes_.store(ring_->hint_bytes(), std::memory_order_relaxed);
+  if (ring_ != nullptr) hint_bytes_.store(ring_->figures().hint_bytes, std::memory_order_relaxed);
   constexpr size_t kSamples = 16;
   std::lock_guard lock(rates_mutex_);
   RateSample sample{now_ms, sum_stats([](ThreadStats& s) { return s.commands.get(); }), 0, 0};

@@ -97,6 +97,50 @@ TEST_CASE("a frame for three racks crosses once, and marks go with it") {
   CHECK_FALSE(near.gateways->carries(1));
 }
 
+TEST_CASE("streams with dirty slots return to the gateway once their peers have the reset") {
+  Near near;
+  near.publish(1);
+  for (auto& [node, sender] : near.streams->all()) sender.begin_anew();
+  near.publish(2);
+  CHECK(near.fill().empty());
+  std::string direct;
+  for (NodeIndex node = kFar; node < 6; ++node) CHECK(near.streams->to(node)->fill(&direct));
+  near.publish(3);
+  CHECK(near.fill().empty());
+  for (NodeIndex node = kFar; node < 6; ++node) near.acknowledge(node, 2);
+  for (auto& [node, sender] : near.streams->all()) sender.set_mark(9, 9);
+  CHECK(near.fill() == "3: 7");
+}
+
+TEST_CASE("a gateway leaves room for a stream that is sent directly") {
+  Near near;
+  near.streams->to(5)->link_down();
+  near.link_up(5, 2);
+  for (Stamp stamp = 1; stamp < 1000; ++stamp) near.publish(stamp);
+  std::map<NodeIndex, std::string> out;
+  std::vector<int64_t> rooms = {0, 1000};
+  near.gateways->fill(&out, rooms);
+  CHECK(!out[kFirst].empty());
+  CHECK(rooms[1] > 0);
+}
+
+TEST_CASE("the memory of a frame counts once, for as long as any stream has it") {
+  Near near;
+  const auto memory_bytes = [&] {
+    int64_t sum = 0;
+    for (auto& [node, sender] : near.streams->all()) sum += sender.share_bytes();
+    return sum;
+  };
+  near.streams->publish(std::make_shared<const Frame>(Frame{1, {Token{7}}, std::string(9000, 'x')}),
+                        nullptr);
+  for (auto& [node, sender] : near.streams->all()) {
+    CHECK(memory_bytes() > 10240);
+    CHECK(memory_bytes() < 11000);
+    sender.begin_anew();
+  }
+  CHECK(memory_bytes() == 0);
+}
+
 TEST_CASE("streams that stand at different places meet again") {
   Near near;
   near.publish(1);

@@ -5,6 +5,7 @@
 An eviction leaves a tombstone until all nodes know of it.  Tombstones must not displace the values.
 """
 
+import time
 import unittest
 
 import local_ring
@@ -39,6 +40,17 @@ class CacheTest(unittest.TestCase):
                     return client.must("DBSIZE")
 
             ring.await_true("all hold the same", lambda: len(set(map(keys, ring.nodes))) == 1)
+
+    def test_writes_for_absent_nodes_displace_nothing(self):
+        options = ["--memory-maxmemory=%d" % MEMORY, "--memory-maxmemory-policy=allkeys-lru"]
+        with Ring(racks=2, nodes=lambda _, rack: 1 + 3 * rack, options=options) as ring:
+            for node in ring.nodes[1:]:
+                ring.kill(node)
+            with ring.client(ring.nodes[0]) as client:
+                for _ in range(12):
+                    client.pipeline([("SET", i, "v" * 1000) for i in range(4000)], 100)
+                    time.sleep(0.15)
+                self.assertEqual(client.must("DBSIZE"), 4000)
 
     def test_counters_are_evicted_a_few_at_a_time(self):
         options = ["--memory-maxmemory=%d" % MEMORY, "--memory-maxmemory-policy=allkeys-lru"]

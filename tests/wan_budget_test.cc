@@ -59,16 +59,29 @@ TEST_CASE("what goes without asking takes half at most") {
   }
 }
 
+TEST_CASE("a backlog is sent in parts that are worth compressing") {
+  constexpr int64_t kRate = 100'000;
+  WanBudget budget(kRate);
+  Now now{1'000'000, 0};
+  for (int i = 0; i < 10'000; ++i) {
+    now.mono_us += 100;
+    budget.refill(now);
+    const int64_t room = budget.room();
+    REQUIRE((room == 0 || room >= kRate / WanBudget::kBurstsPerSecond / 2));
+    budget.spend(static_cast<size_t>(room));
+  }
+}
+
 TEST_CASE("what is owed is paid, and then there is room") {
   WanBudget budget(1000);
   Now now{1'000'000, 0};
   budget.refill(now);
   CHECK(budget.next_us() == kNever);
   budget.spend(1051);  // A second's worth more than there was.
-  CHECK(budget.room() < 0);
+  CHECK(budget.room() == 0);
   int64_t next_us = budget.next_us();
   CHECK(next_us >= now.mono_us + 1'000'000);
-  CHECK(next_us <= now.mono_us + 1'002'000);
+  CHECK(next_us <= now.mono_us + 1'027'000);
   for (int i = 0; i < 20; ++i) {
     now.mono_us = std::min(now.mono_us + 100'000, next_us);
     budget.refill(now);

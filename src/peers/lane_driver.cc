@@ -515,6 +515,10 @@ void LaneDriver::renew_figures() {
                            sender.dirty().size(),
                            false,
                            sender.applied(watermark)};
+    figures.hint_bytes += sender.share_bytes();
+  }
+  for (const auto& [node, link] : own_links_) {
+    figures.hint_bytes += static_cast<int64_t>(link->output_memory_bytes());
   }
   for (NodeIndex node = 0; node < figures.peers.size(); ++node) {
     figures.peers[node].linked = lane_->is_linked(node);

@@ -45,6 +45,7 @@ class PeerLink : public LoopMember {
   // Sends what the socket takes. False when the connection is over.
   [[nodiscard]] bool flush();
   [[nodiscard]] size_t unsent() const { return out_.size() - sent_; }
+  [[nodiscard]] size_t output_memory_bytes() const { return out_.capacity(); }
   // There is output that the socket may take.
   [[nodiscard]] bool is_due() const { return unsent() != 0 && (events_ & EPOLLOUT) == 0; }
   // While `held`, the lane cannot take what has arrived: above a limit, no more is read.

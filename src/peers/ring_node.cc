@@ -352,14 +352,6 @@ Stamp RingNode::horizon() const {
   return least;
 }
 
-int64_t RingNode::hint_bytes() const {
-  uint64_t bytes = 0;
-  for (const LaneFigures::Peer& peer : figures().peers) {
-    bytes = std::max<uint64_t>(bytes, peer.unacked_bytes);
-  }
-  return static_cast<int64_t>(bytes);
-}
-
 LaneFigures RingNode::figures() const {
   SharedView seen = view();
   LaneFigures sum;
@@ -385,6 +377,7 @@ LaneFigures RingNode::figures() const {
     sum.wan.bytes += each.wan.bytes;
     sum.wan.bytes_whole += each.wan.bytes_whole;
     sum.wan.waits += each.wan.waits;
+    sum.hint_bytes += each.hint_bytes;
     sum.unanswered += each.unanswered;
     sum.pending_bytes += each.pending_bytes;
     sum.closed_links += each.closed_links;

@@ -87,9 +87,6 @@ class RingNode {
   [[nodiscard]] uint64_t drops() const { return drops_.load(); }
   // All lanes' figures added up.
   [[nodiscard]] LaneFigures figures() const;
-  // Memory of the writes that the peer furthest behind has not acknowledged. The other peers share
-  // it.
-  [[nodiscard]] int64_t hint_bytes() const;
   // Up to which stamp tombstones may go: the least horizon that the lanes have heard of. A lane may
   // find a state recent enough, and then wait long for the lock of its slot (frontier.h, rule 1).
   [[nodiscard]] Stamp horizon() const;

@@ -330,7 +330,7 @@ std::optional<Frame> RingStore::restamp(const Frame& frame, Stamp stamp) {
       if (is_of_write(fact)) old_stamps.push_back(fact.stamp);
     }
   }
-  if (old_stamps.empty()) return frame;
+  if (old_stamps.empty()) return Frame{frame.stamp, frame.tokens, frame.bytes, frame.owner_set};
   MergeOutcome here = merge(replica_, deltas, FrameOrigin::kKnown, unix_ms_());
   bool is_here = here.refused.empty() && !here.lacks_values && !here.is_followed;
   if (!is_here || !is_of_another_dc(stamp)) return std::nullopt;
