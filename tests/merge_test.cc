@@ -54,6 +54,26 @@ TEST_CASE("a deadline of an emptied key does not come back with the next of its 
   }
 }
 
+TEST_CASE("what survives an eviction keeps the deadline of its key; a new key does not") {
+  for (const char* write : {"INCR k", "HINCRBY k f 1", "RPUSH k v"}) {
+    for (const bool has_heard : {false, true}) {
+      CAPTURE(write);
+      Trio trio;
+      trio.a(write);
+      trio.a("PEXPIRE k 5000");
+      trio.share(trio.a);
+      trio.advance(1);
+      trio.a.evict("k");
+      if (has_heard) trio.share(trio.a);
+      trio.b(write);
+      trio.share(trio.b);
+      trio.share(trio.a);
+      trio.check_equal();
+      CHECK(trio.c("PTTL k") == (has_heard ? ":-1\r\n" : ":4999\r\n"));
+    }
+  }
+}
+
 TEST_CASE("SET KEEPTTL keeps no deadline of a former key") {
   Trio trio;
   trio.a("SADD emptied m");

@@ -174,7 +174,13 @@ void Origin::Write::evict() {
   Stamp upto = state_->latest + 1;
   if (stamp_rack(upto) == 0) ++upto;
   if (replica_.faults.eviction_deletes_now) upto = stamp_after(state_->latest);
+  const int64_t deadline_ms = state_->deadline_ms;
   clear(upto);
+  // What survives was written to a key with this deadline, and its client relies on that.
+  if (deadline_ms > pending().now_ms) {
+    state_.set_deadline(upto, deadline_ms);
+    emit({.kind = FactKind::kDeadline, .stamp = upto, .number = deadline_ms});
+  }
   // The clear has an old stamp, but its tombstone must stay until every replica knows of it. So the
   // frame also says, with the current stamp, that an item is gone which never existed.
   Fact never{.kind = FactKind::kItemGone, .stamp = stamp};
