@@ -57,6 +57,11 @@ bool has_one_key(const CommandSpec& spec, Args args) {
   return spec.keys.last == -1 && static_cast<int>(args.size()) == 1 + spec.keys.step;
 }
 
+bool only_removes(const CommandSpec& spec) {
+  return spec.name == "DEL" || spec.name == "UNLINK" || spec.name == "FLUSHALL" ||
+         spec.name == "FLUSHDB";
+}
+
 }  // namespace
 
 Executor::Executor(Keyspace& keyspace, const CommandTable& commands, const Limits& limits)
@@ -90,7 +95,7 @@ bool Executor::refuse(Session& session, const CommandSpec* spec, Args args, Repl
              !(text = permission_error(session, *spec, args, Permissions::When::kComes)).empty()) {
     // permission_error() has set the text.
   } else if (refuses_writes_.load(std::memory_order_relaxed) && is_writing(session, *spec) &&
-             !is_queued_for_ring(session, *spec)) {
+             !is_queued_for_ring(session, *spec) && !(spares_removals_ && only_removes(*spec))) {
     std::lock_guard lock(refusal_mutex_);
     text = write_refusal_;
   } else if (limits_.maxmemory_bytes > 0 && lacks_memory(session, *spec)) {
@@ -143,8 +148,9 @@ bool may_replicate(const CommandSpec& spec) {
   return spec.name == "PUBLISH" || spec.name == "SPUBLISH" || spec.name == "PFCOUNT";
 }
 
-void Executor::set_write_refusal(std::string text) {
+void Executor::set_write_refusal(std::string text, bool spares_removals) {
   std::lock_guard lock(refusal_mutex_);
+  spares_removals_.store(spares_removals);
   write_refusal_ = std::move(text);
   refuses_writes_.store(!write_refusal_.empty());
 }

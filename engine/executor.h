@@ -149,8 +149,9 @@ class Executor {
   void show(const Context& context) const;
   // MONITOR has listeners.
   void set_monitored(bool monitored) { monitored_.store(monitored, std::memory_order_relaxed); }
-  // Refuses commands that write with this error; an empty text allows them again. Any thread.
-  void set_write_refusal(std::string text);
+  // Refuses commands that write with this error; an empty text allows them again. With
+  // `spares_removals`, those that only remove whole keys still run. Any thread.
+  void set_write_refusal(std::string text, bool spares_removals = false);
   // Tells the Unix time in ms when a command had to wait for its locks. Without a clock, a command
   // keeps the time at which it came.
   void set_clock(int64_t (*clock)()) { clock_ = clock; }
@@ -227,6 +228,7 @@ class Executor {
   int64_t (*clock_)() = nullptr;
   std::atomic<bool> monitored_{false};
   std::atomic<bool> refuses_writes_{false};
+  std::atomic<bool> spares_removals_{false};
   std::mutex departed_mutex_;
   std::vector<Departed> departed_;  // Guarded by departed_mutex_.
   std::atomic<bool> has_departed_{false};

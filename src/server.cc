@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <filesystem>
 
 #include "engine/error_counts.h"
 #include "engine/evictor.h"
@@ -212,15 +213,25 @@ std::optional<std::string> Server::open_admin() {
 }
 
 std::optional<std::string> Server::open_storage() {
-  if (config_.storage.mode.load() == StorageMode::kOff) return std::nullopt;
   const std::string path = config_.storage.path.get();
+  std::error_code ignored;
+  if (config_.storage.mode.load() != StorageMode::kDurable &&
+      std::filesystem::exists(path + "/db/CURRENT", ignored)) {
+    log_.write(LogLevel::kWarning,
+               "data of storage.mode = durable is neither read nor changed: a later start in that "
+               "mode brings it back as it is",
+               {{"path", path + "/db"}});
+  }
+  if (config_.storage.mode.load() == StorageMode::kOff) return std::nullopt;
   if (!claim_folder(path)) return "storage: " + path + ": another process has it";
   if (config_.storage.mode.load() == StorageMode::kSpill) return open_spill();
   if (!kHasReplication) return std::nullopt;
+  // First, since they may be what fills the disk.
+  ScratchValues::remove_former(*this);
+  PageStore::remove_former(*this);
   storage_ = std::make_unique<Storage>(*this);
   std::string why = storage_->open(ring_ ? &ring_->replica() : nullptr);
   if (!why.empty()) return why;
-  ScratchValues::remove_former(*this);
   start_spill(storage_->values());
   const Storage::Kept& kept = storage_->kept();
   if (kept.lacks_writes) ring_->await_all_donors();
@@ -325,7 +336,8 @@ void Server::refuse_writes(const std::string& why) {
   executor_.set_write_refusal(
       why.empty() ? why
                   : "MISCONF Errors writing to disk: " + why +
-                        ". Commands that write are refused until the disk takes them again.");
+                        ". Commands that write are refused until the disk takes them again.",
+      /*spares_removals=*/storage_ == nullptr);
   if (ring_ != nullptr) ring_->refuse_writes(!why.empty());
 }
 

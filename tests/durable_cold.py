@@ -114,8 +114,9 @@ def large_collections_leave_and_return():
 
 
 def full_disk():
-    """While the disk takes nothing, what is there alone is read all the same; nothing is lost."""
-    count = 15000
+    """While the disk takes nothing, what is there alone is read all the same, and leaves memory
+    again; nothing is lost."""
+    count = 30000
     with Node(fsync="no", options=list(LIMIT)) as node:
         with node.client() as client:
             fill(client, count)
@@ -128,8 +129,11 @@ def full_disk():
                         written += 1
             except OSError:
                 pass  # Its answer waits for the disk.
-            for i in range(0, count, 500):
-                same(client.must("GET", "cold%d" % i), value_of(i))
+            read = client.pipeline([("GET", "cold%d" % i) for i in range(count)], 100)
+            require(read == [value_of(i) for i in range(count)], "values differ")
+            time.sleep(0.5)
+            used = int(resp_client.info(client, "memory")["used_memory"])
+            require(used < 2 * MEMORY * ALLOWANCE, "memory: %d of %d" % (used, MEMORY))
             limit_files(node, resource.RLIM_INFINITY)
             node.await_true("it recovers", lambda: client.call("SET", "after", "x") == b"OK")
         for end in (lambda: None, node.crash):

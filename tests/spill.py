@@ -397,6 +397,38 @@ def a_failing_disk_is_told():
         fill(client, written + 10000)
 
 
+def make_disk_fail(node, client):
+    limit_files(node, 100)
+    writes = (client.call("SET", "more:%d" % i, PAD * 10) for i in range(20000))
+    require(any(reply != b"OK" for reply in writes), "the disk takes nothing, and all is written")
+
+
+def reads_stay_within_memory_while_the_disk_fails(count=10000):
+    with spilling() as node, node.client() as client:
+        fill(client, count, lambda _: PAD * 20)
+        make_disk_fail(node, client)
+        for i in range(count):
+            same(len(client.must("GET", "key:%d" % i)), 20 * len(PAD))
+        time.sleep(0.5)
+        used = int(info(client, "memory")["used_memory"])
+        require(used < 3 * MEMORY * ALLOWANCE, "memory: %d of %d" % (used, MEMORY))
+
+
+def a_failing_disk_lets_keys_be_removed():
+    """Values in memory outlive the records that go with the last value that was only on disk."""
+    with spilling() as node, node.client() as client:
+        fill(client, 30000)
+        make_disk_fail(node, client)
+        same(client.must("DEL", *("key:%d" % i for i in range(1, 30000))), 29999)
+        client.must("UNLINK", *client.must("KEYS", "more:*"))
+        kept = client.must("GET", "key:0")
+        node.await_true("the files go", lambda: not glob.glob(node.path + "/spill/*.sst"))
+        limit_files(node, resource.RLIM_INFINITY)
+        node.await_true("it recovers", lambda: client.call("SET", "after", "x") == b"OK")
+        chill(client)
+        same(client.must("GET", "key:0"), kept)
+
+
 def a_slow_disk_holds_up_only_its_values():
     """Replies before that of a value on disk are sent with it, unless it takes long to come."""
     with slow_reads(500) as switch, spilling() as node, node.client() as client:
@@ -453,6 +485,8 @@ CASES = [
     a_damaged_file_is_told,
     a_failed_read_is_not_told_later,
     a_failing_disk_is_told,
+    reads_stay_within_memory_while_the_disk_fails,
+    a_failing_disk_lets_keys_be_removed,
 ]
 
 

@@ -32,18 +32,22 @@ namespace {
 constexpr const char* kPageFamilies[] = {"journal_a", "journal_b"};
 // An empty file: see RocksStore::lacks_writes().
 constexpr const char* kSalvagedName = "/salvaged";
-constexpr std::string_view kIsShut = "the files are not open";
 
-// Tests whether the disk accepts writes, as opening the files requires. Returns the reason if not.
-std::string try_disk(rocksdb::FileSystem& files, const std::string& folder) {
+// What opening the files again makes: a log, lists of files, and options under two names.
+constexpr int kOpeningFiles = 8;
+
+// Tests whether the disk accepts that many small files. Returns the reason if not.
+std::string try_disk(rocksdb::FileSystem& files, const std::string& folder, int count) {
   constexpr size_t kBytes = size_t{64} << 10;
-  const std::string path = folder + "/trial";
-  std::unique_ptr<rocksdb::FSWritableFile> file;
-  rocksdb::IOStatus status = files.NewWritableFile(path, {}, &file, nullptr);
-  if (status.ok()) status = file->Append(std::string(kBytes, '\0'), {}, nullptr);
-  if (status.ok()) status = file->Fsync({}, nullptr);
-  file.reset();
-  files.DeleteFile(path, {}, nullptr).PermitUncheckedError();
+  const auto path = [&](int i) { return folder + "/trial" + std::to_string(i); };
+  rocksdb::IOStatus status;
+  for (int i = 0; i < count && status.ok(); ++i) {
+    std::unique_ptr<rocksdb::FSWritableFile> file;
+    status = files.NewWritableFile(path(i), {}, &file, nullptr);
+    if (status.ok()) status = file->Append(std::string(kBytes, '\0'), {}, nullptr);
+    if (status.ok()) status = file->Fsync({}, nullptr);
+  }
+  for (int i = 0; i < count; ++i) files.DeleteFile(path(i), {}, nullptr).PermitUncheckedError();
   return text(status);
 }
 
@@ -160,7 +164,7 @@ std::string RocksStore::open(const Options& options) {
   std::filesystem::create_directories(options.path, error);
   if (error) return "it cannot be made: " + error.message();
   if (options.is_scratch) {
-    std::string why = refusal(rocksdb::DestroyDB(options.path, rocksdb::Options()));
+    std::string why = refusal(rocksdb::DestroyDB(options.path, record_options(options, fold_)));
     return why.empty() ? open_files() : why;
   }
   std::string why = open_or_salvage();
@@ -308,7 +312,8 @@ std::string RocksStore::write(Batch& batch, bool sync) {
 std::string RocksStore::erase_all() {
   std::unique_lock lock(mutex_);
   files_.reset();
-  std::string why = text(rocksdb::DestroyDB(options_.path, rocksdb::Options()));
+  // With its default options RocksDB writes a log, and aborts if the disk refuses that.
+  std::string why = text(rocksdb::DestroyDB(options_.path, record_options(options_, fold_)));
   return why.empty() ? open_files() : why;
 }
 
@@ -343,7 +348,7 @@ std::string RocksStore::resume_files(bool* forgets) {
     if (options_.is_scratch) {
       if (files_ == nullptr) return {};
       // RocksDB 7 may wait for ever if it fails again while it resumes.
-      const std::string why = try_disk(*files_->db->GetFileSystem(), options_.path);
+      const std::string why = try_disk(*files_->db->GetFileSystem(), options_.path, 1);
       return why.empty() ? text(files_->db->Resume()) : why;
     }
     if (files_ != nullptr && !files_->journal->is_broken() && files_->db->Resume().ok()) {
@@ -351,7 +356,8 @@ std::string RocksStore::resume_files(bool* forgets) {
     }
     // Other threads still read, so the files are not closed unless they can be reopened.
     std::string why;
-    if (files_ != nullptr) why = try_disk(*files_->db->GetFileSystem(), options_.path);
+    if (files_ != nullptr)
+      why = try_disk(*files_->db->GetFileSystem(), options_.path, kOpeningFiles);
     if (!why.empty()) return why;
   }
   // RocksDB recovers from some failures only by being reopened.

@@ -39,6 +39,9 @@ namespace dyno {
 
 class RocksStore {
  public:
+  // The failure of everything while resume() cannot open the files again.
+  static constexpr std::string_view kIsShut = "the files are not open";
+
   struct Options {
     std::string path;
     size_t cache_bytes = size_t{64} << 20;   // For blocks that were read.

@@ -13,25 +13,64 @@ constexpr int64_t kDrainMs = 500;
 
 }  // namespace
 
+std::string KeptValues::mark_of(const Key& key) {
+  const Digest version = written_version(replica_, key.db(), key.name());
+  return {reinterpret_cast<const char*>(&version), sizeof(version)};
+}
+
+bool KeptValues::is_unchanged(const Leaving& value) {
+  const std::lock_guard lock(mutex_);
+  const auto found = returned_.find(value.name);
+  return found != returned_.end() && found->second == value.mark;
+}
+
 bool KeptValues::mark(Key& key, Leaving* value) {
   if (!may_go(replica_, key, &value->memory_bytes)) return false;
-  const Digest version = written_version(replica_, key.db(), key.name());
-  value->mark.assign(reinterpret_cast<const char*>(&version), sizeof(version));
+  value->mark = mark_of(key);
   return true;
 }
 
-std::string KeptValues::write(std::vector<Leaving>& values) {
-  if (values.empty()) return {};
-  // Their writes were appended before they were marked.
-  uint64_t position = log_.appended();
-  if (position == synced_ && !log_.is_failing()) return {};
+bool KeptValues::may_leave(const Leaving& value) {
+  return !log_.is_failing() || is_unchanged(value);
+}
+
+bool KeptValues::sync() {
+  if (log_.is_failing()) return false;
+  const uint64_t position = log_.appended();
+  if (position == synced_) return true;
   // Waits even for a slow disk: otherwise memory would grow.
   while (!log_.drain(kDrainMs, position)) {
-    if (log_.is_failing()) return "the disk does not take what was written";
+    if (log_.is_failing()) return false;
   }
-  std::string why = store_.sync();
-  if (why.empty()) synced_ = position;
-  return why;
+  if (const std::string why = store_.sync(); !why.empty()) {
+    log_.report_failure(why);
+    return false;
+  }
+  synced_ = position;
+  return true;
+}
+
+void KeptValues::write(std::vector<Leaving>& values) {
+  // Their writes were appended before they were marked.
+  if (!values.empty() && !sync()) {
+    std::erase_if(values, [&](const Leaving& each) { return !is_unchanged(each); });
+  }
+  const std::lock_guard lock(mutex_);
+  if (!returned_.empty() && log_.figures().failing_since_ms == 0) returned_ = {};
+}
+
+void KeptValues::note_left(const ColdName& name) {
+  const std::lock_guard lock(mutex_);
+  if (!returned_.empty()) returned_.erase(name);
+}
+
+bool KeptValues::restore(Key& key, Returning& value) {
+  if (!loader_.give(key, value.value)) return false;
+  if (!log_.is_failing()) return true;
+  std::string mark = mark_of(key);
+  const std::lock_guard lock(mutex_);
+  returned_[value.name] = std::move(mark);
+  return true;
 }
 
 void KeptValues::make(Returning& value, const std::function<void()>& pause) {

@@ -7,15 +7,24 @@
 #include "src/storage/storage.h"
 
 namespace dyno {
+namespace {
+
+constexpr const char* kFolder = "pages";
+
+}  // namespace
+
+void PageStore::remove_former(Server& server) {
+  ScratchSpace::remove_former(store_options(server, kFolder).path);
+}
 
 PageStore::PageStore(Server& server) : server_(server), space_(store_, server.log()) {
-  ScratchSpace::remove_former(options().path);
+  remove_former(server);
 }
 
 RocksStore::Options PageStore::options() const {
   // This is the node's second store, and its records come in ascending order.
   constexpr size_t kBufferShare = 4;
-  RocksStore::Options options = store_options(server_, "pages");
+  RocksStore::Options options = store_options(server_, kFolder);
   options.is_scratch = true;
   options.buffer_bytes /= kBufferShare;
   return options;

@@ -23,6 +23,8 @@ class Server;
 class PageStore final : public PageDisk {
  public:
   // Deletes the pages of an earlier process. REQUIRES: no other process uses storage.path.
+  static void remove_former(Server& server);
+  // Does the same.
   explicit PageStore(Server& server);
 
   struct Figures {

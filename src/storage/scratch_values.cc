@@ -31,6 +31,7 @@ constexpr size_t kWriteBytes = size_t{1} << 20;
 constexpr auto kRest = std::chrono::microseconds(100);
 // While values are written, RocksDB's own compactions return the space of erased ones.
 constexpr int64_t kIdleUs = 1'000'000;
+constexpr int64_t kRetryUs = 500'000;
 
 std::string part_name(uint64_t number, uint32_t index) {
   return numbered_name(number) + numbered_name(index);
@@ -70,30 +71,62 @@ bool ScratchValues::mark(Key& key, Leaving* value) {
   return true;
 }
 
-std::string ScratchValues::write(std::vector<Leaving>& values) {
+bool ScratchValues::is_failing() const {
+  const std::lock_guard lock(mutex_);
+  return !figures_.write_failure.empty();
+}
+
+bool ScratchValues::may_leave(const Leaving& value) {
+  return value.mark.empty() || !is_failing();
+}
+
+void ScratchValues::write(std::vector<Leaving>& values) {
+  if (!is_failing() || monotonic_us() - failed_us_ >= kRetryUs) {
+    // Erasing single records takes space, too, which they themselves may have filled.
+    if (is_failing() && has_records_ && Keyspace::cold_count() == 0) give_up_copies();
+    if (try_write(values)) return;
+    failed_us_ = monotonic_us();
+  }
+  std::erase_if(values, [](const Leaving& each) { return !each.mark.empty(); });
+}
+
+// No key becomes cold meanwhile, since that is for the calling thread to do.
+void ScratchValues::give_up_copies() {
+  for (uint32_t i = 0; i < kSlotCount; ++i) {
+    Slot& slot = server_.keyspace().slot(static_cast<SlotIndex>(i));
+    const std::lock_guard lock(slot.lock);
+    slot.table.for_each([](uint64_t* word) {
+      EntryTable::node(*word)->set_has_copy(false);
+      return true;
+    });
+  }
+  has_records_ = false;
+  forget_all();
+}
+
+bool ScratchValues::try_write(std::vector<Leaving>& values) {
   Forgotten forgotten;
-  bool is_failing = false;
   {
     std::lock_guard lock(mutex_);
     forgotten = std::exchange(forgotten_, {});
-    is_failing = !figures_.write_failure.empty();
   }
   const bool has_new = std::any_of(values.begin(), values.end(),
                                    [](const Leaving& each) { return !each.mark.empty(); });
   if (has_new) written_us_ = monotonic_us();
-  if (!has_new && forgotten.is_empty() && !is_failing) {
+  has_records_ |= has_new;
+  if (!has_new && forgotten.is_empty() && !is_failing()) {
     if (monotonic_us() - written_us_ > kIdleUs) space_.reclaim();
-    return {};
+    return true;
   }
   bool forgets_data = false;
-  if (is_failing) (void)store_.resume(&forgets_data);
+  if (is_failing()) (void)store_.resume(&forgets_data);
   std::string failure = write(forgotten, values);
   if (!failure.empty()) forget(std::move(forgotten));
   for (Leaving& each : values) {
     if (failure.empty() && each.mark == kInParts) failure = write_parts(each);
   }
   note_write(failure);
-  return failure;
+  return failure.empty();
 }
 
 // Erases first, then writes: a key of the batch may have been cold before, and used since.

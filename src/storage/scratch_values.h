@@ -56,7 +56,8 @@ class ScratchValues final : public ValueStore {
 
   // --- ValueStore ---
   [[nodiscard]] bool mark(Key& key, Leaving* value) override;
-  [[nodiscard]] std::string write(std::vector<Leaving>& values) override;
+  [[nodiscard]] bool may_leave(const Leaving& value) override;
+  void write(std::vector<Leaving>& values) override;
   void make(Returning& value, const std::function<void()>& pause) override;
   [[nodiscard]] bool restore(Key& key, Returning& value) override;
   void forget(const ColdName& name) override;
@@ -76,6 +77,11 @@ class ScratchValues final : public ValueStore {
     [[nodiscard]] bool is_empty() const { return !has_all && names.empty() && parts.empty(); }
   };
 
+  [[nodiscard]] bool is_failing() const;
+  // Returns false if the disk does not take them.
+  [[nodiscard]] bool try_write(std::vector<Leaving>& values);
+  // The values in memory no longer count on their copies, and all records are to be erased.
+  void give_up_copies();
   // Erases records, and writes the values that are stored whole.
   [[nodiscard]] std::string write(const Forgotten& forgotten, const std::vector<Leaving>& values);
   // Writes a value that is stored in parts, unless it changes meanwhile.
@@ -88,9 +94,11 @@ class ScratchValues final : public ValueStore {
   Server& server_;
   Replica* const replica_;
   RocksStore store_;
-  ScratchSpace space_;  // Used by the writing thread only, as are the next two.
+  ScratchSpace space_;  // Used by the writing thread only, as are the next four.
   uint64_t next_number_ = 0;
   int64_t written_us_ = 0;  // When values were last written.
+  int64_t failed_us_ = 0;   // When the disk last refused something.
+  bool has_records_ = false;
   mutable std::mutex mutex_;
   Forgotten forgotten_;  // Guarded by mutex_, as is what follows.
   std::unordered_map<ColdName, Parts, ColdNameHash> parts_;

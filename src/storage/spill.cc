@@ -29,7 +29,6 @@ constexpr auto kLookEvery = std::chrono::milliseconds(100);
 constexpr int64_t kPatienceUs = 1'000'000;
 // By then, pages that a command has needed may leave again.
 constexpr int64_t kPagesStayUs = 2 * Pager::Options().stay_us;
-constexpr auto kRetryAfter = std::chrono::milliseconds(500);
 // How long values stay after they came back.
 constexpr int64_t kStayUs = 100'000;
 // How many of them are remembered for longer, since they are likely to go again, and how many of
@@ -280,11 +279,7 @@ bool Spill::move_batch(bool moves) {
   if (moves && (!pager_.has_fresh() || pages_.is_failing())) batch = gather();
   // Commands wait from now on until these values have gone, however long that takes.
   if (!batch.empty()) note_moving();
-  if (!values_.write(batch).empty()) {
-    std::unique_lock lock(mutex_);
-    wake_mover_.wait_for(lock, kRetryAfter, [this] { return stopping_; });
-    return false;
-  }
+  values_.write(batch);
   const int64_t freed = chill(batch);
   freed_ += freed;
   if (!batch.empty()) free_what_went();
@@ -352,9 +347,8 @@ Spill::Batch Spill::gather() {
     if (!live.key().exists() || live.key().is_cold()) continue;
     if (coldest_.score(live.key().entry(), now_ms) < worst->score) continue;
     if (begin_paging(live.key())) break;
-    ValueStore::Leaving leaving;
-    if (!values_.mark(live.key(), &leaving)) continue;
-    leaving.name = name;
+    ValueStore::Leaving leaving{.name = name};
+    if (!values_.mark(live.key(), &leaving) || !values_.may_leave(leaving)) continue;
     left -= static_cast<int64_t>(leaving.memory_bytes);
     bytes += leaving.mark.size();
     batch.push_back(std::move(leaving));
@@ -411,6 +405,7 @@ int64_t Spill::chill(const Batch& batch) {
     Key& key = live.key();
     if (key.exists() && !key.is_cold() && values_.mark(key, &now) && now.mark == each.mark) {
       chill(key, now.memory_bytes);
+      values_.note_left(each.name);
       freed += now.memory_bytes;
       ++moved;
     } else if (!each.mark.empty()) {

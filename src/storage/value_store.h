@@ -61,11 +61,15 @@ class ValueStore {
   // Fills in all but the name for the value of a key that is not cold. False if the value must stay
   // in memory. REQUIRES: the slot is locked.
   [[nodiscard]] virtual bool mark(Key& key, Leaving* value) = 0;
+  // False while the disk fails and lacks the value.
+  [[nodiscard]] virtual bool may_leave(const Leaving& value) = 0;
   // When it returns, the values with these marks are on disk, as safely as others are there. It may
   // change marks; the new ones are then those of the same values. Called by one thread, from time
-  // to time also without values. Returns why the disk did not take them. REQUIRES: no slot is
-  // locked.
-  [[nodiscard]] virtual std::string write(std::vector<Leaving>& values) = 0;
+  // to time also without values. If the disk fails, it removes the values that the disk lacks.
+  // REQUIRES: no slot is locked.
+  virtual void write(std::vector<Leaving>& values) = 0;
+  // One of these values has left memory. REQUIRES: the slot is locked.
+  virtual void note_left(const ColdName& /*name*/) {}
   // Reads the records of these values: several small ones, or a large one.
   void read(std::span<Returning> values);
   // Does the work that would take long under the lock of the key's slot. Calls `pause` from time to

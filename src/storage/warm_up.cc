@@ -2,6 +2,8 @@
 #include "src/storage/warm_up.h"
 
 #include <algorithm>
+#include <chrono>
+#include <thread>
 #include <utility>
 
 #include "engine/access_clock.h"
@@ -15,6 +17,7 @@ namespace {
 
 // The clocks of keys have seconds.
 constexpr int64_t kOlderPerSlotMs = 10;
+constexpr auto kShutWait = std::chrono::milliseconds(100);
 
 }  // namespace
 
@@ -86,6 +89,12 @@ void WarmUp::run() {
   for (int slot = next(); slot >= 0 && !stopping_; slot = next()) {
     auto index = static_cast<SlotIndex>(slot);
     failure = read(index);
+    if (failure == RocksStore::kIsShut) {
+      // The log opens them as soon as the disk lets it.
+      std::this_thread::sleep_for(kShutWait);
+      failure.clear();
+      continue;
+    }
     if (!failure.empty()) break;
     if (note_read(index)) on_progress_();
   }
