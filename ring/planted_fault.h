@@ -40,6 +40,7 @@ enum class PlantedFault : uint8_t {
   kAcksBeforeSync,      // A replica acknowledges what its disk does not have yet.
   kRepliesBeforeSync,   // An origin answers before its own disk has the write.
   kUnloggedCounts,      // A replica whose sync has failed counts towards a quorum.
+  kFlushesAllTokens,    // A flush covers the keys of the other nodes of its rack, too.
 };
 
 #ifdef DYNO_PLANTED_FAULTS

@@ -5,7 +5,6 @@
 #pragma once
 
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <map>
 #include <random>
@@ -52,17 +51,18 @@ class FoldedLog : public FrameLog {
   // The key's one frame; empty if there is none.
   [[nodiscard]] std::string read(int db, std::string_view name) {
     Entries& entries = keys_[{db, std::string(name)}];
-    fold_range(db, &entries, 0, entries.size());
+    fold_range(db, name, &entries, 0, entries.size());
     return entries.empty() ? std::string() : entries.front();
   }
   // Visits flushes first, then every key's one frame.
   template <class Visit>
   void replay(Visit&& visit) {
-    for (size_t db = 0; db < flushed_.size(); ++db) {
-      if (flushed_[db] == 0) continue;
-      FrameWriter flush;
-      flush.add(static_cast<int>(db), {}, {.kind = FactKind::kFlush, .stamp = flushed_[db]});
-      visit(flush.finish());
+    for (int db = 0; db < kDatabaseCount; ++db) {
+      for (const auto& [range, stamp] : flushes_.pieces(db, kAllTokens)) {
+        FrameWriter flush;
+        write_flush({db, stamp, {range}}, &flush);
+        visit(flush.finish());
+      }
     }
     for (const auto& [key, _] : keys_) {
       const std::string frame = read(key.first, key.second);
@@ -89,11 +89,7 @@ class FoldedLog : public FrameLog {
     }
   }
   void add(const Delta& delta) {
-    if (is_flush(delta)) {
-      Stamp& flushed = flushed_[static_cast<size_t>(delta.db)];
-      flushed = std::max(flushed, delta.facts[0].stamp);
-      return;
-    }
+    if (is_flush(delta)) return flushes_.raise(flush_of(delta));
     FrameWriter alone;
     for (const Fact& fact : delta.facts) alone.add(delta.db, delta.key, fact);
     add(delta.db, delta.key, alone.finish());
@@ -103,13 +99,13 @@ class FoldedLog : public FrameLog {
     entries.emplace_back(entry);
     if (random_() % 4 != 0) return;
     const size_t begin = random_() % entries.size();
-    fold_range(db, &entries, begin, begin + 1 + random_() % (entries.size() - begin));
+    fold_range(db, name, &entries, begin, begin + 1 + random_() % (entries.size() - begin));
   }
-  void fold_range(int db, Entries* entries, size_t begin, size_t end) {
+  void fold_range(int db, std::string_view name, Entries* entries, size_t begin, size_t end) {
     const auto first = entries->begin() + static_cast<ptrdiff_t>(begin);
     const auto last = entries->begin() + static_cast<ptrdiff_t>(end);
     const std::vector<std::string_view> views(first, last);
-    FoldBounds bounds{.flushed = flushed_[static_cast<size_t>(db)], .is_first = begin == 0};
+    FoldBounds bounds{.flushed = flushes_.of_key(db, name, kHashSeed), .is_first = begin == 0};
     // In one or in many slices.
     if (random_() % 2 == 0) bounds.facts_at_once = 1 + random_() % 5;
     std::string folded;
@@ -120,7 +116,7 @@ class FoldedLog : public FrameLog {
 
   std::mt19937 random_;
   std::map<std::pair<int, std::string>, Entries> keys_;
-  std::array<Stamp, kDatabaseCount> flushed_{};
+  FlushMap flushes_;
 };
 
 }  // namespace dyno

@@ -49,7 +49,7 @@ std::string World::difference() const {
       return key + " differs on node " + std::to_string(node);
     }
   }
-  return "";
+  return flushed_difference();
 }
 
 bool World::is_settled(std::string* why) const {
@@ -103,6 +103,7 @@ void World::check_end() {
     if (is_judged(key)) check_key(key, history);
   }
   check_values();
+  check_flushed();
   auto pulled = [this] {
     uint64_t keys = 0;
     for (const Process& process : processes_) {

@@ -108,6 +108,7 @@ constexpr World::Simplify kSimplifications[] = {
     [](Conditions& c) { c.cold_percent = 0; },
     [](Conditions& c) { c.refused_per_thousand = 0; },
     [](Conditions& c) { c.short_turns_percent = 0; },
+    [](Conditions& c) { c.flush_every_us = 0; },
     [](Conditions& c) { c.op_every_us *= 4; },
 };
 
@@ -147,7 +148,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kOneDonor, "one donor", 206, Scene::kLostWithMemory},
     {dyno::PlantedFault::kBlindWrites, "blind writes", 207},
     {dyno::PlantedFault::kHintCounts, "hint counts", 201},
-    {dyno::PlantedFault::kSkippedCounts, "skipped counts", 214},
+    {dyno::PlantedFault::kSkippedCounts, "skipped counts", 223},
     {dyno::PlantedFault::kAliveVersions, "alive versions", 210, Scene::kSlowRemovals},
     {dyno::PlantedFault::kNoHold, "no hold", 211},
     {dyno::PlantedFault::kNoConfirming, "no confirming", 211},
@@ -163,6 +164,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kAcksBeforeSync, "acks before sync", 228, Scene::kBlackout},
     {dyno::PlantedFault::kRepliesBeforeSync, "replies before sync", 206, Scene::kBlackout},
     {dyno::PlantedFault::kUnloggedCounts, "failed sync counts", 228, Scene::kBlackout},
+    {dyno::PlantedFault::kFlushesAllTokens, "flushes all tokens", 311},
     {dyno::PlantedFault::kNone, "whole key wins", 201, Scene::kNone,
      &dyno::PlantedFaults::whole_key_wins},
     {dyno::PlantedFault::kNone, "no generations", 202, Scene::kNone,

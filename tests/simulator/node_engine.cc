@@ -7,6 +7,7 @@
 #include "protocol/check.h"
 #include "protocol/resp_request.h"
 #include "ring/joined_frames.h"
+#include "ring/planted_fault.h"
 
 namespace dyno::simulator {
 namespace {
@@ -68,8 +69,8 @@ class ToldStore final : public RingStore {
 // More actors than one process ever becomes (Replica::become_new_actor()).
 constexpr uint32_t kActors = 1000;
 
-RequestKey key_of(const std::string& name) {
-  return {0, name, token_of(name, NodeEngine::kHashSeed)};
+RequestKey key_of(const std::string& name, int db = 0) {
+  return {static_cast<uint8_t>(db), name, token_of(name, NodeEngine::kHashSeed)};
 }
 
 }  // namespace
@@ -84,6 +85,9 @@ NodeEngine::NodeEngine(const Topology& topology, NodeIndex self, uint32_t incarn
       expirer_(node_.client.executor()) {
   set_time(unix_ms);
   node_.replica.clock().advance_to(first_stamp_of(unix_ms));
+  if (!is_planted(PlantedFault::kFlushesAllTokens)) {
+    node_.replica.set_ranges(topology.node(self).ranges);
+  }
   if (topology.is_single_replica()) node_.client.executor().set_recorder(nullptr);
 }
 
@@ -119,6 +123,13 @@ std::optional<std::string> NodeEngine::run(std::string_view requests) {
   return reply;
 }
 
+std::string NodeEngine::run_in(int db, const std::vector<std::string>& words) {
+  node_.client.session().db = db;
+  std::string reply = node_.run(words);
+  node_.client.session().db = 0;
+  return reply;
+}
+
 std::vector<Frame> NodeEngine::take_written(bool apart) {
   JoinedFrames frames;
   for (const ReplicaNode::Written& written : node_.written) {
@@ -149,8 +160,8 @@ std::string NodeEngine::state_of(const std::string& key) {
   return state;
 }
 
-Version NodeEngine::version_of(const std::string& key) {
-  return store_.version(key_of(key), false);
+Version NodeEngine::version_of(const std::string& key, int db) {
+  return store_.version(key_of(key, db), false);
 }
 
 }  // namespace dyno::simulator

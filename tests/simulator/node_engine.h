@@ -56,6 +56,8 @@ class NodeEngine {
   // Runs encoded requests and returns the reply to the last one, or nothing when none ran because
   // values are on disk.
   [[nodiscard]] std::optional<std::string> run(std::string_view requests);
+  // Runs one command in another database, whose values are never on disk.
+  [[nodiscard]] std::string run_in(int db, const std::vector<std::string>& words);
   // From now on, values may leave memory and be on disk only.
   void spill() { cold_ = std::make_unique<ColdValues>(node_.client, &node_.replica); }
   // Null before spill().
@@ -71,7 +73,7 @@ class NodeEngine {
   [[nodiscard]] std::string state_of(const std::string& key);
   [[nodiscard]] HeldKey held(const std::string& key) { return held_of(state_of(key)); }
   // Equal on two nodes when commands see the same key there.
-  [[nodiscard]] Version version_of(const std::string& key);
+  [[nodiscard]] Version version_of(const std::string& key, int db = 0);
   [[nodiscard]] bool has_tombstones(SlotIndex slot) {
     return !node_.replica.slot(slot).awaiting.empty();
   }

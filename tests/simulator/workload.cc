@@ -247,14 +247,15 @@ void World::next_op() {
   submit(draw_op());
 }
 
+void World::use_slot(SlotIndex slot) {
+  if (used_.contains(slot)) return;
+  used_.insert(slot);
+  slots_.push_back(slot);
+}
+
 void World::submit(Op op) {
   if (!processes_[op.node].up) return;
-  for (const std::string& key : op.keys) {
-    SlotIndex slot = slot_of(token_of(key, NodeEngine::kHashSeed));
-    if (used_.contains(slot)) continue;
-    used_.insert(slot);
-    slots_.push_back(slot);
-  }
+  for (const std::string& key : op.keys) use_slot(slot_of(token_of(key, NodeEngine::kHashSeed)));
   uint64_t id = op.id;
   NodeIndex node = op.node;
   ledger_.ops[id] = std::move(op);

@@ -34,7 +34,8 @@ std::string Conditions::describe() const {
          (wish_percent > 0 ? ", operator " + number(wish_percent) + " %" : "") +
          (move_percent > 0 ? ", moves " + number(move_percent) + " %" : "") +
          (hint_disk_bytes > 0 ? ", hints on disk " + std::to_string(hint_disk_bytes) : "") +
-         (grows ? ", grows" : "") + (fails_over ? ", fails over to other data centers" : "") +
+         (flush_every_us > 0 ? ", flushes" : "") + (grows ? ", grows" : "") +
+         (fails_over ? ", fails over to other data centers" : "") +
          (absence_us > 0 ? ", gives up after " + number(absence_us / kMs) + " ms" : "") +
          (refused_per_thousand > 0
               ? ", frames refused " + std::to_string(refused_per_thousand) + "/K"
@@ -52,7 +53,8 @@ World::World(uint64_t seed, bool verbose, std::span<const Simplify> simplify)
       disk_random_(~seed),
       cold_random_(seed ^ 0xc01d),
       turn_random_(seed ^ 0x7124),
-      move_random_(seed ^ 0x30bed) {
+      move_random_(seed ^ 0x30bed),
+      flush_random_(seed ^ 0xf1a5) {
   draw_conditions();
   build_topology();
   draw_keys();
@@ -114,6 +116,7 @@ void World::draw_conditions() {
   Random refusals(seed_ ^ 0x4ef5);
   c.refused_per_thousand =
       refusals.percent(25) ? static_cast<uint64_t>(refusals.between(2, 100)) : 0;
+  c.flush_every_us = flush_random_.percent(25) ? flush_random_.between(100, 800) * kMs : 0;
   Random hints(seed_ ^ 0x5e1f);
   c.hint_disk_bytes = hints.percent(50) ? static_cast<size_t>(hints.between(1000, 30'000)) : 0;
   Random wishes(seed_ ^ 0x3154);
@@ -297,6 +300,7 @@ bool World::run() {
   // Leaves time for all to start; bursts begin at whole multiples of their period.
   at(6 * kSecond, [this] { play_scene(); });
   if (conditions_.grows) at(6 * kSecond, [this] { grow(0); });
+  if (conditions_.flush_every_us > 0) at(3 * kSecond, [this] { next_flush(); });
   if (conditions_.has_disks) copy_disk();
   if (conditions_.fault_every_us > 0) at(3 * kSecond, [this] { next_fault(); });
   run_until(conditions_.load_us);

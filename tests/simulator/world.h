@@ -12,6 +12,7 @@
 //   faults.cc    random faults
 //   scenes.cc    faults that must coincide
 //   workload.cc  clients
+//   flushes.cc   flushes, with keys and checks of their own
 //   checks.cc, checks_end.cc    what must hold, always and at the end
 #pragma once
 
@@ -76,6 +77,7 @@ struct Conditions {
   size_t hint_disk_bytes = 0;         // Of each stream.
   bool grows = false;                 // The last data center is added while clients are at work.
   bool fails_over = false;            // Requests may run in other data centers.
+  int64_t flush_every_us = 0;         // A flush, or a write for one to remove; 0: none.
   int64_t hurry = 1;                  // Divides waits of seconds, so that more happens in a run.
 
   [[nodiscard]] std::string describe() const;
@@ -158,6 +160,14 @@ class World {
     std::vector<std::function<void()>> backlog;        // Events that wait for the end of a pause.
     std::vector<std::function<void()>> parked;         // Commands that wait for their values.
     bool has_next_turn = false;                        // A turn that resumes links is scheduled.
+  };
+  // A flush, or the write of a key that one may remove.
+  struct Flushing {
+    NodeIndex node = kNoNode;
+    uint32_t incarnation = 0;
+    Stamp stamp = 0;
+    std::string key;
+    bool is_increment = false;
   };
   // One direction of a connection.
   struct Pipe {
@@ -289,12 +299,18 @@ class World {
   void draw_keys();
   [[nodiscard]] Op draw_op();
   void say(int64_t after_us, NodeIndex node, int lane, const char* verb);
+  void use_slot(SlotIndex slot);
   void submit(Op op);
   void next_op();
   void gather_dues(Op* op, uint16_t dc);
   void issue(uint64_t id);
   void route(uint64_t id, uint16_t lane);
   void answered(uint64_t id, Outcome outcome, const std::string& bytes);
+
+  // Flushes.
+  void next_flush();
+  [[nodiscard]] std::string flushed_difference() const;
+  void check_flushed();
 
   // Checks.
   void look();
@@ -341,6 +357,7 @@ class World {
   Random cold_random_;
   Random turn_random_;
   Random move_random_;
+  Random flush_random_;
   Conditions conditions_;
   Scene scene_ = Scene::kNone;
   bool churn_ = false;  // Much happens to few keys of a small ring.
@@ -376,6 +393,8 @@ class World {
   std::set<std::string> seen_once_;  // Answers that may occur only once in a healthy period.
   Stamp horizon_ = 0;                // The largest of any node so far.
   Ledger ledger_;
+  std::vector<Flushing> flushes_;
+  std::vector<Flushing> flushable_;
   uint64_t next_op_ = 1;
   std::map<std::string, uint64_t> probes_;
   std::vector<std::string> failures_;

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Flushes, in a database of their own, since the ledger knows none. Each of its keys is written
+// once, and nodes flush one by one, as when the parts of a FLUSHDB come late or never. At the end a
+// key is gone if, and only if, a node that owns it has flushed later.
+#include <algorithm>
+#include <array>
+
+#include "tests/simulator/world.h"
+
+namespace dyno::simulator {
+namespace {
+
+constexpr int kDb = 1;
+constexpr size_t kKeysMax = 24;
+constexpr std::array kVerbs = {"SET", "SADD", "RPUSH", "INCRBY"};
+
+}  // namespace
+
+void World::next_flush() {
+  if (calm_) return;
+  at(flush_random_.between(1, 2 * conditions_.flush_every_us), [this] { next_flush(); });
+  const bool flushes = flush_random_.percent(15);
+  if (!flushes && flushable_.size() == kKeysMax) return;
+  // The name makes the other checks pass over it.
+  const std::string key = "x" + std::to_string(flush_random_.next());
+  const Token token = token_of(key, NodeEngine::kHashSeed);
+  const auto rack =
+      static_cast<RackNumber>(flush_random_.between(1, std::ssize(topology_.racks())));
+  const NodeIndex node = topology_.owner(rack, token);
+  Process& process = processes_[node];
+  if (!process.up || process.paused) return;
+  const auto lane = static_cast<uint16_t>(flush_random_.below(std::ssize(process.lanes)));
+  const Plan plan = process.lanes[lane]->plan(std::array{token}, true, false, Level::kDcOne);
+  if (plan.kind != Plan::Kind::kLocal) return;
+  const std::string verb = kVerbs[static_cast<size_t>(flush_random_.below(kVerbs.size()))];
+  process.engine->set_time(now_of(node).unix_ms);
+  (void)process.engine->run_in(kDb, flushes ? std::vector<std::string>{"FLUSHDB"}
+                                            : std::vector<std::string>{verb, key, "1"});
+  std::vector<Frame> frames = process.engine->take_written();
+  if (frames.empty()) return;
+  const Flushing done{node, process.incarnation, process.engine->clock(), key, verb == "INCRBY"};
+  (flushes ? flushes_ : flushable_).push_back(done);
+  if (flushes) {
+    probe("database flushed");
+    note({}, "node " + std::to_string(node) + " flushes at " + std::to_string(done.stamp));
+  } else {
+    use_slot(slot_of(token));
+    note_frame(node, "wrote", frames.front().bytes);
+  }
+  process.lanes[lane]->publish(std::move(frames));
+  settle(node, lane);
+}
+
+std::string World::flushed_difference() const {
+  for (const Flushing& write : flushable_) {
+    const Version first = processes_[owner(1, write.key)].engine->version_of(write.key, kDb);
+    for (const Topology::Rack& rack : topology_.racks()) {
+      const NodeIndex node = owner(rack.number, write.key);
+      if (processes_[node].engine->version_of(write.key, kDb) == first) continue;
+      return write.key + " differs on node " + std::to_string(node);
+    }
+  }
+  return "";
+}
+
+void World::check_flushed() {
+  const auto is_alive = [this](const Flushing& each) {
+    return processes_[each.node].incarnation == each.incarnation;
+  };
+  for (const Flushing& write : flushable_) {
+    bool may_be_gone = !is_alive(write);
+    bool must_be_gone = false;
+    for (const Flushing& flush : flushes_) {
+      const bool owns = topology_.owns(flush.node, token_of(write.key, NodeEngine::kHashSeed));
+      if (!owns || flush.stamp < write.stamp) continue;
+      may_be_gone = true;
+      // A flush spares the increments that it has not seen.
+      must_be_gone |= is_alive(flush) && !write.is_increment;
+    }
+    NodeEngine& engine = *processes_[owner(1, write.key)].engine;
+    const bool is_gone = engine.run_in(kDb, {"EXISTS", write.key}) == ":0\r\n";
+    probe(is_gone ? "key was flushed" : "key outlived the flushes");
+    if (is_gone && !may_be_gone) return fail(write.key + " is gone without a flush", write.key);
+    if (!is_gone && must_be_gone) return fail(write.key + " outlived a flush", write.key);
+  }
+}
+
+}  // namespace dyno::simulator
