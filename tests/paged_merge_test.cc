@@ -75,11 +75,17 @@ TEST_CASE("a write of another replica reads only the pages that it changes") {
   pair.check_equal();
 }
 
-TEST_CASE("increments that a deletion had not seen survive in a paged value") {
-  Pair pair;
-  CHECK(pair.there("HINCRBY hash f7 5") == ":12\r\n");
-  (void)pair.pages_for("DEL hash");
-  CHECK(pair.there("HGETALL hash") == "*2\r\n" + bulk_reply("f7") + bulk_reply("5"));
+TEST_CASE("increments that a removal had not seen survive in a paged value, which is not read") {
+  for (const char* removal : {"DEL hash", "FLUSHALL"}) {
+    CAPTURE(std::string(removal));
+    Pair pair;
+    (void)pair.pages_for("HINCRBY hash seen 1");
+    CHECK(pair.there("HINCRBY hash f7 5") == ":12\r\n");
+    CHECK(pair.pages_for(removal) == 0);
+    CHECK(pair.there("HGETALL hash") == "*2\r\n" + bulk_reply("f7") + bulk_reply("5"));
+    for (const ReplicaNode::Written& each : pair.there.written) (void)pair.here.receive(each.frame);
+    pair.check_equal();
+  }
 }
 
 TEST_CASE("a flush that is older than all of a paged value changes nothing") {

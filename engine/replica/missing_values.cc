@@ -40,12 +40,12 @@ bool ask(Replica& replica, int db, std::string_view name, Keys* to_pull) {
   return false;
 }
 
-// Whether the delta leaves nothing of the cold key's present value.
+// Whether the delta leaves nothing of the cold key's present value. Increments may survive, but
+// their totals are in memory.
 bool replaces(Replica& replica, const Delta& delta, int64_t now_ms) {
   SlotIndex slot = replica.keyspace().hash(delta.key).slot();
   const KeyState state(replica, slot, delta.db, delta.key);
-  // Increments may survive a clear.
-  if (state.expiry_floor(now_ms) != 0 || state.record().counters != nullptr) return false;
+  if (state.expiry_floor(now_ms) != 0) return false;
   return std::any_of(delta.facts.begin(), delta.facts.end(), [&](const Fact& fact) {
     return fact.kind == FactKind::kClear && fact.stamp > state.record().latest;
   });
@@ -138,8 +138,8 @@ bool flush_lacks_values(Replica& replica, const Flush& flush, int64_t now_ms, Ke
         const KeyState state(replica, index, key.db, key.name);
         Stamp floor = std::max(flush.stamp, state.floor(now_ms));
         const KeyRecord& record = state.record();
-        const bool is_undivided = record.latest < floor || is_whole_above(record, floor);
-        if (is_undivided && record.counters == nullptr) continue;
+        if (record.latest < floor) continue;
+        if (record.counters == nullptr && is_whole_above(record, floor)) continue;
       }
       lacks |= needs_all(replica, key.db, key.name) && ask(replica, key.db, key.name, to_pull);
     }
