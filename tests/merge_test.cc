@@ -74,6 +74,21 @@ TEST_CASE("what survives an eviction keeps the deadline of its key; a new key do
   }
 }
 
+TEST_CASE("an increment that was made in time expires with a key that is evicted too late") {
+  Trio trio;
+  trio.a("INCR k");
+  trio.a("PEXPIRE k 10");
+  trio.share(trio.a);
+  trio.advance(1);
+  trio.b("INCR k");
+  trio.advance(20);
+  trio.a.evict("k");
+  trio.share(trio.a);
+  trio.share(trio.b);
+  for (ReplicaNode* node : {&trio.a, &trio.b, &trio.c}) CHECK((*node)("EXISTS k") == ":0\r\n");
+  trio.check_equal();
+}
+
 TEST_CASE("SET KEEPTTL keeps no deadline of a former key") {
   Trio trio;
   trio.a("SADD emptied m");

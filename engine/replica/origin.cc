@@ -174,10 +174,10 @@ void Origin::Write::evict() {
   Stamp upto = state_->latest + 1;
   if (stamp_rack(upto) == 0) ++upto;
   if (replica_.faults.eviction_deletes_now) upto = stamp_after(state_->latest);
-  const int64_t deadline_ms = state_->deadline_ms;
+  const int64_t deadline_ms = state_->lapsed ? -1 : state_->deadline_ms;
   clear(upto);
   // What survives was written to a key with this deadline, and its client relies on that.
-  if (deadline_ms > pending().now_ms) {
+  if (deadline_ms >= 0) {
     state_.set_deadline(upto, deadline_ms);
     emit({.kind = FactKind::kDeadline, .stamp = upto, .number = deadline_ms});
   }
