@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <chrono>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -15,6 +16,7 @@
 #include <memory>
 #include <random>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -158,6 +160,7 @@ TEST_CASE("a scratch store is emptied, and takes values again") {
     reads[0].name = "a";
     disk.store.read_keys(reads);
     CHECK(reads[0].bytes == value);
+    if (round == 1) std::filesystem::remove_all(disk.options.path);
     REQUIRE(disk.store.erase_all() == "");
     disk.store.read_keys(reads);
     CHECK(reads[0].failure.empty());
@@ -353,6 +356,24 @@ TEST_CASE("the store goes on whichever sync of its list of files fails") {
     disk.reopen();
     CHECK(disk.read() == std::map<std::string, std::string>{{"before", "v"}, {"probe", "x"}});
   }
+}
+
+TEST_CASE("the disk may fill up at the list of files, and then refuse the log") {
+  Disk disk;
+  REQUIRE(disk.set("before", 10, "v", true) == "");
+  disk.faults->failure = rocksdb::IOStatus::NoSpace("the disk is full");
+  std::ifstream(disk.options.path + "/CURRENT") >> disk.faults->ending;
+  disk.faults->failing_appends = 1;
+  CHECK(disk.store.compact() != "");
+  disk.faults->ending = ".log";
+  disk.faults->failing_syncs = 1;
+  CHECK(disk.store.sync() != "");
+  // RocksDB tries to resume by itself.
+  std::this_thread::sleep_for(std::chrono::milliseconds(200));
+  disk.faults->failing_syncs = 0;
+  disk.resume_until_it_works();
+  disk.reopen();
+  CHECK(disk.read() == std::map<std::string, std::string>{{"before", "v"}, {"probe", "x"}});
 }
 
 TEST_CASE("a disk may be full when there is nothing to flush") {

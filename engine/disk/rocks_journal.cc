@@ -313,16 +313,23 @@ std::string Journal::add_file(const WriteBuffer& buffer, uint64_t end) {
   if (status.ok()) status = fill_file(buffer, end, &file);
   if (status.ok()) status = file.Finish();
   std::string why = status.ok() ? sync() : text(status);
-  if (why.empty()) {
-    rocksdb::IngestExternalFileOptions ingest;
-    ingest.move_files = true;
-    ingest.write_global_seqno = false;
-    // Without a snapshot, the store's first file would also show in those taken while it is added.
-    const rocksdb::ManagedSnapshot before(db_);
-    why = text(db_->IngestExternalFile({path}, ingest));
-  }
+  if (why.empty()) why = ingest(path);
   if (!why.empty()) options.env->DeleteFile(path).PermitUncheckedError();
   return why;
+}
+
+// RocksDB 7 does not note that its list of files fails here. It aborts when it resumes afterwards,
+// unless files may not be deleted; and only opening it again makes it write a new list.
+std::string Journal::ingest(const std::string& path) {
+  rocksdb::IngestExternalFileOptions options;
+  options.move_files = true;
+  options.write_global_seqno = false;
+  // Without a snapshot, the store's first file would also show in those taken while it is added.
+  const rocksdb::ManagedSnapshot before(db_);
+  rocksdb::Status status = db_->DisableFileDeletions();
+  if (status.ok()) status = db_->IngestExternalFile({path}, options);
+  if (status.ok()) status = db_->EnableFileDeletions(/*force=*/false);
+  return status.ok() ? std::string() : use_log([&] { return status; });
 }
 
 std::string Journal::drop_pages(size_t family) {

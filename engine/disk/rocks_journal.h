@@ -129,6 +129,7 @@ class Journal {
   [[nodiscard]] std::string add_file(const WriteBuffer& buffer, uint64_t end);
   [[nodiscard]] rocksdb::Status fill_file(const WriteBuffer& buffer, uint64_t end,
                                           rocksdb::SstFileWriter* file);
+  [[nodiscard]] std::string ingest(const std::string& path);
   [[nodiscard]] std::string drop_pages(size_t family);
 
   rocksdb::DB* db_ = nullptr;

@@ -33,6 +33,12 @@ constexpr const char* kPageFamilies[] = {"journal_a", "journal_b"};
 // An empty file: see RocksStore::lacks_writes().
 constexpr const char* kSalvagedName = "/salvaged";
 
+std::string make_folder(const std::string& path) {
+  std::error_code error;
+  std::filesystem::create_directories(path, error);
+  return error ? "it cannot be made: " + error.message() : std::string();
+}
+
 // What opening the files again makes: a log, lists of files, and options under two names.
 constexpr int kOpeningFiles = 8;
 
@@ -160,13 +166,8 @@ RocksStore::~RocksStore() {
 std::string RocksStore::open(const Options& options) {
   options_ = options;
   fold_.set_hash_rule(options.hash_rule);
-  std::error_code error;
-  std::filesystem::create_directories(options.path, error);
-  if (error) return "it cannot be made: " + error.message();
-  if (options.is_scratch) {
-    std::string why = refusal(rocksdb::DestroyDB(options.path, record_options(options, fold_)));
-    return why.empty() ? open_files() : why;
-  }
+  if (options.is_scratch) return open_empty();
+  if (std::string why = make_folder(options.path); !why.empty()) return why;
   std::string why = open_or_salvage();
   if (!options.replaces_damaged) return why;
   if (why.empty()) why = text(files_->db->VerifyChecksum());
@@ -312,8 +313,15 @@ std::string RocksStore::write(Batch& batch, bool sync) {
 std::string RocksStore::erase_all() {
   std::unique_lock lock(mutex_);
   files_.reset();
+  return open_empty();
+}
+
+std::string RocksStore::open_empty() {
+  // An attempt that fails may have removed the folder.
+  std::string why = make_folder(options_.path);
   // With its default options RocksDB writes a log, and aborts if the disk refuses that.
-  std::string why = text(rocksdb::DestroyDB(options_.path, record_options(options_, fold_)));
+  if (why.empty())
+    why = refusal(rocksdb::DestroyDB(options_.path, record_options(options_, fold_)));
   return why.empty() ? open_files() : why;
 }
 

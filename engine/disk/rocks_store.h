@@ -165,6 +165,7 @@ class RocksStore {
 
  private:
   struct Files;
+  [[nodiscard]] std::string open_empty();
   [[nodiscard]] std::string open_or_salvage();
   [[nodiscard]] std::string open_intact();
   [[nodiscard]] std::string replace();

@@ -38,6 +38,7 @@ bool KeptValues::sync() {
   if (log_.is_failing()) return false;
   const uint64_t position = log_.appended();
   if (position == synced_) return true;
+  const uint64_t failures = log_.figures().failures;
   // Waits even for a slow disk: otherwise memory would grow.
   while (!log_.drain(kDrainMs, position)) {
     if (log_.is_failing()) return false;
@@ -46,6 +47,8 @@ bool KeptValues::sync() {
     log_.report_failure(why);
     return false;
   }
+  // The files may have been opened again in between, without what was not synced.
+  if (log_.figures().failures != failures) return false;
   synced_ = position;
   return true;
 }
@@ -56,7 +59,7 @@ void KeptValues::write(std::vector<Leaving>& values) {
     std::erase_if(values, [&](const Leaving& each) { return !is_unchanged(each); });
   }
   const std::lock_guard lock(mutex_);
-  if (!returned_.empty() && log_.figures().failing_since_ms == 0) returned_ = {};
+  if (!returned_.empty() && !log_.has_failed()) returned_ = {};
 }
 
 void KeptValues::note_left(const ColdName& name) {
@@ -66,7 +69,7 @@ void KeptValues::note_left(const ColdName& name) {
 
 bool KeptValues::restore(Key& key, Returning& value) {
   if (!loader_.give(key, value.value)) return false;
-  if (!log_.is_failing()) return true;
+  if (!log_.has_failed()) return true;
   std::string mark = mark_of(key);
   const std::lock_guard lock(mutex_);
   returned_[value.name] = std::move(mark);

@@ -231,7 +231,10 @@ bool WriteLog::drain(int64_t timeout_ms, uint64_t position) {
   if (is_written()) return true;
   hurries_ = true;
   wake_.notify_one();
-  return written_.wait_for(lock, std::chrono::milliseconds(timeout_ms), is_written);
+  const bool was_failing = failing_.load();
+  written_.wait_for(lock, std::chrono::milliseconds(timeout_ms),
+                    [&] { return is_written() || (!was_failing && failing_.load()); });
+  return is_written();
 }
 
 WriteLog::Figures WriteLog::figures() const {

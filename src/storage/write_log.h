@@ -106,8 +106,10 @@ class WriteLog final : public FrameLog {
   // Called regularly by the network threads: checks whether the disk is late.
   void look_at_time();
   [[nodiscard]] bool is_failing() const { return failing_.load(std::memory_order_relaxed); }
+  // The same, but also while the log tries to recover.
+  [[nodiscard]] bool has_failed() const { return failing_since_ms_.load() != 0; }
   // Waits until everything appended before, up to `position`, is with the system, but at most
-  // `timeout_ms`. Meanwhile the thread writes without gathering.
+  // `timeout_ms`, or until the disk begins to fail. Meanwhile the thread writes without gathering.
   [[nodiscard]] bool drain(int64_t timeout_ms, uint64_t position = UINT64_MAX);
   // Makes the thread check that the directory still exists.
   void look();
@@ -203,8 +205,8 @@ class WriteLog final : public FrameLog {
   Slots dirty_;
   Known known_;
   std::string reason_;
-  int64_t failing_since_ms_ = 0;
 
+  std::atomic<int64_t> failing_since_ms_{0};  // Changes under mutex_.
   std::atomic<uint64_t> queued_{0};
   std::atomic<int64_t> oldest_us_{0};  // When the oldest unwritten frame was appended, or 0.
   std::atomic<int64_t> late_us_{0};    // The same for the frame that was found late.

@@ -60,6 +60,7 @@ void WriteLog::fail(const std::string& reason, std::string_view unwritten,
     queue_.clear();
     queued_.store(0, std::memory_order_relaxed);
   }
+  written_.notify_all();
   on_state_(reason);
   // Commands that wait for room in the queue are now refused.
   on_progress_();
@@ -117,7 +118,7 @@ void WriteLog::recover() {
   {
     std::lock_guard lock(mutex_);
     is_restoring_ = false;
-    since_ms = std::exchange(failing_since_ms_, 0);
+    since_ms = failing_since_ms_.exchange(0);
     reason_.clear();
   }
   is_unsynced_ = false;
