@@ -194,6 +194,17 @@ size_t AntiEntropy::flight_bytes(NodeIndex node) const {
   return std::clamp(static_cast<size_t>(rate_from(node)), kFlightBytesMin, kFlightBytes);
 }
 
+// Of all lists that are asked for at once.
+size_t AntiEntropy::listed_bytes(NodeIndex node) const {
+  return std::clamp(static_cast<size_t>(rate_from(node)), kFlightBytesMin,
+                    kListedKeys * sizeof(ListedKey));
+}
+
+// No answer can be held to less than kFlightBytesMin.
+size_t AntiEntropy::questions_max(NodeIndex node) const {
+  return std::min(kPullsAtOnce * (flight_bytes(node) / kFlightBytesMin), kSmallAtOnce);
+}
+
 // Over a slow line, a question should not be larger than its answer may be.
 size_t AntiEntropy::keys_at_once(NodeIndex node, const Place& place) const {
   const size_t most = flight_bytes(node) / kPullsInFlight / sizeof(uint64_t);
@@ -223,7 +234,8 @@ void AntiEntropy::ask_pulls(Now now, NodeIndex node, Round& round) {
     append_extension(kPartTag, part, &extensions);
     StatePiece piece{place.piece.state, place.pieces.size(), place.piece.size};
     append_extension(kPieceTag, piece, &extensions);
-    Room room{static_cast<uint32_t>(flight_bytes(node))};
+    Room room{
+        static_cast<uint32_t>(flight_bytes(node) * kPullsAtOnce / std::max(count, kPullsAtOnce))};
     if (room.bytes < kFlightBytes) append_extension(kRoomTag, room, &extensions);
     pull.extensions = extensions;
     ask(now, node, round, Step::kPull, MessageKind::kPull, pull);
@@ -232,9 +244,8 @@ void AntiEntropy::ask_pulls(Now now, NodeIndex node, Round& round) {
 
 void AntiEntropy::ask_lists(Now now, NodeIndex node, Round& round) {
   round.answered_bytes = 0;
-  const size_t count = std::min(kListsAtOnce, round.differ.size());
-  const size_t room = std::max(static_cast<size_t>(rate_from(node)), kFlightBytesMin);
-  const size_t keys = std::min(room / sizeof(ListedKey), kListedKeys);
+  const size_t count = std::min(round.lists_at_once, round.differ.size());
+  const size_t keys = listed_bytes(node) / sizeof(ListedKey);
   for (size_t i = 0; i < count; ++i) {
     const Place& place = round.differ[i];
     std::string extensions;
@@ -376,7 +387,12 @@ void AntiEntropy::handle_list(Now now, NodeIndex from, uint64_t id, const ListAn
   }
   if (!place.hashes.empty()) round->listed.push_back(std::move(place));
   round->answered_bytes += answer.keys.size() * sizeof(ListedKey);
-  if (round->questions.empty()) pace(now, from, *round, kNever);
+  if (!round->questions.empty()) return;
+  size_t at_once = round->lists_at_once;
+  if (round->answered_bytes < listed_bytes(from) / 4) at_once *= 2;
+  if (round->answered_bytes > listed_bytes(from) / 2) at_once /= 2;
+  round->lists_at_once = std::max(std::min(at_once, questions_max(from)), kListsAtOnce);
+  pace(now, from, *round, kNever);
 }
 
 bool AntiEntropy::Place::take(const StatePiece& next, std::string_view bytes) {
@@ -453,7 +469,7 @@ void AntiEntropy::pulled(Now now, NodeIndex from, Round& round, const PullAnswer
   if (place.pulled < place.hashes.size()) round.listed.push_back(std::move(place));
   if (!round.questions.empty()) return;
   if (round.answered_bytes < flight_bytes(from) / 2) {
-    round.pulls_at_once = std::min(2 * round.pulls_at_once, kPullsAtOnce);
+    round.pulls_at_once = std::min(2 * round.pulls_at_once, questions_max(from));
   } else if (round.answered_bytes > flight_bytes(from)) {
     round.pulls_at_once = std::max<size_t>(round.pulls_at_once / 2, 1);
   }

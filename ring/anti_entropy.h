@@ -75,8 +75,9 @@ class AntiEntropy {
   static constexpr size_t kRanges = 16;  // Per question, each of kChunkSlots slots at most.
   static constexpr size_t kDigestsAtOnce = 8;
   static constexpr size_t kListsAtOnce = 32;
+  static constexpr size_t kSmallAtOnce = 256;    // Lists or pulls, while their answers are small.
   static constexpr size_t kListedKeys = 65'536;  // In all of those: listing blocks both nodes.
-  static constexpr size_t kPullsAtOnce = 16;
+  static constexpr size_t kPullsAtOnce = 16;     // More of them share the room of that many.
   // How many keys with tombstones one question covers, unless its first slots have more: comparing
   // them blocks both nodes.
   static constexpr size_t kTombstoneKeys = 50'000;
@@ -195,6 +196,7 @@ class AntiEntropy {
     Step step = Step::kPause;
     std::deque<uint64_t> questions;  // Not answered yet.
     size_t ranges_asked = 0;         // By the last question about ranges.
+    size_t lists_at_once = kListsAtOnce;
     size_t pulls_at_once = 1;
     size_t answered_bytes = 0;  // Of the lists or pulls that were requested together.
     size_t merged_bytes = 0;    // Already merged of the next answer's states.
@@ -244,6 +246,8 @@ class AntiEntropy {
   // In bytes per second.
   [[nodiscard]] int64_t rate_from(NodeIndex node) const;
   [[nodiscard]] size_t flight_bytes(NodeIndex node) const;
+  [[nodiscard]] size_t listed_bytes(NodeIndex node) const;
+  [[nodiscard]] size_t questions_max(NodeIndex node) const;
   [[nodiscard]] size_t keys_at_once(NodeIndex node, const Place& place) const;
   // When all answers of a step have come: asks on once the rate allows it, or after `most_us`.
   void pace(Now now, NodeIndex from, Round& round, int64_t most_us);

@@ -133,6 +133,15 @@ TEST_CASE("Many slots that differ are pulled together, with and without sums of 
   }
 }
 
+TEST_CASE("Little data in many slots takes few exchanges") {
+  FarExample example;
+  for (int i = 0; i < 3000; ++i) {
+    example.peer.registers["key" + std::to_string(i)] = {256, "value"};
+  }
+  example.pull(true);
+  CHECK(example.exchanges < 70);
+}
+
 TEST_CASE("Slots with many tombstones are compared a few at a time, and none is left out") {
   FarExample example;
   example.store.tombstone_count = 100;
