@@ -89,6 +89,30 @@ TEST_CASE("an increment that was made in time expires with a key that is evicted
   trio.check_equal();
 }
 
+TEST_CASE("nothing stays of a flushed counter, or of a deadline that came too late") {
+  Trio trio;
+  trio.a.client.session().db = 1;
+  trio.a("SET other v");
+  trio.a.client.session().db = 0;
+  trio.a("INCR counter");
+  trio.a("SET k v");
+  trio.share(trio.a);
+  trio.advance(1);
+  trio.a("FLUSHDB");
+  trio.advance(1);
+  trio.b("PEXPIRE k 100000");
+  for (int round = 0; round < 4; ++round) {
+    for (ReplicaNode* node : {&trio.a, &trio.b, &trio.c}) trio.share(*node);
+    trio.advance(10);
+    for (ReplicaNode* node : {&trio.a, &trio.b, &trio.c}) {
+      node->collect(first_stamp_of(node->client.now_ms - 1));
+    }
+  }
+  for (ReplicaNode* node : {&trio.a, &trio.b, &trio.c}) {
+    CHECK(node->replica.counts().tombstones() == 0);
+  }
+}
+
 TEST_CASE("SET KEEPTTL keeps no deadline of a former key") {
   Trio trio;
   trio.a("SADD emptied m");

@@ -523,6 +523,8 @@ void KeyMerge::finish() {
     if (floor() < lapsed_at_) pull();
   }
   if (key().exists() != state_->is_live) state_.set_live(key().exists());
+  // Even a bare deadline or type leaves a record.
+  if (!state_->is_live) state_.await_collection();
   if (key().exists()) {
     int64_t deadline_ms = state_->lapsed ? -1 : state_->deadline_ms;
     if (key().deadline() != deadline_ms) key().set_deadline(deadline_ms);

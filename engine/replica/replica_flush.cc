@@ -140,6 +140,7 @@ void Replica::forget_keys(SlotIndex index, int db) {
     KeyState state(*this, index, key.db, key.name);
     state.drop_all();
     state.end_old_deadlines();
+    state.await_collection();
   }
 }
 

@@ -87,6 +87,10 @@ bool World::is_settled(std::string* why) const {
       *why = who + " keeps what was removed";
       return false;
     }
+    if (process.engine->gone_keys() != 0) {
+      *why = who + " keeps a record that awaits no collection";
+      return false;
+    }
   }
   *why = difference();
   return why->empty();

@@ -77,6 +77,7 @@ class NodeEngine {
   [[nodiscard]] bool has_tombstones(SlotIndex slot) {
     return !node_.replica.slot(slot).awaiting.empty();
   }
+  [[nodiscard]] int64_t gone_keys() { return node_.replica.counts().gone_keys; }
   // See ReplicaNode.
   [[nodiscard]] std::string describe() {
     if (cold_) cold_->warm_all();
