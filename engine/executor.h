@@ -149,6 +149,8 @@ class Executor {
   void show(const Context& context) const;
   // MONITOR has listeners.
   void set_monitored(bool monitored) { monitored_.store(monitored, std::memory_order_relaxed); }
+  // Returns false if memory stays full. REQUIRES: no slot is locked.
+  [[nodiscard]] bool make_room();
   // Refuses commands that write with this error; an empty text allows them again. With
   // `spares_removals`, those that only remove whole keys still run. Any thread.
   void set_write_refusal(std::string text, bool spares_removals = false);
@@ -216,7 +218,6 @@ class Executor {
   // False when the slot is locked.
   [[nodiscard]] bool try_to_clear(const Departed& each);
   void depart(Departed each);
-  [[nodiscard]] bool make_room();
   [[nodiscard]] bool lacks_memory(Session& session, const CommandSpec& spec);
 
   Keyspace& keyspace_;

@@ -74,6 +74,15 @@ class CacheTest(unittest.TestCase):
                 most = 1.1 * MEMORY // 4000  # It tolerates a tenth more.
                 ring.await_true("it evicts", lambda: client.must("DBSIZE") < most)
 
+    def test_a_durable_replica_that_may_evict_nothing_moves_values(self):
+        with ColdRing("durable", ["--memory-maxmemory-policy=volatile-lru"], racks=2) as ring:
+            with ring.client(ring.nodes[0]) as client:
+                for start in range(0, 15000, 250):
+                    client.pipeline([("SET", i, b"v" * 10000) for i in range(start, start + 250)])
+                self.assertEqual(client.must("WAIT", 1, 0), 1)
+            # Its first command, since any makes it look for room.
+            self.assertGreater(ring.cold_keys(ring.nodes[1]), 0)
+
     def test_with_spill_no_replica_evicts(self):
         with ColdRing("spill", ["--memory-maxmemory-policy=allkeys-lfu"], racks=2) as ring:
             with ring.client(ring.nodes[0]) as client, ring.client(ring.nodes[1]) as small:

@@ -437,8 +437,10 @@ void LaneDriver::evict_for_peers() {
   Server& server = node_.server();
   const int64_t limit = server.limits().maxmemory_bytes;
   if (limit == 0 || !server.evicts()) return;
-  if (server.evictor().estimated_bytes() > limit + limit / kToleratedShare)
-    (void)server.make_room();
+  // As for a command: if nothing may be evicted, values move to disk.
+  if (server.evictor().estimated_bytes() > limit + limit / kToleratedShare) {
+    (void)server.executor().make_room();
+  }
 }
 
 void LaneDriver::act(Outbox& box) {

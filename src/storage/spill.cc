@@ -225,6 +225,7 @@ void Spill::move() {
     is_due_.store(false);
     lock.unlock();
     memory::return_idle();
+    const bool was_stuck = is_stuck_.load();
     bool may_move = true;
     if (is_beyond(kHighShare)) free_what_went();
     bool is_due = is_beyond(kHighShare);
@@ -243,7 +244,9 @@ void Spill::move() {
     finds_nothing_.store(monotonic_us() - moved_us > kPagesStayUs);
     bool is_full = !may_move && is_due && !will_have_room();
     // Where keys alone fill memory, each write brings a value that may go, which gains nothing.
-    const bool gains = freed_ >= std::min(coldest_.used_bytes() - limit(), kBatchFreedMin);
+    // Writes of other nodes go on meanwhile, and bring many.
+    const bool gains =
+        !was_stuck && freed_ >= std::min(coldest_.used_bytes() - limit(), kBatchFreedMin);
     if (!is_full || gains) full_since_us = monotonic_us();
     is_stuck_.store(is_full && monotonic_us() - full_since_us > kPatienceUs);
     let_in();
