@@ -408,6 +408,13 @@ bool Topology::is_covered(NodeIndex index, std::span<const NodeIndex> others) co
   return std::none_of(nodes_[index].tokens.begin(), nodes_[index].tokens.end(), is_gap);
 }
 
+// Builds that know no ranges in a flush can so share a ring whose racks have the same tokens.
+std::vector<TokenRange> Topology::flushed_ranges(NodeIndex index) const {
+  const auto is_within = [&](NodeIndex sharer) { return is_covered(sharer, {&index, 1}); };
+  const Node& node = nodes_[index];
+  return std::ranges::all_of(node.sharers, is_within) ? std::vector{kAllTokens} : node.ranges;
+}
+
 // The place is a number whose digits choose a rack: the first digit among all racks, each further
 // digit among those that are left.
 RackNumber Topology::preferred_rack(uint16_t dc_index, SlotIndex slot,

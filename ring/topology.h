@@ -168,6 +168,9 @@ class Topology {
   // Whether each key of the node belongs to one of `others`, too.
   [[nodiscard]] bool is_covered(NodeIndex index, std::span<const NodeIndex> others) const;
 
+  // The tokens that the node's flushes name: all, unless a sharer has keys that the node lacks.
+  [[nodiscard]] std::vector<TokenRange> flushed_ranges(NodeIndex index) const;
+
   // The rack of a data center that originates quorum writes to a slot, among the healthy ones; 0 if
   // there is none. Nodes that agree on which racks are healthy agree on the result. Adjacent slots
   // with the same owners are divided evenly, in one stretch for each rack. When a rack leaves, its

@@ -288,6 +288,21 @@ TEST_CASE("a node in Dynomite's form") {
   }
 }
 
+TEST_CASE("a flush names tokens only where a replica has other keys, too") {
+  Topology topology;
+  const std::vector<NodeSpec> specs = {{"dc", "r1", {0}, "h", 1},
+                                       {"dc", "r1", {100}, "h", 2},
+                                       {"dc", "r2", {0}, "h", 3},
+                                       {"dc", "r2", {100}, "h", 4},
+                                       {"dc", "r2", {200}, "h", 5}};
+  REQUIRE(Topology::make(specs, &topology).empty());
+  for (NodeIndex node = 0; node < specs.size(); ++node) {
+    const bool is_narrow = node > 2;
+    CHECK(topology.flushed_ranges(node) ==
+          (is_narrow ? topology.node(node).ranges : std::vector{kAllTokens}));
+  }
+}
+
 TEST_CASE("texts") {
   Topology topology = build(example());
   CHECK(topology.describe(topology.addresses()) ==

@@ -138,7 +138,8 @@ class Replica {
   }
   [[nodiscard]] Counts& counts() { return counts_; }
 
-  // The tokens that this node owns: all, unless some are set before it has any state.
+  // The tokens that this node speaks for when it flushes, or passes flushes on. They include those
+  // that it owns, and are all unless set before it has any state.
   void set_ranges(std::vector<TokenRange> ranges) { ranges_ = std::move(ranges); }
   [[nodiscard]] const std::vector<TokenRange>& ranges() const { return ranges_; }
   void set_sink(FrameSink* sink) { sink_ = sink; }

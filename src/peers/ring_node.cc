@@ -81,7 +81,7 @@ RingNode::RingNode(Server& server, RingMembership membership, int lanes)
       sink_(topology()),
       held_watches_(server.executor(), identity_.claim.draw) {
   replica_.clock().advance_to(first_stamp_of(unix_time_ms()));
-  replica_.set_ranges(topology().node(self()).ranges);
+  replica_.set_ranges(topology().flushed_ranges(self()));
   replica_.set_sink(&sink_);
   replica_.set_conflict_log([this](std::string_view key, Type type, Stamp lost) {
     conflict_log_.write(key, type, lost, unix_time_ms());

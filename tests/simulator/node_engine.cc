@@ -86,7 +86,7 @@ NodeEngine::NodeEngine(const Topology& topology, NodeIndex self, uint32_t incarn
   set_time(unix_ms);
   node_.replica.clock().advance_to(first_stamp_of(unix_ms));
   if (!is_planted(PlantedFault::kFlushesAllTokens)) {
-    node_.replica.set_ranges(topology.node(self).ranges);
+    node_.replica.set_ranges(topology.flushed_ranges(self));
   }
   if (topology.is_single_replica()) node_.client.executor().set_recorder(nullptr);
 }
