@@ -105,6 +105,19 @@ TEST_CASE("a flush that is older than all of a paged value changes nothing") {
   CHECK(pair.there("SCARD set") == ":3\r\n");
 }
 
+TEST_CASE("a late flush ends a deadline that has passed, and spares the later part of a value") {
+  Pair pair;
+  (void)pair.pages_for("PEXPIRE set 100");
+  ReplicaNode third{3};
+  third.client.now_ms = pair.here.client.now_ms += 10;
+  third("FLUSHALL");
+  (void)pair.pages_for("SADD set later");
+  REQUIRE(pair.cold.page_out().empty());
+  pair.there.client.now_ms += 200;
+  CHECK(pair.there.receive(third.written.front().frame).refused.empty());
+  CHECK(pair.there("SMEMBERS set") == "*1\r\n" + bulk_reply("later"));
+}
+
 TEST_CASE("a node that has to drop a key with counters does not count anew in their place") {
   Pair pair;
   pair.there("HINCRBY hash count 5");

@@ -136,8 +136,10 @@ bool flush_lacks_values(Replica& replica, const Flush& flush, int64_t now_ms, Ke
       if (!flush.contains(replica.keyspace().hash(key.name).token)) continue;
       {
         const KeyState state(replica, index, key.db, key.name);
-        Stamp floor = std::max(flush.stamp, state.floor(now_ms));
         const KeyRecord& record = state.record();
+        // The flush ends an earlier deadline, which then hides nothing.
+        const bool is_timed = record.deadline_stamp >= flush.stamp;
+        const Stamp floor = std::max(flush.stamp, is_timed ? state.floor(now_ms) : state.floor());
         if (record.latest < floor) continue;
         if (record.counters == nullptr && is_whole_above(record, floor)) continue;
       }
