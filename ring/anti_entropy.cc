@@ -222,6 +222,8 @@ void AntiEntropy::ask_pulls(Now now, NodeIndex node, Round& round) {
     if (begun == round.listed.begin()) std::swap(round.listed.front(), round.listed.back());
     const auto plain = static_cast<size_t>(begun - round.listed.begin());
     count = std::clamp<size_t>(plain, 1, count);
+    // It may be the smaller room that has made pieces of them.
+    round.pulls_at_once = std::min(round.pulls_at_once, kPullsAtOnce);
   }
   for (size_t i = 0; i < count; ++i) {
     const Place& place = round.listed[i];

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // When the keys of each database were last flushed, by token. A node flushes the tokens that it
-// owns, and no others: the nodes of a rack run their parts of FLUSHALL at different times, and a
-// key that is written in between belongs after the part of its own node. Stamps only rise, so maps
-// merge in any order. There are no more pieces than the ring has tokens.
+// speaks for (Replica::ranges()): the nodes of a rack run their parts of FLUSHALL at different
+// times, and a key that is written in between belongs after the part of its own node. Stamps only
+// rise, so maps merge in any order. There are no more pieces than the ring has tokens.
 //
 //   key of a flush's delta (delta.h) := (first:u32 last:u32)*      ascending; none: all tokens
 //   a database on disk               := stamp:u64 (first:u32 stamp:u64)*

@@ -23,8 +23,10 @@
 namespace dyno {
 namespace {
 
-// Peers list and pull at most this many slots at a time, and then none for long.
+// Peers list and pull some slots at a time, more if they are small, and then none for long.
 constexpr size_t kIndexesMax = 64;
+constexpr size_t kSmallIndexesMax = 512;
+constexpr size_t kSmallIndexKeys = 512;
 constexpr int64_t kIndexUs = 10'000'000;
 
 // What a digest may visit: keys with tombstones in a slot, and tombstones and counters in a key.
@@ -183,7 +185,11 @@ const RingStore::KeyIndex& RingStore::index_of(SlotIndex slot) {
   indexed_us_ = monotonic_us();
   auto known = indexes_.find(slot);
   if (known != indexes_.end()) return known->second;
-  if (indexes_.size() >= kIndexesMax) indexes_.clear();
+  if (indexes_.size() >= kIndexesMax) {
+    const auto is_large = [](const auto& each) { return each.second.size() > kSmallIndexKeys; };
+    const auto large = static_cast<size_t>(std::ranges::count_if(indexes_, is_large));
+    if (large >= kIndexesMax || indexes_.size() >= kSmallIndexesMax) indexes_.clear();
+  }
   KeyIndex& index = indexes_[slot];
   for_each_replicated_key(replica_, slot, [&](int db, std::string_view name) {
     index.push_back({replica_.hash().key(db, name), replica_.key_hash(db, name),
