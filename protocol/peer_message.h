@@ -602,7 +602,7 @@ struct StatePiece {
   void visit(auto& codec) { codec(state, offset, size); }
 };
 
-// Extension of a pull, on a slow line or among many: the answer should have at most this many bytes.
+// Extension of a pull, on a slow line or among many: at most this many bytes in the answer.
 inline constexpr uint8_t kRoomTag = 130;
 struct Room {
   uint32_t bytes = UINT32_MAX;
