@@ -160,7 +160,7 @@ class StreamSender {
   uint64_t reset_at_ = 0;   // The first frame behind the last reset.
   size_t log_bytes_ = 0;
   int64_t share_bytes_ = 0;
-  size_t oversized_bytes_ = 0;  // Of these, those of a frame that exceeds the limit.
+  size_t oversized_bytes_ = 0;  // Those of log_bytes_ of a frame that exceeds the limit.
   size_t window_bytes_ = 0;     // Of frames first to sent.
   bool link_is_up_ = false;
   bool is_unlogged_ = false;

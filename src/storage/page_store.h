@@ -24,7 +24,7 @@ class PageStore final : public PageDisk {
  public:
   // Deletes the pages of an earlier process. REQUIRES: no other process uses storage.path.
   static void remove_former(Server& server);
-  // Does the same.
+  // Calls remove_former().
   explicit PageStore(Server& server);
 
   struct Figures {
