@@ -187,7 +187,7 @@ bool Replica::has_flushed(const Flush& flush) {
 }
 
 void Replica::flush(Flush flush, int64_t now_ms) {
-  // Where racks have the same tokens, this lets all slots go at once.
+  // If it covers all of this node's keys, this lets all slots go at once.
   if (std::ranges::all_of(ranges_, [&](TokenRange own) { return flush.covers(own); })) {
     flush.ranges = {kAllTokens};
   }

@@ -41,15 +41,22 @@ std::string joined(const std::map<std::string, std::string>& lines) {
 }  // namespace
 
 std::string World::difference() const {
-  for (const auto& [key, history] : ledger_.keys) {
-    Version first = processes_[owner(1, key)].engine->version_of(key);
+  const auto difference_in = [this](int db, const std::string& key) -> std::string {
+    const Version first = processes_[owner(1, key)].engine->version_of(key, db);
     for (const Topology::Rack& rack : topology_.racks()) {
-      NodeIndex node = owner(rack.number, key);
-      if (processes_[node].engine->version_of(key) == first) continue;
+      const NodeIndex node = owner(rack.number, key);
+      if (processes_[node].engine->version_of(key, db) == first) continue;
       return key + " differs on node " + std::to_string(node);
     }
+    return "";
+  };
+  for (const auto& [key, history] : ledger_.keys) {
+    if (std::string why = difference_in(0, key); !why.empty()) return why;
   }
-  return flushed_difference();
+  for (const Flushing& write : flushable_) {
+    if (std::string why = difference_in(kFlushedDb, write.key); !why.empty()) return why;
+  }
+  return "";
 }
 
 bool World::is_settled(std::string* why) const {

@@ -11,7 +11,6 @@
 namespace dyno::simulator {
 namespace {
 
-constexpr int kDb = 1;
 constexpr size_t kKeysMax = 24;
 constexpr std::array kVerbs = {"SET", "SADD", "RPUSH", "INCRBY"};
 
@@ -35,8 +34,8 @@ void World::next_flush() {
   if (plan.kind != Plan::Kind::kLocal) return;
   const std::string verb = kVerbs[static_cast<size_t>(flush_random_.below(kVerbs.size()))];
   process.engine->set_time(now_of(node).unix_ms);
-  (void)process.engine->run_in(kDb, flushes ? std::vector<std::string>{"FLUSHDB"}
-                                            : std::vector<std::string>{verb, key, "1"});
+  (void)process.engine->run_in(kFlushedDb, flushes ? std::vector<std::string>{"FLUSHDB"}
+                                                   : std::vector<std::string>{verb, key, "1"});
   std::vector<Frame> frames = process.engine->take_written();
   if (frames.empty()) return;
   const Flushing done{node, process.incarnation, process.engine->clock(), key, verb == "INCRBY"};
@@ -50,18 +49,6 @@ void World::next_flush() {
   }
   process.lanes[lane]->publish(std::move(frames));
   settle(node, lane);
-}
-
-std::string World::flushed_difference() const {
-  for (const Flushing& write : flushable_) {
-    const Version first = processes_[owner(1, write.key)].engine->version_of(write.key, kDb);
-    for (const Topology::Rack& rack : topology_.racks()) {
-      const NodeIndex node = owner(rack.number, write.key);
-      if (processes_[node].engine->version_of(write.key, kDb) == first) continue;
-      return write.key + " differs on node " + std::to_string(node);
-    }
-  }
-  return "";
 }
 
 void World::check_flushed() {
@@ -79,7 +66,7 @@ void World::check_flushed() {
       must_be_gone |= is_alive(flush) && !write.is_increment;
     }
     NodeEngine& engine = *processes_[owner(1, write.key)].engine;
-    const bool is_gone = engine.run_in(kDb, {"EXISTS", write.key}) == ":0\r\n";
+    const bool is_gone = engine.run_in(kFlushedDb, {"EXISTS", write.key}) == ":0\r\n";
     probe(is_gone ? "key was flushed" : "key outlived the flushes");
     if (is_gone && !may_be_gone) return fail(write.key + " is gone without a flush", write.key);
     if (!is_gone && must_be_gone) return fail(write.key + " outlived a flush", write.key);

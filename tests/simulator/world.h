@@ -309,7 +309,6 @@ class World {
 
   // Flushes.
   void next_flush();
-  [[nodiscard]] std::string flushed_difference() const;
   void check_flushed();
 
   // Checks.
@@ -344,6 +343,7 @@ class World {
   }
 
   static constexpr const char* kSceneKey = "s";  // The key of the scenes' own commands.
+  static constexpr int kFlushedDb = 1;
 
   static inline bool PlantedFaults::*engine_fault = nullptr;
   static inline Scene staged = Scene::kNone;
