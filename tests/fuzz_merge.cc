@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "engine/replica/delta_kinds.h"
+#include "engine/replica/flush_map.h"
 #include "protocol/check.h"
 #include "tests/replica_node.h"
 
@@ -98,8 +99,20 @@ Fact draw_fact(Draws& draws) {
   return fact;
 }
 
+// Most flushes name no tokens. The others have the key's token at an edge, just within or outside.
+Flush draw_flush(Draws& draws, Stamp stamp, Token token) {
+  const std::vector<TokenRange> choices[] = {{{0, token}},
+                                             {{token, token}},
+                                             {{token + 1, UINT32_MAX}},
+                                             {{0, token - 1}, {token + 1, UINT32_MAX}}};
+  const uint32_t choice = draws(2 * std::size(choices));
+  Flush flush{.db = 0, .stamp = stamp};
+  if (choice >= std::size(choices)) flush.ranges = choices[choice - std::size(choices)];
+  return flush;
+}
+
 // Frames, each of some facts of the key, or of one flush.
-std::vector<std::string> draw_frames(Draws& draws) {
+std::vector<std::string> draw_frames(Draws& draws, Token token) {
   std::vector<std::string> frames;
   FrameWriter frame;
   while (draws.at < draws.end) {
@@ -109,8 +122,11 @@ std::vector<std::string> draw_frames(Draws& draws) {
       frames.emplace_back(frame.finish());
       frame.clear();
     }
-    frame.add(0, flushes ? std::string_view() : kKey, fact);
-    if (!flushes) continue;
+    if (!flushes) {
+      frame.add(0, kKey, fact);
+      continue;
+    }
+    write_flush(draw_flush(draws, fact.stamp, token), &frame);
     frames.emplace_back(frame.finish());
     frame.clear();
   }
@@ -136,11 +152,12 @@ void check_equal(ReplicaNode& a, ReplicaNode& b) {
 
 void merge_in_two_orders(const uint8_t* data, size_t size) {
   Draws draws{data, data + size};
-  const std::vector<std::string> frames = draw_frames(draws);
   ReplicaNode forth(1);
   ReplicaNode back(2);
   ReplicaNode fresh(3);
   for (ReplicaNode* node : {&forth, &back, &fresh}) begin(*node);
+  const std::vector<std::string> frames =
+      draw_frames(draws, forth.client.keyspace().hash(kKey).token);
   for (const std::string& frame : frames) take(forth, frame);
   for (size_t i = frames.size(); i-- > 0;) take(back, frames[i]);
   forth.pull(back);
