@@ -89,5 +89,7 @@ struct NamedKey {
   std::string name;
 };
 [[nodiscard]] std::vector<NamedKey> replicated_keys(Replica& replica, SlotIndex index, int db);
+// Those of them that have counters.
+[[nodiscard]] std::vector<NamedKey> counting_keys(Replica& replica, SlotIndex index, int db);
 
 }  // namespace dyno

@@ -423,9 +423,7 @@ void Origin::commit() {
 
 void Origin::observe_flushed(SlotIndex index, int db, Stamp stamp) {
   // Increments survive a flush that has not seen them, so the flush states which ones it has seen.
-  if (!replica_.slot(index).has_counters()) return;
-  for (const NamedKey& key : replicated_keys(replica_, index, db)) {
-    if (!ReplicaSlot::has_counters(replica_.word_of(index, key.db, key.name))) continue;
+  for (const NamedKey& key : counting_keys(replica_, index, db)) {
     const Effect erase{.kind = EffectKind::kErase, .db = key.db, .key = key.name};
     KeyState state(replica_, index, key.db, key.name);
     Write(replica_, erase, replica_.keyspace().hash(key.name), state).observe_counters(stamp);

@@ -24,16 +24,6 @@ bool is_all_older(const ReplicaSlot& slot, Stamp stamp) {
   return slot.is_all_before(stamp) && !slot.has_counters();
 }
 
-// The keys of a slot that have counters.
-std::vector<NamedKey> counting_keys(Replica& replica, SlotIndex index) {
-  if (!replica.slot(index).has_counters()) return {};
-  std::vector<NamedKey> keys = replicated_keys(replica, index, -1);
-  std::erase_if(keys, [&](const NamedKey& key) {
-    return !ReplicaSlot::has_counters(replica.word_of(index, key.db, key.name));
-  });
-  return keys;
-}
-
 // The full record of a key with counters, with its digest reset.
 KeyRecord* without_digest(uint64_t word, const std::string& name) {
   KeyRecord* record = ReplicaSlot::is_record(word) ? ReplicaSlot::record(word) : new KeyRecord;
@@ -60,9 +50,8 @@ void Replica::raise_floors(const Flush& flush, const std::vector<bool>& goes_who
     for (uint32_t i = 0; i < kSlotCount; ++i) {
       if (goes_whole[i] || !flush.overlaps(tokens_of(i))) continue;
       const auto index = static_cast<SlotIndex>(i);
-      for (const NamedKey& key : counting_keys(*this, index)) {
-        if (flush.concerns(key.db))
-          KeyState(*this, index, key.db, key.name).add_all_counter_terms(sign);
+      for (const NamedKey& key : counting_keys(*this, index, flush.db)) {
+        KeyState(*this, index, key.db, key.name).add_all_counter_terms(sign);
       }
     }
   };
@@ -74,7 +63,7 @@ void Replica::raise_floors(const Flush& flush, const std::vector<bool>& goes_who
 // Counters stay, with the increments that no write has observed.
 void Replica::forget_all(SlotIndex index) {
   ReplicaSlot& slot = slots_[index];
-  const std::vector<NamedKey> counting = counting_keys(*this, index);
+  const std::vector<NamedKey> counting = counting_keys(*this, index, -1);
   const KeyMap keys = slot.take_keys();
   slot.digest = {};
   slot.awaiting.clear();

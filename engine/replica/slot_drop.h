@@ -17,9 +17,9 @@ namespace dyno {
 // well-formed frame.
 void keep_later(std::string_view frame, Stamp limit, std::string* later);
 
-// Empties the slot. Appends the frames of everything
-// later than the stamp, which the caller merges again as state. REQUIRES: cold values hold nothing
-// later, see wants_later(). Returns the number of keys it looked at. The slot is locked.
+// Empties the slot. Appends the frames of everything later than the stamp, which the caller merges
+// again as state. Returns the number of keys it looked at. REQUIRES: the slot is locked, and cold
+// values hold nothing later, see wants_later().
 size_t drop_slot(Replica& replica, SlotIndex index, Stamp limit, int64_t unix_ms,
                  std::string* later);
 
