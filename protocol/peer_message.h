@@ -202,6 +202,14 @@ struct Horizons {
   void visit(auto& codec) { codec(nodes); }
 };
 
+// Extension of the answer to a heartbeat: the nodes whose data has never reached the sender, in
+// ascending order. See ring/completeness.h.
+inline constexpr uint8_t kUnmetTag = 131;
+struct Unmet {
+  std::vector<uint16_t> nodes;
+  void visit(auto& codec) { codec(nodes); }
+};
+
 // Extension of the answer to a heartbeat: the latest changes of the consistency levels that the
 // sender knows. See ring/shared_level.h.
 inline constexpr uint8_t kLevelsTag = 130;

@@ -8,10 +8,25 @@
 #include "ring/planted_fault.h"
 
 namespace dyno {
+namespace {
+
+bool has(const std::vector<NodeIndex>& nodes, NodeIndex node) {
+  return std::ranges::find(nodes, node) != nodes.end();
+}
+
+}  // namespace
 
 Completeness::Completeness(const Topology& topology, NodeIndex self)
     : topology_(topology), self_(self) {
-  for (NodeIndex node : topology.node(self).sharers) peers_[node];
+  for (NodeIndex node : topology.node(self).sharers) {
+    peers_[node];
+    unmet_[node];
+  }
+}
+
+void Completeness::begin(Stamp complete, const Unmet& unmet) {
+  complete_ = sound_ = known_ = complete;
+  std::erase_if(unmet_, [&](const auto& entry) { return !has(unmet.nodes, entry.first); });
 }
 
 // While others wait for this node, no horizon passes what it has published.
@@ -72,6 +87,28 @@ void Completeness::filled_from(NodeIndex node) {
   limit_sound(said.sound);
 }
 
+void Completeness::pulled(NodeIndex node) {
+  const auto found = peers_.find(node);
+  if (found == peers_.end() || !found->second.has_spoken) return;
+  unmet_.erase(node);
+  for (auto& [other, relays] : unmet_) {
+    const bool has_met = !has(found->second.said.unmet.nodes, other);
+    if (has_met && !has(relays, node)) relays.push_back(node);
+  }
+  std::erase_if(unmet_,
+                [this](const auto& entry) { return topology_.is_covered(self_, entry.second); });
+}
+
+Unmet Completeness::unmet() const {
+  Unmet unmet;
+  for (const auto& [node, relays] : unmet_) unmet.nodes.push_back(node);
+  return unmet;
+}
+
+bool Completeness::lacks_own_data(const Peer& peer) const {
+  return has(peer.said.unmet.nodes, self_) && !is_planted(PlantedFault::kDropsOnlyCopy);
+}
+
 // The largest stamp such that every key had a donor that was complete up to there.
 Stamp Completeness::complete_by_donors() const {
   std::multimap<Stamp, NodeIndex, std::greater<>> by_stamp;
@@ -119,24 +156,39 @@ Stamp Completeness::stale_until() const {
 }
 
 bool Completeness::can_replace(std::vector<NodeIndex> nodes, Stamp limit) const {
-  std::erase_if(nodes, [&](NodeIndex node) { return peers_.at(node).said.complete < limit; });
+  std::erase_if(nodes, [&](NodeIndex node) {
+    const Peer& peer = peers_.at(node);
+    return peer.said.complete < limit || lacks_own_data(peer);
+  });
   return topology_.is_covered(self_, nodes);
+}
+
+// A silent owner may have a better copy, unless another has given up this node and still lacks its
+// data: that one has first pulled from all that were up (frontier.h, rule 6).
+bool Completeness::has_best_copy(Token token) const {
+  if (!topology_.owns(self_, token)) return false;
+  bool has_silent = false;
+  bool is_only_copy = false;
+  for (const auto& [node, peer] : peers_) {
+    if (!topology_.owns(node, token)) continue;
+    const bool has_forgotten = peer.said.horizon > sound_;
+    if (!peer.has_spoken) {
+      has_silent = true;
+    } else if (lacks_own_data(peer)) {
+      is_only_copy |= has_forgotten;
+    } else if (published_ != 0 || has_forgotten || peer.said.complete > complete_) {
+      // A node that was given up while it ran is behind all others.
+      return false;
+    }
+  }
+  return is_only_copy || (!has_silent && published_ == 0);
 }
 
 SlotSet Completeness::best_slots() const {
   SlotSet best;
-  // A node that was given up while it ran is behind all others.
-  if (published_ != 0) return best;
-  auto is_best = [this](Token token) {
-    return topology_.owns(self_, token) && std::ranges::all_of(peers_, [&](const auto& entry) {
-             const auto& [node, peer] = entry;
-             return !topology_.owns(node, token) ||
-                    (peer.has_spoken && peer.said.horizon <= sound_ &&
-                     peer.said.complete <= complete_);
-           });
-  };
   for (SlotIndex slot = 0; slot < kSlotCount; ++slot) {
-    if (is_best(first_token_of(slot)) || is_best(last_token_of(slot))) best.insert(slot);
+    if (has_best_copy(first_token_of(slot)) || has_best_copy(last_token_of(slot)))
+      best.insert(slot);
   }
   return best;
 }
@@ -159,6 +211,7 @@ std::string Completeness::describe() const {
                      std::to_string(horizon_) + "\n";
   for (const auto& [node, peer] : peers_) {
     if (peer.has_spoken && !trusts(node)) text += std::to_string(node) + " is not trusted\n";
+    if (unmet_.contains(node)) text += std::to_string(node) + " was never met\n";
   }
   return text;
 }

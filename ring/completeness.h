@@ -38,6 +38,9 @@
 // 10. A process publishes nothing while it is filled, or until it has heard of every peer, which
 //    may take hours. Meanwhile no horizon passes the time at which it joined, unless it is given
 //    up. It then drops nothing that was written since it began to serve, for the reason of rule 6.
+// 11. Nodes that all began empty while a peer was away have never had its data, whatever they
+//    publish after they have given it up. They say so, and replace nothing of it. What they wrote
+//    over and then removed in the meantime returns with the peer.
 #pragma once
 
 #include <algorithm>
@@ -59,8 +62,9 @@ class Completeness {
 
   Completeness(const Topology& topology, NodeIndex self);
 
-  // The node starts with data that is complete up to this stamp. Not called if it starts empty.
-  void begin(Stamp complete) { complete_ = sound_ = known_ = complete; }
+  // The node starts with data that is complete up to this stamp, and lacks that of the `unmet`. Not
+  // called if it starts empty.
+  void begin(Stamp complete, const Unmet& unmet = {});
   // Rule 10. From this stamp on, the node may get data from peers, and may run writes. Only the
   // first call counts; after dropped(), joins() counts again.
   void joins(Stamp clock);
@@ -76,6 +80,7 @@ class Completeness {
     Stamp sound = 0;
     Stamp horizon = 0;
     Horizons sources = {};  // Of `horizon`; none: it is the peer's own.
+    Unmet unmet = {};
   };
   void heard(NodeIndex node, Said said);
   // Only the horizon, from a heartbeat of the peer.
@@ -83,10 +88,14 @@ class Completeness {
   void peer_seen(NodeIndex node);
   // This node was filled from the peer.
   void filled_from(NodeIndex node);
+  // This node has pulled all that the peer has, to be filled or later.
+  void pulled(NodeIndex node);
 
   [[nodiscard]] Stamp complete() const { return complete_; }
   // The horizons that concern the peer: this node's own first, then larger ones of rule 5.
   [[nodiscard]] Horizons horizons_for(NodeIndex peer) const;
+  // Rule 11. Only ever shrinks.
+  [[nodiscard]] Unmet unmet() const;
   // What this node reports: kAll as long as no known horizon has passed what it published.
   [[nodiscard]] Stamp sound() const { return takes_part() ? kAll : sound_; }
   // Rule 3. Always true for nodes that share no keys, since nothing is pulled from them.
@@ -97,8 +106,7 @@ class Completeness {
   [[nodiscard]] Stamp stale_until() const;
   // Rule 8: those of the peers that are complete up to the stamp have all keys of this node.
   [[nodiscard]] bool can_replace(std::vector<NodeIndex> nodes, Stamp limit) const;
-  // Rule 9: the slots with keys whose other owners have all been heard, have no more than this
-  // node, and have forgotten nothing that it does not know.
+  // Rules 9 and 11: the slots with keys of which no other owner has a better copy.
   [[nodiscard]] SlotSet best_slots() const;
   void dropped(Stamp limit);
   [[nodiscard]] std::string describe() const;
@@ -110,6 +118,8 @@ class Completeness {
   };
 
   [[nodiscard]] Stamp complete_by_donors() const;
+  [[nodiscard]] bool lacks_own_data(const Peer& peer) const;
+  [[nodiscard]] bool has_best_copy(Token token) const;
   void limit_sound(Stamp sound);
   void raise_horizon(Stamp horizon);
   [[nodiscard]] bool takes_part() const { return published_ != 0 && published_ >= horizon_; }
@@ -119,6 +129,8 @@ class Completeness {
   std::map<NodeIndex, Peer> peers_;       // Those that share keys.
   std::map<NodeIndex, Stamp> donors_;     // How complete each was when it filled this node.
   std::map<NodeIndex, Stamp> inherited_;  // The horizons of rule 5, by the node that reached them.
+  // Rule 11: for each peer whose data has not arrived, the nodes that have passed on some of it.
+  std::map<NodeIndex, std::vector<NodeIndex>> unmet_;
   Stamp complete_ = 0;
   Stamp sound_ = kAll;
   Stamp known_ = 0;  // What this process or an earlier one has published with this data.

@@ -36,8 +36,8 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
   make_view();
 }
 
-void Steward::begin(Stamp known, Stamp horizon) {
-  completeness_.begin(known);
+void Steward::begin(Stamp known, Stamp horizon, const Unmet& unmet) {
+  completeness_.begin(known, unmet);
   bootstrap_.begin_with_data();
   frontier_.begin(horizon);
   completeness_.set_horizon(horizon, 0);
@@ -236,6 +236,8 @@ void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, Heart
   Horizons horizons = completeness_.horizons_for(to);
   std::string extensions = missing_;
   if (horizons.nodes.size() > 1) append_extension(kHorizonsTag, horizons, &extensions);
+  Unmet unmet = completeness_.unmet();
+  if (!unmet.nodes.empty()) append_extension(kUnmetTag, unmet, &extensions);
   if (levels_ != nullptr) {
     LevelChanges levels{levels_->read.change(), levels_->write.change()};
     if (levels.read != 0 || levels.write != 0) append_extension(kLevelsTag, levels, &extensions);
@@ -321,6 +323,7 @@ void Steward::demand_pulls(Now) {
     if (dropping_until_ != 0) continue;
     frontier_.pulled(pulled.node, pulled.watermark, pulled.known);
     if (!bootstrap_.is_filled()) completeness_.filled_from(pulled.node);
+    completeness_.pulled(pulled.node);
     bootstrap_.pulled(pulled.node);
   }
   anti_entropy_.set_watermark(frontier_.watermark(store_.clock()));
@@ -415,6 +418,7 @@ void Steward::make_view() {
   // Lanes drop tombstones up to there. A restart that misses them must find the horizon, too.
   (void)store_.keep_known(0, view->horizon);
   view->known = known_;
+  view->unmet = completeness_.unmet();
   view->addresses = book_.shared();
   view->is_superseded = is_superseded_;
   view->has_wrong_list = has_wrong_list_;

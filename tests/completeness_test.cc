@@ -59,6 +59,41 @@ TEST_CASE("a stale node keeps the slots of which no other owner has a better cop
   CHECK(own.best_slots().empty());
 }
 
+TEST_CASE("a node has met those it has pulled from, and whom they had met for all its keys") {
+  const Topology topology = uneven_racks();
+  Completeness own(topology, 0);
+  own.heard(1, {.serves = true, .unmet = {{0, 3}}});
+  own.pulled(1);
+  CHECK(own.unmet().nodes == std::vector<uint16_t>{2, 3, 4, 5});
+  own.heard(2, {.serves = true, .unmet = {{0}}});
+  own.pulled(2);
+  CHECK(own.unmet().nodes == std::vector<uint16_t>{3});
+  Completeness restarted(topology, 0);
+  restarted.begin(100, own.unmet());
+  CHECK(restarted.unmet().nodes == own.unmet().nodes);
+}
+
+TEST_CASE("a stale node keeps what its peers have never had") {
+  Example example;
+  Completeness own(example.topology, 0);
+  own.begin(500);
+  SUBCASE("it has restarted") {}
+  SUBCASE("it was given up while it ran") {
+    own.published(500);
+  }
+  own.heard_horizon(2, 800);
+  REQUIRE(own.stale_until() != 0);
+  // This one has only just started, and the silent one may have everything.
+  own.heard(1, {.unmet = {{0, 2}}});
+  CHECK(own.best_slots().empty());
+  own.heard(1, {true, 900, kAll, 800, {}, {{0}}});
+  CHECK(!own.can_replace({1}, 800));
+  CHECK(own.best_slots().size() == kSlotCount);
+  own.heard(2, {true, 900, kAll, 800});
+  CHECK(own.can_replace({1, 2}, 800));
+  CHECK(own.best_slots().empty());
+}
+
 TEST_CASE("who begins without data is never stale") {
   Example example;
   Completeness own(example.topology, 0);

@@ -4,11 +4,12 @@
 removed meanwhile comes back with them.
 """
 
+import shutil
 import time
 import unittest
 
 import local_ring
-from local_ring import Ring
+from local_ring import DiskRing, Ring
 
 KEYS = ["k%d" % i for i in range(500)]
 
@@ -85,6 +86,38 @@ class AbsenceTest(unittest.TestCase):
             for node in first, stopped:
                 with ring.client(node) as client:
                     self.assertEqual(client.must("EXISTS", *KEYS), 0)
+
+    def test_who_has_the_only_copy_keeps_it(self):
+        with DiskRing(options=["--ring-hint-window=3", "--storage-mode=durable"]) as ring:
+            first, second, away = ring.nodes
+            with ring.client(first) as client:
+                client.pipeline([("SET", key, "old") for key in KEYS])
+            ring.await_settled()
+            time.sleep(1)  # Until all know that all know of it.
+            for node in ring.nodes:
+                ring.kill(node)
+            for node in first, second:
+                shutil.rmtree(ring.path(node))
+                ring.start(node)
+            # They remember over a restart what they have never had.
+            for restarted in [first, second], []:
+                ring.await_true("it serves", lambda: self.state(ring, first) == "NORMAL")
+                with ring.client(first) as client:
+                    client.pipeline([("SET", KEYS[0], "new"), ("SET", "gone", 1), ("DEL", "gone")])
+                ring.await_true("it is forgotten", lambda: self.tombstones(ring, first) == 0)
+                for node in restarted:
+                    ring.kill(node)
+                    ring.start(node)
+            ring.start(away)
+            ring.await_true(
+                "it has found that it is stale",
+                lambda: int(ring.ring_info(away)["ring_old_data_dropped"]) > 0,
+            )
+            ring.await_normal(ring.nodes)
+            for node in ring.nodes:
+                with ring.client(node) as client:
+                    ring.await_true("it has all", lambda: client.must("DBSIZE") == len(KEYS))
+                    self.assertEqual(client.must("MGET", *KEYS[:2]), [b"new", b"old"])
 
     def test_an_operator_says_that_a_node_is_gone(self):
         with Ring(racks=2) as ring:

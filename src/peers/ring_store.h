@@ -115,6 +115,7 @@ class RingStore : public Store {
 
   [[nodiscard]] bool has_room(std::string_view frames);
   [[nodiscard]] bool has_time();
+  [[nodiscard]] Version unique_version();
   struct IndexedKey {
     uint64_t listed_hash;  // Several keys may have the same.
     uint64_t key_hash;
@@ -157,7 +158,8 @@ class RingStore : public Store {
   Stamp dropping_until_ = 0;  // 0: no drop is in progress.
   uint32_t next_dropped_ = 0;
   std::map<SlotIndex, KeyIndex> indexes_;  // Of slots that are being listed or pulled.
-  int64_t indexed_us_ = 0;                 // When they were last used.
+  int64_t indexed_ms_ = 0;                 // When they were last used.
+  int64_t unique_versions_ = 0;
   std::string later_;  // Of a dropped slot: data that stays, but is not stored again yet.
 };
 

@@ -12,12 +12,12 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <mutex>
 #include <unordered_map>
 
 #include "engine/replica/key_state.h"
 #include "engine/replica/missing_values.h"
-#include "engine/system_clock.h"
 #include "src/peers/ring_store.h"
 
 namespace dyno {
@@ -27,18 +27,11 @@ namespace {
 constexpr size_t kIndexesMax = 64;
 constexpr size_t kSmallIndexesMax = 512;
 constexpr size_t kSmallIndexKeys = 512;
-constexpr int64_t kIndexUs = 10'000'000;
+constexpr int64_t kIndexMs = 10'000;
 
 // What a digest may visit: keys with tombstones in a slot, and tombstones and counters in a key.
 constexpr size_t kDeadKeysMax = 50'000;
 constexpr size_t kDeadElementsMax = 1'000'000;
-
-// Equal to no other, here or on another node.
-Version unique_version(NodeIndex node, SlotIndex slot) {
-  const std::array<int64_t, 3> parts = {node, slot, monotonic_us()};
-  const XXH128_hash_t hash = XXH3_128bits(parts.data(), sizeof parts);
-  return {hash.low64, hash.high64};
-}
 
 // Stands for the flushes of a database among the hashes of keys: repair treats them like a key.
 uint64_t flush_hash(const Replica& replica, int db) {
@@ -66,6 +59,13 @@ Version facts_version(Replica& replica, int db, std::string_view name, int64_t u
 
 }  // namespace
 
+// Equal to no other, here or on another node.
+Version RingStore::unique_version() {
+  const std::array<int64_t, 3> parts = {self_, unix_ms_(), ++unique_versions_};
+  const XXH128_hash_t hash = XXH3_128bits(parts.data(), sizeof parts);
+  return {hash.low64, hash.high64};
+}
+
 Version RingStore::dead_version(SlotIndex slot, int db, std::string_view name) {
   // A key that awaits collection may have been overwritten as a whole since.
   const uint64_t word = replica_.word_of(slot, db, name);
@@ -74,14 +74,14 @@ Version RingStore::dead_version(SlotIndex slot, int db, std::string_view name) {
   if (!awaits) return {};
   if (ReplicaSlot::is_record(word) &&
       tombstones_to_visit(*ReplicaSlot::record(word)) > kDeadElementsMax) {
-    return unique_version(self_, slot);
+    return unique_version();
   }
   if (const std::optional<Digest> tombstones = tombstones_version(replica_, db, name)) {
     return version_of(*tombstones);
   }
   // The facts of a string include its value, which may be on disk.
   const Keyspace& keyspace = replica_.keyspace();
-  if (keyspace.is_cold(keyspace.hash(name), db, name)) return unique_version(self_, slot);
+  if (keyspace.is_cold(keyspace.hash(name), db, name)) return unique_version();
   return facts_version(replica_, db, name, unix_ms_());
 }
 
@@ -114,9 +114,9 @@ size_t RingStore::tombstone_keys(SlotIndex slot) {
 }
 
 SlotDigest RingStore::digest(SlotIndex slot, TokenRange range, bool live_only) {
-  if (!indexes_.empty() && monotonic_us() - indexed_us_ > kIndexUs) indexes_.clear();
+  if (!indexes_.empty() && std::abs(unix_ms_() - indexed_ms_) > kIndexMs) indexes_.clear();
   // It is compared again later, like any slot that differs because it is being written.
-  if (live_only && is_taken(slot)) return {.live = unique_version(self_, slot)};
+  if (live_only && is_taken(slot)) return {.live = unique_version()};
   const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
   const ReplicaSlot& state = replica_.slot(slot);
   const bool is_whole = range.covers(tokens_of(slot));
@@ -136,7 +136,7 @@ SlotDigest RingStore::digest(SlotIndex slot, TokenRange range, bool live_only) {
   if (slot == slot_of(range.first)) {
     for (const KeyDigest& flush : flushes_of(range)) sum.dead += flush.version;
   }
-  if (state.awaiting.size() > kDeadKeysMax) return {sum.live, unique_version(self_, slot)};
+  if (state.awaiting.size() > kDeadKeysMax) return {sum.live, unique_version()};
   std::vector<uint64_t> awaiting = state.awaiting;
   std::sort(awaiting.begin(), awaiting.end());
   awaiting.erase(std::unique(awaiting.begin(), awaiting.end()), awaiting.end());
@@ -182,7 +182,7 @@ void RingStore::list_same(SlotIndex slot, TokenRange range, bool is_first_page,
 // be written again. Each request asks for a few, so the index is kept until the slot is listed
 // again.
 const RingStore::KeyIndex& RingStore::index_of(SlotIndex slot) {
-  indexed_us_ = monotonic_us();
+  indexed_ms_ = unix_ms_();
   auto known = indexes_.find(slot);
   if (known != indexes_.end()) return known->second;
   if (indexes_.size() >= kIndexesMax) {

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "engine/replica/replica.h"
+#include "protocol/peer_message.h"
 #include "ring/log_disk.h"
 
 namespace dyno::simulator {
@@ -32,6 +33,7 @@ class Disk final : public FrameLog, public LogDisk {
   void replace_key(SlotIndex slot, int db, std::string_view name, std::string_view frame) override;
   void forget(SlotIndex slot, int db, std::string_view name, Stamp horizon) override;
   Stamp keep_known(Stamp known, Stamp horizon) override;
+  void keep_unmet(const Unmet& unmet) { unmet_ = unmet; }
 
   // What the log's thread does when it wakes up. `clock` is the largest stamp that the node has
   // issued.
@@ -57,6 +59,7 @@ class Disk final : public FrameLog, public LogDisk {
   [[nodiscard]] Stamp clock() const;
   [[nodiscard]] Stamp known() const { return known_at(records_.size()); }
   [[nodiscard]] Stamp horizon() const { return records_.empty() ? 0 : records_.back().horizon; }
+  [[nodiscard]] const Unmet& unmet() const { return records_.back().unmet; }
   // Calls visit(frame) with the folded state of each key.
   void read(const std::function<void(std::string_view frame)>& visit) const;
 
@@ -68,6 +71,7 @@ class Disk final : public FrameLog, public LogDisk {
     Stamp clock = 0;
     Stamp known = 0;
     Stamp horizon = 0;
+    Unmet unmet;
   };
   // What was known as of the first `count` records.
   [[nodiscard]] Stamp known_at(size_t count) const {
@@ -81,6 +85,7 @@ class Disk final : public FrameLog, public LogDisk {
   size_t synced_ = 0;
   Stamp known_ = 0;
   Stamp horizon_ = 0;
+  Unmet unmet_;
   bool syncs_known_ = false;
   bool is_failing_ = false;
   bool is_awaited_ = false;

@@ -326,12 +326,7 @@ void World::end_drained(NodeIndex node) {
   }
   probe("process drained and ended");
   drained_.insert({node, process.incarnation});
-  crash(node);
-  process.disk.end_process();
-  last_disturbed_us_ = now_us_;
-  at(fault_random_.between(10, 2000) * kMs, [this, node] {
-    if (!processes_[node].up) start(node);
-  });
+  restart_after(node, fault_random_.between(10, 2000) * kMs);
 }
 
 void World::make_clock_fault() {

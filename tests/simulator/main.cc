@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Runs the simulator over a range of seeds:
-//   simulator [--scene late|lost|old|removals|cut|restarts|uneven|held|blackout|relays]
-//             [--seeds A..B] [--seconds S] [--verbose]
+//   simulator [--scene NAME] [--seeds A..B] [--seconds S] [--verbose]
 //   simulator --controls|--control NAME [--seeds A..B] [--seconds S]
 // The first seed of the range runs twice and must do the same both times. Prints what failed, how
-// often each fault was made and how often each rare path was reached; ends with a line "N passed, N
-// failed". --seconds starts no further seeds after that time.
+// often each fault was made, how often each rare path was reached, and a hash by which two runs can
+// be compared; ends with a line "N passed, N failed". --seconds starts no further seeds after that
+// time. --scene has every seed play one of scenes.cc.
 //
 // --controls plants the mistakes of ring/planted_fault.h one at a time. Each passes when one of the
 // seeds finds it within --seconds. When the ring has changed, the seed that is tried first may miss
@@ -16,6 +16,8 @@
 #include <cstdlib>
 #include <cstring>
 #include <string>
+#include <string_view>
+#include <utility>
 
 #include "ring/planted_fault.h"
 #include "tests/simulator/world.h"
@@ -35,17 +37,20 @@ struct Arguments {
   std::string control;  // The only control to run; empty: all.
 };
 
-Scene scene_of(const std::string& name) {
-  if (name == "late") return Scene::kLateAnswers;
-  if (name == "lost") return Scene::kLostWithMemory;
-  if (name == "old") return Scene::kOldDisk;
-  if (name == "removals") return Scene::kSlowRemovals;
-  if (name == "restarts") return Scene::kRestarts;
-  if (name == "held") return Scene::kHeldUpLocks;
-  if (name == "blackout") return Scene::kBlackout;
-  if (name == "relays") return Scene::kLateRelays;
-  if (name == "uneven") return Scene::kUnevenRacks;
-  return name == "cut" ? Scene::kCutOff : Scene::kNone;
+constexpr std::pair<std::string_view, Scene> kScenes[] = {
+    {"late", Scene::kLateAnswers},      {"lost", Scene::kLostWithMemory},
+    {"old", Scene::kOldDisk},           {"removals", Scene::kSlowRemovals},
+    {"restarts", Scene::kRestarts},     {"held", Scene::kHeldUpLocks},
+    {"blackout", Scene::kBlackout},     {"relays", Scene::kLateRelays},
+    {"survivor", Scene::kSoleSurvivor}, {"absent", Scene::kBesideAbsent},
+    {"uneven", Scene::kUnevenRacks},    {"cut", Scene::kCutOff},
+};
+
+Scene scene_of(std::string_view name) {
+  for (const auto& [each, scene] : kScenes) {
+    if (each == name) return scene;
+  }
+  return Scene::kNone;
 }
 
 bool parse(int count, char** words, Arguments* arguments) {
@@ -82,15 +87,22 @@ uint64_t hash_of(uint64_t seed) {
   return world.trace_hash();
 }
 
+// What the seeds of a run have done.
+struct Sums {
+  std::map<std::string, uint64_t> probes;
+  uint64_t trace_hashes = 0;
+};
+
 // `hash`: the expected hash of the trace, or 0.
-bool run_seed(uint64_t seed, bool verbose, uint64_t hash, std::map<std::string, uint64_t>* probes) {
+bool run_seed(uint64_t seed, bool verbose, uint64_t hash, Sums* sums) {
   World world(seed, verbose);
   bool good = world.run();
   if (hash != 0 && world.trace_hash() != hash) {
     std::printf("seed %llu did two different things\n", static_cast<unsigned long long>(seed));
     good = false;
   }
-  for (const auto& [name, times] : world.probes()) (*probes)[name] += times;
+  for (const auto& [name, times] : world.probes()) sums->probes[name] += times;
+  sums->trace_hashes += world.trace_hash();
   if (!good || verbose) std::printf("%s\n", world.describe().c_str());
   return good;
 }
@@ -156,6 +168,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kRefusesLate, "refuses late", 202},
     {dyno::PlantedFault::kTrustsOldData, "trusts old data", 201, Scene::kOldDisk},
     {dyno::PlantedFault::kTrustsGivenUp, "trusts given up", 281, Scene::kCutOff},
+    {dyno::PlantedFault::kDropsOnlyCopy, "drops only copy", 201, Scene::kSoleSurvivor},
     {dyno::PlantedFault::kForeignHorizon, "foreign horizon", 205, Scene::kUnevenRacks},
     {dyno::PlantedFault::kSameIncarnation, "same incarnation", 202},
     {dyno::PlantedFault::kAnyIncarnation, "any incarnation", 204, Scene::kLateRelays},
@@ -218,29 +231,31 @@ int run_controls(const Arguments& arguments) {
 int main(int count, char** words) {
   Arguments arguments;
   if (!parse(count, words, &arguments)) {
-    std::fprintf(stderr,
-                 "usage: simulator [--controls|--control NAME] [--seeds A..B] "
-                 "[--seconds S] "
-                 "[--verbose]\n");
+    std::string usage =
+        "usage: simulator [--controls|--control NAME|--scene NAME] [--seeds A..B] [--seconds S] "
+        "[--verbose]\nscenes:";
+    for (const auto& [name, scene] : kScenes) usage += " " + std::string(name);
+    std::fprintf(stderr, "%s\n", usage.c_str());
     return 2;
   }
   if (arguments.controls) return run_controls(arguments);
   auto started = std::chrono::steady_clock::now();
-  std::map<std::string, uint64_t> probes;
+  Sums sums;
   int passed = 0;
   int failed = 0;
   uint64_t first_hash = hash_of(arguments.first);
   for (uint64_t seed = arguments.first; seed <= arguments.last; ++seed) {
-    bool good = run_seed(seed, arguments.verbose, first_hash, &probes);
+    bool good = run_seed(seed, arguments.verbose, first_hash, &sums);
     first_hash = 0;
     ++(good ? passed : failed);
     if (!good && !arguments.verbose) tell_history(seed);
     std::fflush(stdout);
     if (seconds_since(started) > arguments.seconds) break;
   }
-  for (const auto& [name, times] : probes) {
+  for (const auto& [name, times] : sums.probes) {
     std::printf("%10llu %s\n", static_cast<unsigned long long>(times), name.c_str());
   }
+  std::printf("hash of all traces: %016llx\n", static_cast<unsigned long long>(sums.trace_hashes));
   std::printf("simulator: %d passed, %d failed, 0 skipped\n", passed, failed);
   return failed == 0 ? 0 : 1;
 }

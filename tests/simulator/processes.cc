@@ -68,6 +68,8 @@ void World::make_engine(NodeIndex node) {
     probe(spares ? "old data dropped, but for the best copies" : "old data dropped");
     note("",
          "node " + std::to_string(node) + " drops what is not later than " + std::to_string(limit));
+    // Only after too many faults may peers have removed what they had never had.
+    if (spares && void_before_us_ > 0) late_from_ = 1;
     check_drop(node);
   };
   if (conditions_.refused_per_thousand > 0) {
@@ -124,8 +126,9 @@ void World::make_machines(NodeIndex node) {
                                               *process.stores.front(), *process.leases);
   if (!process.disk.is_empty()) {
     probe("process came back with its disk");
-    process.steward->begin(process.disk.known(), process.disk.horizon());
+    process.steward->begin(process.disk.known(), process.disk.horizon(), process.disk.unmet());
   }
+  process.disk.keep_unmet(process.steward->view()->unmet);
   LaneOptions options;
   options.coordinator.age = age;
   options.coordinator.may_leave_dc = conditions_.fails_over;
@@ -500,6 +503,7 @@ void World::tend(NodeIndex node, const View& view) {
     process.lanes.front()->publish(process.engine->take_written());
   }
   note_given_up(view);
+  process.disk.keep_unmet(view.unmet);
   std::vector<NodeState> states;
   for (const View::NodeView& seen : view.nodes) states.push_back(seen.state);
   if (states != process.states) {

@@ -30,10 +30,20 @@ void World::set_scene() {
     c.burst_us = 0;
     c.hurry = 10;
     c.op_every_us = 20 * kMs;
-  } else if (scene_ == Scene::kCutOff) {
+  } else if (scene_ == Scene::kCutOff || scene_ == Scene::kSoleSurvivor) {
     c.hurry = 10;
     c.keys = static_cast<int>(random_.between(10, 40));
     c.absence_us = 1000 * kMs;
+    c.has_disks = c.syncs_known = scene_ == Scene::kSoleSurvivor && random_.percent(50);
+    c.sync_every_us = 100 * kMs;
+  } else if (scene_ == Scene::kBesideAbsent) {
+    c.lanes = 1;
+    c.hurry = 10;
+    c.op_every_us = 5 * kMs;
+    c.keys = static_cast<int>(random_.between(10, 40));
+    c.has_disks = c.syncs_known = random_.percent(50);
+    c.sync_every_us = 100 * kMs;
+    c.absence_us = random_.between(1000, 2500) * kMs;
   } else if (is_about_locks()) {
     c.hurry = 10;
     c.burst_us = 0;
@@ -83,6 +93,8 @@ void World::play_scene() {
   if (scene_ == Scene::kBlackout) return black_out(first);
   if (scene_ == Scene::kLateRelays) return is_whole() ? restart_twice(first) : void();
   if (scene_ == Scene::kCutOff) return cut_off(first);
+  if (scene_ == Scene::kSoleSurvivor) return survive_alone(first);
+  if (scene_ == Scene::kBesideAbsent) return restart_beside_absent(first, second);
   if (scene_ == Scene::kRestarts) return restart(first);
   if (scene_ == Scene::kHeldUpLocks) return hold_up(first, second);
   if (scene_ == Scene::kUnevenRacks) return restart_beside_laggards(first);
@@ -172,6 +184,52 @@ void World::start_on_old_disk(NodeIndex node) {
 void World::cut_off(NodeIndex node) {
   if (!is_whole()) return;
   probe("scene: cut off for long");
+  isolate(node, fault_random_.between(2000, 5000) * kMs);
+}
+
+// While a node is cut off, all others lose their data. They begin anew, and give it up.
+void World::survive_alone(NodeIndex node) {
+  if (!is_whole()) return;
+  probe("scene: all others lose their data");
+  isolate(node, fault_random_.between(3000, 10'000) * kMs);
+  void_before_us_ = now_us_;
+  for (NodeIndex peer = 0; peer < processes_.size(); ++peer) {
+    if (peer == node) continue;
+    restart_after(peer, 10 * kMs);
+    processes_[peer].disk.erase();
+    if (!conditions_.has_disks || !fault_random_.percent(50)) continue;
+    at(fault_random_.between(3200, 5000) * kMs, [this, peer] {
+      if (!calm_ && processes_[peer].up) restart_after(peer, 10 * kMs);
+    });
+  }
+}
+
+// A node restarts while another is away, and so publishes nothing. It may then be cut off, too.
+void World::restart_beside_absent(NodeIndex node, NodeIndex absent) {
+  if (!is_whole()) return;
+  probe("scene: restarted beside a node that is away");
+  const int64_t away_us = fault_random_.between(3000, 8000) * kMs;
+  fault_random_.percent(50) ? isolate(absent, away_us) : restart_after(absent, away_us);
+  at(fault_random_.between(500, 1500) * kMs, [this, node] {
+    if (calm_) return;
+    restart_after(node, 10 * kMs);
+    if (!fault_random_.percent(70)) return;
+    at(fault_random_.between(20, 4000) * kMs, [this, node] {
+      if (!calm_) isolate(node, fault_random_.between(2000, 5000) * kMs);
+    });
+  });
+}
+
+void World::restart_after(NodeIndex node, int64_t after_us) {
+  crash(node);
+  processes_[node].disk.end_process();
+  last_disturbed_us_ = now_us_;
+  at(after_us, [this, node] {
+    if (!processes_[node].up) start(node);
+  });
+}
+
+void World::isolate(NodeIndex node, int64_t for_us) {
   auto set = [this, node](bool blocked) {
     for (NodeIndex peer = 0; peer < processes_.size(); ++peer) {
       if (peer == node) continue;
@@ -180,7 +238,7 @@ void World::cut_off(NodeIndex node) {
     }
   };
   set(true);
-  at(fault_random_.between(2000, 5000) * kMs, [set] { set(false); });
+  at(for_us, [set] { set(false); });
 }
 
 // Restarts a node while many clients want the same lock: as a rolling upgrade does, or at once.
@@ -188,12 +246,7 @@ void World::restart(NodeIndex node) {
   if (!is_whole()) return;
   if (fault_random_.percent(50)) {
     probe("scene: restarted at once");
-    crash(node);
-    last_disturbed_us_ = now_us_;
-    at(fault_random_.between(10, 1500) * kMs, [this, node] {
-      if (!processes_[node].up) start(node);
-    });
-    return;
+    return restart_after(node, fault_random_.between(10, 1500) * kMs);
   }
   probe("scene: to be drained and restarted");
   on(node, 0, [this, node] {
@@ -247,13 +300,7 @@ void World::restart_beside_laggards(NodeIndex node) {
   set(true);
   at(fault_random_.between(2500, 5000) * kMs, [set] { set(false); });
   at(fault_random_.between(1000, 2000) * kMs, [this, node] {
-    if (calm_) return;
-    crash(node);
-    processes_[node].disk.end_process();
-    last_disturbed_us_ = now_us_;
-    at(fault_random_.between(10, 2500) * kMs, [this, node] {
-      if (!processes_[node].up) start(node);
-    });
+    if (!calm_) restart_after(node, fault_random_.between(10, 2500) * kMs);
   });
 }
 
@@ -283,16 +330,8 @@ void World::black_out(NodeIndex last) {
 
 // The first process is so young that the second one gives the same numbers to its frames.
 void World::restart_twice(NodeIndex origin) {
-  restart_at_once(origin);
+  restart_after(origin, 10 * kMs);
   at(20 * kMs, [this, origin] { hold_relays(origin); });
-}
-
-void World::restart_at_once(NodeIndex node) {
-  crash(node);
-  last_disturbed_us_ = now_us_;
-  at(10 * kMs, [this, node] {
-    if (!processes_[node].up) start(node);
-  });
 }
 
 // What the gateways of the other data center pass on arrives only when its origin has restarted.
@@ -310,7 +349,7 @@ void World::hold_relays(NodeIndex origin) {
   at(fault_random_.between(200, 400) * kMs, [this, origin] {
     if (calm_ || !processes_[origin].up) return;
     probe("scene: relayed after its origin's end");
-    restart_at_once(origin);
+    restart_after(origin, 10 * kMs);
   });
 }
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "engine/fixed_draws.h"
 #include "protocol/check.h"
 
 namespace dyno::simulator {
@@ -55,6 +56,8 @@ World::World(uint64_t seed, bool verbose, std::span<const Simplify> simplify)
       turn_random_(seed ^ 0x7124),
       move_random_(seed ^ 0x30bed),
       flush_random_(seed ^ 0xf1a5) {
+  fix_element_seed(1);
+  fix_draws(seed);
   draw_conditions();
   build_topology();
   draw_keys();
@@ -76,6 +79,8 @@ void World::draw_scene(Random& absences) {
   if (scene_ == Scene::kNone && Random(seed_ ^ 0x10c5).percent(3)) scene_ = Scene::kHeldUpLocks;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0xb1ac).percent(5)) scene_ = Scene::kBlackout;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0x4e1a).percent(2)) scene_ = Scene::kLateRelays;
+  if (scene_ == Scene::kNone && Random(seed_ ^ 0x501e).percent(2)) scene_ = Scene::kSoleSurvivor;
+  if (scene_ == Scene::kNone && Random(seed_ ^ 0xab52).percent(3)) scene_ = Scene::kBesideAbsent;
   if (staged != Scene::kNone) scene_ = staged;
 }
 
@@ -154,6 +159,8 @@ void World::build_topology() {
     int64_t racks = (random_.percent(70) && dcs < 3) || scene_ != Scene::kNone
                         ? 3
                         : random_.between(dcs == 1 ? 2 : 1, 3);
+    // Two of five may be away, and the rest still give them up.
+    if (scene_ == Scene::kBesideAbsent) racks = 5;
     for (int64_t rack = 0; rack < racks; ++rack) {
       const int64_t nodes_max = dcs == 1 || is_large ? 4 : 2;
       int64_t nodes = churn_ || random_.percent(50) ? 1 : random_.between(1, nodes_max);

@@ -96,6 +96,8 @@ enum class Scene : uint8_t {
   kHeldUpLocks,
   kBlackout,
   kLateRelays,
+  kSoleSurvivor,
+  kBesideAbsent,
 };
 
 class World {
@@ -258,12 +260,15 @@ class World {
   void start_on_old_disk(NodeIndex node);
   void slow_removals(NodeIndex remover, NodeIndex writer);
   void cut_off(NodeIndex node);
+  void isolate(NodeIndex node, int64_t for_us);
+  void survive_alone(NodeIndex node);
+  void restart_beside_absent(NodeIndex node, NodeIndex absent);
+  void restart_after(NodeIndex node, int64_t after_us);
   void restart(NodeIndex node);
   void hold_up(NodeIndex node, NodeIndex unreached);
   void restart_beside_laggards(NodeIndex node);
   void black_out(NodeIndex last);
   void restart_twice(NodeIndex origin);
-  void restart_at_once(NodeIndex node);
   void hold_relays(NodeIndex origin);
   void slow_aware(NodeIndex node, NodeIndex unaware);
   void slow_way(NodeIndex from, NodeIndex to, int64_t for_us, bool both);
