@@ -202,12 +202,12 @@ struct Horizons {
   void visit(auto& codec) { codec(nodes); }
 };
 
-// Extension of the answer to a heartbeat: the nodes whose data has never reached the sender, in
-// ascending order. See ring/completeness.h.
-inline constexpr uint8_t kUnmetTag = 131;
-struct Unmet {
-  std::vector<uint16_t> nodes;
-  void visit(auto& codec) { codec(nodes); }
+// Extension of the answer to a heartbeat: when the sender's data began from nothing. See
+// ring/completeness.h.
+inline constexpr uint8_t kBirthTag = 131;
+struct Birth {
+  uint64_t stamp = 0;
+  void visit(auto& codec) { codec(stamp); }
 };
 
 // Extension of the answer to a heartbeat: the latest changes of the consistency levels that the

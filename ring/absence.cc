@@ -70,6 +70,12 @@ bool Absence::is_missed(Now now, NodeIndex node, const std::vector<bool>& is_the
   return silent_us >= options_.window_us && has_neighbour;
 }
 
+bool Absence::awaits_majority() const {
+  std::vector<bool> is_awaited;
+  for (const Peer& peer : peers_) is_awaited.push_back(!peer.is_given_up);
+  return has_majority(is_awaited);
+}
+
 bool Absence::has_majority(const std::vector<bool>& is_there) const {
   const std::vector<NodeIndex>& sharers = topology_.node(self_).sharers;
   const auto whole = std::count_if(

@@ -75,6 +75,8 @@ class Absence {
   void look(Now now, const std::vector<bool>& is_there, bool is_crowded);
 
   [[nodiscard]] bool is_given_up(NodeIndex node) const { return peers_[node].is_given_up; }
+  // More than half of the racks have no node that is given up. Only an operator can change that.
+  [[nodiscard]] bool awaits_majority() const;
   // What to report to the other nodes.
   [[nodiscard]] const Missing& missing() const { return missing_; }
 

@@ -23,7 +23,8 @@ void Bootstrap::greeted(NodeIndex node, bool has_data) {
   if (found != peers_.end()) found->second.has_data = has_data;
 }
 
-void Bootstrap::heard(NodeIndex node, NodeState state, bool can_fill, bool is_trusted) {
+void Bootstrap::heard(NodeIndex node, NodeState state, bool can_fill, bool is_trusted,
+                      bool is_complete) {
   if (state == NodeState::kLoading) unheard_.erase(node);
   if (state > NodeState::kLoading) unheard_.clear();
   auto found = peers_.find(node);
@@ -41,6 +42,7 @@ void Bootstrap::heard(NodeIndex node, NodeState state, bool can_fill, bool is_tr
   const bool is_new = !peer.settled || peer.expected;
   const bool may_give = needs_donor_ || awaits_all_ || (is_new && (!filled_ || alone_));
   if (may_give && serves) peer.donor = true;
+  peer.is_partial |= peer.donor && !peer.pulled && !is_complete;
   peer.expected = began_empty_ && is_new && !serves && (peer.has_data || peer.distrusted);
   peer.settled = true;
 }
@@ -61,7 +63,7 @@ void Bootstrap::begin_anew(Now now) {
   filled_ = alone_ = false;
   needs_donor_ = true;
   anew_us_ = now.mono_us;
-  for (auto& [node, peer] : peers_) peer.pulled = peer.donor = false;
+  for (auto& [node, peer] : peers_) peer.pulled = peer.donor = peer.is_partial = false;
 }
 
 void Bootstrap::keep_out(Now now) {
@@ -97,7 +99,7 @@ bool Bootstrap::lacks(Now now) const {
     const bool is_awaited = peer.donor && !peer.pulled && may_come;
     if (is_awaited && peer.near) return true;
     awaits_far |= is_awaited;
-    if (peer.near && peer.donor && peer.pulled) near.push_back(node);
+    if (peer.near && peer.donor && peer.pulled && !peer.is_partial) near.push_back(node);
   }
   return awaits_far && (needs_donor_ || !topology_.is_covered(self_, near));
 }
@@ -114,8 +116,8 @@ void Bootstrap::handle_timeout(Now now) {
     return;
   }
   if (filled_) return;
-  bool any_donor = std::any_of(peers_.begin(), peers_.end(),
-                               [](const auto& entry) { return entry.second.pulled; });
+  const bool any_donor = std::ranges::any_of(
+      peers_, [](const auto& entry) { return entry.second.pulled && !entry.second.is_partial; });
   bool all_settled = std::all_of(peers_.begin(), peers_.end(),
                                  [](const auto& entry) { return entry.second.settled; });
   if ((!all_settled || !unheard_.empty()) && now.mono_us - started_us_ < kGraceUs) return;

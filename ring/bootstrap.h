@@ -17,7 +17,8 @@
 // When a ring starts for the first time, no node serves. So a node whose peers are all away, or
 // filling their memory too, begins to serve, at the latest kGraceUs after it started. If a donor
 // appears later, the node had only been cut off: it stops serving and pulls. What it wrote in the
-// meantime may exist nowhere else, so it is a donor to others all the same.
+// meantime may exist nowhere else, so it is a donor to others all the same, but a partial one: they
+// go on as if they had none.
 //
 // In a ring of one rack there is nothing to pull, but the node's tokens may be wrong. So it waits
 // in the same way until a serving node accepts it, or all nodes do.
@@ -48,8 +49,9 @@ class Bootstrap {
   // A link to the peer is up. `has_data`: it has started with data, and does not serve yet.
   void greeted(NodeIndex node, bool has_data);
   // What the peer reports about itself; kDown: it is silent. `can_fill`: it has everything that an
-  // empty node needs. `is_trusted`: this node may pull from it.
-  void heard(NodeIndex node, NodeState state, bool can_fill = true, bool is_trusted = true);
+  // empty node needs. `is_trusted`: this node may pull from it. `is_complete`: up to any stamp.
+  void heard(NodeIndex node, NodeState state, bool can_fill = true, bool is_trusted = true,
+             bool is_complete = true);
   // The peer could not be reached.
   void unreachable(NodeIndex node);
   void pulled(NodeIndex node);
@@ -88,6 +90,7 @@ class Bootstrap {
     bool distrusted = false;   // It serves, but is not trusted.
     int64_t expected_us = -1;  // Since when; -1: not known yet.
     bool can_fill = true;
+    bool is_partial = false;  // A donor that may have given only what it has written itself.
     bool pulled = false;
     bool there = false;
     bool unreachable = false;

@@ -2,6 +2,8 @@
 #include "ring/completeness.h"
 
 #include <algorithm>
+#include <functional>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -10,23 +12,30 @@
 namespace dyno {
 namespace {
 
-bool has(const std::vector<NodeIndex>& nodes, NodeIndex node) {
-  return std::ranges::find(nodes, node) != nodes.end();
+// The best stamp such that every key of `self` has a node with this stamp or a better one.
+template <class IsBetter>
+std::optional<Stamp> best_for_all_keys(const Topology& topology, NodeIndex self,
+                                       const std::map<NodeIndex, Stamp>& stamps) {
+  std::multimap<Stamp, NodeIndex, IsBetter> by_stamp;
+  for (const auto& [node, stamp] : stamps) by_stamp.emplace(stamp, node);
+  std::vector<NodeIndex> nodes;
+  for (const auto& [stamp, node] : by_stamp) {
+    nodes.push_back(node);
+    if (topology.is_covered(self, nodes)) return stamp;
+  }
+  return std::nullopt;
 }
 
 }  // namespace
 
-Completeness::Completeness(const Topology& topology, NodeIndex self)
-    : topology_(topology), self_(self) {
-  for (NodeIndex node : topology.node(self).sharers) {
-    peers_[node];
-    unmet_[node];
-  }
+Completeness::Completeness(const Topology& topology, NodeIndex self, Stamp born)
+    : topology_(topology), self_(self), born_(born) {
+  for (NodeIndex node : topology.node(self).sharers) peers_[node];
 }
 
-void Completeness::begin(Stamp complete, const Unmet& unmet) {
+void Completeness::begin(Stamp complete, Stamp born) {
   complete_ = sound_ = known_ = complete;
-  std::erase_if(unmet_, [&](const auto& entry) { return !has(unmet.nodes, entry.first); });
+  born_ = born;
 }
 
 // While others wait for this node, no horizon passes what it has published.
@@ -78,7 +87,8 @@ void Completeness::filled_from(NodeIndex node) {
   if (found == peers_.end()) return;
   const Said& said = found->second.said;
   donors_[node] = std::max(donors_[node], said.complete);
-  complete_ = std::max(complete_, complete_by_donors());
+  const auto complete = best_for_all_keys<std::greater<>>(topology_, self_, donors_);
+  complete_ = std::max(complete_, complete.value_or(0));
   for (const auto& [source, horizon] : said.sources.nodes) {
     // The peer's list may be longer: then the peer answers for the nodes that this one lacks.
     Stamp& inherited = inherited_[source < topology_.nodes().size() ? source : node];
@@ -90,35 +100,16 @@ void Completeness::filled_from(NodeIndex node) {
 void Completeness::pulled(NodeIndex node) {
   const auto found = peers_.find(node);
   if (found == peers_.end() || !found->second.has_spoken) return;
-  unmet_.erase(node);
-  for (auto& [other, relays] : unmet_) {
-    const bool has_met = !has(found->second.said.unmet.nodes, other);
-    if (has_met && !has(relays, node)) relays.push_back(node);
-  }
-  std::erase_if(unmet_,
-                [this](const auto& entry) { return topology_.is_covered(self_, entry.second); });
+  Stamp& born = births_.try_emplace(node, kAll).first->second;
+  born = std::min(born, found->second.said.born);
+  born_ = std::min(born_, best_for_all_keys<std::less<>>(topology_, self_, births_).value_or(kAll));
 }
 
-Unmet Completeness::unmet() const {
-  Unmet unmet;
-  for (const auto& [node, relays] : unmet_) unmet.nodes.push_back(node);
-  return unmet;
-}
-
+// The peer may have restarted at once, with a clock that is behind those of the others.
 bool Completeness::lacks_own_data(const Peer& peer) const {
-  return has(peer.said.unmet.nodes, self_) && !is_planted(PlantedFault::kDropsOnlyCopy);
-}
-
-// The largest stamp such that every key had a donor that was complete up to there.
-Stamp Completeness::complete_by_donors() const {
-  std::multimap<Stamp, NodeIndex, std::greater<>> by_stamp;
-  for (const auto& [node, complete] : donors_) by_stamp.emplace(complete, node);
-  std::vector<NodeIndex> nodes;
-  for (const auto& [complete, node] : by_stamp) {
-    nodes.push_back(node);
-    if (topology_.is_covered(self_, nodes)) return complete;
-  }
-  return 0;
+  const Stamp born = peer.said.born;
+  return born > born_ && HybridClock::furthest_ahead(born) > complete_ &&
+         !is_planted(PlantedFault::kDropsOnlyCopy);
 }
 
 Horizons Completeness::horizons_for(NodeIndex peer) const {
@@ -163,8 +154,8 @@ bool Completeness::can_replace(std::vector<NodeIndex> nodes, Stamp limit) const 
   return topology_.is_covered(self_, nodes);
 }
 
-// A silent owner may have a better copy, unless another has given up this node and still lacks its
-// data: that one has first pulled from all that were up (frontier.h, rule 6).
+// A silent owner may have a better copy, unless another has forgotten what this node does not know
+// and still lacks its data: that one has first pulled from all that were up (frontier.h).
 bool Completeness::has_best_copy(Token token) const {
   if (!topology_.owns(self_, token)) return false;
   bool has_silent = false;
@@ -193,6 +184,15 @@ SlotSet Completeness::best_slots() const {
   return best;
 }
 
+void Completeness::begin_again(Stamp clock, bool keeps_old_data) {
+  Stamp born = keeps_old_data ? kAll : clock;
+  for (const auto& [node, peer] : peers_) {
+    if (keeps_old_data && lacks_own_data(peer)) born = std::min(born, peer.said.born - 1);
+  }
+  if (born != kAll) born_ = std::max(born_, born);
+  births_.clear();
+}
+
 void Completeness::dropped(Stamp limit) {
   dropped_ = std::max(dropped_, limit);
   complete_ = own_horizon_ = known_ = 0;
@@ -208,10 +208,9 @@ void Completeness::dropped(Stamp limit) {
 std::string Completeness::describe() const {
   std::string text = "complete " + std::to_string(complete_) + " sound " +
                      (sound_ == kAll ? "all" : std::to_string(sound_)) + " latest horizon " +
-                     std::to_string(horizon_) + "\n";
+                     std::to_string(horizon_) + " born " + std::to_string(born_) + "\n";
   for (const auto& [node, peer] : peers_) {
     if (peer.has_spoken && !trusts(node)) text += std::to_string(node) + " is not trusted\n";
-    if (unmet_.contains(node)) text += std::to_string(node) + " was never met\n";
   }
   return text;
 }

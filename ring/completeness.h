@@ -9,6 +9,8 @@
 //   complete   up to this stamp, a node's data has every write, or what made it void
 //   sound      up to this stamp, a node's data has nothing that was made void. Data that began
 //              empty has nothing old: kAll
+//   born       when a node's data began from nothing: when it started empty, or earlier, when the
+//              data did that it has pulled
 //   stale      a node whose data is not sound up to a peer's horizon
 //
 // That peer has everything that is alive up to its horizon. So a stale node drops its data up to
@@ -38,9 +40,12 @@
 // 10. A process publishes nothing while it is filled, or until it has heard of every peer, which
 //    may take hours. Meanwhile no horizon passes the time at which it joined, unless it is given
 //    up. It then drops nothing that was written since it began to serve, for the reason of rule 6.
-// 11. Nodes that all began empty while a peer was away have never had its data, whatever they
-//    publish after they have given it up. They say so, and replace nothing of it. What they wrote
-//    over and then removed in the meantime returns with the peer.
+// 11. Peers that all began empty while a node was away have never had its data, whatever they have
+//    published since. Their data was born later than its own, and after what it knows; they replace
+//    nothing of it. What they wrote over and then removed in the meantime returns with the node.
+// 12. A birth tells since when data has no gap. A node that drops its data is born again. One that
+//    keeps it under rule 11 lacks what was written between its end and the birth of its peers, and
+//    a third node may return with that. So it counts as born just before them, no earlier.
 #pragma once
 
 #include <algorithm>
@@ -60,11 +65,11 @@ class Completeness {
  public:
   static constexpr Stamp kAll = std::numeric_limits<Stamp>::max();
 
-  Completeness(const Topology& topology, NodeIndex self);
+  // `born`: the clock when the process starts.
+  Completeness(const Topology& topology, NodeIndex self, Stamp born = 0);
 
-  // The node starts with data that is complete up to this stamp, and lacks that of the `unmet`. Not
-  // called if it starts empty.
-  void begin(Stamp complete, const Unmet& unmet = {});
+  // The node starts with data that is complete up to this stamp. Not called if it starts empty.
+  void begin(Stamp complete, Stamp born = 0);
   // Rule 10. From this stamp on, the node may get data from peers, and may run writes. Only the
   // first call counts; after dropped(), joins() counts again.
   void joins(Stamp clock);
@@ -80,7 +85,7 @@ class Completeness {
     Stamp sound = 0;
     Stamp horizon = 0;
     Horizons sources = {};  // Of `horizon`; none: it is the peer's own.
-    Unmet unmet = {};
+    Stamp born = 0;
   };
   void heard(NodeIndex node, Said said);
   // Only the horizon, from a heartbeat of the peer.
@@ -92,10 +97,9 @@ class Completeness {
   void pulled(NodeIndex node);
 
   [[nodiscard]] Stamp complete() const { return complete_; }
+  [[nodiscard]] Stamp born() const { return born_; }
   // The horizons that concern the peer: this node's own first, then larger ones of rule 5.
   [[nodiscard]] Horizons horizons_for(NodeIndex peer) const;
-  // Rule 11. Only ever shrinks.
-  [[nodiscard]] Unmet unmet() const;
   // What this node reports: kAll as long as no known horizon has passed what it published.
   [[nodiscard]] Stamp sound() const { return takes_part() ? kAll : sound_; }
   // Rule 3. Always true for nodes that share no keys, since nothing is pulled from them.
@@ -108,6 +112,8 @@ class Completeness {
   [[nodiscard]] bool can_replace(std::vector<NodeIndex> nodes, Stamp limit) const;
   // Rules 9 and 11: the slots with keys of which no other owner has a better copy.
   [[nodiscard]] SlotSet best_slots() const;
+  // Rule 12: called before dropped().
+  void begin_again(Stamp clock, bool keeps_old_data);
   void dropped(Stamp limit);
   [[nodiscard]] std::string describe() const;
 
@@ -117,7 +123,6 @@ class Completeness {
     Said said;
   };
 
-  [[nodiscard]] Stamp complete_by_donors() const;
   [[nodiscard]] bool lacks_own_data(const Peer& peer) const;
   [[nodiscard]] bool has_best_copy(Token token) const;
   void limit_sound(Stamp sound);
@@ -129,8 +134,8 @@ class Completeness {
   std::map<NodeIndex, Peer> peers_;       // Those that share keys.
   std::map<NodeIndex, Stamp> donors_;     // How complete each was when it filled this node.
   std::map<NodeIndex, Stamp> inherited_;  // The horizons of rule 5, by the node that reached them.
-  // Rule 11: for each peer whose data has not arrived, the nodes that have passed on some of it.
-  std::map<NodeIndex, std::vector<NodeIndex>> unmet_;
+  std::map<NodeIndex, Stamp> births_;     // Of the data that was pulled, by peer.
+  Stamp born_;
   Stamp complete_ = 0;
   Stamp sound_ = kAll;
   Stamp known_ = 0;  // What this process or an earlier one has published with this data.

@@ -179,14 +179,14 @@ std::vector<NodeIndex> Frontier::restarted() const {
   return nodes;
 }
 
-void Frontier::handle_timeout(Now now, Stamp clock, Stamp own) {
+void Frontier::handle_timeout(Now now, Stamp clock, Stamp own, bool has_majority) {
   if (now.mono_us < next_sample_us_) return;
   next_sample_us_ = now.mono_us + kSampleUs;
   Stamp least = std::min(published(clock), own);
   for (const auto& [node, peer] : peers_) {
     if (!peer.forgotten) least = std::min(least, peer.published());
   }
-  known_by_all_ = std::max(known_by_all_, least);
+  if (has_majority) known_by_all_ = std::max(known_by_all_, least);
   samples_.push_back({now.mono_us, least});
   int64_t age_us = is_planted(PlantedFault::kUnagedFrontier) ? 0 : age_.kept_us;
   if (is_planted(PlantedFault::kFixedGrace)) {

@@ -85,7 +85,9 @@ class Frontier {
   [[nodiscard]] std::vector<NodeIndex> restarted() const;
 
   // Samples the minimum, and ages the earlier samples. `own` is what this node publishes.
-  void handle_timeout(Now now, Stamp clock, Stamp own);
+  // Without `has_majority`, known_by_all() stands still: those that were given up may return, and
+  // give up this node in turn.
+  void handle_timeout(Now now, Stamp clock, Stamp own, bool has_majority = true);
   [[nodiscard]] int64_t next_timeout() const { return next_sample_us_; }
   [[nodiscard]] std::string describe() const;
 

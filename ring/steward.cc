@@ -22,7 +22,7 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
       frontier_(topology, self, options.anti_entropy.age),
       anti_entropy_(topology, self, options.anti_entropy, store, outbox_),
       bootstrap_(topology, self),
-      completeness_(topology, self),
+      completeness_(topology, self, store.clock()),
       processes_(topology.nodes().size()),
       completes_(topology.nodes().size()),
       clocks_(topology.nodes().size()),
@@ -36,8 +36,8 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
   make_view();
 }
 
-void Steward::begin(Stamp known, Stamp horizon, const Unmet& unmet) {
-  completeness_.begin(known, unmet);
+void Steward::begin(Stamp known, Stamp horizon, Stamp born) {
+  completeness_.begin(known, born);
   bootstrap_.begin_with_data();
   frontier_.begin(horizon);
   completeness_.set_horizon(horizon, 0);
@@ -164,7 +164,7 @@ void Steward::handle_timeout(Now now) {
     if (drop_if_stale(now)) bootstrap_.handle_timeout(now);
     if (bootstrap_.is_filled()) anti_entropy_.take_hints(false);
     publish();
-    frontier_.handle_timeout(now, store_.clock(), published_);
+    frontier_.handle_timeout(now, store_.clock(), published_, absence_.awaits_majority());
     completeness_.set_horizon(frontier_.horizon(), frontier_.known_by_all());
     demand_pulls(now);
     make_view();
@@ -211,7 +211,7 @@ void Steward::look_at_list(Now now) {
 
 void Steward::tell_bootstrap(NodeIndex node) {
   bootstrap_.heard(node, detector_.state_of(node), completeness_.can_fill(node),
-                   completeness_.trusts(node));
+                   completeness_.trusts(node), completes_[node] != 0);
 }
 
 void Steward::look_at_peers(Now now) {
@@ -236,8 +236,8 @@ void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, Heart
   Horizons horizons = completeness_.horizons_for(to);
   std::string extensions = missing_;
   if (horizons.nodes.size() > 1) append_extension(kHorizonsTag, horizons, &extensions);
-  Unmet unmet = completeness_.unmet();
-  if (!unmet.nodes.empty()) append_extension(kUnmetTag, unmet, &extensions);
+  Birth birth{completeness_.born()};
+  append_extension(kBirthTag, birth, &extensions);
   if (levels_ != nullptr) {
     LevelChanges levels{levels_->read.change(), levels_->write.change()};
     if (levels.read != 0 || levels.write != 0) append_extension(kLevelsTag, levels, &extensions);
@@ -282,6 +282,7 @@ bool Steward::drop_if_stale(Now now) {
   dropping_until_ = 0;
   drops_anyway_us_ = kNever;
   ++drops_;
+  completeness_.begin_again(store_.clock(), !spared_.empty());
   completeness_.dropped(limit);
   bootstrap_.begin_anew(now);
   // This has dropped what was pulled before, too.
@@ -418,7 +419,7 @@ void Steward::make_view() {
   // Lanes drop tombstones up to there. A restart that misses them must find the horizon, too.
   (void)store_.keep_known(0, view->horizon);
   view->known = known_;
-  view->unmet = completeness_.unmet();
+  view->born = completeness_.born();
   view->addresses = book_.shared();
   view->is_superseded = is_superseded_;
   view->has_wrong_list = has_wrong_list_;

@@ -52,9 +52,8 @@ class Steward {
           const StewardOptions& options, Store& store, Leases& leases);
 
   // The node starts with data from disk, for which Store::keep_known() was last given these stamps,
-  // and for which a view has named these nodes as unmet. Called before anything else, and not at
-  // all if there is no data.
-  void begin(Stamp known, Stamp horizon, const Unmet& unmet = {});
+  // and View::born. Called before anything else, and not at all if there is no data.
+  void begin(Stamp known, Stamp horizon, Stamp born = 0);
   // Likewise: see Bootstrap::await_all().
   void await_all_donors() { bootstrap_.await_all(); }
 

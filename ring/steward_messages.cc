@@ -27,13 +27,13 @@ Handled Steward::take_heartbeat(Now now, NodeIndex from, const PeerMessage& mess
   Heartbeat answer;
   Missing missing;
   Horizons horizons;
-  Unmet unmet;
+  Birth birth;
   LevelChanges levels;
   if (!read_body(message.body, &answer) ||
       !read_extension(answer.extensions, kLevelsTag, &levels) ||
       !read_extension(answer.extensions, kMissingTag, &missing) ||
       !read_extension(answer.extensions, kHorizonsTag, &horizons) ||
-      !read_extension(answer.extensions, kUnmetTag, &unmet) || unmet.nodes.size() > kNodesMax ||
+      !read_extension(answer.extensions, kBirthTag, &birth) ||
       horizons.nodes.size() > kNodesMax + 1 || missing.nodes.size() > kNodesMax ||
       missing.ordered.size() > kNodesMax) {
     return Handled::kBroken;
@@ -55,8 +55,8 @@ Handled Steward::take_heartbeat(Now now, NodeIndex from, const PeerMessage& mess
   }
   bool serves = detector_.state_of(from) > NodeState::kLoading;
   Stamp complete = lacks_dcs_[from] ? 0 : answer.complete;
-  completeness_.heard(from, {serves, complete, answer.sound, answer.horizon, std::move(horizons),
-                             std::move(unmet)});
+  completeness_.heard(
+      from, {serves, complete, answer.sound, answer.horizon, std::move(horizons), birth.stamp});
   if (topology_.overlap(self_, from)) completeness_.joins(store_.clock());
   anti_entropy_.allow(from, may_pull_from(from));
   tell_bootstrap(from);

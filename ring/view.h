@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "engine/replica/stamp.h"
-#include "protocol/peer_message.h"
 #include "ring/address_book.h"
 #include "ring/topology.h"
 
@@ -71,7 +70,7 @@ struct View {
   Stamp horizon = 0;
   // This node has every write of its data center up to this stamp to the keys that it owns.
   Stamp known = 0;
-  Unmet unmet;  // See completeness.h.
+  Stamp born = 0;  // See completeness.h.
   // Where the nodes are reached; null: at the configured addresses.
   SharedAddresses addresses;
   // Another process has taken this one's place, for good.

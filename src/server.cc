@@ -235,7 +235,7 @@ std::optional<std::string> Server::open_storage() {
   start_spill(storage_->values());
   const Storage::Kept& kept = storage_->kept();
   if (kept.lacks_writes) ring_->await_all_donors();
-  if (ring_ && kept.has_data) ring_->begin(kept.known.complete, kept.known.horizon, kept.unmet);
+  if (ring_ && kept.has_data) ring_->begin(kept.known.complete, kept.known.horizon, kept.born);
   why = storage_->start();
   if (!why.empty()) return why;
   for (auto& thread : threads_) thread->join_storage(*storage_);

@@ -36,6 +36,30 @@ struct Example {
   Now now{1000, 0};
 };
 
+TEST_CASE("A donor that serves without the data does not stand in for another data center") {
+  Example example;
+  Topology topology;
+  REQUIRE(
+      Topology::make({{"a", "r1", {0}, "h", 1}, {"b", "r1", {0}, "h", 2}, {"b", "r2", {0}, "h", 3}},
+                     &topology)
+          .empty());
+  Bootstrap machine(topology, 2);
+  example.pass(machine, 1);
+  machine.heard(1, NodeState::kNormal, true, true, /*is_complete=*/false);
+  machine.pulled(1);
+  SUBCASE("which is there") {}
+  SUBCASE("which is reached later") {
+    example.pass(machine, Bootstrap::kGraceUs);
+    CHECK(machine.is_filled());
+  }
+  machine.heard(0, NodeState::kNormal);
+  example.pass(machine, 1);
+  CHECK(!machine.is_filled());
+  machine.pulled(0);
+  example.pass(machine, 1);
+  CHECK(machine.is_filled());
+}
+
 TEST_CASE("A node that has lost writes waits for all racks, even for one that fills its memory") {
   Example example;
   Bootstrap machine(example.topology, 0);

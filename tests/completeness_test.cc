@@ -59,18 +59,51 @@ TEST_CASE("a stale node keeps the slots of which no other owner has a better cop
   CHECK(own.best_slots().empty());
 }
 
-TEST_CASE("a node has met those it has pulled from, and whom they had met for all its keys") {
+TEST_CASE("data is as old as what was pulled for all of its keys") {
   const Topology topology = uneven_racks();
-  Completeness own(topology, 0);
-  own.heard(1, {.serves = true, .unmet = {{0, 3}}});
-  own.pulled(1);
-  CHECK(own.unmet().nodes == std::vector<uint16_t>{2, 3, 4, 5});
-  own.heard(2, {.serves = true, .unmet = {{0}}});
-  own.pulled(2);
-  CHECK(own.unmet().nodes == std::vector<uint16_t>{3});
-  Completeness restarted(topology, 0);
-  restarted.begin(100, own.unmet());
-  CHECK(restarted.unmet().nodes == own.unmet().nodes);
+  Completeness own(topology, 0, 900);
+  const auto pull = [&](NodeIndex node, Stamp born) {
+    own.heard(node, {.serves = true, .born = born});
+    own.pulled(node);
+    return own.born();
+  };
+  CHECK(pull(1, 100) == 900);
+  CHECK(pull(2, 300) == 300);
+  CHECK(pull(5, 950) == 300);
+  CHECK(pull(4, 50) == 100);
+}
+
+TEST_CASE("peers with younger data replace that of a node which has outlived their birth") {
+  Example example;
+  Completeness own(example.topology, 0);
+  SUBCASE("it knows of later writes") {
+    own.begin(HybridClock::furthest_ahead(400), 100);
+  }
+  SUBCASE("it is a snapshot of the first moments") {
+    own.begin(0, 400);
+  }
+  own.heard(1, {.serves = true, .complete = kAll, .born = 400});
+  CHECK(own.can_replace({1}, 800));
+}
+
+TEST_CASE("data with a gap is no older than the end of the gap") {
+  Example example;
+  Completeness own(example.topology, 0);
+  own.begin(300, 100);
+  own.heard(1, {true, 900, kAll, 800, {}, 600});
+  SUBCASE("the old data is kept") {
+    own.begin_again(1000, true);
+    own.pulled(1);
+    CHECK(own.born() == 599);
+  }
+  SUBCASE("it is dropped, since a third node has more") {
+    own.heard(2, {.complete = 350, .born = 100});
+    own.pulled(2);
+    own.begin_again(1000, false);
+    CHECK(own.born() == 1000);
+    own.pulled(1);
+    CHECK(own.born() == 600);
+  }
 }
 
 TEST_CASE("a stale node keeps what its peers have never had") {
@@ -84,9 +117,9 @@ TEST_CASE("a stale node keeps what its peers have never had") {
   own.heard_horizon(2, 800);
   REQUIRE(own.stale_until() != 0);
   // This one has only just started, and the silent one may have everything.
-  own.heard(1, {.unmet = {{0, 2}}});
+  own.heard(1, {.born = 850});
   CHECK(own.best_slots().empty());
-  own.heard(1, {true, 900, kAll, 800, {}, {{0}}});
+  own.heard(1, {true, 900, kAll, 800, {}, 600});
   CHECK(!own.can_replace({1}, 800));
   CHECK(own.best_slots().size() == kSlotCount);
   own.heard(2, {true, 900, kAll, 800});

@@ -21,6 +21,11 @@ class AbsenceTest(unittest.TestCase):
     def state(self, ring, node):
         return ring.ring_info(node)["ring_state"]
 
+    def await_horizon(self, ring, node):
+        with ring.client(node) as client:
+            client.pipeline([("SET", "gone", 1), ("DEL", "gone")])
+        ring.await_true("it is forgotten", lambda: self.tombstones(ring, node) == 0)
+
     def assert_given_up(self, ring, observer, node):
         self.assertIn(b"given up", ring.status_line(observer, node))
         self.assertRegex(ring.log(observer), "a node is given up.*:%d" % node.peer)
@@ -119,6 +124,30 @@ class AbsenceTest(unittest.TestCase):
                     ring.await_true("it has all", lambda: client.must("DBSIZE") == len(KEYS))
                     self.assertEqual(client.must("MGET", *KEYS[:2]), [b"new", b"old"])
 
+    def test_disks_that_were_left_out_by_mistake_return_one_by_one(self):
+        durable = ["--storage-mode=durable"]
+        with DiskRing(options=durable) as ring:
+            # The first disk has the least, the last one the most.
+            for i, node in enumerate(ring.nodes):
+                with ring.client(node) as client:
+                    client.pipeline([("SET", key, "v") for key in KEYS[i::3]])
+                time.sleep(1)
+                ring.kill(node)
+            ring.options = []
+            for node in ring.nodes:
+                Ring.start(ring, node)
+            ring.await_normal(ring.nodes)
+            self.await_horizon(ring, ring.nodes[0])
+            ring.options = durable
+            for node in ring.nodes:
+                ring.kill(node)
+                ring.start(node)
+                ring.await_normal(ring.nodes)
+                with ring.client(ring.nodes[-1]) as client:
+                    ring.await_true("it has arrived", lambda: client.call("EXISTS", KEYS[0]) == 1)
+            with ring.client(ring.nodes[0]) as client:
+                ring.await_true("it has all", lambda: client.call("DBSIZE") == len(KEYS))
+
     def test_an_operator_says_that_a_node_is_gone(self):
         with Ring(racks=2) as ring:
             left, dead = ring.nodes
@@ -138,6 +167,27 @@ class AbsenceTest(unittest.TestCase):
             ring.assert_equal(KEYS[:20])
             with ring.client(dead) as client:
                 self.assertEqual(client.must("DBSIZE"), 2)
+
+    def test_nodes_that_were_forgotten_do_not_undo_what_was_written_without_them(self):
+        with DiskRing(options=["--ring-hint-window=3", "--storage-mode=durable"]) as ring:
+            left, *others = ring.nodes
+            self.await_horizon(ring, left)
+            for node in others:
+                ring.kill(node)
+            ring.await_nodes_up(left, 1)
+            with ring.client(left) as client:
+                for node in others:
+                    client.must("RING", "FORGET", "127.0.0.1:%d" % node.peer)
+                client.pipeline([("SET", key, "v") for key in KEYS])
+                self.await_horizon(ring, left)
+                ring.pause(left)
+                for node in others:
+                    ring.start(node)
+                ring.await_true("it serves", lambda: self.state(ring, others[0]) == "NORMAL")
+                self.await_horizon(ring, others[0])
+                ring.resume(left)
+            with ring.client(others[0]) as client:
+                ring.await_true("it has all", lambda: client.call("DBSIZE") == len(KEYS))
 
 
 if __name__ == "__main__":

@@ -135,8 +135,8 @@ LaneOptions RingNode::lane_options(HintDisk& disk, LogDisk* log) const {
   return options;
 }
 
-void RingNode::begin(Stamp known, Stamp horizon, const Unmet& unmet) {
-  steward_->begin(known, horizon, unmet);
+void RingNode::begin(Stamp known, Stamp horizon, Stamp born) {
+  steward_->begin(known, horizon, born);
   // Peers may already wait for a welcome, which must tell them to keep their hints.
   deliver(ViewChanged{steward_->view()});
 }

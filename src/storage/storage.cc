@@ -31,8 +31,8 @@ constexpr std::string_view kIdentityName = "identity";
 constexpr std::string_view kSavedName = "saved";
 constexpr std::string_view kFunctionsName = "functions";
 constexpr std::string_view kHeatName = "heat";
-// The nodes whose data has never arrived, as heartbeats list them. Older builds wrote none.
-constexpr std::string_view kUnmetName = "unmet";
+// View::born. Without this record the data counts as older than any other.
+constexpr std::string_view kBornName = "born";
 // Where damaged logs are copied, and damaged stores moved, in storage.path.
 constexpr std::string_view kDamagedFolder = "damaged";
 constexpr int kFormatVersion = 1;
@@ -60,12 +60,6 @@ std::string identity_of(const Config& config) {
          ", data center " + ring.dc.get() + ", rack " + ring.rack.get() + ", hash seed " +
          std::to_string(ring.hash_seed.load()) + (ring.redis_cluster ? ", redis_cluster" : "") +
          (ring.hash == RingHash::kMurmur ? ", murmur" : "");
-}
-
-std::string bytes_of(Unmet unmet) {
-  std::string bytes;
-  append_extension(kUnmetTag, unmet, &bytes);
-  return bytes;
 }
 
 // When it returns, the folder's names are on disk.
@@ -250,25 +244,23 @@ std::string Storage::read_known() {
   kept_.has_data = !clock.empty() || !bytes.empty();
   if (!WriteLog::read_known(bytes, &kept_.known)) kept_.known = {WriteLog::stamp_of(clock), 0};
   log_->begin(kept_.known);
-  if (std::string why = store_.get(kUnmetName, &bytes); !why.empty()) return why;
-  if (!read_extension(bytes, kUnmetTag, &kept_.unmet)) return "the record of its peers is damaged";
-  if (!kept_.has_data) kept_.unmet = server_.ring()->view()->unmet;
+  if (std::string why = store_.get(kBornName, &bytes); !why.empty()) return why;
+  kept_.born = kept_.has_data ? parse_uint64(bytes).value_or(0) : server_.ring()->view()->born;
   RocksStore::Batch batch;
   batch.put(WriteLog::kKnownName, WriteLog::bytes_of_known(kept_.known));
-  batch.put(kUnmetName, bytes_of(kept_.unmet));
+  batch.put(kBornName, std::to_string(kept_.born));
   return store_.write(batch, true);
 }
 
-// The record follows what was pulled from the nodes that it no longer names.
-void Storage::write_unmet() {
-  Unmet unmet = server_.ring()->view()->unmet;
-  if (unmet.nodes.size() >= kept_.unmet.nodes.size()) return;
-  if (log_->is_failing() || !log_->drain(kDrainMs)) return;
+// The record follows the data that was pulled, or dropped.
+void Storage::write_born() {
+  const Stamp born = server_.ring()->view()->born;
+  if (born == kept_.born || log_->is_failing() || !log_->drain(kDrainMs)) return;
   RocksStore::Batch batch;
-  batch.put(kUnmetName, bytes_of(unmet));
+  batch.put(kBornName, std::to_string(born));
   const std::string why = store_.write(batch, false);
   if (!why.empty()) return log_->report_failure(why);
-  kept_.unmet = std::move(unmet);
+  kept_.born = born;
 }
 
 std::string Storage::check_identity() {
@@ -445,7 +437,7 @@ void Storage::tend() {
     follow_maxmemory();
     if (alone_ != nullptr && warm_up_->is_done() && !log_->is_failing()) forget(&tombstones);
     if (kept_.lacks_writes) look_at_repair();
-    if (!kept_.unmet.nodes.empty()) write_unmet();
+    if (alone_ == nullptr) write_born();
     if (i % kTendsPerHeat == 0) write_heat();
     const bool is_idle = std::exchange(appended_before_, log_->appended()) == log_->appended();
     if (is_idle) shorten_log();

@@ -24,7 +24,6 @@
 #include "engine/disk/rocks_store.h"
 #include "engine/replica/origin.h"
 #include "engine/replica/replica.h"
-#include "protocol/peer_message.h"
 #include "src/network/side_thread.h"
 #include "src/storage/kept_values.h"
 #include "src/storage/slot_heat.h"
@@ -111,7 +110,7 @@ class Storage {
     bool has_data = false;
     bool lacks_writes = false;  // Acknowledged ones, by damage; until the others have repaired it.
     WriteLog::Known known;
-    Unmet unmet;  // See ring/completeness.h.
+    Stamp born = 0;  // See ring/completeness.h.
   };
   [[nodiscard]] const Kept& kept() const { return kept_; }
   // Soon removes deleted data from the files, which compaction would otherwise do in time.
@@ -128,7 +127,7 @@ class Storage {
   [[nodiscard]] std::string check_identity();
   [[nodiscard]] std::string read_clock_and_flushes();
   [[nodiscard]] std::string read_known();
-  void write_unmet();
+  void write_born();
   [[nodiscard]] std::string look_for_strangers() const;
   [[nodiscard]] std::string read_saved();
   [[nodiscard]] std::string write_saved(int64_t saved_ms);

@@ -37,7 +37,7 @@ void Disk::forget(SlotIndex slot, int db, std::string_view name, Stamp horizon) 
 void Disk::hand_over(Stamp clock) {
   constexpr int64_t kOftenMs = 50;
   if (appended_.empty() && stamp_ms(known_) - stamp_ms(known()) < kOftenMs) return;
-  records_.push_back({std::exchange(appended_, {}), clock, known_, horizon_, unmet_});
+  records_.push_back({std::exchange(appended_, {}), clock, known_, horizon_, born_});
   handed_ = records_.size();
 }
 

@@ -19,7 +19,6 @@
 #include <vector>
 
 #include "engine/replica/replica.h"
-#include "protocol/peer_message.h"
 #include "ring/log_disk.h"
 
 namespace dyno::simulator {
@@ -33,7 +32,7 @@ class Disk final : public FrameLog, public LogDisk {
   void replace_key(SlotIndex slot, int db, std::string_view name, std::string_view frame) override;
   void forget(SlotIndex slot, int db, std::string_view name, Stamp horizon) override;
   Stamp keep_known(Stamp known, Stamp horizon) override;
-  void keep_unmet(const Unmet& unmet) { unmet_ = unmet; }
+  void keep_born(Stamp born) { born_ = born; }
 
   // What the log's thread does when it wakes up. `clock` is the largest stamp that the node has
   // issued.
@@ -59,7 +58,7 @@ class Disk final : public FrameLog, public LogDisk {
   [[nodiscard]] Stamp clock() const;
   [[nodiscard]] Stamp known() const { return known_at(records_.size()); }
   [[nodiscard]] Stamp horizon() const { return records_.empty() ? 0 : records_.back().horizon; }
-  [[nodiscard]] const Unmet& unmet() const { return records_.back().unmet; }
+  [[nodiscard]] Stamp born() const { return records_.back().born; }
   // Calls visit(frame) with the folded state of each key.
   void read(const std::function<void(std::string_view frame)>& visit) const;
 
@@ -71,7 +70,7 @@ class Disk final : public FrameLog, public LogDisk {
     Stamp clock = 0;
     Stamp known = 0;
     Stamp horizon = 0;
-    Unmet unmet;
+    Stamp born = 0;
   };
   // What was known as of the first `count` records.
   [[nodiscard]] Stamp known_at(size_t count) const {
@@ -85,7 +84,7 @@ class Disk final : public FrameLog, public LogDisk {
   size_t synced_ = 0;
   Stamp known_ = 0;
   Stamp horizon_ = 0;
-  Unmet unmet_;
+  Stamp born_ = 0;
   bool syncs_known_ = false;
   bool is_failing_ = false;
   bool is_awaited_ = false;
