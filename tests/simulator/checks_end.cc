@@ -164,12 +164,17 @@ void World::check_disk(NodeIndex node) {
   again.use(process.disk);
   for (const auto& [key, history] : ledger_.keys) {
     if (again.version_of(key) == process.engine->version_of(key)) continue;
-    // Memory has forgotten the removal of what came back late, but the log may still have it.
+    // What a node that was given up sends is behind the horizon. Memory and the log may each have
+    // forgotten a removal, or not yet, when the write that it has removed arrives.
     const HeldKey held = process.engine->held(key);
+    const HeldKey logged = again.held(key);
     auto is_undone = [&, &name = key](const Write& write) {
       if (write.kind == FactKind::kObserved) return total_came_back_late(held, write);
+      auto is_back_in = [&](const HeldKey& copy) {
+        return !ledger_.is_known(name, copy, write, horizon_) && came_back_late(name, copy, write);
+      };
       return !write.alive && write.kind != FactKind::kTotal &&
-             !ledger_.is_known(name, held, write, horizon_) && came_back_late(name, held, write);
+             (is_back_in(held) || is_back_in(logged));
     };
     if (std::ranges::any_of(history.writes, is_undone)) continue;
     note_frame(node, "holds", process.engine->state_of(key));
