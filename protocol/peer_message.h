@@ -378,6 +378,12 @@ struct Pinned {
   bool is_pinned = false;
   void visit(auto& codec) { codec(is_pinned); }
 };
+// Extension of a forwarded write: by the acceptor's clock, when the dialer will have given up.
+inline constexpr uint8_t kExpiryTag = 129;
+struct Expiry {
+  int64_t unix_ms = INT64_MAX;
+  void visit(auto& codec) { codec(unix_ms); }
+};
 enum class Outcome : uint8_t {
   kDone = 0,        // The reply is the command's own.
   kNotApplied = 1,  // Refused: it was not applied and will not be.

@@ -154,6 +154,11 @@ void Coordinator::forward(Now now, uint64_t id, Operation& op, NodeIndex node) {
   std::string extensions;
   Pinned pinned{op.request.only_node != kNoNode};
   if (pinned.is_pinned) append_extension(kPinnedTag, pinned, &extensions);
+  const std::optional<int64_t> epoch_ms = view_->nodes[node].epoch_ms;
+  if (op.request.write && op.request.deadline_us != kNever && epoch_ms) {
+    Expiry expiry{*epoch_ms + op.request.deadline_us / kMicrosPerMs};
+    append_extension(kExpiryTag, expiry, &extensions);
+  }
   body.extensions = extensions;
   write_message(MessageKind::kForward, id, body, &outbox_.to_nodes[node]);
   ++counts_.forwarded;
@@ -180,6 +185,10 @@ void Coordinator::handle_forward(Now now, LinkId link, uint64_t id, const Forwar
     refusal = error("TRYAGAIN too many requests wait for other nodes");
   } else if (request.hops != 1 || request.keys.empty()) {
     refusal = error("TRYAGAIN the request was forwarded too often");
+  } else if (Expiry expiry; read_extension(forward.extensions, kExpiryTag, &expiry) &&
+                            now.unix_ms > expiry.unix_ms) {
+    // Its client has gone on, and this would undo what it has written since.
+    refusal = error("TRYAGAIN the request has arrived too late");
   }
   uint64_t op_id = operations_.add();
   Operation& op = add(now, op_id, std::move(request));

@@ -50,6 +50,7 @@ void FailureDetector::handle_answer(Now now, NodeIndex node, const Heartbeat& an
   bool known = answer.state >= static_cast<uint8_t>(NodeState::kLoading) &&
                answer.state <= static_cast<uint8_t>(NodeState::kRefilling);
   peer.state = known ? static_cast<NodeState>(answer.state) : NodeState::kLoading;
+  peer.epoch_ms = answer.unix_ms - answer.sent_us / kMicrosPerMs;
   // A sample is off by at most half of its round trip, so long round trips are of no use.
   int64_t half_ms = round_trip_us / 2 / kMicrosPerMs;
   if (half_ms > kOffsetFenceMs) return;

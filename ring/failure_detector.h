@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -48,6 +49,11 @@ class FailureDetector {
 
   [[nodiscard]] NodeState state_of(NodeIndex node) const { return peers_[node].state; }
   [[nodiscard]] int64_t clock_offset_ms(NodeIndex node) const { return peers_[node].offset_ms; }
+  // The peer's wall clock minus this node's monotonic clock, as of the last heartbeat. It is too
+  // large by up to a round trip, and never too small.
+  [[nodiscard]] std::optional<int64_t> epoch_ms(NodeIndex node) const {
+    return peers_[node].epoch_ms;
+  }
   // How far this node's clock is from the median of all nodes that are up. Of two nodes, the one
   // that is ahead is considered wrong.
   [[nodiscard]] int64_t own_offset_ms() const;
@@ -66,6 +72,7 @@ class FailureDetector {
     int64_t round_trip_us = 0;
     int64_t offset_ms = 0;
     bool has_offset = false;
+    std::optional<int64_t> epoch_ms;
   };
 
   const NodeIndex self_;

@@ -411,6 +411,7 @@ void Steward::make_view() {
     seen.is_awaited = is_awaited(node);
     seen.is_given_up = absence_.is_given_up(node);
     if (node != self_) seen.clock_offset_ms = detector_.clock_offset_ms(node);
+    seen.epoch_ms = detector_.epoch_ms(node);
     seen.complete = node == self_ ? completeness_.complete() : completes_[node];
     view->nodes.push_back(seen);
   }

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -47,6 +48,7 @@ struct View {
     // has not started yet, and for nodes that were given up (absence.h).
     bool is_awaited = true;
     bool is_given_up = false;
+    std::optional<int64_t> epoch_ms = {};  // See FailureDetector::epoch_ms().
 
     [[nodiscard]] ProcessId process() const { return {incarnation, draw}; }
     [[nodiscard]] bool is_being_filled() const {

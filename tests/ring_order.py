@@ -132,6 +132,24 @@ class OrderTest(unittest.TestCase):
                 ring.assert_equal([key])
                 self.assertEqual(client.must("GET", key), b"second")
 
+    def test_a_write_that_has_timed_out_does_not_begin_when_its_owner_goes_on(self):
+        with Ring(racks=2, nodes=2, options=["--ring-timeout=1s"]) as ring:
+            owner = ring.nodes[1]
+            key, queue = ring.keys_of(owner, 2)
+            with ring.client(ring.nodes[0]) as client, ring.client(ring.nodes[0]) as worker:
+                ring.pause(owner)
+                worker.send("BLPOP", queue, 1)
+                self.assertIn(b"UNKNOWN", client.call("SET", key, "old"))
+                self.assertIn(b"UNKNOWN", worker.read_reply())
+                client.must("SET", key, "new")
+                client.must("RPUSH", queue, "job")
+                time.sleep(0.3)
+                ring.resume(owner)
+                ring.await_normal(ring.nodes)
+                ring.assert_equal([key, queue])
+                self.assertEqual(client.must("GET", key), b"new")
+                self.assertEqual(client.must("LLEN", queue), 1)
+
     def test_a_read_that_another_rack_answers_does_not_show_a_later_write(self):
         def route(dialer, node):
             return HeldLink(node.peer) if dialer.rack == node.rack == "rack0" else None
