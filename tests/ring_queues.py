@@ -6,13 +6,14 @@ The queues have different origins. Each job must go to one worker, and replies a
 """
 
 import concurrent.futures
+import contextlib
 import socket
 import time
 import unittest
 
 import local_ring
 from local_ring import Ring
-from resp_client import encode
+from resp_client import Closed, encode
 from tally import require_below
 
 QUORUM = ["--ring-read-consistency=dc_quorum", "--ring-write-consistency=dc_quorum"]
@@ -137,6 +138,45 @@ class QueueTest(unittest.TestCase):
         for worker, queue in zip(workers, QUEUES):
             self.client.must("LPUSH", queue, "job")
             self.assertEqual(worker.read_reply(), [queue.encode(), b"job"])
+
+    def test_a_node_that_ends_delivers_what_it_has_popped(self):
+        node, count = self.ring.nodes[2], 30_000
+        self.client.must("RPUSH", "q0", *range(count))
+        popped = []
+
+        def work(*command):
+            with contextlib.suppress(OSError, Closed), self.ring.client(node) as worker:
+                while True:
+                    popped.append(worker.must(*command))
+
+        commands = 3 * [("LPOP", "q0"), ("BLPOP", "q0", 0)]
+        workers = [self.pool.submit(work, *command) for command in commands]
+        self.ring.await_true("they are at work", lambda: len(popped) > 100)
+        node.process.terminate()
+        node.process.wait()
+        for worker in workers:
+            worker.result()
+        self.ring.start(node)
+        self.ring.await_normal(self.ring.nodes)
+        delivered = sum(each is not None for each in popped)
+        self.assertEqual(delivered + self.client.must("LLEN", "q0"), count)
+
+    def test_a_node_that_ends_lets_its_clients_read_large_replies(self):
+        node, job, count = self.ring.nodes[2], b"j" * 100_000, 200
+        self.client.pipeline([("RPUSH", "q0", job)] * count)
+        with self.ring.client(node) as worker:
+            worker.send_raw(encode(("LPOP", "q0")) * count)
+            worker.read_reply()
+            node.process.terminate()
+            time.sleep(0.7)
+            delivered = 1
+            with contextlib.suppress(OSError, Closed):
+                while delivered < count:
+                    delivered += worker.read_reply() == job
+        node.process.wait()
+        self.ring.start(node)
+        self.ring.await_normal(self.ring.nodes)
+        self.assertEqual(delivered + self.client.must("LLEN", "q0"), count)
 
     def test_replies(self):
         count = len(QUEUES)

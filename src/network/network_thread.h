@@ -138,6 +138,8 @@ class NetworkThread {
   bool hand_over_pending(uint64_t id, bool flush);
   [[nodiscard]] Client* find_client(uint64_t id);
   [[nodiscard]] bool has_client(uint64_t id) { return find_client(id) != nullptr; }
+  // All replies that are written have reached their clients. Takes a system call for each client.
+  [[nodiscard]] bool has_delivered() const;
 
  private:
   // Requests whose memory accesses overlap. More would gain nothing and delay the first reply.

@@ -2,6 +2,10 @@
 //
 // The network thread's part for clients that arrive, move to another thread (client_placement.h),
 // or are reached from other threads.
+#include <sys/ioctl.h>
+
+#include <algorithm>
+
 #include "engine/system_clock.h"
 #include "src/acl/acl.h"
 #include "src/network/client.h"
@@ -126,6 +130,17 @@ void NetworkThread::judge_listener(uint64_t id) {
 Client* NetworkThread::find_client(uint64_t id) {
   auto found = clients_.find(id);
   return found == clients_.end() ? nullptr : found->second.get();
+}
+
+// What the kernel still has counts, too: closing a socket with unread requests discards it.
+bool NetworkThread::has_delivered() const {
+  return std::ranges::all_of(clients_, [](const auto& entry) {
+    const Client& client = *entry.second;
+    if (client.detached || client.is_gone) return true;
+    int unsent = 0;
+    if (!client.facts.unix_socket && ::ioctl(client.facts.fd, TIOCOUTQ, &unsent) != 0) return true;
+    return client.out.empty() && unsent == 0;
+  });
 }
 
 void NetworkThread::when_back(Client& client, std::function<void(Client&)> act) {

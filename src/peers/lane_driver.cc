@@ -424,6 +424,9 @@ void LaneDriver::turn() {
     for (NodeIndex node : std::exchange(lost_dialers_, {})) runs_.end_waits_of(node);
   }
   gate_.flush_answered();
+  if (gate_.is_closed() && lane_->coordinator().unanswered() == 0 && thread_.has_delivered()) {
+    has_closed_.store(true);
+  }
   int64_t now_us = monotonic_us();
   if (now_us >= next_look_us_) look_around(now_us);
   closed_.clear();

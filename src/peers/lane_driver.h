@@ -81,6 +81,12 @@ class LaneDriver {
   [[nodiscard]] Stamp horizon() const { return horizon_.load(); }
   // Someone waits for the figures to change: for a while they are renewed in every turn.
   void watch_figures();
+  // Takes no more requests of clients. has_closed(): and the replies to all others have arrived.
+  // No event tells of that, so each call looks again.
+  void close() {
+    run_here([this] { gate_.close(); });
+  }
+  [[nodiscard]] bool has_closed() const { return has_closed_.load(); }
 
   // The rest is for the lane's own thread.
   void on_ready(PeerLink& link, uint32_t events);
@@ -144,6 +150,7 @@ class LaneDriver {
   Outbox box_;  // Empty between turns; keeps its buffers.
   SharedView view_;
   std::atomic<Stamp> horizon_{0};  // That of view_.
+  std::atomic<bool> has_closed_{false};
 
   std::map<NodeIndex, std::unique_ptr<PeerLink>> own_links_;
   std::map<LinkId, std::unique_ptr<PeerLink>> accepted_;

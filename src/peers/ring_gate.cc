@@ -152,6 +152,8 @@ RingGate::Take RingGate::refuse(Client& client, std::string_view error) {
 
 RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
                               const KeyHash* hash) {
+  if (is_closed_) [[unlikely]]
+    return park(client, 0);
   const CommandSpec* spec = node_.server().commands().find(args);
   if (spec == nullptr || !client.authenticated) return Take::kHere;
   // An EXEC that is refused ends the transaction, too.

@@ -73,6 +73,9 @@ class RingGate {
   void take_waiter(Client& client, const Waiter& waiter);
   // The client has gone: nothing must be taken from a queue for it any more.
   void end_waiting(const Client& client);
+  // The process is about to end: no further request is taken, and blocking commands stop waiting.
+  void close();
+  [[nodiscard]] bool is_closed() const { return is_closed_; }
   // Hands complete replies to their clients.
   void flush_answered();
   // Some replies are held back, and must be sent soon in any case.
@@ -244,6 +247,7 @@ class RingGate {
   // Begins a slice, at the level that the client has now.
   void begin_slice(const Client& client, Blocked blocked);
   void wait_at_owner(const Blocked& blocked);
+  void end_slice(const Blocking& blocking);
   // Those from `first` up to, not including, `end`; then it waits.
   void try_sources(const Blocked& blocked, size_t first, size_t end);
   void wait_for_source(const Blocked& blocked);
@@ -317,6 +321,7 @@ class RingGate {
   Pool<ReplicaWait> waits_;
   TimerQueue wait_looks_;                           // One for each of them; may outlive it.
   std::unordered_map<uint64_t, Blocked> at_owner_;  // By client: in wait_at_owner().
+  bool is_closed_ = false;
   uint64_t groups_made_ = 0;
   size_t wide_requests_ = 0;
   std::vector<uint64_t> answered_;  // Clients with replies to be handed over.

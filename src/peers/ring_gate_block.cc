@@ -171,10 +171,18 @@ void RingGate::wait_at_owner(const Blocked& blocked) {
 
 void RingGate::end_waiting(const Client& client) {
   const auto found = at_owner_.find(client.id);
-  if (found == at_owner_.end()) return;
-  Asked asked = found->second->asked;
+  if (found != at_owner_.end()) end_slice(*found->second);
+}
+
+void RingGate::end_slice(const Blocking& blocking) {
+  Asked asked = blocking.asked;
   append_request(&asked.command, {"PING"});
-  begin(client.id, found->second->place, std::move(asked), [](const std::string&) {});
+  begin(blocking.client, blocking.place, std::move(asked), [](const std::string&) {});
+}
+
+void RingGate::close() {
+  if (std::exchange(is_closed_, true)) return;
+  for (const auto& [client, blocked] : at_owner_) end_slice(*blocked);
 }
 
 void RingGate::try_sources(const Blocked& blocked, size_t first, size_t end) {
@@ -215,7 +223,7 @@ void RingGate::wait_for_source(const Blocked& blocked) {
 
 bool RingGate::waits_on(const Blocking& blocking) {
   Client* client = thread_.find_client(blocking.client);
-  if (client != nullptr && client->has_sent_all) {
+  if (client != nullptr && (client->has_sent_all || is_closed_)) {
     // As in Redis, it ends without a reply, and the rest of its pipeline does not run.
     client->close_after_reply = true;
     settle(blocking.client, blocking.place, {});

@@ -274,12 +274,23 @@ NodeIndex RingNode::replica_being_filled() const {
 }
 
 void RingNode::drain() {
+  if (!topology().is_single_replica()) hand_over_writes();
+  constexpr int kLooks = 400;
+  constexpr auto kLook = std::chrono::milliseconds(5);
+  // A forwarded pop has taken its element, whether or not its reply reaches the client.
+  for (int i = 0; i < kLooks && !std::ranges::all_of(lanes_, &LaneDriver::has_closed); ++i) {
+    for (LaneDriver* lane : lanes_) lane->close();
+    if (i == 0) wish(NodeState::kLeaving);
+    std::this_thread::sleep_for(kLook);
+  }
+}
+
+void RingNode::hand_over_writes() {
   constexpr int kLooks = 20;
   constexpr int kScriptLooks = 20;  // A forwarded group of short scripts ends by itself.
   constexpr int kCommandLooks = 60;
   // Longer than the age of the figures.
   constexpr auto kLook = std::chrono::milliseconds(150);
-  if (topology().is_single_replica()) return;
   wish(NodeState::kLeaving);
   std::this_thread::sleep_for(kLook);
   // Other nodes get the writes of a command or group when it has ended. Scripts soon have to.

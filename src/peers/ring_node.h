@@ -80,7 +80,8 @@ class RingNode {
   // An operator declares that a node that is away will not come back: Absence::forget().
   void forget(NodeIndex node);
   // Before the process ends: starts nothing more here, tells the other nodes, and gives them a
-  // moment to receive the writes that they have not acknowledged. Not for network threads.
+  // moment to receive the writes that they have not acknowledged, and to answer what was forwarded.
+  // Not for network threads.
   void drain();
   [[nodiscard]] bool is_repaired() const { return repaired_.load(); }
   // How often the node has dropped its data because it was too old.
@@ -107,6 +108,7 @@ class RingNode {
   void publish_steward();
 
  private:
+  void hand_over_writes();
   void note_changes(const SharedView& changed);
   void note_superseded(const Superseded& note);
   void draw_cluster_map(const View& view);
