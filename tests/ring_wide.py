@@ -3,6 +3,7 @@
 """Commands that look at all keys, or remove them, on rings whose racks differ or lag."""
 
 import itertools
+import os
 import shutil
 import time
 import unittest
@@ -45,6 +46,23 @@ class UnequalRacksTest(unittest.TestCase):
             self.assertEqual(sorted(found), sorted(self.keys))
         self.assertEqual(self.shared.must("SCAN", 1 << 63), [b"0", []])
 
+    def test_the_cursor_of_a_collection_is_good_on_any_node(self):
+        members = [b"m%d" % i for i in range(1000)]
+        self.alone.must("SADD", "set", *members)
+        self.alone.must("HSET", "hash", *[word for each in members for word in (each, 1)])
+        self.alone.must("ZADD", "zset", *[word for each in members for word in (1, each)])
+        self.assertEqual(self.alone.must("WAIT", 2, 0), 2)
+        scans = [("SSCAN", "set", 1), ("HSCAN", "hash", 2), ("ZSCAN", "zset", 2)]
+        for level, (command, key, step) in itertools.product(["dc_quorum", "dc_one"], scans):
+            found, cursor = [], 0
+            for client in itertools.islice(itertools.cycle(self.clients), len(members)):
+                client.must("CLIENT", "CONSISTENCY", "READ", level)
+                cursor, elements = client.must(command, key, cursor)
+                found += elements[::step]
+                if cursor == b"0":
+                    break
+            self.assertCountEqual(found, members)
+
     def test_no_command_sees_a_part_of_the_keys_as_all(self):
         sort = ("SORT", "list", "GET", "w_*")
         self.alone.must("RPUSH", "list", *range(8))
@@ -74,6 +92,56 @@ class SettingsTest(unittest.TestCase):
             self.assertCountEqual(client.must("KEYS", "*"), keys)
             self.assertEqual(client.must("DBSIZE"), len(keys))
             self.assertIn(b"CLUSTERDOWN", client.call("FLUSHALL"))
+
+    def test_scans_and_counts_go_on_while_their_node_ends(self):
+        names = [b"k%d" % i for i in range(1000)]
+        with Ring(racks=2, nodes=lambda _, rack: 2 + rack) as ring:
+            client, ending = self.enterContext(ring.client(ring.nodes[0])), ring.nodes[1]
+            key = ring.keys_of(ending, 1)[0]
+            client.must("SELECT", 1)
+            client.pipeline([("SET", name, 1) for name in names])
+            client.pipeline([("SELECT", 0), ("SADD", key, *names), ("WAIT", 1, 0)])
+            scans = []
+            for db, command in (0, ("SSCAN", key)), (1, ("SCAN",)):
+                client.must("SELECT", db)
+                cursor, found = 0, []
+                while len(found) < 700:
+                    cursor, more = client.must(*command, cursor)
+                    found += more
+                scans.append((db, command, cursor, found))
+            ending.process.terminate()
+            while ending.process.poll() is None:
+                self.assertEqual(client.must("DBSIZE"), len(names))
+            for db, command, cursor, found in scans:
+                client.must("SELECT", db)
+                while cursor != b"0":
+                    cursor, more = client.must(*command, cursor)
+                    found += more
+                self.assertEqual(set(found), set(names))
+
+    def test_scans_with_two_data_centers(self):
+        names = [b"k%d" % i for i in range(1000)]
+
+        def scanned(clients, *command):
+            cursor, found = 0, set()
+            for client in itertools.islice(itertools.cycle(clients), len(names)):
+                cursor, more = client.must(*command, cursor)
+                found.update(more)
+                if cursor == b"0":
+                    break
+            return found
+
+        with Ring(dcs=2, racks=2, options=["--ring-wan-rate=64kb"]) as ring:
+            far, _, drained, near = [self.enterContext(ring.client(node)) for node in ring.nodes]
+            near.must("SADD", "set", *names)
+            ring.await_settled()
+            self.assertEqual(scanned([far, near], "SSCAN", "set"), set(names))
+            # The other data center lags, so the scan must stay in this one.
+            near.pipeline([("DEL", "set")] + [("SET", name, os.urandom(1000)) for name in names])
+            self.assertEqual(near.must("WAIT", 1, 0), 1)
+            drained.must("RING", "DRAIN")
+            time.sleep(0.3)
+            self.assertEqual(scanned([drained], "SCAN"), set(names))
 
     def test_levels_are_set_on_all_nodes_and_those_that_are_away_are_named(self):
         with Ring(racks=3) as ring:

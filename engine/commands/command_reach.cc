@@ -71,7 +71,8 @@ void moved_member(const CommandKey& key, Reach* reach) {
 
 void scanned(const CommandKey& key, Reach* reach) {
   ElementScan scan;
-  scan.cursor = parse_cursor(key.args[2]).value_or(ElementScan::kEnd);
+  const std::optional<uint64_t> cursor = parse_cursor(key.args[2]);
+  scan.cursor = cursor ? ElementCursor::position_of(*cursor) : ElementScan::kEnd;
   const bool is_valid = scan.read_options(key.args, /*allows_no_values=*/true).empty();
   if (!is_valid || scan.cursor >= ElementScan::kEnd) return;
   scan.set_window(reach->size());

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What HSCAN, SSCAN and ZSCAN have in common: a cursor, which is a position in the collection's
-// table, and the options behind it.
+// What HSCAN, SSCAN and ZSCAN have in common: a cursor (element_cursor.h), which gives a position
+// in the collection's table, and the options behind it.
 #pragma once
 
 #include <algorithm>
@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "engine/context.h"
+#include "engine/types/element_cursor.h"
 #include "engine/types/scan_cursor.h"
 #include "protocol/glob.h"
 #include "protocol/words.h"
@@ -42,7 +43,7 @@ struct ElementScan {
       context.error(errors::kInvalidCursor);
       return false;
     }
-    cursor = *value;
+    cursor = ElementCursor::position_of(*value);
     return true;
   }
   // Reads the options from args[3] on, and returns the error, if any. NOVALUES is only an option
@@ -103,7 +104,8 @@ struct ElementScan {
     }
     reply.finish_array(begun, written);
     // The cursor goes before the elements, but is known only now.
-    std::string digits = std::to_string(next >= kEnd ? 0 : next);
+    std::string digits =
+        std::to_string(next >= kEnd ? 0 : ElementCursor::at(static_cast<uint32_t>(next)));
     std::string head = "$" + std::to_string(digits.size()) + "\r\n" + digits + "\r\n";
     reply.buffer().insert(begun, head);
   }

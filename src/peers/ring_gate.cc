@@ -86,6 +86,9 @@ RingGate::RingGate(RingNode& node, NetworkThread& thread, Lane& lane)
       {"DBSIZE", Special::kCount},
       {"KEYS", Special::kNames},
       {"SCAN", Special::kScan},
+      {"HSCAN", Special::kElementScan},
+      {"SSCAN", Special::kElementScan},
+      {"ZSCAN", Special::kElementScan},
       {"RANDOMKEY", Special::kRandom},
       {"FLUSHALL", Special::kFlush},
       {"FLUSHDB", Special::kFlush},
@@ -187,6 +190,9 @@ RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
   static thread_local std::vector<int> indexes;
   indexes.clear();
   if (!CommandTable::key_indexes(*spec, args, &indexes)) return Take::kHere;
+  if (special == Special::kElementScan && scanning_node(client, args) == kNoNode) {
+    special = Special::kNone;
+  }
   if (special == Special::kNone && !indexes.empty()) {
     if ((spec->flags & kBlocking) != 0 && !client.pending.empty()) return park(client, 0);
     return take_keyed(client, *spec, args, indexes, bytes, hash);
@@ -204,6 +210,8 @@ RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
       return Take::kHere;
     case Special::kSort:
       return take_sort(client, *spec, args, indexes, bytes, hash);
+    case Special::kElementScan:
+      return take_element_scan(client, args);
     case Special::kWait:
       return take_wait(client, args);
     case Special::kWaitForDisks:

@@ -105,6 +105,7 @@ class RingGate {
     kCount,
     kNames,
     kScan,
+    kElementScan,
     kRandom,
     kFlush,
     kSwap,
@@ -271,14 +272,18 @@ class RingGate {
   [[nodiscard]] std::string exec_keys(const Client& client, Asked* asked, int* db) const;
   // Commands over the whole rack or ring: ring_gate_wide.cc.
   using Nodes = std::span<const NodeIndex>;
-  [[nodiscard]] bool may_ask_all(Special special, Nodes rack) const;
+  struct Wide;
+  // Whether the node serves, and is linked and not among those that are `away`.
+  [[nodiscard]] bool may_ask(NodeIndex node, bool write, Nodes away = {}) const;
   // This rack, or for a read another one of the data center, whose nodes all serve; empty: none.
-  [[nodiscard]] Nodes rack_to_ask(Special special) const;
+  [[nodiscard]] Nodes rack_to_ask(Special special, Nodes away = {}) const;
   [[nodiscard]] Take take_wide(Client& client, Special special, Args args);
   // Calls `then` with the replies, in the order of the requests, once all have come.
   using AllThen = std::function<void(const std::vector<std::string>&)>;
   void ask_all(uint64_t client, const Place& place, std::vector<Asked> requests, AllThen then);
-  void ask_rack(Client& client, Nodes rack, Special special, Args args);
+  void ask_rack(const Client& client, Nodes rack, Wide wide);
+  // `refusal` is the reply if there is none.
+  void ask_other_rack(Wide wide, NodeIndex away, std::string refusal);
   void flush_at_quorum(Client& client, Args args);
   // Runs the command here, and unless that fails at all other nodes that serve reads. `join` gets
   // their replies, this node's first, and the nodes that were left out.
@@ -286,9 +291,12 @@ class RingGate {
   void ask_ring(Client& client, Args args, const Join& join);
   [[nodiscard]] Take take_pubsub(Client& client, Special special, Args args);
   [[nodiscard]] Take take_levels(Client& client, Args args);
-  void scan(Client& client, Nodes rack, Args args);
-  // The node that goes on with a cursor of the ring; kNoNode: no node gave it.
+  void scan(const Client& client, Nodes rack, Wide wide);
+  // The node that goes on with a cursor of the ring; kNoNode: none can.
   [[nodiscard]] NodeIndex node_of_cursor(Nodes rack, uint64_t cursor) const;
+  // For HSCAN and its kin: the node that gave the cursor, if it can go on with it; else kNoNode.
+  [[nodiscard]] NodeIndex scanning_node(const Client& client, Args args) const;
+  [[nodiscard]] Take take_element_scan(Client& client, Args args);
   // Makes it a request for this very node, which runs nowhere else.
   void address(NodeIndex node, const Client& client, Asked* asked) const;
   [[nodiscard]] Asked asked_of(NodeIndex node, const Client& client, Args args, bool write) const;

@@ -95,7 +95,8 @@ std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) con
     if (is_wide(queued) && (rack_.size() > 1 || special == Special::kSwap)) {
       return std::string(queued.spec->name) + " needs other nodes";
     }
-    if (is_wide(queued) && !may_ask_all(special, rack_)) return "a node of this rack is away";
+    if (is_wide(queued) && !may_ask(node_.self(), special == Special::kFlush))
+      return "a node of this rack is away";
     // Like a write, PUBLISH must not run twice.
     asked->write = asked->write || (queued.spec->flags & (kWrite | kPubSub)) != 0;
     if (queued.spec->name == "SELECT") {

@@ -14,13 +14,15 @@
 //   cursor of SCAN := node:16 cursor:48
 //
 // `node` is 0 for a node that is alone in its rack, else 1 + its index; `cursor` is its own. Nodes
-// with the same tokens understand each other's cursors.
+// with the same tokens understand each other's cursors. Those of HSCAN and its kin are understood
+// only by the process that gave them (element_cursor.h).
 #include <algorithm>
 #include <memory>
 #include <set>
 #include <utility>
 
 #include "engine/system_clock.h"
+#include "engine/types/element_cursor.h"
 #include "engine/types/scan_cursor.h"
 #include "protocol/number.h"
 #include "src/peers/request_text.h"
@@ -106,6 +108,17 @@ std::string joined(Joining joining, const std::vector<std::string>& replies) {
   return ":" + std::to_string(sum) + "\r\n";
 }
 
+// A link breaks, and a node stops serving, before the view shows it.
+bool says_away(std::string_view reply) {
+  return reply.starts_with("-CLUSTERDOWN") || reply.starts_with("-LOADING");
+}
+
+// Whether a node that is alone in its rack may have given the cursor.
+bool is_cursor_of_whole_rack(const Topology& topology, uint64_t cursor) {
+  const auto is_whole = [](const Topology::Rack& rack) { return rack.nodes.size() == 1; };
+  return cursor <= kCursorMask && std::ranges::any_of(topology.racks(), is_whole);
+}
+
 // Where the ring's SCAN begins with this node.
 uint64_t first_cursor(const Topology::Rack& rack, NodeIndex node) {
   return rack.nodes.size() == 1 ? 0 : (uint64_t{node} + 1) << kCursorBits;
@@ -165,21 +178,35 @@ RingGate::Asked RingGate::asked_of(NodeIndex node, const Client& client, Args ar
   return asked;
 }
 
-bool RingGate::may_ask_all(Special special, Nodes rack) const {
-  SharedView view = node_.view();
-  return std::ranges::all_of(rack, [&](NodeIndex node) {
-    const View::NodeView& seen = view->nodes[node];
-    return special == Special::kFlush ? seen.may_write() : seen.may_read();
-  });
+// A command over the whole data set, which may have to be repeated in another rack.
+struct RingGate::Wide {
+  [[nodiscard]] std::vector<std::string_view> words() const { return {args.begin(), args.end()}; }
+
+  uint64_t client = 0;
+  Place place;
+  Special special = Special::kNone;
+  std::vector<std::string> args;
+  std::vector<NodeIndex> away = {};  // They have said so.
+};
+
+bool RingGate::may_ask(NodeIndex node, bool write, Nodes away) const {
+  const SharedView view = node_.view();
+  const View::NodeView& seen = view->nodes[node];
+  return (write ? seen.may_write() : seen.may_read()) &&
+         (node == node_.self() || lane_.is_linked(node)) &&
+         std::ranges::find(away, node) == away.end();
 }
 
 // A flush stays here: the client's next write must not get an earlier stamp.
-RingGate::Nodes RingGate::rack_to_ask(Special special) const {
-  if (may_ask_all(special, rack_)) return rack_;
+RingGate::Nodes RingGate::rack_to_ask(Special special, Nodes away) const {
+  const auto serves = [&](NodeIndex node) {
+    return may_ask(node, special == Special::kFlush, away);
+  };
+  if (std::ranges::all_of(rack_, serves)) return rack_;
   if (special == Special::kFlush) return {};
   for (RackNumber number : near_racks()) {
     const Nodes other = node_.topology().rack(number).nodes;
-    if (may_ask_all(special, other)) return other;
+    if (std::ranges::all_of(other, serves)) return other;
   }
   return {};
 }
@@ -194,12 +221,11 @@ RingGate::Take RingGate::take_wide(Client& client, Special special, Args args) {
   }
   if (special == Special::kFlush && level_of(client, true) != Level::kDcOne) {
     flush_at_quorum(client, args);
-  } else if (special == Special::kScan) {
-    if (is_all_here && parse_cursor(args[1]).value_or(0) <= kCursorMask) return Take::kHere;
-    scan(client, rack, args);
   } else {
-    if (is_all_here) return Take::kHere;
-    ask_rack(client, rack, special, args);
+    const uint64_t cursor = special == Special::kScan ? parse_cursor(args[1]).value_or(0) : 0;
+    if (is_all_here && cursor <= kCursorMask) return Take::kHere;
+    ask_rack(client, rack,
+             {client.id, add_place(client, false, {}), special, {args.begin(), args.end()}});
   }
   // The rest of the client's pipeline might run here at once, ahead of this node's part.
   (void)park(client, 0);
@@ -223,23 +249,35 @@ void RingGate::ask_all(uint64_t client, const Place& place, std::vector<Asked> r
   }
 }
 
-void RingGate::ask_rack(Client& client, Nodes rack, Special special, Args args) {
-  Joining joining = special == Special::kCount    ? Joining::kSum
-                    : special == Special::kNames  ? Joining::kConcatenate
-                    : special == Special::kRandom ? Joining::kFirstFound
-                                                  : Joining::kAllOk;
-  Place place = add_place(client, false, {});
+void RingGate::ask_rack(const Client& client, Nodes rack, Wide wide) {
+  if (wide.special == Special::kScan) return scan(client, rack, std::move(wide));
+  const Joining joining = wide.special == Special::kCount    ? Joining::kSum
+                          : wide.special == Special::kNames  ? Joining::kConcatenate
+                          : wide.special == Special::kRandom ? Joining::kFirstFound
+                                                             : Joining::kAllOk;
   // RANDOMKEY takes the first reply with a key: start with a different node each time.
-  const size_t start = wide_requests_++;
+  std::vector<NodeIndex> nodes(rack.begin(), rack.end());
+  const auto first = static_cast<ptrdiff_t>(wide_requests_++ % rack.size());
+  std::rotate(nodes.begin(), nodes.begin() + first, nodes.end());
   std::vector<Asked> requests;
-  for (size_t i = 0; i < rack.size(); ++i) {
-    const NodeIndex node = rack[(start + i) % rack.size()];
-    requests.push_back(asked_of(node, client, args, special == Special::kFlush));
+  for (NodeIndex node : nodes) {
+    requests.push_back(asked_of(node, client, wide.words(), wide.special == Special::kFlush));
   }
-  ask_all(client.id, place, std::move(requests),
-          [this, place, joining, id = client.id](const std::vector<std::string>& replies) {
-            settle(id, place, joined(joining, replies));
+  ask_all(client.id, wide.place, std::move(requests),
+          [this, wide, nodes, joining](const std::vector<std::string>& replies) {
+            for (size_t i = 0; i < replies.size(); ++i) {
+              if (says_away(replies[i])) return ask_other_rack(wide, nodes[i], replies[i]);
+            }
+            settle(wide.client, wide.place, joined(joining, replies));
           });
+}
+
+void RingGate::ask_other_rack(Wide wide, NodeIndex away, std::string refusal) {
+  wide.away.push_back(away);
+  const Client* client = thread_.find_client(wide.client);
+  const Nodes rack = rack_to_ask(wide.special, wide.away);
+  if (client == nullptr || rack.empty()) return settle(wide.client, wide.place, std::move(refusal));
+  ask_rack(*client, rack, std::move(wide));
 }
 
 void RingGate::flush_at_quorum(Client& client, Args args) {
@@ -288,10 +326,9 @@ void RingGate::ask_ring(Client& client, Args args, const Join& join) {
             std::vector<std::string> given = {own};
             std::vector<NodeIndex> left_out = away;
             for (size_t i = 0; i < replies.size(); ++i) {
-              // A link breaks before the view shows it. A node that is merely busy is not left out.
-              const bool is_away = replies[i].starts_with("-CLUSTERDOWN") ||
-                                   replies[i].starts_with("-LOADING") ||
-                                   !node_.view()->nodes[asked[i]].may_read();
+              // A node that is merely busy is not left out.
+              const bool is_away =
+                  says_away(replies[i]) || !node_.view()->nodes[asked[i]].may_read();
               if (is_away && is_error_reply(replies[i])) {
                 left_out.push_back(asked[i]);
               } else {
@@ -325,15 +362,13 @@ RingGate::Take RingGate::take_levels(Client& client, Args args) {
 
 NodeIndex RingGate::node_of_cursor(Nodes rack, uint64_t cursor) const {
   const Topology& topology = node_.topology();
-  if (cursor == 0) return rack.front();
   if (cursor <= kCursorMask) {
-    const SharedView view = node_.view();
-    NodeIndex found = kNoNode;
-    for (const Topology::Rack& each : topology.racks()) {
-      if (each.nodes.size() != 1) continue;
-      if (found == kNoNode || !view->nodes[found].may_read()) found = each.nodes.front();
+    if (cursor == 0 || rack.size() == 1) return rack.front();
+    for (RackNumber number : near_racks()) {
+      const Nodes other = topology.rack(number).nodes;
+      if (other.size() == 1 && may_ask(other.front(), /*write=*/false)) return other.front();
     }
-    return found;
+    return kNoNode;
   }
   const uint64_t index = (cursor >> kCursorBits) - 1;
   if (index >= topology.nodes().size()) return kNoNode;
@@ -347,21 +382,57 @@ NodeIndex RingGate::node_of_cursor(Nodes rack, uint64_t cursor) const {
   return std::ranges::equal(theirs, rack, {}, tokens_of, tokens_of) ? rack[rank] : named;
 }
 
-void RingGate::scan(Client& client, Nodes rack, Args args) {
-  auto cursor = parse_cursor(args[1]);
-  Place place = add_place(client, false, {});
-  if (!cursor) return settle(client.id, place, "-ERR invalid cursor\r\n");
+void RingGate::scan(const Client& client, Nodes rack, Wide wide) {
+  auto cursor = parse_cursor(wide.args[1]);
+  if (!cursor) return settle(client.id, wide.place, "-ERR invalid cursor\r\n");
   // SCAN may repeat keys, but must not leave any out.
   if (is_cursor_of_retired(node_.topology(), *cursor)) cursor = 0;
-  const NodeIndex node = node_of_cursor(rack, *cursor);
-  if (node == kNoNode) return settle(client.id, place, "*2\r\n$1\r\n0\r\n*0\r\n");
-  std::string own = std::to_string(*cursor & kCursorMask);
-  std::vector<std::string_view> words(args.begin(), args.end());
+  NodeIndex node = node_of_cursor(rack, *cursor);
+  if (node == kNoNode && !is_cursor_of_whole_rack(node_.topology(), *cursor)) {
+    return settle(client.id, wide.place, "*2\r\n$1\r\n0\r\n*0\r\n");
+  }
+  if (node == kNoNode || !may_ask(node, /*write=*/false, wide.away)) {
+    cursor = 0;
+    node = rack.front();
+  }
+  const std::string own = std::to_string(*cursor & kCursorMask);
+  std::vector<std::string_view> words = wide.words();
   words[1] = own;
-  begin(client.id, place, asked_of(node, client, words, false),
-        [this, place, node, id = client.id](const std::string& reply) {
-          settle(id, place, with_ring_cursor(reply, node_.topology(), node));
+  begin(client.id, wide.place, asked_of(node, client, words, false),
+        [this, wide, node](std::string reply) {
+          if (says_away(reply)) return ask_other_rack(wide, node, std::move(reply));
+          settle(wide.client, wide.place, with_ring_cursor(reply, node_.topology(), node));
         });
+}
+
+NodeIndex RingGate::scanning_node(const Client& client, Args args) const {
+  const auto named = ElementCursor::node_of(parse_cursor(args[2]).value_or(0));
+  const Topology& topology = node_.topology();
+  if (!named || *named >= topology.nodes().size() || reads_at_origin(client)) return kNoNode;
+  const auto node = static_cast<NodeIndex>(*named);
+  const bool owns = topology.owns(node, node_.server().keyspace().hash(args[1]).token);
+  return owns && may_ask(node, /*write=*/false) ? node : kNoNode;
+}
+
+RingGate::Take RingGate::take_element_scan(Client& client, Args args) {
+  const NodeIndex node = scanning_node(client, args);
+  if (node == node_.self() && !needs_quorum(client, false)) return Take::kHere;
+  const Token token = node_.server().keyspace().hash(args[1]).token;
+  Asked anywhere{.keys = {{static_cast<uint8_t>(client.db), std::string(args[1]), token}},
+                 .facts = facts_of(client),
+                 .level = level_of(client, false)};
+  append_request(&anywhere.command, {args.begin(), args.end()});
+  Asked there = anywhere;
+  there.facts.only_node = node;
+  const Place place = add_place(client, false, {&token, 1});
+  begin(client.id, place, std::move(there),
+        [this, place, anywhere = std::move(anywhere), id = client.id](std::string reply) {
+          if (!says_away(reply) && !reply.starts_with("-TRYAGAIN")) {
+            return settle(id, place, std::move(reply));
+          }
+          begin(id, place, anywhere, {});
+        });
+  return Take::kTaken;
 }
 
 }  // namespace dyno

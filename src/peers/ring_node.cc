@@ -14,6 +14,7 @@
 
 #include "engine/script/script_run.h"
 #include "engine/system_clock.h"
+#include "engine/types/element_cursor.h"
 #include "protocol/check.h"
 #include "src/network/listener.h"
 #include "src/server.h"
@@ -83,6 +84,8 @@ RingNode::RingNode(Server& server, RingMembership membership, int lanes)
   replica_.clock().advance_to(first_stamp_of(unix_time_ms()));
   replica_.set_ranges(topology().flushed_ranges(self()));
   replica_.set_sink(&sink_);
+  static_assert(kNodesMax <= 1 << ElementCursor::kNodeBits);
+  ElementCursor::sign_as(self(), identity_.claim.draw);
   replica_.set_conflict_log([this](std::string_view key, Type type, Stamp lost) {
     conflict_log_.write(key, type, lost, unix_time_ms());
   });
