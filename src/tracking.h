@@ -9,6 +9,7 @@
 // A client never keeps an outdated copy for good: it hears of a change after the reply that the
 // change made outdated. It may hear of changes that do not concern it: when the table is full, when
 // it does not read its messages, and on a ring of values that another node has read for it.
+// With REDIRECT the message takes another connection, and may arrive first.
 //
 // Keys of all databases count as one if they have the same name, as in Redis.
 #pragma once
