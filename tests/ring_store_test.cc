@@ -307,6 +307,24 @@ TEST_CASE("a node that has missed a flush differs, even if neither has a key") {
         Fixture().store().digest(0, range, false).dead);
 }
 
+TEST_CASE("the removal of a member is compared until the horizon, even if increments follow it") {
+  Fixture f;
+  const std::string key = f.key("k", true);
+  const SlotIndex slot = slot_of(f.token(key));
+  const auto has_tombstones = [&] {
+    return !is_nothing(f.store().digest(slot, {0, kMiddle - 1}, false).dead);
+  };
+  f.node("ZADD " + key + " 1 other");
+  f.node("ZINCRBY " + key + " 8 m");
+  const Stamp before = f.node.replica.clock().last();
+  f.node("ZREM " + key + " m");
+  f.node("ZINCRBY " + key + " 1 m");
+  f.node.collect(before);
+  CHECK(has_tombstones());
+  f.node.collect(f.node.replica.clock().last());
+  CHECK_FALSE(has_tombstones());
+}
+
 TEST_CASE("totals that no counter reaches add up the same in any order, and are answered") {
   constexpr __int128 kMost = static_cast<__int128>(~static_cast<unsigned __int128>(0) >> 1);
   const std::string key = Fixture().key("k", true);

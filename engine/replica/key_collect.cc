@@ -72,7 +72,9 @@ bool KeyState::collect_counters(Stamp horizon, Stamp now, FrameWriter& told) {
         const bool is_due =
             counter.is_settling() || is_forsaken(counter) || !counter.has_unobserved({cut.base, 0});
         if (is_due) names.emplace_back(name);
-        return is_due;
+        // A removal that increments have followed is in no digest of live data. Like any tombstone,
+        // it must be compared until all replicas have it, and only keys that wait are.
+        return is_due || (!counter.base().exists && counter.base().stamp > horizon);
       });
   for (const std::string& name : names) {
     SharedCounter& counter = *record.counters->find(name);
