@@ -204,7 +204,7 @@ struct Horizons {
 
 // Extension of the answer to a heartbeat: when the sender's data began from nothing. See
 // ring/completeness.h.
-inline constexpr uint8_t kBirthTag = 131;
+inline constexpr uint8_t kBirthTag = 132;  // Earlier builds used 131 for something else.
 struct Birth {
   uint64_t stamp = 0;
   void visit(auto& codec) { codec(stamp); }

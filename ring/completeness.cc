@@ -71,6 +71,14 @@ void Completeness::heard(NodeIndex node, Said said) {
   raise_horizon(said.horizon);
   Peer& peer = found->second = {true, std::move(said)};
   if (peer.said.serves && trusts(node)) limit_sound(peer.said.sound);
+  // Data that returns before a horizon has passed it is not stale, but has the same gap. It may
+  // have been filled from one peer before another has spoken, so complete_ does not tell.
+  const auto has_begun_anew = [this](const auto& entry) {
+    return entry.second.said.serves && is_born_after(entry.second, known_);
+  };
+  if (published_ == 0 && known_ != 0 && std::ranges::all_of(peers_, has_begun_anew)) {
+    admit_gap(known_);
+  }
 }
 
 void Completeness::heard_horizon(NodeIndex node, Stamp horizon) {
@@ -99,16 +107,17 @@ void Completeness::filled_from(NodeIndex node) {
 
 void Completeness::pulled(NodeIndex node) {
   const auto found = peers_.find(node);
-  if (found == peers_.end() || !found->second.has_spoken) return;
+  // Until it serves, the peer may yet find a gap in its data.
+  if (found == peers_.end() || !found->second.said.serves) return;
   Stamp& born = births_.try_emplace(node, kAll).first->second;
   born = std::min(born, found->second.said.born);
   born_ = std::min(born_, best_for_all_keys<std::less<>>(topology_, self_, births_).value_or(kAll));
 }
 
 // The peer may have restarted at once, with a clock that is behind those of the others.
-bool Completeness::lacks_own_data(const Peer& peer) const {
+bool Completeness::is_born_after(const Peer& peer, Stamp end) const {
   const Stamp born = peer.said.born;
-  return born > born_ && HybridClock::furthest_ahead(born) > complete_ &&
+  return born > born_ && HybridClock::furthest_ahead(born) > end &&
          !is_planted(PlantedFault::kDropsOnlyCopy);
 }
 
@@ -185,12 +194,21 @@ SlotSet Completeness::best_slots() const {
 }
 
 void Completeness::begin_again(Stamp clock, bool keeps_old_data) {
-  Stamp born = keeps_old_data ? kAll : clock;
-  for (const auto& [node, peer] : peers_) {
-    if (keeps_old_data && lacks_own_data(peer)) born = std::min(born, peer.said.born - 1);
+  if (is_planted(PlantedFault::kKeepsBirth)) return;
+  if (keeps_old_data) {
+    admit_gap(complete_);
+  } else {
+    born_ = std::max(born_, clock);
   }
-  if (born != kAll) born_ = std::max(born_, born);
   births_.clear();
+}
+
+void Completeness::admit_gap(Stamp from) {
+  Stamp born = kAll;
+  for (const auto& [node, peer] : peers_) {
+    if (is_born_after(peer, from)) born = std::min(born, peer.said.born - 1);
+  }
+  if (born != kAll && !is_planted(PlantedFault::kKeepsBirth)) born_ = born;
 }
 
 void Completeness::dropped(Stamp limit) {

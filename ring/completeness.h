@@ -123,8 +123,13 @@ class Completeness {
     Said said;
   };
 
-  [[nodiscard]] bool lacks_own_data(const Peer& peer) const;
+  // The peer's data began later than this node's, and after `end`.
+  [[nodiscard]] bool is_born_after(const Peer& peer, Stamp end) const;
+  [[nodiscard]] bool lacks_own_data(const Peer& peer) const {
+    return is_born_after(peer, complete_);
+  }
   [[nodiscard]] bool has_best_copy(Token token) const;
+  void admit_gap(Stamp from);
   void limit_sound(Stamp sound);
   void raise_horizon(Stamp horizon);
   [[nodiscard]] bool takes_part() const { return published_ != 0 && published_ >= horizon_; }

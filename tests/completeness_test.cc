@@ -106,6 +106,21 @@ TEST_CASE("data with a gap is no older than the end of the gap") {
   }
 }
 
+TEST_CASE("data that returns before it is stale has a gap all the same") {
+  Example example;
+  Completeness own(example.topology, 0);
+  own.begin(300, 100);
+  own.heard(1, {.serves = true, .complete = kAll - 1, .sound = kAll, .born = 600});
+  own.filled_from(1);
+  CHECK(own.born() == 100);
+  own.heard(2, {.serves = true, .sound = kAll, .born = 700});
+  CHECK(own.stale_until() == 0);
+  CHECK(own.born() == 599);
+  own.heard(2, {.serves = false, .complete = 350, .born = 100});
+  own.pulled(2);
+  CHECK(own.born() == 599);
+}
+
 TEST_CASE("a stale node keeps what its peers have never had") {
   Example example;
   Completeness own(example.topology, 0);

@@ -32,7 +32,8 @@ bool World::must_survive(const WrittenFrame& frame) const {
   if (is_alive(frame)) return true;
   const Op& op = ledger_.ops.at(frame.op);
   if (drained_.contains({frame.origin, frame.incarnation})) return op.began_us > void_before_us_;
-  return op.done && op.level != Level::kDcOne && op.began_us > void_before_us_ &&
+  const bool is_promised = op.began_us > void_before_us_ || op.ended_us < restored_before_us_;
+  return op.done && op.level != Level::kDcOne && is_promised &&
          topology_.dcs()[op.dc].racks.size() > 1;
 }
 

@@ -38,12 +38,19 @@ struct Arguments {
 };
 
 constexpr std::pair<std::string_view, Scene> kScenes[] = {
-    {"late", Scene::kLateAnswers},      {"lost", Scene::kLostWithMemory},
-    {"old", Scene::kOldDisk},           {"removals", Scene::kSlowRemovals},
-    {"restarts", Scene::kRestarts},     {"held", Scene::kHeldUpLocks},
-    {"blackout", Scene::kBlackout},     {"relays", Scene::kLateRelays},
-    {"survivor", Scene::kSoleSurvivor}, {"absent", Scene::kBesideAbsent},
-    {"uneven", Scene::kUnevenRacks},    {"cut", Scene::kCutOff},
+    {"late", Scene::kLateAnswers},
+    {"lost", Scene::kLostWithMemory},
+    {"old", Scene::kOldDisk},
+    {"removals", Scene::kSlowRemovals},
+    {"restarts", Scene::kRestarts},
+    {"held", Scene::kHeldUpLocks},
+    {"blackout", Scene::kBlackout},
+    {"relays", Scene::kLateRelays},
+    {"survivor", Scene::kSoleSurvivor},
+    {"absent", Scene::kBesideAbsent},
+    {"left-out", Scene::kLeftOutDisks},
+    {"uneven", Scene::kUnevenRacks},
+    {"cut", Scene::kCutOff},
 };
 
 Scene scene_of(std::string_view name) {
@@ -169,6 +176,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kTrustsOldData, "trusts old data", 201, Scene::kOldDisk},
     {dyno::PlantedFault::kTrustsGivenUp, "trusts given up", 281, Scene::kCutOff},
     {dyno::PlantedFault::kDropsOnlyCopy, "drops only copy", 201, Scene::kSoleSurvivor},
+    {dyno::PlantedFault::kKeepsBirth, "keeps birth", 204, Scene::kLeftOutDisks},
     {dyno::PlantedFault::kForeignHorizon, "foreign horizon", 205, Scene::kUnevenRacks},
     {dyno::PlantedFault::kSameIncarnation, "same incarnation", 202},
     {dyno::PlantedFault::kAnyIncarnation, "any incarnation", 204, Scene::kLateRelays},

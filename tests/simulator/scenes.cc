@@ -44,6 +44,14 @@ void World::set_scene() {
     c.has_disks = c.syncs_known = random_.percent(50);
     c.sync_every_us = 100 * kMs;
     c.absence_us = random_.between(1000, 2500) * kMs;
+  } else if (scene_ == Scene::kLeftOutDisks) {
+    c.lanes = 1;
+    c.hurry = 10;
+    c.op_every_us = 20 * kMs;
+    c.load_us = 35 * kSecond;
+    c.keys = static_cast<int>(random_.between(40, 120));
+    c.has_disks = c.syncs_known = c.awaits_syncs = true;
+    c.sync_every_us = 10 * kMs;
   } else if (is_about_locks()) {
     c.hurry = 10;
     c.burst_us = 0;
@@ -95,6 +103,7 @@ void World::play_scene() {
   if (scene_ == Scene::kCutOff) return cut_off(first);
   if (scene_ == Scene::kSoleSurvivor) return survive_alone(first);
   if (scene_ == Scene::kBesideAbsent) return restart_beside_absent(first, second);
+  if (scene_ == Scene::kLeftOutDisks) return leave_disks_out(first);
   if (scene_ == Scene::kRestarts) return restart(first);
   if (scene_ == Scene::kHeldUpLocks) return hold_up(first, second);
   if (scene_ == Scene::kUnevenRacks) return restart_beside_laggards(first);
@@ -202,6 +211,44 @@ void World::survive_alone(NodeIndex node) {
       if (!calm_ && processes_[peer].up) restart_after(peer, 10 * kMs);
     });
   }
+}
+
+// The nodes stop, one of them earlier, and all are started without their disks by mistake. Once.
+void World::leave_disks_out(NodeIndex first) {
+  if (void_before_us_ >= 0 || !is_whole()) return;
+  const int64_t earlier_us = fault_random_.between(1, 2000) * kMs;
+  crash(first);
+  last_disturbed_us_ = now_us_;
+  at(earlier_us, [this] {
+    if (calm_) return;
+    probe("scene: started without their disks");
+    void_before_us_ = now_us_;
+    late_from_ = 1;
+    for (NodeIndex node = 0; node < processes_.size(); ++node) {
+      restart_after(node, 10 * kMs);
+      processes_[node].left_out = processes_[node].disk;
+      processes_[node].disk.erase();
+      may_be_stale_.insert(node);
+    }
+    const auto node = static_cast<NodeIndex>(fault_random_.below(std::ssize(processes_)));
+    at(fault_random_.between(2000, 5000) * kMs,
+       [this, node] { bring_disk_back(node, processes_.size()); });
+  });
+}
+
+// The mistake is corrected node by node, each time when all serve.
+void World::bring_disk_back(NodeIndex node, size_t remaining) {
+  if (calm_) return;
+  if (!is_whole()) return at(100 * kMs, [=, this] { bring_disk_back(node, remaining); });
+  restart_after(node, 10 * kMs);
+  processes_[node].disk = processes_[node].left_out;
+  if (remaining == 1) {
+    probe("scene: all disks are back");
+    restored_before_us_ = void_before_us_;
+    return;
+  }
+  const auto next = static_cast<NodeIndex>((node + 1) % processes_.size());
+  at(fault_random_.between(100, 3000) * kMs, [=, this] { bring_disk_back(next, remaining - 1); });
 }
 
 // A node restarts while another is away, and so publishes nothing. It may then be cut off, too.

@@ -81,6 +81,7 @@ void World::draw_scene(Random& absences) {
   if (scene_ == Scene::kNone && Random(seed_ ^ 0x4e1a).percent(2)) scene_ = Scene::kLateRelays;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0x501e).percent(2)) scene_ = Scene::kSoleSurvivor;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0xab52).percent(3)) scene_ = Scene::kBesideAbsent;
+  if (scene_ == Scene::kNone && Random(seed_ ^ 0x1ef7).percent(2)) scene_ = Scene::kLeftOutDisks;
   if (staged != Scene::kNone) scene_ = staged;
 }
 

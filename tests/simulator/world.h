@@ -98,6 +98,7 @@ enum class Scene : uint8_t {
   kLateRelays,
   kSoleSurvivor,
   kBesideAbsent,
+  kLeftOutDisks,
 };
 
 class World {
@@ -148,8 +149,9 @@ class World {
     const Topology* topology = nullptr;  // According to its own list of nodes.
     int64_t wall_offset_ms = 0;
     int64_t drift_ppm = 0;
-    Disk disk;  // Survives crashes, except for what they damage.
-    Disk copy;  // An older copy of the disk.
+    Disk disk;      // Survives crashes, except for what they damage.
+    Disk left_out;  // See World::leave_disks_out().
+    Disk copy;      // An older copy of the disk.
     ModelHintDisk hints;
     std::unique_ptr<NodeEngine> engine;
     std::vector<std::unique_ptr<Store>> stores;  // The steward's, then those of the lanes.
@@ -262,6 +264,8 @@ class World {
   void cut_off(NodeIndex node);
   void isolate(NodeIndex node, int64_t for_us);
   void survive_alone(NodeIndex node);
+  void leave_disks_out(NodeIndex first);
+  void bring_disk_back(NodeIndex node, size_t remaining);
   void restart_beside_absent(NodeIndex node, NodeIndex absent);
   void restart_after(NodeIndex node, int64_t after_us);
   void restart(NodeIndex node);
@@ -381,9 +385,10 @@ class World {
   std::map<uint64_t, Connection> connections_;
   uint64_t next_connection_ = 1;
   std::set<std::pair<NodeIndex, NodeIndex>> blocked_;
-  bool calm_ = false;            // Faults have stopped.
-  bool loading_ = false;         // Clients are at work.
-  int64_t void_before_us_ = -1;  // Too many faults broke the quorum promises made before this.
+  bool calm_ = false;                // Faults have stopped.
+  bool loading_ = false;             // Clients are at work.
+  int64_t void_before_us_ = -1;      // Too many faults broke the quorum promises made before this.
+  int64_t restored_before_us_ = -1;  // But what was acknowledged before this is back.
   int64_t last_disturbed_us_ = 0;
   bool lost_memory_ = false;
   std::set<std::pair<NodeIndex, uint32_t>> drained_;   // Processes, by node and incarnation.
