@@ -60,6 +60,7 @@ def cases(long):
     yield "snapshots at once", durable_end.many_save_at_once
     yield "ends while others wait", durable_end.ends_while_others_wait
     yield "ends during a script on a full disk", durable_end.long_script_on_a_full_disk
+    yield "long commands on a full disk", durable_end.long_commands_on_a_full_disk
     yield "ends after a snapshot", durable_end.ends_after_a_snapshot
     yield "many wait for the disk", durable_end.waiting_blocks_nobody
     yield "eviction", durable_cold.eviction_takes_keys

@@ -2,6 +2,7 @@
 """How a durable node ends: after a start that fails late, and while clients wait for the disk."""
 
 import resource
+import select
 import signal
 import socket
 import threading
@@ -113,6 +114,24 @@ def long_script_on_a_full_disk():
         node.process.terminate()
         same(client.read_until_closed(timeout=PATIENCE), (b"", True))
         node.process.wait(PATIENCE)
+
+
+def long_commands_on_a_full_disk():
+    """Another thread takes over from them.  The write's reply waits for the disk, no read's."""
+    wait = """local function now() local t = redis.call('TIME') return t[1] + t[2] / 1e6 end
+              local stop = now() + 0.2
+              while now() < stop do end
+              return 'done'"""
+    one_thread = ["--server-threads", "1"]
+    with Node(options=one_thread) as node, node.client() as reader, node.client() as writer:
+        node.await_read()
+        limit_files(node, 1)
+        writer.send("EVAL", "redis.call('SET', KEYS[1], 'v') " + wait, 1, "k")
+        node.await_true("the disk fails", lambda: node.info()["storage_failing_since"] != "0")
+        same(reader.call("EVAL_RO", wait, 1, "k"), b"done")
+        require(not select.select([writer.sock], [], [], 0.2)[0], "the write was answered")
+        limit_files(node, resource.RLIM_INFINITY)
+        same(writer.read(), b"done")
 
 
 def ends_after_a_snapshot():

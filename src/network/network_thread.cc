@@ -19,6 +19,7 @@
 #include "src/server.h"
 #include "src/storage/spill.h"
 #include "src/storage/storage.h"
+#include "src/storage/write_log.h"
 #include "src/tracking.h"
 
 namespace dyno {
@@ -260,6 +261,7 @@ void NetworkThread::execute(const Request& request, Args args) {
   Executor& executor = server_.executor();
   const Executor::Prefetch* prefetch = request.prefetched ? &request.prefetch : nullptr;
   const int64_t now_ms = now_ms_;
+  const uint64_t position = written_position_;
   uint64_t turn = turn_.load(std::memory_order_relaxed) + 1;
   running_ = &client;
   if (is_short(args)) {
@@ -269,7 +271,7 @@ void NetworkThread::execute(const Request& request, Args args) {
     executor.run(client, args, client.reply, now_ms, prefetch);
     if (!mark.is_set()) [[likely]]
       return;
-    return end_turn(client, request.size, turn);
+    return end_turn(client, request.size, turn, position);
   }
   // Earlier writes do not wait for a command that may take long.
   if (is_of_ring() && !WrittenFrames::empty()) {
@@ -280,18 +282,19 @@ void NetworkThread::execute(const Request& request, Args args) {
   // From here to the exchange in end_turn() the loop's fields may belong to another thread.
   turn_.store(turn, std::memory_order_release);
   executor.run(client, args, client.reply, now_ms, prefetch);
-  end_turn(client, request.size, turn);
+  end_turn(client, request.size, turn, position);
 }
 
 // Follows a command that may have been long. Does not return if the loop was taken over.
-void NetworkThread::end_turn(const Client& client, size_t size, uint64_t turn) {
+void NetworkThread::end_turn(const Client& client, size_t size, uint64_t turn, uint64_t position) {
   if (turn_.compare_exchange_strong(turn, turn + 1, std::memory_order_acq_rel)) [[likely]] {
     // Deadlines that the next command sets count from when it runs.
     now_ms_ = unix_time_ms();
     return;
   }
-  leave_loop([this, id = client.id, size, written = WrittenFrames::take()]() mutable {
-    take_back(*clients_.at(id), size, std::move(written));
+  const bool is_logged = position != WriteLog::position_of_thread();
+  leave_loop([this, id = client.id, size, written = WrittenFrames::take(), is_logged]() mutable {
+    take_back(*clients_.at(id), size, std::move(written), is_logged);
   });
 }
 

@@ -162,13 +162,15 @@ class NetworkThread {
   // Resets the loop's state as if only the long command's request were in flight.
   [[nodiscard]] bool take_over(uint64_t taken_turn);
   // The long command of a client that was left behind is done; its request had `size` bytes.
-  void take_back(Client& client, size_t size, std::vector<Frame> written);
+  // `is_logged`: the command has written to the log.
+  void take_back(Client& client, size_t size, std::vector<Frame> written, bool is_logged);
   // The client's command has ended, or must be tried again: removes its request of `size` bytes
   // from the input, or keeps it.
   void end_request(Client& client, size_t size);
   // Runs the executor for a request. Uses only the client, not the loop.
   void execute(const Request& request, Args args);
-  void end_turn(const Client& client, size_t size, uint64_t turn);
+  // `position`: that of the thread in the log before the command.
+  void end_turn(const Client& client, size_t size, uint64_t turn, uint64_t position);
   // What follows a command: reply mode, blocking, a long reply.
   void after_command(Client& client);
   void put_in_order(Client& client, std::string_view bytes);

@@ -7,6 +7,7 @@
 #include "src/network/client.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/written_frames.h"
+#include "src/storage/write_log.h"
 
 namespace dyno {
 
@@ -44,7 +45,8 @@ void NetworkThread::leave_loop(std::function<void()> hand_back) {
   throw TakenOver{};
 }
 
-void NetworkThread::take_back(Client& client, size_t size, std::vector<Frame> written) {
+void NetworkThread::take_back(Client& client, size_t size, std::vector<Frame> written,
+                              bool is_logged) {
   if (lane_) {
     lane_->publish(std::move(written));
     lane_->store().release_watermark(client.watermark_hold);
@@ -56,7 +58,9 @@ void NetworkThread::take_back(Client& client, size_t size, std::vector<Frame> wr
   client.parser.next();
   client.protocol_failed = false;
   client.waits_for_write = false;
-  hold_for_others(client);  // Its last write ran on another thread.
+  // The command ran on another thread. A read waits for nobody's writes: the disk may be full.
+  if (is_logged) hold_for_others(client);
+  written_position_ = WriteLog::position_of_thread();
   if (!client.is_gone) loop_.add(client.facts.fd, EPOLLIN, &client);
   end_request(client, size);
   std::vector<std::function<void(Client&)>> deferred;
