@@ -104,6 +104,7 @@ struct CoordinatorCounts {
   uint64_t states_merged = 0;    // Keys that a read found outdated here.
   uint64_t parts_merged = 0;     // Keys of which only the latest writes were sent.
   uint64_t asked_again = 0;      // Nodes that could not yet say what differs in a large key.
+  uint64_t declined = 0;         // Comparisons whose states were too large to send.
   uint64_t racks_behind = 0;     // Racks that a read found behind and told to pull.
   uint64_t restamped = 0;        // Writes at a safe level that met a later one.
   uint64_t overtaken = 0;        // Writes that were not acknowledged because of a rival.
@@ -374,6 +375,7 @@ class Coordinator {
   void find_doubted(Operation& op) const;
   void confirm(Now now, uint64_t id, Operation& op);
   void answer_latest(LinkId link, uint64_t id, const Compare& compare, const Latest& latest);
+  [[nodiscard]] Handled decline_compare(LinkId link, uint64_t id);
   void ask_latest_again(Now now, uint64_t id, Operation& op, NodeIndex node);
 
   // Pulls these keys from a node. If `id` is not 0, the link is told when they have arrived.

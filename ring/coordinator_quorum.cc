@@ -25,6 +25,8 @@ constexpr uint64_t kAsksAgain = uint64_t{1} << 63;
 constexpr int64_t kAgainUs = 20 * kMicrosPerMs;
 constexpr int64_t kPatienceUs = 60 * kMicrosPerMs;
 constexpr int64_t kPatienceShare = 3;
+// Of one answer. Leaves room for the rest of it.
+constexpr size_t kStatesBytesMax = kBodyBytesMax / 4 * 3;
 
 }  // namespace
 
@@ -174,6 +176,14 @@ void Coordinator::send_compare(uint64_t id, const Operation& op, NodeIndex node)
   write_message(MessageKind::kCompare, id, body, &outbox_.to_nodes[node]);
 }
 
+// The asker then counts this rack as failed. Repair brings it the keys, in parts.
+Handled Coordinator::decline_compare(LinkId link, uint64_t id) {
+  ++counts_.declined;
+  CompareAnswer nothing;
+  write_message(MessageKind::kCompareAnswer, id, nothing, &outbox_.to_links[link]);
+  return Handled::kDone;
+}
+
 Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64_t id,
                                     const Compare& compare) {
   CompareAnswer answer;
@@ -205,6 +215,7 @@ Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64
     keys.reserve(compare.keys.size());
     for (const KeyVersion& asked : compare.keys) keys.push_back(key_of(asked.name));
     store_.expect_keys(keys);
+    size_t bytes = 0;
     for (const KeyVersion& asked : compare.keys) {
       const RequestKey& key = keys[answer.keys.size()];
       std::string& state = states.emplace_back();
@@ -213,7 +224,12 @@ Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64
       if (version != known) {
         if (!place.is_somewhere()) place = had.places[answer.keys.size()];
         // Goes on after a "not yet", so that all missing values are requested at once.
-        has_all &= store_.export_rest(key, &place, &state);
+        const Store::Exported exported = store_.export_rest(key, &place, &state);
+        has_all &= exported != Store::Exported::kNotYet;
+        bytes += state.size();
+        if (exported == Store::Exported::kTooLarge || bytes > kStatesBytesMax) {
+          return decline_compare(link, id);
+        }
       }
       answer.keys.push_back({version.low, version.high, state});
       reached.places.push_back(place);

@@ -105,10 +105,11 @@ class Store {
   // part out, so that a large key costs only what has changed. `*place` becomes the place that the
   // other node reaches by merging the result. If the given place is not empty, it may also append
   // nothing and postpone the place.
-  [[nodiscard]] virtual bool export_rest(const RequestKey& key, HistoryPlace* place,
-                                         std::string* frames) {
+  enum class Exported : uint8_t { kDone, kNotYet, kTooLarge };
+  [[nodiscard]] virtual Exported export_rest(const RequestKey& key, HistoryPlace* place,
+                                             std::string* frames) {
     *place = {};
-    return export_key(key, frames);
+    return export_key(key, frames) ? Exported::kDone : Exported::kNotYet;
   }
   // The version here, and the place that a node with the version `known` has reached: none, unless
   // the key has that version or had it recently.

@@ -17,7 +17,8 @@ namespace {
 // What one node tells the other of the key; returns how many bytes that took.
 size_t tell(ReplicaNode& from, ReplicaNode& to, const std::string& name, HistoryPlace* place) {
   FrameWriter frame;
-  from.locked(name, [&] { export_rest(from.replica, 0, name, from.client.now_ms, place, &frame); });
+  from.locked(
+      name, [&] { CHECK(export_rest(from.replica, 0, name, from.client.now_ms, place, &frame)); });
   if (frame.empty()) return 0;
   const std::string bytes(frame.finish());
   REQUIRE(to.receive(bytes, FrameOrigin::kState).refused.empty());
@@ -37,8 +38,8 @@ struct LargeKey {
   }
   HistoryPlace answer_to(HistoryPlace place) {
     FrameWriter frame;
-    node.locked("k",
-                [&] { export_rest(node.replica, 0, "k", node.client.now_ms, &place, &frame); });
+    node.locked(
+        "k", [&] { CHECK(export_rest(node.replica, 0, "k", node.client.now_ms, &place, &frame)); });
     return place;
   }
 
@@ -60,6 +61,24 @@ TEST_CASE("what differs of a large key costs as much as has changed") {
   CHECK(tell(one, other, "h", &place) < 300);
   CHECK(one.version("h") == other.version("h"));
   CHECK(tell(one, other, "h", &place) < 100);
+}
+
+TEST_CASE("a collection that is too large is never told whole, but what differs of it is") {
+  ReplicaNode one(1);
+  ReplicaNode other(2);
+  fill(one, 5000);
+  (void)one.version("h");
+  HistoryPlace place;
+  (void)tell(one, other, "h", &place);
+  one.replica.history_limits.whole_bytes_max = 10'000;
+  (void)one("HSET h f17 changed");
+  CHECK(tell(one, other, "h", &place) < 300);
+  CHECK(one.version("h") == other.version("h"));
+  place = {};
+  FrameWriter frame;
+  one.locked("h",
+             [&] { CHECK(!export_rest(one.replica, 0, "h", one.client.now_ms, &place, &frame)); });
+  CHECK(frame.empty());
 }
 
 TEST_CASE("who has been nowhere and waits is not told all of a large key") {

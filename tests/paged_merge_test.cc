@@ -181,7 +181,7 @@ TEST_CASE("a replica that lags is sent the latest changes from their pages") {
     }
     CHECK(pair.cold.pager.figures().read - before == 1);
     FrameWriter frame;
-    pair.there.locked(name, [&] { export_rest(replica, 0, name, now_ms, &place, &frame); });
+    pair.there.locked(name, [&] { CHECK(export_rest(replica, 0, name, now_ms, &place, &frame)); });
     REQUIRE(pair.here.receive(frame.finish(), FrameOrigin::kState).refused.empty());
   }
   pair.check_equal();

@@ -135,22 +135,27 @@ void export_key(Replica& replica, int db, std::string_view name, int64_t unix_ms
   KeyFacts(replica, db, name, frame).write_all(replica.clock().now_ms(unix_ms));
 }
 
-void export_rest(Replica& replica, int db, std::string_view name, int64_t unix_ms,
+bool export_rest(Replica& replica, int db, std::string_view name, int64_t unix_ms,
                  HistoryPlace* place, FrameWriter* frame) {
   const SlotIndex slot = replica.keyspace().hash(name).slot();
   const int64_t now_ms = replica.clock().now_ms(unix_ms);
   const HistoryPlace from = std::exchange(*place, {});
   KeyFacts state(replica, db, name, frame);
   KeyHistory* history = replica.slot(slot).history(replica.key_hash(db, name));
-  if (history == nullptr || state.is_expired(now_ms)) return state.write_all(now_ms);
-  *place = history->end();
-  if (history->reaches_back_to(from) && state.write_latest(*history, from.next)) return;
-  const bool may_ask_again = from != HistoryPlace{};
-  if (may_ask_again && (state.is_long(replica.history_limits) || !history->may_tell_all(now_ms))) {
-    *place = history->advance().postponed(state.has_tombstones());
-  } else {
-    state.write_all(now_ms);
+  const HistoryLimits& limits = replica.history_limits;
+  const bool is_expired = state.is_expired(now_ms);
+  if (history != nullptr && !is_expired) {
+    *place = history->end();
+    if (history->reaches_back_to(from) && state.write_latest(*history, from.next)) return true;
+    const bool may_ask_again = from != HistoryPlace{};
+    if (may_ask_again && (state.is_long(limits) || !history->may_tell_all(now_ms))) {
+      *place = history->advance().postponed(state.has_tombstones());
+      return true;
+    }
   }
+  if (!is_expired && state.is_too_large(limits)) return false;
+  state.write_all(now_ms);
+  return true;
 }
 
 void export_part(Replica& replica, int db, std::string_view name, int64_t unix_ms, size_t bytes_max,

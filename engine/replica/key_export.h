@@ -31,9 +31,10 @@ void export_part(Replica& replica, int db, std::string_view name, int64_t unix_m
 // that out if the history allows. Then sets `*place` to where the replica will be once it has
 // merged the frame; to nothing for small keys. With an empty place everything is sent. With another
 // place that the history does not reach, everything is sent only now and then, and never if that
-// takes long; otherwise nothing is sent, and the place is postponed.
-void export_rest(Replica& replica, int db, std::string_view name, int64_t unix_ms,
-                 HistoryPlace* place, FrameWriter* frame);
+// takes long; otherwise nothing is sent, and the place is postponed. False, with nothing sent:
+// everything was due, but exceeds HistoryLimits::whole_bytes_max.
+[[nodiscard]] bool export_rest(Replica& replica, int db, std::string_view name, int64_t unix_ms,
+                               HistoryPlace* place, FrameWriter* frame);
 
 // What the last two need in memory of a paged value (engine/types/pages.h), for these places. All
 // other exports need the whole value.

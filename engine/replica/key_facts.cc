@@ -121,6 +121,13 @@ bool KeyFacts::is_long(const HistoryLimits& limits) {
   return length > (key().is(Type::kString) ? limits.string_bytes_at_once : limits.elements_at_once);
 }
 
+bool KeyFacts::is_too_large(const HistoryLimits& limits) {
+  // So many that a few long elements do not mislead.
+  constexpr size_t kSamples = 100'000;
+  if (!key().exists() || key().is_cold() || key().is(Type::kString)) return false;
+  return value_ops(key().entry()).memory_bytes(key().entry(), kSamples) > limits.whole_bytes_max;
+}
+
 // Follows the patches from the present string back to an earlier one: each names the version that
 // it changed. Patches outside this chain have lost to one in it.
 bool KeyFacts::patches(const KeyHistory& history, uint64_t begin) {

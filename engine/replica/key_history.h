@@ -41,6 +41,9 @@ struct HistoryLimits {
   // Larger keys are never sent whole to a node that can wait for the difference.
   size_t elements_at_once = 4096;
   size_t string_bytes_at_once = size_t{64} << 10;
+  // Larger collections are left to repair, which sends them in parts. Writing one at once would
+  // stop its thread for seconds, and the other node would have given up by then.
+  size_t whole_bytes_max = size_t{512} << 20;
   size_t bytes_max = size_t{512} << 10;
   int count_max = 128;
 };

@@ -91,6 +91,7 @@ void add_ring(RingNode& ring, std::string* text) {
   add("ring_writes_stood_in", figures.counts.stood_in);
   add("ring_read_repairs",
       figures.counts.states_merged + figures.counts.parts_merged + figures.counts.racks_behind);
+  add("ring_read_repairs_declined", figures.counts.declined);
   add("ring_key_histories", ring.replica().history_count());
   add("ring_writes_restamped", figures.counts.restamped);
   add("ring_writes_overtaken", figures.counts.overtaken);

@@ -230,14 +230,17 @@ bool RingStore::export_key(const RequestKey& key, std::string* frames) {
   return true;
 }
 
-bool RingStore::export_rest(const RequestKey& key, HistoryPlace* place, std::string* frames) {
+Store::Exported RingStore::export_rest(const RequestKey& key, HistoryPlace* place,
+                                       std::string* frames) {
   FrameWriter frame;
   std::lock_guard lock(replica_.keyspace().slot(slot_of(key.token)).lock);
   const int64_t unix_ms = unix_ms_();
-  if (lacks_rest(replica_, key.db, key.name, unix_ms, *place)) return false;
-  dyno::export_rest(replica_, key.db, key.name, unix_ms, place, &frame);
+  if (lacks_rest(replica_, key.db, key.name, unix_ms, *place)) return Exported::kNotYet;
+  if (!dyno::export_rest(replica_, key.db, key.name, unix_ms, place, &frame)) {
+    return Exported::kTooLarge;
+  }
   if (!frame.empty()) frames->append(frame.finish());
-  return true;
+  return Exported::kDone;
 }
 
 KeyHistory* RingStore::history_of(const RequestKey& key) {

@@ -58,8 +58,8 @@ class RingStore : public Store {
   }
   [[nodiscard]] Version version(const RequestKey& key, bool tombstones) override;
   [[nodiscard]] bool export_key(const RequestKey& key, std::string* frames) override;
-  [[nodiscard]] bool export_rest(const RequestKey& key, HistoryPlace* place,
-                                 std::string* frames) override;
+  [[nodiscard]] Exported export_rest(const RequestKey& key, HistoryPlace* place,
+                                     std::string* frames) override;
   [[nodiscard]] Compared compare(const RequestKey& key, Version known, bool tombstones) override;
   [[nodiscard]] bool has_had(const RequestKey& key, NodeIndex node, HistoryPlace place,
                              Version version) override;
