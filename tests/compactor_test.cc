@@ -86,7 +86,8 @@ TEST_CASE("what replicas keep moves together, too, and tells the same") {
     memory::purge();
   }
   const auto used = static_cast<double>(memory::small_used_bytes());
-  if (before != 0) CHECK(static_cast<double>(memory::span_bytes()) < used * 1.2);
+  // Spans that are not thin stay, so this is about 1.2. It is 2 if only the keys move.
+  if (before != 0) CHECK(static_cast<double>(memory::span_bytes()) < used * 1.4);
   CHECK(node.digest() == digest);
   CHECK(node.damaged_slot() == -1);
 }

@@ -4,6 +4,7 @@
 // the same keys take without. bench/compare shows the same for processes, and resident memory, too.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -41,11 +42,10 @@ double bytes_per_key(ReplicaNode& node, int keys, const std::vector<std::string>
   return static_cast<double>(memory::used_bytes() - before) / keys;
 }
 
-// All keys have the same elements, so a seed under which two of their short hashes are equal
-// (element_stamps.h) would make every key larger.
-double cost_per_key(int keys, const std::vector<std::string>& commands) {
+double cost_per_key(int keys, const std::vector<std::string>& commands,
+                    uint32_t incarnation = kIncarnation) {
   fix_element_seed(1);
-  auto node = std::make_unique<ReplicaNode>(uint8_t{1}, kIncarnation);
+  auto node = std::make_unique<ReplicaNode>(uint8_t{1}, incarnation);
   const double with = bytes_per_key(*node, keys, commands);
   node = std::make_unique<ReplicaNode>(uint8_t{1});
   node->client.executor().set_recorder(nullptr);
@@ -117,6 +117,16 @@ TEST_CASE("elements that were written one by one take nine bytes each at most") 
       CHECK(cost_per_key(kKeys, one_by_one(command, count)) <= allowed);
     }
   }
+}
+
+// Each incarnation has other hashes. Names whose short hashes are equal (element_stamps.h) in one
+// key must not be so in all.
+TEST_CASE("they take the same in every process, although all keys have the same elements") {
+  std::vector<double> costs;
+  for (uint32_t incarnation = kIncarnation; incarnation < kIncarnation + 20; ++incarnation) {
+    costs.push_back(cost_per_key(kKeys / 8, one_by_one("SADD KEY member#"), incarnation));
+  }
+  CHECK(std::ranges::max(costs) - std::ranges::min(costs) < 1);
 }
 
 TEST_CASE("so do those of a large collection whose first command wrote several") {

@@ -119,7 +119,7 @@ void KeyPrefetch::finish_run() {
   const StampMap& stamps = state->stamps.pack();
   std::array<uint64_t, kKeysMax> hashes;
   for (size_t i = 0; i < elements.size(); ++i) {
-    hashes[i] = replica_.element_hash(elements[i]);
+    hashes[i] = replica_.element_hash(look.key_hash, elements[i]);
     stamps.prefetch(hashes[i]);
   }
   prefetch_elements(EntryTable::node(*word), elements);

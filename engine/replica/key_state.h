@@ -73,7 +73,7 @@ class KeyState {
   // --- Elements that are not counters: fields, members, and a whole string as the empty element.
 
   [[nodiscard]] ElementHash element_hash(std::string_view element) const {
-    return {replica_.element_hash(element), replica_.hash().element(element)};
+    return {replica_.element_hash(hash_, element), replica_.hash().element(element)};
   }
   // The stamp of an existing element.
   [[nodiscard]] Stamp element_stamp(ElementHash element_hash) const;

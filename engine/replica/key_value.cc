@@ -102,7 +102,7 @@ void KeyState::shorten_stamps() {
   if (key.is_cold() || value_ops(key.entry()).length(key.entry()) > listed + listed / 4) return;
   std::vector<std::pair<uint64_t, Stamp>> elements;
   for_each_element(key, [&](std::string_view element, bool) {
-    const uint64_t hash = replica_.element_hash(element);
+    const uint64_t hash = replica_.element_hash(hash_, element);
     elements.emplace_back(hash, stamps.get(hash));
   });
   stamps.relist(elements);

@@ -128,8 +128,11 @@ class Replica {
   [[nodiscard]] uint64_t key_hash(int db, std::string_view name) const {
     return local_hash_.key(db, name);
   }
-  [[nodiscard]] uint64_t element_hash(std::string_view element) const {
-    return local_hash_.element(element);
+  // Keys often have the same elements. Each key scrambles their hashes in its own way, so that two
+  // names whose short hashes are equal (element_stamps.h) make one key larger, and not all.
+  [[nodiscard]] uint64_t element_hash(uint64_t key_hash, std::string_view element) const {
+    const uint64_t product = (local_hash_.element(element) ^ key_hash) * 0x9e3779b97f4a7c15;
+    return product ^ (product >> 32);
   }
   [[nodiscard]] ReplicaSlot& slot(SlotIndex index) { return slots_[index]; }
   // The word of a key (replica_slot.h); 0 if it has no state. The slot is locked.
