@@ -7,7 +7,10 @@
 
 namespace dyno {
 
-Bootstrap::Bootstrap(const Topology& topology, NodeIndex self) : topology_(topology), self_(self) {
+Bootstrap::Bootstrap(const Topology& topology, NodeIndex self)
+    : topology_(topology),
+      self_(self),
+      may_pull_(topology.racks().size() <= 3 || is_planted(PlantedFault::kPullsAtOnce)) {
   const Topology::Node& own = topology.node(self);
   for (NodeIndex node : own.sharers) {
     peers_[node].near = topology.node(node).dc_index == own.dc_index;
@@ -111,6 +114,9 @@ void Bootstrap::handle_timeout(Now now) {
     if (!peer.there && peer.silent_us < 0) peer.silent_us = now.mono_us;
     if (peer.expected && peer.expected_us < 0) peer.expected_us = now.mono_us;
   }
+  const bool all_settled =
+      std::ranges::all_of(peers_, [](const auto& entry) { return entry.second.settled; });
+  may_pull_ |= all_settled || now.mono_us - started_us_ >= kGraceUs;
   if (lacks(now) || expects_donor(now)) {
     if (alone_) filled_ = false;
     return;
@@ -118,8 +124,6 @@ void Bootstrap::handle_timeout(Now now) {
   if (filled_) return;
   const bool any_donor = std::ranges::any_of(
       peers_, [](const auto& entry) { return entry.second.pulled && !entry.second.is_partial; });
-  bool all_settled = std::all_of(peers_.begin(), peers_.end(),
-                                 [](const auto& entry) { return entry.second.settled; });
   if ((!all_settled || !unheard_.empty()) && now.mono_us - started_us_ < kGraceUs) return;
   if (needs_donor_ && !may_begin_again(now)) return;
   if (awaits_all_ && !has_pulled_all()) return;

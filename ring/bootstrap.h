@@ -10,6 +10,11 @@
 // filled it, since it would otherwise serve without the data. It does not wait for an unreachable
 // donor.
 //
+// A write that the former process acknowledged may still be on its way to the donors, and its
+// origin counts that acknowledgement until it learns of the restart (coordinator.h). So no pull
+// begins before every peer has been heard from, or kGraceUs have passed, which outlasts a request.
+// In a ring of up to three racks no read can miss such a write, and pulls begin at once.
+//
 // A node without data also waits for a peer that has data but is no donor yet, as long as some of
 // its keys have no other: for kLongPatienceUs if that peer does not serve, since it may wait for
 // this node in turn; without end if it serves but is not trusted (completeness.h).
@@ -76,6 +81,9 @@ class Bootstrap {
   [[nodiscard]] bool is_filled() const { return filled_; }
   // The node began to serve without a donor, and has stopped because there is one.
   [[nodiscard]] bool is_refilling() const { return alone_ && !filled_; }
+  // Once true, it stays so.
+  [[nodiscard]] bool may_pull() const { return may_pull_; }
+  [[nodiscard]] bool has_pulled(NodeIndex node) const { return peers_.at(node).pulled; }
   // The donors that are still to be pulled from.
   [[nodiscard]] std::vector<NodeIndex> wanted() const;
   [[nodiscard]] std::string describe() const;
@@ -105,6 +113,7 @@ class Bootstrap {
   const NodeIndex self_;
   std::map<NodeIndex, Peer> peers_;  // Those that share keys.
   std::set<NodeIndex> unheard_;      // If none does: the nodes that are still waited for.
+  bool may_pull_;
   bool filled_ = false;
   bool began_empty_ = true;
   bool awaits_all_ = false;

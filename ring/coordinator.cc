@@ -379,6 +379,7 @@ void Coordinator::node_silent(Now now, NodeIndex node) {
 }
 
 void Coordinator::lose(Now now, uint64_t id, Operation& op, NodeIndex node) {
+  if (revoke(op, node)) return go_on(id, op);
   if (op.phase == Phase::kComparing || op.phase == Phase::kHolding) {
     return rack_failed(id, op, node);
   }

@@ -33,6 +33,10 @@
 // If a key that was equal changes here in the meantime, the other rack may already have removed
 // what arrived. The read then requests whole states and runs again.
 //
+// A node's answer counts only as long as the link that brought it. Its process may have ended, and
+// the next one may be filled by racks that get the write only afterwards (bootstrap.h). The problem
+// is that of Michael et al., "Recovering Shared Objects Without Stable Storage" (2017).
+//
 // What an answer says about a write. kDone: it was applied as the level requires. kNotApplied:
 // nothing was applied, nor will be. kUnknown: it may have been applied. A request that is not
 // repeatable is tried at another node only if it was certainly not applied.
@@ -185,6 +189,7 @@ class Coordinator {
   struct RackWait {
     RackNumber rack = 0;
     bool asked = false;
+    bool has_answered = false;  // Perhaps only one of its nodes, or for one of the frames.
   };
   // An answer that is still to come.
   struct Owed {
@@ -361,6 +366,8 @@ class Coordinator {
                            const std::vector<Version>& current) const;
   void rack_answered(Operation& op, NodeIndex node);
   void rack_failed(uint64_t id, Operation& op, NodeIndex node);
+  // The node's link has ended. Returns true if its rack had answered, and now counts as failed.
+  [[nodiscard]] bool revoke(Operation& op, NodeIndex node) const;
   void go_on(uint64_t id, Operation& op);
   void begin_comparing(Now now, uint64_t id, Operation& op);
   [[nodiscard]] std::vector<Version> versions_of(const Operation& op) const;
@@ -375,7 +382,6 @@ class Coordinator {
   void find_doubted(Operation& op) const;
   void confirm(Now now, uint64_t id, Operation& op);
   void answer_latest(LinkId link, uint64_t id, const Compare& compare, const Latest& latest);
-  [[nodiscard]] Handled decline_compare(LinkId link, uint64_t id);
   void ask_latest_again(Now now, uint64_t id, Operation& op, NodeIndex node);
 
   // Pulls these keys from a node. If `id` is not 0, the link is told when they have arrived.

@@ -176,14 +176,6 @@ void Coordinator::send_compare(uint64_t id, const Operation& op, NodeIndex node)
   write_message(MessageKind::kCompare, id, body, &outbox_.to_nodes[node]);
 }
 
-// The asker then counts this rack as failed. Repair brings it the keys, in parts.
-Handled Coordinator::decline_compare(LinkId link, uint64_t id) {
-  ++counts_.declined;
-  CompareAnswer nothing;
-  write_message(MessageKind::kCompareAnswer, id, nothing, &outbox_.to_links[link]);
-  return Handled::kDone;
-}
-
 Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64_t id,
                                     const Compare& compare) {
   CompareAnswer answer;
@@ -228,7 +220,12 @@ Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64
         has_all &= exported != Store::Exported::kNotYet;
         bytes += state.size();
         if (exported == Store::Exported::kTooLarge || bytes > kStatesBytesMax) {
-          return decline_compare(link, id);
+          // The asker counts an answer without keys as a failure. Repair brings them, in parts.
+          ++counts_.declined;
+          answer.keys.clear();
+          reached.places.clear();
+          has_all = true;
+          break;
         }
       }
       answer.keys.push_back({version.low, version.high, state});
@@ -374,10 +371,9 @@ void Coordinator::rack_answered(Operation& op, NodeIndex node) {
                             [node](const Owed& owed) { return owed.node == node; });
   if (found == op.owed.end()) return;
   RackNumber rack = found->rack;
-  bool asked = std::any_of(op.racks.begin(), op.racks.end(), [rack](const RackWait& wait) {
-    return wait.rack == rack && wait.asked;
-  });
-  if (!asked) return;
+  const auto wait = std::ranges::find(op.racks, rack, &RackWait::rack);
+  if (wait == op.racks.end() || !wait->asked) return;
+  wait->has_answered = true;
   op.owed.erase(found);
   bool is_last = std::none_of(op.owed.begin(), op.owed.end(),
                               [rack](const Owed& owed) { return owed.rack == rack; });
@@ -390,6 +386,19 @@ void Coordinator::rack_failed(uint64_t id, Operation& op, NodeIndex node) {
     op.quorum.failed(owed.rack);
     return go_on(id, op);
   }
+}
+
+bool Coordinator::revoke(Operation& op, NodeIndex node) const {
+  if (is_planted(PlantedFault::kDeadAckCounts)) return false;
+  op.reported.erase(node);
+  const bool counts_racks =
+      op.phase == Phase::kComparing || op.phase == Phase::kHolding || op.phase == Phase::kAcking;
+  const auto wait = std::ranges::find(op.racks, topology_.node(node).rack_number, &RackWait::rack);
+  if (!counts_racks || wait == op.racks.end() || !wait->has_answered) return false;
+  if (keys_of(op, node).empty()) return false;
+  wait->asked = false;
+  op.quorum.revoke(wait->rack);
+  return true;
 }
 
 bool Coordinator::holds(const Operation& op, NodeIndex node, const std::vector<Version>& reported,

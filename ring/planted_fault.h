@@ -25,6 +25,8 @@ enum class PlantedFault : uint8_t {
   kBlindWrites,         // A quorum write never compares before it runs.
   kHintCounts,          // A frame queued for a replica counts as acknowledged.
   kSkippedCounts,       // A skipped frame counts as acknowledged.
+  kDeadAckCounts,       // An acknowledgement counts although its process has ended since.
+  kPullsAtOnce,         // A new process pulls before its peers know that the old one has ended.
   kAliveVersions,       // A safe read compares without tombstones.
   kNoHold,              // A safe read does not wait until others hold what it shows.
   kNoConfirming,        // A quorum write that changes nothing is answered at once.

@@ -23,6 +23,11 @@ class Quorum {
   [[nodiscard]] bool counts(RackNumber rack) const;
   void done(RackNumber rack) { done_.insert(rack); }
   void failed(RackNumber rack) { failed_.insert(rack); }
+  // What the rack has done may be lost.
+  void revoke(RackNumber rack) {
+    done_.erase(rack);
+    failed_.insert(rack);
+  }
   [[nodiscard]] bool is_done(RackNumber rack) const { return done_.contains(rack); }
   [[nodiscard]] bool is_failed(RackNumber rack) const { return failed_.contains(rack); }
 

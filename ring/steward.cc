@@ -161,7 +161,10 @@ void Steward::handle_timeout(Now now) {
     look_at_place(now);
     look_at_list(now);
     look_at_peers(now);
-    if (drop_if_stale(now)) bootstrap_.handle_timeout(now);
+    if (drop_if_stale(now)) {
+      bootstrap_.handle_timeout(now);
+      allow_pulls();
+    }
     if (bootstrap_.is_filled()) anti_entropy_.take_hints(false);
     publish();
     frontier_.handle_timeout(now, store_.clock(), published_, absence_.awaits_majority());
@@ -268,7 +271,13 @@ NodeState Steward::state_of(NodeIndex node) const {
 }
 
 bool Steward::may_pull_from(NodeIndex node) const {
-  return dropping_until_ == 0 && completeness_.trusts(node);
+  return dropping_until_ == 0 && bootstrap_.may_pull() && completeness_.trusts(node);
+}
+
+void Steward::allow_pulls() {
+  for (NodeIndex node : topology_.node(self_).sharers) {
+    anti_entropy_.allow(node, may_pull_from(node));
+  }
 }
 
 bool Steward::drop_if_stale(Now now) {
@@ -287,9 +296,6 @@ bool Steward::drop_if_stale(Now now) {
   bootstrap_.begin_anew(now);
   // This has dropped what was pulled before, too.
   (void)anti_entropy_.take_pulled();
-  for (NodeIndex node : topology_.node(self_).sharers) {
-    anti_entropy_.allow(node, may_pull_from(node));
-  }
   return true;
 }
 

@@ -96,6 +96,7 @@ class Steward {
   void refuse_writes(bool refuses);
 
   [[nodiscard]] NodeState own_state() const;
+  [[nodiscard]] const Bootstrap& bootstrap() const { return bootstrap_; }
   [[nodiscard]] const SharedView& view() const { return view_; }
   [[nodiscard]] const FailureDetector& failure_detector() const { return detector_; }
   [[nodiscard]] const Frontier& frontier() const { return frontier_; }
@@ -123,6 +124,7 @@ class Steward {
   void look_at_list(Now now);
   [[nodiscard]] NodeState state_of(NodeIndex node) const;
   [[nodiscard]] bool may_pull_from(NodeIndex node) const;
+  void allow_pulls();
   // Adds what this node reports about itself to `to`, and writes the message.
   void write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, Heartbeat heartbeat,
                        std::string* out) const;

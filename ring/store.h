@@ -101,11 +101,12 @@ class Store {
   virtual Version version(const RequestKey& key, bool tombstones) = 0;
   // Appends the key's whole state as frames, including tombstones. False: not yet.
   [[nodiscard]] virtual bool export_key(const RequestKey& key, std::string* frames) = 0;
-  // The same for a node that has this node's state of the key up to `*place`. It may leave that
-  // part out, so that a large key costs only what has changed. `*place` becomes the place that the
-  // other node reaches by merging the result. If the given place is not empty, it may also append
-  // nothing and postpone the place.
+  // kTooLarge: nothing was appended, since writing all of the key at once would stall the node.
   enum class Exported : uint8_t { kDone, kNotYet, kTooLarge };
+  // Like export_key(), for a node that has this node's state of the key up to `*place`. It may
+  // leave that part out, so that a large key costs only what has changed. `*place` becomes the
+  // place that the other node reaches by merging the result. If the given place is not empty, it
+  // may also append nothing and postpone the place.
   [[nodiscard]] virtual Exported export_rest(const RequestKey& key, HistoryPlace* place,
                                              std::string* frames) {
     *place = {};

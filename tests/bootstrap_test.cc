@@ -60,6 +60,30 @@ TEST_CASE("A donor that serves without the data does not stand in for another da
   CHECK(machine.is_filled());
 }
 
+TEST_CASE("With more than three racks no pull begins while a peer may count on the old process") {
+  Example example;
+  CHECK(Bootstrap(example.topology, 0).may_pull());
+  std::vector<NodeSpec> specs;
+  for (uint16_t i = 1; i <= 4; ++i) specs.push_back({"a", "r" + std::to_string(i), {0}, "h", i});
+  Topology topology;
+  REQUIRE(Topology::make(specs, &topology).empty());
+  Bootstrap machine(topology, 0);
+  machine.heard(1, NodeState::kNormal);
+  machine.heard(2, NodeState::kNormal);
+  machine.unreachable(3);
+  example.pass(machine, 1);
+  CHECK(!machine.may_pull());
+  SUBCASE("until that peer is heard from") {
+    machine.heard(3, NodeState::kNormal);
+    example.pass(machine, 1);
+  }
+  SUBCASE("or its requests have ended") {
+    example.pass(machine, Bootstrap::kGraceUs);
+  }
+  CHECK(machine.may_pull());
+  CHECK(!machine.is_filled());
+}
+
 TEST_CASE("A node that has lost writes waits for all racks, even for one that fills its memory") {
   Example example;
   Bootstrap machine(example.topology, 0);

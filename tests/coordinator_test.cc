@@ -152,6 +152,18 @@ TEST_CASE("a quorum read shows what another rack knows") {
   CHECK(ring.lanes[0]->coordinator().counts().states_merged == 1);
 }
 
+TEST_CASE("a rack whose key is too large to send fails a quorum read at once") {
+  SmallRing ring;
+  for (NodeIndex node = 1; node < 3; ++node) {
+    ring.stores[node]->registers["a"] = {ring.stores[node]->next_stamp(), "huge"};
+    ring.stores[node]->huge = {"a"};
+  }
+  CHECK(ring.ask(0, "a?", Level::kDcQuorum).starts_with("1 -CLUSTERDOWN"));
+  CHECK(ring.lanes[1]->coordinator().counts().declined == 1);
+  ring.stores[2]->huge.clear();
+  CHECK(ring.ask(0, "a?", Level::kDcQuorum) == "0 huge");
+}
+
 TEST_CASE("an answer to the first question of a read is none to its second") {
   SmallRing ring;
   for (const auto& store : ring.stores) store->registers["a"] = {512, "old"};

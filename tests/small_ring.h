@@ -105,6 +105,9 @@ class RegisterStore : public Store {
     *frames += frame_of(key.name, registers[key.name]);
     return true;
   }
+  Exported export_rest(const RequestKey& key, HistoryPlace* place, std::string* frames) override {
+    return huge.contains(key.name) ? Exported::kTooLarge : Store::export_rest(key, place, frames);
+  }
   SlotDigest digest(SlotIndex slot, TokenRange, bool) override {
     SlotDigest digest;
     for (const auto& [key, reg] : registers) {
@@ -164,6 +167,7 @@ class RegisterStore : public Store {
   size_t tombstone_count = 0;            // What tombstone_keys() returns for each slot.
   Stamp latest_accepted = ~Stamp{0};     // Later stamps are refused, as too far in the future.
   std::set<std::string> away;            // Keys whose values are on disk.
+  std::set<std::string> huge;            // Keys that are too large for a comparison.
   std::set<std::string> patched;         // Keys whose writes cannot be merged, only pulled.
   std::set<std::string> expired;         // Those of them that a deadline has emptied.
   bool waits_after_expiry = false;       // The rest of the next such frame is on disk.

@@ -193,7 +193,8 @@ size_t World::known_dcs() const {
 void World::check_held(const Op& op) {
   auto written = ledger_.by_op.find(op.id);
   if (op.level == Level::kDcOne || written == ledger_.by_op.end()) return;
-  if (op.began_us <= last_disturbed_us_ || op.began_us <= void_before_us_) return;
+  const bool is_disturbed = op.began_us <= last_disturbed_us_;
+  if ((is_disturbed && scene_ != Scene::kLostAcks) || op.began_us <= void_before_us_) return;
   for (const std::string& key : op.keys) {
     if (!is_judged(key)) continue;
     std::vector<const Write*> writes;
@@ -212,8 +213,18 @@ void World::check_held(const Op& op) {
           return ledger_.is_known(key, held, *write, horizon_);
         });
       };
-      auto holders =
-          static_cast<size_t>(std::count_if(center.racks.begin(), center.racks.end(), holds));
+      // A node that has crashed meanwhile counts if it is yet to be filled by one that holds them.
+      auto will_hold = [&](RackNumber rack) {
+        if (holds(rack)) return true;
+        const Process& process = processes_[owner(rack, key)];
+        return is_disturbed && std::ranges::any_of(center.racks, [&](RackNumber donor) {
+                 if (!holds(donor)) return false;
+                 return !process.up ||
+                        (!process.steward->bootstrap().is_filled() &&
+                         !process.steward->bootstrap().has_pulled(owner(donor, key)));
+               });
+      };
+      const auto holders = static_cast<size_t>(std::ranges::count_if(center.racks, will_hold));
       if (holders < center.quorum()) {
         fail("request " + std::to_string(op.id) + " at " + std::string(level_name(op.level)) +
                  " was acknowledged, and " + std::to_string(holders) + " racks of " + center.name +

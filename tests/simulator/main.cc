@@ -38,19 +38,13 @@ struct Arguments {
 };
 
 constexpr std::pair<std::string_view, Scene> kScenes[] = {
-    {"late", Scene::kLateAnswers},
-    {"lost", Scene::kLostWithMemory},
-    {"old", Scene::kOldDisk},
-    {"removals", Scene::kSlowRemovals},
-    {"restarts", Scene::kRestarts},
-    {"held", Scene::kHeldUpLocks},
-    {"blackout", Scene::kBlackout},
-    {"relays", Scene::kLateRelays},
-    {"survivor", Scene::kSoleSurvivor},
-    {"absent", Scene::kBesideAbsent},
-    {"left-out", Scene::kLeftOutDisks},
-    {"uneven", Scene::kUnevenRacks},
-    {"cut", Scene::kCutOff},
+    {"late", Scene::kLateAnswers},    {"lost", Scene::kLostWithMemory},
+    {"old", Scene::kOldDisk},         {"removals", Scene::kSlowRemovals},
+    {"restarts", Scene::kRestarts},   {"held", Scene::kHeldUpLocks},
+    {"blackout", Scene::kBlackout},   {"relays", Scene::kLateRelays},
+    {"acks", Scene::kLostAcks},       {"survivor", Scene::kSoleSurvivor},
+    {"absent", Scene::kBesideAbsent}, {"left-out", Scene::kLeftOutDisks},
+    {"uneven", Scene::kUnevenRacks},  {"cut", Scene::kCutOff},
 };
 
 Scene scene_of(std::string_view name) {
@@ -168,6 +162,8 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kBlindWrites, "blind writes", 207},
     {dyno::PlantedFault::kHintCounts, "hint counts", 201},
     {dyno::PlantedFault::kSkippedCounts, "skipped counts", 223},
+    {dyno::PlantedFault::kDeadAckCounts, "dead ack counts", 221, Scene::kLostAcks},
+    {dyno::PlantedFault::kPullsAtOnce, "pulls at once", 212, Scene::kLostAcks},
     {dyno::PlantedFault::kAliveVersions, "alive versions", 210, Scene::kSlowRemovals},
     {dyno::PlantedFault::kNoHold, "no hold", 211},
     {dyno::PlantedFault::kNoConfirming, "no confirming", 211},

@@ -70,7 +70,7 @@ void World::set_scene() {
     c.keys = static_cast<int>(random_.between(40, 120));
     c.has_disks = c.syncs_known = c.awaits_syncs = true;
     c.sync_every_us = random_.between(10, 50) * kMs;
-  } else if (scene_ == Scene::kLateRelays) {
+  } else if (scene_ == Scene::kLateRelays || scene_ == Scene::kLostAcks) {
     c.lanes = 1;
     c.hurry = 10;
     c.op_every_us = 5 * kMs;
@@ -100,6 +100,7 @@ void World::play_scene() {
   if (scene_ == Scene::kOldDisk) return start_on_old_disk(first);
   if (scene_ == Scene::kBlackout) return black_out(first);
   if (scene_ == Scene::kLateRelays) return is_whole() ? restart_twice(first) : void();
+  if (scene_ == Scene::kLostAcks) return lose_acks(first);
   if (scene_ == Scene::kCutOff) return cut_off(first);
   if (scene_ == Scene::kSoleSurvivor) return survive_alone(first);
   if (scene_ == Scene::kBesideAbsent) return restart_beside_absent(first, second);
@@ -398,6 +399,42 @@ void World::hold_relays(NodeIndex origin) {
     probe("scene: relayed after its origin's end");
     restart_after(origin, 10 * kMs);
   });
+}
+
+// A node acknowledges writes of the other data center and restarts before its neighbours have them.
+// One of these gets them in time, the other much later. The origins may not notice the restart.
+void World::lose_acks(NodeIndex node) {
+  if (!is_whole()) return;
+  std::vector<NodeIndex> near = topology_.node(node).sharers;
+  std::erase_if(near, [&](NodeIndex peer) {
+    return topology_.node(peer).dc_index != topology_.node(node).dc_index;
+  });
+  const int64_t held_us = fault_random_.between(700, 1000) * kMs;
+  for (const auto& [id, connection] : connections_) {
+    if (!connection.there.open || connection.there.clogged) continue;
+    if (connection.to == near.front()) clog(id, true, held_us);
+    if (connection.to == near.back()) clog(id, true, held_us + kSecond);
+  }
+  at(fault_random_.between(200, 300) * kMs, [this, node, donor = near.front()] {
+    if (calm_ || !processes_[node].up) return;
+    probe("scene: acknowledged and restarted");
+    if (fault_random_.percent(50)) hide_end(node, fault_random_.between(700, 1500) * kMs);
+    restart_after(node, 10 * kMs);
+    at(11 * kMs, [this, node, donor] { slow_aware(node, donor); });
+  });
+}
+
+// For a while the other data centers learn neither of the end of the process, nor of the next one.
+void World::hide_end(NodeIndex node, int64_t for_us) {
+  for (NodeIndex peer = 0; peer < processes_.size(); ++peer) {
+    if (topology_.node(peer).dc_index == topology_.node(node).dc_index) continue;
+    for (auto& [id, connection] : connections_) {
+      if (connection.from != peer || connection.to != node) continue;
+      connection.back.last_us = std::max(connection.back.last_us, now_us_ + for_us);
+    }
+    set_blocked(node, peer, true);
+    at(for_us, [this, node, peer] { set_blocked(node, peer, false); });
+  }
 }
 
 // Slows down all peers of a restarted node but `unaware`. Waits until the node has heard of all

@@ -82,6 +82,7 @@ void World::draw_scene(Random& absences) {
   if (scene_ == Scene::kNone && Random(seed_ ^ 0x501e).percent(2)) scene_ = Scene::kSoleSurvivor;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0xab52).percent(3)) scene_ = Scene::kBesideAbsent;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0x1ef7).percent(2)) scene_ = Scene::kLeftOutDisks;
+  if (scene_ == Scene::kNone && Random(seed_ ^ 0xac55).percent(2)) scene_ = Scene::kLostAcks;
   if (staged != Scene::kNone) scene_ = staged;
 }
 
@@ -154,7 +155,7 @@ void World::build_topology() {
   // Large rings take most of the time.
   const bool is_large = shapes.percent(4);
   int64_t dcs = churn_ || random_.percent(40) ? 1 : random_.percent(75) ? 2 : random_.between(3, 4);
-  if (scene_ == Scene::kLateRelays) dcs = 2;
+  if (scene_ == Scene::kLateRelays || scene_ == Scene::kLostAcks) dcs = 2;
   for (int64_t dc = 0; dc < dcs; ++dc) {
     // A ring with one rack has no replicas, and nothing to agree on.
     int64_t racks = (random_.percent(70) && dcs < 3) || scene_ != Scene::kNone

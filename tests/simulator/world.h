@@ -99,6 +99,7 @@ enum class Scene : uint8_t {
   kSoleSurvivor,
   kBesideAbsent,
   kLeftOutDisks,
+  kLostAcks,
 };
 
 class World {
@@ -274,6 +275,8 @@ class World {
   void black_out(NodeIndex last);
   void restart_twice(NodeIndex origin);
   void hold_relays(NodeIndex origin);
+  void lose_acks(NodeIndex node);
+  void hide_end(NodeIndex node, int64_t for_us);
   void slow_aware(NodeIndex node, NodeIndex unaware);
   void slow_way(NodeIndex from, NodeIndex to, int64_t for_us, bool both);
 
