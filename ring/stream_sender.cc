@@ -69,6 +69,7 @@ void StreamSender::set_mark(Stamp watermark, Stamp published) {
 bool StreamSender::link_up(uint64_t next, bool keeps_hints) {
   link_is_up_ = true;
   window_bytes_ = 0;
+  stalled_at_ = 0;
   reset_due_ = false;
   mark_due_ = watermark_ != 0;
   sent_ = first_ - 1;
@@ -113,6 +114,7 @@ StreamSender::Acknowledged StreamSender::acknowledge(const Ack& ack) {
     return result;
   }
   result.valid = true;
+  if (ack.through >= stalled_at_) stalled_at_ = 0;
   is_unlogged_ = unlogged.is_unlogged;
   const bool counts = !unlogged.is_unlogged || is_planted(PlantedFault::kUnloggedCounts);
   result.first = counts ? first_ : ack.through + 1;
@@ -157,8 +159,7 @@ void StreamSender::clean(uint64_t epoch) {
 }
 
 const OrderedFrame* StreamSender::next_unsent() const {
-  if (sent_ == loaded() || window_bytes_ >= limits_.window_bytes_max) return nullptr;
-  return &log_[sent_ + 1 - first_];
+  return may_send() ? &log_[sent_ + 1 - first_] : nullptr;
 }
 
 void StreamSender::take_next() {
@@ -192,9 +193,7 @@ bool StreamSender::fill(std::string* out, size_t bytes_max) {
     reset_at_ = reset.next;
   }
   auto left = [&] { return bytes_max - std::min(bytes_max, out->size() - before); };
-  while (sent_ < loaded() && window_bytes_ < limits_.window_bytes_max && left() > 0) {
-    write_batch(out, left());
-  }
+  while (may_send() && left() > 0) write_batch(out, std::min(left(), window_bytes_max()));
   if (mark_due_ && may_mark() && sent_ == last()) write_batch(out, 0);
   return out->size() != before;
 }
@@ -251,6 +250,7 @@ void StreamSender::push_back(OrderedFrame entry) {
 }
 
 void StreamSender::collapse() {
+  if (stalled_at_ == 0 && window_bytes_ != 0) stalled_at_ = sent_;
   for (; !log_.empty(); drop_front()) dirty_.insert_tokens(log_.front().frame->tokens);
   if (!is_planted(PlantedFault::kShelfForgotten)) dirty_.merge(shelf_.slots());
   first_ = last() + 1;

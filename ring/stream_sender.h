@@ -8,7 +8,8 @@
 // collapses: the slots of its frames become dirty, the frames are dropped, and the stream continues
 // after them. The peer is told, pulls the dirty slots, and confirms that. The same happens to a
 // single frame that the peer refuses. While the link is up, one frame that alone exceeds the limit
-// of memory does not count towards it.
+// of memory does not count towards it. Frames that were on their way at a collapse still fill the
+// link, so the window is one frame until the peer has read them.
 //
 //   numbers   1 .. acked | first .. sent | .. loaded | .. last
 //   always    first <= sent + 1 <= loaded + 1; memory holds first to loaded, the shelf the rest
@@ -93,8 +94,7 @@ class StreamSender {
   // True if fill() would send something.
   [[nodiscard]] bool has_work() const {
     return link_is_up_ &&
-           (reset_due_ || (sent_ < loaded() && window_bytes_ < limits_.window_bytes_max) ||
-            (mark_due_ && may_mark() && sent_ == last()));
+           (reset_due_ || may_send() || (mark_due_ && may_mark() && sent_ == last()));
   }
   // Appends the messages that may be sent at present, about `bytes_max` bytes and at least one
   // message. False if there are none.
@@ -141,6 +141,12 @@ class StreamSender {
   // What a frame costs in the window, and what it takes in memory.
   [[nodiscard]] static size_t cost_of(const Frame& frame) { return frame.bytes.size() + 64; }
   [[nodiscard]] static size_t memory_of(const Frame& frame);
+  [[nodiscard]] size_t window_bytes_max() const {
+    return stalled_at_ == 0 ? limits_.window_bytes_max : 1;
+  }
+  [[nodiscard]] bool may_send() const {
+    return sent_ < loaded() && window_bytes_ < window_bytes_max();
+  }
   [[nodiscard]] bool may_mark() const;
   [[nodiscard]] uint64_t loaded() const { return first_ + log_.size() - 1; }
   void push_back(OrderedFrame entry);
@@ -153,11 +159,12 @@ class StreamSender {
   const StreamLimits limits_;
   std::deque<OrderedFrame> log_;
   HintShelf shelf_;
-  uint64_t first_ = 1;      // Number of the log's front.
-  uint64_t sent_ = 0;       // Number of the last frame that counts as sent.
-  uint64_t reached_ = 0;    // The largest value of sent_ so far.
-  uint64_t last_hint_ = 0;  // The last frame that resume() kept.
-  uint64_t reset_at_ = 0;   // The first frame behind the last reset.
+  uint64_t first_ = 1;       // Number of the log's front.
+  uint64_t sent_ = 0;        // Number of the last frame that counts as sent.
+  uint64_t reached_ = 0;     // The largest value of sent_ so far.
+  uint64_t last_hint_ = 0;   // The last frame that resume() kept.
+  uint64_t reset_at_ = 0;    // The first frame behind the last reset.
+  uint64_t stalled_at_ = 0;  // The last frame on its way at a collapse; 0: the peer has read it.
   size_t log_bytes_ = 0;
   int64_t share_bytes_ = 0;
   size_t oversized_bytes_ = 0;  // Those of log_bytes_ of a frame that exceeds the limit.

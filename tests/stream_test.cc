@@ -56,6 +56,25 @@ struct Receiver {
   }
 };
 
+TEST_CASE("a log that collapses again and again sends little to a peer that reads nothing") {
+  StreamSender sender({.log_bytes_max = 100'000});
+  Receiver paused;
+  REQUIRE(sender.link_up(0));
+  std::string out;
+  Stamp stamp = 0;
+  while (sender.collapses() < 100) {
+    sender.append(frame(++stamp, 0, 1000));
+    (void)sender.fill(&out);
+  }
+  // One log, and for each collapse a frame and the dirty slots.
+  CHECK(out.size() < 100'000 + 100 * 4000);
+  REQUIRE(paused.take(std::exchange(out, {})));
+  REQUIRE(sender.acknowledge(*paused.stream.take_ack()).valid);
+  for (int i = 0; i < 10; ++i) sender.append(frame(++stamp, 0, 1000));
+  CHECK((sender.fill(&out) && paused.take(out)));
+  CHECK(paused.applied.back() == stamp);
+}
+
 TEST_CASE("a peer's next process gets the frames that were never sent, and no others") {
   StreamSender sender({.log_bytes_max = 1 << 20});
   Receiver first;
