@@ -57,6 +57,7 @@ void Coordinator::Operation::reset() {
   empty(tokens);
   empty(racks);
   empty(owed);
+  empty(answered);
   empty(tried);
   empty(pending);
   empty(frames);

@@ -189,7 +189,6 @@ class Coordinator {
   struct RackWait {
     RackNumber rack = 0;
     bool asked = false;
-    bool has_answered = false;  // Perhaps only one of its nodes, or for one of the frames.
   };
   // An answer that is still to come.
   struct Owed {
@@ -258,12 +257,13 @@ class Coordinator {
   struct Operation : OperationFacts {
     void reset();
 
-    Quorum quorum;                   // Set by begin_quorum().
-    std::vector<Token> tokens;       // Of its keys, in their order.
-    std::vector<RackWait> racks;     // Those that count, except this one.
-    std::vector<Owed> owed;          // By these racks.
-    std::vector<NodeIndex> tried;    // All nodes it was forwarded to.
-    std::vector<NodeIndex> pending;  // Nodes that may still reply.
+    Quorum quorum;                    // Set by begin_quorum().
+    std::vector<Token> tokens;        // Of its keys, in their order.
+    std::vector<RackWait> racks;      // Those that count, except this one.
+    std::vector<Owed> owed;           // By these racks.
+    std::vector<NodeIndex> answered;  // Their nodes, once for each answer that counts.
+    std::vector<NodeIndex> tried;     // All nodes it was forwarded to.
+    std::vector<NodeIndex> pending;   // Nodes that may still reply.
     std::vector<SharedFrame> frames;
     std::vector<NodeIndex> stands_in;                   // For these nodes.
     std::vector<std::pair<NodeIndex, uint64_t>> waits;  // Unacknowledged frames.
@@ -366,7 +366,7 @@ class Coordinator {
                            const std::vector<Version>& current) const;
   void rack_answered(Operation& op, NodeIndex node);
   void rack_failed(uint64_t id, Operation& op, NodeIndex node);
-  // The node's link has ended. Returns true if its rack had answered, and now counts as failed.
+  // The node's link has ended. Returns true if it had answered: its rack now counts as failed.
   [[nodiscard]] bool revoke(Operation& op, NodeIndex node) const;
   void go_on(uint64_t id, Operation& op);
   void begin_comparing(Now now, uint64_t id, Operation& op);

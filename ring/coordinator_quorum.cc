@@ -47,6 +47,7 @@ void Coordinator::begin_quorum(Operation& op, bool only_reachable) {
   op.quorum.done(own.rack_number);
   op.racks.clear();
   op.owed.clear();
+  op.answered.clear();
   for (const Topology::Rack& rack : topology_.racks()) {
     if (rack.number == own.rack_number || !op.quorum.counts(rack.number)) continue;
     op.racks.push_back({rack.number, false});
@@ -373,7 +374,7 @@ void Coordinator::rack_answered(Operation& op, NodeIndex node) {
   RackNumber rack = found->rack;
   const auto wait = std::ranges::find(op.racks, rack, &RackWait::rack);
   if (wait == op.racks.end() || !wait->asked) return;
-  wait->has_answered = true;
+  op.answered.push_back(node);
   op.owed.erase(found);
   bool is_last = std::none_of(op.owed.begin(), op.owed.end(),
                               [rack](const Owed& owed) { return owed.rack == rack; });
@@ -393,11 +394,10 @@ bool Coordinator::revoke(Operation& op, NodeIndex node) const {
   op.reported.erase(node);
   const bool counts_racks =
       op.phase == Phase::kComparing || op.phase == Phase::kHolding || op.phase == Phase::kAcking;
-  const auto wait = std::ranges::find(op.racks, topology_.node(node).rack_number, &RackWait::rack);
-  if (!counts_racks || wait == op.racks.end() || !wait->has_answered) return false;
-  if (keys_of(op, node).empty()) return false;
-  wait->asked = false;
-  op.quorum.revoke(wait->rack);
+  if (!counts_racks || std::erase(op.answered, node) == 0) return false;
+  const RackNumber rack = topology_.node(node).rack_number;
+  std::ranges::find(op.racks, rack, &RackWait::rack)->asked = false;
+  op.quorum.revoke(rack);
   return true;
 }
 
