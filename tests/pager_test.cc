@@ -15,6 +15,8 @@
 
 #include "engine/blocking.h"
 #include "engine/fixed_draws.h"
+#include "engine/memory.h"
+#include "engine/reclaimer.h"
 #include "tests/cold_storm.h"
 #include "tests/cold_values.h"
 #include "tests/random_command.h"
@@ -244,6 +246,19 @@ TEST_CASE("elements and short ranges read only their pages") {
   CHECK(both.paged.figures().values == 5);
   CHECK(both.paged.figures().read_under_lock == 0);
   both.check_equal();
+}
+
+TEST_CASE("collections that are deleted while all their pages are away leave no memory behind") {
+  auto make_and_delete = [] {
+    Collections both;
+    both.same("DEL hash set zset words list");
+    both.paged.client.keyspace().reclaimer().finish();
+    both.plain.keyspace().reclaimer().finish();
+  };
+  make_and_delete();
+  const int64_t before = memory::used_bytes();
+  make_and_delete();
+  CHECK(memory::used_bytes() == before);
 }
 
 TEST_CASE("pops read ahead") {

@@ -383,7 +383,7 @@ bool zset_destroy_some(Entry* entry, size_t budget) {
   if (!ZSetView(entry).is_large()) return true;
   LargeZSet& large = ZSetView(entry).large();
   // The tree holds all members; the table's few large blocks go first.
-  if (!large.table.empty()) large.table.release();
+  large.table.release();
   if (!large.tree.free_some(budget)) return false;
   large.~LargeZSet();
   memory::release(&large);
