@@ -135,9 +135,11 @@ class TransactionTest(unittest.TestCase):
                 owner.must("CONFIG", "SET", "proto-max-bulk-len", "1mb")
             commands = [("MULTI",), ("SET", far, "x" * 2_000_000), ("EXEC",), ("ECHO", "next")]
             self.assertEqual(client.pipeline(commands), [b"OK", b"QUEUED", [b"OK"], b"next"])
+            # In a sanitizer's build only keys count as memory.
+            near = next(key for key in "abcdefgh" if ring.nodes[0] in ring.holders(key))
+            client.must("SET", near, 0)
             client.must("CONFIG", "SET", "maxmemory", 1)
             self.assertEqual(client.pipeline(commands), [b"OK", b"QUEUED", [b"OK"], b"next"])
-            near = next(key for key in "abcdefgh" if ring.nodes[0] in ring.holders(key))
             self.assertIn(b"OOM", client.pipeline([("MULTI",), ("SET", near, 1), ("EXEC",)])[-1])
 
 
