@@ -137,7 +137,7 @@ class TransactionTest(unittest.TestCase):
             self.assertEqual(client.pipeline(commands), [b"OK", b"QUEUED", [b"OK"], b"next"])
             # In a sanitizer's build only keys count as memory.
             near = next(key for key in "abcdefgh" if ring.nodes[0] in ring.holders(key))
-            client.must("SET", near, 0)
+            client.must("SET", near, "x" * 100_000)
             client.must("CONFIG", "SET", "maxmemory", 1)
             self.assertEqual(client.pipeline(commands), [b"OK", b"QUEUED", [b"OK"], b"next"])
             self.assertIn(b"OOM", client.pipeline([("MULTI",), ("SET", near, 1), ("EXEC",)])[-1])
