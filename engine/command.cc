@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "engine/bit_mix.h"
 #include "protocol/check.h"
 #include "protocol/number.h"
 
@@ -41,7 +42,7 @@ bool is_letters(std::string_view name) {
 }
 
 size_t mix(uint64_t prefix, size_t size) {
-  return static_cast<size_t>(((prefix + size) * 0x9e3779b97f4a7c15ull) >> 40);
+  return static_cast<size_t>(((prefix + size) * kGoldenRatio) >> 40);
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <climits>
 
 #include "engine/access_clock.h"
+#include "engine/bit_mix.h"
 #include "engine/blocking.h"
 #include "engine/command.h"
 #include "engine/executor.h"
@@ -33,11 +34,7 @@ void fix_draws(uint64_t seed) {
 }
 
 uint64_t Context::random() {
-  // SplitMix64 (Steele, Lea, Flood 2014), seeded once per thread.
-  uint64_t z = (draw_state() += 0x9e3779b97f4a7c15ull);
-  z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9ull;
-  z = (z ^ (z >> 27)) * 0x94d049bb133111ebull;
-  return z ^ (z >> 31);
+  return split_mix(&draw_state());
 }
 
 bool read_integer(Context& context, std::string_view text, int64_t* value) {

@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "engine/access_clock.h"
+#include "engine/bit_mix.h"
 #include "engine/disk/cold_value.h"
 #include "engine/memory.h"
 #include "engine/reclaimer.h"
@@ -38,10 +39,7 @@ constexpr int64_t kPositions = int64_t{1} << 32;  // In a table.
 
 uint64_t draw() {
   static thread_local uint64_t state = element_seed() ^ reinterpret_cast<uintptr_t>(&state);
-  uint64_t z = (state += 0x9e3779b97f4a7c15ull);
-  z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9ull;
-  z = (z ^ (z >> 27)) * 0x94d049bb133111ebull;
-  return z ^ (z >> 31);
+  return split_mix(&state);
 }
 
 // Waits for short commands, also for one whose thread has lost its processor, but not for a script.

@@ -6,6 +6,7 @@
 #include <span>
 #include <tuple>
 
+#include "engine/bit_mix.h"
 #include "protocol/check.h"
 
 namespace dyno {
@@ -394,8 +395,7 @@ std::optional<ItemId> id_between(const ItemId& left, const ItemId& right, Stamp 
   if (high - low < 2) return std::nullopt;
   int64_t step = std::min((high - low) / 2, kStep);
   // Two racks that insert at the same place should leave room between their elements.
-  constexpr uint64_t kMixer = 0x9e3779b97f4a7c15;
-  step -= static_cast<int64_t>(stamp * kMixer >> 24) % (step / 4 + 1);
+  step -= static_cast<int64_t>(stamp * kGoldenRatio >> 24) % (step / 4 + 1);
   const bool is_first = left.is_pushed() && right.is_pushed();
   if (is_first && high - low > 4 * kStep) step += (high - low) / 2;
   id.offset = right.inserted > left.inserted ? high - step : low + step;

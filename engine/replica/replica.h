@@ -19,6 +19,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/bit_mix.h"
 #include "engine/executor.h"
 #include "engine/keyspace.h"
 #include "engine/replica/flush_map.h"
@@ -131,7 +132,7 @@ class Replica {
   // Keys often have the same elements. Each key scrambles their hashes in its own way, so that two
   // names whose short hashes are equal (element_stamps.h) make one key larger, and not all.
   [[nodiscard]] uint64_t element_hash(uint64_t key_hash, std::string_view element) const {
-    const uint64_t product = (local_hash_.element(element) ^ key_hash) * 0x9e3779b97f4a7c15;
+    const uint64_t product = (local_hash_.element(element) ^ key_hash) * kGoldenRatio;
     return product ^ (product >> 32);
   }
   [[nodiscard]] ReplicaSlot& slot(SlotIndex index) { return slots_[index]; }

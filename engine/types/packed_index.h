@@ -9,6 +9,7 @@
 #include <cstring>
 #include <vector>
 
+#include "engine/bit_mix.h"
 #include "engine/types/packed.h"
 
 namespace dyno {
@@ -41,7 +42,6 @@ class PackedIndex {
   static constexpr uint16_t kFree = 0xffff;
 
   [[nodiscard]] size_t first_slot(const packed::Item& item) const {
-    constexpr uint64_t kMix = 0x9e3779b97f4a7c15;
     constexpr uint64_t kOther = 0xbf58476d1ce4e5b9;
     uint64_t first = static_cast<uint64_t>(item.integer);
     uint64_t last = 0;
@@ -53,7 +53,7 @@ class PackedIndex {
       std::memcpy(&first, item.text.data(), size);
     }
     // The halves of a full product depend on all bits of both factors.
-    auto product = static_cast<unsigned __int128>(first ^ kMix) * (last ^ (size + kOther));
+    auto product = static_cast<unsigned __int128>(first ^ kGoldenRatio) * (last ^ (size + kOther));
     auto mixed = static_cast<uint64_t>(product ^ product >> 64);
     return (mixed ^ mixed >> 32) & (slots_.size() - 1);
   }
