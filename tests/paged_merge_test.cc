@@ -187,6 +187,25 @@ TEST_CASE("a replica that lags is sent the latest changes from their pages") {
   pair.check_equal();
 }
 
+TEST_CASE("a collection that is too large to be told whole is not read from disk for that") {
+  Pair pair;
+  Replica& replica = pair.there.replica;
+  const int64_t now_ms = pair.there.client.now_ms;
+  for (const std::string name : {"hash", "set", "zset", "list"}) {
+    CAPTURE(name);
+    REQUIRE(pair.cold.page_out().empty());
+    replica.history_limits.whole_bytes_max = 2000;
+    pair.there.locked(name, [&] {
+      HistoryPlace place;
+      FrameWriter frame;
+      REQUIRE(!lacks_rest(replica, 0, name, now_ms, place));
+      CHECK(!export_rest(replica, 0, name, now_ms, &place, &frame));
+    });
+    replica.history_limits.whole_bytes_max = 1'000'000;
+    CHECK(pair.there.locked(name, [&] { return lacks_rest(replica, 0, name, now_ms, {}); }));
+  }
+}
+
 TEST_CASE("a value with replicated state does not grow beyond memory") {
   Pair pair;
   REQUIRE(pair.cold.page_out().empty());

@@ -176,11 +176,13 @@ void add_rest(Replica& replica, int64_t unix_ms, HistoryPlace place, Reach* reac
   const SlotIndex slot = replica.keyspace().hash(name).slot();
   KeyFacts state(replica, db, name, nullptr);
   const KeyHistory* history = replica.slot(slot).history(replica.key_hash(db, name));
-  if (history == nullptr || state.is_expired(replica.clock().now_ms(unix_ms))) {
-    return reach->add_all();
+  const HistoryLimits& limits = replica.history_limits;
+  if (state.is_expired(replica.clock().now_ms(unix_ms))) return reach->add_all();
+  if (history != nullptr) {
+    if (history->reaches_back_to(place)) return state.add_latest(*history, place.next, reach);
+    if (place != HistoryPlace{} && state.is_long(limits)) return;
   }
-  if (history->reaches_back_to(place)) return state.add_latest(*history, place.next, reach);
-  if (place == HistoryPlace{} || !state.is_long(replica.history_limits)) reach->add_all();
+  if (!state.is_too_large(limits)) reach->add_all();
 }
 
 void add_part(Replica& replica, std::string_view place, Reach* reach) {

@@ -124,8 +124,11 @@ bool KeyFacts::is_long(const HistoryLimits& limits) {
 bool KeyFacts::is_too_large(const HistoryLimits& limits) {
   // So many that a few long elements do not mislead.
   constexpr size_t kSamples = 100'000;
-  if (!key().exists() || key().is_cold() || key().is(Type::kString)) return false;
-  return value_ops(key().entry()).memory_bytes(key().entry(), kSamples) > limits.whole_bytes_max;
+  if (!key().exists() || key().is(Type::kString)) return false;
+  const Entry* entry = key().entry();
+  if (entry->encoding() == Encoding::kCold) return false;
+  const uint64_t away_bytes = key().is_cold() ? pages_of(entry)->directory().away_bytes() : 0;
+  return away_bytes + value_ops(entry).memory_bytes(entry, kSamples) > limits.whole_bytes_max;
 }
 
 // Follows the patches from the present string back to an earlier one: each names the version that

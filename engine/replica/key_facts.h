@@ -67,7 +67,7 @@ class KeyFacts {
 
   // Whether writing the whole state takes long.
   [[nodiscard]] bool is_long(const HistoryLimits& limits);
-  // Whether it is too much for one answer. An estimate, of what is in memory.
+  // Whether it is too much for one answer. An estimate, which includes pages on disk.
   [[nodiscard]] bool is_too_large(const HistoryLimits& limits);
   [[nodiscard]] bool has_tombstones() const { return state_.record().awaits_collection; }
   // Whether the key has expired but was not dropped yet.
