@@ -116,7 +116,8 @@ void Bootstrap::handle_timeout(Now now) {
   }
   const bool all_settled =
       std::ranges::all_of(peers_, [](const auto& entry) { return entry.second.settled; });
-  may_pull_ |= all_settled || now.mono_us - started_us_ >= kGraceUs;
+  const bool is_grace_over = now.mono_us - started_us_ >= kGraceUs;
+  may_pull_ |= all_settled || is_grace_over;
   if (lacks(now) || expects_donor(now)) {
     if (alone_) filled_ = false;
     return;
@@ -124,7 +125,7 @@ void Bootstrap::handle_timeout(Now now) {
   if (filled_) return;
   const bool any_donor = std::ranges::any_of(
       peers_, [](const auto& entry) { return entry.second.pulled && !entry.second.is_partial; });
-  if ((!all_settled || !unheard_.empty()) && now.mono_us - started_us_ < kGraceUs) return;
+  if ((!all_settled || !unheard_.empty()) && !is_grace_over) return;
   if (needs_donor_ && !may_begin_again(now)) return;
   if (awaits_all_ && !has_pulled_all()) return;
   filled_ = true;

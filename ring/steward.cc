@@ -224,7 +224,6 @@ void Steward::look_at_peers(Now now) {
     if (absence_.is_given_up(node) && detector_.state_of(node) == NodeState::kDown) {
       // What it said of its data no longer holds, and it may answer pulls before it says more.
       completeness_.peer_seen(node);
-      anti_entropy_.allow(node, may_pull_from(node));
     }
     tell_bootstrap(node);
     anti_entropy_.set_silent(node, detector_.state_of(node) == NodeState::kDown);

@@ -213,16 +213,17 @@ void World::check_held(const Op& op) {
           return ledger_.is_known(key, held, *write, horizon_);
         });
       };
+      std::vector<RackNumber> holding;
+      std::ranges::copy_if(center.racks, std::back_inserter(holding), holds);
       // A node that has crashed meanwhile counts if it is yet to be filled by one that holds them.
       auto will_hold = [&](RackNumber rack) {
-        if (holds(rack)) return true;
         const Process& process = processes_[owner(rack, key)];
-        return is_disturbed && std::ranges::any_of(center.racks, [&](RackNumber donor) {
-                 if (!holds(donor)) return false;
-                 return !process.up ||
-                        (!process.steward->bootstrap().is_filled() &&
-                         !process.steward->bootstrap().has_pulled(owner(donor, key)));
-               });
+        return std::ranges::any_of(holding, [&](RackNumber donor) {
+          if (donor == rack) return true;
+          if (!is_disturbed) return false;
+          return !process.up || (!process.steward->bootstrap().is_filled() &&
+                                 !process.steward->bootstrap().has_pulled(owner(donor, key)));
+        });
       };
       const auto holders = static_cast<size_t>(std::ranges::count_if(center.racks, will_hold));
       if (holders < center.quorum()) {
