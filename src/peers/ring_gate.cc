@@ -332,13 +332,14 @@ void RingGate::add_keys(const CommandSpec& spec, Args args, std::span<const int>
     asked->keys.push_back({static_cast<uint8_t>(db), std::string(name), tokens[i]});
   }
   if (!may_change_db(spec)) return;
-  std::optional<int64_t> to = spec.name == "MOVE" ? parse_int64(args[2]) : std::nullopt;
+  std::string_view db_text = spec.name == "MOVE" ? args[2] : std::string_view();
   for (size_t i = 3; i + 1 < args.size(); ++i) {
-    if (is_word(args[i], "DB")) to = parse_int64(args[++i]);
+    if (is_word(args[i], "DB")) db_text = args[++i];
   }
-  if (!to || *to < 0 || *to >= kDatabaseCount || *to == db) return;
+  const int64_t to = parse_int64(db_text).value_or(-1);
+  if (to < 0 || to >= kDatabaseCount || to == db) return;
   asked->keys.push_back(RequestKey(asked->keys.back()));
-  asked->keys.back().db = static_cast<uint8_t>(*to);
+  asked->keys.back().db = static_cast<uint8_t>(to);
 }
 
 void RingGate::add_command(const Client& client, const CommandSpec& spec, Args args,
