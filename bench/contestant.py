@@ -12,6 +12,9 @@ import tempfile
 import time
 
 START_SECONDS = 30
+# A server is idle when it uses less than this share of a processor for so long.
+IDLE_SHARE, IDLE_SECONDS = 0.1, 0.5
+BUSY_SECONDS_MAX = 120
 
 
 def free_port():
@@ -36,6 +39,25 @@ class Contestant:
     def kill(self):
         self.process.kill()
         self.process.wait()
+
+    def cpu_seconds(self):
+        ticks = 0
+        for pid in self.pids:
+            with open(f"/proc/{pid}/stat", encoding="ascii") as file:
+                after_name = file.read().rpartition(")")[2].split()
+            ticks += int(after_name[11]) + int(after_name[12])
+        return ticks / os.sysconf("SC_CLK_TCK")
+
+    def await_idle(self):
+        """Waits for work that outlasts a load, such as compaction: it would slow down the next
+        server that is measured."""
+        deadline = time.monotonic() + BUSY_SECONDS_MAX
+        while time.monotonic() < deadline:
+            before = self.cpu_seconds()
+            time.sleep(IDLE_SECONDS)
+            if self.cpu_seconds() - before < IDLE_SHARE * IDLE_SECONDS:
+                return
+        raise OSError("%s stays busy without clients" % self.process.args[0])
 
 
 def start_process(words):

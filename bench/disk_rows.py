@@ -89,6 +89,7 @@ class DiskRows:
             measured = {}
             for node in running if i % 2 == 0 else reversed(running):
                 measured[node] = measure(self.arguments, node, flags)
+                node.await_idle()
             if None in measured.values():
                 return self.comparison.fail(name, "the load tool failed")
             # In the first round, hot values still come from disk.
