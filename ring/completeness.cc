@@ -36,6 +36,7 @@ Completeness::Completeness(const Topology& topology, NodeIndex self, Stamp born)
 void Completeness::begin(Stamp complete, Stamp born) {
   complete_ = sound_ = known_ = complete;
   born_ = born;
+  has_old_data_ = true;
 }
 
 // While others wait for this node, no horizon passes what it has published.
@@ -76,7 +77,7 @@ void Completeness::heard(NodeIndex node, Said said) {
   const auto has_begun_anew = [this](const auto& entry) {
     return entry.second.said.serves && is_born_after(entry.second, known_);
   };
-  if (published_ == 0 && known_ != 0 && std::ranges::all_of(peers_, has_begun_anew)) {
+  if (published_ == 0 && has_old_data_ && std::ranges::all_of(peers_, has_begun_anew)) {
     admit_gap(known_);
   }
 }
@@ -214,6 +215,7 @@ void Completeness::admit_gap(Stamp from) {
 void Completeness::dropped(Stamp limit) {
   dropped_ = std::max(dropped_, limit);
   complete_ = own_horizon_ = known_ = 0;
+  has_old_data_ = false;
   donors_.clear();
   inherited_.clear();
   const bool was_given_up = std::exchange(published_, 0) != 0;

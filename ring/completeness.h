@@ -151,6 +151,8 @@ class Completeness {
   Stamp dropped_ = 0;
   Stamp joined_ = kAll;
   Stamp serves_since_ = kAll;  // Later writes may exist only here.
+  // From the disk. known_ does not tell: the earlier process may have ended before it published.
+  bool has_old_data_ = false;
 };
 
 }  // namespace dyno

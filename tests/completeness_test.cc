@@ -121,6 +121,15 @@ TEST_CASE("data that returns before it is stale has a gap all the same") {
   CHECK(own.born() == 599);
 }
 
+TEST_CASE("so has data of which nothing was ever published") {
+  Example example;
+  Completeness own(example.topology, 0);
+  own.begin(0, 100);
+  own.heard(1, {.serves = true, .sound = kAll, .born = 600});
+  own.heard(2, {.serves = true, .sound = kAll, .born = 700});
+  CHECK(own.born() == 599);
+}
+
 TEST_CASE("a stale node keeps what its peers have never had") {
   Example example;
   Completeness own(example.topology, 0);

@@ -36,6 +36,8 @@ test('simulator', simulator, args: ['--seeds', '1..1000', '--seconds', '60'], su
      priority: 6, timeout: hung_s)
 # A node that was given up while it stood still brought removed elements back.
 test('simulator_given_up', simulator, args: ['--seeds', '8346'], suite: ['unit', 'ring'])
+# A node whose disk came back before it had ever published let the others drop their only copies.
+test('simulator_young_disk', simulator, args: ['--seeds', '30149'], suite: ['unit', 'ring'])
 # Checks that the simulator finds planted mistakes. About one seed in a hundred finds the rarest. If
 # a change of the ring makes these seeds miss it, others find it (--control NAME --seeds 601..1000).
 test('simulator_controls', simulator, args: ['--controls', '--seeds', '201..600'], suite: ['unit', 'ring'],
