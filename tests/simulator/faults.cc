@@ -344,9 +344,12 @@ void World::note_given_up(const View& view) {
   for (NodeIndex node = 0; node < view.nodes.size(); ++node) {
     const View::NodeView& seen = view.nodes[node];
     if (!seen.is_awaited) may_be_stale_.insert(node);
-    if (seen.incarnation == 0 || seen.is_awaited) continue;
-    if (!given_up_.insert({node, seen.incarnation}).second) continue;
-    const bool lives = processes_[node].up && processes_[node].incarnation == seen.incarnation;
+    if (seen.is_awaited || (seen.incarnation == 0 && !seen.is_given_up)) continue;
+    // A process may give up one that it has never heard from.
+    const uint32_t current = processes_[node].incarnation;
+    const uint32_t incarnation = seen.incarnation != 0 ? seen.incarnation : current;
+    if (!given_up_.insert({node, incarnation}).second) continue;
+    const bool lives = processes_[node].up && incarnation == current;
     probe(lives ? "node given up that is there" : "node given up that is dead");
     note("", "node " + std::to_string(node) + " is given up");
     if (!lives) continue;

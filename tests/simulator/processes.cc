@@ -246,6 +246,8 @@ void World::grow(NodeIndex next) {
   if (next == joined_) {
     probe("data center added");
     note("", "the last data center is started");
+    // Nodes that reach none of the old ones take the ring for a new one, and serve without data.
+    if (!blocked_.empty()) void_before_us_ = now_us_;
     joined_ = static_cast<NodeIndex>(processes_.size());
     for (NodeIndex node = next; node < joined_; ++node) start(node);
     return;
