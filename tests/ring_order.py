@@ -58,10 +58,16 @@ class OrderTest(unittest.TestCase):
         self.assertEqual(client.pipeline([("EVAL", "return 7", 1, far)]), [7])
         self.assertEqual(client.call("EVALSHA", name, 1, near), 7)
 
+    def check_scans_in_transactions(self, client, key):
+        batch = [("MULTI",), ("HSET", key, "f", "v"), ("HSCAN", key, 0), ("DEL", key), ("EXEC",)]
+        self.assertEqual(client.pipeline(batch)[-1], [1, [b"0", [b"f", b"v"]], 1])
+
     def test_in_order_at_all_levels(self):
         with Ring(racks=2, nodes=2) as ring:
             with ring.client(ring.nodes[0]) as client, ring.client(ring.nodes[1]) as other:
                 far, near = ring.keys_of(ring.nodes[1], 1)[0], ring.keys_of(ring.nodes[0], 1)[0]
+                for key in far, near:
+                    self.check_scans_in_transactions(client, key)
                 self.check_stray_ends(client, other, far)
                 self.check_scripts_are_known(client, far, near)
                 for read in "DC_ONE", "DC_QUORUM":
@@ -112,6 +118,14 @@ class OrderTest(unittest.TestCase):
                 flush = [("MULTI",), ("FLUSHDB",), ("SET", i, 1), ("EXEC",)]
                 client.pipeline(flush + [("SET", key, 1) for key in keys])
                 self.assertEqual(client.must("EXISTS", *keys), len(keys))
+
+    def test_a_write_follows_a_sort_that_reads_its_key(self):
+        options = ["--ring-read-consistency=dc_quorum"]
+        with Ring(options=options) as ring, ring.client(ring.nodes[0]) as client:
+            client.must("RPUSH", "ids", 1)
+            for i in range(COUNT):
+                batch = [("SET", "v1", i), ("SORT_RO", "ids", "GET", "v*"), ("SET", "v1", "later")]
+                self.assertEqual(client.pipeline(batch)[1], [b"%d" % i])
 
     def test_nothing_overtakes_a_write_whose_owner_stands_still(self):
         with Ring(racks=2, nodes=2, options=["--ring-timeout=4s"]) as ring:

@@ -121,6 +121,15 @@ class ScriptsTest(unittest.TestCase):
             state = lambda: ring.ring_info(ring.nodes[0])["ring_state"]
             ring.await_true("it leaves", lambda: state() == "LEAVING")
             self.assertEqual(client.call("EVAL", move, 1, "from", "to"), 1)
+            script = ("EVAL", move, 1, "from", "to")
+            for i in range(20):
+                self.assertEqual(client.pipeline([("SET", "to", i), script]), [b"OK", i + 1])
+
+    def test_a_call_with_too_few_keys_leaves_the_script_to_the_next(self):
+        with Ring(racks=1, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
+            far, name = ring.keys_of(ring.nodes[1], 1)[0], client.must("SCRIPT", "LOAD", "return 7")
+            calls = [("EVALSHA", name, 2, far), ("EVALSHA", name, 1, far)]
+            self.assertEqual(client.pipeline([("MULTI",), *calls, ("EXEC",)])[-1][1], 7)
 
     def test_a_node_that_ends_passes_on_what_a_running_one_writes(self):
         slow = """redis.call('SET', KEYS[1], 'begun')

@@ -138,13 +138,16 @@ ScriptReach RingGate::script_reach(const Client& client) const {
   return is_free ? ScriptReach::kKeys : ScriptReach::kNone;
 }
 
+bool RingGate::scripts_reach_keys(const Client& client) const {
+  return !needs_quorum(client, true) && !needs_quorum(client, false) && !has_divided_rack();
+}
+
 SessionFacts RingGate::facts_of(const Client& client) const {
   SessionFacts facts;
   facts.db = static_cast<uint8_t>(client.db);
   facts.protocol = static_cast<uint8_t>(client.protocol);
   facts.no_touch = client.no_touch;
-  facts.scripts_reach_keys =
-      !needs_quorum(client, true) && !needs_quorum(client, false) && !has_divided_rack();
+  facts.scripts_reach_keys = scripts_reach_keys(client);
   return facts;
 }
 
@@ -195,7 +198,9 @@ RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
   }
   if (special == Special::kNone && !indexes.empty()) {
     if ((spec->flags & kBlocking) != 0 && !client.pending.empty()) return park(client, 0);
-    return take_keyed(client, *spec, args, indexes, bytes, hash);
+    return (spec->flags & kRunsScript) != 0 && scripts_reach_keys(client)
+               ? take_on_any_key(client, *spec, args, indexes, bytes, hash)
+               : take_keyed(client, *spec, args, indexes, bytes, hash);
   }
   if (!client.pending.empty()) return park(client, 0);
   switch (special) {
@@ -232,17 +237,25 @@ RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
 RingGate::Take RingGate::take_sort(Client& client, const CommandSpec& spec, Args args,
                                    const std::vector<int>& indexes, std::string_view bytes,
                                    const KeyHash* hash) {
-  if (spec.locks_all(args)) {
-    // The command refuses this itself, but another node does not know the user.
-    if (is_limited(client) && !client.permissions->reads_all(spec, args)) return Take::kHere;
-    const Token token = node_.server().keyspace().hash(args[1]).token;
-    const bool write = (spec.flags & kWrite) != 0;
-    const Plan plan = lane_.plan({&token, 1}, write, false, level_of(client, write));
-    if (rack_.size() > 1 || (plan.kind != Plan::Kind::kLocal && has_divided_rack())) {
-      return refuse(client, "ERR BY and GET patterns of SORT need keys that other nodes own");
-    }
+  if (!spec.locks_all(args)) return take_keyed(client, spec, args, indexes, bytes, hash);
+  // The command refuses this itself, but another node does not know the user.
+  if (is_limited(client) && !client.permissions->reads_all(spec, args)) return Take::kHere;
+  const Token token = node_.server().keyspace().hash(args[1]).token;
+  const bool write = (spec.flags & kWrite) != 0;
+  const Plan plan = lane_.plan({&token, 1}, write, false, level_of(client, write));
+  if (rack_.size() > 1 || (plan.kind != Plan::Kind::kLocal && has_divided_rack())) {
+    return refuse(client, "ERR BY and GET patterns of SORT need keys that other nodes own");
   }
-  return take_keyed(client, spec, args, indexes, bytes, hash);
+  return take_on_any_key(client, spec, args, indexes, bytes, hash);
+}
+
+RingGate::Take RingGate::take_on_any_key(Client& client, const CommandSpec& spec, Args args,
+                                         const std::vector<int>& indexes, std::string_view bytes,
+                                         const KeyHash* hash) {
+  if (!client.pending.empty()) return park(client, 0);
+  const Take taken = take_keyed(client, spec, args, indexes, bytes, hash);
+  if (taken == Take::kTaken) (void)park(client, 0);
+  return taken;
 }
 
 bool RingGate::has_divided_rack() const {

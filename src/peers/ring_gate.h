@@ -153,6 +153,8 @@ class RingGate {
   };
   // What a script of this client may use here at present: other nodes know nothing of it.
   [[nodiscard]] ScriptReach script_reach(const Client& client) const;
+  // Whether its scripts may use undeclared keys on the node that they are forwarded to.
+  [[nodiscard]] bool scripts_reach_keys(const Client& client) const;
   // One request on its way to the ring.
   struct Asked {
     std::vector<RequestKey> keys;
@@ -220,6 +222,10 @@ class RingGate {
   [[nodiscard]] Take take_sort(Client& client, const CommandSpec& spec, Args args,
                                const std::vector<int>& indexes, std::string_view bytes,
                                const KeyHash* hash);
+  // For a command that may use keys which it does not name: nothing else is pending meanwhile.
+  [[nodiscard]] Take take_on_any_key(Client& client, const CommandSpec& spec, Args args,
+                                     const std::vector<int>& indexes, std::string_view bytes,
+                                     const KeyHash* hash);
   // Some rack of the ring has several nodes.
   [[nodiscard]] bool has_divided_rack() const;
   [[nodiscard]] bool reads_at_origin(const Client& client) const;

@@ -38,6 +38,10 @@ bool is_of_node(const QueuedCommand& queued) {
          (queued.spec->group == CommandGroup::kConnection && !is_anywhere);
 }
 
+bool runs_script(const QueuedCommand& queued) {
+  return (queued.spec->flags & kRunsScript) != 0;
+}
+
 // The first version of a key counts.
 void add_watch(Client& client, int db, const std::string& name, RemoteWatch version) {
   if (client.remote_watches.try_emplace({db, name}, version).second) {
@@ -62,15 +66,20 @@ bool RingGate::is_wide(const QueuedCommand& queued) const {
   const Special special = special_of(*queued.spec);
   if (special == Special::kSort) return queued.spec->locks_all(queued.args);
   return special != Special::kNone && special != Special::kForgetsWatches &&
-         special != Special::kExec && special != Special::kWait &&
-         special != Special::kWaitForDisks && queued.spec->group != CommandGroup::kPubSub;
+         special != Special::kExec && special != Special::kElementScan &&
+         special != Special::kWait && special != Special::kWaitForDisks &&
+         queued.spec->group != CommandGroup::kPubSub;
 }
 
 bool RingGate::append_transaction(const Client& client, std::string* out) {
   SentScripts sent;
+  std::vector<int> indexes;
   append_request(out, {"MULTI"});
   for (const QueuedCommand& queued : client.queue) {
-    append_for_others(out, queued.args, &sent);
+    // With a wrong number of keys, EVAL fails before it learns its script.
+    indexes.clear();
+    const bool is_well_formed = CommandTable::key_indexes(*queued.spec, queued.args, &indexes);
+    append_for_others(out, queued.args, is_well_formed ? &sent : nullptr);
     if (out->size() > client.queue_bytes + kScriptBytesMax) return false;
   }
   append_request(out, {"EXEC"});
@@ -87,8 +96,8 @@ std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) con
   std::vector<Token> tokens;
   for (const QueuedCommand& queued : client.queue) {
     // The owner checks all other commands again, but gets any script as EVAL.
-    const bool is_script = (queued.spec->flags & kRunsScript) != 0;
-    if (is_script && is_limited(client) && !client.permissions->allows(*queued.spec, queued.args)) {
+    if (runs_script(queued) && is_limited(client) &&
+        !client.permissions->allows(*queued.spec, queued.args)) {
       return permission_error(client, *queued.spec, queued.args, Permissions::When::kInExec);
     }
     Special special = special_of(*queued.spec);
@@ -183,9 +192,11 @@ RingGate::Take RingGate::take_exec(Client& client) {
     settle(client.id, place, client.protocol == 3 ? "_\r\n" : "*-1\r\n");
     return Take::kTaken;
   }
-  // The rest of the client's pipeline comes after a FLUSHDB in the transaction, whatever its keys,
-  // and is meant for the database that SELECT chooses there.
-  if (db != client.db || has_all_keys) (void)park(client, 0);
+  // The rest of the client's pipeline comes after a FLUSHDB or a script in the transaction,
+  // whatever its keys, and is meant for the database that SELECT chooses there.
+  const bool reaches_keys =
+      asked.facts.scripts_reach_keys && std::ranges::any_of(client.queue, runs_script);
+  if (db != client.db || has_all_keys || reaches_keys) (void)park(client, 0);
   leave();
   Then then;
   if (db != client.db) {
