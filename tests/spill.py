@@ -7,6 +7,7 @@ Commands whose values are on disk wait for them, in order; memory stays within m
 that asks for an unreadable value gets an error; and nothing on disk outlives the process.
 """
 
+import contextlib
 import glob
 import os
 import random
@@ -471,6 +472,36 @@ def scripts_find_values():
         require(refused and all(b"is on disk" in reply for reply in refused), replies[:3])
 
 
+def send_to_disk(client, count):
+    """Moves all values, which are so many, to disk."""
+    client.must("CONFIG", "SET", "maxmemory", 1)
+    until(lambda: int(info(client)["storage_cold_keys"]) == count, "the values have left")
+    client.must("CONFIG", "SET", "maxmemory", MEMORY)
+    until(lambda: client.call("SET", "a", "b") == b"OK", "writes are taken")
+
+
+@contextlib.contextmanager
+def held_by_a_script(node, *keys):
+    with node.client() as runner:
+        runner.send("EVAL", "while true do end", len(keys), *keys)
+        time.sleep(0.5)
+        yield
+        with node.client() as killer:
+            until(lambda: killer.call("SCRIPT", "KILL") == b"OK", "the script is killed")
+        require(isinstance(runner.read_reply(), Error), "the script has ended by itself")
+
+
+def a_pipeline_that_meets_a_script_holds_up_nobody():
+    """Its later keys are looked at while it waits for the first value."""
+    with spilling(["--server-threads", "1"]) as node, node.client() as client:
+        client.must("SET", "cold", PAD)
+        send_to_disk(client, 1)
+        with held_by_a_script(node, "busy"):
+            client.send_raw(b"".join(resp_client.encode(["GET", key]) for key in ("cold", "busy")))
+            time.sleep(0.2)
+        same(client.read_all(2), [PAD.encode(), None])
+
+
 CASES = [
     everything_comes_back,
     every_type_is_changed_on_disk,
@@ -481,6 +512,7 @@ CASES = [
     nothing_outlives_the_process,
     space_comes_back,
     scripts_find_values,
+    a_pipeline_that_meets_a_script_holds_up_nobody,
     a_full_memory_is_told,
     a_damaged_file_is_told,
     a_failed_read_is_not_told_later,
