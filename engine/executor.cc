@@ -203,6 +203,7 @@ void Executor::run(Session& session, Args args, Reply& reply, int64_t now_ms,
     session.disk_asks = 0;
   } else {
     stats().commands.add(-1);
+    if (session.tracks_keys) keyspace_.tracker()->note_postponed(session);
   }
 }
 

@@ -168,6 +168,11 @@ void Tracking::note_command(Session& session, const CommandSpec& spec, Args args
   for_each_read(spec, args, [&](std::string_view key) { remember(tracker, key); });
 }
 
+void Tracking::note_postponed(Session& session) {
+  Tracker& tracker = *static_cast<Client&>(session).tracker;
+  if (tracker.caching == Tracker::Caching::kSaid) tracker.caching = Tracker::Caching::kSaidForNext;
+}
+
 void Tracking::note_read_elsewhere(Client& client, Args args) {
   const std::shared_ptr<Tracker>& tracker = client.tracker;
   const CommandSpec* spec = server_.commands().find(args);

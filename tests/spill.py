@@ -502,6 +502,32 @@ def a_pipeline_that_meets_a_script_holds_up_nobody():
         same(client.read_all(2), [PAD.encode(), None])
 
 
+def client_caching_outlasts_the_wait_for_a_value():
+    cases = [
+        ("OPTIN", "yes", [("MULTI",), ("GET", "key:0"), ("EXEC",)], 1),
+        ("OPTIN", "yes", [("EVAL", "return redis.call('GET', KEYS[1])", 1, "key:1")], 1),
+        ("OPTOUT", "no", [("GET", "key:2")], 0),
+    ]
+    with spilling() as node, node.client() as writer:
+        fill(writer, len(cases))
+        send_to_disk(writer, len(cases))
+        for i, (mode, word, commands, messages) in enumerate(cases):
+            with node.client(resp=3) as client:
+                client.must("CLIENT", "TRACKING", "on", mode)
+                client.must("CLIENT", "CACHING", word)
+                client.pipeline(commands)
+                # Only this one is tracked in any case, and its message comes last.
+                if mode == "OPTIN":
+                    client.must("CLIENT", "CACHING", "yes")
+                client.must("GET", "last")
+                writer.must("SET", "key:%d" % i, "new")
+                writer.must("SET", "last", i)
+                told = []
+                while b"last" not in told:
+                    told += client.read()[1]
+                same(told, [b"key:%d" % i] * messages + [b"last"])
+
+
 CASES = [
     everything_comes_back,
     every_type_is_changed_on_disk,
@@ -513,6 +539,7 @@ CASES = [
     space_comes_back,
     scripts_find_values,
     a_pipeline_that_meets_a_script_holds_up_nobody,
+    client_caching_outlasts_the_wait_for_a_value,
     a_full_memory_is_told,
     a_damaged_file_is_told,
     a_failed_read_is_not_told_later,
