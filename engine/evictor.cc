@@ -291,7 +291,8 @@ bool Evictor::sample(Pool* pool, int wanted, int64_t now_ms) {
     }
   }
   if (search.has_found || held == nullptr) return search.has_found;
-  held->lock.lock();
+  // Values that a script does not hold must go on moving, such as pages and new ones.
+  if (!held->lock.lock_within(moves_ ? kMoverPatienceUs : INT64_MAX)) return false;
   held->lock.unlock();
   return sample(pool, wanted, now_ms);
 }
@@ -320,7 +321,8 @@ std::optional<Evictor::Candidate> Evictor::find_worst_near(SlotIndex index, uint
                                                            int64_t now_ms) const {
   std::optional<Candidate> worst;
   Slot& slot = executor_.keyspace().slot(index);
-  const std::lock_guard lock(slot.lock);
+  if (!lock_soon(slot)) return worst;
+  const std::lock_guard lock(slot.lock, std::adopt_lock);
   slot.table.scan(position, 1, [&](const uint64_t* word) {
     if (EntryTable::flags(*word) & kWordCold) return;
     const Entry* entry = EntryTable::node(*word);

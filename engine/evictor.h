@@ -31,6 +31,9 @@ class Evictor {
   // most, and later calls continue its work. The caller holds no slot's lock.
   [[nodiscard]] bool make_room();
 
+  // How long the thread that moves values waits for a slot, which a script may hold for ever.
+  static constexpr int64_t kMoverPatienceUs = 5000;
+
   struct Candidate {
     int64_t score;
     int db;

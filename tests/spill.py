@@ -528,6 +528,20 @@ def client_caching_outlasts_the_wait_for_a_value():
                 same(told, [b"key:%d" % i] * messages + [b"last"])
 
 
+def values_move_while_a_script_runs():
+    """It holds a value that has just come back, a paged one and one that has never left."""
+    with spilling() as node, node.client() as client:
+        client.must("SET", "{busy}back", PAD)
+        send_to_disk(client, 1)
+        client.pipeline([("RPUSH", "{busy}paged", PAD * 10)] * 3000, 50)
+        client.must("SET", "{busy}new", PAD)
+        with held_by_a_script(node, "{busy}back", "{busy}paged", "{busy}new"):
+            for i in range(5000):
+                client.must("SET", "{%d}%d" % (i % 50, i), PAD * 10)
+        same(client.must("MGET", "{busy}back", "{busy}new"), [PAD.encode()] * 2)
+        same(client.must("LINDEX", "{busy}paged", 1500), PAD.encode() * 10)
+
+
 CASES = [
     everything_comes_back,
     every_type_is_changed_on_disk,
@@ -540,6 +554,7 @@ CASES = [
     scripts_find_values,
     a_pipeline_that_meets_a_script_holds_up_nobody,
     client_caching_outlasts_the_wait_for_a_value,
+    values_move_while_a_script_runs,
     a_full_memory_is_told,
     a_damaged_file_is_told,
     a_failed_read_is_not_told_later,

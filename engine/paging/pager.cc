@@ -102,7 +102,8 @@ void Pager::count(const Entry* paged) {
   if (more != 0) memory_bytes_ += more;
 }
 
-bool Pager::with_value(uint64_t id, const std::function<void(Entry*, Value&)>& visit) {
+bool Pager::with_value(uint64_t id, const std::function<void(Entry*, Value&)>& visit,
+                       int64_t patience_us) {
   // Repeated only if the key is renamed or removed between the two locks.
   for (;;) {
     std::unique_lock own_lock(mutex_);
@@ -112,7 +113,9 @@ bool Pager::with_value(uint64_t id, const std::function<void(Entry*, Value&)>& v
     const std::string name = found->second->name;
     own_lock.unlock();
     const KeyHash hash = keyspace_.hash(name);
-    const std::lock_guard lock(keyspace_.slot(hash.slot()).lock);
+    SlotLock& slot_lock = keyspace_.slot(hash.slot()).lock;
+    if (!slot_lock.lock_within(patience_us)) return false;
+    const std::lock_guard lock(slot_lock, std::adopt_lock);
     Entry* paged = keyspace_.find_paged(hash, db, name);
     if (paged == nullptr || Value::of(paged).id != id) continue;
     visit(paged, Value::of(paged));
@@ -230,17 +233,18 @@ std::string Pager::read_now(const Reach& reach) {
   return {};
 }
 
-std::string Pager::read(uint64_t id, const Absent& page, bool dissolves) {
+std::string Pager::read(uint64_t id, const Absent& page, bool dissolves, int64_t patience_us) {
   std::string record;
   const std::string unread = disk_.read(page.number, &record);
   std::string failure;
-  with_value(id, [&](Entry* paged, Value& value) {
+  auto put = [&](Entry* paged, Value& value) {
     std::optional<PageDirectory::Place> place = find(value, page, Page::State::kAway);
     if (!place) return;
     failure = unread.empty() ? put_in(paged, *place, record) : unread;
     place = dissolves ? find(value, page, Page::State::kCopied) : std::nullopt;
     if (place) value.dissolve({*place, value.directory().next(*place)});
-  });
+  };
+  with_value(id, put, patience_us);
   return failure;
 }
 

@@ -108,8 +108,10 @@ class Pager {
   struct Absent;
   class Sweep;
 
-  // Calls visit() under the lock of the value's slot, unless the value is no longer paged.
-  bool with_value(uint64_t id, const std::function<void(Entry*, Value&)>& visit);
+  // Calls visit() under the lock of the value's slot, unless the value is no longer paged, or
+  // the slot stays locked for `patience_us`.
+  bool with_value(uint64_t id, const std::function<void(Entry*, Value&)>& visit,
+                  int64_t patience_us = INT64_MAX);
   // Where the page is, if it still exists and is in that state.
   [[nodiscard]] static std::optional<PageDirectory::Place> find(Value& value, const Absent& page,
                                                                 Page::State state);
@@ -120,7 +122,8 @@ class Pager {
   [[nodiscard]] std::string put_in(Entry* paged, PageDirectory::Place place,
                                    std::string_view record);
   // Reads one page, if it is still away; with `dissolves` it then ends.
-  [[nodiscard]] std::string read(uint64_t id, const Absent& page, bool dissolves = false);
+  [[nodiscard]] std::string read(uint64_t id, const Absent& page, bool dissolves = false,
+                                 int64_t patience_us = INT64_MAX);
   [[nodiscard]] std::string read_all(uint64_t id, const GoOn& go_on);
 
   Executor& executor_;

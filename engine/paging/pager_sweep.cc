@@ -6,6 +6,7 @@
 #include <thread>
 #include <utility>
 
+#include "engine/evictor.h"
 #include "engine/paging/paged_value.h"
 #include "engine/paging/pager.h"
 #include "engine/system_clock.h"
@@ -51,7 +52,7 @@ class Pager::Sweep {
   // The id of the value under the hand; 0 if there is none.
   [[nodiscard]] uint64_t value_at_hand();
   void pass_value(uint64_t id);
-  // Locks the value's slot, after a rest if one is due.
+  // Locks the value's slot, after a rest if one is due. Does nothing if it stays locked.
   void visit(uint64_t id, const std::function<void(Entry*, Value&)>& work);
   [[nodiscard]] Step step(Entry* paged, Value& value);
   // The hand is in a stretch without a page, which ends where the page at `next` begins.
@@ -94,7 +95,7 @@ void Pager::Sweep::visit(uint64_t id, const std::function<void(Entry*, Value&)>&
     std::this_thread::sleep_for(kRest);
     rested_us_ = now_us_ = monotonic_us();
   }
-  pager_.with_value(id, work);
+  pager_.with_value(id, work, Evictor::kMoverPatienceUs);
 }
 
 void Pager::Sweep::run(int64_t bytes) {
@@ -107,7 +108,7 @@ void Pager::Sweep::run(int64_t bytes) {
     visit(id, [&](Entry* paged, Value& value) { done = step(paged, value); });
     // A page that cannot be read stays as it is; commands that need it will say so.
     const std::optional<Absent> page = std::exchange(to_absorb_, {});
-    if (page && !pager_.read(id, *page, /*dissolves=*/true).empty()) {
+    if (page && !pager_.read(id, *page, /*dissolves=*/true, Evictor::kMoverPatienceUs).empty()) {
       visit(id, [&](Entry*, Value& value) {
         const std::optional<Place> place = find(value, *page, Page::State::kAway);
         if (place) value.hand = value.directory()[*place].end;
@@ -164,7 +165,7 @@ Pager::Sweep::Step Pager::Sweep::cut(Entry* paged, Value& value, Place next) {
 
 Pager::Sweep::Step Pager::Sweep::look_at(Entry* paged, Value& value, Place place) {
   Page& page = value.directory()[place];
-  // An earlier sweep could not write it, or did not find it again since it had been renumbered.
+  // An earlier sweep could not write it, or found it renumbered or its slot locked afterwards.
   const bool is_left = page.state() == Page::State::kLeaving && page.number < first_number_;
   if (is_left || (page.is_away() && has_strays(paged, page))) {
     value.hand = page.begin;

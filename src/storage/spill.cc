@@ -45,6 +45,17 @@ constexpr int64_t kPagingWaitMs = 5000;
 
 thread_local AwaitedValue thread_wanted;
 
+// Whether some slot stays locked for longer than the mover waits.
+bool has_busy_slot(Keyspace& keyspace) {
+  for (uint32_t i = 0; i < kSlotCount; ++i) {
+    SlotLock& lock = keyspace.slot(static_cast<SlotIndex>(i)).lock;
+    if (!lock.is_locked()) continue;
+    if (!lock.lock_within(Evictor::kMoverPatienceUs)) return true;
+    lock.unlock();
+  }
+  return false;
+}
+
 }  // namespace
 
 Spill::Spill(Server& server, ValueStore& values)
@@ -226,6 +237,9 @@ void Spill::move() {
     lock.unlock();
     memory::return_idle();
     const bool was_stuck = is_stuck_.load();
+    // The values that a script holds may go when it ends, so they are no reason to refuse commands.
+    const bool may_be_stuck = was_stuck || (monotonic_us() - full_since_us > kPatienceUs &&
+                                            !has_busy_slot(server_.keyspace()));
     bool may_move = true;
     if (is_beyond(kHighShare)) free_what_went();
     bool is_due = is_beyond(kHighShare);
@@ -248,7 +262,7 @@ void Spill::move() {
     const bool gains =
         !was_stuck && freed_ >= std::min(coldest_.used_bytes() - limit(), kBatchFreedMin);
     if (!is_full || gains) full_since_us = monotonic_us();
-    is_stuck_.store(is_full && monotonic_us() - full_since_us > kPatienceUs);
+    is_stuck_.store(is_full && may_be_stuck && monotonic_us() - full_since_us > kPatienceUs);
     let_in();
     lock.lock();
     // Searching again at once would only keep other threads from the slots.
@@ -345,7 +359,9 @@ Spill::Batch Spill::gather() {
     SlotIndex index = server_.keyspace().hash(worst->key).slot();
     const ColdName name{index, worst->db, worst->key};
     if (staying_names_.contains(name) || !seen.insert(name).second) continue;
-    std::lock_guard lock(server_.keyspace().slot(index).lock);
+    SlotLock& slot_lock = server_.keyspace().slot(index).lock;
+    if (!slot_lock.lock_within(Evictor::kMoverPatienceUs)) continue;
+    const std::lock_guard lock(slot_lock, std::adopt_lock);
     LiveKey live(server_.executor(), worst->db, worst->key, INT64_MIN);
     if (!live.key().exists() || live.key().is_cold()) continue;
     if (coldest_.score(live.key().entry(), now_ms) < worst->score) continue;
@@ -401,9 +417,16 @@ int64_t Spill::chill(const Batch& batch) {
   size_t freed = 0;
   uint64_t moved = 0;
   ValueStore::Leaving now;
+  int64_t patience_us = Evictor::kMoverPatienceUs;
   for (const ValueStore::Leaving& each : batch) {
     Slot& slot = server_.keyspace().slot(each.name.slot);
-    std::lock_guard lock(slot.lock);
+    if (!slot.lock.lock_within(patience_us)) {
+      // Many of the others may be in the same slot.
+      patience_us = 0;
+      if (!each.mark.empty()) values_.forget(each.name);
+      continue;
+    }
+    const std::lock_guard lock(slot.lock, std::adopt_lock);
     LiveKey live(server_.executor(), each.name.db, each.name.text, INT64_MIN);
     Key& key = live.key();
     if (key.exists() && !key.is_cold() && values_.mark(key, &now) && now.mark == each.mark) {
