@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "engine/access_clock.h"
 #include "engine/blocking.h"
 #include "engine/command.h"
 #include "engine/commands/command_reach.h"
@@ -36,6 +37,19 @@ Reach reach_of(const Context& context, size_t index, Entry* paged) {
   if (paged->has_deadline() && paged->deadline() <= context.now_ms) return reach;
   add_command({*context.spec, context.args, index, context.executor.recorder() != nullptr}, &reach);
   return reach;
+}
+
+// Values that have come back count as idle, and would be the first to leave again while the command
+// waits for its others.
+void keep_values(Context& context, int db) {
+  if (context.limits.policy_is_lfu()) return;
+  for_each_key(*context.spec, context.args, [&](size_t index) {
+    const std::string_view name = context.args[index];
+    const KeyHash hash = context.hash(name);
+    const uint64_t* word =
+        context.keyspace.slot(hash.slot()).table.find(position_in_slot(hash.inner, db), {name, db});
+    if (word != nullptr) set_idle_seconds(EntryTable::node(*word), 0, context.now_ms);
+  });
 }
 
 void refuse(Context& context, std::string_view error) {
@@ -118,6 +132,8 @@ bool ColdGate::holds_command(Context& context, int db, bool awaits_pages) {
       holds |= holds_pages(context, reach_of(context, index, cold));
     }
   });
+  if (context.session.disk_asks > 1) [[unlikely]]
+    keep_values(context, db);
   return holds;
 }
 

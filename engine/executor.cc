@@ -177,6 +177,7 @@ void Executor::run(Session& session, Args args, Reply& reply, int64_t now_ms,
   if (refuse(session, spec, args, reply)) [[unlikely]] {
     stats().errors.add();
     session.told_commands = 0;
+    session.disk_asks = 0;
     if (session.in_multi) session.multi_failed = true;
     if (spec != nullptr && spec->name == "EXEC") end_multi(session);
     return;

@@ -542,6 +542,30 @@ def values_move_while_a_script_runs():
         same(client.must("LINDEX", "{busy}paged", 1500), PAD.encode() * 10)
 
 
+def many_values_gather_while_others_write(count=10000):
+    """Those that have come back do not make room for new ones while the command waits for more."""
+    is_done = threading.Event()
+
+    def write(node):
+        with node.client() as writer:
+            while not is_done.wait(0.02 * ALLOWANCE):
+                names = ("new:%d" % random.randrange(4000) for _ in range(20))
+                writer.pipeline([("SET", name, PAD * 10) for name in names])
+
+    with spilling(["--memory-maxmemory", "32mb"]) as node, node.client() as client:
+        fill(client, 45000)
+        thread = threading.Thread(target=write, args=(node,))
+        thread.start()
+        try:
+            for begin in range(0, 3 * count, count):
+                numbers = range(begin, begin + count)
+                values = client.must("MGET", *("key:%d" % i for i in numbers))
+                require(values == [b"%d:%s" % (i, PAD.encode()) for i in numbers], "values differ")
+        finally:
+            is_done.set()
+            thread.join()
+
+
 CASES = [
     everything_comes_back,
     every_type_is_changed_on_disk,
@@ -555,6 +579,7 @@ CASES = [
     a_pipeline_that_meets_a_script_holds_up_nobody,
     client_caching_outlasts_the_wait_for_a_value,
     values_move_while_a_script_runs,
+    many_values_gather_while_others_write,
     a_full_memory_is_told,
     a_damaged_file_is_told,
     a_failed_read_is_not_told_later,
