@@ -256,9 +256,8 @@ void Coordinator::run_here(Now now, uint64_t id, Operation& op) {
     return finish(id, op.asker.is_client ? Outcome::kNotApplied : Outcome::kElsewhere,
                   error(kNoReplicasText));
   }
-  if (!is_settled(now, op.tokens) && !is_planted(PlantedFault::kBlindWrites)) {
-    return stand_in(now, id, op);
-  }
+  const bool may_run = op.request.is_flush() || is_settled(now, op.tokens);
+  if (!may_run && !is_planted(PlantedFault::kBlindWrites)) return stand_in(now, id, op);
   op.asked_us = now.mono_us;
   op.turns.clear();
   run(id, op);

@@ -110,6 +110,7 @@ void Coordinator::met_later_write(uint64_t id, Operation& op, Stamp stamp) {
 }
 
 bool Coordinator::has_rival_here(Now now, const Operation& op) const {
+  if (op.request.is_flush()) return false;
   Reservations& reservations = leases_.reservations();
   if (!reservations.may_have_rivals(now) || is_planted(PlantedFault::kNoRivals)) return false;
   const auto rival = reservations.rival(op.tokens, topology_.node(self_).rack_number);
@@ -119,6 +120,8 @@ bool Coordinator::has_rival_here(Now now, const Operation& op) const {
 bool Coordinator::has_rival_at(Now now, const Operation& op, NodeIndex node, uint64_t number,
                                const Rivals& rivals) const {
   if (!leases_.is_near(node) || is_planted(PlantedFault::kNoRivals)) return false;
+  // Its frames name the counters that it has seen, and it spares the increments of a rival.
+  if (op.request.is_flush()) return false;
   // That node may have forgotten one.
   if (met_[node].since_us > op.asked_us || now.mono_us - op.asked_us > Reservations::kReportedUs) {
     return true;

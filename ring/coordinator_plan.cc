@@ -203,8 +203,7 @@ void Coordinator::end_standing_in(Operation& op) {
 // Another rack runs the writes of these keys at present. As a rule, it is to do so from now on, and
 // this node has just heard of that.
 void Coordinator::give_way(Now now, uint64_t id, Operation& op) {
-  const bool is_free = op.request.only_node == kNoNode;
-  if (!is_free || choose(op.tokens, true, op.request.level, op.tried) == self_) {
+  if (choose(op.tokens, true, op.request.level, op.tried) == self_) {
     return wait_for_turn(id, op, now.mono_us + kNextTryUs);
   }
   end_standing_in(op);

@@ -49,6 +49,10 @@ struct Request {
   std::vector<RequestKey> keys;  // At least one.
   std::string context;           // What the command needs to know of its session.
   std::string command;
+
+  // A write for one node only is a flush. Its key merely leads there, so it needs neither a lease
+  // nor a reservation for that key.
+  [[nodiscard]] bool is_flush() const { return write && only_node != kNoNode; }
 };
 
 }  // namespace dyno

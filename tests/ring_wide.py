@@ -296,6 +296,23 @@ class QuorumTest(unittest.TestCase):
         with Ring(nodes=2, options=QUORUM) as ring, ThreadPoolExecutor(3) as pool:
             self.assertEqual(set().union(*pool.map(flush, ring.nodes[::2])), {b"OK"})
 
+    def test_a_flush_stands_in_for_no_node(self):
+        with Ring(options=QUORUM) as ring:
+            for node in ring.nodes:
+                with ring.client(node) as client:
+                    client.must("FLUSHALL")
+                self.assertEqual(ring.ring_info(node)["ring_writes_stood_in"], "0")
+
+    def test_a_flush_has_no_rivals(self):
+        keys = ["n%d" % i for i in range(20)]
+        with Ring(options=QUORUM) as ring, ring.client(ring.nodes[0]) as client:
+            for _ in range(20):
+                # Its keys have several origins, so that nodes reserve slots from now on.
+                client.pipeline([MULTI, *(("GET", key) for key in keys), ("SET", "a", 1), EXEC])
+                time.sleep(0.05)
+                client.pipeline([("INCR", key) for key in keys])
+                self.assertEqual(client.call("FLUSHALL"), b"OK")
+
     def test_a_destination_in_another_database_is_compared_after_a_failure(self):
         def route(dialer, node):
             return HeldLink(node.peer) if (dialer.rack, node.rack) == ("rack0", "rack2") else None
