@@ -124,6 +124,9 @@ class ScriptsTest(unittest.TestCase):
             script = ("EVAL", move, 1, "from", "to")
             for i in range(20):
                 self.assertEqual(client.pipeline([("SET", "to", i), script]), [b"OK", i + 1])
+            client.must("RPUSH", "names", "to")
+            sort = [("MULTI",), ("SORT", "names", "BY", "*", "GET", "*"), ("EXEC",)]
+            self.assertEqual(client.pipeline(sort)[-1], [[b"20"]])
 
     def test_a_call_with_too_few_keys_leaves_the_script_to_the_next(self):
         with Ring(racks=1, nodes=2) as ring, ring.client(ring.nodes[0]) as client:

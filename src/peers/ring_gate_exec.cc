@@ -104,8 +104,11 @@ std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) con
     if (is_wide(queued) && (rack_.size() > 1 || special == Special::kSwap)) {
       return std::string(queued.spec->name) + " needs other nodes";
     }
-    if (is_wide(queued) && !may_ask(node_.self(), special == Special::kFlush))
+    // SORT has a key, by which it finds another rack.
+    const bool runs_here = is_wide(queued) && special != Special::kSort;
+    if (runs_here && !may_ask(node_.self(), special == Special::kFlush)) {
       return "a node of this rack is away";
+    }
     // Like a write, PUBLISH must not run twice.
     asked->write = asked->write || (queued.spec->flags & (kWrite | kPubSub)) != 0;
     if (queued.spec->name == "SELECT") {
