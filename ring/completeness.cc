@@ -197,7 +197,7 @@ SlotSet Completeness::best_slots() const {
 void Completeness::begin_again(Stamp clock, bool keeps_old_data) {
   if (is_planted(PlantedFault::kKeepsBirth)) return;
   if (keeps_old_data) {
-    admit_gap(complete_);
+    admit_gap(own_end());
   } else {
     born_ = std::max(born_, clock);
   }

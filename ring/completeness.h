@@ -126,7 +126,11 @@ class Completeness {
   // The peer's data began later than this node's, and after `end`.
   [[nodiscard]] bool is_born_after(const Peer& peer, Stamp end) const;
   [[nodiscard]] bool lacks_own_data(const Peer& peer) const {
-    return is_born_after(peer, complete_);
+    return is_born_after(peer, own_end());
+  }
+  // Up to where the node's own data is complete. What it has just pulled does not close a gap.
+  [[nodiscard]] Stamp own_end() const {
+    return has_old_data_ && published_ == 0 ? known_ : complete_;
   }
   [[nodiscard]] bool has_best_copy(Token token) const;
   void admit_gap(Stamp from);

@@ -130,6 +130,17 @@ TEST_CASE("so has data of which nothing was ever published") {
   CHECK(own.born() == 599);
 }
 
+TEST_CASE("peers that began anew replace nothing, even after they have filled the node") {
+  Example example;
+  Completeness own(example.topology, 0);
+  own.begin(300, 100);
+  own.heard(1, {.serves = true, .complete = kAll - 1, .sound = kAll, .born = 600});
+  own.filled_from(1);
+  own.heard_horizon(2, 800);
+  REQUIRE(own.stale_until() == 800);
+  CHECK_FALSE(own.can_replace({1}, 800));
+}
+
 TEST_CASE("a stale node keeps what its peers have never had") {
   Example example;
   Completeness own(example.topology, 0);

@@ -38,6 +38,9 @@ test('simulator', simulator, args: ['--seeds', '1..1000', '--seconds', '60'], su
 test('simulator_given_up', simulator, args: ['--seeds', '8346'], suite: ['unit', 'ring'])
 # A node whose disk came back before it had ever published let the others drop their only copies.
 test('simulator_young_disk', simulator, args: ['--seeds', '30149'], suite: ['unit', 'ring'])
+# So did a node that was filled by peers which had begun anew, before it turned out to be stale.
+test('simulator_filled_disk', simulator, args: ['--scene', 'left-out', '--seeds', '4625'],
+     suite: ['unit', 'ring'])
 # Checks that the simulator finds planted mistakes. About one seed in a hundred finds the rarest. If
 # a change of the ring makes these seeds miss it, others find it (--control NAME --seeds 601..1000).
 test('simulator_controls', simulator, args: ['--controls', '--seeds', '201..600'], suite: ['unit', 'ring'],
