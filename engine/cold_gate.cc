@@ -89,10 +89,9 @@ void ColdGate::ask_ahead(const CommandSpec& spec, Args args, int db) {
   if (!spec.has_arity(args)) return;
   for_each_key(spec, args, [&](size_t index) {
     KeyHash hash = keyspace_.hash(args[index]);
-    SlotLock& slot_lock = keyspace_.slot(hash.slot()).lock;
     // A script may hold the slot, and nobody takes over the loop of a thread that waits here.
-    if (!slot_lock.try_lock_soon()) return;
-    const std::lock_guard lock(slot_lock, std::adopt_lock);
+    const auto lock = keyspace_.slot(hash.slot()).lock.guard_soon();
+    if (!lock) return;
     Entry* cold = keyspace_.find_cold(hash, db, args[index]);
     if (cold == nullptr) return;
     if (cold->encoding() != Encoding::kCold) {

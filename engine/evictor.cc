@@ -43,13 +43,13 @@ uint64_t draw() {
 }
 
 // Waits for short commands, also for one whose thread has lost its processor, but not for a script.
-bool lock_soon(Slot& slot) {
+SlotLock::Guard lock_soon(Slot& slot) {
   constexpr int kYields = 8;
   for (int i = 0; i < kYields; ++i) {
-    if (slot.lock.try_lock_soon()) return true;
+    if (auto guard = slot.lock.guard_soon()) return guard;
     std::this_thread::yield();
   }
-  return false;
+  return {};
 }
 
 // The number of keys, or only of those that will expire, in all databases.
@@ -244,7 +244,8 @@ bool Evictor::sample_slot(SlotIndex index, int64_t now_ms, Search* search, Pool*
   Batch batch;
   search->left = kPositions;
   while (search->goes_on() && search->left > 0) {
-    if (!lock_soon(slot)) return false;
+    const auto lock = lock_soon(slot);
+    if (!lock) return false;
     const uint32_t keys = only_volatile() ? slot.deadline_count : slot.table.size();
     if (keys == 0 || (moves_ && keys == executor_.keyspace().cold_count(index))) {
       search->left = 0;
@@ -261,7 +262,6 @@ bool Evictor::sample_slot(SlotIndex index, int64_t now_ms, Search* search, Pool*
       --search->wanted;
       search->has_found = true;
     }
-    slot.lock.unlock();
     // Hashes whose fields expire look like keys that do, and may be many.
     if (count != 0 && !search->has_found) break;
   }
@@ -292,8 +292,7 @@ bool Evictor::sample(Pool* pool, int wanted, int64_t now_ms) {
   }
   if (search.has_found || held == nullptr) return search.has_found;
   // Values that a script does not hold must go on moving, such as pages and new ones.
-  if (!held->lock.lock_within(moves_ ? kMoverPatienceUs : INT64_MAX)) return false;
-  held->lock.unlock();
+  if (!held->lock.guard_within(moves_ ? kMoverPatienceUs : SlotLock::kForEver)) return false;
   return sample(pool, wanted, now_ms);
 }
 
@@ -321,8 +320,8 @@ std::optional<Evictor::Candidate> Evictor::find_worst_near(SlotIndex index, uint
                                                            int64_t now_ms) const {
   std::optional<Candidate> worst;
   Slot& slot = executor_.keyspace().slot(index);
-  if (!lock_soon(slot)) return worst;
-  const std::lock_guard lock(slot.lock, std::adopt_lock);
+  const auto lock = lock_soon(slot);
+  if (!lock) return worst;
   slot.table.scan(position, 1, [&](const uint64_t* word) {
     if (EntryTable::flags(*word) & kWordCold) return;
     const Entry* entry = EntryTable::node(*word);
@@ -350,7 +349,8 @@ bool Evictor::evict(const Candidate& candidate, int64_t now_ms) {
   KeyHash hash = keyspace.hash(candidate.key);
   Slot& slot = keyspace.slot(hash.slot());
   uint32_t position = position_in_slot(hash.inner, candidate.db);
-  if (!lock_soon(slot)) return false;
+  const auto lock = lock_soon(slot);
+  if (!lock) return false;
   uint64_t* word = slot.table.find(position, {candidate.key, candidate.db});
   bool evicted = word != nullptr && score(EntryTable::node(*word), now_ms) >= candidate.score;
   if (evicted) {
@@ -364,7 +364,6 @@ bool Evictor::evict(const Candidate& candidate, int64_t now_ms) {
     executor_.tell(events::kEvicted, candidate.db, candidate.key);
     if (recorder != nullptr) recorder->commit();
   }
-  slot.lock.unlock();
   return evicted;
 }
 

@@ -202,8 +202,8 @@ void Executor::depart(Departed each) {
 
 bool Executor::try_to_clear(const Departed& each) {
   Slot& slot = keyspace_.slot(keyspace_.hash(each.key).slot());
-  if (!slot.lock.try_lock()) return false;
-  const std::lock_guard lock(slot.lock, std::adopt_lock);
+  const SlotLock::Guard lock(slot.lock, std::try_to_lock);
+  if (!lock) return false;
   if (slot.side == nullptr) return true;
   if (each.waiter != nullptr) slot.side->leave(each.waiter.get(), each.key);
   if (each.watcher != nullptr) slot.side->unwatch(each.db, each.key, each.watcher.get());

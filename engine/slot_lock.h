@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <mutex>
 
 namespace dyno {
 
@@ -39,6 +40,9 @@ class SleepMark {
 
 class SlotLock {
  public:
+  using Guard = std::unique_lock<SlotLock>;
+  static constexpr int64_t kForEver = INT64_MAX;
+
   void lock() {
     uint32_t expected = kFree;
     if (!state_.compare_exchange_strong(expected, kHeld, std::memory_order_acquire)) [[unlikely]] {
@@ -55,6 +59,13 @@ class SlotLock {
   }
   // Waits for as long as a short command lasts, but not for a script. False when it is still taken.
   [[nodiscard]] bool try_lock_soon() { return try_lock() || spin(); }
+  // The same two for a scope. The guard is false if it did not get the lock.
+  [[nodiscard]] Guard guard_within(int64_t patience_us) {
+    return lock_within(patience_us) ? Guard(*this, std::adopt_lock) : Guard();
+  }
+  [[nodiscard]] Guard guard_soon() {
+    return try_lock_soon() ? Guard(*this, std::adopt_lock) : Guard();
+  }
   void unlock() {
     if (state_.exchange(kFree, std::memory_order_release) == kHeldWithSleepers) [[unlikely]]
       wake();
@@ -66,8 +77,6 @@ class SlotLock {
   static constexpr uint32_t kFree = 0;
   static constexpr uint32_t kHeld = 1;
   static constexpr uint32_t kHeldWithSleepers = 2;
-
-  static constexpr int64_t kForEver = INT64_MAX;
 
   [[nodiscard]] bool spin();
   bool lock_contended(int64_t patience_us);

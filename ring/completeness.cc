@@ -42,6 +42,7 @@ void Completeness::begin(Stamp complete, Stamp born) {
 // While others wait for this node, no horizon passes what it has published.
 void Completeness::published(Stamp stamp) {
   published_ = std::max(published_, stamp);
+  if (stamp != 0) has_old_data_ = false;
   known_ = std::max(known_, stamp);
   complete_ = std::max(complete_, stamp);
   const bool is_known = takes_part() && !is_planted(PlantedFault::kTrustsGivenUp);
@@ -77,7 +78,7 @@ void Completeness::heard(NodeIndex node, Said said) {
   const auto has_begun_anew = [this](const auto& entry) {
     return entry.second.said.serves && is_born_after(entry.second, known_);
   };
-  if (published_ == 0 && has_old_data_ && std::ranges::all_of(peers_, has_begun_anew)) {
+  if (has_old_data_ && std::ranges::all_of(peers_, has_begun_anew)) {
     admit_gap(known_);
   }
 }

@@ -129,9 +129,7 @@ class Completeness {
     return is_born_after(peer, own_end());
   }
   // Up to where the node's own data is complete. What it has just pulled does not close a gap.
-  [[nodiscard]] Stamp own_end() const {
-    return has_old_data_ && published_ == 0 ? known_ : complete_;
-  }
+  [[nodiscard]] Stamp own_end() const { return has_old_data_ ? known_ : complete_; }
   [[nodiscard]] bool has_best_copy(Token token) const;
   void admit_gap(Stamp from);
   void limit_sound(Stamp sound);
@@ -155,7 +153,8 @@ class Completeness {
   Stamp dropped_ = 0;
   Stamp joined_ = kAll;
   Stamp serves_since_ = kAll;  // Later writes may exist only here.
-  // From the disk. known_ does not tell: the earlier process may have ended before it published.
+  // The data is from the disk, and this process has published nothing yet. known_ does not tell:
+  // the earlier process may have ended before it published.
   bool has_old_data_ = false;
 };
 

@@ -113,9 +113,8 @@ bool Pager::with_value(uint64_t id, const std::function<void(Entry*, Value&)>& v
     const std::string name = found->second->name;
     own_lock.unlock();
     const KeyHash hash = keyspace_.hash(name);
-    SlotLock& slot_lock = keyspace_.slot(hash.slot()).lock;
-    if (!slot_lock.lock_within(patience_us)) return false;
-    const std::lock_guard lock(slot_lock, std::adopt_lock);
+    const auto lock = keyspace_.slot(hash.slot()).lock.guard_within(patience_us);
+    if (!lock) return false;
     Entry* paged = keyspace_.find_paged(hash, db, name);
     if (paged == nullptr || Value::of(paged).id != id) continue;
     visit(paged, Value::of(paged));

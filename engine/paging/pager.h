@@ -32,6 +32,7 @@
 #include "engine/context.h"
 #include "engine/paging/page_disk.h"
 #include "engine/paging/page_elements.h"
+#include "engine/slot_lock.h"
 #include "engine/types/reach.h"
 
 namespace dyno {
@@ -111,7 +112,7 @@ class Pager {
   // Calls visit() under the lock of the value's slot, unless the value is no longer paged, or
   // the slot stays locked for `patience_us`.
   bool with_value(uint64_t id, const std::function<void(Entry*, Value&)>& visit,
-                  int64_t patience_us = INT64_MAX);
+                  int64_t patience_us = SlotLock::kForEver);
   // Where the page is, if it still exists and is in that state.
   [[nodiscard]] static std::optional<PageDirectory::Place> find(Value& value, const Absent& page,
                                                                 Page::State state);
@@ -123,7 +124,7 @@ class Pager {
                                    std::string_view record);
   // Reads one page, if it is still away; with `dissolves` it then ends.
   [[nodiscard]] std::string read(uint64_t id, const Absent& page, bool dissolves = false,
-                                 int64_t patience_us = INT64_MAX);
+                                 int64_t patience_us = SlotLock::kForEver);
   [[nodiscard]] std::string read_all(uint64_t id, const GoOn& go_on);
 
   Executor& executor_;

@@ -49,9 +49,7 @@ thread_local AwaitedValue thread_wanted;
 bool has_busy_slot(Keyspace& keyspace) {
   for (uint32_t i = 0; i < kSlotCount; ++i) {
     SlotLock& lock = keyspace.slot(static_cast<SlotIndex>(i)).lock;
-    if (!lock.is_locked()) continue;
-    if (!lock.lock_within(Evictor::kMoverPatienceUs)) return true;
-    lock.unlock();
+    if (lock.is_locked() && !lock.guard_within(Evictor::kMoverPatienceUs)) return true;
   }
   return false;
 }
@@ -359,9 +357,8 @@ Spill::Batch Spill::gather() {
     SlotIndex index = server_.keyspace().hash(worst->key).slot();
     const ColdName name{index, worst->db, worst->key};
     if (staying_names_.contains(name) || !seen.insert(name).second) continue;
-    SlotLock& slot_lock = server_.keyspace().slot(index).lock;
-    if (!slot_lock.lock_within(Evictor::kMoverPatienceUs)) continue;
-    const std::lock_guard lock(slot_lock, std::adopt_lock);
+    const auto lock = server_.keyspace().slot(index).lock.guard_within(Evictor::kMoverPatienceUs);
+    if (!lock) continue;
     LiveKey live(server_.executor(), worst->db, worst->key, INT64_MIN);
     if (!live.key().exists() || live.key().is_cold()) continue;
     if (coldest_.score(live.key().entry(), now_ms) < worst->score) continue;
@@ -419,14 +416,13 @@ int64_t Spill::chill(const Batch& batch) {
   ValueStore::Leaving now;
   int64_t patience_us = Evictor::kMoverPatienceUs;
   for (const ValueStore::Leaving& each : batch) {
-    Slot& slot = server_.keyspace().slot(each.name.slot);
-    if (!slot.lock.lock_within(patience_us)) {
+    const auto lock = server_.keyspace().slot(each.name.slot).lock.guard_within(patience_us);
+    if (!lock) {
       // Many of the others may be in the same slot.
       patience_us = 0;
       if (!each.mark.empty()) values_.forget(each.name);
       continue;
     }
-    const std::lock_guard lock(slot.lock, std::adopt_lock);
     LiveKey live(server_.executor(), each.name.db, each.name.text, INT64_MIN);
     Key& key = live.key();
     if (key.exists() && !key.is_cold() && values_.mark(key, &now) && now.mark == each.mark) {
