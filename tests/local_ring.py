@@ -16,6 +16,7 @@ import sys
 import tempfile
 import time
 import unittest
+import urllib.request
 
 import resp_client
 from server_process import free_port
@@ -164,6 +165,11 @@ class Ring:
     def ring_info(self, node):
         with self.client(node) as client:
             return resp_client.info(client, "ring")
+
+    def set_state(self, node, state):
+        """As an operator does; returns when the node has the state."""
+        urllib.request.urlopen("http://127.0.0.1:%d/state/%s" % (node.admin, state)).close()
+        self.await_true(state, lambda: self.ring_info(node)["ring_state"] == state.upper())
 
     def status_line(self, observer, node):
         """What one node says of another in RING STATUS."""

@@ -154,6 +154,15 @@ class GatherTest(unittest.TestCase):
                     pushed.append(b"cmdstat_lpush" in client.must("INFO", "commandstats"))
             self.assertEqual(sorted(pushed), [False, True])
 
+    def test_a_result_is_stored_from_what_the_client_has_just_written(self):
+        """Reads of such a node go to another rack, which a long value takes a while to reach."""
+        with Ring(racks=2, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
+            (source,), (result,) = (ring.keys_of(node, 1) for node in ring.nodes[:2])
+            ring.set_state(ring.nodes[0], "writes_only")
+            for size in range(3_000_000, 3_000_010):
+                calls = [("SET", source, "x" * size), ("BITOP", "OR", result, source)]
+                self.assertEqual(client.pipeline(calls), [b"OK", size])
+
     def test_copies_are_bounded(self):
         with Ring(racks=1, nodes=2, options=["--ring-pending-limit=1mb"]) as ring:
             with ring.client(ring.nodes[0]) as client:

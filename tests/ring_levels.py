@@ -4,7 +4,6 @@
 
 import time
 import unittest
-import urllib.request
 
 import local_ring
 import resp_client
@@ -107,7 +106,7 @@ class WaitingTest(unittest.TestCase):
             (key,) = ring.keys_of(node, 1)
             client.send_raw(resp_client.encode(["BLPOP", key, 0]) + resp_client.encode(["PING"]))
             time.sleep(0.2)
-            urllib.request.urlopen("http://127.0.0.1:%d/state/standby" % node.admin).close()
+            ring.set_state(node, "standby")
             self.assertIn(b"CLUSTERDOWN", client.read_reply())
             self.assertEqual(client.read_reply(), b"PONG")
 

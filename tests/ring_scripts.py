@@ -128,6 +128,17 @@ class ScriptsTest(unittest.TestCase):
             sort = [("MULTI",), ("SORT", "names", "BY", "*", "GET", "*"), ("EXEC",)]
             self.assertEqual(client.pipeline(sort)[-1], [[b"20"]])
 
+    def test_those_without_keys_reach_all_in_every_state_of_the_node(self):
+        add, get = "return redis.call('INCR', ARGV[1])", "return redis.call('GET', ARGV[1])"
+        with Ring() as ring, ring.client(ring.nodes[0]) as client:
+            for state in ("standby", "writes_only"):
+                ring.set_state(ring.nodes[0], state)
+                calls = [("SET", state, 1), ("EVAL", add, 0, state), ("EVAL", add, 1, "k", state)]
+                calls += [("MULTI",), ("EVAL", add, 0, state), ("EXEC",)]
+                self.assertEqual(client.pipeline(calls), [b"OK", 2, 3, b"OK", b"QUEUED", [4]])
+                ring.assert_equal([state])
+                self.assertEqual(client.call("EVAL_RO", get, 0, state), b"4")
+
     def test_a_call_with_too_few_keys_leaves_the_script_to_the_next(self):
         with Ring(racks=1, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
             far, name = ring.keys_of(ring.nodes[1], 1)[0], client.must("SCRIPT", "LOAD", "return 7")

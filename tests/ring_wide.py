@@ -374,6 +374,8 @@ class QuorumTest(unittest.TestCase):
                 user.must("RPUSH", "app", 1)
                 for name in ("SORT", "SORT_RO"):
                     self.assertIn(b"denied", user.call(name, "app", "GET", "secret_*"))
+                    self.assertIn(b"denied", user.call(name, "app", "GET", "#"))
+                self.assertEqual(user.call("SORT", "app", "BY", "get", "ALPHA"), [b"1"])
 
             def memory_after_watch(key):
                 client.must("WATCH", key)

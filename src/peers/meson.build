@@ -16,6 +16,7 @@ dyno_server_sources += files(
   'ring_gate_exec.cc',
   'ring_gate_gather.cc',
   'ring_gate_group.cc',
+  'ring_gate_scripts.cc',
   'ring_gate_wait.cc',
   'ring_gate_wide.cc',
   'ring_node.cc',

@@ -7,9 +7,6 @@
 
 #include "engine/error_counts.h"
 #include "engine/permissions.h"
-#include "engine/script/function_registry.h"
-#include "engine/script/lua_interpreter.h"
-#include "engine/script/script_library.h"
 #include "engine/system_clock.h"
 #include "protocol/words.h"
 #include "src/acl/acl.h"
@@ -127,21 +124,6 @@ Level RingGate::level_of(const Client& client, bool write) const {
   return own.value_or((write ? levels.write : levels.read).get());
 }
 
-ScriptReach RingGate::script_reach(const Client& client) const {
-  // If the rack has one node, whatever may run here on one key may do so on all.
-  constexpr Token kAny = 0;
-  const auto is_local = [&](bool write) {
-    const Plan plan = lane_.plan({&kAny, 1}, write, false, level_of(client, write));
-    return plan.kind == Plan::Kind::kLocal;
-  };
-  const bool is_free = rack_.size() == 1 && is_local(true) && is_local(false);
-  return is_free ? ScriptReach::kKeys : ScriptReach::kNone;
-}
-
-bool RingGate::scripts_reach_keys(const Client& client) const {
-  return !needs_quorum(client, true) && !needs_quorum(client, false) && !has_divided_rack();
-}
-
 SessionFacts RingGate::facts_of(const Client& client) const {
   SessionFacts facts;
   facts.db = static_cast<uint8_t>(client.db);
@@ -182,9 +164,8 @@ RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
   const bool is_refused = client.is_restricted() && (spec->flags & kWhileSubscribed) == 0;
   if (is_refused) return refuse_here();
   Special special = special_of(*spec);
-  if ((spec->flags & kRunsScript) != 0 || special == Special::kExec) {
-    client.script_reach = script_reach(client);
-  }
+  const bool runs_script = (spec->flags & kRunsScript) != 0;
+  if (runs_script) client.script_reach = script_reach(client, (spec->flags & kWrite) != 0);
   if (!client.pending.empty() && is_full()) return park(client, 0);
   if (client.in_multi && (spec->flags & kControlsMulti) == 0) {
     client.queues_for_ring = true;
@@ -198,14 +179,14 @@ RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
   }
   if (special == Special::kNone && !indexes.empty()) {
     if ((spec->flags & kBlocking) != 0 && !client.pending.empty()) return park(client, 0);
-    return (spec->flags & kRunsScript) != 0 && scripts_reach_keys(client)
+    return runs_script && scripts_reach_keys(client)
                ? take_on_any_key(client, *spec, args, indexes, bytes, hash)
                : take_keyed(client, *spec, args, indexes, bytes, hash);
   }
   if (!client.pending.empty()) return park(client, 0);
   switch (special) {
     case Special::kNone:
-      return Take::kHere;
+      return runs_script ? take_keyless_script(client, *spec, args, bytes) : Take::kHere;
     case Special::kExec:
       return take_exec(client);
     case Special::kWatch:
@@ -231,36 +212,6 @@ RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
     default:
       return take_wide(client, special, args);
   }
-}
-
-// With a BY or GET pattern, SORT may read any key.
-RingGate::Take RingGate::take_sort(Client& client, const CommandSpec& spec, Args args,
-                                   const std::vector<int>& indexes, std::string_view bytes,
-                                   const KeyHash* hash) {
-  if (!spec.locks_all(args)) return take_keyed(client, spec, args, indexes, bytes, hash);
-  // The command refuses this itself, but another node does not know the user.
-  if (is_limited(client) && !client.permissions->reads_all(spec, args)) return Take::kHere;
-  const Token token = node_.server().keyspace().hash(args[1]).token;
-  const bool write = (spec.flags & kWrite) != 0;
-  const Plan plan = lane_.plan({&token, 1}, write, false, level_of(client, write));
-  if (rack_.size() > 1 || (plan.kind != Plan::Kind::kLocal && has_divided_rack())) {
-    return refuse(client, "ERR BY and GET patterns of SORT need keys that other nodes own");
-  }
-  return take_on_any_key(client, spec, args, indexes, bytes, hash);
-}
-
-RingGate::Take RingGate::take_on_any_key(Client& client, const CommandSpec& spec, Args args,
-                                         const std::vector<int>& indexes, std::string_view bytes,
-                                         const KeyHash* hash) {
-  if (!client.pending.empty()) return park(client, 0);
-  const Take taken = take_keyed(client, spec, args, indexes, bytes, hash);
-  if (taken == Take::kTaken) (void)park(client, 0);
-  return taken;
-}
-
-bool RingGate::has_divided_rack() const {
-  return std::ranges::any_of(node_.topology().racks(),
-                             [](const Topology::Rack& rack) { return rack.nodes.size() > 1; });
 }
 
 // After WATCH, reads run where the transaction will run. If that is at DC_ONE, a quorum read runs
@@ -456,7 +407,7 @@ void RingGate::send(uint64_t id, Asked asked) {
   Request request;
   request.id = id;
   request.write = asked.write;
-  request.repeatable = !asked.write;
+  request.repeatable = !asked.write || asked.is_repeatable;
   request.level = asked.level;
   request.only_node = asked.facts.only_node;
   request.deadline_us = kNever;
@@ -468,29 +419,6 @@ void RingGate::send(uint64_t id, Asked asked) {
   request.context = encode(asked.facts);
   request.command = std::move(asked.command);
   lane_.begin(now, std::move(request));
-}
-
-void RingGate::append_for_others(std::string* out, Args args, SentScripts* sent) {
-  // The client may use the script's name next, with keys that stay here.
-  const bool is_load = args.size() == 3 && is_word(args[0], "SCRIPT") && is_word(args[1], "LOAD");
-  if (is_load || is_word(args[0], "EVAL") || is_word(args[0], "EVAL_RO")) {
-    std::string told_by_owner;
-    (void)LuaInterpreter::of_thread().learn(args[is_load ? 2 : 1], &told_by_owner);
-  }
-  std::vector<std::string_view> words(args.begin(), args.end());
-  std::shared_ptr<const Script> script;
-  bool is_readonly = is_word(words[0], "EVALSHA_RO");
-  if (is_readonly || is_word(words[0], "EVALSHA")) script = script_library().find(words[1]);
-  if (script != nullptr && (sent == nullptr || sent->insert(script).second)) {
-    words[0] = is_readonly ? "EVAL_RO" : "EVAL";
-    words[1] = script->text;
-  }
-  std::string function;
-  if (is_word(words[0], "FCALL") || is_word(words[0], "FCALL_RO")) {
-    function = forwarded_function(words[1]);
-    words[1] = function;
-  }
-  append_request(out, words);
 }
 
 void RingGate::answer(Outbox::Answer& answer) {

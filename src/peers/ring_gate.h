@@ -151,10 +151,6 @@ class RingGate {
     RackSet up;                        // With `then`: only these racks count.
     std::function<void()> then;        // Empty: the number of replicas is the reply.
   };
-  // What a script of this client may use here at present: other nodes know nothing of it.
-  [[nodiscard]] ScriptReach script_reach(const Client& client) const;
-  // Whether its scripts may use undeclared keys on the node that they are forwarded to.
-  [[nodiscard]] bool scripts_reach_keys(const Client& client) const;
   // One request on its way to the ring.
   struct Asked {
     std::vector<RequestKey> keys;
@@ -162,6 +158,7 @@ class RingGate {
     SessionFacts facts;
     Level level = Level::kDcOne;
     bool write = false;
+    bool is_repeatable = false;  // It only reads, but where a write would run.
     bool has_deadline = true;
     int64_t waits_us = 0;  // How long the command may block, which ring.timeout does not cover.
   };
@@ -219,15 +216,6 @@ class RingGate {
   void begin_group(Group& group);
   void divide(const std::vector<Owed>& owed, const Outbox::Answer& answer);
 
-  [[nodiscard]] Take take_sort(Client& client, const CommandSpec& spec, Args args,
-                               const std::vector<int>& indexes, std::string_view bytes,
-                               const KeyHash* hash);
-  // For a command that may use keys which it does not name: nothing else is pending meanwhile.
-  [[nodiscard]] Take take_on_any_key(Client& client, const CommandSpec& spec, Args args,
-                                     const std::vector<int>& indexes, std::string_view bytes,
-                                     const KeyHash* hash);
-  // Some rack of the ring has several nodes.
-  [[nodiscard]] bool has_divided_rack() const;
   [[nodiscard]] bool reads_at_origin(const Client& client) const;
   [[nodiscard]] Take take_keyed(Client& client, const CommandSpec& spec, Args args,
                                 const std::vector<int>& indexes, std::string_view bytes,
@@ -246,6 +234,25 @@ class RingGate {
   // `asked` has the keys, the level and the kind.
   [[nodiscard]] Take take_alone(Client& client, const CommandSpec& spec, Args args,
                                 std::string_view bytes, std::span<const Token> tokens, Asked asked);
+  // Commands that may use keys which they do not name: ring_gate_scripts.cc.
+  // What a script of this client may use here at present: other nodes know nothing of it.
+  [[nodiscard]] ScriptReach script_reach(const Client& client, bool write) const;
+  // Whether its scripts may use undeclared keys on the node that they are forwarded to.
+  [[nodiscard]] bool scripts_reach_keys(const Client& client) const;
+  // Scripts that name no keys may use any. If this node does not serve keys and another has them
+  // all, returns a key by which they get there.
+  [[nodiscard]] std::optional<RequestKey> key_for_scripts(const Client& client, bool write) const;
+  [[nodiscard]] Take take_sort(Client& client, const CommandSpec& spec, Args args,
+                               const std::vector<int>& indexes, std::string_view bytes,
+                               const KeyHash* hash);
+  // For a command that may use keys which it does not name: nothing else is pending meanwhile.
+  [[nodiscard]] Take take_on_any_key(Client& client, const CommandSpec& spec, Args args,
+                                     const std::vector<int>& indexes, std::string_view bytes,
+                                     const KeyHash* hash);
+  [[nodiscard]] Take take_keyless_script(Client& client, const CommandSpec& spec, Args args,
+                                         std::string_view bytes);
+  // Some rack of the ring has several nodes.
+  [[nodiscard]] bool has_divided_rack() const;
   // Blocking commands: ring_gate_block.cc.
   struct Blocking;
   using Blocked = std::shared_ptr<const Blocking>;

@@ -78,8 +78,9 @@ bool RingGate::append_transaction(const Client& client, std::string* out) {
   for (const QueuedCommand& queued : client.queue) {
     // With a wrong number of keys, EVAL fails before it learns its script.
     indexes.clear();
-    const bool is_well_formed = CommandTable::key_indexes(*queued.spec, queued.args, &indexes);
-    append_for_others(out, queued.args, is_well_formed ? &sent : nullptr);
+    const bool learns =
+        runs_script(queued) && CommandTable::key_indexes(*queued.spec, queued.args, &indexes);
+    append_for_others(out, queued.args, learns ? &sent : nullptr);
     if (out->size() > client.queue_bytes + kScriptBytesMax) return false;
   }
   append_request(out, {"EXEC"});
@@ -161,6 +162,12 @@ RingGate::Take RingGate::take_exec(Client& client) {
       std::ranges::find_if(client.queue, [this](const auto& queued) { return is_wide(queued); });
   const bool has_all_keys = wide != client.queue.end();
   asked.level = level_of(client, asked.write);
+  const bool has_script = std::ranges::any_of(client.queue, runs_script);
+  if (has_script) client.script_reach = script_reach(client, asked.write);
+  const auto of_node = std::ranges::find_if(client.queue, is_of_node);
+  if (asked.keys.empty() && has_script && !has_all_keys && of_node == client.queue.end()) {
+    if (auto key = key_for_scripts(client, asked.write)) asked.keys.push_back(std::move(*key));
+  }
   if (asked.keys.empty()) {
     // A flush is a write without keys.
     if (!has_all_keys || !asked.write || !needs_quorum(client, true)) return Take::kHere;
@@ -176,7 +183,6 @@ RingGate::Take RingGate::take_exec(Client& client) {
     settle(client.id, add_place(client, asked.write, tokens), std::move(plan.refusal));
     return Take::kTaken;
   }
-  const auto of_node = std::find_if(client.queue.begin(), client.queue.end(), is_of_node);
   if (!is_here && of_node != client.queue.end()) {
     return discard(std::string(of_node->spec->name) +
                    " is for this node and connection, and the ring runs the rest");
@@ -197,8 +203,7 @@ RingGate::Take RingGate::take_exec(Client& client) {
   }
   // The rest of the client's pipeline comes after a FLUSHDB or a script in the transaction,
   // whatever its keys, and is meant for the database that SELECT chooses there.
-  const bool reaches_keys =
-      asked.facts.scripts_reach_keys && std::ranges::any_of(client.queue, runs_script);
+  const bool reaches_keys = has_script && asked.facts.scripts_reach_keys;
   if (db != client.db || has_all_keys || reaches_keys) (void)park(client, 0);
   leave();
   Then then;

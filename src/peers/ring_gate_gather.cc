@@ -115,9 +115,12 @@ RingGate::Take RingGate::gather(Client& client, const CommandSpec& spec, Args ar
     sources.push_back(key_at(index));
     tokens.push_back(sources.back().token);
   }
-  const bool as_write = reads_at_origin(client);
+  const bool at_origin = reads_at_origin(client);
   const Level level =
-      std::max({level_of(client, false), level_of(client, as_write), work->store.level});
+      std::max({level_of(client, false), level_of(client, at_origin), work->store.level});
+  // Without a quorum, only the nodes that ran the client's writes are sure to have them.
+  const bool follows_writes = work->store.write && !lane_.coordinator().is_quorum(level);
+  const bool as_write = at_origin || follows_writes;
   Plan plan = lane_.plan(tokens, as_write, true, level);
   if (is_too_much_to_compare(plan, tokens.size(), level)) return refuse(client, kTooManyKeys);
   if (plan.kind != Plan::Kind::kScatter) {
@@ -145,6 +148,7 @@ RingGate::Take RingGate::gather(Client& client, const CommandSpec& spec, Args ar
     asked.facts = facts_of(client);
     asked.level = level;
     asked.write = as_write;
+    asked.is_repeatable = follows_writes;
     begin(client.id, work->place, std::move(asked), [this, work, i](std::string answer) {
       const auto bytes = static_cast<int64_t>(answer.size());
       work->bytes += bytes;
