@@ -76,7 +76,8 @@ std::string_view kind_name(MessageKind kind) {
                                                 "ranges-answer", "compressed",
                                                 "doubt",         "lease",
                                                 "published",     "refused",
-                                                "addresses",     "unreserve"};
+                                                "addresses",     "unreserve",
+                                                "withdraw"};
   auto index = static_cast<size_t>(kind);
   return index < std::size(kNames) ? kNames[index] : "unknown";
 }

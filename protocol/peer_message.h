@@ -75,6 +75,7 @@ enum class MessageKind : uint8_t {
   kRefused = 31,
   kAddresses = 32,
   kUnreserve = 33,
+  kWithdraw = 34,  // No body; its id is that of a forward. Sent with the flag kSkip.
 };
 [[nodiscard]] std::string_view kind_name(MessageKind kind);
 
@@ -383,6 +384,12 @@ inline constexpr uint8_t kExpiryTag = 129;
 struct Expiry {
   int64_t unix_ms = INT64_MAX;
   void visit(auto& codec) { codec(unix_ms); }
+};
+// Extension of a forward: a kWithdraw may follow, and the end of the link counts as one.
+inline constexpr uint8_t kWithdrawableTag = 130;
+struct Withdrawable {
+  bool is_withdrawable = false;
+  void visit(auto& codec) { codec(is_withdrawable); }
 };
 enum class Outcome : uint8_t {
   kDone = 0,        // The reply is the command's own.

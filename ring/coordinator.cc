@@ -71,10 +71,11 @@ void Coordinator::Operation::reset() {
   empty(latest);
 }
 
-Coordinator::Operation& Coordinator::add(Now now, uint64_t id, Request request) {
+Coordinator::Operation& Coordinator::add(Now now, uint64_t id, Request request, Asker asker) {
   Operation& op = *operations_.find(id);
   op.request = std::move(request);
-  op.asker.id = op.request.id;
+  op.asker = asker;
+  if (op.request.is_withdrawable) withdrawable_[asker] = id;
   charge(op, op.request.command.size() + op.request.context.size());
   for (const RequestKey& key : op.request.keys) {
     op.tokens.push_back(key.token);
@@ -99,6 +100,7 @@ void Coordinator::charge(Operation& op, size_t bytes) {
 
 void Coordinator::erase(uint64_t id, Operation& op) {
   bytes_ -= op.bytes;
+  if (op.request.is_withdrawable) withdrawable_.erase(op.asker);
   end_standing_in(op);
   if (op.has_asked) (void)leases_.reservations().ended(op.tokens);
   operations_.erase(id);
@@ -116,7 +118,8 @@ void Coordinator::begin(Now now, Request request) {
     return;
   }
   const uint64_t id = operations_.add();
-  Operation& op = add(now, id, std::move(request));
+  const Asker asker{.id = request.id};
+  Operation& op = add(now, id, std::move(request), asker);
   // The other node would take a larger message for a broken link.
   constexpr size_t kFramingBytes = 64;
   if (op.bytes + (op.tokens.size() + 1) * kFramingBytes > kBodyBytesMax) {
@@ -155,6 +158,8 @@ void Coordinator::forward(Now now, uint64_t id, Operation& op, NodeIndex node) {
   std::string extensions;
   Pinned pinned{op.request.only_node != kNoNode};
   if (pinned.is_pinned) append_extension(kPinnedTag, pinned, &extensions);
+  Withdrawable withdrawable{op.request.is_withdrawable};
+  if (withdrawable.is_withdrawable) append_extension(kWithdrawableTag, withdrawable, &extensions);
   const std::optional<int64_t> epoch_ms = view_->nodes[node].epoch_ms;
   if (op.request.write && op.request.deadline_us != kNever && epoch_ms) {
     Expiry expiry{*epoch_ms + op.request.deadline_us / kMicrosPerMs};
@@ -181,6 +186,9 @@ void Coordinator::handle_forward(Now now, LinkId link, uint64_t id, const Forwar
   if (read_extension(forward.extensions, kPinnedTag, &pinned) && pinned.is_pinned) {
     request.only_node = self_;
   }
+  if (Withdrawable marked; read_extension(forward.extensions, kWithdrawableTag, &marked)) {
+    request.is_withdrawable = marked.is_withdrawable;
+  }
   std::string refusal;
   if (is_full()) {
     refusal = error("TRYAGAIN too many requests wait for other nodes");
@@ -192,8 +200,7 @@ void Coordinator::handle_forward(Now now, LinkId link, uint64_t id, const Forwar
     refusal = error("TRYAGAIN the request has arrived too late");
   }
   uint64_t op_id = operations_.add();
-  Operation& op = add(now, op_id, std::move(request));
-  op.asker = {false, link, id};
+  Operation& op = add(now, op_id, std::move(request), {false, link, id});
   if (refusal.empty() && owner_of_all(topology_.node(self_).rack_number, op.tokens) != self_) {
     refusal = error("TRYAGAIN this node does not own the keys");
   }
@@ -210,11 +217,10 @@ void Coordinator::handle_reply(Now now, NodeIndex from, uint64_t id, const Forwa
   Operation& op = *found;
   auto pending = std::find(op.pending.begin(), op.pending.end(), from);
   // This node may be about to run a repeatable request itself, since the other one took long.
-  const bool is_preparing = op.phase == Phase::kWaiting || op.phase == Phase::kComparing;
-  if (pending == op.pending.end() || (op.phase != Phase::kForwarded && !is_preparing)) return;
+  if (pending == op.pending.end() || (op.phase != Phase::kForwarded && !is_preparing(op))) return;
   op.pending.erase(pending);
   auto outcome = static_cast<Outcome>(reply.outcome);
-  if (outcome != Outcome::kDone && is_preparing) {
+  if (outcome != Outcome::kDone && is_preparing(op)) {
     op.maybe_applied |= outcome == Outcome::kUnknown;
     return;
   }
@@ -239,6 +245,7 @@ bool Coordinator::may_pass_over(const Operation& op, NodeIndex node, Outcome out
 }
 
 void Coordinator::try_elsewhere(Now now, uint64_t id, Operation& op) {
+  if (op.is_withdrawn) return end_withdrawn(id);
   NodeIndex node = kNoNode;
   if (now.mono_us < op.request.deadline_us) node = next_node(op);
   if (node == self_) return run_here(now, id, op);
@@ -409,6 +416,8 @@ void Coordinator::handle_timeout(Now now) {
     Operation& op = *found;
     if (op.request.deadline_us <= now.mono_us) {
       expire(now, id, op);
+    } else if (op.is_withdrawn && is_preparing(op) && !op.is_confirming) {
+      end_withdrawn(id);
     } else if (op.phase == Phase::kWaiting && op.free_us <= now.mono_us) {
       begin_comparing(now, id, op);
     } else if (op.phase == Phase::kPulling && op.free_us <= now.mono_us) {

@@ -120,6 +120,7 @@ class Coordinator {
  public:
   // Of one request that compares versions.
   static constexpr size_t kCompareKeysMax = 65536;
+  static constexpr std::string_view kWithdrawnReply = "-TRYAGAIN the request was withdrawn\r\n";
 
   Coordinator(const Topology& topology, NodeIndex self, const CoordinatorOptions& options,
               Store& store, Leases& leases, Streams& streams, LogDisk* log, Outbox& outbox);
@@ -142,6 +143,14 @@ class Coordinator {
 
   void begin(Now now, Request request);
   void handle_forward(Now now, LinkId link, uint64_t id, const Forward& forward);
+  // The client of a withdrawable request has gone. Wherever the request is, it runs only if it need
+  // not wait for that, and then waits for no element (Outbox::withdrawn). It is still answered: with
+  // kWithdrawnReply if it has not run.
+  void withdraw(uint64_t request);
+  void handle_withdraw(LinkId link, uint64_t id);
+  // The link has ended, so nobody would learn what its requests take.
+  void withdraw_all_of(LinkId link);
+  [[nodiscard]] bool is_withdrawn(uint64_t run) const;
   void handle_hold(Now now, LinkId link, NodeIndex from, uint64_t id, const Hold& hold);
   // A write of that node says how a value changed, but the value here is another: pull the key.
   void catch_up(Now now, NodeIndex from, RequestKey key, uint8_t failures = 0);
@@ -205,6 +214,8 @@ class Coordinator {
     bool is_client = true;  // Otherwise the request came on `link`.
     LinkId link = 0;
     uint64_t id = 0;
+
+    auto operator<=>(const Asker&) const = default;
   };
   // The answer to a write that is done, but for this node's disk.
   struct HeldReply {
@@ -227,6 +238,7 @@ class Coordinator {
     int64_t free_us = kNever;  // When that lease ends, or the pause after a pull.
     int64_t asked_us = 0;      // When it was forwarded, racks were asked, or its leases were.
     bool maybe_applied = false;
+    bool is_withdrawn = false;
     NodeIndex writer = kNoNode;  // The other node that ran it, or may have; or that it pulls from.
     std::string reply;
     LogPosition logged = 0;  // See ran().
@@ -321,7 +333,10 @@ class Coordinator {
   [[nodiscard]] bool has_rival_at(Now now, const Operation& op, NodeIndex node, uint64_t number,
                                   const Rivals& rivals) const;
 
-  Operation& add(Now now, uint64_t id, Request request);
+  Operation& add(Now now, uint64_t id, Request request, Asker asker);
+  [[nodiscard]] static bool is_preparing(const Operation& op) {
+    return op.phase == Phase::kWaiting || op.phase == Phase::kComparing;
+  }
   void hedge_later(Now now, uint64_t id, Operation& op);
   void start(Now now, uint64_t id, Operation& op);
   void forward(Now now, uint64_t id, Operation& op, NodeIndex node);
@@ -340,6 +355,10 @@ class Coordinator {
   }
   void charge(Operation& op, size_t bytes);
   void erase(uint64_t id, Operation& op);
+
+  // Clients that have gone: coordinator_withdraw.cc.
+  void withdraw(const Asker& asker);
+  void end_withdrawn(uint64_t id);
 
   // Quorums: coordinator_quorum.cc.
   void begin_quorum(Operation& op, bool only_reachable);
@@ -410,6 +429,7 @@ class Coordinator {
   std::vector<Met> met_;         // By node: its present process.
   std::vector<Quorum> quorums_;  // By level, with nothing done yet.
   Pool<Operation> operations_;
+  std::map<Asker, uint64_t> withdrawable_;  // Those of them that may still be withdrawn.
   // The pulls of catch_up() that run, or ended recently: by node, database and key name.
   std::map<std::tuple<NodeIndex, uint8_t, std::string>, uint64_t> catching_up_;
   std::vector<int> unawaited_pulls_;  // By the node pulled from.

@@ -43,8 +43,7 @@ uint64_t Coordinator::pull(Now now, NodeIndex from, std::vector<RequestKey> keys
   request.deadline_us = now.mono_us + (catches_up ? kCatchUpUs : kHoldUs);
   request.keys = std::move(keys);
   uint64_t op_id = operations_.add();
-  Operation& op = add(now, op_id, std::move(request));
-  op.asker = {false, link, id};
+  Operation& op = add(now, op_id, std::move(request), {false, link, id});
   op.phase = Phase::kPulling;
   op.asked_us = now.mono_us;
   op.losses = store_.losses();

@@ -113,8 +113,6 @@ class Lane {
   void accepted_from(LinkId link, std::string host);
   size_t accepted(Now now, LinkId link, std::string_view bytes);
   void accepted_closed(LinkId link);
-  // kNoNode before its hello.
-  [[nodiscard]] NodeIndex dialer_of(LinkId link) const;
 
   // Requests: see coordinator.h.
   [[nodiscard]] Plan plan(std::span<const Token> tokens, bool write, bool may_split,
@@ -126,6 +124,7 @@ class Lane {
     return coordinator_.companions(token, write, level);
   }
   void begin(Now now, Request request) { coordinator_.begin(now, std::move(request)); }
+  void withdraw(uint64_t request) { coordinator_.withdraw(request); }
   void ran(Now now, uint64_t run, std::string reply, std::vector<Frame> frames,
            LogPosition logged = 0) {
     coordinator_.ran(now, run, std::move(reply), std::move(frames), logged);

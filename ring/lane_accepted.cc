@@ -82,11 +82,7 @@ void Lane::accepted_closed(LinkId id) {
   Inbound* inbound = inbound_of(found->second);
   if (inbound != nullptr && inbound->link == id) inbound->link = 0;
   accepted_.erase(found);
-}
-
-NodeIndex Lane::dialer_of(LinkId id) const {
-  const auto found = accepted_.find(id);
-  return found == accepted_.end() ? kNoNode : found->second.node;
+  coordinator_.withdraw_all_of(id);
 }
 
 void Lane::close(LinkId id, std::string reason) {
@@ -130,6 +126,9 @@ std::string Lane::handle_accepted(Now now, LinkId id, AcceptedLink& link,
       if (good) coordinator_.handle_forward(now, id, message.id, forward);
       return good ? "" : bad();
     }
+    case MessageKind::kWithdraw:
+      coordinator_.handle_withdraw(id, message.id);
+      return "";
     case MessageKind::kCompare: {
       Compare compare;
       good = read_body(message.body, &compare);

@@ -11,6 +11,7 @@ ring_sources = files(
   'coordinator_plan.cc',
   'coordinator_pulls.cc',
   'coordinator_quorum.cc',
+  'coordinator_withdraw.cc',
   'failure_detector.cc',
   'frontier.cc',
   'gateways.cc',

@@ -77,6 +77,7 @@ struct Outbox {
   // Some of those bytes prove that this node is alive, and must not wait for `runs`.
   bool is_urgent = false;
   std::vector<Run> runs;
+  std::vector<uint64_t> withdrawn;  // If these runs wait for an element, end them as at a timeout.
   std::vector<Answer> answers;
   std::vector<Publication> publications;
   std::vector<Refusal> refusals;
@@ -85,7 +86,7 @@ struct Outbox {
   [[nodiscard]] bool empty() const {
     auto is_empty = [](const auto& entry) { return entry.second.empty(); };
     return dials.empty() && hangups.empty() && closes.empty() && runs.empty() && answers.empty() &&
-           publications.empty() && refusals.empty() && notes.empty() &&
+           withdrawn.empty() && publications.empty() && refusals.empty() && notes.empty() &&
            std::all_of(to_nodes.begin(), to_nodes.end(), is_empty) &&
            std::all_of(to_links.begin(), to_links.end(), is_empty);
   }
@@ -96,6 +97,7 @@ struct Outbox {
     closes.clear();
     is_urgent = false;
     runs.clear();
+    withdrawn.clear();
     answers.clear();
     publications.clear();
     refusals.clear();

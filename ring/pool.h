@@ -35,6 +35,9 @@ class Pool {
 
   // Null if it was erased.
   [[nodiscard]] T* find(uint64_t id) { return contains(id) ? &objects_[id % kPlaces] : nullptr; }
+  [[nodiscard]] const T* find(uint64_t id) const {
+    return contains(id) ? &objects_[id % kPlaces] : nullptr;
+  }
   [[nodiscard]] bool contains(uint64_t id) const {
     size_t place = id % kPlaces;
     return id != 0 && place < ids_.size() && ids_[place] == id;

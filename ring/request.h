@@ -42,6 +42,8 @@ struct Request {
   // Running it twice has the same effect as running it once, so another node may try it even when
   // its outcome is unknown. Reads always count as repeatable.
   bool repeatable = false;
+  // It takes something for a client that may go meanwhile: see Coordinator::withdraw().
+  bool is_withdrawable = false;
   Level level = Level::kDcOne;
   uint8_t hops = 0;               // How often it was forwarded so far.
   NodeIndex only_node = kNoNode;  // The only node that may run it; kNoNode: any owner may.

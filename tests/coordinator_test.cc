@@ -464,6 +464,34 @@ TEST_CASE("who stands in waits until the origin's lease has ended, and the origi
   CHECK(ring.lanes[stands_in]->coordinator().counts().stood_in == 2);
 }
 
+TEST_CASE("a request that is withdrawn runs only if it need not wait") {
+  SmallRing ring;
+  const NodeIndex origin = origin_of(ring, "a");
+  const NodeIndex stands_in = origin_of(ring, "a", origin);
+  const auto other = static_cast<NodeIndex>(3 - origin - stands_in);
+  ring.pass(2000);
+  SUBCASE("on its way") {
+    ring.hold(other, origin);
+    ring.begin(other, "a=1", Level::kDcQuorum);
+    ring.lanes[other]->withdraw(1);
+    ring.release();
+    CHECK(ring.answers == std::vector<std::string>{"0 OK"});
+    return;
+  }
+  ring.cut(origin, other);
+  ring.begin(other, "a=1", Level::kDcQuorum);
+  SUBCASE("while it waits for a lease") {
+    ring.lanes[other]->withdraw(1);
+    ring.pass(600);
+    CHECK(ring.answers == std::vector{"1 " + std::string(Coordinator::kWithdrawnReply)});
+  }
+  SUBCASE("by the end of its link") {
+    ring.cut(other, stands_in);
+    ring.pass(600);
+  }
+  for (const auto& store : ring.stores) CHECK(store->registers["a"].value.empty());
+}
+
 TEST_CASE("a write that is held up is not acknowledged if another rack has written without it") {
   SmallRing ring;
   ring.timeout_ms = 5000;

@@ -158,6 +158,13 @@ class RedisClusterTest(unittest.TestCase):
             self.assertEqual(done.returncode, 0, done.stderr[-2000:])
             self.assertGreater(int(re.search(rb"done (\d+)", done.stdout).group(1)), 500)
 
+    def test_a_select_that_is_refused_in_a_transaction_changes_nothing(self):
+        with Ring(racks=1, nodes=2, options=OPTIONS) as ring, ring.client(ring.nodes[0]) as client:
+            (far,) = ring.keys_of(ring.nodes[1], 1)
+            client.must("SET", far, "v")
+            calls = [("MULTI",), ("SELECT", 1), ("GET", far), ("EXEC",), ("GET", far)]
+            self.assertEqual(client.pipeline(calls)[-1], b"v")
+
     def test_all_nodes_must_agree(self):
         with Ring(racks=2, options=OPTIONS) as ring:
             other = ring.nodes[1]

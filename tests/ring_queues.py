@@ -209,5 +209,45 @@ class QueueTest(unittest.TestCase):
         self.assertIn(b"WRONGTYPE", self.client.call("BRPOP", *QUEUES, 1))
 
 
+class ChangeOfOwnerTest(unittest.TestCase):
+    def test_a_worker_that_goes_after_the_owner_is_back_takes_no_job(self):
+        with Ring(racks=2, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
+            near, owner = ring.nodes[:2]
+            (key,) = ring.keys_of(owner, 1)
+
+            def set_state(state):
+                ring.set_state(owner, state)
+                shown = state.upper().encode()
+                ring.await_true(state, lambda: ring.status_line(near, owner).startswith(shown))
+
+            set_state("standby")
+            worker = ring.client(near)
+            worker.send("BLPOP", key, 0)  # It waits in the other rack.
+            time.sleep(0.05)
+            set_state("normal")
+            worker.close()
+            time.sleep(0.1)
+            client.must("RPUSH", key, "job")
+            time.sleep(0.2)
+            self.assertEqual(client.must("LPOP", key), b"job")
+
+    def test_a_worker_that_goes_while_a_lease_runs_out_takes_no_job(self):
+        with Ring(options=QUORUM) as ring, ring.client(ring.nodes[0]) as client:
+            time.sleep(1)  # The origins have their leases.
+            workers = [ring.client(ring.nodes[0]) for _ in QUEUES]
+            ring.kill(ring.nodes[2])
+            time.sleep(0.05)
+            for worker, queue in zip(workers, QUEUES):
+                worker.send("BLPOP", queue, 0)
+            time.sleep(0.05)
+            for worker in workers:
+                worker.close()
+            time.sleep(0.05)
+            client.must("CLIENT", "CONSISTENCY", "WRITE", "dc_one")
+            client.pipeline([("RPUSH", queue, "job") for queue in QUEUES])
+            time.sleep(1)
+            self.assertEqual(client.must("EXISTS", *QUEUES), len(QUEUES))
+
+
 if __name__ == "__main__":
     local_ring.main()

@@ -268,6 +268,7 @@ class SmallRing {
     request.id = 1;
     request.write = !command.ends_with('?');
     request.repeatable = repeatable;
+    request.is_withdrawable = true;
     request.level = level;
     request.only_node = only_node;
     request.deadline_us = now.mono_us + timeout_ms * kMicrosPerMs;

@@ -203,7 +203,6 @@ void LaneDriver::lost(PeerLink& link) {
       lane_->link_closed(ring_now(), link.node);
       break;
     case PeerLink::Role::kAccepted:
-      lost_dialers_.push_back(lane_->dialer_of(link.id));
       lane_->accepted_closed(link.id);
       break;
     case PeerLink::Role::kGreeting:
@@ -416,12 +415,10 @@ void LaneDriver::turn() {
     if (now.mono_us >= lane_->next_timeout()) lane_->handle_timeout(now);
     std::swap(box_, lane_->drain());
     // Everything that this wake-up has for a peer is sent at once.
-    if (box_.empty() && flush_links() && lost_dialers_.empty()) break;
+    if (box_.empty() && flush_links()) break;
     act(box_);
     box_.clear();
     runs_.run_queued();
-    // Only now, since the last bytes of a link may have brought another wait.
-    for (NodeIndex node : std::exchange(lost_dialers_, {})) runs_.end_waits_of(node);
   }
   gate_.flush_answered();
   if (gate_.is_closed() && lane_->coordinator().unanswered() == 0 && thread_.has_delivered()) {
@@ -461,6 +458,7 @@ void LaneDriver::act(Outbox& box) {
   for (const Outbox::Close& close : box.closes) close_link(close.link, close.reason);
   for (const Outbox::Dial& wanted : box.dials) dial(wanted);
   if (box.is_urgent && !box.runs.empty()) (void)flush_links();
+  for (uint64_t run : box.withdrawn) runs_.withdraw(run);
   runs_.queue(box.runs);
   for (Outbox::Answer& answer : box.answers) gate_.answer(answer);
   for (const Outbox::Refusal& refusal : box.refusals) log_refusal(refusal);

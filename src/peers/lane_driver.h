@@ -156,7 +156,6 @@ class LaneDriver {
   std::map<LinkId, std::unique_ptr<PeerLink>> accepted_;
   std::vector<std::unique_ptr<PeerLink>> greeting_;
   std::vector<std::unique_ptr<PeerLink>> closed_;  // Freed at the end of the wake-up.
-  std::vector<NodeIndex> lost_dialers_;  // Of the accepted links that have ended in this turn.
   // What was logged about a node since it was last linked; for links that others opened, at
   // kNoNode.
   std::map<NodeIndex, std::set<std::string>> troubles_;

@@ -147,8 +147,6 @@ void RemoteRuns::retry(std::unique_ptr<Job> job) {
 
 void RemoteRuns::note_needs(Job& job) {
   Server& server = node_.server();
-  const auto facts = decode_session_facts(job.run.context);
-  job.ticket = facts ? facts->ticket : 0;
   job.slots.clear();
   job.needs_memory = false;
   for_each_request(job.run.command, [&](Args args) {
@@ -227,10 +225,8 @@ void RemoteRuns::try_current() {
   } else if (facts->only_node != kNoNode && facts->only_node != node_.self()) {
     session.reply.error("TRYAGAIN the request is meant for another node");
   } else {
-    attempt.ticket = facts->ticket;
     // Later requests could overtake it, and nobody knows which keys its scripts will use.
     attempt.keeps_loop = facts->scripts_reach_keys;
-    if (facts->ticket != 0) abandon(facts->ticket);
     run_requests(session, *facts, job, &attempt);
   }
   made.replies = session.out.view();
@@ -249,7 +245,6 @@ void RemoteRuns::try_current() {
   if (!conclude(job, std::move(attempt), session_)) return park(std::move(current_));
   // Moving a run out frees its bytes, which may be many.
   (void)std::exchange(job.run, {});
-  job.is_abandoned = false;
 }
 
 bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& session) {
@@ -271,7 +266,7 @@ bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& se
   if (attempt.ran == Ran::kBlocked) {
     // Before every command, keys may be evicted.
     lane_.publish(std::move(made.frames));
-    begin_wait(job, attempt.ticket, std::move(session));
+    begin_wait(job.run.run, std::move(session));
     return true;
   }
   if (made.frames.empty()) made.before = 0;

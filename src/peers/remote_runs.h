@@ -73,8 +73,8 @@ class RemoteRuns {
   void take_over();
   // Answers blocked commands whose deadline has come.
   void time_out(int64_t now_ms);
-  // The clients of that node could not be told of an element: they take none.
-  void end_waits_of(NodeIndex node);
+  // The same for one whose client has gone. If it has not blocked yet, it ends when it does.
+  void withdraw(uint64_t run);
   [[nodiscard]] size_t blocked() const { return blocked_.size(); }
   [[nodiscard]] size_t parked() const { return parked_.size(); }
 
@@ -93,7 +93,6 @@ class RemoteRuns {
   struct Attempt {
     Ran ran = Ran::kDone;
     size_t ran_bytes = 0;  // Of the requests that are done with.
-    uint64_t ticket = 0;
     bool has_loop = true;
     bool keeps_loop = false;  // However long it takes.
     Progress progress;
@@ -112,12 +111,6 @@ class RemoteRuns {
     // These are set by note_needs().
     std::vector<SlotIndex> slots;
     bool needs_memory = false;
-    uint64_t ticket = 0;
-    bool is_abandoned = false;  // Its client has gone, so it must not block.
-  };
-  struct Blocked {
-    std::unique_ptr<Client> session;
-    uint64_t ticket = 0;
   };
 
   [[nodiscard]] std::unique_ptr<Client> make_session();
@@ -146,9 +139,7 @@ class RemoteRuns {
   void run_command(Client& session, Args args, int64_t now_ms, Attempt* attempt);
   [[nodiscard]] bool watches_hold(Client& session, const SessionFacts& facts, Attempt* attempt);
   [[nodiscard]] bool is_unchanged(const WatchedVersion& watched);
-  void begin_wait(const Job& job, uint64_t ticket, std::unique_ptr<Client> session);
-  // Ends the wait of the command with that ticket, also if it has not begun yet.
-  void abandon(uint64_t ticket);
+  void begin_wait(uint64_t run, std::unique_ptr<Client> session);
   // Answers a blocked command as at its timeout, unless it is being served.
   void end_wait(uint64_t run);
   void forget_blocked(uint64_t run);
@@ -166,9 +157,8 @@ class RemoteRuns {
   size_t away_count_ = 0;
   bool is_behind_ = false;
   std::unique_ptr<Client> session_;
-  std::unordered_map<uint64_t, Blocked> blocked_;     // By run.
-  std::unordered_map<uint64_t, uint64_t> tickets_;    // Their runs, by SessionFacts::ticket.
-  std::set<std::pair<int64_t, uint64_t>> deadlines_;  // Of those that have one.
+  std::unordered_map<uint64_t, std::unique_ptr<Client>> blocked_;  // Sessions, by run.
+  std::set<std::pair<int64_t, uint64_t>> deadlines_;               // Of those that have one.
 
   // The runs that are not done, in the order in which they came.
   std::deque<std::unique_ptr<Job>> parked_;

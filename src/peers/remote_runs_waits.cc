@@ -3,7 +3,6 @@
 // The part of RemoteRuns for blocking commands that wait: until they are served, time out, or lose
 // their client.
 #include <utility>
-#include <vector>
 
 #include "engine/blocking.h"
 #include "src/peers/lane_driver.h"
@@ -13,19 +12,16 @@
 
 namespace dyno {
 
-void RemoteRuns::begin_wait(const Job& job, uint64_t ticket, std::unique_ptr<Client> session) {
-  const uint64_t run = job.run.run;
+void RemoteRuns::begin_wait(uint64_t run, std::unique_ptr<Client> session) {
   const int64_t deadline_ms = session->waiter->deadline_ms;
   if (deadline_ms != 0) deadlines_.insert({deadline_ms, run});
-  blocked_[run] = {std::move(session), ticket};
-  if (ticket != 0) tickets_[ticket] = run;
+  blocked_[run] = std::move(session);
   lane_.blocked(run);
-  if (job.is_abandoned) end_wait(run);
+  if (lane_.coordinator().is_withdrawn(run)) end_wait(run);
 }
 
-void RemoteRuns::abandon(uint64_t ticket) {
-  if (const auto waits = tickets_.find(ticket); waits != tickets_.end()) end_wait(waits->second);
-  for (const auto& job : parked_) job->is_abandoned |= job->ticket == ticket;
+void RemoteRuns::withdraw(uint64_t run) {
+  if (blocked_.contains(run)) end_wait(run);
 }
 
 void RemoteRuns::served(uint64_t run, const std::shared_ptr<Waiter>& waiter) {
@@ -36,7 +32,7 @@ void RemoteRuns::served(uint64_t run, const std::shared_ptr<Waiter>& waiter) {
     }
     return;
   }
-  if (found->second.session->waiter != waiter) return;
+  if (found->second->waiter != waiter) return;
   if (waiter->keys.size() > 1) node_.server().executor().leave_queues(waiter);
   std::string reply(waiter->reply.view());
   reply_bytes_ += reply.size();
@@ -53,20 +49,8 @@ void RemoteRuns::time_out(int64_t now_ms) {
   }
 }
 
-void RemoteRuns::end_waits_of(NodeIndex node) {
-  const auto is_of_node = [node](uint64_t ticket) {
-    return ticket != 0 && ticket >> SessionFacts::kClientBits == node;
-  };
-  std::vector<uint64_t> runs;
-  for (const auto& [ticket, run] : tickets_) {
-    if (is_of_node(ticket)) runs.push_back(run);
-  }
-  for (uint64_t run : runs) end_wait(run);
-  for (const auto& job : parked_) job->is_abandoned |= is_of_node(job->ticket);
-}
-
 void RemoteRuns::end_wait(uint64_t run) {
-  const std::shared_ptr<Waiter> waiter = blocked_.at(run).session->waiter;
+  const std::shared_ptr<Waiter> waiter = blocked_.at(run)->waiter;
   if (!waiter->claim()) return;
   node_.server().executor().leave_queues(waiter);
   Reply reply(&waiter->reply, waiter->protocol);
@@ -77,9 +61,7 @@ void RemoteRuns::end_wait(uint64_t run) {
 
 void RemoteRuns::forget_blocked(uint64_t run) {
   const auto found = blocked_.find(run);
-  deadlines_.erase({found->second.session->waiter->deadline_ms, run});
-  const auto ticket = tickets_.find(found->second.ticket);
-  if (ticket != tickets_.end() && ticket->second == run) tickets_.erase(ticket);
+  deadlines_.erase({found->second->waiter->deadline_ms, run});
   blocked_.erase(found);
 }
 

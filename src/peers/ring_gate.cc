@@ -394,12 +394,13 @@ RingGate::Place RingGate::add_place(Client& client, bool write, std::span<const 
   return place;
 }
 
-void RingGate::begin(uint64_t client, const Place& place, Asked asked, Then then) {
+uint64_t RingGate::begin(uint64_t client, const Place& place, Asked asked, Then then) {
   const uint64_t id = waiting_.add();
   Waiting& waiting = *waiting_.find(id);
   waiting.owed.push_back({client, place});
   waiting.then = std::move(then);
   send(id, std::move(asked));
+  return id;
 }
 
 void RingGate::send(uint64_t id, Asked asked) {
@@ -408,6 +409,7 @@ void RingGate::send(uint64_t id, Asked asked) {
   request.id = id;
   request.write = asked.write;
   request.repeatable = !asked.write || asked.is_repeatable;
+  request.is_withdrawable = asked.is_withdrawable;
   request.level = asked.level;
   request.only_node = asked.facts.only_node;
   request.deadline_us = kNever;

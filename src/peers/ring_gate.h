@@ -159,6 +159,7 @@ class RingGate {
     Level level = Level::kDcOne;
     bool write = false;
     bool is_repeatable = false;  // It only reads, but where a write would run.
+    bool is_withdrawable = false;
     bool has_deadline = true;
     int64_t waits_us = 0;  // How long the command may block, which ring.timeout does not cover.
   };
@@ -196,7 +197,8 @@ class RingGate {
   // Where a client's request runs: the lane's plan, which at DC_ONE stays in this rack.
   [[nodiscard]] Plan plan_of(std::span<const Token> tokens, bool write, bool may_split,
                              Level level) const;
-  void begin(uint64_t client, const Place& place, Asked asked, Then then);
+  // Returns the id of the request.
+  uint64_t begin(uint64_t client, const Place& place, Asked asked, Then then);
   void send(uint64_t id, Asked asked);
   // Appends a request in a form that any node can run: a script that this node knows is sent as
   // text, unless it is among `sent`.
@@ -261,7 +263,8 @@ class RingGate {
   // Begins a slice, at the level that the client has now.
   void begin_slice(const Client& client, Blocked blocked);
   void wait_at_owner(const Blocked& blocked);
-  void end_slice(const Blocking& blocking);
+  // Begins a request that may take an element, and is withdrawn if the client goes.
+  void begin_taking(const Blocked& blocked, Asked asked, Then then);
   // Those from `first` up to, not including, `end`; then it waits.
   void try_sources(const Blocked& blocked, size_t first, size_t end);
   void wait_for_source(const Blocked& blocked);
@@ -340,8 +343,8 @@ class RingGate {
   std::vector<Group> groups_;           // Not yet started.
   std::unique_ptr<CopiedKeys> copies_;  // Made when first needed, and used by side_ only.
   Pool<ReplicaWait> waits_;
-  TimerQueue wait_looks_;                           // One for each of them; may outlive it.
-  std::unordered_map<uint64_t, Blocked> at_owner_;  // By client: in wait_at_owner().
+  TimerQueue wait_looks_;                          // One for each of them; may outlive it.
+  std::unordered_map<uint64_t, uint64_t> taking_;  // The requests of begin_taking(), by client.
   bool is_closed_ = false;
   uint64_t groups_made_ = 0;
   size_t wide_requests_ = 0;

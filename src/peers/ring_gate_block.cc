@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Blocking commands of a ring's clients. They wait for one slice of their timeout at a time, so
-// that they follow the keys to another node. When a client goes, its slice is ended by another
-// request with the same ticket (session_facts.h), which takes the same way.
+// that they follow the keys to another node. When a client goes, its slice is withdrawn.
 //
 // As a rule a command waits where it would run, and takes there what arrives. At a quorum level
 // only a key's origin may do that: clients that waited at two replicas would both get the same
@@ -110,7 +109,6 @@ RingGate::Take RingGate::take_blocking(Client& client, const CommandSpec& spec, 
   // A client that has sent all gets only what is there.
   if (client.has_sent_all) end_us = 0;
   asked.command.clear();
-  asked.facts.ticket = uint64_t{node_.self()} << SessionFacts::kClientBits | client.id;
   Blocking blocking{client.id, place, &spec, {args.begin(), args.end()}, std::move(asked), end_us};
   begin_slice(client, std::make_shared<const Blocking>(std::move(blocking)));
   return Take::kTaken;
@@ -160,29 +158,32 @@ void RingGate::wait_at_owner(const Blocked& blocked) {
   words[timeout_index(*blocked->spec, words.size())] = slice;
   Asked asked = blocked->asked;
   asked.waits_us = static_cast<int64_t>(kSliceS * 1e6);
-  at_owner_[blocked->client] = blocked;
   append_request(&asked.command, words);
-  begin(blocked->client, blocked->place, std::move(asked), [this, blocked](std::string reply) {
-    at_owner_.erase(blocked->client);
+  begin_taking(blocked, std::move(asked), [this, blocked](std::string reply) {
     if (!is_null_reply(reply)) return settle(blocked->client, blocked->place, std::move(reply));
     if (waits_on(*blocked)) begin_slice(*thread_.find_client(blocked->client), blocked);
   });
 }
 
-void RingGate::end_waiting(const Client& client) {
-  const auto found = at_owner_.find(client.id);
-  if (found != at_owner_.end()) end_slice(*found->second);
+void RingGate::begin_taking(const Blocked& blocked, Asked asked, Then then) {
+  asked.is_withdrawable = true;
+  Then unless_withdrawn = [this, blocked, then = std::move(then)](std::string reply) {
+    taking_.erase(blocked->client);
+    if (reply != Coordinator::kWithdrawnReply) return then(std::move(reply));
+    if (waits_on(*blocked)) begin_slice(*thread_.find_client(blocked->client), blocked);
+  };
+  taking_[blocked->client] =
+      begin(blocked->client, blocked->place, std::move(asked), std::move(unless_withdrawn));
 }
 
-void RingGate::end_slice(const Blocking& blocking) {
-  Asked asked = blocking.asked;
-  append_request(&asked.command, {"PING"});
-  begin(blocking.client, blocking.place, std::move(asked), [](const std::string&) {});
+void RingGate::end_waiting(const Client& client) {
+  const auto found = taking_.find(client.id);
+  if (found != taking_.end()) lane_.withdraw(found->second);
 }
 
 void RingGate::close() {
   if (std::exchange(is_closed_, true)) return;
-  for (const auto& [client, blocked] : at_owner_) end_slice(*blocked);
+  for (const auto& [client, request] : taking_) lane_.withdraw(request);
 }
 
 void RingGate::try_sources(const Blocked& blocked, size_t first, size_t end) {
@@ -194,8 +195,7 @@ void RingGate::try_sources(const Blocked& blocked, size_t first, size_t end) {
     }
     if (first + 1 < end || waits_on(*blocked)) try_sources(blocked, first + 1, end);
   };
-  begin(blocked->client, blocked->place, blocked->attempt(blocked->sources()[first]),
-        std::move(then));
+  begin_taking(blocked, blocked->attempt(blocked->sources()[first]), std::move(then));
 }
 
 void RingGate::wait_for_source(const Blocked& blocked) {

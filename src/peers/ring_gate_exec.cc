@@ -42,6 +42,11 @@ bool runs_script(const QueuedCommand& queued) {
   return (queued.spec->flags & kRunsScript) != 0;
 }
 
+// The user's rules may have changed since the command was queued.
+bool is_allowed(const Client& client, const QueuedCommand& queued) {
+  return !is_limited(client) || client.permissions->allows(*queued.spec, queued.args);
+}
+
 // The first version of a key counts.
 void add_watch(Client& client, int db, const std::string& name, RemoteWatch version) {
   if (client.remote_watches.try_emplace({db, name}, version).second) {
@@ -91,14 +96,14 @@ bool RingGate::append_transaction(const Client& client, std::string* out) {
 // why it cannot run on a ring; empty if it can.
 std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) const {
   const Keyspace& keyspace = node_.server().keyspace();
-  const int64_t databases = node_.server().config().client.databases.load();
+  const Config& config = node_.server().config();
+  const int64_t databases = config.ring.redis_cluster ? 1 : config.client.databases.load();
   *db = client.db;
   std::vector<int> indexes;
   std::vector<Token> tokens;
   for (const QueuedCommand& queued : client.queue) {
     // The owner checks all other commands again, but gets any script as EVAL.
-    if (runs_script(queued) && is_limited(client) &&
-        !client.permissions->allows(*queued.spec, queued.args)) {
+    if (runs_script(queued) && !is_allowed(client, queued)) {
       return permission_error(client, *queued.spec, queued.args, Permissions::When::kInExec);
     }
     Special special = special_of(*queued.spec);
@@ -112,7 +117,7 @@ std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) con
     }
     // Like a write, PUBLISH must not run twice.
     asked->write = asked->write || (queued.spec->flags & (kWrite | kPubSub)) != 0;
-    if (queued.spec->name == "SELECT") {
+    if (queued.spec->name == "SELECT" && is_allowed(client, queued)) {
       auto to = parse_int64(queued.args[1]);
       if (to && *to >= 0 && *to < databases) *db = static_cast<int>(*to);
     }

@@ -11,8 +11,7 @@
 //                     then node:u16 follows
 //                   8 not everything is allowed to a script or a transaction: then size:u32
 //                     byte[size] follows, the user as Acl::describe_for() has it
-//                   16 then ticket:u64 follows, which names the client. The request ends any wait
-//                     of an earlier one with that ticket
+//                   16 is retired
 //                   32 scripts may use keys that they have not declared
 //   watched := db:u8 low:u64 high:u64 size:u32 byte[size]      a key under WATCH, and its version
 #pragma once
@@ -40,9 +39,7 @@ struct SessionFacts {
   bool is_transaction = false;
   bool scripts_reach_keys = false;
   NodeIndex only_node = kNoNode;  // kNoNode: any owner may run it.
-  static constexpr int kClientBits = 48;
-  uint64_t ticket = 0;  // 0: none. The index of the node, then the id of its client.
-  std::string user;     // Empty: everything is allowed.
+  std::string user;               // Empty: everything is allowed.
   std::vector<WatchedVersion> watched;
 };
 
