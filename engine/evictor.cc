@@ -184,23 +184,11 @@ EvictionPolicy Evictor::policy() const {
   }
 }
 
-bool Evictor::only_volatile() const {
-  switch (policy()) {
-    case EvictionPolicy::kVolatileLru:
-    case EvictionPolicy::kVolatileLfu:
-    case EvictionPolicy::kVolatileRandom:
-    case EvictionPolicy::kVolatileTtl:
-      return true;
-    default:
-      return false;
-  }
-}
-
 int64_t Evictor::score(const Entry* entry, int64_t now_ms) const {
   // Old keys that have to stay would otherwise be found again and again, instead of others.
   size_t bytes = 0;
   if (moves_ && disk_form(entry, &bytes) == DiskForm::kNone) return -1;
-  if (only_volatile() && !entry->has_deadline()) return -1;
+  if (is_volatile(policy()) && !entry->has_deadline()) return -1;
   switch (policy()) {
     case EvictionPolicy::kVolatileLru:
     case EvictionPolicy::kAllKeysLru:
@@ -221,7 +209,7 @@ int64_t Evictor::score(const Entry* entry, int64_t now_ms) const {
 
 size_t Evictor::gather(const Slot& slot, Search* search, Batch* batch) const {
   // Neighbours in a table are as random as any other keys, and cost less.
-  const bool volatile_only = only_volatile();
+  const bool volatile_only = is_volatile(policy());
   const auto wanted = static_cast<size_t>(search->wanted);
   const auto step = static_cast<uint32_t>(volatile_only ? batch->size() : wanted);
   size_t count = 0;
@@ -246,7 +234,7 @@ bool Evictor::sample_slot(SlotIndex index, int64_t now_ms, Search* search, Pool*
   while (search->goes_on() && search->left > 0) {
     const auto lock = lock_soon(slot);
     if (!lock) return false;
-    const uint32_t keys = only_volatile() ? slot.deadline_count : slot.table.size();
+    const uint32_t keys = is_volatile(policy()) ? slot.deadline_count : slot.table.size();
     if (keys == 0 || (moves_ && keys == executor_.keyspace().cold_count(index))) {
       search->left = 0;
     } else if (search->left == kPositions) {
@@ -270,7 +258,7 @@ bool Evictor::sample_slot(SlotIndex index, int64_t now_ms, Search* search, Pool*
 
 bool Evictor::sample(Pool* pool, int wanted, int64_t now_ms) {
   static thread_local SlotDraw slots;
-  const bool volatile_only = only_volatile();
+  const bool volatile_only = is_volatile(policy());
   // When memory is full, every command comes here, and a look at all slots takes long.
   if (slots.found_none() && count_keys(volatile_only) <= 0) return false;
   const auto of = moves_          ? SlotDraw::Of::kWarm

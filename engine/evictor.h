@@ -78,7 +78,6 @@ class Evictor {
   bool sample_slot(SlotIndex index, int64_t now_ms, Search* search, Pool* pool) const;
   // Collects the next few of a slot's keys that may be evicted; the slot is locked.
   [[nodiscard]] size_t gather(const Slot& slot, Search* search, Batch* batch) const;
-  [[nodiscard]] bool only_volatile() const;
   [[nodiscard]] EvictionPolicy policy() const;
 
   Executor& executor_;

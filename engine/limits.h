@@ -20,6 +20,11 @@ enum class EvictionPolicy : uint8_t {
   kAllKeysRandom,
   kNoEviction,
 };
+// The policy takes only keys with a deadline.
+[[nodiscard]] constexpr bool is_volatile(EvictionPolicy policy) {
+  return policy == EvictionPolicy::kVolatileLru || policy == EvictionPolicy::kVolatileLfu ||
+         policy == EvictionPolicy::kVolatileRandom || policy == EvictionPolicy::kVolatileTtl;
+}
 
 // A number that is read on hot paths and changed rarely.
 class Setting {

@@ -47,6 +47,8 @@ void Bootstrap::heard(NodeIndex node, NodeState state, bool can_fill, bool is_tr
   if (may_give && serves) peer.donor = true;
   peer.is_partial |= peer.donor && !peer.pulled && !is_complete;
   peer.expected = began_empty_ && is_new && !serves && (peer.has_data || peer.distrusted);
+  peer.is_fellow |= is_new && peer.near && peer.has_data && !began_empty_ && !filled_;
+  peer.is_trusted = is_trusted;
   peer.settled = true;
 }
 
@@ -66,7 +68,9 @@ void Bootstrap::begin_anew(Now now) {
   filled_ = alone_ = false;
   needs_donor_ = true;
   anew_us_ = now.mono_us;
-  for (auto& [node, peer] : peers_) peer.pulled = peer.donor = peer.is_partial = false;
+  for (auto& [node, peer] : peers_) {
+    peer.pulled = peer.donor = peer.is_partial = peer.is_fellow = false;
+  }
 }
 
 void Bootstrap::keep_out(Now now) {
@@ -99,7 +103,7 @@ bool Bootstrap::lacks(Now now) const {
   for (const auto& [node, peer] : peers_) {
     const bool may_come =
         peer.there || (!peer.unreachable && now.mono_us - peer.silent_us < patience_us);
-    const bool is_awaited = peer.donor && !peer.pulled && may_come;
+    const bool is_awaited = peer.is_to_pull() && may_come;
     if (is_awaited && peer.near) return true;
     awaits_far |= is_awaited;
     if (peer.near && peer.donor && peer.pulled && !peer.is_partial) near.push_back(node);
@@ -130,6 +134,7 @@ void Bootstrap::handle_timeout(Now now) {
   if (awaits_all_ && !has_pulled_all()) return;
   filled_ = true;
   needs_donor_ = awaits_all_ = false;
+  for (auto& [node, peer] : peers_) peer.is_fellow = false;
   // A donor that fell silent before it could be pulled from may come back.
   bool was_missed = std::any_of(peers_.begin(), peers_.end(), [](const auto& entry) {
     return entry.second.donor && !entry.second.pulled;
@@ -164,7 +169,7 @@ int64_t Bootstrap::next_timeout() const {
 std::vector<NodeIndex> Bootstrap::wanted() const {
   std::vector<NodeIndex> nodes;
   for (const auto& [node, peer] : peers_) {
-    if (peer.donor && peer.there && !peer.pulled) nodes.push_back(node);
+    if (peer.is_to_pull() && peer.there) nodes.push_back(node);
   }
   return nodes;
 }
@@ -172,7 +177,8 @@ std::vector<NodeIndex> Bootstrap::wanted() const {
 std::string Bootstrap::describe() const {
   std::string text = filled_ ? (alone_ ? "filled alone" : "filled") : "filling";
   for (const auto& [node, peer] : peers_) {
-    if (peer.donor) text += " " + std::to_string(node) + (peer.pulled ? " pulled" : " to pull");
+    if (peer.donor || peer.is_fellow)
+      text += " " + std::to_string(node) + (peer.pulled ? " pulled" : " to pull");
     if (peer.expected && !filled_) text += " " + std::to_string(node) + " expected";
   }
   return text + "\n";

@@ -19,6 +19,9 @@
 // its keys have no other: for kLongPatienceUs if that peer does not serve, since it may wait for
 // this node in turn; without end if it serves but is not trusted (completeness.h).
 //
+// Nodes of a data center that start together with data pull from each other, although none serves:
+// any of them may have been away before all were stopped, and nothing tells which.
+//
 // When a ring starts for the first time, no node serves. So a node whose peers are all away, or
 // filling their memory too, begins to serve, at the latest kGraceUs after it started. If a donor
 // appears later, the node had only been cut off: it stops serving and pulls. What it wrote in the
@@ -84,7 +87,7 @@ class Bootstrap {
   // Once true, it stays so.
   [[nodiscard]] bool may_pull() const { return may_pull_; }
   [[nodiscard]] bool has_pulled(NodeIndex node) const { return peers_.at(node).pulled; }
-  // The donors that are still to be pulled from.
+  // The peers that are still to be pulled from.
   [[nodiscard]] std::vector<NodeIndex> wanted() const;
   [[nodiscard]] std::string describe() const;
 
@@ -93,7 +96,9 @@ class Bootstrap {
     bool near = false;     // Of this data center.
     bool settled = false;  // Its initial state is known.
     bool donor = false;
-    bool has_data = false;     // As in greeted().
+    bool has_data = false;   // As in greeted().
+    bool is_fellow = false;  // It started together with this node, and both have data.
+    bool is_trusted = false;
     bool expected = false;     // It is to be a donor, but cannot yet.
     bool distrusted = false;   // It serves, but is not trusted.
     int64_t expected_us = -1;  // Since when; -1: not known yet.
@@ -103,6 +108,10 @@ class Bootstrap {
     bool there = false;
     bool unreachable = false;
     int64_t silent_us = -1;  // Since when it is away; -1: it is up.
+
+    [[nodiscard]] bool is_to_pull() const {
+      return !pulled && (donor || (is_fellow && is_trusted));
+    }
   };
   [[nodiscard]] bool lacks(Now now) const;
   [[nodiscard]] bool expects_donor(Now now) const;

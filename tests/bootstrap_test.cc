@@ -117,6 +117,24 @@ TEST_CASE("Nodes that have all lost their data do not take each other's word tha
   }
 }
 
+TEST_CASE("Nodes that start together with data pull from each other, as far as they trust") {
+  Example example;
+  Bootstrap machine(example.topology, 0);
+  machine.begin_with_data();
+  for (NodeIndex node = 1; node <= 2; ++node) {
+    machine.greeted(node, true);
+    machine.heard(node, NodeState::kLoading);
+  }
+  example.pass(machine, 1);
+  CHECK(machine.wanted() == std::vector<NodeIndex>{1, 2});
+  machine.pulled(1);
+  example.pass(machine, Bootstrap::kLongPatienceUs);
+  CHECK(!machine.is_filled());
+  machine.heard(2, NodeState::kLoading, true, /*is_trusted=*/false);
+  example.pass(machine, 1);
+  CHECK(machine.is_filled());
+}
+
 TEST_CASE("An empty node waits for a peer that has data, and is no donor yet") {
   for (const bool is_loading : {true, false}) {
     Example example;

@@ -66,6 +66,7 @@ def cases(long):
     yield "eviction", durable_cold.eviction_takes_keys
     yield "eviction of values on disk", durable_cold.eviction_takes_cold_keys
     yield "nothing to evict", durable_cold.values_move_when_nothing_may_be_evicted
+    yield "no eviction by a restart", durable_cold.reading_back_evicts_nothing_that_had_room
     yield "eviction while reading", durable_cold.eviction_while_reading
     yield "no eviction for buffers", durable_cold.nothing_is_evicted_for_buffers
     yield "rewritten values stay on disk", durable_cold.rewritten_values_stay_on_disk
@@ -104,6 +105,7 @@ def cases(long):
     yield "WAITAOF on a ring", durable_ring.waitaof_covers_forwarded_writes
     yield "a long WAITAOF on a ring", durable_ring.waitaof_outlasts_a_look_at_waiting_clients
     yield "a ring starts with one node emptied", durable_ring.one_is_emptied_while_all_are_down
+    yield "a ring starts with one node behind", durable_ring.one_is_behind_when_all_start
     yield "one disk of a ring is full", durable_ring.one_disk_is_full
     yield "two disks of a ring are full", durable_ring.two_disks_are_full
     yield "the only disk is full", durable_ring.the_only_disk_of_a_data_center_is_full

@@ -240,6 +240,21 @@ def values_move_when_nothing_may_be_evicted():
             require_bounded(node, client)
 
 
+def reading_back_evicts_nothing_that_had_room():
+    sessions = [("SET", "session%d" % i, "x", "EX", 100000) for i in range(2000)]
+    with Node(fsync="no", options=[*LIMIT, "--memory-maxmemory-policy", "volatile-lru"]) as node:
+        with node.client() as client:
+            fill(client, 20000)
+            client.must("CONFIG", "SET", "maxmemory", 2 * MEMORY)
+            client.pipeline(sessions)
+        node.shut_down()
+        node.start()
+        node.await_read()
+        with node.client() as client:
+            require_bounded(node, client)
+            same(client.must("EXISTS", *[words[1] for words in sessions]), len(sessions))
+
+
 def eviction_takes_cold_keys():
     """A policy that evicts, set while the node runs, also takes keys whose values are on disk."""
     count = 12000

@@ -252,6 +252,29 @@ def one_is_emptied_while_all_are_down():
             same(client.must("DBSIZE"), 3000)
 
 
+def one_is_behind_when_all_start(count=30000):
+    """It neither serves its old data, nor takes it for a backup."""
+    names = ["k%d" % i for i in range(count)]
+    with ring("always", "dc_one") as three:
+        behind, *others = three.nodes
+        with three.client(others[0]) as client:
+            client.pipeline([("SET", name, "old") for name in names])
+            three.await_settled()
+            three.kill(behind)
+            client.pipeline([("SET", name, "new") for name in names])
+            client.must("WAITAOF", 1, 1, 0)
+        for node in others:
+            three.kill(node)
+        three.start(behind)
+        three.await_true("it listens", lambda: three.ring_info(behind))
+        with three.client(behind) as client:
+            require(client.call("RING", "SNAPSHOT", "early").startswith(b"LOADING"), "a snapshot")
+            for node in others:
+                three.start(node)
+            three.await_true("it serves", lambda: isinstance(client.call("MGET", "k0"), list))
+            same(set(client.must("MGET", *names[::30])), {b"new"})
+
+
 def all_are_killed(fsync, cycles):
     """Nothing that a quorum has answered is lost."""
     acked = {}

@@ -10,6 +10,7 @@
 #include "engine/blocking.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
+#include "src/peers/ring_node.h"
 #include "src/server.h"
 #include "src/storage/storage.h"
 
@@ -26,6 +27,16 @@ Storage* storage_of(Context& c) {
   return storage;
 }
 
+// The same, but a node that is being filled has only a part of the data, which is no backup.
+Storage* storage_to_save(Context& c) {
+  Storage* storage = storage_of(c);
+  const RingNode* ring = client_of(c).server.ring();
+  if (storage == nullptr || ring == nullptr) return storage;
+  if (!ring->view()->nodes[ring->self()].is_being_filled()) return storage;
+  c.error("LOADING Dyno is filling its memory from its replicas: a snapshot would lack data");
+  return nullptr;
+}
+
 void reply_snapshot(Context& c, Storage& storage, std::string_view name) {
   std::string why = storage.snapshot(name);
   if (why.empty()) return c.reply.ok();
@@ -33,7 +44,7 @@ void reply_snapshot(Context& c, Storage& storage, std::string_view name) {
 }
 
 void save(Context& c) {
-  Storage* storage = storage_of(c);
+  Storage* storage = storage_to_save(c);
   if (storage == nullptr) return;
   if (storage->snapshot_state().is_running) {
     return c.error("ERR Background save already in progress");
@@ -44,7 +55,7 @@ void save(Context& c) {
 void bgsave(Context& c) {
   bool schedules = c.args.size() == 2 && is_word(c.args[1], "SCHEDULE");
   if (c.args.size() > 1 && !schedules) return c.error(errors::kSyntax);
-  Storage* storage = storage_of(c);
+  Storage* storage = storage_to_save(c);
   if (storage == nullptr) return;
   if (!storage->begin_snapshot(kSaved)) return c.error("ERR Background save already in progress");
   c.reply.simple("Background saving started");
@@ -75,7 +86,7 @@ bool is_name(std::string_view name) {
 }
 
 void snapshot(Context& c) {
-  Storage* storage = storage_of(c);
+  Storage* storage = storage_to_save(c);
   if (storage == nullptr) return;
   if (!is_name(c.args[2])) {
     return c.error(

@@ -8,6 +8,7 @@ dyno_server_sources += files(
   'slot_heat.cc',
   'spill.cc',
   'spill_readers.cc',
+  'spill_restart.cc',
   'storage.cc',
   'sync_waiters.cc',
   'value_store.cc',

@@ -40,8 +40,6 @@ constexpr int64_t kBatchFreedMin = int64_t{1} << 20;
 // Values that take more memory are read one by one.
 constexpr size_t kLargeBytes = size_t{256} << 10;
 constexpr int64_t kFreeUs = 1000;
-// How long reading data after a restart waits for the pages of one value to leave.
-constexpr int64_t kPagingWaitMs = 5000;
 
 thread_local AwaitedValue thread_wanted;
 
@@ -101,7 +99,8 @@ void Spill::stop() {
 }
 
 int64_t Spill::limit() const {
-  const bool moves = !server_.evicts() || lacks_victims_.load(std::memory_order_relaxed);
+  const bool moves = !server_.evicts() || lacks_victims_.load(std::memory_order_relaxed) ||
+                     spares_keys_.load(std::memory_order_relaxed);
   return moves ? int64_t{server_.limits().maxmemory_bytes} : 0;
 }
 
@@ -116,7 +115,7 @@ bool Spill::is_beyond(double share) const {
 // --- Network threads ----------------------------------------------------------------------------
 
 bool Spill::make_room() {
-  if (server_.evicts()) {
+  if (server_.evicts() && !spares_keys_.load(std::memory_order_relaxed)) {
     if (server_.make_room()) return true;
     lacks_victims_.store(true);
   }
@@ -447,41 +446,6 @@ void Spill::chill(Key& key, size_t memory_bytes) {
   SlotIndex slot = server_.keyspace().hash(key.name()).slot();
   std::lock_guard lock(mutex_);
   large_.insert({slot, key.db(), std::string(key.name())});
-}
-
-void Spill::evict_down() {
-  // What a node of a ring evicts goes to the others as well, whose data may be newer than what it
-  // reads here.
-  if (server_.ring() != nullptr) return;
-  Evictor& evictor = server_.evictor();
-  const int64_t limit = server_.limits().maxmemory_bytes;
-  while (limit > 0 && evictor.estimated_bytes() > limit) {
-    if (evictor.make_room()) continue;
-    lacks_victims_.store(true);
-    return await_room();
-  }
-}
-
-void Spill::let_go(SlotIndex slot, int db, std::string_view name) {
-  if (server_.evicts()) return evict_down();
-  int64_t room = limit();
-  if (room == 0 || coldest_.estimated_bytes() <= share_of_limit(kLowShare)) return;
-  std::unique_lock lock(server_.keyspace().slot(slot).lock);
-  LiveKey live(server_.executor(), db, name, INT64_MIN);
-  Key& key = live.key();
-  if (!key.exists() || key.is_cold()) return;
-  if (begin_paging(key)) {
-    lock.unlock();
-    // Its pages have to be written first.
-    return await_room();
-  }
-  ValueStore::Leaving leaving;
-  if (values_.mark(key, &leaving)) chill(key, leaving.memory_bytes);
-}
-
-void Spill::await_room() {
-  int64_t patience_ms = kPagingWaitMs;
-  wait_for_room(&patience_ms);
 }
 
 Spill::Figures Spill::figures() const {

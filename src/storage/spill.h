@@ -73,13 +73,17 @@ class Spill final : public ColdKeys {
   [[nodiscard]] bool is_over() const { return is_over_.load(); }
   // True when memory is within its limit, or will be soon. Starts to move values when necessary.
   [[nodiscard]] bool make_room();
-  // A key was read from disk with its value. The value leaves memory again if that is nearly full;
-  // with a policy that evicts, some keys are evicted if it is full.
+  // A key was read from disk after a restart. If the policy makes room by evicting keys, does so
+  // when memory is full, and returns true. Otherwise values have to leave.
+  [[nodiscard]] bool evict_while_reading();
+  // The value of that key leaves memory again if that is nearly full.
   // REQUIRES: nothing about the key has changed since, or changes before this returns; no slot is
   // locked.
   void let_go(SlotIndex slot, int db, std::string_view name);
   // For a value that cannot leave at once: waits a while if memory is full.
   void await_room();
+  // All keys have been read.
+  void end_reading();
 
   struct Figures {
     uint64_t moved = 0;    // Values that went to disk.
@@ -189,6 +193,7 @@ class Spill final : public ColdKeys {
   std::atomic<bool> is_stuck_{false};
   // The policy evicts, but has found no key, so that values move until there is room again.
   std::atomic<bool> lacks_victims_{false};
+  std::atomic<bool> spares_keys_{false};        // Values move instead, until end_reading().
   std::atomic<bool> finds_nothing_{false};      // The mover has had nothing to move for a while.
   std::atomic<int64_t> many_pages_read_us_{0};  // When a command last waited for many.
   std::atomic<bool> is_due_{false};             // The mover has been called.

@@ -328,7 +328,9 @@ std::string Storage::start() {
     const Stamp horizon = alone_ != nullptr ? replica_->clock().last() : kept_.known.horizon;
     warm_up_->set_on_read([this, spill, horizon](SlotIndex slot, int db, std::string_view name) {
       const int64_t now_ms = replica_->clock().now_ms(unix_time_ms());
-      if (!replica_->collect_loaded(slot, db, name, horizon, now_ms) || server_.evicts()) {
+      const bool has_changed = replica_->collect_loaded(slot, db, name, horizon, now_ms);
+      if (spill->evict_while_reading()) return;
+      if (!has_changed) {
         spill->let_go(slot, db, name);
       } else if (!log_->is_failing()) {
         spill->await_room();
@@ -337,7 +339,10 @@ std::string Storage::start() {
   }
   warm_up_->start(heat_.order(), [this, release] {
     release();
-    if (warm_up_->is_done()) store_.empty_cache();
+    if (warm_up_->is_done()) {
+      store_.empty_cache();
+      if (Spill* spill = server_.spill()) spill->end_reading();
+    }
     if (!warm_up_->failure().empty()) server_.fail("the data on disk cannot be read");
   });
   tender_ = std::thread([this] { tend(); });
