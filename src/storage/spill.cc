@@ -249,6 +249,7 @@ void Spill::move() {
       if (is_over() && !is_beyond(1)) let_in();
     } while (may_move && is_due && is_beyond(kLowShare) && !is_stopping());
     if (!is_beyond(kHighShare)) lacks_victims_.store(false);
+    look_at_restart();
     // A batch may have waited long for the disk.
     if (freed_ != 0) full_since_us += monotonic_us() - began_us;
     if (may_move || !is_due) moved_us = monotonic_us();

@@ -82,8 +82,6 @@ class Spill final : public ColdKeys {
   void let_go(SlotIndex slot, int db, std::string_view name);
   // For a value that cannot leave at once: waits a while if memory is full.
   void await_room();
-  // All keys have been read.
-  void end_reading();
 
   struct Figures {
     uint64_t moved = 0;    // Values that went to disk.
@@ -149,7 +147,10 @@ class Spill final : public ColdKeys {
   // Returns about how much memory that frees.
   int64_t chill(const Batch& batch);
 
+  // Restart: spill_restart.cc.
   void evict_down();
+  void look_at_restart();
+
   // From now on the value is on disk only. REQUIRES: the slot is locked.
   void chill(Key& key, size_t memory_bytes);
   // Large values that have moved still count as memory until they are freed, which takes a while.
@@ -193,7 +194,7 @@ class Spill final : public ColdKeys {
   std::atomic<bool> is_stuck_{false};
   // The policy evicts, but has found no key, so that values move until there is room again.
   std::atomic<bool> lacks_victims_{false};
-  std::atomic<bool> spares_keys_{false};        // Values move instead, until end_reading().
+  std::atomic<bool> spares_keys_{false};        // Values move instead, until the restart is over.
   std::atomic<bool> finds_nothing_{false};      // The mover has had nothing to move for a while.
   std::atomic<int64_t> many_pages_read_us_{0};  // When a command last waited for many.
   std::atomic<bool> is_due_{false};             // The mover has been called.

@@ -4,8 +4,10 @@
 #include <mutex>
 
 #include "engine/live_key.h"
+#include "src/peers/ring_node.h"
 #include "src/server.h"
 #include "src/storage/spill.h"
+#include "src/storage/storage.h"
 
 namespace dyno {
 namespace {
@@ -57,9 +59,13 @@ void Spill::let_go(SlotIndex slot, int db, std::string_view name) {
   if (values_.mark(key, &leaving)) chill(key, leaving.memory_bytes);
 }
 
-void Spill::end_reading() {
-  if (is_beyond(1)) await_room();
-  spares_keys_.store(false);
+// A node of a ring goes on to take what it has missed, which needs memory for a while.
+void Spill::look_at_restart() {
+  if (!spares_keys_.load() || !server_.storage()->warm_up().is_done()) return;
+  if (const RingNode* ring = server_.ring(); ring != nullptr && !ring->may_write()) return;
+  if (!is_beyond(kHighShare) || is_stuck_.load() || finds_nothing_.load()) {
+    spares_keys_.store(false);
+  }
 }
 
 void Spill::await_room() {

@@ -339,10 +339,7 @@ std::string Storage::start() {
   }
   warm_up_->start(heat_.order(), [this, release] {
     release();
-    if (warm_up_->is_done()) {
-      store_.empty_cache();
-      if (Spill* spill = server_.spill()) spill->end_reading();
-    }
+    if (warm_up_->is_done()) store_.empty_cache();
     if (!warm_up_->failure().empty()) server_.fail("the data on disk cannot be read");
   });
   tender_ = std::thread([this] { tend(); });
