@@ -9,7 +9,9 @@
 #include "engine/command.h"
 #include "engine/executor.h"
 #include "engine/fixed_draws.h"
+#include "engine/read_sample.h"
 #include "engine/reclaimer.h"
+#include "engine/replication.h"
 #include "engine/stats.h"
 #include "engine/value.h"
 #include "protocol/check.h"
@@ -96,8 +98,14 @@ void Key::locate(Use use) {
     if (use == Use::kRead) tell(events::kMiss);
     return;
   }
-  bool is_used = use == Use::kRead || use == Use::kWrite;
-  if (is_used && !context_.no_touch) touch();
+  if (context_.no_touch || (use != Use::kRead && use != Use::kWrite)) return;
+  const uint32_t clock = entry()->clock();
+  touch();
+  if (kHasReplication && use == Use::kRead && ReadSample::is_on() && entry()->clock() != clock) {
+    const Limits& limits = context_.limits;
+    ReadSample::add(db_, name_,
+                    limits.policy_is_lfu() ? lfu_counter(entry(), limits, context_.now_ms) : 0);
+  }
 }
 
 void Key::touch() {

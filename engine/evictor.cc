@@ -52,15 +52,6 @@ SlotLock::Guard lock_soon(Slot& slot) {
   return {};
 }
 
-// The number of keys, or only of those that will expire, in all databases.
-int64_t count_keys(bool volatile_only) {
-  return sum_stats([&](ThreadStats& s) {
-    int64_t sum = 0;
-    for (const Counter& each : volatile_only ? s.deadlines : s.keys) sum += each.get();
-    return sum;
-  });
-}
-
 }  // namespace
 
 // Where a call of sample() is.
@@ -117,6 +108,14 @@ Evictor::Pool& Evictor::pool() {
 }
 
 Evictor::Evictor(Executor& executor, bool moves) : executor_(executor), moves_(moves) {}
+
+int64_t Evictor::count_keys(bool volatile_only) {
+  return sum_stats([&](ThreadStats& s) {
+    int64_t sum = 0;
+    for (const Counter& each : volatile_only ? s.deadlines : s.keys) sum += each.get();
+    return sum;
+  });
+}
 
 int64_t Evictor::used_bytes() const {
   return memory::used_bytes() + (other_bytes_ != nullptr ? other_bytes_(other_argument_) : 0);

@@ -55,6 +55,8 @@ class Evictor {
     other_bytes_ = read;
     other_argument_ = argument;
   }
+  // The number of keys, or only of those that will expire, in all databases.
+  [[nodiscard]] static int64_t count_keys(bool volatile_only);
   // The number that is compared with maxmemory.
   [[nodiscard]] int64_t used_bytes() const;
   // A cheap estimate of it, exact as to this thread's own changes.

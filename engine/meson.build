@@ -18,6 +18,7 @@ engine_sources = files(
   'key_events.cc',
   'keyspace.cc',
   'memory.cc',
+  'read_sample.cc',
   'reclaimer.cc',
   'slot_draw.cc',
   'slot_lock.cc',

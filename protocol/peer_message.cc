@@ -77,7 +77,7 @@ std::string_view kind_name(MessageKind kind) {
                                                 "doubt",         "lease",
                                                 "published",     "refused",
                                                 "addresses",     "unreserve",
-                                                "withdraw"};
+                                                "withdraw",      "reads"};
   auto index = static_cast<size_t>(kind);
   return index < std::size(kNames) ? kNames[index] : "unknown";
 }

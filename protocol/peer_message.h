@@ -76,6 +76,7 @@ enum class MessageKind : uint8_t {
   kAddresses = 32,
   kUnreserve = 33,
   kWithdraw = 34,  // No body; its id is that of a forward. Sent with the flag kSkip.
+  kReads = 35,
 };
 [[nodiscard]] std::string_view kind_name(MessageKind kind);
 
@@ -637,6 +638,21 @@ struct Published {
   std::string_view channel;
   std::string_view message;
   void visit(auto& codec) { codec(sharded, channel, message); }
+};
+
+// Keys that clients have read at the dialer's node, so that the acceptor does not evict them as
+// unused. Sent with the flag kSkip; neither acknowledged nor repeated.
+struct KeyRead {
+  KeyName name;
+  uint8_t counter = 0;  // Of LFU; 0 with other policies.
+  void visit(auto& codec) {
+    name.visit(codec);
+    codec(counter);
+  }
+};
+struct Reads {
+  std::vector<KeyRead> keys;
+  void visit(auto& codec) { codec(keys); }
 };
 
 // Where the acceptor has reached nodes, and as which processes. Sent with the flag kSkip, after the

@@ -47,7 +47,7 @@ void Bootstrap::heard(NodeIndex node, NodeState state, bool can_fill, bool is_tr
   if (may_give && serves) peer.donor = true;
   peer.is_partial |= peer.donor && !peer.pulled && !is_complete;
   peer.expected = began_empty_ && is_new && !serves && (peer.has_data || peer.distrusted);
-  peer.is_fellow |= is_new && peer.near && peer.has_data && !began_empty_ && !filled_;
+  peer.is_fellow |= is_new && peer.has_data && !began_empty_ && awaits_fellows_;
   peer.is_trusted = is_trusted;
   peer.settled = true;
 }
@@ -75,7 +75,7 @@ void Bootstrap::begin_anew(Now now) {
 
 void Bootstrap::keep_out(Now now) {
   const bool has_donor = std::any_of(peers_.begin(), peers_.end(), [](const auto& entry) {
-    return entry.second.pulled || (entry.second.donor && entry.second.there);
+    return entry.second.has_filled() || (entry.second.donor && entry.second.there);
   });
   if (filled_ || has_donor) return;
   postpone(now);
@@ -95,7 +95,7 @@ bool Bootstrap::expects_donor(Now now) const {
 
 bool Bootstrap::lacks(Now now) const {
   const bool has_some = std::any_of(peers_.begin(), peers_.end(),
-                                    [](const auto& entry) { return entry.second.pulled; });
+                                    [](const auto& entry) { return entry.second.has_filled(); });
   if (has_some && is_planted(PlantedFault::kOneDonor)) return false;
   const int64_t patience_us = has_some ? kPatienceUs : kLongPatienceUs;
   std::vector<NodeIndex> near;
@@ -103,7 +103,7 @@ bool Bootstrap::lacks(Now now) const {
   for (const auto& [node, peer] : peers_) {
     const bool may_come =
         peer.there || (!peer.unreachable && now.mono_us - peer.silent_us < patience_us);
-    const bool is_awaited = peer.is_to_pull() && may_come;
+    const bool is_awaited = is_to_pull(peer) && may_come;
     if (is_awaited && peer.near) return true;
     awaits_far |= is_awaited;
     if (peer.near && peer.donor && peer.pulled && !peer.is_partial) near.push_back(node);
@@ -121,20 +121,21 @@ void Bootstrap::handle_timeout(Now now) {
   const bool all_settled =
       std::ranges::all_of(peers_, [](const auto& entry) { return entry.second.settled; });
   const bool is_grace_over = now.mono_us - started_us_ >= kGraceUs;
+  if (now.mono_us - started_us_ >= kFellowsUs) awaits_fellows_ = false;
   may_pull_ |= all_settled || is_grace_over;
   if (lacks(now) || expects_donor(now)) {
     if (alone_) filled_ = false;
     return;
   }
   if (filled_) return;
-  const bool any_donor = std::ranges::any_of(
-      peers_, [](const auto& entry) { return entry.second.pulled && !entry.second.is_partial; });
+  const bool any_donor = std::ranges::any_of(peers_, [](const auto& entry) {
+    return entry.second.has_filled() && !entry.second.is_partial;
+  });
   if ((!all_settled || !unheard_.empty()) && !is_grace_over) return;
   if (needs_donor_ && !may_begin_again(now)) return;
   if (awaits_all_ && !has_pulled_all()) return;
   filled_ = true;
-  needs_donor_ = awaits_all_ = false;
-  for (auto& [node, peer] : peers_) peer.is_fellow = false;
+  needs_donor_ = awaits_all_ = awaits_fellows_ = false;
   // A donor that fell silent before it could be pulled from may come back.
   bool was_missed = std::any_of(peers_.begin(), peers_.end(), [](const auto& entry) {
     return entry.second.donor && !entry.second.pulled;
@@ -169,7 +170,7 @@ int64_t Bootstrap::next_timeout() const {
 std::vector<NodeIndex> Bootstrap::wanted() const {
   std::vector<NodeIndex> nodes;
   for (const auto& [node, peer] : peers_) {
-    if (peer.is_to_pull() && peer.there) nodes.push_back(node);
+    if (is_to_pull(peer) && peer.there) nodes.push_back(node);
   }
   return nodes;
 }
@@ -177,7 +178,7 @@ std::vector<NodeIndex> Bootstrap::wanted() const {
 std::string Bootstrap::describe() const {
   std::string text = filled_ ? (alone_ ? "filled alone" : "filled") : "filling";
   for (const auto& [node, peer] : peers_) {
-    if (peer.donor || peer.is_fellow)
+    if (peer.donor || is_to_pull(peer))
       text += " " + std::to_string(node) + (peer.pulled ? " pulled" : " to pull");
     if (peer.expected && !filled_) text += " " + std::to_string(node) + " expected";
   }

@@ -19,8 +19,9 @@
 // its keys have no other: for kLongPatienceUs if that peer does not serve, since it may wait for
 // this node in turn; without end if it serves but is not trusted (completeness.h).
 //
-// Nodes of a data center that start together with data pull from each other, although none serves:
-// any of them may have been away before all were stopped, and nothing tells which.
+// Nodes that start together with data, *fellows*, pull from each other, although none serves: any
+// of them may have been away before all were stopped, and nothing tells which. The whole ring may
+// be waiting, so this takes kFellowsUs at most. A fellow does not stand in for a donor.
 //
 // When a ring starts for the first time, no node serves. So a node whose peers are all away, or
 // filling their memory too, begins to serve, at the latest kGraceUs after it started. If a donor
@@ -49,6 +50,8 @@ class Bootstrap {
   static constexpr int64_t kGraceUs = 3000 * kMicrosPerMs;
   static constexpr int64_t kPatienceUs = 5000 * kMicrosPerMs;
   static constexpr int64_t kLongPatienceUs = 30'000 * kMicrosPerMs;
+  // Less than an empty node waits for them.
+  static constexpr int64_t kFellowsUs = 20'000 * kMicrosPerMs;
 
   Bootstrap(const Topology& topology, NodeIndex self);
 
@@ -109,10 +112,11 @@ class Bootstrap {
     bool unreachable = false;
     int64_t silent_us = -1;  // Since when it is away; -1: it is up.
 
-    [[nodiscard]] bool is_to_pull() const {
-      return !pulled && (donor || (is_fellow && is_trusted));
-    }
+    [[nodiscard]] bool has_filled() const { return pulled && (donor || !is_fellow); }
   };
+  [[nodiscard]] bool is_to_pull(const Peer& peer) const {
+    return !peer.pulled && (peer.donor || (awaits_fellows_ && peer.is_fellow && peer.is_trusted));
+  }
   [[nodiscard]] bool lacks(Now now) const;
   [[nodiscard]] bool expects_donor(Now now) const;
   [[nodiscard]] bool has_pulled_all() const;
@@ -128,6 +132,7 @@ class Bootstrap {
   bool awaits_all_ = false;
   bool needs_donor_ = false;  // Since anew_us_.
   int64_t anew_us_ = 0;
+  bool awaits_fellows_ = true;
   bool alone_ = false;  // Began to serve without a donor.
   int64_t started_us_ = -1;
 };

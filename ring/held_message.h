@@ -45,6 +45,7 @@ class HeldMessages {
       case MessageKind::kHold:
       case MessageKind::kHeld:
       case MessageKind::kPublished:
+      case MessageKind::kReads:
       case MessageKind::kAddresses:
       case MessageKind::kUnreserve:
         return true;

@@ -241,6 +241,26 @@ size_t Lane::broadcast(Published published, const std::function<size_t(NodeIndex
   return left_out;
 }
 
+void Lane::tell_reads(std::span<const KeyRead> keys,
+                      const std::function<size_t(NodeIndex)>& unsent) {
+  constexpr uint64_t kFarEvery = 8;
+  constexpr size_t kUnsentBytesMax = size_t{1} << 20;
+  const Topology::Node& own = topology_.node(identity_.self);
+  const bool tells_far = reads_told_++ % kFarEvery == 0;
+  std::vector<Token> tokens;
+  for (const KeyRead& each : keys) tokens.push_back(token_of(each.name.key, identity_.hash));
+  for (NodeIndex node : own.sharers) {
+    const bool is_told = tells_far || topology_.node(node).dc_index == own.dc_index;
+    if (!is_told || !is_linked(node) || unsent(node) > kUnsentBytesMax) continue;
+    Reads reads;
+    for (size_t i = 0; i < keys.size(); ++i) {
+      if (topology_.owns(node, tokens[i])) reads.keys.push_back(keys[i]);
+    }
+    if (reads.keys.empty()) continue;
+    write_message(MessageKind::kReads, 0, reads, &outbox_.to_nodes[node], kSkip);
+  }
+}
+
 void Lane::handle_note(Now now, const Note& note) {
   if (const auto* changed = std::get_if<ViewChanged>(&note)) {
     SharedView before = std::exchange(view_, changed->view);

@@ -139,6 +139,9 @@ class Lane {
   // holds for a node.
   [[nodiscard]] size_t broadcast(Published published,
                                  const std::function<size_t(NodeIndex)>& unsent);
+  // Tells the other owners of these keys that they were read here, unless much waits for a node.
+  // Other data centers get only some of the calls.
+  void tell_reads(std::span<const KeyRead> keys, const std::function<size_t(NodeIndex)>& unsent);
 
   void handle_note(Now now, const Note& note);
   void handle_timeout(Now now);
@@ -287,9 +290,10 @@ class Lane {
   std::map<LinkId, AcceptedLink> accepted_;
   std::map<std::pair<NodeIndex, uint16_t>, Inbound> inbound_;
   int64_t next_mark_us_ = 0;
-  bool not_yet_ = false;  // The current message must be handled again,
-  bool again_ = false;    // or is being handled again.
-  bool no_time_ = false;  // Only because it takes too long for this turn.
+  bool not_yet_ = false;     // The current message must be handled again,
+  bool again_ = false;       // or is being handled again.
+  bool no_time_ = false;     // Only because it takes too long for this turn.
+  uint64_t reads_told_ = 0;  // Calls of tell_reads().
   uint64_t held_messages_ = 0;
   uint64_t closed_links_ = 0;
   uint64_t refused_frames_ = 0;

@@ -147,6 +147,12 @@ std::string Lane::handle_accepted(Now now, LinkId id, AcceptedLink& link,
       if (good) coordinator_.handle_hold(now, id, link.node, message.id, hold);
       return good ? "" : bad();
     }
+    case MessageKind::kReads: {
+      Reads reads;
+      good = read_body(message.body, &reads);
+      if (good) store_.note_reads(reads.keys);
+      return good ? "" : bad();
+    }
     case MessageKind::kPublished: {
       Published published;
       if (!read_body(message.body, &published)) return bad();

@@ -87,6 +87,8 @@ class Store {
   virtual void expect_keys(std::span<const RequestKey> /*keys*/) {}
   // Hint: this frame waits behind one that is not yet merged. Requests its values from disk.
   virtual void ask_ahead(std::string_view /*frame*/) {}
+  // Hint: clients of another node have read these keys.
+  virtual void note_reads(std::span<const KeyRead> /*keys*/) {}
   // Merges frames in order, each as a whole or not at all. Skips keys that this node does not own.
   // `applied.dominated` is meaningful only for a single frame. They are writes of a node of the
   // rack `writer`: one that adds data in another rack's name, or has nothing for this node, is

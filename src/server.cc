@@ -376,10 +376,17 @@ bool Server::expire(uint32_t begin_slot, uint32_t end_slot, int64_t now_ms, int6
   return expirer_->run(begin_slot, end_slot, now_ms, budget_us);
 }
 
-// Reading and folding large records takes much memory for a moment. No key is evicted for that.
+// Reading, folding, writing and compacting large records takes much memory for a moment. No key is
+// evicted for that.
 void Server::note_other_memory(int64_t bytes, int64_t now_ms) {
   constexpr int64_t kMomentMs = 1000;
   other_memory_bytes_.store(bytes, std::memory_order_relaxed);
+  if (storage_ != nullptr) {
+    constexpr size_t kLastingTicks = 50;
+    recent_memory_bytes_.push_back(bytes);
+    if (recent_memory_bytes_.size() > kLastingTicks) recent_memory_bytes_.pop_front();
+    bytes = std::ranges::min(recent_memory_bytes_);
+  }
   const bool is_reading = storage_ != nullptr && !storage_->warm_up().is_done();
   if (is_reading || folding_bytes() != 0) surged_ms_ = now_ms;
   if (std::abs(now_ms - surged_ms_) < kMomentMs)

@@ -246,6 +246,7 @@ class Server : public CommandObserver {
   std::atomic<int64_t> other_memory_bytes_{0};
   std::atomic<int64_t> lasting_memory_bytes_{0};  // The part of it that keys are evicted for.
   int64_t surged_ms_ = 0;                         // When there last was more for a moment.
+  std::deque<int64_t> recent_memory_bytes_;       // Its values of the last five seconds.
   std::atomic<int64_t> hint_bytes_{0};
   std::atomic<int64_t> warned_second_{0};
   std::atomic<int64_t> warnings_{0};  // Of strangers, in that second.

@@ -128,11 +128,31 @@ TEST_CASE("Nodes that start together with data pull from each other, as far as t
   example.pass(machine, 1);
   CHECK(machine.wanted() == std::vector<NodeIndex>{1, 2});
   machine.pulled(1);
-  example.pass(machine, Bootstrap::kLongPatienceUs);
+  example.pass(machine, Bootstrap::kFellowsUs - 1);
   CHECK(!machine.is_filled());
-  machine.heard(2, NodeState::kLoading, true, /*is_trusted=*/false);
-  example.pass(machine, 1);
+  SUBCASE("the other is not trusted") {
+    machine.heard(2, NodeState::kLoading, true, /*is_trusted=*/false);
+    example.pass(machine, 0);
+  }
+  SUBCASE("it takes too long") {
+    example.pass(machine, 1);
+  }
   CHECK(machine.is_filled());
+}
+
+TEST_CASE("A node that has only met a fellow stops serving when a donor appears") {
+  Example example;
+  Bootstrap machine(example.topology, 0);
+  machine.begin_with_data();
+  machine.greeted(1, true);
+  machine.heard(1, NodeState::kLoading);
+  example.pass(machine, 1);
+  machine.pulled(1);
+  example.pass(machine, Bootstrap::kGraceUs);
+  CHECK(machine.is_filled());
+  machine.heard(2, NodeState::kNormal);
+  example.pass(machine, 1);
+  CHECK(machine.is_refilling());
 }
 
 TEST_CASE("An empty node waits for a peer that has data, and is no donor yet") {

@@ -255,6 +255,20 @@ def reading_back_evicts_nothing_that_had_room():
             same(client.must("EXISTS", *[words[1] for words in sessions]), len(sessions))
 
 
+def keys_are_evicted_while_reading_if_no_value_can_move():
+    with Node(fsync="no", options=["--memory-maxmemory-policy", "volatile-lru"]) as node:
+        with node.client() as client:
+            for begin in range(0, 1_000_000, 5000):
+                names = range(begin, begin + 5000)
+                client.pipeline([("SET", "%040d" % i, "x", "EX", 100000) for i in names])
+        node.shut_down()
+        node.start(options=LIMIT)
+        with node.client() as client:
+            while resp_client.info(client, "persistence")["async_loading"] != "0":
+                same(client.call("SET", "new", 1, "EX", 100), b"OK")
+                time.sleep(0.01)
+
+
 def eviction_takes_cold_keys():
     """A policy that evicts, set while the node runs, also takes keys whose values are on disk."""
     count = 12000

@@ -95,6 +95,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   dyno::read_and_write<dyno::Relayed>(bytes);
   dyno::read_and_write<dyno::Unrelayed>(bytes);
   dyno::read_and_write<dyno::Published>(bytes);
+  dyno::read_and_write<dyno::Reads>(bytes);
   dyno::read_and_write<dyno::Addresses>(bytes);
   dyno::read_and_write<dyno::Unreserve>(bytes);
   dyno::Claim claim;

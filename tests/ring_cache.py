@@ -5,12 +5,13 @@
 An eviction leaves a tombstone until all nodes know of it.  Tombstones must not displace the values.
 """
 
+import os
 import time
 import unittest
 
 import local_ring
 import resp_client
-from local_ring import Ring
+from local_ring import DiskRing, Ring
 from ring_spill import ColdRing
 
 MEMORY = 24 << 20
@@ -82,6 +83,44 @@ class CacheTest(unittest.TestCase):
                 self.assertEqual(client.must("WAIT", 1, 0), 1)
             # Its first command, since any makes it look for room.
             self.assertGreater(ring.cold_keys(ring.nodes[1]), 0)
+
+    def test_values_that_come_back_from_disk_evict_no_sessions(self):
+        sessions = ["session%d" % i for i in range(500)]
+        with ColdRing("durable", ["--memory-maxmemory-policy=volatile-lru"], racks=2) as ring:
+            with ring.client(ring.nodes[0]) as client:
+                for start in range(0, 15000, 250):
+                    client.pipeline([("SET", i, b"v" * 10000) for i in range(start, start + 250)])
+                ring.await_settled()
+                client.pipeline([("SET", name, "x", "EX", 3600) for name in sessions])
+                for start in range(0, 8000, 100):
+                    client.pipeline([("GET", i) for i in range(start, start + 100)])
+                self.assertEqual(client.must("EXISTS", *sessions), len(sessions))
+
+    def test_a_replica_spares_what_is_read_in_another_rack(self):
+        hot, value = ["hot%d" % i for i in range(200)], "v" * 4000
+        for policy in "allkeys-lru", "allkeys-lfu":
+            options = ["--memory-maxmemory=%d" % MEMORY, "--memory-maxmemory-policy=" + policy]
+            with Ring(racks=2, options=options) as ring:
+                with ring.client(ring.nodes[0]) as writer, ring.client(ring.nodes[1]) as reader:
+                    reader.must("CONFIG", "SET", "maxmemory", MEMORY * 5 // 4)  # The other evicts.
+                    reader.must("CONFIG", "SET", "lfu-log-factor", 1)
+                    writer.pipeline([("SET", name, value) for name in hot])
+                    for turn in range(60):
+                        writer.pipeline([("SET", 150 * turn + i, value) for i in range(150)])
+                        reader.pipeline([("STRLEN", name) for name in hot])
+                        time.sleep(0.1)
+                    self.assertLess(reader.must("DBSIZE"), 6000)
+                    self.assertGreater(reader.must("EXISTS", *hot), 0.9 * len(hot), policy)
+
+    def test_a_large_value_on_its_way_to_disk_evicts_nothing(self):
+        options = ["--memory-maxmemory=64mb", "--memory-maxmemory-policy=allkeys-lru"]
+        with DiskRing(racks=2, options=["--storage-mode=durable", *options]) as ring:
+            with ring.client(ring.nodes[0]) as client:
+                client.pipeline([("SET", i, "v" * 2000) for i in range(10000)], 100)
+                value = os.urandom(2 << 20)
+                for _ in range(40):
+                    client.must("SET", "large", value)
+                self.assertGreater(client.must("DBSIZE"), 9000)
 
     def test_with_spill_no_replica_evicts(self):
         with ColdRing("spill", ["--memory-maxmemory-policy=allkeys-lfu"], racks=2) as ring:

@@ -111,6 +111,13 @@ class WaitingTest(unittest.TestCase):
             self.assertEqual(client.read_reply(), b"PONG")
 
 
+class TasksTest(unittest.TestCase):
+    def test_a_repair_is_shown_as_soon_as_it_is_ordered(self):
+        with Ring(racks=2) as ring, ring.client(ring.nodes[0]) as client:
+            ring.await_true("none runs", lambda: b"to pull" not in client.must("RING", "TASKS"))
+            self.assertIn(b"to pull", client.pipeline([("RING", "REPAIR"), ("RING", "TASKS")])[1])
+
+
 class DatabasesTest(unittest.TestCase):
     def test_similar_keys_of_different_databases_have_nothing_in_common(self):
         keys = ["{a}%dh0" % i for i in range(1000)]

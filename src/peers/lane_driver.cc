@@ -377,11 +377,13 @@ void LaneDriver::publish(std::vector<Frame> frames) {
   lane_->publish(std::move(frames));
 }
 
+size_t LaneDriver::unsent_to(NodeIndex node) const {
+  const auto found = own_links_.find(node);
+  return found == own_links_.end() ? 0 : found->second->unsent();
+}
+
 void LaneDriver::broadcast(const Outbox::Publication& publication) {
-  auto unsent = [this](NodeIndex node) {
-    auto found = own_links_.find(node);
-    return found == own_links_.end() ? 0 : found->second->unsent();
-  };
+  const auto unsent = [this](NodeIndex node) { return unsent_to(node); };
   Published published{publication.sharded, publication.channel, publication.message};
   node_.server().channels().note_dropped(lane_->broadcast(published, unsent));
 }
@@ -408,6 +410,7 @@ void LaneDriver::turn() {
   const bool ends_waits = own == NodeState::kLeaving || own == NodeState::kStandby;
   runs_.time_out(ends_waits ? INT64_MAX : unix_time_ms());
   evict_for_peers();
+  if (std::exchange(are_reads_due_, false)) tell_reads();
   gate_.begin_groups();
   while (true) {
     publish_written();
@@ -428,19 +431,6 @@ void LaneDriver::turn() {
   if (now_us >= next_look_us_) look_around(now_us);
   closed_.clear();
   runs_.end_turn();
-}
-
-// As a rule the node that runs a write makes room for it, on all replicas, since it knows best
-// which keys its clients use. That is not enough for a replica with less memory, or more keys.
-void LaneDriver::evict_for_peers() {
-  constexpr int64_t kToleratedShare = 10;
-  Server& server = node_.server();
-  const int64_t limit = server.limits().maxmemory_bytes;
-  if (limit == 0 || !server.evicts()) return;
-  // As for a command: if nothing may be evicted, values move to disk.
-  if (server.evictor().estimated_bytes() > limit + limit / kToleratedShare) {
-    (void)server.executor().make_room();
-  }
 }
 
 void LaneDriver::act(Outbox& box) {
@@ -489,6 +479,7 @@ void LaneDriver::look_around(int64_t now_us) {
     }
   }
   if (number_ == 0) node_.publish_steward();
+  are_reads_due_ = true;
   collect_some();
   renew_figures();
 }

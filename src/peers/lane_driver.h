@@ -135,7 +135,10 @@ class LaneDriver {
   void look_around(int64_t now_us);
   void renew_figures();
   void collect_some();
+  [[nodiscard]] size_t unsent_to(NodeIndex node) const;
+  // These two are in lane_driver_eviction.cc.
   void evict_for_peers();
+  void tell_reads();
 
   RingNode& node_;
   NetworkThread& thread_;
@@ -165,6 +168,7 @@ class LaneDriver {
   uint64_t closed_greetings_ = 0;
   int64_t next_warning_us_ = 0;  // For refused links: until then they are logged as verbose.
   int64_t next_look_us_ = 0;
+  bool are_reads_due_ = false;
   int64_t slot_retry_us_ = INT64_MAX;  // When frames whose slot was taken are tried again.
   int64_t next_refusal_us_ = 0;        // When a refused write may be logged again.
   int64_t watched_until_us_ = 0;       // Figures are renewed in every turn until then.

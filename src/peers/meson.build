@@ -5,6 +5,7 @@ dyno_server_sources += files(
   'conflict_log.cc',
   'held_watches.cc',
   'lane_driver.cc',
+  'lane_driver_eviction.cc',
   'lane_driver_greetings.cc',
   'link_encryption.cc',
   'peer_link.cc',

@@ -252,7 +252,12 @@ void RingNode::resolve(const std::string& host, uint16_t port, Resolved done) {
 
 void RingNode::repair() {
   repaired_.store(false);
-  lanes_.front()->run_here([this] { steward_->repair(); });
+  ++ordered_repairs_;
+  lanes_.front()->run_here([this] {
+    steward_->repair();
+    publish_steward();
+    --ordered_repairs_;
+  });
 }
 
 void RingNode::wish(NodeState state) {
@@ -356,8 +361,9 @@ AntiEntropyCounts RingNode::repairs() const {
 }
 
 std::string RingNode::describe_steward() const {
+  const bool is_ordered = ordered_repairs_.load() != 0;
   std::lock_guard lock(mutex_);
-  return steward_text_;
+  return is_ordered ? steward_text_ + "about to pull from all\n" : steward_text_;
 }
 
 Stamp RingNode::horizon() const {

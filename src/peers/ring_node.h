@@ -134,6 +134,7 @@ class RingNode {
   std::vector<LaneDriver*> lanes_;
   std::vector<std::string> probes_;  // By node.
   std::atomic<bool> repaired_{true};
+  std::atomic<int> ordered_repairs_{0};  // Those that steward_text_ does not show yet.
   std::atomic<bool> may_write_{false};
   std::atomic<bool> refused_{false};
   std::atomic<uint64_t> drops_{0};

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/cold_keys.h"
+#include "engine/read_sample.h"
 #include "engine/replica/delta.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/key_state.h"
@@ -87,6 +88,14 @@ void RingStore::begin_turn(int64_t budget_us) {
   turn_ends_us_ = monotonic_us() + budget_us;
   merged_ = 0;
   is_out_of_time_ = awaits_slot_ = false;
+}
+
+void RingStore::note_reads(std::span<const KeyRead> keys) {
+  const int64_t now_ms = replica_.clock().now_ms(unix_ms_());
+  for (const auto& [name, counter] : keys) {
+    ReadSample::apply(replica_.keyspace(), replica_.executor().limits(), name.db, name.key, counter,
+                      now_ms);
+  }
 }
 
 bool RingStore::is_taken(SlotIndex slot) {

@@ -49,6 +49,7 @@ class RingStore : public Store {
   }
   void expect_keys(std::span<const RequestKey> keys) override;
   void ask_ahead(std::string_view frames) override;
+  void note_reads(std::span<const KeyRead> keys) override;
   [[nodiscard]] Applied apply(std::string_view frames, RackNumber writer) override {
     if (!has_time() || needs_taken_slot(frames)) return {.refusal = Refusal::kNoTime};
     return has_room(frames) ? merge_all(frames, writer, unix_ms_()) : kLater;

@@ -115,9 +115,12 @@ bool Spill::is_beyond(double share) const {
 // --- Network threads ----------------------------------------------------------------------------
 
 bool Spill::make_room() {
-  if (server_.evicts() && !spares_keys_.load(std::memory_order_relaxed)) {
-    if (server_.make_room()) return true;
-    lacks_victims_.store(true);
+  if (server_.evicts()) {
+    note_catching_up();
+    if (!spares_keys()) {
+      if (server_.make_room()) return true;
+      lacks_victims_.store(true);
+    }
   }
   int64_t used = coldest_.estimated_bytes();
   if (used <= share_of_limit(kHighShare)) return true;
@@ -249,7 +252,6 @@ void Spill::move() {
       if (is_over() && !is_beyond(1)) let_in();
     } while (may_move && is_due && is_beyond(kLowShare) && !is_stopping());
     if (!is_beyond(kHighShare)) lacks_victims_.store(false);
-    look_at_restart();
     // A batch may have waited long for the disk.
     if (freed_ != 0) full_since_us += monotonic_us() - began_us;
     if (may_move || !is_due) moved_us = monotonic_us();
@@ -261,6 +263,7 @@ void Spill::move() {
         !was_stuck && freed_ >= std::min(coldest_.used_bytes() - limit(), kBatchFreedMin);
     if (!is_full || gains) full_since_us = monotonic_us();
     is_stuck_.store(is_full && may_be_stuck && monotonic_us() - full_since_us > kPatienceUs);
+    look_at_sparing();
     let_in();
     lock.lock();
     // Searching again at once would only keep other threads from the slots.

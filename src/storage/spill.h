@@ -147,9 +147,13 @@ class Spill final : public ColdKeys {
   // Returns about how much memory that frees.
   int64_t chill(const Batch& batch);
 
-  // Restart: spill_restart.cc.
+  // Policies that evict: spill_eviction.cc.
   void evict_down();
-  void look_at_restart();
+  [[nodiscard]] bool spares_keys() const { return spares_keys_.load() && !is_stuck_.load(); }
+  // The node reads its data back, or takes writes from others without running any.
+  [[nodiscard]] bool is_catching_up() const;
+  void note_catching_up();
+  void look_at_sparing();
 
   // From now on the value is on disk only. REQUIRES: the slot is locked.
   void chill(Key& key, size_t memory_bytes);
@@ -194,7 +198,9 @@ class Spill final : public ColdKeys {
   std::atomic<bool> is_stuck_{false};
   // The policy evicts, but has found no key, so that values move until there is room again.
   std::atomic<bool> lacks_victims_{false};
-  std::atomic<bool> spares_keys_{false};        // Values move instead, until the restart is over.
+  std::atomic<bool> spares_keys_{false};        // Values move, although the policy may find keys.
+  std::atomic<bool> overflows_{false};          // Memory did while the node was catching up.
+  std::atomic<bool> spares_in_vain_{false};     // The mover got stuck, and memory is still full.
   std::atomic<bool> finds_nothing_{false};      // The mover has had nothing to move for a while.
   std::atomic<int64_t> many_pages_read_us_{0};  // When a command last waited for many.
   std::atomic<bool> is_due_{false};             // The mover has been called.

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a lane does for eviction. An evicted key is gone on all replicas, so each of them needs to
+// know which keys are in use.
+#include <algorithm>
+#include <vector>
+
+#include "engine/evictor.h"
+#include "engine/read_sample.h"
+#include "src/peers/lane_driver.h"
+#include "src/peers/ring_node.h"
+#include "src/server.h"
+
+namespace dyno {
+namespace {
+
+// The reads that a node tells in a tenth of a second, and that each of its lanes may at least.
+constexpr size_t kToldReadsMax = 2048;
+constexpr size_t kLaneReadsMin = 128;
+
+// Keys may soon be evicted by their use.
+bool needs_reads(Server& server) {
+  const EvictionPolicy policy = server.limits().policy();
+  const bool is_by_use = policy == EvictionPolicy::kAllKeysLru ||
+                         policy == EvictionPolicy::kVolatileLru || server.limits().policy_is_lfu();
+  const int64_t limit = server.limits().maxmemory_bytes;
+  return is_by_use && server.evicts() && limit > 0 && server.evictor().used_bytes() > limit / 2;
+}
+
+}  // namespace
+
+// As a rule the node that runs a write makes room for it, on all replicas, since it knows best
+// which keys its clients use. That is not enough for a replica with less memory, or more keys.
+void LaneDriver::evict_for_peers() {
+  constexpr int64_t kToleratedShare = 10;
+  Server& server = node_.server();
+  const int64_t limit = server.limits().maxmemory_bytes;
+  if (limit == 0 || !server.evicts()) return;
+  // As for a command: if nothing may be evicted, values move to disk.
+  if (server.evictor().estimated_bytes() > limit + limit / kToleratedShare) {
+    (void)server.executor().make_room();
+  }
+}
+
+void LaneDriver::tell_reads() {
+  Server& server = node_.server();
+  const size_t share = std::max(kToldReadsMax / server.placement().threads_in_use(), kLaneReadsMin);
+  const std::vector<ReadSample::Read> sample = ReadSample::renew(needs_reads(server) ? share : 0);
+  if (sample.empty()) return;
+  std::vector<KeyRead> keys;
+  for (const ReadSample::Read& read : sample) keys.push_back({{read.db, read.name}, read.counter});
+  lane_->tell_reads(keys, [this](NodeIndex node) { return unsent_to(node); });
+}
+
+}  // namespace dyno

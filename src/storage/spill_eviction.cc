@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// When a durable node evicts keys, and when it moves values instead (spill.h); also while it reads
+// its data back.
+//
+// A volatile- policy takes only keys with a deadline. Where the others do not fit in memory, each
+// value that came back from disk would push out such keys, until none is left. So these are spared,
+// and values move, as long as more keys are cold than have a deadline. They are spared, too, if
+// memory overflows while the node catches up: what it takes in had room before, or elsewhere. Once
+// the mover is stuck, keys are evicted after all.
+#include <mutex>
+
+#include "engine/live_key.h"
+#include "src/peers/ring_node.h"
+#include "src/server.h"
+#include "src/storage/spill.h"
+#include "src/storage/storage.h"
+
+namespace dyno {
+namespace {
+
+// How long reading waits for the pages of one value to leave.
+constexpr int64_t kPagingWaitMs = 5000;
+
+}  // namespace
+
+bool Spill::evict_while_reading() {
+  if (!server_.evicts()) return false;
+  note_catching_up();
+  if (spares_keys()) return false;
+  evict_down();
+  return true;
+}
+
+void Spill::evict_down() {
+  // What a node of a ring evicts goes to the others as well, whose data may be newer than what it
+  // reads here.
+  if (server_.ring() != nullptr) return;
+  Evictor& evictor = server_.evictor();
+  const int64_t limit = server_.limits().maxmemory_bytes;
+  while (limit > 0 && evictor.estimated_bytes() > limit) {
+    if (evictor.make_room()) continue;
+    lacks_victims_.store(true);
+    return await_room();
+  }
+}
+
+void Spill::let_go(SlotIndex slot, int db, std::string_view name) {
+  int64_t room = limit();
+  if (room == 0 || coldest_.estimated_bytes() <= share_of_limit(kLowShare)) return;
+  std::unique_lock lock(server_.keyspace().slot(slot).lock);
+  LiveKey live(server_.executor(), db, name, INT64_MIN);
+  Key& key = live.key();
+  if (!key.exists() || key.is_cold()) return;
+  if (begin_paging(key)) {
+    lock.unlock();
+    // Its pages have to be written first.
+    return await_room();
+  }
+  ValueStore::Leaving leaving;
+  if (values_.mark(key, &leaving)) chill(key, leaving.memory_bytes);
+}
+
+bool Spill::is_catching_up() const {
+  const RingNode* ring = server_.ring();
+  return !server_.storage()->warm_up().is_done() || (ring != nullptr && !ring->may_write());
+}
+
+void Spill::note_catching_up() {
+  const int64_t limit = server_.limits().maxmemory_bytes;
+  if (!is_volatile(server_.limits().policy()) || limit == 0) return;
+  if (coldest_.estimated_bytes() <= limit || spares_in_vain_.load() || !is_catching_up()) return;
+  overflows_.store(true);
+  spares_keys_.store(true);
+}
+
+void Spill::look_at_sparing() {
+  if (!server_.evicts()) return spares_keys_.store(false);
+  const Limits& limits = server_.limits();
+  const auto used = static_cast<double>(coldest_.used_bytes());
+  const bool has_room = used <= kHighShare * static_cast<double>(limits.maxmemory_bytes);
+  if (has_room || is_stuck_.load()) spares_in_vain_.store(!has_room);
+  if (!is_catching_up() && (has_room || finds_nothing_.load())) overflows_.store(false);
+  const bool is_needed = overflows_.load() || Keyspace::cold_count() > Evictor::count_keys(true);
+  spares_keys_.store(is_volatile(limits.policy()) && is_needed && !spares_in_vain_.load());
+}
+
+void Spill::await_room() {
+  int64_t patience_ms = kPagingWaitMs;
+  wait_for_room(&patience_ms);
+}
+
+}  // namespace dyno
