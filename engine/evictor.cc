@@ -188,6 +188,9 @@ int64_t Evictor::score(const Entry* entry, int64_t now_ms) const {
   size_t bytes = 0;
   if (moves_ && disk_form(entry, &bytes) == DiskForm::kNone) return -1;
   if (is_volatile(policy()) && !entry->has_deadline()) return -1;
+  if (leaves_volatile_ && entry->has_deadline() && is_volatile(executor_.limits().policy())) {
+    return -1;
+  }
   switch (policy()) {
     case EvictionPolicy::kVolatileLru:
     case EvictionPolicy::kAllKeysLru:

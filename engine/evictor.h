@@ -55,6 +55,8 @@ class Evictor {
     other_bytes_ = read;
     other_argument_ = argument;
   }
+  // With `moves`: under a volatile- policy, values of keys with a deadline stay. Set likewise.
+  void leave_volatile_keys() { leaves_volatile_ = true; }
   // The number of keys, or only of those that will expire, in all databases.
   [[nodiscard]] static int64_t count_keys(bool volatile_only);
   // The number that is compared with maxmemory.
@@ -84,6 +86,7 @@ class Evictor {
 
   Executor& executor_;
   const bool moves_;
+  bool leaves_volatile_ = false;
   int64_t (*other_bytes_)(void*) = nullptr;
   void* other_argument_ = nullptr;
 };

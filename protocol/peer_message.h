@@ -651,6 +651,8 @@ struct KeyRead {
   }
 };
 struct Reads {
+  static constexpr size_t kBytesMax = size_t{2} << 20;
+
   std::vector<KeyRead> keys;
   void visit(auto& codec) { codec(keys); }
 };

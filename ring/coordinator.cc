@@ -130,6 +130,7 @@ void Coordinator::begin(Now now, Request request) {
 }
 
 void Coordinator::start(Now now, uint64_t id, Operation& op) {
+  if (op.is_withdrawn) return end_withdrawn(id);
   NodeIndex node = next_node(op);
   if (node == kNoNode) return finish(id, Outcome::kNotApplied, refusal_for(op.tokens));
   if (node == self_) return run_here(now, id, op);

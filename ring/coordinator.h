@@ -144,8 +144,8 @@ class Coordinator {
   void begin(Now now, Request request);
   void handle_forward(Now now, LinkId link, uint64_t id, const Forward& forward);
   // The client of a withdrawable request has gone. Wherever the request is, it runs only if it need
-  // not wait for that, and then waits for no element (Outbox::withdrawn). It is still answered: with
-  // kWithdrawnReply if it has not run.
+  // not wait for that, and then waits for no element (Outbox::withdrawn). It is still answered:
+  // with kWithdrawnReply if it has not run.
   void withdraw(uint64_t request);
   void handle_withdraw(LinkId link, uint64_t id);
   // The link has ended, so nobody would learn what its requests take.

@@ -5,7 +5,7 @@
 // the request itself, on the same link: by now, another request might be routed elsewhere.
 //
 // A client that has only finished sending looks the same, and is owed what is there. So a withdrawn
-// request goes on until it has to wait: see handle_timeout() and try_elsewhere().
+// request goes on until it has to wait, or to be sent elsewhere.
 #include "ring/coordinator.h"
 
 namespace dyno {

@@ -149,7 +149,7 @@ std::string Lane::handle_accepted(Now now, LinkId id, AcceptedLink& link,
     }
     case MessageKind::kReads: {
       Reads reads;
-      good = read_body(message.body, &reads);
+      good = message.body.size() <= Reads::kBytesMax && read_body(message.body, &reads);
       if (good) store_.note_reads(reads.keys);
       return good ? "" : bad();
     }

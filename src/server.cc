@@ -382,10 +382,13 @@ void Server::note_other_memory(int64_t bytes, int64_t now_ms) {
   constexpr int64_t kMomentMs = 1000;
   other_memory_bytes_.store(bytes, std::memory_order_relaxed);
   if (storage_ != nullptr) {
-    constexpr size_t kLastingTicks = 50;
-    recent_memory_bytes_.push_back(bytes);
-    if (recent_memory_bytes_.size() > kLastingTicks) recent_memory_bytes_.pop_front();
-    bytes = std::ranges::min(recent_memory_bytes_);
+    recent_memory_bytes_[ticks_++ % recent_memory_bytes_.size()] = bytes;
+    auto sorted = recent_memory_bytes_;
+    const auto median = sorted.begin() + sorted.size() / 2;
+    std::ranges::nth_element(sorted, median);
+    // So much is usual, and counts at once.
+    const int64_t usual_bytes = limits_.maxmemory_bytes / 4;
+    bytes = std::min(bytes, std::max(*median, usual_bytes));
   }
   const bool is_reading = storage_ != nullptr && !storage_->warm_up().is_done();
   if (is_reading || folding_bytes() != 0) surged_ms_ = now_ms;

@@ -7,6 +7,7 @@
 // otherwise.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <deque>
@@ -244,9 +245,10 @@ class Server : public CommandObserver {
   // Memory of the process besides the data set, clients' buffers included, as of the last tick.
   // Both together are INFO's used_memory, which maxmemory limits.
   std::atomic<int64_t> other_memory_bytes_{0};
-  std::atomic<int64_t> lasting_memory_bytes_{0};  // The part of it that keys are evicted for.
-  int64_t surged_ms_ = 0;                         // When there last was more for a moment.
-  std::deque<int64_t> recent_memory_bytes_;       // Its values of the last five seconds.
+  std::atomic<int64_t> lasting_memory_bytes_{0};    // The part of it that keys are evicted for.
+  int64_t surged_ms_ = 0;                           // When there last was more for a moment.
+  std::array<int64_t, 100> recent_memory_bytes_{};  // At the ticks of the last ten seconds.
+  size_t ticks_ = 0;
   std::atomic<int64_t> hint_bytes_{0};
   std::atomic<int64_t> warned_second_{0};
   std::atomic<int64_t> warnings_{0};  // Of strangers, in that second.

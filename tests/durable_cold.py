@@ -269,6 +269,18 @@ def keys_are_evicted_while_reading_if_no_value_can_move():
                 time.sleep(0.01)
 
 
+def a_cache_beside_values_on_disk_is_still_evicted():
+    with Node(fsync="no", options=[*LIMIT, "--memory-maxmemory-policy", "volatile-lru"]) as node:
+        with node.client() as client:
+            fill(client, 20000)
+            for begin in range(0, 2000, 20):
+                names = range(begin, begin + 20)
+                replies = client.pipeline([("SET", i, "v" * 50000, "EX", 3600) for i in names])
+                same(set(replies), {b"OK"})
+            cached = client.must("DBSIZE") - 20000
+            require(0 < cached < MEMORY * 1.25 / 50000, "%d values are cached" % cached)
+
+
 def eviction_takes_cold_keys():
     """A policy that evicts, set while the node runs, also takes keys whose values are on disk."""
     count = 12000

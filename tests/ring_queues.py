@@ -8,6 +8,7 @@ The queues have different origins. Each job must go to one worker, and replies a
 import concurrent.futures
 import contextlib
 import socket
+import struct
 import time
 import unittest
 
@@ -230,6 +231,26 @@ class ChangeOfOwnerTest(unittest.TestCase):
             client.must("RPUSH", key, "job")
             time.sleep(0.2)
             self.assertEqual(client.must("LPOP", key), b"job")
+
+    def test_a_worker_that_goes_while_one_queue_is_slow_takes_no_job_of_the_next(self):
+        with Ring(options=QUORUM) as ring, ring.client(ring.nodes[0]) as client:
+            queues = (*OWN, SHARED)
+            client.must("CLIENT", "CONSISTENCY", "WRITE", "dc_one")
+            time.sleep(1)
+            ring.pause(ring.nodes[2])
+            workers = [ring.client(ring.nodes[0]) for _ in queues]
+            for worker in workers:
+                worker.send("BLPOP", *queues * 2, 0)
+            time.sleep(0.05)
+            for worker in workers:
+                worker.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+                worker.close()
+            time.sleep(0.05)
+            client.pipeline([("RPUSH", queue, "job") for queue in queues])
+            ring.resume(ring.nodes[2])
+            time.sleep(0.3)
+            # The pop that was on its way to the slow node cannot be stopped.
+            self.assertGreaterEqual(client.must("EXISTS", *queues), 2)
 
     def test_a_worker_that_goes_while_a_lease_runs_out_takes_no_job(self):
         with Ring(options=QUORUM) as ring, ring.client(ring.nodes[0]) as client:

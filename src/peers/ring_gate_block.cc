@@ -193,7 +193,9 @@ void RingGate::try_sources(const Blocked& blocked, size_t first, size_t end) {
       reply = blocking_reply(*blocked->spec, blocked->sources()[first].name, std::move(reply));
       return settle(blocked->client, blocked->place, std::move(reply));
     }
-    if (first + 1 < end || waits_on(*blocked)) try_sources(blocked, first + 1, end);
+    // A client that has only finished sending gets what any source has.
+    const bool goes_on = first + 1 < end && thread_.find_client(blocked->client) != nullptr;
+    if (goes_on || waits_on(*blocked)) try_sources(blocked, first + 1, end);
   };
   begin_taking(blocked, blocked->attempt(blocked->sources()[first]), std::move(then));
 }

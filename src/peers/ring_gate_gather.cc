@@ -153,6 +153,8 @@ RingGate::Take RingGate::gather(Client& client, const CommandSpec& spec, Args ar
       const auto bytes = static_cast<int64_t>(answer.size());
       work->bytes += bytes;
       work->total += bytes;
+      // It may have gone as a write, but has changed nothing.
+      if (answer.starts_with("-UNKNOWN")) answer = "-TRYAGAIN no replica answered in time\r\n";
       work->answers[i] = is_full() ? std::string(kTooLarge) : std::move(answer);
       if (--work->missing > 0) return;
       // The work comes back, since only this thread may end it.

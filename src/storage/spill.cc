@@ -75,6 +75,7 @@ void Spill::start() {
         return server->other_memory_bytes() - server->uncounted_memory_bytes();
       },
       &server_);
+  if (server_.storage() != nullptr) coldest_.leave_volatile_keys();
   server_.keyspace().set_cold_keys(this);
   server_.executor().set_cold_gate(&gate_);
   server_.executor().set_make_room(

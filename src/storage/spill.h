@@ -200,7 +200,7 @@ class Spill final : public ColdKeys {
   std::atomic<bool> lacks_victims_{false};
   std::atomic<bool> spares_keys_{false};        // Values move, although the policy may find keys.
   std::atomic<bool> overflows_{false};          // Memory did while the node was catching up.
-  std::atomic<bool> spares_in_vain_{false};     // The mover got stuck, and memory is still full.
+  std::atomic<bool> spares_in_vain_{false};     // No value could move, and memory is still full.
   std::atomic<bool> finds_nothing_{false};      // The mover has had nothing to move for a while.
   std::atomic<int64_t> many_pages_read_us_{0};  // When a command last waited for many.
   std::atomic<bool> is_due_{false};             // The mover has been called.

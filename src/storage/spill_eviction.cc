@@ -5,9 +5,10 @@
 //
 // A volatile- policy takes only keys with a deadline. Where the others do not fit in memory, each
 // value that came back from disk would push out such keys, until none is left. So these are spared,
-// and values move, as long as more keys are cold than have a deadline. They are spared, too, if
-// memory overflows while the node catches up: what it takes in had room before, or elsewhere. Once
-// the mover is stuck, keys are evicted after all.
+// and the values of the others move, as long as more keys are cold than have a deadline. They are
+// spared, too, if memory overflows while the node catches up: what it takes in had room before, or
+// elsewhere. Their own values never move, or a cache would fill the disk: when no other value can,
+// they are evicted after all.
 #include <mutex>
 
 #include "engine/live_key.h"
@@ -52,6 +53,11 @@ void Spill::let_go(SlotIndex slot, int db, std::string_view name) {
   LiveKey live(server_.executor(), db, name, INT64_MIN);
   Key& key = live.key();
   if (!key.exists() || key.is_cold()) return;
+  if (server_.evicts() && key.entry()->has_deadline()) {
+    lock.unlock();
+    // The value of another key has to go.
+    return await_room();
+  }
   if (begin_paging(key)) {
     lock.unlock();
     // Its pages have to be written first.
@@ -79,8 +85,9 @@ void Spill::look_at_sparing() {
   const Limits& limits = server_.limits();
   const auto used = static_cast<double>(coldest_.used_bytes());
   const bool has_room = used <= kHighShare * static_cast<double>(limits.maxmemory_bytes);
-  if (has_room || is_stuck_.load()) spares_in_vain_.store(!has_room);
-  if (!is_catching_up() && (has_room || finds_nothing_.load())) overflows_.store(false);
+  const bool is_in_vain = is_stuck_.load() || finds_nothing_.load();
+  if (has_room || is_in_vain) spares_in_vain_.store(!has_room);
+  if (!is_catching_up() && (has_room || is_in_vain)) overflows_.store(false);
   const bool is_needed = overflows_.load() || Keyspace::cold_count() > Evictor::count_keys(true);
   spares_keys_.store(is_volatile(limits.policy()) && is_needed && !spares_in_vain_.load());
 }
