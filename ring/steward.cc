@@ -24,6 +24,7 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
       bootstrap_(topology, self),
       completeness_(topology, self, store.clock()),
       processes_(topology.nodes().size()),
+      formers_(topology.nodes().size()),
       completes_(topology.nodes().size()),
       clocks_(topology.nodes().size()),
       lacks_dcs_(topology.nodes().size()),
@@ -85,6 +86,7 @@ void Steward::handle_note(const Note& note) {
       if (view_->addresses != book_.shared()) make_view();
       return;
     }
+    formers_[seen->node] = {processes_[seen->node].incarnation, complete_beside(seen->node)};
     processes_[seen->node] = process;
     frontier_.peer_seen(seen->node, seen->incarnation, seen->lanes, store_.clock());
     completeness_.peer_seen(seen->node);
@@ -403,6 +405,20 @@ std::vector<KnownNode> Steward::known() const {
   return nodes;
 }
 
+Stamp Steward::complete_beside(NodeIndex node) const {
+  const Topology::Node& place = topology_.node(node);
+  Stamp best = 0;
+  for (RackNumber rack : topology_.dcs()[place.dc_index].racks) {
+    if (rack == place.rack_number) continue;
+    Stamp least = Completeness::kAll;
+    for (NodeIndex each : topology_.rack(rack).nodes) {
+      least = std::min(least, view_->nodes[each].complete);
+    }
+    best = std::max(best, least);
+  }
+  return best;
+}
+
 void Steward::make_view() {
   if (bootstrap_.is_filled()) completeness_.serves(store_.clock());
   auto view = std::make_shared<View>();
@@ -418,6 +434,7 @@ void Steward::make_view() {
     if (node != self_) seen.clock_offset_ms = detector_.clock_offset_ms(node);
     seen.epoch_ms = detector_.epoch_ms(node);
     seen.complete = node == self_ ? completeness_.complete() : completes_[node];
+    seen.former = formers_[node];
     view->nodes.push_back(seen);
   }
   view->published = published_;

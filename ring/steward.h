@@ -144,6 +144,8 @@ class Steward {
   void look_at_absent(Now now);
   void count_awaited();
   void publish();
+  // Up to where some other rack of the node's data center has all writes.
+  [[nodiscard]] Stamp complete_beside(NodeIndex node) const;
   void make_view();
 
   const Topology& topology_;
@@ -166,14 +168,15 @@ class Steward {
   uint64_t drops_ = 0;
   Stamp published_ = 0;  // As in the view; known_, too.
   Stamp known_ = 0;
-  std::vector<ProcessId> processes_;  // By node.
-  std::vector<Stamp> completes_;      // By node: what it reported, while its link is up.
-  std::vector<Stamp> clocks_;         // By node: its latest hybrid clock.
-  std::vector<bool> lacks_dcs_;       // By node: see View.
-  std::vector<Stamp> watermarks_;     // Of this node's lanes.
-  std::string missing_;               // An extension of heartbeats; empty if no node is missing.
-  bool refuses_writes_ = false;       // The disk takes none.
-  bool is_ahead_ = false;             // The last result of is_ahead().
+  std::vector<ProcessId> processes_;    // By node.
+  std::vector<FormerProcess> formers_;  // By node.
+  std::vector<Stamp> completes_;        // By node: what it reported, while its link is up.
+  std::vector<Stamp> clocks_;           // By node: its latest hybrid clock.
+  std::vector<bool> lacks_dcs_;         // By node: see View.
+  std::vector<Stamp> watermarks_;       // Of this node's lanes.
+  std::string missing_;                 // An extension of heartbeats; empty if no node is missing.
+  bool refuses_writes_ = false;         // The disk takes none.
+  bool is_ahead_ = false;               // The last result of is_ahead().
   AddressBook book_;
   std::vector<uint64_t> told_;  // By node: the version of the book that it knows; 0: none.
   // By node: until when it must report that it has reached this one; kNever: nothing is due.

@@ -31,6 +31,12 @@ enum class NodeState : uint8_t {
 };
 [[nodiscard]] std::string_view node_state_name(NodeState state);
 
+// The process that had a node's place before the present one.
+struct FormerProcess {
+  uint32_t incarnation = 0;
+  Stamp survives = 0;  // Another rack had its writes up to here. Later ones may be lost.
+};
+
 struct View {
   [[nodiscard]] static bool may_write(NodeState state) {
     return state == NodeState::kNormal || state == NodeState::kWritesOnly;
@@ -49,6 +55,7 @@ struct View {
     bool is_awaited = true;
     bool is_given_up = false;
     std::optional<int64_t> epoch_ms = {};  // See FailureDetector::epoch_ms().
+    FormerProcess former = {};
 
     [[nodiscard]] ProcessId process() const { return {incarnation, draw}; }
     [[nodiscard]] bool is_being_filled() const {

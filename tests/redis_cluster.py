@@ -165,6 +165,11 @@ class RedisClusterTest(unittest.TestCase):
             calls = [("MULTI",), ("SELECT", 1), ("GET", far), ("EXEC",), ("GET", far)]
             self.assertEqual(client.pipeline(calls)[-1], b"v")
 
+    def test_a_node_without_slots_does_not_end_a_scan(self):
+        with Ring(racks=2, options=OPTIONS) as ring, ring.client(ring.nodes[0]) as client:
+            ring.set_state(ring.nodes[0], "standby")
+            self.assertIn(b"CLUSTERDOWN", client.call("SCAN", 1 << 20))
+
     def test_all_nodes_must_agree(self):
         with Ring(racks=2, options=OPTIONS) as ring:
             other = ring.nodes[1]

@@ -126,6 +126,22 @@ class WaitTest(unittest.TestCase):
                 ring.kill(sibling)
                 self.assert_waits(client, 1, 300, 0)
 
+    def test_a_write_that_may_be_lost_with_its_node_is_not_confirmed_by_the_successor(self):
+        with Ring(racks=2, nodes=2) as ring:
+            with ring.client(ring.nodes[0]) as idle, ring.client(ring.nodes[0]) as busy:
+                sibling = ring.nodes[1]
+                (key,) = ring.keys_of(sibling, 1)
+                for client in idle, busy:
+                    client.must("SET", key, "v")
+                ring.kill(sibling)
+                ring.start(sibling)
+                ring.await_normal(ring.nodes)
+                busy.must("SET", key, "w")
+                for client in idle, busy:
+                    self.assertEqual(client.must("WAIT", 1, 0), 0)
+                    client.must("SET", key, "x")
+                    self.assertEqual(client.must("WAIT", 1, 0), 1)
+
     def test_quorum_writes_run_in_other_racks(self):
         with Ring() as ring:
             with ring.client(ring.nodes[0]) as client:

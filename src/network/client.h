@@ -185,6 +185,7 @@ class Client : public LoopMember, public Session {
   std::vector<std::string_view> held_args;             // Arguments of the long command.
   Stamp watermark_hold = 0;                            // See RingStore::hold_watermark().
   std::vector<ClientWriter> writers;  // Since WAIT last found all writes in all racks.
+  bool may_have_lost_writes = false;  // With one of them; the next WAIT or WAITAOF tells.
   bool waits_for_write = false;       // The socket took no more; EPOLLOUT is armed.
   bool has_sent_all = false;          // The client has closed its sending side, but may still read.
   bool is_gone = false;               // It reads no more, but what it has sent is still to run.

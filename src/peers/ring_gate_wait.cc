@@ -5,7 +5,9 @@
 // when first asked. The racks that all of them name have all of the client's writes.
 //
 // A node that has died or restarted names none. Its writes are then known to be in a rack when the
-// nodes of that rack report that they are complete up to a later stamp.
+// nodes of that rack report that they are complete up to a later stamp. Once it has a successor, or
+// was given up, that says nothing of writes that were lost with it. If there may be such, the
+// client is told so once, by a 0: its connection may go on for months.
 //
 // One of these racks counts as the place of the write itself. As a rule it is the client's own, but
 // the owner there may be away.
@@ -41,6 +43,19 @@ bool is_complete(const View& view, const Topology::Rack& rack, Stamp until) {
                      [&](NodeIndex node) { return view.nodes[node].complete >= until; });
 }
 
+bool may_be_lost(const View& view, const ClientWriter& writer) {
+  const View::NodeView& seen = view.nodes[writer.node];
+  if (seen.incarnation <= writer.incarnation) return seen.is_given_up;
+  return seen.former.incarnation != writer.incarnation || seen.former.survives < writer.until;
+}
+
+// Whether the client has yet to be told of writes that may be lost. From now on it has.
+bool take_lost(const View& view, Client& client) {
+  const auto is_lost = [&](const ClientWriter& writer) { return may_be_lost(view, writer); };
+  const bool has_lost = std::erase_if(client.writers, is_lost) != 0;
+  return std::exchange(client.may_have_lost_writes, false) || has_lost;
+}
+
 }  // namespace
 
 void RingGate::note_writer(uint64_t client, NodeIndex node) {
@@ -51,10 +66,14 @@ void RingGate::note_writer(uint64_t client, NodeIndex node) {
   const uint32_t incarnation = lane_.incarnation_of(node);
   if (writer == found->writers.end()) {
     writer = found->writers.insert(writer, {node, incarnation});
-  } else if (writer->incarnation != incarnation && is_everywhere(writer->until)) {
-    // Otherwise writes of the node's earlier process may be missing somewhere: its incarnation is
-    // kept.
-    writer->incarnation = incarnation;
+  } else if (writer->incarnation != incarnation) {
+    const SharedView view = node_.view();
+    // The view may not know the successor yet.
+    found->may_have_lost_writes |=
+        view->nodes[node].incarnation != incarnation || may_be_lost(*view, *writer);
+    // While writes of the earlier process may be missing somewhere, its incarnation is kept.
+    if (found->may_have_lost_writes || is_everywhere(writer->until))
+      writer->incarnation = incarnation;
   }
   // No clock that is trusted is further ahead.
   const int64_t now_ms = node_.replica().clock().now_ms(unix_time_ms());
@@ -99,8 +118,12 @@ RingGate::Take RingGate::take_wait(Client& client, Args args) {
 }
 
 RingGate::Take RingGate::take_wait_for_disks(Client& client, Args args) {
-  if (client.writers.empty() || node_.server().storage() == nullptr) return Take::kHere;
   static constexpr std::string_view kUnsynced = "*2\r\n:0\r\n:0\r\n";
+  if (client.writers.empty() || node_.server().storage() == nullptr) return Take::kHere;
+  if (take_lost(*node_.view(), client)) {
+    settle(client.id, add_place(client, false, {}), std::string(kUnsynced));
+    return Take::kTaken;
+  }
   const Place place = add_place(client, false, {});
   std::vector<Asked> requests{asked_of(node_.self(), client, args, false)};
   for (const ClientWriter& writer : client.writers) {
@@ -201,6 +224,12 @@ void RingGate::ask_writer(uint64_t id, size_t index) {
 bool RingGate::answer_wait(uint64_t id, int64_t now_us) {
   const ReplicaWait& wait = *waits_.find(id);
   SharedView view = node_.view();
+  Client* client = thread_.find_client(wait.client);
+  if (!wait.then && client != nullptr && take_lost(*view, *client)) {
+    settle(wait.client, wait.place, ":0\r\n");
+    end_wait(id);
+    return true;
+  }
   const std::vector<RackNumber>& racks = near_racks();
   auto has_all = [&](RackNumber rack) {
     if (wait.then && !wait.up.contains(rack)) return false;
@@ -213,7 +242,6 @@ bool RingGate::answer_wait(uint64_t id, int64_t now_us) {
   const int64_t replicas = std::max<int64_t>(complete - 1, 0);
   if (replicas < wait.replicas && now_us < wait.end_us) return false;
   if (!wait.then) {
-    Client* client = thread_.find_client(wait.client);
     // WAITAOF still needs them.
     const bool is_over = node_.server().storage() == nullptr && complete == std::ssize(racks);
     if (client != nullptr && is_over) client->writers.clear();

@@ -213,7 +213,10 @@ RingGate::Nodes RingGate::rack_to_ask(Special special, Nodes away) const {
 
 RingGate::Take RingGate::take_wide(Client& client, Special special, Args args) {
   // Clients of Redis Cluster ask each node for the keys that it shows (Keyspace::is_hidden()).
-  if (node_.server().config().ring.redis_cluster && special != Special::kFlush) return Take::kHere;
+  if (node_.server().config().ring.redis_cluster && special != Special::kFlush) {
+    if (may_ask(node_.self(), /*write=*/true)) return Take::kHere;
+    return refuse(client, "CLUSTERDOWN this node serves no slots at present");
+  }
   const Nodes rack = rack_to_ask(special);
   const bool is_all_here = rack.size() == 1 && rack.front() == node_.self();
   if (rack.empty()) {
