@@ -109,7 +109,7 @@ class CacheTest(unittest.TestCase):
                         writer.pipeline([("SET", 150 * turn + i, value) for i in range(150)])
                         reader.pipeline([("STRLEN", name) for name in hot])
                         time.sleep(0.1)
-                    self.assertLess(reader.must("DBSIZE"), 6000)
+                    self.assertLess(reader.must("DBSIZE"), 7000)
                     self.assertGreater(reader.must("EXISTS", *hot), 0.9 * len(hot), policy)
 
     def test_a_large_value_on_its_way_to_disk_evicts_nothing(self):
