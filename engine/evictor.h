@@ -55,7 +55,8 @@ class Evictor {
     other_bytes_ = read;
     other_argument_ = argument;
   }
-  // With `moves`: under a volatile- policy, values of keys with a deadline stay. Set likewise.
+  // With `moves`: under a volatile- policy, values of keys with a deadline stay. Call it before the
+  // threads start.
   void leave_volatile_keys() { leaves_volatile_ = true; }
   // The number of keys, or only of those that will expire, in all databases.
   [[nodiscard]] static int64_t count_keys(bool volatile_only);
