@@ -45,9 +45,7 @@ void keep_values(Context& context, int db) {
   if (context.limits.policy_is_lfu()) return;
   for_each_key(*context.spec, context.args, [&](size_t index) {
     const std::string_view name = context.args[index];
-    const KeyHash hash = context.hash(name);
-    const uint64_t* word =
-        context.keyspace.slot(hash.slot()).table.find(position_in_slot(hash.inner, db), {name, db});
+    const uint64_t* word = context.keyspace.find_word(context.hash(name), db, name);
     if (word != nullptr) set_idle_seconds(EntryTable::node(*word), 0, context.now_ms);
   });
 }

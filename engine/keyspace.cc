@@ -310,9 +310,7 @@ void Keyspace::end_copy(const Slot& slot, uint64_t* word) {
 }
 
 Entry* Keyspace::find_cold(KeyHash hash, int physical_db, std::string_view name) const {
-  const Slot& slot = slots_[hash.slot()];
-  const uint64_t* word =
-      slot.table.find(position_in_slot(hash.inner, physical_db), {name, physical_db});
+  const uint64_t* word = find_word(hash, physical_db, name);
   const bool is_cold = word != nullptr && (EntryTable::flags(*word) & kWordCold) != 0;
   return is_cold ? EntryTable::node(*word) : nullptr;
 }

@@ -156,6 +156,12 @@ class Keyspace {
   [[nodiscard]] bool has_chilled() const { return has_chilled_.load(std::memory_order_relaxed); }
   // Null where all values stay in memory.
   [[nodiscard]] ColdKeys* cold_keys() const { return cold_; }
+  // The key's word in its slot's table, even if it has expired; else null. Its slot is locked.
+  [[nodiscard]] const uint64_t* find_word(KeyHash hash, int physical_db,
+                                          std::string_view name) const {
+    const Slot& slot = slots_[hash.slot()];
+    return slot.table.find(position_in_slot(hash.inner, physical_db), {name, physical_db});
+  }
   // The key's entry if its value is on disk or paged, else null. Its slot is locked.
   [[nodiscard]] Entry* find_cold(KeyHash hash, int physical_db, std::string_view name) const;
   // The same if it is paged.

@@ -42,10 +42,9 @@ std::vector<ReadSample::Read> ReadSample::renew(size_t reads_max) {
 void ReadSample::apply(Keyspace& keyspace, const Limits& limits, int db, std::string_view name,
                        uint32_t counter, int64_t now_ms) {
   const KeyHash hash = keyspace.hash(name);
-  Slot& slot = keyspace.slot(hash.slot());
-  const auto lock = slot.lock.guard_soon();
+  const auto lock = keyspace.slot(hash.slot()).lock.guard_soon();
   if (!lock) return;
-  const uint64_t* word = slot.table.find(position_in_slot(hash.inner, db), {name, db});
+  const uint64_t* word = keyspace.find_word(hash, db, name);
   if (word == nullptr) return;
   Entry* entry = EntryTable::node(*word);
   if (!limits.policy_is_lfu()) {

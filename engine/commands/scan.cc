@@ -190,9 +190,8 @@ void scan(Context& c) {
 
 void keys_exact(Context& c, std::string_view name, const KeyFilter& filter) {
   KeyHash hash = c.keyspace.hash(name);
-  Slot& slot = c.keyspace.slot(hash.slot());
   const auto lock = c.lock_slot(hash.slot());
-  const uint64_t* word = slot.table.find(position_in_slot(hash.inner, c.db), {name, c.db});
+  const uint64_t* word = c.keyspace.find_word(hash, c.db, name);
   bool found = !c.keyspace.is_hidden(hash.slot()) && word != nullptr &&
                filter.is_live(EntryTable::node(*word));
   c.reply.array(found ? 1 : 0);

@@ -19,8 +19,7 @@ namespace {
 // Whether the value is paged, or in memory and so large that sending only the difference pays off.
 bool is_large(Replica& replica, int db, std::string_view name, KeyHash hash) {
   Keyspace& keyspace = replica.keyspace();
-  const uint64_t* word =
-      keyspace.slot(hash.slot()).table.find(position_in_slot(hash.inner, db), {name, db});
+  const uint64_t* word = keyspace.find_word(hash, db, name);
   const Entry* entry = word == nullptr ? nullptr : EntryTable::node(*word);
   if (entry == nullptr) return false;
   if ((EntryTable::flags(*word) & kWordCold) != 0) return entry->encoding() != Encoding::kCold;

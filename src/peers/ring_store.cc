@@ -103,8 +103,7 @@ bool RingStore::is_taken(SlotIndex slot) {
   if (!lock.is_locked()) [[likely]]
     return false;
   const int64_t now_us = monotonic_us();
-  if (now_us < impatient_until_us_ ? lock.try_lock_soon() : lock.lock_within(kPatienceUs)) {
-    lock.unlock();
+  if (now_us < impatient_until_us_ ? lock.guard_soon() : lock.guard_within(kPatienceUs)) {
     return false;
   }
   if (now_us >= impatient_until_us_) impatient_until_us_ = now_us + kImpatientUs;

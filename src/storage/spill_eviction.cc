@@ -75,7 +75,8 @@ bool Spill::is_catching_up() const {
 void Spill::note_catching_up() {
   const int64_t limit = server_.limits().maxmemory_bytes;
   if (!is_volatile(server_.limits().policy()) || limit == 0) return;
-  if (coldest_.estimated_bytes() <= limit || spares_in_vain_.load() || !is_catching_up()) return;
+  // The estimate comes last: it is cheap only while a thread keeps asking the same evictor.
+  if (spares_in_vain_.load() || !is_catching_up() || coldest_.estimated_bytes() <= limit) return;
   overflows_.store(true);
   spares_keys_.store(true);
 }
