@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 import local_ring
 from held_link import HeldLink
 from local_ring import DiskRing, Ring
-from resp_client import encode
+from resp_client import Error, encode
 
 QUORUM = ["--ring-read-consistency=dc_quorum", "--ring-write-consistency=dc_quorum"]
 MULTI, EXEC = ("MULTI",), ("EXEC",)
@@ -287,6 +287,54 @@ class QuorumTest(unittest.TestCase):
                 self.assertEqual(second.must("SET", key, "new", "NX"), b"OK")
                 time.sleep(0.03)
                 self.assertEqual(third.must("GET", key), b"new")
+
+    def test_reads_of_all_keys_show_what_other_racks_have_acknowledged(self):
+        def route(dialer, node):
+            return HeldLink(node.peer) if "rack2" in (dialer.rack, node.rack) else None
+
+        counts = {
+            "DBSIZE": lambda client: client.must("DBSIZE"),
+            "KEYS": lambda client: len(client.must("KEYS", "*")),
+            "SCAN": lambda client: len(client.must("SCAN", 0, "COUNT", 100000)[1]),
+        }
+        for cluster in ("no", "yes"):
+            with Ring(options=[*QUORUM, "--ring-redis-cluster=" + cluster], route=route) as ring:
+                clients = [self.enterContext(ring.client(node)) for node in ring.nodes]
+                for link in ring.links.values():
+                    link.delay_seconds = 0.1
+                written = 0
+                for name, count in counts.items():
+                    clients[0].must("CLIENT", "CONSISTENCY", "WRITE", "dc_one")
+                    clients[0].pipeline([("SET", "%s%d" % (name, i), 1) for i in range(30)])
+                    clients[0].must("WAIT", 1, 0)
+                    written += 30
+                    asked = clients[::-1] if cluster == "yes" else clients[2:]
+                    self.assertEqual(sum(map(count, asked)), written, (name, cluster))
+
+    def test_a_node_that_stood_still_counts_all_keys_or_says_that_it_cannot(self):
+        with Ring(options=QUORUM) as ring:
+            first, _, third = (self.enterContext(ring.client(node)) for node in ring.nodes)
+            ring.pause(ring.nodes[2])
+            ring.await_nodes_up(ring.nodes[0], 2)
+            ring.await_nodes_up(ring.nodes[1], 2)
+            first.pipeline([("SET", "k%d" % i, "x" * 500) for i in range(20000)])
+            third.send("DBSIZE")
+            ring.resume(ring.nodes[2])
+            reply = third.read()
+            while isinstance(reply, Error) and reply.startswith(b"TRYAGAIN"):
+                reply = third.call("DBSIZE")
+            self.assertEqual(reply, 20000)
+
+    def test_reads_of_all_keys_do_not_wait_for_nodes_that_do_not_serve(self):
+        with Ring(options=QUORUM) as ring, ring.client(ring.nodes[0]) as client:
+            client.must("SET", "k", "v")
+            for state in ("writes_only", "standby"):
+                ring.set_state(ring.nodes[1], state)
+                self.assertEqual(client.call("DBSIZE"), 1, state)
+            ring.pause(ring.nodes[2])
+            client.send("CLIENT", "REPLY", "SKIP")
+            client.send("KEYS", "*")
+            self.assertEqual(client.call("DBSIZE"), 1)
 
     def test_nodes_flush_at_the_same_time(self):
         def flush(node):

@@ -207,6 +207,9 @@ class Client : public LoopMember, public Session {
   size_t parked_until = 0;     // Continues when at most this many replies are pending.
   bool waits_on_ring = false;  // Parked until a blocking command, or WAIT, is served.
   bool pops_on_ring = false;   // It is the former, which may have taken an element already.
+  // What came of the wait that its next request, a read of all keys, was parked for.
+  enum class CatchUp : uint8_t { kNone, kDone, kFailed };
+  CatchUp catch_up = CatchUp::kNone;
   std::optional<Level> read_level;
   std::optional<Level> write_level;
   // Keys under WATCH that other nodes own, by database and name; they count in `watched_bytes`.

@@ -139,6 +139,7 @@ class RingGate {
     RackSet racks;    // Racks that have applied all of it.
     bool is_asked = false;
   };
+  using Awaited = std::function<void(bool have_arrived)>;
   struct ReplicaWait {
     void reset() { *this = {}; }
 
@@ -148,8 +149,8 @@ class RingGate {
     int64_t since_us = 0;
     int64_t end_us = kNever;
     std::vector<AskedWriter> writers;  // The first is this node.
-    RackSet up;                        // With `then`: only these racks count.
-    std::function<void()> then;        // Empty: the number of replicas is the reply.
+    RackSet awaited;                   // With `then`, in place of `replicas`.
+    Awaited then;                      // Empty: the number of replicas is the reply.
   };
   // One request on its way to the ring.
   struct Asked {
@@ -301,6 +302,9 @@ class RingGate {
   // `refusal` is the reply if there is none.
   void ask_other_rack(Wide wide, NodeIndex away, std::string refusal);
   void flush_at_quorum(Client& client, Args args);
+  // Parks the client until the rack of `node` has caught up; its request is then taken again.
+  [[nodiscard]] Take catch_up(Client& client, NodeIndex node);
+  [[nodiscard]] std::vector<NodeIndex> near_nodes() const;
   // Runs the command here, and unless that fails at all other nodes that serve reads. `join` gets
   // their replies, this node's first, and the nodes that were left out.
   using Join = std::function<std::string(std::vector<std::string>, std::vector<NodeIndex>)>;
@@ -322,14 +326,15 @@ class RingGate {
   [[nodiscard]] Take take_wait_for_disks(Client& client, Args args);
   // `wait` has the place, the replicas, the end, and the writers but this node.
   void begin_wait(const Client& client, ReplicaWait wait);
-  // Calls `then` when the racks that are up have applied what these nodes have written, or after
-  // half of ring.timeout, or when the client has gone.
-  void await_writes(const Client& client, const Place& place, const std::vector<NodeIndex>& nodes,
-                    std::function<void()> then);
+  // Calls `then` when these racks have applied what these nodes have written so far, or the time is
+  // up, or the client has gone. Racks and nodes are left out while they are away.
+  void await_writes(const Client& client, const Place& place, Nodes writers,
+                    std::span<const RackNumber> racks, int64_t timeout_ms, Awaited then);
   void look_at(uint64_t id, int64_t now_us);
   void ask_writer(uint64_t id, size_t index);
+  [[nodiscard]] bool have_arrived(const ReplicaWait& wait) const;
   [[nodiscard]] bool answer_wait(uint64_t id, int64_t now_us);
-  void end_wait(uint64_t id);
+  void end_wait(uint64_t id, bool have_arrived = false);
   // All racks of this data center have every write up to this stamp.
   [[nodiscard]] bool is_everywhere(Stamp until) const;
   [[nodiscard]] const std::vector<RackNumber>& near_racks() const;

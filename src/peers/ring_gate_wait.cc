@@ -145,19 +145,14 @@ RingGate::Take RingGate::take_wait_for_disks(Client& client, Args args) {
   return Take::kTaken;
 }
 
-void RingGate::await_writes(const Client& client, const Place& place,
-                            const std::vector<NodeIndex>& nodes, std::function<void()> then) {
-  const SharedView view = node_.view();
-  const auto is_up = [&](NodeIndex node) { return view->nodes[node].may_write(); };
-  ReplicaWait wait{.place = place, .replicas = -1, .then = std::move(then)};
-  for (RackNumber rack : near_racks()) {
-    if (!std::ranges::all_of(node_.topology().rack(rack).nodes, is_up)) continue;
-    wait.up.insert(rack);
-    ++wait.replicas;
-  }
-  wait.end_us = monotonic_us() + node_.server().config().ring.timeout_ms.load() * kMicrosPerMs / 2;
-  for (NodeIndex node : nodes) {
-    if (node == node_.self() || !is_up(node)) continue;
+void RingGate::await_writes(const Client& client, const Place& place, Nodes writers,
+                            std::span<const RackNumber> racks, int64_t timeout_ms, Awaited then) {
+  ReplicaWait wait{.place = place,
+                   .end_us = monotonic_us() + timeout_ms * kMicrosPerMs,
+                   .then = std::move(then)};
+  for (RackNumber rack : racks) wait.awaited.insert(rack);
+  for (NodeIndex node : writers) {
+    if (node == node_.self() || !node_.view()->nodes[node].may_write()) continue;
     wait.writers.push_back({{node, lane_.incarnation_of(node), kNoStamp}});
   }
   begin_wait(client, std::move(wait));
@@ -203,6 +198,8 @@ void RingGate::ask_writer(uint64_t id, size_t index) {
   const std::string_view words[] = {"RING", "APPLIED", incarnation, stamp};
   Asked asked = asked_of(writer.known.node, *thread_.find_client(wait.client), words, false);
   asked.has_deadline = true;
+  // A node in WRITES_ONLY takes no reads.
+  asked.write = asked.is_repeatable = !node_.view()->nodes[writer.known.node].may_read();
   begin(wait.client, wait.place, std::move(asked), [this, id, index](const std::string& reply) {
     ReplicaWait* waiting = waits_.find(id);
     if (waiting == nullptr) return;
@@ -220,19 +217,38 @@ void RingGate::ask_writer(uint64_t id, size_t index) {
   });
 }
 
+bool RingGate::have_arrived(const ReplicaWait& wait) const {
+  const SharedView view = node_.view();
+  const auto is_up = [&](NodeIndex node) { return view->nodes[node].may_write(); };
+  return std::ranges::all_of(near_racks(), [&](RackNumber number) {
+    const Topology::Rack& rack = node_.topology().rack(number);
+    if (!wait.awaited.contains(number) || !std::ranges::all_of(rack.nodes, is_up)) return true;
+    return std::ranges::all_of(wait.writers, [&](const AskedWriter& writer) {
+      // The writes may also have come by way of other nodes.
+      return writer.racks.contains(number) || !is_up(writer.known.node) ||
+             (writer.stamp != 0 && is_complete(*view, rack, writer.stamp));
+    });
+  });
+}
+
 // False when it is too early to answer.
 bool RingGate::answer_wait(uint64_t id, int64_t now_us) {
   const ReplicaWait& wait = *waits_.find(id);
+  if (wait.then) {
+    const bool are_there = have_arrived(wait);
+    if (!are_there && now_us < wait.end_us) return false;
+    end_wait(id, are_there);
+    return true;
+  }
   SharedView view = node_.view();
   Client* client = thread_.find_client(wait.client);
-  if (!wait.then && client != nullptr && take_lost(*view, *client)) {
+  if (client != nullptr && take_lost(*view, *client)) {
     settle(wait.client, wait.place, ":0\r\n");
     end_wait(id);
     return true;
   }
   const std::vector<RackNumber>& racks = near_racks();
   auto has_all = [&](RackNumber rack) {
-    if (wait.then && !wait.up.contains(rack)) return false;
     return std::all_of(wait.writers.begin(), wait.writers.end(), [&](const AskedWriter& writer) {
       return writer.racks.contains(rack) ||
              is_complete(*view, node_.topology().rack(rack), writer.known.until);
@@ -241,20 +257,18 @@ bool RingGate::answer_wait(uint64_t id, int64_t now_us) {
   const auto complete = std::count_if(racks.begin(), racks.end(), has_all);
   const int64_t replicas = std::max<int64_t>(complete - 1, 0);
   if (replicas < wait.replicas && now_us < wait.end_us) return false;
-  if (!wait.then) {
-    // WAITAOF still needs them.
-    const bool is_over = node_.server().storage() == nullptr && complete == std::ssize(racks);
-    if (client != nullptr && is_over) client->writers.clear();
-    settle(wait.client, wait.place, ":" + std::to_string(replicas) + "\r\n");
-  }
+  // WAITAOF still needs them.
+  const bool is_over = node_.server().storage() == nullptr && complete == std::ssize(racks);
+  if (client != nullptr && is_over) client->writers.clear();
+  settle(wait.client, wait.place, ":" + std::to_string(replicas) + "\r\n");
   end_wait(id);
   return true;
 }
 
-void RingGate::end_wait(uint64_t id) {
-  const std::function<void()> then = std::move(waits_.find(id)->then);
+void RingGate::end_wait(uint64_t id, bool have_arrived) {
+  const Awaited then = std::move(waits_.find(id)->then);
   waits_.erase(id);
-  if (then) then();
+  if (then) then(have_arrived);
 }
 
 }  // namespace dyno

@@ -6,6 +6,10 @@
 // PUBSUB asks the whole ring, since subscribers may be anywhere. It leaves out nodes that are away:
 // messages do not reach their subscribers either. RING CONSISTENCY names the nodes that it missed.
 //
+// A read at a quorum level still asks one rack, but first waits until that has *caught up*: it has
+// applied all that the nodes of the data center had written when the command came. A scan does so
+// when it begins, since it promises nothing about keys that are written later.
+//
 // A flush at a quorum level waits until the racks that are up have all earlier writes of the data
 // center, and its reply until they have the flush. So it comes after every acknowledged write and
 // before every later one, whatever the clocks say. It runs in this rack only: a copy for another
@@ -38,6 +42,8 @@ constexpr uint64_t kCursorMask = (uint64_t{1} << kCursorBits) - 1;
 
 constexpr std::string_view kNotUnderstood =
     "-ERR a node of the ring gave an answer that cannot be understood\r\n";
+constexpr std::string_view kBehind =
+    "TRYAGAIN the rack lacks writes that a read of all keys at a quorum level must show";
 
 enum class Joining : uint8_t { kSum, kConcatenate, kFirstFound, kAllOk, kUnion, kSumByName };
 
@@ -212,20 +218,27 @@ RingGate::Nodes RingGate::rack_to_ask(Special special, Nodes away) const {
 }
 
 RingGate::Take RingGate::take_wide(Client& client, Special special, Args args) {
+  const Client::CatchUp caught_up = std::exchange(client.catch_up, Client::CatchUp::kNone);
+  if (caught_up == Client::CatchUp::kFailed) return refuse(client, kBehind);
+  const uint64_t cursor = special == Special::kScan ? parse_cursor(args[1]).value_or(0) : 0;
+  const bool catches_up = special != Special::kFlush && cursor == 0 &&
+                          caught_up == Client::CatchUp::kNone && needs_quorum(client, false);
   // Clients of Redis Cluster ask each node for the keys that it shows (Keyspace::is_hidden()).
   if (node_.server().config().ring.redis_cluster && special != Special::kFlush) {
-    if (may_ask(node_.self(), /*write=*/true)) return Take::kHere;
-    return refuse(client, "CLUSTERDOWN this node serves no slots at present");
+    if (!may_ask(node_.self(), /*write=*/true)) {
+      return refuse(client, "CLUSTERDOWN this node serves no slots at present");
+    }
+    return catches_up ? catch_up(client, node_.self()) : Take::kHere;
   }
   const Nodes rack = rack_to_ask(special);
   const bool is_all_here = rack.size() == 1 && rack.front() == node_.self();
   if (rack.empty()) {
     return refuse(client, "CLUSTERDOWN a node of this rack is away, and the command needs all");
   }
+  if (catches_up) return catch_up(client, rack.front());
   if (special == Special::kFlush && level_of(client, true) != Level::kDcOne) {
     flush_at_quorum(client, args);
   } else {
-    const uint64_t cursor = special == Special::kScan ? parse_cursor(args[1]).value_or(0) : 0;
     if (is_all_here && cursor <= kCursorMask) return Take::kHere;
     ask_rack(client, rack,
              {client.id, add_place(client, false, {}), special, {args.begin(), args.end()}});
@@ -283,24 +296,45 @@ void RingGate::ask_other_rack(Wide wide, NodeIndex away, std::string refusal) {
   ask_rack(*client, rack, std::move(wide));
 }
 
+std::vector<NodeIndex> RingGate::near_nodes() const {
+  std::vector<NodeIndex> all;
+  for (RackNumber rack : near_racks()) {
+    const std::vector<NodeIndex>& nodes = node_.topology().rack(rack).nodes;
+    all.insert(all.end(), nodes.begin(), nodes.end());
+  }
+  return all;
+}
+
+RingGate::Take RingGate::catch_up(Client& client, NodeIndex node) {
+  // The place stays empty, and leaves a CLIENT REPLY SKIP to the command.
+  const Place place = thread_.make_place();
+  client.pending.add(place, false, {});
+  const RackNumber rack = node_.topology().node(node).rack_number;
+  await_writes(client, place, near_nodes(), {&rack, 1}, node_.server().config().ring.timeout_ms,
+               [this, place, id = client.id](bool have_arrived) {
+                 if (Client* found = thread_.find_client(id)) {
+                   found->catch_up =
+                       have_arrived ? Client::CatchUp::kDone : Client::CatchUp::kFailed;
+                 }
+                 settle(id, place, {});
+               });
+  return park(client, 0);
+}
+
 void RingGate::flush_at_quorum(Client& client, Args args) {
   const Place place = add_place(client, false, {});
-  const auto flushed = [this, place, id = client.id](const std::vector<std::string>& replies) {
+  const int64_t patience_ms = node_.server().config().ring.timeout_ms / 2;
+  const auto flushed = [=, this, id = client.id](const std::vector<std::string>& replies) {
     const std::string reply = joined(Joining::kAllOk, replies);
     const Client* found = thread_.find_client(id);
     if (found == nullptr || is_error_reply(reply)) return settle(id, place, reply);
-    await_writes(*found, place, rack_, [this, id, place, reply] { settle(id, place, reply); });
+    await_writes(*found, place, rack_, near_racks(), patience_ms,
+                 [this, id, place, reply](bool) { settle(id, place, reply); });
   };
-  std::vector<NodeIndex> origins;
-  for (RackNumber rack : near_racks()) {
-    const std::vector<NodeIndex>& nodes = node_.topology().rack(rack).nodes;
-    origins.insert(origins.end(), nodes.begin(), nodes.end());
-  }
   std::vector<Asked> flushes;
   for (NodeIndex node : rack_) flushes.push_back(asked_of(node, client, args, true));
-  await_writes(client, place, origins, [this, place, flushes, flushed, id = client.id] {
-    ask_all(id, place, flushes, flushed);
-  });
+  await_writes(client, place, near_nodes(), near_racks(), patience_ms,
+               [=, this, id = client.id](bool) { ask_all(id, place, flushes, flushed); });
 }
 
 void RingGate::ask_ring(Client& client, Args args, const Join& join) {

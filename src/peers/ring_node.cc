@@ -251,7 +251,6 @@ void RingNode::resolve(const std::string& host, uint16_t port, Resolved done) {
 }
 
 void RingNode::repair() {
-  repaired_.store(false);
   ++ordered_repairs_;
   lanes_.front()->run_here([this] {
     steward_->repair();
@@ -343,7 +342,6 @@ void RingNode::publish_steward() {
   }
   clock_guard_.look(*steward_->view());
   may_write_.store(steward_->view()->nodes[self()].may_write());
-  repaired_.store(steward_->is_repaired());
   if (uint64_t drops = steward_->drops(); drops_.exchange(drops) != drops) {
     server_.log().write(LogLevel::kWarning,
                         "the data of this node was older than what the others have forgotten: "

@@ -83,7 +83,6 @@ class RingNode {
   // moment to receive the writes that they have not acknowledged, and to answer what was forwarded.
   // Not for network threads.
   void drain();
-  [[nodiscard]] bool is_repaired() const { return repaired_.load(); }
   // How often the node has dropped its data because it was too old.
   [[nodiscard]] uint64_t drops() const { return drops_.load(); }
   // All lanes' figures added up.
@@ -132,8 +131,7 @@ class RingNode {
   std::unique_ptr<RingStore> store_;
   std::unique_ptr<Steward> steward_;
   std::vector<LaneDriver*> lanes_;
-  std::vector<std::string> probes_;  // By node.
-  std::atomic<bool> repaired_{true};
+  std::vector<std::string> probes_;      // By node.
   std::atomic<int> ordered_repairs_{0};  // Those that steward_text_ does not show yet.
   std::atomic<bool> may_write_{false};
   std::atomic<bool> refused_{false};
