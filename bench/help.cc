@@ -104,7 +104,7 @@ constexpr std::string_view kVerify = R"(Verify: every value can be recognised, e
       --verify-types T    string,hash,set,zset,counter,list (all)
       --verify-deletes S  0.05 of the writes are deletes
       --verify-settle T   wait before reading back: let a ring converge
-      --allow-stale       stale reads during the run are shown, not failed (weak levels)
+      --allow-stale       stale reads and replies of INCR are shown, not failed (weak levels)
       --allow-down        an endpoint that cannot be read back is shown, not failed
   -r, --keyspace N        10k cells            --ratio W:R         1:1
 A write answered with an error, or lost with its connection, may or may not have happened; both

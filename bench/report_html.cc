@@ -241,7 +241,7 @@ std::string error_table(const RunResult& run) {
 }
 
 std::string verify_table(const VerifyFindings& findings) {
-  const bool good = findings.total() == 0 && findings.unreachable.empty();
+  const bool good = !findings.failed() && findings.unreachable.empty();
   std::string out = "<h2>Verification: <span class=";
   out += good ? "good>passed" : "bad>failed";
   out += "</span></h2><p>" + show_count(static_cast<double>(findings.reads_checked)) +
@@ -251,7 +251,7 @@ std::string verify_table(const VerifyFindings& findings) {
          " values read back</p><div class=scroll><table>";
   for (size_t kind = 0; kind < VerifyFindings::kKinds; ++kind) {
     out += std::string("<tr><td>") + VerifyFindings::kNames[kind] + "</td><td" +
-           (findings.counts[kind] > 0 ? " class=bad>" : ">") +
+           (findings.fails(kind) ? " class=bad>" : ">") +
            show_count(static_cast<double>(findings.counts[kind])) + "</td><td class=text>" +
            (findings.listed[kind].empty() ? "" : escape_html(findings.listed[kind][0])) +
            "</td></tr>";

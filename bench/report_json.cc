@@ -63,7 +63,7 @@ void add_series(JsonWriter& json, const RunResult& run) {
 
 void add_verify(JsonWriter& json, const VerifyFindings& findings) {
   json.key("verify").open_object();
-  json.field("failed", findings.total() > 0);
+  json.field("failed", findings.failed());
   json.field("reads_checked", findings.reads_checked);
   json.field("writes_acknowledged", findings.writes_acknowledged);
   json.field("writes_unknown", findings.writes_unknown);

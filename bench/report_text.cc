@@ -106,14 +106,15 @@ void add_verify(std::string& out, const VerifyFindings& findings) {
          show_count(static_cast<double>(findings.cells_read_back)) + " read back\n";
   for (size_t kind = 0; kind < VerifyFindings::kKinds; ++kind) {
     if (findings.counts[kind] == 0) continue;
-    out += "  FAILED: " + show_count(static_cast<double>(findings.counts[kind])) + " " +
+    out += findings.fails(kind) ? "  FAILED: " : "  allowed: ";
+    out += show_count(static_cast<double>(findings.counts[kind])) + " " +
            VerifyFindings::kNames[kind] + "\n";
     for (const std::string& text : findings.listed[kind]) out += "    " + text + "\n";
   }
   for (const std::string& text : findings.unreachable) {
     out += "  NOT READ BACK: " + text + "\n";
   }
-  if (findings.total() == 0 && findings.unreachable.empty()) {
+  if (!findings.failed() && findings.unreachable.empty()) {
     out += "  verified: nothing lost, nothing resurrected, no disagreement\n";
   }
 }

@@ -244,6 +244,7 @@ bool Session::verified_run() {
   std::this_thread::sleep_for(std::chrono::duration<double>(options_.verify_settle_s));
   VerifyFindings findings = ReadBack(settings, pointers, access_).run();
   for (const auto& lane : lanes) findings.merge(lane->findings());
+  findings.allow_stale = options_.allow_stale;
   run.verify = std::move(findings);
   describe(run);
   results_.push_back(std::move(run));
@@ -281,9 +282,7 @@ int Session::exit_code() const {
   int code = 0;
   for (const RunResult& run : results_) {
     if (run.verify) {
-      uint64_t failures = run.verify->total();
-      if (options_.allow_stale) failures -= run.verify->counts[VerifyFindings::kStale];
-      if (failures > 0 || (!options_.allow_down && !run.verify->unreachable.empty()) ||
+      if (run.verify->failed() || (!options_.allow_down && !run.verify->unreachable.empty()) ||
           run.verify->unreachable.size() == run.endpoints.size()) {
         return kExitVerify;
       }

@@ -76,10 +76,16 @@ void VerifyFindings::merge(const VerifyFindings& other) {
   unreachable.insert(unreachable.end(), other.unreachable.begin(), other.unreachable.end());
 }
 
-uint64_t VerifyFindings::total() const {
-  uint64_t sum = 0;
-  for (const uint64_t count : counts) sum += count;
-  return sum;
+bool VerifyFindings::fails(size_t kind) const {
+  const bool stale = kind == kStale || kind == kStaleIncrement;
+  return counts[kind] > 0 && !(stale && allow_stale);
+}
+
+bool VerifyFindings::failed() const {
+  for (size_t kind = 0; kind < kKinds; ++kind) {
+    if (fails(kind)) return true;
+  }
+  return false;
 }
 
 VerifyLane::VerifyLane(const VerifySettings& settings, unsigned lane)
@@ -239,9 +245,11 @@ void VerifyLane::on_reply(uint32_t operation, uint64_t cell, uint32_t tag, const
     ++state.acked;
     state.present = true;
     // Only this client increments the counter, so the reply must match the client's own count.
-    if (reply.kind != ReplyKind::kInteger || reply.count < state.acked ||
-        reply.count > int64_t{state.acked} + state.extra) {
-      findings_.add(VerifyFindings::kCounter,
+    // A lower one may come from a replica that lags; the read-back tells that from a loss.
+    const bool wrong = reply.kind != ReplyKind::kInteger || reply.count < 1 ||
+                       reply.count > int64_t{state.acked} + state.extra;
+    if (wrong || reply.count < state.acked) {
+      findings_.add(wrong ? VerifyFindings::kCounter : VerifyFindings::kStaleIncrement,
                     key_of(cell) + ": INCR answered " + std::to_string(reply.count) + " after " +
                         std::to_string(state.acked) + " acknowledged and " +
                         std::to_string(state.extra) + " unknown increments, endpoint " +

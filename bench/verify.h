@@ -53,10 +53,20 @@ bool parse_cell_kinds(std::string_view text, std::vector<CellKind>& kinds, std::
 
 /// What went wrong: counts by kind, and the first findings of each.
 struct VerifyFindings {
-  enum Kind { kStale, kLost, kResurrected, kCorrupt, kCounter, kDuplicate, kDisagreement, kKinds };
+  enum Kind {
+    kStale,
+    kStaleIncrement,
+    kLost,
+    kResurrected,
+    kCorrupt,
+    kCounter,
+    kDuplicate,
+    kDisagreement,
+    kKinds
+  };
   static constexpr std::array<const char*, kKinds> kNames{
-      "stale reads",    "lost writes", "resurrections", "corrupt values",
-      "wrong counters", "duplicates",  "disagreements"};
+      "stale reads",    "stale increments", "lost writes", "resurrections",
+      "corrupt values", "wrong counters",   "duplicates",  "disagreements"};
   static constexpr size_t kListedMax = 20;  // of each kind
 
   std::array<uint64_t, kKinds> counts{};
@@ -66,10 +76,13 @@ struct VerifyFindings {
   uint64_t writes_unknown = 0;
   uint64_t cells_read_back = 0;          // counted at each endpoint
   std::vector<std::string> unreachable;  // endpoints that could not be read back
+  bool allow_stale = false;
 
   void add(Kind kind, const std::string& text);
   void merge(const VerifyFindings& other);
-  uint64_t total() const;
+  /// True when there are findings of this kind, and they are not allowed.
+  bool fails(size_t kind) const;
+  bool failed() const;
 };
 
 /// One worker's part of the ledger. Only the worker's thread may use it until that has ended.

@@ -107,10 +107,16 @@ def requests_against_a_dead_server_end():
 # Verify mode.
 
 VERIFY = ("--verify", "--duration", "%.1fs" % (1.5 * min(ALLOWANCE, 3)), "-r", 600, "-c", 6)
+# One client, so that each run sends the same requests in the same order.
+COUNTED = ("--verify", "-n", 3000, "-r", 6, "-c", 1, "-P", 8, "--ratio", "1:0")
 
 
 def findings(run):
     return {name: entry["count"] for name, entry in run["verify"]["findings"].items()}
+
+
+def kinds_found(run):
+    return {name for name, count in findings(run).items() if count > 0}
 
 
 def verify_passes(port):
@@ -156,6 +162,20 @@ def verify_tells_refusals_from_losses():
     same(sum(findings(run).values()), 0)
     (refused,) = run["verify"]["not_read_back"]
     require("the first: LOADING soon" in refused, refused)
+
+
+def verify_allows_stale_increments():
+    flags = (*COUNTED, "--verify-types", "counter")
+    with FaultyServer("lag", after=0) as server:
+        text = bench("-p", server.port, *flags, "--allow-stale").stdout
+        require("allowed: " in text and "nothing lost" in text and "FAILED" not in text, text)
+        (run,) = measured("-p", server.port, *flags, "--allow-stale")
+        same((run["verify"]["failed"], kinds_found(run)), (False, {"stale increments"}))
+        measured("-p", server.port, *flags, code=1)
+    for fault in ("lose increments", "count twice"):
+        with FaultyServer(fault, after=0) as server:
+            (run,) = measured("-p", server.port, *flags, "--allow-stale", code=1)
+        require("wrong counters" in kinds_found(run), str(findings(run)))
 
 
 def verify_sees_disagreement():
@@ -205,6 +225,7 @@ def faulty_cases(count):
         count.run("verify catches: " + fault, verify_catches, fault, name)
     count.run("verify_accepts_unknown_outcomes", verify_accepts_unknown_outcomes)
     count.run("verify_tells_refusals_from_losses", verify_tells_refusals_from_losses)
+    count.run("verify_allows_stale_increments", verify_allows_stale_increments)
 
 
 def main():

@@ -141,7 +141,10 @@ class FaultyServer:
         if verb == b"INCR":
             value = int(self.data.get((key,), b"0"))
             value += 2 if self.now_and_then("count twice") else 1
-            self.data[(key,)] = b"%d" % value
+            if not self.now_and_then("lose increments"):
+                self.data[(key,)] = b"%d" % value
+            if value > 1 and self.now_and_then("lag"):
+                value -= 1
             return b":%d\r\n" % value
         if verb == b"RPUSH":
             elements = self.data.setdefault((key,), [])

@@ -72,14 +72,8 @@ class Load:
         self.process.send_signal(signal.SIGINT)
         text = self.process.communicate(timeout=120)[0].decode()
         run = json.loads(text[text.index("{") : text.rindex("}") + 1])["runs"][-1]
-        found = run["verify"]["findings"]
-        forgives = forgives and all(
-            "INCR answered" in text for text in found["wrong counters"]["first"]
-        )
-        passed_over = ("stale reads", "wrong counters") if forgives else ("stale reads",)
-        is_wrong = any(found[name]["count"] for name in found if name not in passed_over)
-        is_wrong = is_wrong or run["verify"]["not_read_back"]
-        if is_wrong or (self.process.returncode != 0 and not forgives):
+        is_stale = run["verify"]["findings"]["stale increments"]["count"] > 0
+        if self.process.returncode != 0 or (is_stale and not forgives):
             told = {name: run.get(name) for name in ("verify", "stopped", "errors")}
             raise AssertionError("%s: %s" % (self.level, json.dumps(told, indent=1)))
         return run

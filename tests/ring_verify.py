@@ -60,7 +60,11 @@ def end_load(load):
     text = load.communicate(timeout=4 * PATIENCE)[0].decode()
     if load.returncode != 0:
         raise AssertionError(text)
-    return json.loads(text[text.index("{") : text.rindex("}") + 1])["runs"][-1]
+    run = json.loads(text[text.index("{") : text.rindex("}") + 1])["runs"][-1]
+    # A quorum write misses no earlier one, which --allow-stale would let pass.
+    if run["verify"]["findings"]["stale increments"]["count"] > 0:
+        raise AssertionError(text)
+    return run
 
 
 class VerifyTest(unittest.TestCase):
