@@ -107,8 +107,9 @@ constexpr std::string_view kVerify = R"(Verify: every value can be recognised, e
       --allow-stale       stale reads and replies of INCR are shown, not failed (weak levels)
       --allow-down        an endpoint that cannot be read back is shown, not failed
   -r, --keyspace N        10k cells            --ratio W:R         1:1
-A write answered with an error, or lost with its connection, may or may not have happened; both
-are accepted. Keys carry the number of the run, so old data does not disturb.
+A refused write (OOM, LOADING, ...) must not happen. After another error, or a lost connection, it
+may happen, even after later writes: values that only this explains are counted as undecided.
+Keys carry the number of the run, so old data does not disturb.
 )";
 
 constexpr std::string_view kOutput = R"(Output

@@ -103,20 +103,8 @@ void ReadBack::judge(uint64_t cell, const Reply& reply, const std::vector<std::s
     now.digest = digest_of(leaves);
   } else {
     now.seen = lane.interpret(cell, reply);
-    if (!lane.acceptable(cell, now.seen)) {
-      const VerifyLane::Cell& state = lane.cell_at(cell);
-      const bool counter = lane.kind_of(cell) == CellKind::kCounter;
-      const bool beyond =
-          now.seen.present && now.seen.versioned && now.seen.version > int64_t{state.sent};
-      auto kind = VerifyFindings::kLost;
-      if (counter) {
-        kind = VerifyFindings::kCounter;
-      } else if (now.seen.broken || beyond) {
-        kind = VerifyFindings::kCorrupt;
-      } else if (now.seen.present && !state.present) {
-        kind = VerifyFindings::kResurrected;
-      }
-      findings.add(kind, lane.describe(cell, now.seen) + where);
+    if (const auto fault = lane.fault_of(cell, now.seen)) {
+      findings.add(*fault, lane.describe(cell, now.seen) + where);
     }
   }
   State& first = first_[cell];
@@ -130,24 +118,18 @@ void ReadBack::judge(uint64_t cell, const Reply& reply, const std::vector<std::s
 }
 
 // Every acknowledged push since the last acknowledged DEL must be there exactly once, and none from
-// before it. Unknown pushes may be there, and pushes before an unknown DEL may be missing.
+// before it. Unknown pushes may be there. An unknown DEL may have taken the oldest elements, but
+// cannot have left a gap.
 void ReadBack::judge_list(uint64_t cell, const std::vector<std::string>& leaves,
                           const std::string& where, VerifyFindings& findings) {
+  using Outcome = VerifyLane::Outcome;
   VerifyLane& lane = lane_of(cell);
   const VerifyLane::Cell& state = lane.cell_at(cell);
-  const auto at = lane.unknown_.find(cell);
+  const VerifyLane::Failures& failures = lane.failures_of(cell);
   const std::string key = lane.key_of(cell);
-  std::unordered_set<uint32_t> unknown;
-  uint32_t unknown_delete = 0;
-  if (at != lane.unknown_.end()) {
-    for (const auto& entry : at->second) {
-      if (entry.present) {
-        unknown.insert(entry.version);
-      } else {
-        unknown_delete = std::max(unknown_delete, entry.version);
-      }
-    }
-  }
+  const auto report = [&](VerifyFindings::Kind kind, uint32_t version, const std::string& what) {
+    findings.add(kind, key + ": element " + std::to_string(version) + " " + what + where);
+  };
   std::unordered_set<uint32_t> found;
   for (const std::string& leaf : leaves) {
     const VerifyLane::Seen seen = lane.interpret_value(cell, leaf);
@@ -156,22 +138,26 @@ void ReadBack::judge_list(uint64_t cell, const std::vector<std::string>& leaves,
       continue;
     }
     const auto version = static_cast<uint32_t>(seen.version);
-    if (!found.insert(version).second) {
-      findings.add(VerifyFindings::kDuplicate,
-                   key + ": element " + std::to_string(version) + " twice" + where);
-    }
-    if (version <= state.extra && !unknown.contains(version) && !state.blurred) {
-      findings.add(VerifyFindings::kResurrected, key + ": element " + std::to_string(version) +
-                                                     " deleted by " + std::to_string(state.extra) +
-                                                     where);
+    if (!found.insert(version).second) report(VerifyFindings::kDuplicate, version, "twice");
+    const Outcome outcome = failures.outcome_of(version);
+    if (outcome == Outcome::kRefused) {
+      report(VerifyFindings::kCorrupt, version, "was refused");
+    } else if (version <= state.extra) {
+      report(outcome == Outcome::kAcknowledged ? VerifyFindings::kResurrected
+                                               : VerifyFindings::kUndecided,
+             version, "deleted by " + std::to_string(state.extra));
     }
   }
-  if (state.blurred) return;
+  bool may_be_deleted = failures.unknown_delete > 0;
   for (uint32_t version = state.extra + 1; version <= state.acked; ++version) {
-    if (found.contains(version) || unknown.contains(version) || version < unknown_delete) continue;
-    if (version == unknown_delete) continue;
-    findings.add(VerifyFindings::kLost,
-                 key + ": element " + std::to_string(version) + " missing" + where);
+    const Outcome outcome = failures.outcome_of(version);
+    if (outcome == Outcome::kRefused || outcome == Outcome::kUnknown) continue;
+    if (found.contains(version)) {
+      if (outcome == Outcome::kAcknowledged) may_be_deleted = false;
+    } else if (!may_be_deleted || version > failures.unknown_delete) {
+      const bool lost = !may_be_deleted && outcome == Outcome::kAcknowledged;
+      report(lost ? VerifyFindings::kLost : VerifyFindings::kUndecided, version, "missing");
+    }
   }
 }
 

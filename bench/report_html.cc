@@ -246,7 +246,8 @@ std::string verify_table(const VerifyFindings& findings) {
   out += good ? "good>passed" : "bad>failed";
   out += "</span></h2><p>" + show_count(static_cast<double>(findings.reads_checked)) +
          " reads checked, " + show_count(static_cast<double>(findings.writes_acknowledged)) +
-         " writes acknowledged, " + show_count(static_cast<double>(findings.writes_unknown)) +
+         " writes acknowledged, " + show_count(static_cast<double>(findings.writes_refused)) +
+         " refused, " + show_count(static_cast<double>(findings.writes_unknown)) +
          " of unknown outcome, " + show_count(static_cast<double>(findings.cells_read_back)) +
          " values read back</p><div class=scroll><table>";
   for (size_t kind = 0; kind < VerifyFindings::kKinds; ++kind) {

@@ -66,6 +66,7 @@ void add_verify(JsonWriter& json, const VerifyFindings& findings) {
   json.field("failed", findings.failed());
   json.field("reads_checked", findings.reads_checked);
   json.field("writes_acknowledged", findings.writes_acknowledged);
+  json.field("writes_refused", findings.writes_refused);
   json.field("writes_unknown", findings.writes_unknown);
   json.field("read_back", findings.cells_read_back);
   json.key("findings").open_object();

@@ -102,6 +102,7 @@ void add_errors(std::string& out, const RunResult& run) {
 void add_verify(std::string& out, const VerifyFindings& findings) {
   out += "  verified: " + show_count(static_cast<double>(findings.reads_checked)) + " reads, " +
          show_count(static_cast<double>(findings.writes_acknowledged)) + " acknowledged writes, " +
+         show_count(static_cast<double>(findings.writes_refused)) + " refused, " +
          show_count(static_cast<double>(findings.writes_unknown)) + " of unknown outcome, " +
          show_count(static_cast<double>(findings.cells_read_back)) + " read back\n";
   for (size_t kind = 0; kind < VerifyFindings::kKinds; ++kind) {
@@ -114,7 +115,11 @@ void add_verify(std::string& out, const VerifyFindings& findings) {
   for (const std::string& text : findings.unreachable) {
     out += "  NOT READ BACK: " + text + "\n";
   }
-  if (!findings.failed() && findings.unreachable.empty()) {
+  if (findings.failed() || !findings.unreachable.empty()) return;
+  if (findings.counts[VerifyFindings::kUndecided] > 0) {
+    out +=
+        "  not verified: a late write of unknown outcome, or a loss, left the undecided values\n";
+  } else {
     out += "  verified: nothing lost, nothing resurrected, no disagreement\n";
   }
 }

@@ -16,7 +16,7 @@ namespace dyno::bench {
 namespace {
 
 constexpr unsigned kActions = 3;
-constexpr size_t kUnknownMax = 16;
+constexpr size_t kRangesMax = 64;
 constexpr size_t kHeaderBytes = 38;
 constexpr std::array<const char*, 6> kKindNames{"string", "hash", "set", "zset", "counter", "list"};
 constexpr std::array<std::array<const char*, kActions>, 6> kVerbs{{
@@ -36,6 +36,13 @@ uint64_t mix(uint64_t a, uint64_t b, uint64_t c) {
 bool number(std::string_view text, int64_t& value) {
   const auto [stop, error] = std::from_chars(text.data(), text.data() + text.size(), value);
   return error == std::errc() && stop == text.data() + text.size();
+}
+
+// The executor answers with the first two before a command runs; for the rest see docs/RING.md.
+bool is_refusal(std::string_view error) {
+  constexpr std::array<std::string_view, 6> kWords{"OOM",        "MISCONF",     "LOADING",
+                                                   "NOREPLICAS", "CLUSTERDOWN", "TRYAGAIN"};
+  return std::find(kWords.begin(), kWords.end(), error.substr(0, error.find(' '))) != kWords.end();
 }
 
 }  // namespace
@@ -71,6 +78,7 @@ void VerifyFindings::merge(const VerifyFindings& other) {
   }
   reads_checked += other.reads_checked;
   writes_acknowledged += other.writes_acknowledged;
+  writes_refused += other.writes_refused;
   writes_unknown += other.writes_unknown;
   cells_read_back += other.cells_read_back;
   unreachable.insert(unreachable.end(), other.unreachable.begin(), other.unreachable.end());
@@ -78,7 +86,7 @@ void VerifyFindings::merge(const VerifyFindings& other) {
 
 bool VerifyFindings::fails(size_t kind) const {
   const bool stale = kind == kStale || kind == kStaleIncrement;
-  return counts[kind] > 0 && !(stale && allow_stale);
+  return counts[kind] > 0 && kind != kUndecided && !(stale && allow_stale);
 }
 
 bool VerifyFindings::failed() const {
@@ -207,32 +215,52 @@ VerifyLane::Issued VerifyLane::issue(uint32_t client, uint64_t drawn, Random& ra
   return {static_cast<uint32_t>(kind) * kActions + action, cell, version};
 }
 
-void VerifyLane::note_unknown(uint64_t cell, uint32_t version, bool present) {
-  ++findings_.writes_unknown;
-  auto& list = unknown_[cell];
-  if (list.size() >= kUnknownMax) {
-    cell_at(cell).blurred = true;
-  } else {
-    list.push_back({version, present});
+// A cell has one client, so the outcomes of its writes come in the order of their versions.
+void VerifyLane::Failures::add(uint32_t version, Outcome outcome) {
+  if (!ranges.empty() && ranges.back().last + 1 == version && ranges.back().outcome == outcome) {
+    ranges.back().last = version;
+    return;
   }
+  if (ranges.size() == kRangesMax) {
+    ranges[1] = {ranges[0].first, ranges[1].last, Outcome::kForgotten};
+    ranges.erase(ranges.begin());
+  }
+  ranges.push_back({version, version, outcome});
+}
+
+VerifyLane::Outcome VerifyLane::Failures::outcome_of(int64_t version) const {
+  for (const Range& range : ranges) {
+    if (range.first <= version && version <= range.last) return range.outcome;
+  }
+  return Outcome::kAcknowledged;
+}
+
+const VerifyLane::Failures& VerifyLane::failures_of(uint64_t cell) const {
+  static const Failures kNone;
+  const auto found = failures_.find(cell);
+  return found == failures_.end() ? kNone : found->second;
 }
 
 void VerifyLane::on_lost(uint32_t operation, uint64_t cell, uint32_t tag) {
   const auto action = static_cast<Action>(operation % kActions);
   if (action == kRead) return;
+  ++findings_.writes_unknown;
   if (kind_of(cell) == CellKind::kCounter) {
     ++cell_at(cell).extra;
-    ++findings_.writes_unknown;
-  } else {
-    note_unknown(cell, tag, action == kWrite);
+    return;
   }
+  Failures& failures = failures_[cell];
+  failures.add(tag, Outcome::kUnknown);
+  (action == kWrite ? failures.unknown_write : failures.unknown_delete) = tag;
 }
 
 void VerifyLane::on_reply(uint32_t operation, uint64_t cell, uint32_t tag, const Reply& reply,
                           uint16_t endpoint) {
   const auto action = static_cast<Action>(operation % kActions);
   if (reply.kind == ReplyKind::kError) {
-    on_lost(operation, cell, tag);
+    if (action == kRead || !is_refusal(reply.text)) return on_lost(operation, cell, tag);
+    ++findings_.writes_refused;
+    if (kind_of(cell) != CellKind::kCounter) failures_[cell].add(tag, Outcome::kRefused);
     return;
   }
   if (action == kRead) {
@@ -293,24 +321,28 @@ VerifyLane::Seen VerifyLane::interpret(uint64_t cell, const Reply& reply) const 
   return text ? interpret_value(cell, reply.text) : seen;
 }
 
-bool VerifyLane::acceptable(uint64_t cell, const Seen& seen) {
+std::optional<VerifyFindings::Kind> VerifyLane::fault_of(uint64_t cell, const Seen& seen) {
   const Cell& state = cell_at(cell);
-  if (seen.broken) return false;
+  if (seen.broken) return VerifyFindings::kCorrupt;
   if (kind_of(cell) == CellKind::kCounter) {
-    return seen.version >= state.acked && seen.version <= int64_t{state.acked} + state.extra;
+    if (seen.version >= state.acked && seen.version <= int64_t{state.acked} + state.extra)
+      return {};
+    return VerifyFindings::kCounter;
   }
-  if (seen.versioned && seen.present && seen.version > int64_t{state.sent}) return false;
-  if (state.blurred) return true;
-  if (seen.present == state.present &&
-      (!seen.present || !seen.versioned || seen.version == int64_t{state.acked})) {
-    return true;
+  const bool has_version = seen.present && seen.versioned;
+  if (seen.present == state.present && (!has_version || seen.version == state.acked)) return {};
+  // The last unknown write that would leave the cell so; 0 if there is none.
+  const Failures& failures = failures_of(cell);
+  int64_t cause = seen.present ? failures.unknown_write : failures.unknown_delete;
+  if (has_version) {
+    const Outcome outcome = failures.outcome_of(seen.version);
+    if (seen.version > state.sent || outcome == Outcome::kRefused) return VerifyFindings::kCorrupt;
+    if (outcome == Outcome::kForgotten) return VerifyFindings::kUndecided;
+    cause = outcome == Outcome::kUnknown ? seen.version : 0;
   }
-  const auto found = unknown_.find(cell);
-  if (found == unknown_.end()) return false;
-  return std::any_of(found->second.begin(), found->second.end(), [&](const Unknown& unknown) {
-    return seen.present == unknown.present &&
-           (!seen.present || !seen.versioned || seen.version == int64_t{unknown.version});
-  });
+  if (cause > state.acked) return {};
+  if (cause > 0) return VerifyFindings::kUndecided;
+  return seen.present && !state.present ? VerifyFindings::kResurrected : VerifyFindings::kLost;
 }
 
 std::string VerifyLane::describe(uint64_t cell, const Seen& seen) {
@@ -322,17 +354,20 @@ std::string VerifyLane::describe(uint64_t cell, const Seen& seen) {
   text += ", found ";
   if (seen.broken) return text + "a value that was never written there";
   if (!seen.present) return text + "nothing";
-  return text + (seen.versioned ? "version " + std::to_string(seen.version) : std::string("it"));
+  if (!seen.versioned) return text + "it";
+  const bool refused = failures_of(cell).outcome_of(seen.version) == Outcome::kRefused;
+  return text + (refused ? "the refused version " : "version ") + std::to_string(seen.version);
 }
 
 void VerifyLane::judge_read(uint64_t cell, const Reply& reply, uint16_t endpoint) {
   ++findings_.reads_checked;
   const Seen seen = interpret(cell, reply);
-  if (acceptable(cell, seen)) return;
-  const std::string text = describe(cell, seen) + ", endpoint " + std::to_string(endpoint);
-  const bool never_sent =
-      seen.broken || (seen.present && seen.versioned && seen.version > int64_t{cell_at(cell).sent});
-  findings_.add(never_sent ? VerifyFindings::kCorrupt : VerifyFindings::kStale, text);
+  const auto fault = fault_of(cell, seen);
+  if (!fault) return;
+  const bool behind = fault == VerifyFindings::kLost || fault == VerifyFindings::kResurrected ||
+                      (fault == VerifyFindings::kCounter && seen.version < cell_at(cell).acked);
+  findings_.add(behind ? VerifyFindings::kStale : *fault,
+                describe(cell, seen) + ", endpoint " + std::to_string(endpoint));
 }
 
 }  // namespace dyno::bench

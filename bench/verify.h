@@ -10,18 +10,23 @@
 //     dyno:CCCCCCCCCCCC:VVVVVVVVVV:HHHHHHHH:padding      (cell, version, hash of both with the run)
 //
 // whose padding also follows from cell and version. A write is acknowledged by any reply but an
-// error. A write that was answered with an error or lost with its connection is *unknown*: it may
-// take effect, at once or later, or never, and all of these are accepted. What must never be seen:
-// an acknowledged write missing (loss), a deleted value again (resurrection), a version that was
-// never sent or a value of another cell (corruption), a counter below the acknowledged or above the
-// sent increments, or endpoints that differ when all is quiet (disagreement).
+// error, and *refused* by an error which says that it was not applied. After any other error, or
+// when its connection is lost, it is *unknown*: it may take effect, at once or later, or never.
+// What must never be seen: an acknowledged write missing (loss), a deleted value again
+// (resurrection), a version that was refused or never sent or a value of another cell (corruption),
+// a counter below the acknowledged or above the possible increments, or endpoints that differ when
+// all is quiet (disagreement).
 //
-// The ledger takes 16 bytes per cell and does not grow with the length of a run, except for unknown
-// writes, which are bounded per cell.
+// An unknown write may even take effect after later ones (docs/RING.md), which looks like a loss of
+// these. Such a value is *undecided*: it is counted, and fails nothing.
+//
+// The ledger takes 16 bytes per cell and does not grow with the length of a run, except for writes
+// that were not acknowledged, which take a bounded number of ranges per cell.
 #pragma once
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -62,17 +67,19 @@ struct VerifyFindings {
     kCounter,
     kDuplicate,
     kDisagreement,
+    kUndecided,
     kKinds
   };
   static constexpr std::array<const char*, kKinds> kNames{
-      "stale reads",    "stale increments", "lost writes", "resurrections",
-      "corrupt values", "wrong counters",   "duplicates",  "disagreements"};
+      "stale reads",    "stale increments", "lost writes",   "resurrections",   "corrupt values",
+      "wrong counters", "duplicates",       "disagreements", "undecided values"};
   static constexpr size_t kListedMax = 20;  // of each kind
 
   std::array<uint64_t, kKinds> counts{};
   std::array<std::vector<std::string>, kKinds> listed;
   uint64_t reads_checked = 0;
   uint64_t writes_acknowledged = 0;
+  uint64_t writes_refused = 0;
   uint64_t writes_unknown = 0;
   uint64_t cells_read_back = 0;          // counted at each endpoint
   std::vector<std::string> unreachable;  // endpoints that could not be read back
@@ -113,16 +120,26 @@ class VerifyLane {
  private:
   friend class ReadBack;
   enum Action : uint32_t { kWrite, kRead, kDelete };
-  struct Unknown {
-    uint32_t version;
-    bool present;
+  // kForgotten: any of the others, in a range that was joined to save memory.
+  enum class Outcome : uint8_t { kAcknowledged, kRefused, kUnknown, kForgotten };
+  struct Range {
+    uint32_t first;
+    uint32_t last;
+    Outcome outcome;
+  };
+  struct Failures {
+    std::vector<Range> ranges;    // of the versions that were not acknowledged, ascending
+    uint32_t unknown_write = 0;   // the last one's version
+    uint32_t unknown_delete = 0;  // likewise
+
+    void add(uint32_t version, Outcome outcome);
+    Outcome outcome_of(int64_t version) const;
   };
   struct Cell {
     uint32_t sent = 0;     // the last version sent
     uint32_t acked = 0;    // the last acknowledged version; counter: acknowledged increments
     uint32_t extra = 0;    // counter: unknown increments; list: the last acknowledged DEL
     bool present = false;  // the last acknowledged write was not a delete
-    bool blurred = false;  // too many unknown writes: any version that was sent is accepted
   };
   struct Seen {
     bool present = false;
@@ -139,16 +156,16 @@ class VerifyLane {
   void render_read_back(uint64_t cell, OutBuffer& out) const;
   Seen interpret(uint64_t cell, const Reply& reply) const;
   Seen interpret_value(uint64_t cell, std::string_view text) const;
-  void note_unknown(uint64_t cell, uint32_t version, bool present);
-  /// True when `seen` is the result of the last acknowledged write or of an unknown one.
-  bool acceptable(uint64_t cell, const Seen& seen);
+  const Failures& failures_of(uint64_t cell) const;
+  /// What is wrong if the cell stays as it was `seen`.
+  std::optional<VerifyFindings::Kind> fault_of(uint64_t cell, const Seen& seen);
   void judge_read(uint64_t cell, const Reply& reply, uint16_t endpoint);
   std::string describe(uint64_t cell, const Seen& seen);
 
   const VerifySettings& settings_;
   std::vector<Cell> cells_;
   unsigned lane_clients_;
-  std::unordered_map<uint64_t, std::vector<Unknown>> unknown_;
+  std::unordered_map<uint64_t, Failures> failures_;
   VerifyFindings findings_;
 };
 

@@ -9,7 +9,7 @@ verify mode must catch a server that loses writes, and no other. Every run is bo
 import shutil
 
 import bench_tool
-from bench_faulty_server import NOTHING, FaultyServer
+from bench_faulty_server import NOTHING, FaultyServer, OutageServer
 from bench_tool import bench, measured
 from server_process import ServerProcess, free_port
 from tally import ALLOWANCE, in_time, require, same, timed
@@ -164,6 +164,52 @@ def verify_tells_refusals_from_losses():
     require("the first: LOADING soon" in refused, refused)
 
 
+def after_outage(error, kind, code, *flags, failing=range(100, 1000), **how):
+    """A run in which each cell has many writes that fail, and then many that do not."""
+    with OutageServer(error, failing, last=3000, **how) as server:
+        (run,) = measured("-p", server.port, *COUNTED, "--verify-types", kind, *flags, code=code)
+    return run
+
+
+def verify_sees_losses_after_an_outage(kind):
+    lose_all = OutageServer.lose_all
+    run = after_outage("UNKNOWN", kind, 1, "--verify-deletes", 0, finally_do=lose_all)
+    same(kinds_found(run), {"lost writes"})
+    for error in ("OOM", "MISCONF", "LOADING", "NOREPLICAS", "CLUSTERDOWN", "TRYAGAIN"):
+        run = after_outage(error, kind, 1, finally_do=lose_all)
+        same(kinds_found(run), {"lost writes"})
+        same((run["verify"]["writes_refused"], run["verify"]["writes_unknown"]), (900, 0))
+    # Any of the unknown deletes may have come last.
+    same(kinds_found(after_outage("UNKNOWN", kind, 0, finally_do=lose_all)), {"undecided values"})
+
+
+def verify_raises_no_false_alarm(kind):
+    # The second has more series of failures than a cell remembers.
+    for failing in (range(100, 1000), range(1, 3001, 2)):
+        for error, applies in (("OOM", False), ("UNKNOWN", False), ("UNKNOWN", True)):
+            run = after_outage(error, kind, 0, "--ratio", "3:1", failing=failing, applies=applies)
+            same(kinds_found(run), set())
+        after_outage("UNKNOWN", kind, 0, failing=failing, finally_do=OutageServer.run_held)
+
+
+def verify_sees_refused_writes_applied():
+    for kind in ("string", "list", "counter"):
+        run = after_outage("OOM", kind, 1, "--verify-deletes", 0, finally_do=OutageServer.run_held)
+        same(kinds_found(run), {"wrong counters" if kind == "counter" else "corrupt values"})
+
+
+def verify_sees_what_no_delete_explains():
+    run = after_outage("UNKNOWN", "list", 1, finally_do=OutageServer.lose_last_elements)
+    same(kinds_found(run), {"lost writes"})
+
+
+def verify_tells_what_it_has_forgotten():
+    with OutageServer("UNKNOWN", range(1, 3001, 2)) as server:
+        flags = ("--verify-types", "list", "--verify-deletes", 0)
+        text = bench("-p", server.port, *COUNTED, *flags).stdout
+    require("undecided values" in text and "nothing lost" not in text, text)
+
+
 def verify_allows_stale_increments():
     flags = (*COUNTED, "--verify-types", "counter")
     with FaultyServer("lag", after=0) as server:
@@ -226,6 +272,16 @@ def faulty_cases(count):
     count.run("verify_accepts_unknown_outcomes", verify_accepts_unknown_outcomes)
     count.run("verify_tells_refusals_from_losses", verify_tells_refusals_from_losses)
     count.run("verify_allows_stale_increments", verify_allows_stale_increments)
+    for kind in ("string", "set", "list"):
+        count.run("verify_sees_losses " + kind, verify_sees_losses_after_an_outage, kind)
+    for kind in ("string", "hash", "set", "zset", "counter", "list"):
+        count.run("verify_raises_no_false_alarm " + kind, verify_raises_no_false_alarm, kind)
+    for case in (
+        verify_sees_refused_writes_applied,
+        verify_sees_what_no_delete_explains,
+        verify_tells_what_it_has_forgotten,
+    ):
+        count.run(case.__name__, case)
 
 
 def main():

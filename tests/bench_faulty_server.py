@@ -163,6 +163,37 @@ class FaultyServer:
         return b"-ERR unknown command '" + verb + b"'\r\n"
 
 
+class OutageServer(FaultyServer):
+    """Answers the requests whose numbers are in `failing` with `error`, and runs them only if it
+    `applies`. After request number `last` it calls `finally_do` with itself."""
+
+    def __init__(self, error, failing, applies=False, last=0, finally_do=None):
+        super().__init__()
+        self.error, self.failing, self.applies = error, failing, applies
+        self.last, self.finally_do = last, finally_do
+        self.held = []  # the requests that failed
+
+    def execute(self, verb, words):
+        fails = self.requests in self.failing
+        reply = super().execute(verb, words) if self.applies or not fails else None
+        if fails:
+            self.held.append((verb, words))
+        if self.finally_do and self.requests == self.last:
+            self.finally_do(self)
+        return b"-%s outage\r\n" % self.error.encode() if fails else reply
+
+    def lose_all(self):
+        self.data.clear()
+
+    def lose_last_elements(self):
+        for elements in self.data.values():
+            del elements[max(1, len(elements) - 1) :]
+
+    def run_held(self):
+        for verb, words in self.held:
+            super().execute(verb, words)
+
+
 NOTHING = object()
 
 
