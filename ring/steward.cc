@@ -24,6 +24,7 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
       bootstrap_(topology, self),
       completeness_(topology, self, store.clock()),
       processes_(topology.nodes().size()),
+      survives_(topology.nodes().size()),
       formers_(topology.nodes().size()),
       completes_(topology.nodes().size()),
       clocks_(topology.nodes().size()),
@@ -86,7 +87,8 @@ void Steward::handle_note(const Note& note) {
       if (view_->addresses != book_.shared()) make_view();
       return;
     }
-    formers_[seen->node] = {processes_[seen->node].incarnation, complete_beside(seen->node)};
+    formers_[seen->node] = {processes_[seen->node].incarnation,
+                            std::exchange(survives_[seen->node], 0)};
     processes_[seen->node] = process;
     frontier_.peer_seen(seen->node, seen->incarnation, seen->lanes, store_.clock());
     completeness_.peer_seen(seen->node);
@@ -434,6 +436,8 @@ void Steward::make_view() {
     if (node != self_) seen.clock_offset_ms = detector_.clock_offset_ms(node);
     seen.epoch_ms = detector_.epoch_ms(node);
     seen.complete = node == self_ ? completeness_.complete() : completes_[node];
+    if (completes_[node] != 0) survives_[node] = std::max(survives_[node], complete_beside(node));
+    seen.survives = survives_[node];
     seen.former = formers_[node];
     view->nodes.push_back(seen);
   }

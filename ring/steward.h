@@ -169,6 +169,7 @@ class Steward {
   Stamp published_ = 0;  // As in the view; known_, too.
   Stamp known_ = 0;
   std::vector<ProcessId> processes_;    // By node.
+  std::vector<Stamp> survives_;         // By node: see View.
   std::vector<FormerProcess> formers_;  // By node.
   std::vector<Stamp> completes_;        // By node: what it reported, while its link is up.
   std::vector<Stamp> clocks_;           // By node: its latest hybrid clock.

@@ -34,7 +34,7 @@ enum class NodeState : uint8_t {
 // The process that had a node's place before the present one.
 struct FormerProcess {
   uint32_t incarnation = 0;
-  Stamp survives = 0;  // Another rack had its writes up to here. Later ones may be lost.
+  Stamp survives = 0;  // As in NodeView. Later writes may be lost.
 };
 
 struct View {
@@ -55,6 +55,9 @@ struct View {
     bool is_awaited = true;
     bool is_given_up = false;
     std::optional<int64_t> epoch_ms = {};  // See FailureDetector::epoch_ms().
+    // Another rack had the writes of its process up to here while that was last linked. What nodes
+    // claim later says nothing of it: they may have given it up, or met its successor.
+    Stamp survives = 0;
     FormerProcess former = {};
 
     [[nodiscard]] ProcessId process() const { return {incarnation, draw}; }

@@ -6,12 +6,13 @@ The count is checked on the nodes themselves, which show the write at once, sinc
 DC_ONE.
 """
 
+import shutil
 import threading
 import time
 import unittest
 
 import local_ring
-from local_ring import Ring
+from local_ring import DiskRing, Ring
 from tally import ALLOWANCE
 
 KEYS = ["k%d" % i for i in range(12)]  # Of all nodes of a rack, and preferred by all racks.
@@ -141,6 +142,45 @@ class WaitTest(unittest.TestCase):
                     self.assertEqual(client.must("WAIT", 1, 0), 0)
                     client.must("SET", key, "x")
                     self.assertEqual(client.must("WAIT", 1, 0), 1)
+
+    def test_a_lost_write_is_not_confirmed_after_its_node_was_given_up(self):
+        with DiskRing(racks=2, nodes=2, options=["--storage-mode=durable"]) as ring:
+            near, sibling, _, replica = ring.nodes
+            client = self.enterContext(ring.client(near))
+            (key,) = ring.keys_of(sibling, 1)
+            ring.kill(replica)
+            client.must("SET", key, "v")
+            ring.kill(sibling)
+            shutil.rmtree(ring.path(sibling))
+            ring.start(replica)
+            ring.await_nodes_up(near, 3)
+            with ring.client(near) as operator:
+                operator.must("RING", "FORGET", "127.0.0.1:%d" % sibling.peer)
+            ring.await_true("given up", lambda: b"given up" in ring.status_line(near, sibling))
+            time.sleep(4)  # The others claim to have all writes of that time.
+            ring.start(sibling)
+            ring.await_normal(ring.nodes)
+            self.assertIsNone(client.must("GET", key))
+            self.assertEqual(client.must("WAIT", 1, 0), 0)
+            self.assertEqual(client.must("WAITAOF", 1, 0, 0), [0, 0])
+            ring.set_state(sibling, "writes_only")
+            client.must("SET", key, "w")
+            self.assertEqual(client.must("WAIT", 1, 0), 1)
+            self.assertEqual(client.must("WAITAOF", 1, 0, 0), [1, 0])
+
+    def test_an_old_write_does_not_count_as_lost_because_of_a_new_one(self):
+        with Ring(racks=3, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
+            sibling = ring.nodes[1]
+            (key,) = ring.keys_of(sibling, 1)
+            client.must("SET", key, "v")
+            time.sleep(4 * ALLOWANCE)
+            ring.kill(ring.nodes[4])
+            ring.kill(sibling)
+            ring.start(sibling)
+            ring.await_true("normal", lambda: ring.ring_info(sibling)["ring_state"] == "NORMAL")
+            ring.await_true("seen", lambda: b"NORMAL" in ring.status_line(ring.nodes[0], sibling))
+            client.must("SET", key, "w")
+            self.assertEqual(client.must("WAIT", 1, 0), 1)
 
     def test_quorum_writes_run_in_other_racks(self):
         with Ring() as ring:

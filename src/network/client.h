@@ -118,7 +118,7 @@ struct RemoteWatch {
   uint64_t high = 0;
 };
 
-// Another node that has run writes for the client.
+// A process of another node that has run writes for the client.
 struct ClientWriter {
   NodeIndex node = kNoNode;
   uint32_t incarnation = 0;
@@ -185,7 +185,8 @@ class Client : public LoopMember, public Session {
   std::vector<std::string_view> held_args;             // Arguments of the long command.
   Stamp watermark_hold = 0;                            // See RingStore::hold_watermark().
   std::vector<ClientWriter> writers;  // Since WAIT last found all writes in all racks.
-  bool may_have_lost_writes = false;  // With one of them; the next WAIT or WAITAOF tells.
+  bool wait_tells_loss = false;       // Writes may be lost with one: the next WAIT answers 0,
+  bool waitaof_tells_loss = false;    // and so does the next WAITAOF.
   bool waits_for_write = false;       // The socket took no more; EPOLLOUT is armed.
   bool has_sent_all = false;          // The client has closed its sending side, but may still read.
   bool is_gone = false;               // It reads no more, but what it has sent is still to run.

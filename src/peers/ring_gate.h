@@ -335,8 +335,9 @@ class RingGate {
   [[nodiscard]] bool have_arrived(const ReplicaWait& wait) const;
   [[nodiscard]] bool answer_wait(uint64_t id, int64_t now_us);
   void end_wait(uint64_t id, bool have_arrived = false);
-  // All racks of this data center have every write up to this stamp.
-  [[nodiscard]] bool is_everywhere(Stamp until) const;
+  // All racks of this data center have these writes.
+  [[nodiscard]] bool is_everywhere(const ClientWriter& writer) const;
+  [[nodiscard]] Asked asked_of_writer(NodeIndex node, const Client& client, Args args) const;
   [[nodiscard]] const std::vector<RackNumber>& near_racks() const;
 
   RingNode& node_;

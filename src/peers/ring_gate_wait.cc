@@ -4,10 +4,10 @@
 // that ran writes of the client are asked which racks have applied everything that they had written
 // when first asked. The racks that all of them name have all of the client's writes.
 //
-// A node that has died or restarted names none. Its writes are then known to be in a rack when the
-// nodes of that rack report that they are complete up to a later stamp. Once it has a successor, or
-// was given up, that says nothing of writes that were lost with it. If there may be such, the
-// client is told so once, by a 0: its connection may go on for months.
+// A node that has died or restarted names none. Its writes are then known to be in a rack when they
+// were in another rack while it lived, and the nodes of that rack report that they are complete up
+// to a later stamp. Other writes may be lost once it has a successor, or was given up. WAIT and
+// WAITAOF each tell the client so once, by a 0: its connection may go on for months.
 //
 // One of these racks counts as the place of the write itself. As a rule it is the client's own, but
 // the owner there may be away.
@@ -43,17 +43,20 @@ bool is_complete(const View& view, const Topology::Rack& rack, Stamp until) {
                      [&](NodeIndex node) { return view.nodes[node].complete >= until; });
 }
 
-bool may_be_lost(const View& view, const ClientWriter& writer) {
+bool survives(const View& view, const ClientWriter& writer) {
   const View::NodeView& seen = view.nodes[writer.node];
-  if (seen.incarnation <= writer.incarnation) return seen.is_given_up;
-  return seen.former.incarnation != writer.incarnation || seen.former.survives < writer.until;
+  if (seen.incarnation == writer.incarnation) return seen.survives >= writer.until;
+  return seen.former.incarnation == writer.incarnation && seen.former.survives >= writer.until;
 }
 
-// Whether the client has yet to be told of writes that may be lost. From now on it has.
-bool take_lost(const View& view, Client& client) {
-  const auto is_lost = [&](const ClientWriter& writer) { return may_be_lost(view, writer); };
-  const bool has_lost = std::erase_if(client.writers, is_lost) != 0;
-  return std::exchange(client.may_have_lost_writes, false) || has_lost;
+// Forgets the processes that have gone with writes which may be lost.
+void note_losses(const View& view, Client& client) {
+  const auto may_be_lost = [&](const ClientWriter& writer) {
+    const View::NodeView& seen = view.nodes[writer.node];
+    return (seen.incarnation > writer.incarnation || seen.is_given_up) && !survives(view, writer);
+  };
+  if (std::erase_if(client.writers, may_be_lost) == 0) return;
+  client.wait_tells_loss = client.waitaof_tells_loss = true;
 }
 
 }  // namespace
@@ -61,19 +64,17 @@ bool take_lost(const View& view, Client& client) {
 void RingGate::note_writer(uint64_t client, NodeIndex node) {
   Client* found = thread_.find_client(client);
   if (found == nullptr) return;
-  auto same = [node](const ClientWriter& each) { return each.node == node; };
-  auto writer = std::find_if(found->writers.begin(), found->writers.end(), same);
   const uint32_t incarnation = lane_.incarnation_of(node);
+  auto writer = std::ranges::find_if(found->writers, [&](const ClientWriter& each) {
+    return each.node == node && each.incarnation == incarnation;
+  });
   if (writer == found->writers.end()) {
-    writer = found->writers.insert(writer, {node, incarnation});
-  } else if (writer->incarnation != incarnation) {
-    const SharedView view = node_.view();
-    // The view may not know the successor yet.
-    found->may_have_lost_writes |=
-        view->nodes[node].incarnation != incarnation || may_be_lost(*view, *writer);
-    // While writes of the earlier process may be missing somewhere, its incarnation is kept.
-    if (found->may_have_lost_writes || is_everywhere(writer->until))
-      writer->incarnation = incarnation;
+    // Earlier processes of the node do not pile up.
+    note_losses(*node_.view(), *found);
+    std::erase_if(found->writers, [&](const ClientWriter& each) {
+      return each.node == node && is_everywhere(each);
+    });
+    writer = found->writers.insert(found->writers.end(), {node, incarnation});
   }
   // No clock that is trusted is further ahead.
   const int64_t now_ms = node_.replica().clock().now_ms(unix_time_ms());
@@ -85,12 +86,18 @@ const std::vector<RackNumber>& RingGate::near_racks() const {
   return topology.dcs()[topology.node(node_.self()).dc_index].racks;
 }
 
-bool RingGate::is_everywhere(Stamp until) const {
-  SharedView view = node_.view();
-  const std::vector<RackNumber>& racks = near_racks();
-  return std::all_of(racks.begin(), racks.end(), [&](RackNumber rack) {
-    return is_complete(*view, node_.topology().rack(rack), until);
-  });
+bool RingGate::is_everywhere(const ClientWriter& writer) const {
+  const SharedView view = node_.view();
+  return survives(*view, writer) && std::ranges::all_of(near_racks(), [&](RackNumber rack) {
+           return is_complete(*view, node_.topology().rack(rack), writer.until);
+         });
+}
+
+RingGate::Asked RingGate::asked_of_writer(NodeIndex node, const Client& client, Args args) const {
+  Asked asked = asked_of(node, client, args, false);
+  // A node in WRITES_ONLY takes no reads.
+  asked.write = asked.is_repeatable = !node_.view()->nodes[node].may_read();
+  return asked;
 }
 
 RingGate::Take RingGate::take_wait(Client& client, Args args) {
@@ -119,17 +126,19 @@ RingGate::Take RingGate::take_wait(Client& client, Args args) {
 
 RingGate::Take RingGate::take_wait_for_disks(Client& client, Args args) {
   static constexpr std::string_view kUnsynced = "*2\r\n:0\r\n:0\r\n";
-  if (client.writers.empty() || node_.server().storage() == nullptr) return Take::kHere;
-  if (take_lost(*node_.view(), client)) {
+  if (node_.server().storage() == nullptr) return Take::kHere;
+  note_losses(*node_.view(), client);
+  if (std::exchange(client.waitaof_tells_loss, false)) {
     settle(client.id, add_place(client, false, {}), std::string(kUnsynced));
     return Take::kTaken;
   }
+  if (client.writers.empty()) return Take::kHere;
   const Place place = add_place(client, false, {});
-  std::vector<Asked> requests{asked_of(node_.self(), client, args, false)};
+  std::vector<Asked> requests{asked_of_writer(node_.self(), client, args)};
   for (const ClientWriter& writer : client.writers) {
     if (lane_.is_linked(writer.node) && lane_.incarnation_of(writer.node) == writer.incarnation) {
-      requests.push_back(asked_of(writer.node, client, args, false));
-    } else if (!is_everywhere(writer.until)) {
+      requests.push_back(asked_of_writer(writer.node, client, args));
+    } else if (!is_everywhere(writer)) {
       settle(client.id, place, std::string(kUnsynced));
       return Take::kTaken;
     }
@@ -196,10 +205,8 @@ void RingGate::ask_writer(uint64_t id, size_t index) {
   const std::string incarnation = std::to_string(writer.known.incarnation);
   const std::string stamp = std::to_string(writer.stamp);
   const std::string_view words[] = {"RING", "APPLIED", incarnation, stamp};
-  Asked asked = asked_of(writer.known.node, *thread_.find_client(wait.client), words, false);
+  Asked asked = asked_of_writer(writer.known.node, *thread_.find_client(wait.client), words);
   asked.has_deadline = true;
-  // A node in WRITES_ONLY takes no reads.
-  asked.write = asked.is_repeatable = !node_.view()->nodes[writer.known.node].may_read();
   begin(wait.client, wait.place, std::move(asked), [this, id, index](const std::string& reply) {
     ReplicaWait* waiting = waits_.find(id);
     if (waiting == nullptr) return;
@@ -242,7 +249,8 @@ bool RingGate::answer_wait(uint64_t id, int64_t now_us) {
   }
   SharedView view = node_.view();
   Client* client = thread_.find_client(wait.client);
-  if (client != nullptr && take_lost(*view, *client)) {
+  if (client != nullptr) note_losses(*view, *client);
+  if (client != nullptr && std::exchange(client->wait_tells_loss, false)) {
     settle(wait.client, wait.place, ":0\r\n");
     end_wait(id);
     return true;
@@ -251,7 +259,8 @@ bool RingGate::answer_wait(uint64_t id, int64_t now_us) {
   auto has_all = [&](RackNumber rack) {
     return std::all_of(wait.writers.begin(), wait.writers.end(), [&](const AskedWriter& writer) {
       return writer.racks.contains(rack) ||
-             is_complete(*view, node_.topology().rack(rack), writer.known.until);
+             (survives(*view, writer.known) &&
+              is_complete(*view, node_.topology().rack(rack), writer.known.until));
     });
   };
   const auto complete = std::count_if(racks.begin(), racks.end(), has_all);
