@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/error_counts.h"
 
+#include <algorithm>
 #include <map>
 #include <mutex>
 
@@ -8,6 +9,7 @@ namespace dyno {
 namespace {
 
 constexpr size_t kWordsMax = 128;
+constexpr size_t kWordBytesMax = 30;  // As in Redis.
 
 struct Counts {
   std::mutex mutex;
@@ -19,16 +21,26 @@ Counts& counts() {
   return *instance;
 }
 
+// Scripts choose the text freely, and the word becomes a name in INFO.
+std::string word_of(std::string_view text) {
+  const size_t end = text.substr(0, kWordBytesMax + 1).find(' ');
+  if (end == std::string_view::npos) return "ERR";
+  std::string word(text.substr(0, end));
+  std::ranges::replace_if(
+      word, [](char c) { return c < '!' || c > '~' || c == ':' || c == '#'; }, '_');
+  return word;
+}
+
 }  // namespace
 
 void count_error(std::string_view text) {
-  std::string_view word = text.substr(0, text.find(' '));
+  std::string word = word_of(text);
   std::lock_guard lock(counts().mutex);
   auto& by_word = counts().by_word;
   auto found = by_word.find(word);
   if (found == by_word.end()) {
     if (by_word.size() >= kWordsMax) word = "ERRORSTATS_OVERFLOW";
-    found = by_word.emplace(std::string(word), 0).first;
+    found = by_word.emplace(std::move(word), 0).first;
   }
   ++found->second;
 }

@@ -65,6 +65,7 @@ int main(int argc, char** argv) {
   // Writing to a closed connection then makes the write fail, instead of ending the process.
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN);  // Likewise for a file that grows too large.
+  std::signal(SIGHUP, SIG_IGN);   // As in Redis: tools that rotate logs send it.
   dyno::Server server(config, table, limits);
   return server.run();
 }

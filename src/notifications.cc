@@ -12,14 +12,13 @@
 namespace dyno {
 
 void Server::follow_told_events() {
-  const auto apply = [this]() -> std::optional<std::string> {
+  const auto apply = [this] {
     const uint32_t classes = read_event_letters(config_.notify.keyspace_events.get()).value_or(0);
     // If neither kind of channel is enabled, the engine need not look for events.
     keyspace_.tell_events((classes & (kByKey | kByEvent)) != 0 ? classes : 0);
-    return std::nullopt;
   };
-  (void)apply();
-  config_table_.on_change("notify.keyspace_events", apply);
+  apply();
+  config_table_.after_change("notify.keyspace_events", apply);
 }
 
 void Server::on_event(const KeyEvent& event, int db, std::string_view key, Session* by) {

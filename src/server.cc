@@ -159,6 +159,10 @@ int Server::run() {
     log_.write(LogLevel::kWarning, "cannot start: " + *error);
     return kExitBadConfig;
   }
+  if (!config_.client.requirepass.empty() && !acl_->requires_password()) {
+    log_.write(LogLevel::kWarning,
+               "client.requirepass has no effect: client.acl_file gives the default user nopass");
+  }
   listener_ = std::make_unique<Listener>(*this);
   int count = thread_count();
   for (int i = 0; i < count; ++i)
@@ -185,8 +189,8 @@ int Server::run() {
                 {"pid", std::to_string(::getpid())}});
   }
   listener_->run();
-  admin_.reset();
   if (ring_) ring_->drain();
+  admin_.reset();
   stopping_.store(true);
   ScriptRun::end_all();
   for (auto& thread : threads_) thread->stop();
@@ -272,7 +276,9 @@ std::optional<std::string> Server::join_ring(int threads) {
   ring_ = std::make_unique<RingNode>(*this, std::move(membership), threads);
   for (auto& thread : threads_) thread->join_ring(*ring_);
   // While a thread runs a script for another node, it does nothing else for the ring.
-  limits_.script_ms_max = config_.ring.timeout_ms.load();
+  const auto limit_scripts = [this] { limits_.script_ms_max = config_.ring.timeout_ms.load(); };
+  limit_scripts();
+  config_table_.after_change("ring.timeout", limit_scripts);
   const Topology::Node& own = ring_->topology().node(ring_->self());
   if (ring_->topology().owns_all(ring_->self())) script_library().set_all_keys_here();
   log_.write(LogLevel::kNotice, "this is a node of a ring",
@@ -338,7 +344,7 @@ void Server::refuse_writes(const std::string& why) {
                   : "MISCONF Errors writing to disk: " + why +
                         ". Commands that write are refused until the disk takes them again.",
       /*spares_removals=*/storage_ == nullptr);
-  if (ring_ != nullptr) ring_->refuse_writes(!why.empty());
+  if (ring_ != nullptr) ring_->refuse_writes(RingNode::Refusal::kValues, !why.empty());
 }
 
 void Server::unpause() {

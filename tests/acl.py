@@ -345,6 +345,34 @@ class AclTest(unittest.TestCase):
         ann.must("ACL", "SAVE")
         ann.must("ACL", "LOAD")
 
+    def test_a_refused_config_set_leaves_the_password(self):
+        server = self.serve()
+        root = self.client(server)
+        root.must("ACL", "SETUSER", "default", ">secret")
+        refused = root.call("CONFIG", "SET", "requirepass", "new", "maxclients", 4000000000)
+        self.assertIn(b"maxclients", refused)
+        self.assertIn(b"NOAUTH", self.client(server).call("GET", "k"))
+        self.client(server, "secret")
+
+    def test_a_password_that_the_file_overrules_is_reported(self):
+        _, path = self.serve_users("user default on nopass ~* +@all\n")
+        server = self.serve({"client-acl-file": path, "client-requirepass": "secret"})
+        self.assertIn("client.requirepass has no effect", server.log())
+
+    def test_saving_keeps_a_symbolic_link(self):
+        server, path = self.serve_users("")
+        os.rename(path, path + ".real")
+        os.symlink(path + ".real", path)
+        self.client(server).must("ACL", "SAVE")
+        self.assertTrue(os.path.islink(path))
+        self.assertGreater(os.path.getsize(path), 0)
+
+    def test_the_slow_log_shows_no_passwords(self):
+        root = self.client(self.serve({"latency-slowlog-log-slower-than": "0us"}))
+        root.call("ACL", "DRYRUN", "default", "AUTH", "secret")
+        root.call("CONFIG", "SET", "tls-key-file-pass", "secret")
+        self.assertNotIn("secret", str(root.must("SLOWLOG", "GET")))
+
     def test_what_is_saved_can_be_loaded(self):
         root = self.client(self.serve_users("user default on nopass ~* &* +@all\n")[0])
         for rule in ("(~f(x) +get)", "+eval|return 1"):

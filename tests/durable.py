@@ -69,6 +69,7 @@ def cases(long):
     yield "no eviction by a restart", durable_cold.reading_back_evicts_nothing_that_had_room
     yield "only keys to evict", durable_cold.keys_are_evicted_while_reading_if_no_value_can_move
     yield "a cache beside cold values", durable_cold.a_cache_beside_values_on_disk_is_still_evicted
+    yield "a full cache stays", durable_cold.reading_cold_values_leaves_a_cache_that_has_overflowed
     yield "eviction while reading", durable_cold.eviction_while_reading
     yield "no eviction for buffers", durable_cold.nothing_is_evicted_for_buffers
     yield "rewritten values stay on disk", durable_cold.rewritten_values_stay_on_disk

@@ -281,6 +281,21 @@ def a_cache_beside_values_on_disk_is_still_evicted():
             require(0 < cached < MEMORY * 1.25 / 50000, "%d values are cached" % cached)
 
 
+def reading_cold_values_leaves_a_cache_that_has_overflowed():
+    count = 20000
+    options = [*LIMIT, "--memory-maxmemory-policy", "volatile-lru", "--storage-buffer", "1mb"]
+    with Node(fsync="no", options=options) as node, node.client() as client:
+        fill(client, count)
+        for begin in range(0, 6000, 20):
+            client.pipeline([("SET", i, "v" * 10000, "EX", 3600) for i in range(begin, begin + 20)])
+        cached = client.must("DBSIZE") - count
+        for begin in range(0, count, 100):
+            client.pipeline([("STRLEN", "cold%d" % i) for i in range(begin, begin + 100)])
+            time.sleep(0.01)
+        left = client.must("DBSIZE") - count
+        require(left > cached / 2, "%d of %d cached values are left" % (left, cached))
+
+
 def eviction_takes_cold_keys():
     """A policy that evicts, set while the node runs, also takes keys whose values are on disk."""
     count = 12000

@@ -13,6 +13,8 @@ import socket
 import threading
 import time
 import unittest
+import urllib.error
+import urllib.request
 
 import local_ring
 import resp_client
@@ -355,6 +357,28 @@ class RingTest(unittest.TestCase):
             ring.nodes[1].process.send_signal(signal.SIGTERM)
             self.assertEqual(ring.nodes[1].process.wait(PATIENCE), 0)
             self.assertIn("has not acknowledged all writes", ring.log(ring.nodes[1]))
+
+    def test_a_hangup_does_not_end_a_node(self):
+        with Ring(racks=2) as ring, ring.client(ring.nodes[0]) as client:
+            ring.nodes[0].process.send_signal(signal.SIGHUP)
+            self.assertEqual(client.must("PING"), b"PONG")
+
+    def test_a_node_that_ends_is_healthy_but_not_ready(self):
+        with Ring(racks=2) as ring:
+            node = ring.nodes[0]
+            address = "http://127.0.0.1:%d/" % node.admin
+            ring.pause(ring.nodes[1])
+            with ring.client(node) as client:
+                client.must("SET", "unacknowledged", 1)
+            node.process.send_signal(signal.SIGTERM)
+            while b"LEAVING" not in urllib.request.urlopen(address + "state/get_state").read():
+                time.sleep(0.01)
+            for path in ("healthz", "state/normal"):
+                urllib.request.urlopen(address + path).close()
+            with self.assertRaisesRegex(urllib.error.HTTPError, "503"):
+                urllib.request.urlopen(address + "readyz")
+            self.assertEqual(node.process.wait(PATIENCE), 0)
+            ring.resume(ring.nodes[1])
 
     def test_lost_writes_are_counted_and_logged(self):
         def write(ring, node):

@@ -10,7 +10,7 @@ import unittest
 
 import local_ring
 from local_ring import Ring
-from resp_client import Error, encode
+from resp_client import Error, encode, info
 
 ADD = "return redis.call('INCRBY', KEYS[1], ARGV[1])"
 RELEASE = """
@@ -170,6 +170,21 @@ class ScriptsTest(unittest.TestCase):
             time.sleep(0.1)
             ring.nodes[1].process.terminate()
             self.assertEqual(client.read_all(16), list(range(1, 17)))
+
+    def test_their_limit_follows_the_timeout(self):
+        with Ring(racks=2, options=["--ring-timeout=60s"]) as ring:
+            with ring.client(ring.nodes[0]) as client:
+                client.must("CONFIG", "SET", "ring-timeout", "300ms")
+                began = time.monotonic()
+                self.assertIn(b"ring.timeout", client.call("EVAL", "while true do end", 0))
+                self.assertLess(time.monotonic() - began, 30)
+
+    def test_their_errors_are_counted_under_short_and_plain_names(self):
+        with Ring(racks=2) as ring, ring.client(ring.nodes[0]) as client:
+            for word in (b"A" * 100000, b"B:\xff"):
+                client.call("EVAL", "return redis.error_reply(ARGV[1])", 0, word + b" text")
+            names = set(info(client, "errorstats"))
+            self.assertEqual(names, {"errorstat_ERR", "errorstat_B__"})
 
     def test_endless_ones_end(self):
         with Ring(racks=2, nodes=2) as ring:

@@ -7,6 +7,8 @@ not encrypt or has no certificate of the ring.
 import socket
 import ssl
 import time
+import socket
+import ssl
 import unittest
 
 import local_ring
@@ -147,6 +149,27 @@ class RingTlsTest(unittest.TestCase):
             ring.assert_equal(keys)
             with ring.client(ring.nodes[0]) as client:
                 self.assertEqual(client.must("MGET", *keys), [b"v"] * len(keys))
+
+    def test_a_broken_certificate_for_clients_does_not_hold_up_that_for_nodes(self):
+        own, for_clients = self.authority.issue("own"), self.authority.issue("server")
+        flags = ["--client-tls-listen=127.0.0.1:0"]
+        flags += ["--client-tls-cert-file=" + for_clients[0]]
+        flags += ["--client-tls-key-file=" + for_clients[1]]
+        context = ssl.create_default_context(cafile=self.authority.cert)
+        context.check_hostname = False
+        context.load_cert_chain(*own)
+
+        def shown():
+            with socket.create_connection(("127.0.0.1", ring.nodes[0].peer)) as plain:
+                with context.wrap_socket(plain) as link:
+                    return link.getpeercert()["serialNumber"]
+
+        with TlsRing(self.authority, "all", racks=2, options=flags) as ring:
+            first = shown()
+            with open(for_clients[1], "w", encoding="ascii") as file:
+                file.write("nothing")
+            self.authority.issue("node0")
+            ring.await_true("renewed", lambda: shown() != first)
 
     def test_a_node_of_another_authority(self):
         with Authority("theirs") as theirs, TlsRing(self.authority, "all") as ring:

@@ -52,7 +52,7 @@ AclRules Acl::default_rules() const {
 
 std::optional<std::string> Acl::start(ConfigTable& table) {
   default_->set_rules(default_rules());
-  table.on_change("client.requirepass", [this]() -> std::optional<std::string> {
+  table.after_change("client.requirepass", [this] {
     const std::string password = config_.client.requirepass.get();
     const std::string by = password.empty() ? "nopass" : ">" + password;
     const std::string_view rules[] = {"resetpass", by};
@@ -60,7 +60,6 @@ std::optional<std::string> Acl::start(ConfigTable& table) {
     AclRules changed = *default_->rules();
     [[maybe_unused]] const std::string refused = changed.apply(rules);
     default_->set_rules(std::move(changed));
-    return std::nullopt;
   });
   return config_.client.acl_file.empty() ? std::nullopt : load();
 }

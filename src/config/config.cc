@@ -107,20 +107,30 @@ std::optional<std::string> ConfigTable::set(std::span<const Pair> pairs) {
     values.push_back(std::move(parsed.value));
     old_values.push_back(read(*rows[i]));
   }
-  std::vector<const ConfigRow*> changed;
+  std::vector<Change> changes;
   for (size_t i = 0; i < rows.size(); ++i) {
     if (values[i] == old_values[i] && !rows[i]->is_reapplied) continue;
-    write(*rows[i], values[i]);
-    changed.push_back(rows[i]);
+    changes.push_back({rows[i], pairs[i].first, std::move(values[i]), std::move(old_values[i])});
   }
-  std::string_view culprit;
-  if (std::optional<std::string> why = run_callbacks(changed, &culprit)) {
-    for (size_t i = 0; i < rows.size(); ++i) write(*rows[i], old_values[i]);
-    (void)run_callbacks(changed, &culprit);
-    for (size_t i = 0; i < rows.size(); ++i) {
-      if (rows[i]->name == culprit) return set_failed(pairs[i].first, *why);
-    }
-    return set_failed(culprit, *why);
+  return apply(std::move(changes));
+}
+
+// What may be refused comes first, so that nothing else has to be undone.
+std::optional<std::string> ConfigTable::apply(std::vector<Change> changes) {
+  const auto others = std::ranges::stable_partition(changes, [this](const Change& change) {
+    return std::ranges::count(callbacks_, change.row, &decltype(callbacks_)::value_type::first) !=
+           0;
+  });
+  const std::span<const Change> tried(changes.begin(), others.begin());
+  for (const Change& change : tried) write(*change.row, change.value);
+  if (std::optional<std::string> refusal = run_callbacks(tried)) {
+    for (const Change& change : tried) write(*change.row, change.old_value);
+    (void)run_callbacks(tried);
+    return refusal;
+  }
+  for (const Change& change : others) write(*change.row, change.value);
+  for (const auto& [row, follow] : followers_) {
+    if (std::ranges::count(changes, row, &Change::row) != 0) follow();
   }
   return std::nullopt;
 }
@@ -174,6 +184,13 @@ void ConfigTable::on_change(std::string_view name, Apply apply) {
   const ConfigRow* const row = find(name);
   DYNO_CHECK(row != nullptr);
   callbacks_.emplace_back(row, std::move(apply));
+}
+
+void ConfigTable::after_change(std::string_view name, std::function<void()> follow) {
+  const std::lock_guard lock(mutex_);
+  const ConfigRow* const row = find(name);
+  DYNO_CHECK(row != nullptr);
+  followers_.emplace_back(row, std::move(follow));
 }
 
 bool ConfigTable::is_sensitive(std::string_view name) const {
@@ -240,14 +257,11 @@ ParsedConfigValue ConfigTable::parse(const ConfigRow& row, std::string_view text
   return parsed;
 }
 
-std::optional<std::string> ConfigTable::run_callbacks(std::span<const ConfigRow* const> rows,
-                                                      std::string_view* culprit) {
+std::optional<std::string> ConfigTable::run_callbacks(std::span<const Change> changes) {
   for (const auto& [row, apply] : callbacks_) {
-    if (std::find(rows.begin(), rows.end(), row) == rows.end()) continue;
-    if (std::optional<std::string> why = apply()) {
-      *culprit = row->name;
-      return why;
-    }
+    const auto change = std::ranges::find(changes, row, &Change::row);
+    if (change == changes.end()) continue;
+    if (std::optional<std::string> why = apply()) return set_failed(change->name, *why);
   }
   return std::nullopt;
 }

@@ -222,6 +222,8 @@ class ConfigTable {
   // which is then undone. REQUIRES: a name of the table; before other threads start.
   using Apply = std::function<std::optional<std::string>()>;
   void on_change(std::string_view name, Apply apply);
+  // Likewise for what cannot refuse: `follow` is called only when all of a CONFIG SET is accepted.
+  void after_change(std::string_view name, std::function<void()> follow);
 
   // The value of a setting must not appear in MONITOR, SLOWLOG or a log.
   [[nodiscard]] bool is_sensitive(std::string_view name) const;
@@ -243,8 +245,15 @@ class ConfigTable {
   // `base` is what a text that names only some of its parts is laid over.
   [[nodiscard]] ParsedConfigValue parse(const ConfigRow& row, std::string_view text,
                                         const std::string& base) const;
-  [[nodiscard]] std::optional<std::string> run_callbacks(std::span<const ConfigRow* const> rows,
-                                                         std::string_view* culprit);
+  struct Change {
+    const ConfigRow* row = nullptr;
+    std::string_view name;  // As the client has given it.
+    ConfigValue value;
+    ConfigValue old_value;
+  };
+  // Both return the error of CONFIG SET.
+  [[nodiscard]] std::optional<std::string> apply(std::vector<Change> changes);
+  [[nodiscard]] std::optional<std::string> run_callbacks(std::span<const Change> changes);
   [[nodiscard]] std::string_view nearest_key(std::string_view name) const;
   // The line about it, without its end.
   [[nodiscard]] std::string unknown(const ConfigSource& source) const;
@@ -259,6 +268,7 @@ class ConfigTable {
   std::vector<ConfigRow> rows_;
   std::vector<ConfigView> views_;
   std::vector<std::pair<const ConfigRow*, Apply>> callbacks_;
+  std::vector<std::pair<const ConfigRow*, std::function<void()>>> followers_;
   std::string file_path_;
   mutable std::mutex mutex_;
 };

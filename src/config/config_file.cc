@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 #include <sstream>
 #include <toml.hpp>
 #include <utility>
@@ -340,7 +341,12 @@ std::optional<std::string> read_config_file(const std::string& path, std::string
   return std::nullopt;
 }
 
-std::optional<std::string> replace_config_file(const std::string& path, std::string_view content) {
+std::optional<std::string> replace_config_file(const std::string& name, std::string_view content) {
+  // A symbolic link stays one.
+  std::error_code unresolved;
+  const std::filesystem::path file = std::filesystem::canonical(name, unresolved);
+  if (unresolved) return unresolved.message();
+  const std::string& path = file.native();
   struct stat status {};
   if (::stat(path.c_str(), &status) != 0) return std::strerror(errno);
   std::string beside = path + ".XXXXXX";

@@ -61,7 +61,7 @@ inline constexpr size_t kConfigFileBytesMax = size_t{1} << 20;
 
 // Writes beside the file, syncs and renames over it, keeping its mode. Returns the reason on
 // failure, with the file as it was.
-[[nodiscard]] std::optional<std::string> replace_config_file(const std::string& path,
+[[nodiscard]] std::optional<std::string> replace_config_file(const std::string& name,
                                                              std::string_view content);
 
 }  // namespace dyno

@@ -95,7 +95,8 @@ std::string Certificates::times() const {
         &config_.peer.tls_cert_file, &config_.peer.tls_key_file, &config_.peer.tls_ca_file}) {
     struct stat file;
     if (path->empty() || ::stat(path->get().c_str(), &file) != 0) continue;
-    text += std::to_string(file.st_mtim.tv_sec) + "." + std::to_string(file.st_mtim.tv_nsec) + " ";
+    // Unlike the time of modification, this one also shows a change of the owner or the mode.
+    text += std::to_string(file.st_ctim.tv_sec) + "." + std::to_string(file.st_ctim.tv_nsec) + " ";
   }
   return text;
 }
@@ -106,8 +107,10 @@ std::optional<std::string> Certificates::renew() {
   const bool is_first = seen_times_.empty();
   seen_times_ = std::move(times);
   if (is_first) return std::nullopt;
-  auto error = read_for_clients();
-  return error ? error : read_for_peers();
+  const auto of_clients = read_for_clients();
+  const auto of_peers = read_for_peers();
+  if (of_clients && of_peers) return *of_clients + "; " + *of_peers;
+  return of_clients ? of_clients : of_peers;
 }
 
 std::shared_ptr<const TlsContext> Certificates::for_clients() const {

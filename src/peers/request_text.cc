@@ -45,10 +45,12 @@ std::vector<std::string_view> without_passwords(std::span<const std::string_view
     }
   } else if (args.size() > 2 && is_word(args[0], "ACL") && is_word(args[1], "SETUSER")) {
     hide(2, args.size());
+  } else if (args.size() > 4 && is_word(args[0], "ACL") && is_word(args[1], "DRYRUN")) {
+    hide(4, args.size());
   } else if (args.size() > 2 && is_word(args[0], "CONFIG") && is_word(args[1], "SET")) {
     for (size_t i = 2; i < args.size(); i += 2) {
       const std::string name = to_lower(args[i]);
-      if (name.ends_with("requirepass") || name == "masterauth") hide(i + 1, 1);
+      if (name.ends_with("pass") || name == "masterauth") hide(i + 1, 1);
     }
   }
   return shown;

@@ -260,11 +260,16 @@ void RingNode::repair() {
 }
 
 void RingNode::wish(NodeState state) {
-  lanes_.front()->run_here([this, state] { steward_->wish(state); });
+  lanes_.front()->run_here([this, state] {
+    if (!is_draining_.load() || state == NodeState::kLeaving) steward_->wish(state);
+  });
 }
 
-void RingNode::refuse_writes(bool refuses) {
-  lanes_.front()->run_here([this, refuses] { steward_->refuse_writes(refuses); });
+void RingNode::refuse_writes(Refusal reason, bool refuses) {
+  lanes_.front()->run_here([this, reason, refuses] {
+    refusals_[static_cast<size_t>(reason)] = refuses;
+    steward_->refuse_writes(refusals_.any());
+  });
 }
 
 void RingNode::forget(NodeIndex node) {
@@ -281,6 +286,7 @@ NodeIndex RingNode::replica_being_filled() const {
 }
 
 void RingNode::drain() {
+  is_draining_.store(true);
   if (!topology().is_single_replica()) hand_over_writes();
   constexpr int kLooks = 400;
   constexpr auto kLook = std::chrono::milliseconds(5);

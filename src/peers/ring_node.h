@@ -10,6 +10,7 @@
 #include <sys/socket.h>
 
 #include <atomic>
+#include <bitset>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -73,10 +74,11 @@ class RingNode {
   using Resolved = std::function<void(std::string error, std::vector<sockaddr_storage>)>;
   void resolve(const std::string& host, uint16_t port, Resolved done);
   void repair();
-  // Requests a state for this node, for an operator: Steward::wish().
+  // Requests a state for this node, for an operator: Steward::wish(). drain() overrules it.
   void wish(NodeState state);
-  // Any thread: see Steward::refuse_writes().
-  void refuse_writes(bool refuses);
+  // Any thread: see Steward::refuse_writes(). Writes are refused while any reason holds.
+  enum class Refusal : uint8_t { kValues, kPages };
+  void refuse_writes(Refusal reason, bool refuses);
   // An operator declares that a node that is away will not come back: Absence::forget().
   void forget(NodeIndex node);
   // Before the process ends: starts nothing more here, tells the other nodes, and gives them a
@@ -131,7 +133,9 @@ class RingNode {
   std::unique_ptr<RingStore> store_;
   std::unique_ptr<Steward> steward_;
   std::vector<LaneDriver*> lanes_;
-  std::vector<std::string> probes_;      // By node.
+  std::vector<std::string> probes_;  // By node.
+  std::bitset<2> refusals_;          // By Refusal; for the steward's thread.
+  std::atomic<bool> is_draining_{false};
   std::atomic<int> ordered_repairs_{0};  // Those that steward_text_ does not show yet.
   std::atomic<bool> may_write_{false};
   std::atomic<bool> refused_{false};

@@ -13,6 +13,7 @@
 #include "engine/replica/missing_values.h"
 #include "engine/system_clock.h"
 #include "src/network/client.h"
+#include "src/peers/ring_node.h"
 #include "src/server.h"
 #include "src/thread_name.h"
 
@@ -265,6 +266,7 @@ void Spill::move() {
     if (!is_full || gains) full_since_us = monotonic_us();
     is_stuck_.store(is_full && may_be_stuck && monotonic_us() - full_since_us > kPatienceUs);
     look_at_sparing();
+    tell_ring();
     let_in();
     lock.lock();
     // Searching again at once would only keep other threads from the slots.
@@ -279,6 +281,13 @@ bool Spill::will_have_room() const {
   if (monotonic_us() - many_pages_read_us_.load() < kPagesStayUs) return true;
   std::lock_guard lock(mutex_);
   return large_reads_ > paged_reads_ || pager_.figures().whole_reads != 0;
+}
+
+// Other racks have disks of their own, and can run the writes that this node would refuse.
+void Spill::tell_ring() {
+  const bool lacks_pages = is_stuck_.load() && pages_.is_failing();
+  if (server_.ring() == nullptr || std::exchange(lacks_pages_, lacks_pages) == lacks_pages) return;
+  server_.ring()->refuse_writes(RingNode::Refusal::kPages, lacks_pages);
 }
 
 void Spill::note_moving() {

@@ -130,6 +130,7 @@ class Spill final : public ColdKeys {
   [[nodiscard]] bool move_batch(bool moves);
   // Although no value may go, memory is above its limit only for the moment.
   [[nodiscard]] bool will_have_room() const;
+  void tell_ring();
   void note_moving();
   // Lets commands that wait for room continue.
   void let_in();
@@ -201,6 +202,7 @@ class Spill final : public ColdKeys {
   std::atomic<bool> spares_keys_{false};        // Values move, although the policy may find keys.
   std::atomic<bool> overflows_{false};          // Memory did while the node was catching up.
   std::atomic<bool> spares_in_vain_{false};     // No value could move, and memory is still full.
+  std::atomic<int64_t> movable_bytes_{0};       // Of the values that have come back since.
   std::atomic<bool> finds_nothing_{false};      // The mover has had nothing to move for a while.
   std::atomic<int64_t> many_pages_read_us_{0};  // When a command last waited for many.
   std::atomic<bool> is_due_{false};             // The mover has been called.
@@ -219,9 +221,10 @@ class Spill final : public ColdKeys {
     uint32_t position;
   };
   std::deque<Place> returned_;
-  int64_t freed_ = 0;  // In this round, which lasts until nothing more may or must go.
-  int64_t bar_ = 0;    // Roughly the score that the last search found.
-  int looks_ = 0;      // How many places in returned_ to try until the next search.
+  bool lacks_pages_ = false;  // As the ring was last told.
+  int64_t freed_ = 0;         // In this round, which lasts until nothing more may or must go.
+  int64_t bar_ = 0;           // Roughly the score that the last search found.
+  int looks_ = 0;             // How many places in returned_ to try until the next search.
 
   mutable std::mutex mutex_;
   std::condition_variable wake_mover_;

@@ -8,7 +8,7 @@
 // and the values of the others move, as long as more keys are cold than have a deadline. They are
 // spared, too, if memory overflows while the node catches up: what it takes in had room before, or
 // elsewhere. Their own values never move, or a cache would fill the disk: when no other value can,
-// they are evicted after all.
+// they are evicted after all, until some have come back.
 #include <mutex>
 
 #include "engine/live_key.h"
@@ -22,6 +22,9 @@ namespace {
 
 // How long reading waits for the pages of one value to leave.
 constexpr int64_t kPagingWaitMs = 5000;
+// Each attempt that is in vain holds writers back for a moment, so it waits for values of this part
+// of maxmemory.
+constexpr int64_t kRetryShare = 50;
 
 }  // namespace
 
@@ -88,6 +91,8 @@ void Spill::look_at_sparing() {
   const bool has_room = used <= kHighShare * static_cast<double>(limits.maxmemory_bytes);
   const bool is_in_vain = is_stuck_.load() || finds_nothing_.load();
   if (has_room || is_in_vain) spares_in_vain_.store(!has_room);
+  if (movable_bytes_.load() > limits.maxmemory_bytes / kRetryShare) spares_in_vain_.store(false);
+  if (!spares_in_vain_.load()) movable_bytes_.store(0);
   if (!is_catching_up() && (has_room || is_in_vain)) overflows_.store(false);
   const bool is_needed = overflows_.load() || Keyspace::cold_count() > Evictor::count_keys(true);
   spares_keys_.store(is_volatile(limits.policy()) && is_needed && !spares_in_vain_.load());
