@@ -10,6 +10,7 @@ disk, and repair and the filling of an empty node read them.
 import concurrent.futures
 import os
 import random
+import resource
 import sys
 import threading
 import time
@@ -21,6 +22,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import local_ring
 import resp_client
 import ring_verify
+from durable_snapshot import limit_files
 from local_ring import FEW_HINTS, DiskRing
 from tally import ALLOWANCE
 
@@ -204,6 +206,18 @@ class RingSpillTest(unittest.TestCase):
                 self.assertEqual(client.must("ZINCRBY", "zset", -2 * i, value_of(i)), b"%d" % -i)
                 client.must("RPUSH", "list", i)
                 client.must("LPOP", "list")
+
+    def test_other_racks_write_while_a_disk_takes_no_pages(self):
+        with ColdRing("spill") as ring, ring.client(ring.nodes[1]) as client:
+            full = ring.nodes[0]
+            limit_files(full, 100 << 10)
+            for _ in range(150):
+                client.must("RPUSH", "list", *(random.randbytes(5000) for _ in range(100)))
+            ring.await_true("fenced", lambda: b"FENCED" in ring.status_line(ring.nodes[1], full))
+            set_level(client, "DC_QUORUM")
+            self.assertEqual({client.call("SET", "k%d" % i, i) for i in range(30)}, {b"OK"})
+            limit_files(full, resource.RLIM_INFINITY)
+            ring.await_normal(ring.nodes)
 
     def test_empty_node_is_filled(self):
         """Of a data set that is on the disks of the others, into one with as little memory."""

@@ -57,6 +57,20 @@ std::string try_disk(rocksdb::FileSystem& files, const std::string& folder, int 
   return text(status);
 }
 
+// Likewise for one file of that size. It takes no space, which other stores on the disk may need.
+std::string try_room(rocksdb::FileSystem& files, const std::string& folder, uint64_t bytes) {
+  uint64_t free_bytes = 0;
+  if (files.GetFreeSpace(folder, {}, &free_bytes, nullptr).ok() && free_bytes < bytes) {
+    return text(rocksdb::IOStatus::NoSpace(folder));
+  }
+  const std::string path = folder + "/trial";
+  std::unique_ptr<rocksdb::FSWritableFile> file;
+  rocksdb::IOStatus status = files.NewWritableFile(path, {}, &file, nullptr);
+  if (status.ok()) status = file->Truncate(bytes, {}, nullptr);
+  files.DeleteFile(path, {}, nullptr).PermitUncheckedError();
+  return text(status);
+}
+
 // Keeps the data files that RocksDB would wrongly delete:
 //
 // - While the store is opened, all that its list of files lacks. The list may have lost its end,
@@ -356,7 +370,10 @@ std::string RocksStore::resume_files(bool* forgets) {
     if (options_.is_scratch) {
       if (files_ == nullptr) return {};
       // RocksDB 7 may wait for ever if it fails again while it resumes.
-      const std::string why = try_disk(*files_->db->GetFileSystem(), options_.path, 1);
+      uint64_t bytes = 0;
+      (void)files_->db->GetIntProperty(rocksdb::DB::Properties::kCurSizeAllMemTables, &bytes);
+      std::string why = try_disk(*files_->db->GetFileSystem(), options_.path, 1);
+      if (why.empty()) why = try_room(*files_->db->GetFileSystem(), options_.path, bytes);
       return why.empty() ? text(files_->db->Resume()) : why;
     }
     if (files_ != nullptr && !files_->journal->is_broken() && files_->db->Resume().ok()) {
