@@ -195,10 +195,13 @@ void Coordinator::handle_forward(Now now, LinkId link, uint64_t id, const Forwar
     refusal = error("TRYAGAIN too many requests wait for other nodes");
   } else if (request.hops != 1 || request.keys.empty()) {
     refusal = error("TRYAGAIN the request was forwarded too often");
-  } else if (Expiry expiry; read_extension(forward.extensions, kExpiryTag, &expiry) &&
-                            now.unix_ms > expiry.unix_ms) {
-    // Its client has gone on, and this would undo what it has written since.
-    refusal = error("TRYAGAIN the request has arrived too late");
+  } else if (Expiry expiry; read_extension(forward.extensions, kExpiryTag, &expiry)) {
+    // Later its client has gone on, and this would undo what it has written since.
+    if (now.unix_ms > expiry.unix_ms) {
+      refusal = error("TRYAGAIN the request has arrived too late");
+    } else if (expiry.unix_ms - now.unix_ms < forward.timeout_ms) {
+      request.deadline_us = now.mono_us + (expiry.unix_ms - now.unix_ms) * kMicrosPerMs;
+    }
   }
   uint64_t op_id = operations_.add();
   Operation& op = add(now, op_id, std::move(request), {false, link, id});

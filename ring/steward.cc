@@ -421,6 +421,15 @@ Stamp Steward::complete_beside(NodeIndex node) const {
   return best;
 }
 
+// Claims stop at the last write that came from a process which has died. They go further only by
+// passing over what it never sent, when it was given up or has a successor.
+void Steward::look_at_survival(NodeIndex node) {
+  if (clocks_[node] == 0) return;
+  const Stamp claimed = complete_beside(node);
+  if (claimed > HybridClock::furthest_ahead(clocks_[node])) return;
+  survives_[node] = std::max(survives_[node], claimed);
+}
+
 void Steward::make_view() {
   if (bootstrap_.is_filled()) completeness_.serves(store_.clock());
   auto view = std::make_shared<View>();
@@ -436,7 +445,7 @@ void Steward::make_view() {
     if (node != self_) seen.clock_offset_ms = detector_.clock_offset_ms(node);
     seen.epoch_ms = detector_.epoch_ms(node);
     seen.complete = node == self_ ? completeness_.complete() : completes_[node];
-    if (completes_[node] != 0) survives_[node] = std::max(survives_[node], complete_beside(node));
+    look_at_survival(node);
     seen.survives = survives_[node];
     seen.former = formers_[node];
     view->nodes.push_back(seen);

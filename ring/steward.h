@@ -146,6 +146,7 @@ class Steward {
   void publish();
   // Up to where some other rack of the node's data center has all writes.
   [[nodiscard]] Stamp complete_beside(NodeIndex node) const;
+  void look_at_survival(NodeIndex node);
   void make_view();
 
   const Topology& topology_;

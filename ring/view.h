@@ -55,8 +55,8 @@ struct View {
     bool is_awaited = true;
     bool is_given_up = false;
     std::optional<int64_t> epoch_ms = {};  // See FailureDetector::epoch_ms().
-    // Another rack had the writes of its process up to here while that was last linked. What nodes
-    // claim later says nothing of it: they may have given it up, or met its successor.
+    // Another rack had the writes of its process up to here. Unlike `complete` of that rack, this
+    // does not pass over writes that were lost with it.
     Stamp survives = 0;
     FormerProcess former = {};
 

@@ -186,6 +186,7 @@ AdminPage state_page(Server& server, std::string_view what, bool from_browser) {
   for (const StateName& each : kStates) {
     if (each.name != what) continue;
     if (ring == nullptr) return alone_page();
+    if (ring->is_draining()) return {.status = 503, .body = "the process is about to end\n"};
     ring->wish(each.state);
     return {.body = "OK\n"};
   }

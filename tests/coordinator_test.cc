@@ -44,6 +44,24 @@ TEST_CASE("a quorum write runs at the origin of its slot, and waits for one othe
   CHECK(stamp_rack(ring.stores[far]->registers["a"].stamp) == origin + 1);
 }
 
+TEST_CASE("a write that arrives late has only the rest of its time to begin") {
+  SmallRing ring;
+  ring.timeout_ms = 2000;
+  const NodeIndex origin = origin_of(ring, "a");
+  const auto near = static_cast<NodeIndex>((origin + 1) % 3);
+  ring.hold(near, origin);
+  ring.begin(near, "a=1", Level::kDcQuorum);
+  // The origin stands still. Then it has no lease, and has to ask the others.
+  ring.skip(1900 * kMicrosPerMs);
+  for (NodeIndex node = 0; node < 3; ++node) ring.hold(origin, node);
+  ring.deliver(near, origin);
+  ring.pass(200);
+  REQUIRE(ring.answers.size() == 1);
+  ring.release();
+  ring.pass(200);
+  CHECK(ring.stores[origin]->registers["a"].value.empty());
+}
+
 TEST_CASE("without acknowledgements the outcome of a write is not known") {
   for (Level level : {Level::kDcQuorum, Level::kDcSafeQuorum}) {
     SmallRing ring;

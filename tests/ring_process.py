@@ -373,10 +373,10 @@ class RingTest(unittest.TestCase):
             node.process.send_signal(signal.SIGTERM)
             while b"LEAVING" not in urllib.request.urlopen(address + "state/get_state").read():
                 time.sleep(0.01)
-            for path in ("healthz", "state/normal"):
-                urllib.request.urlopen(address + path).close()
-            with self.assertRaisesRegex(urllib.error.HTTPError, "503"):
-                urllib.request.urlopen(address + "readyz")
+            urllib.request.urlopen(address + "healthz").close()
+            for path in ("state/normal", "readyz"):
+                with self.assertRaisesRegex(urllib.error.HTTPError, "503"):
+                    urllib.request.urlopen(address + path)
             self.assertEqual(node.process.wait(PATIENCE), 0)
             ring.resume(ring.nodes[1])
 

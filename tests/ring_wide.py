@@ -325,6 +325,22 @@ class QuorumTest(unittest.TestCase):
                 reply = third.call("DBSIZE")
             self.assertEqual(reply, 20000)
 
+    def test_a_rack_that_is_read_in_place_of_another_has_to_catch_up_too(self):
+        def route(dialer, node):
+            return HeldLink(node.peer) if {dialer.rack, node.rack} == {"rack1", "rack2"} else None
+
+        with Ring(options=QUORUM, nodes=lambda _, rack: 2 if rack == 0 else 1, route=route) as ring:
+            near, sibling, behind, far = ring.nodes
+            for link in ring.links.values():
+                link.hold()
+            for node in behind, far:
+                ring.await_nodes_up(node, 3)
+            with ring.client(far) as writer, ring.client(near) as reader:
+                written = sum(writer.call("SET", "k%d" % i, 1) == b"OK" for i in range(100))
+                ring.pause(sibling)
+                reply = reader.call("DBSIZE")
+                self.assertTrue(isinstance(reply, Error) or reply >= written, reply)
+
     def test_reads_of_all_keys_do_not_wait_for_nodes_that_do_not_serve(self):
         with Ring(options=QUORUM) as ring, ring.client(ring.nodes[0]) as client:
             client.must("SET", "k", "v")

@@ -117,10 +117,12 @@ class Yielding final : public rocksdb::EventListener {
 
 // After any failure to write but a full disk, RocksDB wants to be opened again. A scratch store has
 // no log, and would lose its latest records. So it resumes instead, which writes new files.
+// A compaction that finds no space must stop it as well: RocksDB would repeat that without end, and
+// wait for its end when it resumes.
 class Resumable final : public rocksdb::EventListener {
  public:
   void OnBackgroundError(rocksdb::BackgroundErrorReason, rocksdb::Status* error) override {
-    if (!error->IsIOError() || error->severity() != rocksdb::Status::kFatalError) return;
+    if (!error->IsIOError() || error->severity() > rocksdb::Status::kFatalError) return;
     *error = rocksdb::Status(*error, rocksdb::Status::kHardError);
   }
 };
@@ -149,6 +151,10 @@ class LargeApartFactory final : public rocksdb::FlushBlockPolicyFactory {
 
 void set_up_scratch(rocksdb::Options* db, rocksdb::BlockBasedTableOptions* table) {
   db->level0_file_num_compaction_trigger = kScratchFilesToCompact;
+  // Writes that are slowed down sleep on when the compaction fails, ever longer. Those that are
+  // stopped get its error.
+  db->level0_slowdown_writes_trigger = db->level0_stop_writes_trigger;
+  db->soft_pending_compaction_bytes_limit = db->hard_pending_compaction_bytes_limit;
   db->avoid_flush_during_shutdown = true;
   db->listeners.push_back(std::make_shared<Resumable>());
   // Most reads are for values that left memory long ago, and so are not among the latest writes.

@@ -12,11 +12,13 @@
 #include <rocksdb/write_batch.h>
 
 #include <algorithm>
+#include <chrono>
 #include <filesystem>
 #include <mutex>
 #include <optional>
 #include <shared_mutex>
 #include <system_error>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -57,7 +59,7 @@ std::string try_disk(rocksdb::FileSystem& files, const std::string& folder, int 
   return text(status);
 }
 
-// Likewise for one file of that size. It takes no space, which other stores on the disk may need.
+// Likewise for one file of that size. It does not fill a disk that other stores may need.
 std::string try_room(rocksdb::FileSystem& files, const std::string& folder, uint64_t bytes) {
   uint64_t free_bytes = 0;
   if (files.GetFreeSpace(folder, {}, &free_bytes, nullptr).ok() && free_bytes < bytes) {
@@ -67,6 +69,10 @@ std::string try_room(rocksdb::FileSystem& files, const std::string& folder, uint
   std::unique_ptr<rocksdb::FSWritableFile> file;
   rocksdb::IOStatus status = files.NewWritableFile(path, {}, &file, nullptr);
   if (status.ok()) status = file->Truncate(bytes, {}, nullptr);
+  // A quota counts only blocks, which not every file system can allocate ahead.
+  if (status.ok() && file->Allocate(0, 1, {}, nullptr).ok()) {
+    status = file->Allocate(0, std::max<uint64_t>(bytes, 1), {}, nullptr);
+  }
   files.DeleteFile(path, {}, nullptr).PermitUncheckedError();
   return text(status);
 }
@@ -320,7 +326,17 @@ std::string RocksStore::write(Batch& batch, bool sync) {
   }
   rocksdb::WriteOptions options;
   options.disableWAL = true;
-  return text(files_->db->Write(options, &records));
+  // A writer that waits inside RocksDB 7 keeps out the recovery from a full disk that it waits for.
+  options.no_slowdown = true;
+  for (;;) {
+    const rocksdb::Status status = files_->db->Write(options, &records);
+    if (!status.IsIncomplete()) return text(status);
+    // It forgets a compaction that has failed. A suggestion that covers no key reminds it.
+    const rocksdb::Slice none;
+    files_->db->SuggestCompactRange(files_->families.front().get(), &none, &none)
+        .PermitUncheckedError();
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
 }
 
 // Starts with new files: if all records were just deleted, the old files would keep holding them.

@@ -125,6 +125,12 @@ struct ClientWriter {
   Stamp until = 0;  // Higher than the stamps of all those writes.
 };
 
+// A read of all keys has waited for a rack to have the writes of the others.
+struct CatchUp {
+  RackNumber rack = 0;
+  bool is_done = false;  // Otherwise the time was up.
+};
+
 class Client : public LoopMember, public Session {
  public:
   Client(Server& owner, NetworkThread& home, int socket, std::string address,
@@ -204,13 +210,11 @@ class Client : public LoopMember, public Session {
   // them the configuration's apply.
   PendingReplies pending;
   bool parked = false;
-  bool held_back = false;      // Replies that have arrived wait for the others.
-  size_t parked_until = 0;     // Continues when at most this many replies are pending.
-  bool waits_on_ring = false;  // Parked until a blocking command, or WAIT, is served.
-  bool pops_on_ring = false;   // It is the former, which may have taken an element already.
-  // What came of the wait that its next request, a read of all keys, was parked for.
-  enum class CatchUp : uint8_t { kNone, kDone, kFailed };
-  CatchUp catch_up = CatchUp::kNone;
+  bool held_back = false;           // Replies that have arrived wait for the others.
+  size_t parked_until = 0;          // Continues when at most this many replies are pending.
+  bool waits_on_ring = false;       // Parked until a blocking command, or WAIT, is served.
+  bool pops_on_ring = false;        // It is the former, which may have taken an element already.
+  std::optional<CatchUp> catch_up;  // For its next request, which was parked meanwhile.
   std::optional<Level> read_level;
   std::optional<Level> write_level;
   // Keys under WATCH that other nodes own, by database and name; they count in `watched_bytes`.

@@ -127,10 +127,12 @@ class RingGate {
     void reset() {
       owed.clear();
       then = nullptr;
+      only_reads = false;
     }
 
     std::vector<Owed> owed;  // One, or a group's, in the order of their commands.
     Then then;
+    bool only_reads = false;  // Although it goes as a write.
   };
   // A node that has run writes of a client in WAIT.
   struct AskedWriter {
@@ -302,8 +304,9 @@ class RingGate {
   // `refusal` is the reply if there is none.
   void ask_other_rack(Wide wide, NodeIndex away, std::string refusal);
   void flush_at_quorum(Client& client, Args args);
-  // Parks the client until the rack of `node` has caught up; its request is then taken again.
-  [[nodiscard]] Take catch_up(Client& client, NodeIndex node);
+  // kHere: the rack of `node` has caught up for the client's request. Otherwise the request is
+  // refused, or taken again later.
+  [[nodiscard]] Take catch_up(Client& client, NodeIndex node, std::optional<CatchUp> last);
   [[nodiscard]] std::vector<NodeIndex> near_nodes() const;
   // Runs the command here, and unless that fails at all other nodes that serve reads. `join` gets
   // their replies, this node's first, and the nodes that were left out.

@@ -5,7 +5,7 @@
 // when first asked. The racks that all of them name have all of the client's writes.
 //
 // A node that has died or restarted names none. Its writes are then known to be in a rack when they
-// were in another rack while it lived, and the nodes of that rack report that they are complete up
+// have survived it (view.h), and the nodes of that rack report that they are complete up
 // to a later stamp. Other writes may be lost once it has a successor, or was given up. WAIT and
 // WAITAOF each tell the client so once, by a 0: its connection may go on for months.
 //
@@ -227,9 +227,10 @@ void RingGate::ask_writer(uint64_t id, size_t index) {
 bool RingGate::have_arrived(const ReplicaWait& wait) const {
   const SharedView view = node_.view();
   const auto is_up = [&](NodeIndex node) { return view->nodes[node].may_write(); };
+  const auto serves = [&](NodeIndex node) { return is_up(node) || view->nodes[node].may_read(); };
   return std::ranges::all_of(near_racks(), [&](RackNumber number) {
     const Topology::Rack& rack = node_.topology().rack(number);
-    if (!wait.awaited.contains(number) || !std::ranges::all_of(rack.nodes, is_up)) return true;
+    if (!wait.awaited.contains(number) || !std::ranges::all_of(rack.nodes, serves)) return true;
     return std::ranges::all_of(wait.writers, [&](const AskedWriter& writer) {
       // The writes may also have come by way of other nodes.
       return writer.racks.contains(number) || !is_up(writer.known.node) ||

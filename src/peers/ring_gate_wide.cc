@@ -43,7 +43,7 @@ constexpr uint64_t kCursorMask = (uint64_t{1} << kCursorBits) - 1;
 constexpr std::string_view kNotUnderstood =
     "-ERR a node of the ring gave an answer that cannot be understood\r\n";
 constexpr std::string_view kBehind =
-    "TRYAGAIN the rack lacks writes that a read of all keys at a quorum level must show";
+    "TRYAGAIN this rack is not known to have all writes: ask another one, or read at DC_ONE";
 
 enum class Joining : uint8_t { kSum, kConcatenate, kFirstFound, kAllOk, kUnion, kSumByName };
 
@@ -218,24 +218,24 @@ RingGate::Nodes RingGate::rack_to_ask(Special special, Nodes away) const {
 }
 
 RingGate::Take RingGate::take_wide(Client& client, Special special, Args args) {
-  const Client::CatchUp caught_up = std::exchange(client.catch_up, Client::CatchUp::kNone);
-  if (caught_up == Client::CatchUp::kFailed) return refuse(client, kBehind);
+  const std::optional<CatchUp> last = std::exchange(client.catch_up, std::nullopt);
   const uint64_t cursor = special == Special::kScan ? parse_cursor(args[1]).value_or(0) : 0;
-  const bool catches_up = special != Special::kFlush && cursor == 0 &&
-                          caught_up == Client::CatchUp::kNone && needs_quorum(client, false);
+  const bool catches_up = special != Special::kFlush && cursor == 0 && needs_quorum(client, false);
   // Clients of Redis Cluster ask each node for the keys that it shows (Keyspace::is_hidden()).
   if (node_.server().config().ring.redis_cluster && special != Special::kFlush) {
     if (!may_ask(node_.self(), /*write=*/true)) {
       return refuse(client, "CLUSTERDOWN this node serves no slots at present");
     }
-    return catches_up ? catch_up(client, node_.self()) : Take::kHere;
+    return catches_up ? catch_up(client, node_.self(), last) : Take::kHere;
   }
   const Nodes rack = rack_to_ask(special);
   const bool is_all_here = rack.size() == 1 && rack.front() == node_.self();
   if (rack.empty()) {
     return refuse(client, "CLUSTERDOWN a node of this rack is away, and the command needs all");
   }
-  if (catches_up) return catch_up(client, rack.front());
+  if (catches_up) {
+    if (const Take taken = catch_up(client, rack.front(), last); taken != Take::kHere) return taken;
+  }
   if (special == Special::kFlush && level_of(client, true) != Level::kDcOne) {
     flush_at_quorum(client, args);
   } else {
@@ -305,17 +305,18 @@ std::vector<NodeIndex> RingGate::near_nodes() const {
   return all;
 }
 
-RingGate::Take RingGate::catch_up(Client& client, NodeIndex node) {
+RingGate::Take RingGate::catch_up(Client& client, NodeIndex node, std::optional<CatchUp> last) {
+  const RackNumber rack = node_.topology().node(node).rack_number;
+  if (last && !last->is_done) return refuse(client, kBehind);
+  // The rack that it has waited for may have lost a node meanwhile.
+  if (last && last->rack == rack) return Take::kHere;
   // The place stays empty, and leaves a CLIENT REPLY SKIP to the command.
   const Place place = thread_.make_place();
   client.pending.add(place, false, {});
-  const RackNumber rack = node_.topology().node(node).rack_number;
   await_writes(client, place, near_nodes(), {&rack, 1}, node_.server().config().ring.timeout_ms,
-               [this, place, id = client.id](bool have_arrived) {
-                 if (Client* found = thread_.find_client(id)) {
-                   found->catch_up =
-                       have_arrived ? Client::CatchUp::kDone : Client::CatchUp::kFailed;
-                 }
+               [this, place, rack, id = client.id](bool have_arrived) {
+                 if (Client* found = thread_.find_client(id))
+                   found->catch_up = {rack, have_arrived};
                  settle(id, place, {});
                });
   return park(client, 0);

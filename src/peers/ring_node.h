@@ -76,6 +76,7 @@ class RingNode {
   void repair();
   // Requests a state for this node, for an operator: Steward::wish(). drain() overrules it.
   void wish(NodeState state);
+  [[nodiscard]] bool is_draining() const { return is_draining_.load(); }
   // Any thread: see Steward::refuse_writes(). Writes are refused while any reason holds.
   enum class Refusal : uint8_t { kValues, kPages };
   void refuse_writes(Refusal reason, bool refuses);
