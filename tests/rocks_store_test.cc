@@ -5,9 +5,12 @@
 #include "engine/disk/rocks_store.h"
 
 #include <doctest/doctest.h>
+#include <pthread.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
+#include <atomic>
 #include <chrono>
 #include <filesystem>
 #include <fstream>
@@ -166,6 +169,53 @@ TEST_CASE("a scratch store is emptied, and takes values again") {
     CHECK(reads[0].failure.empty());
     CHECK(reads[0].bytes.empty());
   }
+}
+
+// Has room for the file of a flush, but not for that of a compaction. That fails late, when writes
+// have stopped for it.
+class NarrowDisk final : public rocksdb::FileSystemWrapper {
+ public:
+  NarrowDisk() : FileSystemWrapper(Default()) {}
+
+  IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                           std::unique_ptr<rocksdb::FSWritableFile>* file,
+                           rocksdb::IODebugContext* context) override {
+    std::array<char, 16> thread{};
+    pthread_getname_np(pthread_self(), thread.data(), thread.size());
+    if (is_narrow && path.ends_with(".sst") && std::string_view(thread.data()) == "rocksdb:low") {
+      std::this_thread::sleep_for(std::chrono::seconds(1));
+      return IOStatus::NoSpace(path);
+    }
+    return target()->NewWritableFile(path, options, file, context);
+  }
+  const char* Name() const override { return "narrow"; }
+
+  std::atomic<bool> is_narrow{true};
+};
+
+TEST_CASE("a scratch store that cannot compact says so, and goes on when it can") {
+  const auto narrow = std::make_shared<NarrowDisk>();
+  Disk disk;
+  disk.store.close();
+  disk.options.is_scratch = true;
+  disk.options.files = narrow;
+  disk.options.buffer_bytes = size_t{64} << 10;
+  REQUIRE(disk.store.open(disk.options) == "");
+  const std::string value(20000, 'v');
+  int written = 0;
+  const auto write = [&] {
+    RocksStore::Batch batch;
+    batch.put(std::to_string(written++ % 3), value);
+    return disk.store.write(batch, false).empty();
+  };
+  for (int failures = 0; failures < 3; ++failures) {
+    while (write()) REQUIRE(written < 1000);
+    narrow->is_narrow = failures < 2;
+    for (bool forgets = false; !disk.store.resume(&forgets).empty();) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    }
+  }
+  for (int i = 0; i < 200; ++i) REQUIRE(write());
 }
 
 TEST_CASE("the changes of many slots become records in their order, few to a slot or many") {
