@@ -118,8 +118,7 @@ std::optional<std::string> ConfigTable::set(std::span<const Pair> pairs) {
 // What may be refused comes first, so that nothing else has to be undone.
 std::optional<std::string> ConfigTable::apply(std::vector<Change> changes) {
   const auto others = std::ranges::stable_partition(changes, [this](const Change& change) {
-    return std::ranges::count(callbacks_, change.row, &decltype(callbacks_)::value_type::first) !=
-           0;
+    return std::ranges::any_of(callbacks_, [&](const auto& of) { return of.first == change.row; });
   });
   const std::span<const Change> tried(changes.begin(), others.begin());
   for (const Change& change : tried) write(*change.row, change.value);

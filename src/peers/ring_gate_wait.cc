@@ -5,9 +5,9 @@
 // when first asked. The racks that all of them name have all of the client's writes.
 //
 // A node that has died or restarted names none. Its writes are then known to be in a rack when they
-// have survived it (view.h), and the nodes of that rack report that they are complete up
-// to a later stamp. Other writes may be lost once it has a successor, or was given up. WAIT and
-// WAITAOF each tell the client so once, by a 0: its connection may go on for months.
+// have survived it (view.h), and the nodes of that rack report that they are complete up to a later
+// stamp. Other writes may be lost once it has a successor, or was given up. WAIT and WAITAOF each
+// tell the client so once, by a 0: its connection may go on for months.
 //
 // One of these racks counts as the place of the write itself. As a rule it is the client's own, but
 // the owner there may be away.
@@ -88,9 +88,10 @@ const std::vector<RackNumber>& RingGate::near_racks() const {
 
 bool RingGate::is_everywhere(const ClientWriter& writer) const {
   const SharedView view = node_.view();
-  return survives(*view, writer) && std::ranges::all_of(near_racks(), [&](RackNumber rack) {
-           return is_complete(*view, node_.topology().rack(rack), writer.until);
-         });
+  if (!survives(*view, writer)) return false;
+  return std::ranges::all_of(near_racks(), [&](RackNumber rack) {
+    return is_complete(*view, node_.topology().rack(rack), writer.until);
+  });
 }
 
 RingGate::Asked RingGate::asked_of_writer(NodeIndex node, const Client& client, Args args) const {
