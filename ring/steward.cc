@@ -424,7 +424,7 @@ Stamp Steward::complete_beside(NodeIndex node) const {
 // Claims stop at the last write that came from a process which has died. They go further only by
 // passing over what it never sent, when it was given up or has a successor.
 void Steward::look_at_survival(NodeIndex node) {
-  if (clocks_[node] == 0) return;
+  if (clocks_[node] == 0 || absence_.is_given_up(node)) return;
   const Stamp claimed = complete_beside(node);
   if (claimed > HybridClock::furthest_ahead(clocks_[node])) return;
   survives_[node] = std::max(survives_[node], claimed);

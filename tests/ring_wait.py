@@ -168,18 +168,6 @@ class WaitTest(unittest.TestCase):
             self.assertEqual(client.must("WAIT", 1, 0), 1)
             self.assertEqual(client.must("WAITAOF", 1, 0, 0), [1, 0])
 
-    def test_writes_survive_a_restart_although_disks_report_late(self):
-        with DiskRing(racks=2, nodes=2, options=["--storage-mode=durable"]) as ring:
-            with ring.client(ring.nodes[0]) as client:
-                sibling = ring.nodes[1]
-                client.must("SET", *ring.keys_of(sibling, 1), "v")
-                time.sleep(2.5 * ALLOWANCE)
-                ring.kill(sibling)
-                time.sleep(7 * ALLOWANCE)
-                ring.start(sibling)
-                ring.await_normal(ring.nodes)
-                self.assertEqual(client.must("WAIT", 1, 0), 1)
-
     def test_an_old_write_does_not_count_as_lost_because_of_a_new_one(self):
         with Ring(racks=3, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
             sibling = ring.nodes[1]

@@ -117,17 +117,19 @@ std::optional<std::string> ConfigTable::set(std::span<const Pair> pairs) {
 
 // What may be refused comes first, so that nothing else has to be undone.
 std::optional<std::string> ConfigTable::apply(std::vector<Change> changes) {
-  const auto others = std::ranges::stable_partition(changes, [this](const Change& change) {
-    return std::ranges::any_of(callbacks_, [&](const auto& of) { return of.first == change.row; });
-  });
-  const std::span<const Change> tried(changes.begin(), others.begin());
+  const auto others =
+      std::stable_partition(changes.begin(), changes.end(), [this](const Change& change) {
+        return std::ranges::any_of(callbacks_,
+                                   [&](const auto& of) { return of.first == change.row; });
+      });
+  const std::span<const Change> tried(changes.begin(), others);
   for (const Change& change : tried) write(*change.row, change.value);
   if (std::optional<std::string> refusal = run_callbacks(tried)) {
     for (const Change& change : tried) write(*change.row, change.old_value);
     (void)run_callbacks(tried);
     return refusal;
   }
-  for (const Change& change : others) write(*change.row, change.value);
+  for (const Change& change : std::span(others, changes.end())) write(*change.row, change.value);
   for (const auto& [row, follow] : followers_) {
     if (std::ranges::count(changes, row, &Change::row) != 0) follow();
   }

@@ -325,16 +325,22 @@ RingGate::Take RingGate::catch_up(Client& client, NodeIndex node, std::optional<
 void RingGate::flush_at_quorum(Client& client, Args args) {
   const Place place = add_place(client, false, {});
   const int64_t patience_ms = node_.server().config().ring.timeout_ms / 2;
+  // A rack with a FENCED node may not acknowledge.
+  std::vector<RackNumber> racks = near_racks();
+  std::erase_if(racks, [this, view = node_.view()](RackNumber rack) {
+    return !std::ranges::all_of(node_.topology().rack(rack).nodes,
+                                [&](NodeIndex node) { return view->nodes[node].may_write(); });
+  });
   const auto flushed = [=, this, id = client.id](const std::vector<std::string>& replies) {
     const std::string reply = joined(Joining::kAllOk, replies);
     const Client* found = thread_.find_client(id);
     if (found == nullptr || is_error_reply(reply)) return settle(id, place, reply);
-    await_writes(*found, place, rack_, near_racks(), patience_ms,
+    await_writes(*found, place, rack_, racks, patience_ms,
                  [this, id, place, reply](bool) { settle(id, place, reply); });
   };
   std::vector<Asked> flushes;
   for (NodeIndex node : rack_) flushes.push_back(asked_of(node, client, args, true));
-  await_writes(client, place, near_nodes(), near_racks(), patience_ms,
+  await_writes(client, place, near_nodes(), racks, patience_ms,
                [=, this, id = client.id](bool) { ask_all(id, place, flushes, flushed); });
 }
 
