@@ -82,7 +82,7 @@ AdminPage metrics_page(Server& server) {
 AdminPage ready_page(Server& server) {
   RingNode* ring = server.ring();
   if (ring == nullptr) return {.body = "ready\n"};
-  const View::NodeView& own = ring->view()->nodes[ring->self()];
+  const View::NodeView own = ring->view()->nodes[ring->self()];
   std::string state(node_state_name(own.state));
   return {.status = own.may_read() ? 200 : 503, .body = state + "\n"};
 }

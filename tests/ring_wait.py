@@ -152,6 +152,7 @@ class WaitTest(unittest.TestCase):
             client.must("SET", key, "v")
             ring.kill(sibling)
             shutil.rmtree(ring.path(sibling))
+            ring.await_nodes_up(near, 2)
             ring.start(replica)
             ring.await_nodes_up(near, 3)
             with ring.client(near) as operator:
