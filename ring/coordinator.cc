@@ -82,7 +82,7 @@ Coordinator::Operation& Coordinator::add(Now now, uint64_t id, Request request, 
     charge(op, key.name.size());
   }
   if (op.request.deadline_us != kNever) deadlines_.add(op.request.deadline_us, id);
-  if (!op.request.write || op.request.repeatable) hedge_later(now, id, op);
+  if (!op.request.runs_once()) hedge_later(now, id, op);
   return op;
 }
 
@@ -229,11 +229,11 @@ void Coordinator::handle_reply(Now now, NodeIndex from, uint64_t id, const Forwa
     return;
   }
   bool has_run = outcome == Outcome::kDone || outcome == Outcome::kUnknown;
-  if (op.request.write && has_run) op.writer = from;
+  if (op.request.runs_once() && has_run) op.writer = from;
   if (outcome == Outcome::kDone) return finish(id, outcome, std::string(reply.bytes));
   op.reply = reply.bytes;
   if (outcome == Outcome::kUnknown) op.maybe_applied = true;
-  if (outcome == Outcome::kUnknown && op.request.write && !op.request.repeatable) {
+  if (outcome == Outcome::kUnknown && op.request.runs_once()) {
     return finish(id, outcome, std::string(reply.bytes));
   }
   if (!op.pending.empty()) return;
@@ -243,8 +243,7 @@ void Coordinator::handle_reply(Now now, NodeIndex from, uint64_t id, const Forwa
 
 // Standing in for an origin that still writes would only make both wait for each other.
 bool Coordinator::may_pass_over(const Operation& op, NodeIndex node, Outcome outcome) const {
-  const bool reads_and_writes = op.request.write && !op.request.repeatable;
-  return !reads_and_writes || !is_quorum(op.request.level) || !can_run(node, true) ||
+  return !op.request.runs_once() || !is_quorum(op.request.level) || !can_run(node, true) ||
          outcome == Outcome::kElsewhere;
 }
 
@@ -405,7 +404,7 @@ void Coordinator::lose(Now now, uint64_t id, Operation& op, NodeIndex node) {
     op.maybe_applied = false;
     return try_elsewhere(now, id, op);
   }
-  if (op.request.write && !op.request.repeatable) {
+  if (op.request.runs_once()) {
     return finish(id, Outcome::kUnknown, error(kUnknownText));
   }
   if (op.pending.empty()) try_elsewhere(now, id, op);

@@ -37,6 +37,9 @@ struct RequestKey {
 };
 
 struct Request {
+  // It must run once at most.
+  [[nodiscard]] bool runs_once() const { return write && !repeatable; }
+
   uint64_t id = 0;  // Chosen by the caller; unique among the lane's unanswered requests.
   bool write = false;
   // Running it twice has the same effect as running it once, so another node may try it even when

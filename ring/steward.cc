@@ -407,11 +407,10 @@ std::vector<KnownNode> Steward::known() const {
   return nodes;
 }
 
-Stamp Steward::complete_beside(NodeIndex node) const {
-  const Topology::Node& place = topology_.node(node);
+Stamp Steward::complete_beside(const Topology::Rack& own) const {
   Stamp best = 0;
-  for (RackNumber rack : topology_.dcs()[place.dc_index].racks) {
-    if (rack == place.rack_number) continue;
+  for (RackNumber rack : topology_.dcs()[own.dc_index].racks) {
+    if (rack == own.number) continue;
     Stamp least = Completeness::kAll;
     for (NodeIndex each : topology_.rack(rack).nodes) {
       least = std::min(least, view_->nodes[each].complete);
@@ -423,15 +422,20 @@ Stamp Steward::complete_beside(NodeIndex node) const {
 
 // Claims stop at the last write that came from a process which has died. They go further only by
 // passing over what it never sent, when it was given up or has a successor.
-void Steward::look_at_survival(NodeIndex node) {
-  if (clocks_[node] == 0 || absence_.is_given_up(node)) return;
-  const Stamp claimed = complete_beside(node);
-  if (claimed > HybridClock::furthest_ahead(clocks_[node])) return;
-  survives_[node] = std::max(survives_[node], claimed);
+void Steward::look_at_survival() {
+  for (const Topology::Rack& rack : topology_.racks()) {
+    const Stamp claimed = complete_beside(rack);
+    for (NodeIndex node : rack.nodes) {
+      if (clocks_[node] == 0 || absence_.is_given_up(node)) continue;
+      if (claimed > HybridClock::furthest_ahead(clocks_[node])) continue;
+      survives_[node] = std::max(survives_[node], claimed);
+    }
+  }
 }
 
 void Steward::make_view() {
   if (bootstrap_.is_filled()) completeness_.serves(store_.clock());
+  if (view_ != nullptr) look_at_survival();
   auto view = std::make_shared<View>();
   for (NodeIndex node = 0; node < processes_.size(); ++node) {
     View::NodeView seen;
@@ -445,7 +449,6 @@ void Steward::make_view() {
     if (node != self_) seen.clock_offset_ms = detector_.clock_offset_ms(node);
     seen.epoch_ms = detector_.epoch_ms(node);
     seen.complete = node == self_ ? completeness_.complete() : completes_[node];
-    look_at_survival(node);
     seen.survives = survives_[node];
     seen.former = formers_[node];
     view->nodes.push_back(seen);

@@ -144,9 +144,9 @@ class Steward {
   void look_at_absent(Now now);
   void count_awaited();
   void publish();
-  // Up to where some other rack of the node's data center has all writes.
-  [[nodiscard]] Stamp complete_beside(NodeIndex node) const;
-  void look_at_survival(NodeIndex node);
+  // Up to where some other rack of its data center has all writes.
+  [[nodiscard]] Stamp complete_beside(const Topology::Rack& own) const;
+  void look_at_survival();
   void make_view();
 
   const Topology& topology_;

@@ -99,18 +99,14 @@ std::optional<std::string> ConfigTable::set(std::span<const Pair> pairs) {
   }
   if (refused) return refused;
 
-  std::vector<ConfigValue> values;
-  std::vector<ConfigValue> old_values;
-  for (size_t i = 0; i < rows.size(); ++i) {
-    ParsedConfigValue parsed = parse(*rows[i], pairs[i].second, read(*rows[i]).text);
-    if (parsed.refusal) return set_failed(pairs[i].first, parsed.refusal->redis);
-    values.push_back(std::move(parsed.value));
-    old_values.push_back(read(*rows[i]));
-  }
   std::vector<Change> changes;
   for (size_t i = 0; i < rows.size(); ++i) {
-    if (values[i] == old_values[i] && !rows[i]->is_reapplied) continue;
-    changes.push_back({rows[i], pairs[i].first, std::move(values[i]), std::move(old_values[i])});
+    const auto& [name, text] = pairs[i];
+    ConfigValue old_value = read(*rows[i]);
+    ParsedConfigValue parsed = parse(*rows[i], text, old_value.text);
+    if (parsed.refusal) return set_failed(name, parsed.refusal->redis);
+    if (parsed.value == old_value && !rows[i]->is_reapplied) continue;
+    changes.push_back({rows[i], name, std::move(parsed.value), std::move(old_value)});
   }
   return apply(std::move(changes));
 }

@@ -400,7 +400,6 @@ uint64_t RingGate::begin(uint64_t client, const Place& place, Asked asked, Then 
   Waiting& waiting = *waiting_.find(id);
   waiting.owed.push_back({client, place});
   waiting.then = std::move(then);
-  waiting.only_reads = asked.is_repeatable;
   send(id, std::move(asked));
   return id;
 }
@@ -428,7 +427,7 @@ void RingGate::send(uint64_t id, Asked asked) {
 void RingGate::answer(Outbox::Answer& answer) {
   Waiting* waiting = waiting_.find(answer.request);
   if (waiting == nullptr) return;
-  if (answer.writer != kNoNode && !waiting->only_reads) {
+  if (answer.writer != kNoNode) {
     uint64_t last = 0;
     for (const Owed& each : waiting->owed) {
       if (std::exchange(last, each.client) != each.client) note_writer(last, answer.writer);

@@ -127,12 +127,10 @@ class RingGate {
     void reset() {
       owed.clear();
       then = nullptr;
-      only_reads = false;
     }
 
     std::vector<Owed> owed;  // One, or a group's, in the order of their commands.
     Then then;
-    bool only_reads = false;  // Although it goes as a write.
   };
   // A node that has run writes of a client in WAIT.
   struct AskedWriter {

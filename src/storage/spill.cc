@@ -101,8 +101,8 @@ void Spill::stop() {
 }
 
 int64_t Spill::limit() const {
-  const bool moves = !server_.evicts() || lacks_victims_.load(std::memory_order_relaxed) ||
-                     spares_keys_.load(std::memory_order_relaxed);
+  const bool moves =
+      !server_.evicts() || lacks_victims_.load(std::memory_order_relaxed) || sparing_.is_on();
   return moves ? int64_t{server_.limits().maxmemory_bytes} : 0;
 }
 

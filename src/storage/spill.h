@@ -44,6 +44,7 @@
 #include "engine/paging/pager.h"
 #include "engine/session.h"
 #include "src/storage/page_store.h"
+#include "src/storage/sparing.h"
 #include "src/storage/value_store.h"
 
 namespace dyno {
@@ -150,7 +151,7 @@ class Spill final : public ColdKeys {
 
   // Policies that evict: spill_eviction.cc.
   void evict_down();
-  [[nodiscard]] bool spares_keys() const { return spares_keys_.load() && !is_stuck_.load(); }
+  [[nodiscard]] bool spares_keys() const { return sparing_.is_on() && !is_stuck_.load(); }
   // The node reads its data back, or takes writes from others without running any.
   [[nodiscard]] bool is_catching_up() const;
   void note_catching_up();
@@ -199,10 +200,7 @@ class Spill final : public ColdKeys {
   std::atomic<bool> is_stuck_{false};
   // The policy evicts, but has found no key, so that values move until there is room again.
   std::atomic<bool> lacks_victims_{false};
-  std::atomic<bool> spares_keys_{false};        // Values move, although the policy may find keys.
-  std::atomic<bool> overflows_{false};          // Memory did while the node was catching up.
-  std::atomic<bool> spares_in_vain_{false};     // No value could move, and memory is still full.
-  std::atomic<int64_t> movable_bytes_{0};       // Of the values that have come back since.
+  Sparing sparing_;
   std::atomic<bool> finds_nothing_{false};      // The mover has had nothing to move for a while.
   std::atomic<int64_t> many_pages_read_us_{0};  // When a command last waited for many.
   std::atomic<bool> is_due_{false};             // The mover has been called.

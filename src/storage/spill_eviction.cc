@@ -1,14 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// When a durable node evicts keys, and when it moves values instead (spill.h); also while it reads
-// its data back.
-//
-// A volatile- policy takes only keys with a deadline. Where the others do not fit in memory, each
-// value that came back from disk would push out such keys, until none is left. So these are spared,
-// and the values of the others move, as long as more keys are cold than have a deadline. They are
-// spared, too, if memory overflows while the node catches up: what it takes in had room before, or
-// elsewhere. Their own values never move, or a cache would fill the disk: when no other value can,
-// they are evicted after all, until some have come back.
+// When a durable node evicts keys, and when it moves values instead (spill.h, sparing.h); also
+// while it reads its data back.
 #include <mutex>
 
 #include "engine/live_key.h"
@@ -22,9 +15,6 @@ namespace {
 
 // How long reading waits for the pages of one value to leave.
 constexpr int64_t kPagingWaitMs = 5000;
-// Each attempt that is in vain holds writers back for a moment, so it waits for values of this part
-// of maxmemory.
-constexpr int64_t kRetryShare = 50;
 
 }  // namespace
 
@@ -79,23 +69,21 @@ void Spill::note_catching_up() {
   const int64_t limit = server_.limits().maxmemory_bytes;
   if (!is_volatile(server_.limits().policy()) || limit == 0) return;
   // The estimate comes last: it is cheap only while a thread keeps asking the same evictor.
-  if (spares_in_vain_.load() || !is_catching_up() || coldest_.estimated_bytes() <= limit) return;
-  overflows_.store(true);
-  spares_keys_.store(true);
+  if (!sparing_.is_in_vain() && is_catching_up() && coldest_.estimated_bytes() > limit) {
+    sparing_.note_overflow();
+  }
 }
 
 void Spill::look_at_sparing() {
-  if (!server_.evicts()) return spares_keys_.store(false);
+  if (!server_.evicts()) return sparing_.stop();
   const Limits& limits = server_.limits();
   const auto used = static_cast<double>(coldest_.used_bytes());
-  const bool has_room = used <= kHighShare * static_cast<double>(limits.maxmemory_bytes);
-  const bool is_in_vain = is_stuck_.load() || finds_nothing_.load();
-  if (has_room || is_in_vain) spares_in_vain_.store(!has_room);
-  if (movable_bytes_.load() > limits.maxmemory_bytes / kRetryShare) spares_in_vain_.store(false);
-  if (!spares_in_vain_.load()) movable_bytes_.store(0);
-  if (!is_catching_up() && (has_room || is_in_vain)) overflows_.store(false);
-  const bool is_needed = overflows_.load() || Keyspace::cold_count() > Evictor::count_keys(true);
-  spares_keys_.store(is_volatile(limits.policy()) && is_needed && !spares_in_vain_.load());
+  sparing_.look({.maxmemory_bytes = limits.maxmemory_bytes,
+                 .is_volatile = is_volatile(limits.policy()),
+                 .has_room = used <= kHighShare * static_cast<double>(limits.maxmemory_bytes),
+                 .moves_nothing = is_stuck_.load() || finds_nothing_.load(),
+                 .is_catching_up = is_catching_up(),
+                 .is_mostly_cold = Keyspace::cold_count() > Evictor::count_keys(true)});
 }
 
 void Spill::await_room() {

@@ -152,10 +152,10 @@ Spill::Want Spill::end_want(const ColdName& name) {
 std::string Spill::restore(Key& key, ValueStore::Returning& value) {
   if (value.bytes.empty() && value.value.entry == nullptr) return "the value is missing";
   if (!values_.restore(key, value)) return "the value is damaged";
-  if (spares_in_vain_.load(std::memory_order_relaxed) && !key.entry()->has_deadline()) {
+  if (sparing_.is_in_vain() && !key.entry()->has_deadline()) {
     size_t bytes = 0;
     (void)disk_form(key.entry(), &bytes);
-    movable_bytes_ += static_cast<int64_t>(bytes);
+    sparing_.note_movable(static_cast<int64_t>(bytes));
   }
   Context& context = key.context();
   uint64_t random = context.limits.policy_is_lfu() ? context.random() : 0;
