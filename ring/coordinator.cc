@@ -279,6 +279,7 @@ void Coordinator::run(uint64_t id, Operation& op) {
   run.run = id;
   run.write = op.request.write;
   run.is_quorum = is_quorum(op.request.level);
+  if (!op.asker.is_client) run.begins_by_us = op.request.deadline_us;
   run.keeps_frames = is_safe(op.request.level);
   run.keys = op.request.keys;
   // A write runs once; a read may run again.

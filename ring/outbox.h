@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "protocol/peer_message.h"
+#include "ring/machine.h"
 #include "ring/note.h"
 #include "ring/request.h"
 #include "ring/topology.h"
@@ -31,6 +32,9 @@ struct Outbox {
     uint64_t run = 0;
     bool write = false;
     bool is_quorum = false;
+    // By then the node that has sent it gives up. A command that has to wait must not begin later:
+    // it would undo what its client has written since.
+    int64_t begins_by_us = kNever;
     std::string context;
     std::string command;
     // What each of its commands writes must stay a separate frame.

@@ -24,6 +24,7 @@ import resp_client
 import ring_verify
 from durable_snapshot import limit_files
 from local_ring import FEW_HINTS, DiskRing
+from slow_disk import slow_reads
 from tally import ALLOWANCE
 
 MEMORY = 48 << 20
@@ -353,6 +354,23 @@ class RingSpillTest(unittest.TestCase):
                 self.assertGreater(run["requests"], 500 / ALLOWANCE)
                 ring.await_settled()
                 self.require_cold(ring, COUNT // 8)
+
+    def test_a_write_that_has_timed_out_does_not_begin_when_its_value_comes(self):
+        more = ["--ring-timeout=1s"]
+        with slow_reads(2000) as switch, ColdRing("spill", more, racks=1, nodes=2) as ring:
+            keys = ring.keys_of(ring.nodes[1], 3)
+            with ring.client(ring.nodes[0]) as client, ring.client(ring.nodes[1]) as owner:
+                for key in keys:
+                    client.must("SET", key, PAD)
+                fill(client, 3 * COUNT)
+                with open(switch, "w", encoding="utf-8"):
+                    replies = client.pipeline([("APPEND", key, "late") for key in keys])
+                os.remove(switch)
+                late = [key for key, reply in zip(keys, replies) if reply != len(PAD) + 4]
+                self.assertTrue(late, "no value was on disk")
+                owner.must("GET", late[-1])
+                time.sleep(0.3)
+                self.assertEqual(client.must("STRLEN", late[-1]), len(PAD))
 
     def test_one_rack_keeps_its_data(self):
         """Without replicas, too, what a durable node of a ring was told outlives it."""

@@ -38,6 +38,7 @@ constexpr int64_t kTurnUs = 50 * kMicrosPerMs;
 constexpr size_t kAwayMax = 4;
 constexpr std::string_view kTooManyReplies =
     "TRYAGAIN too many large replies at once: ask for less";
+constexpr std::string_view kTooLate = "TRYAGAIN the request has waited too long";
 
 // Calls visit(args) for the requests of a forwarded command.
 void for_each_request(std::string_view bytes, auto visit) {
@@ -127,6 +128,7 @@ void RemoteRuns::start(Outbox::Run& run) {
   if (has_too_many_replies()) return refuse(run, kTooManyReplies);
   if (!current_) current_ = std::make_unique<Job>();
   current_->run = std::move(run);
+  current_->is_late = false;
   if (!parked_.empty() || is_full() || is_out_of_time() || LoopDrivers::are_crowded()) {
     note_needs(*current_);
     if (has_to_wait(*current_)) return park(std::move(current_));
@@ -140,7 +142,8 @@ void RemoteRuns::retry(std::unique_ptr<Job> job) {
     return refuse(job->run, kTooManyReplies);
   AwaitedValue& awaited = job->progress.awaited;
   if (awaited.request != 0 && !node_.server().spill()->is_reading(awaited)) awaited = {};
-  if (awaited.request != 0 || has_to_wait(*job)) return park(std::move(job));
+  job->is_late = ring_now().mono_us > job->run.begins_by_us;
+  if (!job->is_late && (awaited.request != 0 || has_to_wait(*job))) return park(std::move(job));
   current_ = std::move(job);
   try_current();
 }
@@ -355,8 +358,8 @@ void RemoteRuns::run_requests(Client& session, const SessionFacts& facts, const 
     }
     const size_t replied = session.out.size();
     session.reply.set_bytes_max(replied + kReplyBytesMax);
-    if (earlier_bytes + replied > kRunReplyBytesMax) {
-      session.reply.error(kTooManyReplies);
+    if (job.is_late || earlier_bytes + replied > kRunReplyBytesMax) {
+      session.reply.error(job.is_late ? kTooLate : kTooManyReplies);
     } else if (!parser.args().empty()) {
       run_command(session, parser.args(), now_ms, attempt);
     }

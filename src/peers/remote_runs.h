@@ -8,7 +8,8 @@
 //
 // A command that needs values from disk, or memory while there is none, is parked, together with
 // later commands for the same slots, and tried again when the disk has progressed. So commands for
-// one key run in the order in which they arrived.
+// one key run in the order in which they arrived. Those that are still parked when their sender
+// gives up are refused.
 //
 // Other nodes take this one for dead if its lanes are silent. So a run of several commands is also
 // parked until the next turn after a few milliseconds, and so are all runs once a turn has had its
@@ -108,6 +109,7 @@ class RemoteRuns {
     Outbox::Run run;
     Progress progress;
     std::optional<Away> away;
+    bool is_late = false;  // Its remaining commands are refused.
     // These are set by note_needs().
     std::vector<SlotIndex> slots;
     bool needs_memory = false;
