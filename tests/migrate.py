@@ -372,6 +372,9 @@ def from_a_ring(options, target):
             here.must("CLIENT", "CONSISTENCY", "WRITE", "dc_quorum")
             same(migrate(here, target.port, "k", 0, 1000), Error(RING), "at a quorum")
             here.must("CLIENT", "CONSISTENCY", "WRITE", "dc_one")
+            for node in ring.nodes:
+                reply = migrate(here, node.port, "k", 0, 60000, "REPLACE")
+                same(reply, Error(b"ERR the target is a node of the same ring"), "in the ring")
             same(migrate(here, target.port, "k", 0, 60000), b"OK", "at an owner")
             ring.assert_equal(["k"])
             same((here.must("EXISTS", "k"), elsewhere.must("EXISTS", "k")), (0, 0))

@@ -29,6 +29,7 @@
 #include "protocol/words.h"
 #include "src/commands/migration_target.h"
 #include "src/network/loop_drivers.h"
+#include "src/peers/ring_node.h"
 #include "src/server.h"
 
 namespace dyno {
@@ -124,6 +125,8 @@ class Migration {
   void pack(std::string_view name);
   // Connects, authenticates, and selects the database.
   [[nodiscard]] bool greet();
+  // Whether the keys would stay where they are, in this ring and database, and then be deleted.
+  [[nodiscard]] bool is_target_here();
   // Sends the window and reads the reply for each key. False when the connection is unusable.
   [[nodiscard]] bool exchange();
   void acknowledged(Sent& sent);
@@ -228,7 +231,21 @@ bool Migration::greet() {
     }
     if (reply->starts_with('-')) fail_at_target(*reply);
   }
+  if (error_.empty() && is_target_here()) fail("ERR the target is a node of the same ring");
   return error_.empty();
+}
+
+bool Migration::is_target_here() {
+  const RingNode* ring = client_of(c_).server.ring();
+  if (ring == nullptr || options_.copies || options_.db != c_.session.db) return false;
+  const std::string draw = std::to_string(ring->identity().claim.draw);
+  const std::string_view words[] = {"RING", "KNOWS", draw};
+  std::string question;
+  append_request(&question, words);
+  const auto reply = target_.write(question) ? target_.read_status() : std::nullopt;
+  if (!reply) fail_io("reading to target instance");
+  // Other servers do not know the command.
+  return reply == "+YES";
 }
 
 bool Migration::exchange() {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // RING: what a node knows of its ring, and what operators can request.
+#include <algorithm>
 #include <array>
 #include <string>
 #include <vector>
@@ -170,6 +171,18 @@ void applied(Context& c) {
   for (int64_t number : numbers) c.reply.integer(number);
 }
 
+// For MIGRATE on another node.
+void knows(Context& c) {
+  RingNode* node = ring_of(c);
+  if (node == nullptr) return;
+  const auto draw = parse_uint64(c.args[2]);
+  if (!draw) return c.error(errors::kNotInteger);
+  const SharedView view = node->view();
+  const bool is_known =
+      *draw != 0 && std::ranges::count(view->nodes, *draw, &View::NodeView::draw) != 0;
+  c.reply.simple(is_known ? "YES" : "NO");
+}
+
 constexpr auto kGroup = CommandGroup::kServer;
 constexpr uint32_t kAny = kNoScript | kLoading | kStale;
 
@@ -201,6 +214,8 @@ const CommandSpec kRows[] = {
     {"RING|APPLIED", 4, kAny | kAdmin, {}, kGroup, "7.2.0", "O(N) with N the number of nodes",
      "Returns the racks that have applied what this node wrote up to a stamp.",
      "incarnation stamp", applied},
+    {"RING|KNOWS", 3, kAny, {}, kGroup, "7.2.0", "O(N) with N the number of nodes",
+     "Returns whether the process that has drawn a number belongs to this ring.", "number", knows},
     {"RING|AWAIT", -5, kReadonly | kAdmin | kBlocking | kNoScript | kKeepsCold, {3, -2, 1}, kGroup,
      "7.2.0", "O(N) with N the number of keys",
      "Waits until one of the keys gets elements, and returns its name; only briefly if one exists.",
