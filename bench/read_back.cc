@@ -2,7 +2,10 @@
 // The end of a verified run: every written cell is read from every endpoint, judged and compared.
 #include <algorithm>
 #include <charconv>
+#include <chrono>
+#include <thread>
 #include <unordered_set>
+#include <utility>
 
 #include "bench/control.h"
 #include "bench/tally.h"
@@ -14,6 +17,9 @@ namespace {
 
 constexpr size_t kBatch = 128;
 constexpr unsigned kTimeout_ms = 10'000;
+// What a server refuses to read is asked for again, since a ring may still be healing.
+constexpr unsigned kRounds = 4;
+constexpr std::chrono::milliseconds kRoundPause{500};
 
 uint64_t digest_of(const std::vector<std::string>& leaves) {
   uint64_t sum = 14695981039346656037u;
@@ -41,50 +47,51 @@ VerifyFindings ReadBack::run() {
 }
 
 void ReadBack::read_endpoint(size_t endpoint, VerifyFindings& findings) {
+  const std::string label = access_.endpoints[endpoint].label() + ": ";
   Control control;
-  const auto give_up = [&] {
-    findings.unreachable.push_back(access_.endpoints[endpoint].label() + ": " + control.error());
-  };
-  if (!control.connect(access_, endpoint, kTimeout_ms)) return give_up();
-  std::vector<uint64_t> batch;
-  OutBuffer out;
-  std::vector<std::string> leaves;
-  uint64_t refused = 0;
-  std::string refusal;
-  const auto read_batch = [&] {
-    if (!control.send(out)) return false;
-    out.clear();
-    for (const uint64_t cell : batch) {
-      Reply reply;
-      leaves.clear();
-      const bool list = lane_of(cell).kind_of(cell) == CellKind::kList;
-      if (!control.receive(reply, list ? &leaves : nullptr)) return false;
-      const bool is_error = reply.kind == ReplyKind::kError;
-      // Without an acknowledged write, nothing can be missing.
-      if (is_error && lane_of(cell).cell_at(cell).acked == 0) continue;
-      // Errors other than WRONGTYPE say nothing about the data: a node that is LOADING lost
-      // nothing.
-      if (!is_error || reply.text.starts_with("WRONGTYPE")) {
-        judge(cell, reply, leaves, endpoint, findings);
-      } else if (refused++ == 0) {
-        refusal = printable(reply.text);
-      }
-    }
-    batch.clear();
-    return true;
-  };
+  Unread unread;
   for (uint64_t cell = 0; cell < first_.size(); ++cell) {
-    VerifyLane& lane = lane_of(cell);
-    if (lane.cell_at(cell).sent == 0) continue;
-    lane.render_read_back(cell, out);
-    batch.push_back(cell);
-    if (batch.size() == kBatch && !read_batch()) return give_up();
+    if (lane_of(cell).cell_at(cell).sent != 0) unread.cells.push_back(cell);
   }
-  if (!read_batch()) return give_up();
-  if (refused > 0) {
-    findings.unreachable.push_back(access_.endpoints[endpoint].label() + ": " +
-                                   std::to_string(refused) + " values, the first: " + refusal);
+  bool is_connected = control.connect(access_, endpoint, kTimeout_ms);
+  for (unsigned round = 0; round < kRounds && is_connected && !unread.cells.empty(); ++round) {
+    if (round != 0) std::this_thread::sleep_for(kRoundPause);
+    const std::vector<uint64_t> cells = std::exchange(unread, {}).cells;
+    for (size_t at = 0; at < cells.size() && is_connected; at += kBatch) {
+      const std::span batch(&cells[at], std::min(kBatch, cells.size() - at));
+      is_connected = read_batch(control, batch, endpoint, unread, findings);
+    }
   }
+  if (!is_connected) {
+    findings.unreachable.push_back(label + control.error());
+  } else if (!unread.cells.empty()) {
+    findings.unreachable.push_back(label + std::to_string(unread.cells.size()) +
+                                   " values, the first: " + unread.first_refusal);
+  }
+}
+
+bool ReadBack::read_batch(Control& control, std::span<const uint64_t> cells, size_t endpoint,
+                          Unread& unread, VerifyFindings& findings) {
+  OutBuffer out;
+  for (const uint64_t cell : cells) lane_of(cell).render_read_back(cell, out);
+  if (!control.send(out)) return false;
+  for (const uint64_t cell : cells) {
+    Reply reply;
+    std::vector<std::string> leaves;
+    const bool list = lane_of(cell).kind_of(cell) == CellKind::kList;
+    if (!control.receive(reply, list ? &leaves : nullptr)) return false;
+    const bool is_error = reply.kind == ReplyKind::kError;
+    // Without an acknowledged write, nothing can be missing.
+    if (is_error && lane_of(cell).cell_at(cell).acked == 0) continue;
+    // Errors other than WRONGTYPE say nothing about the data: a node that is LOADING lost nothing.
+    if (!is_error || reply.text.starts_with("WRONGTYPE")) {
+      judge(cell, reply, leaves, endpoint, findings);
+      continue;
+    }
+    if (unread.cells.empty()) unread.first_refusal = printable(reply.text);
+    unread.cells.push_back(cell);
+  }
+  return true;
 }
 
 void ReadBack::judge(uint64_t cell, const Reply& reply, const std::vector<std::string>& leaves,

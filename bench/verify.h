@@ -27,6 +27,7 @@
 #include <array>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -39,6 +40,8 @@
 #include "bench/workload.h"
 
 namespace dyno::bench {
+
+class Control;
 
 enum class CellKind : uint8_t { kString, kHash, kSet, kZset, kCounter, kList };
 
@@ -183,7 +186,14 @@ class ReadBack {
     VerifyLane::Seen seen;
     uint64_t digest = 0;  // of a list
   };
+  struct Unread {
+    std::vector<uint64_t> cells;
+    std::string first_refusal;
+  };
   void read_endpoint(size_t endpoint, VerifyFindings& findings);
+  /// Adds the cells that the server refuses to `unread`. False if the connection fails.
+  bool read_batch(Control& control, std::span<const uint64_t> cells, size_t endpoint,
+                  Unread& unread, VerifyFindings& findings);
   void judge(uint64_t cell, const Reply& reply, const std::vector<std::string>& leaves,
              size_t endpoint, VerifyFindings& findings);
   void judge_list(uint64_t cell, const std::vector<std::string>& leaves, const std::string& where,

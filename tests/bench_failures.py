@@ -164,6 +164,14 @@ def verify_tells_refusals_from_losses():
     require("the first: LOADING soon" in refused, refused)
 
 
+def verify_reads_back_again():
+    refusals = [b"-TRYAGAIN soon\r\n"] * 2
+    with FaultyServer("", after=0) as server:
+        server.misbehave = lambda verb: refusals.pop() if verb == b"LRANGE" and refusals else NOTHING
+        (run,) = measured("-p", server.port, *VERIFY)
+    same((refusals, run["verify"]["not_read_back"]), ([], []))
+
+
 def after_outage(error, kind, code, *flags, failing=range(100, 1000), **how):
     """A run in which each cell has many writes that fail, and then many that do not."""
     with OutageServer(error, failing, last=3000, **how) as server:
@@ -277,6 +285,7 @@ def faulty_cases(count):
     for kind in ("string", "hash", "set", "zset", "counter", "list"):
         count.run("verify_raises_no_false_alarm " + kind, verify_raises_no_false_alarm, kind)
     for case in (
+        verify_reads_back_again,
         verify_sees_refused_writes_applied,
         verify_sees_what_no_delete_explains,
         verify_tells_what_it_has_forgotten,
