@@ -91,6 +91,15 @@ TEST_CASE("a value is replaced where it stands") {
         std::string::npos);
 }
 
+TEST_CASE("a missing key is written as the others of its section") {
+  const std::initializer_list<ConfigEdit> edits = {{"a.x", "2"}, {"a.y", "3"}, {"a.z", "4"}};
+  CHECK(edited("a.x = 1 # c\n[b]\n", edits) == "a.x = 2 # c\na.y = 3\na.z = 4\n[b]\n");
+  CHECK(edited("a = { x = 1 }\n", edits) == "a = { x = 2, y = 3, z = 4 }\n");
+  const std::string mark = "\xef\xbb\xbf";
+  CHECK(edited(mark + "[a]\nx = 1\n", edits) == mark + "[a]\nx = 2\ny = 3\nz = 4\n");
+  CHECK(edited(mark + "a.x = 1\n", edits) == mark + "a.x = 2\na.y = 3\na.z = 4\n");
+}
+
 TEST_CASE("a missing key joins its section, a missing section the end") {
   CHECK(edited("[client]\n[memory]\nmaxmemory = 1 # c\n[log]\nlevel = \"debug\"",
                {{"client.timeout", "5"},

@@ -472,8 +472,10 @@ TEST_CASE("CONFIG REWRITE says why it cannot") {
   CHECK(f.table.rewrite() == std::nullopt);
   CHECK(inline_table.content() == "client = { maxclients = 6 }\n");
   CHECK(f.set({{"timeout", "6"}}) == "OK");
+  const std::string quoted = "[\"client\"]\n";
+  std::ofstream(inline_table.path()) << quoted;
   CHECK(f.table.rewrite().value_or("").starts_with("Rewriting config file: "));
-  CHECK(inline_table.content() == "client = { maxclients = 6 }\n");
+  CHECK(inline_table.content() == quoted);
   std::ofstream(inline_table.path()) << "broken = \n";
   CHECK(f.table.rewrite().value_or("").starts_with("Rewriting config file: "));
 }

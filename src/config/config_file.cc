@@ -25,6 +25,7 @@ namespace {
 constexpr size_t kLineBytesMax = 16 << 10;
 constexpr size_t kDepthMax = 8;
 constexpr size_t kDotsMax = 64;  // on one line
+constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
 
 // Places in the text, counted as editors do: lines and columns from 1.
 class LineIndex {
@@ -226,11 +227,15 @@ class Walker {
   std::vector<FileSetting>& out_;
 };
 
-// Where a new key of `section` goes: behind the section's header or its last key. No value when the
-// section has no header line.
-std::optional<size_t> section_end(const std::string& source, const ConfigDocument& document,
-                                  std::string_view section) {
-  size_t at = 0;
+struct Splice {
+  size_t offset;
+  size_t length;
+  std::string text;
+};
+
+// The end of the line `[section]`, if there is one.
+std::optional<size_t> header_end(const std::string& source, std::string_view section) {
+  size_t at = source.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0;
   std::optional<size_t> end;
   while (at < source.size()) {
     const size_t line_end = std::min(source.find('\n', at), source.size());
@@ -247,13 +252,36 @@ std::optional<size_t> section_end(const std::string& source, const ConfigDocumen
     }
     at = line_end + 1;
   }
-  if (!end) return std::nullopt;
-  for (const FileSetting& setting : document.settings) {
-    if (!setting.name.starts_with(std::string(section) + ".")) continue;
-    const size_t behind = setting.offset + setting.length;
-    end = std::max(*end, std::min(source.find('\n', behind), source.size()));
-  }
   return end;
+}
+
+// Puts `key = value` behind the last key of `section`, and writes it as the section is written:
+// below a header, with dotted keys, or as an inline table. No value if the file lacks the section.
+std::optional<Splice> add_to_section(const std::string& source, const ConfigDocument& document,
+                                     const std::string& section, const std::string& assignment) {
+  const std::optional<size_t> header = header_end(source, section);
+  const auto last = std::find_if(
+      document.settings.rbegin(), document.settings.rend(),
+      [&](const FileSetting& setting) { return setting.name.starts_with(section + "."); });
+  if (last == document.settings.rend()) {
+    return header ? std::optional(Splice{*header, 0, "\n" + assignment}) : std::nullopt;
+  }
+  const size_t behind = last->offset + last->length;
+  const size_t next = source.find_first_not_of(" \t", behind);
+  if (next != source.npos && source[next] == '}') return Splice{behind, 0, ", " + assignment};
+  const size_t line_end = std::min(source.find('\n', behind), source.size());
+  return Splice{line_end, 0, "\n" + (header ? "" : section + ".") + assignment};
+}
+
+// A file's new name outlives a loss of power only when its folder is synced.
+std::optional<std::string> sync_folder(const std::filesystem::path& folder) {
+  const int fd = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  // A folder may be writable and not readable.
+  if (fd < 0) return std::nullopt;
+  const int error = ::fsync(fd) == 0 ? 0 : errno;
+  ::close(fd);
+  if (error == 0 || error == EINVAL) return std::nullopt;
+  return std::strerror(error);
 }
 
 }  // namespace
@@ -283,11 +311,6 @@ ConfigDocument parse_config_document(const std::string& source) {
 
 std::string edit_config_document(const std::string& source, const ConfigDocument& document,
                                  std::span<const ConfigEdit> edits) {
-  struct Splice {
-    size_t offset;
-    size_t length;
-    std::string text;
-  };
   std::vector<Splice> splices;
   std::string missing;
   std::string missing_section;
@@ -301,8 +324,8 @@ std::string edit_config_document(const std::string& source, const ConfigDocument
     const size_t dot = edit.name.find('.');
     const std::string section = edit.name.substr(0, dot);
     const std::string line = edit.name.substr(dot + 1) + " = " + edit.literal;
-    if (const std::optional<size_t> end = section_end(source, document, section)) {
-      splices.push_back({*end, 0, "\n" + line});
+    if (std::optional<Splice> splice = add_to_section(source, document, section, line)) {
+      splices.push_back(std::move(*splice));
       continue;
     }
     if (section != missing_section) missing += "\n[" + section + "]\n";
@@ -361,7 +384,7 @@ std::optional<std::string> replace_config_file(const std::string& name, std::str
   ok = ok && ::fsync(fd) == 0;
   int error = errno;
   ok = ::close(fd) == 0 && ok;
-  if (ok && ::rename(beside.c_str(), path.c_str()) == 0) return std::nullopt;
+  if (ok && ::rename(beside.c_str(), path.c_str()) == 0) return sync_folder(file.parent_path());
   if (ok) error = errno;
   ::unlink(beside.c_str());
   return std::strerror(error);

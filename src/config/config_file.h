@@ -48,7 +48,7 @@ struct ConfigEdit {
 
 // The source with every edit in it: a value that is there is replaced, a missing one is added to
 // its section, a missing section to the end. The result may be invalid where a section is written
-// in an unusual way (an inline table), so that the caller reads it again before it keeps it.
+// in an unusual way (a quoted name), so that the caller reads it again before it keeps it.
 // REQUIRES: `document` was parsed from `source` without errors.
 [[nodiscard]] std::string edit_config_document(const std::string& source,
                                                const ConfigDocument& document,
@@ -60,7 +60,7 @@ inline constexpr size_t kConfigFileBytesMax = size_t{1} << 20;
                                                           size_t bytes_max = kConfigFileBytesMax);
 
 // Writes beside the file, syncs and renames over it, keeping its mode. Returns the reason on
-// failure, with the file as it was.
+// failure, with the file as it was, unless only the sync of its folder has failed.
 [[nodiscard]] std::optional<std::string> replace_config_file(const std::string& name,
                                                              std::string_view content);
 
