@@ -39,7 +39,7 @@ ring_tests = [
   'timer_queue', 'topology', 'wan_budget',
 ]
 src_tests = [
-  'config', 'config_file', 'config_value', 'pending_replies', 'tls_stream',
+  'config', 'config_file', 'config_value', 'pending_replies', 'sparing', 'tls_stream',
 ]
 
 doctest_main = static_library(
