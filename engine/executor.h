@@ -154,6 +154,7 @@ class Executor {
   // Refuses commands that write with this error; an empty text allows them again. With
   // `spares_removals`, those that only remove whole keys still run. Any thread.
   void set_write_refusal(std::string text, bool spares_removals = false);
+  [[nodiscard]] bool refuses_writes() const { return refuses_writes_.load(); }
   // Tells the Unix time in ms when a command had to wait for its locks. Without a clock, a command
   // keeps the time at which it came.
   void set_clock(int64_t (*clock)()) { clock_ = clock; }

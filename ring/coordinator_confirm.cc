@@ -57,8 +57,8 @@ void Coordinator::confirm(Now now, uint64_t id, Operation& op) {
 void Coordinator::answer_latest(LinkId link, uint64_t id, const Compare& compare,
                                 const Latest& latest) {
   constexpr size_t kConfirmationsMax = 4096;
-  const bool is_stuck = confirmations_.size() == kConfirmationsMax ||
-                        (log_ != nullptr && log_->is_failing() && log_->end() != 0);
+  const bool is_stuck =
+      confirmations_.size() == kConfirmationsMax || (log_ != nullptr && log_->is_failing());
   // An answer without keys counts for nothing.
   const bool confirms = has_data() && !is_stuck;
   CompareAnswer answer;

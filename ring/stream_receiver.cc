@@ -89,8 +89,11 @@ std::optional<Ack> StreamReceiver::take_ack(LogDisk* log) {
   }
   if (held_acks_.empty()) return std::nullopt;
   HeldAck& first = held_acks_.front();
-  Unlogged unlogged{log != nullptr && !log->has(first.logged)};
-  if (unlogged.is_unlogged && !log->is_failing()) return std::nullopt;
+  const bool is_pending = log != nullptr && !log->has(first.logged);
+  const bool fails = log != nullptr && log->is_failing();
+  if (is_pending && !fails) return std::nullopt;
+  // An ack that waits for no disk still promises that the frames are on their way there.
+  Unlogged unlogged{fails && (is_pending || first.logged == 0)};
   ack_extensions_.clear();
   if (!first.rivals.frames.empty()) append_extension(kRivalsTag, first.rivals, &ack_extensions_);
   if (unlogged.is_unlogged) append_extension(kUnloggedTag, unlogged, &ack_extensions_);

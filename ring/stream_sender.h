@@ -128,6 +128,10 @@ class StreamSender {
   // take; for one alone it may be negative.
   [[nodiscard]] int64_t share_bytes() const;
   [[nodiscard]] size_t disk_bytes() const { return shelf_.disk_bytes(); }
+  // Frees them, by a collapse.
+  void leave_disk() {
+    if (disk_bytes() != 0) collapse();
+  }
   [[nodiscard]] const SlotSet& dirty() const { return dirty_; }
   // The peer's last ack counted for no quorum, because its disk failed.
   [[nodiscard]] bool is_unlogged() const { return is_unlogged_; }

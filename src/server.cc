@@ -344,7 +344,7 @@ void Server::refuse_writes(const std::string& why) {
                   : "MISCONF Errors writing to disk: " + why +
                         ". Commands that write are refused until the disk takes them again.",
       /*spares_removals=*/storage_ == nullptr);
-  if (ring_ != nullptr) ring_->refuse_writes(RingNode::Refusal::kValues, !why.empty());
+  if (ring_ != nullptr) ring_->refuse_writes(RingNode::Refusal::kDisk, !why.empty());
 }
 
 void Server::unpause() {

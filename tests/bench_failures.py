@@ -165,11 +165,11 @@ def verify_tells_refusals_from_losses():
 
 
 def verify_reads_back_again():
-    refusals = [b"-TRYAGAIN soon\r\n"] * 2
+    errors = [b"-TRYAGAIN soon\r\n"] * 2
     with FaultyServer("", after=0) as server:
-        server.misbehave = lambda verb: refusals.pop() if verb == b"LRANGE" and refusals else NOTHING
+        server.misbehave = lambda verb: errors.pop() if verb == b"LRANGE" and errors else NOTHING
         (run,) = measured("-p", server.port, *VERIFY)
-    same((refusals, run["verify"]["not_read_back"]), ([], []))
+    same((errors, run["verify"]["not_read_back"]), ([], []))
 
 
 def after_outage(error, kind, code, *flags, failing=range(100, 1000), **how):

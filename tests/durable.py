@@ -110,11 +110,13 @@ def cases(long):
     yield "a ring starts with one node emptied", durable_ring.one_is_emptied_while_all_are_down
     yield "a ring starts with one node behind", durable_ring.one_is_behind_when_all_start
     yield "one disk of a ring is full", durable_ring.one_disk_is_full
-    yield "two disks of a ring are full", durable_ring.two_disks_are_full
+    for fsync in "always", "everysec":
+        yield "two disks of a ring are full, " + fsync, durable_ring.two_disks_are_full, fsync
     yield "the only disk is full", durable_ring.the_only_disk_of_a_data_center_is_full
     yield "hints do not fill memory", durable_ring.hints_do_not_fill_memory
     yield "hints wait on disk", durable_ring.hints_on_disk
-    yield "hints on disk are damaged", durable_ring.hints_on_disk, True
+    yield "hints on disk are damaged", durable_ring.hints_on_disk, "damage"
+    yield "hints on disk give way to data", durable_ring.hints_on_disk, "full"
     yield "hints outlive a restart", durable_ring.hints_outlive_a_restart
     yield "hints are lost", durable_ring.hints_are_lost
     yield "a node of a ring starts on an old copy", durable_ring.one_is_old

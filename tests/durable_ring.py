@@ -336,9 +336,9 @@ def one_disk_is_full():
         three.assert_equal(["later%d" % i for i in range(0, 3000, 37)] + ["last7"])
 
 
-def two_disks_are_full():
-    """At always no quorum can be had then. Those nodes still get all writes, and serve reads."""
-    with ring("always", "dc_one") as three, three.client(three.nodes[0]) as client:
+def two_disks_are_full(fsync):
+    """No quorum can be had then. Those nodes still get all writes, and serve reads."""
+    with ring(fsync, "dc_one") as three, three.client(three.nodes[0]) as client:
         for node in three.nodes[1:]:
             limit_files(node, 1)
 
@@ -388,7 +388,7 @@ def hint_files(node):
     return [path for path in paths if "/hints-" in os.path.realpath(path)]
 
 
-def hints_on_disk(damages=False, count=6000):
+def hints_on_disk(trouble=None, count=6000):
     """A stopped node misses more than memory keeps for it, and gets all of it afterwards."""
     with ring("everysec", "dc_one", ["--ring-hint-limit=1mb"]) as three:
         one, _, away = three.nodes
@@ -405,13 +405,19 @@ def hints_on_disk(damages=False, count=6000):
         three.await_true("memory keeps its bound",
                          lambda: int(three.ring_info(one)["ring_hint_bytes"]) < 3 << 20)
         same(three.ring_info(one)["ring_hint_slots"], "0")
-        for path in hint_files(one) if damages else []:
+        if trouble == "full":
+            with three.client(one) as client:
+                limit_files(one, 1)
+                client.must("SET", "last", 1)
+            three.await_true("hints give way to data", lambda: not hint_files(one))
+            limit_files(one, resource.RLIM_INFINITY)
+        for path in hint_files(one) if trouble == "damage" else []:
             with open(path, "r+b") as file:
                 for offset in range(0, os.path.getsize(path), 100_000):
                     os.pwrite(file.fileno(), b"damage", offset)
         three.resume(away)
         three.await_settled()
-        same("hints on disk are lost" in three.log(one), damages)
+        same("hints on disk are lost" in three.log(one), trouble == "damage")
         with three.client(away) as client:
             for name, value in zip(names, client.pipeline([("GET", name) for name in names])):
                 same(value, (name + "x" * 1000).encode())

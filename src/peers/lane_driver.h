@@ -76,6 +76,11 @@ class LaneDriver {
   void adopt(PeerSocket socket, std::string bytes);  // A link, with what was read from it.
   void tell(const Note& note);                       // A note for this lane.
   void run_here(std::function<void()> task) { loop_.post(std::move(task)); }
+  void drop_hints_on_disk() {
+    run_here([this] {
+      for (auto& [node, sender] : lane_->streams().all()) sender.leave_disk();
+    });
+  }
   [[nodiscard]] LaneFigures figures() const;
   // The latest horizon that this lane has heard of.
   [[nodiscard]] Stamp horizon() const { return horizon_.load(); }

@@ -270,6 +270,9 @@ void RingNode::refuse_writes(Refusal reason, bool refuses) {
     refusals_[static_cast<size_t>(reason)] = refuses;
     steward_->refuse_writes(refusals_.any());
   });
+  if (!refuses) return;
+  // Hints only save a repair, and may be what fills the disk.
+  for (LaneDriver* lane : lanes_) lane->drop_hints_on_disk();
 }
 
 void RingNode::forget(NodeIndex node) {

@@ -78,7 +78,7 @@ class RingNode {
   void wish(NodeState state);
   [[nodiscard]] bool is_draining() const { return is_draining_.load(); }
   // Any thread: see Steward::refuse_writes(). Writes are refused while any reason holds.
-  enum class Refusal : uint8_t { kValues, kPages };
+  enum class Refusal : uint8_t { kDisk, kMemory };
   void refuse_writes(Refusal reason, bool refuses);
   // An operator declares that a node that is away will not come back: Absence::forget().
   void forget(NodeIndex node);

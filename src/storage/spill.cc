@@ -284,10 +284,12 @@ bool Spill::will_have_room() const {
 }
 
 // Other racks have disks of their own, and can run the writes that this node would refuse.
+// A disk that has failed may take one batch and fail again, so it has to take all that is waiting.
 void Spill::tell_ring() {
-  const bool lacks_pages = is_stuck_.load() && pages_.is_failing();
-  if (server_.ring() == nullptr || std::exchange(lacks_pages_, lacks_pages) == lacks_pages) return;
-  server_.ring()->refuse_writes(RingNode::Refusal::kPages, lacks_pages);
+  const bool has_failed = lacks_room_ || server_.executor().refuses_writes();
+  const bool lacks_room = (is_stuck_.load() && pages_.is_failing()) || (has_failed && is_beyond(1));
+  if (server_.ring() == nullptr || std::exchange(lacks_room_, lacks_room) == lacks_room) return;
+  server_.ring()->refuse_writes(RingNode::Refusal::kMemory, lacks_room);
 }
 
 void Spill::note_moving() {

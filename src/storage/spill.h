@@ -219,10 +219,10 @@ class Spill final : public ColdKeys {
     uint32_t position;
   };
   std::deque<Place> returned_;
-  bool lacks_pages_ = false;  // As the ring was last told.
-  int64_t freed_ = 0;         // In this round, which lasts until nothing more may or must go.
-  int64_t bar_ = 0;           // Roughly the score that the last search found.
-  int looks_ = 0;             // How many places in returned_ to try until the next search.
+  bool lacks_room_ = false;  // As the ring was last told.
+  int64_t freed_ = 0;        // In this round, which lasts until nothing more may or must go.
+  int64_t bar_ = 0;          // Roughly the score that the last search found.
+  int looks_ = 0;            // How many places in returned_ to try until the next search.
 
   mutable std::mutex mutex_;
   std::condition_variable wake_mover_;
