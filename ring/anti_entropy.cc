@@ -114,7 +114,7 @@ void AntiEntropy::start(Now now, NodeIndex node, Peer& peer, bool background) {
   peer.wants_dirty.clear();
   peer.wants_all = false;
   std::deque<Piece> pieces = pieces_of(node, round.full ? nullptr : &slots);
-  if (begins_at_end(node)) std::reverse(pieces.begin(), pieces.end());
+  stagger(node, &pieces);
   for (Piece& piece : pieces) {
     bool may_sum =
         peer.sums_ranges && piece.slots.size() > 1 && is_whole(piece.range, piece.slots.size());
@@ -139,15 +139,20 @@ bool AntiEntropy::is_busy(const Round& round, SlotIndex slot) const {
   return found != round.busy.end() && found->second != store_.digest(slot, kAllTokens, true).live;
 }
 
-// True for every other peer of a data center. An empty node pulls from several peers: where two
-// pulls meet, it already has the rest of both.
-bool AntiEntropy::begins_at_end(NodeIndex node) const {
-  size_t before = 0;
-  for (const auto& [other, peer] : peers_) {
-    const bool is_beside = topology_.node(other).dc_index == topology_.node(node).dc_index;
-    if (is_beside && other < node) ++before;
+// An empty node pulls from all racks of a data center at once. Each pull begins at another place,
+// and finds that the node has the rest when it gets there. Two go towards each other, which works
+// however their speeds differ.
+void AntiEntropy::stagger(NodeIndex node, std::deque<Piece>* pieces) const {
+  const Topology::Node& peer = topology_.node(node);
+  std::vector<RackNumber> racks = topology_.dcs()[peer.dc_index].racks;
+  std::erase(racks, topology_.node(self_).rack_number);
+  const auto place = std::ranges::find(racks, peer.rack_number) - racks.begin();
+  if (racks.size() > 2) {
+    const auto first = pieces->begin() + std::ssize(*pieces) * place / std::ssize(racks);
+    std::rotate(pieces->begin(), first, pieces->end());
+  } else if (place == 1) {
+    std::reverse(pieces->begin(), pieces->end());
   }
-  return before % 2 != 0;
 }
 
 std::deque<AntiEntropy::Piece> AntiEntropy::pieces_of(NodeIndex node, const SlotSet* slots) const {

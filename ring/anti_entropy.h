@@ -230,7 +230,7 @@ class AntiEntropy {
   void start(Now now, NodeIndex node, Peer& peer, bool background);
   void note_busy(Now now, Peer& peer, Round& round);
   [[nodiscard]] bool is_busy(const Round& round, SlotIndex slot) const;
-  [[nodiscard]] bool begins_at_end(NodeIndex node) const;
+  void stagger(NodeIndex node, std::deque<Piece>* pieces) const;
   [[nodiscard]] std::deque<Piece> pieces_of(NodeIndex node, const SlotSet* slots) const;
   void ask_next(Now now, NodeIndex node, Peer& peer);
   void ask_pulls(Now now, NodeIndex node, Round& round);

@@ -167,6 +167,16 @@ int64_t Bootstrap::next_timeout() const {
   return started_us_ < 0 ? 0 : started_us_ + kGraceUs;
 }
 
+// The node does not serve before it has pulled from that donor anyway.
+bool Bootstrap::defers(NodeIndex node) const {
+  const auto found = peers_.find(node);
+  if (filled_ || found == peers_.end() || found->second.near) return false;
+  return std::ranges::any_of(peers_, [](const auto& entry) {
+    const Peer& peer = entry.second;
+    return peer.near && peer.there && peer.donor && !peer.pulled;
+  });
+}
+
 std::vector<NodeIndex> Bootstrap::wanted() const {
   std::vector<NodeIndex> nodes;
   for (const auto& [node, peer] : peers_) {

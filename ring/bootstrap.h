@@ -89,6 +89,8 @@ class Bootstrap {
   [[nodiscard]] bool is_refilling() const { return alone_ && !filled_; }
   // Once true, it stays so.
   [[nodiscard]] bool may_pull() const { return may_pull_; }
+  // The peer is of another data center, and a donor of this one may yet bring the same.
+  [[nodiscard]] bool defers(NodeIndex node) const;
   [[nodiscard]] bool has_pulled(NodeIndex node) const { return peers_.at(node).pulled; }
   // The peers that are still to be pulled from.
   [[nodiscard]] std::vector<NodeIndex> wanted() const;

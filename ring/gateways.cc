@@ -18,7 +18,7 @@ Gateways::Gateways(const Topology& topology, NodeIndex self, uint16_t lane, uint
     : self_(self),
       lane_(lane),
       lanes_(lanes),
-      batch_bytes_max_(limits.batch_bytes_max),
+      limits_(limits),
       streams_(streams),
       far_(topology.dcs().size()) {
   for (NodeIndex node : topology.node(self).sharers) {
@@ -54,26 +54,34 @@ void Gateways::refused(Now now, NodeIndex gateway, NodeIndex node) {
 
 void Gateways::set_view(SharedView view) {
   view_ = std::move(view);
-  for (auto& [node, peer] : peers_) {
-    bool is_gone = peer.gateway != kNoNode && view_->nodes[peer.gateway].state == NodeState::kDown;
-    if (is_gone) set_way(node, kNoNode);
-  }
+}
+
+bool Gateways::is_down(NodeIndex node) const {
+  return view_ == nullptr || view_->nodes[node].state == NodeState::kDown;
+}
+
+int64_t Gateways::waited_us(NodeIndex node) const {
+  const Peer& peer = peers_.at(node);
+  return peer.waits_since_us < 0 ? 0 : now_us_ - peer.waits_since_us;
 }
 
 void Gateways::handle_timeout(Now now) {
   now_us_ = now.mono_us;
   for (auto& [node, peer] : peers_) {
     const StreamSender& sender = *streams_.to(node);
-    if (peer.acked != sender.acked()) peer.is_stuck = false;
-    if (peer.gateway == kNoNode) continue;
-    bool waits = sender.sent() != sender.acked();
-    if (!waits || peer.waits_since_us < 0 || peer.acked != sender.acked()) {
-      peer.acked = sender.acked();
-      peer.waits_since_us = waits ? now.mono_us : -1;
-    } else if (now.mono_us - peer.waits_since_us > kStuckUs) {
-      peers_.at(peer.gateway).avoid_until_us = now.mono_us + kDirectUs;
+    const bool has_moved = std::exchange(peer.acked, sender.acked()) != sender.acked();
+    if (has_moved) peer.is_stuck = false;
+    const bool waits = peer.gateway != kNoNode && sender.sent() != sender.acked();
+    if (!waits || peer.waits_since_us < 0 || has_moved) peer.waits_since_us = waits ? now_us_ : -1;
+  }
+  for (auto& [node, peer] : peers_) {
+    const NodeIndex gateway = peer.gateway;
+    if (gateway == kNoNode || waited_us(node) <= kStuckUs / (is_down(gateway) ? 2 : 1)) continue;
+    if (is_down(gateway) || waited_us(gateway) > kStuckUs / 2) {
+      peers_.at(gateway).avoid_until_us = now_us_ + kDirectUs;
+    } else {
       set_way(node, kNoNode);
-      peer.direct_until_us = now.mono_us + kDirectUs;
+      peer.direct_until_us = now_us_ + kDirectUs;
       peer.is_stuck = true;
     }
   }
@@ -84,15 +92,19 @@ bool Gateways::carries(NodeIndex node) const {
   return found != peers_.end() && found->second.gateway != kNoNode;
 }
 
-// Lanes and nodes start with different gateways, to spread the load.
+// Lanes and nodes prefer different gateways, to spread the load.
 NodeIndex Gateways::choose(const std::vector<NodeIndex>& nodes) const {
+  const auto busy = std::ranges::find_if(nodes, [this](NodeIndex node) {
+    return carries(node) && streams_.to(node)->sent() != streams_.to(node)->acked();
+  });
+  const NodeIndex present = busy == nodes.end() ? kNoNode : peers_.at(*busy).gateway;
+  if (present != kNoNode && peers_.at(present).avoid_until_us <= now_us_) return present;
   for (size_t i = 0; i < nodes.size(); ++i) {
     NodeIndex node = nodes[(i + self_ + lane_) % nodes.size()];
     const Peer& peer = peers_.at(node);
-    bool is_up = view_ != nullptr && view_->nodes[node].state != NodeState::kDown;
-    if (is_up && peer.able && peer.avoid_until_us <= now_us_) return node;
+    if (!is_down(node) && peer.able && peer.avoid_until_us <= now_us_) return node;
   }
-  return kNoNode;
+  return present;
 }
 
 bool Gateways::is_eligible(NodeIndex node) const {
@@ -118,8 +130,10 @@ void Gateways::fill(std::map<NodeIndex, std::string>* to_nodes, std::span<int64_
     const std::vector<NodeIndex>& nodes = far_[dc];
     int64_t unlimited = std::numeric_limits<int64_t>::max();
     int64_t& room = rooms.empty() ? unlimited : rooms[dc];
-    bool has_work = std::any_of(nodes.begin(), nodes.end(),
-                                [this](NodeIndex node) { return streams_.to(node)->has_work(); });
+    // A stream whose gateway has stalled may have no room before it has left that.
+    const bool has_work = std::ranges::any_of(nodes, [this](NodeIndex node) {
+      return streams_.to(node)->has_work() || waited_us(node) > kStuckUs / 2;
+    });
     if (nodes.size() < 2 || !has_work || room <= 0) continue;
     NodeIndex gateway = choose(nodes);
     std::vector<NodeIndex> targets;
@@ -166,23 +180,37 @@ bool Gateways::write_relay(const std::vector<NodeIndex>& targets, size_t bytes_m
   return true;
 }
 
+const StreamSender* Gateways::leader(const std::vector<NodeIndex>& targets) const {
+  const StreamSender* first = nullptr;
+  uint64_t order = std::numeric_limits<uint64_t>::max();
+  for (NodeIndex node : targets) {
+    const OrderedFrame* next = streams_.to(node)->next_unsent();
+    if (next == nullptr || next->order >= order) continue;
+    first = streams_.to(node);
+    order = next->order;
+  }
+  const auto is_close_behind = [&](NodeIndex node) {
+    const StreamSender& other = *streams_.to(node);
+    const OrderedFrame* next = other.next_to_share();
+    return next != nullptr && next->order < order && other.holds(order) &&
+           other.log_bytes() < first->log_bytes() + limits_.window_bytes_max;
+  };
+  return first == nullptr || std::ranges::any_of(targets, is_close_behind) ? nullptr : first;
+}
+
 // Merges what the streams have to send, in the order in which it was published.
 void Gateways::take_frames(const std::vector<NodeIndex>& targets, size_t bytes_max, Relay* relay) {
-  bytes_max = std::min(bytes_max, batch_bytes_max_);
+  bytes_max = std::min(bytes_max, limits_.batch_bytes_max);
   for (size_t bytes = 0; bytes < bytes_max;) {
-    uint64_t least = std::numeric_limits<uint64_t>::max();
-    const Frame* frame = nullptr;
-    for (NodeIndex node : targets) {
-      const OrderedFrame* next = streams_.to(node)->next_unsent();
-      if (next == nullptr || next->order >= least) continue;
-      least = next->order;
-      frame = next->frame.get();
-    }
-    if (frame == nullptr || (bytes != 0 && bytes + frame->bytes.size() > bytes_max)) return;
+    const StreamSender* first = leader(targets);
+    if (first == nullptr) return;
+    const uint64_t least = first->next_unsent()->order;
+    const Frame* frame = first->next_unsent()->frame.get();
+    if (bytes != 0 && bytes + frame->bytes.size() > bytes_max) return;
     uint64_t goes_to = 0;
     for (size_t i = 0; i < targets.size(); ++i) {
       StreamSender& sender = *streams_.to(targets[i]);
-      const OrderedFrame* next = sender.next_unsent();
+      const OrderedFrame* next = sender.next_to_share();
       if (next == nullptr || next->order != least) continue;
       goes_to |= uint64_t{1} << i;
       sender.take_next();

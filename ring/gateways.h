@@ -12,10 +12,17 @@
 // the same number of lanes, so that the gateway's link of a lane ends at the peer's lane that has
 // the stream. Otherwise the stream is sent directly.
 //
-// A stream leaves its gateway when the gateway or its link is down, when the gateway has no link to
-// the peer, and when the peer acknowledges nothing for kStuckUs. In the last two cases the stream
-// is sent directly for kDirectUs, and in the last one until the peer acknowledges something: each
-// change of route sends all unacknowledged frames again.
+// A frame goes when the window of any stream has room for it, and then for all that are as far:
+// their acks arrive at different times, and would otherwise make it cross once for each. For the
+// same reason it waits for a stream that is only a little behind.
+//
+// Each change of route sends all unacknowledged frames again, and a line that is full looks much
+// like a node that fails. So a gateway is kept for as long as it works. It has *stalled* when a
+// stream gets no ack for kStuckUs and its own gets none either, or for half as long while it is
+// down; then another takes its place, if there is one that has not stalled lately.
+//
+// A stream is sent directly for kDirectUs when the gateway has no link to the peer, and when the
+// peer alone acknowledges nothing for kStuckUs; in that case also until the peer does.
 #pragma once
 
 #include <cstdint>
@@ -70,7 +77,7 @@ class Gateways {
     bool able = false;  // Its link is up, it relays, and it has as many lanes.
     NodeIndex gateway = kNoNode;
     int64_t direct_until_us = 0;
-    int64_t avoid_until_us = 0;  // It is no gateway until then.
+    int64_t avoid_until_us = 0;  // It has stalled as a gateway, and becomes none until then.
     // Since when `acked` has not changed while frames are unacknowledged; -1: all are acknowledged.
     int64_t waits_since_us = -1;
     uint64_t acked = 0;
@@ -78,15 +85,19 @@ class Gateways {
   };
 
   [[nodiscard]] NodeIndex choose(const std::vector<NodeIndex>& nodes) const;
+  [[nodiscard]] bool is_down(NodeIndex node) const;
+  [[nodiscard]] int64_t waited_us(NodeIndex node) const;
   [[nodiscard]] bool is_eligible(NodeIndex node) const;
   void set_way(NodeIndex node, NodeIndex gateway);
   bool write_relay(const std::vector<NodeIndex>& targets, size_t bytes_max, std::string* out);
+  // The stream that has room for the earliest frame; null if that has to wait, or there is none.
+  [[nodiscard]] const StreamSender* leader(const std::vector<NodeIndex>& targets) const;
   void take_frames(const std::vector<NodeIndex>& targets, size_t bytes_max, Relay* relay);
 
   const NodeIndex self_;
   const uint16_t lane_;
   const uint16_t lanes_;
-  const size_t batch_bytes_max_;
+  const StreamLimits limits_;
   Streams& streams_;
   SharedView view_;
   std::vector<std::vector<NodeIndex>> far_;  // By data center, except this one: nodes with streams.

@@ -173,6 +173,7 @@ Handled Lane::handle_own(Now now, NodeIndex node, OwnLink& link, const PeerMessa
       if (sender == nullptr || !read_body(message.body, &ack)) return Handled::kBroken;
       StreamSender::Acknowledged acks = sender->acknowledge(ack);
       if (!acks.valid) return Handled::kBroken;
+      if (link.window) sender->set_window(link.window->update(now, acks.window_bytes));
       coordinator_.handle_acknowledged(now, node, acks);
       return Handled::kDone;
     }
@@ -322,6 +323,7 @@ void Lane::handle_timeout(Now now) {
       hang_up(now, node, "no welcome in time");
     } else if (link.state == LinkState::kUp) {
       look_at_silence(now, node, link);
+      if (link.window) streams_.to(node)->set_window(link.window->update(now, 0));
     }
   }
   if (now.mono_us >= next_mark_us_) {

@@ -54,6 +54,7 @@
 #include "ring/topology.h"
 #include "ring/view.h"
 #include "ring/wan_budget.h"
+#include "ring/wan_window.h"
 
 namespace dyno {
 
@@ -200,6 +201,7 @@ class Lane {
     bool has_to_wait = false;  // The node is up, and may accept this one later.
     ProcessId process;         // Of the peer.
     bool compresses = false;   // The peer is far away, and can read it.
+    std::optional<WanWindow> window;  // Of the stream, if the peer is far away.
     std::unique_ptr<PeerDecoder> decoder;
     HeldMessages held;
   };

@@ -199,6 +199,11 @@ bool Lane::handle_welcome(Now now, NodeIndex node, OwnLink& link, const PeerMess
     hang_up(now, node, std::move(why));
     return true;
   }
+  if (sender != nullptr && is_far(node)) {
+    const int64_t greeted_us = link.again_us - options_.handshake_us;
+    link.window.emplace(now, now.mono_us - greeted_us, options_.stream.window_bytes_max);
+    sender->set_window(link.window->update(now, 0));
+  }
   link.state = LinkState::kUp;
   link.pause_us = options_.dial_again_first_us;
   link.process = {hello.incarnation, claim.draw};

@@ -274,7 +274,8 @@ NodeState Steward::state_of(NodeIndex node) const {
 }
 
 bool Steward::may_pull_from(NodeIndex node) const {
-  return dropping_until_ == 0 && bootstrap_.may_pull() && completeness_.trusts(node);
+  return dropping_until_ == 0 && bootstrap_.may_pull() && !bootstrap_.defers(node) &&
+         completeness_.trusts(node);
 }
 
 void Steward::allow_pulls() {

@@ -124,9 +124,10 @@ StreamSender::Acknowledged StreamSender::acknowledge(const Ack& ack) {
   }
   while (first_ <= ack.through) {
     // Frames after sent_ had arrived, although they were to be sent again.
-    if (first_ <= sent_) window_bytes_ -= cost_of(*log_.front().frame);
+    if (first_ <= sent_) result.window_bytes += cost_of(*log_.front().frame);
     drop_front();
   }
+  window_bytes_ -= result.window_bytes;
   sent_ = std::max(sent_, first_ - 1);
   if (ack.gap) rewind();
   return result;
@@ -162,6 +163,11 @@ const OrderedFrame* StreamSender::next_unsent() const {
   return may_send() ? &log_[sent_ + 1 - first_] : nullptr;
 }
 
+const OrderedFrame* StreamSender::next_to_share() const {
+  const bool may_share = sent_ < loaded() && window_bytes_ < window_bytes_max();
+  return may_share ? &log_[sent_ + 1 - first_] : nullptr;
+}
+
 void StreamSender::take_next() {
   window_bytes_ += cost_of(*log_[sent_ + 1 - first_].frame);
   reached_ = std::max(reached_, ++sent_);
@@ -193,7 +199,7 @@ bool StreamSender::fill(std::string* out, size_t bytes_max) {
     reset_at_ = reset.next;
   }
   auto left = [&] { return bytes_max - std::min(bytes_max, out->size() - before); };
-  while (may_send() && left() > 0) write_batch(out, std::min(left(), window_bytes_max()));
+  while (may_send() && left() > 0) write_batch(out, std::min(left(), room_bytes()));
   if (mark_due_ && may_mark() && sent_ == last()) write_batch(out, 0);
   return out->size() != before;
 }

@@ -27,6 +27,7 @@
 // dirty: the peer is not complete until it has pulled them.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <limits>
@@ -60,6 +61,7 @@ class StreamSender {
     bool valid = false;  // False: the ack is broken, or names frames that were never sent.
     uint64_t first = 1;
     uint64_t through = 0;
+    size_t window_bytes = 0;  // What it has freed of the window.
     std::vector<DominatedFrame> dominated;
     Rivals rivals;  // In the order of the frames.
   };
@@ -89,6 +91,9 @@ class StreamSender {
   // The peer has pulled the dirty slots of that epoch.
   void clean(uint64_t epoch);
 
+  // Sends no more than this ahead of the acks, if it is less than the limit (wan_window.h).
+  void set_window(size_t bytes) { paced_bytes_ = bytes; }
+
   // Brings frames back from the shelf, as far as they will be sent soon. Called in every turn.
   void load();
   // True if fill() would send something.
@@ -111,7 +116,13 @@ class StreamSender {
   }
   // The next frame that may be sent; null: none at present. take_next() counts it as sent.
   [[nodiscard]] const OrderedFrame* next_unsent() const;
+  // The same beyond set_window(), for a frame that crosses the line anyway.
+  [[nodiscard]] const OrderedFrame* next_to_share() const;
   void take_next();
+  // Whether memory has the frame with that OrderedFrame::order.
+  [[nodiscard]] bool holds(uint64_t order) const {
+    return std::ranges::binary_search(log_, order, {}, &OrderedFrame::order);
+  }
   // The mark, if it is due and all frames are sent.
   [[nodiscard]] std::optional<Mark> take_mark();
   // Everything that was sent and not acknowledged must be sent again.
@@ -148,9 +159,11 @@ class StreamSender {
   [[nodiscard]] size_t window_bytes_max() const {
     return stalled_at_ == 0 ? limits_.window_bytes_max : 1;
   }
-  [[nodiscard]] bool may_send() const {
-    return sent_ < loaded() && window_bytes_ < window_bytes_max();
+  [[nodiscard]] size_t room_bytes() const {
+    const size_t window = std::min(window_bytes_max(), paced_bytes_);
+    return window - std::min(window, window_bytes_);
   }
+  [[nodiscard]] bool may_send() const { return sent_ < loaded() && room_bytes() != 0; }
   [[nodiscard]] bool may_mark() const;
   [[nodiscard]] uint64_t loaded() const { return first_ + log_.size() - 1; }
   void push_back(OrderedFrame entry);
@@ -173,6 +186,7 @@ class StreamSender {
   int64_t share_bytes_ = 0;
   size_t oversized_bytes_ = 0;  // Those of log_bytes_ of a frame that exceeds the limit.
   size_t window_bytes_ = 0;     // Of frames first to sent.
+  size_t paced_bytes_ = kNoLimit;
   bool link_is_up_ = false;
   bool is_unlogged_ = false;
   bool reset_due_ = false;  // The peer must be told where the stream continues.

@@ -97,6 +97,17 @@ TEST_CASE("a frame for three racks crosses once, and marks go with it") {
   CHECK_FALSE(near.gateways->carries(1));
 }
 
+TEST_CASE("a frame crosses once although the acks of the last one come at different times") {
+  Near near;
+  for (auto& [node, sender] : near.streams->all()) sender.set_window(1);
+  near.publish(1);
+  near.publish(2);
+  CHECK(near.fill() == "3: 7");
+  CHECK(near.fill().empty());
+  near.acknowledge(4, 1);
+  CHECK(near.fill() == "3: 7");
+}
+
 TEST_CASE("streams with dirty slots return to the gateway once their peers have the reset") {
   Near near;
   near.publish(1);
@@ -167,7 +178,14 @@ TEST_CASE("a gateway that goes is left, and what it had is sent again") {
   }
   SUBCASE("it is silent") {
     near.see(NodeState::kDown, 3);
+    near.pass(100);
+    CHECK(near.fill().empty());
+    near.pass(600);
     CHECK(near.fill() == "4: 3");
+    // What is on its way is not sent again for a gateway that is back.
+    near.see(NodeState::kNormal, 3);
+    near.publish(2);
+    CHECK(near.fill() == "4: 7");
   }
   SUBCASE("it has no link to another") {
     near.gateways->refused(near.now, 3, 4);
@@ -183,12 +201,40 @@ TEST_CASE("a gateway that goes is left, and what it had is sent again") {
   SUBCASE("nothing comes back") {
     near.pass(100);
     near.pass(900);
-    CHECK(near.gateways->carries(4));
-    near.pass(200);
-    CHECK_FALSE(near.gateways->carries(4));
-    CHECK_FALSE(near.gateways->carries(3));
-    CHECK(near.gateways->carries(5));
+    CHECK(near.fill().empty());
+    for (const char* next : {"4: 3", "5: 3"}) {
+      near.pass(1100);
+      CHECK(near.fill() == next);
+      near.pass(100);
+    }
   }
+}
+
+TEST_CASE("while the line carries nothing, the last gateway is kept") {
+  Near near;
+  near.publish(1);
+  std::string sent;
+  for (int turn = 0; turn < 50; ++turn) {
+    sent += near.fill();
+    near.pass(100);
+  }
+  CHECK(sent == "3: 74: 75: 7");
+  CHECK(near.gateways->carries(4));
+}
+
+TEST_CASE("a frame waits for a stream that is close behind") {
+  Near near;
+  near.publish(1);
+  near.publish(2);
+  CHECK(near.fill() == "3: 7 7");
+  near.acknowledge(3, 2);
+  near.acknowledge(5, 2);
+  near.streams->to(4)->rewind();
+  near.streams->to(4)->set_window(1);
+  near.publish(3);
+  CHECK(near.fill() == "3: 2");
+  near.acknowledge(4, 1);
+  CHECK(near.fill() == "3: 2 7");
 }
 
 TEST_CASE("a peer that acknowledges nothing is not sent the same again and again") {

@@ -18,6 +18,23 @@ CHUNKS_MAX = 64
 TURN_SECONDS = 0.02
 
 
+class Line:
+    """One direction of a line that several links share. What it cannot carry waits its turn."""
+
+    def __init__(self):
+        self.bytes_per_second = float("inf")
+        self.bytes = 0
+        self._free = 0.0
+        self._lock = threading.Lock()
+
+    def carry(self, size):
+        """Returns when the bytes will have crossed."""
+        with self._lock:
+            self.bytes += size
+            self._free = max(self._free, time.monotonic()) + size / self.bytes_per_second
+            return self._free
+
+
 class _Flow:
     """One direction of one connection."""
 
@@ -28,7 +45,9 @@ class _Flow:
 
 
 class HeldLink:
-    def __init__(self, target_port):
+    def __init__(self, target_port, lines=None):
+        """`lines`: that to the target, and that back."""
+        self._lines = lines or (Line(), Line())
         self.target_port = target_port
         self.delay_seconds = 0.0
         self.bytes_forth = 0
@@ -103,7 +122,8 @@ class HeldLink:
             part = b""
         flow.ended = not part
         self.bytes_forth += len(part) if flow.forth else 0
-        flow.chunks.append((time.monotonic() + self.delay_seconds, part))
+        crossed = self._lines[0 if flow.forth else 1].carry(len(part))
+        flow.chunks.append((crossed + self.delay_seconds, part))
 
     def _pass_on(self, flow):
         while flow.chunks and not self._held[flow.forth] and flow in self._flows:

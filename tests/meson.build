@@ -36,7 +36,7 @@ ring_tests = [
   'absence', 'address_book', 'anti_entropy', 'bootstrap', 'completeness', 'coordinator',
   'failure_detector', 'frontier', 'gateways', 'joined_frames', 'lane', 'leases', 'quorum',
   'reservations', 'shared_level', 'stream',
-  'timer_queue', 'topology', 'wan_budget',
+  'timer_queue', 'topology', 'wan_budget', 'wan_window',
 ]
 src_tests = [
   'config', 'config_file', 'config_value', 'pending_replies', 'sparing', 'tls_stream',
@@ -167,7 +167,7 @@ foreach name : [
   'redis_cluster', 'replace', 'ring_cache', 'ring_clock', 'ring_faults', 'ring_gather',
   'ring_levels', 'ring_locks', 'ring_order', 'ring_process', 'ring_queues', 'ring_script',
   'ring_scripts', 'ring_strangers', 'ring_takeover', 'ring_tls', 'ring_tracking', 'ring_wait',
-  'ring_wide', 'script_libraries', 'stalls', 'takeover', 'tracking', 'undeclared',
+  'ring_wan', 'ring_wide', 'script_libraries', 'stalls', 'takeover', 'tracking', 'undeclared',
 ]
   process_tests += [[name, []]]
 endforeach

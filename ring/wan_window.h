@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How many bytes a stream to another data center may have on their way: about as many as were
+// acknowledged in the last *span* of time, which is somewhat longer than a round trip.
+//
+// A line that is slower than the writers is then full, but what waits in front of it takes no
+// longer than a span, however many streams share it. Buffers of the kernel would hold seconds:
+// heartbeats and acks would come so late that nodes count as down and gateways as stuck, and all
+// that is sent again for this would keep the line full for good. On a line with room the window
+// grows with each round trip, as in TCP's slow start.
+#pragma once
+
+#include <algorithm>
+#include <cmath>
+#include <cstddef>
+#include <cstdint>
+
+#include "ring/machine.h"
+
+namespace dyno {
+
+class WanWindow {
+ public:
+  // What TCP, too, sends at once after a pause.
+  static constexpr size_t kLeastBytes = size_t{16} << 10;
+  static constexpr int64_t kQueueUs = 250 * kMicrosPerMs;
+
+  // `limit_bytes` is the stream's own bound. A quarter of it is left for the frames that streams
+  // share beyond their windows (gateways.h).
+  WanWindow(Now now, int64_t round_trip_us, size_t limit_bytes)
+      : span_us_(kQueueUs + 2 * round_trip_us),
+        least_bytes_(std::min(kLeastBytes, limit_bytes / 4)),
+        most_bytes_(limit_bytes - limit_bytes / 4),
+        updated_us_(now.mono_us) {}
+
+  // Called for every ack, and now and then without one. Returns the window.
+  [[nodiscard]] size_t update(Now now, size_t acked_bytes) {
+    const auto spans =
+        static_cast<double>(now.mono_us - updated_us_) / static_cast<double>(span_us_);
+    updated_us_ = now.mono_us;
+    recent_bytes_ = recent_bytes_ * std::exp(-spans) + static_cast<double>(acked_bytes);
+    return std::min(least_bytes_ + static_cast<size_t>(recent_bytes_), most_bytes_);
+  }
+
+ private:
+  int64_t span_us_;
+  size_t least_bytes_;
+  size_t most_bytes_;
+  int64_t updated_us_;
+  double recent_bytes_ = 0;
+};
+
+}  // namespace dyno

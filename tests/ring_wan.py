@@ -1,0 +1,85 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Two data centers of three racks, with one line between them: what crosses it, and how often."""
+
+import random
+import time
+import unittest
+
+import local_ring
+from held_link import HeldLink, Line
+from local_ring import Ring
+
+VALUE_BYTES = 10_000
+
+
+class TwoCenters(Ring):
+    """`lines` has the direction from each data center to the other."""
+
+    def __init__(self):
+        self.lines = {"dc0": Line(), "dc1": Line()}
+        super().__init__(dcs=2, options=["--server-threads=1"], route=self._route)
+
+    def _route(self, dialer, node):
+        if dialer.dc == node.dc:
+            return None
+        return HeldLink(node.peer, lines=(self.lines[dialer.dc], self.lines[node.dc]))
+
+    def write(self, count):
+        """Values that do not compress. Returns their size in all."""
+        with self.client(self.nodes[0]) as client:
+            client.pipeline([("SET", i, random.randbytes(VALUE_BYTES)) for i in range(count)])
+        return count * VALUE_BYTES
+
+    def restart_empty(self, nodes):
+        for node in nodes:
+            self.kill(node)
+        for node in nodes:
+            self.start(node)
+        self.await_normal(self.nodes)
+
+
+class WanTest(unittest.TestCase):
+    def test_a_burst_crosses_a_slow_line_once(self):
+        with TwoCenters() as ring:
+            line = ring.lines["dc0"]
+
+            def crosses_once():
+                before = line.bytes
+                written = ring.write(20)
+                ring.await_settled()
+                return line.bytes - before < 1.5 * written
+
+            # Writes go directly for a while if the gateway was up before its neighbours.
+            ring.await_true("a gateway is in use", crosses_once)
+            line.bytes_per_second = 1_000_000
+            before = line.bytes
+            written = ring.write(400)
+            ring.await_settled()
+            self.assertLess(line.bytes - before, 1.5 * written)
+            ring.assert_equal(["0", "399"])
+
+    def test_an_empty_node_is_filled_by_its_neighbours(self):
+        with TwoCenters() as ring:
+            written = ring.write(2000)
+            ring.await_settled()
+            before = ring.lines["dc1"].bytes
+            ring.restart_empty(ring.nodes[2:3])
+            time.sleep(1)
+            self.assertLess(ring.lines["dc1"].bytes - before, written / 10)
+            ring.assert_equal(["0", "1999"])
+
+    def test_an_empty_data_center_takes_about_one_copy_for_each_rack(self):
+        with TwoCenters() as ring:
+            written = ring.write(1000)
+            ring.await_settled()
+            line = ring.lines["dc0"]
+            line.bytes_per_second = 10_000_000
+            before = line.bytes
+            ring.restart_empty(ring.nodes[3:])
+            self.assertLess(line.bytes - before, 4 * written)
+            ring.assert_equal(["0", "999"])
+
+
+if __name__ == "__main__":
+    local_ring.main()

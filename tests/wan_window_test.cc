@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The window of a stream over a model of a line: it fills the line, and keeps the queue short.
+#include "ring/wan_window.h"
+
+#include <doctest/doctest.h>
+
+#include <deque>
+
+namespace dyno {
+namespace {
+
+constexpr size_t kLimitBytes = size_t{4} << 20;
+constexpr size_t kFrameBytes = 1000;
+constexpr int64_t kSecondUs = 1000 * kMicrosPerMs;
+
+struct Result {
+  int64_t bytes_per_second = 0;
+  int64_t queue_us = 0;
+};
+
+// A writer that always has more. The figures are those of the tenth second.
+Result flood(int64_t bytes_per_second, int64_t round_trip_us) {
+  WanWindow window({0, 0}, round_trip_us, kLimitBytes);
+  std::deque<int64_t> acks_us;
+  int64_t now_us = 0;
+  int64_t free_us = 0;
+  Result result;
+  for (size_t acked = 0; now_us < 10 * kSecondUs; acked = kFrameBytes) {
+    for (size_t room = window.update({now_us, 0}, acked); acks_us.size() * kFrameBytes < room;) {
+      free_us = std::max(free_us, now_us) + int64_t{kFrameBytes} * kSecondUs / bytes_per_second;
+      acks_us.push_back(free_us + round_trip_us);
+    }
+    result.queue_us = free_us - now_us;
+    now_us = acks_us.front();
+    acks_us.pop_front();
+    if (now_us >= 9 * kSecondUs) result.bytes_per_second += kFrameBytes;
+  }
+  return result;
+}
+
+TEST_CASE("the line is full, and the queue in front of it short") {
+  for (int64_t rate : {200'000, 1'000'000, 5'000'000}) {
+    for (int64_t round_trip_ms : {1, 100, 300}) {
+      CAPTURE(rate);
+      CAPTURE(round_trip_ms);
+      const Result result = flood(rate, round_trip_ms * kMicrosPerMs);
+      CHECK(result.bytes_per_second >= rate * 99 / 100);
+      CHECK(result.queue_us < (350 + round_trip_ms) * kMicrosPerMs);
+    }
+  }
+}
+
+TEST_CASE("after a pause it begins small again") {
+  WanWindow window({0, 0}, kMicrosPerMs, kLimitBytes);
+  CHECK(window.update({1, 0}, 10 * kLimitBytes) < kLimitBytes);
+  CHECK(window.update({10 * kSecondUs, 0}, 0) == WanWindow::kLeastBytes);
+}
+
+}  // namespace
+}  // namespace dyno
