@@ -94,15 +94,23 @@ bool Gateways::carries(NodeIndex node) const {
 
 // Lanes and nodes prefer different gateways, to spread the load.
 NodeIndex Gateways::choose(const std::vector<NodeIndex>& nodes) const {
-  const auto busy = std::ranges::find_if(nodes, [this](NodeIndex node) {
-    return carries(node) && streams_.to(node)->sent() != streams_.to(node)->acked();
-  });
-  const NodeIndex present = busy == nodes.end() ? kNoNode : peers_.at(*busy).gateway;
-  if (present != kNoNode && peers_.at(present).avoid_until_us <= now_us_) return present;
-  for (size_t i = 0; i < nodes.size(); ++i) {
-    NodeIndex node = nodes[(i + self_ + lane_) % nodes.size()];
+  NodeIndex present = kNoNode;
+  bool is_kept = false;
+  for (NodeIndex node : nodes) {
+    if (!carries(node)) continue;
     const Peer& peer = peers_.at(node);
-    if (!is_down(node) && peer.able && peer.avoid_until_us <= now_us_) return node;
+    present = peer.gateway;
+    is_kept |= streams_.to(node)->sent() != streams_.to(node)->acked() &&
+               now_us_ - peer.routed_us < kReturnUs;
+  }
+  const auto works = [&](NodeIndex node) {
+    const Peer& peer = peers_.at(node);
+    return peer.able && peer.avoid_until_us <= now_us_ && (node == present || !is_down(node));
+  };
+  if (is_kept && works(present)) return present;
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    const NodeIndex node = nodes[(i + self_ + lane_) % nodes.size()];
+    if (works(node)) return node;
   }
   return present;
 }
@@ -122,6 +130,7 @@ void Gateways::set_way(NodeIndex node, NodeIndex gateway) {
     streams_.to(node)->rewind();
   }
   peer.gateway = gateway;
+  peer.routed_us = now_us_;
   peer.waits_since_us = -1;
 }
 
@@ -189,13 +198,14 @@ const StreamSender* Gateways::leader(const std::vector<NodeIndex>& targets) cons
     first = streams_.to(node);
     order = next->order;
   }
+  if (first == nullptr || first->unsent_ms() < kLateMs) return first;
   const auto is_close_behind = [&](NodeIndex node) {
     const StreamSender& other = *streams_.to(node);
     const OrderedFrame* next = other.next_to_share();
     return next != nullptr && next->order < order && other.holds(order) &&
            other.log_bytes() < first->log_bytes() + limits_.window_bytes_max;
   };
-  return first == nullptr || std::ranges::any_of(targets, is_close_behind) ? nullptr : first;
+  return std::ranges::any_of(targets, is_close_behind) ? nullptr : first;
 }
 
 // Merges what the streams have to send, in the order in which it was published.

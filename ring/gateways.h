@@ -13,13 +13,15 @@
 // the stream. Otherwise the stream is sent directly.
 //
 // A frame goes when the window of any stream has room for it, and then for all that are as far:
-// their acks arrive at different times, and would otherwise make it cross once for each. For the
-// same reason it waits for a stream that is only a little behind.
+// their acks arrive at different times, and would otherwise make it cross once for each. Streams
+// that have come apart take the line several times, and on a full line would never meet again. So
+// one that is kLateMs behind anyway waits for those that are up to a window further behind.
 //
 // Each change of route sends all unacknowledged frames again, and a line that is full looks much
 // like a node that fails. So a gateway is kept for as long as it works. It has *stalled* when a
 // stream gets no ack for kStuckUs and its own gets none either, or for half as long while it is
-// down; then another takes its place, if there is one that has not stalled lately.
+// down; then another takes its place, if there is one that has not stalled lately. The
+// preferred one gets its place back when nothing is on its way, or after kReturnUs.
 //
 // A stream is sent directly for kDirectUs when the gateway has no link to the peer, and when the
 // peer alone acknowledges nothing for kStuckUs; in that case also until the peer does.
@@ -51,6 +53,8 @@ class Gateways {
   static constexpr size_t kTargetsMax = 64;  // Streams that share a gateway.
   static constexpr int64_t kStuckUs = 1000 * kMicrosPerMs;
   static constexpr int64_t kDirectUs = 5000 * kMicrosPerMs;
+  static constexpr int64_t kReturnUs = 30'000 * kMicrosPerMs;
+  static constexpr int64_t kLateMs = 2000;
 
   Gateways(const Topology& topology, NodeIndex self, uint16_t lane, uint16_t lanes,
            const StreamLimits& limits, Streams& streams);
@@ -81,6 +85,7 @@ class Gateways {
     // Since when `acked` has not changed while frames are unacknowledged; -1: all are acknowledged.
     int64_t waits_since_us = -1;
     uint64_t acked = 0;
+    int64_t routed_us = 0;  // When `gateway` last changed.
     bool is_stuck = false;  // It has left its gateway for that, and `acked` is still the same.
   };
 

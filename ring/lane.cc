@@ -171,9 +171,10 @@ Handled Lane::handle_own(Now now, NodeIndex node, OwnLink& link, const PeerMessa
       Ack ack;
       StreamSender* sender = streams_.to(node);
       if (sender == nullptr || !read_body(message.body, &ack)) return Handled::kBroken;
+      const bool was_full = sender->is_backed_up();
       StreamSender::Acknowledged acks = sender->acknowledge(ack);
       if (!acks.valid) return Handled::kBroken;
-      if (link.window) sender->set_window(link.window->update(now, acks.window_bytes));
+      if (link.window) sender->set_window(link.window->update(now, acks.window_bytes, was_full));
       coordinator_.handle_acknowledged(now, node, acks);
       return Handled::kDone;
     }
@@ -323,7 +324,9 @@ void Lane::handle_timeout(Now now) {
       hang_up(now, node, "no welcome in time");
     } else if (link.state == LinkState::kUp) {
       look_at_silence(now, node, link);
-      if (link.window) streams_.to(node)->set_window(link.window->update(now, 0));
+      if (StreamSender* sender = streams_.to(node); link.window) {
+        sender->set_window(link.window->update(now, 0, sender->is_backed_up()));
+      }
     }
   }
   if (now.mono_us >= next_mark_us_) {

@@ -80,6 +80,8 @@ std::optional<StreamReceiver::Mark> StreamReceiver::take_mark() {
 }
 
 std::optional<Ack> StreamReceiver::take_ack(LogDisk* log) {
+  // The sender would not even begin a write that needs this node's ack.
+  if (was_unlogged_ && !log->is_failing()) ack_due_ = std::exchange(was_unlogged_, false);
   if (ack_due_ && held_acks_.size() < kHeldAcksMax) {
     ack_due_ = false;
     const bool waits = log != nullptr && !is_planted(PlantedFault::kAcksBeforeSync);
@@ -94,6 +96,7 @@ std::optional<Ack> StreamReceiver::take_ack(LogDisk* log) {
   if (is_pending && !fails) return std::nullopt;
   // An ack that waits for no disk still promises that the frames are on their way there.
   Unlogged unlogged{fails && (is_pending || first.logged == 0)};
+  was_unlogged_ = unlogged.is_unlogged;
   ack_extensions_.clear();
   if (!first.rivals.frames.empty()) append_extension(kRivalsTag, first.rivals, &ack_extensions_);
   if (unlogged.is_unlogged) append_extension(kUnloggedTag, unlogged, &ack_extensions_);

@@ -85,6 +85,7 @@ class StreamReceiver {
   uint64_t epoch_ = 0;
   uint64_t last_hint_ = 0;
   bool ack_due_ = false;
+  bool was_unlogged_ = false;  // The last ack.
   bool gap_ = false;
   bool is_stopped_ = false;   // By a refusal.
   bool refusal_due_ = false;  // Of `refused_`.

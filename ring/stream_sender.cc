@@ -70,7 +70,7 @@ bool StreamSender::link_up(uint64_t next, bool keeps_hints) {
   link_is_up_ = true;
   window_bytes_ = 0;
   stalled_at_ = 0;
-  reset_due_ = false;
+  reset_due_ = is_unlogged_ = false;
   mark_due_ = watermark_ != 0;
   sent_ = first_ - 1;
   if (next == 0 && reached_ == 0) {

@@ -119,6 +119,12 @@ class StreamSender {
   // The same beyond set_window(), for a frame that crosses the line anyway.
   [[nodiscard]] const OrderedFrame* next_to_share() const;
   void take_next();
+  // How much older the next frame is than the last one in memory. REQUIRES: there is one to send.
+  [[nodiscard]] int64_t unsent_ms() const {
+    return stamp_ms(log_.back().frame->stamp) - stamp_ms(log_[sent_ + 1 - first_].frame->stamp);
+  }
+  // Frames wait for room in the window.
+  [[nodiscard]] bool is_backed_up() const { return sent_ < loaded() && room_bytes() == 0; }
   // Whether memory has the frame with that OrderedFrame::order.
   [[nodiscard]] bool holds(uint64_t order) const {
     return std::ranges::binary_search(log_, order, {}, &OrderedFrame::order);

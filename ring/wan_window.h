@@ -7,7 +7,8 @@
 // longer than a span, however many streams share it. Buffers of the kernel would hold seconds:
 // heartbeats and acks would come so late that nodes count as down and gateways as stuck, and all
 // that is sent again for this would keep the line full for good. On a line with room the window
-// grows with each round trip, as in TCP's slow start.
+// grows with each round trip, as in TCP's slow start. While the writers do not fill it, it shrinks
+// only slowly: that says nothing about the line, and the next burst need not begin anew.
 #pragma once
 
 #include <algorithm>
@@ -21,25 +22,34 @@ namespace dyno {
 
 class WanWindow {
  public:
-  // What TCP, too, sends at once after a pause.
-  static constexpr size_t kLeastBytes = size_t{16} << 10;
+  // The least window is what TCP, too, sends at once, and what a slow line holds.
+  static constexpr int64_t kFirstBytes = 16 << 10;
+  static constexpr int64_t kSlowBytesPerMs = 256;
   static constexpr int64_t kQueueUs = 250 * kMicrosPerMs;
+  static constexpr int64_t kMemoryUs = 300'000 * kMicrosPerMs;
 
   // `limit_bytes` is the stream's own bound. A quarter of it is left for the frames that streams
   // share beyond their windows (gateways.h).
   WanWindow(Now now, int64_t round_trip_us, size_t limit_bytes)
       : span_us_(kQueueUs + 2 * round_trip_us),
-        least_bytes_(std::min(kLeastBytes, limit_bytes / 4)),
+        least_bytes_(std::min(
+            static_cast<size_t>(kFirstBytes + kSlowBytesPerMs * round_trip_us / kMicrosPerMs),
+            limit_bytes / 4)),
         most_bytes_(limit_bytes - limit_bytes / 4),
         updated_us_(now.mono_us) {}
 
-  // Called for every ack, and now and then without one. Returns the window.
-  [[nodiscard]] size_t update(Now now, size_t acked_bytes) {
-    const auto spans =
-        static_cast<double>(now.mono_us - updated_us_) / static_cast<double>(span_us_);
+  [[nodiscard]] size_t bytes() const {
+    return std::min(least_bytes_ + static_cast<size_t>(proven_bytes_), most_bytes_);
+  }
+  // Called for every ack, and now and then without one. `was_full`: frames have waited for room.
+  // Returns bytes().
+  [[nodiscard]] size_t update(Now now, size_t acked_bytes, bool was_full) {
+    const auto passed_us = static_cast<double>(now.mono_us - updated_us_);
+    const auto kept = [&](int64_t us) { return std::exp(-passed_us / static_cast<double>(us)); };
     updated_us_ = now.mono_us;
-    recent_bytes_ = recent_bytes_ * std::exp(-spans) + static_cast<double>(acked_bytes);
-    return std::min(least_bytes_ + static_cast<size_t>(recent_bytes_), most_bytes_);
+    recent_bytes_ = recent_bytes_ * kept(span_us_) + static_cast<double>(acked_bytes);
+    proven_bytes_ = std::max(proven_bytes_ * kept(was_full ? span_us_ : kMemoryUs), recent_bytes_);
+    return bytes();
   }
 
  private:
@@ -48,6 +58,7 @@ class WanWindow {
   size_t most_bytes_;
   int64_t updated_us_;
   double recent_bytes_ = 0;
+  double proven_bytes_ = 0;  // The most that recent_bytes_ was, fading.
 };
 
 }  // namespace dyno

@@ -186,6 +186,10 @@ TEST_CASE("a gateway that goes is left, and what it had is sent again") {
     near.see(NodeState::kNormal, 3);
     near.publish(2);
     CHECK(near.fill() == "4: 7");
+    for (NodeIndex node : {3, 4, 5}) near.acknowledge(node, 2);
+    near.pass(5000);
+    near.publish(3);
+    CHECK(near.fill() == "3: 7");
   }
   SUBCASE("it has no link to another") {
     near.gateways->refused(near.now, 3, 4);
@@ -222,7 +226,7 @@ TEST_CASE("while the line carries nothing, the last gateway is kept") {
   CHECK(near.gateways->carries(4));
 }
 
-TEST_CASE("a frame waits for a stream that is close behind") {
+TEST_CASE("a stream waits for one that is close behind only if it is late itself") {
   Near near;
   near.publish(1);
   near.publish(2);
@@ -232,9 +236,15 @@ TEST_CASE("a frame waits for a stream that is close behind") {
   near.streams->to(4)->rewind();
   near.streams->to(4)->set_window(1);
   near.publish(3);
-  CHECK(near.fill() == "3: 2");
-  near.acknowledge(4, 1);
-  CHECK(near.fill() == "3: 2 7");
+  SUBCASE("in time") {
+    CHECK(near.fill() == "3: 2 5");
+  }
+  SUBCASE("late") {
+    near.publish(first_stamp_of(kStampEpochMs + Gateways::kLateMs));
+    CHECK(near.fill() == "3: 2");
+    near.acknowledge(4, 1);
+    CHECK(near.fill() == "3: 2 7 7");
+  }
 }
 
 TEST_CASE("a peer that acknowledges nothing is not sent the same again and again") {

@@ -159,6 +159,24 @@ TEST_CASE("acks wait for the log, and count for no quorum if its disk fails") {
   CHECK((receiver.stream.take_ack(&log) && receiver.stream.take_refusal()));
 }
 
+TEST_CASE("a disk that no ack waits for counts for no quorum while it fails, and then again") {
+  ModelLogDisk log;
+  StreamSender sender(kSmall);
+  Receiver receiver;
+  REQUIRE(sender.link_up(0));
+  sender.append(frame(1, 0));
+  std::string out;
+  CHECK((sender.fill(&out) && receiver.take(out)));
+  log.fails = true;
+  CHECK((sender.acknowledge(*receiver.stream.take_ack(&log)).valid && sender.is_unlogged()));
+  CHECK(!receiver.stream.take_ack(&log));
+  log.fails = false;
+  const std::optional<Ack> ack = receiver.stream.take_ack(&log);
+  REQUIRE(ack);
+  CHECK((sender.acknowledge(*ack).valid && !sender.is_unlogged()));
+  CHECK(!receiver.stream.take_ack(&log));
+}
+
 TEST_CASE("frames arrive in order, once, and are acknowledged together") {
   StreamSender sender(kSmall);
   Receiver receiver;

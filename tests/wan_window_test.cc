@@ -27,7 +27,8 @@ Result flood(int64_t bytes_per_second, int64_t round_trip_us) {
   int64_t free_us = 0;
   Result result;
   for (size_t acked = 0; now_us < 10 * kSecondUs; acked = kFrameBytes) {
-    for (size_t room = window.update({now_us, 0}, acked); acks_us.size() * kFrameBytes < room;) {
+    for (size_t room = window.update({now_us, 0}, acked, true);
+         acks_us.size() * kFrameBytes < room;) {
       free_us = std::max(free_us, now_us) + int64_t{kFrameBytes} * kSecondUs / bytes_per_second;
       acks_us.push_back(free_us + round_trip_us);
     }
@@ -46,15 +47,16 @@ TEST_CASE("the line is full, and the queue in front of it short") {
       CAPTURE(round_trip_ms);
       const Result result = flood(rate, round_trip_ms * kMicrosPerMs);
       CHECK(result.bytes_per_second >= rate * 99 / 100);
-      CHECK(result.queue_us < (350 + round_trip_ms) * kMicrosPerMs);
+      CHECK(result.queue_us < (350 + 5 * round_trip_ms / 2) * kMicrosPerMs);
     }
   }
 }
 
-TEST_CASE("after a pause it begins small again") {
-  WanWindow window({0, 0}, kMicrosPerMs, kLimitBytes);
-  CHECK(window.update({1, 0}, 10 * kLimitBytes) < kLimitBytes);
-  CHECK(window.update({10 * kSecondUs, 0}, 0) == WanWindow::kLeastBytes);
+TEST_CASE("it outlasts a pause of the writers, but not one of the line") {
+  WanWindow window({0, 0}, 0, kLimitBytes);
+  const size_t large = window.update({1, 0}, kLimitBytes / 2, true);
+  CHECK(window.update({10 * kSecondUs, 0}, 0, false) > large * 9 / 10);
+  CHECK(window.update({20 * kSecondUs, 0}, 0, true) == WanWindow::kFirstBytes);
 }
 
 }  // namespace

@@ -284,10 +284,11 @@ bool Spill::will_have_room() const {
 }
 
 // Other racks have disks of their own, and can run the writes that this node would refuse.
-// A disk that has failed may take one batch and fail again, so it has to take all that is waiting.
+// A disk that has failed may take one batch and fail again, so it has to work for a while.
 void Spill::tell_ring() {
-  const bool has_failed = lacks_room_ || server_.executor().refuses_writes();
-  const bool lacks_room = (is_stuck_.load() && pages_.is_failing()) || (has_failed && is_beyond(1));
+  constexpr int64_t kTrialUs = 2'000'000;
+  if (limit() != 0 && server_.executor().refuses_writes()) tried_us_ = monotonic_us() + kTrialUs;
+  const bool lacks_room = (is_stuck_.load() && pages_.is_failing()) || monotonic_us() < tried_us_;
   if (server_.ring() == nullptr || std::exchange(lacks_room_, lacks_room) == lacks_room) return;
   server_.ring()->refuse_writes(RingNode::Refusal::kMemory, lacks_room);
 }

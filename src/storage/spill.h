@@ -219,6 +219,7 @@ class Spill final : public ColdKeys {
     uint32_t position;
   };
   std::deque<Place> returned_;
+  int64_t tried_us_ = 0;     // From then on, a disk that has failed counts as working.
   bool lacks_room_ = false;  // As the ring was last told.
   int64_t freed_ = 0;        // In this round, which lasts until nothing more may or must go.
   int64_t bar_ = 0;          // Roughly the score that the last search found.
