@@ -37,6 +37,8 @@ void AntiEntropy::link_up(Now now, NodeIndex node, bool sums_ranges) {
   if (found == peers_.end()) return;
   found->second.linked = true;
   found->second.sums_ranges = sums_ranges;
+  found->second.window =
+      PullWindow(topology_.node(node).dc_index != topology_.node(self_).dc_index);
   abort(now, found->second);
   found->second.not_before_us = now.mono_us;
 }
@@ -196,13 +198,14 @@ int64_t AntiEntropy::rate_from(NodeIndex node) const {
 }
 
 size_t AntiEntropy::flight_bytes(NodeIndex node) const {
-  return std::clamp(static_cast<size_t>(rate_from(node)), kFlightBytesMin, kFlightBytes);
+  return std::clamp(static_cast<size_t>(rate_from(node)), kFlightBytesMin,
+                    peers_.at(node).window.bytes());
 }
 
 // Of all lists that are asked for at once.
 size_t AntiEntropy::listed_bytes(NodeIndex node) const {
-  return std::clamp(static_cast<size_t>(rate_from(node)), kFlightBytesMin,
-                    kListedKeys * sizeof(ListedKey));
+  const size_t most = std::min(kListedKeys * sizeof(ListedKey), 2 * peers_.at(node).window.bytes());
+  return std::clamp(static_cast<size_t>(rate_from(node)), kFlightBytesMin, most);
 }
 
 // No answer can be held to less than kFlightBytesMin.
@@ -321,9 +324,11 @@ AntiEntropy::Round* AntiEntropy::find_awaited(Now now, NodeIndex from, uint64_t 
   if (now.mono_us - round.asked_us > options_.age.answer_max_us &&
       !is_planted(PlantedFault::kLateAnswers)) {
     ++counts_.late_answers;
+    found->second.window.note_late();
     abort(now, found->second);
     return nullptr;
   }
+  found->second.window.note_answer(now.mono_us - round.asked_us);
   return &round;
 }
 
@@ -485,6 +490,7 @@ void AntiEntropy::pulled(Now now, NodeIndex from, Round& round, const PullAnswer
 }
 
 void AntiEntropy::pace(Now now, NodeIndex from, Round& round, int64_t most_us) {
+  peers_[from].window.note_step(round.answered_bytes, now.mono_us - round.asked_us);
   const int64_t cost_us =
       std::min(static_cast<int64_t>(round.answered_bytes) * 1'000'000 / rate_from(from), most_us);
   if (cost_us > kMicrosPerMs) return pause(round, now.mono_us + cost_us);
@@ -514,6 +520,15 @@ void AntiEntropy::end(Now now, NodeIndex node, Peer& peer) {
 void AntiEntropy::set_silent(NodeIndex node, bool is_silent) {
   auto found = peers_.find(node);
   if (found != peers_.end()) found->second.is_silent = is_silent;
+}
+
+void AntiEntropy::set_lagging(Now now, bool is_lagging) {
+  lags_since_us_ = is_lagging ? std::min(lags_since_us_, now.mono_us) : kNever;
+  if (!is_lagging || now.mono_us - lags_since_us_ > kBusyUs) return;
+  background_us_ = std::max(background_us_, now.mono_us + kLooks * kNextLookUs);
+  for (auto& [node, peer] : peers_) {
+    if (peer.round && peer.round->background) abort(now, peer);
+  }
 }
 
 bool AntiEntropy::awaits_hints() const {
@@ -550,6 +565,7 @@ void AntiEntropy::handle_timeout(Now now) {
       } else if (round.step != Step::kPause &&
                  now.mono_us - round.asked_us > options_.age.answer_max_us &&
                  !is_planted(PlantedFault::kLateAnswers)) {
+        peer.window.note_late();
         abort(now, peer);
       }
     } else if (peer.wants() && now.mono_us >= peer.not_before_us) {

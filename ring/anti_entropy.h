@@ -13,7 +13,8 @@
 // if it differs at each of several looks within a second, since writes on their way make most slots
 // differ for a moment. A key that is written all the time differs at every look, and may be large.
 // So a slot that keeps changing, and was pulled before, is left to the streams for kBusyUs, or
-// until any link is lost.
+// until any link is lost. While streams lag, all that is on its way differs at every look, and
+// copying it would make them lag more. So background pulls wait then, for kBusyUs at most.
 //
 // Demanded pulls compare once: the slots that a stream skipped (SlotsDirty), or everything when a
 // node fills its memory, when a peer has a new incarnation, or when an operator asks. A demanded
@@ -28,8 +29,8 @@
 // parts, each read when it is requested, so that none is too large to arrive in time. A value that
 // cannot be divided, such as a long string, is kept by the peer and sent in pieces. It is merged if
 // it was still the key's state when the last piece was sent. Over a slow line all of these are
-// smaller: no more is requested at once than the rate allows in a second, so that long lists come
-// in pages.
+// smaller: no more is requested at once than the rate allows in a second, or than the line has
+// shown to carry (pull_window.h), so that long lists come in pages.
 #pragma once
 
 #include <cstdint>
@@ -44,6 +45,7 @@
 #include "ring/machine.h"
 #include "ring/note.h"
 #include "ring/outbox.h"
+#include "ring/pull_window.h"
 #include "ring/slot_set.h"
 #include "ring/store.h"
 #include "ring/topology.h"
@@ -84,7 +86,7 @@ class AntiEntropy {
   // Of one answer: as much as can be read, sent and merged while clients wait.
   static constexpr size_t kPullBytes = size_t{256} << 10;
   // Of all answers in flight.
-  static constexpr size_t kFlightBytes = size_t{1} << 20;
+  static constexpr size_t kFlightBytes = PullWindow::kMostBytes;
   static constexpr size_t kFlightBytesMin = size_t{4} << 10;
   // An answer's share of the bytes that may be in flight.
   static constexpr size_t kPullsInFlight = kFlightBytes / kPullBytes;
@@ -110,6 +112,8 @@ class AntiEntropy {
   [[nodiscard]] bool takes_hints() const { return takes_hints_; }
   // The hints of a silent peer are not waited for.
   void set_silent(NodeIndex node, bool is_silent);
+  // Whether a stream to this node is further behind than the looks of a background pull are apart.
+  void set_lagging(Now now, bool is_lagging);
   // `sums_ranges`: the peer has Feature::kSumsRanges.
   void link_up(Now now, NodeIndex node, bool sums_ranges);
   void link_down(NodeIndex node);
@@ -210,6 +214,7 @@ class AntiEntropy {
     bool allowed = true;
     bool sums_ranges = false;
     uint32_t incarnation = 0;
+    PullWindow window;
     std::optional<Round> round;
     // What the next pull must cover.
     bool wants_all = false;
@@ -269,6 +274,7 @@ class AntiEntropy {
   uint64_t next_question_ = 1;
   NodeIndex background_next_ = 0;
   int64_t background_us_ = 0;
+  int64_t lags_since_us_ = kNever;
   std::vector<Pulled> pulled_;
   std::map<NodeIndex, Kept> kept_;
   AntiEntropyCounts counts_;

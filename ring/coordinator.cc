@@ -32,6 +32,7 @@ Coordinator::Coordinator(const Topology& topology, NodeIndex self,
       outbox_(outbox),
       linked_(topology.nodes().size()),
       met_(topology.nodes().size()),
+      comparisons_(topology.nodes().size(), {CompareWindow(options.slow_state_bytes)}),
       unawaited_pulls_(topology.nodes().size()),
       awaited_(topology.nodes().size()) {
   for (uint8_t level = 0; level <= static_cast<uint8_t>(Level::kDcEachSafeQuorum); ++level) {
@@ -370,6 +371,7 @@ void Coordinator::link_up(Now now, NodeIndex node, uint32_t incarnation) {
 
 void Coordinator::link_down(Now now, NodeIndex node) {
   linked_[node] = false;
+  comparisons_[node] = {CompareWindow(options_.slow_state_bytes)};
   std::vector<uint64_t> ids;
   operations_.each([&](uint64_t id, const Operation&) { ids.push_back(id); });
   for (uint64_t id : ids) {

@@ -55,6 +55,7 @@
 #include <vector>
 
 #include "protocol/peer_message.h"
+#include "ring/compare_window.h"
 #include "ring/held_message.h"
 #include "ring/leases.h"
 #include "ring/log_disk.h"
@@ -82,6 +83,7 @@ struct CoordinatorOptions {
   // still accepted.
   size_t requests_max = 65536;
   size_t request_bytes_max = size_t{256} << 20;
+  size_t slow_state_bytes = size_t{32} << 10;  // See CompareWindow.
 };
 
 // What to do with a request, before it begins.
@@ -108,6 +110,7 @@ struct CoordinatorCounts {
   uint64_t states_merged = 0;    // Keys that a read found outdated here.
   uint64_t parts_merged = 0;     // Keys of which only the latest writes were sent.
   uint64_t asked_again = 0;      // Nodes that could not yet say what differs in a large key.
+  uint64_t deferred = 0;         // Comparisons that had to wait for others.
   uint64_t declined = 0;         // Comparisons whose states were too large to send.
   uint64_t racks_behind = 0;     // Racks that a read found behind and told to pull.
   uint64_t restamped = 0;        // Writes at a safe level that met a later one.
@@ -237,6 +240,7 @@ class Coordinator {
     int64_t hedge_us = kNever;
     int64_t free_us = kNever;  // When that lease ends, or the pause after a pull.
     int64_t asked_us = 0;      // When it was forwarded, racks were asked, or its leases were.
+    int64_t resumed_us = 0;    // When it last asked after a wait.
     bool maybe_applied = false;
     bool is_withdrawn = false;
     NodeIndex writer = kNoNode;  // The other node that ran it, or may have; or that it pulls from.
@@ -374,7 +378,13 @@ class Coordinator {
   [[nodiscard]] bool has_data() const {
     return view_->nodes[self_].state > NodeState::kLoading && !view_->is_superseded;
   }
+  [[nodiscard]] static bool compares_for_read(const Operation& op) {
+    return op.phase == Phase::kComparing && !op.request.write && !op.is_confirming;
+  }
   void send_compare(uint64_t id, const Operation& op, NodeIndex node);
+  void send_deferred(Now now, NodeIndex node);
+  [[nodiscard]] Handled take_compare_answer(Now now, NodeIndex from, uint64_t id,
+                                            const CompareAnswer& answer);
   void send_hold(uint64_t id, const Operation& op, NodeIndex node);
   [[nodiscard]] Handled merge_states(Operation& op, NodeIndex from, const CompareAnswer& answer,
                                      Reported* reported);
@@ -426,8 +436,14 @@ class Coordinator {
     uint32_t incarnation = 0;
     int64_t since_us = 0;
   };
-  std::vector<Met> met_;         // By node: its present process.
-  std::vector<Quorum> quorums_;  // By level, with nothing done yet.
+  std::vector<Met> met_;  // By node: its present process.
+  struct Comparisons {
+    CompareWindow window;
+    std::deque<uint64_t> deferred =
+        {};  // Reads that wait for room in it, and some that have ended.
+  };
+  std::vector<Comparisons> comparisons_;  // By node.
+  std::vector<Quorum> quorums_;           // By level, with nothing done yet.
   Pool<Operation> operations_;
   std::map<Asker, uint64_t> withdrawable_;  // Those of them that may still be withdrawn.
   // The pulls of catch_up() that run, or ended recently: by node, database and key name.

@@ -71,6 +71,8 @@ class Frontier {
   [[nodiscard]] uint32_t incarnation_of(NodeIndex node) const;
   // The smallest watermark of all peers; `clock`, if there are none.
   [[nodiscard]] Stamp watermark(Stamp clock) const;
+  // That of one peer that shares keys.
+  [[nodiscard]] Stamp watermark_of(NodeIndex node) const { return peers_.at(node).watermark(); }
   [[nodiscard]] Stamp published(Stamp clock) const;
   // What published() would be without the other data centers, and without rule 7: no quorum has
   // acknowledged such writes.

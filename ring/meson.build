@@ -7,6 +7,7 @@ ring_sources = files(
   'completeness.cc',
   'coordinator.cc',
   'coordinator_acks.cc',
+  'coordinator_compare.cc',
   'coordinator_confirm.cc',
   'coordinator_plan.cc',
   'coordinator_pulls.cc',

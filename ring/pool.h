@@ -18,7 +18,7 @@ namespace dyno {
 template <class T>
 class Pool {
  public:
-  // Adds an object and returns its id, which is never 0 and never has its highest bit set.
+  // Adds an object and returns its id, which is never 0 and leaves the two highest bits free.
   uint64_t add() {
     if (free_.empty()) {
       DYNO_CHECK(ids_.size() < kPlaces);
@@ -62,7 +62,7 @@ class Pool {
 
  private:
   static constexpr uint64_t kPlaces = uint64_t{1} << 24;
-  static constexpr uint64_t kCountMax = (uint64_t{1} << 39) - 1;
+  static constexpr uint64_t kCountMax = (uint64_t{1} << 38) - 1;
 
   std::vector<uint64_t> ids_;  // By place; 0: free.
   std::deque<T> objects_;      // Likewise.

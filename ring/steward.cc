@@ -328,7 +328,18 @@ void Steward::publish() {
   completeness_.published(published_);
 }
 
-void Steward::demand_pulls(Now) {
+bool Steward::is_lagging() const {
+  constexpr int64_t kLagMs = 2000;
+  return std::ranges::any_of(topology_.node(self_).sharers, [this](NodeIndex node) {
+    // A watermark of 0 is that of a stream which has only just begun.
+    const Stamp watermark = frontier_.watermark_of(node);
+    return View::may_write(state_of(node)) && watermark != 0 &&
+           stamp_ms(watermark) + kLagMs < stamp_ms(store_.clock());
+  });
+}
+
+void Steward::demand_pulls(Now now) {
+  anti_entropy_.set_lagging(now, is_lagging());
   for (const AntiEntropy::Pulled& pulled : anti_entropy_.take_pulled()) {
     // This drops what was pulled, too.
     if (dropping_until_ != 0) continue;

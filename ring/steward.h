@@ -136,6 +136,8 @@ class Steward {
   // Drops the data of a stale node; false until that is done.
   [[nodiscard]] bool drop_if_stale(Now now);
   [[nodiscard]] bool may_drop(Now now);
+  // The writes of a peer that is up arrive seconds late.
+  [[nodiscard]] bool is_lagging() const;
   void demand_pulls(Now now);
   // Some node of the last data center was heard from.
   [[nodiscard]] bool has_last_dc() const;

@@ -87,6 +87,7 @@ struct FarExample : Example {
       std::string bytes;
       PullAnswer answer;
       REQUIRE(answering.answer(now, 0, pull, &answer, &bytes));
+      if (bytes_per_ms != 0) now.mono_us += std::ssize(bytes) / bytes_per_ms * kMicrosPerMs;
       CHECK(machine.handle_pull(now, 1, message.id, answer) == Handled::kDone);
     }
   }
@@ -105,6 +106,7 @@ struct FarExample : Example {
   AntiEntropy answering{topology, 1, options, peer, peer_outbox};
   PeerDecoder decoder;
   Now now;
+  int64_t bytes_per_ms = 0;  // Of states; 0: they take no time.
   size_t exchanges = 0;
   size_t bytes_asked = 0;
   size_t longest_list = 0;
@@ -259,6 +261,30 @@ TEST_CASE("A key that is written all the time is not pulled again and again") {
   SUBCASE("but from time to time") {
     CHECK(run(600, true) == 1);
   }
+}
+
+TEST_CASE("Background pulls wait while streams lag, but not for ever") {
+  FarExample example;
+  example.peer.registers["key"] = {256, "value"};
+  example.machine.link_up(example.now, 1, true);
+  while (example.store.registers.empty() && example.exchanges < 10'000) {
+    example.machine.set_lagging(example.now, true);
+    example.exchange();
+  }
+  CHECK(example.now.mono_us > AntiEntropy::kBusyUs);
+  CHECK(!example.store.registers.empty());
+}
+
+TEST_CASE("A line that is slower than was said gets less to carry, until answers are in time") {
+  constexpr int64_t kBytesPerMs = 100;
+  FarExample example;
+  example.peer.registers["large"] = {256, std::string(3'000'000, 'a')};
+  example.machine.link_up(example.now, 1, true);
+  example.machine.demand(1);
+  example.machine.handle_timeout(example.now);
+  example.bytes_per_ms = kBytesPerMs;
+  while (!example.machine.is_quiet() && example.exchanges < 1000) example.exchange();
+  CHECK(example.store.registers["large"].value.size() == 3'000'000);
 }
 
 TEST_CASE("Sums over more slots than there are are refused") {

@@ -3,6 +3,7 @@
 """Two data centers of three racks, with one line between them: what crosses it, and how often."""
 
 import random
+import threading
 import time
 import unittest
 
@@ -31,6 +32,17 @@ class TwoCenters(Ring):
             client.pipeline([("SET", i, random.randbytes(VALUE_BYTES)) for i in range(count)])
         return count * VALUE_BYTES
 
+    def await_gateway(self):
+        """Writes go directly for a while if the gateway was up before its neighbours."""
+
+        def crosses_once():
+            before = self.lines["dc0"].bytes
+            written = self.write(20)
+            self.await_settled()
+            return self.lines["dc0"].bytes - before < 1.5 * written
+
+        self.await_true("a gateway is in use", crosses_once)
+
     def restart_empty(self, nodes):
         for node in nodes:
             self.kill(node)
@@ -43,21 +55,47 @@ class WanTest(unittest.TestCase):
     def test_a_burst_crosses_a_slow_line_once(self):
         with TwoCenters() as ring:
             line = ring.lines["dc0"]
-
-            def crosses_once():
-                before = line.bytes
-                written = ring.write(20)
-                ring.await_settled()
-                return line.bytes - before < 1.5 * written
-
-            # Writes go directly for a while if the gateway was up before its neighbours.
-            ring.await_true("a gateway is in use", crosses_once)
+            ring.await_gateway()
             line.bytes_per_second = 1_000_000
             before = line.bytes
             written = ring.write(400)
             ring.await_settled()
             self.assertLess(line.bytes - before, 1.5 * written)
             ring.assert_equal(["0", "399"])
+
+    def test_reads_of_a_node_that_lags_leave_room_for_the_writes(self):
+        """Each read of a key that has changed fetches all of it."""
+        stop = threading.Event()
+
+        def repeat(node, level, make_commands):
+            with ring.client(node) as client:
+                client.must("CLIENT", "CONSISTENCY", "READ", level)
+                while not stop.wait(0.05):
+                    client.pipeline(make_commands())
+
+        def writes():
+            return [("SET", "hot%d" % random.randrange(10), random.randbytes(20_000))]
+
+        def reads():
+            return [("STRLEN", "hot%d" % i) for i in range(10)]
+
+        with TwoCenters() as ring, ring.client(ring.nodes[3]) as far:
+            ring.await_gateway()
+            ring.lines["dc0"].bytes_per_second = 2_000_000
+            loads = [(ring.nodes[0], "DC_ONE", writes)]
+            loads += [(ring.nodes[3], "DC_EACH_SAFE_QUORUM", reads)] * 12
+            threads = [threading.Thread(target=repeat, args=load) for load in loads]
+            ring.write(400)
+            for thread in threads:
+                thread.start()
+            try:
+                time.sleep(2)
+                ring.write(500)
+                ring.await_true("the writes arrive", lambda: far.must("EXISTS", 499) == 1)
+            finally:
+                stop.set()
+                for thread in threads:
+                    thread.join()
 
     def test_an_empty_node_is_filled_by_its_neighbours(self):
         with TwoCenters() as ring:

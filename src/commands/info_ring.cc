@@ -92,6 +92,7 @@ void add_ring(RingNode& ring, std::string* text) {
   add("ring_read_repairs",
       figures.counts.states_merged + figures.counts.parts_merged + figures.counts.racks_behind);
   add("ring_read_repairs_declined", figures.counts.declined);
+  add("ring_read_repairs_deferred", figures.counts.deferred);
   add("ring_key_histories", ring.replica().history_count());
   add("ring_writes_restamped", figures.counts.restamped);
   add("ring_writes_overtaken", figures.counts.overtaken);

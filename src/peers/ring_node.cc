@@ -394,6 +394,7 @@ LaneFigures RingNode::figures() const {
     sum.counts.states_merged += each.counts.states_merged;
     sum.counts.parts_merged += each.counts.parts_merged;
     sum.counts.declined += each.counts.declined;
+    sum.counts.deferred += each.counts.deferred;
     sum.counts.racks_behind += each.counts.racks_behind;
     sum.counts.restamped += each.counts.restamped;
     sum.counts.overtaken += each.counts.overtaken;

@@ -133,6 +133,7 @@ void World::make_machines(NodeIndex node) {
   options.coordinator.age = age;
   options.coordinator.may_leave_dc = conditions_.fails_over;
   options.coordinator.hash = NodeEngine::kHashSeed;
+  options.coordinator.slow_state_bytes = 64;
   options.stream.log_bytes_max = conditions_.log_bytes_max;
   options.stream.window_bytes_max = 4096;
   options.stream.batch_bytes_max = 1024;
@@ -529,6 +530,7 @@ void World::collect_probes(const Process& process) {
     probe("read merged a state", counts.states_merged);
     probe("read was overtaken", counts.asked_whole);
     probe("state told in part", counts.parts_merged);
+    probe("comparison deferred", counts.deferred);
     probe("state asked for again", counts.asked_again);
     probe("read found a rack behind", counts.racks_behind);
     probe("write stamped anew", counts.restamped);

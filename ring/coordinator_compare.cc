@@ -1,0 +1,288 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The part of the coordinator that asks another node for the versions of keys, answers such
+// questions, and merges the states that come with the answers.
+#include <algorithm>
+#include <limits>
+
+#include "ring/coordinator.h"
+#include "ring/planted_fault.h"
+
+namespace dyno {
+namespace {
+
+// No key has this version.
+constexpr Version kNoVersion{std::numeric_limits<uint64_t>::max(),
+                             std::numeric_limits<uint64_t>::max()};
+// Marks the questions of a read that asks again. Answers to its first questions that are still to
+// come say nothing about what has changed since, and may be older than `asked_us` tells. Ids leave
+// this bit free.
+constexpr uint64_t kAsksAgain = uint64_t{1} << 63;
+// Likewise for one that counts in the window of comparisons.
+constexpr uint64_t kIsForRead = kAsksAgain >> 1;
+// When to ask a node again that would have to send all of a large key. Once both nodes have the
+// same version for a moment, it can tell what changes from then on. If that takes longer than
+// kPatienceUs or a third of the request's time, the whole key is pulled. For a value on disk only
+// the third counts: reading all of it may take longer than the request has, and holds up the link.
+constexpr int64_t kAgainUs = 20 * kMicrosPerMs;
+constexpr int64_t kPatienceUs = 60 * kMicrosPerMs;
+constexpr int64_t kPatienceShare = 3;
+// Of one answer. Leaves room for the rest of it.
+constexpr size_t kStatesBytesMax = kBodyBytesMax / 4 * 3;
+
+}  // namespace
+
+void Coordinator::send_compare(uint64_t id, const Operation& op, NodeIndex node) {
+  if (compares_for_read(op)) {
+    auto& [window, deferred] = comparisons_[node];
+    while (!deferred.empty() && !operations_.contains(deferred.front())) deferred.pop_front();
+    if (!window.has_room()) {
+      ++counts_.deferred;
+      return deferred.push_back(id);
+    }
+    window.note_question();
+    id |= kIsForRead;
+  }
+  Compare body;
+  Had had;
+  Latest latest;
+  bool has_places = false;
+  body.keys.reserve(op.tokens.size());
+  had.places.reserve(op.tokens.size());
+  store_.expect_keys(op.request.keys);
+  for (size_t index : keys_of(op, node)) {
+    const RequestKey& key = op.request.keys[index];
+    if (!op.latest.empty()) {
+      body.keys.push_back({{key.db, key.name}, op.shown[index].low, op.shown[index].high});
+      latest.stamps.push_back(op.latest[index]);
+      continue;
+    }
+    Version version = op.asks_whole ? kNoVersion : store_.version(key, compares_tombstones(op));
+    body.keys.push_back({{key.db, key.name}, version.low, version.high});
+    HistoryPlace place = op.needs_all ? HistoryPlace{} : store_.had_from(node, key);
+    if (op.catches_up && place.is_waiting()) place = {};
+    had.places.push_back(place);
+    has_places |= place != HistoryPlace{};
+  }
+  body.tombstones = compares_tombstones(op);
+  std::string extensions;
+  if (has_places) append_extension(kHadTag, had, &extensions);
+  if (!latest.stamps.empty()) append_extension(kLatestTag, latest, &extensions);
+  Reserve reserve{op.asked_us, static_cast<uint32_t>(op.reserves_us / kMicrosPerMs)};
+  if (is_reserving(op)) append_extension(kReserveTag, reserve, &extensions);
+  body.extensions = extensions;
+  if (op.asks_whole) id |= kAsksAgain;
+  write_message(MessageKind::kCompare, id, body, &outbox_.to_nodes[node]);
+}
+
+// The latest come first: those that have waited long would get their answers too late.
+void Coordinator::send_deferred(Now now, NodeIndex node) {
+  auto& [window, deferred] = comparisons_[node];
+  while (!deferred.empty() && window.has_room()) {
+    const uint64_t id = deferred.back();
+    deferred.pop_back();
+    Operation* op = operations_.find(id);
+    if (op == nullptr || !compares_for_read(*op)) continue;
+    op->resumed_us = now.mono_us;
+    send_compare(id, *op, node);
+  }
+}
+
+Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64_t id,
+                                    const Compare& compare) {
+  CompareAnswer answer;
+  bool has_all = true;
+  std::vector<std::string> states;
+  Had had;
+  Places reached;
+  Reserve reserve;
+  Latest latest;
+  if (!read_extension(compare.extensions, kHadTag, &had) ||
+      !read_extension(compare.extensions, kLatestTag, &latest) ||
+      !read_extension(compare.extensions, kReserveTag, &reserve)) {
+    return Handled::kBroken;
+  }
+  if (!latest.stamps.empty()) {
+    answer_latest(link, id, compare, latest);
+    return Handled::kDone;
+  }
+  had.places.resize(compare.keys.size());
+  // Comes before the versions: no write may begin here between the two.
+  Turn turn{has_data() && reserve.asked_us != 0 ? reserve_for(now, from, compare, reserve) : 0};
+  Reserved reserved{reserve.asked_us, turn.turn != 0};
+  // A write may have more keys, and would be refused for ever while a rack is away.
+  if (has_data() && (compare.keys.size() <= kCompareKeysMax || reserve.asked_us != 0)) {
+    states.reserve(compare.keys.size());
+    answer.keys.reserve(compare.keys.size());
+    reached.places.reserve(compare.keys.size());
+    std::vector<RequestKey> keys;
+    keys.reserve(compare.keys.size());
+    for (const KeyVersion& asked : compare.keys) keys.push_back(key_of(asked.name));
+    store_.expect_keys(keys);
+    size_t bytes = 0;
+    for (const KeyVersion& asked : compare.keys) {
+      const RequestKey& key = keys[answer.keys.size()];
+      std::string& state = states.emplace_back();
+      const Version known{asked.low, asked.high};
+      auto [version, place] = store_.compare(key, known, compare.tombstones);
+      if (version != known) {
+        if (!place.is_somewhere()) place = had.places[answer.keys.size()];
+        // Goes on after a "not yet", so that all missing values are requested at once.
+        const Store::Exported exported = store_.export_rest(key, &place, &state);
+        has_all &= exported != Store::Exported::kNotYet;
+        bytes += state.size();
+        if (exported == Store::Exported::kTooLarge || bytes > kStatesBytesMax) {
+          // The asker counts an answer without keys as a failure. Repair brings them, in parts.
+          ++counts_.declined;
+          answer.keys.clear();
+          reached.places.clear();
+          has_all = true;
+          break;
+        }
+      }
+      answer.keys.push_back({version.low, version.high, state});
+      reached.places.push_back(place);
+    }
+  }
+  if (!has_all) return Handled::kNotYet;
+  std::string extensions;
+  const bool has_places = std::any_of(reached.places.begin(), reached.places.end(),
+                                      [](HistoryPlace place) { return place != HistoryPlace{}; });
+  if (has_places) append_extension(kPlacesTag, reached, &extensions);
+  if (reserve.asked_us != 0) append_extension(kReservedTag, reserved, &extensions);
+  if (reserved.is_reserved) append_extension(kTurnTag, turn, &extensions);
+  answer.extensions = extensions;
+  write_message(MessageKind::kCompareAnswer, id, answer, &outbox_.to_links[link]);
+  return Handled::kDone;
+}
+
+Handled Coordinator::merge_states(Operation& op, NodeIndex from, const CompareAnswer& answer,
+                                  Reported* reported) {
+  const std::vector<size_t> indexes = keys_of(op, from);
+  Places places;
+  const bool is_good = answer.keys.size() == indexes.size() &&
+                       read_extension(answer.extensions, kPlacesTag, &places);
+  if (!is_good) return Handled::kBroken;
+  places.places.resize(indexes.size());
+  reported->versions.reserve(indexes.size());
+  reported->equal.reserve(indexes.size());
+  std::erase_if(op.later, [from](const auto& each) { return each.first == from; });
+  for (size_t i = 0; i < indexes.size(); ++i) {
+    const KeyAnswer& state = answer.keys[i];
+    const HistoryPlace place = places.places[i];
+    const Version version{state.low, state.high};
+    const RequestKey& key = op.request.keys[indexes[i]];
+    reported->versions.push_back(version);
+    if (place.is_postponed()) {
+      if (!store_.has_had(key, from, place, version)) op.later.emplace_back(from, indexes[i]);
+      continue;
+    }
+    if (state.state.empty()) reported->equal.emplace_back(indexes[i], version);
+    const bool tells = !state.state.empty() || place.is_somewhere();
+    if (!tells || is_planted(PlantedFault::kStaleCompare)) continue;
+    const Store::Applied applied = store_.apply_rest(key, from, place, op.losses, state.state);
+    const Store::Refusal refusal = applied.refusal;
+    if (refusal == Store::Refusal::kNotYet) return Handled::kNotYet;
+    if (refusal != Store::Refusal::kNone) return Handled::kBroken;
+    if (!applied.to_pull.empty()) {
+      op.needs_all = true;
+      op.later.emplace_back(from, indexes[i]);
+    }
+    if (!state.state.empty())
+      ++(place.is_somewhere() ? counts_.parts_merged : counts_.states_merged);
+  }
+  return Handled::kDone;
+}
+
+Handled Coordinator::handle_compare_answer(Now now, NodeIndex from, uint64_t id,
+                                           const CompareAnswer& answer) {
+  if ((id & kIsForRead) == 0) return take_compare_answer(now, from, id, answer);
+  const Operation* op = operations_.find(id & ~(kIsForRead | kAsksAgain));
+  const int64_t took_us = op == nullptr ? -1 : now.mono_us - std::max(op->asked_us, op->resumed_us);
+  const Handled handled = take_compare_answer(now, from, id & ~kIsForRead, answer);
+  if (handled == Handled::kNotYet) return handled;
+  size_t state_bytes = 0;
+  for (const KeyAnswer& key : answer.keys) state_bytes += key.state.size();
+  comparisons_[from].window.note_answer(state_bytes, took_us);
+  send_deferred(now, from);
+  return handled;
+}
+
+Handled Coordinator::take_compare_answer(Now now, NodeIndex from, uint64_t id,
+                                         const CompareAnswer& answer) {
+  const bool is_second = (id & kAsksAgain) != 0;
+  id &= ~kAsksAgain;
+  Operation* found = operations_.find(id);
+  if (found == nullptr || found->asks_whole != is_second) return Handled::kDone;
+  Operation& op = *found;
+  bool late = now.mono_us - op.asked_us > options_.age.answer_max_us &&
+              !is_planted(PlantedFault::kLateAnswers);
+  bool is_pulling = op.phase == Phase::kPulling;
+  bool is_owed = is_pulling
+                     ? std::find(op.pending.begin(), op.pending.end(), from) != op.pending.end()
+                     : op.phase == Phase::kComparing;
+  if (!is_owed) return Handled::kDone;
+  Reserved reserved{op.asked_us, true};
+  const bool reserves = is_reserving(op);
+  Turn turn;
+  if (reserves && !(read_extension(answer.extensions, kReservedTag, &reserved) &&
+                    read_extension(answer.extensions, kTurnTag, &turn))) {
+    late = true;
+  }
+  // This answers an earlier question.
+  if (reserved.asked_us != op.asked_us) return Handled::kDone;
+  Reported reported;
+  Handled merged = late ? Handled::kBroken : merge_states(op, from, answer, &reported);
+  if (merged == Handled::kNotYet) return merged;
+  bool is_good = merged == Handled::kDone;
+  if (reserves && is_good) {
+    if (now.mono_us - op.asked_us > op.reserves_us / 2) {
+      if (!op.was_refused) op.reserves_us = std::min(op.reserves_us * 2, Reservations::kLongestUs);
+      begin_comparing(now, id, op);
+      return Handled::kDone;
+    }
+    op.was_refused |= !reserved.is_reserved;
+    if (!reserved.is_reserved) op.later.emplace_back(from, kNoKey);
+  }
+  const bool is_later = std::any_of(op.later.begin(), op.later.end(),
+                                    [from](const auto& each) { return each.first == from; });
+  if (is_good && is_later) {
+    op.again_us = now.mono_us + kAgainUs;
+    hedges_.add(op.again_us, id);
+    if (!is_pulling) compare_more(id, op, true);
+  } else if (is_pulling) {
+    end_pull(now, id, op, is_good);
+  } else if (is_good && !op.latest.empty() && !holds(op, from, reported.versions, op.shown)) {
+    ask_latest_again(now, id, op, from);
+  } else if (is_good) {
+    if (reserves) op.turns.emplace_back(from, turn.turn);
+    compared(id, op, from, std::move(reported));
+  } else {
+    rack_failed(id, op, from);
+  }
+  return Handled::kDone;
+}
+
+// Asks the nodes that could not yet say what differs, or reserve a slot. After a while the whole
+// keys are pulled, once for all requests that wait for that.
+void Coordinator::ask_again(Now now, uint64_t id, Operation& op) {
+  op.again_us = kNever;
+  op.resumed_us = now.mono_us;
+  if (is_reserving(op) && leases_.reservations().is_lost(op.tokens)) return give_way(now, id, op);
+  const int64_t waited_us = now.mono_us - op.asked_us;
+  const bool is_late = waited_us > (op.request.deadline_us - op.asked_us) / kPatienceShare;
+  std::vector<std::pair<NodeIndex, RequestKey>> pulled;
+  std::vector<NodeIndex> nodes;
+  for (const auto& [node, index] : std::exchange(op.later, {})) {
+    if (nodes.empty() || nodes.back() != node) nodes.push_back(node);
+    if (index == kNoKey) continue;
+    const RequestKey& key = op.request.keys[index];
+    if (is_late || (waited_us > kPatienceUs && !store_.is_cold(key)))
+      pulled.emplace_back(node, key);
+  }
+  counts_.asked_again += nodes.size();
+  for (NodeIndex node : nodes) send_compare(id, op, node);
+  for (auto& [node, key] : pulled) catch_up(now, node, std::move(key));
+}
+
+}  // namespace dyno
