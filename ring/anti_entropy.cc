@@ -514,6 +514,7 @@ void AntiEntropy::end(Now now, NodeIndex node, Peer& peer) {
   }
   if (!round.background) return;
   background_us_ = now.mono_us + options_.background_us;
+  put_off_us_ = kNever;
   if (!round.lacks_states) peer.busy = std::move(round.differed);
 }
 
@@ -522,9 +523,9 @@ void AntiEntropy::set_silent(NodeIndex node, bool is_silent) {
   if (found != peers_.end()) found->second.is_silent = is_silent;
 }
 
-void AntiEntropy::set_lagging(Now now, bool is_lagging) {
-  lags_since_us_ = is_lagging ? std::min(lags_since_us_, now.mono_us) : kNever;
-  if (!is_lagging || now.mono_us - lags_since_us_ > kBusyUs) return;
+void AntiEntropy::put_off(Now now) {
+  put_off_us_ = std::min(put_off_us_, now.mono_us);
+  if (now.mono_us - put_off_us_ > kBusyUs) return;
   background_us_ = std::max(background_us_, now.mono_us + kLooks * kNextLookUs);
   for (auto& [node, peer] : peers_) {
     if (peer.round && peer.round->background) abort(now, peer);

@@ -112,8 +112,8 @@ class AntiEntropy {
   [[nodiscard]] bool takes_hints() const { return takes_hints_; }
   // The hints of a silent peer are not waited for.
   void set_silent(NodeIndex node, bool is_silent);
-  // Whether a stream to this node is further behind than the looks of a background pull are apart.
-  void set_lagging(Now now, bool is_lagging);
+  // Called again and again while a stream to this node lags: background pulls wait.
+  void put_off(Now now);
   // `sums_ranges`: the peer has Feature::kSumsRanges.
   void link_up(Now now, NodeIndex node, bool sums_ranges);
   void link_down(NodeIndex node);
@@ -274,7 +274,7 @@ class AntiEntropy {
   uint64_t next_question_ = 1;
   NodeIndex background_next_ = 0;
   int64_t background_us_ = 0;
-  int64_t lags_since_us_ = kNever;
+  int64_t put_off_us_ = kNever;  // The first put_off() since a background pull has ended.
   std::vector<Pulled> pulled_;
   std::map<NodeIndex, Kept> kept_;
   AntiEntropyCounts counts_;

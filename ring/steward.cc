@@ -339,7 +339,7 @@ bool Steward::is_lagging() const {
 }
 
 void Steward::demand_pulls(Now now) {
-  anti_entropy_.set_lagging(now, is_lagging());
+  if (is_lagging()) anti_entropy_.put_off(now);
   for (const AntiEntropy::Pulled& pulled : anti_entropy_.take_pulled()) {
     // This drops what was pulled, too.
     if (dropping_until_ != 0) continue;

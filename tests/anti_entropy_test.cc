@@ -268,7 +268,7 @@ TEST_CASE("Background pulls wait while streams lag, but not for ever") {
   example.peer.registers["key"] = {256, "value"};
   example.machine.link_up(example.now, 1, true);
   while (example.store.registers.empty() && example.exchanges < 10'000) {
-    example.machine.set_lagging(example.now, true);
+    example.machine.put_off(example.now);
     example.exchange();
   }
   CHECK(example.now.mono_us > AntiEntropy::kBusyUs);

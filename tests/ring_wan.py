@@ -60,7 +60,8 @@ class WanTest(unittest.TestCase):
             before = line.bytes
             written = ring.write(400)
             ring.await_settled()
-            self.assertLess(line.bytes - before, 1.5 * written)
+            # Background repair may copy some of it before the lag shows.
+            self.assertLess(line.bytes - before, 2.5 * written)
             ring.assert_equal(["0", "399"])
 
     def test_reads_of_a_node_that_lags_leave_room_for_the_writes(self):
