@@ -328,7 +328,6 @@ AntiEntropy::Round* AntiEntropy::find_awaited(Now now, NodeIndex from, uint64_t 
     abort(now, found->second);
     return nullptr;
   }
-  found->second.window.note_answer(now.mono_us - round.asked_us);
   return &round;
 }
 
@@ -521,6 +520,11 @@ void AntiEntropy::end(Now now, NodeIndex node, Peer& peer) {
 void AntiEntropy::set_silent(NodeIndex node, bool is_silent) {
   auto found = peers_.find(node);
   if (found != peers_.end()) found->second.is_silent = is_silent;
+}
+
+void AntiEntropy::set_round_trip(NodeIndex node, int64_t us) {
+  auto found = peers_.find(node);
+  if (found != peers_.end()) found->second.window.set_round_trip(us);
 }
 
 void AntiEntropy::put_off(Now now) {

@@ -112,6 +112,7 @@ class AntiEntropy {
   [[nodiscard]] bool takes_hints() const { return takes_hints_; }
   // The hints of a silent peer are not waited for.
   void set_silent(NodeIndex node, bool is_silent);
+  void set_round_trip(NodeIndex node, int64_t us);
   // Called again and again while a stream to this node lags: background pulls wait.
   void put_off(Now now);
   // `sums_ranges`: the peer has Feature::kSumsRanges.

@@ -392,9 +392,9 @@ void Coordinator::node_silent(Now now, NodeIndex node) {
 }
 
 void Coordinator::lose(Now now, uint64_t id, Operation& op, NodeIndex node) {
-  if (revoke(op, node)) return go_on(id, op);
+  if (revoke(op, node)) return go_on(now, id, op);
   if (op.phase == Phase::kComparing || op.phase == Phase::kHolding) {
-    return rack_failed(id, op, node);
+    return rack_failed(now, id, op, node);
   }
   auto pending = std::find(op.pending.begin(), op.pending.end(), node);
   if (op.phase == Phase::kPulling && pending != op.pending.end()) {
@@ -442,7 +442,7 @@ int64_t Coordinator::next_timeout() const {
 }
 
 void Coordinator::hedge(Now now, uint64_t id, Operation& op) {
-  if (op.phase == Phase::kComparing) return compare_more(id, op, true);
+  if (op.phase == Phase::kComparing) return compare_more(now, id, op, true);
   if (op.phase != Phase::kForwarded) return;
   NodeIndex node = next_node(op);
   if (node == self_) {

@@ -163,7 +163,7 @@ class Coordinator {
   void handle_reply(Now now, NodeIndex from, uint64_t id, const ForwardReply& reply);
   [[nodiscard]] Handled handle_compare_answer(Now now, NodeIndex from, uint64_t id,
                                               const CompareAnswer& answer);
-  void handle_held(NodeIndex from, uint64_t id, const Held& held);
+  void handle_held(Now now, NodeIndex from, uint64_t id, const Held& held);
   // A command that the outbox requested has run, and wrote these frames. They are sent at once, but
   // kDone is answered only when the log has reached `logged`.
   void ran(Now now, uint64_t run, std::string reply, std::vector<Frame> frames, LogPosition logged);
@@ -240,7 +240,6 @@ class Coordinator {
     int64_t hedge_us = kNever;
     int64_t free_us = kNever;  // When that lease ends, or the pause after a pull.
     int64_t asked_us = 0;      // When it was forwarded, racks were asked, or its leases were.
-    int64_t resumed_us = 0;    // When it last asked after a wait.
     bool maybe_applied = false;
     bool is_withdrawn = false;
     NodeIndex writer = kNoNode;  // The other node that ran it, or may have; or that it pulls from.
@@ -373,7 +372,7 @@ class Coordinator {
     return op.phase == Phase::kComparing && op.request.write;
   }
   [[nodiscard]] std::vector<size_t> keys_of(const Operation& op, NodeIndex node) const;
-  void compare_more(uint64_t id, Operation& op, bool all);
+  void compare_more(Now now, uint64_t id, Operation& op, bool all);
   // A node that runs no commands still has its data, and may alone have what it wrote last.
   [[nodiscard]] bool has_data() const {
     return view_->nodes[self_].state > NodeState::kLoading && !view_->is_superseded;
@@ -381,7 +380,7 @@ class Coordinator {
   [[nodiscard]] static bool compares_for_read(const Operation& op) {
     return op.phase == Phase::kComparing && !op.request.write && !op.is_confirming;
   }
-  void send_compare(uint64_t id, const Operation& op, NodeIndex node);
+  void send_compare(Now now, uint64_t id, const Operation& op, NodeIndex node);
   void send_deferred(Now now, NodeIndex node);
   [[nodiscard]] Handled take_compare_answer(Now now, NodeIndex from, uint64_t id,
                                             const CompareAnswer& answer);
@@ -389,24 +388,24 @@ class Coordinator {
   [[nodiscard]] Handled merge_states(Operation& op, NodeIndex from, const CompareAnswer& answer,
                                      Reported* reported);
   void ask_again(Now now, uint64_t id, Operation& op);
-  void compared(uint64_t id, Operation& op, NodeIndex from, Reported reported);
+  void compared(Now now, uint64_t id, Operation& op, NodeIndex from, Reported reported);
   [[nodiscard]] bool holds(const Operation& op, NodeIndex node,
                            const std::vector<Version>& reported,
                            const std::vector<Version>& current) const;
   void rack_answered(Operation& op, NodeIndex node);
-  void rack_failed(uint64_t id, Operation& op, NodeIndex node);
+  void rack_failed(Now now, uint64_t id, Operation& op, NodeIndex node);
   // The node's link has ended. Returns true if it had answered: its rack now counts as failed.
   [[nodiscard]] bool revoke(Operation& op, NodeIndex node) const;
-  void go_on(uint64_t id, Operation& op);
+  void go_on(Now now, uint64_t id, Operation& op);
   void begin_comparing(Now now, uint64_t id, Operation& op);
   [[nodiscard]] std::vector<Version> versions_of(const Operation& op) const;
   void read_ran(Now now, uint64_t id, Operation& op);
-  void make_racks_hold(uint64_t id, Operation& op, const std::vector<Version>& current);
+  void make_racks_hold(Now now, uint64_t id, Operation& op, const std::vector<Version>& current);
   // Acknowledgements: coordinator_acks.cc.
   void write_ran(Now now, uint64_t id, Operation& op);
   void note_duration(Now now, const Operation& op);
   void wait_for_acks(uint64_t id, Operation& op);
-  void met_later_write(uint64_t id, Operation& op, Stamp stamp);
+  void met_later_write(Now now, uint64_t id, Operation& op, Stamp stamp);
   // Writes that change nothing: coordinator_confirm.cc.
   void find_doubted(Operation& op) const;
   void confirm(Now now, uint64_t id, Operation& op);

@@ -17,7 +17,7 @@ void Coordinator::write_ran(Now now, uint64_t id, Operation& op) {
   }
   note_duration(now, op);
   wait_for_acks(id, op);
-  op.has_rival ? give_up(id, op) : go_on(id, op);
+  op.has_rival ? give_up(id, op) : go_on(now, id, op);
 }
 
 void Coordinator::note_duration(Now now, const Operation& op) {
@@ -58,13 +58,13 @@ void Coordinator::handle_acknowledged(Now now, NodeIndex from,
     if (wait == op.waits.end()) continue;
     op.waits.erase(wait);
     if (number < acks.first && !is_planted(PlantedFault::kSkippedCounts)) {
-      rack_failed(id, op, from);
+      rack_failed(now, id, op, from);
       continue;
     }
     if (leases_.is_near(from)) note_duration(now, op);
     if (has_rival_at(now, op, from, number, acks.rivals)) {
       op.has_rival = true;
-      rack_failed(id, op, from);
+      rack_failed(now, id, op, from);
       continue;
     }
     Stamp dominated = 0;
@@ -74,7 +74,7 @@ void Coordinator::handle_acknowledged(Now now, NodeIndex from,
     if (dominated == DominatedFrame::kByExpiry) {
       op.has_expired = true;
     } else if (dominated != 0 && is_safe(op.request.level)) {
-      met_later_write(id, op, dominated);
+      met_later_write(now, id, op, dominated);
       continue;
     }
     rack_answered(op, from);
@@ -82,12 +82,12 @@ void Coordinator::handle_acknowledged(Now now, NodeIndex from,
     if (op.quorum.reached() && is_in_doubt) {
       confirm(now, id, op);
     } else {
-      go_on(id, op);
+      go_on(now, id, op);
     }
   }
 }
 
-void Coordinator::met_later_write(uint64_t id, Operation& op, Stamp stamp) {
+void Coordinator::met_later_write(Now now, uint64_t id, Operation& op, Stamp stamp) {
   op.waits.clear();
   std::vector<SharedFrame> later;
   for (const SharedFrame& frame : op.frames) {
@@ -106,7 +106,7 @@ void Coordinator::met_later_write(uint64_t id, Operation& op, Stamp stamp) {
   op.frames = std::move(later);
   ++counts_.restamped;
   wait_for_acks(id, op);
-  go_on(id, op);
+  go_on(now, id, op);
 }
 
 bool Coordinator::has_rival_here(Now now, const Operation& op) const {

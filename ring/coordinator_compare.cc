@@ -32,7 +32,7 @@ constexpr size_t kStatesBytesMax = kBodyBytesMax / 4 * 3;
 
 }  // namespace
 
-void Coordinator::send_compare(uint64_t id, const Operation& op, NodeIndex node) {
+void Coordinator::send_compare(Now now, uint64_t id, const Operation& op, NodeIndex node) {
   if (compares_for_read(op)) {
     auto& [window, deferred] = comparisons_[node];
     while (!deferred.empty() && !operations_.contains(deferred.front())) deferred.pop_front();
@@ -40,7 +40,7 @@ void Coordinator::send_compare(uint64_t id, const Operation& op, NodeIndex node)
       ++counts_.deferred;
       return deferred.push_back(id);
     }
-    window.note_question();
+    window.note_question(now);
     id |= kIsForRead;
   }
   Compare body;
@@ -81,10 +81,8 @@ void Coordinator::send_deferred(Now now, NodeIndex node) {
   while (!deferred.empty() && window.has_room()) {
     const uint64_t id = deferred.back();
     deferred.pop_back();
-    Operation* op = operations_.find(id);
-    if (op == nullptr || !compares_for_read(*op)) continue;
-    op->resumed_us = now.mono_us;
-    send_compare(id, *op, node);
+    const Operation* op = operations_.find(id);
+    if (op != nullptr && compares_for_read(*op)) send_compare(now, id, *op, node);
   }
 }
 
@@ -197,13 +195,11 @@ Handled Coordinator::merge_states(Operation& op, NodeIndex from, const CompareAn
 Handled Coordinator::handle_compare_answer(Now now, NodeIndex from, uint64_t id,
                                            const CompareAnswer& answer) {
   if ((id & kIsForRead) == 0) return take_compare_answer(now, from, id, answer);
-  const Operation* op = operations_.find(id & ~(kIsForRead | kAsksAgain));
-  const int64_t took_us = op == nullptr ? -1 : now.mono_us - std::max(op->asked_us, op->resumed_us);
   const Handled handled = take_compare_answer(now, from, id & ~kIsForRead, answer);
   if (handled == Handled::kNotYet) return handled;
   size_t state_bytes = 0;
   for (const KeyAnswer& key : answer.keys) state_bytes += key.state.size();
-  comparisons_[from].window.note_answer(state_bytes, took_us);
+  comparisons_[from].window.note_answer(now, view_->nodes[from].round_trip_us, state_bytes);
   send_deferred(now, from);
   return handled;
 }
@@ -249,16 +245,16 @@ Handled Coordinator::take_compare_answer(Now now, NodeIndex from, uint64_t id,
   if (is_good && is_later) {
     op.again_us = now.mono_us + kAgainUs;
     hedges_.add(op.again_us, id);
-    if (!is_pulling) compare_more(id, op, true);
+    if (!is_pulling) compare_more(now, id, op, true);
   } else if (is_pulling) {
     end_pull(now, id, op, is_good);
   } else if (is_good && !op.latest.empty() && !holds(op, from, reported.versions, op.shown)) {
     ask_latest_again(now, id, op, from);
   } else if (is_good) {
     if (reserves) op.turns.emplace_back(from, turn.turn);
-    compared(id, op, from, std::move(reported));
+    compared(now, id, op, from, std::move(reported));
   } else {
-    rack_failed(id, op, from);
+    rack_failed(now, id, op, from);
   }
   return Handled::kDone;
 }
@@ -267,7 +263,6 @@ Handled Coordinator::take_compare_answer(Now now, NodeIndex from, uint64_t id,
 // keys are pulled, once for all requests that wait for that.
 void Coordinator::ask_again(Now now, uint64_t id, Operation& op) {
   op.again_us = kNever;
-  op.resumed_us = now.mono_us;
   if (is_reserving(op) && leases_.reservations().is_lost(op.tokens)) return give_way(now, id, op);
   const int64_t waited_us = now.mono_us - op.asked_us;
   const bool is_late = waited_us > (op.request.deadline_us - op.asked_us) / kPatienceShare;
@@ -281,7 +276,7 @@ void Coordinator::ask_again(Now now, uint64_t id, Operation& op) {
       pulled.emplace_back(node, key);
   }
   counts_.asked_again += nodes.size();
-  for (NodeIndex node : nodes) send_compare(id, op, node);
+  for (NodeIndex node : nodes) send_compare(now, id, op, node);
   for (auto& [node, key] : pulled) catch_up(now, node, std::move(key));
 }
 

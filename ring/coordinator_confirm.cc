@@ -96,7 +96,7 @@ void Coordinator::ask_latest_again(Now now, uint64_t id, Operation& op, NodeInde
     op.again_us = now.mono_us + std::clamp(waited_us / 2, kPauseMinUs, kPauseMaxUs);
     hedges_.add(op.again_us, id);
   }
-  compare_more(id, op, true);
+  compare_more(now, id, op, true);
 }
 
 }  // namespace dyno

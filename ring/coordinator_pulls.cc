@@ -54,7 +54,7 @@ uint64_t Coordinator::pull(Now now, NodeIndex from, std::vector<RequestKey> keys
   op.is_awaited = id != 0 || catches_up;
   if (!op.is_awaited) ++unawaited_pulls_[from];
   if (can_pull) {
-    send_compare(op_id, op, from);
+    send_compare(now, op_id, op, from);
   } else {
     end_pull(now, op_id, op, false);
   }

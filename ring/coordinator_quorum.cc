@@ -81,25 +81,25 @@ void Coordinator::begin_comparing(Now now, uint64_t id, Operation& op) {
   op.equal.clear();
   op.later.clear();
   if (!op.is_confirming) ++(op.request.write ? counts_.writes_compared : counts_.compared);
-  go_on(id, op);
+  go_on(now, id, op);
 }
 
 // Takes the next step of an operation after a rack has answered or failed.
-void Coordinator::go_on(uint64_t id, Operation& op) {
+void Coordinator::go_on(Now now, uint64_t id, Operation& op) {
   if (op.quorum.reached()) {
     const bool has_latest_arrived = !op.latest.empty();
     if (op.phase != Phase::kComparing || has_latest_arrived)
       return finish(id, Outcome::kDone, std::move(op.reply));
-    if (op.is_confirming) return make_racks_hold(id, op, versions_of(op));
+    if (op.is_confirming) return make_racks_hold(now, id, op, versions_of(op));
     return op.request.write ? run_reserved(id, op) : run(id, op);
   }
   if (!op.quorum.possible()) return give_up(id, op);
   // A write asks all racks: no other node can take it over while it waits for a slow one.
-  if (op.phase == Phase::kComparing) compare_more(id, op, op.request.write);
+  if (op.phase == Phase::kComparing) compare_more(now, id, op, op.request.write);
 }
 
 // Asks as many more racks as the quorum lacks, or all of them.
-void Coordinator::compare_more(uint64_t id, Operation& op, bool all) {
+void Coordinator::compare_more(Now now, uint64_t id, Operation& op, bool all) {
   for (uint16_t dc = 0; dc < topology_.dcs().size(); ++dc) {
     size_t lacking = op.quorum.lacking_in(dc);
     for (const RackWait& wait : op.racks) {
@@ -118,18 +118,18 @@ void Coordinator::compare_more(uint64_t id, Operation& op, bool all) {
       wait.asked = true;
       if (lacking > 0) --lacking;
       for (const Owed& owed : op.owed) {
-        if (owed.rack == wait.rack) send_compare(id, op, owed.node);
+        if (owed.rack == wait.rack) send_compare(now, id, op, owed.node);
       }
     }
   }
 }
 
 // A rack has reported its versions, and its states that differed are merged.
-void Coordinator::compared(uint64_t id, Operation& op, NodeIndex from, Reported reported) {
+void Coordinator::compared(Now now, uint64_t id, Operation& op, NodeIndex from, Reported reported) {
   op.equal.insert(op.equal.end(), reported.equal.begin(), reported.equal.end());
   op.reported[from] = std::move(reported.versions);
   rack_answered(op, from);
-  go_on(id, op);
+  go_on(now, id, op);
 }
 
 void Coordinator::rack_answered(Operation& op, NodeIndex node) {
@@ -146,11 +146,11 @@ void Coordinator::rack_answered(Operation& op, NodeIndex node) {
   if (is_last) op.quorum.done(rack);
 }
 
-void Coordinator::rack_failed(uint64_t id, Operation& op, NodeIndex node) {
+void Coordinator::rack_failed(Now now, uint64_t id, Operation& op, NodeIndex node) {
   for (const Owed& owed : op.owed) {
     if (owed.node != node) continue;
     op.quorum.failed(owed.rack);
-    return go_on(id, op);
+    return go_on(now, id, op);
   }
 }
 
@@ -196,10 +196,11 @@ void Coordinator::read_ran(Now now, uint64_t id, Operation& op) {
     ++counts_.asked_whole;
     return begin_comparing(now, id, op);
   }
-  make_racks_hold(id, op, current);
+  make_racks_hold(now, id, op, current);
 }
 
-void Coordinator::make_racks_hold(uint64_t id, Operation& op, const std::vector<Version>& current) {
+void Coordinator::make_racks_hold(Now now, uint64_t id, Operation& op,
+                                  const std::vector<Version>& current) {
   std::vector<NodeIndex> behind;
   for (const auto& [node, reported] : op.reported) {
     if (!holds(op, node, reported, current)) behind.push_back(node);
@@ -220,7 +221,7 @@ void Coordinator::make_racks_hold(uint64_t id, Operation& op, const std::vector<
       if (!op.quorum.is_failed(owed.rack)) send_hold(id, op, owed.node);
     }
   }
-  go_on(id, op);
+  go_on(now, id, op);
 }
 
 void Coordinator::send_hold(uint64_t id, const Operation& op, NodeIndex node) {
@@ -236,13 +237,13 @@ void Coordinator::send_hold(uint64_t id, const Operation& op, NodeIndex node) {
   write_message(MessageKind::kHold, id, body, &outbox_.to_nodes[node]);
 }
 
-void Coordinator::handle_held(NodeIndex from, uint64_t id, const Held& held) {
+void Coordinator::handle_held(Now now, NodeIndex from, uint64_t id, const Held& held) {
   Operation* found = operations_.find(id);
   if (found == nullptr || found->phase != Phase::kHolding) return;
   Operation& op = *found;
-  if (!held.held) return rack_failed(id, op, from);
+  if (!held.held) return rack_failed(now, id, op, from);
   rack_answered(op, from);
-  go_on(id, op);
+  go_on(now, id, op);
 }
 
 }  // namespace dyno

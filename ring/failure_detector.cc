@@ -13,6 +13,7 @@ void FailureDetector::link_up(Now now, NodeIndex node) {
   peer.linked = true;
   peer.heard_us = now.mono_us;
   peer.sent_us = 0;
+  peer.round_trips = {};
 }
 
 void FailureDetector::link_down(Now now, NodeIndex node) {
@@ -47,6 +48,7 @@ void FailureDetector::handle_answer(Now now, NodeIndex node, const Heartbeat& an
   int64_t interval_us = std::clamp<int64_t>(now.mono_us - peer.heard_us, 0, kSilenceLeastUs);
   peer.interval_us = std::max(kHeartbeatUs, (peer.interval_us * 7 + interval_us) / 8);
   heard(now, node);
+  peer.round_trips.note(now, round_trip_us);
   bool known = answer.state >= static_cast<uint8_t>(NodeState::kLoading) &&
                answer.state <= static_cast<uint8_t>(NodeState::kRefilling);
   peer.state = known ? static_cast<NodeState>(answer.state) : NodeState::kLoading;

@@ -17,6 +17,7 @@
 
 #include "protocol/peer_message.h"
 #include "ring/machine.h"
+#include "ring/round_trip.h"
 #include "ring/topology.h"
 #include "ring/view.h"
 
@@ -49,6 +50,9 @@ class FailureDetector {
 
   [[nodiscard]] NodeState state_of(NodeIndex node) const { return peers_[node].state; }
   [[nodiscard]] int64_t clock_offset_ms(NodeIndex node) const { return peers_[node].offset_ms; }
+  [[nodiscard]] int64_t least_round_trip_us(NodeIndex node) const {
+    return peers_[node].round_trips.least_us();
+  }
   // The peer's wall clock minus this node's monotonic clock, as of the last heartbeat. It is too
   // large by up to a round trip, and never too small.
   [[nodiscard]] std::optional<int64_t> epoch_ms(NodeIndex node) const {
@@ -70,6 +74,7 @@ class FailureDetector {
     int64_t interval_us = kHeartbeatUs;  // The usual time between answers.
     uint64_t number = 0;
     int64_t round_trip_us = 0;
+    RoundTrip round_trips;  // Since its link is up.
     int64_t offset_ms = 0;
     bool has_offset = false;
     std::optional<int64_t> epoch_ms;

@@ -174,7 +174,7 @@ Handled Lane::handle_own(Now now, NodeIndex node, OwnLink& link, const PeerMessa
       const bool was_full = sender->is_backed_up();
       StreamSender::Acknowledged acks = sender->acknowledge(ack);
       if (!acks.valid) return Handled::kBroken;
-      if (link.window) sender->set_window(link.window->update(now, acks.window_bytes, was_full));
+      if (link.window) pace(now, node, link, acks.window_bytes, was_full);
       coordinator_.handle_acknowledged(now, node, acks);
       return Handled::kDone;
     }
@@ -201,11 +201,17 @@ Handled Lane::handle_own(Now now, NodeIndex node, OwnLink& link, const PeerMessa
         gateways_.refused(now, node, unrelayed.node);
       });
     case MessageKind::kHeld:
-      return take<Held>(
-          message, [&](const Held& held) { coordinator_.handle_held(node, message.id, held); });
+      return take<Held>(message, [&](const Held& held) {
+        coordinator_.handle_held(now, node, message.id, held);
+      });
     default:
       return (message.flags & kSkip) != 0 ? Handled::kDone : Handled::kBroken;
   }
+}
+
+void Lane::pace(Now now, NodeIndex node, OwnLink& link, size_t acked_bytes, bool was_full) {
+  const int64_t round_trip_us = view_->nodes[node].round_trip_us;
+  streams_.to(node)->set_window(link.window->update(now, round_trip_us, acked_bytes, was_full));
 }
 
 // Requests that wait for the frame learn that it was skipped.
@@ -324,9 +330,7 @@ void Lane::handle_timeout(Now now) {
       hang_up(now, node, "no welcome in time");
     } else if (link.state == LinkState::kUp) {
       look_at_silence(now, node, link);
-      if (StreamSender* sender = streams_.to(node); link.window) {
-        sender->set_window(link.window->update(now, 0, sender->is_backed_up()));
-      }
+      if (link.window) pace(now, node, link, 0, streams_.to(node)->is_backed_up());
     }
   }
   if (now.mono_us >= next_mark_us_) {

@@ -233,6 +233,8 @@ class Lane {
   void dial(NodeIndex node, OwnLink& link);
   [[nodiscard]] bool is_last_address(NodeIndex node, const OwnLink& link) const;
   void follow_addresses(Now now, const View& before);
+  // REQUIRES: the link has a window. See WanWindow::update().
+  void pace(Now now, NodeIndex node, OwnLink& link, size_t acked_bytes, bool was_full);
   void look_at_silence(Now now, NodeIndex node, OwnLink& link);
   Handled handle_own(Now now, NodeIndex node, OwnLink& link, const PeerMessage& message);
   bool handle_welcome(Now now, NodeIndex node, OwnLink& link, const PeerMessage& message);

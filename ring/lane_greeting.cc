@@ -200,9 +200,8 @@ bool Lane::handle_welcome(Now now, NodeIndex node, OwnLink& link, const PeerMess
     return true;
   }
   if (sender != nullptr && is_far(node)) {
-    const int64_t greeted_us = link.again_us - options_.handshake_us;
-    link.window.emplace(now, now.mono_us - greeted_us, options_.stream.window_bytes_max);
-    sender->set_window(link.window->bytes());
+    link.window.emplace(now, options_.stream.window_bytes_max);
+    pace(now, node, link, 0, false);
   }
   link.state = LinkState::kUp;
   link.pause_us = options_.dial_again_first_us;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // How many bytes a pull may ask of one peer at once: as many as arrive within kQueueUs more than
-// the quickest answer took. So answers are in time however slow the line is, and they wait in front
+// a round trip. So answers are in time however slow the line is, and they wait in front
 // of it for less long than streams do (wan_window.h), which therefore come first.
 #pragma once
 
@@ -23,12 +23,10 @@ class PullWindow {
   explicit PullWindow(bool is_far = false) : bytes_(is_far ? 4 * kLeastBytes : kMostBytes) {}
 
   [[nodiscard]] size_t bytes() const { return bytes_; }
-  // Any answer has come so long after its question.
-  void note_answer(int64_t took_us) { quickest_us_ = std::min(quickest_us_, took_us); }
+  void set_round_trip(int64_t us) { round_trip_us_ = us; }
   // All answers to what was asked at once have come.
   void note_step(size_t answered_bytes, int64_t took_us) {
-    note_answer(took_us);
-    const int64_t span_us = quickest_us_ + kQueueUs;
+    const int64_t span_us = round_trip_us_ + kQueueUs;
     if (took_us <= span_us && answered_bytes < bytes_ / 4) return;
     scale(static_cast<double>(span_us) / static_cast<double>(took_us + 1));
   }
@@ -41,7 +39,7 @@ class PullWindow {
   }
 
   size_t bytes_;
-  int64_t quickest_us_ = kNever;
+  int64_t round_trip_us_ = 0;
 };
 
 }  // namespace dyno

@@ -230,6 +230,7 @@ void Steward::look_at_peers(Now now) {
       completeness_.peer_seen(node);
     }
     tell_bootstrap(node);
+    anti_entropy_.set_round_trip(node, detector_.least_round_trip_us(node));
     anti_entropy_.set_silent(node, detector_.state_of(node) == NodeState::kDown);
     if (!detector_.is_due(now, node)) continue;
     write_heartbeat(MessageKind::kHeartbeat, 0, node, detector_.heartbeat(now, node),
@@ -463,6 +464,7 @@ void Steward::make_view() {
     seen.complete = node == self_ ? completeness_.complete() : completes_[node];
     seen.survives = survives_[node];
     seen.former = formers_[node];
+    seen.round_trip_us = detector_.least_round_trip_us(node);
     view->nodes.push_back(seen);
   }
   view->published = published_;

@@ -59,6 +59,7 @@ struct View {
     // does not pass over writes that were lost with it.
     Stamp survives = 0;
     FormerProcess former = {};
+    int64_t round_trip_us = 0;  // See round_trip.h.
 
     [[nodiscard]] ProcessId process() const { return {incarnation, draw}; }
     [[nodiscard]] bool is_being_filled() const {

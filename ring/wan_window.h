@@ -30,32 +30,26 @@ class WanWindow {
 
   // `limit_bytes` is the stream's own bound. A quarter of it is left for the frames that streams
   // share beyond their windows (gateways.h).
-  WanWindow(Now now, int64_t round_trip_us, size_t limit_bytes)
-      : span_us_(kQueueUs + 2 * round_trip_us),
-        least_bytes_(std::min(
-            static_cast<size_t>(kFirstBytes + kSlowBytesPerMs * round_trip_us / kMicrosPerMs),
-            limit_bytes / 4)),
-        most_bytes_(limit_bytes - limit_bytes / 4),
-        updated_us_(now.mono_us) {}
+  WanWindow(Now now, size_t limit_bytes) : limit_bytes_(limit_bytes), updated_us_(now.mono_us) {}
 
-  [[nodiscard]] size_t bytes() const {
-    return std::min(least_bytes_ + static_cast<size_t>(proven_bytes_), most_bytes_);
-  }
   // Called for every ack, and now and then without one. `was_full`: frames have waited for room.
-  // Returns bytes().
-  [[nodiscard]] size_t update(Now now, size_t acked_bytes, bool was_full) {
+  // Returns the window.
+  [[nodiscard]] size_t update(Now now, int64_t round_trip_us, size_t acked_bytes, bool was_full) {
+    const int64_t span_us = kQueueUs + 2 * round_trip_us;
     const auto passed_us = static_cast<double>(now.mono_us - updated_us_);
     const auto kept = [&](int64_t us) { return std::exp(-passed_us / static_cast<double>(us)); };
     updated_us_ = now.mono_us;
-    recent_bytes_ = recent_bytes_ * kept(span_us_) + static_cast<double>(acked_bytes);
-    proven_bytes_ = std::max(proven_bytes_ * kept(was_full ? span_us_ : kMemoryUs), recent_bytes_);
-    return bytes();
+    recent_bytes_ = recent_bytes_ * kept(span_us) + static_cast<double>(acked_bytes);
+    proven_bytes_ = std::max(proven_bytes_ * kept(was_full ? span_us : kMemoryUs), recent_bytes_);
+    const auto least_bytes =
+        static_cast<size_t>(kFirstBytes + kSlowBytesPerMs * round_trip_us / kMicrosPerMs);
+    const size_t quarter = limit_bytes_ / 4;
+    return std::min(std::min(least_bytes, quarter) + static_cast<size_t>(proven_bytes_),
+                    limit_bytes_ - quarter);
   }
 
  private:
-  int64_t span_us_;
-  size_t least_bytes_;
-  size_t most_bytes_;
+  size_t limit_bytes_;
   int64_t updated_us_;
   double recent_bytes_ = 0;
   double proven_bytes_ = 0;  // The most that recent_bytes_ was, fading.
