@@ -4,9 +4,9 @@
 //
 // A node that lags gets a key's whole state in the answer to each read of it. Those answers may
 // fill the line, come too late for their reads, and hold up the streams, so that the node lags for
-// as long as it is read. So once answers have been slow for a while, only as many are asked for as are
-// likely to bring `slow_bytes`, and more again with each quick one. A read that has waited often
-// finds that an earlier answer has brought its key. Answers without states cost nothing.
+// as long as it is read. So once answers have been slow for a while, only as many are asked for as
+// are likely to bring `slow_bytes`, and more again with each quick one. A read that has waited
+// often finds that an earlier answer has brought its key. Answers without states cost nothing.
 #pragma once
 
 #include <algorithm>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How many bytes a pull may ask of one peer at once: as many as arrive within kQueueUs more than
-// a round trip. So answers are in time however slow the line is, and they wait in front
-// of it for less long than streams do (wan_window.h), which therefore come first.
+// How many bytes a pull may ask of one peer at once: as many as arrive within kQueueUs more than a
+// round trip. So answers are in time however slow the line is, and they wait in front of it for
+// less long than streams do (wan_window.h), which therefore come first.
 #pragma once
 
 #include <algorithm>
