@@ -152,14 +152,19 @@ TEST_CASE("the memory of a frame counts once, for as long as any stream has it")
   CHECK(memory_bytes() == 0);
 }
 
-TEST_CASE("streams that stand at different places meet again") {
-  Near near;
+// Nodes 3 and 5 have two frames, which node 4 is to be sent again.
+void leave_4_behind(Near& near) {
   near.publish(1);
   near.publish(2);
   CHECK(near.fill() == "3: 7 7");
   near.acknowledge(3, 2);
   near.acknowledge(5, 2);
   near.streams->to(4)->rewind();
+}
+
+TEST_CASE("streams that stand at different places meet again") {
+  Near near;
+  leave_4_behind(near);
   near.publish(3);
   CHECK(near.fill() == "3: 2 2 7");
 }
@@ -228,12 +233,7 @@ TEST_CASE("while the line carries nothing, the last gateway is kept") {
 
 TEST_CASE("a stream waits for one that is close behind only if it is late itself") {
   Near near;
-  near.publish(1);
-  near.publish(2);
-  CHECK(near.fill() == "3: 7 7");
-  near.acknowledge(3, 2);
-  near.acknowledge(5, 2);
-  near.streams->to(4)->rewind();
+  leave_4_behind(near);
   near.streams->to(4)->set_window(1);
   near.publish(3);
   SUBCASE("in time") {
