@@ -10,17 +10,15 @@ import sys
 
 import resp_client
 import tally
-from server_process import free_port
+from server_process import claim_ports
 from tally import PATIENCE, require, same
 
 SCRIPT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "scripts", "ring")
 
 
 def base_port():
-    """One whose nodes have no ports that the system gives to those who dial out."""
-    while (port := free_port()) > 29000:
-        pass
-    return port
+    """The ports for nodes and for HTTP follow from it, and must be this program's too."""
+    return claim_ports(offsets=(0, 1000, 2000))
 
 
 def started(server, port):
@@ -34,9 +32,10 @@ def starts_and_stops(server):
     said = []
     for line in ring.stdout:
         said.append(line)
-        if "Ctrl-C stops them" in line or "failed" in line:
+        if "Ctrl-C stops them" in line:
             break
     try:
+        require("Ctrl-C stops them" in "".join(said), "".join(said))
         with resp_client.Client(port) as client:
             same(client.must("SET", "k", "v"), b"OK")
     finally:

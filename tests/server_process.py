@@ -7,6 +7,7 @@ under the temporary directory, and is ended, if need be killed, when the `with` 
 Its output is kept in `log_path` until then, and shown when it did not start or crashed.
 """
 
+import contextlib
 import os
 import random
 import re
@@ -25,19 +26,22 @@ PORTS_AT_ONCE = 100
 PORTS = []  # Those of this program that were not given out yet.
 
 
-def claim_ports():
-    """Ports that no other test program gives out, since some run at the same time: between the
-    choice of a port and the start of its server, or while that is down, it looks free to all."""
+def claim_ports(offsets=(0,)):
+    """The first of PORTS_AT_ONCE ports that no other test program gives out, nor those that lie
+    `offsets` above them. Some programs run at the same time, and between the choice of a port and
+    the start of its server, or while that is down, it looks free to all."""
     while True:
-        first = random.randrange(20000, 32000, PORTS_AT_ONCE)
-        claim = socket.socket(socket.AF_UNIX)
-        try:
-            claim.bind("\0dyno-test-ports-%d" % first)
-        except OSError:
-            claim.close()
-            continue
-        claim.detach()  # It stays open, and its name taken, until the program ends.
-        return random.sample(range(first, first + PORTS_AT_ONCE), PORTS_AT_ONCE)
+        first = random.randrange(20000, 32000 - max(offsets), PORTS_AT_ONCE)
+        with contextlib.ExitStack() as stack:
+            claims = [stack.enter_context(socket.socket(socket.AF_UNIX)) for _ in offsets]
+            try:
+                for claim, offset in zip(claims, offsets):
+                    claim.bind("\0dyno-test-ports-%d" % (first + offset))
+            except OSError:
+                continue
+            for claim in claims:
+                claim.detach()  # It stays open, and its name taken, until the program ends.
+        return first
 
 
 def free_port():
@@ -45,7 +49,8 @@ def free_port():
     sometimes get one twice, and that the system gives to nobody who dials out meanwhile."""
     while True:
         if not PORTS:
-            PORTS.extend(claim_ports())
+            first = claim_ports()
+            PORTS.extend(random.sample(range(first, first + PORTS_AT_ONCE), PORTS_AT_ONCE))
         port = PORTS.pop()
         with socket.socket() as probe:
             try:
