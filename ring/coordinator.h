@@ -438,8 +438,8 @@ class Coordinator {
   std::vector<Met> met_;  // By node: its present process.
   struct Comparisons {
     CompareWindow window;
-    std::deque<uint64_t> deferred =
-        {};  // Reads that wait for room in it, and some that have ended.
+    // Reads that wait for room in it, and some that have ended.
+    std::deque<uint64_t> deferred = {};
   };
   std::vector<Comparisons> comparisons_;  // By node.
   std::vector<Quorum> quorums_;           // By level, with nothing done yet.

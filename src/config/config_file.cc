@@ -19,6 +19,8 @@
 #include <toml.hpp>
 #include <utility>
 
+#include "src/folder_sync.h"
+
 namespace dyno {
 namespace {
 
@@ -273,17 +275,6 @@ std::optional<Splice> add_to_section(const std::string& source, const ConfigDocu
   return Splice{line_end, 0, "\n" + (header ? "" : section + ".") + assignment};
 }
 
-// A file's new name outlives a loss of power only when its folder is synced.
-std::optional<std::string> sync_folder(const std::filesystem::path& folder) {
-  const int fd = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  // A folder may be writable and not readable.
-  if (fd < 0) return std::nullopt;
-  const int error = ::fsync(fd) == 0 ? 0 : errno;
-  ::close(fd);
-  if (error == 0 || error == EINVAL) return std::nullopt;
-  return std::strerror(error);
-}
-
 }  // namespace
 
 ConfigDocument parse_config_document(const std::string& source) {
@@ -384,7 +375,13 @@ std::optional<std::string> replace_config_file(const std::string& name, std::str
   ok = ok && ::fsync(fd) == 0;
   int error = errno;
   ok = ::close(fd) == 0 && ok;
-  if (ok && ::rename(beside.c_str(), path.c_str()) == 0) return sync_folder(file.parent_path());
+  if (ok && ::rename(beside.c_str(), path.c_str()) == 0) {
+    const std::error_code synced = sync_folder(file.parent_path());
+    // A folder may be writable and not readable, and some file systems sync none.
+    const bool is_excused =
+        synced == std::errc::permission_denied || synced == std::errc::invalid_argument;
+    return synced && !is_excused ? std::optional(synced.message()) : std::nullopt;
+  }
   if (ok) error = errno;
   ::unlink(beside.c_str());
   return std::strerror(error);

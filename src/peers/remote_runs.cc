@@ -128,12 +128,11 @@ void RemoteRuns::start(Outbox::Run& run) {
   if (has_too_many_replies()) return refuse(run, kTooManyReplies);
   if (!current_) current_ = std::make_unique<Job>();
   current_->run = std::move(run);
-  current_->is_late = false;
   if (!parked_.empty() || is_full() || is_out_of_time() || LoopDrivers::are_crowded()) {
     note_needs(*current_);
     if (has_to_wait(*current_)) return park(std::move(current_));
   }
-  try_current();
+  try_current(/*is_late=*/false);
 }
 
 void RemoteRuns::retry(std::unique_ptr<Job> job) {
@@ -142,10 +141,10 @@ void RemoteRuns::retry(std::unique_ptr<Job> job) {
     return refuse(job->run, kTooManyReplies);
   AwaitedValue& awaited = job->progress.awaited;
   if (awaited.request != 0 && !node_.server().spill()->is_reading(awaited)) awaited = {};
-  job->is_late = ring_now().mono_us > job->run.begins_by_us;
-  if (!job->is_late && (awaited.request != 0 || has_to_wait(*job))) return park(std::move(job));
+  const bool is_late = ring_now().mono_us > job->run.begins_by_us;
+  if (!is_late && (awaited.request != 0 || has_to_wait(*job))) return park(std::move(job));
   current_ = std::move(job);
-  try_current();
+  try_current(is_late);
 }
 
 void RemoteRuns::note_needs(Job& job) {
@@ -210,7 +209,7 @@ void RemoteRuns::park(std::unique_ptr<Job> job) {
   if (!is_coming) thread_.disk_moved();
 }
 
-void RemoteRuns::try_current() {
+void RemoteRuns::try_current(bool is_late) {
   began_us_ = monotonic_us();
   if (!session_) session_ = make_session();
   if (!WrittenFrames::empty()) lane_.publish(WrittenFrames::take());
@@ -220,6 +219,7 @@ void RemoteRuns::try_current() {
   const uint64_t position = WriteLog::position_of_thread();
   session.disk_asks = job.progress.disk_asks;
   Attempt attempt;
+  attempt.is_late = is_late;
   Progress& made = attempt.progress;
   made.before = store_.clock();
   const auto facts = decode_session_facts(job.run.context);
@@ -358,8 +358,8 @@ void RemoteRuns::run_requests(Client& session, const SessionFacts& facts, const 
     }
     const size_t replied = session.out.size();
     session.reply.set_bytes_max(replied + kReplyBytesMax);
-    if (job.is_late || earlier_bytes + replied > kRunReplyBytesMax) {
-      session.reply.error(job.is_late ? kTooLate : kTooManyReplies);
+    if (attempt->is_late || earlier_bytes + replied > kRunReplyBytesMax) {
+      session.reply.error(attempt->is_late ? kTooLate : kTooManyReplies);
     } else if (!parser.args().empty()) {
       run_command(session, parser.args(), now_ms, attempt);
     }

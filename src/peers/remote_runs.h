@@ -94,6 +94,7 @@ class RemoteRuns {
   struct Attempt {
     Ran ran = Ran::kDone;
     size_t ran_bytes = 0;  // Of the requests that are done with.
+    bool is_late = false;  // The remaining commands are refused.
     bool has_loop = true;
     bool keeps_loop = false;  // However long it takes.
     Progress progress;
@@ -109,7 +110,6 @@ class RemoteRuns {
     Outbox::Run run;
     Progress progress;
     std::optional<Away> away;
-    bool is_late = false;  // Its remaining commands are refused.
     // These are set by note_needs().
     std::vector<SlotIndex> slots;
     bool needs_memory = false;
@@ -130,7 +130,7 @@ class RemoteRuns {
   [[nodiscard]] bool has_to_wait(const Job& job) const;
   void park(std::unique_ptr<Job> job);
   // Runs current_, and parks it if it has to wait.
-  void try_current();
+  void try_current(bool is_late);
   // Tells the lane the result. False: the job keeps the commands that have not run, and must wait.
   [[nodiscard]] bool conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& session);
   void take_back(Job& job, Attempt attempt);

@@ -16,6 +16,7 @@
 #include "engine/commands/function_dump.h"
 #include "engine/system_clock.h"
 #include "protocol/number.h"
+#include "src/folder_sync.h"
 #include "src/key_slots.h"
 #include "src/network/client.h"
 #include "src/peers/ring_node.h"
@@ -60,16 +61,6 @@ std::string identity_of(const Config& config) {
          ", data center " + ring.dc.get() + ", rack " + ring.rack.get() + ", hash seed " +
          std::to_string(ring.hash_seed.load()) + (ring.redis_cluster ? ", redis_cluster" : "") +
          (ring.hash == RingHash::kMurmur ? ", murmur" : "");
-}
-
-// When it returns, the folder's names are on disk.
-std::error_code sync_folder(const std::filesystem::path& folder) {
-  int fd = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return {errno, std::generic_category()};
-  std::error_code error;
-  if (::fsync(fd) != 0) error.assign(errno, std::generic_category());
-  ::close(fd);
-  return error;
 }
 
 // Puts `fresh` in the place of `wanted`, which is complete at every instant, old or new. The old
