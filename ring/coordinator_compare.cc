@@ -33,6 +33,8 @@ constexpr size_t kStatesBytesMax = kBodyBytesMax / 4 * 3;
 }  // namespace
 
 void Coordinator::send_compare(Now now, uint64_t id, const Operation& op, NodeIndex node) {
+  // The operation knows of that (lose()). The window would wait for the answer for ever.
+  if (!linked_[node]) return;
   if (compares_for_read(op)) {
     auto& [window, deferred] = comparisons_[node];
     while (!deferred.empty() && !operations_.contains(deferred.front())) deferred.pop_front();

@@ -201,6 +201,32 @@ TEST_CASE("an answer to the first question of a read is none to its second") {
   CHECK(ring.answers == std::vector<std::string>{"0 newest"});
 }
 
+TEST_CASE("a link that breaks before a read asks again leaves no question open") {
+  LaneOptions options;
+  options.coordinator.slow_state_bytes = 1;
+  SmallRing ring(options);
+  const auto first = static_cast<NodeIndex>(1 + slot_of(token_of("a", 0)) % 2);
+  const auto second = static_cast<NodeIndex>(3 - first);
+  ring.stores[first]->registers["a"] = {512, "value"};
+  ring.stores[0]->needed_whole = {"a"};
+  ring.hold(second, 0);
+  ring.begin(0, "a?", Level::kDcQuorum);
+  ring.cut(0, first);
+  ring.pass(30);
+  REQUIRE(ring.lanes[0]->coordinator().counts().asked_again == 1);
+  ring.stores[0]->needed_whole.clear();
+  ring.release();
+  ring.join(0, first);
+  ring.pass(1000);
+  ring.cut(0, second);
+  // Each answer would seem to be that to the question before it, and so to be slow.
+  for (Stamp stamp = 1024; stamp < 4096; stamp += 256) {
+    ring.pass(200);
+    ring.stores[first]->registers["a"] = {stamp, "value"};
+    CHECK(ring.ask(0, "a?", Level::kDcQuorum) == "0 value");
+  }
+}
+
 TEST_CASE("a value that changes faster than it is pulled is pulled now and then") {
   SmallRing ring;
   const Coordinator& coordinator = ring.lanes[1]->coordinator();

@@ -108,6 +108,13 @@ class RegisterStore : public Store {
   Exported export_rest(const RequestKey& key, HistoryPlace* place, std::string* frames) override {
     return huge.contains(key.name) ? Exported::kTooLarge : Store::export_rest(key, place, frames);
   }
+  Applied apply_rest(const RequestKey& key, NodeIndex, HistoryPlace, uint32_t,
+                     std::string_view frames) override {
+    if (!needed_whole.contains(key.name)) return apply_state(frames);
+    Applied applied;
+    applied.to_pull.emplace_back(0, key.name);
+    return applied;
+  }
   SlotDigest digest(SlotIndex slot, TokenRange, bool) override {
     SlotDigest digest;
     for (const auto& [key, reg] : registers) {
@@ -168,6 +175,7 @@ class RegisterStore : public Store {
   Stamp latest_accepted = ~Stamp{0};     // Later stamps are refused, as too far in the future.
   std::set<std::string> away;            // Keys whose values are on disk.
   std::set<std::string> huge;            // Keys that are too large for a comparison.
+  std::set<std::string> needed_whole;    // Keys for which a comparison has to ask again.
   std::set<std::string> patched;         // Keys whose writes cannot be merged, only pulled.
   std::set<std::string> expired;         // Those of them that a deadline has emptied.
   bool waits_after_expiry = false;       // The rest of the next such frame is on disk.
