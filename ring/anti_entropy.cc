@@ -37,8 +37,7 @@ void AntiEntropy::link_up(Now now, NodeIndex node, bool sums_ranges) {
   if (found == peers_.end()) return;
   found->second.linked = true;
   found->second.sums_ranges = sums_ranges;
-  found->second.window =
-      PullWindow(topology_.node(node).dc_index != topology_.node(self_).dc_index);
+  found->second.window = PullWindow(is_far(node));
   abort(now, found->second);
   found->second.not_before_us = now.mono_us;
 }
@@ -107,6 +106,7 @@ void AntiEntropy::start(Now now, NodeIndex node, Peer& peer, bool background) {
   round.background = background;
   round.full = background || peer.wants_all;
   round.watermark = watermark_;
+  round.has_served = peer.serves;
   if (background) note_busy(now, peer, round);
   SlotSet slots;
   for (const auto& [lane, dirty] : peer.wants_dirty) {
@@ -188,11 +188,9 @@ void AntiEntropy::ask_next(Now now, NodeIndex node, Peer& peer) {
 }
 
 int64_t AntiEntropy::rate_from(NodeIndex node) const {
-  const uint16_t dc = topology_.node(self_).dc_index;
-  if (topology_.node(node).dc_index == dc || options_.wan_bytes_per_second == 0) {
-    return options_.bytes_per_second;
-  }
+  if (!is_far(node) || options_.wan_bytes_per_second == 0) return options_.bytes_per_second;
   // Every rack of this data center may be pulling from that node.
+  const uint16_t dc = topology_.node(self_).dc_index;
   const int64_t share = options_.wan_bytes_per_second / std::ssize(topology_.dcs()[dc].racks);
   return std::clamp<int64_t>(share, 1, options_.bytes_per_second);
 }
@@ -221,15 +219,14 @@ size_t AntiEntropy::keys_at_once(NodeIndex node, const Place& place) const {
 
 void AntiEntropy::ask_pulls(Now now, NodeIndex node, Round& round) {
   round.answered_bytes = 0;
-  // States in pieces come last, so that nothing else waits for them, and one at a time: the other
-  // node keeps only the one that it was last asked for.
-  auto is_plain = [](const Place& place) { return place.piece.size == 0; };
+  // States in pieces come first, one at a time, and the latest first: the other node keeps only the
+  // one that it was last asked for.
   size_t count = std::min(round.pulls_at_once, round.listed.size());
-  if (!std::all_of(round.listed.begin(), round.listed.end(), is_plain)) {
-    const auto begun = std::stable_partition(round.listed.begin(), round.listed.end(), is_plain);
-    if (begun == round.listed.begin()) std::swap(round.listed.front(), round.listed.back());
-    const auto plain = static_cast<size_t>(begun - round.listed.begin());
-    count = std::clamp<size_t>(plain, 1, count);
+  const auto begun = std::find_if(round.listed.rbegin(), round.listed.rend(),
+                                  [](const Place& place) { return place.piece.size != 0; });
+  if (begun != round.listed.rend()) {
+    std::swap(round.listed.front(), *begun);
+    count = 1;
     // It may be the smaller room that has made pieces of them.
     round.pulls_at_once = std::min(round.pulls_at_once, kPullsAtOnce);
   }
@@ -463,7 +460,8 @@ void AntiEntropy::pulled(Now now, NodeIndex from, Round& round, const PullAnswer
   round.listed.pop_front();
   size_t asked = keys_at_once(from, place);
   StatePart part;
-  const bool awaits_piece = place.piece.size != 0 && !place.has_all();
+  const bool is_piece = place.piece.size != 0;
+  const bool awaits_piece = is_piece && !place.has_all();
   const bool is_good = read_extension(answer.extensions, kPartTag, &part) &&
                        answer.next_skip <= asked &&
                        (answer.next_skip != 0 || !part.place.empty() || awaits_piece);
@@ -479,7 +477,8 @@ void AntiEntropy::pulled(Now now, NodeIndex from, Round& round, const PullAnswer
   round.answered_bytes += answer.states.size();
   if (place.pulled < place.hashes.size()) round.listed.push_back(std::move(place));
   if (!round.questions.empty()) return;
-  if (round.answered_bytes < flight_bytes(from) / 2) {
+  // After a short last piece, two large states would be begun at once, and one of them in vain.
+  if (round.answered_bytes < flight_bytes(from) / 2 && !is_piece) {
     round.pulls_at_once = std::min(2 * round.pulls_at_once, questions_max(from));
   } else if (round.answered_bytes > flight_bytes(from)) {
     round.pulls_at_once = std::max<size_t>(round.pulls_at_once / 2, 1);
@@ -489,11 +488,12 @@ void AntiEntropy::pulled(Now now, NodeIndex from, Round& round, const PullAnswer
 }
 
 void AntiEntropy::pace(Now now, NodeIndex from, Round& round, int64_t most_us) {
-  peers_[from].window.note_step(round.answered_bytes, now.mono_us - round.asked_us);
+  Peer& peer = peers_[from];
+  peer.window.note_step(peer.round_trip_us, round.answered_bytes, now.mono_us - round.asked_us);
   const int64_t cost_us =
       std::min(static_cast<int64_t>(round.answered_bytes) * 1'000'000 / rate_from(from), most_us);
   if (cost_us > kMicrosPerMs) return pause(round, now.mono_us + cost_us);
-  ask_next(now, from, peers_[from]);
+  ask_next(now, from, peer);
 }
 
 void AntiEntropy::end(Now now, NodeIndex node, Peer& peer) {
@@ -509,7 +509,7 @@ void AntiEntropy::end(Now now, NodeIndex node, Peer& peer) {
     outbox_.notes.push_back(SlotsClean{dirty.node, dirty.incarnation, dirty.lane, dirty.epoch});
   }
   if (round.full && !round.background && round.has_known) {
-    pulled_.push_back({node, round.watermark, std::move(round.known)});
+    pulled_.push_back({node, round.watermark, std::move(round.known), round.has_served});
   }
   if (!round.background) return;
   background_us_ = now.mono_us + options_.background_us;
@@ -517,14 +517,14 @@ void AntiEntropy::end(Now now, NodeIndex node, Peer& peer) {
   if (!round.lacks_states) peer.busy = std::move(round.differed);
 }
 
-void AntiEntropy::set_silent(NodeIndex node, bool is_silent) {
+void AntiEntropy::heard(NodeIndex node, NodeState state, int64_t round_trip_us) {
   auto found = peers_.find(node);
-  if (found != peers_.end()) found->second.is_silent = is_silent;
-}
-
-void AntiEntropy::set_round_trip(NodeIndex node, int64_t us) {
-  auto found = peers_.find(node);
-  if (found != peers_.end()) found->second.window.set_round_trip(us);
+  if (found == peers_.end()) return;
+  Peer& peer = found->second;
+  peer.round_trip_us = round_trip_us;
+  peer.is_silent = state == NodeState::kDown;
+  if (!peer.is_silent) peer.serves = state > NodeState::kLoading;
+  if (peer.round) peer.round->has_served &= peer.serves;
 }
 
 void AntiEntropy::put_off(Now now) {

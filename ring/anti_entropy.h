@@ -49,6 +49,7 @@
 #include "ring/slot_set.h"
 #include "ring/store.h"
 #include "ring/topology.h"
+#include "ring/view.h"
 
 namespace dyno {
 
@@ -102,6 +103,7 @@ class AntiEntropy {
     NodeIndex node = kNoNode;
     Stamp watermark = 0;  // The value of set_watermark() when it began.
     std::vector<KnownNode> known;
+    bool has_served = false;  // The peer was beyond kLoading from its beginning to its end.
   };
 
   AntiEntropy(const Topology& topology, NodeIndex self, const AntiEntropyOptions& options,
@@ -110,9 +112,8 @@ class AntiEntropy {
   // Whether the node has started with data, and does not serve yet. Ends by itself after kHintsUs.
   void take_hints(bool takes) { takes_hints_ = takes; }
   [[nodiscard]] bool takes_hints() const { return takes_hints_; }
-  // The hints of a silent peer are not waited for.
-  void set_silent(NodeIndex node, bool is_silent);
-  void set_round_trip(NodeIndex node, int64_t us);
+  // What the failure detector knows. The hints of a silent peer are not waited for.
+  void heard(NodeIndex node, NodeState state, int64_t round_trip_us);
   // Called again and again while a stream to this node lags: background pulls wait.
   void put_off(Now now);
   // `sums_ranges`: the peer has Feature::kSumsRanges.
@@ -198,6 +199,7 @@ class AntiEntropy {
     std::vector<SlotsDirty> dirty;      // Streams to notify at the end.
     std::vector<KnownNode> known;
     bool has_known = false;
+    bool has_served = false;  // As in Pulled.
     Step step = Step::kPause;
     std::deque<uint64_t> questions;  // Not answered yet.
     size_t ranges_asked = 0;         // By the last question about ranges.
@@ -212,9 +214,11 @@ class AntiEntropy {
   struct Peer {
     bool linked = false;
     bool is_silent = false;
+    bool serves = false;  // When it last spoke.
     bool allowed = true;
     bool sums_ranges = false;
     uint32_t incarnation = 0;
+    int64_t round_trip_us = 0;
     PullWindow window;
     std::optional<Round> round;
     // What the next pull must cover.
@@ -249,6 +253,9 @@ class AntiEntropy {
   [[nodiscard]] Round* find_awaited(Now now, NodeIndex from, uint64_t id, Step step);
   [[nodiscard]] Round* awaited(Now now, NodeIndex from, uint64_t id, Step step);
   void pulled(Now now, NodeIndex from, Round& round, const PullAnswer& answer);
+  [[nodiscard]] bool is_far(NodeIndex node) const {
+    return topology_.node(node).dc_index != topology_.node(self_).dc_index;
+  }
   // In bytes per second.
   [[nodiscard]] int64_t rate_from(NodeIndex node) const;
   [[nodiscard]] size_t flight_bytes(NodeIndex node) const;

@@ -39,14 +39,18 @@ void Bootstrap::heard(NodeIndex node, NodeState state, bool can_fill, bool is_tr
   peer.unreachable = false;
   peer.silent_us = -1;
   const bool is_loading = state == NodeState::kLoading;
+  peer.has_restarted = is_loading && (peer.has_restarted || peer.is_owing());
+  if (peer.has_restarted) peer.donor = false;
   const bool serves = !is_loading && is_trusted;
   peer.distrusted = !is_loading && !is_trusted;
   // A peer that began empty, and was filling its memory, is no donor: it has only what others had.
   const bool is_new = !peer.settled || peer.expected;
   const bool may_give = needs_donor_ || awaits_all_ || (is_new && (!filled_ || alone_));
   if (may_give && serves) peer.donor = true;
-  peer.is_partial |= peer.donor && !peer.pulled && !is_complete;
-  peer.expected = began_empty_ && is_new && !serves && (peer.has_data || peer.distrusted);
+  peer.is_partial |= peer.is_owing() && !is_complete;
+  peer.expected = peer.has_restarted ||
+                  (began_empty_ && is_new && !serves && (peer.has_data || peer.distrusted));
+  if (!peer.expected) peer.expected_us = -1;
   peer.is_fellow |= is_new && peer.has_data && !began_empty_ && awaits_fellows_;
   peer.is_trusted = is_trusted;
   peer.settled = true;
@@ -59,9 +63,12 @@ void Bootstrap::unreachable(NodeIndex node) {
   found->second.unreachable = true;
 }
 
-void Bootstrap::pulled(NodeIndex node) {
+void Bootstrap::pulled(NodeIndex node, bool has_served) {
   auto found = peers_.find(node);
-  if (found != peers_.end()) found->second.pulled = true;
+  if (found == peers_.end()) return;
+  Peer& peer = found->second;
+  peer.pulled = true;
+  peer.has_filled |= peer.donor && has_served;
 }
 
 void Bootstrap::begin_anew(Now now) {
@@ -69,13 +76,13 @@ void Bootstrap::begin_anew(Now now) {
   needs_donor_ = true;
   anew_us_ = now.mono_us;
   for (auto& [node, peer] : peers_) {
-    peer.pulled = peer.donor = peer.is_partial = peer.is_fellow = false;
+    peer.pulled = peer.has_filled = peer.donor = peer.is_partial = peer.is_fellow = false;
   }
 }
 
 void Bootstrap::keep_out(Now now) {
   const bool has_donor = std::any_of(peers_.begin(), peers_.end(), [](const auto& entry) {
-    return entry.second.has_filled() || (entry.second.donor && entry.second.there);
+    return entry.second.has_filled || (entry.second.donor && entry.second.there);
   });
   if (filled_ || has_donor) return;
   postpone(now);
@@ -86,7 +93,7 @@ bool Bootstrap::expects_donor(Now now) const {
   std::vector<NodeIndex> donors;
   bool expects = false;
   for (const auto& [node, peer] : peers_) {
-    if (peer.pulled) donors.push_back(node);
+    if (peer.has_filled) donors.push_back(node);
     expects |= peer.expected && peer.there &&
                (peer.distrusted || now.mono_us - peer.expected_us < kLongPatienceUs);
   }
@@ -95,7 +102,7 @@ bool Bootstrap::expects_donor(Now now) const {
 
 bool Bootstrap::lacks(Now now) const {
   const bool has_some = std::any_of(peers_.begin(), peers_.end(),
-                                    [](const auto& entry) { return entry.second.has_filled(); });
+                                    [](const auto& entry) { return entry.second.has_filled; });
   if (has_some && is_planted(PlantedFault::kOneDonor)) return false;
   const int64_t patience_us = has_some ? kPatienceUs : kLongPatienceUs;
   std::vector<NodeIndex> near;
@@ -106,7 +113,7 @@ bool Bootstrap::lacks(Now now) const {
     const bool is_awaited = is_to_pull(peer) && may_come;
     if (is_awaited && peer.near) return true;
     awaits_far |= is_awaited;
-    if (peer.near && peer.donor && peer.pulled && !peer.is_partial) near.push_back(node);
+    if (peer.near && peer.has_filled && !peer.is_partial) near.push_back(node);
   }
   return awaits_far && (needs_donor_ || !topology_.is_covered(self_, near));
 }
@@ -129,16 +136,16 @@ void Bootstrap::handle_timeout(Now now) {
   }
   if (filled_) return;
   const bool any_donor = std::ranges::any_of(peers_, [](const auto& entry) {
-    return entry.second.has_filled() && !entry.second.is_partial;
+    return entry.second.has_filled && !entry.second.is_partial;
   });
   if ((!all_settled || !unheard_.empty()) && !is_grace_over) return;
   if (needs_donor_ && !may_begin_again(now)) return;
   if (awaits_all_ && !has_pulled_all()) return;
   filled_ = true;
   needs_donor_ = awaits_all_ = awaits_fellows_ = false;
-  // A donor that fell silent before it could be pulled from may come back.
+  // A donor that fell silent before it could be pulled from may come back, or one may yet serve.
   bool was_missed = std::any_of(peers_.begin(), peers_.end(), [](const auto& entry) {
-    return entry.second.donor && !entry.second.pulled;
+    return entry.second.is_owing() || entry.second.expected;
   });
   alone_ = !any_donor && (!all_settled || was_missed);
 }
@@ -173,7 +180,7 @@ bool Bootstrap::defers(NodeIndex node) const {
   if (filled_ || found == peers_.end() || found->second.near) return false;
   return std::ranges::any_of(peers_, [](const auto& entry) {
     const Peer& peer = entry.second;
-    return peer.near && peer.there && peer.donor && !peer.pulled;
+    return peer.near && peer.there && peer.is_owing();
   });
 }
 
@@ -189,7 +196,7 @@ std::string Bootstrap::describe() const {
   std::string text = filled_ ? (alone_ ? "filled alone" : "filled") : "filling";
   for (const auto& [node, peer] : peers_) {
     if (peer.donor || is_to_pull(peer))
-      text += " " + std::to_string(node) + (peer.pulled ? " pulled" : " to pull");
+      text += " " + std::to_string(node) + (is_to_pull(peer) ? " to pull" : " pulled");
     if (peer.expected && !filled_) text += " " + std::to_string(node) + " expected";
   }
   return text + "\n";

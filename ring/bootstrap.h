@@ -15,9 +15,13 @@
 // begins before every peer has been heard from, or kGraceUs have passed, which outlasts a request.
 // In a ring of up to three racks no read can miss such a write, and pulls begin at once.
 //
-// A node without data also waits for a peer that has data but is no donor yet, as long as some of
-// its keys have no other: for kLongPatienceUs if that peer does not serve, since it may wait for
-// this node in turn; without end if it serves but is not trusted (completeness.h).
+// Only a donor fills a node, and only by a pull during all of which it has served. Other pulls, as
+// for the frontier, may be from a peer that is itself being filled. A donor that restarts before
+// it has filled the node is no donor until it serves again.
+//
+// A node also waits for such a peer, and if it is empty for one that has data but is no donor yet,
+// as long as some of its keys have no other: for kLongPatienceUs if that peer does not serve, since
+// it may wait for this node in turn; without end if it serves but is not trusted (completeness.h).
 //
 // Nodes that start together with data, *fellows*, pull from each other, although none serves: any
 // of them may have been away before all were stopped, and nothing tells which. The whole ring may
@@ -65,7 +69,8 @@ class Bootstrap {
              bool is_complete = true);
   // The peer could not be reached.
   void unreachable(NodeIndex node);
-  void pulled(NodeIndex node);
+  // `has_served`: the peer was beyond kLoading during all of the pull.
+  void pulled(NodeIndex node, bool has_served = true);
   // The node has dropped its data: it stops serving until it is filled again, however long no donor
   // is up. Every serving peer is then a donor; after a while, those that cannot fill it suffice.
   // If only some of its keys have a donor, it waits for kLongPatienceUs.
@@ -91,7 +96,10 @@ class Bootstrap {
   [[nodiscard]] bool may_pull() const { return may_pull_; }
   // The peer is of another data center, and a donor of this one may yet bring the same.
   [[nodiscard]] bool defers(NodeIndex node) const;
-  [[nodiscard]] bool has_pulled(NodeIndex node) const { return peers_.at(node).pulled; }
+  [[nodiscard]] bool has_pulled(NodeIndex node) const {
+    const Peer& peer = peers_.at(node);
+    return peer.pulled && !peer.is_owing();
+  }
   // The peers that are still to be pulled from.
   [[nodiscard]] std::vector<NodeIndex> wanted() const;
   [[nodiscard]] std::string describe() const;
@@ -104,20 +112,23 @@ class Bootstrap {
     bool has_data = false;   // As in greeted().
     bool is_fellow = false;  // It started together with this node, and both have data.
     bool is_trusted = false;
-    bool expected = false;     // It is to be a donor, but cannot yet.
-    bool distrusted = false;   // It serves, but is not trusted.
-    int64_t expected_us = -1;  // Since when; -1: not known yet.
+    bool has_restarted = false;  // It was a donor, has not filled this node, and is loading.
+    bool expected = false;       // It is to be a donor, but cannot yet.
+    bool distrusted = false;     // It serves, but is not trusted.
+    int64_t expected_us = -1;    // Since when; -1: not known yet.
     bool can_fill = true;
     bool is_partial = false;  // A donor that may have given only what it has written itself.
     bool pulled = false;
+    bool has_filled = false;  // It was pulled from as a donor that served.
     bool there = false;
     bool unreachable = false;
     int64_t silent_us = -1;  // Since when it is away; -1: it is up.
 
-    [[nodiscard]] bool has_filled() const { return pulled && (donor || !is_fellow); }
+    [[nodiscard]] bool is_owing() const { return donor && !has_filled; }
   };
   [[nodiscard]] bool is_to_pull(const Peer& peer) const {
-    return !peer.pulled && (peer.donor || (awaits_fellows_ && peer.is_fellow && peer.is_trusted));
+    return peer.is_owing() ||
+           (!peer.pulled && awaits_fellows_ && peer.is_fellow && peer.is_trusted);
   }
   [[nodiscard]] bool lacks(Now now) const;
   [[nodiscard]] bool expects_donor(Now now) const;

@@ -23,10 +23,9 @@ class PullWindow {
   explicit PullWindow(bool is_far = false) : bytes_(is_far ? 4 * kLeastBytes : kMostBytes) {}
 
   [[nodiscard]] size_t bytes() const { return bytes_; }
-  void set_round_trip(int64_t us) { round_trip_us_ = us; }
   // All answers to what was asked at once have come.
-  void note_step(size_t answered_bytes, int64_t took_us) {
-    const int64_t span_us = round_trip_us_ + kQueueUs;
+  void note_step(int64_t round_trip_us, size_t answered_bytes, int64_t took_us) {
+    const int64_t span_us = round_trip_us + kQueueUs;
     if (took_us <= span_us && answered_bytes < bytes_ / 4) return;
     scale(static_cast<double>(span_us) / static_cast<double>(took_us + 1));
   }
@@ -39,7 +38,6 @@ class PullWindow {
   }
 
   size_t bytes_;
-  int64_t round_trip_us_ = 0;
 };
 
 }  // namespace dyno

@@ -216,9 +216,10 @@ void Steward::look_at_list(Now now) {
   has_wrong_list_ |= now.mono_us - outvoted_since_us_ >= kOutvotedUs;
 }
 
-void Steward::tell_bootstrap(NodeIndex node) {
+void Steward::pass_on_state(NodeIndex node) {
   bootstrap_.heard(node, detector_.state_of(node), completeness_.can_fill(node),
                    completeness_.trusts(node), completes_[node] != 0);
+  anti_entropy_.heard(node, detector_.state_of(node), detector_.least_round_trip_us(node));
 }
 
 void Steward::look_at_peers(Now now) {
@@ -229,9 +230,7 @@ void Steward::look_at_peers(Now now) {
       // What it said of its data no longer holds, and it may answer pulls before it says more.
       completeness_.peer_seen(node);
     }
-    tell_bootstrap(node);
-    anti_entropy_.set_round_trip(node, detector_.least_round_trip_us(node));
-    anti_entropy_.set_silent(node, detector_.state_of(node) == NodeState::kDown);
+    pass_on_state(node);
     if (!detector_.is_due(now, node)) continue;
     write_heartbeat(MessageKind::kHeartbeat, 0, node, detector_.heartbeat(now, node),
                     &outbox_.to_nodes[node]);
@@ -347,7 +346,7 @@ void Steward::demand_pulls(Now now) {
     frontier_.pulled(pulled.node, pulled.watermark, pulled.known);
     if (!bootstrap_.is_filled()) completeness_.filled_from(pulled.node);
     completeness_.pulled(pulled.node);
-    bootstrap_.pulled(pulled.node);
+    bootstrap_.pulled(pulled.node, pulled.has_served);
   }
   anti_entropy_.set_watermark(frontier_.watermark(store_.clock()));
   // A pull that is under way suffices.

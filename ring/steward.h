@@ -111,7 +111,8 @@ class Steward {
 
  private:
   [[nodiscard]] std::vector<KnownNode> known() const;
-  void tell_bootstrap(NodeIndex node);
+  // To the bootstrap and to anti-entropy.
+  void pass_on_state(NodeIndex node);
   void look_at_peers(Now now);
   // Messages: steward_messages.cc.
   [[nodiscard]] bool is_in_future(Now now, Stamp horizon) const;

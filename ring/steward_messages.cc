@@ -59,7 +59,7 @@ Handled Steward::take_heartbeat(Now now, NodeIndex from, const PeerMessage& mess
       from, {serves, complete, answer.sound, answer.horizon, std::move(horizons), birth.stamp});
   if (topology_.overlap(self_, from)) completeness_.joins(store_.clock());
   anti_entropy_.allow(from, may_pull_from(from));
-  tell_bootstrap(from);
+  pass_on_state(from);
   return Handled::kDone;
 }
 

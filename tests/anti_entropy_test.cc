@@ -221,6 +221,32 @@ TEST_CASE("Several long strings come one after the other, beside all else") {
   }
 }
 
+TEST_CASE("Strings that are a little longer than a piece are sent once") {
+  constexpr size_t kRate = 100'000;
+  constexpr size_t kCount = 40;
+  FarExample example(kRate);
+  const std::string value(kRate * 11 / 10, 'a');
+  for (size_t i = 0; i < kCount; ++i) example.peer.registers[std::to_string(i)] = {256, value};
+  example.pull(true);
+  CHECK(example.machine.counts().bytes_pulled < (kCount + 2) * value.size());
+}
+
+TEST_CASE("A pull tells whether the peer has served from its beginning to its end") {
+  using enum NodeState;
+  for (const auto& [first, then] :
+       {std::pair{kNormal, kDown}, {kLoading, kNormal}, {kNormal, kLoading}}) {
+    FarExample example;
+    example.machine.link_up(example.now, 1, true);
+    example.machine.heard(1, first, 0);
+    example.machine.demand(1);
+    example.machine.handle_timeout(example.now);
+    example.machine.heard(1, then, 0);
+    example.machine.heard(1, kNormal, 0);
+    while (!example.machine.is_quiet()) example.exchange();
+    CHECK(example.machine.take_pulled().at(0).has_served == (then == kDown));
+  }
+}
+
 TEST_CASE("A pull that is under way is not demanded once more, but for what it began too early") {
   for (Stamp since : {100, 101}) {
     FarExample example;

@@ -175,6 +175,52 @@ TEST_CASE("An empty node waits for a peer that has data, and is no donor yet") {
   }
 }
 
+TEST_CASE("A neighbour that is being filled itself does not stand in for the donor") {
+  for (const bool donor_serves : {true, false}) {
+    CAPTURE(donor_serves);
+    Example example;
+    Bootstrap machine(example.topology, 0);
+    machine.greeted(1, !donor_serves);
+    machine.heard(1, donor_serves ? NodeState::kNormal : NodeState::kLoading);
+    machine.heard(2, NodeState::kLoading);
+    machine.pulled(2, /*has_served=*/false);
+    if (donor_serves) machine.heard(1, NodeState::kDown);
+    example.pass(machine, 1);
+    example.pass(machine, Bootstrap::kLongPatienceUs - 1);
+    CHECK(!machine.is_filled());
+    example.pass(machine, 1);
+    CHECK(machine.is_filled());
+    machine.heard(1, NodeState::kNormal);
+    example.pass(machine, 1);
+    CHECK(machine.is_refilling());
+  }
+}
+
+TEST_CASE("A donor that restarts fills the node only when it serves again") {
+  Example example;
+  Bootstrap machine(example.topology, 0);
+  machine.heard(1, NodeState::kNormal);
+  machine.heard(2, NodeState::kLoading);
+  machine.heard(1, NodeState::kLoading);
+  machine.pulled(1, /*has_served=*/false);
+  example.pass(machine, 1);
+  example.pass(machine, Bootstrap::kLongPatienceUs - 1);
+  CHECK(!machine.is_filled());
+  SUBCASE("soon") {}
+  SUBCASE("or late, since it waits for this node") {
+    example.pass(machine, 1);
+    CHECK(machine.is_filled());
+  }
+  machine.heard(1, NodeState::kNormal);
+  machine.pulled(1, /*has_served=*/false);
+  example.pass(machine, 1);
+  CHECK(!machine.is_filled());
+  CHECK(machine.wanted() == std::vector<NodeIndex>{1});
+  machine.pulled(1);
+  example.pass(machine, 1);
+  CHECK(machine.is_filled());
+}
+
 TEST_CASE("A donor that is slow is waited for") {
   Example example;
   Bootstrap machine = example.half_filled();

@@ -1,0 +1,58 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Nodes that are filled over a slow line while their donor fails: none serves without the data."""
+
+import random
+import time
+import unittest
+
+import local_ring
+from held_link import HeldLink, Line
+from local_ring import Ring
+
+COUNT = 30_000
+
+
+class SlowDonor(Ring):
+    """The first rack answers the others over one line."""
+
+    def __init__(self):
+        self.line = Line()
+        super().__init__(route=self._route)
+
+    def _route(self, _, node):
+        return HeldLink(node.peer, lines=(Line(), self.line)) if node.rack == "rack0" else None
+
+    def begin_fill(self, nodes):
+        with self.client(nodes[0]) as client:
+            client.pipeline([("SET", i, random.randbytes(100)) for i in range(COUNT)])
+        self.await_settled()
+        self.line.bytes_per_second = 300_000
+        for node in nodes:
+            self.kill(node)
+        for node in nodes:
+            self.start(node)
+        for node in nodes:
+            self.await_true("a pull", lambda n=node: self.ring_info(n)["ring_repair_bytes"] != "0")
+
+
+class FillTest(unittest.TestCase):
+    def test_empty_nodes_do_not_count_as_filled_by_each_other(self):
+        with SlowDonor() as ring:
+            donor, *empty = ring.nodes
+            ring.begin_fill(empty)
+            time.sleep(4)  # They pull from each other, for the frontier.
+            ring.pause(donor)
+            time.sleep(6.5)  # A node that another donor has filled does not wait that long.
+            for node in empty:
+                self.assertEqual(ring.ring_info(node)["ring_state"], "LOADING")
+            ring.line.bytes_per_second = float("inf")
+            ring.resume(donor)
+            ring.await_normal(ring.nodes)
+            for node in empty:
+                with ring.client(node) as client:
+                    self.assertEqual(client.must("DBSIZE"), COUNT)
+
+
+if __name__ == "__main__":
+    local_ring.main()
