@@ -34,9 +34,8 @@ bench_tests = [
 ]
 ring_tests = [
   'absence', 'address_book', 'anti_entropy', 'bootstrap', 'completeness', 'coordinator',
-  'failure_detector', 'frontier', 'gateways', 'joined_frames', 'lane', 'leases', 'quorum',
-  'reservations', 'shared_level', 'stream',
-  'timer_queue', 'topology', 'wan_budget', 'wan_window',
+  'failure_detector', 'frontier', 'gateways', 'joined_frames', 'lane', 'leases', 'pool', 'quorum',
+  'reservations', 'shared_level', 'stream', 'timer_queue', 'topology', 'wan_budget', 'wan_window',
 ]
 src_tests = [
   'config', 'config_file', 'config_value', 'pending_replies', 'sparing', 'tls_stream',
