@@ -106,7 +106,7 @@ void AntiEntropy::start(Now now, NodeIndex node, Peer& peer, bool background) {
   round.background = background;
   round.full = background || peer.wants_all;
   round.watermark = watermark_;
-  round.has_served = peer.serves;
+  round.supply = peer.supply;
   if (background) note_busy(now, peer, round);
   SlotSet slots;
   for (const auto& [lane, dirty] : peer.wants_dirty) {
@@ -509,7 +509,7 @@ void AntiEntropy::end(Now now, NodeIndex node, Peer& peer) {
     outbox_.notes.push_back(SlotsClean{dirty.node, dirty.incarnation, dirty.lane, dirty.epoch});
   }
   if (round.full && !round.background && round.has_known) {
-    pulled_.push_back({node, round.watermark, std::move(round.known), round.has_served});
+    pulled_.push_back({node, round.watermark, std::move(round.known), round.supply});
   }
   if (!round.background) return;
   background_us_ = now.mono_us + options_.background_us;
@@ -517,14 +517,14 @@ void AntiEntropy::end(Now now, NodeIndex node, Peer& peer) {
   if (!round.lacks_states) peer.busy = std::move(round.differed);
 }
 
-void AntiEntropy::heard(NodeIndex node, NodeState state, int64_t round_trip_us) {
+void AntiEntropy::heard(NodeIndex node, NodeState state, bool is_complete, int64_t round_trip_us) {
   auto found = peers_.find(node);
   if (found == peers_.end()) return;
   Peer& peer = found->second;
   peer.round_trip_us = round_trip_us;
   peer.is_silent = state == NodeState::kDown;
-  if (!peer.is_silent) peer.serves = state > NodeState::kLoading;
-  if (peer.round) peer.round->has_served &= peer.serves;
+  if (!peer.is_silent) peer.supply = supply_of(state != NodeState::kLoading, is_complete);
+  if (peer.round) peer.round->supply = std::min(peer.round->supply, peer.supply);
 }
 
 void AntiEntropy::put_off(Now now) {

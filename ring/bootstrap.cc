@@ -39,17 +39,20 @@ void Bootstrap::heard(NodeIndex node, NodeState state, bool can_fill, bool is_tr
   peer.unreachable = false;
   peer.silent_us = -1;
   const bool is_loading = state == NodeState::kLoading;
+  const bool is_new = !peer.settled || peer.expected || peer.has_restarted;
   peer.has_restarted = is_loading && (peer.has_restarted || peer.is_owing());
   if (peer.has_restarted) peer.donor = false;
   const bool serves = !is_loading && is_trusted;
   peer.distrusted = !is_loading && !is_trusted;
   // A peer that began empty, and was filling its memory, is no donor: it has only what others had.
-  const bool is_new = !peer.settled || peer.expected;
-  const bool may_give = needs_donor_ || awaits_all_ || (is_new && (!filled_ || alone_));
-  if (may_give && serves) peer.donor = true;
-  peer.is_partial |= peer.is_owing() && !is_complete;
-  peer.expected = peer.has_restarted ||
-                  (began_empty_ && is_new && !serves && (peer.has_data || peer.distrusted));
+  const bool is_wanted = is_new && (!filled_ || alone_);
+  is_short_ |= is_wanted && is_complete && !began_complete_;
+  const bool makes_up = is_short_ && is_complete;
+  if (serves && (is_wanted || makes_up || needs_donor_ || awaits_all_)) peer.donor = true;
+  peer.owed = makes_up ? Supply::kComplete : Supply::kPartial;
+  const bool will_give = peer.has_restarted || makes_up || (began_empty_ && is_new);
+  peer.expected =
+      (will_give && !serves && peer.has_data) || (began_empty_ && is_new && peer.distrusted);
   if (!peer.expected) peer.expected_us = -1;
   peer.is_fellow |= is_new && peer.has_data && !began_empty_ && awaits_fellows_;
   peer.is_trusted = is_trusted;
@@ -63,46 +66,52 @@ void Bootstrap::unreachable(NodeIndex node) {
   found->second.unreachable = true;
 }
 
-void Bootstrap::pulled(NodeIndex node, bool has_served) {
+void Bootstrap::pulled(NodeIndex node, Supply supply) {
   auto found = peers_.find(node);
   if (found == peers_.end()) return;
   Peer& peer = found->second;
   peer.pulled = true;
-  peer.has_filled |= peer.donor && has_served;
+  if (peer.donor) peer.given = std::max(peer.given, supply);
 }
 
 void Bootstrap::begin_anew(Now now) {
   filled_ = alone_ = false;
-  needs_donor_ = true;
+  needs_donor_ = is_short_ = true;
   anew_us_ = now.mono_us;
   for (auto& [node, peer] : peers_) {
-    peer.pulled = peer.has_filled = peer.donor = peer.is_partial = peer.is_fellow = false;
+    peer.pulled = peer.donor = peer.is_fellow = false;
+    peer.given = Supply::kNone;
   }
 }
 
 void Bootstrap::keep_out(Now now) {
   const bool has_donor = std::any_of(peers_.begin(), peers_.end(), [](const auto& entry) {
-    return entry.second.has_filled || (entry.second.donor && entry.second.there);
+    return entry.second.given != Supply::kNone || (entry.second.donor && entry.second.there);
   });
   if (filled_ || has_donor) return;
   postpone(now);
   for (auto& [node, peer] : peers_) peer.settled = false;
 }
 
-bool Bootstrap::expects_donor(Now now) const {
+bool Bootstrap::is_covered(Supply least) const {
   std::vector<NodeIndex> donors;
-  bool expects = false;
   for (const auto& [node, peer] : peers_) {
-    if (peer.has_filled) donors.push_back(node);
-    expects |= peer.expected && peer.there &&
-               (peer.distrusted || now.mono_us - peer.expected_us < kLongPatienceUs);
+    if (peer.given >= least) donors.push_back(node);
   }
-  return expects && !topology_.is_covered(self_, donors);
+  return topology_.is_covered(self_, donors);
+}
+
+bool Bootstrap::expects_donor(Now now) const {
+  const bool expects = std::ranges::any_of(peers_, [now](const auto& entry) {
+    const Peer& peer = entry.second;
+    return peer.expected && peer.there &&
+           (peer.distrusted || now.mono_us - peer.expected_us < kLongPatienceUs);
+  });
+  return expects && !is_covered(Supply::kPartial);
 }
 
 bool Bootstrap::lacks(Now now) const {
-  const bool has_some = std::any_of(peers_.begin(), peers_.end(),
-                                    [](const auto& entry) { return entry.second.has_filled; });
+  const bool has_some = is_covered(Supply::kPartial);
   if (has_some && is_planted(PlantedFault::kOneDonor)) return false;
   const int64_t patience_us = has_some ? kPatienceUs : kLongPatienceUs;
   std::vector<NodeIndex> near;
@@ -113,7 +122,7 @@ bool Bootstrap::lacks(Now now) const {
     const bool is_awaited = is_to_pull(peer) && may_come;
     if (is_awaited && peer.near) return true;
     awaits_far |= is_awaited;
-    if (peer.near && peer.has_filled && !peer.is_partial) near.push_back(node);
+    if (peer.near && peer.given == Supply::kComplete) near.push_back(node);
   }
   return awaits_far && (needs_donor_ || !topology_.is_covered(self_, near));
 }
@@ -135,9 +144,6 @@ void Bootstrap::handle_timeout(Now now) {
     return;
   }
   if (filled_) return;
-  const bool any_donor = std::ranges::any_of(peers_, [](const auto& entry) {
-    return entry.second.has_filled && !entry.second.is_partial;
-  });
   if ((!all_settled || !unheard_.empty()) && !is_grace_over) return;
   if (needs_donor_ && !may_begin_again(now)) return;
   if (awaits_all_ && !has_pulled_all()) return;
@@ -145,9 +151,10 @@ void Bootstrap::handle_timeout(Now now) {
   needs_donor_ = awaits_all_ = awaits_fellows_ = false;
   // A donor that fell silent before it could be pulled from may come back, or one may yet serve.
   bool was_missed = std::any_of(peers_.begin(), peers_.end(), [](const auto& entry) {
-    return entry.second.is_owing() || entry.second.expected;
+    return entry.second.is_owing() || entry.second.expected || entry.second.has_restarted;
   });
-  alone_ = !any_donor && (!all_settled || was_missed);
+  alone_ = !is_covered(Supply::kComplete) && (!all_settled || was_missed || is_short_);
+  is_short_ &= alone_;
 }
 
 bool Bootstrap::has_pulled_all() const {

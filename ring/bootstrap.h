@@ -6,9 +6,9 @@
 // serving when they were first heard from. Before it serves, it pulls from every donor that is up,
 // or only from those of its own data center if they have all its keys. It needs all of them: a
 // write that a quorum has acknowledged may survive at only one of them. A donor that falls silent
-// may just be slow: the node waits for kPatienceUs, or for kLongPatienceUs if no other donor has
-// filled it, since it would otherwise serve without the data. It does not wait for an unreachable
-// donor.
+// may just be slow: the node waits for kPatienceUs, or for kLongPatienceUs unless other donors have
+// filled all its keys, since it would otherwise serve without the data. It does not wait for an
+// unreachable donor.
 //
 // A write that the former process acknowledged may still be on its way to the donors, and its
 // origin counts that acknowledgement until it learns of the restart (coordinator.h). So no pull
@@ -19,9 +19,14 @@
 // for the frontier, may be from a peer that is itself being filled. A donor that restarts before
 // it has filled the node is no donor until it serves again.
 //
-// A node also waits for such a peer, and if it is empty for one that has data but is no donor yet,
-// as long as some of its keys have no other: for kLongPatienceUs if that peer does not serve, since
-// it may wait for this node in turn; without end if it serves but is not trusted (completeness.h).
+// A node is *short* once it knows of complete data that it lacks: a peer was complete when the node
+// was not, or the node has dropped its own. Until complete donors have filled all its keys, every
+// complete peer that serves is a donor, whenever it has begun to: the first ones may be gone.
+//
+// A node that is empty or short, or whose donor has restarted, also waits for a peer that has data
+// but is no donor yet, as long as some of its keys have no other: for kLongPatienceUs if that peer
+// does not serve, since it may wait for this node in turn; without end if it serves but is not
+// trusted (completeness.h).
 //
 // Nodes that start together with data, *fellows*, pull from each other, although none serves: any
 // of them may have been away before all were stopped, and nothing tells which. The whole ring may
@@ -44,6 +49,7 @@
 #include <vector>
 
 #include "ring/machine.h"
+#include "ring/supply.h"
 #include "ring/topology.h"
 #include "ring/view.h"
 
@@ -59,8 +65,11 @@ class Bootstrap {
 
   Bootstrap(const Topology& topology, NodeIndex self);
 
-  // The node starts with data from disk.
-  void begin_with_data() { began_empty_ = false; }
+  // The node starts with data from disk, which is not complete if its fill was interrupted.
+  void begin_with_data(bool is_complete = true) {
+    began_empty_ = false;
+    began_complete_ = is_complete;
+  }
   // A link to the peer is up. `has_data`: it has started with data, and does not serve yet.
   void greeted(NodeIndex node, bool has_data);
   // What the peer reports about itself; kDown: it is silent. `can_fill`: it has everything that an
@@ -69,8 +78,7 @@ class Bootstrap {
              bool is_complete = true);
   // The peer could not be reached.
   void unreachable(NodeIndex node);
-  // `has_served`: the peer was beyond kLoading during all of the pull.
-  void pulled(NodeIndex node, bool has_served = true);
+  void pulled(NodeIndex node, Supply supply = Supply::kComplete);
   // The node has dropped its data: it stops serving until it is filled again, however long no donor
   // is up. Every serving peer is then a donor; after a while, those that cannot fill it suffice.
   // If only some of its keys have a donor, it waits for kLongPatienceUs.
@@ -117,19 +125,21 @@ class Bootstrap {
     bool distrusted = false;     // It serves, but is not trusted.
     int64_t expected_us = -1;    // Since when; -1: not known yet.
     bool can_fill = true;
-    bool is_partial = false;  // A donor that may have given only what it has written itself.
     bool pulled = false;
-    bool has_filled = false;  // It was pulled from as a donor that served.
+    Supply given = Supply::kNone;  // As a donor.
+    Supply owed = Supply::kPartial;
     bool there = false;
     bool unreachable = false;
     int64_t silent_us = -1;  // Since when it is away; -1: it is up.
 
-    [[nodiscard]] bool is_owing() const { return donor && !has_filled; }
+    [[nodiscard]] bool is_owing() const { return donor && given < owed; }
   };
   [[nodiscard]] bool is_to_pull(const Peer& peer) const {
     return peer.is_owing() ||
            (!peer.pulled && awaits_fellows_ && peer.is_fellow && peer.is_trusted);
   }
+  // Donors that have given so much have all keys of this node.
+  [[nodiscard]] bool is_covered(Supply least) const;
   [[nodiscard]] bool lacks(Now now) const;
   [[nodiscard]] bool expects_donor(Now now) const;
   [[nodiscard]] bool has_pulled_all() const;
@@ -142,6 +152,8 @@ class Bootstrap {
   bool may_pull_;
   bool filled_ = false;
   bool began_empty_ = true;
+  bool began_complete_ = false;
+  bool is_short_ = false;
   bool awaits_all_ = false;
   bool needs_donor_ = false;  // Since anew_us_.
   int64_t anew_us_ = 0;

@@ -40,7 +40,7 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
 
 void Steward::begin(Stamp known, Stamp horizon, Stamp born) {
   completeness_.begin(known, born);
-  bootstrap_.begin_with_data();
+  bootstrap_.begin_with_data(known != 0);
   frontier_.begin(horizon);
   completeness_.set_horizon(horizon, 0);
   anti_entropy_.take_hints(true);
@@ -217,9 +217,11 @@ void Steward::look_at_list(Now now) {
 }
 
 void Steward::pass_on_state(NodeIndex node) {
-  bootstrap_.heard(node, detector_.state_of(node), completeness_.can_fill(node),
-                   completeness_.trusts(node), completes_[node] != 0);
-  anti_entropy_.heard(node, detector_.state_of(node), detector_.least_round_trip_us(node));
+  const NodeState state = detector_.state_of(node);
+  const bool is_complete = completes_[node] != 0;
+  bootstrap_.heard(node, state, completeness_.can_fill(node), completeness_.trusts(node),
+                   is_complete);
+  anti_entropy_.heard(node, state, is_complete, detector_.least_round_trip_us(node));
 }
 
 void Steward::look_at_peers(Now now) {
@@ -346,7 +348,7 @@ void Steward::demand_pulls(Now now) {
     frontier_.pulled(pulled.node, pulled.watermark, pulled.known);
     if (!bootstrap_.is_filled()) completeness_.filled_from(pulled.node);
     completeness_.pulled(pulled.node);
-    bootstrap_.pulled(pulled.node, pulled.has_served);
+    bootstrap_.pulled(pulled.node, pulled.supply);
   }
   anti_entropy_.set_watermark(frontier_.watermark(store_.clock()));
   // A pull that is under way suffices.

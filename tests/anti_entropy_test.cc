@@ -231,20 +231,22 @@ TEST_CASE("Strings that are a little longer than a piece are sent once") {
   CHECK(example.machine.counts().bytes_pulled < (kCount + 2) * value.size());
 }
 
-TEST_CASE("A pull tells whether the peer has served from its beginning to its end") {
-  using enum NodeState;
-  for (const auto& [first, then] :
-       {std::pair{kNormal, kDown}, {kLoading, kNormal}, {kNormal, kLoading}}) {
+TEST_CASE("A pull brings the least that the peer had to give from its beginning to its end") {
+  const auto supply = [](NodeState first, NodeState then, bool was_complete) {
     FarExample example;
     example.machine.link_up(example.now, 1, true);
-    example.machine.heard(1, first, 0);
+    example.machine.heard(1, first, was_complete, 0);
     example.machine.demand(1);
     example.machine.handle_timeout(example.now);
-    example.machine.heard(1, then, 0);
-    example.machine.heard(1, kNormal, 0);
+    example.machine.heard(1, then, true, 0);
+    example.machine.heard(1, NodeState::kNormal, true, 0);
     while (!example.machine.is_quiet()) example.exchange();
-    CHECK(example.machine.take_pulled().at(0).has_served == (then == kDown));
-  }
+    return example.machine.take_pulled().at(0).supply;
+  };
+  CHECK(supply(NodeState::kNormal, NodeState::kDown, true) == Supply::kComplete);
+  CHECK(supply(NodeState::kRefilling, NodeState::kNormal, false) == Supply::kPartial);
+  CHECK(supply(NodeState::kLoading, NodeState::kNormal, true) == Supply::kNone);
+  CHECK(supply(NodeState::kNormal, NodeState::kLoading, true) == Supply::kNone);
 }
 
 TEST_CASE("A pull that is under way is not demanded once more, but for what it began too early") {

@@ -46,7 +46,7 @@ TEST_CASE("A donor that serves without the data does not stand in for another da
   Bootstrap machine(topology, 2);
   example.pass(machine, 1);
   machine.heard(1, NodeState::kNormal, true, true, /*is_complete=*/false);
-  machine.pulled(1);
+  machine.pulled(1, Supply::kPartial);
   SUBCASE("which is there") {}
   SUBCASE("which is reached later") {
     example.pass(machine, Bootstrap::kGraceUs);
@@ -183,7 +183,7 @@ TEST_CASE("A neighbour that is being filled itself does not stand in for the don
     machine.greeted(1, !donor_serves);
     machine.heard(1, donor_serves ? NodeState::kNormal : NodeState::kLoading);
     machine.heard(2, NodeState::kLoading);
-    machine.pulled(2, /*has_served=*/false);
+    machine.pulled(2, Supply::kNone);
     if (donor_serves) machine.heard(1, NodeState::kDown);
     example.pass(machine, 1);
     example.pass(machine, Bootstrap::kLongPatienceUs - 1);
@@ -201,22 +201,86 @@ TEST_CASE("A donor that restarts fills the node only when it serves again") {
   Bootstrap machine(example.topology, 0);
   machine.heard(1, NodeState::kNormal);
   machine.heard(2, NodeState::kLoading);
-  machine.heard(1, NodeState::kLoading);
-  machine.pulled(1, /*has_served=*/false);
+  const auto restart = [&](bool has_data) {
+    machine.greeted(1, has_data);
+    machine.heard(1, NodeState::kLoading, true, true, has_data);
+    machine.pulled(1, Supply::kNone);
+    example.pass(machine, 1);
+  };
+  SUBCASE("it is waited for if it has data, but may wait for this node") {
+    restart(true);
+    example.pass(machine, Bootstrap::kLongPatienceUs - 1);
+    CHECK(!machine.is_filled());
+    example.pass(machine, 1);
+  }
+  SUBCASE("and not if it is empty") {
+    restart(false);
+  }
+  CHECK(machine.is_filled());
+  machine.heard(1, NodeState::kNormal);
+  machine.pulled(1, Supply::kNone);
+  example.pass(machine, 1);
+  CHECK(machine.is_refilling());
+  CHECK(machine.wanted() == std::vector<NodeIndex>{1});
+  machine.pulled(1);
+  example.pass(machine, 1);
+  CHECK(machine.is_filled());
+}
+
+TEST_CASE("A donor of some keys does not stand in for that of the others") {
+  Example example;
+  Topology topology;
+  REQUIRE(Topology::make(
+              {{"a", "r1", {0}, "h", 1}, {"a", "r2", {0}, "h", 2}, {"a", "r2", {1U << 31}, "h", 3}},
+              &topology)
+              .empty());
+  Bootstrap machine(topology, 0);
+  machine.heard(1, NodeState::kNormal);
+  machine.heard(2, NodeState::kNormal);
+  machine.pulled(1);
+  machine.heard(2, NodeState::kDown);
   example.pass(machine, 1);
   example.pass(machine, Bootstrap::kLongPatienceUs - 1);
   CHECK(!machine.is_filled());
-  SUBCASE("soon") {}
-  SUBCASE("or late, since it waits for this node") {
-    example.pass(machine, 1);
-    CHECK(machine.is_filled());
-  }
-  machine.heard(1, NodeState::kNormal);
-  machine.pulled(1, /*has_served=*/false);
   example.pass(machine, 1);
-  CHECK(!machine.is_filled());
-  CHECK(machine.wanted() == std::vector<NodeIndex>{1});
+  CHECK(machine.is_filled());
+  machine.heard(2, NodeState::kNormal);
+  example.pass(machine, 1);
+  CHECK(machine.is_refilling());
+}
+
+TEST_CASE("A node that is short of data pulls from a complete peer that begins to serve later") {
+  Example example;
+  Bootstrap machine(example.topology, 0);
+  SUBCASE("its own fill was interrupted") {
+    machine.begin_with_data(/*is_complete=*/false);
+    machine.greeted(1, true);
+    machine.heard(1, NodeState::kLoading);
+    machine.heard(2, NodeState::kLoading, true, true, false);
+  }
+  SUBCASE("it has dropped its data") {
+    machine.begin_with_data();
+    machine.begin_anew(example.now);
+    machine.heard(1, NodeState::kLoading, true, true, false);
+    machine.heard(2, NodeState::kLoading, true, true, false);
+    machine.pulled(2, Supply::kNone);
+  }
+  SUBCASE("its donor has lost all, and has filled it with nothing") {
+    machine.heard(1, NodeState::kLoading, true, true, false);
+    machine.heard(2, NodeState::kNormal);
+    machine.heard(2, NodeState::kNormal, true, true, false);
+    machine.pulled(2, Supply::kPartial);
+  }
+  for (int i = 0; i < 2; ++i) example.pass(machine, Bootstrap::kLongPatienceUs);
+  CHECK(machine.is_filled());
+  machine.heard(1, NodeState::kNormal);
+  machine.pulled(1, Supply::kPartial);
+  example.pass(machine, 1);
+  CHECK(machine.is_refilling());
   machine.pulled(1);
+  example.pass(machine, 1);
+  CHECK(machine.is_filled());
+  machine.heard(2, NodeState::kNormal);
   example.pass(machine, 1);
   CHECK(machine.is_filled());
 }
