@@ -39,20 +39,23 @@ void Bootstrap::heard(NodeIndex node, NodeState state, bool can_fill, bool is_tr
   peer.unreachable = false;
   peer.silent_us = -1;
   const bool is_loading = state == NodeState::kLoading;
+  if (is_loading && peer.is_owing()) {
+    peer.donor = false;
+    peer.has_restarted = true;
+  }
   const bool is_new = !peer.settled || peer.expected || peer.has_restarted;
-  peer.has_restarted = is_loading && (peer.has_restarted || peer.is_owing());
-  if (peer.has_restarted) peer.donor = false;
+  peer.has_restarted &= is_loading;
   const bool serves = !is_loading && is_trusted;
   peer.distrusted = !is_loading && !is_trusted;
   // A peer that began empty, and was filling its memory, is no donor: it has only what others had.
   const bool is_wanted = is_new && (!filled_ || alone_);
   is_short_ |= is_wanted && is_complete && !began_complete_;
-  const bool makes_up = is_short_ && is_complete;
+  const bool makes_up = is_short_ && is_complete && peer.given != Supply::kComplete;
   if (serves && (is_wanted || makes_up || needs_donor_ || awaits_all_)) peer.donor = true;
   peer.owed = makes_up ? Supply::kComplete : Supply::kPartial;
-  const bool will_give = peer.has_restarted || makes_up || (began_empty_ && is_new);
+  const bool will_give = !serves && peer.has_data;
   peer.expected =
-      (will_give && !serves && peer.has_data) || (began_empty_ && is_new && peer.distrusted);
+      (makes_up && will_give) || (began_empty_ && is_new && (will_give || peer.distrusted));
   if (!peer.expected) peer.expected_us = -1;
   peer.is_fellow |= is_new && peer.has_data && !began_empty_ && awaits_fellows_;
   peer.is_trusted = is_trusted;

@@ -23,10 +23,9 @@
 // was not, or the node has dropped its own. Until complete donors have filled all its keys, every
 // complete peer that serves is a donor, whenever it has begun to: the first ones may be gone.
 //
-// A node that is empty or short, or whose donor has restarted, also waits for a peer that has data
-// but is no donor yet, as long as some of its keys have no other: for kLongPatienceUs if that peer
-// does not serve, since it may wait for this node in turn; without end if it serves but is not
-// trusted (completeness.h).
+// A node that is empty or short also waits for a peer that has data for it but is no donor yet, as
+// long as some of its keys have no other: for kLongPatienceUs if that peer does not serve, since it
+// may wait for this node in turn; without end if it serves but is not trusted (completeness.h).
 //
 // Nodes that start together with data, *fellows*, pull from each other, although none serves: any
 // of them may have been away before all were stopped, and nothing tells which. The whole ring may

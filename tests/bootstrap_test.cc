@@ -244,6 +244,11 @@ TEST_CASE("A donor of some keys does not stand in for that of the others") {
   CHECK(!machine.is_filled());
   example.pass(machine, 1);
   CHECK(machine.is_filled());
+  // The first has nothing more to give.
+  machine.greeted(1, true);
+  machine.heard(1, NodeState::kLoading);
+  example.pass(machine, 1);
+  CHECK(machine.is_filled());
   machine.heard(2, NodeState::kNormal);
   example.pass(machine, 1);
   CHECK(machine.is_refilling());
@@ -281,6 +286,19 @@ TEST_CASE("A node that is short of data pulls from a complete peer that begins t
   example.pass(machine, 1);
   CHECK(machine.is_filled());
   machine.heard(2, NodeState::kNormal);
+  example.pass(machine, 1);
+  CHECK(machine.is_filled());
+}
+
+TEST_CASE("A complete node does not wait for a donor that has restarted, which may wait for it") {
+  Example example;
+  Bootstrap machine(example.topology, 0);
+  machine.begin_with_data();
+  machine.heard(1, NodeState::kNormal);
+  machine.heard(2, NodeState::kLoading);
+  machine.greeted(1, true);
+  machine.heard(1, NodeState::kLoading);
+  machine.pulled(1, Supply::kNone);
   example.pass(machine, 1);
   CHECK(machine.is_filled());
 }

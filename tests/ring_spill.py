@@ -220,6 +220,25 @@ class RingSpillTest(unittest.TestCase):
             limit_files(full, resource.RLIM_INFINITY)
             ring.await_normal(ring.nodes)
 
+    def test_a_node_stays_fenced_while_its_disk_takes_no_values(self):
+        """Each new attempt begins a new file, which takes something before it fails."""
+        with ColdRing("spill") as ring, ring.client(ring.nodes[1]) as client:
+            full = ring.nodes[0]
+
+            def state_after_writes():
+                for _ in range(5):
+                    client.must("SET", random.getrandbits(32), random.randbytes(30_000))
+                return ring.ring_info(full)["ring_state"]
+
+            fill(client, COUNT * 2 // 3)
+            limit_files(full, 2 << 20)
+            ring.await_true("fenced", lambda: state_after_writes() == "FENCED")
+            for _ in range(100):
+                self.assertEqual(state_after_writes(), "FENCED")
+                time.sleep(0.05)
+            limit_files(full, resource.RLIM_INFINITY)
+            ring.await_normal(ring.nodes)
+
     def test_empty_node_is_filled(self):
         """Of a data set that is on the disks of the others, into one with as little memory."""
         for mode in ("spill", "durable"):
