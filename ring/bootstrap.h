@@ -125,8 +125,8 @@ class Bootstrap {
     int64_t expected_us = -1;    // Since when; -1: not known yet.
     bool can_fill = true;
     bool pulled = false;
-    Supply given = Supply::kNone;  // As a donor.
-    Supply owed = Supply::kPartial;
+    Supply given = Supply::kNone;    // The best pull from it as a donor.
+    Supply owed = Supply::kPartial;  // kComplete while it can make up for what a short node lacks.
     bool there = false;
     bool unreachable = false;
     int64_t silent_us = -1;  // Since when it is away; -1: it is up.
