@@ -59,11 +59,11 @@ bool Absence::is_missed(Now now, NodeIndex node, const std::vector<bool>& is_the
   const int64_t silent_us = now.mono_us - peers_[node].heard_us;
   const int64_t least_us = std::min(options_.window_us, options_.crowded_us);
   if (options_.window_us == kNever || silent_us < least_us || peers_[node].is_awaited) return false;
-  bool has_neighbour = topology_.node(node).dc_index == topology_.node(self_).dc_index;
+  bool has_neighbour = topology_.same_dc(node, self_);
   bool is_missed_by_others = false;
   for (NodeIndex other = 0; other < peers_.size(); ++other) {
     if (!is_there[other]) continue;
-    has_neighbour |= topology_.node(other).dc_index == topology_.node(node).dc_index;
+    has_neighbour |= topology_.same_dc(other, node);
     is_missed_by_others |= has(peers_[other].said.nodes, node);
   }
   if (is_crowded || is_missed_by_others) return true;

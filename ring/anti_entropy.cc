@@ -37,7 +37,7 @@ void AntiEntropy::link_up(Now now, NodeIndex node, bool sums_ranges) {
   if (found == peers_.end()) return;
   found->second.linked = true;
   found->second.sums_ranges = sums_ranges;
-  found->second.window = PullWindow(is_far(node));
+  found->second.window = PullWindow(/*is_far=*/!topology_.same_dc(node, self_));
   abort(now, found->second);
   found->second.not_before_us = now.mono_us;
 }
@@ -188,7 +188,9 @@ void AntiEntropy::ask_next(Now now, NodeIndex node, Peer& peer) {
 }
 
 int64_t AntiEntropy::rate_from(NodeIndex node) const {
-  if (!is_far(node) || options_.wan_bytes_per_second == 0) return options_.bytes_per_second;
+  if (topology_.same_dc(node, self_) || options_.wan_bytes_per_second == 0) {
+    return options_.bytes_per_second;
+  }
   // Every rack of this data center may be pulling from that node.
   const uint16_t dc = topology_.node(self_).dc_index;
   const int64_t share = options_.wan_bytes_per_second / std::ssize(topology_.dcs()[dc].racks);

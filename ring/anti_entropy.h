@@ -254,9 +254,6 @@ class AntiEntropy {
   [[nodiscard]] Round* find_awaited(Now now, NodeIndex from, uint64_t id, Step step);
   [[nodiscard]] Round* awaited(Now now, NodeIndex from, uint64_t id, Step step);
   void pulled(Now now, NodeIndex from, Round& round, const PullAnswer& answer);
-  [[nodiscard]] bool is_far(NodeIndex node) const {
-    return topology_.node(node).dc_index != topology_.node(self_).dc_index;
-  }
   // In bytes per second.
   [[nodiscard]] int64_t rate_from(NodeIndex node) const;
   [[nodiscard]] size_t flight_bytes(NodeIndex node) const;

@@ -142,8 +142,9 @@ void Bootstrap::handle_timeout(Now now) {
   const bool is_grace_over = now.mono_us - started_us_ >= kGraceUs;
   if (now.mono_us - started_us_ >= kFellowsUs) awaits_fellows_ = false;
   may_pull_ |= all_settled || is_grace_over;
+  if (filled_ && !alone_) return;
   if (lacks(now) || expects_donor(now)) {
-    if (alone_) filled_ = false;
+    filled_ = false;
     return;
   }
   if (filled_) return;

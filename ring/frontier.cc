@@ -33,7 +33,7 @@ Stamp Frontier::Peer::known() const {
 
 Frontier::Frontier(const Topology& topology, NodeIndex self, StateAge age) : age_(age) {
   for (NodeIndex node : topology.node(self).sharers) {
-    peers_[node].is_near = topology.node(node).dc_index == topology.node(self).dc_index;
+    peers_[node].is_near = topology.same_dc(node, self);
   }
 }
 

@@ -256,7 +256,7 @@ class Lane {
   void close(LinkId link, std::string reason);
   void take_from(Outbox& other);
   [[nodiscard]] bool is_far(NodeIndex node) const {
-    return topology_.node(node).dc_index != topology_.node(identity_.self).dc_index;
+    return !topology_.same_dc(node, identity_.self);
   }
   void fill_streams();
   void fill_far();

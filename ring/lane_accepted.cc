@@ -266,7 +266,7 @@ std::string Lane::handle_relay(Now now, LinkId id, AcceptedLink& link, std::stri
   for (size_t i = 0; i < relay.targets.size(); ++i) {
     const RelayTarget& target = relay.targets[i];
     bool is_near = target.node < topology_.nodes().size() && target.node != link.node &&
-                   topology_.node(target.node).dc_index == topology_.node(identity_.self).dc_index;
+                   topology_.same_dc(target.node, identity_.self);
     if (!is_near) return "a relay to a node that is not of this data center";
     Batch batch{target.first, {}, target.has_mark, target.watermark, target.published};
     for (const RelayFrame& frame : relay.frames) {

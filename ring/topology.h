@@ -163,6 +163,9 @@ class Topology {
   [[nodiscard]] uint16_t owner_set(SlotIndex slot) const { return owner_sets_[slot]; }
   // The tokens that both nodes own, ascending.
   [[nodiscard]] std::vector<TokenRange> shared_ranges(NodeIndex a, NodeIndex b) const;
+  [[nodiscard]] bool same_dc(NodeIndex a, NodeIndex b) const {
+    return node(a).dc_index == node(b).dc_index;
+  }
   // Whether the nodes have a key in common. A node has with itself.
   [[nodiscard]] bool overlap(NodeIndex a, NodeIndex b) const;
   // Whether each key of the node belongs to one of `others`, too.

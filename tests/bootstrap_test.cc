@@ -31,6 +31,13 @@ struct Example {
     now.mono_us += us;
     machine.handle_timeout(now);
   }
+  // From its last look on, the node waits for kLongPatienceUs, and then serves.
+  void check_waits_long(Bootstrap& machine) {
+    pass(machine, Bootstrap::kLongPatienceUs - 1);
+    CHECK(!machine.is_filled());
+    pass(machine, 1);
+    CHECK(machine.is_filled());
+  }
 
   Topology topology;
   Now now{1000, 0};
@@ -186,10 +193,7 @@ TEST_CASE("A neighbour that is being filled itself does not stand in for the don
     machine.pulled(2, Supply::kNone);
     if (donor_serves) machine.heard(1, NodeState::kDown);
     example.pass(machine, 1);
-    example.pass(machine, Bootstrap::kLongPatienceUs - 1);
-    CHECK(!machine.is_filled());
-    example.pass(machine, 1);
-    CHECK(machine.is_filled());
+    example.check_waits_long(machine);
     machine.heard(1, NodeState::kNormal);
     example.pass(machine, 1);
     CHECK(machine.is_refilling());
@@ -209,9 +213,7 @@ TEST_CASE("A donor that restarts fills the node only when it serves again") {
   };
   SUBCASE("it is waited for if it has data, but may wait for this node") {
     restart(true);
-    example.pass(machine, Bootstrap::kLongPatienceUs - 1);
-    CHECK(!machine.is_filled());
-    example.pass(machine, 1);
+    example.check_waits_long(machine);
   }
   SUBCASE("and not if it is empty") {
     restart(false);
@@ -240,10 +242,7 @@ TEST_CASE("A donor of some keys does not stand in for that of the others") {
   machine.pulled(1);
   machine.heard(2, NodeState::kDown);
   example.pass(machine, 1);
-  example.pass(machine, Bootstrap::kLongPatienceUs - 1);
-  CHECK(!machine.is_filled());
-  example.pass(machine, 1);
-  CHECK(machine.is_filled());
+  example.check_waits_long(machine);
   // The first has nothing more to give.
   machine.greeted(1, true);
   machine.heard(1, NodeState::kLoading);
