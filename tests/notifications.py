@@ -14,6 +14,7 @@ import unittest
 
 import local_ring
 import resp_client
+from held_link import HeldLink
 from local_ring import SERVER, Ring
 from server_process import ServerProcess
 from tally import until
@@ -161,6 +162,24 @@ class NotificationsTest(unittest.TestCase):
             for event in ("set", "expire", "expired"):
                 self.assertEqual(own.next(), "__keyspace@0__:k " + event)
             self.assertEqual(other.next(), "__keyspace@0__:k expired")  # It heard nothing before.
+
+    def test_ring_late_deadline(self):
+        """A key or field is told to expire even if a write of another rack finds it due."""
+        flags = ["--notify-keyspace-events=Kxh"]
+        with Ring(racks=2, options=flags, route=lambda _, node: HeldLink(node.peer)) as ring:
+            own, other = (Listener(self, ring, node) for node in ring.nodes)
+            own.client.must("SET", "k", "x")
+            own.client.must("HSET", "h", "f", "x", "g", "x")
+            ring.await_settled()
+            for link in ring.links.values():
+                link.hold()
+            own.client.must("PEXPIRE", "k", 50)
+            own.client.must("HPEXPIRE", "h", 50, "FIELDS", 1, "f")
+            until(lambda: own.client.must("HLEN", "h") == 1, "the field has expired")
+            for link in ring.links.values():
+                link.release()
+            told = {other.next(), other.next()}
+            self.assertEqual(told, {"__keyspace@0__:k expired", "__keyspace@0__:h hexpired"})
 
 
 if __name__ == "__main__":

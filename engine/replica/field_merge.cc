@@ -107,6 +107,7 @@ void KeyMerge::expire_field(std::string_view field) {
   if (state_->field_deadlines == nullptr) return;
   ElementHash hash = state_.element_hash(field);
   if (state_.field_deadline_stamp(hash) == 0 || !is_due(field_deadline(field).at_ms)) return;
+  has_lapsed_fields_ |= state_->is_live;
   shelve_field_deadline(field);
   if (const SharedCounter* counter = state_->counter(Type::kHash, field)) {
     return refresh(Type::kHash, field, *counter);

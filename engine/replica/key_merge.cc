@@ -8,6 +8,7 @@
 
 #include "engine/replica/delta_kinds.h"
 #include "engine/replica/replica_sketch.h"
+#include "engine/stats.h"
 #include "engine/types/hash.h"
 #include "engine/types/list.h"
 #include "engine/types/set.h"
@@ -34,8 +35,20 @@ KeyMerge::KeyMerge(Replica& replica, int db, std::string_view name, KeyHash hash
 
 void KeyMerge::lapse_if_due() {
   if (state_->lapsed || state_.expiry_floor(now_ms_) == 0) return;
+  has_lapsed_ |= state_->is_live && key().exists();
   state_.mark_lapsed();
   rise();
+}
+
+// The expirer will not find what a merge has removed. Nothing has expired if the merge has also
+// brought a later deadline, or a write that replaced the key in time.
+void KeyMerge::tell_expiry() {
+  if (has_lapsed_ && state_->lapsed) {
+    stats().expired_keys.add();
+    key().tell(events::kExpired);
+  } else if (has_lapsed_fields_ && !has_lost_state_) {
+    key().changed(events::kFieldsExpired);
+  }
 }
 
 bool KeyMerge::is_older(const Fact& fact) {
@@ -522,6 +535,7 @@ void KeyMerge::finish() {
     // in time.
     if (floor() < lapsed_at_) pull();
   }
+  tell_expiry();
   if (key().exists() != state_->is_live) state_.set_live(key().exists());
   // Even a bare deadline or type leaves a record.
   if (!state_->is_live) state_.await_collection();

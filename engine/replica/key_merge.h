@@ -47,6 +47,7 @@ class KeyMerge {
   void apply(const Fact& fact);
   // If the key's deadline has passed, removes everything older than it.
   void lapse_if_due();
+  void tell_expiry();
   // Whether the fact is below the floor and so changes nothing.
   [[nodiscard]] bool is_older(const Fact& fact);
   // Whether the key has the type that the fact gave it, and the fact is not below the floor.
@@ -132,6 +133,8 @@ class KeyMerge {
   Stamp lapsed_at_ = 0;                     // The deadline that had passed before the merge.
   Stamp cleared_ = 0;                       // Stamp of the string that a clear removed; 0: none.
   bool changed_ = false;
+  bool has_lapsed_ = false;         // The key existed before the merge, which found it due.
+  bool has_lapsed_fields_ = false;  // Likewise, some of its fields.
   bool is_beaten_ = false;
   bool lacks_state_ = false;
   bool has_lost_state_ = false;
