@@ -519,14 +519,14 @@ void AntiEntropy::end(Now now, NodeIndex node, Peer& peer) {
   if (!round.lacks_states) peer.busy = std::move(round.differed);
 }
 
-void AntiEntropy::heard(NodeIndex node, NodeState state, bool is_complete, int64_t round_trip_us) {
+void AntiEntropy::heard(NodeIndex node, NodeState state, Stamp complete, int64_t round_trip_us) {
   auto found = peers_.find(node);
   if (found == peers_.end()) return;
   Peer& peer = found->second;
   peer.round_trip_us = round_trip_us;
   peer.is_silent = state == NodeState::kDown;
-  if (!peer.is_silent) peer.supply = supply_of(state != NodeState::kLoading, is_complete);
-  if (peer.round) peer.round->supply = std::min(peer.round->supply, peer.supply);
+  if (!peer.is_silent) peer.supply = {state != NodeState::kLoading, complete};
+  if (peer.round) peer.round->supply.lower_to(peer.supply);
 }
 
 void AntiEntropy::put_off(Now now) {

@@ -104,7 +104,7 @@ class AntiEntropy {
     NodeIndex node = kNoNode;
     Stamp watermark = 0;  // The value of set_watermark() when it began.
     std::vector<KnownNode> known;
-    Supply supply = Supply::kNone;
+    Supply supply;
   };
 
   AntiEntropy(const Topology& topology, NodeIndex self, const AntiEntropyOptions& options,
@@ -114,7 +114,7 @@ class AntiEntropy {
   void take_hints(bool takes) { takes_hints_ = takes; }
   [[nodiscard]] bool takes_hints() const { return takes_hints_; }
   // What heartbeats tell. The hints of a silent peer are not waited for.
-  void heard(NodeIndex node, NodeState state, bool is_complete, int64_t round_trip_us);
+  void heard(NodeIndex node, NodeState state, Stamp complete, int64_t round_trip_us);
   // Called again and again while a stream to this node lags: background pulls wait.
   void put_off(Now now);
   // `sums_ranges`: the peer has Feature::kSumsRanges.
@@ -200,7 +200,7 @@ class AntiEntropy {
     std::vector<SlotsDirty> dirty;      // Streams to notify at the end.
     std::vector<KnownNode> known;
     bool has_known = false;
-    Supply supply = Supply::kNone;  // The least since it began.
+    Supply supply;  // The least since it began.
     Step step = Step::kPause;
     std::deque<uint64_t> questions;  // Not answered yet.
     size_t ranges_asked = 0;         // By the last question about ranges.
@@ -215,7 +215,7 @@ class AntiEntropy {
   struct Peer {
     bool linked = false;
     bool is_silent = false;
-    Supply supply = Supply::kNone;  // When it last spoke.
+    Supply supply;  // When it last spoke.
     bool allowed = true;
     bool sums_ranges = false;
     uint32_t incarnation = 0;

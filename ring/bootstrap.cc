@@ -26,40 +26,44 @@ void Bootstrap::greeted(NodeIndex node, bool has_data) {
   if (found != peers_.end()) found->second.has_data = has_data;
 }
 
-void Bootstrap::heard(NodeIndex node, NodeState state, bool can_fill, bool is_trusted,
-                      bool is_complete) {
-  if (state == NodeState::kLoading) unheard_.erase(node);
-  if (state > NodeState::kLoading) unheard_.clear();
+void Bootstrap::heard(NodeIndex node, Report report) {
+  if (report.state == NodeState::kLoading) unheard_.erase(node);
+  if (report.state > NodeState::kLoading) unheard_.clear();
   auto found = peers_.find(node);
   if (found == peers_.end()) return;
   Peer& peer = found->second;
-  peer.there = state != NodeState::kDown;
-  peer.can_fill = can_fill;
+  peer.there = report.state != NodeState::kDown;
+  peer.can_fill = report.can_fill;
   if (!peer.there) return;
   peer.unreachable = false;
   peer.silent_us = -1;
-  const bool is_loading = state == NodeState::kLoading;
-  if (is_loading && peer.is_owing()) {
+  peer.is_loading = report.state == NodeState::kLoading;
+  peer.is_trusted = report.is_trusted;
+  if (peer.is_loading && peer.is_owing()) {
     peer.donor = false;
     peer.has_restarted = true;
   }
-  const bool is_new = !peer.settled || peer.expected || peer.has_restarted;
-  peer.has_restarted &= is_loading;
-  const bool serves = !is_loading && is_trusted;
-  peer.distrusted = !is_loading && !is_trusted;
+  cast(peer, report.is_complete);
+  peer.settled = true;
+  peer.has_restarted &= peer.is_loading;
+}
+
+void Bootstrap::cast(Peer& peer, bool is_complete) {
   // A peer that began empty, and was filling its memory, is no donor: it has only what others had.
+  const bool is_new = peer.is_undecided();
   const bool is_wanted = is_new && (!filled_ || alone_);
   is_short_ |= is_wanted && is_complete && !began_complete_;
-  const bool makes_up = is_short_ && is_complete && peer.given != Supply::kComplete;
-  if (serves && (is_wanted || makes_up || needs_donor_ || awaits_all_)) peer.donor = true;
-  peer.owed = makes_up ? Supply::kComplete : Supply::kPartial;
-  const bool will_give = !serves && peer.has_data;
-  peer.expected =
-      (makes_up && will_give) || (began_empty_ && is_new && (will_give || peer.distrusted));
-  if (!peer.expected) peer.expected_us = -1;
+  const bool makes_up = is_short_ && is_complete && peer.given != Share::kComplete;
+  peer.owed = makes_up ? Share::kComplete : Share::kPartial;
   peer.is_fellow |= is_new && peer.has_data && !began_empty_ && awaits_fellows_;
-  peer.is_trusted = is_trusted;
-  peer.settled = true;
+  if (peer.can_give()) {
+    peer.donor |= is_wanted || makes_up || needs_donor_ || awaits_all_;
+    peer.expected = false;
+  } else {
+    const bool is_needed = began_empty_ && is_new;
+    peer.expected = peer.has_data ? is_needed || makes_up : is_needed && peer.is_distrusted();
+  }
+  if (!peer.expected) peer.expected_us = -1;
 }
 
 void Bootstrap::unreachable(NodeIndex node) {
@@ -74,7 +78,9 @@ void Bootstrap::pulled(NodeIndex node, Supply supply) {
   if (found == peers_.end()) return;
   Peer& peer = found->second;
   peer.pulled = true;
-  if (peer.donor) peer.given = std::max(peer.given, supply);
+  if (is_planted(PlantedFault::kAnyPullFills)) peer.given = Share::kComplete;
+  if (!peer.donor || !supply.serves) return;
+  peer.given = std::max(peer.given, supply.complete != 0 ? Share::kComplete : Share::kPartial);
 }
 
 void Bootstrap::begin_anew(Now now) {
@@ -83,24 +89,25 @@ void Bootstrap::begin_anew(Now now) {
   anew_us_ = now.mono_us;
   for (auto& [node, peer] : peers_) {
     peer.pulled = peer.donor = peer.is_fellow = false;
-    peer.given = Supply::kNone;
+    peer.given = Share::kNone;
   }
 }
 
 void Bootstrap::keep_out(Now now) {
   const bool has_donor = std::any_of(peers_.begin(), peers_.end(), [](const auto& entry) {
-    return entry.second.given != Supply::kNone || (entry.second.donor && entry.second.there);
+    return entry.second.given != Share::kNone || (entry.second.donor && entry.second.there);
   });
   if (filled_ || has_donor) return;
   postpone(now);
   for (auto& [node, peer] : peers_) peer.settled = false;
 }
 
-bool Bootstrap::is_covered(Supply least) const {
+bool Bootstrap::is_covered(Share least) const {
   std::vector<NodeIndex> donors;
   for (const auto& [node, peer] : peers_) {
     if (peer.given >= least) donors.push_back(node);
   }
+  if (is_planted(PlantedFault::kPartCovers)) return !donors.empty();
   return topology_.is_covered(self_, donors);
 }
 
@@ -108,13 +115,13 @@ bool Bootstrap::expects_donor(Now now) const {
   const bool expects = std::ranges::any_of(peers_, [now](const auto& entry) {
     const Peer& peer = entry.second;
     return peer.expected && peer.there &&
-           (peer.distrusted || now.mono_us - peer.expected_us < kLongPatienceUs);
+           (peer.is_distrusted() || now.mono_us - peer.expected_us < kLongPatienceUs);
   });
-  return expects && !is_covered(Supply::kPartial);
+  return expects && !is_covered(Share::kPartial);
 }
 
 bool Bootstrap::lacks(Now now) const {
-  const bool has_some = is_covered(Supply::kPartial);
+  const bool has_some = is_covered(Share::kPartial);
   if (has_some && is_planted(PlantedFault::kOneDonor)) return false;
   const int64_t patience_us = has_some ? kPatienceUs : kLongPatienceUs;
   std::vector<NodeIndex> near;
@@ -125,7 +132,7 @@ bool Bootstrap::lacks(Now now) const {
     const bool is_awaited = is_to_pull(peer) && may_come;
     if (is_awaited && peer.near) return true;
     awaits_far |= is_awaited;
-    if (peer.near && peer.given == Supply::kComplete) near.push_back(node);
+    if (peer.near && peer.given == Share::kComplete) near.push_back(node);
   }
   return awaits_far && (needs_donor_ || !topology_.is_covered(self_, near));
 }
@@ -157,7 +164,7 @@ void Bootstrap::handle_timeout(Now now) {
   bool was_missed = std::any_of(peers_.begin(), peers_.end(), [](const auto& entry) {
     return entry.second.is_owing() || entry.second.expected || entry.second.has_restarted;
   });
-  alone_ = !is_covered(Supply::kComplete) && (!all_settled || was_missed || is_short_);
+  alone_ = !is_covered(Share::kComplete) && (!all_settled || was_missed || is_short_);
   is_short_ &= alone_;
 }
 

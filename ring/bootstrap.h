@@ -65,19 +65,23 @@ class Bootstrap {
   Bootstrap(const Topology& topology, NodeIndex self);
 
   // The node starts with data from disk, which is not complete if its fill was interrupted.
-  void begin_with_data(bool is_complete = true) {
+  void begin_with_data(bool is_complete) {
     began_empty_ = false;
     began_complete_ = is_complete;
   }
   // A link to the peer is up. `has_data`: it has started with data, and does not serve yet.
   void greeted(NodeIndex node, bool has_data);
-  // What the peer reports about itself; kDown: it is silent. `can_fill`: it has everything that an
-  // empty node needs. `is_trusted`: this node may pull from it. `is_complete`: up to any stamp.
-  void heard(NodeIndex node, NodeState state, bool can_fill = true, bool is_trusted = true,
-             bool is_complete = true);
+  // What the peer reports about itself, and what Completeness makes of it.
+  struct Report {
+    NodeState state = NodeState::kDown;  // kDown: it is silent.
+    bool is_complete = false;            // Up to any stamp.
+    bool is_trusted = false;             // This node may pull from it.
+    bool can_fill = false;               // It has all that this node has dropped.
+  };
+  void heard(NodeIndex node, Report report);
   // The peer could not be reached.
   void unreachable(NodeIndex node);
-  void pulled(NodeIndex node, Supply supply = Supply::kComplete);
+  void pulled(NodeIndex node, Supply supply);
   // The node has dropped its data: it stops serving until it is filled again, however long no donor
   // is up. Every serving peer is then a donor; after a while, those that cannot fill it suffice.
   // If only some of its keys have a donor, it waits for kLongPatienceUs.
@@ -112,33 +116,49 @@ class Bootstrap {
   [[nodiscard]] std::string describe() const;
 
  private:
+  // Of what this node needs.
+  enum class Share : uint8_t { kNone, kPartial, kComplete };
   struct Peer {
-    bool near = false;     // Of this data center.
-    bool settled = false;  // Its initial state is known.
-    bool donor = false;
-    bool has_data = false;   // As in greeted().
-    bool is_fellow = false;  // It started together with this node, and both have data.
-    bool is_trusted = false;
-    bool has_restarted = false;  // It was a donor, has not filled this node, and is loading.
-    bool expected = false;       // It is to be a donor, but cannot yet.
-    bool distrusted = false;     // It serves, but is not trusted.
-    int64_t expected_us = -1;    // Since when; -1: not known yet.
-    bool can_fill = true;
-    bool pulled = false;
-    Supply given = Supply::kNone;    // The best pull from it as a donor.
-    Supply owed = Supply::kPartial;  // kComplete while it can make up for what a short node lacks.
+    bool near = false;  // Of this data center.
+
+    // Whether it is there.
     bool there = false;
     bool unreachable = false;
     int64_t silent_us = -1;  // Since when it is away; -1: it is up.
 
+    // What it has said.
+    bool has_data = false;  // As in greeted().
+    bool is_loading = false;
+    bool is_trusted = false;
+    bool can_fill = true;
+
+    // What it is to this node.
+    bool settled = false;  // Its initial state is known.
+    bool donor = false;
+    bool has_restarted = false;  // It was a donor, has not filled this node, and is loading.
+    bool expected = false;       // It is to be a donor, but cannot yet.
+    int64_t expected_us = -1;    // Since when; -1: not known yet.
+    bool is_fellow = false;      // It started together with this node, and both have data.
+
+    // What it has given.
+    bool pulled = false;
+    Share given = Share::kNone;    // The best pull from it as a donor.
+    Share owed = Share::kPartial;  // kComplete while it can make up for what a short node lacks.
+
+    [[nodiscard]] bool can_give() const { return !is_loading && is_trusted; }
+    [[nodiscard]] bool is_distrusted() const { return !is_loading && !is_trusted; }
     [[nodiscard]] bool is_owing() const { return donor && given < owed; }
+    // Whether it is a donor does not depend on what it was when it was first heard from.
+    [[nodiscard]] bool is_undecided() const { return !settled || expected || has_restarted; }
   };
+  // Decides from what the peer has just said whether it is a donor, a fellow, or expected.
+  void cast(Peer& peer, bool is_complete);
   [[nodiscard]] bool is_to_pull(const Peer& peer) const {
     return peer.is_owing() ||
            (!peer.pulled && awaits_fellows_ && peer.is_fellow && peer.is_trusted);
   }
   // Donors that have given so much have all keys of this node.
-  [[nodiscard]] bool is_covered(Supply least) const;
+  [[nodiscard]] bool is_covered(Share least) const;
   [[nodiscard]] bool lacks(Now now) const;
   [[nodiscard]] bool expects_donor(Now now) const;
   [[nodiscard]] bool has_pulled_all() const;

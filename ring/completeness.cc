@@ -92,13 +92,14 @@ void Completeness::peer_seen(NodeIndex node) {
   if (found != peers_.end()) found->second = {};
 }
 
-void Completeness::filled_from(NodeIndex node) {
+void Completeness::filled_from(NodeIndex node, Stamp complete) {
   auto found = peers_.find(node);
   if (found == peers_.end()) return;
   const Said& said = found->second.said;
-  donors_[node] = std::max(donors_[node], said.complete);
-  const auto complete = best_for_all_keys<std::greater<>>(topology_, self_, donors_);
-  complete_ = std::max(complete_, complete.value_or(0));
+  if (is_planted(PlantedFault::kCompleteAtEnd)) complete = said.complete;
+  donors_[node] = std::max(donors_[node], std::min(complete, said.complete));
+  const auto of_all = best_for_all_keys<std::greater<>>(topology_, self_, donors_);
+  complete_ = std::max(complete_, of_all.value_or(0));
   for (const auto& [source, horizon] : said.sources.nodes) {
     // The peer's list may be longer: then the peer answers for the nodes that this one lacks.
     Stamp& inherited = inherited_[source < topology_.nodes().size() ? source : node];

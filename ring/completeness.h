@@ -24,9 +24,9 @@
 // 3. A node pulls nothing from a peer that is not known to be sound up to the largest horizon heard
 //    of, and treats that peer as one that fills its memory.
 // 4. A node is no sounder than the serving peers that it trusts.
-// 5. A node is as complete as the peers it was filled from, and reports their horizon: they may all
-//    have restarted, and forgotten it, when a node with old data returns. After it dropped data, it
-//    is filled from peers that are complete up to there.
+// 5. A node is as complete as the peers it was filled from were when it began to pull. It reports
+//    their horizon: they may all have restarted, and forgotten it, when a node with old data
+//    returns. After it dropped data, it is filled from peers that are complete up to there.
 // 6. A node that was given up may have been cut off with others, and only they may have what they
 //    wrote. So it drops no more than what all nodes are known to have had. As a result, some data
 //    returns that was written just before the cut and removed since.
@@ -91,8 +91,8 @@ class Completeness {
   // Only the horizon, from a heartbeat of the peer.
   void heard_horizon(NodeIndex node, Stamp horizon);
   void peer_seen(NodeIndex node);
-  // This node was filled from the peer.
-  void filled_from(NodeIndex node);
+  // This node was filled from the peer, which was `complete` throughout the pull.
+  void filled_from(NodeIndex node, Stamp complete);
   // This node has pulled all that the peer has, to be filled or later.
   void pulled(NodeIndex node);
 

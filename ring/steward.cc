@@ -218,10 +218,11 @@ void Steward::look_at_list(Now now) {
 
 void Steward::pass_on_state(NodeIndex node) {
   const NodeState state = detector_.state_of(node);
-  const bool is_complete = completes_[node] != 0;
-  bootstrap_.heard(node, state, completeness_.can_fill(node), completeness_.trusts(node),
-                   is_complete);
-  anti_entropy_.heard(node, state, is_complete, detector_.least_round_trip_us(node));
+  bootstrap_.heard(node, {.state = state,
+                          .is_complete = completes_[node] != 0,
+                          .is_trusted = completeness_.trusts(node),
+                          .can_fill = completeness_.can_fill(node)});
+  anti_entropy_.heard(node, state, completes_[node], detector_.least_round_trip_us(node));
 }
 
 void Steward::look_at_peers(Now now) {
@@ -346,7 +347,7 @@ void Steward::demand_pulls(Now now) {
     // This drops what was pulled, too.
     if (dropping_until_ != 0) continue;
     frontier_.pulled(pulled.node, pulled.watermark, pulled.known);
-    if (!bootstrap_.is_filled()) completeness_.filled_from(pulled.node);
+    if (!bootstrap_.is_filled()) completeness_.filled_from(pulled.node, pulled.supply.complete);
     completeness_.pulled(pulled.node);
     bootstrap_.pulled(pulled.node, pulled.supply);
   }

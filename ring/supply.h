@@ -1,21 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // How much of the ring's data a peer has to give, by its own account. A pull brings the least that
-// the peer had from its beginning to its end.
+// the peer had from its beginning to its end: slots that were pulled early lack what came later.
 #pragma once
 
-#include <cstdint>
+#include <algorithm>
+
+#include "engine/replica/stamp.h"
 
 namespace dyno {
 
-enum class Supply : uint8_t {
-  kNone,      // It is kLoading.
-  kPartial,   // It serves, but may have only what it has written itself.
-  kComplete,  // It serves, and is complete up to some stamp (completeness.h).
-};
+struct Supply {
+  bool serves = false;  // It is not kLoading.
+  Stamp complete = 0;   // See completeness.h. 0: it may have only what it has written itself.
 
-[[nodiscard]] constexpr Supply supply_of(bool serves, bool is_complete) {
-  return !serves ? Supply::kNone : is_complete ? Supply::kComplete : Supply::kPartial;
-}
+  void lower_to(Supply other) {
+    serves &= other.serves;
+    complete = std::min(complete, other.complete);
+  }
+  bool operator==(const Supply&) const = default;
+};
 
 }  // namespace dyno

@@ -8,6 +8,18 @@
 namespace dyno {
 namespace {
 
+// State, is_complete, is_trusted, can_fill.
+constexpr Bootstrap::Report kServingPeer{NodeState::kNormal, true, true, true};
+constexpr Bootstrap::Report kPartialPeer{NodeState::kNormal, false, true, true};
+constexpr Bootstrap::Report kDistrustedPeer{NodeState::kNormal, true, false, true};
+constexpr Bootstrap::Report kLoadingPeer{NodeState::kLoading, true, true, true};
+constexpr Bootstrap::Report kEmptyPeer{NodeState::kLoading, false, true, true};
+constexpr Bootstrap::Report kSilentPeer{NodeState::kDown, true, true, true};
+
+constexpr Supply kAll{.serves = true, .complete = 1};
+constexpr Supply kPart{.serves = true};
+constexpr Supply kNothing;
+
 struct Example {
   Example() {
     REQUIRE(Topology::make(
@@ -19,10 +31,10 @@ struct Example {
   Bootstrap half_filled() {
     Bootstrap machine(topology, 0);
     machine.handle_timeout(now);
-    machine.heard(1, NodeState::kNormal);
-    machine.heard(2, NodeState::kNormal);
+    machine.heard(1, kServingPeer);
+    machine.heard(2, kServingPeer);
     machine.handle_timeout(now);
-    machine.pulled(1);
+    machine.pulled(1, kAll);
     machine.handle_timeout(now);
     CHECK(!machine.is_filled());
     return machine;
@@ -52,17 +64,17 @@ TEST_CASE("A donor that serves without the data does not stand in for another da
           .empty());
   Bootstrap machine(topology, 2);
   example.pass(machine, 1);
-  machine.heard(1, NodeState::kNormal, true, true, /*is_complete=*/false);
-  machine.pulled(1, Supply::kPartial);
+  machine.heard(1, kPartialPeer);
+  machine.pulled(1, kPart);
   SUBCASE("which is there") {}
   SUBCASE("which is reached later") {
     example.pass(machine, Bootstrap::kGraceUs);
     CHECK(machine.is_filled());
   }
-  machine.heard(0, NodeState::kNormal);
+  machine.heard(0, kServingPeer);
   example.pass(machine, 1);
   CHECK(!machine.is_filled());
-  machine.pulled(0);
+  machine.pulled(0, kAll);
   example.pass(machine, 1);
   CHECK(machine.is_filled());
 }
@@ -75,13 +87,13 @@ TEST_CASE("With more than three racks no pull begins while a peer may count on t
   Topology topology;
   REQUIRE(Topology::make(specs, &topology).empty());
   Bootstrap machine(topology, 0);
-  machine.heard(1, NodeState::kNormal);
-  machine.heard(2, NodeState::kNormal);
+  machine.heard(1, kServingPeer);
+  machine.heard(2, kServingPeer);
   machine.unreachable(3);
   example.pass(machine, 1);
   CHECK(!machine.may_pull());
   SUBCASE("until that peer is heard from") {
-    machine.heard(3, NodeState::kNormal);
+    machine.heard(3, kServingPeer);
     example.pass(machine, 1);
   }
   SUBCASE("or its requests have ended") {
@@ -95,16 +107,16 @@ TEST_CASE("A node that has lost writes waits for all racks, even for one that fi
   Example example;
   Bootstrap machine(example.topology, 0);
   machine.await_all();
-  machine.heard(1, NodeState::kNormal);
+  machine.heard(1, kServingPeer);
   machine.unreachable(2);
-  machine.pulled(1);
+  machine.pulled(1, kAll);
   for (int i = 0; i < 2; ++i) example.pass(machine, 2 * Bootstrap::kLongPatienceUs);
-  machine.heard(2, NodeState::kLoading);
+  machine.heard(2, kLoadingPeer);
   example.pass(machine, 1);
   CHECK(!machine.is_filled());
-  machine.heard(2, NodeState::kNormal);
+  machine.heard(2, kServingPeer);
   CHECK(machine.wanted() == std::vector<NodeIndex>{2});
-  machine.pulled(2);
+  machine.pulled(2, kAll);
   example.pass(machine, 1);
   CHECK(machine.is_filled());
 }
@@ -113,11 +125,11 @@ TEST_CASE("Nodes that have all lost their data do not take each other's word tha
   for (const bool has_data : {true, false}) {
     Example example;
     Bootstrap machine(example.topology, 0);
-    if (has_data) machine.begin_with_data();
+    if (has_data) machine.begin_with_data(/*is_complete=*/true);
     machine.await_all();
     for (NodeIndex node = 1; node <= 2; ++node) {
-      machine.heard(node, NodeState::kLoading);
-      machine.pulled(node);
+      machine.heard(node, kLoadingPeer);
+      machine.pulled(node, kAll);
     }
     for (int i = 0; i < 2; ++i) example.pass(machine, 2 * Bootstrap::kLongPatienceUs);
     CHECK(machine.is_filled() == has_data);
@@ -127,18 +139,18 @@ TEST_CASE("Nodes that have all lost their data do not take each other's word tha
 TEST_CASE("Nodes that start together with data pull from each other, as far as they trust") {
   Example example;
   Bootstrap machine(example.topology, 0);
-  machine.begin_with_data();
+  machine.begin_with_data(/*is_complete=*/true);
   for (NodeIndex node = 1; node <= 2; ++node) {
     machine.greeted(node, true);
-    machine.heard(node, NodeState::kLoading);
+    machine.heard(node, kLoadingPeer);
   }
   example.pass(machine, 1);
   CHECK(machine.wanted() == std::vector<NodeIndex>{1, 2});
-  machine.pulled(1);
+  machine.pulled(1, kAll);
   example.pass(machine, Bootstrap::kFellowsUs - 1);
   CHECK(!machine.is_filled());
   SUBCASE("the other is not trusted") {
-    machine.heard(2, NodeState::kLoading, true, /*is_trusted=*/false);
+    machine.heard(2, {.state = NodeState::kLoading, .is_complete = true});
     example.pass(machine, 0);
   }
   SUBCASE("it takes too long") {
@@ -150,14 +162,14 @@ TEST_CASE("Nodes that start together with data pull from each other, as far as t
 TEST_CASE("A node that has only met a fellow stops serving when a donor appears") {
   Example example;
   Bootstrap machine(example.topology, 0);
-  machine.begin_with_data();
+  machine.begin_with_data(/*is_complete=*/true);
   machine.greeted(1, true);
-  machine.heard(1, NodeState::kLoading);
+  machine.heard(1, kLoadingPeer);
   example.pass(machine, 1);
-  machine.pulled(1);
+  machine.pulled(1, kAll);
   example.pass(machine, Bootstrap::kGraceUs);
   CHECK(machine.is_filled());
-  machine.heard(2, NodeState::kNormal);
+  machine.heard(2, kServingPeer);
   example.pass(machine, 1);
   CHECK(machine.is_refilling());
 }
@@ -167,14 +179,14 @@ TEST_CASE("An empty node waits for a peer that has data, and is no donor yet") {
     Example example;
     Bootstrap machine(example.topology, 0);
     machine.greeted(1, is_loading);
-    machine.heard(1, is_loading ? NodeState::kLoading : NodeState::kNormal, true, is_loading);
-    machine.heard(2, NodeState::kLoading);
+    machine.heard(1, is_loading ? kLoadingPeer : kDistrustedPeer);
+    machine.heard(2, kLoadingPeer);
     for (int i = 0; i < 2; ++i) example.pass(machine, Bootstrap::kPatienceUs);
     CHECK(!machine.is_filled());
     Bootstrap waiting = machine;
-    machine.heard(1, NodeState::kNormal);
+    machine.heard(1, kServingPeer);
     CHECK(machine.wanted() == std::vector<NodeIndex>{1});
-    machine.pulled(1);
+    machine.pulled(1, kAll);
     example.pass(machine, 1);
     CHECK(machine.is_filled());
     example.pass(waiting, Bootstrap::kLongPatienceUs);
@@ -188,13 +200,13 @@ TEST_CASE("A neighbour that is being filled itself does not stand in for the don
     Example example;
     Bootstrap machine(example.topology, 0);
     machine.greeted(1, !donor_serves);
-    machine.heard(1, donor_serves ? NodeState::kNormal : NodeState::kLoading);
-    machine.heard(2, NodeState::kLoading);
-    machine.pulled(2, Supply::kNone);
-    if (donor_serves) machine.heard(1, NodeState::kDown);
+    machine.heard(1, donor_serves ? kServingPeer : kLoadingPeer);
+    machine.heard(2, kLoadingPeer);
+    machine.pulled(2, kNothing);
+    if (donor_serves) machine.heard(1, kSilentPeer);
     example.pass(machine, 1);
     example.check_waits_long(machine);
-    machine.heard(1, NodeState::kNormal);
+    machine.heard(1, kServingPeer);
     example.pass(machine, 1);
     CHECK(machine.is_refilling());
   }
@@ -203,12 +215,12 @@ TEST_CASE("A neighbour that is being filled itself does not stand in for the don
 TEST_CASE("A donor that restarts fills the node only when it serves again") {
   Example example;
   Bootstrap machine(example.topology, 0);
-  machine.heard(1, NodeState::kNormal);
-  machine.heard(2, NodeState::kLoading);
+  machine.heard(1, kServingPeer);
+  machine.heard(2, kLoadingPeer);
   const auto restart = [&](bool has_data) {
     machine.greeted(1, has_data);
-    machine.heard(1, NodeState::kLoading, true, true, has_data);
-    machine.pulled(1, Supply::kNone);
+    machine.heard(1, has_data ? kLoadingPeer : kEmptyPeer);
+    machine.pulled(1, kNothing);
     example.pass(machine, 1);
   };
   SUBCASE("it is waited for if it has data, but may wait for this node") {
@@ -219,12 +231,12 @@ TEST_CASE("A donor that restarts fills the node only when it serves again") {
     restart(false);
   }
   CHECK(machine.is_filled());
-  machine.heard(1, NodeState::kNormal);
-  machine.pulled(1, Supply::kNone);
+  machine.heard(1, kServingPeer);
+  machine.pulled(1, kNothing);
   example.pass(machine, 1);
   CHECK(machine.is_refilling());
   CHECK(machine.wanted() == std::vector<NodeIndex>{1});
-  machine.pulled(1);
+  machine.pulled(1, kAll);
   example.pass(machine, 1);
   CHECK(machine.is_filled());
 }
@@ -237,18 +249,18 @@ TEST_CASE("A donor of some keys does not stand in for that of the others") {
               &topology)
               .empty());
   Bootstrap machine(topology, 0);
-  machine.heard(1, NodeState::kNormal);
-  machine.heard(2, NodeState::kNormal);
-  machine.pulled(1);
-  machine.heard(2, NodeState::kDown);
+  machine.heard(1, kServingPeer);
+  machine.heard(2, kServingPeer);
+  machine.pulled(1, kAll);
+  machine.heard(2, kSilentPeer);
   example.pass(machine, 1);
   example.check_waits_long(machine);
   // The first has nothing more to give.
   machine.greeted(1, true);
-  machine.heard(1, NodeState::kLoading);
+  machine.heard(1, kLoadingPeer);
   example.pass(machine, 1);
   CHECK(machine.is_filled());
-  machine.heard(2, NodeState::kNormal);
+  machine.heard(2, kServingPeer);
   example.pass(machine, 1);
   CHECK(machine.is_refilling());
 }
@@ -259,32 +271,32 @@ TEST_CASE("A node that is short of data pulls from a complete peer that begins t
   SUBCASE("its own fill was interrupted") {
     machine.begin_with_data(/*is_complete=*/false);
     machine.greeted(1, true);
-    machine.heard(1, NodeState::kLoading);
-    machine.heard(2, NodeState::kLoading, true, true, false);
+    machine.heard(1, kLoadingPeer);
+    machine.heard(2, kEmptyPeer);
   }
   SUBCASE("it has dropped its data") {
-    machine.begin_with_data();
+    machine.begin_with_data(/*is_complete=*/true);
     machine.begin_anew(example.now);
-    machine.heard(1, NodeState::kLoading, true, true, false);
-    machine.heard(2, NodeState::kLoading, true, true, false);
-    machine.pulled(2, Supply::kNone);
+    machine.heard(1, kEmptyPeer);
+    machine.heard(2, kEmptyPeer);
+    machine.pulled(2, kNothing);
   }
   SUBCASE("its donor has lost all, and has filled it with nothing") {
-    machine.heard(1, NodeState::kLoading, true, true, false);
-    machine.heard(2, NodeState::kNormal);
-    machine.heard(2, NodeState::kNormal, true, true, false);
-    machine.pulled(2, Supply::kPartial);
+    machine.heard(1, kEmptyPeer);
+    machine.heard(2, kServingPeer);
+    machine.heard(2, kPartialPeer);
+    machine.pulled(2, kPart);
   }
   for (int i = 0; i < 2; ++i) example.pass(machine, Bootstrap::kLongPatienceUs);
   CHECK(machine.is_filled());
-  machine.heard(1, NodeState::kNormal);
-  machine.pulled(1, Supply::kPartial);
+  machine.heard(1, kServingPeer);
+  machine.pulled(1, kPart);
   example.pass(machine, 1);
   CHECK(machine.is_refilling());
-  machine.pulled(1);
+  machine.pulled(1, kAll);
   example.pass(machine, 1);
   CHECK(machine.is_filled());
-  machine.heard(2, NodeState::kNormal);
+  machine.heard(2, kServingPeer);
   example.pass(machine, 1);
   CHECK(machine.is_filled());
 }
@@ -292,12 +304,12 @@ TEST_CASE("A node that is short of data pulls from a complete peer that begins t
 TEST_CASE("A complete node does not wait for a donor that has restarted, which may wait for it") {
   Example example;
   Bootstrap machine(example.topology, 0);
-  machine.begin_with_data();
-  machine.heard(1, NodeState::kNormal);
-  machine.heard(2, NodeState::kLoading);
+  machine.begin_with_data(/*is_complete=*/true);
+  machine.heard(1, kServingPeer);
+  machine.heard(2, kLoadingPeer);
   machine.greeted(1, true);
-  machine.heard(1, NodeState::kLoading);
-  machine.pulled(1, Supply::kNone);
+  machine.heard(1, kLoadingPeer);
+  machine.pulled(1, kNothing);
   example.pass(machine, 1);
   CHECK(machine.is_filled());
 }
@@ -305,14 +317,14 @@ TEST_CASE("A complete node does not wait for a donor that has restarted, which m
 TEST_CASE("A donor that is slow is waited for") {
   Example example;
   Bootstrap machine = example.half_filled();
-  machine.heard(2, NodeState::kDown);
+  machine.heard(2, kSilentPeer);
   example.pass(machine, 1000 * kMicrosPerMs);
   CHECK(!machine.is_filled());
-  machine.heard(2, NodeState::kNormal);
+  machine.heard(2, kServingPeer);
   example.pass(machine, 2 * Bootstrap::kPatienceUs);
   CHECK(!machine.is_filled());
   CHECK(machine.wanted() == std::vector<NodeIndex>{2});
-  machine.pulled(2);
+  machine.pulled(2, kAll);
   example.pass(machine, 1);
   CHECK(machine.is_filled());
 }
@@ -328,22 +340,23 @@ TEST_CASE("Another data center is waited for unless the near donors have filled 
   for (NodeIndex pulled : {0, 1, 2}) {
     Bootstrap machine(topology, 0);
     machine.handle_timeout({1000, 0});
-    for (NodeIndex node : {1, 2, 3}) machine.heard(node, NodeState::kNormal);
-    for (NodeIndex node : {1, 2}) node <= pulled ? machine.pulled(node) : machine.unreachable(node);
+    for (NodeIndex node : {1, 2, 3}) machine.heard(node, kServingPeer);
+    for (NodeIndex node : {1, 2})
+      node <= pulled ? machine.pulled(node, kAll) : machine.unreachable(node);
     machine.handle_timeout({2000, 0});
     CAPTURE(pulled);
     CHECK(machine.is_filled() == (pulled == 2));
-    machine.pulled(3);
+    machine.pulled(3, kAll);
     machine.handle_timeout({3000, 0});
     CHECK(machine.is_filled());
   }
   // Neighbours that are empty themselves are pulled from, too, for the frontier.
   Bootstrap machine(topology, 0);
   machine.handle_timeout({1000, 0});
-  machine.heard(3, NodeState::kNormal);
+  machine.heard(3, kServingPeer);
   for (NodeIndex node : {1, 2}) {
-    machine.heard(node, NodeState::kLoading);
-    machine.pulled(node);
+    machine.heard(node, kLoadingPeer);
+    machine.pulled(node, kAll);
   }
   machine.handle_timeout({2000, 0});
   CHECK(!machine.is_filled());
@@ -352,7 +365,7 @@ TEST_CASE("Another data center is waited for unless the near donors have filled 
 TEST_CASE("A donor that stays silent is given up, one that is gone at once") {
   Example example;
   Bootstrap silent = example.half_filled();
-  silent.heard(2, NodeState::kDown);
+  silent.heard(2, kSilentPeer);
   example.pass(silent, 1);
   example.pass(silent, Bootstrap::kPatienceUs - 1);
   CHECK(!silent.is_filled());
@@ -361,7 +374,7 @@ TEST_CASE("A donor that stays silent is given up, one that is gone at once") {
 
   Bootstrap gone = example.half_filled();
   gone.unreachable(2);
-  gone.heard(2, NodeState::kDown);
+  gone.heard(2, kSilentPeer);
   example.pass(gone, 1);
   CHECK(gone.is_filled());
 }
@@ -371,14 +384,14 @@ TEST_CASE("A node that is kept out waits until somebody who listens has the data
   Bootstrap machine(example.topology, 0);
   for (int i = 0; i < 6; ++i) {
     machine.keep_out(example.now);
-    machine.heard(1, NodeState::kLoading);
+    machine.heard(1, kLoadingPeer);
     example.pass(machine, Bootstrap::kGraceUs / 2);
     CHECK(!machine.is_filled());
   }
   machine.keep_out(example.now);
-  machine.heard(1, NodeState::kNormal);
+  machine.heard(1, kServingPeer);
   CHECK(machine.wanted() == std::vector<NodeIndex>{1});
-  machine.pulled(1);
+  machine.pulled(1, kAll);
   // Others may go on refusing.
   machine.keep_out(example.now);
   example.pass(machine, Bootstrap::kGraceUs);
@@ -396,15 +409,15 @@ TEST_CASE("A node of the only rack waits until it is accepted") {
   Bootstrap machine(rack, 0);
   for (int i = 0; i < 6; ++i) {
     machine.keep_out(example.now);
-    machine.heard(1, NodeState::kLoading);
+    machine.heard(1, kLoadingPeer);
     example.pass(machine, Bootstrap::kGraceUs / 2);
     CHECK(!machine.is_filled());
   }
   SUBCASE("by a node that serves") {
-    machine.heard(1, NodeState::kNormal);
+    machine.heard(1, kServingPeer);
   }
   SUBCASE("by all nodes") {
-    machine.heard(2, NodeState::kLoading);
+    machine.heard(2, kLoadingPeer);
   }
   SUBCASE("or no longer refused") {
     example.pass(machine, Bootstrap::kGraceUs);
@@ -413,29 +426,77 @@ TEST_CASE("A node of the only rack waits until it is accepted") {
   CHECK(machine.is_filled());
 }
 
-}  // namespace
 TEST_CASE("A node that began alone is a donor to others while it fills its memory again") {
   Example example;
   Bootstrap alone(example.topology, 0);
   alone.handle_timeout(example.now);
-  alone.heard(1, NodeState::kLoading);
+  alone.heard(1, kLoadingPeer);
   example.pass(alone, Bootstrap::kGraceUs);
   REQUIRE(alone.is_filled());
-  alone.heard(2, NodeState::kNormal);
+  alone.heard(2, kServingPeer);
   example.pass(alone, 1);
   CHECK(!alone.is_filled());
   CHECK(alone.is_refilling());
 
   Bootstrap other(example.topology, 2);
   other.handle_timeout(example.now);
-  other.heard(0, NodeState::kRefilling);
-  other.heard(1, NodeState::kNormal);
+  other.heard(0, {NodeState::kRefilling, true, true, true});
+  other.heard(1, kServingPeer);
   CHECK(other.wanted() == std::vector<NodeIndex>{0, 1});
 
-  alone.pulled(2);
+  alone.pulled(2, kAll);
   example.pass(alone, 1);
   CHECK(alone.is_filled());
   CHECK(!alone.is_refilling());
 }
 
+TEST_CASE("an empty node serves when every donor that is there was pulled from") {
+  Topology topology;
+  REQUIRE(Topology::make({{"a", "r1", {0}, "h", 1},
+                          {"a", "r2", {0}, "h", 2},
+                          {"a", "r3", {0}, "h", 3},
+                          {"b", "r1", {0}, "h", 4}},
+                         &topology)
+              .empty());
+  Bootstrap bootstrap(topology, 0);
+  bootstrap.handle_timeout({0, 0});
+  bootstrap.heard(1, kServingPeer);
+  bootstrap.heard(2, kServingPeer);
+  bootstrap.heard(3, kServingPeer);
+  bootstrap.handle_timeout({Bootstrap::kGraceUs, 0});
+  CHECK_FALSE(bootstrap.is_filled());
+  bootstrap.pulled(1, kAll);
+  bootstrap.handle_timeout({2 * Bootstrap::kGraceUs, 0});
+  CHECK_FALSE(bootstrap.is_filled());
+  // Node 3 is in another data center, and there are donors in this one.
+  bootstrap.pulled(2, kAll);
+  bootstrap.handle_timeout({2 * Bootstrap::kGraceUs, 0});
+  CHECK(bootstrap.is_filled());
+}
+
+TEST_CASE("a ring that starts for the first time does not wait for ever") {
+  const Topology topology = Example().topology;
+  Bootstrap together(topology, 0);
+  together.handle_timeout({0, 0});
+  together.heard(1, kLoadingPeer);
+  CHECK_FALSE(together.is_filled());
+  together.heard(2, kLoadingPeer);
+  together.handle_timeout({1, 0});
+  CHECK(together.is_filled());
+  Bootstrap alone(topology, 0);
+  alone.handle_timeout({0, 0});
+  alone.handle_timeout({Bootstrap::kGraceUs - 1, 0});
+  CHECK_FALSE(alone.is_filled());
+  alone.handle_timeout({Bootstrap::kGraceUs, 0});
+  CHECK(alone.is_filled());
+  // It had only been cut off from a ring that serves.
+  alone.heard(2, kServingPeer);
+  alone.handle_timeout({Bootstrap::kGraceUs + 1, 0});
+  CHECK_FALSE(alone.is_filled());
+  alone.pulled(2, kAll);
+  alone.handle_timeout({Bootstrap::kGraceUs + 2, 0});
+  CHECK(alone.is_filled());
+}
+
+}  // namespace
 }  // namespace dyno

@@ -111,7 +111,7 @@ TEST_CASE("data that returns before it is stale has a gap all the same") {
   Completeness own(example.topology, 0);
   own.begin(300, 100);
   own.heard(1, {.serves = true, .complete = kAll - 1, .sound = kAll, .born = 600});
-  own.filled_from(1);
+  own.filled_from(1, kAll);
   CHECK(own.born() == 100);
   own.heard(2, {.serves = true, .sound = kAll, .born = 700});
   CHECK(own.stale_until() == 0);
@@ -135,7 +135,7 @@ TEST_CASE("peers that began anew replace nothing, even after they have filled th
   Completeness own(example.topology, 0);
   own.begin(300, 100);
   own.heard(1, {.serves = true, .complete = kAll - 1, .sound = kAll, .born = 600});
-  own.filled_from(1);
+  own.filled_from(1, kAll);
   own.heard_horizon(2, 800);
   REQUIRE(own.stale_until() == 800);
   CHECK_FALSE(own.can_replace({1}, 800));
@@ -250,7 +250,7 @@ TEST_CASE("a node is no sounder than whom it trusts, and as complete as who fill
   CHECK(own.sound() == kAll);  // Nothing is had from one that does not serve.
   own.heard(1, {true, 250, 250, 200});
   CHECK(own.sound() == 250);
-  own.filled_from(1);
+  own.filled_from(1, kAll);
   CHECK(own.complete() == 250);
   // What it has published itself it knows, whoever it pulls from.
   own.published(400);
@@ -260,13 +260,23 @@ TEST_CASE("a node is no sounder than whom it trusts, and as complete as who fill
   CHECK(own.sound() == 400);
 }
 
+TEST_CASE("what a donor has gained during the pull does not count") {
+  Example example;
+  Completeness own(example.topology, 0);
+  own.heard(1, {true, 500, kAll, 0});
+  own.filled_from(1, 0);
+  CHECK(own.complete() == 0);
+  own.filled_from(1, 300);
+  CHECK(own.complete() == 300);
+}
+
 TEST_CASE("who was filled reports the horizon of who filled it, until its data is dropped") {
   Example example;
   Completeness own(example.topology, 0);
   own.heard(1, {true, 500, kAll, 400});
   own.heard(2, {true, 500, kAll, 450});
   CHECK(reported(own, 2) == 0);  // It has nothing yet.
-  own.filled_from(1);
+  own.filled_from(1, kAll);
   CHECK(reported(own, 2) == 400);
   own.set_horizon(300, 300);
   CHECK(reported(own, 2) == 400);
@@ -292,15 +302,15 @@ TEST_CASE("a horizon reaches only nodes that it has waited for, however often it
   Completeness first(topology, 0);
   first.heard(1, {true, 900, kAll, 800});
   first.heard(2, {true, 300, kAll, 200});
-  first.filled_from(1);
-  first.filled_from(2);
+  first.filled_from(1, kAll);
+  first.filled_from(2, kAll);
   CHECK(reported(first, 1) == 800);
   CHECK(reported(first, 3) == 800);
   CHECK(reported(first, 4) == 200);
 
   Completeness second(topology, 5);
   second.heard(0, {true, 300, kAll, reported(first, 5), first.horizons_for(5)});
-  second.filled_from(0);
+  second.filled_from(0, kAll);
   CHECK(reported(second, 3) == 800);
   CHECK(reported(second, 4) == 200);
 }
@@ -310,7 +320,7 @@ TEST_CASE("a node is as complete as the least complete part of its keys") {
   Completeness own(topology, 0);
   const auto fill = [&](NodeIndex donor, Stamp complete) {
     own.heard(donor, {true, complete, kAll, 0});
-    own.filled_from(donor);
+    own.filled_from(donor, kAll);
     return own.complete();
   };
   CHECK(fill(1, 900) == 0);

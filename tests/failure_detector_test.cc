@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which nodes are up, by their answers to heartbeats; whose clock is off; and whether a node may
-// serve.
+// Which nodes are up, by their answers to heartbeats, and whose clock is off.
 #include "ring/failure_detector.h"
 
 #include <doctest/doctest.h>
 
 #include <limits>
 #include <utility>
-
-#include "ring/bootstrap.h"
 
 namespace dyno {
 namespace {
@@ -133,48 +130,6 @@ TEST_CASE("the clock that is far from the median is fenced, of two the one ahead
     // The other is behind when its offset is negative: then this one is ahead.
     CHECK(detector.is_fenced() == (offset_ms < 0));
   }
-}
-
-TEST_CASE("an empty node serves when every donor that is there was pulled from") {
-  Topology topology = racks(4);
-  Bootstrap bootstrap(topology, 0);
-  bootstrap.handle_timeout({0, 0});
-  bootstrap.heard(1, NodeState::kNormal);
-  bootstrap.heard(2, NodeState::kNormal);
-  bootstrap.heard(3, NodeState::kNormal);
-  bootstrap.handle_timeout({Bootstrap::kGraceUs, 0});
-  CHECK_FALSE(bootstrap.is_filled());
-  bootstrap.pulled(1);
-  bootstrap.handle_timeout({2 * Bootstrap::kGraceUs, 0});
-  CHECK_FALSE(bootstrap.is_filled());
-  // Node 3 is in another data center, and there are donors in this one.
-  bootstrap.pulled(2);
-  bootstrap.handle_timeout({2 * Bootstrap::kGraceUs, 0});
-  CHECK(bootstrap.is_filled());
-}
-
-TEST_CASE("a ring that starts for the first time does not wait for ever") {
-  Topology topology = racks(3);
-  Bootstrap together(topology, 0);
-  together.handle_timeout({0, 0});
-  together.heard(1, NodeState::kLoading);
-  CHECK_FALSE(together.is_filled());
-  together.heard(2, NodeState::kLoading);
-  together.handle_timeout({1, 0});
-  CHECK(together.is_filled());
-  Bootstrap alone(topology, 0);
-  alone.handle_timeout({0, 0});
-  alone.handle_timeout({Bootstrap::kGraceUs - 1, 0});
-  CHECK_FALSE(alone.is_filled());
-  alone.handle_timeout({Bootstrap::kGraceUs, 0});
-  CHECK(alone.is_filled());
-  // It had only been cut off from a ring that serves.
-  alone.heard(2, NodeState::kNormal);
-  alone.handle_timeout({Bootstrap::kGraceUs + 1, 0});
-  CHECK_FALSE(alone.is_filled());
-  alone.pulled(2);
-  alone.handle_timeout({Bootstrap::kGraceUs + 2, 0});
-  CHECK(alone.is_filled());
 }
 
 }  // namespace

@@ -269,6 +269,7 @@ void World::make_due(const Op& op) {
 void World::look() {
   constexpr int64_t kLookUs = 200 * kMs;
   check_frontier(static_cast<NodeIndex>(random_.below(std::ssize(processes_))));
+  check_filled();
   at(kLookUs, [this] { look(); });
 }
 

@@ -38,13 +38,14 @@ struct Arguments {
 };
 
 constexpr std::pair<std::string_view, Scene> kScenes[] = {
-    {"late", Scene::kLateAnswers},    {"lost", Scene::kLostWithMemory},
-    {"old", Scene::kOldDisk},         {"removals", Scene::kSlowRemovals},
-    {"restarts", Scene::kRestarts},   {"held", Scene::kHeldUpLocks},
-    {"blackout", Scene::kBlackout},   {"relays", Scene::kLateRelays},
-    {"acks", Scene::kLostAcks},       {"survivor", Scene::kSoleSurvivor},
-    {"absent", Scene::kBesideAbsent}, {"left-out", Scene::kLeftOutDisks},
-    {"uneven", Scene::kUnevenRacks},  {"cut", Scene::kCutOff},
+    {"late", Scene::kLateAnswers},     {"lost", Scene::kLostWithMemory},
+    {"old", Scene::kOldDisk},          {"removals", Scene::kSlowRemovals},
+    {"restarts", Scene::kRestarts},    {"held", Scene::kHeldUpLocks},
+    {"blackout", Scene::kBlackout},    {"relays", Scene::kLateRelays},
+    {"acks", Scene::kLostAcks},        {"survivor", Scene::kSoleSurvivor},
+    {"absent", Scene::kBesideAbsent},  {"left-out", Scene::kLeftOutDisks},
+    {"uneven", Scene::kUnevenRacks},   {"cut", Scene::kCutOff},
+    {"fills", Scene::kDisturbedFills},
 };
 
 Scene scene_of(std::string_view name) {
@@ -159,6 +160,9 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kLiveDigestsOnly, "live digests only", 267},
     {dyno::PlantedFault::kServesEmpty, "serves empty", 202, Scene::kLostWithMemory},
     {dyno::PlantedFault::kOneDonor, "one donor", 206, Scene::kLostWithMemory},
+    {dyno::PlantedFault::kAnyPullFills, "any pull fills", 285, Scene::kDisturbedFills},
+    {dyno::PlantedFault::kPartCovers, "part covers", 205, Scene::kDisturbedFills},
+    {dyno::PlantedFault::kCompleteAtEnd, "complete at end", 264, Scene::kDisturbedFills},
     {dyno::PlantedFault::kBlindWrites, "blind writes", 207},
     {dyno::PlantedFault::kHintCounts, "hint counts", 201},
     {dyno::PlantedFault::kSkippedCounts, "skipped counts", 223},

@@ -5,6 +5,7 @@ simulator_sources = files(
   'checks_end.cc',
   'disk.cc',
   'faults.cc',
+  'fills.cc',
   'flushes.cc',
   'ledger.cc',
   'main.cc',

@@ -75,6 +75,14 @@ void World::set_scene() {
     c.hurry = 10;
     c.op_every_us = 5 * kMs;
     c.keys = static_cast<int>(random_.between(40, 120));
+  } else if (scene_ == Scene::kDisturbedFills) {
+    c.lanes = 1;
+    c.hurry = 10;
+    c.op_every_us = 20 * kMs;
+    c.load_us = 35 * kSecond;
+    c.keys = static_cast<int>(random_.between(40, 120));
+    c.has_disks = c.syncs_known = random_.percent(70);
+    c.sync_every_us = 100 * kMs;
   } else if (scene_ == Scene::kOldDisk) {
     c.lanes = 1;
     c.hurry = 10;
@@ -101,6 +109,7 @@ void World::play_scene() {
   if (scene_ == Scene::kBlackout) return black_out(first);
   if (scene_ == Scene::kLateRelays) return is_whole() ? restart_twice(first) : void();
   if (scene_ == Scene::kLostAcks) return lose_acks(first);
+  if (scene_ == Scene::kDisturbedFills) return lose_all_but(topology_.node(first).rack_number);
   if (scene_ == Scene::kCutOff) return cut_off(first);
   if (scene_ == Scene::kSoleSurvivor) return survive_alone(first);
   if (scene_ == Scene::kBesideAbsent) return restart_beside_absent(first, second);

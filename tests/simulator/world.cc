@@ -83,6 +83,7 @@ void World::draw_scene(Random& absences) {
   if (scene_ == Scene::kNone && Random(seed_ ^ 0xab52).percent(3)) scene_ = Scene::kBesideAbsent;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0x1ef7).percent(2)) scene_ = Scene::kLeftOutDisks;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0xac55).percent(2)) scene_ = Scene::kLostAcks;
+  if (scene_ == Scene::kNone && Random(seed_ ^ 0xf111).percent(3)) scene_ = Scene::kDisturbedFills;
   if (staged != Scene::kNone) scene_ = staged;
 }
 
@@ -156,6 +157,7 @@ void World::build_topology() {
   const bool is_large = shapes.percent(4);
   int64_t dcs = churn_ || random_.percent(40) ? 1 : random_.percent(75) ? 2 : random_.between(3, 4);
   if (scene_ == Scene::kLateRelays || scene_ == Scene::kLostAcks) dcs = 2;
+  if (scene_ == Scene::kDisturbedFills && shapes.percent(25)) dcs = 2;
   for (int64_t dc = 0; dc < dcs; ++dc) {
     // A ring with one rack has no replicas, and nothing to agree on.
     int64_t racks = (random_.percent(70) && dcs < 3) || scene_ != Scene::kNone
@@ -167,6 +169,7 @@ void World::build_topology() {
       const int64_t nodes_max = dcs == 1 || is_large ? 4 : 2;
       int64_t nodes = churn_ || random_.percent(50) ? 1 : random_.between(1, nodes_max);
       if (scene_ == Scene::kUnevenRacks) nodes = random_.between(rack == 0 ? 1 : 2, 3);
+      if (scene_ == Scene::kDisturbedFills && dcs == 1) nodes = random_.between(1, 2);
       for (int64_t node = 0; node < nodes; ++node) {
         auto port = static_cast<uint16_t>(1000 + specs.size());
         std::vector<Token> tokens{static_cast<Token>(random_.next())};

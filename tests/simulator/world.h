@@ -13,6 +13,7 @@
 //   scenes.cc    faults that must coincide
 //   workload.cc  clients
 //   flushes.cc   flushes, with keys and checks of their own
+//   fills.cc     one rack fills all others, with checks of its own
 //   checks.cc, checks_end.cc    what must hold, always and at the end
 #pragma once
 
@@ -100,6 +101,7 @@ enum class Scene : uint8_t {
   kBesideAbsent,
   kLeftOutDisks,
   kLostAcks,
+  kDisturbedFills,
 };
 
 class World {
@@ -173,6 +175,13 @@ class World {
     Stamp stamp = 0;
     std::string key;
     bool is_increment = false;
+  };
+  // All racks but one are being filled.
+  struct Fill {
+    std::vector<NodeIndex> keepers = {};
+    int64_t began_us = 0;
+    std::map<std::string, std::vector<Write>> kept = {};  // By key.
+    bool may_serve_alone = true;  // A node may not have reached its keepers.
   };
   // One direction of a connection.
   struct Pipe {
@@ -323,6 +332,12 @@ class World {
   void next_flush();
   void check_flushed();
 
+  // Fills.
+  void lose_all_but(RackNumber rack);
+  void disturb_fill();
+  [[nodiscard]] bool is_long_whole() const;
+  void check_filled();
+
   // Checks.
   void look();
   [[nodiscard]] bool was_written_meanwhile(const std::string& key, const HeldKey& held,
@@ -408,6 +423,7 @@ class World {
   Ledger ledger_;
   std::vector<Flushing> flushes_;
   std::vector<Flushing> flushable_;
+  Fill fill_;
   uint64_t next_op_ = 1;
   std::map<std::string, uint64_t> probes_;
   std::vector<std::string> failures_;
