@@ -111,7 +111,7 @@ struct CoordinatorCounts {
   uint64_t parts_merged = 0;     // Keys of which only the latest writes were sent.
   uint64_t asked_again = 0;      // Nodes that could not yet say what differs in a large key.
   uint64_t deferred = 0;         // Comparisons that had to wait for others.
-  uint64_t declined = 0;         // Comparisons whose states were too large to send.
+  uint64_t declined = 0;         // Comparisons whose states were too large to send, or to read.
   uint64_t racks_behind = 0;     // Racks that a read found behind and told to pull.
   uint64_t restamped = 0;        // Writes at a safe level that met a later one.
   uint64_t overtaken = 0;        // Writes that were not acknowledged because of a rival.
@@ -123,6 +123,9 @@ class Coordinator {
  public:
   // Of one request that compares versions.
   static constexpr size_t kCompareKeysMax = 65536;
+  // How long an answer waits for several values from disk. They may not fit into memory together,
+  // and the link is held up meanwhile.
+  static constexpr int64_t kValuesUs = 2000 * kMicrosPerMs;
   static constexpr std::string_view kWithdrawnReply = "-TRYAGAIN the request was withdrawn\r\n";
 
   Coordinator(const Topology& topology, NodeIndex self, const CoordinatorOptions& options,
@@ -157,8 +160,9 @@ class Coordinator {
   void handle_hold(Now now, LinkId link, NodeIndex from, uint64_t id, const Hold& hold);
   // A write of that node says how a value changed, but the value here is another: pull the key.
   void catch_up(Now now, NodeIndex from, RequestKey key, uint8_t failures = 0);
+  // `waited_us`: since the question arrived.
   [[nodiscard]] Handled handle_compare(Now now, LinkId link, NodeIndex from, uint64_t id,
-                                       const Compare& compare);
+                                       const Compare& compare, int64_t waited_us);
   void handle_unreserve(Now now, NodeIndex from, const Unreserve& unreserve);
   void handle_reply(Now now, NodeIndex from, uint64_t id, const ForwardReply& reply);
   [[nodiscard]] Handled handle_compare_answer(Now now, NodeIndex from, uint64_t id,

@@ -30,6 +30,49 @@ constexpr int64_t kPatienceShare = 3;
 // Of one answer. Leaves room for the rest of it.
 constexpr size_t kStatesBytesMax = kBodyBytesMax / 4 * 3;
 
+// The versions of the keys of a question, and the states of those that differ.
+struct Differences {
+  [[nodiscard]] Store::Exported gather(Store& store, const std::vector<RequestKey>& keys,
+                                       const Compare& compare, const Had& had);
+
+  CompareAnswer answer;  // Points into `states`.
+  Places reached;
+  std::vector<size_t> differing;  // Indexes of keys.
+  std::vector<std::string> states;
+};
+
+// Exports nothing while a value is missing, since that would be repeated with every try.
+Store::Exported Differences::gather(Store& store, const std::vector<RequestKey>& keys,
+                                    const Compare& compare, const Had& had) {
+  answer.keys.reserve(keys.size());
+  reached.places.reserve(keys.size());
+  store.expect_keys(keys);
+  bool lacks_values = false;
+  for (size_t i = 0; i < keys.size(); ++i) {
+    const Version known{compare.keys[i].low, compare.keys[i].high};
+    auto [version, place] = store.compare(keys[i], known, compare.tombstones);
+    if (version != known) {
+      if (!place.is_somewhere()) place = had.places[i];
+      differing.push_back(i);
+      lacks_values |= store.lacks_rest(keys[i], place);
+    }
+    answer.keys.push_back({version.low, version.high, {}});
+    reached.places.push_back(place);
+  }
+  if (lacks_values) return Store::Exported::kNotYet;
+  states.reserve(differing.size());
+  size_t bytes = 0;
+  for (const size_t i : differing) {
+    std::string& state = states.emplace_back();
+    const Store::Exported exported = store.export_rest(keys[i], &reached.places[i], &state);
+    if (exported != Store::Exported::kDone) return exported;
+    bytes += state.size();
+    if (bytes > kStatesBytesMax) return Store::Exported::kTooLarge;
+    answer.keys[i].state = state;
+  }
+  return Store::Exported::kDone;
+}
+
 }  // namespace
 
 void Coordinator::send_compare(Now now, uint64_t id, const Operation& op, NodeIndex node) {
@@ -89,12 +132,8 @@ void Coordinator::send_deferred(Now now, NodeIndex node) {
 }
 
 Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64_t id,
-                                    const Compare& compare) {
-  CompareAnswer answer;
-  bool has_all = true;
-  std::vector<std::string> states;
+                                    const Compare& compare, int64_t waited_us) {
   Had had;
-  Places reached;
   Reserve reserve;
   Latest latest;
   if (!read_extension(compare.extensions, kHadTag, &had) ||
@@ -110,41 +149,23 @@ Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64
   // Comes before the versions: no write may begin here between the two.
   Turn turn{has_data() && reserve.asked_us != 0 ? reserve_for(now, from, compare, reserve) : 0};
   Reserved reserved{reserve.asked_us, turn.turn != 0};
+  Differences found;
   // A write may have more keys, and would be refused for ever while a rack is away.
   if (has_data() && (compare.keys.size() <= kCompareKeysMax || reserve.asked_us != 0)) {
-    states.reserve(compare.keys.size());
-    answer.keys.reserve(compare.keys.size());
-    reached.places.reserve(compare.keys.size());
     std::vector<RequestKey> keys;
     keys.reserve(compare.keys.size());
     for (const KeyVersion& asked : compare.keys) keys.push_back(key_of(asked.name));
-    store_.expect_keys(keys);
-    size_t bytes = 0;
-    for (const KeyVersion& asked : compare.keys) {
-      const RequestKey& key = keys[answer.keys.size()];
-      std::string& state = states.emplace_back();
-      const Version known{asked.low, asked.high};
-      auto [version, place] = store_.compare(key, known, compare.tombstones);
-      if (version != known) {
-        if (!place.is_somewhere()) place = had.places[answer.keys.size()];
-        // Goes on after a "not yet", so that all missing values are requested at once.
-        const Store::Exported exported = store_.export_rest(key, &place, &state);
-        has_all &= exported != Store::Exported::kNotYet;
-        bytes += state.size();
-        if (exported == Store::Exported::kTooLarge || bytes > kStatesBytesMax) {
-          // The asker counts an answer without keys as a failure. Repair brings them, in parts.
-          ++counts_.declined;
-          answer.keys.clear();
-          reached.places.clear();
-          has_all = true;
-          break;
-        }
-      }
-      answer.keys.push_back({version.low, version.high, state});
-      reached.places.push_back(place);
+    const Store::Exported exported = found.gather(store_, keys, compare, had);
+    const bool may_wait = found.differing.size() == 1 || waited_us < kValuesUs;
+    if (exported == Store::Exported::kNotYet && may_wait) return Handled::kNotYet;
+    if (exported != Store::Exported::kDone) {
+      // The asker counts an answer without keys as a failure. Repair brings them, in parts.
+      ++counts_.declined;
+      found = {};
     }
   }
-  if (!has_all) return Handled::kNotYet;
+  CompareAnswer& answer = found.answer;
+  Places& reached = found.reached;
   std::string extensions;
   const bool has_places = std::any_of(reached.places.begin(), reached.places.end(),
                                       [](HistoryPlace place) { return place != HistoryPlace{}; });

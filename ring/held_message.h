@@ -18,6 +18,7 @@
 #include <string>
 
 #include "protocol/peer_message.h"
+#include "ring/machine.h"
 
 namespace dyno {
 
@@ -58,9 +59,9 @@ class HeldMessages {
   [[nodiscard]] bool is_full() const { return bytes_ >= kBytesMax; }
   [[nodiscard]] size_t bytes() const { return bytes_; }
   // `tried`: handling it was attempted, and may have been done in part.
-  void push(const PeerMessage& message, bool tried) {
+  void push(Now now, const PeerMessage& message, bool tried) {
     messages_.push_back(
-        {message.kind, message.flags, message.id, std::string(message.body), tried});
+        {message.kind, message.flags, message.id, std::string(message.body), tried, now.mono_us});
     bytes_ += message.body.size();
   }
   // The first message, and whether it was tried before. Marks it as tried.
@@ -70,6 +71,8 @@ class HeldMessages {
     first.tried = true;
     return {first.kind, first.flags, first.id, first.body};
   }
+  // When the first message arrived.
+  [[nodiscard]] int64_t since_us() const { return messages_.front().since_us; }
   void pop() {
     bytes_ -= messages_.front().body.size();
     messages_.pop_front();
@@ -86,6 +89,7 @@ class HeldMessages {
     uint64_t id;
     std::string body;
     bool tried;
+    int64_t since_us;
   };
   std::deque<Message> messages_;
   size_t bytes_ = 0;

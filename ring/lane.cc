@@ -123,7 +123,7 @@ size_t Lane::received(Now now, NodeIndex node, std::string_view bytes) {
         continue;
       }
       if (waits && !HeldMessages::passes(message.kind)) {
-        link.held.push(message, /*tried=*/false);
+        link.held.push(now, message, /*tried=*/false);
         continue;
       }
     }
@@ -132,7 +132,7 @@ size_t Lane::received(Now now, NodeIndex node, std::string_view bytes) {
     if (handled == Handled::kBroken) {
       hang_up(now, node, "an unexpected " + std::string(kind_name(message.kind)));
     } else if (handled == Handled::kNotYet) {
-      if (!is_held) link.held.push(message, /*tried=*/true);
+      if (!is_held) link.held.push(now, message, /*tried=*/true);
       if (!again_) ++held_messages_;
       waits = true;
     } else if (is_held) {

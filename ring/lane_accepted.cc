@@ -56,18 +56,19 @@ size_t Lane::accepted(Now now, LinkId id, std::string_view bytes) {
         return bytes.size();
       }
       if (waits && !HeldMessages::passes(message.kind)) {
-        link.held.push(message, /*tried=*/false);
+        link.held.push(now, message, /*tried=*/false);
         continue;
       }
     }
     not_yet_ = no_time_ = false;
+    waited_us_ = is_held ? now.mono_us - link.held.since_us() : 0;
     std::string why = handle_accepted(now, id, link, message);
     if (!why.empty()) {
       close(id, std::move(why));
       return bytes.size();
     }
     if (not_yet_) {
-      if (!is_held) link.held.push(message, /*tried=*/true);
+      if (!is_held) link.held.push(now, message, /*tried=*/true);
       if (!again_ && !no_time_) ++held_messages_;
       waits = true;
     } else if (is_held) {
@@ -132,8 +133,9 @@ std::string Lane::handle_accepted(Now now, LinkId id, AcceptedLink& link,
     case MessageKind::kCompare: {
       Compare compare;
       good = read_body(message.body, &compare);
-      return result(good ? coordinator_.handle_compare(now, id, link.node, message.id, compare)
-                         : Handled::kBroken);
+      if (!good) return bad();
+      return result(
+          coordinator_.handle_compare(now, id, link.node, message.id, compare, waited_us_));
     }
     case MessageKind::kUnreserve: {
       Unreserve unreserve;

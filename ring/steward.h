@@ -103,6 +103,7 @@ class Steward {
   [[nodiscard]] const Completeness& completeness() const { return completeness_; }
   // How often this node dropped its data because it was stale.
   [[nodiscard]] uint64_t drops() const { return drops_; }
+  [[nodiscard]] bool is_dropping() const { return dropping_until_ != 0; }
   [[nodiscard]] const AntiEntropy& anti_entropy() const { return anti_entropy_; }
   [[nodiscard]] std::string describe() const;
 

@@ -114,6 +114,10 @@ class Store {
     *place = {};
     return export_key(key, frames) ? Exported::kDone : Exported::kNotYet;
   }
+  // Whether export_rest() would return kNotYet. Requests what is missing.
+  [[nodiscard]] virtual bool lacks_rest(const RequestKey& /*key*/, HistoryPlace /*place*/) {
+    return false;
+  }
   // The version here, and the place that a node with the version `known` has reached: none, unless
   // the key has that version or had it recently.
   struct Compared {

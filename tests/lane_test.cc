@@ -575,6 +575,22 @@ TEST_CASE("a state is told, and merged, when its value has come from disk") {
   CHECK(ring.answers == std::vector<std::string>{"0 new"});
 }
 
+TEST_CASE("a comparison whose values do not fit into memory together frees its link") {
+  SmallRing ring;
+  ring.cut(0, 2);
+  ring.stores[1]->registers["a"] = ring.stores[1]->registers["b"] = {513, "new"};
+  ring.stores[1]->away = {"a"};
+  ring.more_keys = {"b"};
+  CHECK(ring.ask(0, "a?", Level::kDcQuorum) == "nothing");
+  ring.skip(Coordinator::kValuesUs - 1);
+  ring.bring_back(1, {"b"});
+  CHECK(ring.lanes[1]->held_bytes() > 0);
+  ring.skip(1);
+  ring.bring_back(1, {"a"});
+  CHECK(ring.lanes[1]->held_bytes() == 0);
+  CHECK(ring.lanes[1]->coordinator().counts().declined == 1);
+}
+
 TEST_CASE("repair goes through values that are on disk") {
   SmallRing ring;
   ring.pass(500);

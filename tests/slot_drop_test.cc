@@ -10,6 +10,7 @@
 #include <mutex>
 #include <random>
 
+#include "tests/cold_values.h"
 #include "tests/replica_node.h"
 
 namespace dyno {
@@ -74,18 +75,24 @@ void deliver(ReplicaNode& from, ReplicaNode& to) {
   from.written.clear();
 }
 
+void merge_again(ReplicaNode& node, std::string later) {
+  while (!later.empty()) {
+    const size_t size = frame_bytes(later);
+    REQUIRE(node.receive(later.substr(0, size), FrameOrigin::kState).refused.empty());
+    later.erase(0, size);
+  }
+}
+
 void drop(ReplicaNode& node, Stamp limit) {
   for (SlotIndex slot : node.slots) {
     std::string later;
     {
       std::lock_guard lock(node.client.keyspace().slot(slot).lock);
-      (void)drop_slot(node.replica, slot, limit, node.client.now_ms, &later);
+      SlotDrop drop(slot, limit);
+      REQUIRE(drop.save(node.replica, node.client.now_ms));
+      (void)drop.drop(node.replica, &later);
     }
-    while (!later.empty()) {
-      const size_t size = frame_bytes(later);
-      REQUIRE(node.receive(later.substr(0, size), FrameOrigin::kState).refused.empty());
-      later.erase(0, size);
-    }
+    merge_again(node, later);
   }
 }
 
@@ -143,6 +150,36 @@ TEST_CASE("an emptied slot has no records or tombstones, and may have its keys b
   CHECK(node.replica.counts().element_tombstones.load() == 0);
   REQUIRE(node.receive(frame, FrameOrigin::kState).refused.empty());
   CHECK(node.describe() == before);
+}
+
+TEST_CASE("a slot is dropped although only one of its values is in memory at a time") {
+  ReplicaNode node(1);
+  ColdValues cold(node.client, &node.replica);
+  (void)node("HSET {t}a old 1");
+  const Stamp limit = node.replica.clock().last();
+  (void)node("HSET {t}a new 1");
+  (void)node("HSET {t}b new 2");
+  const SlotIndex slot = node.client.keyspace().hash("{t}").slot();
+  SlotDrop drop(slot, limit);
+  std::string later;
+  const auto try_without = [&](const std::string& key) {
+    REQUIRE(cold.chill(key));
+    {
+      const std::lock_guard lock(node.client.keyspace().slot(slot).lock);
+      if (drop.save(node.replica, node.client.now_ms)) return drop.drop(node.replica, &later) == 2;
+    }
+    cold.bring_back_wanted();
+    return false;
+  };
+  CHECK_FALSE(try_without("{t}b"));
+  // What was saved of it is outdated.
+  (void)node("HSET {t}a newer 3");
+  CHECK_FALSE(try_without("{t}a"));
+  REQUIRE(try_without("{t}b"));
+  merge_again(node, later);
+  CHECK(node("HEXISTS {t}a old") == ":0\r\n");
+  CHECK(node("HLEN {t}a") == ":2\r\n");
+  CHECK(node("HLEN {t}b") == ":1\r\n");
 }
 
 TEST_CASE("of a frame what is later is kept") {

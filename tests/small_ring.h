@@ -246,9 +246,9 @@ class SmallRing {
     now.mono_us += us;
     now.unix_ms += us / kMicrosPerMs;
   }
-  // Brings all values of the node back into memory.
-  void bring_back(NodeIndex node) {
-    stores[node]->away.clear();
+  // Brings all values of the node back into memory, while others leave.
+  void bring_back(NodeIndex node, std::set<std::string> leaving = {}) {
+    stores[node]->away = std::move(leaving);
     for (const auto& [link, bytes] : std::map(unread_)) {
       bool is_own = link.second >= 100 && (link.second - 100) / 10 == node;
       if (is_own || link.second == node) carry(link.first, link.second, {});
@@ -282,6 +282,7 @@ class SmallRing {
     request.deadline_us = now.mono_us + timeout_ms * kMicrosPerMs;
     std::string key = command.substr(0, command.find_first_of("=?"));
     request.keys.push_back({0, key, token_of(key, 0)});
+    for (const std::string& more : more_keys) request.keys.push_back({0, more, token_of(more, 0)});
     request.command = command;
     lanes[node]->begin(now, std::move(request));
     settle();
@@ -303,6 +304,7 @@ class SmallRing {
   std::vector<std::unique_ptr<Steward>> stewards;
   std::vector<std::unique_ptr<Lane>> lanes;
   int64_t timeout_ms = 500;
+  std::vector<std::string> more_keys;  // Of every request.
   std::vector<std::string> answers;
   std::vector<std::string> heard;  // Node, channel and message of what others published.
 

@@ -12,9 +12,9 @@
 namespace dyno {
 namespace {
 
-bool has_later(Replica& replica, SlotIndex index, const NamedKey& key, Stamp limit) {
+Stamp latest_of(Replica& replica, SlotIndex index, const NamedKey& key) {
   const uint64_t word = replica.word_of(index, key.db, key.name);
-  return word != 0 && ReplicaSlot::latest(word) > limit;
+  return word == 0 ? 0 : ReplicaSlot::latest(word);
 }
 
 }  // namespace
@@ -38,33 +38,46 @@ void keep_later(std::string_view frame, Stamp limit, std::string* later) {
   if (!writer.empty()) later->append(writer.finish());
 }
 
-size_t drop_slot(Replica& replica, SlotIndex index, Stamp limit, int64_t unix_ms,
-                 std::string* later) {
-  Keyspace& keyspace = replica.keyspace();
-  const std::vector<NamedKey> keys = replicated_keys(replica, index, -1);
-  for (const NamedKey& key : keys) {
-    if (!has_later(replica, index, key, limit)) continue;
-    if (keyspace.is_cold(keyspace.hash(key.name), key.db, key.name)) continue;
-    FrameWriter state;
-    export_key(replica, key.db, key.name, unix_ms, &state);
-    if (!state.empty()) keep_later(state.finish(), limit, later);
+void ask_for_later(Replica& replica, SlotIndex index, Stamp limit) {
+  if (replica.slot(index).is_all_before(limit + 1)) return;
+  for (const NamedKey& key : replicated_keys(replica, index, -1)) {
+    if (latest_of(replica, index, key) > limit) (void)lacks_value(replica, key.db, key.name);
   }
-  for (int db = 0; db < kDatabaseCount; ++db) {
-    keyspace.flush_slot(keyspace.slot(index), db);
-  }
-  replica.forget_slot(index);
-  return keys.size();
 }
 
-bool wants_later(Replica& replica, SlotIndex index, Stamp limit) {
-  if (!replica.keyspace().has_chilled() || replica.slot(index).is_all_before(limit + 1)) {
-    return false;
+bool SlotDrop::save(Replica& replica, int64_t unix_ms) {
+  auto earlier = std::exchange(saved_, {});
+  const std::vector<NamedKey> keys = replicated_keys(replica, index_, -1);
+  key_count_ = keys.size();
+  bool has_all = true;
+  for (const NamedKey& key : keys) {
+    Saved now{.latest = latest_of(replica, index_, key)};
+    if (now.latest <= limit_) continue;
+    now.version = key_version(replica, key.db, key.name);
+    now.tombstones = tombstones_version(replica, key.db, key.name);
+    auto old = earlier.extract({key.db, key.name});
+    if (old && old.mapped().is_of_same_state(now)) {
+      saved_.insert(std::move(old));
+    } else if (lacks_value(replica, key.db, key.name)) {
+      has_all = false;
+    } else {
+      FrameWriter state;
+      export_key(replica, key.db, key.name, unix_ms, &state);
+      if (!state.empty()) keep_later(state.finish(), limit_, &now.frame);
+      saved_.emplace(std::pair(key.db, key.name), std::move(now));
+    }
   }
-  bool wants = false;
-  for (const NamedKey& key : replicated_keys(replica, index, -1)) {
-    wants |= has_later(replica, index, key, limit) && lacks_value(replica, key.db, key.name);
+  return has_all;
+}
+
+size_t SlotDrop::drop(Replica& replica, std::string* later) {
+  Keyspace& keyspace = replica.keyspace();
+  for (int db = 0; db < kDatabaseCount; ++db) {
+    keyspace.flush_slot(keyspace.slot(index_), db);
   }
-  return wants;
+  replica.forget_slot(index_);
+  for (; !saved_.empty(); saved_.erase(saved_.begin())) later->append(saved_.begin()->second.frame);
+  return key_count_;
 }
 
 }  // namespace dyno

@@ -6,8 +6,11 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "engine/replica/replica.h"
 
@@ -17,14 +20,39 @@ namespace dyno {
 // well-formed frame.
 void keep_later(std::string_view frame, Stamp limit, std::string* later);
 
-// Empties the slot. Appends the frames of everything later than the stamp, which the caller merges
-// again as state. Returns the number of keys it looked at. REQUIRES: the slot is locked, and cold
-// values hold nothing later, see wants_later().
-size_t drop_slot(Replica& replica, SlotIndex index, Stamp limit, int64_t unix_ms,
-                 std::string* later);
+// Requests the values on disk that may hold something later than the stamp. The slot is locked.
+void ask_for_later(Replica& replica, SlotIndex index, Stamp limit);
 
-// Whether values that may hold something later than the stamp are on disk. Requests them. The slot
-// is locked.
-[[nodiscard]] bool wants_later(Replica& replica, SlotIndex index, Stamp limit);
+// Drops one slot. Its values need not fit into memory together: what is to stay of each is saved
+// while it is there. The slot is locked in both calls, and stays so between the last save() and
+// drop().
+class SlotDrop {
+ public:
+  SlotDrop(SlotIndex index, Stamp limit) : index_(index), limit_(limit) {}
+
+  // Saves what is later than the stamp. False if values are on disk, which it then requests.
+  [[nodiscard]] bool save(Replica& replica, int64_t unix_ms);
+  // Empties the slot. Appends the frames that were saved, which the caller merges again as state.
+  // Returns the number of keys that it had. REQUIRES: save() has just returned true.
+  size_t drop(Replica& replica, std::string* later);
+
+ private:
+  struct Saved {
+    // Shows a change of the key even while its value is on disk.
+    [[nodiscard]] bool is_of_same_state(const Saved& other) const {
+      return latest == other.latest && version == other.version && tombstones == other.tombstones;
+    }
+
+    Stamp latest = 0;
+    Digest version = {};
+    std::optional<Digest> tombstones = {};
+    std::string frame = {};
+  };
+
+  SlotIndex index_;
+  Stamp limit_;
+  std::map<std::pair<int, std::string>, Saved> saved_;
+  size_t key_count_ = 0;
+};
 
 }  // namespace dyno

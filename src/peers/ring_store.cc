@@ -11,7 +11,6 @@
 #include "engine/replica/key_export.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/missing_values.h"
-#include "engine/replica/slot_drop.h"
 #include "engine/system_clock.h"
 #include "protocol/check.h"
 
@@ -243,12 +242,18 @@ Store::Exported RingStore::export_rest(const RequestKey& key, HistoryPlace* plac
   FrameWriter frame;
   std::lock_guard lock(replica_.keyspace().slot(slot_of(key.token)).lock);
   const int64_t unix_ms = unix_ms_();
-  if (lacks_rest(replica_, key.db, key.name, unix_ms, *place)) return Exported::kNotYet;
+  if (dyno::lacks_rest(replica_, key.db, key.name, unix_ms, *place)) return Exported::kNotYet;
   if (!dyno::export_rest(replica_, key.db, key.name, unix_ms, place, &frame)) {
     return Exported::kTooLarge;
   }
   if (!frame.empty()) frames->append(frame.finish());
   return Exported::kDone;
+}
+
+bool RingStore::lacks_rest(const RequestKey& key, HistoryPlace place) {
+  if (!replica_.keyspace().has_chilled()) return false;
+  std::lock_guard lock(replica_.keyspace().slot(slot_of(key.token)).lock);
+  return dyno::lacks_rest(replica_, key.db, key.name, unix_ms_(), place);
 }
 
 KeyHistory* RingStore::history_of(const RequestKey& key) {
@@ -397,6 +402,7 @@ bool RingStore::merge_later() {
   if (refusal == Refusal::kNotYet) return false;
   DYNO_CHECK(refusal == Refusal::kNone);
   later_.clear();
+  later_.shrink_to_fit();
   return true;
 }
 
@@ -404,6 +410,7 @@ bool RingStore::merge_later() {
 bool RingStore::drop_until(Stamp limit, const SlotSet& spared) {
   if (dropping_until_ != limit) {
     next_dropped_ = 0;
+    slot_drop_.reset();
     replica_.become_new_actor();
   }
   dropping_until_ = limit;
@@ -416,8 +423,10 @@ bool RingStore::drop_until(Stamp limit, const SlotSet& spared) {
     if (spared.contains(index)) continue;
     {
       std::lock_guard lock(replica_.keyspace().slot(index).lock);
-      if (wants_later(replica_, index, limit)) break;
-      keys += drop_slot(replica_, index, limit, unix_ms_(), &later_);
+      if (!slot_drop_) slot_drop_.emplace(index, limit);
+      if (!slot_drop_->save(replica_, unix_ms_())) break;
+      keys += slot_drop_->drop(replica_, &later_);
+      slot_drop_.reset();
       if (replica_.log() != nullptr) replica_.log()->replace_slot(index, later_);
     }
     if (!merge_later()) {
@@ -426,7 +435,8 @@ bool RingStore::drop_until(Stamp limit, const SlotSet& spared) {
     }
   }
   if (next_dropped_ < kSlotCount) {
-    ask_for_slots(next_dropped_, limit);
+    // A slot that has begun requests only what it has not saved.
+    ask_for_slots(next_dropped_ + (slot_drop_ ? 1 : 0), limit);
     return false;
   }
   dropping_until_ = 0;
@@ -438,7 +448,7 @@ void RingStore::ask_for_slots(uint32_t first, Stamp limit) {
   for (uint32_t i = first; i < std::min<uint32_t>(first + kSlotsAskedAhead, kSlotCount); ++i) {
     auto index = static_cast<SlotIndex>(i);
     std::lock_guard lock(replica_.keyspace().slot(index).lock);
-    (void)wants_later(replica_, index, limit);
+    ask_for_later(replica_, index, limit);
   }
 }
 

@@ -20,6 +20,7 @@
 #include "engine/replica/key_prefetch.h"
 #include "engine/replica/merge.h"
 #include "engine/replica/replica.h"
+#include "engine/replica/slot_drop.h"
 #include "ring/store.h"
 #include "ring/topology.h"
 
@@ -61,6 +62,7 @@ class RingStore : public Store {
   [[nodiscard]] bool export_key(const RequestKey& key, std::string* frames) override;
   [[nodiscard]] Exported export_rest(const RequestKey& key, HistoryPlace* place,
                                      std::string* frames) override;
+  [[nodiscard]] bool lacks_rest(const RequestKey& key, HistoryPlace place) override;
   [[nodiscard]] Compared compare(const RequestKey& key, Version known, bool tombstones) override;
   [[nodiscard]] bool has_had(const RequestKey& key, NodeIndex node, HistoryPlace place,
                              Version version) override;
@@ -158,6 +160,7 @@ class RingStore : public Store {
   Stamp watermark_limit_ = 0;
   Stamp dropping_until_ = 0;  // 0: no drop is in progress.
   uint32_t next_dropped_ = 0;
+  std::optional<SlotDrop> slot_drop_;      // Of that slot, while it waits for values.
   std::map<SlotIndex, KeyIndex> indexes_;  // Of slots that are being listed or pulled.
   int64_t indexed_ms_ = 0;                 // When they were last used.
   int64_t unique_versions_ = 0;

@@ -77,7 +77,8 @@ void World::check_filled() {
   const bool is_over = is_long_whole();
   for (NodeIndex node = 0; node < processes_.size(); ++node) {
     const Process& process = processes_[node];
-    if (!process.up) continue;
+    // No peer trusts a node that is dropping its data, whatever it says.
+    if (!process.up || process.steward->is_dropping()) continue;
     const bool serves = process.steward->own_state() == NodeState::kNormal;
     const bool needs_all = is_over || (serves && !fill_.may_serve_alone);
     const Stamp complete = process.steward->view()->nodes[node].complete;
