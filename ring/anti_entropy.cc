@@ -519,13 +519,13 @@ void AntiEntropy::end(Now now, NodeIndex node, Peer& peer) {
   if (!round.lacks_states) peer.busy = std::move(round.differed);
 }
 
-void AntiEntropy::heard(NodeIndex node, NodeState state, Stamp complete, int64_t round_trip_us) {
+void AntiEntropy::heard(NodeIndex node, std::optional<Supply> supply, int64_t round_trip_us) {
   auto found = peers_.find(node);
   if (found == peers_.end()) return;
   Peer& peer = found->second;
   peer.round_trip_us = round_trip_us;
-  peer.is_silent = state == NodeState::kDown;
-  if (!peer.is_silent) peer.supply = {state != NodeState::kLoading, complete};
+  peer.is_silent = !supply;
+  if (supply) peer.supply = *supply;
   if (peer.round) peer.round->supply.lower_to(peer.supply);
 }
 

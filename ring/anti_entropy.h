@@ -113,8 +113,8 @@ class AntiEntropy {
   // Whether the node has started with data, and does not serve yet. Ends by itself after kHintsUs.
   void take_hints(bool takes) { takes_hints_ = takes; }
   [[nodiscard]] bool takes_hints() const { return takes_hints_; }
-  // What heartbeats tell. The hints of a silent peer are not waited for.
-  void heard(NodeIndex node, NodeState state, Stamp complete, int64_t round_trip_us);
+  // What heartbeats tell. No supply: the peer is silent, and its hints are not waited for.
+  void heard(NodeIndex node, std::optional<Supply> supply, int64_t round_trip_us);
   // Called again and again while a stream to this node lags: background pulls wait.
   void put_off(Now now);
   // `sums_ranges`: the peer has Feature::kSumsRanges.

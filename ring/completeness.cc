@@ -92,12 +92,12 @@ void Completeness::peer_seen(NodeIndex node) {
   if (found != peers_.end()) found->second = {};
 }
 
-void Completeness::filled_from(NodeIndex node, Stamp complete) {
+void Completeness::filled_from(NodeIndex node, Supply supply) {
   auto found = peers_.find(node);
   if (found == peers_.end()) return;
   const Said& said = found->second.said;
-  if (is_planted(PlantedFault::kCompleteAtEnd)) complete = said.complete;
-  donors_[node] = std::max(donors_[node], std::min(complete, said.complete));
+  if (is_planted(PlantedFault::kCompleteAtEnd)) supply.complete = said.complete;
+  donors_[node] = std::max(donors_[node], std::min(supply.complete, said.complete));
   const auto of_all = best_for_all_keys<std::greater<>>(topology_, self_, donors_);
   complete_ = std::max(complete_, of_all.value_or(0));
   for (const auto& [source, horizon] : said.sources.nodes) {
@@ -108,12 +108,17 @@ void Completeness::filled_from(NodeIndex node, Stamp complete) {
   limit_sound(said.sound);
 }
 
-void Completeness::pulled(NodeIndex node) {
+Stamp Completeness::born_of(NodeIndex node) const {
+  const auto found = peers_.find(node);
+  return found == peers_.end() ? 0 : found->second.said.born;
+}
+
+void Completeness::pulled(NodeIndex node, Supply supply) {
   const auto found = peers_.find(node);
   // Until it serves, the peer may yet find a gap in its data.
   if (found == peers_.end() || !found->second.said.serves) return;
   Stamp& born = births_.try_emplace(node, kAll).first->second;
-  born = std::min(born, found->second.said.born);
+  born = std::min(born, std::max(supply.born, found->second.said.born));
   born_ = std::min(born_, best_for_all_keys<std::less<>>(topology_, self_, births_).value_or(kAll));
 }
 

@@ -57,6 +57,7 @@
 #include "engine/replica/stamp.h"
 #include "protocol/peer_message.h"
 #include "ring/slot_set.h"
+#include "ring/supply.h"
 #include "ring/topology.h"
 
 namespace dyno {
@@ -91,13 +92,15 @@ class Completeness {
   // Only the horizon, from a heartbeat of the peer.
   void heard_horizon(NodeIndex node, Stamp horizon);
   void peer_seen(NodeIndex node);
-  // This node was filled from the peer, which was `complete` throughout the pull.
-  void filled_from(NodeIndex node, Stamp complete);
+  // This node was filled from the peer, which had `supply` throughout the pull.
+  void filled_from(NodeIndex node, Supply supply);
   // This node has pulled all that the peer has, to be filled or later.
-  void pulled(NodeIndex node);
+  void pulled(NodeIndex node, Supply supply);
 
   [[nodiscard]] Stamp complete() const { return complete_; }
   [[nodiscard]] Stamp born() const { return born_; }
+  // As the peer has last reported it.
+  [[nodiscard]] Stamp born_of(NodeIndex node) const;
   // The horizons that concern the peer: this node's own first, then larger ones of rule 5.
   [[nodiscard]] Horizons horizons_for(NodeIndex peer) const;
   // What this node reports: kAll as long as no known horizon has passed what it published.

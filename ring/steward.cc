@@ -222,7 +222,9 @@ void Steward::pass_on_state(NodeIndex node) {
                           .is_complete = completes_[node] != 0,
                           .is_trusted = completeness_.trusts(node),
                           .can_fill = completeness_.can_fill(node)});
-  anti_entropy_.heard(node, state, completes_[node], detector_.least_round_trip_us(node));
+  const Supply supply{state != NodeState::kLoading, completes_[node], completeness_.born_of(node)};
+  anti_entropy_.heard(node, state == NodeState::kDown ? std::nullopt : std::optional(supply),
+                      detector_.least_round_trip_us(node));
 }
 
 void Steward::look_at_peers(Now now) {
@@ -347,8 +349,8 @@ void Steward::demand_pulls(Now now) {
     // This drops what was pulled, too.
     if (dropping_until_ != 0) continue;
     frontier_.pulled(pulled.node, pulled.watermark, pulled.known);
-    if (!bootstrap_.is_filled()) completeness_.filled_from(pulled.node, pulled.supply.complete);
-    completeness_.pulled(pulled.node);
+    if (!bootstrap_.is_filled()) completeness_.filled_from(pulled.node, pulled.supply);
+    completeness_.pulled(pulled.node, pulled.supply);
     bootstrap_.pulled(pulled.node, pulled.supply);
   }
   anti_entropy_.set_watermark(frontier_.watermark(store_.clock()));

@@ -13,10 +13,12 @@ namespace dyno {
 struct Supply {
   bool serves = false;  // It is not kLoading.
   Stamp complete = 0;   // See completeness.h. 0: it may have only what it has written itself.
+  Stamp born = 0;       // Likewise. Earlier data may be missing.
 
   void lower_to(Supply other) {
     serves &= other.serves;
     complete = std::min(complete, other.complete);
+    born = std::max(born, other.born);
   }
   bool operator==(const Supply&) const = default;
 };

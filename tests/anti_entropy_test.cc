@@ -232,21 +232,21 @@ TEST_CASE("Strings that are a little longer than a piece are sent once") {
 }
 
 TEST_CASE("A pull brings the least that the peer had to give from its beginning to its end") {
-  const auto supply = [](NodeState first, NodeState then, Stamp was_complete) {
+  const auto supply = [](Supply first, std::optional<Supply> then) {
     FarExample example;
     example.machine.link_up(example.now, 1, true);
-    example.machine.heard(1, first, was_complete, 0);
+    example.machine.heard(1, first, 0);
     example.machine.demand(1);
     example.machine.handle_timeout(example.now);
-    example.machine.heard(1, then, 200, 0);
-    example.machine.heard(1, NodeState::kNormal, 300, 0);
+    example.machine.heard(1, then, 0);
+    example.machine.heard(1, Supply{true, 300, 10}, 0);
     while (!example.machine.is_quiet()) example.exchange();
     return example.machine.take_pulled().at(0).supply;
   };
-  CHECK(supply(NodeState::kNormal, NodeState::kDown, 100) == Supply{true, 100});
-  CHECK(supply(NodeState::kRefilling, NodeState::kNormal, 0) == Supply{true, 0});
-  CHECK(supply(NodeState::kLoading, NodeState::kNormal, 100) == Supply{false, 100});
-  CHECK(supply(NodeState::kNormal, NodeState::kLoading, 100) == Supply{false, 100});
+  CHECK(supply({true, 100, 10}, std::nullopt) == Supply{true, 100, 10});
+  CHECK(supply({true, 0, 90}, Supply{true, 200, 10}) == Supply{true, 0, 90});
+  CHECK(supply({false, 100, 10}, Supply{true, 200, 10}) == Supply{false, 100, 10});
+  CHECK(supply({true, 100, 10}, Supply{false, 0, 90}) == Supply{false, 0, 90});
 }
 
 TEST_CASE("A pull that is under way is not demanded once more, but for what it began too early") {

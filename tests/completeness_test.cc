@@ -11,6 +11,8 @@ namespace dyno {
 namespace {
 
 constexpr Stamp kAll = Completeness::kAll;
+// The peer had all through the pull what it reports at its end.
+constexpr Supply kSteady{.serves = true, .complete = kAll};
 
 // Nodes 0, 1, 2, each a rack that owns everything. The rules are applied at node 0.
 struct Example {
@@ -64,7 +66,7 @@ TEST_CASE("data is as old as what was pulled for all of its keys") {
   Completeness own(topology, 0, 900);
   const auto pull = [&](NodeIndex node, Stamp born) {
     own.heard(node, {.serves = true, .born = born});
-    own.pulled(node);
+    own.pulled(node, kSteady);
     return own.born();
   };
   CHECK(pull(1, 100) == 900);
@@ -93,15 +95,15 @@ TEST_CASE("data with a gap is no older than the end of the gap") {
   own.heard(1, {true, 900, kAll, 800, {}, 600});
   SUBCASE("the old data is kept") {
     own.begin_again(1000, true);
-    own.pulled(1);
+    own.pulled(1, kSteady);
     CHECK(own.born() == 599);
   }
   SUBCASE("it is dropped, since a third node has more") {
     own.heard(2, {.complete = 350, .born = 100});
-    own.pulled(2);
+    own.pulled(2, kSteady);
     own.begin_again(1000, false);
     CHECK(own.born() == 1000);
-    own.pulled(1);
+    own.pulled(1, kSteady);
     CHECK(own.born() == 600);
   }
 }
@@ -111,13 +113,13 @@ TEST_CASE("data that returns before it is stale has a gap all the same") {
   Completeness own(example.topology, 0);
   own.begin(300, 100);
   own.heard(1, {.serves = true, .complete = kAll - 1, .sound = kAll, .born = 600});
-  own.filled_from(1, kAll);
+  own.filled_from(1, kSteady);
   CHECK(own.born() == 100);
   own.heard(2, {.serves = true, .sound = kAll, .born = 700});
   CHECK(own.stale_until() == 0);
   CHECK(own.born() == 599);
   own.heard(2, {.serves = false, .complete = 350, .born = 100});
-  own.pulled(2);
+  own.pulled(2, kSteady);
   CHECK(own.born() == 599);
 }
 
@@ -135,7 +137,7 @@ TEST_CASE("peers that began anew replace nothing, even after they have filled th
   Completeness own(example.topology, 0);
   own.begin(300, 100);
   own.heard(1, {.serves = true, .complete = kAll - 1, .sound = kAll, .born = 600});
-  own.filled_from(1, kAll);
+  own.filled_from(1, kSteady);
   own.heard_horizon(2, 800);
   REQUIRE(own.stale_until() == 800);
   CHECK_FALSE(own.can_replace({1}, 800));
@@ -250,7 +252,7 @@ TEST_CASE("a node is no sounder than whom it trusts, and as complete as who fill
   CHECK(own.sound() == kAll);  // Nothing is had from one that does not serve.
   own.heard(1, {true, 250, 250, 200});
   CHECK(own.sound() == 250);
-  own.filled_from(1, kAll);
+  own.filled_from(1, kSteady);
   CHECK(own.complete() == 250);
   // What it has published itself it knows, whoever it pulls from.
   own.published(400);
@@ -262,12 +264,14 @@ TEST_CASE("a node is no sounder than whom it trusts, and as complete as who fill
 
 TEST_CASE("what a donor has gained during the pull does not count") {
   Example example;
-  Completeness own(example.topology, 0);
-  own.heard(1, {true, 500, kAll, 0});
-  own.filled_from(1, 0);
+  Completeness own(example.topology, 0, 900);
+  own.heard(1, {.serves = true, .complete = 500, .sound = kAll, .born = 100});
+  own.filled_from(1, {.serves = true, .complete = 0});
   CHECK(own.complete() == 0);
-  own.filled_from(1, 300);
+  own.filled_from(1, {.serves = true, .complete = 300});
   CHECK(own.complete() == 300);
+  own.pulled(1, {.serves = true, .born = 800});
+  CHECK(own.born() == 800);
 }
 
 TEST_CASE("who was filled reports the horizon of who filled it, until its data is dropped") {
@@ -276,7 +280,7 @@ TEST_CASE("who was filled reports the horizon of who filled it, until its data i
   own.heard(1, {true, 500, kAll, 400});
   own.heard(2, {true, 500, kAll, 450});
   CHECK(reported(own, 2) == 0);  // It has nothing yet.
-  own.filled_from(1, kAll);
+  own.filled_from(1, kSteady);
   CHECK(reported(own, 2) == 400);
   own.set_horizon(300, 300);
   CHECK(reported(own, 2) == 400);
@@ -302,15 +306,15 @@ TEST_CASE("a horizon reaches only nodes that it has waited for, however often it
   Completeness first(topology, 0);
   first.heard(1, {true, 900, kAll, 800});
   first.heard(2, {true, 300, kAll, 200});
-  first.filled_from(1, kAll);
-  first.filled_from(2, kAll);
+  first.filled_from(1, kSteady);
+  first.filled_from(2, kSteady);
   CHECK(reported(first, 1) == 800);
   CHECK(reported(first, 3) == 800);
   CHECK(reported(first, 4) == 200);
 
   Completeness second(topology, 5);
   second.heard(0, {true, 300, kAll, reported(first, 5), first.horizons_for(5)});
-  second.filled_from(0, kAll);
+  second.filled_from(0, kSteady);
   CHECK(reported(second, 3) == 800);
   CHECK(reported(second, 4) == 200);
 }
@@ -320,7 +324,7 @@ TEST_CASE("a node is as complete as the least complete part of its keys") {
   Completeness own(topology, 0);
   const auto fill = [&](NodeIndex donor, Stamp complete) {
     own.heard(donor, {true, complete, kAll, 0});
-    own.filled_from(donor, kAll);
+    own.filled_from(donor, kSteady);
     return own.complete();
   };
   CHECK(fill(1, 900) == 0);
