@@ -29,6 +29,8 @@ constexpr int64_t kPatienceUs = 60 * kMicrosPerMs;
 constexpr int64_t kPatienceShare = 3;
 // Of one answer. Leaves room for the rest of it.
 constexpr size_t kStatesBytesMax = kBodyBytesMax / 4 * 3;
+// When a state needs a value from disk, so many of the following ones have theirs read ahead.
+constexpr size_t kAskedAhead = 512;
 
 // The versions of the keys of a question, and the states of those that differ.
 struct Differences {
@@ -203,7 +205,11 @@ Handled Coordinator::merge_states(Operation& op, NodeIndex from, const CompareAn
     if (!tells || is_planted(PlantedFault::kStaleCompare)) continue;
     const Store::Applied applied = store_.apply_rest(key, from, place, op.losses, state.state);
     const Store::Refusal refusal = applied.refusal;
-    if (refusal == Store::Refusal::kNotYet) return Handled::kNotYet;
+    if (refusal == Store::Refusal::kNotYet) {
+      const size_t end = std::min(indexes.size(), i + kAskedAhead);
+      for (size_t next = i + 1; next < end; ++next) store_.ask_ahead(answer.keys[next].state);
+      return Handled::kNotYet;
+    }
     if (refusal != Store::Refusal::kNone) return Handled::kBroken;
     if (!applied.to_pull.empty()) {
       op.needs_all = true;

@@ -89,10 +89,10 @@ class Store {
   virtual void ask_ahead(std::string_view /*frame*/) {}
   // Hint: clients of another node have read these keys.
   virtual void note_reads(std::span<const KeyRead> /*keys*/) {}
-  // Merges frames in order, each as a whole or not at all. Skips keys that this node does not own.
-  // `applied.dominated` is meaningful only for a single frame. They are writes of a node of the
-  // rack `writer`: one that adds data in another rack's name, or has nothing for this node, is
-  // broken.
+  // Merges frames in order, each as a whole or not at all if its values fit into memory. Skips keys
+  // that this node does not own. `applied.dominated` is meaningful only for a single frame. They
+  // are writes of a node of the rack `writer`: one that adds data in another rack's name, or has
+  // nothing for this node, is broken.
   virtual Applied apply(std::string_view frames, RackNumber writer) = 0;
   // The same for requested states, which do not say what their writes replaced. Skips states that
   // are refused, and reports the refusal at the end.

@@ -70,6 +70,33 @@ bool is_nothing(const Version& version) {
   return version.low == 0 && version.high == 0;
 }
 
+TEST_CASE("a frame whose values do not fit into memory together is merged delta by delta") {
+  Fixture f;
+  ColdValues cold(f.node.client, &f.node.replica);
+  ReplicaNode writer(2);
+  const std::string keys[] = {f.key("a", true), f.key("b", true)};
+  RingStore store = f.store();
+  for (const std::string& key : keys) {
+    (void)writer("HSET " + key + " old 1");
+    REQUIRE(store.apply(writer.written.back().frame, 2).refusal == Store::Refusal::kNone);
+  }
+  (void)writer("MULTI");
+  for (const std::string& key : keys) (void)writer("HSET " + key + " new 1");
+  (void)writer("EXEC");
+  const Version before = f.version(keys[0]);
+  // Each try finds the value gone that the one before has had.
+  size_t tries = 0;
+  for (; tries < 2 * WaitingFrames::kAsksMax; ++tries) {
+    if (tries <= WaitingFrames::kAsksMax) CHECK(f.version(keys[0]) == before);
+    (void)cold.chill(keys[tries % 2]);
+    if (store.apply(writer.written.back().frame, 2).refusal == Store::Refusal::kNone) break;
+    cold.bring_back_wanted();
+  }
+  CHECK(tries < 2 * WaitingFrames::kAsksMax);
+  cold.warm_all();
+  for (const std::string& key : keys) CHECK(f.node("HLEN " + key) == ":2\r\n");
+}
+
 TEST_CASE("keys that the node does not own are passed over, and nothing else of the frame") {
   Fixture f;
   const std::string own = f.key("k", true);

@@ -158,7 +158,7 @@ TEST_CASE("a slot is dropped although only one of its values is in memory at a t
   (void)node("HSET {t}a old 1");
   const Stamp limit = node.replica.clock().last();
   (void)node("HSET {t}a new 1");
-  (void)node("HSET {t}b new 2");
+  (void)node("SET {t}b " + std::string(5000, 'x'));
   const SlotIndex slot = node.client.keyspace().hash("{t}").slot();
   SlotDrop drop(slot, limit);
   std::string later;
@@ -179,7 +179,7 @@ TEST_CASE("a slot is dropped although only one of its values is in memory at a t
   merge_again(node, later);
   CHECK(node("HEXISTS {t}a old") == ":0\r\n");
   CHECK(node("HLEN {t}a") == ":2\r\n");
-  CHECK(node("HLEN {t}b") == ":1\r\n");
+  CHECK(node("STRLEN {t}b") == ":5000\r\n");
 }
 
 TEST_CASE("of a frame what is later is kept") {

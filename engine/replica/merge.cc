@@ -127,8 +127,7 @@ void FrameMerge::run() {
     if (!is_flush(delta)) slots.push_back(keyspace.hash(delta.key).slot());
   }
   auto may_run = [&](const std::vector<SlotIndex>& held) {
-    return !keyspace.has_chilled() ||
-           !lacks_values(replica, deltas, held, all, now_ms, &outcome.to_pull);
+    return !keyspace.has_chilled() || !lacks_values(replica, deltas, held, all, now_ms, &outcome);
   };
   auto merge_all = [&] {
     if (all && flushes_all(deltas)) {

@@ -37,4 +37,5 @@ engine_sources += files(
   'slot_drop.cc',
   'stamp.cc',
   'stamp_map.cc',
+  'waiting_frames.cc',
 )

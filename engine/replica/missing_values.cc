@@ -10,12 +10,9 @@
 #include "engine/paging/pager.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/key_state.h"
-#include "engine/replica/merge.h"
 
 namespace dyno {
 namespace {
-
-using Keys = std::vector<std::pair<int, std::string>>;
 
 bool is_cold(Replica& replica, int db, std::string_view name) {
   const Keyspace& keyspace = replica.keyspace();
@@ -24,11 +21,12 @@ bool is_cold(Replica& replica, int db, std::string_view name) {
 
 // Requests the value of a cold key, or the pages that the pager has noted. Returns false if it
 // cannot be read, and drops the key then.
-bool ask(Replica& replica, int db, std::string_view name, Keys* to_pull) {
+bool ask(Replica& replica, int db, std::string_view name, MergeOutcome* outcome) {
   ColdKeys& cold = *replica.keyspace().cold_keys();
   SlotIndex slot = replica.keyspace().hash(name).slot();
   if (cold.take_failure(slot, db, name).empty()) {
-    (void)cold.want(slot, db, name);
+    const bool is_new = cold.want(slot, db, name);
+    if (outcome != nullptr) outcome->has_asked_anew |= is_new;
     return true;
   }
   // Otherwise this node would count from nothing again, in place of the totals that others have.
@@ -36,7 +34,7 @@ bool ask(Replica& replica, int db, std::string_view name, Keys* to_pull) {
     replica.become_new_actor();
   }
   replica.forget_key(slot, db, name);
-  if (to_pull != nullptr) to_pull->emplace_back(db, name);
+  if (outcome != nullptr) outcome->to_pull.emplace_back(db, name);
   return false;
 }
 
@@ -126,7 +124,8 @@ bool needs_value(Replica& replica, const Delta& delta, int64_t now_ms) {
 }
 
 // Whether a flush removes only parts of some cold values, which it then needs in memory.
-bool flush_lacks_values(Replica& replica, const Flush& flush, int64_t now_ms, Keys* to_pull) {
+bool flush_lacks_values(Replica& replica, const Flush& flush, int64_t now_ms,
+                        MergeOutcome* outcome) {
   bool lacks = false;
   for (uint32_t i = 0; i < kSlotCount; ++i) {
     auto index = static_cast<SlotIndex>(i);
@@ -143,13 +142,14 @@ bool flush_lacks_values(Replica& replica, const Flush& flush, int64_t now_ms, Ke
         if (record.latest < floor) continue;
         if (record.counters == nullptr && is_whole_above(record, floor)) continue;
       }
-      lacks |= needs_all(replica, key.db, key.name) && ask(replica, key.db, key.name, to_pull);
+      lacks |= needs_all(replica, key.db, key.name) && ask(replica, key.db, key.name, outcome);
     }
   }
   return lacks;
 }
 
-bool waiters_lack_values(Replica& replica, const std::vector<SlotIndex>& held, Keys* to_pull) {
+bool waiters_lack_values(Replica& replica, const std::vector<SlotIndex>& held,
+                         MergeOutcome* outcome) {
   bool lacks = false;
   Keyspace& keyspace = replica.keyspace();
   for (SlotIndex index : held) {
@@ -161,7 +161,7 @@ bool waiters_lack_values(Replica& replica, const std::vector<SlotIndex>& held, K
       // The names don't say in which database the clients wait.
       for (int db = 0; db < kDatabaseCount; ++db) {
         const bool is_away = keyspace.is_all_cold(keyspace.hash(name), db, name);
-        lacks |= is_away && ask(replica, db, name, to_pull);
+        lacks |= is_away && ask(replica, db, name, outcome);
       }
     }
   }
@@ -218,21 +218,24 @@ bool prepare_paging(Replica& replica, int db, std::string_view name) {
 
 bool lacks_values(Replica& replica, const std::vector<Delta>& deltas,
                   const std::vector<SlotIndex>& held, bool locks_all, int64_t now_ms,
-                  Keys* to_pull) {
-  bool lacks = waiters_lack_values(replica, held, to_pull);
+                  MergeOutcome* outcome) {
+  bool lacks = waiters_lack_values(replica, held, outcome);
   for (const Delta& delta : deltas) {
     if (!is_flush(delta)) {
-      lacks |= needs_value(replica, delta, now_ms) && ask(replica, delta.db, delta.key, to_pull);
+      lacks |= needs_value(replica, delta, now_ms) && ask(replica, delta.db, delta.key, outcome);
       continue;
     }
-    if (locks_all) lacks |= flush_lacks_values(replica, flush_of(delta), now_ms, to_pull);
+    if (locks_all) lacks |= flush_lacks_values(replica, flush_of(delta), now_ms, outcome);
   }
   return lacks;
 }
 
 void ask_for_values(Replica& replica, std::string_view frame, int64_t now_ms) {
   std::vector<Delta> deltas;
-  if (!read_frame(frame, &deltas).empty()) return;
+  if (read_frame(frame, &deltas).empty()) ask_for_values(replica, deltas, now_ms);
+}
+
+void ask_for_values(Replica& replica, std::span<const Delta> deltas, int64_t now_ms) {
   for (const Delta& delta : deltas) {
     if (is_flush(delta)) continue;
     SlotIndex slot = replica.keyspace().hash(delta.key).slot();

@@ -10,12 +10,12 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
+#include <span>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "engine/replica/delta.h"
+#include "engine/replica/merge.h"
 #include "engine/replica/replica.h"
 
 namespace dyno {
@@ -32,16 +32,17 @@ namespace dyno {
 [[nodiscard]] bool prepare_paging(Replica& replica, int db, std::string_view name);
 
 // Whether the deltas cannot be merged yet, because they need values on disk, or because clients do
-// that wait in the slots of `held` and would be served. Adds keys that were dropped to `to_pull`.
+// that wait in the slots of `held` and would be served. Sets `to_pull` and `has_asked_anew`.
 // The slots of the deltas' keys are locked; with `locks_all`, all slots. Without it, flushes among
 // the deltas are already known here.
 [[nodiscard]] bool lacks_values(Replica& replica, const std::vector<Delta>& deltas,
                                 const std::vector<SlotIndex>& held, bool locks_all, int64_t now_ms,
-                                std::vector<std::pair<int, std::string>>* to_pull);
+                                MergeOutcome* outcome);
 
 // Requests the values that merging the frame would need now, for a frame that is queued behind
 // another one. Locks slots.
 void ask_for_values(Replica& replica, std::string_view frame, int64_t now_ms);
+void ask_for_values(Replica& replica, std::span<const Delta> deltas, int64_t now_ms);
 
 // For a cold key: whether its whole value is at or above `floor`, or below it. The second is
 // not for lists.

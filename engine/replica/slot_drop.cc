@@ -54,9 +54,8 @@ bool SlotDrop::save(Replica& replica, int64_t unix_ms) {
     Saved now{.latest = latest_of(replica, index_, key)};
     if (now.latest <= limit_) continue;
     now.version = key_version(replica, key.db, key.name);
-    now.tombstones = tombstones_version(replica, key.db, key.name);
     auto old = earlier.extract({key.db, key.name});
-    if (old && old.mapped().is_of_same_state(now)) {
+    if (old && old.mapped().latest == now.latest && old.mapped().version == now.version) {
       saved_.insert(std::move(old));
     } else if (lacks_value(replica, key.db, key.name)) {
       has_all = false;

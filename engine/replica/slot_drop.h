@@ -7,7 +7,6 @@
 
 #include <cstddef>
 #include <map>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -38,14 +37,10 @@ class SlotDrop {
 
  private:
   struct Saved {
-    // Shows a change of the key even while its value is on disk.
-    [[nodiscard]] bool is_of_same_state(const Saved& other) const {
-      return latest == other.latest && version == other.version && tombstones == other.tombstones;
-    }
-
+    // These show whether the key has changed, even while its value is on disk. They miss a late
+    // tombstone from a peer, which the fill after the drop brings again.
     Stamp latest = 0;
     Digest version = {};
-    std::optional<Digest> tombstones = {};
     std::string frame = {};
   };
 

@@ -20,8 +20,6 @@ namespace {
 // How much old data is dropped at a time: takes some milliseconds.
 constexpr uint32_t kSlotsDropped = 4096;
 constexpr size_t kKeysDropped = 16384;
-// Frames that are remembered as waiting for values: at most one or two for each link do.
-constexpr size_t kWaitingMax = 64;
 // How many slots that are to be dropped have their values read ahead.
 constexpr uint32_t kSlotsAskedAhead = 256;
 // Memory for deltas, and for the facts of each, that is kept between frames.
@@ -129,8 +127,7 @@ bool RingStore::has_time() {
 bool RingStore::has_room(std::string_view frames) {
   if (replica_.log() != nullptr && !replica_.log()->has_room()) return false;
   // The values that a frame has waited for may be what fills memory, and would have to go again.
-  if (!waiting_.empty() && std::erase(waiting_, frames.substr(0, kFrameHeadBytesMax)) != 0)
-    return true;
+  if (waiting_.contains(frames)) return true;
   ColdKeys* cold = replica_.keyspace().cold_keys();
   return cold == nullptr || cold->has_room();
 }
@@ -185,8 +182,7 @@ Store::Applied RingStore::merge_all(std::string_view frames, RackNumber writer, 
     Refusal refusal = read_next(frame, writer);
     MergeOutcome outcome;
     merged_large_ |= size >= kLargeFrameBytes;
-    const std::string_view logged = deltas_.empty() ? std::string_view() : frame;
-    if (refusal == Refusal::kNone) outcome = merge(replica_, deltas_, origin, unix_ms, logged);
+    if (refusal == Refusal::kNone) outcome = waiting_.merge(frame, deltas_, origin, unix_ms);
     // The frame is readable, so only its time can be refused.
     if (!outcome.refused.empty()) refusal = Refusal::kTooEarly;
     if (refusal != Refusal::kNone) {
@@ -199,9 +195,8 @@ Store::Applied RingStore::merge_all(std::string_view frames, RackNumber writer, 
     for (auto& [db, name] : outcome.to_pull) {
       applied.to_pull.emplace_back(static_cast<uint8_t>(db), std::move(name));
     }
+    applied.has_expired |= outcome.has_expired;
     if (outcome.lacks_values) {
-      if (waiting_.size() == kWaitingMax) waiting_.erase(waiting_.begin());
-      waiting_.emplace_back(frames.substr(0, kFrameHeadBytesMax));
       ask_ahead(frames.substr(size));
       applied.refusal = Refusal::kNotYet;
       applied.taken = size_of_all - frames.size();
@@ -209,7 +204,6 @@ Store::Applied RingStore::merge_all(std::string_view frames, RackNumber writer, 
     }
     frames.remove_prefix(size);
     applied.dominated = std::max(applied.dominated, outcome.dominated);
-    applied.has_expired |= outcome.has_expired;
     if (origin != FrameOrigin::kWrite) continue;
     for (const Delta& delta : deltas_) keys_.push_back(delta.key);
   }

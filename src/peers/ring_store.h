@@ -21,6 +21,7 @@
 #include "engine/replica/merge.h"
 #include "engine/replica/replica.h"
 #include "engine/replica/slot_drop.h"
+#include "engine/replica/waiting_frames.h"
 #include "ring/store.h"
 #include "ring/topology.h"
 
@@ -148,10 +149,10 @@ class RingStore : public Store {
   const WallClock unix_ms_;
   std::vector<Delta> deltas_;           // Of the frame that merge_all() works on.
   std::vector<std::string_view> keys_;  // Applied::keys.
-  std::vector<std::string> waiting_;    // The heads of frames that lacked values.
-  int64_t turn_ends_us_ = 0;            // 0: never.
-  uint32_t merged_ = 0;                 // Frames in this turn.
-  bool merged_large_ = false;           // The last one took long.
+  WaitingFrames waiting_{replica_};
+  int64_t turn_ends_us_ = 0;   // 0: never.
+  uint32_t merged_ = 0;        // Frames in this turn.
+  bool merged_large_ = false;  // The last one took long.
   bool is_out_of_time_ = false;
   bool awaits_slot_ = false;
   int64_t impatient_until_us_ = 0;  // A slot was taken lately.
