@@ -53,6 +53,24 @@ std::string name_of(Type type, int element) {
   return std::string(1, static_cast<char>(type)) + "element:" + std::to_string(element);
 }
 
+TEST_CASE("spent counters are left out until they are incremented again") {
+  CounterMap map;
+  const auto unspent = [&] {
+    map.pack();
+    int count = 0;
+    map.for_each_unspent([&](std::string_view, const SharedCounter&) { ++count; });
+    return count;
+  };
+  for (int i = 0; i < 3; ++i) (void)map.add(name_of(Type::kHash, i)).add(1, 257, {.whole = 1});
+  (void)map.find(name_of(Type::kHash, 0))->set_base({.stamp = 257, .exists = true, .text = "5"});
+  CHECK(unspent() == 3);
+  map.change_all([](std::string_view, SharedCounter& counter) { counter.observe_all(); }, false);
+  CHECK(unspent() == 1);
+  (void)map.find(name_of(Type::kHash, 1))->add(1, 513, {.whole = 1});
+  CHECK(unspent() == 2);
+  CHECK(describe(map).size() == 3);
+}
+
 TEST_CASE("counters are what they were, whether packed or not") {
   std::mt19937_64 random(7);
   CounterMap map;

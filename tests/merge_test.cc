@@ -74,6 +74,44 @@ TEST_CASE("what survives an eviction keeps the deadline of its key; a new key do
   }
 }
 
+TEST_CASE("an increment that survives a DEL keeps the deadline; a new key does not") {
+  for (const char* write : {"INCR k", "HINCRBY k f 1", "ZINCRBY k 1 m"}) {
+    for (const bool begins_anew : {false, true}) {
+      CAPTURE(write);
+      Trio trio;
+      trio.a(write);
+      trio.a("PEXPIRE k 5000");
+      trio.share(trio.a);
+      trio.b(write);
+      trio.advance(1);
+      for (const char* command : {"MULTI", "DEL k", begins_anew ? write : "PING", "EXEC"}) {
+        trio.a(command);
+      }
+      trio.share(trio.b);
+      trio.share(trio.a);
+      trio.check_equal();
+      CHECK(trio.c("PTTL k") == (begins_anew ? ":-1\r\n" : ":4999\r\n"));
+    }
+  }
+}
+
+TEST_CASE("a key that expires again and again does not repeat the counters of its earlier lives") {
+  Trio trio;
+  std::vector<size_t> first_bytes;
+  for (int life = 0; life < 8; ++life) {
+    for (int i = 0; i < 20; ++i) {
+      trio.a("HINCRBY k " + std::to_string(1000 + life * 20 + i) + " 1");
+      if (i == 0) first_bytes.push_back(trio.a.written.back().frame.size());
+    }
+    trio.a("PEXPIRE k 10");
+    trio.share(trio.a);
+    trio.check_equal();
+    CHECK(trio.c("HLEN k") == ":20\r\n");
+    trio.advance(20);
+  }
+  CHECK(first_bytes.back() < 2 * first_bytes[1]);
+}
+
 TEST_CASE("an increment that was made in time expires with a key that is evicted too late") {
   Trio trio;
   trio.a("INCR k");

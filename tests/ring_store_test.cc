@@ -74,7 +74,9 @@ TEST_CASE("a frame whose values do not fit into memory together is merged delta 
   Fixture f;
   ColdValues cold(f.node.client, &f.node.replica);
   ReplicaNode writer(2);
-  const std::string keys[] = {f.key("a", true), f.key("b", true)};
+  // A frame has the keys of one token.
+  const std::string tag = "{" + f.key("tag", true) + "}";
+  const std::string keys[] = {tag + "a", tag + "b"};
   RingStore store = f.store();
   for (const std::string& key : keys) {
     (void)writer("HSET " + key + " old 1");

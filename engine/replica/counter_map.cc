@@ -104,7 +104,8 @@ CounterMap::Objects& CounterMap::all() {
   return all;
 }
 
-void CounterMap::change_all(const std::function<void(std::string_view, SharedCounter&)>& change) {
+void CounterMap::change_all(const std::function<void(std::string_view, SharedCounter&)>& change,
+                            bool with_spent) {
   is_calm_ = false;
   bases_.reset();
   if (objects_ != nullptr) {
@@ -115,11 +116,13 @@ void CounterMap::change_all(const std::function<void(std::string_view, SharedCou
   std::vector<CounterNode*> grown;  // Too large to stay packed.
   Objects large;
   packed_.for_each([&](uint64_t* word) {
+    if (!with_spent && is_spent(word)) return true;
     CounterNode* node = Table<CounterTraits>::node(*word);
     SharedCounter counter = read(node);
     change(node->name(), counter);
     if (CounterBytes::can_tell(counter)) {
       Table<CounterTraits>::set_node(word, write(node->name(), counter));
+      Table<CounterTraits>::set_flags(word, flags_of(counter));
       memory::release(node);
     } else {
       large.emplace(node->name(), std::move(counter));
@@ -148,7 +151,7 @@ void CounterMap::pack() {
       objects_->large.insert(open.extract(first));
       continue;
     }
-    packed_.insert(element_position(name), write(name, first->second));
+    packed_.insert(element_position(name), write(name, first->second), flags_of(first->second));
     open.erase(first);
   }
   if (objects_->large.empty()) objects_.reset();

@@ -9,6 +9,9 @@
 // latest and near are the reference stamps of the counter (stamp_code.h). near is the generation of
 // the first total or, if there are no totals, the base's stamp; it is stored as its distance to
 // latest.
+//
+// A key that expires and is filled again has far more spent counters than others, since collection
+// takes a while. So the table marks their nodes, and removals and expiries of the key skip them.
 #pragma once
 
 #include <cstddef>
@@ -74,6 +77,15 @@ class CounterMap {
     });
     visit_objects(visit);
   }
+  // The same, but may leave out those that are spent.
+  template <class Visit>
+  void for_each_unspent(Visit&& visit) const {
+    packed_.for_each([&](const uint64_t* word) {
+      if (!is_spent(word)) visit_packed(word, visit);
+      return true;
+    });
+    visit_objects(visit);
+  }
   // Visits a stretch as Table::scan does, and after the last stretch the counters that are objects.
   // Returns the next position, or 0 at the end.
   template <class Visit>
@@ -115,7 +127,9 @@ class CounterMap {
   [[nodiscard]] bool is_calm() const { return next_ == 0 && is_calm_; }
   // Calls change(name, counter) for all counters, unpacking one at a time: a million objects would
   // take hundreds of megabytes. change() must not use the map.
-  void change_all(const std::function<void(std::string_view, SharedCounter&)>& change);
+  // Without `with_spent`, it may leave out those that are spent.
+  void change_all(const std::function<void(std::string_view, SharedCounter&)>& change,
+                  bool with_spent = true);
   // Called when the changes are done: packs the counters.
   void pack();
 
@@ -140,6 +154,14 @@ class CounterMap {
     [[nodiscard]] Digest term(std::string_view name, const SharedCounter& counter) const;
   };
 
+  static constexpr uint64_t kSpent = 1;  // A flag of the table.
+
+  [[nodiscard]] static uint64_t flags_of(const SharedCounter& counter) {
+    return counter.is_spent() ? kSpent : 0;
+  }
+  [[nodiscard]] static bool is_spent(const uint64_t* word) {
+    return Table<CounterTraits>::flags(*word) == kSpent;
+  }
   static void visit_packed(const uint64_t* word, auto& visit) {
     const CounterNode* node = Table<CounterTraits>::node(*word);
     visit(node->name(), read(node));

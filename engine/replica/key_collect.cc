@@ -109,9 +109,12 @@ void KeyState::settle_expiry(FrameWriter& told) {
   const Stamp upto = make_stamp(record_->deadline_ms, 0, 1);
   told.add(record_->db, name_, {.kind = FactKind::kClear, .stamp = upto});
   if (record_->counters != nullptr) {
-    record_->counters->change_all([&](std::string_view name, SharedCounter& counter) {
+    const bool repeats = repeats_observed();
+    const auto observe = [&](std::string_view name, SharedCounter& counter) {
+      if (!repeats && !counter.has_unobserved({})) return;
       observe_older(KeyRecord::bare_element(name), counter, upto, told);
-    });
+    };
+    record_->counters->change_all(observe, /*with_spent=*/repeats);
   }
   set_clear(upto);
 }

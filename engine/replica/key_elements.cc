@@ -147,7 +147,7 @@ void KeyState::add_counter_terms(std::string_view element, const SharedCounter& 
 
 void KeyState::add_all_counter_terms(int sign) {
   if (record_->counters == nullptr) return;
-  record_->counters->for_each([&](std::string_view name, const SharedCounter& counter) {
+  record_->counters->for_each_unspent([&](std::string_view name, const SharedCounter& counter) {
     add_counter_terms(KeyRecord::bare_element(name), counter, sign);
   });
 }

@@ -400,9 +400,12 @@ void KeyMerge::refresh_counters() {
   auto refresh_one = [&](std::string_view name, const SharedCounter& counter) {
     refresh(counter.type(), KeyRecord::bare_element(name), counter);
   };
-  if (state_->type != Type::kHash) return state_->counters->for_each(refresh_one);
+  if (state_->type != Type::kHash) return state_->counters->for_each_unspent(refresh_one);
   // refresh() may shelve or restore a field's deadline, which changes its counter.
-  for (const auto& [name, counter] : state_->counters->all()) refresh_one(name, counter);
+  std::vector<std::string> names;
+  state_->counters->for_each_unspent(
+      [&](std::string_view name, const SharedCounter&) { names.emplace_back(name); });
+  for (const std::string& name : names) refresh_one(name, *state_->counters->find(name));
 }
 
 // --- Lists --------------------------------------------------------------------------------------
