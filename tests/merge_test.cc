@@ -74,25 +74,20 @@ TEST_CASE("what survives an eviction keeps the deadline of its key; a new key do
   }
 }
 
-TEST_CASE("an increment that survives a DEL keeps the deadline; a new key does not") {
-  for (const char* write : {"INCR k", "HINCRBY k f 1", "ZINCRBY k 1 m"}) {
-    for (const bool begins_anew : {false, true}) {
-      CAPTURE(write);
-      Trio trio;
-      trio.a(write);
-      trio.a("PEXPIRE k 5000");
-      trio.share(trio.a);
-      trio.b(write);
-      trio.advance(1);
-      for (const char* command : {"MULTI", "DEL k", begins_anew ? write : "PING", "EXEC"}) {
-        trio.a(command);
-      }
-      trio.share(trio.b);
-      trio.share(trio.a);
-      trio.check_equal();
-      CHECK(trio.c("PTTL k") == (begins_anew ? ":-1\r\n" : ":4999\r\n"));
-    }
-  }
+TEST_CASE("the deadline of a deleted key does not reach the next key of that name") {
+  Trio trio;
+  trio.a("HINCRBY j n 1");
+  trio.a("PEXPIRE j 5000");
+  trio.share(trio.a);
+  trio.b("PERSIST j");
+  trio.advance(1);
+  trio.a("DEL j");
+  trio.advance(1);
+  trio.b("HSET j theirs 1");
+  trio.share(trio.a);
+  trio.share(trio.b);
+  trio.check_equal();
+  CHECK(trio.c("PTTL j") == ":-1\r\n");
 }
 
 TEST_CASE("a key that expires again and again does not repeat the counters of its earlier lives") {

@@ -70,7 +70,7 @@ bool is_nothing(const Version& version) {
   return version.low == 0 && version.high == 0;
 }
 
-TEST_CASE("a frame whose values do not fit into memory together is merged delta by delta") {
+TEST_CASE("a frame whose values do not fit into memory together is merged key by key") {
   Fixture f;
   ColdValues cold(f.node.client, &f.node.replica);
   ReplicaNode writer(2);

@@ -41,35 +41,6 @@ bool flushes_all(const std::vector<Delta>& deltas) {
          });
 }
 
-// Joins the deltas of each key into one, since some facts take time in proportion to the key's size
-// (key_merge.cc), and a frame may have any number of deltas of it. Empty if there is nothing to
-// join.
-std::vector<Delta> join(const std::vector<Delta>& deltas) {
-  std::vector<const Delta*> sorted;
-  for (const Delta& delta : deltas) sorted.push_back(&delta);
-  auto key_of = [](const Delta* delta) {
-    return std::tuple(is_flush(*delta), delta->key, delta->db);
-  };
-  auto is_same = [&](const Delta* a, const Delta* b) {
-    return !is_flush(*a) && key_of(a) == key_of(b);
-  };
-  // Deltas of one key keep their order, since patches build on each other.
-  std::sort(sorted.begin(), sorted.end(), [&](const Delta* a, const Delta* b) {
-    return std::pair(key_of(a), a) < std::pair(key_of(b), b);
-  });
-  if (std::adjacent_find(sorted.begin(), sorted.end(), is_same) == sorted.end()) return {};
-  std::vector<Delta> joined;
-  for (const Delta* delta : sorted) {
-    if (joined.empty() || !is_same(&joined.back(), delta)) {
-      joined.push_back(*delta);
-    } else {
-      std::vector<Fact>& facts = joined.back().facts;
-      facts.insert(facts.end(), delta->facts.begin(), delta->facts.end());
-    }
-  }
-  return joined;
-}
-
 // Adds the facts that the key has taken to its history.
 void remember(Replica& replica, const Delta& delta, const KeyMerge& key) {
   auto is_refused = [&](const Fact& fact) { return key.has_refused(fact); };
@@ -202,6 +173,32 @@ bool FrameMerge::merge_facts(const Delta& delta, KeyHash hash) {
 }
 
 }  // namespace
+
+std::vector<Delta> join(const std::vector<Delta>& deltas) {
+  std::vector<const Delta*> sorted;
+  for (const Delta& delta : deltas) sorted.push_back(&delta);
+  auto key_of = [](const Delta* delta) {
+    return std::tuple(is_flush(*delta), delta->key, delta->db);
+  };
+  auto is_same = [&](const Delta* a, const Delta* b) {
+    return !is_flush(*a) && key_of(a) == key_of(b);
+  };
+  // Deltas of one key keep their order, since patches build on each other.
+  std::sort(sorted.begin(), sorted.end(), [&](const Delta* a, const Delta* b) {
+    return std::pair(key_of(a), a) < std::pair(key_of(b), b);
+  });
+  if (std::adjacent_find(sorted.begin(), sorted.end(), is_same) == sorted.end()) return {};
+  std::vector<Delta> joined;
+  for (const Delta* delta : sorted) {
+    if (joined.empty() || !is_same(&joined.back(), delta)) {
+      joined.push_back(*delta);
+    } else {
+      std::vector<Fact>& facts = joined.back().facts;
+      facts.insert(facts.end(), delta->facts.begin(), delta->facts.end());
+    }
+  }
+  return joined;
+}
 
 bool has_too_many_actors(const Delta& delta) {
   constexpr size_t kMost = SharedCounter::kActorsMax;

@@ -44,6 +44,11 @@ struct MergeOutcome {
   bool has_expired = false;
 };
 
+// Joins the deltas of each key into one, since some facts take time in proportion to the key's size
+// (key_merge.cc), and a frame may have any number of deltas of it. Empty if there is nothing to
+// join.
+[[nodiscard]] std::vector<Delta> join(const std::vector<Delta>& deltas);
+
 // Whether a delta has more actors of one counter than a replica keeps (shared_counter.h). No node
 // sends such a delta, but on disk several frames may have been folded into one.
 [[nodiscard]] bool has_too_many_actors(const Delta& delta);

@@ -166,29 +166,19 @@ void Origin::Write::observe_counters(Stamp stamp) {
   state_->counters->change_all(observe_one, /*with_spent=*/repeats);
 }
 
-// What survives was written to a key with this deadline, and its client relies on that.
-void Origin::Write::clear_but_deadline(Stamp stamp) {
-  const int64_t deadline_ms = state_->lapsed ? -1 : state_->deadline_ms;
-  clear(stamp);
-  if (deadline_ms < 0) return;
-  state_.set_deadline(stamp, deadline_ms);
-  emit({.kind = FactKind::kDeadline, .stamp = stamp, .number = deadline_ms});
-}
-
-// Increments that this node has not seen survive. Without their deadline, a rate limiter that sets
-// it with the first increment would count up for ever.
-void Origin::Write::erase() {
-  const Stamp stamp = stamp_after(state_->latest);
-  state_->counters != nullptr ? clear_but_deadline(stamp) : clear(stamp);
-}
-
 void Origin::Write::evict() {
   // Remove only what is here now: a newer write that is still on its way survives.
   Stamp stamp = stamp_after(0);
   Stamp upto = state_->latest + 1;
   if (stamp_rack(upto) == 0) ++upto;
   if (replica_.faults.eviction_deletes_now) upto = stamp_after(state_->latest);
-  clear_but_deadline(upto);
+  const int64_t deadline_ms = state_->lapsed ? -1 : state_->deadline_ms;
+  clear(upto);
+  // What survives was written to a key with this deadline, and its client relies on that.
+  if (deadline_ms >= 0) {
+    state_.set_deadline(upto, deadline_ms);
+    emit({.kind = FactKind::kDeadline, .stamp = upto, .number = deadline_ms});
+  }
   // The clear has an old stamp, but its tombstone must stay until every replica knows of it. So the
   // frame also says, with the current stamp, that an item is gone which never existed.
   Fact never{.kind = FactKind::kItemGone, .stamp = stamp};
@@ -216,7 +206,8 @@ void Origin::Write::revive() {
 // set one that is still on its way.
 void Origin::Write::end_deadline() {
   const Stamp now = pending().stamp;
-  if (state_->deadline_ms < 0 && std::max(state_->deadline_stamp, state_->clear) >= now) return;
+  const bool has_none = state_->deadline_ms < 0 && state_->deadline_stamp >= now;
+  if (has_none || state_->clear >= now) return;
   Stamp stamp = stamp_after(state_->deadline_stamp);
   state_.set_deadline(stamp, -1);
   emit({.kind = FactKind::kDeadline, .stamp = stamp, .number = -1});
@@ -274,7 +265,7 @@ void Origin::Write::run() {
 void Origin::Write::translate() {
   switch (effect_.kind) {
     case EffectKind::kErase:
-      return erase();
+      return clear(stamp_after(state_->latest));
     case EffectKind::kEmptied:
       return state_.set_live(false);
     case EffectKind::kExpired:

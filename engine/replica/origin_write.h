@@ -105,8 +105,6 @@ class Origin::Write {
   [[nodiscard]] static bool is_overtaken(int64_t deadline_ms);
   void delay_deadline();
   void delay_field_deadline();
-  void clear_but_deadline(Stamp stamp);
-  void erase();
   void evict();
 
   Replica& replica_;

@@ -34,8 +34,10 @@ MergeOutcome WaitingFrames::merge(std::string_view frame, const std::vector<Delt
   return outcome;
 }
 
-MergeOutcome WaitingFrames::merge_singly(Waiting& waiting, const std::vector<Delta>& deltas,
+MergeOutcome WaitingFrames::merge_singly(Waiting& waiting, const std::vector<Delta>& parts,
                                          FrameOrigin origin, int64_t unix_ms) {
+  const std::vector<Delta> joined = join(parts);
+  const std::vector<Delta>& deltas = joined.empty() ? parts : joined;
   MergeOutcome all;
   for (; waiting.merged < deltas.size(); ++waiting.merged) {
     const Delta& delta = deltas[waiting.merged];

@@ -4,7 +4,7 @@
 //
 // A frame is merged when all its values are in memory. If they do not fit together, the first ones
 // leave again while it waits for the others. So after kAsksMax tries that had to request values
-// anew, it is merged and logged delta by delta, and commands here may see a part of it.
+// anew, it is merged and logged key by key, and commands here may see a part of it.
 //
 // Frames are told apart by their heads, which have size and checksum. One that is forgotten begins
 // again, which is harmless. Not thread-safe.
@@ -44,14 +44,14 @@ class WaitingFrames {
   struct Waiting {
     std::string head;
     uint32_t asks = 0;
-    // Once it goes delta by delta: how many are merged, and the largest stamp that beat one.
+    // Once it goes key by key: how many are merged, and the largest stamp that beat one.
     size_t merged = 0;
     Stamp dominated = 0;
   };
 
   // The number of frames if it is none of them.
   [[nodiscard]] size_t index_of(std::string_view frames) const;
-  [[nodiscard]] MergeOutcome merge_singly(Waiting& waiting, const std::vector<Delta>& deltas,
+  [[nodiscard]] MergeOutcome merge_singly(Waiting& waiting, const std::vector<Delta>& parts,
                                           FrameOrigin origin, int64_t unix_ms);
 
   Replica& replica_;
