@@ -106,6 +106,20 @@ TEST_CASE("and the counters of small keys") {
   node.check_restart();
 }
 
+TEST_CASE("and those of a larger key that is busy all the time") {
+  LoggedNode node;
+  std::vector<size_t> bytes;
+  for (int window = 0; window < 30; ++window) {
+    for (int i = 0; i < 400; ++i) node("HINCRBY k u" + std::to_string(window * 400 + i) + " 1");
+    node("PEXPIRE k 1000");
+    node.node.collect(first_stamp_of(node.node.client.now_ms - 1100));
+    bytes.push_back(node.log.bytes());
+    node.let_expire();
+  }
+  CHECK(bytes.back() < bytes[1] * 7);
+  node.check_restart();
+}
+
 TEST_CASE("a flush leaves nothing of a key") {
   LoggedNode node;
   for (const char* line : {"SET s v", "HSET h f v", "INCR n", "SET n 5"}) node(line);

@@ -63,6 +63,20 @@ TEST_CASE("what differs of a large key costs as much as has changed") {
   CHECK(tell(one, other, "h", &place) < 100);
 }
 
+TEST_CASE("so does what differs of a small key with many tombstones") {
+  ReplicaNode one(1);
+  ReplicaNode other(2);
+  for (int i = 0; i < 500; ++i) {
+    for (const char* line : {"SADD s m", "SREM s m"}) (void)one(line + std::to_string(i));
+  }
+  (void)one.version("s");
+  HistoryPlace place;
+  CHECK(tell(one, other, "s", &place) > 3000);
+  (void)one("SADD s new");
+  CHECK(tell(one, other, "s", &place) < 300);
+  CHECK(one.version("s") == other.version("s"));
+}
+
 TEST_CASE("a collection that is too large is never told whole, but what differs of it is") {
   ReplicaNode one(1);
   ReplicaNode other(2);

@@ -90,6 +90,15 @@ TEST_CASE("the deadline of a deleted key does not reach the next key of that nam
   CHECK(trio.c("PTTL j") == ":-1\r\n");
 }
 
+TEST_CASE("a key that changes its type does not repeat the counters of its earlier lives") {
+  Trio trio;
+  for (int i = 0; i < 20; ++i) trio.a("HINCRBY k " + std::to_string(i) + " 1");
+  for (const char* command : {"DEL k", "SET k v", "DEL k", "HSET k f v"}) trio.a(command);
+  CHECK(trio.a.written.back().frame.size() < 100);
+  trio.share(trio.a);
+  trio.check_equal();
+}
+
 TEST_CASE("a key that expires again and again does not repeat the counters of its earlier lives") {
   Trio trio;
   std::vector<size_t> first_bytes;

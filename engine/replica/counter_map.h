@@ -103,13 +103,16 @@ class CounterMap {
   template <class Visit>
   bool visit_next(uint32_t wanted, Visit&& visit) {
     if (next_ == 0) is_calm_ = true;
+    uint32_t visited = 0;
     auto look_at = [&](std::string_view name, const SharedCounter& counter) {
+      ++visited;
       if (visit(name, counter)) is_calm_ = false;
     };
-    if (next_ <= UINT32_MAX) {
-      next_ = packed_.scan(static_cast<uint32_t>(next_), wanted,
+    // A stretch ends with its segment, which may have far fewer.
+    while (next_ <= UINT32_MAX) {
+      if (visited >= wanted) return false;
+      next_ = packed_.scan(static_cast<uint32_t>(next_), wanted - visited,
                            [&](const uint64_t* word) { visit_packed(word, look_at); });
-      if (next_ <= UINT32_MAX) return false;
     }
     if (objects_ != nullptr) {
       for (const auto& [name, counter] : objects_->open) look_at(name, counter);

@@ -13,6 +13,7 @@
 
 #include "engine/replica/element_stamps.h"
 #include "engine/replica/key_state.h"
+#include "engine/value.h"
 
 namespace dyno {
 namespace {
@@ -88,9 +89,26 @@ bool KeyState::collect_counters(Stamp horizon, Stamp now, FrameWriter& told) {
       put_element(element_hash(element), 0, counter.base().stamp);
     }
     record.counters->erase(name);
+    ++record.collected_counters;
   }
   if (record.counters->empty()) record.counters.reset();
   return is_all;
+}
+
+bool KeyState::is_log_mostly_waste() const {
+  // The key is logged anew in one piece, with its slot locked.
+  constexpr size_t kSizeMax = 200'000;
+  const size_t erased = record_->collected_counters;
+  size_t size = collectable_count(*record_);
+  if (erased <= size) return false;
+  Keyspace& keyspace = replica_.keyspace();
+  const uint64_t* word = keyspace.find_word(keyspace.hash(name_), record_->db, name_);
+  if (word != nullptr) {
+    if ((EntryTable::flags(*word) & kWordCold) != 0) return false;
+    const Entry* entry = EntryTable::node(*word);
+    size += value_ops(entry).length(entry);
+  }
+  return erased > size && size <= kSizeMax;
 }
 
 void KeyState::observe_older(std::string_view element, SharedCounter& counter, Stamp upto,
@@ -202,8 +220,11 @@ void KeyState::collect(Stamp horizon, Stamp early, Stamp now, Collected* collect
     const size_t counters = record.counters->size();
     collected->has_more = !collect_counters(horizon, now, collected->told);
     const bool has_fewer = record.counters == nullptr || record.counters->size() < counters;
-    // In the log of a large key, their totals stay: they cancel out.
-    collected->forgot_more |= has_fewer && is_small(record);
+    // In the log of a large key, their totals stay for now: they cancel out.
+    if (has_fewer && (is_small(record) || is_log_mostly_waste())) {
+      collected->forgot_more = true;
+      record.collected_counters = 0;
+    }
   }
   if (record.list != nullptr) collect_list(early);
   // Kept while there are counters, whose bases may be older.

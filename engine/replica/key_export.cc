@@ -212,7 +212,10 @@ Digest compared_version(Replica& replica, int db, std::string_view name, bool to
   const PlainString plain(replica, hash.slot(), db, name);
   if (plain.is_plain() && !is_large(replica, db, name, hash)) return plain.digest();
   KeyState state(replica, hash.slot(), db, name);
-  if (state.record().is_live && is_large(replica, db, name, hash)) {
+  // A whole state would bring back tombstones that the other node has collected, again and again.
+  const bool is_littered = static_cast<size_t>(state.record().tombstone_count()) >=
+                           replica.history_limits.elements_least;
+  if (is_littered || (state.record().is_live && is_large(replica, db, name, hash))) {
     KeyHistory* history = replica.make_history(hash.slot(), replica.key_hash(db, name));
     if (history != nullptr) history->set_used();
   }

@@ -35,7 +35,7 @@ namespace dyno {
 
 // The limits of one node. Only tests change them.
 struct HistoryLimits {
-  // Smaller keys are always sent whole.
+  // Smaller keys are always sent whole, unless they have as many tombstones.
   size_t elements_least = 128;
   size_t string_bytes_least = 4096;
   // Larger keys are never sent whole to a node that can wait for the difference.

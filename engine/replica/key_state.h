@@ -219,6 +219,8 @@ class KeyState {
   void collect_list(Stamp horizon);
   // Returns false if it has not looked at all of them.
   [[nodiscard]] bool collect_counters(Stamp horizon, Stamp now, FrameWriter& told);
+  // Whether the log has more counters that are gone than the key has elements and tombstones.
+  [[nodiscard]] bool is_log_mostly_waste() const;
   void collect_deadline(Stamp horizon, Collected* collected);
   void collect_field_deadlines(Stamp horizon, Collected* collected);
   void observe_older(std::string_view element, SharedCounter& counter, Stamp upto,

@@ -134,11 +134,7 @@ void Origin::Write::emit_total(std::string_view element, Type type, const Total&
 // A write gives the key this type. Counters of this type that another type had hidden did not exist
 // for the command, so the write observes them, lest they reappear beside what it writes.
 void Origin::Write::claim(Type type, Stamp stamp) {
-  if (state_->type != type && state_->counters != nullptr) {
-    state_->counters->change_all([&](std::string_view name, SharedCounter& counter) {
-      if (counter.type() == type) observe(KeyRecord::bare_element(name), counter, stamp);
-    });
-  }
+  if (state_->type != type) observe_counters(stamp, type);
   // To clients, registers and strings are one type. So the deadline survives when one becomes the
   // other, although a change of type removes everything older.
   const int64_t deadline_ms =
@@ -156,10 +152,11 @@ void Origin::Write::clear(Stamp stamp) {
   state_.set_clear(stamp);
 }
 
-void Origin::Write::observe_counters(Stamp stamp) {
+void Origin::Write::observe_counters(Stamp stamp, std::optional<Type> only) {
   if (state_->counters == nullptr) return;
   const bool repeats = state_.repeats_observed();
   const auto observe_one = [&](std::string_view name, SharedCounter& counter) {
+    if (only && counter.type() != *only) return;
     if (!repeats && !counter.has_unobserved({})) return;
     observe(KeyRecord::bare_element(name), counter, stamp);
   };

@@ -55,8 +55,8 @@ class Origin::Write {
       : replica_(replica), effect_(effect), hash_(hash), state_(state) {}
 
   void run();
-  // A write at `stamp` has seen all increments of the key's counters.
-  void observe_counters(Stamp stamp);
+  // A write at `stamp` has seen all increments of the key's counters, or of those of one type.
+  void observe_counters(Stamp stamp, std::optional<Type> only = {});
 
  private:
   Stamp stamp_after(Stamp after) { return pending().stamp_after(replica_.clock(), after); }

@@ -45,6 +45,8 @@ constexpr auto kTendEvery = std::chrono::milliseconds(1000);
 constexpr uint64_t kTendsPerHeat = 60;
 // Writes this old have been appended to the log.
 constexpr int64_t kCommitMs = 100;
+// Of one slot at a time. With one, a key could gain dead counters faster than it loses them.
+constexpr int kCollectSteps = 10;
 // A clock that is so far ahead is worth a warning.
 constexpr int64_t kAheadMs = 1000;
 // How long a snapshot waits for earlier writes.
@@ -504,7 +506,10 @@ void Storage::forget(Tombstones* tombstones) {
   if (log_->kept() < tombstones->position) return;
   int64_t now_ms = replica_->clock().now_ms(unix_time_ms());
   for (uint32_t slot = 0; tombstones->horizon != 0 && slot < kSlotCount; ++slot) {
-    replica_->collect(static_cast<SlotIndex>(slot), tombstones->horizon, now_ms);
+    const auto index = static_cast<SlotIndex>(slot);
+    for (int step = 0; step < kCollectSteps; ++step) {
+      if (!replica_->collect(index, tombstones->horizon, now_ms)) break;
+    }
   }
   *tombstones = {first_stamp_of(now_ms - kCommitMs), log_->appended()};
 }
