@@ -296,8 +296,8 @@ class Lane {
   int64_t next_mark_us_ = 0;
   bool not_yet_ = false;     // The current message must be handled again,
   bool again_ = false;       // or is being handled again.
-  int64_t waited_us_ = 0;    // How long it has been held, if it came on an accepted link.
   bool no_time_ = false;     // Only because it takes too long for this turn.
+  int64_t waited_us_ = 0;    // How long it has been held, if it came on an accepted link.
   uint64_t reads_told_ = 0;  // Calls of tell_reads().
   uint64_t held_messages_ = 0;
   uint64_t closed_links_ = 0;

@@ -213,15 +213,16 @@ Digest compared_version(Replica& replica, int db, std::string_view name, bool to
   if (plain.is_plain() && !is_large(replica, db, name, hash)) return plain.digest();
   KeyState state(replica, hash.slot(), db, name);
   // A whole state would bring back tombstones that the other node has collected, again and again.
-  const bool is_littered = static_cast<size_t>(state.record().tombstone_count()) >=
-                           replica.history_limits.elements_least;
-  if (is_littered || (state.record().is_live && is_large(replica, db, name, hash))) {
+  const KeyRecord& record = state.record();
+  const bool is_littered =
+      record.is_collection() &&
+      static_cast<size_t>(record.tombstone_count()) >= replica.history_limits.elements_least;
+  if (is_littered || (record.is_live && is_large(replica, db, name, hash))) {
     KeyHistory* history = replica.make_history(hash.slot(), replica.key_hash(db, name));
     if (history != nullptr) history->set_used();
   }
   const Digest live = state.version();
-  return tombstones ? live + tombstones_of(replica.hash(), state.record(), name, state.floor())
-                    : live;
+  return tombstones ? live + tombstones_of(replica.hash(), record, name, state.floor()) : live;
 }
 
 std::optional<Digest> tombstones_version(Replica& replica, int db, std::string_view name) {
