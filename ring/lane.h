@@ -238,7 +238,8 @@ class Lane {
   void look_at_silence(Now now, NodeIndex node, OwnLink& link);
   Handled handle_own(Now now, NodeIndex node, OwnLink& link, const PeerMessage& message);
   bool handle_welcome(Now now, NodeIndex node, OwnLink& link, const PeerMessage& message);
-  std::string handle_accepted(Now now, LinkId id, AcceptedLink& link, const PeerMessage& message);
+  std::string handle_accepted(Now now, LinkId id, AcceptedLink& link, const PeerMessage& message,
+                              int64_t waited_us);
   std::string handle_hello(LinkId id, AcceptedLink& link, const PeerMessage& message);
   std::string handle_batch(Now now, AcceptedLink& link, std::string_view body);
   std::string handle_relay(Now now, LinkId id, AcceptedLink& link, std::string_view body);
@@ -297,7 +298,6 @@ class Lane {
   bool not_yet_ = false;     // The current message must be handled again,
   bool again_ = false;       // or is being handled again.
   bool no_time_ = false;     // Only because it takes too long for this turn.
-  int64_t waited_us_ = 0;    // How long it has been held, if it came on an accepted link.
   uint64_t reads_told_ = 0;  // Calls of tell_reads().
   uint64_t held_messages_ = 0;
   uint64_t closed_links_ = 0;

@@ -61,8 +61,8 @@ size_t Lane::accepted(Now now, LinkId id, std::string_view bytes) {
       }
     }
     not_yet_ = no_time_ = false;
-    waited_us_ = is_held ? now.mono_us - link.held.since_us() : 0;
-    std::string why = handle_accepted(now, id, link, message);
+    const int64_t waited_us = is_held ? now.mono_us - link.held.since_us() : 0;
+    std::string why = handle_accepted(now, id, link, message, waited_us);
     if (!why.empty()) {
       close(id, std::move(why));
       return bytes.size();
@@ -99,7 +99,7 @@ Lane::Inbound* Lane::inbound_of(const AcceptedLink& link) {
 
 // Returns why the link must be closed; empty: it need not be.
 std::string Lane::handle_accepted(Now now, LinkId id, AcceptedLink& link,
-                                  const PeerMessage& message) {
+                                  const PeerMessage& message, int64_t waited_us) {
   if (link.node == kNoNode) return handle_hello(id, link, message);
   link.compresses = link.can_restore;
   auto bad = [&] { return "a broken " + std::string(kind_name(message.kind)); };
@@ -135,7 +135,7 @@ std::string Lane::handle_accepted(Now now, LinkId id, AcceptedLink& link,
       good = read_body(message.body, &compare);
       if (!good) return bad();
       return result(
-          coordinator_.handle_compare(now, id, link.node, message.id, compare, waited_us_));
+          coordinator_.handle_compare(now, id, link.node, message.id, compare, waited_us));
     }
     case MessageKind::kUnreserve: {
       Unreserve unreserve;

@@ -110,7 +110,6 @@ TEST_CASE("counters are what they were, whether packed or not") {
     }
     if (counter != nullptr) model[name] = describe(*counter);
     if (random() % 3 != 0) map.pack();
-    if (random() % 200 == 0) CHECK(map.all().size() == model.size());
     CHECK(map.size() == model.size());
     if (step % 100 == 0) CHECK(describe(map) == model);
     if (step % 300 == 0) map.change_all([](std::string_view, SharedCounter&) {});

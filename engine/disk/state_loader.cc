@@ -44,7 +44,7 @@ bool may_be_cold(Replica& replica, const Key& key) {
 // The latest stamp alone would miss writes of other racks that arrive late.
 Digest written_version(Replica& replica, int db, std::string_view name) {
   const SlotIndex index = replica.keyspace().hash(name).slot();
-  const Stamp latest = ReplicaSlot::latest(replica.word_of(index, db, name));
+  const Stamp latest = replica.latest_of(index, db, name);
   return key_version(replica, db, name) + tombstones_version(replica, db, name).value_or(Digest{}) +
          Digest{.low = latest};
 }

@@ -245,8 +245,9 @@ BriefRecord* BriefRecord::write(KeyRecord& record, BriefRecord* old, std::string
   if (record.type != Type::kString || record.counters == nullptr) {
     return write(record, nullptr, old, name);
   }
+  const SharedCounter* counter = record.counter(Type::kString, {});
   const std::unique_ptr<CounterMap> counters = std::move(record.counters);
-  return write(record, &counters->all().begin()->second, old, name);
+  return write(record, counter, old, name);
 }
 
 BriefRecord* BriefRecord::write(KeyRecord& record, const SharedCounter* counter, BriefRecord* old,

@@ -90,20 +90,6 @@ SharedCounter& CounterMap::add(const std::string& name) {
   return open().try_emplace(name, type_of(name)).first->second;
 }
 
-CounterMap::Objects& CounterMap::all() {
-  bases_.reset();
-  Objects& all = open();
-  all.merge(objects_->large);
-  packed_.for_each([&](const uint64_t* word) {
-    CounterNode* node = Table<CounterTraits>::node(*word);
-    all.try_emplace(std::string(node->name()), read(node));
-    memory::release(node);
-    return true;
-  });
-  packed_.release();
-  return all;
-}
-
 void CounterMap::change_all(const std::function<void(std::string_view, SharedCounter&)>& change,
                             bool with_spent) {
   is_calm_ = false;

@@ -45,8 +45,6 @@ struct CounterTraits {
 // Not thread-safe.
 class CounterMap {
  public:
-  using Objects = std::map<std::string, SharedCounter, std::less<>>;
-
   CounterMap() = default;
   ~CounterMap();
   CounterMap(const CounterMap&) = delete;
@@ -65,8 +63,6 @@ class CounterMap {
   SharedCounter& add(const std::string& name);
   // REQUIRES: the counter was found or added since pack().
   void erase(const std::string& name) { open().erase(name); }
-  // All counters as objects, to be changed or removed. Pointers from find() stay valid.
-  [[nodiscard]] Objects& all();
   // Calls visit(name, const SharedCounter&) for all, in no particular order. visit() must not
   // change the map, nor call find().
   template <class Visit>
@@ -142,6 +138,8 @@ class CounterMap {
   [[nodiscard]] Digest bases(const DigestHash& hash, Stamp floor);
 
  private:
+  using Objects = std::map<std::string, SharedCounter, std::less<>>;
+
   struct Unpacked {
     Objects open;      // Unpacked since the last pack().
     Objects large;     // Those with too many actors to pack.

@@ -100,7 +100,7 @@ bool KeyState::is_log_mostly_waste() const {
   constexpr size_t kSizeMax = 200'000;
   const size_t erased = record_->collected_counters;
   size_t size = collectable_count(*record_);
-  if (erased <= size) return false;
+  if (erased <= size || replica_.log() == nullptr) return false;
   Keyspace& keyspace = replica_.keyspace();
   const uint64_t* word = keyspace.find_word(keyspace.hash(name_), record_->db, name_);
   if (word != nullptr) {
@@ -123,17 +123,26 @@ void KeyState::observe_older(std::string_view element, SharedCounter& counter, S
   change_counter(element, counter, [&] { counter.observe_older(upto); });
 }
 
+// A removal says again what earlier ones have observed, which helps a replica that these have not
+// reached. With many counters, each removal would then cost as much as all before it, and keep
+// their totals from being collected.
+void KeyState::for_each_to_observe(
+    const std::function<void(std::string_view, SharedCounter&)>& observe) {
+  constexpr size_t kRepeatedMax = 16;
+  if (record_->counters == nullptr) return;
+  const bool repeats = record_->counters->size() <= kRepeatedMax;
+  const auto visit = [&](std::string_view name, SharedCounter& counter) {
+    if (repeats || counter.has_unobserved({})) observe(KeyRecord::bare_element(name), counter);
+  };
+  record_->counters->change_all(visit, /*with_spent=*/repeats);
+}
+
 void KeyState::settle_expiry(FrameWriter& told) {
   const Stamp upto = make_stamp(record_->deadline_ms, 0, 1);
   told.add(record_->db, name_, {.kind = FactKind::kClear, .stamp = upto});
-  if (record_->counters != nullptr) {
-    const bool repeats = repeats_observed();
-    const auto observe = [&](std::string_view name, SharedCounter& counter) {
-      if (!repeats && !counter.has_unobserved({})) return;
-      observe_older(KeyRecord::bare_element(name), counter, upto, told);
-    };
-    record_->counters->change_all(observe, /*with_spent=*/repeats);
-  }
+  for_each_to_observe([&](std::string_view element, SharedCounter& counter) {
+    observe_older(element, counter, upto, told);
+  });
   set_clear(upto);
 }
 

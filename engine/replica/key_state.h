@@ -168,13 +168,8 @@ class KeyState {
     if (stamp > record_->latest) record_->latest = stamp;
   }
 
-  // Whether a removal of the key says again what earlier ones have observed, which helps a replica
-  // that these have not reached. With many counters, each removal would cost as much as all before
-  // it, and keep their totals from being collected. REQUIRES: the key has counters.
-  [[nodiscard]] bool repeats_observed() const {
-    constexpr size_t kRepeatedMax = 16;
-    return record_->counters->size() <= kRepeatedMax;
-  }
+  // Calls observe(element, counter) for the counters that a removal of the whole key has to name.
+  void for_each_to_observe(const std::function<void(std::string_view, SharedCounter&)>& observe);
   // Makes the expiry of the key or of a field final: what it hides is gone, and hidden increments
   // count as observed. Adds the facts that say so to `told`.
   void settle_expiry(FrameWriter& told);

@@ -153,14 +153,9 @@ void Origin::Write::clear(Stamp stamp) {
 }
 
 void Origin::Write::observe_counters(Stamp stamp, std::optional<Type> only) {
-  if (state_->counters == nullptr) return;
-  const bool repeats = state_.repeats_observed();
-  const auto observe_one = [&](std::string_view name, SharedCounter& counter) {
-    if (only && counter.type() != *only) return;
-    if (!repeats && !counter.has_unobserved({})) return;
-    observe(KeyRecord::bare_element(name), counter, stamp);
-  };
-  state_->counters->change_all(observe_one, /*with_spent=*/repeats);
+  state_.for_each_to_observe([&](std::string_view element, SharedCounter& counter) {
+    if (!only || counter.type() == *only) observe(element, counter, stamp);
+  });
 }
 
 void Origin::Write::evict() {

@@ -140,6 +140,11 @@ class Replica {
   [[nodiscard]] uint64_t word_of(SlotIndex index, int db, std::string_view name) {
     return slots_[index].find(key_hash(db, name));
   }
+  // The key's latest stamp; 0 if it has no state. The slot is locked.
+  [[nodiscard]] Stamp latest_of(SlotIndex index, int db, std::string_view name) {
+    const uint64_t word = word_of(index, db, name);
+    return word == 0 ? 0 : ReplicaSlot::latest(word);
+  }
   [[nodiscard]] Counts& counts() { return counts_; }
 
   // The tokens that this node speaks for when it flushes, or passes flushes on. They include those

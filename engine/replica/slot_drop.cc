@@ -10,14 +10,6 @@
 #include "protocol/check.h"
 
 namespace dyno {
-namespace {
-
-Stamp latest_of(Replica& replica, SlotIndex index, const NamedKey& key) {
-  const uint64_t word = replica.word_of(index, key.db, key.name);
-  return word == 0 ? 0 : ReplicaSlot::latest(word);
-}
-
-}  // namespace
 
 void keep_later(std::string_view frame, Stamp limit, std::string* later) {
   std::vector<Delta> deltas;
@@ -41,7 +33,8 @@ void keep_later(std::string_view frame, Stamp limit, std::string* later) {
 void ask_for_later(Replica& replica, SlotIndex index, Stamp limit) {
   if (replica.slot(index).is_all_before(limit + 1)) return;
   for (const NamedKey& key : replicated_keys(replica, index, -1)) {
-    if (latest_of(replica, index, key) > limit) (void)lacks_value(replica, key.db, key.name);
+    if (replica.latest_of(index, key.db, key.name) > limit)
+      (void)lacks_value(replica, key.db, key.name);
   }
 }
 
@@ -51,7 +44,7 @@ bool SlotDrop::save(Replica& replica, int64_t unix_ms) {
   key_count_ = keys.size();
   bool has_all = true;
   for (const NamedKey& key : keys) {
-    Saved now{.latest = latest_of(replica, index_, key)};
+    Saved now{.latest = replica.latest_of(index_, key.db, key.name)};
     if (now.latest <= limit_) continue;
     now.version = key_version(replica, key.db, key.name);
     auto old = earlier.extract({key.db, key.name});

@@ -282,8 +282,7 @@ bool RingStore::has_had(const RequestKey& key, NodeIndex node, HistoryPlace plac
 Stamp RingStore::latest(const RequestKey& key) {
   const SlotIndex slot = slot_of(key.token);
   std::lock_guard lock(replica_.keyspace().slot(slot).lock);
-  const uint64_t word = replica_.word_of(slot, key.db, key.name);
-  return word == 0 ? 0 : ReplicaSlot::latest(word);
+  return replica_.latest_of(slot, key.db, key.name);
 }
 
 bool RingStore::was_written_lately(const RequestKey& key) {
