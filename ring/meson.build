@@ -3,6 +3,7 @@ ring_sources = files(
   'address_book.cc',
   'anti_entropy.cc',
   'anti_entropy_answers.cc',
+  'anti_entropy_steps.cc',
   'bootstrap.cc',
   'completeness.cc',
   'coordinator.cc',
@@ -30,6 +31,7 @@ ring_sources = files(
   'stream_sender.cc',
   'streams.cc',
   'topology.cc',
+  'topology_text.cc',
   'view.cc',
   'wan_budget.cc',
 )

@@ -14,6 +14,7 @@ dyno_server_sources = files(
   'page_keeper.cc',
   'process_memory.cc',
   'server.cc',
+  'server_clients.cc',
   'slow_log.cc',
   'tracking.cc',
 )

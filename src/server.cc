@@ -100,7 +100,7 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits)
   evictor_->set_other_bytes(
       [](void* argument) {
         auto* server = static_cast<Server*>(argument);
-        return server->lasting_memory_bytes_.load() - server->uncounted_memory_bytes();
+        return server->lasting_memory_.bytes() - server->uncounted_memory_bytes();
       },
       this);
 }
@@ -293,47 +293,6 @@ void Server::shut_down() {
   listener_->stop();
 }
 
-void Server::accept(AcceptedSocket socket) {
-  int64_t connected = 0;
-  for (const auto& thread : threads_) {
-    connected += thread->stats().clients.load(std::memory_order_relaxed);
-  }
-  std::string_view refusal;
-  const bool is_full = connected >= config_.client.maxclients.load(std::memory_order_relaxed);
-  if (is_full) {
-    refusal = "-ERR max number of clients reached\r\n";
-  } else if (!socket.from_loopback && config_.client.protected_mode.load() &&
-             !acl_->requires_password()) {
-    refusal =
-        "-DENIED Dyno is running in protected mode because protected mode is enabled and no "
-        "password "
-        "is set. Connect from this machine, set client.requirepass, or turn off "
-        "client.protected_mode.\r\n";
-  }
-  if (!refusal.empty()) {
-    stats_.connections_rejected.fetch_add(1, std::memory_order_relaxed);
-    // A TLS client can only read the refusal after a handshake, which needs a network thread.
-    if (socket.tls != nullptr && !is_full) {
-      return placement_->thread_with_room().adopt(std::move(socket), refusal);
-    }
-    if (socket.tls == nullptr) {
-      [[maybe_unused]] ssize_t written = ::write(socket.fd, refusal.data(), refusal.size());
-    }
-    socket.tls.reset();
-    ::close(socket.fd);
-    return;
-  }
-  stats_.connections_received.fetch_add(1, std::memory_order_relaxed);
-  placement_->thread_with_room().adopt(std::move(socket));
-}
-
-void Server::pause(int64_t end_ms, bool all) {
-  const bool is_on = pause_is_on();
-  pause_all_.store(all || (is_on && pause_all_.load()));
-  pause_end_ms_.store(is_on ? std::max(end_ms, pause_end_ms_.load()) : end_ms);
-  threads_.front()->post([] {});
-}
-
 void Server::disk_moved() {
   for (const auto& thread : threads_) thread->disk_moved();
 }
@@ -347,32 +306,6 @@ void Server::refuse_writes(const std::string& why) {
   if (ring_ != nullptr) ring_->refuse_writes(RingNode::Refusal::kDisk, !why.empty());
 }
 
-void Server::unpause() {
-  pause_end_ms_.store(0);
-  for (auto& thread : threads_) thread->resume_paused();
-}
-
-bool Server::pause_is_on() {
-  int64_t end_ms = pause_end_ms_.load(std::memory_order_relaxed);
-  if (end_ms == 0) [[likely]]
-    return false;
-  return unix_time_ms() < end_ms;
-}
-
-bool Server::holds_back(const Client& client, Args args) {
-  if (LoopDrivers::are_crowded() && may_take_long(executor_, args, client.in_multi)) [[unlikely]]
-    return true;
-  if (!pause_is_on()) return false;
-  const CommandSpec* spec = commands_.find(args);
-  // Invalid commands are answered at once.
-  if (spec == nullptr || !spec->has_arity(args)) return false;
-  if (pause_all_.load()) return true;
-  // Queued commands wait with their EXEC.
-  const bool concerns_replicas = may_replicate(*spec);
-  const bool is_queued = ((spec->flags & kWrite) != 0 || concerns_replicas) && client.in_multi;
-  return !is_queued && (concerns_replicas || is_writing(client, *spec));
-}
-
 bool Server::expire(uint32_t begin_slot, uint32_t end_slot, int64_t now_ms, int64_t budget_us) {
   if (pause_end_ms_.load(std::memory_order_relaxed) != 0) {
     // Keys do not expire during a pause. When it ends, the commands that it held back continue.
@@ -382,25 +315,14 @@ bool Server::expire(uint32_t begin_slot, uint32_t end_slot, int64_t now_ms, int6
   return expirer_->run(begin_slot, end_slot, now_ms, budget_us);
 }
 
-// Reading, folding, writing and compacting large records takes much memory for a moment. No key is
-// evicted for that.
 void Server::note_other_memory(int64_t bytes, int64_t now_ms) {
-  constexpr int64_t kMomentMs = 1000;
   other_memory_bytes_.store(bytes, std::memory_order_relaxed);
-  if (storage_ != nullptr) {
-    recent_memory_bytes_[ticks_++ % recent_memory_bytes_.size()] = bytes;
-    auto sorted = recent_memory_bytes_;
-    const auto median = sorted.begin() + sorted.size() / 2;
-    std::ranges::nth_element(sorted, median);
-    // So much is usual, and counts at once.
-    const int64_t usual_bytes = limits_.maxmemory_bytes / 4;
-    bytes = std::min(bytes, std::max(*median, usual_bytes));
-  }
   const bool is_reading = storage_ != nullptr && !storage_->warm_up().is_done();
-  if (is_reading || folding_bytes() != 0) surged_ms_ = now_ms;
-  if (std::abs(now_ms - surged_ms_) < kMomentMs)
-    bytes = std::min(bytes, lasting_memory_bytes_.load());
-  lasting_memory_bytes_.store(bytes, std::memory_order_relaxed);
+  // Without a disk nothing takes much for a moment.
+  const int64_t usual_bytes = storage_ == nullptr ? INT64_MAX : limits_.maxmemory_bytes / 4;
+  lasting_memory_.look(
+      now_ms,
+      {.bytes = bytes, .usual_bytes = usual_bytes, .surges = is_reading || folding_bytes() != 0});
 }
 
 void Server::tick(int64_t now_ms) {
@@ -410,38 +332,12 @@ void Server::tick(int64_t now_ms) {
   note_other_memory(std::max<int64_t>(used - memory::used_bytes(), 0), now_ms);
   if (used > stats_.used_memory_peak.load()) stats_.used_memory_peak.store(used);
   if (ring_ != nullptr) hint_bytes_.store(ring_->figures().hint_bytes, std::memory_order_relaxed);
-  constexpr size_t kSamples = 16;
-  std::lock_guard lock(rates_mutex_);
-  RateSample sample{now_ms, sum_stats([](ThreadStats& s) { return s.commands.get(); }), 0, 0};
+  RecentRates::Totals totals{now_ms, sum_stats([](ThreadStats& s) { return s.commands.get(); })};
   for (auto& thread : threads_) {
-    sample.input_bytes += thread->stats().input_bytes.load(std::memory_order_relaxed);
-    sample.output_bytes += thread->stats().output_bytes.load(std::memory_order_relaxed);
+    totals.input_bytes += thread->stats().input_bytes.load(std::memory_order_relaxed);
+    totals.output_bytes += thread->stats().output_bytes.load(std::memory_order_relaxed);
   }
-  rate_samples_.push_back(sample);
-  if (rate_samples_.size() > kSamples) rate_samples_.pop_front();
-}
-
-ServerRates Server::rates() const {
-  std::lock_guard lock(rates_mutex_);
-  if (rate_samples_.size() < 2) return {};
-  const RateSample& first = rate_samples_.front();
-  const RateSample& last = rate_samples_.back();
-  int64_t ms = last.at_ms - first.at_ms;
-  if (ms <= 0) return {};
-  auto kib_per_s = [&](int64_t bytes) {
-    return static_cast<double>(bytes) * 1000 / 1024 / static_cast<double>(ms);
-  };
-  return {(last.commands - first.commands) * 1000 / ms,
-          kib_per_s(last.input_bytes - first.input_bytes),
-          kib_per_s(last.output_bytes - first.output_bytes)};
-}
-
-int64_t Server::client_memory_bytes() const {
-  int64_t sum = 0;
-  for (const auto& thread : threads_) {
-    sum += thread->stats().client_memory_bytes.load(std::memory_order_relaxed);
-  }
-  return sum;
+  rates_.add(totals);
 }
 
 std::string Server::policy_name() const {
@@ -451,8 +347,7 @@ std::string Server::policy_name() const {
 }
 
 void Server::reset_stats() {
-  std::lock_guard lock(rates_mutex_);
-  rate_samples_.clear();
+  rates_.clear();
   command_stats_.reset();
   reset_error_counts();
   for (auto& thread : threads_) thread->reset_counts();
@@ -473,80 +368,6 @@ void Server::reset_stats() {
         &stats_.clients_over_memory_limit, &stats_.protocol_errors, &stats_.auth_failures}) {
     counter->store(0);
   }
-}
-
-void Server::limit_client_memory() {
-  int64_t limit = config_.client.memory_max.load(std::memory_order_relaxed);
-  if (limit < 0) limit = limits_.maxmemory_bytes * -limit / 100;
-  if (limit <= 0) return;
-  int64_t total = client_memory_bytes();
-  if (total <= limit) return;
-  struct Candidate {
-    int64_t bytes;
-    uint64_t id;
-    NetworkThread* thread;
-  };
-  std::vector<Candidate> candidates;
-  clients_.for_each([&](const ClientFacts& facts, NetworkThread& thread) {
-    if (facts.no_evict.load()) return;
-    candidates.push_back({facts.memory_bytes.load(), facts.id, &thread});
-  });
-  std::sort(candidates.begin(), candidates.end(),
-            [](const Candidate& a, const Candidate& b) { return a.bytes > b.bytes; });
-  for (const Candidate& candidate : candidates) {
-    if (total <= limit) break;
-    total -= candidate.bytes;
-    stats_.clients_over_memory_limit.fetch_add(1, std::memory_order_relaxed);
-    candidate.thread->close_client(candidate.id, CloseReason::kMemory);
-  }
-}
-
-void Server::forget(Client& client) {
-  clients_.remove(client.id);
-  if (client.monitor) monitors_->remove(client.id);
-  channels_->unsubscribe_all(client);
-  tracking_->stop(client);
-}
-
-void Server::log_protocol_error(const Client& client, std::string_view error) {
-  stats_.protocol_errors.fetch_add(1, std::memory_order_relaxed);
-  log_.write(LogLevel::kVerbose, "closing a client that breaks the protocol",
-             {{"client", client.facts.address}, {"error", std::string(error)}});
-}
-
-// Threads that enter a new second together may allow a few warnings too many.
-bool Server::may_warn_of_stranger() {
-  constexpr int64_t kWarningsMax = 10;
-  const int64_t second = unix_time_ms() / 1000;
-  if (warned_second_.exchange(second) != second) warnings_.store(0);
-  return warnings_.fetch_add(1) < kWarningsMax;
-}
-
-void Server::log_http(const Client& client) {
-  stats_.protocol_errors.fetch_add(1, std::memory_order_relaxed);
-  if (!may_warn_of_stranger()) return;
-  log_.write(LogLevel::kWarning, "possible security attack: a client speaks HTTP to this port",
-             {{"client", client.facts.address}});
-}
-
-void Server::note_end_of_tls(const Client& client) {
-  if (!client.tls->error().empty()) {
-    log_protocol_error(client, "TLS: " + client.tls->error());
-  } else if (client.is_late(unix_time_ms())) {
-    log_protocol_error(client, "no handshake of TLS in time");
-  }
-}
-
-void Server::log_limit(const Client& client, std::string_view what, int64_t bytes_max) {
-  auto& counter =
-      what == "query buffer" ? stats_.clients_over_query_limit : stats_.clients_over_output_limit;
-  counter.fetch_add(1, std::memory_order_relaxed);
-  log_.write(LogLevel::kWarning, "closing a client over its limit",
-             {{"client", client.facts.address},
-              {"limit", std::string(what)},
-              {"bytes_max", std::to_string(bytes_max)},
-              {"change", what == "query buffer" ? "client.query_buffer_limit"
-                                                : "client.output_buffer_limit"}});
 }
 
 void Server::on_command(Session& session, const CommandSpec&, Args args, bool in_script) {

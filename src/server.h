@@ -7,12 +7,9 @@
 // otherwise.
 #pragma once
 
-#include <array>
 #include <atomic>
 #include <cstdint>
-#include <deque>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -24,11 +21,13 @@
 #include "engine/limits.h"
 #include "src/command_stats.h"
 #include "src/config/config.h"
+#include "src/lasting_memory.h"
 #include "src/log.h"
 #include "src/network/certificates.h"
 #include "src/network/client.h"
 #include "src/network/client_registry.h"
 #include "src/network/network_thread.h"
+#include "src/recent_rates.h"
 
 namespace dyno {
 
@@ -60,13 +59,6 @@ struct ServerStats {
   std::atomic<int64_t> protocol_errors{0};
   std::atomic<int64_t> auth_failures{0};
   std::atomic<int64_t> used_memory_peak{0};
-};
-
-// Averages over the last second and a half.
-struct ServerRates {
-  int64_t commands_per_s = 0;
-  double input_kib_per_s = 0;
-  double output_kib_per_s = 0;
 };
 
 class Server : public CommandObserver {
@@ -121,7 +113,7 @@ class Server : public CommandObserver {
   [[nodiscard]] ServerStats& stats() { return stats_; }
   // Resets INFO's counters.
   void reset_stats();
-  [[nodiscard]] ServerRates rates() const;
+  [[nodiscard]] RecentRates::Rates rates() const { return rates_.get(); }
   [[nodiscard]] int64_t client_memory_bytes() const;
   // maxmemory-policy as the configuration names it.
   [[nodiscard]] std::string policy_name() const;
@@ -231,24 +223,12 @@ class Server : public CommandObserver {
   std::unique_ptr<AdminServer> admin_;
   std::string run_id_;
   int64_t started_ms_;
-
-  // For rates(): the counters of the last ticks, newest last.
-  struct RateSample {
-    int64_t at_ms;
-    int64_t commands;
-    int64_t input_bytes;
-    int64_t output_bytes;
-  };
-  mutable std::mutex rates_mutex_;
-  std::deque<RateSample> rate_samples_;
+  RecentRates rates_;
 
   // Memory of the process besides the data set, clients' buffers included, as of the last tick.
   // Both together are INFO's used_memory, which maxmemory limits.
   std::atomic<int64_t> other_memory_bytes_{0};
-  std::atomic<int64_t> lasting_memory_bytes_{0};    // The part of it that keys are evicted for.
-  int64_t surged_ms_ = 0;                           // When there last was more for a moment.
-  std::array<int64_t, 100> recent_memory_bytes_{};  // At the ticks of the last ten seconds.
-  size_t ticks_ = 0;
+  LastingMemory lasting_memory_;  // The part of it that keys are evicted for.
   std::atomic<int64_t> hint_bytes_{0};
   std::atomic<int64_t> warned_second_{0};
   std::atomic<int64_t> warnings_{0};  // Of strangers, in that second.

@@ -38,7 +38,8 @@ ring_tests = [
   'reservations', 'shared_level', 'stream', 'timer_queue', 'topology', 'wan_budget', 'wan_window',
 ]
 src_tests = [
-  'config', 'config_file', 'config_value', 'pending_replies', 'sparing', 'tls_stream',
+  'config', 'config_file', 'config_value', 'lasting_memory', 'pending_replies', 'sparing',
+  'tls_stream',
 ]
 
 doctest_main = static_library(

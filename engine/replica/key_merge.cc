@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <array>
 #include <bit>
-#include <tuple>
 
 #include "engine/replica/delta_kinds.h"
 #include "engine/replica/replica_sketch.h"
@@ -287,125 +286,6 @@ void KeyMerge::erase_element(const Fact& fact, Type type) {
   }
   if (type == Type::kHash) end_field_deadline(fact.element, fact.stamp);
   state_.bury(type, fact.element, fact.stamp);
-}
-
-// --- Counters -----------------------------------------------------------------------------------
-
-// Merges all facts of a counter at once: a change takes time in proportion to the counter's actors,
-// of which a frame may have many.
-void KeyMerge::merge_counters() {
-  if (counter_facts_.empty()) return;
-  auto counter_of = [](const CounterFact& each) {
-    return std::tuple(each.type, each.fact->element);
-  };
-  std::sort(counter_facts_.begin(), counter_facts_.end(),
-            [&](const auto& a, const auto& b) { return counter_of(a) < counter_of(b); });
-  // A deletion may concern a million counters.
-  constexpr size_t kOpenMax = 1024;
-  size_t merged = 0;
-  for (auto first = counter_facts_.begin(); first != counter_facts_.end();) {
-    auto end = std::find_if(first, counter_facts_.end(), [&](const CounterFact& each) {
-      return counter_of(each) != counter_of(*first);
-    });
-    merge_counter({first, end});
-    if (++merged % kOpenMax == 0) state_->counters->pack();
-    first = end;
-  }
-  counter_facts_.clear();
-}
-
-bool KeyMerge::add_to_counter(SharedCounter& counter, std::span<const CounterFact> facts) {
-  const Fact& first = *facts.front().fact;
-  if (facts.size() == 1 && first.kind == FactKind::kTotal) {
-    state_.change_total(first.element, counter, first.total.actor,
-                        [&] { counter.add_total(first.total); });
-    return false;
-  }
-  std::vector<Total> totals;
-  std::vector<Total> observed;
-  SharedCounter::Base written;
-  for (const auto& [_, fact] : facts) {
-    if (fact->kind == FactKind::kObserved) {
-      observed.push_back(fact->total);
-    } else if (fact->kind == FactKind::kTotal) {
-      totals.push_back(fact->total);
-    } else {
-      const bool exists = !is_removal(fact->kind);
-      written = std::max(written, {fact->stamp, exists, std::string(fact->value), fact->score});
-    }
-  }
-  const bool is_written = written.stamp != 0;
-  state_.change_counter(first.element, counter, [&] {
-    counter.add(std::move(totals), std::move(observed));
-    (void)counter.set_base(std::move(written));
-  });
-  return is_written;
-}
-
-void KeyMerge::merge_counter(std::span<const CounterFact> facts) {
-  const Type type = facts.front().type;
-  const std::string_view element = facts.front().fact->element;
-  if (type == Type::kHash) expire_field(element);
-  const bool is_mine = state_->type == type;
-  for (const auto& [_, fact] : facts) {
-    if (!is_mine && fact->kind == FactKind::kTotal) lose(*fact, state_->type_stamp);
-  }
-  SharedCounter* known = state_->counter(type, element);
-  SharedCounter::Base live;
-  const bool was_there = known == nullptr && is_mine && has_live(type, element, &live);
-  SharedCounter& counter =
-      known != nullptr ? *known : state_.make_counter(type, element, was_there, std::move(live));
-  const bool is_written = add_to_counter(counter, facts);
-  if (counter.totals().size() == SharedCounter::kActorsMax) {
-    replica_.counts().full_counters.fetch_add(1, std::memory_order_relaxed);
-  }
-  if (is_written || !counter.has_unobserved(state_.cut(element, counter))) {
-    state_.await_collection();
-  }
-  if (is_written && type == Type::kHash) end_field_deadline(element, counter.base().stamp);
-  if (is_mine) refresh(type, element, counter);
-}
-
-void KeyMerge::refresh(Type type, std::string_view element, const SharedCounter& counter) {
-  if (state_->type != type) return;
-  if (type == Type::kHash) mark_lapsed_deadline(element);
-  SharedCounter::Base shown;
-  bool is_there = has_live(type, element, &shown);
-  const SharedCounter::Cut cut = state_.cut(element, counter);
-  if (!counter.is_alive(cut)) {
-    if (type == Type::kHash && is_there) shelve_field_deadline(element);
-    if (is_there) remove_live(type, element);
-    return;
-  }
-  if (type == Type::kZSet) {
-    double score = counter.score(cut);
-    if (is_there && score == shown.score) return;
-    ZSet zset(key());
-    if (!is_there) zset.expect(1, element.size());
-    zset.put(zset.find(element), element, score);
-  } else {
-    std::string text = counter.text(cut);
-    if (is_there && text == shown.text) return;
-    if (type == Type::kString) return store_string(text);
-    bool timed = is_there && state_.field_deadline_stamp(state_.element_hash(element)) != 0;
-    timed ? Hash(key()).add(element, text, int64_t{0})
-          : static_cast<void>(Hash(key()).set(element, text));
-    if (!is_there) unshelve_field_deadline(element, counter.base().stamp);
-  }
-  changed_ = true;
-}
-
-void KeyMerge::refresh_counters() {
-  if (state_->counters == nullptr) return;
-  auto refresh_one = [&](std::string_view name, const SharedCounter& counter) {
-    refresh(counter.type(), KeyRecord::bare_element(name), counter);
-  };
-  if (state_->type != Type::kHash) return state_->counters->for_each_unspent(refresh_one);
-  // refresh() may shelve or restore a field's deadline, which changes its counter.
-  std::vector<std::string> names;
-  state_->counters->for_each_unspent(
-      [&](std::string_view name, const SharedCounter&) { names.emplace_back(name); });
-  for (const std::string& name : names) refresh_one(name, *state_->counters->find(name));
 }
 
 // --- Lists --------------------------------------------------------------------------------------

@@ -2,6 +2,7 @@ engine_sources += files(
   'brief_record.cc',
   'counter_bytes.cc',
   'counter_map.cc',
+  'counter_merge.cc',
   'delta.cc',
   'delta_fold.cc',
   'delta_read.cc',

@@ -79,8 +79,8 @@ void add_server(Server& server, std::string* text) {
   s.add("executable", std::string(path, size > 0 ? static_cast<size_t>(size) : 0));
   s.add("config_file", server.config_table().file_path());
   s.add("io_threads_active", int64_t{server.placement().threads_in_use() > 1});
-  s.add("network_threads", static_cast<int64_t>(server.threads().size()));
-  s.add("network_threads_in_use", static_cast<int64_t>(server.placement().threads_in_use()));
+  s.add("network_threads", server.threads().size());
+  s.add("network_threads_in_use", server.placement().threads_in_use());
 }
 
 void add_clients(Server& server, std::string* text) {
@@ -177,7 +177,7 @@ void add_turn_times(Server& server, Section& s) {
 
 void add_stats(Server& server, std::string* text) {
   ServerStats& st = server.stats();
-  ServerRates rates = server.rates();
+  const RecentRates::Rates rates = server.rates();
   int64_t errors = 0;
   for (const auto& [_, count] : error_counts()) errors += count;
   Section s(text, "Stats");

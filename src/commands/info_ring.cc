@@ -24,13 +24,47 @@ void add_conflicts(Replica& replica, Section* s) {
   s->add("ring_conflicts_type", counts.type_conflicts.load());
 }
 
+void add_nodes(const Topology& topology, const View& view, Section* s) {
+  int64_t nodes_up = 0;
+  int64_t nodes_normal = 0;
+  for (const View::NodeView& node : view.nodes) {
+    nodes_up += node.state != NodeState::kDown;
+    nodes_normal += node.state == NodeState::kNormal;
+  }
+  size_t nodes = 0;
+  std::set<uint16_t> dcs;
+  for (const Topology::Rack& rack : topology.racks()) {
+    nodes += rack.nodes.size();
+    dcs.insert(rack.dc_index);
+  }
+  s->add("ring_nodes", nodes);
+  s->add("ring_nodes_up", nodes_up);
+  s->add("ring_nodes_normal", nodes_normal);
+  s->add("ring_racks", topology.racks().size());
+  s->add("ring_data_centers", dcs.size());
+}
+
+void add_hints(const LaneFigures& figures, Section* s) {
+  LaneFigures::Peer hints;
+  for (const LaneFigures::Peer& peer : figures.peers) {
+    hints.unacked_frames += peer.unacked_frames;
+    hints.unacked_bytes += peer.unacked_bytes;
+    hints.disk_bytes += peer.disk_bytes;
+    hints.dirty_slots += peer.dirty_slots;
+  }
+  s->add("ring_hint_writes", hints.unacked_frames);
+  s->add("ring_hint_bytes", hints.unacked_bytes);
+  s->add("ring_hint_disk_bytes", hints.disk_bytes);
+  s->add("ring_hint_slots", hints.dirty_slots);
+}
+
 void add_repairs(const AntiEntropyCounts& counts, Section* s) {
-  s->add("ring_repairs", static_cast<int64_t>(counts.pulls));
-  s->add("ring_repairs_aborted", static_cast<int64_t>(counts.aborted));
-  s->add("ring_repair_slots", static_cast<int64_t>(counts.slots_differed));
-  s->add("ring_repair_slots_busy", static_cast<int64_t>(counts.slots_busy));
-  s->add("ring_repair_keys", static_cast<int64_t>(counts.keys_pulled));
-  s->add("ring_repair_bytes", static_cast<int64_t>(counts.bytes_pulled));
+  s->add("ring_repairs", counts.pulls);
+  s->add("ring_repairs_aborted", counts.aborted);
+  s->add("ring_repair_slots", counts.slots_differed);
+  s->add("ring_repair_slots_busy", counts.slots_busy);
+  s->add("ring_repair_keys", counts.keys_pulled);
+  s->add("ring_repair_bytes", counts.bytes_pulled);
 }
 
 }  // namespace
@@ -41,80 +75,51 @@ void add_ring(RingNode& ring, std::string* text) {
   const Topology::Node& own = topology.node(ring.self());
   SharedView view = ring.view();
   LaneFigures figures = ring.figures();
-  int64_t nodes_up = 0;
-  int64_t nodes_normal = 0;
-  for (const View::NodeView& node : view->nodes) {
-    nodes_up += node.state != NodeState::kDown;
-    nodes_normal += node.state == NodeState::kNormal;
-  }
-  size_t nodes = 0;
-  std::set<uint16_t> dcs;
-  for (const Topology::Rack& rack : topology.racks()) {
-    nodes += rack.nodes.size();
-    dcs.insert(rack.dc_index);
-  }
-  LaneFigures::Peer hints;
-  for (const LaneFigures::Peer& peer : figures.peers) {
-    hints.unacked_frames += peer.unacked_frames;
-    hints.unacked_bytes += peer.unacked_bytes;
-    hints.disk_bytes += peer.disk_bytes;
-    hints.dirty_slots += peer.dirty_slots;
-  }
-  auto add = [&s](std::string_view name, uint64_t value) {
-    s.add(name, static_cast<int64_t>(value));
-  };
   s.add("ring_state", node_state_name(view->nodes[ring.self()].state));
   s.add("ring_machine_clock_ahead_ms", machine_ahead_ms());
   s.add("ring_cluster", ring.identity().cluster);
   s.add("ring_dc", own.dc);
   s.add("ring_rack", own.rack);
   s.add("ring_address", ring.addresses()[ring.self()].text());
-  add("ring_incarnation", ring.identity().incarnation);
-  add("ring_nodes", nodes);
-  s.add("ring_nodes_up", nodes_up);
-  s.add("ring_nodes_normal", nodes_normal);
-  add("ring_racks", topology.racks().size());
-  add("ring_data_centers", dcs.size());
-  add("ring_hint_writes", hints.unacked_frames);
-  add("ring_hint_bytes", hints.unacked_bytes);
-  add("ring_hint_disk_bytes", hints.disk_bytes);
-  add("ring_hint_slots", hints.dirty_slots);
-  add("ring_requests_waiting", figures.unanswered);
-  add("ring_pending_bytes", figures.pending_bytes);
-  add("ring_requests_forwarded", figures.counts.forwarded);
-  add("ring_requests_failed_over", figures.counts.failed_over);
-  add("ring_requests_refused", figures.counts.refused);
-  add("ring_requests_unknown", figures.counts.unknown);
-  add("ring_reads_compared", figures.counts.compared);
-  add("ring_writes_compared", figures.counts.writes_compared);
-  add("ring_writes_confirmed", figures.counts.confirmed);
-  add("ring_writes_stood_in", figures.counts.stood_in);
-  add("ring_read_repairs",
-      figures.counts.states_merged + figures.counts.parts_merged + figures.counts.racks_behind);
-  add("ring_read_repairs_declined", figures.counts.declined);
-  add("ring_read_repairs_deferred", figures.counts.deferred);
-  add("ring_key_histories", ring.replica().history_count());
-  add("ring_writes_restamped", figures.counts.restamped);
-  add("ring_writes_overtaken", figures.counts.overtaken);
-  add("ring_gateway_writes", figures.gateways.frames);
-  add("ring_gateway_copies", figures.gateways.copies);
-  add("ring_gateways_left", figures.gateways.left);
-  add("ring_wan_bytes", figures.wan.bytes);
-  add("ring_wan_bytes_uncompressed", figures.wan.bytes_whole);
-  add("ring_wan_waits", figures.wan.waits);
-  add("ring_links_missing", figures.missing_links);
-  add("ring_links_closed", figures.closed_links);
-  add("ring_writes_rejected", figures.refused_frames);
-  add("ring_own_writes_rejected", figures.own_refused_frames);
-  add("ring_long_commands", figures.long_commands);
-  add("ring_blocked_here_for_others", figures.blocked_runs);
-  add("ring_watched_here_for_others", ring.held_watches().size());
-  add("ring_requests_await_disk", figures.parked_runs);
-  add("ring_messages_awaited_disk", figures.held_messages);
-  add("ring_messages_held_bytes", figures.held_bytes);
+  s.add("ring_incarnation", ring.identity().incarnation);
+  add_nodes(topology, *view, &s);
+  add_hints(figures, &s);
+  s.add("ring_requests_waiting", figures.unanswered);
+  s.add("ring_pending_bytes", figures.pending_bytes);
+  s.add("ring_requests_forwarded", figures.counts.forwarded);
+  s.add("ring_requests_failed_over", figures.counts.failed_over);
+  s.add("ring_requests_refused", figures.counts.refused);
+  s.add("ring_requests_unknown", figures.counts.unknown);
+  s.add("ring_reads_compared", figures.counts.compared);
+  s.add("ring_writes_compared", figures.counts.writes_compared);
+  s.add("ring_writes_confirmed", figures.counts.confirmed);
+  s.add("ring_writes_stood_in", figures.counts.stood_in);
+  s.add("ring_read_repairs",
+        figures.counts.states_merged + figures.counts.parts_merged + figures.counts.racks_behind);
+  s.add("ring_read_repairs_declined", figures.counts.declined);
+  s.add("ring_read_repairs_deferred", figures.counts.deferred);
+  s.add("ring_key_histories", ring.replica().history_count());
+  s.add("ring_writes_restamped", figures.counts.restamped);
+  s.add("ring_writes_overtaken", figures.counts.overtaken);
+  s.add("ring_gateway_writes", figures.gateways.frames);
+  s.add("ring_gateway_copies", figures.gateways.copies);
+  s.add("ring_gateways_left", figures.gateways.left);
+  s.add("ring_wan_bytes", figures.wan.bytes);
+  s.add("ring_wan_bytes_uncompressed", figures.wan.bytes_whole);
+  s.add("ring_wan_waits", figures.wan.waits);
+  s.add("ring_links_missing", figures.missing_links);
+  s.add("ring_links_closed", figures.closed_links);
+  s.add("ring_writes_rejected", figures.refused_frames);
+  s.add("ring_own_writes_rejected", figures.own_refused_frames);
+  s.add("ring_long_commands", figures.long_commands);
+  s.add("ring_blocked_here_for_others", figures.blocked_runs);
+  s.add("ring_watched_here_for_others", ring.held_watches().size());
+  s.add("ring_requests_await_disk", figures.parked_runs);
+  s.add("ring_messages_awaited_disk", figures.held_messages);
+  s.add("ring_messages_held_bytes", figures.held_bytes);
   add_repairs(ring.repairs(), &s);
   add_conflicts(ring.replica(), &s);
-  add("ring_old_data_dropped", ring.drops());
+  s.add("ring_old_data_dropped", ring.drops());
   Replica::Counts& counts = ring.replica().counts();
   s.add("ring_tombstones", counts.tombstones());
   s.add("ring_tombstone_bytes", counts.kept_bytes());

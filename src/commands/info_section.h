@@ -3,6 +3,7 @@
 // A section of INFO, and the sections that have files of their own.
 #pragma once
 
+#include <concepts>
 #include <cstdint>
 #include <cstdio>
 #include <iterator>
@@ -24,7 +25,7 @@ class Section {
   void add(std::string_view name, std::string_view value) {
     text_->append(name).append(":").append(value).append("\r\n");
   }
-  void add(std::string_view name, int64_t value) { add(name, std::to_string(value)); }
+  void add(std::string_view name, std::integral auto value) { add(name, std::to_string(value)); }
   void add_number(std::string_view name, const char* format, double value) {
     char text[64];
     std::snprintf(text, sizeof(text), format, value);

@@ -71,11 +71,11 @@ void add_scratch_values(const ScratchValues& values, Section& s) {
 
 void add_persistence(Server& server, std::string* text) {
   Storage* storage = server.storage();
-  Storage::SnapshotState saved;
+  Snapshots::State saved;
   WriteLog::Figures log;
   saved.saved_ms = server.started_ms();
   if (storage != nullptr) {
-    saved = storage->snapshot_state();
+    saved = storage->snapshots().state();
     log = storage->log_figures();
   }
   Section s(text, "Persistence");

@@ -38,7 +38,7 @@ Storage* storage_to_save(Context& c) {
 }
 
 void reply_snapshot(Context& c, Storage& storage, std::string_view name) {
-  std::string why = storage.snapshot(name);
+  std::string why = storage.snapshots().make(name);
   if (why.empty()) return c.reply.ok();
   c.error("ERR the snapshot failed: " + why);
 }
@@ -46,7 +46,7 @@ void reply_snapshot(Context& c, Storage& storage, std::string_view name) {
 void save(Context& c) {
   Storage* storage = storage_to_save(c);
   if (storage == nullptr) return;
-  if (storage->snapshot_state().is_running) {
+  if (storage->snapshots().state().is_running) {
     return c.error("ERR Background save already in progress");
   }
   reply_snapshot(c, *storage, kSaved);
@@ -57,14 +57,15 @@ void bgsave(Context& c) {
   if (c.args.size() > 1 && !schedules) return c.error(errors::kSyntax);
   Storage* storage = storage_to_save(c);
   if (storage == nullptr) return;
-  if (!storage->begin_snapshot(kSaved)) return c.error("ERR Background save already in progress");
+  if (!storage->snapshots().begin(kSaved))
+    return c.error("ERR Background save already in progress");
   c.reply.simple("Background saving started");
 }
 
 void lastsave(Context& c) {
   Server& server = client_of(c).server;
   Storage* storage = server.storage();
-  int64_t ms = storage == nullptr ? server.started_ms() : storage->snapshot_state().saved_ms;
+  int64_t ms = storage == nullptr ? server.started_ms() : storage->snapshots().state().saved_ms;
   c.reply.integer(ms / 1000);
 }
 

@@ -316,12 +316,7 @@ void RemoteRuns::limit_watermark() {
   store_.limit_watermark(least);
 }
 
-void RemoteRuns::run_requests(Client& session, const SessionFacts& facts, const Job& job,
-                              Attempt* attempt) {
-  Executor& executor = node_.server().executor();
-  const Outbox::Run& run = job.run;
-  // Read now, since the job may be away later.
-  const size_t earlier_bytes = job.progress.replies.size();
+void RemoteRuns::prepare(Client& session, const SessionFacts& facts, const Outbox::Run& run) {
   session.db = facts.db;
   session.protocol = facts.protocol;
   session.no_touch = facts.no_touch;
@@ -335,6 +330,15 @@ void RemoteRuns::run_requests(Client& session, const SessionFacts& facts, const 
   session.wake = [this, id = run.run](const std::shared_ptr<Waiter>& waiter) {
     loop_.post([this, id, waiter] { served(id, waiter); });
   };
+}
+
+void RemoteRuns::run_requests(Client& session, const SessionFacts& facts, const Job& job,
+                              Attempt* attempt) {
+  Executor& executor = node_.server().executor();
+  const Outbox::Run& run = job.run;
+  // Read now, since the job may be away later.
+  const size_t earlier_bytes = job.progress.replies.size();
+  prepare(session, facts, run);
   if (!facts.watched.empty() && !watches_hold(session, facts, attempt)) {
     executor.end_multi(session);
     session.out.clear();

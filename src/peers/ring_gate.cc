@@ -185,18 +185,21 @@ RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
                : take_keyed(client, *spec, args, indexes, bytes, hash);
   }
   if (!client.pending.empty()) return park(client, 0);
+  if (special == Special::kSort) return take_sort(client, *spec, args, indexes, bytes, hash);
+  if (special != Special::kNone) return take_special(client, *spec, special, args);
+  return runs_script ? take_keyless_script(client, *spec, args, bytes) : Take::kHere;
+}
+
+RingGate::Take RingGate::take_special(Client& client, const CommandSpec& spec, Special special,
+                                      Args args) {
   switch (special) {
-    case Special::kNone:
-      return runs_script ? take_keyless_script(client, *spec, args, bytes) : Take::kHere;
     case Special::kExec:
       return take_exec(client);
     case Special::kWatch:
       return client.in_multi ? Take::kHere : take_watch(client, args);
     case Special::kForgetsWatches:
-      if (client.in_multi || spec->name != "DISCARD") client.remote_watches.clear();
+      if (client.in_multi || spec.name != "DISCARD") client.remote_watches.clear();
       return Take::kHere;
-    case Special::kSort:
-      return take_sort(client, *spec, args, indexes, bytes, hash);
     case Special::kElementScan:
       return take_element_scan(client, args);
     case Special::kWait:

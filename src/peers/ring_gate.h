@@ -220,6 +220,9 @@ class RingGate {
   void divide(const std::vector<Owed>& owed, const Outbox::Answer& answer);
 
   [[nodiscard]] bool reads_at_origin(const Client& client) const;
+  // REQUIRES: all earlier requests of the client are answered.
+  [[nodiscard]] Take take_special(Client& client, const CommandSpec& spec, Special special,
+                                  Args args);
   [[nodiscard]] Take take_keyed(Client& client, const CommandSpec& spec, Args args,
                                 const std::vector<int>& indexes, std::string_view bytes,
                                 const KeyHash* hash);
@@ -278,10 +281,13 @@ class RingGate {
                                        const std::vector<int>& indexes);
   [[nodiscard]] Take gather(Client& client, const CommandSpec& spec, Args args,
                             std::vector<int> indexes);
+  void add_gathered(const std::shared_ptr<Gathering>& work, size_t index, std::string answer);
   void run_gathered(Gathering& work);  // On the side thread.
   void end_gathering(const std::shared_ptr<Gathering>& work);
   // Transactions: ring_gate_exec.cc.
   [[nodiscard]] Take take_exec(Client& client);
+  // Passes the reply on, and leaves the client in the database that its transaction has selected.
+  [[nodiscard]] Then selecting(uint64_t client, Place place, int db);
   [[nodiscard]] bool is_wide(const QueuedCommand& queued) const;
   // False if the texts of its scripts make it too large.
   [[nodiscard]] static bool append_transaction(const Client& client, std::string* out);

@@ -143,6 +143,15 @@ std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) con
   return fits ? "" : "a read at a quorum level takes at most 65536 keys";
 }
 
+RingGate::Then RingGate::selecting(uint64_t client, Place place, int db) {
+  return [this, client, place, db](std::string reply) {
+    const bool has_run = reply.starts_with('*') && !is_null_reply(reply);
+    Client* found = thread_.find_client(client);
+    if (has_run && found != nullptr) found->db = db;
+    settle(client, place, std::move(reply));
+  };
+}
+
 RingGate::Take RingGate::take_exec(Client& client) {
   if (!client.in_multi || client.multi_failed) {
     if (client.in_multi) client.remote_watches.clear();
@@ -211,16 +220,8 @@ RingGate::Take RingGate::take_exec(Client& client) {
   const bool reaches_keys = has_script && asked.facts.scripts_reach_keys;
   if (db != client.db || has_all_keys || reaches_keys) (void)park(client, 0);
   leave();
-  Then then;
-  if (db != client.db) {
-    then = [this, place, db, id = client.id](std::string reply) {
-      const bool has_run = reply.starts_with('*') && !is_null_reply(reply);
-      Client* found = thread_.find_client(id);
-      if (has_run && found != nullptr) found->db = db;
-      settle(id, place, std::move(reply));
-    };
-  }
-  begin(client.id, place, std::move(asked), std::move(then));
+  begin(client.id, place, std::move(asked),
+        db == client.db ? Then() : selecting(client.id, place, db));
   return Take::kTaken;
 }
 

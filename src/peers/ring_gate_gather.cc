@@ -149,22 +149,26 @@ RingGate::Take RingGate::gather(Client& client, const CommandSpec& spec, Args ar
     asked.level = level;
     asked.write = as_write;
     asked.is_repeatable = follows_writes;
-    begin(client.id, work->place, std::move(asked), [this, work, i](std::string answer) {
-      const auto bytes = static_cast<int64_t>(answer.size());
-      work->bytes += bytes;
-      work->total += bytes;
-      // It may have gone as a write, but has changed nothing.
-      if (answer.starts_with("-UNKNOWN")) answer = "-TRYAGAIN no replica answered in time\r\n";
-      work->answers[i] = is_full() ? std::string(kTooLarge) : std::move(answer);
-      if (--work->missing > 0) return;
-      // The work comes back, since only this thread may end it.
-      side_.post([this, work = work]() mutable {
-        run_gathered(*work);
-        thread_.post([this, done = std::move(work)] { end_gathering(done); });
-      });
-    });
+    begin(client.id, work->place, std::move(asked),
+          [this, work, i](std::string answer) { add_gathered(work, i, std::move(answer)); });
   }
   return Take::kTaken;
+}
+
+void RingGate::add_gathered(const std::shared_ptr<Gathering>& work, size_t index,
+                            std::string answer) {
+  const auto bytes = static_cast<int64_t>(answer.size());
+  work->bytes += bytes;
+  work->total += bytes;
+  // It may have gone as a write, but has changed nothing.
+  if (answer.starts_with("-UNKNOWN")) answer = "-TRYAGAIN no replica answered in time\r\n";
+  work->answers[index] = is_full() ? std::string(kTooLarge) : std::move(answer);
+  if (--work->missing > 0) return;
+  // The work comes back, since only this thread may end it.
+  side_.post([this, work = work]() mutable {
+    run_gathered(*work);
+    thread_.post([this, done = std::move(work)] { end_gathering(done); });
+  });
 }
 
 void RingGate::run_gathered(Gathering& work) {

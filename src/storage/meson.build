@@ -6,6 +6,7 @@ dyno_server_sources += files(
   'scratch_space.cc',
   'scratch_values.cc',
   'slot_heat.cc',
+  'snapshots.cc',
   'spill.cc',
   'spill_eviction.cc',
   'spill_readers.cc',

@@ -2,7 +2,6 @@
 #include "src/storage/storage.h"
 
 #include <fcntl.h>
-#include <stdio.h>
 #include <sys/file.h>
 #include <unistd.h>
 
@@ -16,7 +15,6 @@
 #include "engine/commands/function_dump.h"
 #include "engine/system_clock.h"
 #include "protocol/number.h"
-#include "src/folder_sync.h"
 #include "src/key_slots.h"
 #include "src/network/client.h"
 #include "src/peers/ring_node.h"
@@ -28,8 +26,6 @@ namespace dyno {
 namespace {
 
 constexpr std::string_view kIdentityName = "identity";
-// When the last snapshot was made; it may have been deleted since.
-constexpr std::string_view kSavedName = "saved";
 constexpr std::string_view kFunctionsName = "functions";
 constexpr std::string_view kHeatName = "heat";
 // View::born. Without this record the data counts as older than any other.
@@ -37,8 +33,6 @@ constexpr std::string_view kBornName = "born";
 // Where damaged logs are copied, and damaged stores moved, in storage.path.
 constexpr std::string_view kDamagedFolder = "damaged";
 constexpr int kFormatVersion = 1;
-// The suffix of a snapshot's name while it is being made.
-constexpr std::string_view kUnfinished = ".new";
 // How often tombstones are collected.
 constexpr auto kTendEvery = std::chrono::milliseconds(1000);
 // The heat of slots is stored every so many times.
@@ -49,7 +43,7 @@ constexpr int64_t kCommitMs = 100;
 constexpr int kCollectSteps = 10;
 // A clock that is so far ahead is worth a warning.
 constexpr int64_t kAheadMs = 1000;
-// How long a snapshot waits for earlier writes.
+// How long a record that describes earlier writes waits for them.
 constexpr int64_t kDrainMs = 10'000;
 // Memory of RocksDB and of the queue of writes, as shares of maxmemory.
 constexpr int64_t kCacheShare = 8;
@@ -63,34 +57,6 @@ std::string identity_of(const Config& config) {
          ", data center " + ring.dc.get() + ", rack " + ring.rack.get() + ", hash seed " +
          std::to_string(ring.hash_seed.load()) + (ring.redis_cluster ? ", redis_cluster" : "") +
          (ring.hash == RingHash::kMurmur ? ", murmur" : "");
-}
-
-// Puts `fresh` in the place of `wanted`, which is complete at every instant, old or new. The old
-// one is then at `fresh`.
-std::error_code put_in_place(const std::filesystem::path& fresh,
-                             const std::filesystem::path& wanted) {
-  bool replaces = std::filesystem::exists(wanted);
-  if (::renameat2(AT_FDCWD, fresh.c_str(), AT_FDCWD, wanted.c_str(),
-                  replaces ? RENAME_EXCHANGE : 0) != 0) {
-    return {errno, std::generic_category()};
-  }
-  return sync_folder(wanted.parent_path());
-}
-
-// Removes what is left of snapshots that a process did not finish: it would keep old files on disk.
-// No finished snapshot has such a name.
-std::error_code remove_unfinished(const std::filesystem::path& folder) {
-  std::error_code error;
-  std::vector<std::filesystem::path> unfinished;
-  for (std::filesystem::directory_iterator each(folder, error), end; !error && each != end;
-       each.increment(error)) {
-    const std::string name = each->path().filename().string();
-    if (name.starts_with('.') && name.ends_with(kUnfinished)) unfinished.push_back(each->path());
-  }
-  for (const std::filesystem::path& path : unfinished) {
-    if (!error) std::filesystem::remove_all(path, error);
-  }
-  return error;
 }
 
 bool needs_all_slots(const CommandSpec& spec, Args args) {
@@ -156,9 +122,7 @@ Storage::Alone::Alone(Server& server)
   replica.clock().advance_to(first_stamp_of(unix_time_ms()));
 }
 
-Storage::Storage(Server& server) : server_(server) {
-  snapshot_state_.saved_ms = server.started_ms();
-}
+Storage::Storage(Server& server) : server_(server) {}
 
 Storage::~Storage() {
   stop();
@@ -187,7 +151,6 @@ std::string Storage::open(Replica* replica) {
   }
   if (why.empty()) why = check_identity();
   if (why.empty()) why = read_clock_and_flushes();
-  if (why.empty()) why = read_saved();
   if (why.empty() && alone_ != nullptr) why = read_heat();
   if (!why.empty()) return "storage: " + options.path + ": " + why;
   log_ = std::make_unique<WriteLog>(*replica_, store_, server_.config().storage,
@@ -195,7 +158,10 @@ std::string Storage::open(Replica* replica) {
   values_ = std::make_unique<KeptValues>(*replica_, store_, *log_);
   sync_waiters_ = std::make_unique<SyncWaiters>(*log_, store_);
   warm_up_ = std::make_unique<WarmUp>(*replica_, store_, server_.log());
-  why = alone_ == nullptr ? read_known() : std::string();
+  snapshots_ = std::make_unique<Snapshots>(server_.config().storage.path.get(), store_, *log_,
+                                           server_.log());
+  why = snapshots_->open(server_.started_ms());
+  if (why.empty() && alone_ == nullptr) why = read_known();
   if (why.empty()) why = keep_functions(store_, *log_);
   return why.empty() ? why : "storage: " + options.path + ": " + why;
 }
@@ -265,22 +231,6 @@ std::string Storage::check_identity() {
   RocksStore::Batch batch;
   batch.put(kIdentityName, wanted);
   return store_.write(batch, true);
-}
-
-std::string Storage::read_saved() {
-  std::string text;
-  if (std::string why = store_.get(kSavedName, &text); !why.empty()) return why;
-  const std::optional<int64_t> saved_ms = parse_int64(text);
-  if (!saved_ms) return write_saved(server_.started_ms());
-  const std::lock_guard lock(mutex_);
-  snapshot_state_.saved_ms = *saved_ms;
-  return {};
-}
-
-std::string Storage::write_saved(int64_t saved_ms) {
-  RocksStore::Batch batch;
-  batch.put(kSavedName, std::to_string(saved_ms));
-  return store_.write(batch, false);
 }
 
 std::string Storage::read_heat() {
@@ -372,7 +322,7 @@ void Storage::quiesce() {
     tender_.join();
     write_heat();
   }
-  if (snapshot_thread_.joinable()) snapshot_thread_.join();
+  if (snapshots_) snapshots_->finish();
   if (sync_waiters_) sync_waiters_->stop();
   if (warm_up_) warm_up_->stop();
 }
@@ -512,69 +462,6 @@ void Storage::forget(Tombstones* tombstones) {
     }
   }
   *tombstones = {first_stamp_of(now_ms - kCommitMs), log_->appended()};
-}
-
-// --- Snapshots ----------------------------------------------------------------------------------
-
-std::string Storage::snapshot(std::string_view name) {
-  {
-    std::lock_guard lock(mutex_);
-    if (std::exchange(snapshot_state_.is_running, true)) return "a snapshot is under way";
-  }
-  return make_snapshot(name);
-}
-
-// REQUIRES: the caller has set is_running.
-std::string Storage::make_snapshot(std::string_view name) {
-  namespace fs = std::filesystem;
-  int64_t began_us = monotonic_us();
-  fs::path folder = fs::path(server_.config().storage.path.get()) / "snapshots";
-  fs::path wanted = folder / name;
-  fs::path fresh = folder / ("." + std::string(name).append(kUnfinished));
-  std::error_code error;
-  std::string why;
-  if (log_->is_failing() || !log_->drain(kDrainMs)) why = "the disk does not take what was written";
-  if (why.empty()) {
-    fs::create_directories(folder, error);
-    if (!error) error = remove_unfinished(folder);
-    if (!error) fs::create_directory(fresh, error);
-    if (error) why = error.message();
-  }
-  if (why.empty()) why = store_.snapshot((fresh / "db").string());
-  if (why.empty()) {
-    if ((error = put_in_place(fresh, wanted))) why = error.message();
-  }
-  const int64_t now_ms = unix_time_ms();
-  // The snapshot exists even if the disk does not take this record.
-  if (why.empty()) (void)write_saved(now_ms);
-  fs::remove_all(fresh, error);
-  std::lock_guard lock(mutex_);
-  snapshot_state_.is_running = false;
-  snapshot_state_.failure = why;
-  if (!why.empty()) return why;
-  snapshot_state_.saved_ms = now_ms;
-  snapshot_state_.took_ms = (monotonic_us() - began_us) / 1000;
-  ++snapshot_state_.count;
-  return {};
-}
-
-bool Storage::begin_snapshot(std::string_view name) {
-  std::lock_guard lock(mutex_);
-  if (std::exchange(snapshot_state_.is_running, true)) return false;
-  // The last snapshot's thread does not take the lock again.
-  if (snapshot_thread_.joinable()) snapshot_thread_.join();
-  snapshot_thread_ = std::thread([this, wanted = std::string(name)] {
-    name_thread("snapshot");
-    if (std::string why = make_snapshot(wanted); !why.empty()) {
-      server_.log().write(LogLevel::kWarning, "a snapshot failed", {{"error", why}});
-    }
-  });
-  return true;
-}
-
-Storage::SnapshotState Storage::snapshot_state() const {
-  std::lock_guard lock(mutex_);
-  return snapshot_state_;
 }
 
 }  // namespace dyno

@@ -27,6 +27,7 @@
 #include "src/network/side_thread.h"
 #include "src/storage/kept_values.h"
 #include "src/storage/slot_heat.h"
+#include "src/storage/snapshots.h"
 #include "src/storage/sync_waiters.h"
 #include "src/storage/warm_up.h"
 #include "src/storage/write_log.h"
@@ -84,21 +85,7 @@ class Storage {
 
   // Serves the waiter when all earlier writes are on disk.
   void await_sync(std::shared_ptr<Waiter> waiter) { sync_waiters_->add(std::move(waiter)); }
-  // Copies the data to `storage.path`/snapshots/`name`, replacing an older snapshot of that name.
-  // Returns why it failed.
-  [[nodiscard]] std::string snapshot(std::string_view name);
-  // The same on a thread of its own; false if a snapshot is already being made.
-  [[nodiscard]] bool begin_snapshot(std::string_view name);
-  struct SnapshotState {
-    bool is_running = false;
-    // Unix time of the last successful snapshot, also by an earlier process; without one, of the
-    // first start with this directory.
-    int64_t saved_ms = 0;
-    int64_t took_ms = -1;
-    std::string failure;  // Of the last one.
-    uint64_t count = 0;
-  };
-  [[nodiscard]] SnapshotState snapshot_state() const;
+  [[nodiscard]] Snapshots& snapshots() { return *snapshots_; }
 
   [[nodiscard]] const WarmUp& warm_up() const { return *warm_up_; }
   [[nodiscard]] WriteLog::Figures log_figures() const { return log_->figures(); }
@@ -129,8 +116,6 @@ class Storage {
   [[nodiscard]] std::string read_known();
   void write_born();
   [[nodiscard]] std::string look_for_strangers() const;
-  [[nodiscard]] std::string read_saved();
-  [[nodiscard]] std::string write_saved(int64_t saved_ms);
   [[nodiscard]] std::string read_heat();
   void note_use(std::span<const std::string_view> args);
   void write_heat();
@@ -142,7 +127,6 @@ class Storage {
   [[nodiscard]] bool has_much_to_reclaim(bool is_idle);
   void compact();
   [[nodiscard]] bool ends() const;
-  [[nodiscard]] std::string make_snapshot(std::string_view name);
   // Tombstones up to `horizon` can go once the log is kept up to `position`.
   struct Tombstones {
     Stamp horizon = 0;
@@ -158,6 +142,7 @@ class Storage {
   std::unique_ptr<KeptValues> values_;
   std::unique_ptr<SyncWaiters> sync_waiters_;
   std::unique_ptr<WarmUp> warm_up_;
+  std::unique_ptr<Snapshots> snapshots_;
   SlotHeat heat_;
   Kept kept_;
   std::atomic<bool> compact_soon_{false};
@@ -168,12 +153,10 @@ class Storage {
   uint64_t appended_at_reclaim_ = 0;  // and the position of the log then.
   bool has_counted_files_ = false;
   std::thread tender_;
-  std::thread snapshot_thread_;
 
   mutable std::mutex mutex_;
   std::condition_variable wake_;
-  bool stopping_ = false;  // Guarded by mutex_, as is what follows.
-  SnapshotState snapshot_state_;
+  bool stopping_ = false;  // Guarded by mutex_.
 
   // Takes minutes when there is much data. Ends first.
   SideThread compacting_;

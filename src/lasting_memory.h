@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How much of the memory besides the data set is there to stay, so that keys are evicted for it.
+// Reading, folding, writing and compacting large records takes much for a moment, and no key may go
+// for that.
+//
+// One thread calls look(), ten times a second; any may call bytes().
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <cstdlib>
+
+namespace dyno {
+
+class LastingMemory {
+ public:
+  struct Facts {
+    int64_t bytes = 0;        // In use now.
+    int64_t usual_bytes = 0;  // So much counts at once; more only if it lasts for seconds.
+    bool surges = false;      // Something is known to take memory for a moment.
+  };
+
+  [[nodiscard]] int64_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
+
+  void look(int64_t now_ms, const Facts& facts) {
+    recent_bytes_[looks_++ % recent_bytes_.size()] = facts.bytes;
+    int64_t lasting = facts.bytes;
+    if (lasting > facts.usual_bytes) lasting = std::clamp(median(), facts.usual_bytes, lasting);
+    if (facts.surges) surged_ms_ = now_ms;
+    if (std::abs(now_ms - surged_ms_) < kSurgeMs) lasting = std::min(lasting, bytes());
+    bytes_.store(lasting, std::memory_order_relaxed);
+  }
+
+ private:
+  // Memory is not given back at once when a surge ends.
+  static constexpr int64_t kSurgeMs = 1000;
+
+  [[nodiscard]] int64_t median() const {
+    auto sorted = recent_bytes_;
+    const auto middle = sorted.begin() + sorted.size() / 2;
+    std::ranges::nth_element(sorted, middle);
+    return *middle;
+  }
+
+  std::atomic<int64_t> bytes_{0};
+  std::array<int64_t, 100> recent_bytes_{};  // Of the last ten seconds.
+  size_t looks_ = 0;
+  int64_t surged_ms_ = 0;
+};
+
+}  // namespace dyno

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/storage/snapshots.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+
+#include <cerrno>
+#include <optional>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "engine/disk/rocks_store.h"
+#include "engine/system_clock.h"
+#include "protocol/number.h"
+#include "src/folder_sync.h"
+#include "src/log.h"
+#include "src/storage/write_log.h"
+#include "src/thread_name.h"
+
+namespace dyno {
+namespace {
+
+// When the last snapshot was made; it may have been deleted since.
+constexpr std::string_view kSavedName = "saved";
+// The suffix of a snapshot's name while it is being made.
+constexpr std::string_view kUnfinished = ".new";
+// How long a snapshot waits for earlier writes.
+constexpr int64_t kDrainMs = 10'000;
+
+// Puts `fresh` in the place of `wanted`, which is complete at every instant, old or new. The old
+// one is then at `fresh`.
+std::error_code put_in_place(const std::filesystem::path& fresh,
+                             const std::filesystem::path& wanted) {
+  bool replaces = std::filesystem::exists(wanted);
+  if (::renameat2(AT_FDCWD, fresh.c_str(), AT_FDCWD, wanted.c_str(),
+                  replaces ? RENAME_EXCHANGE : 0) != 0) {
+    return {errno, std::generic_category()};
+  }
+  return sync_folder(wanted.parent_path());
+}
+
+// Removes what is left of snapshots that a process did not finish: it would keep old files on disk.
+// No finished snapshot has such a name.
+std::error_code remove_unfinished(const std::filesystem::path& folder) {
+  std::error_code error;
+  std::vector<std::filesystem::path> unfinished;
+  for (std::filesystem::directory_iterator each(folder, error), end; !error && each != end;
+       each.increment(error)) {
+    const std::string name = each->path().filename().string();
+    if (name.starts_with('.') && name.ends_with(kUnfinished)) unfinished.push_back(each->path());
+  }
+  for (const std::filesystem::path& path : unfinished) {
+    if (!error) std::filesystem::remove_all(path, error);
+  }
+  return error;
+}
+
+}  // namespace
+
+std::string Snapshots::open(int64_t started_ms) {
+  std::string text;
+  if (std::string why = store_.get(kSavedName, &text); !why.empty()) return why;
+  const std::optional<int64_t> saved_ms = parse_int64(text);
+  const std::lock_guard lock(mutex_);
+  state_.saved_ms = saved_ms.value_or(started_ms);
+  return saved_ms ? std::string() : write_saved(started_ms);
+}
+
+void Snapshots::finish() {
+  if (thread_.joinable()) thread_.join();
+}
+
+std::string Snapshots::make(std::string_view name) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (std::exchange(state_.is_running, true)) return "a snapshot is under way";
+  }
+  return run(name);
+}
+
+bool Snapshots::begin(std::string_view name) {
+  const std::lock_guard lock(mutex_);
+  if (std::exchange(state_.is_running, true)) return false;
+  // The last snapshot's thread does not take the lock again.
+  finish();
+  thread_ = std::thread([this, wanted = std::string(name)] {
+    name_thread("snapshot");
+    if (std::string why = run(wanted); !why.empty()) {
+      log_.write(LogLevel::kWarning, "a snapshot failed", {{"error", why}});
+    }
+  });
+  return true;
+}
+
+Snapshots::State Snapshots::state() const {
+  const std::lock_guard lock(mutex_);
+  return state_;
+}
+
+std::string Snapshots::run(std::string_view name) {
+  const int64_t began_us = monotonic_us();
+  std::string why = copy_to(name);
+  const int64_t now_ms = unix_time_ms();
+  // The snapshot exists even if the disk does not take this record.
+  if (why.empty()) (void)write_saved(now_ms);
+  const std::lock_guard lock(mutex_);
+  state_.is_running = false;
+  state_.failure = why;
+  if (!why.empty()) return why;
+  state_.saved_ms = now_ms;
+  state_.took_ms = (monotonic_us() - began_us) / 1000;
+  ++state_.count;
+  return {};
+}
+
+std::string Snapshots::copy_to(std::string_view name) {
+  namespace fs = std::filesystem;
+  if (writes_.is_failing() || !writes_.drain(kDrainMs)) {
+    return "the disk does not take what was written";
+  }
+  const fs::path fresh = folder_ / ("." + std::string(name).append(kUnfinished));
+  std::error_code error;
+  fs::create_directories(folder_, error);
+  if (!error) error = remove_unfinished(folder_);
+  if (!error) fs::create_directory(fresh, error);
+  std::string why = error ? error.message() : store_.snapshot((fresh / "db").string());
+  if (why.empty() && (error = put_in_place(fresh, folder_ / name))) why = error.message();
+  fs::remove_all(fresh, error);
+  return why;
+}
+
+std::string Snapshots::write_saved(int64_t saved_ms) {
+  RocksStore::Batch batch;
+  batch.put(kSavedName, std::to_string(saved_ms));
+  return store_.write(batch, false);
+}
+
+}  // namespace dyno

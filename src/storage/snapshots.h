@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Copies of the data on disk, made while the node serves: each is a folder of `storage.path`/
+// snapshots, on which a node can be started. Most of its files are hard links.
+//
+// A snapshot has all writes that were acknowledged before it began. It gets its name only when it
+// is complete, so an older one of that name stays whole until then. One is made at a time.
+//
+// Thread-safe between open() and finish().
+#pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <thread>
+
+namespace dyno {
+
+class Log;
+class RocksStore;
+class WriteLog;
+
+class Snapshots {
+ public:
+  struct State {
+    bool is_running = false;
+    // Unix time of the last successful snapshot, also by an earlier process; without one, of the
+    // first start with this directory.
+    int64_t saved_ms = 0;
+    int64_t took_ms = -1;
+    std::string failure;  // Of the last one.
+    uint64_t count = 0;
+  };
+
+  Snapshots(const std::filesystem::path& storage_path, RocksStore& store, WriteLog& writes,
+            const Log& log)
+      : folder_(storage_path / "snapshots"), store_(store), writes_(writes), log_(log) {}
+  ~Snapshots() { finish(); }
+
+  // Reads when the last one was made. Returns why that failed.
+  [[nodiscard]] std::string open(int64_t started_ms);
+  // Waits for the one that begin() has begun.
+  void finish();
+
+  // Returns why it failed.
+  [[nodiscard]] std::string make(std::string_view name);
+  // The same on a thread of its own; false if one is already being made.
+  [[nodiscard]] bool begin(std::string_view name);
+  [[nodiscard]] State state() const;
+
+ private:
+  // REQUIRES: the caller has set is_running.
+  [[nodiscard]] std::string run(std::string_view name);
+  [[nodiscard]] std::string copy_to(std::string_view name);
+  [[nodiscard]] std::string write_saved(int64_t saved_ms);
+
+  const std::filesystem::path folder_;
+  RocksStore& store_;
+  WriteLog& writes_;
+  const Log& log_;
+  std::thread thread_;
+
+  mutable std::mutex mutex_;
+  State state_;  // Guarded by mutex_.
+};
+
+}  // namespace dyno
