@@ -209,6 +209,7 @@ TEST_CASE("what does not look at values needs no disk") {
   cold.chill_all();
   CHECK(cold("EXISTS a b nothing") == ":2\r\n");
   CHECK(cold("TYPE a") == "+string\r\n");
+  CHECK(cold("WATCH a") == "+OK\r\n");
   CHECK(cold("PTTL a") == ":100000\r\n");
   CHECK(cold("TTL b") == ":-1\r\n");
   CHECK(cold("DEL b") == ":1\r\n");

@@ -148,7 +148,7 @@ process_tests = [
   # A part; by hand it does the rest.
   ['ring_spill', with_bench + [
     '-k', 'test_paged', '-k', 'test_durable', '-k', 'test_forwarded', '-k', 'test_blocked_client',
-    '-k', 'test_verified_load', '-k', 'test_one_rack',
+    '-k', 'test_verified_load', '-k', 'test_one_rack', '-k', 'test_transaction',
   ]],
   ['bench_failures', with_bench],
   ['paging', []],

@@ -234,6 +234,8 @@ def a_damaged_page_is_told():
         require(errors, "all items were read from damaged files")
         for error in errors:
             require(error.startswith(b"MISCONF Errors reading from disk: "), error[:99])
+        reply = client.call("MIGRATE", "127.0.0.1", 1, "list", 0, 5000)
+        require(reply.startswith(b"IOERR"), reply)
         same(client.must("LLEN", "list"), COUNT)
 
 

@@ -56,6 +56,10 @@ class ColdRing(DiskRing):
         with self.client(node) as client:
             return int(resp_client.info(client, "persistence")["storage_cold_keys"])
 
+    def values_read(self, node):
+        with self.client(node) as client:
+            return int(resp_client.info(client, "persistence")["storage_values_read"])
+
     def used(self, node):
         with self.client(node) as client:
             return int(resp_client.info(client, "memory")["used_memory"])
@@ -312,6 +316,40 @@ class RingSpillTest(unittest.TestCase):
                     client.must("EXEC")
             ring.await_settled()
             ring.assert_equal(["key:%d" % i for i in range(0, 2 * COUNT, 1201)])
+
+    def test_transaction_watches_a_key_without_its_value(self):
+        """A WATCH that waited for the disk at the key's owner would miss a change meanwhile."""
+        with ColdRing("spill", racks=1, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
+            owner = ring.nodes[1]
+            keys = ring.keys_of(owner, 20)
+            for key in keys:
+                client.must("SET", key, PAD)
+            fill(client, 2 * COUNT)
+            with ring.client(owner) as other:
+                for key in keys:
+                    client.must("WATCH", key)
+                    self.assertEqual(client.pipeline([["MULTI"], ["TTL", key], ["EXEC"]])[2], [-1])
+                self.assertEqual(ring.values_read(owner), 0)
+                for key in keys:
+                    client.must("WATCH", key)
+                    other.must("APPEND", key, "!")
+                    self.assertIsNone(client.pipeline([["MULTI"], ["TTL", key], ["EXEC"]])[2])
+                ring.await_true("values were on disk", lambda: ring.values_read(owner) > 0)
+
+    def test_transaction_that_does_not_fit_into_memory_ends(self):
+        keys = ["{a}%d" % i for i in range(150)]
+        with ColdRing("spill", ["--ring-timeout=1s"]) as ring:
+            with ring.client(ring.nodes[0]) as client:
+                for key in keys:
+                    client.must("SET", key, random.randbytes(500_000))
+            ring.await_settled()
+            requests = [["MULTI"], *(["SETRANGE", key, 0, "x"] for key in keys), ["EXEC"]]
+            for node in ring.nodes:
+                with ring.client(node) as client:
+                    set_level(client, "DC_QUORUM")
+                    reply = client.pipeline(requests)[-1]
+                    if isinstance(reply, resp_client.Error):
+                        self.assertRegex(reply, b"^(OOM|TRYAGAIN|UNKNOWN)")
 
     def test_blocked_client(self):
         """It is served by what another node pushes, into a list that is on disk."""

@@ -298,8 +298,8 @@ void Migration::run() {
     if (full && !exchange()) return c_.error(error_);
   }
   if (!window_.empty() && !exchange()) return c_.error(error_);
-  if (!found_) return c_.reply.simple("NOKEY");
-  error_.empty() ? c_.reply.ok() : c_.error(error_);
+  if (!error_.empty()) return c_.error(error_);
+  c_.reply.simple(found_ ? "OK" : "NOKEY");
 }
 
 // Whether the command runs for a client of another node, or between the votes of a quorum. It then

@@ -220,9 +220,9 @@ const CommandSpec kRows[] = {
      "7.2.0", "O(N) with N the number of keys",
      "Waits until one of the keys gets elements, and returns its name; only briefly if one exists.",
      "(LIST | ZSET) key [key ...] timeout", await_key},
-    {"RING|VERSION", 3, kReadonly | kAdmin, {2, 2, 1}, kGroup, "7.2.0", "O(1)",
+    {"RING|VERSION", 3, kReadonly | kAdmin | kKeepsCold, {2, 2, 1}, kGroup, "7.2.0", "O(1)",
      "Returns the version of a key, the same on replicas that agree.", "key", version},
-    {"RING|WATCH", 3, kReadonly | kAdmin, {2, 2, 1}, kGroup, "7.2.0", "O(1)",
+    {"RING|WATCH", 3, kReadonly | kAdmin | kKeepsCold, {2, 2, 1}, kGroup, "7.2.0", "O(1)",
      "Returns what a transaction of another node brings along to show that a key is unchanged.",
      "key", watch},
 };

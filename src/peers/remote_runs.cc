@@ -338,6 +338,7 @@ void RemoteRuns::run_requests(Client& session, const SessionFacts& facts, const 
   const Outbox::Run& run = job.run;
   // Read now, since the job may be away later.
   const size_t earlier_bytes = job.progress.replies.size();
+  const uint32_t disk_asks = job.progress.disk_asks;
   prepare(session, facts, run);
   if (!facts.watched.empty() && !watches_hold(session, facts, attempt)) {
     executor.end_multi(session);
@@ -354,7 +355,11 @@ void RemoteRuns::run_requests(Client& session, const SessionFacts& facts, const 
       attempt->ran = Ran::kOutOfTime;
       return;
     }
-    if (facts.is_transaction) session.out.clear();
+    if (facts.is_transaction) {
+      session.out.clear();
+      // They are those of its EXEC, and each command before that would reset them.
+      session.disk_asks = disk_asks;
+    }
     if (parser.parse(requests, limits) != RequestParser::Status::kRequest) {
       session.reply.error("ERR the forwarded request cannot be read");
       parser = {};
@@ -407,10 +412,10 @@ bool RemoteRuns::watches_hold(Client& session, const SessionFacts& facts, Attemp
     session.db = watched.db;
     std::array<std::string_view, 2> args = {"WATCH", watched.key};
     run_command(session, args, unix_time_ms(), attempt);
-    if (!is_unchanged(watched)) return false;
+    if (session.out.view() != "+OK\r\n" || !is_unchanged(watched)) return false;
+    session.out.clear();
   }
   session.db = facts.db;
-  session.out.clear();
   return true;
 }
 
