@@ -94,6 +94,26 @@ TEST_CASE("so do elements that were removed or have expired") {
   node.check_restart();
 }
 
+TEST_CASE("also those of a queue that is empty whenever it is collected") {
+  for (const auto& [put, take] : {std::pair("SADD q m", "SPOP q"), {"RPUSH q m", "LPOP q"}}) {
+    LoggedNode node;
+    std::vector<size_t> bytes;
+    for (int round = 0; round < 20; ++round) {
+      node.node.client.now_ms += 1000;
+      for (int i = 0; i < 100; ++i) {
+        node(put + std::to_string(1000 + round * 100 + i));
+        node(take);
+      }
+      node.node.collect(first_stamp_of(node.node.client.now_ms - 1500));
+      bytes.push_back(node.log.bytes());
+    }
+    CHECK(bytes.back() < bytes[2] * 2);
+    node.check_restart();
+    node.forget();
+    CHECK(node.log.bytes() == 0);
+  }
+}
+
 TEST_CASE("and the counters of small keys") {
   LoggedNode node;
   node("ZADD z 1 stays");

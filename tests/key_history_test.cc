@@ -77,6 +77,36 @@ TEST_CASE("so does what differs of a small key with many tombstones") {
   CHECK(one.version("s") == other.version("s"));
 }
 
+TEST_CASE("and of one with many counters of removed members") {
+  ReplicaNode one(1);
+  ReplicaNode other(2);
+  for (int i = 0; i < 500; ++i) {
+    for (const char* line : {"ZINCRBY z 1 m", "ZREM z m"}) (void)one(line + std::to_string(i));
+  }
+  (void)one.version("z");
+  HistoryPlace place;
+  CHECK(tell(one, other, "z", &place) > 3000);
+  (void)one("ZINCRBY z 1 new");
+  CHECK(tell(one, other, "z", &place) < 300);
+  CHECK(one.version("z") == other.version("z"));
+}
+
+TEST_CASE("many such keys leave room for the history of a large one, and all room is bounded") {
+  ReplicaNode one(1);
+  const auto add_key = [&](const std::string& key, bool is_emptied) {
+    std::string members;
+    for (int i = 0; i < 200; ++i) members += " m" + std::to_string(i);
+    (void)one("SADD " + key + members);
+    if (is_emptied) (void)one("SREM " + key + members);
+    (void)one.version(key);
+  };
+  for (int i = 0; i < 300; ++i) add_key("queue" + std::to_string(i), true);
+  CHECK(one.replica.history_count() == 300);
+  for (int i = 0; i < 200; ++i) add_key("large" + std::to_string(i), false);
+  CHECK(one.replica.history_count() > 300 + 64);
+  CHECK(one.replica.history_count() < 300 + 128);
+}
+
 TEST_CASE("a collection that is too large is never told whole, but what differs of it is") {
   ReplicaNode one(1);
   ReplicaNode other(2);
@@ -238,7 +268,7 @@ TEST_CASE("two nodes that tell each other parts agree as if they had told all") 
     const size_t bytes_max = 400 + random() % 4000;
     for (ReplicaNode& node : nodes)
       node.replica.history_limits = {
-          .elements_least = 1, .string_bytes_least = 1, .bytes_max = bytes_max, .count_max = 10};
+          .elements_least = 1, .string_bytes_least = 1, .bytes_max = bytes_max};
     HistoryPlace places[2];
     // Who is not told yet asks for all, as a pull does.
     auto tell_other = [&](size_t from) {

@@ -252,6 +252,7 @@ void KeyState::collect(Stamp horizon, Stamp early, Stamp now, Collected* collect
   }
   collected->waits = record.awaits_collection = waits;
   collected->forgot_tombstones = collectable_count(record) < count_before;
+  collected->keeps_tombstones = record.gone != nullptr || record.gone_item_count() != 0;
 }
 
 }  // namespace dyno

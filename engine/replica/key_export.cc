@@ -31,6 +31,17 @@ bool is_large(Replica& replica, int db, std::string_view name, KeyHash hash) {
   return length >= limits.string_bytes_least && !is_sketch;
 }
 
+// The room for the history of a small key; 0: it needs none. With many tombstones, or counters of
+// removed elements, its whole state is large too, and would bring back again and again what the
+// other node has collected.
+size_t room_for_litter(const KeyRecord& record, const HistoryLimits& limits) {
+  if (!record.is_collection()) return 0;
+  const size_t count = static_cast<size_t>(record.tombstone_count()) +
+                       (record.counters == nullptr ? 0 : record.counters->size());
+  if (count < limits.elements_least) return 0;
+  return std::min(count * KeyHistory::kElementBytes, limits.bytes_max);
+}
+
 // Keeps the terms of different kinds of tombstones in tombstones_of() apart.
 enum Tombstone : uint64_t {
   kCleared = 1,
@@ -212,15 +223,11 @@ Digest compared_version(Replica& replica, int db, std::string_view name, bool to
   const PlainString plain(replica, hash.slot(), db, name);
   if (plain.is_plain() && !is_large(replica, db, name, hash)) return plain.digest();
   KeyState state(replica, hash.slot(), db, name);
-  // A whole state would bring back tombstones that the other node has collected, again and again.
   const KeyRecord& record = state.record();
-  const bool is_littered =
-      record.is_collection() &&
-      static_cast<size_t>(record.tombstone_count()) >= replica.history_limits.elements_least;
-  if (is_littered || (record.is_live && is_large(replica, db, name, hash))) {
-    KeyHistory* history = replica.make_history(hash.slot(), replica.key_hash(db, name));
-    if (history != nullptr) history->set_used();
-  }
+  const size_t bytes = record.is_live && is_large(replica, db, name, hash)
+                           ? replica.history_limits.bytes_max
+                           : room_for_litter(record, replica.history_limits);
+  if (bytes != 0) replica.use_history(hash.slot(), replica.key_hash(db, name), bytes);
   const Digest live = state.version();
   return tombstones ? live + tombstones_of(replica.hash(), record, name, state.floor()) : live;
 }

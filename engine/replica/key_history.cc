@@ -12,8 +12,10 @@ namespace {
 
 // Facts remembered per element: its value, its deadline, the totals of some actors.
 constexpr size_t kFactsMax = 16;
-// Allows for the writes that another node misses while it is silent for a second or two.
-constexpr size_t kVersionsMax = 8192;
+// Past versions: one for so many bytes of room. Those of a large key allow for the writes that
+// another node misses while it is silent for a second or two.
+constexpr size_t kRoomPerVersion = 64;
+constexpr size_t kVersionsMin = 256;
 
 // Equal for a write and for the state that results from it.
 uint64_t identity_of(const Fact& fact) {
@@ -41,9 +43,18 @@ size_t KeyHistory::Touched::bytes() const {
   return sizeof(Touched) + kNodes + 2 * name.size() + facts.capacity() * sizeof(uint64_t);
 }
 
-KeyHistory::KeyHistory(uint64_t id, size_t bytes_max, std::atomic<int>& count)
-    : id_(id), bytes_max_(bytes_max), count_(count) {
-  ++count_;
+KeyHistory::KeyHistory(uint64_t id, HistoryRoom& room) : id_(id), room_(room) {
+  ++room_.count;
+}
+
+KeyHistory::~KeyHistory() {
+  --room_.count;
+  room_.bytes -= bytes_max_;
+}
+
+void KeyHistory::grow(size_t bytes) {
+  bytes_max_ += bytes;
+  room_.bytes += bytes;
 }
 
 // Replicas send back to each other what they received. Known facts must not count as news, or they
@@ -91,7 +102,8 @@ void KeyHistory::add(const Fact& fact) {
 void KeyHistory::add_version(Digest version) {
   if (!versions_.empty() && versions_.back().version == version) versions_.pop_back();
   versions_.push_back({version, next_});
-  if (versions_.size() > kVersionsMax) versions_.pop_front();
+  if (versions_.size() > std::max(bytes_max_ / kRoomPerVersion, kVersionsMin))
+    versions_.pop_front();
 }
 
 HistoryPlace KeyHistory::place_of(Digest version) const {

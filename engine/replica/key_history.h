@@ -44,8 +44,16 @@ struct HistoryLimits {
   // Larger collections are left to repair, which sends them in parts. Writing one at once would
   // stop its thread for seconds, and the other node would have given up by then.
   size_t whole_bytes_max = size_t{512} << 20;
+  // The room of a large key's history. That of a smaller key is as large as its tombstones need.
   size_t bytes_max = size_t{512} << 10;
-  int count_max = 128;
+  size_t total_bytes_max = size_t{64} << 20;
+};
+
+// What all histories of a node have taken. Thread-safe; threads may exceed the limit by one history
+// each.
+struct HistoryRoom {
+  std::atomic<int> count{0};
+  std::atomic<size_t> bytes{0};
 };
 
 class KeyHistory {
@@ -59,11 +67,17 @@ class KeyHistory {
     std::string name;    // For a patch, the frame that holds it and nothing else.
   };
 
-  // `count` is kept at the number of existing histories.
-  KeyHistory(uint64_t id, size_t bytes_max, std::atomic<int>& count);
-  ~KeyHistory() { --count_; }
+  // About what an element with a short name takes.
+  static constexpr size_t kElementBytes = 256;
+
+  // It has no room until it grows.
+  KeyHistory(uint64_t id, HistoryRoom& room);
+  ~KeyHistory();
   KeyHistory(const KeyHistory&) = delete;
   KeyHistory& operator=(const KeyHistory&) = delete;
+
+  [[nodiscard]] size_t room_bytes() const { return bytes_max_; }
+  void grow(size_t bytes);
 
   void add(const Fact& fact);
   [[nodiscard]] HistoryPlace end() const { return {id_, next_}; }
@@ -124,8 +138,8 @@ class KeyHistory {
   };
 
   const uint64_t id_;
-  const size_t bytes_max_;
-  std::atomic<int>& count_;
+  HistoryRoom& room_;
+  size_t bytes_max_ = 0;
   std::map<uint64_t, Touched> touched_;               // By place.
   std::unordered_map<std::string, uint64_t> places_;  // By key_of().
   uint64_t next_ = 1;

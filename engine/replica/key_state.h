@@ -28,6 +28,7 @@ struct Collected {
   FrameWriter told;       // Facts that the other replicas must learn.
   // The rest is for the node's log, which has to forget the same.
   bool forgot_tombstones = false;  // Of elements, or the stamps of registers.
+  bool keeps_tombstones = false;   // Of elements, and later than the horizon.
   bool forgot_more = false;        // Something that only the key's whole state can tell it.
   FrameWriter gone_fields;         // The removals of fields whose deadlines are forgotten.
 };

@@ -55,12 +55,18 @@ Replica::Replica(Executor& executor, uint8_t rack, uint32_t incarnation, uint64_
       hash_(digest_secret),
       local_hash_(element_seed() ^ actor_) {}
 
-KeyHistory* Replica::make_history(SlotIndex index, uint64_t key_hash) {
+void Replica::use_history(SlotIndex index, uint64_t key_hash, size_t bytes) {
   KeyHistory* history = slots_[index].history(key_hash);
-  if (history != nullptr || history_count() >= history_limits.count_max) return history;
-  // Unique among all histories of this node, including those of its former processes.
-  const uint64_t id = uint64_t{actor()} << 32 | ++last_history_;
-  return &slots_[index].begin_history(key_hash, id, history_limits.bytes_max, histories_);
+  if (history != nullptr) history->set_used();
+  const size_t has_bytes = history == nullptr ? 0 : history->room_bytes();
+  if (bytes <= has_bytes) return;
+  if (history_room_.bytes.load() + bytes - has_bytes > history_limits.total_bytes_max) return;
+  if (history == nullptr) {
+    // Unique among all histories of this node, including those of its former processes.
+    const uint64_t id = uint64_t{actor()} << 32 | ++last_history_;
+    history = &slots_[index].begin_history(key_hash, id, history_room_);
+  }
+  history->grow(bytes - has_bytes);
 }
 
 void Replica::remember(const Delta& delta) {
@@ -191,8 +197,8 @@ void Replica::log_collected(SlotIndex index, int db, std::string_view name, Coll
   const bool forgot_more =
       collected.forgot_more && !keyspace().is_cold(keyspace().hash(name), db, name);
   if (forgot_more || (has_fields && is_gone)) return log_anew(index, db, name, unix_ms);
-  // A key that is gone keeps its tombstones until it is erased, so that a restart collects it.
-  if (is_gone) return;
+  // A key that is gone keeps some tombstone until it is erased, so that a restart collects it.
+  if (is_gone && !collected.keeps_tombstones) return;
   if (has_fields) {
     const std::string_view frame = collected.gone_fields.finish();
     log_->append({&frame, 1});

@@ -219,15 +219,17 @@ class Replica {
   // --- Histories of large keys (key_history.h). The slots are locked, except for the last
   // function.
 
-  [[nodiscard]] int history_count() const { return histories_.load(std::memory_order_relaxed); }
+  [[nodiscard]] int history_count() const {
+    return history_room_.count.load(std::memory_order_relaxed);
+  }
   // How often this node has lost part of a key's state that other nodes may have sent it.
   [[nodiscard]] uint32_t losses() const { return losses_.load(); }
   void end_history_by_loss(SlotIndex index, uint64_t key_hash) {
     ++losses_;
     slots_[index].end_history(key_hash);
   }
-  // Null if no more histories may be kept.
-  [[nodiscard]] KeyHistory* make_history(SlotIndex index, uint64_t key_hash);
+  // Marks the key's history as used. Begins it, or lets it grow to that size, if there is room.
+  void use_history(SlotIndex index, uint64_t key_hash, size_t bytes);
   // Adds what the node has just learned to the keys' histories. Cheap if there are none.
   void remember(std::string_view frame) {
     if (history_count() != 0) remember_all(frame);
@@ -270,7 +272,7 @@ class Replica {
   std::atomic<Actor> actor_;
   DigestHash hash_;
   DigestHash local_hash_;
-  std::atomic<int> histories_{0};
+  HistoryRoom history_room_;
   std::atomic<uint32_t> last_history_{0};
   std::atomic<uint32_t> losses_{0};
   std::atomic<Stamp> collected_{0};

@@ -138,10 +138,9 @@ class ReplicaSlot {
     auto found = histories_->find(key_hash);
     return found == histories_->end() ? nullptr : &found->second;
   }
-  KeyHistory& begin_history(uint64_t key_hash, uint64_t id, size_t bytes_max,
-                            std::atomic<int>& count) {
+  KeyHistory& begin_history(uint64_t key_hash, uint64_t id, HistoryRoom& room) {
     if (histories_ == nullptr) histories_ = std::make_unique<Histories>();
-    return histories_->try_emplace(key_hash, id, bytes_max, count).first->second;
+    return histories_->try_emplace(key_hash, id, room).first->second;
   }
   void end_history(uint64_t key_hash) {
     if (histories_ != nullptr) histories_->erase(key_hash);

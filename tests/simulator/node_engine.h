@@ -91,7 +91,7 @@ class NodeEngine {
                                     .elements_at_once = 1,
                                     .string_bytes_at_once = 1,
                                     .bytes_max = bytes_max,
-                                    .count_max = 100};
+                                    .total_bytes_max = 100 * bytes_max};
   }
   [[nodiscard]] PlantedFaults& faults() { return node_.replica.faults; }
 
