@@ -49,9 +49,11 @@ doctest_main = static_library(
   implicit_include_directories: false,
 )
 # Files of the process that stand for themselves.
+ring_store_sources = files('../src/peers/ring_store.cc', '../src/peers/ring_store_repair.cc')
 foreach name, sources : {
   'request_text': files('../src/peers/request_text.cc'),
-  'ring_store': files('../src/peers/ring_store.cc', '../src/peers/ring_store_repair.cc'),
+  'ring_store': ring_store_sources,
+  'collector': ring_store_sources + files('../src/peers/collector.cc'),
 }
   test(
     name,

@@ -32,8 +32,6 @@ constexpr int64_t kSlotRetryUs = 2 * kMicrosPerMs;
 constexpr int64_t kLookUs = 100 * kMicrosPerMs;
 constexpr int64_t kRefusalLogUs = 1000 * kMicrosPerMs;  // Between two lines of refused writes.
 constexpr int64_t kWatchedUs = 10 * kMicrosPerMs;
-// All slots are checked for tombstones to forget in this many looks.
-constexpr uint32_t kCollectLooks = 64;
 
 // The number of troubles logged per node.
 constexpr size_t kTroublesMax = 32;
@@ -57,6 +55,7 @@ LaneDriver::LaneDriver(RingNode& node, NetworkThread& thread, EventLoop& loop, u
       loop_(loop),
       number_(number),
       store_(node.replica(), node.topology(), node.self(), unix_time_ms),
+      collector_(node.replica(), store_, number, node.identity().lanes),
       hint_file_(node.server().config().storage.path.get(), node.server().log(),
                  [&loop] { loop.post([] {}); }),
       log_(node.server().config().storage.mode.load() == StorageMode::kDurable
@@ -521,41 +520,11 @@ void LaneDriver::renew_figures() {
   figures_ = std::move(figures);
 }
 
-// In this thread's share of the slots, forgets tombstones that every replica knows, and
-// histories that are no longer used.
 void LaneDriver::collect_some() {
-  if (!view_) return;
-  Replica& replica = node_.replica();
   // Data that the disk has missed is written again from memory, including tombstones.
   Storage* storage = node_.server().storage();
-  if (storage != nullptr && storage->log().is_failing()) return;
-  const Stamp horizon = node_.horizon();
-  if (unfinished_ && !store_.is_taken(*unfinished_) &&
-      !replica.collect(*unfinished_, horizon, unix_time_ms())) {
-    unfinished_.reset();
-  }
-  // Without a new horizon there is nothing to forget, unless there are too many tombstones.
-  if (next_collected_ == 0) {
-    collects_ = horizon != collected_horizon_ || store_.is_crowded();
-    if (!collects_ && replica.history_count() == 0) return;
-    collected_horizon_ = horizon;
-  }
-  uint32_t lanes = node_.identity().lanes;
-  uint32_t count = kSlotCount / lanes / kCollectLooks + 1;
-  for (uint32_t i = 0; i < count; ++i) {
-    uint32_t slot = next_collected_ * lanes + number_;
-    if (slot >= kSlotCount) {
-      next_collected_ = 0;
-      return;
-    }
-    const auto index = static_cast<SlotIndex>(slot);
-    ++next_collected_;
-    if (store_.is_taken(index)) continue;
-    const bool is_unfinished =
-        collects_ && unfinished_ != index && replica.collect(index, horizon, unix_time_ms());
-    if (is_unfinished && !unfinished_) unfinished_ = index;
-    if (replica.history_count() != 0) replica.end_idle_histories(index);
-  }
+  if (!view_ || (storage != nullptr && storage->log().is_failing())) return;
+  collector_.look(node_.horizon(), unix_time_ms());
 }
 
 }  // namespace dyno

@@ -26,6 +26,7 @@
 #include "ring/lane.h"
 #include "src/config/config.h"
 #include "src/network/event_loop.h"
+#include "src/peers/collector.h"
 #include "src/peers/peer_link.h"
 #include "src/peers/remote_runs.h"
 #include "src/peers/ring_gate.h"
@@ -150,6 +151,7 @@ class LaneDriver {
   EventLoop& loop_;
   const uint16_t number_;
   RingStore store_;
+  Collector collector_;
   HintFile hint_file_;
   const std::unique_ptr<LogDisk> log_;  // Null unless the node is durable.
   std::unique_ptr<Lane> lane_;
@@ -177,12 +179,6 @@ class LaneDriver {
   int64_t slot_retry_us_ = INT64_MAX;  // When frames whose slot was taken are tried again.
   int64_t next_refusal_us_ = 0;        // When a refused write may be logged again.
   int64_t watched_until_us_ = 0;       // Figures are renewed in every turn until then.
-  uint32_t next_collected_ = 0;
-  Stamp collected_horizon_ = 0;  // Of the last pass.
-  bool collects_ = false;        // In this pass.
-  // A slot with more to drop than one look does: continues beside the pass, which does not wait for
-  // it.
-  std::optional<SlotIndex> unfinished_;
 
   mutable std::mutex mutex_;
   LaneFigures figures_;  // Guarded by mutex_.

@@ -2,6 +2,7 @@
 dyno_server_sources += files(
   'clock_guard.cc',
   'cluster_map.cc',
+  'collector.cc',
   'conflict_log.cc',
   'held_watches.cc',
   'lane_driver.cc',
