@@ -18,6 +18,10 @@ namespace {
 // How often one command may request missing values. If they do not fit into memory together, the
 // first ones return to disk while it waits for the others.
 constexpr uint32_t kAsksMax = 64;
+// While a page of a list is read, pushes may move the wanted index to the next one, every time. So
+// after that many requests, so few elements are read while the slot stays locked.
+constexpr uint32_t kPageAsksMax = 8;
+constexpr uint64_t kReadLockedMax = 4096;
 constexpr std::string_view kNotRead = "MISCONF Errors reading from disk: ";
 
 // Calls visit(index) for each key of a command that looks at values.
@@ -126,7 +130,10 @@ bool ColdGate::holds_command(Context& context, int db, bool awaits_pages) {
       ask(context, hash.slot(), name, db);
       holds = true;
     } else if (awaits_pages) {
-      holds |= holds_pages(context, reach_of(context, index, cold));
+      const Reach reach = reach_of(context, index, cold);
+      const bool is_chasing = context.session.disk_asks >= kPageAsksMax && !reach.is_all() &&
+                              reach.missing() <= kReadLockedMax;
+      holds |= is_chasing ? !read_pages_of(context, index, db) : holds_pages(context, reach);
     }
   });
   if (context.session.disk_asks > 1) [[unlikely]]
@@ -138,21 +145,27 @@ bool ColdGate::read_pages(Context& context, std::optional<std::string_view> only
   Pager* pager = keyspace_.pager();
   if (pager == nullptr || !pager->has_values()) return true;
   for_each_key(*context.spec, context.args, [&](size_t index) {
-    const std::string_view name = context.args[index];
-    if (only && name != *only) return;
-    while (!context.failed) {
-      Entry* paged = keyspace_.find_paged(context.hash(name), context.db, name);
-      if (paged == nullptr) return;
-      const Reach reach = reach_of(context, index, paged);
-      if (const std::string_view refusal = pager->refusal(reach); !refusal.empty()) {
-        return context.error(refusal);
-      }
-      if (reach.missing() == 0 && pager->admit(reach)) return;
-      const std::string failure = pager->read_now(reach);
-      if (!failure.empty()) context.error(std::string(kNotRead) + failure);
-    }
+    if (!only || context.args[index] == *only) (void)read_pages_of(context, index, context.db);
   });
   return !context.failed;
+}
+
+bool ColdGate::read_pages_of(Context& context, size_t index, int db) {
+  Pager& pager = *keyspace_.pager();
+  const std::string_view name = context.args[index];
+  while (!context.failed) {
+    Entry* paged = keyspace_.find_paged(context.hash(name), db, name);
+    if (paged == nullptr) return true;
+    const Reach reach = reach_of(context, index, paged);
+    if (const std::string_view refusal = pager.refusal(reach); !refusal.empty()) {
+      refuse(context, refusal);
+    } else if (reach.missing() == 0 && pager.admit(reach)) {
+      return true;
+    } else if (const std::string failure = pager.read_now(reach); !failure.empty()) {
+      refuse(context, std::string(kNotRead) + failure);
+    }
+  }
+  return false;
 }
 
 template <class Visit>

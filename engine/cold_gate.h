@@ -51,6 +51,8 @@ class ColdGate {
   template <class Visit>
   void for_each_awaited(const std::vector<SlotIndex>& slots, bool all, const Visit& visit) const;
   [[nodiscard]] bool holds_pages(Context& context, const Reach& reach);
+  // As read_pages(), for the key that is this argument.
+  [[nodiscard]] bool read_pages_of(Context& context, size_t index, int db);
   // Requests the value of a cold key.
   void ask(Context& context, SlotIndex slot, std::string_view name, int db);
 

@@ -201,6 +201,7 @@ void Executor::run(Session& session, Args args, Reply& reply, int64_t now_ms,
   }
   call(context);
   if (!session.awaits_disk) [[likely]] {
+    session.told_commands = 0;
     session.disk_asks = 0;
   } else {
     stats().commands.add(-1);

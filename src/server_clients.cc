@@ -11,7 +11,6 @@
 #include "src/channels.h"
 #include "src/monitors.h"
 #include "src/network/client_placement.h"
-#include "src/network/loop_drivers.h"
 #include "src/peers/request_text.h"
 #include "src/server.h"
 #include "src/tracking.h"
@@ -71,17 +70,17 @@ bool Server::pause_is_on() {
 }
 
 bool Server::holds_back(const Client& client, Args args) {
-  if (LoopDrivers::are_crowded() && may_take_long(executor_, args, client.in_multi)) [[unlikely]]
-    return true;
   if (!pause_is_on()) return false;
   const CommandSpec* spec = commands_.find(args);
   // Invalid commands are answered at once.
   if (spec == nullptr || !spec->has_arity(args)) return false;
   if (pause_all_.load()) return true;
+  const auto is_held = [](const CommandSpec* each) {
+    return (each->flags & kWrite) != 0 || may_replicate(*each);
+  };
   // Queued commands wait with their EXEC.
-  const bool concerns_replicas = may_replicate(*spec);
-  const bool is_queued = ((spec->flags & kWrite) != 0 || concerns_replicas) && client.in_multi;
-  return !is_queued && (concerns_replicas || is_writing(client, *spec));
+  if (spec->name != "EXEC") return !client.in_multi && is_held(spec);
+  return std::ranges::any_of(client.queue, is_held, &QueuedCommand::spec);
 }
 
 int64_t Server::client_memory_bytes() const {

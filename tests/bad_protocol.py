@@ -297,6 +297,11 @@ def gone_during_a_pause(scene):
             until(lambda: info_of_blocked(admin) == 0, "the server has seen that it left")
             admin.must("CLIENT", "UNPAUSE")
         same(admin.must("GET", "paid"), None)
+        admin.must("CLIENT", "PAUSE", "60000", "WRITE")
+        with server.client() as publisher:
+            publisher.pipeline([["MULTI"], ["PUBLISH", "channel", "message"]])
+            publisher.send("EXEC")
+            until(lambda: info_of_blocked(admin) == 1, "a transaction that publishes is held back")
 
 
 def is_refused(client):

@@ -348,6 +348,25 @@ TEST_CASE("a transaction or a script reads what turns out to be missing") {
   both.check_equal();
 }
 
+TEST_CASE("a command whose index moves on to another page whenever it has got one still runs") {
+  Collections both;
+  Session pusher;
+  pusher.authenticated = true;
+  std::vector<std::string_view> push = {"LPUSH", "list"};
+  push.resize(22, "pushed");
+  int pushed = 0;
+  std::string reply = both.paged.client("LINDEX list 2500");
+  while (both.paged.client.session().awaits_disk) {
+    both.paged.cold.bring_back_wanted();
+    ByteBuffer out;
+    Reply length(&out);
+    both.paged.client.executor().run(pusher, push, length, both.paged.client.now_ms);
+    pushed += 20;
+    reply = both.paged.client("LINDEX list 2500");
+  }
+  CHECK(reply == bulk_reply(std::to_string(2500 - pushed)));
+}
+
 TEST_CASE("who waits is served from a paged list that gets the name") {
   Collections both;
   Session waiting;

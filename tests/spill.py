@@ -472,6 +472,16 @@ def scripts_find_values():
         require(refused and all(b"is on disk" in reply for reply in refused), replies[:3])
 
 
+def a_monitor_shows_a_sort_once():
+    with spilling() as node, node.client() as client, node.client() as monitor:
+        client.pipeline([("RPUSH", "list", 1), ("SET", "by1", PAD), ("SET", "get1", PAD)])
+        chill(client)
+        monitor.must("MONITOR")
+        same(client.call("SORT", "list", "BY", "by*", "GET", "get*", "ALPHA"), [PAD.encode()])
+        client.must("MGET", "a", "b")
+        same([monitor.read().split(b'"')[1] for _ in range(2)], [b"SORT", b"MGET"])
+
+
 def send_to_disk(client, count):
     """Moves all values, which are so many, to disk."""
     client.must("CONFIG", "SET", "maxmemory", 1)
@@ -576,6 +586,7 @@ CASES = [
     nothing_outlives_the_process,
     space_comes_back,
     scripts_find_values,
+    a_monitor_shows_a_sort_once,
     a_pipeline_that_meets_a_script_holds_up_nobody,
     client_caching_outlasts_the_wait_for_a_value,
     values_move_while_a_script_runs,

@@ -10,6 +10,7 @@ another thread.
 
 import os
 import select
+import socket
 import sys
 import time
 
@@ -151,6 +152,23 @@ def serves_beside_a_script(server):
     mover.close()
 
 
+def waits_for_a_thread(server):
+    """A client that has finished sending is served when all spare threads were taken."""
+    each = Round(server)
+    each.long.send("EVAL", "while true do end", 1, "held")
+    crowd = [server.client() for _ in range(40)]
+    for client in crowd:
+        time.sleep(0.03)
+        client.send("EVAL", "return 1", 1, "held")
+    each.tested.send("EVAL", "return 7", 1, "free")
+    each.tested.sock.shutdown(socket.SHUT_WR)
+    time.sleep(0.1)
+    kill_script(each)
+    require(each.tested.read() == 7, "its script")
+    for client in crowd:
+        client.close()
+
+
 def evicts_beside_a_script(server):
     """Room is made elsewhere than where a long command is."""
     each = Round(server)
@@ -182,6 +200,7 @@ def main():
             waits_for_a_script,
             leaves_beside_a_script,
             serves_beside_a_script,
+            waits_for_a_thread,
             evicts_beside_a_script,
         ):
             result.run(case.__name__, case, server)

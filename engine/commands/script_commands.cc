@@ -233,15 +233,9 @@ bool script_keys(Args args, std::vector<int>* indexes) {
   return count.has_value();
 }
 
-// This may be the second attempt of a script that had to begin anew.
-void refuse_start(Context& c, std::string_view error) {
-  c.session.told_commands = 0;
-  c.error(error);
-}
-
 void run_script(Context& c, const LuaInterpreter::Compiled& compiled, Args keys) {
   const std::string_view refusal = refuse_flags(c, *compiled.script);
-  if (!refusal.empty()) return refuse_start(c, refusal);
+  if (!refusal.empty()) return c.error(refusal);
   LuaInterpreter& lua = LuaInterpreter::of_thread();
   bool is_readonly = (c.spec->flags & kWrite) == 0 || (compiled.script->flags & kNoWrites) != 0;
   KeyCommands commands(c, lua.current(), *compiled.script, keys, is_readonly);
@@ -296,7 +290,7 @@ void evaluate(Context& c, bool by_name) {
   if (!keys) return;
   std::string error = "NOSCRIPT No matching script. Please use EVAL.";
   const LuaInterpreter::Compiled* compiled = find_script(c.args[1], by_name, &error);
-  if (compiled == nullptr) return refuse_start(c, error);
+  if (compiled == nullptr) return c.error(error);
   run_script(c, *compiled, *keys);
 }
 
@@ -325,10 +319,10 @@ void fcall(Context& c) {
   } else if (const auto library = function_registry().current()->library_of(name)) {
     loaded = lua.find_library(library);
   }
-  if (!loaded.error.empty()) return refuse_start(c, loaded.error);
+  if (!loaded.error.empty()) return c.error(loaded.error);
   const LuaInterpreter::Compiled function{
       loaded.definition ? loaded.definition->find(name) : nullptr, loaded.callbacks};
-  if (function.script == nullptr) return refuse_start(c, "ERR Function not found");
+  if (function.script == nullptr) return c.error("ERR Function not found");
   const std::optional<Args> keys = read_keys(c, "ERR Bad number of keys provided");
   if (!keys) return;
   lua.current().set_call(function.script->name, c.args);

@@ -13,6 +13,7 @@
 #include "engine/types/element_prefetch.h"
 #include "protocol/words.h"
 #include "src/network/client_placement.h"
+#include "src/network/loop_drivers.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/ring_node.h"
 #include "src/peers/written_frames.h"
@@ -217,6 +218,9 @@ void NetworkThread::run_request(Request request) {
   }
   if (!args.empty() && server_.holds_back(client, args)) [[unlikely]]
     return postpone(client);
+  if (LoopDrivers::are_crowded() && !args.empty() &&
+      may_take_long(server_.executor(), args, client.in_multi)) [[unlikely]]
+    return pause(client);
   if ((client.subscribed || client.monitor) && !args.empty() && awaits_messages(client, args))
       [[unlikely]]
     return;

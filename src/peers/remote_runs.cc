@@ -218,6 +218,7 @@ void RemoteRuns::try_current(bool is_late) {
   if (job.run.keeps_frames) WrittenFrames::keep_apart();
   const uint64_t position = WriteLog::position_of_thread();
   session.disk_asks = job.progress.disk_asks;
+  session.told_commands = job.progress.told_commands;
   Attempt attempt;
   attempt.is_late = is_late;
   Progress& made = attempt.progress;
@@ -238,6 +239,7 @@ void RemoteRuns::try_current(bool is_late) {
   made.frames = WrittenFrames::take();
   made.is_logged = position != WriteLog::position_of_thread();
   made.disk_asks = session.disk_asks;
+  made.told_commands = session.told_commands;
   if (attempt.ran == Ran::kAwaitsDisk) made.awaited = Spill::wanted_by_thread();
   if (!attempt.has_loop) [[unlikely]] {
     thread_.leave_loop([this, &job, attempt = std::move(attempt)]() mutable {

@@ -87,7 +87,9 @@ class RemoteRuns {
     std::vector<Frame> frames;
     bool is_logged = false;  // They have written to the log.
     Stamp before = 0;        // All their writes have later stamps; 0: they have no frames.
-    uint32_t disk_asks = 0;  // As in Session, for the command that waits.
+    // As in Session, for the command that waits.
+    uint32_t disk_asks = 0;
+    uint32_t told_commands = 0;
     AwaitedValue awaited;
   };
   // One go at a run. It belongs to the thread that runs the commands.
