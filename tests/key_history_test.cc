@@ -100,11 +100,37 @@ TEST_CASE("many such keys leave room for the history of a large one, and all roo
     if (is_emptied) (void)one("SREM " + key + members);
     (void)one.version(key);
   };
-  for (int i = 0; i < 300; ++i) add_key("queue" + std::to_string(i), true);
-  CHECK(one.replica.history_count() == 300);
+  for (int i = 0; i < 1500; ++i) add_key("queue" + std::to_string(i), true);
+  const int queues = one.replica.history_count();
+  CHECK(queues > 900);
   for (int i = 0; i < 200; ++i) add_key("large" + std::to_string(i), false);
-  CHECK(one.replica.history_count() > 300 + 64);
-  CHECK(one.replica.history_count() < 300 + 128);
+  CHECK(one.replica.history_count() == queues + 32);
+}
+
+TEST_CASE("a few long fields make a large key") {
+  ReplicaNode one(1);
+  ReplicaNode other(2);
+  for (int i = 0; i < 20; ++i)
+    (void)one("HSET h f" + std::to_string(i) + " " + std::string(9000, 'v'));
+  (void)one.version("h");
+  HistoryPlace place;
+  CHECK(tell(one, other, "h", &place) > 100'000);
+  (void)one("HSET h seen 1");
+  CHECK(tell(one, other, "h", &place) < 300);
+}
+
+TEST_CASE("a key that is deleted again and again with many counters keeps its history") {
+  ReplicaNode one(1);
+  ReplicaNode other(2);
+  HistoryPlace place;
+  std::vector<size_t> bytes;
+  for (int round = 0; round < 10; ++round) {
+    for (int i = 0; i < 3000; ++i) (void)one("ZINCRBY z 1 m" + std::to_string(round * 3000 + i));
+    (void)one("DEL z");
+    (void)one.version("z");
+    bytes.push_back(tell(one, other, "z", &place));
+  }
+  CHECK(bytes.back() < bytes.front() * 2);
 }
 
 TEST_CASE("a collection that is too large is never told whole, but what differs of it is") {

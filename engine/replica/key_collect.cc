@@ -13,7 +13,6 @@
 
 #include "engine/replica/element_stamps.h"
 #include "engine/replica/key_state.h"
-#include "engine/value.h"
 
 namespace dyno {
 namespace {
@@ -27,9 +26,7 @@ Fact removal_after(std::string_view field, const KeyRecord::FieldDeadline& deadl
 
 // How many things of a key's elements collection may drop.
 size_t collectable_count(const KeyRecord& record) {
-  return static_cast<size_t>(record.tombstone_count()) +
-         (record.counters == nullptr ? 0 : record.counters->size()) +
-         (record.sketch == nullptr ? 0 : record.sketch->recent.size());
+  return record.litter_count() + (record.sketch == nullptr ? 0 : record.sketch->recent.size());
 }
 
 bool is_small(KeyRecord& record) {
@@ -99,16 +96,10 @@ bool KeyState::is_log_mostly_waste() const {
   // The key is logged anew in one piece, with its slot locked.
   constexpr size_t kSizeMax = 200'000;
   const size_t erased = record_->collected_counters;
-  size_t size = collectable_count(*record_);
-  if (erased <= size || replica_.log() == nullptr) return false;
-  Keyspace& keyspace = replica_.keyspace();
-  const uint64_t* word = keyspace.find_word(keyspace.hash(name_), record_->db, name_);
-  if (word != nullptr) {
-    if ((EntryTable::flags(*word) & kWordCold) != 0) return false;
-    const Entry* entry = EntryTable::node(*word);
-    size += value_ops(entry).length(entry);
-  }
-  return erased > size && size <= kSizeMax;
+  const size_t litter = collectable_count(*record_);
+  if (erased <= litter || replica_.log() == nullptr) return false;
+  const std::optional<size_t> length = this->length();
+  return length && erased > litter + *length && litter + *length <= kSizeMax;
 }
 
 void KeyState::observe_older(std::string_view element, SharedCounter& counter, Stamp upto,

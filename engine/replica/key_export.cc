@@ -25,7 +25,11 @@ bool is_large(Replica& replica, int db, std::string_view name, KeyHash hash) {
   if ((EntryTable::flags(*word) & kWordCold) != 0) return entry->encoding() != Encoding::kCold;
   const HistoryLimits& limits = replica.history_limits;
   const size_t length = value_ops(entry).length(entry);
-  if (entry->type() != Type::kString) return length >= limits.elements_least;
+  if (entry->type() != Type::kString) {
+    constexpr size_t kSamples = 16;
+    return length >= limits.elements_least ||
+           value_ops(entry).memory_bytes(entry, kSamples) >= limits.collection_bytes_least;
+  }
   // A history cannot tell which registers are news.
   const bool is_sketch = !entry->is_number() && sketch::is_sketch(entry->text());
   return length >= limits.string_bytes_least && !is_sketch;
@@ -35,11 +39,32 @@ bool is_large(Replica& replica, int db, std::string_view name, KeyHash hash) {
 // removed elements, its whole state is large too, and would bring back again and again what the
 // other node has collected.
 size_t room_for_litter(const KeyRecord& record, const HistoryLimits& limits) {
-  if (!record.is_collection()) return 0;
-  const size_t count = static_cast<size_t>(record.tombstone_count()) +
-                       (record.counters == nullptr ? 0 : record.counters->size());
-  if (count < limits.elements_least) return 0;
+  const size_t count = record.litter_count();
+  if (!record.is_collection() || count < limits.elements_least) return 0;
   return std::min(count * KeyHistory::kElementBytes, limits.bytes_max);
+}
+
+// One removal of a key may touch more counters than the usual room holds. If many earlier ones wait
+// for collection, its history may take about as much as they do.
+size_t room_for_removals(const KeyState& state, const HistoryLimits& limits) {
+  constexpr size_t kCounterBytes = 64;
+  const size_t count = state.record().counters == nullptr ? 0 : state.record().counters->size();
+  if (count * kCounterBytes <= limits.bytes_max) return 0;
+  const size_t spent = count - std::min(count, state.length().value_or(count));
+  return std::min(spent * kCounterBytes, limits.total_bytes_max / 8);
+}
+
+void use_history(Replica& replica, const KeyState& state, KeyHash hash) {
+  const KeyRecord& record = state.record();
+  const HistoryLimits& limits = replica.history_limits;
+  const size_t bytes = record.is_live && is_large(replica, record.db, state.name(), hash)
+                           ? limits.bytes_max
+                           : room_for_litter(record, limits);
+  if (bytes == 0) return;
+  const uint64_t key_hash = replica.key_hash(record.db, state.name());
+  // One after the other, since there may be room only for the first.
+  replica.use_history(hash.slot(), key_hash, bytes);
+  replica.use_history(hash.slot(), key_hash, room_for_removals(state, limits));
 }
 
 // Keeps the terms of different kinds of tombstones in tombstones_of() apart.
@@ -223,13 +248,10 @@ Digest compared_version(Replica& replica, int db, std::string_view name, bool to
   const PlainString plain(replica, hash.slot(), db, name);
   if (plain.is_plain() && !is_large(replica, db, name, hash)) return plain.digest();
   KeyState state(replica, hash.slot(), db, name);
-  const KeyRecord& record = state.record();
-  const size_t bytes = record.is_live && is_large(replica, db, name, hash)
-                           ? replica.history_limits.bytes_max
-                           : room_for_litter(record, replica.history_limits);
-  if (bytes != 0) replica.use_history(hash.slot(), replica.key_hash(db, name), bytes);
+  use_history(replica, state, hash);
   const Digest live = state.version();
-  return tombstones ? live + tombstones_of(replica.hash(), record, name, state.floor()) : live;
+  return tombstones ? live + tombstones_of(replica.hash(), state.record(), name, state.floor())
+                    : live;
 }
 
 std::optional<Digest> tombstones_version(Replica& replica, int db, std::string_view name) {

@@ -35,8 +35,9 @@ namespace dyno {
 
 // The limits of one node. Only tests change them.
 struct HistoryLimits {
-  // Smaller keys are always sent whole, unless they have as many tombstones.
+  // Smaller keys are always sent whole. Tombstones count like elements.
   size_t elements_least = 128;
+  size_t collection_bytes_least = size_t{64} << 10;
   size_t string_bytes_least = 4096;
   // Larger keys are never sent whole to a node that can wait for the difference.
   size_t elements_at_once = 4096;
@@ -44,7 +45,7 @@ struct HistoryLimits {
   // Larger collections are left to repair, which sends them in parts. Writing one at once would
   // stop its thread for seconds, and the other node would have given up by then.
   size_t whole_bytes_max = size_t{512} << 20;
-  // The room of a large key's history. That of a smaller key is as large as its tombstones need.
+  // The room of a large key's history. That of others follows from their tombstones (key_export.cc).
   size_t bytes_max = size_t{512} << 10;
   size_t total_bytes_max = size_t{64} << 20;
 };

@@ -134,7 +134,11 @@ struct KeyRecord {
     if (shelved_deadlines != nullptr) count += shelved_deadlines->size();
     return static_cast<int64_t>(count) + gone_item_count();
   }
-  // Those among them that are list items.
+  // With the counters, whose elements may be gone as well: what a whole state has besides values.
+  [[nodiscard]] size_t litter_count() const {
+    return static_cast<size_t>(tombstone_count()) + (counters == nullptr ? 0 : counters->size());
+  }
+  // The tombstones of list items.
   [[nodiscard]] int64_t gone_item_count() const {
     return list == nullptr ? 0 : static_cast<int64_t>(list->dead.size() + list->dying.size());
   }

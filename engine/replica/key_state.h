@@ -142,6 +142,8 @@ class KeyState {
 
   // --- The key.
 
+  // The length of its value; nothing while that may be on disk.
+  [[nodiscard]] std::optional<size_t> length() const;
   // A fact gives the key this type. False if a later fact of another type overrides it.
   [[nodiscard]] bool claim_type(Type type, Stamp stamp);
   // Whether a fact of another type changes the key's type. If both have the same stamp, which no

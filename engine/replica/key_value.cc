@@ -26,6 +26,15 @@ constexpr size_t kRelistedMax = 8192;
 
 }  // namespace
 
+std::optional<size_t> KeyState::length() const {
+  Keyspace& keyspace = replica_.keyspace();
+  const uint64_t* word = keyspace.find_word(keyspace.hash(name_), record_->db, name_);
+  if (word == nullptr) return 0;
+  if ((EntryTable::flags(*word) & kWordCold) != 0) return std::nullopt;
+  const Entry* entry = EntryTable::node(*word);
+  return value_ops(entry).length(entry);
+}
+
 Digest KeyState::version() {
   if (!std::exchange(knows_version_, true)) record_->digest = recomputed_version();
   return record_->digest;
@@ -55,7 +64,7 @@ Digest KeyState::recomputed_version() {
     if (deadline != 0) sum += field_deadline_term(hash, deadline);
   };
   if (record.counters != nullptr) {
-    record.counters->for_each([&](std::string_view name, const SharedCounter& counter) {
+    record.counters->for_each_unspent([&](std::string_view name, const SharedCounter& counter) {
       if (counter.type() != record.type) return;
       sum += counter_terms(KeyRecord::bare_element(name), counter);
       add_field_deadline(element_hash(KeyRecord::bare_element(name)));

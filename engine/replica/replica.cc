@@ -60,7 +60,10 @@ void Replica::use_history(SlotIndex index, uint64_t key_hash, size_t bytes) {
   if (history != nullptr) history->set_used();
   const size_t has_bytes = history == nullptr ? 0 : history->room_bytes();
   if (bytes <= has_bytes) return;
-  if (history_room_.bytes.load() + bytes - has_bytes > history_limits.total_bytes_max) return;
+  // A quarter is left to large keys, which would cost most without one.
+  const size_t quarters = bytes == history_limits.bytes_max ? 4 : 3;
+  const size_t total_bytes = history_room_.bytes.load() + bytes - has_bytes;
+  if (total_bytes > history_limits.total_bytes_max / 4 * quarters) return;
   if (history == nullptr) {
     // Unique among all histories of this node, including those of its former processes.
     const uint64_t id = uint64_t{actor()} << 32 | ++last_history_;
