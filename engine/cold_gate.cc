@@ -131,7 +131,8 @@ bool ColdGate::holds_command(Context& context, int db, bool awaits_pages) {
       holds = true;
     } else if (awaits_pages) {
       const Reach reach = reach_of(context, index, cold);
-      const bool is_chasing = context.session.disk_asks >= kPageAsksMax && !reach.is_all() &&
+      const bool is_chasing = context.session.disk_asks >= kPageAsksMax &&
+                              cold->type() == Type::kList && !reach.is_all() &&
                               reach.missing() <= kReadLockedMax;
       holds |= is_chasing ? !read_pages_of(context, index, db) : holds_pages(context, reach);
     }

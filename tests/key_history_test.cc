@@ -91,20 +91,21 @@ TEST_CASE("and of one with many counters of removed members") {
   CHECK(one.version("z") == other.version("z"));
 }
 
-TEST_CASE("many such keys leave room for the history of a large one, and all room is bounded") {
-  ReplicaNode one(1);
-  const auto add_key = [&](const std::string& key, bool is_emptied) {
-    std::string members;
-    for (int i = 0; i < 200; ++i) members += " m" + std::to_string(i);
-    (void)one("SADD " + key + members);
-    if (is_emptied) (void)one("SREM " + key + members);
-    (void)one.version(key);
-  };
-  for (int i = 0; i < 1500; ++i) add_key("queue" + std::to_string(i), true);
-  const int queues = one.replica.history_count();
-  CHECK(queues > 900);
-  for (int i = 0; i < 200; ++i) add_key("large" + std::to_string(i), false);
-  CHECK(one.replica.history_count() == queues + 32);
+TEST_CASE("many such keys leave room for the histories of large ones, and all room is bounded") {
+  for (const auto& [members, queues] : {std::pair(256, 768), {2100, 96}}) {
+    ReplicaNode one(1);
+    std::string words;
+    for (int i = 0; i < members; ++i) words += " m" + std::to_string(i);
+    const auto add_key = [&](const std::string& key, bool is_emptied) {
+      (void)one("SADD " + key + words);
+      if (is_emptied) (void)one("SREM " + key + words);
+      (void)one.version(key);
+    };
+    for (int i = 0; i < queues * 3 / 2; ++i) add_key("queue" + std::to_string(i), true);
+    CHECK(one.replica.history_count() == queues);
+    for (int i = 0; i < 50; ++i) add_key("large" + std::to_string(i), false);
+    CHECK(one.replica.history_count() == queues + 32);
+  }
 }
 
 TEST_CASE("a few long fields make a large key") {

@@ -56,6 +56,13 @@ class ColdRing(DiskRing):
         with self.client(node) as client:
             return int(resp_client.info(client, "persistence")["storage_cold_keys"])
 
+    def send_to_disk(self, node, count):
+        """Moves all values of the node, which are so many."""
+        with self.client(node) as client:
+            client.must("CONFIG", "SET", "maxmemory", 1)
+            self.await_true("the values have left", lambda: self.cold_keys(node) == count)
+            client.must("CONFIG", "SET", "maxmemory", MEMORY)
+
     def values_read(self, node):
         with self.client(node) as client:
             return int(resp_client.info(client, "persistence")["storage_values_read"])
@@ -321,20 +328,27 @@ class RingSpillTest(unittest.TestCase):
         """A WATCH that waited for the disk at the key's owner would miss a change meanwhile."""
         with ColdRing("spill", racks=1, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
             owner = ring.nodes[1]
-            keys = ring.keys_of(owner, 20)
-            for key in keys:
-                client.must("SET", key, PAD)
-            fill(client, 2 * COUNT)
+            key = ring.keys_of(owner, 1)[0]
+
+            def execute():
+                return client.pipeline([["MULTI"], ["TTL", key], ["EXEC"]])[2]
+
             with ring.client(owner) as other:
-                for key in keys:
-                    client.must("WATCH", key)
-                    self.assertEqual(client.pipeline([["MULTI"], ["TTL", key], ["EXEC"]])[2], [-1])
+                other.must("SET", key, PAD)
+                ring.send_to_disk(owner, 1)
+                client.must("WATCH", key)
+                self.assertEqual(execute(), [-1])
+                time.sleep(0.2)  # INFO is a tenth of a second old.
                 self.assertEqual(ring.values_read(owner), 0)
-                for key in keys:
-                    client.must("WATCH", key)
-                    other.must("APPEND", key, "!")
-                    self.assertIsNone(client.pipeline([["MULTI"], ["TTL", key], ["EXEC"]])[2])
-                ring.await_true("values were on disk", lambda: ring.values_read(owner) > 0)
+                client.must("WATCH", key)
+                other.must("APPEND", key, "!")
+                self.assertIsNone(execute())
+                # It does wait for the list of a worker in the same slot.
+                other.must("RPUSH", "{%s}done" % key, PAD)
+                other.send("BLMOVE", "{%s}todo" % key, "{%s}done" % key, "LEFT", "LEFT", 0)
+                client.must("WATCH", key)
+                ring.send_to_disk(owner, 2)
+                self.assertEqual(execute(), [-1])
 
     def test_transaction_that_does_not_fit_into_memory_ends(self):
         keys = ["{a}%d" % i for i in range(150)]

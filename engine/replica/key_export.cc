@@ -57,14 +57,13 @@ size_t room_for_removals(const KeyState& state, const HistoryLimits& limits) {
 void use_history(Replica& replica, const KeyState& state, KeyHash hash) {
   const KeyRecord& record = state.record();
   const HistoryLimits& limits = replica.history_limits;
-  const size_t bytes = record.is_live && is_large(replica, record.db, state.name(), hash)
-                           ? limits.bytes_max
-                           : room_for_litter(record, limits);
+  const bool has_large_value = record.is_live && is_large(replica, record.db, state.name(), hash);
+  const size_t bytes = has_large_value ? limits.bytes_max : room_for_litter(record, limits);
   if (bytes == 0) return;
   const uint64_t key_hash = replica.key_hash(record.db, state.name());
   // One after the other, since there may be room only for the first.
-  replica.use_history(hash.slot(), key_hash, bytes);
-  replica.use_history(hash.slot(), key_hash, room_for_removals(state, limits));
+  replica.use_history(hash.slot(), key_hash, bytes, has_large_value);
+  replica.use_history(hash.slot(), key_hash, room_for_removals(state, limits), /*is_large=*/false);
 }
 
 // Keeps the terms of different kinds of tombstones in tombstones_of() apart.

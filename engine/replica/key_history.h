@@ -35,7 +35,7 @@ namespace dyno {
 
 // The limits of one node. Only tests change them.
 struct HistoryLimits {
-  // Smaller keys are always sent whole. Tombstones count like elements.
+  // Keys below these are always sent whole. Tombstones count like elements.
   size_t elements_least = 128;
   size_t collection_bytes_least = size_t{64} << 10;
   size_t string_bytes_least = 4096;

@@ -23,7 +23,7 @@ void Collector::look(Stamp horizon, int64_t unix_ms) {
   for (uint32_t i = 0; i < count && next_ < kSlotCount; ++i, next_ += lanes_) {
     const auto slot = static_cast<SlotIndex>(next_);
     if (store_.is_taken(slot)) continue;
-    if (collects_ && !unfinished_.contains(slot) && replica_.collect(slot, horizon, unix_ms)) {
+    if (collects_ && replica_.collect(slot, horizon, unix_ms) && !unfinished_.contains(slot)) {
       turns_.push_back(slot);
       unfinished_.insert(slot);
     }

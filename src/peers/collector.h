@@ -4,8 +4,8 @@
 // knows (Replica::collect()) and the histories that are no longer used.
 //
 // A pass takes kLooksPerPass looks. A slot that has more to drop than one step does goes on beside
-// the pass, in turn with all others like it, so that none of them grows for ever. Slots that a long
-// command holds are passed over. Not thread-safe.
+// the pass, in turn with all others like it. Slots that a long command holds are passed over. Not
+// thread-safe.
 #pragma once
 
 #include <cstdint>

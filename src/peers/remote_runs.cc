@@ -345,7 +345,13 @@ void RemoteRuns::run_requests(Client& session, const SessionFacts& facts, const 
   if (!facts.watched.empty() && !watches_hold(session, facts, attempt)) {
     executor.end_multi(session);
     session.out.clear();
-    return session.reply.null_array();
+    // WATCH itself waits for the disk if a client that waits in its slot needs a value.
+    if (session.awaits_disk) {
+      attempt->ran = Ran::kAwaitsDisk;
+    } else {
+      session.reply.null_array();
+    }
+    return;
   }
   // proto-max-bulk-len is a matter of the client's node.
   const RequestLimits limits;

@@ -138,9 +138,9 @@ class RemoteRuns {
   void take_back(Job& job, Attempt attempt);
   // Writes that the lane does not have yet limit the watermark.
   void limit_watermark();
-  // These leave the replies in the session's `out`, and use nothing that belongs to the loop.
   // Makes the session stand for the client whose request this is.
   void prepare(Client& session, const SessionFacts& facts, const Outbox::Run& run);
+  // These leave the replies in the session's `out`, and use nothing that belongs to the loop.
   void run_requests(Client& session, const SessionFacts& facts, const Job& job, Attempt* attempt);
   void run_command(Client& session, Args args, int64_t now_ms, Attempt* attempt);
   [[nodiscard]] bool watches_hold(Client& session, const SessionFacts& facts, Attempt* attempt);
