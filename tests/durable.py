@@ -97,6 +97,8 @@ def cases(long):
     yield "full disk at always", durable_snapshot.full_disk, "always"
     yield "full disk at everysec", durable_snapshot.full_disk, "everysec"
     yield "removals before a full disk", durable_snapshot.removals_before_a_full_disk
+    yield "an interrupted recovery from a full disk", durable_snapshot.interrupted_recovery
+    yield "a full disk misses more than is kept", durable_ring.more_is_missed_than_kept
     yield "expiry on a full disk", durable_snapshot.expiry_on_a_full_disk
     yield "figures", durable_snapshot.figures
     yield "a node of a ring is killed", durable_ring.one_is_killed, "always"

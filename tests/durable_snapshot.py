@@ -193,6 +193,24 @@ def removals_before_a_full_disk(count=200000):
             same((client.must("DBSIZE"), client.must("SCARD", "set")), (count - 99, 50))
 
 
+def interrupted_recovery():
+    """The disk has room for one of the two lists, and the process ends: the element is in one."""
+    for source, destination in ("ab", "ba"):
+        with Node(fsync="always") as node:
+            with node.client() as client:
+                for key in [source] * 5 + [destination] * 20:
+                    client.must("RPUSH", key, *[os.urandom(1000) for _ in range(1000)])
+                client.must("LPUSH", source, "job")
+                limit_files(node, 100)
+                client.send("LMOVE", source, destination, "LEFT", "LEFT")
+                node.await_true("it fails", lambda: node.info()["aof_last_write_status"] == "err")
+                limit_files(node, 12 << 20)
+                time.sleep(1.5)
+            node.crash()
+            with node.client() as client:
+                same([client.must("LINDEX", key, 0) for key in "ab"].count(b"job"), 1)
+
+
 def expiry_on_a_full_disk():
     """A key or a field that the disk could not erase is erased when it works again."""
     for expire in (("PEXPIRE", "hash", 500), ("HPEXPIRE", "hash", 500, "FIELDS", 1, "n")):

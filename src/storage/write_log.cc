@@ -144,18 +144,22 @@ void WriteLog::enqueue(std::span<const std::string_view> frames,
       queued_since_us_ = monotonic_us();
       if (oldest_us_.load() == 0) oldest_us_.store(queued_since_us_);
     }
-    const size_t uncut = queue_.size() - (cuts_.empty() ? 0 : cuts_.back().offset);
-    if (failing_.load(std::memory_order_relaxed)) {
+    const bool is_failing = failing_.load(std::memory_order_relaxed);
+    const bool is_kept = !is_failing || keeps_missed();
+    std::string& queue = is_failing ? missed_ : queue_;
+    std::vector<Cut>& cuts = is_failing ? missed_cuts_ : cuts_;
+    const size_t uncut = queue.size() - (cuts.empty() ? 0 : cuts.back().offset);
+    if (!is_kept) {
       if (replaced) dirty_.add(*replaced, true);
     } else if (replaced || uncut >= kBatchBytes) {
-      cuts_.push_back({queue_.size(), replaced});
+      cuts.push_back({queue.size(), replaced});
     }
     for (std::string_view frame : frames) {
       appended_ += frame.size();
-      if (failing_.load(std::memory_order_relaxed)) {
-        mark_dirty(frame);
+      if (is_kept) {
+        queue.append(frame);
       } else {
-        queue_.append(frame);
+        mark_dirty(frame);
       }
     }
     thread_position = appended_;
@@ -239,7 +243,7 @@ bool WriteLog::drain(int64_t timeout_ms, uint64_t position) {
 
 WriteLog::Figures WriteLog::figures() const {
   std::lock_guard lock(mutex_);
-  return {.queue_bytes = queue_.size(),
+  return {.queue_bytes = queue_.size() + missed_.size(),
           .appended_bytes = appended_,
           .batches = batches_.load(),
           .syncs = syncs_.load(),
@@ -343,11 +347,12 @@ void WriteLog::run() {
   }
   if (failing_.load()) recover();
   if (is_unsynced_ && !failing_.load()) {
-    if (std::string why = store_.sync(); !why.empty()) fail(why, {});
+    if (std::string why = store_.sync(); !why.empty()) fail(why);
   }
   if (failing_.load()) {
     log_.write(LogLevel::kWarning, "the disk still fails: the writes that it has missed are lost",
-               {{"slots", std::to_string(figures().dirty_slots)}});
+               {{"bytes", std::to_string(figures().queue_bytes)},
+                {"slots", std::to_string(figures().dirty_slots)}});
   }
 }
 
@@ -367,31 +372,41 @@ void WriteLog::note_written() {
   if (was_late) on_progress_();
 }
 
-void WriteLog::write(uint64_t upto, const Known& known) {
+bool WriteLog::write_batches(std::string_view frames, std::span<const Cut> cuts, const Known& known,
+                             bool sync) {
   RocksStore::Batch batch;
   add_horizon(known.horizon, &batch);
-  std::string_view frames = writing_;
-  size_t added = 0;
-  for (const Cut& cut : writing_cuts_) {
-    add(frames.substr(added, cut.offset - added), &batch);
-    added = cut.offset;
+  for (size_t i = 0; i <= cuts.size(); ++i) {
+    const Cut begin = i == 0 ? Cut{} : cuts[i - 1];
+    const bool is_last = i == cuts.size();
+    const Slots unsynced = unsynced_;
+    std::string why;
+    if (begin.replaced) {
+      unsynced_.add(*begin.replaced, true);
+      why = store_.read_slot(*begin.replaced, [&](int db, std::string_view name, std::string_view) {
+        batch.erase({*begin.replaced, db, name});
+      });
+    }
+    add(frames.substr(0, is_last ? frames.size() : cuts[i].offset).substr(begin.offset), &batch);
     add_clock(&batch);
-    std::string why = store_.write(batch, false);
-    auto erase = [&](int db, std::string_view name, std::string_view) {
-      batch.erase({*cut.replaced, db, name});
-    };
-    if (why.empty() && cut.replaced) why = store_.read_slot(*cut.replaced, erase);
-    if (!why.empty()) return fail(why, writing_, writing_cuts_);
-    if (cut.replaced) unsynced_.add(*cut.replaced, true);
+    if (is_last && known.complete > written_known_.complete) {
+      batch.put(kKnownName, bytes_of_known(known));
+    }
+    if (why.empty()) why = store_.write(batch, sync && is_last);
+    if (why.empty()) continue;
+    // This batch will be repeated, which costs less than writing its slots from memory.
+    unsynced_ = unsynced;
+    fail(why, frames, cuts.subspan(i == 0 ? 0 : i - 1), begin.offset);
+    return false;
   }
-  add(frames.substr(added), &batch);
-  add_clock(&batch);
-  if (known.complete > written_known_.complete) batch.put(kKnownName, bytes_of_known(known));
+  return true;
+}
+
+void WriteLog::write(uint64_t upto, const Known& known) {
   const StorageFsync fsync = config_.fsync.load(std::memory_order_relaxed);
   const bool sync = fsync == StorageFsync::kAlways;
   const int64_t began_us = idle_us();
-  std::string why = store_.write(batch, sync);
-  if (!why.empty()) return fail(why, writing_, writing_cuts_);
+  if (!write_batches(writing_, writing_cuts_, known, sync)) return;
   if (sync) sync_us_ += (idle_us() - began_us - sync_us_) / 8;
   batches_.fetch_add(1, std::memory_order_relaxed);
   if (sync) {
@@ -431,7 +446,7 @@ void WriteLog::sync_if_due() {
   int64_t now_ms = monotonic_us() / 1000;
   if (now_ms - last_sync_ms_ < kSyncEveryMs) return;
   last_sync_ms_ = now_ms;
-  if (std::string why = store_.sync(); !why.empty()) return fail(why, {});
+  if (std::string why = store_.sync(); !why.empty()) return fail(why);
   syncs_.fetch_add(1, std::memory_order_relaxed);
   is_unsynced_ = false;
   unsynced_ = {};

@@ -9,9 +9,11 @@
 //              `no` handed to the system. At `everysec` replies do not wait, but writers do when
 //              the disk is late: when the oldest unwritten frame has waited for a second.
 //
-// When the disk fails, commands that write are refused with the reason, and reads continue. The
-// slots of data that has not reached the disk, and of later changes by the ring or by expiry, are
-// remembered, and written again from memory when the disk recovers, which is tried twice a second.
+// When the disk fails, commands that write are refused with the reason, and reads continue. What it
+// has missed is kept, and written in order when it recovers, which is tried twice a second: so a
+// recovery that is interrupted leaves whole commands, too. The ring and expiry go on changing the
+// data. Of what is too much to keep, and of what the disk may have lost, only the slots are
+// remembered, and then written again from memory.
 // A failed sync is never simply repeated: RocksDB begins a new log.
 #pragma once
 
@@ -159,6 +161,9 @@ class WriteLog final : public FrameLog {
   void enqueue(std::span<const std::string_view> frames, std::optional<SlotIndex> replaced);
   void append_change(const RecordKey& key, std::string_view bytes, bool replaces);
   void write(uint64_t upto, const Known& known);
+  // One batch from cut to cut; the last one has `known`. False after it has called fail().
+  [[nodiscard]] bool write_batches(std::string_view frames, std::span<const Cut> cuts,
+                                   const Known& known, bool sync);
   void note_kept();
   void sync_if_due();
   // Turns a part of the queue into changes of records.
@@ -166,7 +171,12 @@ class WriteLog final : public FrameLog {
   void add_flushes(const FlushMap& more, RocksStore::Batch* batch);
   void add_horizon(Stamp horizon, RocksStore::Batch* batch);
   void add_clock(RocksStore::Batch* batch);
-  void fail(const std::string& reason, std::string_view unwritten, std::span<const Cut> cuts = {});
+  // The frames from the offset `from` on are not written; `cuts` are theirs.
+  void fail(const std::string& reason, std::string_view frames = {}, std::span<const Cut> cuts = {},
+            size_t from = 0);
+  // Whether further frames are kept while the disk fails. REQUIRES: mutex_ is locked, also for the next.
+  [[nodiscard]] bool keeps_missed();
+  void keep_missed(std::string_view frames, std::span<const Cut> cuts, size_t from);
   void mark_replaced(std::span<const Cut> cuts);
   void mark_dirty(std::string_view queue);
   void recover();
@@ -196,12 +206,15 @@ class WriteLog final : public FrameLog {
   bool looks_ = false;
   std::string reported_;       // By report_failure().
   bool hurries_ = false;       // Someone waits for the content of the queue.
-  bool is_restoring_ = false;  // Slots are being written again.
+  bool is_restoring_ = false;  // What was missed is being written.
   uint64_t appended_ = 0;
   size_t appends_ = 0;           // In the queue.
   size_t awaited_appends_ = 0;   // The thread waits for this many; 0: it does not.
   int64_t queued_since_us_ = 0;  // Of the first frame in the queue.
   std::vector<Cut> cuts_;
+  std::string missed_;  // The queue while the disk fails.
+  std::vector<Cut> missed_cuts_;
+  bool has_gap_ = false;  // Of some frames after those, only the slots are known.
   Slots dirty_;
   Known known_;
   std::string reason_;

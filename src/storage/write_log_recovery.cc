@@ -43,8 +43,20 @@ std::string add_paged(Replica& replica, SlotIndex slot, const NamedKey& key,
 
 }  // namespace
 
-void WriteLog::fail(const std::string& reason, std::string_view unwritten,
-                    std::span<const Cut> cuts) {
+bool WriteLog::keeps_missed() {
+  // At first there are the frames that were being written, and a full queue.
+  if (missed_.size() >= 2 * queue_bytes_max_) has_gap_ = true;
+  return !has_gap_;
+}
+
+void WriteLog::keep_missed(std::string_view frames, std::span<const Cut> cuts, size_t from) {
+  for (const Cut& cut : cuts)
+    missed_cuts_.push_back({missed_.size() + cut.offset - from, cut.replaced});
+  missed_.append(frames.substr(from));
+}
+
+void WriteLog::fail(const std::string& reason, std::string_view frames, std::span<const Cut> cuts,
+                    size_t from) {
   failures_.fetch_add(1, std::memory_order_relaxed);
   bool is_new = false;
   {
@@ -52,12 +64,17 @@ void WriteLog::fail(const std::string& reason, std::string_view unwritten,
     is_new = failing_since_ms_ == 0;
     if (is_new) failing_since_ms_ = unix_time_ms();
     failing_.store(true);
+    is_restoring_ = false;
     reason_ = reason;
-    mark_dirty(unwritten);
-    mark_replaced(cuts);
-    mark_dirty(queue_);
-    mark_replaced(std::exchange(cuts_, {}));
+    keep_missed(frames, cuts, from);
+    if (keeps_missed()) {
+      keep_missed(queue_, cuts_, 0);
+    } else {
+      mark_dirty(queue_);
+      mark_replaced(cuts_);
+    }
     queue_.clear();
+    cuts_.clear();
     queued_.store(0, std::memory_order_relaxed);
   }
   written_.notify_all();
@@ -81,7 +98,7 @@ bool WriteLog::are_dirty_slots_read() {
 }
 
 void WriteLog::recover() {
-  if (std::string why = store_.look(); !why.empty()) return fail(why, {});
+  if (std::string why = store_.look(); !why.empty()) return fail(why);
   bool forgets = false;
   const std::string failure = store_.resume(&forgets);
   if (forgets) {
@@ -89,35 +106,36 @@ void WriteLog::recover() {
     const std::lock_guard lock(mutex_);
     dirty_.add(unsynced_);
   }
-  if (!failure.empty()) return fail(failure, {});
+  if (!failure.empty()) return fail(failure);
+  std::string missed;
+  std::vector<Cut> cuts;
   Slots slots;
   Stamp horizon = 0;
   uint64_t upto = 0;
   {
-    // From here on frames are queued again: each is in the queue, or in the state of a slot.
+    // From here on frames are queued again: each is among the missed ones, in the queue, or in the
+    // state of a slot.
     std::lock_guard lock(mutex_);
     if (!are_dirty_slots_read()) return;
     failing_.store(false);
     is_restoring_ = true;
-    slots = std::exchange(dirty_, {});
+    missed.swap(missed_);
+    cuts.swap(missed_cuts_);
+    slots = dirty_;
     horizon = known_.horizon;
     upto = appended_;
   }
-  if (std::string why = write_dirty(slots, horizon); !why.empty()) {
-    {
-      std::lock_guard lock(mutex_);
-      dirty_.add(slots);
-      is_restoring_ = false;
-      failing_.store(true);
-    }
-    return fail(why, {});
-  }
+  if (!write_batches(missed, cuts, {written_known_.complete, horizon}, /*sync=*/false)) return;
+  // If those made the disk forget a tombstone that it had lost, the removed data is still there.
+  slots.erased |= unsynced_.erased;
+  if (std::string why = write_dirty(slots, horizon); !why.empty()) return fail(why);
   // Clients may write as soon as they hear that the disk works again.
   on_state_({});
   int64_t since_ms = 0;
   {
     std::lock_guard lock(mutex_);
-    is_restoring_ = false;
+    is_restoring_ = has_gap_ = false;
+    dirty_ = {};
     since_ms = failing_since_ms_.exchange(0);
     reason_.clear();
   }
@@ -125,6 +143,7 @@ void WriteLog::recover() {
   unsynced_ = {};
   log_.write(LogLevel::kNotice, "the disk takes writes again",
              {{"after_ms", std::to_string(unix_time_ms() - since_ms)},
+              {"bytes_missed", std::to_string(missed.size())},
               {"slots_written_anew", std::to_string(slots.changed.count())}});
   advance(upto);
   kept_.store(upto, std::memory_order_release);
