@@ -91,8 +91,8 @@ struct Session {
   bool awaits_disk = false;
   uint32_t disk_asks = 0;  // How often in a row that was so.
 
-  // The running command had to begin anew: what MONITOR and the statistics know of its last attempt,
-  // itself and, of a script, its first commands.
+  // The running command had to begin anew: what MONITOR and the statistics know of its last
+  // attempt, itself and, of a script, its first commands.
   uint32_t told_commands = 0;
 
   // Memory was over maxmemory when the last command began; set only while there is a limit.

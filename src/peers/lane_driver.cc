@@ -521,7 +521,7 @@ void LaneDriver::renew_figures() {
 }
 
 void LaneDriver::collect_some() {
-  // Data that the disk has missed is written again from memory, including tombstones.
+  // Data that the disk has missed may be written again from memory, including tombstones.
   Storage* storage = node_.server().storage();
   if (!view_ || (storage != nullptr && storage->log().is_failing())) return;
   collector_.look(node_.horizon(), unix_time_ms());

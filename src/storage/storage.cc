@@ -450,7 +450,7 @@ bool Storage::ends() const {
   return stopping_;
 }
 
-// Writes that a failing disk has missed are written again from memory, including tombstones:
+// Writes that a failing disk has missed may be written again from memory, including tombstones:
 // without them, deleted data would be back after a restart.
 void Storage::forget(Tombstones* tombstones) {
   if (log_->kept() < tombstones->position) return;

@@ -13,8 +13,8 @@
 // has missed is kept, and written in order when it recovers, which is tried twice a second: so a
 // recovery that is interrupted leaves whole commands, too. The ring and expiry go on changing the
 // data. Of what is too much to keep, and of what the disk may have lost, only the slots are
-// remembered, and then written again from memory.
-// A failed sync is never simply repeated: RocksDB begins a new log.
+// remembered, and then written again from memory. A failed sync is never simply repeated: RocksDB
+// begins a new log.
 #pragma once
 
 #include <atomic>
@@ -174,7 +174,7 @@ class WriteLog final : public FrameLog {
   // The frames from the offset `from` on are not written; `cuts` are theirs.
   void fail(const std::string& reason, std::string_view frames = {}, std::span<const Cut> cuts = {},
             size_t from = 0);
-  // Whether further frames are kept while the disk fails. REQUIRES: mutex_ is locked, also for the next.
+  // Whether further frames are kept while the disk fails. REQUIRES for both: mutex_ is locked.
   [[nodiscard]] bool keeps_missed();
   void keep_missed(std::string_view frames, std::span<const Cut> cuts, size_t from);
   void mark_replaced(std::span<const Cut> cuts);
