@@ -338,8 +338,7 @@ def one_disk_is_full():
 
 def more_is_missed_than_kept():
     """Other racks write on. The rest is written from memory, and a restart needs no repair."""
-    options = ["--storage-queue-limit=1mb"]
-    with ring("everysec", "dc_one", options) as three, three.client(three.nodes[0]) as client:
+    with ring("everysec", "dc_one") as three, three.client(three.nodes[0]) as client:
         full = three.nodes[1]
 
         def figure(name):
@@ -353,7 +352,7 @@ def more_is_missed_than_kept():
         client.pipeline([("DEL" if i % 2 else "LPOP", i) for i in range(1000)])
         three.await_settled()
         until(lambda: figure("storage_dirty_slots") > 900, "slots are remembered")
-        require(figure("storage_queue_bytes") < 3 << 20, "too much is kept")
+        require(figure("storage_queue_bytes") < 2 << 20, "too much is kept")
         limit_files(full, resource.RLIM_INFINITY)
         until(lambda: figure("storage_failing_since") == 0, "it recovers")
         three.kill(full)

@@ -214,6 +214,7 @@ class WriteLog final : public FrameLog {
   std::vector<Cut> cuts_;
   std::string missed_;  // The queue while the disk fails.
   std::vector<Cut> missed_cuts_;
+  size_t missed_bytes_max_ = 0;
   bool has_gap_ = false;  // Of some frames after those, only the slots are known.
   Slots dirty_;
   Known known_;

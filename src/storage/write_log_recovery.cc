@@ -17,6 +17,9 @@ namespace {
 
 // Slots that are written again from memory go out in batches of about this size.
 constexpr size_t kBatchBytes = size_t{4} << 20;
+// Kept of what comes after a failure: enough for commands that were running. All that other nodes
+// write meanwhile could need far more room on a full disk than the state that results from it.
+constexpr size_t kLaterBytesMax = size_t{1} << 20;
 
 // A paged value may have changed since the disk failed. Its slot is locked for one part at a time;
 // writes in between are in the queue. Returns why a page cannot be read.
@@ -44,8 +47,7 @@ std::string add_paged(Replica& replica, SlotIndex slot, const NamedKey& key,
 }  // namespace
 
 bool WriteLog::keeps_missed() {
-  // At first there are the frames that were being written, and a full queue.
-  if (missed_.size() >= 2 * queue_bytes_max_) has_gap_ = true;
+  if (missed_.size() >= missed_bytes_max_) has_gap_ = true;
   return !has_gap_;
 }
 
@@ -62,7 +64,10 @@ void WriteLog::fail(const std::string& reason, std::string_view frames, std::spa
   {
     std::lock_guard lock(mutex_);
     is_new = failing_since_ms_ == 0;
-    if (is_new) failing_since_ms_ = unix_time_ms();
+    if (is_new) {
+      failing_since_ms_ = unix_time_ms();
+      missed_bytes_max_ = frames.size() - from + queue_.size() + kLaterBytesMax;
+    }
     failing_.store(true);
     is_restoring_ = false;
     reason_ = reason;
