@@ -340,27 +340,22 @@ def more_is_missed_than_kept():
     """Other racks write on. The rest is written from memory, and a restart needs no repair."""
     with ring("everysec", "dc_one") as three, three.client(three.nodes[0]) as client:
         full = three.nodes[1]
-
-        def figure(name):
-            with three.client(full) as asking:
-                return int(resp_client.info(asking, "everything")[name])
-
         limit_files(full, 1)
         client.must("SET", "first", 1)
-        until(lambda: figure("storage_failing_since") != 0, "it fails")
+        until(lambda: three.figure(full, "storage_failing_since") != 0, "it fails")
         client.pipeline([("RPUSH", i % 1000, "%1000d" % i) for i in range(5000)])
         client.pipeline([("DEL" if i % 2 else "LPOP", i) for i in range(1000)])
         three.await_settled()
-        until(lambda: figure("storage_dirty_slots") > 900, "slots are remembered")
-        require(figure("storage_queue_bytes") < 2 << 20, "too much is kept")
+        until(lambda: three.figure(full, "storage_dirty_slots") > 900, "slots are remembered")
+        require(three.figure(full, "storage_queue_bytes") < 2 << 20, "too much is kept")
         limit_files(full, resource.RLIM_INFINITY)
-        until(lambda: figure("storage_failing_since") == 0, "it recovers")
+        until(lambda: three.figure(full, "storage_failing_since") == 0, "it recovers")
         three.kill(full)
         three.start(full)
         three.await_normal(three.nodes)
         with three.client(full) as reader:
             same(reader.pipeline([("LLEN", i) for i in range(1000)]), [4, 0] * 500)
-        same(figure("ring_repair_keys"), 0)
+        same(three.figure(full, "ring_repair_keys"), 0)
 
 
 def two_disks_are_full(fsync):

@@ -63,32 +63,23 @@ TEST_CASE("what differs of a large key costs as much as has changed") {
   CHECK(tell(one, other, "h", &place) < 100);
 }
 
-TEST_CASE("so does what differs of a small key with many tombstones") {
-  ReplicaNode one(1);
-  ReplicaNode other(2);
-  for (int i = 0; i < 500; ++i) {
-    for (const char* line : {"SADD s m", "SREM s m"}) (void)one(line + std::to_string(i));
+TEST_CASE("so does what differs of a small key with many tombstones, or counters of what is gone") {
+  for (const auto& each : {std::pair("SADD k ", "SREM k "), {"ZINCRBY k 1 ", "ZREM k "}}) {
+    const std::string put = each.first;
+    const std::string remove = each.second;
+    CAPTURE(put);
+    ReplicaNode one(1);
+    ReplicaNode other(2);
+    for (int i = 0; i < 500; ++i) {
+      for (const std::string& line : {put, remove}) (void)one(line + "m" + std::to_string(i));
+    }
+    (void)one.version("k");
+    HistoryPlace place;
+    CHECK(tell(one, other, "k", &place) > 3000);
+    (void)one(put + "new");
+    CHECK(tell(one, other, "k", &place) < 300);
+    CHECK(one.version("k") == other.version("k"));
   }
-  (void)one.version("s");
-  HistoryPlace place;
-  CHECK(tell(one, other, "s", &place) > 3000);
-  (void)one("SADD s new");
-  CHECK(tell(one, other, "s", &place) < 300);
-  CHECK(one.version("s") == other.version("s"));
-}
-
-TEST_CASE("and of one with many counters of removed members") {
-  ReplicaNode one(1);
-  ReplicaNode other(2);
-  for (int i = 0; i < 500; ++i) {
-    for (const char* line : {"ZINCRBY z 1 m", "ZREM z m"}) (void)one(line + std::to_string(i));
-  }
-  (void)one.version("z");
-  HistoryPlace place;
-  CHECK(tell(one, other, "z", &place) > 3000);
-  (void)one("ZINCRBY z 1 new");
-  CHECK(tell(one, other, "z", &place) < 300);
-  CHECK(one.version("z") == other.version("z"));
 }
 
 TEST_CASE("many such keys leave room for the histories of large ones, and all room is bounded") {

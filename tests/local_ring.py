@@ -234,6 +234,11 @@ class Ring:
             text = client.must("RING", "OWNERS", key).decode()
         return [node for node in self.nodes if ":%d" % self.peer_port(first, node) in text]
 
+    def figure(self, node, name):
+        """A number of the node's INFO."""
+        with self.client(node) as client:
+            return int(resp_client.info(client)[name])
+
     def keys_of(self, node, count):
         """The first of the keys k0, k1, ... that the node owns."""
         names = ("k%d" % i for i in range(10 * count + 50))

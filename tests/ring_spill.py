@@ -53,8 +53,7 @@ class ColdRing(DiskRing):
         return super().await_normal(nodes)
 
     def cold_keys(self, node):
-        with self.client(node) as client:
-            return int(resp_client.info(client, "persistence")["storage_cold_keys"])
+        return self.figure(node, "storage_cold_keys")
 
     def send_to_disk(self, node, count):
         """Moves all values of the node, which are so many."""
@@ -63,13 +62,8 @@ class ColdRing(DiskRing):
             self.await_true("the values have left", lambda: self.cold_keys(node) == count)
             client.must("CONFIG", "SET", "maxmemory", MEMORY)
 
-    def values_read(self, node):
-        with self.client(node) as client:
-            return int(resp_client.info(client, "persistence")["storage_values_read"])
-
     def used(self, node):
-        with self.client(node) as client:
-            return int(resp_client.info(client, "memory")["used_memory"])
+        return self.figure(node, "used_memory")
 
 
 def set_level(client, level):
@@ -339,7 +333,7 @@ class RingSpillTest(unittest.TestCase):
                 client.must("WATCH", key)
                 self.assertEqual(execute(), [-1])
                 time.sleep(0.2)  # INFO is a tenth of a second old.
-                self.assertEqual(ring.values_read(owner), 0)
+                self.assertEqual(ring.figure(owner, "storage_values_read"), 0)
                 client.must("WATCH", key)
                 other.must("APPEND", key, "!")
                 self.assertIsNone(execute())
