@@ -67,11 +67,11 @@ void ColdGate::ask(Context& context, SlotIndex slot, std::string_view name, int 
   if (context.failed) return;
   const std::string failure = cold_.take_failure(slot, db, name);
   if (!failure.empty()) return refuse(context, std::string(kNotRead) + failure);
-  if (!session.awaits_disk && session.disk_asks >= kAsksMax) {
+  if (!session.awaits_disk && session.attempts.disk_asks >= kAsksMax) {
     return refuse(context, "OOM the values of this command's keys do not fit into memory together");
   }
   bool is_new = cold_.want(slot, db, name);
-  if (is_new && !session.awaits_disk) ++session.disk_asks;
+  if (is_new && !session.awaits_disk) ++session.attempts.disk_asks;
   session.awaits_disk = true;
 }
 
@@ -131,13 +131,13 @@ bool ColdGate::holds_command(Context& context, int db, bool awaits_pages) {
       holds = true;
     } else if (awaits_pages) {
       const Reach reach = reach_of(context, index, cold);
-      const bool is_chasing = context.session.disk_asks >= kPageAsksMax &&
+      const bool is_chasing = context.session.attempts.disk_asks >= kPageAsksMax &&
                               cold->type() == Type::kList && !reach.is_all() &&
                               reach.missing() <= kReadLockedMax;
       holds |= is_chasing ? !read_pages_of(context, index, db) : holds_pages(context, reach);
     }
   });
-  if (context.session.disk_asks > 1) [[unlikely]]
+  if (context.session.attempts.disk_asks > 1) [[unlikely]]
     keep_values(context, db);
   return holds;
 }

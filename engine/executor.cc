@@ -176,8 +176,7 @@ void Executor::run(Session& session, Args args, Reply& reply, int64_t now_ms,
   }
   if (refuse(session, spec, args, reply)) [[unlikely]] {
     stats().errors.add();
-    session.told_commands = 0;
-    session.disk_asks = 0;
+    session.attempts = {};
     if (session.in_multi) session.multi_failed = true;
     if (spec != nullptr && spec->name == "EXEC") end_multi(session);
     return;
@@ -201,8 +200,7 @@ void Executor::run(Session& session, Args args, Reply& reply, int64_t now_ms,
   }
   call(context);
   if (!session.awaits_disk) [[likely]] {
-    session.told_commands = 0;
-    session.disk_asks = 0;
+    session.attempts = {};
   } else {
     stats().commands.add(-1);
     if (session.tracks_keys) keyspace_.tracker()->note_postponed(session);
@@ -356,9 +354,11 @@ void Executor::run_locked(Context& context) {
   if (lacks_values(context, locks)) [[unlikely]] {
     locks.unlock(keyspace_);
   } else {
-    if (context.session.told_commands == 0) announce(context);
+    uint32_t& told = context.session.attempts.told_commands;
+    if (told == 0) announce(context);
     context.locks = &locks;
     run_body(context);
+    if (context.session.awaits_disk) told = std::max(told, 1U);
     finish(context, locks);
   }
   locks.give_back();

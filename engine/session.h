@@ -49,6 +49,13 @@ enum class ScriptReach : uint8_t {
   kNone,
 };
 
+// What is known of the earlier attempts of a command that had to begin anew.
+struct Attempts {
+  uint32_t disk_asks = 0;  // So many of them have ended with a request to the disk.
+  // MONITOR and the statistics know of so many commands: itself and, of a script, its first ones.
+  uint32_t told_commands = 0;
+};
+
 struct Session {
   uint64_t id = 0;
   int db = 0;  // As the client numbers it.
@@ -89,11 +96,7 @@ struct Session {
 
   // The last command did not run: values of its keys are being read from disk (cold_gate.h).
   bool awaits_disk = false;
-  uint32_t disk_asks = 0;  // How often in a row that was so.
-
-  // The running command had to begin anew: what MONITOR and the statistics know of its last
-  // attempt, itself and, of a script, its first commands.
-  uint32_t told_commands = 0;
+  Attempts attempts;
 
   // Memory was over maxmemory when the last command began; set only while there is a limit.
   bool lacks_memory = false;

@@ -28,7 +28,7 @@ class RecentRates {
   // Every 100 ms.
   void add(const Totals& totals) {
     const std::lock_guard lock(mutex_);
-    // CONFIG RESETSTAT has set them back.
+    // The last sample was taken while CONFIG RESETSTAT set them back, after clear().
     if (!samples_.empty() && is_below(totals, samples_.back())) samples_.clear();
     samples_.push_back(totals);
     if (samples_.size() > kSamples) samples_.pop_front();

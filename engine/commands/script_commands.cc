@@ -60,7 +60,7 @@ class KeyCommands : public ScriptCommands {
         run_(run),
         script_(script),
         is_readonly_(is_readonly),
-        told_(std::exchange(context.session.told_commands, 0)) {
+        told_(std::exchange(context.session.attempts.told_commands, 0)) {
     for (std::string_view key : keys) tokens_.push_back(context.keyspace.hash(key).token);
     std::sort(tokens_.begin(), tokens_.end());
   }
@@ -88,7 +88,7 @@ class KeyCommands : public ScriptCommands {
   }
 
   // To be called when the script has to begin anew: its next run does not tell of these again.
-  void keep_told() const { context_.session.told_commands = std::max(told_, ran_ + 1); }
+  void keep_told() const { context_.session.attempts.told_commands = std::max(told_, ran_ + 1); }
 
   // To be called when the script has ended.
   void note_keys() const {
@@ -196,7 +196,7 @@ class KeyCommands : public ScriptCommands {
     Session& session = context_.session;
     // A script that goes from page to page would begin anew for each.
     constexpr uint32_t kRestartsMax = 4;
-    const bool awaits_pages = may_begin_anew() && session.disk_asks < kRestartsMax;
+    const bool awaits_pages = may_begin_anew() && session.attempts.disk_asks < kRestartsMax;
     if (!context_.executor.lacks_values_inside(context_, spec, args, reply, awaits_pages))
       return false;
     if (session.awaits_disk && !may_begin_anew()) {

@@ -231,7 +231,6 @@ bool lacks_values(Context& c, std::span<Pattern> patterns, std::span<const Row> 
     c.session.awaits_disk = false;
     c.error("ERR SORT in a transaction needs values that are on disk: read them first");
   }
-  if (c.session.awaits_disk) c.session.told_commands = 1;
   return lacks;
 }
 

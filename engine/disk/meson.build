@@ -1,5 +1,6 @@
 engine_sources += files(
   'cold_value.cc',
+  'disk_trial.cc',
   'log_damage.cc',
   'record.cc',
   'rocks_journal.cc',

@@ -187,7 +187,7 @@ bool RemoteRuns::has_to_wait(const Job& job) const {
   if (is_out_of_time()) return true;
   const Spill* spill = node_.server().spill();
   // What it has waited for may be what fills memory: see Spill::holds_back().
-  const bool needs_room = job.needs_memory && job.progress.disk_asks == 0;
+  const bool needs_room = job.needs_memory && job.progress.attempts.disk_asks == 0;
   if (needs_room && spill != nullptr && spill->is_over()) return true;
   Storage* storage = node_.server().storage();
   if (job.run.write && storage != nullptr && storage->log().is_full()) return true;
@@ -217,8 +217,7 @@ void RemoteRuns::try_current(bool is_late) {
   Client& session = *session_;
   if (job.run.keeps_frames) WrittenFrames::keep_apart();
   const uint64_t position = WriteLog::position_of_thread();
-  session.disk_asks = job.progress.disk_asks;
-  session.told_commands = job.progress.told_commands;
+  session.attempts = job.progress.attempts;
   Attempt attempt;
   attempt.is_late = is_late;
   Progress& made = attempt.progress;
@@ -238,8 +237,7 @@ void RemoteRuns::try_current(bool is_late) {
   session.shrink_buffers();
   made.frames = WrittenFrames::take();
   made.is_logged = position != WriteLog::position_of_thread();
-  made.disk_asks = session.disk_asks;
-  made.told_commands = session.told_commands;
+  made.attempts = session.attempts;
   if (attempt.ran == Ran::kAwaitsDisk) made.awaited = Spill::wanted_by_thread();
   if (!attempt.has_loop) [[unlikely]] {
     thread_.leave_loop([this, &job, attempt = std::move(attempt)]() mutable {
@@ -340,7 +338,7 @@ void RemoteRuns::run_requests(Client& session, const SessionFacts& facts, const 
   const Outbox::Run& run = job.run;
   // Read now, since the job may be away later.
   const size_t earlier_bytes = job.progress.replies.size();
-  const uint32_t disk_asks = job.progress.disk_asks;
+  const Attempts attempts = job.progress.attempts;
   prepare(session, facts, run);
   if (!facts.watched.empty() && !watches_hold(session, facts, attempt)) {
     executor.end_multi(session);
@@ -366,7 +364,7 @@ void RemoteRuns::run_requests(Client& session, const SessionFacts& facts, const 
     if (facts.is_transaction) {
       session.out.clear();
       // They are those of its EXEC, and each command before that would reset them.
-      session.disk_asks = disk_asks;
+      session.attempts = attempts;
     }
     if (parser.parse(requests, limits) != RequestParser::Status::kRequest) {
       session.reply.error("ERR the forwarded request cannot be read");

@@ -87,9 +87,7 @@ class RemoteRuns {
     std::vector<Frame> frames;
     bool is_logged = false;  // They have written to the log.
     Stamp before = 0;        // All their writes have later stamps; 0: they have no frames.
-    // As in Session, for the command that waits.
-    uint32_t disk_asks = 0;
-    uint32_t told_commands = 0;
+    Attempts attempts;       // Of the command that waits.
     AwaitedValue awaited;
   };
   // One go at a run. It belongs to the thread that runs the commands.

@@ -32,9 +32,6 @@ constexpr auto kAttempt = std::chrono::milliseconds(500);
 constexpr auto kGather = std::chrono::milliseconds(100);
 // At most this much gathers.
 constexpr size_t kGatherBytes = size_t{8} << 20;
-// What has gathered is written in batches of about this size. Each is copied several times, which
-// is much cheaper while it fits the processor's cache.
-constexpr size_t kBatchBytes = size_t{128} << 10;
 
 thread_local uint64_t thread_position = 0;
 
@@ -144,28 +141,18 @@ void WriteLog::enqueue(std::span<const std::string_view> frames,
       queued_since_us_ = monotonic_us();
       if (oldest_us_.load() == 0) oldest_us_.store(queued_since_us_);
     }
-    const bool is_failing = failing_.load(std::memory_order_relaxed);
-    const bool is_kept = !is_failing || keeps_missed();
-    std::string& queue = is_failing ? missed_ : queue_;
-    std::vector<Cut>& cuts = is_failing ? missed_cuts_ : cuts_;
-    const size_t uncut = queue.size() - (cuts.empty() ? 0 : cuts.back().offset);
-    if (!is_kept) {
-      if (replaced) dirty_.add(*replaced, true);
-    } else if (replaced || uncut >= kBatchBytes) {
-      cuts.push_back({queue.size(), replaced});
+    if (!failing_.load(std::memory_order_relaxed)) {
+      queue_.append(frames, replaced);
+    } else if (keeps_missed()) {
+      missed_.append(frames, replaced);
+    } else {
+      for (std::string_view frame : frames) mark_dirty({frame, replaced});
     }
-    for (std::string_view frame : frames) {
-      appended_ += frame.size();
-      if (is_kept) {
-        queue.append(frame);
-      } else {
-        mark_dirty(frame);
-      }
-    }
+    for (std::string_view frame : frames) appended_ += frame.size();
     thread_position = appended_;
-    queued_.store(queue_.size(), std::memory_order_relaxed);
+    queued_.store(queue_.byte_count(), std::memory_order_relaxed);
     wake = ++appends_ == awaited_appends_;
-    if (is_waiting_ || (is_gathering_ && queue_.size() >= gather_bytes_)) {
+    if (is_waiting_ || (is_gathering_ && queue_.byte_count() >= gather_bytes_)) {
       wake = true;
       is_waiting_ = is_gathering_ = false;
     }
@@ -243,7 +230,7 @@ bool WriteLog::drain(int64_t timeout_ms, uint64_t position) {
 
 WriteLog::Figures WriteLog::figures() const {
   std::lock_guard lock(mutex_);
-  return {.queue_bytes = queue_.size() + missed_.size(),
+  return {.queue_bytes = queue_.byte_count() + missed_.byte_count(),
           .appended_bytes = appended_,
           .batches = batches_.load(),
           .syncs = syncs_.load(),
@@ -260,7 +247,7 @@ bool WriteLog::wait(std::unique_lock<std::mutex>& lock) {
   bool is_asked_for = replies_wait() && !failing;
   bool is_idle = queue_.empty() && !is_unsynced_ && !failing;
   bool gathers = queue_.empty() || !(is_asked_for || hurries_);
-  if (!stopping_ && queue_.size() < gather_bytes_ && gathers) {
+  if (!stopping_ && queue_.byte_count() < gather_bytes_ && gathers) {
     bool wakes = is_idle || is_asked_for;
     is_waiting_ = wakes;
     is_gathering_ = true;
@@ -318,9 +305,7 @@ void WriteLog::run() {
       await_group(lock);
       looks = std::exchange(looks_, false);
       failure.swap(reported_);
-      writing_.clear();
-      writing_.swap(queue_);
-      writing_cuts_ = std::exchange(cuts_, {});
+      std::swap(writing_, queue_);
       known = known_;
       hurries_ = false;
       writing_appends_ = std::exchange(appends_, 0);
@@ -334,25 +319,25 @@ void WriteLog::run() {
     if (failing_.load()) {
       recover();
     } else if (!failure.empty()) {
-      fail(failure, writing_, writing_cuts_);
+      fail(failure, writing_);
     } else {
       int64_t untold_ms = stamp_ms(known.complete) - stamp_ms(written_known_.complete);
       bool tells = looks && untold_ms >= kTellEveryMs;
-      if (!writing_.empty() || !writing_cuts_.empty() || tells) write(upto, known);
+      if (!writing_.empty() || tells) write(upto, known);
     }
     sync_if_due();
     note_written();
-    // The two buffers are swapped; neither keeps excessive memory.
-    if (writing_.capacity() > queue_bytes_max_) std::string().swap(writing_);
+    writing_.clear(queue_bytes_max_);
   }
   if (failing_.load()) recover();
   if (is_unsynced_ && !failing_.load()) {
     if (std::string why = store_.sync(); !why.empty()) fail(why);
   }
   if (failing_.load()) {
-    log_.write(LogLevel::kWarning, "the disk still fails: the writes that it has missed are lost",
-               {{"bytes", std::to_string(figures().queue_bytes)},
-                {"slots", std::to_string(figures().dirty_slots)}});
+    const Figures left = figures();
+    log_.write(
+        LogLevel::kWarning, "the disk still fails: the writes that it has missed are lost",
+        {{"bytes", std::to_string(left.queue_bytes)}, {"slots", std::to_string(left.dirty_slots)}});
   }
 }
 
@@ -372,22 +357,22 @@ void WriteLog::note_written() {
   if (was_late) on_progress_();
 }
 
-bool WriteLog::write_batches(std::string_view frames, std::span<const Cut> cuts, const Known& known,
-                             bool sync) {
+bool WriteLog::write_batches(const FrameQueue& queue, const Known& known, bool sync) {
   RocksStore::Batch batch;
   add_horizon(known.horizon, &batch);
-  for (size_t i = 0; i <= cuts.size(); ++i) {
-    const Cut begin = i == 0 ? Cut{} : cuts[i - 1];
-    const bool is_last = i == cuts.size();
+  const size_t count = std::max<size_t>(queue.batch_count(), 1);
+  for (size_t i = 0; i < count; ++i) {
+    const FrameQueue::Batch next = queue.empty() ? FrameQueue::Batch{} : queue.batch(i);
+    const bool is_last = i + 1 == count;
     const Slots unsynced = unsynced_;
     std::string why;
-    if (begin.replaced) {
-      unsynced_.add(*begin.replaced, true);
-      why = store_.read_slot(*begin.replaced, [&](int db, std::string_view name, std::string_view) {
-        batch.erase({*begin.replaced, db, name});
+    if (next.replaced) {
+      unsynced_.add(*next.replaced, true);
+      why = store_.read_slot(*next.replaced, [&](int db, std::string_view name, std::string_view) {
+        batch.erase({*next.replaced, db, name});
       });
     }
-    add(frames.substr(0, is_last ? frames.size() : cuts[i].offset).substr(begin.offset), &batch);
+    add(next.frames, &batch);
     add_clock(&batch);
     if (is_last && known.complete > written_known_.complete) {
       batch.put(kKnownName, bytes_of_known(known));
@@ -396,7 +381,7 @@ bool WriteLog::write_batches(std::string_view frames, std::span<const Cut> cuts,
     if (why.empty()) continue;
     // This batch will be repeated, which costs less than writing its slots from memory.
     unsynced_ = unsynced;
-    fail(why, frames, cuts.subspan(i == 0 ? 0 : i - 1), begin.offset);
+    fail(why, queue, i);
     return false;
   }
   return true;
@@ -406,7 +391,7 @@ void WriteLog::write(uint64_t upto, const Known& known) {
   const StorageFsync fsync = config_.fsync.load(std::memory_order_relaxed);
   const bool sync = fsync == StorageFsync::kAlways;
   const int64_t began_us = idle_us();
-  if (!write_batches(writing_, writing_cuts_, known, sync)) return;
+  if (!write_batches(writing_, known, sync)) return;
   if (sync) sync_us_ += (idle_us() - began_us - sync_us_) / 8;
   batches_.fetch_add(1, std::memory_order_relaxed);
   if (sync) {
@@ -457,7 +442,7 @@ void WriteLog::sync_if_due() {
 
 void WriteLog::add(std::string_view queue, RocksStore::Batch* batch) {
   // Each frame comes with its key once more.
-  batch->reserve(queue.size() + std::min(queue.size(), kBatchBytes));
+  batch->reserve(queue.size() + std::min(queue.size(), FrameQueue::kBatchBytes));
   FrameWriter alone;
   auto add_delta = [&](const Delta& delta, std::string_view frame, bool is_only) {
     if (is_flush(delta)) {
@@ -499,22 +484,13 @@ void WriteLog::add_clock(RocksStore::Batch* batch) {
   batch->put(kClockName, bytes_of(replica_.clock().last()));
 }
 
-// --- What a failing disk misses -----------------------------------------------------------------
-
-// REQUIRES: mutex_ is locked.
-void WriteLog::mark_replaced(std::span<const Cut> cuts) {
-  for (const Cut& cut : cuts) {
-    if (cut.replaced) dirty_.add(*cut.replaced, true);
-  }
-}
-
-// REQUIRES: mutex_ is locked.
-void WriteLog::mark_dirty(std::string_view queue) {
+void WriteLog::mark_dirty(const FrameQueue::Batch& batch) {
+  if (batch.replaced) dirty_.add(*batch.replaced, true);
   auto mark_delta = [this](const Delta& delta, std::string_view, bool) {
     // All flushes are written again in any case.
     if (!is_flush(delta)) dirty_.add(replica_.keyspace().hash(delta.key).slot(), false);
   };
-  for_each_queued(queue, mark_delta,
+  for_each_queued(batch.frames, mark_delta,
                   [this](const RecordKey& key, const Change&) { dirty_.add(key.slot, true); });
 }
 

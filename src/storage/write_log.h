@@ -28,12 +28,12 @@
 #include <string>
 #include <string_view>
 #include <thread>
-#include <vector>
 
 #include "engine/disk/rocks_store.h"
 #include "engine/replica/replica.h"
 #include "src/config/config.h"
 #include "src/log.h"
+#include "src/storage/frame_queue.h"
 
 namespace dyno {
 
@@ -136,12 +136,6 @@ class WriteLog final : public FrameLog {
   // for them for a fraction of a sync's time; otherwise half of them would always be one sync
   // behind.
   void await_group(std::unique_lock<std::mutex>& lock);
-  // Where in the queue a batch ends: because it is large enough, or because a slot is replaced,
-  // whose frames before that are erased.
-  struct Cut {
-    size_t offset = 0;
-    std::optional<SlotIndex> replaced;
-  };
 
   // Slots whose keys the disk may not have as they are in memory.
   struct Slots {
@@ -161,9 +155,8 @@ class WriteLog final : public FrameLog {
   void enqueue(std::span<const std::string_view> frames, std::optional<SlotIndex> replaced);
   void append_change(const RecordKey& key, std::string_view bytes, bool replaces);
   void write(uint64_t upto, const Known& known);
-  // One batch from cut to cut; the last one has `known`. False after it has called fail().
-  [[nodiscard]] bool write_batches(std::string_view frames, std::span<const Cut> cuts,
-                                   const Known& known, bool sync);
+  // The last batch has `known`. False after it has called fail().
+  [[nodiscard]] bool write_batches(const FrameQueue& queue, const Known& known, bool sync);
   void note_kept();
   void sync_if_due();
   // Turns a part of the queue into changes of records.
@@ -171,14 +164,11 @@ class WriteLog final : public FrameLog {
   void add_flushes(const FlushMap& more, RocksStore::Batch* batch);
   void add_horizon(Stamp horizon, RocksStore::Batch* batch);
   void add_clock(RocksStore::Batch* batch);
-  // The frames from the offset `from` on are not written; `cuts` are theirs.
-  void fail(const std::string& reason, std::string_view frames = {}, std::span<const Cut> cuts = {},
-            size_t from = 0);
+  // The batches of `unwritten` from `first` on are not written.
+  void fail(const std::string& reason, const FrameQueue& unwritten = {}, size_t first = 0);
   // Whether further frames are kept while the disk fails. REQUIRES for both: mutex_ is locked.
   [[nodiscard]] bool keeps_missed();
-  void keep_missed(std::string_view frames, std::span<const Cut> cuts, size_t from);
-  void mark_replaced(std::span<const Cut> cuts);
-  void mark_dirty(std::string_view queue);
+  void mark_dirty(const FrameQueue::Batch& batch);
   void recover();
   [[nodiscard]] bool are_dirty_slots_read();
   [[nodiscard]] std::string write_dirty(const Slots& slots, Stamp horizon);
@@ -199,7 +189,7 @@ class WriteLog final : public FrameLog {
   mutable std::mutex mutex_;
   std::condition_variable wake_;
   std::condition_variable written_;
-  std::string queue_;          // Guarded by mutex_, as is what follows.
+  FrameQueue queue_;           // Guarded by mutex_, as is what follows.
   bool is_waiting_ = false;    // The thread waits for frames.
   bool is_gathering_ = false;  // The thread sleeps until there is enough to write.
   bool stopping_ = false;
@@ -211,9 +201,7 @@ class WriteLog final : public FrameLog {
   size_t appends_ = 0;           // In the queue.
   size_t awaited_appends_ = 0;   // The thread waits for this many; 0: it does not.
   int64_t queued_since_us_ = 0;  // Of the first frame in the queue.
-  std::vector<Cut> cuts_;
-  std::string missed_;  // The queue while the disk fails.
-  std::vector<Cut> missed_cuts_;
+  FrameQueue missed_;            // The queue while the disk fails.
   size_t missed_bytes_max_ = 0;
   bool has_gap_ = false;  // Of some frames after those, only the slots are known.
   Slots dirty_;
@@ -233,8 +221,7 @@ class WriteLog final : public FrameLog {
   std::atomic<Stamp> safe_known_{0};
   std::atomic<uint64_t> kept_{0};
   // Used by the writing thread only.
-  std::string writing_;
-  std::vector<Cut> writing_cuts_;
+  FrameQueue writing_;
   Known written_known_;
   Stamp safe_horizon_ = 0;
   bool is_unsynced_ = false;

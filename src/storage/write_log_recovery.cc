@@ -47,39 +47,30 @@ std::string add_paged(Replica& replica, SlotIndex slot, const NamedKey& key,
 }  // namespace
 
 bool WriteLog::keeps_missed() {
-  if (missed_.size() >= missed_bytes_max_) has_gap_ = true;
+  if (missed_.byte_count() >= missed_bytes_max_) has_gap_ = true;
   return !has_gap_;
 }
 
-void WriteLog::keep_missed(std::string_view frames, std::span<const Cut> cuts, size_t from) {
-  for (const Cut& cut : cuts)
-    missed_cuts_.push_back({missed_.size() + cut.offset - from, cut.replaced});
-  missed_.append(frames.substr(from));
-}
-
-void WriteLog::fail(const std::string& reason, std::string_view frames, std::span<const Cut> cuts,
-                    size_t from) {
+void WriteLog::fail(const std::string& reason, const FrameQueue& unwritten, size_t first) {
   failures_.fetch_add(1, std::memory_order_relaxed);
   bool is_new = false;
   {
     std::lock_guard lock(mutex_);
+    missed_.append(unwritten, first);
     is_new = failing_since_ms_ == 0;
     if (is_new) {
       failing_since_ms_ = unix_time_ms();
-      missed_bytes_max_ = frames.size() - from + queue_.size() + kLaterBytesMax;
+      missed_bytes_max_ = missed_.byte_count() + queue_.byte_count() + kLaterBytesMax;
     }
     failing_.store(true);
     is_restoring_ = false;
     reason_ = reason;
-    keep_missed(frames, cuts, from);
     if (keeps_missed()) {
-      keep_missed(queue_, cuts_, 0);
+      missed_.append(queue_);
     } else {
-      mark_dirty(queue_);
-      mark_replaced(cuts_);
+      for (size_t i = 0; i < queue_.batch_count(); ++i) mark_dirty(queue_.batch(i));
     }
-    queue_.clear();
-    cuts_.clear();
+    queue_.clear(queue_bytes_max_);
     queued_.store(0, std::memory_order_relaxed);
   }
   written_.notify_all();
@@ -112,8 +103,7 @@ void WriteLog::recover() {
     dirty_.add(unsynced_);
   }
   if (!failure.empty()) return fail(failure);
-  std::string missed;
-  std::vector<Cut> cuts;
+  FrameQueue missed;
   Slots slots;
   Stamp horizon = 0;
   uint64_t upto = 0;
@@ -124,13 +114,12 @@ void WriteLog::recover() {
     if (!are_dirty_slots_read()) return;
     failing_.store(false);
     is_restoring_ = true;
-    missed.swap(missed_);
-    cuts.swap(missed_cuts_);
+    std::swap(missed, missed_);
     slots = dirty_;
     horizon = known_.horizon;
     upto = appended_;
   }
-  if (!write_batches(missed, cuts, {written_known_.complete, horizon}, /*sync=*/false)) return;
+  if (!write_batches(missed, {written_known_.complete, horizon}, /*sync=*/false)) return;
   // If those made the disk forget a tombstone that it had lost, the removed data is still there.
   slots.erased |= unsynced_.erased;
   if (std::string why = write_dirty(slots, horizon); !why.empty()) return fail(why);
@@ -148,7 +137,7 @@ void WriteLog::recover() {
   unsynced_ = {};
   log_.write(LogLevel::kNotice, "the disk takes writes again",
              {{"after_ms", std::to_string(unix_time_ms() - since_ms)},
-              {"bytes_missed", std::to_string(missed.size())},
+              {"bytes_missed", std::to_string(missed.byte_count())},
               {"slots_written_anew", std::to_string(slots.changed.count())}});
   advance(upto);
   kept_.store(upto, std::memory_order_release);

@@ -17,9 +17,7 @@ simulator_sources = files(
   'world.cc',
   # From the server: the ring's access to the data, and requests as bytes.
   '../../src/peers/request_text.cc',
-  '../../src/peers/ring_store.cc',
-  '../../src/peers/ring_store_repair.cc',
-)
+) + ring_store_sources
 simulator = executable(
   'simulator',
   simulator_sources,

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Frames (delta.h) and changes (record.h) on their way to the disk, divided into batches. The disk
+// takes a batch whole or not at all, and what is appended in one call is in one batch. Not
+// thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "protocol/token.h"
+
+namespace dyno {
+
+class FrameQueue {
+ public:
+  // A batch ends when it has this size. Each is copied several times, which is much cheaper while
+  // it fits the processor's cache.
+  static constexpr size_t kBatchBytes = size_t{128} << 10;
+
+  struct Batch {
+    std::string_view frames;            // Valid until the queue changes.
+    std::optional<SlotIndex> replaced;  // All that the disk has of this slot is erased first.
+  };
+
+  void append(std::span<const std::string_view> frames, std::optional<SlotIndex> replaced) {
+    if (starts_.empty() || replaced || bytes_.size() - starts_.back().offset >= kBatchBytes) {
+      starts_.push_back({bytes_.size(), replaced});
+    }
+    for (std::string_view frame : frames) bytes_.append(frame);
+  }
+  // Appends the batches of another queue, from its batch `first` on.
+  void append(const FrameQueue& other, size_t first = 0) {
+    for (size_t i = first; i < other.batch_count(); ++i) {
+      const Batch next = other.batch(i);
+      append({&next.frames, 1}, next.replaced);
+    }
+  }
+  // Keeps the memory for the next frames, unless it is more than `kept_bytes_max`.
+  void clear(size_t kept_bytes_max) {
+    bytes_.clear();
+    starts_.clear();
+    if (bytes_.capacity() > kept_bytes_max) std::string().swap(bytes_);
+  }
+
+  // A queue without bytes is not empty if it replaces a slot.
+  [[nodiscard]] bool empty() const { return starts_.empty(); }
+  [[nodiscard]] size_t byte_count() const { return bytes_.size(); }
+  [[nodiscard]] size_t batch_count() const { return starts_.size(); }
+  [[nodiscard]] Batch batch(size_t index) const {
+    const Start& start = starts_[index];
+    const size_t end = index + 1 < starts_.size() ? starts_[index + 1].offset : bytes_.size();
+    return {std::string_view(bytes_).substr(start.offset, end - start.offset), start.replaced};
+  }
+
+ private:
+  struct Start {
+    size_t offset = 0;
+    std::optional<SlotIndex> replaced;
+  };
+
+  std::string bytes_;
+  std::vector<Start> starts_;
+};
+
+}  // namespace dyno
