@@ -93,6 +93,8 @@ def cases(long):
     yield "disk that hangs", durable_damage.hanging_disk
     yield "slow disk", durable_damage.slow_disk
     yield "snapshots", durable_snapshot.snapshots
+    yield "snapshots of an idle node", durable_snapshot.snapshot_of_an_idle_node
+    yield "snapshots on a full disk", durable_snapshot.snapshot_on_a_full_disk
     yield "kills at snapshots", durable_snapshot.kills_during_snapshots, 30 if long else 2
     yield "full disk at always", durable_snapshot.full_disk, "always"
     yield "full disk at everysec", durable_snapshot.full_disk, "everysec"

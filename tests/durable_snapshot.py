@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Snapshots while writing, and a disk that is full for a while."""
 
+import glob
 import os
 import random
 import re
@@ -48,6 +49,28 @@ def snapshots():
         node.start()
         with node.client() as client:
             same(client.must("LASTSAVE"), saved, "LASTSAVE after a restart")
+
+
+def snapshot_of_an_idle_node():
+    """The copy of a log in it was taken for the log itself: the next new log failed."""
+    with Node(fsync="everysec") as node, node.client() as client:
+        client.pipeline([("SET", i, os.urandom(1000)) for i in range(1000)])
+        files = os.path.join(node.path, "db", "*.sst")
+        node.await_true("it moves the log's data to a file", lambda: glob.glob(files))
+        time.sleep(0.3)
+        client.must("RING", "SNAPSHOT", "first")
+        same(client.call("RING", "SNAPSHOT", "second"), b"OK")
+
+
+def snapshot_on_a_full_disk():
+    """The node recovers although nobody writes."""
+    with Node(fsync="everysec") as node, node.client() as client:
+        client.pipeline([("SET", i, os.urandom(1000)) for i in range(200)])
+        time.sleep(2)  # The last sync would notice the failure.
+        limit_files(node, 2000)
+        require(isinstance(client.call("SAVE"), resp_client.Error), "it has saved")
+        limit_files(node, resource.RLIM_INFINITY)
+        node.await_true("it saves", lambda: client.call("SAVE") == b"OK")
 
 
 def kills_during_snapshots(cycles):

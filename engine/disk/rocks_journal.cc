@@ -208,9 +208,9 @@ std::string Journal::use_log(const std::function<rocksdb::Status()>& use) {
   return between_writes([&] { return log_failure_ = text(use()); });
 }
 
-bool Journal::is_broken() const {
+std::string Journal::log_failure() const {
   const std::lock_guard lock(logging_);
-  return !log_failure_.empty();
+  return log_failure_;
 }
 
 std::string Journal::seal(std::unique_lock<std::mutex>& lock) {

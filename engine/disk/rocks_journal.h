@@ -77,8 +77,8 @@ class Journal {
   // Returns when everything written before is settled, and in no log.
   [[nodiscard]] std::string settle();
   [[nodiscard]] std::string resume();
-  // RocksDB's log has failed: nothing helps but to reopen the database.
-  [[nodiscard]] bool is_broken() const;
+  // Why RocksDB's log is broken, if it is: nothing helps then but to reopen the database.
+  [[nodiscard]] std::string log_failure() const;
   // Runs something else that uses the log, unless that is broken. Writes wait meanwhile.
   [[nodiscard]] std::string between_writes(const std::function<std::string()>& run);
 

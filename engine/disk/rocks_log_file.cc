@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <filesystem>
 #include <string>
 #include <utility>
 
@@ -103,13 +104,14 @@ class LogFile final : public rocksdb::FSWritableFileOwnerWrapper {
 
 class LogFiles final : public rocksdb::FileSystemWrapper {
  public:
-  LogFiles(const std::shared_ptr<FileSystem>& files, std::atomic<bool>* sync_failed)
-      : FileSystemWrapper(files), sync_failed_(sync_failed) {}
+  LogFiles(const std::shared_ptr<FileSystem>& files, std::string folder,
+           std::atomic<bool>* sync_failed)
+      : FileSystemWrapper(files), folder_(std::move(folder)), sync_failed_(sync_failed) {}
 
   IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
                            std::unique_ptr<rocksdb::FSWritableFile>* file,
                            IODebugContext* context) override {
-    if (!path.ends_with(".log")) return target()->NewWritableFile(path, options, file, context);
+    if (!is_log(path)) return target()->NewWritableFile(path, options, file, context);
     IOStatus status = last_.empty() ? IOStatus::OK() : sync_file(*target(), last_);
     if (!status.ok()) sync_failed_->store(true);
     if (status.ok()) status = target()->NewWritableFile(path, options, file, context);
@@ -123,6 +125,14 @@ class LogFiles final : public rocksdb::FileSystemWrapper {
   const char* Name() const override { return "dyno.log_files"; }
 
  private:
+  // A snapshot has copies of logs, in a folder that is renamed afterwards.
+  [[nodiscard]] bool is_log(const std::filesystem::path& path) const {
+    std::error_code error;
+    return path.extension() == ".log" &&
+           std::filesystem::equivalent(path.parent_path(), folder_, error);
+  }
+
+  const std::string folder_;
   std::atomic<bool>* const sync_failed_;
   std::string last_;  // RocksDB begins one log at a time, and writes to none meanwhile.
 };
@@ -130,8 +140,9 @@ class LogFiles final : public rocksdb::FileSystemWrapper {
 }  // namespace
 
 std::shared_ptr<rocksdb::FileSystem> with_log_files(
-    const std::shared_ptr<rocksdb::FileSystem>& files, std::atomic<bool>* sync_failed) {
-  return std::make_shared<LogFiles>(files, sync_failed);
+    const std::shared_ptr<rocksdb::FileSystem>& files, const std::string& folder,
+    std::atomic<bool>* sync_failed) {
+  return std::make_shared<LogFiles>(files, folder, sync_failed);
 }
 
 IOStatus sync_file(rocksdb::FileSystem& files, const std::string& path) {

@@ -27,10 +27,11 @@ class IOStatus;
 
 namespace dyno {
 
-// The same files, but logs are written in that way. `sync_failed` is set whenever a sync of a log
-// fails, and must outlive the result.
+// The same files, but the logs in `folder` are written in that way. `sync_failed` is set whenever a
+// sync of one fails, and must outlive the result.
 [[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_log_files(
-    const std::shared_ptr<rocksdb::FileSystem>& files, std::atomic<bool>* sync_failed);
+    const std::shared_ptr<rocksdb::FileSystem>& files, const std::string& folder,
+    std::atomic<bool>* sync_failed);
 
 // Syncs a file that this process does not have open, and creates it if need be.
 [[nodiscard]] rocksdb::IOStatus sync_file(rocksdb::FileSystem& files, const std::string& path);

@@ -218,7 +218,7 @@ std::string RocksStore::open_files(bool salvages) {
   files->statistics = options.statistics;
   files->cache = options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>()->block_cache;
   const auto keeps_data = std::make_shared<KeepsData>(options_);
-  files->env = rocksdb::NewCompositeEnv(with_log_files(keeps_data, &sync_failed_));
+  files->env = rocksdb::NewCompositeEnv(with_log_files(keeps_data, options_.path, &sync_failed_));
   options.env = files->env.get();
   std::vector<rocksdb::ColumnFamilyDescriptor> families{
       {rocksdb::kDefaultColumnFamilyName, options}};
@@ -360,7 +360,7 @@ std::string RocksStore::resume_files(bool* forgets) {
       if (why.empty()) why = try_room(*files_->db->GetFileSystem(), options_.path, bytes);
       return why.empty() ? text(files_->db->Resume()) : why;
     }
-    if (files_ != nullptr && !files_->journal->is_broken() && files_->db->Resume().ok()) {
+    if (files_ != nullptr && files_->journal->log_failure().empty() && files_->db->Resume().ok()) {
       return files_->journal->resume();
     }
     // Other threads still read, so the files are not closed unless they can be reopened.
@@ -380,6 +380,11 @@ std::string RocksStore::look() const {
   std::error_code error;
   if (std::filesystem::exists(options_.path + "/CURRENT", error)) return {};
   return options_.path + " is gone";
+}
+
+std::string RocksStore::log_failure() const {
+  const std::shared_lock lock(mutex_);
+  return files_ == nullptr ? std::string(kIsShut) : files_->journal->log_failure();
 }
 
 std::string RocksStore::get(std::string_view name, std::string* bytes) {
@@ -469,7 +474,12 @@ std::string RocksStore::snapshot(const std::string& path) {
   rocksdb::Status status = rocksdb::Checkpoint::Create(files_->db.get(), &made);
   std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
   if (!status.ok()) return text(status);
-  return files_->journal->between_writes([&] { return text(checkpoint->CreateCheckpoint(path)); });
+  Journal& journal = *files_->journal;
+  std::string why =
+      journal.between_writes([&] { return text(checkpoint->CreateCheckpoint(path)); });
+  // If the failure has stopped the database, this shows it in log_failure().
+  if (!why.empty()) (void)journal.sync();
+  return why;
 }
 
 std::string RocksStore::compact() {

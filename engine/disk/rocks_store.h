@@ -124,6 +124,9 @@ class RocksStore {
   [[nodiscard]] std::string resume(bool* forgets);
   // Checks that the directory still exists: open files remain usable without it.
   [[nodiscard]] std::string look() const;
+  // Why a write, a sync or a snapshot has broken the log, if so: all of them fail until resume().
+  // REQUIRES: not a scratch store.
+  [[nodiscard]] std::string log_failure() const;
 
   // Reads one of the other records; `bytes` is empty if there is none.
   [[nodiscard]] std::string get(std::string_view name, std::string* bytes);

@@ -315,7 +315,7 @@ void WriteLog::run() {
     }
     // Clients that wait for room need not wait until all of this is written.
     if (had_no_room) on_progress_();
-    if (looks && failure.empty() && !failing_.load()) failure = store_.look();
+    if (looks && failure.empty() && !failing_.load()) failure = find_failure();
     if (failing_.load()) {
       recover();
     } else if (!failure.empty()) {

@@ -113,7 +113,7 @@ class WriteLog final : public FrameLog {
   // Waits until everything appended before, up to `position`, is with the system, but at most
   // `timeout_ms`, or until the disk begins to fail. Meanwhile the thread writes without gathering.
   [[nodiscard]] bool drain(int64_t timeout_ms, uint64_t position = UINT64_MAX);
-  // Makes the thread check that the directory still exists.
+  // Makes the thread check that the directory still exists, and that the store takes writes.
   void look();
   // For others who write to the store: after a failure it takes nothing until the log recovers.
   void report_failure(const std::string& reason);
@@ -164,6 +164,7 @@ class WriteLog final : public FrameLog {
   void add_flushes(const FlushMap& more, RocksStore::Batch* batch);
   void add_horizon(Stamp horizon, RocksStore::Batch* batch);
   void add_clock(RocksStore::Batch* batch);
+  [[nodiscard]] std::string find_failure() const;
   // The batches of `unwritten` from `first` on are not written.
   void fail(const std::string& reason, const FrameQueue& unwritten = {}, size_t first = 0);
   // Whether further frames are kept while the disk fails. REQUIRES for both: mutex_ is locked.

@@ -46,6 +46,12 @@ std::string add_paged(Replica& replica, SlotIndex slot, const NamedKey& key,
 
 }  // namespace
 
+// Without this, only the next write would notice what others have met.
+std::string WriteLog::find_failure() const {
+  const std::string why = store_.look();
+  return why.empty() ? store_.log_failure() : why;
+}
+
 bool WriteLog::keeps_missed() {
   if (missed_.byte_count() >= missed_bytes_max_) has_gap_ = true;
   return !has_gap_;
