@@ -76,6 +76,8 @@ class Keyspace {
 
   [[nodiscard]] Slot& slot(SlotIndex index) { return slots_[index]; }
   [[nodiscard]] const HashRule& hash_rule() const { return hash_rule_; }
+  // Then only database 0 may be used.
+  [[nodiscard]] bool is_redis_cluster() const { return hash_rule_.tokens == TokenHash::kCrc16; }
   [[nodiscard]] KeyHash hash(std::string_view key) const { return hash_key(key, hash_rule_); }
 
   // Databases: clients' numbers map to physical ones, so that SWAPDB is O(1). The mapping changes

@@ -50,6 +50,9 @@ struct Limits {
   Setting list_packed_size = -2;
   Setting hyperloglog_sparse_bytes = 3000;
 
+  // Databases that clients may name.
+  Setting databases = 16;
+
   // Largest string, in bytes.
   Setting bulk_bytes_max = 512 * 1024 * 1024;
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "engine/limits.h"
+#include "src/acl/acl.h"
 #include "src/commands/command_page.h"
 #include "src/config/config.h"
 #include "src/delta_dump.h"
@@ -38,6 +39,14 @@ void bound_clients_by_files(dyno::Config& config, dyno::ConfigTable& table) {
   });
 }
 
+// The rules in client.acl_file name commands, of which the configuration knows nothing.
+bool are_users_sound(dyno::Config& config, dyno::ConfigTable& table) {
+  const dyno::CommandTable commands = dyno::all_commands();
+  const std::optional<std::string> error = dyno::Acl(commands, config).start(table);
+  if (error) std::fprintf(stderr, "%s\n", error->c_str());
+  return !error;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -55,6 +64,7 @@ int main(int argc, char** argv) {
   for (char** entry = ::environ; *entry != nullptr; ++entry) environment.push_back(*entry);
   const dyno::ConfigTable::LoadResult loaded =
       table.load({argv + 1, static_cast<size_t>(argc - 1)}, environment);
+  if (loaded.is_checked && !are_users_sound(config, table)) return dyno::kExitBadConfig;
   std::fputs(loaded.out.c_str(), stdout);
   std::fputs(loaded.err.c_str(), stderr);
   if (!loaded.serve) return loaded.exit_code;

@@ -39,8 +39,6 @@
 namespace dyno {
 namespace {
 
-constexpr int kThreadsMax = 64;
-
 // The seed determines where keys lie, so an attacker who knows it can choose thousands of keys that
 // collide and are slow to find. A node that neither shares its data nor stores it for a later
 // process uses a secret seed.
@@ -143,9 +141,9 @@ int64_t Server::uncounted_memory_bytes() {
 
 int Server::thread_count() const {
   int configured = static_cast<int>(config_.server.threads.load());
-  if (configured > 0) return std::min(configured, kThreadsMax);
+  if (configured > 0) return configured;
   int cores = static_cast<int>(std::thread::hardware_concurrency());
-  return std::clamp(cores, 1, kThreadsMax);
+  return std::clamp(cores, 1, kNetworkThreadsMax);
 }
 
 // The configuration check has read these files before, but they may have changed since.
@@ -159,9 +157,10 @@ int Server::run() {
     log_.write(LogLevel::kWarning, "cannot start: " + *error);
     return kExitBadConfig;
   }
-  if (!config_.client.requirepass.empty() && !acl_->requires_password()) {
+  if (acl_->overrules_password()) {
     log_.write(LogLevel::kWarning,
-               "client.requirepass has no effect: client.acl_file gives the default user nopass");
+               "client.requirepass has no effect: client.acl_file gives the default user nopass, "
+               "or other passwords");
   }
   listener_ = std::make_unique<Listener>(*this);
   int count = thread_count();

@@ -9,6 +9,7 @@ import hashlib
 import os
 import shutil
 import socket
+import subprocess
 import tempfile
 import unittest
 
@@ -355,9 +356,20 @@ class AclTest(unittest.TestCase):
         self.client(server, "secret")
 
     def test_a_password_that_the_file_overrules_is_reported(self):
-        _, path = self.serve_users("user default on nopass ~* +@all\n")
-        server = self.serve({"client-acl-file": path, "client-requirepass": "secret"})
-        self.assertIn("client.requirepass has no effect", server.log())
+        for rule, is_overruled in (("nopass", True), (">old", True), (">secret", False)):
+            _, path = self.serve_users(f"user default on {rule} ~* +@all\n")
+            log = self.serve({"client-acl-file": path, "client-requirepass": "secret"}).log()
+            self.assertEqual("client.requirepass has no effect" in log, is_overruled, rule)
+
+    def test_the_check_of_the_configuration_reads_the_file(self):
+        _, path = self.serve_users("user x on +get\n")
+        check = [local_ring.SERVER[0], "--check-config", "--client-acl-file", path]
+        self.assertEqual(subprocess.run(check, capture_output=True, check=False).returncode, 0)
+        with open(path, "a", encoding="utf-8") as file:
+            file.write("user y on +bogus\n")
+        done = subprocess.run(check, capture_output=True, text=True, check=False)
+        self.assertEqual((done.returncode, done.stdout), (2, ""))
+        self.assertIn(path + ":2: ", done.stderr)
 
     def test_saving_keeps_a_symbolic_link(self):
         server, path = self.serve_users("")

@@ -123,6 +123,16 @@ TEST_CASE_FIXTURE(Keys, "COPY makes an independent value, also in another databa
   CHECK(run("COPY b c DB x") == "-ERR value is not an integer or out of range\r\n");
 }
 
+TEST_CASE_FIXTURE(Keys, "No key gets into a database that clients cannot select") {
+  Keys& run = *this;
+  client.limits().databases = 2;
+  run("SET a 1");
+  for (const char* command : {"MOVE a 2", "COPY a b DB 2", "SWAPDB 0 2"}) {
+    CHECK(run(command) == "-ERR DB index is out of range\r\n");
+  }
+  CHECK(run("MOVE a 1") == ":1\r\n");
+}
+
 TEST_CASE_FIXTURE(Keys, "MOVE goes to another database unless the key is there") {
   Keys& run = *this;
   run("SET a 1 PX 5000");

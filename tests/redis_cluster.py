@@ -75,7 +75,9 @@ class RedisClusterTest(unittest.TestCase):
                 self.assertEqual(slot, 5474)
                 client.must("MSET", "{user}:1", "a", "{user}:2", "b")
                 self.assertIn("cluster_enabled:1", client.must("INFO", "cluster").decode())
-                self.assertIn("not allowed in cluster mode", str(client.call("SELECT", "1")))
+                elsewhere = ("SELECT 1", "MOVE {user}:1 1", "COPY {user}:1 {user}:3 DB 1")
+                for command in elsewhere:
+                    self.assertIn("not allowed in cluster mode", str(client.call(*command.split())))
                 # Ports differ from run to run, so other keys may share the slot.
                 there = [key for key in written if client.must("CLUSTER", "KEYSLOT", key) == slot]
             for node in ring.nodes:

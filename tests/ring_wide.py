@@ -35,6 +35,11 @@ class UnequalRacksTest(unittest.TestCase):
         self.alone.pipeline([("SET", key, key) for key in self.keys])
         self.assertEqual(self.alone.must("WAIT", 2, 0), 2)
 
+    def test_a_script_does_not_count_a_part_of_the_keys(self):
+        count = ("EVAL", "return redis.call('DBSIZE')", 0)
+        self.assertEqual(self.alone.must(*count), len(self.keys))
+        self.assertIn("looks at all there are", str(self.shared.call(*count)))
+
     def test_a_cursor_is_good_on_any_node(self):
         for pool in itertools.permutations(self.clients[:4], 2):
             found, cursor = [], 0

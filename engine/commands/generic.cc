@@ -148,7 +148,7 @@ void renamenx(Context& c) {
 std::optional<int> read_db(Context& c, std::string_view text) {
   auto db = read_int(c, text);
   if (!db) return std::nullopt;
-  if (*db < 0 || *db >= kDatabaseCount) {
+  if (*db < 0 || *db >= c.limits.databases) {
     c.error(errors::kDbRange);
     return std::nullopt;
   }
@@ -169,6 +169,9 @@ void copy(Context& c) {
       return c.error(errors::kSyntax);
     }
   }
+  if (db != c.db && c.keyspace.is_redis_cluster()) {
+    return c.error("ERR Copying to another database is not allowed in cluster mode");
+  }
   if (db == c.db && c.args[1] == c.args[2]) return c.error(errors::kSameObject);
   Key from(c, c.args[1], Key::Use::kRead);
   if (!from.exists()) return c.reply.integer(0);
@@ -188,6 +191,7 @@ void copy(Context& c) {
 }
 
 void move(Context& c) {
+  if (c.keyspace.is_redis_cluster()) return c.error("ERR MOVE is not allowed in cluster mode");
   auto db = read_db(c, c.args[2]);
   if (!db) return;
   if (*db == c.db) return c.error(errors::kSameObject);

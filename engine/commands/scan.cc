@@ -379,6 +379,7 @@ void swap_sides(Context& c, int a, int b) {
 }
 
 void swapdb(Context& c) {
+  if (c.keyspace.is_redis_cluster()) return c.error("ERR SWAPDB is not allowed in cluster mode");
   if (c.records() && c.effects->refuses_swap()) {
     return c.error("ERR SWAPDB is not possible on a node with replicas or with its data on disk");
   }
@@ -388,7 +389,7 @@ void swapdb(Context& c) {
   auto second = parse_int64(c.args[2]);
   if (!is_int(second)) return c.error("ERR invalid second DB index");
   for (int64_t db : {*first, *second}) {
-    if (db < 0 || db >= kDatabaseCount) return c.error(errors::kDbRange);
+    if (db < 0 || db >= c.limits.databases) return c.error(errors::kDbRange);
   }
   auto a = static_cast<int>(*first);
   auto b = static_cast<int>(*second);

@@ -82,6 +82,11 @@ bool Acl::requires_password() const {
   return !rules->is_on || !rules->needs_no_password;
 }
 
+bool Acl::overrules_password() const {
+  const std::string password = config_.client.requirepass.get();
+  return !password.empty() && (!requires_password() || !default_->rules()->accepts(password));
+}
+
 std::string Acl::set(std::string_view name, std::span<const std::string_view> rules) {
   if (!may_be_name(name)) return "Usernames can't contain spaces or null characters";
   const std::lock_guard lock(mutex_);

@@ -39,6 +39,8 @@ class Acl {
   [[nodiscard]] std::vector<UserPtr> users() const;  // By name.
   // New connections must authenticate.
   [[nodiscard]] bool requires_password() const;
+  // Whether client.requirepass is set, but the default user needs no password, or another one.
+  [[nodiscard]] bool overrules_password() const;
 
   // ACL SETUSER: all of the rules count, or none does and the error says why.
   [[nodiscard]] std::string set(std::string_view name, std::span<const std::string_view> rules);

@@ -38,11 +38,10 @@ void quit(Context& c) {
 void select(Context& c) {
   auto db = read_int(c, c.args[1]);
   if (!db) return;
-  const Config& config = client_of(c).server.config();
-  if (*db != 0 && config.ring.redis_cluster) {
+  if (*db != 0 && c.keyspace.is_redis_cluster()) {
     return c.error("ERR SELECT is not allowed in cluster mode");
   }
-  if (*db < 0 || *db >= config.client.databases.load()) return c.error(errors::kDbRange);
+  if (*db < 0 || *db >= c.limits.databases) return c.error(errors::kDbRange);
   c.session.db = *db;
   c.reply.ok();
 }

@@ -61,6 +61,7 @@ struct OutputLimit {
 
 // The process' exit code when the configuration is wrong, which no restart mends.
 inline constexpr int kExitBadConfig = 2;
+inline constexpr int kNetworkThreadsMax = 64;
 
 enum class ClientClass : uint8_t { kNormal, kReplica, kPubsub };
 enum class DebugAccess : uint8_t { kNo, kYes, kLocal };
@@ -88,8 +89,7 @@ struct Config {
     std::atomic<int64_t> acl_log_entries_max{0};
     std::atomic<int64_t> port{0};  // of the first TCP address; the server stores what it was given
     std::atomic<int64_t> maxclients{0};
-    std::atomic<int64_t> timeout_s{0};  // 0: never
-    std::atomic<int64_t> databases{0};
+    std::atomic<int64_t> timeout_s{0};        // 0: never
     std::atomic<int64_t> tcp_keepalive_s{0};  // 0: off
     std::atomic<int64_t> tcp_backlog{0};
     std::atomic<bool> protected_mode{false};
@@ -193,6 +193,7 @@ class ConfigTable {
   // output) and `err` (to standard error) and exit with `exit_code`. Who serves logs `warnings`.
   struct LoadResult {
     bool serve = false;
+    bool is_checked = false;  // --check-config has found no error.
     int exit_code = 0;
     std::string out;
     std::string err;

@@ -218,7 +218,9 @@ ConfigTable::LoadResult ConfigTable::load(std::span<const char* const> args,
   if (errors.empty() && !line.check_config) return {.serve = true, .warnings = std::move(warnings)};
   std::string told;
   for (const std::string& warning : warnings) told += "warning: " + warning + "\n";
-  if (errors.empty()) return {.out = "configuration ok\n", .err = std::move(told)};
+  if (errors.empty()) {
+    return {.is_checked = true, .out = "configuration ok\n", .err = std::move(told)};
+  }
   return {.exit_code = kExitBadConfig, .err = errors + told};
 }
 

@@ -20,8 +20,6 @@
 namespace dyno {
 namespace {
 
-constexpr int64_t kThreadsMax = 256;
-
 constexpr std::array<std::string_view, 3> kDebugAccessNames = {"no", "yes", "local"};
 constexpr std::array<std::string_view, 5> kLogLevelNames = {"debug", "verbose", "notice", "warning",
                                                             "nothing"};
@@ -31,7 +29,7 @@ constexpr std::array<std::string_view, 8> kPolicyNames = {
     "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl",
     "allkeys-lru",  "allkeys-lfu",  "allkeys-random",  "noeviction"};
 
-void add_client_rows(std::vector<ConfigRow>& rows, Config::Client& client) {
+void add_client_rows(std::vector<ConfigRow>& rows, Config::Client& client, Limits& limits) {
   rows.insert(
       rows.end(),
       {{.name = "client.listen",
@@ -92,8 +90,8 @@ void add_client_rows(std::vector<ConfigRow>& rows, Config::Client& client) {
        {.name = "client.databases",
         .shape = integer(1, kDatabaseCount),
         .fallback = "16",
-        .number = bind(client.databases),
-        .doc = "How many databases SELECT knows."},
+        .number = bind(limits.databases),
+        .doc = "How many databases there are."},
        {.name = "client.tcp_keepalive",
         .shape = duration(ConfigUnit::kSeconds, 0, kInt32Max),
         .fallback = "300",
@@ -162,7 +160,7 @@ void add_server_rows(std::vector<ConfigRow>& rows, Config::Server& server, Limit
       rows.end(),
       {{.name = "server.threads",
         .alias = "io-threads",
-        .shape = integer(0, kThreadsMax),
+        .shape = integer(0, kNetworkThreadsMax),
         .fallback = "0",
         .number = bind(server.threads),
         .doc = "Network threads; each reads requests and runs them. 0: one per core, of which as "
@@ -372,7 +370,7 @@ std::string fold_config_name(std::string_view name) {
 
 std::vector<ConfigRow> config_rows(Config& config, Limits& limits) {
   std::vector<ConfigRow> rows;
-  add_client_rows(rows, config.client);
+  add_client_rows(rows, config.client, limits);
   add_client_buffer_rows(rows, config.client, limits);
   add_client_tls_rows(rows, config.client);
   add_peer_rows(rows, config.peer);

@@ -96,8 +96,8 @@ bool RingGate::append_transaction(const Client& client, std::string* out) {
 // why it cannot run on a ring; empty if it can.
 std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) const {
   const Keyspace& keyspace = node_.server().keyspace();
-  const Config& config = node_.server().config();
-  const int64_t databases = config.ring.redis_cluster ? 1 : config.client.databases.load();
+  const int64_t databases =
+      keyspace.is_redis_cluster() ? 1 : int64_t{node_.server().limits().databases};
   *db = client.db;
   std::vector<int> indexes;
   std::vector<Token> tokens;
