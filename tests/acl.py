@@ -356,10 +356,16 @@ class AclTest(unittest.TestCase):
         self.client(server, "secret")
 
     def test_a_password_that_the_file_overrules_is_reported(self):
+        _, path = self.serve_users("")
+        options = {"client-acl-file": path, "client-requirepass": "secret"}
         for rule, is_overruled in (("nopass", True), (">old", True), (">secret", False)):
-            _, path = self.serve_users(f"user default on {rule} ~* +@all\n")
-            log = self.serve({"client-acl-file": path, "client-requirepass": "secret"}).log()
-            self.assertEqual("client.requirepass has no effect" in log, is_overruled, rule)
+            with open(path, "w", encoding="utf-8") as file:
+                file.write(f"user default on {rule} ~* +@all\n")
+            server = ServerProcess(local_ring.SERVER[0], options)
+            server.password = rule[1:]
+            server.start()
+            self.addCleanup(server.stop)
+            self.assertEqual("client.requirepass has no effect" in server.log(), is_overruled, rule)
 
     def test_the_check_of_the_configuration_reads_the_file(self):
         _, path = self.serve_users("user x on +get\n")

@@ -63,14 +63,14 @@ def snapshot_of_an_idle_node():
 
 
 def snapshot_on_a_full_disk():
-    """The node recovers although nobody writes."""
+    """The node recovers although nobody writes. After a minute it would write by itself."""
     with Node(fsync="everysec") as node, node.client() as client:
         client.pipeline([("SET", i, os.urandom(1000)) for i in range(200)])
         time.sleep(2)  # The last sync would notice the failure.
         limit_files(node, 2000)
         require(isinstance(client.call("SAVE"), resp_client.Error), "it has saved")
         limit_files(node, resource.RLIM_INFINITY)
-        node.await_true("it saves", lambda: client.call("SAVE") == b"OK")
+        node.await_true("it saves", lambda: client.call("SAVE") == b"OK", seconds=30)
 
 
 def kills_during_snapshots(cycles):

@@ -167,6 +167,15 @@ class RedisClusterTest(unittest.TestCase):
             calls = [("MULTI",), ("SELECT", 1), ("GET", far), ("EXEC",), ("GET", far)]
             self.assertEqual(client.pipeline(calls)[-1], b"v")
 
+    def test_a_transaction_does_not_count_the_keys_of_another_node(self):
+        with Ring(racks=2, options=OPTIONS) as ring, ring.client(ring.nodes[0]) as client:
+            client.must("CLIENT", "CONSISTENCY", "WRITE", "dc_quorum")
+            client.pipeline([("SET", i, 1) for i in range(21)])
+            count = client.must("DBSIZE")
+            for i in range(21):
+                reply = client.pipeline([("MULTI",), ("SET", i, 2), ("DBSIZE",), ("EXEC",)])[-1]
+                self.assertTrue(reply == [b"OK", count] or b"needs other nodes" in reply, reply)
+
     def test_a_node_without_slots_does_not_end_a_scan(self):
         with Ring(racks=2, options=OPTIONS) as ring, ring.client(ring.nodes[0]) as client:
             ring.set_state(ring.nodes[0], "standby")

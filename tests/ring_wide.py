@@ -83,6 +83,18 @@ class UnequalRacksTest(unittest.TestCase):
 
 
 class SettingsTest(unittest.TestCase):
+    def test_the_node_of_a_client_decides_which_databases_a_transaction_has(self):
+        def place(node, number):
+            node.command = ["env", "DYNO_CLIENT_DATABASES=%d" % (16, 2)[number]]
+
+        with Ring(racks=1, nodes=2, place=place) as ring:
+            for node, owner, db in ((0, 1, 5), (1, 0, 0)):
+                (key,) = ring.keys_of(ring.nodes[owner], 1)
+                with ring.client(ring.nodes[node]) as client:
+                    client.pipeline([MULTI, ("SELECT", 5), ("SET", key, 1), EXEC])
+                    self.assertIn(b" db=%d " % db, client.must("CLIENT", "INFO"))
+                    self.assertEqual(client.must("GET", key), b"1")
+
     def test_another_rack_tells_all_keys_while_a_node_of_this_one_is_away(self):
         keys = [b"k%d" % i for i in range(100)]
         with Ring(racks=2, nodes=2) as ring, ring.client(ring.nodes[0]) as client:

@@ -1,8 +1,8 @@
 engine_sources += files(
   'cold_value.cc',
-  'disk_trial.cc',
   'log_damage.cc',
   'record.cc',
+  'rocks_disk_trial.cc',
   'rocks_journal.cc',
   'rocks_log_file.cc',
   'rocks_options.cc',

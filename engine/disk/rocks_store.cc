@@ -22,7 +22,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/disk/disk_trial.h"
+#include "engine/disk/rocks_disk_trial.h"
 #include "engine/disk/rocks_journal.h"
 #include "engine/disk/rocks_log_file.h"
 #include "engine/disk/rocks_options.h"

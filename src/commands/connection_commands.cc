@@ -41,7 +41,10 @@ void select(Context& c) {
   if (*db != 0 && c.keyspace.is_redis_cluster()) {
     return c.error("ERR SELECT is not allowed in cluster mode");
   }
-  if (*db < 0 || *db >= c.limits.databases) return c.error(errors::kDbRange);
+  // The client's own node has checked a forwarded SELECT, and relies on its success.
+  const bool is_checked = c.session.is_forwarded && !c.in_script;
+  if (*db < 0 || *db >= (is_checked ? kDatabaseCount : int64_t{c.limits.databases}))
+    return c.error(errors::kDbRange);
   c.session.db = *db;
   c.reply.ok();
 }

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <thread>
 
+#include "engine/access_clock.h"
 #include "engine/value.h"
 #include "protocol/words.h"
 #include "src/server.h"
@@ -44,7 +45,10 @@ void debug_object(Context& c) {
   std::string text = "Value at:0x0 refcount:1 encoding:";
   text.append(ops.encoding_name(key.entry()));
   text += " serializedlength:" + std::to_string(ops.memory_bytes(key.entry(), 0));
-  text += " lru:" + std::to_string(key.entry()->clock()) + " lru_seconds_idle:0";
+  text += " lru:" + std::to_string(key.entry()->clock());
+  // With an LFU policy the clock is a counter.
+  const int64_t idle_s = c.limits.policy_is_lfu() ? 0 : idle_seconds(key.entry(), c.now_ms);
+  text += " lru_seconds_idle:" + std::to_string(idle_s);
   c.reply.simple(text);
 }
 

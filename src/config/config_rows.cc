@@ -170,7 +170,7 @@ void add_server_rows(std::vector<ConfigRow>& rows, Config::Server& server, Limit
         .fallback = "10",
         .change = ConfigChange::kLive,
         .number = bind(server.hz),
-        .doc = "How often per second background work looks for something to do."},
+        .doc = "Has no effect: kept for programs that set it, and read it in INFO."},
        {.name = "server.active_expire_effort",
         .shape = integer(1, 10),
         .fallback = "1",

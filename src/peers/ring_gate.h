@@ -291,6 +291,7 @@ class RingGate {
   [[nodiscard]] bool is_wide(const QueuedCommand& queued) const;
   // False if the texts of its scripts make it too large.
   [[nodiscard]] static bool append_transaction(const Client& client, std::string* out);
+  [[nodiscard]] std::string why_only_here(const Client& client, const Asked& asked) const;
   [[nodiscard]] Take take_watch(Client& client, Args args);
   [[nodiscard]] std::string exec_keys(const Client& client, Asked* asked, int* db) const;
   // Commands over the whole rack or ring: ring_gate_wide.cc.

@@ -47,6 +47,15 @@ bool is_allowed(const Client& client, const QueuedCommand& queued) {
   return !is_limited(client) || client.permissions->allows(*queued.spec, queued.args);
 }
 
+// The database that a SELECT names, if this node has it.
+std::optional<int> selected_db(const Client& client, const QueuedCommand& select) {
+  Server& server = client.server;
+  const int64_t count =
+      server.keyspace().is_redis_cluster() ? 1 : int64_t{server.limits().databases};
+  const auto db = parse_int64(select.args[1]);
+  return db && *db >= 0 && *db < count ? std::optional(static_cast<int>(*db)) : std::nullopt;
+}
+
 // The first version of a key counts.
 void add_watch(Client& client, int db, const std::string& name, RemoteWatch version) {
   if (client.remote_watches.try_emplace({db, name}, version).second) {
@@ -81,6 +90,12 @@ bool RingGate::append_transaction(const Client& client, std::string* out) {
   std::vector<int> indexes;
   append_request(out, {"MULTI"});
   for (const QueuedCommand& queued : client.queue) {
+    // This node decides how many databases its clients have: see select().
+    if (queued.spec->name == "SELECT" && parse_int64(queued.args[1]) &&
+        !selected_db(client, queued)) {
+      append_request(out, {"SELECT", "-1"});
+      continue;
+    }
     // With a wrong number of keys, EVAL fails before it learns its script.
     indexes.clear();
     const bool learns =
@@ -96,8 +111,6 @@ bool RingGate::append_transaction(const Client& client, std::string* out) {
 // why it cannot run on a ring; empty if it can.
 std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) const {
   const Keyspace& keyspace = node_.server().keyspace();
-  const int64_t databases =
-      keyspace.is_redis_cluster() ? 1 : int64_t{node_.server().limits().databases};
   *db = client.db;
   std::vector<int> indexes;
   std::vector<Token> tokens;
@@ -118,8 +131,7 @@ std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) con
     // Like a write, PUBLISH must not run twice.
     asked->write = asked->write || (queued.spec->flags & (kWrite | kPubSub)) != 0;
     if (queued.spec->name == "SELECT" && is_allowed(client, queued)) {
-      auto to = parse_int64(queued.args[1]);
-      if (to && *to >= 0 && *to < databases) *db = static_cast<int>(*to);
+      *db = selected_db(client, queued).value_or(*db);
     }
     indexes.clear();
     if (!CommandTable::key_indexes(*queued.spec, queued.args, &indexes)) continue;
@@ -141,6 +153,22 @@ std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) con
   }
   const bool fits = asked->write || !needs_quorum(client, false) || fits_comparison(&asked->keys);
   return fits ? "" : "a read at a quorum level takes at most 65536 keys";
+}
+
+// Why no other node can run the transaction; empty if one can.
+std::string RingGate::why_only_here(const Client& client, const Asked& asked) const {
+  // To clients of Redis Cluster, each node shows the keys of other slots.
+  const bool keys_differ = has_divided_rack() || node_.server().keyspace().is_redis_cluster();
+  for (const QueuedCommand& queued : client.queue) {
+    const std::string_view name = queued.spec->name;
+    if (is_of_node(queued)) {
+      return std::string(name) + " is for this node and connection, and the ring runs the rest";
+    }
+    if (keys_differ && asked.facts.only_node == kNoNode && is_wide(queued)) {
+      return std::string(name) + " needs other nodes";
+    }
+  }
+  return "";
 }
 
 RingGate::Then RingGate::selecting(uint64_t client, Place place, int db) {
@@ -172,14 +200,13 @@ RingGate::Take RingGate::take_exec(Client& client) {
   asked.facts.user = Acl::describe_for(client);
   int db = 0;
   if (const std::string why = exec_keys(client, &asked, &db); !why.empty()) return discard(why);
-  const auto wide =
-      std::ranges::find_if(client.queue, [this](const auto& queued) { return is_wide(queued); });
-  const bool has_all_keys = wide != client.queue.end();
+  const bool has_all_keys =
+      std::ranges::any_of(client.queue, [this](const auto& queued) { return is_wide(queued); });
   asked.level = level_of(client, asked.write);
   const bool has_script = std::ranges::any_of(client.queue, runs_script);
   if (has_script) client.script_reach = script_reach(client, asked.write);
-  const auto of_node = std::ranges::find_if(client.queue, is_of_node);
-  if (asked.keys.empty() && has_script && !has_all_keys && of_node == client.queue.end()) {
+  if (asked.keys.empty() && has_script && !has_all_keys &&
+      std::ranges::none_of(client.queue, is_of_node)) {
     if (auto key = key_for_scripts(client, asked.write)) asked.keys.push_back(std::move(*key));
   }
   if (asked.keys.empty()) {
@@ -197,13 +224,8 @@ RingGate::Take RingGate::take_exec(Client& client) {
     settle(client.id, add_place(client, asked.write, tokens), std::move(plan.refusal));
     return Take::kTaken;
   }
-  if (!is_here && of_node != client.queue.end()) {
-    return discard(std::string(of_node->spec->name) +
-                   " is for this node and connection, and the ring runs the rest");
-  }
-  if (!is_here && has_all_keys && asked.facts.only_node == kNoNode && has_divided_rack()) {
-    return discard(std::string(wide->spec->name) + " needs other nodes");
-  }
+  if (const std::string why = is_here ? "" : why_only_here(client, asked); !why.empty())
+    return discard(why);
   if (!append_transaction(client, &asked.command)) {
     return discard("the ring would have to carry more than 64 MiB of scripts and libraries");
   }

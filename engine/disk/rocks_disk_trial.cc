@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "engine/disk/disk_trial.h"
+#include "engine/disk/rocks_disk_trial.h"
 
 #include <rocksdb/file_system.h>
 
