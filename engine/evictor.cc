@@ -183,10 +183,16 @@ EvictionPolicy Evictor::policy() const {
   }
 }
 
+bool Evictor::may_move(const Entry* entry) const {
+  size_t bytes = 0;
+  const DiskForm form = disk_form(entry, &bytes);
+  if (form == DiskForm::kNone) return false;
+  return form == DiskForm::kPages || !is_needed_ || !is_needed_(entry);
+}
+
 int64_t Evictor::score(const Entry* entry, int64_t now_ms) const {
   // Old keys that have to stay would otherwise be found again and again, instead of others.
-  size_t bytes = 0;
-  if (moves_ && disk_form(entry, &bytes) == DiskForm::kNone) return -1;
+  if (moves_ && !may_move(entry)) return -1;
   if (is_volatile(policy()) && !entry->has_deadline()) return -1;
   if (leaves_volatile_ && entry->has_deadline() && is_volatile(executor_.limits().policy())) {
     return -1;

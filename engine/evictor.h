@@ -12,8 +12,10 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "engine/executor.h"
 
@@ -58,6 +60,11 @@ class Evictor {
   // With `moves`: under a volatile- policy, values of keys with a deadline stay. Call it before the
   // threads start.
   void leave_volatile_keys() { leaves_volatile_ = true; }
+  // With `moves`: values for which this is true stay, unless they can be paged. It is asked while
+  // the key's slot is locked. Call it before the threads start.
+  void leave_values(std::function<bool(const Entry*)> is_needed) {
+    is_needed_ = std::move(is_needed);
+  }
   // The number of keys, or only of those that will expire, in all databases.
   [[nodiscard]] static int64_t count_keys(bool volatile_only);
   // The number that is compared with maxmemory.
@@ -84,10 +91,12 @@ class Evictor {
   // Collects the next few of a slot's keys that may be evicted; the slot is locked.
   [[nodiscard]] size_t gather(const Slot& slot, Search* search, Batch* batch) const;
   [[nodiscard]] EvictionPolicy policy() const;
+  [[nodiscard]] bool may_move(const Entry* entry) const;
 
   Executor& executor_;
   const bool moves_;
   bool leaves_volatile_ = false;
+  std::function<bool(const Entry*)> is_needed_;
   int64_t (*other_bytes_)(void*) = nullptr;
   void* other_argument_ = nullptr;
 };

@@ -61,7 +61,8 @@ class ColdValues final : public ColdKeys {
     SlotIndex slot = client_.keyspace().hash(key).slot();
     std::lock_guard lock(client_.keyspace().slot(slot).lock);
     LiveKey live(client_.executor(), db, key, INT64_MIN);
-    if (!live.key().exists() || live.key().is_cold() || !may_be_cold(*replica_, live.key()) ||
+    if (!live.key().exists() || live.key().is_cold() ||
+        !may_be_cold(*replica_, live.key().entry()) ||
         next_field_deadline(live.key().entry()) != kNoDeadline) {
       return false;
     }

@@ -73,6 +73,7 @@ def cases(long):
     yield "eviction while reading", durable_cold.eviction_while_reading
     yield "no eviction for buffers", durable_cold.nothing_is_evicted_for_buffers
     yield "rewritten values stay on disk", durable_cold.rewritten_values_stay_on_disk
+    yield "idle counters", durable_cold.idle_counters_do_not_hold_up_other_values
     yield "keys alone fill memory", durable_cold.keys_alone_fill_memory
     yield "loss at everysec", durable_crash.everysec_loses_little
     yield "answers while reading", durable_restart.at_once_and_right
@@ -94,6 +95,7 @@ def cases(long):
     yield "slow disk", durable_damage.slow_disk
     yield "snapshots", durable_snapshot.snapshots
     yield "snapshots of an idle node", durable_snapshot.snapshot_of_an_idle_node
+    yield "snapshots of a quiet node", durable_snapshot.snapshots_of_a_quiet_node
     yield "snapshots on a full disk", durable_snapshot.snapshot_on_a_full_disk
     yield "kills at snapshots", durable_snapshot.kills_during_snapshots, 30 if long else 2
     yield "full disk at always", durable_snapshot.full_disk, "always"

@@ -372,6 +372,15 @@ def nothing_is_evicted_for_buffers():
             same(client.must("DBSIZE"), 1002)
 
 
+def idle_counters_do_not_hold_up_other_values():
+    """They have to stay, and so become the oldest keys: the search found nothing else."""
+    with Node(fsync="no", options=["--memory-maxmemory", "24mb"]) as node, node.client() as client:
+        client.pipeline([("HINCRBY", i, "views-of-this-page-in-this-week", 1) for i in range(100)])
+        time.sleep(2.5)
+        for _ in range(400):
+            client.must("RPUSH", "list", *[b"v" * 1000] * 100)
+
+
 def keys_alone_fill_memory():
     """Then writes are refused, although each brings a value that may go."""
     with Node(fsync="no", options=["--memory-maxmemory", "24mb"]) as node, node.client() as client:

@@ -62,6 +62,16 @@ def snapshot_of_an_idle_node():
         same(client.call("RING", "SNAPSHOT", "second"), b"OK")
 
 
+def snapshots_of_a_quiet_node(count=80):
+    """Each left a file, which stayed open."""
+    with Node(fsync="no") as node, node.client() as client:
+        client.must("SET", "key", "value")
+        for _ in range(count):
+            client.must("SAVE")
+        files = glob.glob(os.path.join(node.path, "db", "*.sst"))
+        require(len(files) < count / 2, "%d files" % len(files))
+
+
 def snapshot_on_a_full_disk():
     """The node recovers although nobody writes. After a minute it would write by itself."""
     with Node(fsync="everysec") as node, node.client() as client:

@@ -274,6 +274,16 @@ Journal::Figures Journal::figures() const {
   return figures;
 }
 
+size_t Journal::file_count() const {
+  size_t count = 0;
+  for (rocksdb::ColumnFamilyHandle* family : families_) {
+    rocksdb::ColumnFamilyMetaData files;
+    db_->GetColumnFamilyMetaData(family, &files);
+    count += files.file_count;
+  }
+  return count;
+}
+
 // --- The thread ---------------------------------------------------------------------------------
 
 void Journal::run() {

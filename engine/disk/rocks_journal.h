@@ -110,6 +110,8 @@ class Journal {
     bool is_full = false;  // Writes wait.
   };
   [[nodiscard]] Figures figures() const;
+  // Files that hold pages.
+  [[nodiscard]] size_t file_count() const;
 
  private:
   // Hands the buffer to the thread. REQUIRES: writing_ is locked, too.

@@ -33,6 +33,7 @@ namespace dyno {
 namespace {
 
 constexpr const char* kPageFamilies[] = {"journal_a", "journal_b"};
+constexpr size_t kPageFilesMax = 8;
 // An empty file: see RocksStore::lacks_writes().
 constexpr const char* kSalvagedName = "/salvaged";
 
@@ -475,8 +476,11 @@ std::string RocksStore::snapshot(const std::string& path) {
   std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
   if (!status.ok()) return text(status);
   Journal& journal = *files_->journal;
-  std::string why =
-      journal.between_writes([&] { return text(checkpoint->CreateCheckpoint(path)); });
+  // Each snapshot leaves a file of pages, and a quiet node would never settle them.
+  std::string why = journal.file_count() < kPageFilesMax ? std::string() : journal.settle();
+  if (why.empty()) {
+    why = journal.between_writes([&] { return text(checkpoint->CreateCheckpoint(path)); });
+  }
   // If the failure has stopped the database, this shows it in log_failure().
   if (!why.empty()) (void)journal.sync();
   return why;

@@ -28,13 +28,13 @@ StateLoader::StateLoader(Replica& replica)
       scratch_(executor_, replica.clock().rack(), 1, replica.hash().secret()) {}
 
 bool may_go(Replica& replica, const Key& key, size_t* memory_bytes) {
-  return may_be_cold(replica, key) && disk_form(key.entry(), memory_bytes) != DiskForm::kNone &&
-         *memory_bytes <= kColdBytesMax;
+  return may_be_cold(replica, key.entry()) &&
+         disk_form(key.entry(), memory_bytes) != DiskForm::kNone && *memory_bytes <= kColdBytesMax;
 }
 
-bool may_be_cold(Replica& replica, const Key& key) {
-  SlotIndex index = replica.keyspace().hash(key.name()).slot();
-  uint64_t word = replica.word_of(index, key.db(), key.name());
+bool may_be_cold(Replica& replica, const Entry* entry) {
+  SlotIndex index = replica.keyspace().hash(entry->key()).slot();
+  uint64_t word = replica.word_of(index, entry->db(), entry->key());
   if (word == 0 || ReplicaSlot::is_gone(word) || ReplicaSlot::has_counters(word)) return false;
   if (!ReplicaSlot::is_record(word)) return true;
   const KeyRecord& record = *ReplicaSlot::record(word);

@@ -26,7 +26,7 @@ namespace dyno {
 [[nodiscard]] bool may_go(Replica& replica, const Key& key, size_t* memory_bytes);
 // Whether collection can do without the value: it needs it for counters, registers and deadlines
 // that have passed, but not for tombstones, which may stay for hours.
-[[nodiscard]] bool may_be_cold(Replica& replica, const Key& key);
+[[nodiscard]] bool may_be_cold(Replica& replica, const Entry* entry);
 // Differs after every write, even one that undoes another: the disk may have only the first of the
 // two. REQUIRES: the key exists, and the slot is locked.
 [[nodiscard]] Digest written_version(Replica& replica, int db, std::string_view name);

@@ -63,7 +63,7 @@ bool ScratchValues::mark(Key& key, Leaving* value) {
   }
   const DiskForm form = disk_form(key.entry(), &value->memory_bytes);
   if (form == DiskForm::kNone || form == DiskForm::kPages) return false;
-  if (replica_ != nullptr && !may_be_cold(*replica_, key)) return false;
+  if (replica_ != nullptr && !may_be_cold(*replica_, key.entry())) return false;
   value->mark.clear();
   if (key.entry()->has_copy()) return true;
   if (form == DiskForm::kWhole) return save_cold_value(key, &value->mark);

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "engine/disk/state_loader.h"
 #include "engine/live_key.h"
 #include "engine/memory.h"
 #include "engine/reclaimer.h"
@@ -53,6 +54,11 @@ bool has_busy_slot(Keyspace& keyspace) {
   return false;
 }
 
+// Null if writes leave no replicated state.
+Replica* recording_replica(Server& server) {
+  return server.executor().recorder() == nullptr ? nullptr : server.replica();
+}
+
 }  // namespace
 
 Spill::Spill(Server& server, ValueStore& values)
@@ -77,6 +83,10 @@ void Spill::start() {
       },
       &server_);
   if (server_.storage() != nullptr) coldest_.leave_volatile_keys();
+  coldest_.leave_values([this](const Entry* entry) {
+    Replica* replica = recording_replica(server_);
+    return replica != nullptr && !may_be_cold(*replica, entry);
+  });
   server_.keyspace().set_cold_keys(this);
   server_.executor().set_cold_gate(&gate_);
   server_.executor().set_make_room(
@@ -325,7 +335,7 @@ int64_t Spill::excess() const {
 bool Spill::begin_paging(Key& key) {
   size_t unused = 0;
   if (disk_form(key.entry(), &unused) != DiskForm::kPages || pages_.is_failing()) return false;
-  Replica* replica = server_.executor().recorder() == nullptr ? nullptr : server_.replica();
+  Replica* replica = recording_replica(server_);
   if (replica != nullptr && !prepare_paging(*replica, key.db(), key.name())) return false;
   pager_.begin(key);
   return true;
