@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // dyno-server: reads the configuration and serves.
+#include <pthread.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <csignal>
 #include <cstdio>
 #include <string>
@@ -10,6 +12,7 @@
 #include <vector>
 
 #include "engine/limits.h"
+#include "protocol/check.h"
 #include "src/acl/acl.h"
 #include "src/commands/command_page.h"
 #include "src/config/config.h"
@@ -37,6 +40,19 @@ void bound_clients_by_files(dyno::Config& config, dyno::ConfigTable& table) {
     return "The operating system is not able to handle the specified number of clients, try with " +
            std::to_string(fitting);
   });
+}
+
+// The bounds of a script's recursion count on this size. The default follows `ulimit -s`, and is
+// only 2 MiB where that is unlimited.
+void set_stack_of_threads() {
+  constexpr size_t kStackBytes = size_t{8} << 20;
+  pthread_attr_t attributes;
+  size_t bytes = 0;
+  DYNO_CHECK(pthread_getattr_default_np(&attributes) == 0);
+  pthread_attr_getstacksize(&attributes, &bytes);
+  pthread_attr_setstacksize(&attributes, std::max(bytes, kStackBytes));
+  DYNO_CHECK(pthread_setattr_default_np(&attributes) == 0);
+  pthread_attr_destroy(&attributes);
 }
 
 // The rules in client.acl_file name commands, of which the configuration knows nothing.
@@ -72,6 +88,7 @@ int main(int argc, char** argv) {
     dyno::Log(config.log).write(dyno::LogLevel::kWarning, warning);
   }
   bound_clients_by_files(config, table);
+  set_stack_of_threads();
   // Writing to a closed connection then makes the write fail, instead of ending the process.
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN);  // Likewise for a file that grows too large.

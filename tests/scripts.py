@@ -17,6 +17,23 @@ from tally import ALLOWANCE, PATIENCE, require, require_below, same, until
 
 ENDLESS = "while true do end"
 
+# Passes thousands of arguments to a coroutine when there is no memory left for its stack.
+RESUME_WITHOUT_MEMORY = """
+    local new, wrapped = coroutine.create(function() end), coroutine.wrap(function() end)
+    local arguments, kept, count = {}, {}, 0
+    for i = 1, 7000 do arguments[i], kept[i] = i, false end
+    local function fill(size)
+        local text = ('x'):rep(size)
+        while true do count = count + 1 kept[count] = text .. count end
+    end
+    local function go(...)
+        select('#', 1, 1, 1, 1, 1, 1, 1, 1, ...)
+        pcall(fill, 1e6) pcall(fill, 1e4)
+        %s
+    end
+    go(unpack(arguments))"""
+REPEATED = "local t, s = {}, ('x'):rep(1e6) for i = 1, 300 do t[i] = s end "
+
 # Each gets an error with these words, and the next script runs.
 HARMFUL = [
     ("return string.rep('x', 2^30)", b"not enough memory"),
@@ -43,6 +60,9 @@ HARMFUL = [
     ("return coroutine.yield(1)", b"attempt to yield"),
     ("xpcall(function() error('x') end, function() error('y') end)", None),
     ("setmetatable(_G, nil)", b"protected"),
+    (RESUME_WITHOUT_MEMORY % "coroutine.resume(new, ...)", b"not enough memory"),
+    (RESUME_WITHOUT_MEMORY % "wrapped(...)", b"not enough memory"),
+    (REPEATED + "return redis.call('RPUSH', 'list', unpack(t))", b"more bytes"),
 ]
 
 
@@ -85,6 +105,7 @@ def endless_is_killed(server):
         "local function f() for i = 1, 9 do coroutine.resume(coroutine.create(f)) end end f()",
         "local function f() for i = 1, 9 do pcall(coroutine.wrap(f)) end end f()",
         "return pcall(pcall, function() while true do end end)",
+        "local function f() while true do end end xpcall(f, f)",
     ]
     for text in texts:
         require_below(2 * ALLOWANCE, lambda text=text: longest_wait(server, text), text)
@@ -138,6 +159,33 @@ def large_replies_are_refused(server):
         reply = client.call("EVAL", text, 1, "v")
         require(isinstance(reply, Error) and b"more bytes" in reply, "%.200r" % reply)
         require(client.must("EVAL", "return #redis.call('GET', 'v')", 1, "v") == 1 << 20, "fine")
+
+
+def log_lines_are_cut(server):
+    with server.client() as client:
+        client.must("EVAL", REPEATED + "redis.log(redis.LOG_WARNING, unpack(t))", 0)
+    require(len(server.log()) < 100_000, "the log has it all")
+
+
+def compiled_scripts_leave_room(server):
+    with server.client() as client:
+        for i in range(20):
+            client.must("SCRIPT", "LOAD", "local a --%d\n" % i + "a = function() end " * 200_000)
+        same(client.call("EVAL", "return #('x'):rep(2^23)", 0), 2**23)
+        client.must("SCRIPT", "FLUSH")
+
+
+def deep_recursion_has_its_stack(command):
+    """By default that of threads follows the limit, and is only 2 MiB where there is none."""
+    text = """
+        local function nest(depth)
+            if depth == 0 then return #cmsgpack.unpack(('\\145'):rep(7900) .. '\\1') end
+            return (('a'):gsub('a', function() return nest(depth - 1) end))
+        end
+        return nest(195)"""
+    small = "sh -c 'ulimit -s 1024; exec \"$0\" \"$@\"' " + os.path.abspath(command)
+    with ServerProcess(small) as server, server.client() as client:
+        same(client.call("EVAL", text, 0), b"1")
 
 
 def library(name, body, before=""):
@@ -278,6 +326,8 @@ def main():
             other_keys_are_used,
             harm_ends,
             large_replies_are_refused,
+            log_lines_are_cut,
+            compiled_scripts_leave_room,
             endless_is_killed,
             endless_function_is_shown_and_killed,
             libraries_are_bounded,
@@ -286,6 +336,7 @@ def main():
             server_ends,
         ):
             result.run(case.__name__, case, server)
+    result.run("deep recursion", deep_recursion_has_its_stack, options.server)
     result.finish()
 
 

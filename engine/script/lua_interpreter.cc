@@ -26,6 +26,8 @@ namespace {
 constexpr size_t kGarbageBytesMax = size_t{4} << 20;
 constexpr size_t kReplyBytesKept = size_t{64} << 10;
 constexpr size_t kCompiledMax = 512;
+// Of one call of redis.log; the rest is cut off.
+constexpr size_t kLogBytesMax = 4096;
 // Instructions between two checks of whether the script must end: about a millisecond.
 constexpr int kInstructionsMax = 100'000;
 
@@ -194,19 +196,22 @@ int LuaInterpreter::open(lua_State* lua) {
     lua_pushinteger(lua, value);
     lua_setfield(lua, -2, name);
   }
-  open_sandbox(lua, &self.random_, start_coroutine);
+  open_sandbox(lua, &self.random_, guard_functions);
   self.globals_metatable_ = luaL_ref(lua, LUA_REGISTRYINDEX);
   return 0;
 }
 
 void LuaInterpreter::forget_stale() {
   uint64_t edition = script_library().edition();
-  if (edition == edition_ && compiled_.size() < kCompiledMax) return;
+  // What was compiled, also in vain, must not use up the memory of all later scripts.
+  const bool is_crowded = bytes_ > kLuaBytesMax / 2;
+  if (edition == edition_ && compiled_.size() < kCompiledMax && !is_crowded) return;
   for (const auto& each : compiled_) luaL_unref(lua_, LUA_REGISTRYINDEX, each->function);
   by_text_.clear();
   by_name_.clear();
   compiled_.clear();
   edition_ = edition;
+  if (is_crowded) lua_gc(lua_, LUA_GCCOLLECT, 0);
 }
 
 const LuaInterpreter::Compiled* LuaInterpreter::keep(std::shared_ptr<const Script> script,
@@ -239,6 +244,7 @@ const LuaInterpreter::Compiled* LuaInterpreter::learn(std::string_view text, std
   bytes_max_ = kLuaBytesMax;
   int status = lua_cpcall(lua_, compile, &chunk);
   bytes_max_ = SIZE_MAX;
+  publish_bytes();
   if (status == 0) return keep(script_library().add(text, shebang.flags), chunk.function);
   *error = "ERR Error compiling script (new function): " + std::string(text_at(lua_, -1));
   lua_settop(lua_, 0);
@@ -363,20 +369,6 @@ void LuaInterpreter::on_count(lua_State* lua, lua_Debug*) {
   if (self.active_->is_ending || !why.empty()) self.end_script(lua, why);
 }
 
-// Each coroutine counts its own instructions, and may start others before its first check is due.
-int LuaInterpreter::start_coroutine(lua_State* lua) {
-  constexpr uint32_t kCoroutinesPerLook = 256;
-  LuaInterpreter& self = of_thread();
-  if (self.active_->is_ending || ++self.coroutines_ % kCoroutinesPerLook == 0) {
-    on_count(lua, nullptr);
-  }
-  const int count = lua_gettop(lua);
-  lua_pushvalue(lua, lua_upvalueindex(1));
-  lua_insert(lua, 1);
-  lua_call(lua, count, 1);
-  return 1;
-}
-
 int LuaInterpreter::end_script(lua_State* lua, std::string_view why) {
   active_->is_ending = true;
   active_->why = why;
@@ -399,6 +391,7 @@ std::string_view LuaInterpreter::read_command(lua_State* lua) {
   int count = lua_gettop(lua);
   args_.clear();
   if (count == 0) return "ERR Please specify at least one argument for this redis lib call";
+  size_t bytes = 0;
   for (int i = 1; i <= count; ++i) {
     if (lua_type(lua, i) == LUA_TNUMBER) {
       // Adding 0.0 turns -0 into 0; commands would not accept "-0" as an integer.
@@ -408,9 +401,10 @@ std::string_view LuaInterpreter::read_command(lua_State* lua) {
     if (lua_isstring(lua, i) == 0) {
       return "ERR Lua redis lib command arguments must be strings or integers";
     }
-    args_.push_back(text_at(lua, i));
+    bytes += args_.emplace_back(text_at(lua, i)).size();
   }
-  return {};
+  // One string may be passed thousands of times.
+  return bytes > kLuaBytesMax ? "ERR The command has more bytes than a script may use" : "";
 }
 
 int LuaInterpreter::run_command(lua_State* lua, bool raises) {
@@ -461,9 +455,9 @@ int LuaInterpreter::redis_log(lua_State* lua) {
   lua_Number level = lua_tonumber(lua, 1);
   if (!(level >= 0 && level <= 3)) return raise_error(lua, "ERR Invalid debug level.");
   std::string text;
-  for (int i = 2; i <= count; ++i) {
+  for (int i = 2; i <= count && text.size() < kLogBytesMax; ++i) {
     if (i > 2) text += ' ';
-    text += text_at(lua, i);
+    text += text_at(lua, i).substr(0, kLogBytesMax - text.size());
   }
   const LuaInterpreter& self = of_thread();
   if (self.loading_ == nullptr) {

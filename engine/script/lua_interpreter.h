@@ -80,7 +80,7 @@ class LuaInterpreter {
   // not compile, and sets `error` to the reason.
   [[nodiscard]] const Compiled* learn(std::string_view text, std::string* error);
   // Finds a script by its SHA-1; null if it is unknown. The results of learn() and find() are valid
-  // until the next call of either.
+  // until the next call of either, or until a library is loaded.
   [[nodiscard]] const Compiled* find(std::string_view name);
 
   // Runs the code of a library, which registers its functions. The callbacks are valid until
@@ -125,7 +125,6 @@ class LuaInterpreter {
   static int run_protected(lua_State* lua);
   static int describe_error(lua_State* lua);
   static void on_count(lua_State* lua, lua_Debug* place);
-  static int start_coroutine(lua_State* lua);
   static int load_protected(lua_State* lua);
   static void on_loading_count(lua_State* lua, lua_Debug* place);
   static int redis_register_function(lua_State* lua);
@@ -134,6 +133,17 @@ class LuaInterpreter {
   static int redis_acl_check_cmd(lua_State* lua);
   static int redis_log(lua_State* lua);
   static int redis_setresp(lua_State* lua);
+
+  // lua_interpreter_guards.cc.
+  static void guard_functions(lua_State* lua);
+  static int call_with_handler(lua_State* lua);
+  static int handle_error(lua_State* lua);
+  static int create_coroutine(lua_State* lua);
+  static int wrap_coroutine(lua_State* lua);
+  static int resume_coroutine(lua_State* lua);
+  static int resume_wrapped(lua_State* lua);
+  // Makes room for `count` arguments of a coroutine, or raises an error in `lua`.
+  void grow_stack(lua_State* lua, lua_State* coroutine, int count);
 
   const Compiled* keep(std::shared_ptr<const Script> script, int function);
   void forget_stale();

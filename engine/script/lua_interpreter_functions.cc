@@ -88,6 +88,7 @@ LuaInterpreter::Loaded LuaInterpreter::load_library(std::string_view code,
   if (code.size() > FunctionLibrary::kBytesMax) return {.error = std::string(kTooLarge)};
   const Shebang shebang = read_library_shebang(code);
   if (!shebang.error.empty()) return {.error = shebang.error};
+  forget_stale();
   forget_stale_libraries();
   auto library = std::make_shared<FunctionLibrary>(
       FunctionLibrary{.name = shebang.name, .code = std::string(code), .bytes = code.size()});

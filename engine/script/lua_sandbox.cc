@@ -246,12 +246,13 @@ double ScriptRandom::draw() {
   return static_cast<double>((state_ >> 17) % kEnd) / static_cast<double>(kEnd);
 }
 
-void open_sandbox(lua_State* lua, ScriptRandom* random, int (*start)(lua_State*)) {
+void open_sandbox(lua_State* lua, ScriptRandom* random, void (*guard)(lua_State*)) {
   open_library(lua, luaopen_base, "");
   open_library(lua, luaopen_table, LUA_TABLIBNAME);
   open_library(lua, luaopen_string, LUA_STRLIBNAME);
   open_library(lua, luaopen_math, LUA_MATHLIBNAME);
   bound_strings(lua);
+  guard(lua);
 
   lua_newtable(lua);
   lua_insert(lua, -2);
@@ -264,17 +265,10 @@ void open_sandbox(lua_State* lua, ScriptRandom* random, int (*start)(lua_State*)
   lua_getfield(lua, LUA_GLOBALSINDEX, "collectgarbage");
   lua_pushcclosure(lua, collect_garbage, 1);
   lua_setfield(lua, -2, "collectgarbage");
-  for (const char* name : {"string", "table"}) {
+  for (const char* name : {"string", "table", "coroutine"}) {
     lua_getfield(lua, LUA_GLOBALSINDEX, name);
     offer_library(lua, name);
   }
-  lua_getfield(lua, LUA_GLOBALSINDEX, "coroutine");
-  for (const char* name : {"create", "wrap"}) {
-    lua_getfield(lua, -1, name);
-    lua_pushcclosure(lua, start, 1);
-    lua_setfield(lua, -2, name);
-  }
-  offer_library(lua, "coroutine");
   lua_getfield(lua, LUA_GLOBALSINDEX, "math");
   set_random(lua, "random", draw_random, random);
   set_random(lua, "randomseed", seed_random, random);

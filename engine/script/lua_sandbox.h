@@ -32,9 +32,9 @@ class ScriptRandom {
 };
 
 // Opens the libraries and pushes the metatable for tables of globals. Pops the table on top of the
-// stack, which scripts see as `redis`. `random` must outlive `lua`. `start` replaces each function
-// that creates a coroutine, and has the original as its first upvalue.
-void open_sandbox(lua_State* lua, ScriptRandom* random, int (*start)(lua_State*));
+// stack, which scripts see as `redis`. `random` must outlive `lua`. `guard` may replace functions
+// in Lua's own globals, before they are offered.
+void open_sandbox(lua_State* lua, ScriptRandom* random, void (*guard)(lua_State*));
 // Makes the table on top of the stack one of globals; `metatable` is a reference in the registry.
 void make_globals(lua_State* lua, int metatable);
 // Replaces the table on top of the stack with globals that have nothing but that table, as `redis`:

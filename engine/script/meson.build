@@ -6,6 +6,7 @@ engine_sources += files(
   'lua_bit.cc',
   'lua_interpreter.cc',
   'lua_interpreter_functions.cc',
+  'lua_interpreter_guards.cc',
   'lua_json.cc',
   'lua_msgpack.cc',
   'lua_sandbox.cc',
