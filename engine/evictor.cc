@@ -6,6 +6,7 @@
 #include <mutex>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "engine/access_clock.h"
 #include "engine/bit_mix.h"
@@ -32,9 +33,10 @@ constexpr uint32_t kWordsMax = 65'536;
 constexpr uint32_t kWordsPerSlot = 64;
 // After so many slots without a candidate, sample() checks whether there are any keys at all.
 constexpr uint32_t kEmptySlotsMax = 64;
-// The step from one sampled slot to the next; as it is odd, it reaches all of them. Neighbours may
-// have been read from disk together, and so may all lack candidates.
-constexpr uint32_t kSlotStride = 6151;
+// Words that are searched in slots that were only glanced at, when no slot has shown a candidate.
+constexpr uint32_t kClosingWordsMax = 1 << 19;
+// A stretch of a table that is meant to have so many keys fits into a batch, as a rule.
+constexpr uint32_t kWholeStretchKeys = 32;
 constexpr int64_t kPositions = int64_t{1} << 32;  // In a table.
 
 uint64_t draw() {
@@ -58,12 +60,16 @@ SlotLock::Guard lock_soon(Slot& slot) {
 struct Evictor::Search {
   int wanted;
   bool has_found = false;
+  bool is_mixed = false;  // It has met keys that have to stay: the first few may all be such.
+  bool glances = true;    // It leaves a slot that begins with those.
   uint32_t words = 0;     // Searched so far.
   uint32_t position = 0;  // In the current slot.
   int64_t left = 0;       // How many of that slot's positions remain.
 
   // One key is enough where they are rare.
-  [[nodiscard]] bool goes_on() const { return wanted > 0 && (!has_found || words < kWordsMax); }
+  [[nodiscard]] bool goes_on() const {
+    return wanted > 0 && (has_found ? words < kWordsMax : glances || words < kClosingWordsMax);
+  }
 };
 
 // The worst keys seen lately, best to evict last.
@@ -218,8 +224,10 @@ int64_t Evictor::score(const Entry* entry, int64_t now_ms) const {
 size_t Evictor::gather(const Slot& slot, Search* search, Batch* batch) const {
   // Neighbours in a table are as random as any other keys, and cost less.
   const bool volatile_only = is_volatile(policy());
-  const auto wanted = static_cast<size_t>(search->wanted);
-  const auto step = static_cast<uint32_t>(volatile_only ? batch->size() : wanted);
+  const size_t wanted = search->is_mixed ? batch->size() : static_cast<size_t>(search->wanted);
+  const auto step = search->is_mixed
+                        ? kWholeStretchKeys
+                        : static_cast<uint32_t>(volatile_only ? batch->size() : wanted);
   size_t count = 0;
   for (uint32_t words = 0; count == 0 && search->left > 0 && words < kPieceWords; words += step) {
     const uint64_t next = slot.table.scan(search->position, step, [&](const uint64_t* word) {
@@ -251,15 +259,23 @@ bool Evictor::sample_slot(SlotIndex index, int64_t now_ms, Search* search, Pool*
       search->position = takes_all ? 0 : static_cast<uint32_t>(draw());
     }
     const size_t count = gather(slot, search, &batch);
-    for (size_t i = 0; i < count; ++i) {
+    const bool was_mixed = search->is_mixed;
+    for (size_t i = 0; i < count && search->wanted > 0; ++i) {
       const int64_t s = score(batch[i], now_ms);
+      search->is_mixed |= s < 0;
       if (s < 0) continue;
       pool->add(s, batch[i]);
       --search->wanted;
       search->has_found = true;
     }
-    // Hashes whose fields expire look like keys that do, and may be many.
-    if (count != 0 && !search->has_found) break;
+    if (count == 0 || search->has_found) continue;
+    // Only a part of that stretch was looked at.
+    if (!was_mixed) {
+      search->left = kPositions;
+    } else if (search->glances) {
+      // Hashes whose fields expire look like keys that do, and one slot may have very many.
+      break;
+    }
   }
   return true;
 }
@@ -276,14 +292,25 @@ bool Evictor::sample(Pool* pool, int wanted, int64_t now_ms) {
   if (!start) return false;
   Search search{.wanted = wanted};
   Slot* held = nullptr;  // Locked, perhaps for long; other slots usually have keys, too.
+  std::vector<SlotIndex> glanced_at;
+  // Odd, so it reaches all slots. Neighbours may have been read from disk together, and so may all
+  // lack candidates; and the same successors of a large slot would lose all their keys.
+  const auto stride = static_cast<uint32_t>(draw() % kSlotCount) | 1;
   for (uint32_t i = 0; i < kSlotCount && search.goes_on(); ++i) {
-    if (i == kEmptySlotsMax && !search.has_found && count_keys(volatile_only) <= 0) break;
-    const auto index = static_cast<SlotIndex>((*start + i * kSlotStride) % kSlotCount);
+    if (i == kEmptySlotsMax && !search.has_found && count_keys(volatile_only) <= 0) return false;
+    const auto index = static_cast<SlotIndex>((*start + i * stride) % kSlotCount);
     search.words += kWordsPerSlot;
     if (!sample_slot(index, now_ms, &search, pool)) {
       held = &executor_.keyspace().slot(index);
-    } else if (i == 0 && !search.has_found) {
-      slots.miss();
+    } else if (!search.has_found) {
+      if (i == 0) slots.miss();
+      if (search.left > 0) glanced_at.push_back(index);
+    }
+  }
+  if (!search.has_found) {
+    search = {.wanted = wanted, .is_mixed = true, .glances = false};
+    for (size_t i = 0; i < glanced_at.size() && search.goes_on(); ++i) {
+      sample_slot(glanced_at[i], now_ms, &search, pool);
     }
   }
   if (search.has_found || held == nullptr) return search.has_found;

@@ -5,6 +5,7 @@
 #include <array>
 #include <bit>
 
+#include "engine/evictor.h"
 #include "engine/stats.h"
 #include "engine/system_clock.h"
 #include "engine/types/hash.h"
@@ -17,13 +18,19 @@ constexpr uint32_t kPieceKeys = 256;
 // The time that hashes with many due fields may take under one hold.
 constexpr int64_t kHashesUs = 500;
 // At an effort of 1: a sweep is worth it when one in kWorthwhileShare of the keys with a deadline
-// is due. Otherwise a due key may wait for kWaitMs, or for kWaitMsPerKey times the number of those
-// keys if that is longer. After a sweep that was not worth it, the slot rests for kWaitMsPerKey for
-// each key visited, at most kRestMsMax.
+// is due. Otherwise a due key may wait for kWaitMs, or for the slot's patience if that is longer.
+// After a sweep that was not worth it, the slot rests for that patience, at most kRestMsMax.
 constexpr uint32_t kWorthwhileShare = 20;
 constexpr int64_t kWaitMs = 5000;
-constexpr int64_t kWaitMsPerKey = 10;
 constexpr int64_t kRestMsMax = 60'000;
+
+// So long that sweeps in vain of all slots together take a few percent of a processor. A slot that
+// has most keys with a deadline, since they share a hash tag, may use that share alone.
+int64_t patience_ms(int64_t keys_of_slot, int64_t all_keys) {
+  constexpr int64_t kMsPerKeyOfSlot = 10;
+  constexpr int64_t kKeysPerMs = 500;
+  return std::min(keys_of_slot * kMsPerKeyOfSlot, std::max(all_keys, keys_of_slot) / kKeysPerMs);
+}
 
 // When the keys of a slot fall due, just precisely enough to time the next sweep.
 class DueTimes {
@@ -37,13 +44,12 @@ class DueTimes {
     size_t bucket = std::bit_width(wait);
     if (bucket < buckets_.size()) ++buckets_[bucket];
   }
-  [[nodiscard]] uint32_t count() const { return count_; }
 
   // When the next sweep is worth it.
-  [[nodiscard]] int64_t next_ms(int64_t effort) const {
+  [[nodiscard]] int64_t next_ms(int64_t effort, int64_t patience_ms) const {
     uint32_t worthwhile = count_ / static_cast<uint32_t>(kWorthwhileShare * effort);
     if (worthwhile <= 1) return first_ms_;
-    int64_t latest = std::max<int64_t>(kWaitMs, count_ * kWaitMsPerKey) / effort;
+    int64_t latest = std::max(kWaitMs, patience_ms) / effort;
     if (first_ms_ > INT64_MAX - latest) return first_ms_;
     latest += std::max(first_ms_, now_ms_);
     uint32_t due = 0;
@@ -70,6 +76,7 @@ struct Expirer::Sweep {
   uint64_t position = 0;
   uint32_t visited = 0;
   uint32_t removed = 0;
+  int64_t all_keys = 0;  // With a deadline, in all slots.
   DueTimes due;
   std::vector<Entry*> batch;  // The keys of one piece that expire.
 };
@@ -100,6 +107,7 @@ bool Expirer::run(uint32_t begin, uint32_t end, int64_t now_ms, int64_t budget_u
   if (begin >= end) return false;
   if (executor_.recorder() != nullptr) now_ms = executor_.recorder()->now_ms(now_ms);
   Share& mine = share(begin);
+  mine.sweep.all_keys = Evictor::count_keys(/*volatile_only=*/true);
   int64_t end_us = monotonic_us() + budget_us;
   for (uint32_t walked = 0; walked < end - begin; ++walked) {
     auto index = static_cast<SlotIndex>(mine.next);
@@ -180,10 +188,11 @@ void Expirer::sweep_piece(Sweep& sweep, Slot& slot, int64_t now_ms) {
 void Expirer::finish(Sweep& sweep, SlotIndex index, int64_t now_ms) {
   Keyspace& keyspace = executor_.keyspace();
   int64_t effort = std::clamp<int64_t>(executor_.limits().active_expire_effort, 1, 10);
-  int64_t next_ms = sweep.due.next_ms(effort);
+  const int64_t patience = patience_ms(sweep.visited, sweep.all_keys);
+  int64_t next_ms = sweep.due.next_ms(effort, patience);
   keyspace.set_next_deadline(index, std::min(next_ms, keyspace.next_deadline(index)));
   bool was_worth_it = sweep.removed * kWorthwhileShare * effort >= sweep.visited;
-  int64_t rest_ms = was_worth_it ? 0 : sweep.visited * kWaitMsPerKey / effort;
+  int64_t rest_ms = was_worth_it ? 0 : patience / effort;
   rest_until_ms_[index] = now_ms + std::min(rest_ms, kRestMsMax);
   sweep.running = false;
 }

@@ -32,8 +32,8 @@ int64_t real_ms() {
 }
 
 struct Evicting {
-  EngineClient client{kStringCommands,  kExpiryCommands, kScanCommands,
-                      kGenericCommands, kSetCommands,    kTransactionCommands};
+  EngineClient client{kStringCommands, kExpiryCommands,      kScanCommands, kGenericCommands,
+                      kSetCommands,    kTransactionCommands, kHashCommands, kHashExpiryCommands};
   Evictor evictor{client.executor()};
   int64_t evicted_before = evicted();
 
@@ -57,6 +57,14 @@ struct Evicting {
     std::vector<std::string> words{"SET", key, std::string(100, 'x')};
     if (ttl_s != 0) words.insert(words.end(), {"EX", std::to_string(ttl_s)});
     return client.run(words);
+  }
+  // They look like keys with a deadline, but no volatile- policy may evict them.
+  void add_hashes_with_expiring_fields(const std::string& prefix, int count) {
+    for (int i = 0; i < count; ++i) {
+      const std::string key = prefix + std::to_string(i);
+      client.run({"HSET", key, "f", "v"});
+      client.run({"HEXPIRE", key, "9999", "FIELDS", "1", "f"});
+    }
   }
   // How many of prefix + number are still there.
   int count(const std::string& prefix, int from, int to) {
@@ -206,6 +214,33 @@ TEST_CASE_FIXTURE(Evicting, "the few keys that may go are found in a slot of man
   CHECK(count("{t}stay", 0, 100'000) == 100'000);
 }
 
+TEST_CASE_FIXTURE(Evicting, "older hashes whose fields expire hide no key that may go") {
+  set_policy(EvictionPolicy::kVolatileLru);
+  std::string tag;
+  SUBCASE("in all slots") {}
+  SUBCASE("in one slot") {
+    tag = "{t}";
+  }
+  add_hashes_with_expiring_fields(tag + "stay", 150'000);
+  for (int i = 0; i < 50; ++i) set(tag + "go" + std::to_string(i), 1000);
+  while (count(tag + "go", 0, 50) != 0) {
+    limit_to(-1);
+    REQUIRE(evictor.make_room());
+  }
+}
+
+TEST_CASE_FIXTURE(Evicting, "LRU: many such hashes of one tag do not cost hot keys their place") {
+  set_policy(EvictionPolicy::kVolatileLru);
+  client.now_ms = real_ms() - 1'000'000;
+  add_hashes_with_expiring_fields("{t}", 100'000);
+  for (int i = 0; i < 9000; ++i) set("idle" + std::to_string(i), 9999);
+  client.now_ms = real_ms();
+  for (int i = 0; i < 1000; ++i) set("hot" + std::to_string(i), 9999);
+  limit_to(0);
+  for (int i = 0; i < 3000; ++i) set("new" + std::to_string(i), 9999);
+  CHECK(count("hot", 0, 1000) >= 990);
+}
+
 TEST_CASE_FIXTURE(Evicting, "the one value of a slot that is left in memory is found") {
   const NoDisk disk(client.keyspace());
   Evictor mover(client.executor(), true);
@@ -231,7 +266,7 @@ TEST_CASE_FIXTURE(Evicting, "the one value of a slot that is left in memory is f
 
 TEST_CASE_FIXTURE(Evicting, "old values too small to move do not hide the one that can") {
   Evictor mover(client.executor(), /*moves=*/true);
-  for (int i = 0; i < 20; ++i) client.run({"SET", "{t}" + std::to_string(i), "1"});
+  for (int i = 0; i < 50'000; ++i) client.run({"SET", "{t}" + std::to_string(i), "1"});
   client.now_ms += 10'000;
   CHECK(set("{t}large") == "+OK\r\n");
   for (int i = 0; i < 3; ++i) {

@@ -160,18 +160,27 @@ TEST_CASE_FIXTURE(Expiring, "ranges are swept by their own threads") {
 TEST_CASE_FIXTURE(Expiring, "few deadlines of many keys do not make sweeps of all others") {
   // One slot of many keys that expire late, and one that is set anew to expire at once, over and
   // over.
-  for (int i = 0; i < 3000; ++i)
+  constexpr int kKeys = 100'000;
+  for (int i = 0; i < kKeys; ++i)
     client.run({"SET", "{t}" + std::to_string(i), "v", "EX", "1000000"});
   int sweeps = 0;
-  for (int i = 0; i < 2000; ++i) {
+  for (int i = 0; i < 200; ++i) {
     client.run({"SET", "{t}short", "v", "PX", "1"});
     client.now_ms += 2;
     sweep();
-    sweeps += keys() == 3000;
+    sweeps += keys() == kKeys;
   }
   CHECK(sweeps <= 2);
   pass(60'000, 1000);
-  CHECK(keys() == 3000);
+  CHECK(keys() == kKeys);
+}
+
+TEST_CASE_FIXTURE(Expiring, "keys of one tag go soon, although the first sweep found few") {
+  for (int i = 0; i < 20'000; ++i) {
+    client.run({"SET", "{t}" + std::to_string(i), "v", "PX", std::to_string(3000 + i / 10)});
+  }
+  pass(5500);
+  CHECK(keys() == 0);
 }
 
 TEST_CASE_FIXTURE(Expiring, "removals are recorded as effects") {
