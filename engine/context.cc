@@ -85,11 +85,7 @@ void Key::locate(Use use) {
   }
   if (word_ != nullptr && entry()->has_deadline() && entry()->deadline() <= context_.now_ms)
       [[unlikely]] {
-    record(EffectKind::kExpired);
-    drop();
-    stats().expired_keys.add();
-    context_.keyspace.touch(slot_, db_, name_);
-    tell(events::kExpired);
+    expire();
   }
   if (use == Use::kRead) {
     (word_ != nullptr ? stats().keyspace_hits : stats().keyspace_misses).add();
@@ -99,13 +95,26 @@ void Key::locate(Use use) {
     return;
   }
   if (context_.no_touch || (use != Use::kRead && use != Use::kWrite)) return;
+  if (kHasReplication && ReadSample::is_on() && use == Use::kRead) [[unlikely]]
+    return touch_and_sample();
+  touch();
+}
+
+void Key::expire() {
+  record(EffectKind::kExpired);
+  drop();
+  stats().expired_keys.add();
+  context_.keyspace.touch(slot_, db_, name_);
+  tell(events::kExpired);
+}
+
+void Key::touch_and_sample() {
   const uint32_t clock = entry()->clock();
   touch();
-  if (kHasReplication && use == Use::kRead && ReadSample::is_on() && entry()->clock() != clock) {
-    const Limits& limits = context_.limits;
-    ReadSample::add(db_, name_,
-                    limits.policy_is_lfu() ? lfu_counter(entry(), limits, context_.now_ms) : 0);
-  }
+  if (entry()->clock() == clock) return;
+  const Limits& limits = context_.limits;
+  ReadSample::add(db_, name_,
+                  limits.policy_is_lfu() ? lfu_counter(entry(), limits, context_.now_ms) : 0);
 }
 
 void Key::touch() {

@@ -172,6 +172,8 @@ class Key {
 
  private:
   void locate(Use use);
+  [[gnu::noinline]] void expire();
+  [[gnu::noinline]] void touch_and_sample();
   [[gnu::cold]] void publish(const KeyEvent& event) const;
   [[gnu::cold]] void publish_change(const KeyEvent* event) const;
   void signal();

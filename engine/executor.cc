@@ -189,10 +189,9 @@ void Executor::run(Session& session, Args args, Reply& reply, int64_t now_ms,
   context.spec = spec;
   context.args = args;
   context.now_ms = now_ms;
-  if (recorder() != nullptr) [[unlikely]] {
-    context.effects = recorder();
-    context.now_ms = recorder()->now_ms(now_ms);
-  }
+  context.effects = recorder();
+  if (context.records()) [[unlikely]]
+    context.now_ms = context.effects->now_ms(now_ms);
   context.no_touch = session.no_touch;
   if (prefetch != nullptr) {
     context.hashed_key = args[1];

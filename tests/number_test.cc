@@ -77,6 +77,10 @@ TEST_CASE("integers are written as they are read") {
 
 TEST_CASE("floats take what strtod takes as a whole") {
   CHECK(parse_double("3.5") == 3.5);
+  for (const char* text :
+       {"9007199254740993", "1e23", "2.2250738585072011e-308", "0.1", "5.", ".5"}) {
+    CHECK(parse_double(text) == std::strtod(text, nullptr));
+  }
   CHECK(parse_double("-0") == 0.0);
   CHECK(std::signbit(*parse_double("-0")));
   CHECK(parse_double("+5") == 5.0);

@@ -151,7 +151,6 @@ void Hash::note_change(std::string_view field) const {
 [[gnu::always_inline]] inline bool Hash::write(std::string_view field, std::string_view value,
                                                HashFields::Deadline deadline) {
   if (!key_.exists()) key_.put(HashFields::make(key_.db(), key_.name()));
-  if (key_.records()) record_due(field);
   if (key_.is_cold()) note_change(field);
   HashFields target = fields();
   bool is_new = target.set(field, value, key_.context().limits, now_ms(), deadline);
@@ -160,12 +159,21 @@ void Hash::note_change(std::string_view field) const {
 }
 
 bool Hash::set(std::string_view field, std::string_view value) {
-  bool is_new = write(field, value, HashFields::Deadline::kDropped);
-  if (key_.records()) record_field(key_, field, value, is_new);
+  if (key_.records()) [[unlikely]]
+    return set_and_record(field, value);
+  return write(field, value, HashFields::Deadline::kDropped);
+}
+
+bool Hash::set_and_record(std::string_view field, std::string_view value) {
+  record_due(field);
+  const bool is_new = write(field, value, HashFields::Deadline::kDropped);
+  record_field(key_, field, value, is_new);
   return is_new;
 }
 
 void Hash::add(std::string_view field, std::string_view value, int64_t amount) {
+  if (key_.records()) [[unlikely]]
+    record_due(field);
   bool is_new = write(field, value, HashFields::Deadline::kKept);
   if (key_.records()) [[unlikely]]
     record_added(field, value, is_new, {.whole = amount});
@@ -176,6 +184,7 @@ void Hash::add(std::string_view field, std::string_view value, long double amoun
   if (key_.records()) [[unlikely]] {
     packed::Item::Buffer buffer;
     if (FieldPlace place = find(field)) sum_before = place.value().view(&buffer);
+    record_due(field);
   }
   bool is_new = write(field, value, HashFields::Deadline::kKept);
   if (key_.records()) [[unlikely]]
@@ -193,6 +202,7 @@ void Hash::record_added(std::string_view field, std::string_view value, bool is_
 }
 
 void Hash::record_due(std::string_view field) {
+  if (!key_.exists()) return;
   FieldPlace found = fields().find(field, HashFields::kBeforeAll);
   bool is_due = found && found.deadline_ms != kNoDeadline && found.deadline_ms <= now_ms();
   if (is_due) key_.record(EffectKind::kFieldExpired, field);

@@ -117,12 +117,13 @@ inline String::Before String::write(std::string_view bytes, DeadlineChange deadl
 }
 
 void String::assign(std::string_view bytes, DeadlineChange deadline, Form form) {
-  Before before = write(bytes, deadline, form);
   if (key_.records()) [[unlikely]]
-    record_assigned(bytes, before, deadline);
+    return assign_and_record(bytes, deadline, form);
+  write(bytes, deadline, form);
 }
 
-void String::record_assigned(std::string_view bytes, Before before, DeadlineChange deadline) {
+void String::assign_and_record(std::string_view bytes, DeadlineChange deadline, Form form) {
+  const Before before = write(bytes, deadline, form);
   bool keeps_deadline = deadline.kind == DeadlineChange::Kind::kKeep;
   key_.record({.kind = EffectKind::kString,
                .element = bytes,

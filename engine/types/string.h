@@ -59,8 +59,8 @@ class String {
     bool has_deadline;
   };
   [[gnu::always_inline]] Before write(std::string_view bytes, DeadlineChange deadline, Form form);
-  [[gnu::cold]] void record_assigned(std::string_view bytes, Before before,
-                                     DeadlineChange deadline);
+  [[gnu::noinline]] void assign_and_record(std::string_view bytes, DeadlineChange deadline,
+                                           Form form);
   [[gnu::cold]] void record_added(std::string_view bytes, Before before, Amount amount,
                                   std::string_view sum_before = {});
 

@@ -77,6 +77,7 @@ NetworkThread::~NetworkThread() = default;
 
 void NetworkThread::join_ring(RingNode& node) {
   lane_ = node.make_lane(*this, loop_);
+  has_disk_or_ring_ = true;
 }
 
 void NetworkThread::drive(uint64_t taken_turn) {
@@ -224,11 +225,11 @@ void NetworkThread::run_request(Request request) {
   if ((client.subscribed || client.monitor) && !args.empty() && awaits_messages(client, args))
       [[unlikely]]
     return;
-  const bool uses_disk = spill_ != nullptr;  // In either mode.
-  if (uses_disk && !args.empty() && disk_holds_back(client, args)) [[unlikely]]
-    return pause(client);
-  if (is_of_ring() && !args.empty() && ring_takes(request, args)) [[unlikely]]
-    return;
+  if (has_disk_or_ring_ && !args.empty()) [[unlikely]] {
+    // There is a spill in either mode of storage.
+    if (spill_ != nullptr && disk_holds_back(client, args)) return pause(client);
+    if (is_of_ring() && ring_takes(request, args)) return;
+  }
   if (args.empty()) {
     client.in.consume(request.size);
     client.parsed -= request.size;
@@ -338,15 +339,17 @@ void NetworkThread::after_command(Client& client) {
     if (client.reply_mode == ReplyMode::kSkipThis && is_over) client.reply_mode = ReplyMode::kOn;
     if (client.reply_mode == ReplyMode::kSkipNext) client.reply_mode = ReplyMode::kSkipThis;
   }
-  if (is_durable()) note_written(client);
   if (client.waiter != nullptr) [[unlikely]] {
     stats_.blocked_clients.fetch_add(1, std::memory_order_relaxed);
     if (client.waiter->deadline_ms != 0) timeouts_.insert({client.waiter->deadline_ms, client.id});
   }
-  if (is_of_ring() && !client.pending.empty()) [[unlikely]] {
-    const std::string reply(client.out.view().substr(client.reply_begun));
-    client.out.truncate(client.reply_begun);
-    put_in_order(client, reply);
+  if (kHasReplication && has_disk_or_ring_) [[unlikely]] {
+    if (is_durable()) note_written(client);
+    if (is_of_ring() && !client.pending.empty()) {
+      const std::string reply(client.out.view().substr(client.reply_begun));
+      client.out.truncate(client.reply_begun);
+      put_in_order(client, reply);
+    }
   }
   if (client.awaited_thread != nullptr) [[unlikely]] {
     await_delivery(client, *std::exchange(client.awaited_thread, nullptr));

@@ -106,7 +106,10 @@ class NetworkThread {
   // Before the thread starts: replies and requests may have to wait for the disk.
   void join_storage(Storage& storage) { storage_ = &storage; }
   // Before the thread starts: requests may have to wait for values on disk, or for room.
-  void join_spill(Spill& spill) { spill_ = &spill; }
+  void join_spill(Spill& spill) {
+    spill_ = &spill;
+    has_disk_or_ring_ = true;
+  }
   // Before the thread starts: makes it serve a lane of the ring, too.
   void join_ring(RingNode& node);
   // A place for a reply that is not ready, or waits behind such a one; the bytes of all of them.
@@ -280,6 +283,7 @@ class NetworkThread {
   std::unique_ptr<LaneDriver> lane_;  // Null on a node without a ring.
   Storage* storage_ = nullptr;        // Null unless data outlives the process.
   Spill* spill_ = nullptr;            // Null if all values are in memory.
+  bool has_disk_or_ring_ = false;     // One check for the requests of a node that has neither.
   uint64_t written_position_ = 0;     // Of the last command that wrote (storage/write_log.h).
   std::vector<Client*> held_;         // Clients whose replies wait for the disk.
   std::atomic<bool> awaits_disk_{false};
