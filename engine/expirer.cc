@@ -19,17 +19,18 @@ constexpr uint32_t kPieceKeys = 256;
 constexpr int64_t kHashesUs = 500;
 // At an effort of 1: a sweep is worth it when one in kWorthwhileShare of the keys with a deadline
 // is due. Otherwise a due key may wait for kWaitMs, or for the slot's patience if that is longer.
-// After a sweep that was not worth it, the slot rests for that patience, at most kRestMsMax.
+// After a sweep that was not worth it, the slot rests for that patience, at most kRestMsMax: new
+// deadlines do not bring the next sweep forward meanwhile.
 constexpr uint32_t kWorthwhileShare = 20;
 constexpr int64_t kWaitMs = 5000;
 constexpr int64_t kRestMsMax = 60'000;
 
 // So long that sweeps in vain of all slots together take a few percent of a processor. A slot that
-// has most keys with a deadline, since they share a hash tag, may use that share alone.
+// has most of all keys, since they share a hash tag, may use that share alone.
 int64_t patience_ms(int64_t keys_of_slot, int64_t all_keys) {
   constexpr int64_t kMsPerKeyOfSlot = 10;
   constexpr int64_t kKeysPerMs = 500;
-  return std::min(keys_of_slot * kMsPerKeyOfSlot, std::max(all_keys, keys_of_slot) / kKeysPerMs);
+  return std::min(keys_of_slot * kMsPerKeyOfSlot, all_keys / kKeysPerMs);
 }
 
 // When the keys of a slot fall due, just precisely enough to time the next sweep.
@@ -76,7 +77,7 @@ struct Expirer::Sweep {
   uint64_t position = 0;
   uint32_t visited = 0;
   uint32_t removed = 0;
-  int64_t all_keys = 0;  // With a deadline, in all slots.
+  int64_t all_keys = 0;  // Of all slots, also those without a deadline.
   DueTimes due;
   std::vector<Entry*> batch;  // The keys of one piece that expire.
 };
@@ -107,7 +108,7 @@ bool Expirer::run(uint32_t begin, uint32_t end, int64_t now_ms, int64_t budget_u
   if (begin >= end) return false;
   if (executor_.recorder() != nullptr) now_ms = executor_.recorder()->now_ms(now_ms);
   Share& mine = share(begin);
-  mine.sweep.all_keys = Evictor::count_keys(/*volatile_only=*/true);
+  mine.sweep.all_keys = Evictor::count_keys(/*volatile_only=*/false);
   int64_t end_us = monotonic_us() + budget_us;
   for (uint32_t walked = 0; walked < end - begin; ++walked) {
     auto index = static_cast<SlotIndex>(mine.next);
@@ -193,7 +194,7 @@ void Expirer::finish(Sweep& sweep, SlotIndex index, int64_t now_ms) {
   keyspace.set_next_deadline(index, std::min(next_ms, keyspace.next_deadline(index)));
   bool was_worth_it = sweep.removed * kWorthwhileShare * effort >= sweep.visited;
   int64_t rest_ms = was_worth_it ? 0 : patience / effort;
-  rest_until_ms_[index] = now_ms + std::min(rest_ms, kRestMsMax);
+  rest_until_ms_[index] = std::min(now_ms + std::min(rest_ms, kRestMsMax), next_ms);
   sweep.running = false;
 }
 

@@ -161,8 +161,15 @@ TEST_CASE_FIXTURE(Expiring, "few deadlines of many keys do not make sweeps of al
   // One slot of many keys that expire late, and one that is set anew to expire at once, over and
   // over.
   constexpr int kKeys = 100'000;
-  for (int i = 0; i < kKeys; ++i)
-    client.run({"SET", "{t}" + std::to_string(i), "v", "EX", "1000000"});
+  int expiring = kKeys;
+  SUBCASE("all expire") {}
+  SUBCASE("most never do, but a sweep passes them, too") {
+    expiring = 1000;
+  }
+  for (int i = 0; i < kKeys; ++i) {
+    client.run({"SET", "{t}" + std::to_string(i), "v"});
+    if (i < expiring) client.run({"EXPIRE", "{t}" + std::to_string(i), "1000000"});
+  }
   int sweeps = 0;
   for (int i = 0; i < 200; ++i) {
     client.run({"SET", "{t}short", "v", "PX", "1"});

@@ -160,7 +160,7 @@ void add_server_rows(std::vector<ConfigRow>& rows, Config::Server& server, Limit
       rows.end(),
       {{.name = "server.threads",
         .alias = "io-threads",
-        .shape = integer(0, kNetworkThreadsMax),
+        .shape = {.kind = ConfigKind::kInt, .min = 0, .max = kNetworkThreadsMax, .lowers = true},
         .fallback = "0",
         .number = bind(server.threads),
         .doc = "Network threads; each reads requests and runs them. 0: one per core, of which as "
