@@ -231,7 +231,10 @@ int64_t Hash::set_all(Args pairs) {
       }
     }
   }
-  for (size_t i = taken; i < pairs.size(); i += 2) added += set(pairs[i], pairs[i + 1]);
+  for (size_t i = taken; i < pairs.size(); i += 2) {
+    added += key_.records() ? set_and_record(pairs[i], pairs[i + 1])
+                            : write(pairs[i], pairs[i + 1], HashFields::Deadline::kDropped);
+  }
   return added;
 }
 

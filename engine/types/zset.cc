@@ -187,7 +187,7 @@ void ZSet::expect(size_t members, size_t text_bytes) {
 
 double ZSet::write(const ZSetView::Place& place, std::string_view member, double score) {
   ZSetView set = view();
-  if (score == 0 && key_.records()) score = 0;
+  if (key_.records() && score == 0) score = 0;
   if (!set.is_large()) {
     const Limits& limits = key_.context().limits;
     uint32_t count = packed::count(key_.entry()->value()) / 2 + (place.found ? 0 : 1);

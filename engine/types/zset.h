@@ -154,7 +154,8 @@ class ZSet {
   void expect(size_t members, size_t text_bytes);
   // Sets a member's score, perhaps to the one that it has; `place` is what find() returned for it.
   // Returns the score as stored. `member` must not point into the set.
-  double put(const ZSetView::Place& place, std::string_view member, double score) {
+  [[gnu::always_inline]] double put(const ZSetView::Place& place, std::string_view member,
+                                    double score) {
     score = write_if_other(place, member, score);
     if (key_.records()) [[unlikely]]
       record_put(place, member, score);
