@@ -65,6 +65,7 @@ void SlotSide::swap_dbs(int a, int b,
     std::string_view key = std::string_view(full).substr(1);
     if (db == a || db == b) {
       db = db == a ? b : a;
+      dbs_.set(static_cast<size_t>(db));
       for (const auto& waiter : queue) waiters->push_back(waiter.get());
       changed_.push_back({next_order(), db, std::string(key)});
     }
@@ -77,7 +78,12 @@ bool SlotSide::wait(const std::shared_ptr<Waiter>& waiter, std::string_view key)
   Queue& queue = queues_[name(waiter->db, key)];
   if (!queue.empty() && queue.back() == waiter) return false;
   queue.push_back(waiter);
-  if (waiter->has_destination) ++destinations_[waiter->destination];
+  dbs_.set(static_cast<size_t>(waiter->db));
+  if (!waiter->has_destination) return true;
+  Destination& destination = destinations_[waiter->destination];
+  destination.hash = waiter->destination_hash;
+  ++destination.waiters;
+  ++destination_slots_[destination.hash.slot()];
   return true;
 }
 
@@ -104,7 +110,9 @@ SlotSide::Queue* SlotSide::waiters(int db, std::string_view key) {
 SlotSide::Queue::iterator SlotSide::remove(Queue* queue, Queue::iterator at) {
   if ((*at)->has_destination) {
     auto found = destinations_.find((*at)->destination);
-    if (--found->second == 0) destinations_.erase(found);
+    const SlotIndex slot = found->second.hash.slot();
+    if (--destination_slots_[slot] == 0) destination_slots_.erase(slot);
+    if (--found->second.waiters == 0) destinations_.erase(found);
   }
   return queue->erase(at);
 }
@@ -114,12 +122,26 @@ void SlotSide::tidy(int db, std::string_view key) {
   if (found != queues_.end() && found->second.empty()) queues_.erase(found);
 }
 
-void SlotSide::add_destinations(std::vector<std::string>* names) const {
-  for (const auto& [name, _] : destinations_) names->push_back(name);
+void SlotSide::visit_if_cold(const Keyspace& keyspace, const std::string& key, KeyHash hash,
+                             const Visit& visit) const {
+  for (int db = 0; db < kDatabaseCount; ++db) {
+    if (dbs_[static_cast<size_t>(db)] && keyspace.is_all_cold(hash, db, key)) visit(key, db);
+  }
 }
 
-void SlotSide::add_awaited(std::vector<std::string>* names) const {
-  for (const auto& [full, _] : queues_) names->push_back(full.substr(1));
+void SlotSide::for_each_cold_destination(const Keyspace& keyspace, const Visit& visit) const {
+  const auto has_cold = [&](const auto& each) { return keyspace.cold_count(each.first) != 0; };
+  if (std::ranges::none_of(destination_slots_, has_cold)) return;
+  for (const auto& [key, destination] : destinations_) {
+    visit_if_cold(keyspace, key, destination.hash, visit);
+  }
+}
+
+void SlotSide::for_each_cold_awaited(const Keyspace& keyspace, const Visit& visit) const {
+  for (const auto& [full, _] : queues_) {
+    const std::string key = full.substr(1);
+    visit_if_cold(keyspace, key, keyspace.hash(key), visit);
+  }
 }
 
 bool read_timeout(Context& context, std::string_view text, double* timeout_s) {
@@ -155,6 +177,7 @@ void block(Context& context, const BlockRequest& request) {
   waiter->permissions = context.session.permissions;
   waiter->has_destination = request.has_destination;
   waiter->destination = request.destination;
+  waiter->destination_hash = context.hash(request.destination);
   waiter->serve = request.serve;
   waiter->wake = context.session.wake;
   waiter->takes_only_local = context.session.takes_only_local;

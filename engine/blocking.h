@@ -11,9 +11,11 @@
 #pragma once
 
 #include <atomic>
+#include <bitset>
 #include <cstdint>
 #include <functional>
 #include <list>
+#include <map>
 #include <memory>
 #include <span>
 #include <string>
@@ -31,6 +33,7 @@
 namespace dyno {
 
 struct Context;
+class Keyspace;
 
 // One blocked command. Immutable once queued, except for `db`, which SWAPDB changes under the locks
 // of all slots, for the atomics, and for the reply, which belongs to the thread that has claimed
@@ -50,6 +53,7 @@ struct Waiter {
   int64_t deadline_ms = 0;                         // 0: none.
   // A second key whose slot must be locked too when the waiter is served (BLMOVE's destination).
   std::string destination;
+  KeyHash destination_hash{};
   bool has_destination = false;
   // Answers the command with what `key` now holds; the key exists and is of `type`. The context is
   // made for the waiter: its args, its session's protocol, its reply.
@@ -124,18 +128,32 @@ class SlotSide {
     std::string key;
   };
   [[nodiscard]] std::vector<Changed> take_changed() { return std::exchange(changed_, {}); }
-  // Add the destinations of all waiters in this slot, and the keys that they wait for.
-  void add_destinations(std::vector<std::string>* names) const;
-  void add_awaited(std::vector<std::string>* names) const;
+  // The slots of all waiters' destinations, each with a count.
+  [[nodiscard]] const std::map<SlotIndex, uint32_t>& destination_slots() const {
+    return destination_slots_;
+  }
+  // Call visit(name, db) for the waiters' destinations whose values are on disk as a whole, or for
+  // such keys that they wait for. REQUIRES: the slots of those are locked, too.
+  using Visit = std::function<void(const std::string& name, int db)>;
+  void for_each_cold_destination(const Keyspace& keyspace, const Visit& visit) const;
+  void for_each_cold_awaited(const Keyspace& keyspace, const Visit& visit) const;
 
  private:
+  struct Destination {
+    KeyHash hash{};
+    uint32_t waiters = 0;
+  };
+
   [[nodiscard]] static std::string name(int db, std::string_view key);
+  void visit_if_cold(const Keyspace& keyspace, const std::string& key, KeyHash hash,
+                     const Visit& visit) const;
 
   std::unordered_map<std::string, std::vector<std::shared_ptr<WatchState>>> watchers_;
   std::unordered_map<std::string, Queue> queues_;
-  // Waiters per destination. Counted, because thousands may wait and every command on the slot
-  // asks.
-  std::unordered_map<std::string, uint32_t> destinations_;
+  // Counted, because thousands may wait and every command on the slot asks.
+  std::unordered_map<std::string, Destination> destinations_;
+  std::map<SlotIndex, uint32_t> destination_slots_;
+  std::bitset<kDatabaseCount> dbs_;  // Those in which clients may wait.
   std::vector<Changed> changed_;
 };
 

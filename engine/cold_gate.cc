@@ -175,16 +175,9 @@ void ColdGate::for_each_awaited(const std::vector<SlotIndex>& slots, bool all,
   for (SlotIndex index : slots) {
     const Slot& slot = keyspace_.slot(index);
     if (slot.side == nullptr) continue;
-    std::vector<std::string> names;
-    slot.side->add_destinations(&names);
+    slot.side->for_each_cold_destination(keyspace_, visit);
     // SWAPDB makes keys ready that it does not name.
-    if (all) slot.side->add_awaited(&names);
-    for (const std::string& name : names) {
-      // The clients may wait in any database.
-      for (int db = 0; db < kDatabaseCount; ++db) {
-        if (keyspace_.is_all_cold(keyspace_.hash(name), db, name)) visit(name, db);
-      }
-    }
+    if (all) slot.side->for_each_cold_awaited(keyspace_, visit);
   }
 }
 

@@ -76,9 +76,7 @@ bool Executor::lock_also(Context& context, std::optional<SlotIndex> index) {
   if (index) {
     Slot& slot = keyspace_.slot(*index);
     if (!slot.lock.lock_within(patience_us)) return false;
-    std::vector<std::string> destinations;
-    if (slot.side != nullptr) slot.side->add_destinations(&destinations);
-    if (destinations.empty()) {
+    if (slot.side == nullptr || slot.side->destination_slots().empty()) {
       locks.add(*index);
       locks.seal();
       return true;

@@ -22,13 +22,9 @@ void Executor::add_destinations(LockSet* locks) const {
   for (size_t i = 0; i < held; ++i) {
     const Slot& slot = keyspace_.slot(locks->slots[i]);
     if (slot.side == nullptr) continue;
-    std::vector<std::string> names;
-    slot.side->add_destinations(&names);
-    for (const std::string& name : names) {
-      SlotIndex index = keyspace_.hash(name).slot();
-      if (std::find(locks->slots.begin(), locks->slots.end(), index) == locks->slots.end()) {
-        locks->add(index);
-      }
+    for (const auto& [index, _] : slot.side->destination_slots()) {
+      const auto locked = std::span(locks->slots).first(held);
+      if (!std::ranges::binary_search(locked, index)) locks->add(index);
     }
   }
 }

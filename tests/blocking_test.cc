@@ -12,6 +12,7 @@
 
 #include "engine/blocking.h"
 #include "engine/live_key.h"
+#include "engine/system_clock.h"
 #include "engine/types/list.h"
 #include "tests/engine_client.h"
 
@@ -349,6 +350,19 @@ TEST_CASE("every element goes to exactly one of many waiters") {
   for (std::thread& thread : threads) thread.join();
   CHECK(popped.load() == kElements);
   CHECK(sum.load() == expected);
+}
+
+TEST_CASE_FIXTURE(Waiters, "many destinations of one tag make no other command slow") {
+  const auto time_us = [this] {
+    const int64_t began_us = monotonic_us();
+    for (int i = 0; i < 5000; ++i) client("SET {t}key value");
+    return monotonic_us() - began_us;
+  };
+  const auto least_us = [&] { return std::min({time_us(), time_us(), time_us()}); };
+  by_new("BLMOVE {t}queue {t}worker LEFT LEFT 0");
+  const int64_t one_us = least_us();
+  for (int i = 0; i < 1000; ++i) by_new("BLMOVE {t}queue {t}" + std::to_string(i) + " LEFT LEFT 0");
+  CHECK(least_us() < 8 * one_us);
 }
 
 }  // namespace

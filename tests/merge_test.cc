@@ -273,7 +273,9 @@ TEST_CASE("the tombstones of many keys with one tag go in steps") {
   const auto collect = [&](Stamp horizon) {
     return node.replica.collect(slot, horizon, node.client.now_ms);
   };
-  CHECK_FALSE(collect(0));
+  while (collect(0)) {
+  }
+  CHECK(node.replica.counts().gone_keys == kKeys);
   const Stamp horizon = node.replica.clock().last();
   CHECK(collect(horizon));
   CHECK(node.replica.counts().gone_keys > kKeys / 2);

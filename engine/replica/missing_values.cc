@@ -155,15 +155,9 @@ bool waiters_lack_values(Replica& replica, const std::vector<SlotIndex>& held,
   for (SlotIndex index : held) {
     const Slot& slot = keyspace.slot(index);
     if (slot.side == nullptr) continue;
-    std::vector<std::string> names;
-    slot.side->add_destinations(&names);
-    for (const std::string& name : names) {
-      // The names don't say in which database the clients wait.
-      for (int db = 0; db < kDatabaseCount; ++db) {
-        const bool is_away = keyspace.is_all_cold(keyspace.hash(name), db, name);
-        lacks |= is_away && ask(replica, db, name, outcome);
-      }
-    }
+    slot.side->for_each_cold_destination(keyspace, [&](const std::string& name, int db) {
+      lacks |= ask(replica, db, name, outcome);
+    });
   }
   return lacks;
 }

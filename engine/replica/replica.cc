@@ -20,8 +20,8 @@ namespace {
 
 // Keys with one hash tag share a slot. Of those that await collection, one call visits so many, or
 // one kShare-th if that is more.
-constexpr size_t kKeysCollectedMin = 16384;
-constexpr size_t kShare = 16;
+constexpr size_t kKeysCollectedMin = 8192;
+constexpr size_t kShare = 32;
 
 // Gives the stamp to every element of a key that has no replicated state yet.
 void adopt_key(Replica& replica, SlotIndex index, const NamedKey& named, Stamp stamp) {
@@ -128,21 +128,28 @@ bool Replica::collect(SlotIndex index, Stamp horizon, int64_t unix_ms) {
   std::lock_guard lock(keyspace().slot(index).lock);
   if (slot.awaiting.empty()) return false;
   const Stamp now = clock_.draw(unix_ms);
+  std::vector<uint64_t>& awaiting = slot.awaiting;
+  slot.unvisited = std::min(slot.unvisited, awaiting.size());
+  if (slot.unvisited == 0) {
+    std::sort(awaiting.begin(), awaiting.end());
+    awaiting.erase(std::unique(awaiting.begin(), awaiting.end()), awaiting.end());
+    slot.unvisited = awaiting.size();
+  }
   // A share, so that collection keeps up with any rate of removals.
   const size_t count =
-      std::min(slot.awaiting.size(), std::max(kKeysCollectedMin, slot.awaiting.size() / kShare));
-  const size_t total = slot.awaiting.size();
-  std::vector<uint64_t> visited = std::exchange(slot.awaiting, {});
-  slot.awaiting.assign(visited.begin() + static_cast<ptrdiff_t>(count), visited.end());
-  visited.resize(count);
-  std::sort(visited.begin(), visited.end());
-  visited.erase(std::unique(visited.begin(), visited.end()), visited.end());
+      std::min(slot.unvisited, std::max(kKeysCollectedMin, awaiting.size() / kShare));
+  const auto last = awaiting.begin() + static_cast<ptrdiff_t>(slot.unvisited);
+  const auto first = last - static_cast<ptrdiff_t>(count);
+  const std::vector<uint64_t> visited(first, last);
+  awaiting.erase(first, last);
+  if (awaiting.size() < awaiting.capacity() / 4 || awaiting.empty()) awaiting.shrink_to_fit();
+  slot.unvisited -= count;
   bool has_more = false;
   for (uint64_t key_hash : visited) {
     has_more |= collect_key(index, key_hash, horizon, now, unix_ms).has_more;
   }
-  // Those that came later are unlikely to be due if none of these was.
-  return has_more || (count < total && slot.awaiting.size() < total);
+  // Also if none has gone: the first visit of a counter only prepares its end.
+  return has_more || slot.unvisited != 0;
 }
 
 bool Replica::collect_loaded(SlotIndex index, int db, std::string_view name, Stamp horizon,

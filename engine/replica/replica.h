@@ -194,7 +194,7 @@ class Replica {
   // are kept, as happens while a replica is away, tombstones go after ten seconds: those of
   // evictions once all tombstones take a quarter of the memory (Limits::memory_bytes()), those of
   // other keys and of elements once they take half of it. Locks the slot. Returns true if more is
-  // left to drop than one call should do under the lock: call again soon.
+  // left to look at than one call should do under the lock: call again soon.
   bool collect(SlotIndex index, Stamp horizon, int64_t unix_ms);
   // Tombstones up to this stamp may have been dropped. It changes under the lock of the
   // slot whose tombstones go.
