@@ -69,9 +69,9 @@ def start_process(words):
     return Contestant(process, [process.pid], [port])
 
 
-def start_node(arguments, *flags):
-    """Starts a dyno-server and waits until it serves."""
-    words = [arguments.server, "--client-listen", "127.0.0.1:PORT", "--admin-listen", ""]
+def start_node(arguments, *flags, under=()):
+    """Starts a dyno-server, `under` another program if given, and waits until it serves."""
+    words = [*under, arguments.server, "--client-listen", "127.0.0.1:PORT", "--admin-listen", ""]
     node = start_process(words + arguments.dyno_flags.split() + list(flags))
     deadline = time.monotonic() + START_SECONDS
     while node.process.poll() is None and time.monotonic() < deadline:

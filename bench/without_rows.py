@@ -7,13 +7,19 @@ difference of one percent. So both servers run at the same time, on the same pro
 clients on the others: whatever slows one slows the other. Each round has fresh processes, and a
 goal counts as met only if the whole confidence interval of the rounds' mean meets it. To check the
 method, compare a build with itself.
+
+Where the linker puts the code changes the time by as much as the goal allows. The number of
+instructions, which Valgrind counts, depends neither on that nor on the machine's noise.
 """
 
 import argparse
 import concurrent.futures
 import math
 import os
+import shutil
 import statistics
+import subprocess
+import tempfile
 
 from contestant import measure, start_node
 
@@ -27,6 +33,9 @@ COMMANDS = [
 TIME_SHARE, MEMORY_SHARE = 0.01, 0.001
 # Standard errors for 95 percent, from some twenty rounds on.
 CONFIDENCE = 2.1
+COUNTED_KEYS, COUNTED_REQUESTS = 100_000, 320_000
+# From reading requests to sending replies. Work between requests depends on the time that passes.
+COUNTED_FUNCTION = "dyno::NetworkThread::serve()"
 
 
 class WithoutRows:
@@ -39,6 +48,8 @@ class WithoutRows:
     def run(self):
         for name, flags in COMMANDS:
             self.time_row("without: %s P=32" % name, flags)
+        for name, flags in COMMANDS:
+            self.instruction_row("without, counted: " + name, flags)
         for name, group, command, _ in self.memory_rows:
             self.memory_row("without: " + name, group, command)
 
@@ -89,6 +100,38 @@ class WithoutRows:
             finally:
                 for node in nodes:
                     node.stop()
+
+    def instruction_row(self, name, flags):
+        if not self.comparison.wanted(name):
+            return
+        if shutil.which("valgrind") is None:
+            self.comparison.fail(name, "valgrind is missing")
+            return
+        builds = (self.arguments.without, self.arguments.server)
+        figures = [self.count(build, flags) / COUNTED_REQUESTS for build in builds]
+        if 0 in figures:
+            self.comparison.fail(name, f"{COUNTED_FUNCTION} was never called")
+            return
+        shown = [f"{figure:.1f}" for figure in figures]
+        ratio = figures[1] / figures[0]
+        self.comparison.report(name, "instructions", *shown, ratio, 1 + TIME_SHARE, False)
+
+    def count(self, build, flags):
+        """The instructions with which a fresh server answers the requests, without the kernel's."""
+        arguments = argparse.Namespace(**vars(self.arguments) | {"server": build})
+        with tempfile.NamedTemporaryFile(mode="r", encoding="utf-8") as counts:
+            valgrind = ["valgrind", "--tool=callgrind", "--toggle-collect=" + COUNTED_FUNCTION]
+            valgrind += ["--callgrind-out-file=" + counts.name]
+            settings = ["--server-threads", "1", "--ring-hash-seed", "1"]
+            node = start_node(arguments, *settings, under=valgrind)
+            try:
+                words = [arguments.bench, "-q", "--no-info", "-e", "127.0.0.1:%d" % node.ports[0]]
+                words += ["-c", "1", "-P", "32", "-d", "32", "-r", str(COUNTED_KEYS)]
+                words += ["-n", str(COUNTED_REQUESTS)]
+                subprocess.run(words + flags, stdout=subprocess.DEVNULL, check=True)
+            finally:
+                node.stop()
+            return int(counts.read().rpartition("totals:")[2])
 
     def memory_row(self, name, group, command):
         if not self.comparison.wanted(name):

@@ -132,11 +132,11 @@ class SlotSide {
   [[nodiscard]] const std::map<SlotIndex, uint32_t>& destination_slots() const {
     return destination_slots_;
   }
-  // Call visit(name, db) for the waiters' destinations whose values are on disk as a whole, or for
-  // such keys that they wait for. REQUIRES: the slots of those are locked, too.
-  using Visit = std::function<void(const std::string& name, int db)>;
-  void for_each_cold_destination(const Keyspace& keyspace, const Visit& visit) const;
-  void for_each_cold_awaited(const Keyspace& keyspace, const Visit& visit) const;
+  // Calls visit(name, db) for the waiters' destinations whose values are on disk as a whole. With
+  // `may_swap`, also for such keys that they wait for, and in every database: SWAPDB makes keys
+  // ready that it does not name. REQUIRES: the slots of the destinations are locked, too.
+  void for_each_cold(const Keyspace& keyspace, bool may_swap,
+                     const std::function<void(const std::string& name, int db)>& visit) const;
 
  private:
   struct Destination {
@@ -145,8 +145,6 @@ class SlotSide {
   };
 
   [[nodiscard]] static std::string name(int db, std::string_view key);
-  void visit_if_cold(const Keyspace& keyspace, const std::string& key, KeyHash hash,
-                     const Visit& visit) const;
 
   std::unordered_map<std::string, std::vector<std::shared_ptr<WatchState>>> watchers_;
   std::unordered_map<std::string, Queue> queues_;

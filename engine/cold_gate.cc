@@ -174,10 +174,7 @@ void ColdGate::for_each_awaited(const std::vector<SlotIndex>& slots, bool all,
                                 const Visit& visit) const {
   for (SlotIndex index : slots) {
     const Slot& slot = keyspace_.slot(index);
-    if (slot.side == nullptr) continue;
-    slot.side->for_each_cold_destination(keyspace_, visit);
-    // SWAPDB makes keys ready that it does not name.
-    if (all) slot.side->for_each_cold_awaited(keyspace_, visit);
+    if (slot.side != nullptr) slot.side->for_each_cold(keyspace_, /*may_swap=*/all, visit);
   }
 }
 

@@ -269,9 +269,8 @@ bool Evictor::sample_slot(SlotIndex index, int64_t now_ms, Search* search, Pool*
       search->has_found = true;
     }
     if (count == 0 || search->has_found) continue;
-    // Only a part of that stretch was looked at.
     if (!was_mixed) {
-      search->left = kPositions;
+      search->left = kPositions;  // Only the first few of that stretch were looked at.
     } else if (search->glances) {
       // Hashes whose fields expire look like keys that do, and one slot may have very many.
       break;

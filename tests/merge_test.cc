@@ -273,9 +273,7 @@ TEST_CASE("the tombstones of many keys with one tag go in steps") {
   const auto collect = [&](Stamp horizon) {
     return node.replica.collect(slot, horizon, node.client.now_ms);
   };
-  while (collect(0)) {
-  }
-  CHECK(node.replica.counts().gone_keys == kKeys);
+  CHECK_FALSE(collect(0));
   const Stamp horizon = node.replica.clock().last();
   CHECK(collect(horizon));
   CHECK(node.replica.counts().gone_keys > kKeys / 2);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Tests whether a disk that has failed takes writes again, before RocksDB is asked to resume: it
-// does not survive every second failure. Both return the reason if not, and leave no file behind.
+// Tests whether a disk that has failed takes writes again, before RocksDB is asked to resume or is
+// closed: a second failure may make it hang, or leave it unable to open. Both functions return the
+// reason if not, and leave no file behind.
 #pragma once
 
 #include <cstdint>

@@ -128,8 +128,9 @@ class LogFiles final : public rocksdb::FileSystemWrapper {
   // A snapshot has copies of logs, in a folder that is renamed afterwards.
   [[nodiscard]] bool is_log(const std::filesystem::path& path) const {
     std::error_code error;
-    return path.extension() == ".log" &&
-           std::filesystem::equivalent(path.parent_path(), folder_, error);
+    if (path.extension() != ".log") return false;
+    // In doubt, it gets the care of one.
+    return std::filesystem::equivalent(path.parent_path(), folder_, error) || error;
   }
 
   const std::string folder_;

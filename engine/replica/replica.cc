@@ -138,6 +138,7 @@ bool Replica::collect(SlotIndex index, Stamp horizon, int64_t unix_ms) {
   // A share, so that collection keeps up with any rate of removals.
   const size_t count =
       std::min(slot.unvisited, std::max(kKeysCollectedMin, awaiting.size() / kShare));
+  const size_t total = awaiting.size();
   const auto last = awaiting.begin() + static_cast<ptrdiff_t>(slot.unvisited);
   const auto first = last - static_cast<ptrdiff_t>(count);
   const std::vector<uint64_t> visited(first, last);
@@ -148,8 +149,10 @@ bool Replica::collect(SlotIndex index, Stamp horizon, int64_t unix_ms) {
   for (uint64_t key_hash : visited) {
     has_more |= collect_key(index, key_hash, horizon, now, unix_ms).has_more;
   }
-  // Also if none has gone: the first visit of a counter only prepares its end.
-  return has_more || slot.unvisited != 0;
+  if (slot.unvisited == 0) slot.round_horizon = horizon;
+  // A new horizon is worth a round even if no key goes: a counter needs two visits.
+  const bool is_worth_it = horizon != slot.round_horizon || awaiting.size() < total;
+  return has_more || (slot.unvisited != 0 && is_worth_it);
 }
 
 bool Replica::collect_loaded(SlotIndex index, int db, std::string_view name, Stamp horizon,

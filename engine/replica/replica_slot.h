@@ -182,7 +182,8 @@ class ReplicaSlot {
 
   // Hashes of the keys whose records hold tombstones.
   std::vector<uint64_t> awaiting;
-  size_t unvisited = 0;  // So many of the first ones are left of a round of Replica::collect().
+  size_t unvisited = 0;     // So many of the first ones are left of a round of Replica::collect().
+  Stamp round_horizon = 0;  // When the last round ended.
   alignas(64) Digest digest;
   // Whether the slot's data has stamps. False on a node that was standalone, until adopt().
   bool is_adopted = true;
