@@ -149,10 +149,10 @@ bool Replica::collect(SlotIndex index, Stamp horizon, int64_t unix_ms) {
   for (uint64_t key_hash : visited) {
     has_more |= collect_key(index, key_hash, horizon, now, unix_ms).has_more;
   }
+  // A new horizon is worth a whole round even if no key goes: a counter needs two visits.
+  if (horizon == slot.round_horizon && awaiting.size() >= total) slot.unvisited = 0;
   if (slot.unvisited == 0) slot.round_horizon = horizon;
-  // A new horizon is worth a round even if no key goes: a counter needs two visits.
-  const bool is_worth_it = horizon != slot.round_horizon || awaiting.size() < total;
-  return has_more || (slot.unvisited != 0 && is_worth_it);
+  return has_more || slot.unvisited != 0;
 }
 
 bool Replica::collect_loaded(SlotIndex index, int db, std::string_view name, Stamp horizon,

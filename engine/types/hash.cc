@@ -231,6 +231,7 @@ int64_t Hash::set_all(Args pairs) {
       }
     }
   }
+  // As set(), whose call would be a percent of an HSET.
   for (size_t i = taken; i < pairs.size(); i += 2) {
     added += key_.records() ? set_and_record(pairs[i], pairs[i + 1])
                             : write(pairs[i], pairs[i + 1], HashFields::Deadline::kDropped);
