@@ -238,7 +238,7 @@ size_t Evictor::gather(const Slot& slot, Search* search, Batch* batch) const {
     });
     search->left -= static_cast<int64_t>(next - search->position);
     search->position = static_cast<uint32_t>(next);  // After the last one comes the first.
-    search->words += step;
+    search->words += std::min<uint32_t>(step, slot.table.size());
   }
   return count;
 }

@@ -223,8 +223,7 @@ TEST_CASE_FIXTURE(Evicting, "older hashes whose fields expire hide no key that m
   }
   add_hashes_with_expiring_fields(tag + "stay", 150'000);
   for (int i = 0; i < 50; ++i) set(tag + "go" + std::to_string(i), 1000);
-  // The search is bounded, and may miss the last few.
-  while (count(tag + "go", 0, 50) > 12) {
+  while (count(tag + "go", 0, 50) != 0) {
     limit_to(-1);
     REQUIRE(evictor.make_room());
   }

@@ -545,6 +545,8 @@ def values_move_while_a_script_runs():
         send_to_disk(client, 1)
         client.pipeline([("RPUSH", "{busy}paged", PAD * 10)] * 3000, 50)
         client.must("SET", "{busy}new", PAD)
+        # The list's pages may fill memory, and nobody moves them while the script holds them.
+        client.must("CONFIG", "SET", "maxmemory", MEMORY + (8 << 20))
         with held_by_a_script(node, "{busy}back", "{busy}paged", "{busy}new"):
             for i in range(5000):
                 client.must("SET", "{%d}%d" % (i % 50, i), PAD * 10)
