@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <optional>
 
 #include "engine/evictor.h"
 #include "engine/stats.h"
@@ -77,7 +78,8 @@ struct Expirer::Sweep {
   uint64_t position = 0;
   uint32_t visited = 0;
   uint32_t removed = 0;
-  int64_t all_keys = 0;  // Of all slots, also those without a deadline.
+  // Of all slots, also those without a deadline. Counted once in a run, if a sweep ends.
+  std::optional<int64_t> all_keys;
   DueTimes due;
   std::vector<Entry*> batch;  // The keys of one piece that expire.
 };
@@ -108,7 +110,7 @@ bool Expirer::run(uint32_t begin, uint32_t end, int64_t now_ms, int64_t budget_u
   if (begin >= end) return false;
   if (executor_.recorder() != nullptr) now_ms = executor_.recorder()->now_ms(now_ms);
   Share& mine = share(begin);
-  mine.sweep.all_keys = Evictor::count_keys(/*volatile_only=*/false);
+  mine.sweep.all_keys.reset();
   int64_t end_us = monotonic_us() + budget_us;
   for (uint32_t walked = 0; walked < end - begin; ++walked) {
     auto index = static_cast<SlotIndex>(mine.next);
@@ -189,7 +191,8 @@ void Expirer::sweep_piece(Sweep& sweep, Slot& slot, int64_t now_ms) {
 void Expirer::finish(Sweep& sweep, SlotIndex index, int64_t now_ms) {
   Keyspace& keyspace = executor_.keyspace();
   int64_t effort = std::clamp<int64_t>(executor_.limits().active_expire_effort, 1, 10);
-  const int64_t patience = patience_ms(sweep.visited, sweep.all_keys);
+  if (!sweep.all_keys) sweep.all_keys = Evictor::count_keys(/*volatile_only=*/false);
+  const int64_t patience = patience_ms(sweep.visited, *sweep.all_keys);
   int64_t next_ms = sweep.due.next_ms(effort, patience);
   keyspace.set_next_deadline(index, std::min(next_ms, keyspace.next_deadline(index)));
   bool was_worth_it = sweep.removed * kWorthwhileShare * effort >= sweep.visited;

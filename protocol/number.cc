@@ -90,7 +90,7 @@ std::optional<uint64_t> parse_uint64(std::string_view text) {
 }
 
 std::optional<double> parse_double(std::string_view text) {
-  // This rounds as strtod does, in a fifth of the time. Odd forms and extremes are left to that.
+  // This rounds as strtod does, but faster. Odd forms and extremes are left to that.
   double value = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
   const bool is_whole = error == std::errc() && end == text.data() + text.size();

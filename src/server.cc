@@ -159,8 +159,8 @@ int Server::run() {
   }
   if (acl_->overrules_password()) {
     log_.write(LogLevel::kWarning,
-               "client.requirepass has no effect: client.acl_file gives the default user nopass, "
-               "or other passwords");
+               "client.requirepass has no effect: the default user of client.acl_file is off, "
+               "or has nopass or other passwords");
   }
   listener_ = std::make_unique<Listener>(*this);
   int count = thread_count();

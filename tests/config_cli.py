@@ -326,6 +326,14 @@ class Cases:
                 said = bytes(client.must("CLIENT", "INFO"))
         require(b" addr=127.0.0.1:" in said and b" laddr=127.0.0.1:%d " % port in said, said)
 
+    def case_debug_object_tells_the_idle_time(self):
+        with Started(self.server + LISTEN + ["--client-enable-debug-command=yes"]) as server:
+            with resp_client.Client(server.port) as client:
+                client.must("SET", "new", "v")
+                client.must("RESTORE", "old", 0, client.must("DUMP", "new"), "IDLETIME", 500)
+                said = bytes(client.must("DEBUG", "OBJECT", "old"))
+        require(re.search(rb" lru_seconds_idle:5\d\d$", said), said)
+
     def case_second_interrupt(self):
         """Ends the server at once, whatever it still has to do."""
         server = Started(self.server + LISTEN + ["--client-enable-debug-command=yes"])

@@ -70,6 +70,9 @@ TEST_CASE("durations are whole in the unit of their row") {
   CHECK(number_of(kSeconds, "1m") == 60);
   CHECK(number_of(kMicroseconds, "250ms") == 250000);
   CHECK(number_of(kMicroseconds, "-1") == -1);
+  ConfigShape unbounded = kSeconds;
+  unbounded.max = INT64_MAX;
+  CHECK(number_of(unbounded, "9223372036854775807s") == INT64_MAX);
   for (const char* text : {"250ms", "101", "2m", "-1", "1 s", "s", "1.5s", "1h30m", "1fortnight",
                            "9223372036854775807d", "99999999999999999999s"}) {
     CHECK_MESSAGE(refused(kSeconds, text), text);

@@ -32,6 +32,7 @@ def cases(long):
     if long:
         yield "data at everysec", durable_data.all_types, "everysec", 100000
         yield "data at no", durable_data.all_types, "no", 100000
+    yield "fewer databases", durable_data.fewer_databases
     yield "changes after a restart", durable_data.changes_after_restart, "no"
     yield "flushes", durable_data.flushed_data
     yield "small and large flushes", durable_data.flushes_rewrite_little
@@ -96,6 +97,7 @@ def cases(long):
     yield "snapshots", durable_snapshot.snapshots
     yield "snapshots of an idle node", durable_snapshot.snapshot_of_an_idle_node
     yield "snapshots of a quiet node", durable_snapshot.snapshots_of_a_quiet_node
+    yield "WAITAOF on a full disk", durable_snapshot.waitaof_on_a_full_disk
     yield "snapshots on a full disk", durable_snapshot.snapshot_on_a_full_disk
     yield "kills at snapshots", durable_snapshot.kills_during_snapshots, 30 if long else 2
     yield "full disk at always", durable_snapshot.full_disk, "always"

@@ -159,6 +159,19 @@ def all_types(fsync, scale):
                 same(client.must("GET", "number"), b"43")
 
 
+def fewer_databases():
+    """Their keys stay, and the log tells where they are."""
+    with Node() as node:
+        with node.client() as client:
+            client.pipeline([("SELECT", 9), ("SET", "k", "v")])
+        node.kill()
+        node.start(options=["--client-databases", "9"])
+        node.await_true("it warns", lambda: "raise client.databases" in node.log())
+        node.crash()
+        with node.client() as client:
+            same(client.pipeline([("SELECT", 9), ("GET", "k")]), [b"OK", b"v"])
+
+
 def changes_after_restart(fsync):
     """What is read back can be changed, and the change survives in turn."""
     with Node(fsync=fsync) as node:

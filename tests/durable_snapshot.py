@@ -83,6 +83,17 @@ def snapshot_on_a_full_disk():
         node.await_true("it saves", lambda: client.call("SAVE") == b"OK", seconds=30)
 
 
+def waitaof_on_a_full_disk():
+    """Its sync is the first to fail, and the node recovers although nobody writes."""
+    with Node(fsync="no") as node, node.client() as client:
+        client.pipeline([("SET", i, os.urandom(1000)) for i in range(200)])
+        time.sleep(0.2)
+        limit_files(node, 2000)
+        same(client.must("WAITAOF", 1, 0, 500), [0, 0])
+        limit_files(node, resource.RLIM_INFINITY)
+        same(client.must("WAITAOF", 1, 0, 30000), [1, 0])
+
+
 def kills_during_snapshots(cycles):
     """Writers and snapshots at work, then kill -9: the copy of that name is an old or a new one."""
     rng = random.Random(8)

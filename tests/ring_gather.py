@@ -121,6 +121,13 @@ class GatherTest(unittest.TestCase):
                     self.assertTrue(any(b"CROSSSLOT" in str(r).encode() for r in replies), line)
             ring.assert_equal(KEYS)
 
+    def test_lcs_keeps_to_the_limit_of_its_node(self):
+        options = ["--client-proto-max-bulk-len=1mb"]
+        with Ring(racks=1, nodes=2, options=options) as ring, ring.client(ring.nodes[0]) as client:
+            client.pipeline([("SET", key, "x" * 1000) for key in KEYS])
+            for key in KEYS:
+                self.assertIn(b"proto-max-bulk-len", client.call("LCS", KEYS[0], key))
+
     def test_a_node_of_another_data_center_that_owns_all_keys_is_not_used(self):
         with Ring(2, lambda dc, _: 1 + dc, dcs=2, options=["--ring-failover=all"]) as ring:
             with ring.client(ring.nodes[-1]) as client:

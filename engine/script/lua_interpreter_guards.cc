@@ -7,32 +7,17 @@
 #include <utility>
 
 #include "engine/script/lua_interpreter.h"
+#include "engine/script/lua_sandbox.h"
 
 namespace dyno {
-namespace {
-
-// Runs the function in an upvalue in the caller's own stack frame, so that its errors say where the
-// script has called it.
-int run_upvalue(lua_State* lua, int upvalue) {
-  return lua_tocfunction(lua, lua_upvalueindex(upvalue))(lua);
-}
-
-// Replaces a function of the table on top of the stack.
-void replace(lua_State* lua, const char* name, lua_CFunction guard) {
-  lua_getfield(lua, -1, name);
-  lua_pushcclosure(lua, guard, 1);
-  lua_setfield(lua, -2, name);
-}
-
-}  // namespace
 
 void LuaInterpreter::guard_functions(lua_State* lua) {
   lua_pushvalue(lua, LUA_GLOBALSINDEX);
-  replace(lua, "xpcall", call_with_handler);
+  wrap_function(lua, "xpcall", call_with_handler);
   lua_getfield(lua, -1, "coroutine");
-  replace(lua, "create", create_coroutine);
-  replace(lua, "wrap", wrap_coroutine);
-  replace(lua, "resume", resume_coroutine);
+  wrap_function(lua, "create", create_coroutine);
+  wrap_function(lua, "wrap", wrap_coroutine);
+  wrap_function(lua, "resume", resume_coroutine);
   lua_pop(lua, 2);
   // lua_resume() makes these strings where nothing would catch a lack of memory.
   for (const char* text : {"C stack overflow", "error in error handling"}) {
@@ -46,7 +31,7 @@ int LuaInterpreter::call_with_handler(lua_State* lua) {
     lua_settop(lua, 2);
     lua_pushcclosure(lua, handle_error, 1);
   }
-  return run_upvalue(lua, 1);
+  return run_wrapped(lua);
 }
 
 // The error that ends a script comes from a hook, and no hook would interrupt its handler.
@@ -65,7 +50,7 @@ int LuaInterpreter::create_coroutine(lua_State* lua) {
   if (self.active_->is_ending || ++self.coroutines_ % kCoroutinesPerLook == 0) {
     on_count(lua, nullptr);
   }
-  return run_upvalue(lua, 1);
+  return run_wrapped(lua);
 }
 
 // Lua's own result expects the coroutine as the first upvalue.
@@ -81,12 +66,12 @@ int LuaInterpreter::resume_coroutine(lua_State* lua) {
   if (lua_State* coroutine = lua_tothread(lua, 1)) {
     of_thread().grow_stack(lua, coroutine, lua_gettop(lua) - 1);
   }
-  return run_upvalue(lua, 1);
+  return run_wrapped(lua);
 }
 
 int LuaInterpreter::resume_wrapped(lua_State* lua) {
   of_thread().grow_stack(lua, lua_tothread(lua, lua_upvalueindex(1)), lua_gettop(lua));
-  return run_upvalue(lua, 2);
+  return run_wrapped(lua, 2);
 }
 
 // Nothing catches the errors of a coroutine that does not run: Lua would call exit().

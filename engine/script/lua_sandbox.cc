@@ -125,7 +125,7 @@ int match_bounded(lua_State* lua) {
   luaL_checkstring(lua, 1);
   luaL_checklstring(lua, 2, &size);
   if (size > kPatternBytesMax) return luaL_error(lua, "pattern too long");
-  return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
+  return run_wrapped(lua);
 }
 
 // Runs Lua's collectgarbage, the upvalue, but ignores settings: they would outlast the script.
@@ -136,7 +136,7 @@ int collect_garbage(lua_State* lua) {
     lua_pushinteger(lua, 0);
     return 1;
   }
-  return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
+  return run_wrapped(lua);
 }
 
 ScriptRandom& random_of(lua_State* lua) {
@@ -224,9 +224,7 @@ void bound_strings(lua_State* lua) {
   remove_field(lua, "dump");
   // gfind is the old name of gmatch.
   for (const char* name : {"find", "match", "gmatch", "gfind", "gsub"}) {
-    lua_getfield(lua, -1, name);
-    lua_pushcclosure(lua, match_bounded, 1);
-    lua_setfield(lua, -2, name);
+    wrap_function(lua, name, match_bounded);
   }
   lua_pop(lua, 1);
   // All scripts share the metatable of strings, so hide it from them.
@@ -246,6 +244,16 @@ double ScriptRandom::draw() {
   return static_cast<double>((state_ >> 17) % kEnd) / static_cast<double>(kEnd);
 }
 
+void wrap_function(lua_State* lua, const char* name, lua_CFunction wrapper) {
+  lua_getfield(lua, -1, name);
+  lua_pushcclosure(lua, wrapper, 1);
+  lua_setfield(lua, -2, name);
+}
+
+int run_wrapped(lua_State* lua, int upvalue) {
+  return lua_tocfunction(lua, lua_upvalueindex(upvalue))(lua);
+}
+
 void open_sandbox(lua_State* lua, ScriptRandom* random, void (*guard)(lua_State*)) {
   open_library(lua, luaopen_base, "");
   open_library(lua, luaopen_table, LUA_TABLIBNAME);
@@ -262,9 +270,8 @@ void open_sandbox(lua_State* lua, ScriptRandom* random, void (*guard)(lua_State*
   set_function(lua, "load", load_pieces);
   set_function(lua, "loadstring", load_string);
   set_function(lua, "unpack", unpack);
-  lua_getfield(lua, LUA_GLOBALSINDEX, "collectgarbage");
-  lua_pushcclosure(lua, collect_garbage, 1);
-  lua_setfield(lua, -2, "collectgarbage");
+  offer(lua, "collectgarbage");
+  wrap_function(lua, "collectgarbage", collect_garbage);
   for (const char* name : {"string", "table", "coroutine"}) {
     lua_getfield(lua, LUA_GLOBALSINDEX, name);
     offer_library(lua, name);

@@ -45,6 +45,12 @@ void end_loading(lua_State* lua, int metatable);
 // Loads source text, but not compiled code, which could do anything to the process. Pushes the
 // function, or pushes the error and returns false. The name of the chunk is on the stack at `name`.
 [[nodiscard]] bool load_text(lua_State* lua, const char* text, size_t size, int name);
+// Replaces a function of the table on top of the stack with `wrapper`, which gets the original as
+// its upvalue.
+void wrap_function(lua_State* lua, const char* name, int (*wrapper)(lua_State*));
+// Runs that original in the wrapper's own stack frame, so that its errors say where the script has
+// called it.
+int run_wrapped(lua_State* lua, int upvalue = 1);
 // Raises an error if the script must end. Lua checks this only between its instructions, so
 // functions that may take long must call it.
 void end_if_due(lua_State* lua);

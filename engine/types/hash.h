@@ -57,8 +57,8 @@ class Hash {
 
   // False when the field existed and was not due.
   bool write(std::string_view field, std::string_view value, HashFields::Deadline deadline);
-  // A field that is due counts as gone: its expiry is recorded before it is written or erased.
   [[gnu::noinline]] bool set_and_record(std::string_view field, std::string_view value);
+  // A field that is due counts as gone: its expiry is recorded before it is written or erased.
   [[gnu::cold]] void record_due(std::string_view field);
   [[gnu::cold]] void record_added(std::string_view field, std::string_view value, bool is_new,
                                   Amount amount, std::string_view sum_before = {});

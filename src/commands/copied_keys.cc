@@ -22,6 +22,15 @@ std::string CopiedKeys::run(Args args, int protocol) {
   return std::string(buffer.view());
 }
 
+// The limit is not for the copies: a value may be older than the node's setting.
+std::string CopiedKeys::run(Args args, int protocol, int64_t bulk_bytes_max) {
+  const int64_t highest = limits_.bulk_bytes_max;
+  limits_.bulk_bytes_max = bulk_bytes_max;
+  std::string reply = run(args, protocol);
+  limits_.bulk_bytes_max = highest;
+  return reply;
+}
+
 std::string CopiedKeys::add(std::string_view name, std::string_view payload) {
   names_.emplace_back(name);
   const std::array<std::string_view, 5> args = {"RESTORE", name, "0", payload, "REPLACE"};

@@ -27,14 +27,16 @@ class CopiedKeys {
   [[nodiscard]] std::string add(std::string_view name, std::string_view payload);
   // Runs a command and returns its reply, in the client's version of RESP. REQUIRES: keys that the
   // command creates are passed to dump() before clear().
-  [[nodiscard]] std::string run(Args args, int protocol);
+  [[nodiscard]] std::string run(Args args, int protocol, int64_t bulk_bytes_max);
   // The key's value in DUMP's format; nothing if the key does not exist.
   [[nodiscard]] std::optional<std::string> dump(std::string_view name);
   // Deletes all keys.
   void clear();
 
  private:
-  const Limits limits_;
+  [[nodiscard]] std::string run(Args args, int protocol);
+
+  Limits limits_;
   Keyspace keyspace_;
   Executor executor_;
   Session session_;

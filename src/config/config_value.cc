@@ -156,10 +156,16 @@ ParsedConfigValue parse_duration(const ConfigShape& shape, std::string_view text
   if (!number) return refuse(shape, what);
   if (suffix.empty()) return in_range(shape, *number);
   const std::optional<int64_t> factor = find_factor(kDurationUnits, suffix);
-  if (!factor || __builtin_mul_overflow(*number, *factor, &*number)) return refuse(shape, what);
+  if (!factor) return refuse(shape, what);
+  // The factors are multiples of each other. In microseconds, a large number might not fit.
   const int64_t row_unit = unit_microseconds(shape.unit);
-  if (*number % row_unit != 0) return refuse(shape, what);
-  return in_range(shape, *number / row_unit);
+  const int64_t common = std::min(*factor, row_unit);
+  const int64_t divisor = row_unit / common;
+  if (*number % divisor != 0) return refuse(shape, what);
+  if (__builtin_mul_overflow(*number / divisor, *factor / common, &*number)) {
+    return refuse(shape, what);
+  }
+  return in_range(shape, *number);
 }
 
 ParsedConfigValue parse_enum(const ConfigShape& shape, std::string_view text) {

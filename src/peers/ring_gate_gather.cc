@@ -190,7 +190,7 @@ void RingGate::run_gathered(Gathering& work) {
   }
   if (reply.empty()) {
     const std::vector<std::string_view> args(work.args.begin(), work.args.end());
-    reply = copies_->run(args, work.protocol);
+    reply = copies_->run(args, work.protocol, server.limits().bulk_bytes_max);
   }
   if (work.store.write) {
     const std::string& name = work.store.keys.front().name;

@@ -184,6 +184,18 @@ void Storage::log_repairs(const RocksStore::Options& options) {
                       "all other racks; with storage.salvage it does not wait for absent ones");
 }
 
+void Storage::log_unreachable_keys() {
+  int64_t keys = 0;
+  for (auto db = static_cast<int>(server_.limits().databases); db < kDatabaseCount; ++db) {
+    keys += server_.keyspace().key_count(db);
+  }
+  if (keys == 0) return;
+  server_.log().write(LogLevel::kWarning,
+                      "there are keys in databases that clients cannot select: raise "
+                      "client.databases to reach them",
+                      {{"keys", std::to_string(keys)}});
+}
+
 // What the node has pulled must be on disk before a successor may trust it.
 void Storage::look_at_repair() {
   const RingNode& ring = *server_.ring();
@@ -375,11 +387,13 @@ void Storage::let_clock_run() {
 void Storage::tend() {
   name_thread("storage");
   Tombstones tombstones;
+  bool was_warm = false;
   std::unique_lock lock(mutex_);
   for (uint64_t i = 1; !wake_.wait_for(lock, kTendEvery, [this] { return stopping_; }); ++i) {
     lock.unlock();
     log_->look();
     follow_maxmemory();
+    if (warm_up_->is_done() && !std::exchange(was_warm, true)) log_unreachable_keys();
     if (alone_ != nullptr && warm_up_->is_done() && !log_->is_failing()) forget(&tombstones);
     if (kept_.lacks_writes) look_at_repair();
     if (alone_ == nullptr) write_born();

@@ -124,6 +124,7 @@ class Storage {
   void tend();
   void follow_maxmemory();
   void shorten_log();
+  void log_unreachable_keys();
   [[nodiscard]] bool has_much_to_reclaim(bool is_idle);
   void compact();
   [[nodiscard]] bool ends() const;
