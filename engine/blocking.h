@@ -25,6 +25,7 @@
 #include <vector>
 
 #include "engine/entry.h"
+#include "engine/name_hash.h"
 #include "engine/session.h"
 #include "protocol/byte_buffer.h"
 #include "protocol/resp_reply.h"
@@ -146,10 +147,10 @@ class SlotSide {
 
   [[nodiscard]] static std::string name(int db, std::string_view key);
 
-  std::unordered_map<std::string, std::vector<std::shared_ptr<WatchState>>> watchers_;
-  std::unordered_map<std::string, Queue> queues_;
+  std::unordered_map<std::string, std::vector<std::shared_ptr<WatchState>>, NameHash> watchers_;
+  std::unordered_map<std::string, Queue, NameHash> queues_;
   // Counted, because thousands may wait and every command on the slot asks.
-  std::unordered_map<std::string, Destination> destinations_;
+  std::unordered_map<std::string, Destination, NameHash> destinations_;
   std::map<SlotIndex, uint32_t> destination_slots_;
   std::bitset<kDatabaseCount> dbs_;  // Those in which clients may wait.
   std::vector<Changed> changed_;

@@ -19,6 +19,8 @@
 #include <unordered_map>
 #include <vector>
 
+#include "engine/name_hash.h"
+
 namespace dyno {
 
 class Client;
@@ -62,10 +64,6 @@ class Channels {
   [[nodiscard]] int64_t dropped() const { return dropped_.load(); }
 
  private:
-  struct NameHash {
-    using is_transparent = void;  // NOLINT: the library looks for this name.
-    size_t operator()(std::string_view name) const { return std::hash<std::string_view>()(name); }
-  };
   using Listeners = std::unordered_map<uint64_t, NetworkThread*>;  // By the client's id.
   using Names = std::unordered_map<std::string, Listeners, NameHash, std::equal_to<>>;
 

@@ -29,6 +29,7 @@
 #include <vector>
 
 #include "engine/key_tracker.h"
+#include "engine/name_hash.h"
 
 namespace dyno {
 
@@ -98,10 +99,6 @@ class Tracking final : public KeyTracker {
 
  private:
   using Trackers = std::vector<std::shared_ptr<Tracker>>;  // In the order of their addresses.
-  struct NameHash {
-    using is_transparent = void;  // NOLINT: the library looks for this name.
-    size_t operator()(std::string_view name) const { return std::hash<std::string_view>()(name); }
-  };
   // A part of the table.
   struct Shard {
     std::mutex mutex;
@@ -109,9 +106,7 @@ class Tracking final : public KeyTracker {
   };
   static constexpr size_t kShards = 64;
 
-  [[nodiscard]] Shard& shard(std::string_view key) {
-    return shards_[std::hash<std::string_view>()(key) % kShards];
-  }
+  [[nodiscard]] Shard& shard(std::string_view key) { return shards_[NameHash()(key) % kShards]; }
   [[nodiscard]] static std::string overlap(const Tracker& tracker, const Options& options);
   // REQUIRES for these two: mutex_ is locked.
   void add_prefix(const std::shared_ptr<Tracker>& tracker, std::string_view prefix);

@@ -282,6 +282,55 @@ def crafted_dumps(scene):
         expect(client, ["RESTORE", "bad", "0", signed(bytes([kind]) + b"\x01a\x0a\x00")], *bad)
 
 
+def rdb_length(number):
+    return b"\x80" + number.to_bytes(4, "big")
+
+
+@rows("C29")
+def a_dump_that_repeats_a_field(scene):
+    """LZF makes 26 MB of it; each field that was kept took 24 times as much."""
+    client = scene.client()
+    if scene.is_redis:
+        client.must("CONFIG", "SET", "sanitize-dump-payload", "yes")
+    copies = 100_000
+    size = 9 + 264 * copies
+    head = size.to_bytes(4, "little") + b"\xff\xff" + b"\x01\x01"
+    packed = b"\x07" + head + b"\xe0\xff\x01" * copies + b"\x00\xff"
+    body = b"\x10\xc3" + rdb_length(len(packed)) + rdb_length(size) + packed + b"\x0a\x00"
+    before = scene.server.peak_rss()
+    expect(client, ["RESTORE", "bad", "0", signed(body)], b"-Bad data format")
+    in_time(scene.server.peak_rss() - before < 100 * MIB, "it took too much memory")
+
+
+def colliding_names(count):
+    """Names with one value of libstdc++'s std::hash, a MurmurHash2 with a known seed."""
+    factor, end = 0xC6A4A7935BD1E995, 1 << 64
+
+    def mix(word, by):
+        word = word * by % end
+        return (word ^ word >> 47) * by % end
+
+    start, inverse = 0xC70F6907 ^ 16 * factor % end, pow(factor, -1, end)
+    seconds = (mix((start ^ mix(i, factor)) * factor % end, inverse) for i in range(count))
+    return [i.to_bytes(8, "little") + each.to_bytes(8, "little") for i, each in enumerate(seconds)]
+
+
+@rows("C29", kept_mib=16)
+def names_that_collide(scene):
+    """Each of these took seconds."""
+    names = colliding_names(40_000)
+    body = b"\x02" + rdb_length(len(names)) + b"".join(b"\x10" + name for name in names)
+    client, listener = scene.client(), scene.client()
+    restore = ["RESTORE", "set", "0", signed(body + b"\x0a\x00")]
+    began = time.monotonic()
+    client.must(*restore)
+    client.must("SADD", "other", *names[1:], "a", "b")
+    same(client.must("ZDIFF", 2, "other", "set"), [b"a", b"b"])
+    listener.send("SUBSCRIBE", *names)
+    listener.read_all(len(names))
+    in_time(time.monotonic() - began < 2, "it took %.1f s" % (time.monotonic() - began))
+
+
 @rows("C32")
 def transactions(scene):
     client, other = scene.client(), scene.client()

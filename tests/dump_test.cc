@@ -168,6 +168,13 @@ const std::vector<Sample> kSamples = {
      "1900409452a30300001f1f0000000600816602817602f400409452a303000009816e02dff9020001ff0c005ef85a"
      "e6b1473340",
      {"f", "v", "n", "-7"}},
+    {"hash with deadlines of Redis 8.8",
+     "1900409452a30300001d1d00000006008161020101f400409452a30300000981620202010001ff0e00c745bbffc9"
+     "9b017f",
+     {"a", "1", "b", "2"}},
+    {"hash with deadlines of Valkey 9.1",
+     "16020161c00100409452a30300000162c002ffffffffffffffff5000d7c8efad4b632bce",
+     {"a", "1", "b", "2"}},
 };
 
 TEST_CASE("the checksum's check value") {
@@ -212,6 +219,9 @@ TEST_CASE_FIXTURE(Dumps, "payloads of a redis-server") {
       continue;
     }
     if (client("TYPE k") == "+hash\r\n") {
+      if (std::string_view(sample.name).starts_with("hash with deadlines of")) {
+        CHECK(client("HPEXPIRETIME k FIELDS 2 a b") == "*2\r\n:4000000000000\r\n:-1\r\n");
+      }
       CHECK(client("HLEN k") == ":" + std::to_string(wanted.size() / 2) + "\r\n");
       for (size_t i = 0; i < wanted.size(); i += 2) {
         CHECK(client.run({"HGET", "k", wanted[i]}) == bulk_reply(wanted[i + 1]));
@@ -306,7 +316,7 @@ TEST_CASE_FIXTURE(Dumps, "options and errors come in Redis' order") {
   CHECK(restore_with({"n", "-1", "y"}) == "-ERR Invalid TTL value, must be >= 0\r\n");
   CHECK(restore_with({"n", "0", "y"}) == kBadChecksum);
   CHECK(restore_with({"n", "0", sealed("xyz")}) == kBadFormat);
-  CHECK(restore_with({"n", "0", sealed(std::string("\x00\x01v", 3), 13)}) == kBadChecksum);
+  CHECK(restore_with({"n", "0", sealed(std::string("\x00\x01v", 3), 15)}) == kBadChecksum);
   CHECK(restore_with({"n", "0", sealed(std::string("\x00\x01v", 3), 1)}) == kOk);
   CHECK(restore_with({"n", "1000", payload, "REPLACE"}) == kOk);
   CHECK(run("PTTL n") == ":1000\r\n");

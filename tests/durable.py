@@ -82,6 +82,7 @@ def cases(long):
     yield "scripts while reading", durable_restart.scripts_see_all
     yield "the disk recovers while reading", durable_restart.disk_recovers_while_reading
     yield "changes while reading", durable_restart.changes_while_reading
+    yield "a long list is read in parts", durable_restart.a_long_list_is_read_in_parts
     yield "small files are read once", durable_restart.small_files_are_read_once
     yield "torn tail", durable_damage.torn_tail, 1 if long else 29
     yield "flipped bits in the log", durable_damage.flipped_log, 40 if long else 3

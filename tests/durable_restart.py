@@ -10,7 +10,7 @@ import time
 
 import resp_client
 from durable_node import Node
-from tally import require, same
+from tally import in_time, require, same
 
 KEYS = 60000
 
@@ -196,6 +196,20 @@ def changes_while_reading():
         with node.client() as client:
             same(client.must("DBSIZE"), 1)
             same(client.must("GET", "k1"), b"after")
+
+
+def a_long_list_is_read_in_parts(count=1_000_000):
+    """All its facts at once took 400 MB."""
+    with Node(fsync="no") as node:
+        with node.client() as client:
+            client.pipeline([["RPUSH", "list"] + [7] * 1000] * (count // 1000), 10)
+        node.shut_down()
+        node.start()
+        with node.client() as client:
+            same(client.must("LLEN", "list"), count)
+        with open("/proc/%d/status" % node.process.pid, encoding="ascii") as file:
+            peak_kb = int(file.read().split("VmHWM:")[1].split()[0])
+        in_time(peak_kb < 200_000, "it took %d KB" % peak_kb)
 
 
 def small_files_are_read_once():

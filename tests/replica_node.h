@@ -80,6 +80,13 @@ class ReplicaNode final : public FrameSink {
       if (!outcome.lacks_values || !waits()) return outcome;
     }
   }
+  // As a node does at its start, so many facts at a time.
+  std::string load(std::string_view frame, size_t part_facts) {
+    std::vector<Delta> deltas;
+    DYNO_CHECK(read_frame(frame, &deltas).empty());
+    if (is_flush(deltas[0])) return receive(frame, FrameOrigin::kState).refused;
+    return merge_stored(replica, deltas[0].db, deltas[0].key, frame, client.now_ms, part_facts);
+  }
   // Merges everything that another node holds, tombstones included.
   void pull(ReplicaNode& other) {
     for (SlotIndex slot : other.slots) {

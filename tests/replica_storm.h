@@ -339,7 +339,8 @@ class ReplicaStorm {
       again.client.now_ms = node.origin.now_ms(node.client.now_ms);
       again.client.limits().hyperloglog_sparse_bytes = 100;
       logs_[i]->replay([&](std::string_view frame) {
-        DYNO_CHECK(again.receive(frame, FrameOrigin::kState).refused.empty());
+        const size_t cut = (frame.size() + restarted_.size()) % 5;
+        DYNO_CHECK(again.load(frame, cut == 0 ? frame.size() : cut).empty());
         if (!facts(frame).empty()) history_ += at(i) + "has logged " + facts(frame);
       });
       std::string unlike = difference(node.describe(), again.describe());

@@ -15,12 +15,15 @@
 #include <vector>
 
 #include "engine/command.h"
+#include "engine/name_hash.h"
 #include "engine/types/set_members.h"
 #include "engine/types/zset.h"
 #include "protocol/words.h"
 
 namespace dyno {
 namespace {
+
+using MemberViews = std::unordered_set<std::string_view, NameHash>;
 
 enum class Operation : uint8_t { kUnion, kInter, kDiff };
 enum class Aggregate : uint8_t { kSum, kMin, kMax };
@@ -75,7 +78,7 @@ struct Combination {
   void run_union(MemberList* result) const;
   void run_inter(MemberList* result) const;
   void run_diff(MemberList* result) const;
-  [[nodiscard]] std::unordered_set<std::string_view> shared_with_first(MemberList* texts) const;
+  [[nodiscard]] MemberViews shared_with_first(MemberList* texts) const;
 };
 
 bool Combination::read(Context& c, size_t at, bool stores) {
@@ -233,8 +236,8 @@ void Combination::run_inter(MemberList* result) const {
 
 // The members of the first source that are in any other source, found by iterating over the others.
 // Texts that would not stay valid are copied to `texts`.
-std::unordered_set<std::string_view> Combination::shared_with_first(MemberList* texts) const {
-  std::unordered_set<std::string_view> shared;
+MemberViews Combination::shared_with_first(MemberList* texts) const {
+  MemberViews shared;
   for (const Source& source : std::span(sources).subspan(1)) {
     source.for_all([&](std::string_view member, double) {
       if (sources.front().score(member)) {
@@ -253,7 +256,7 @@ void Combination::run_diff(MemberList* result) const {
   // Look up each member in all other sources, unless these are much smaller.
   bool from_others = 2 * others < first.size() * (sources.size() - 1);
   MemberList texts;
-  std::unordered_set<std::string_view> shared;
+  MemberViews shared;
   if (from_others) shared = shared_with_first(&texts);
   first.for_all([&](std::string_view member, double score) {
     bool elsewhere =

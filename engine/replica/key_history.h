@@ -27,6 +27,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/name_hash.h"
 #include "engine/replica/delta.h"
 #include "engine/replica/slot_digest.h"
 #include "protocol/history_place.h"
@@ -141,8 +142,8 @@ class KeyHistory {
   const uint64_t id_;
   HistoryRoom& room_;
   size_t bytes_max_ = 0;
-  std::map<uint64_t, Touched> touched_;               // By place.
-  std::unordered_map<std::string, uint64_t> places_;  // By key_of().
+  std::map<uint64_t, Touched> touched_;                         // By place.
+  std::unordered_map<std::string, uint64_t, NameHash> places_;  // By key_of().
   uint64_t next_ = 1;
   uint64_t forgotten_ = 0;
   size_t bytes_ = 0;

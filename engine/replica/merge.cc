@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <functional>
 #include <mutex>
+#include <span>
 #include <tuple>
 #include <utility>
 
@@ -18,10 +19,11 @@ namespace {
 
 constexpr std::string_view kFromTheFuture =
     "a stamp lies more than 500 ms in the future of this node's clock";
+constexpr std::string_view kOfAnotherKey = "the record of a key has facts of another one";
 constexpr std::string_view kCollected = "tombstones of what came later may have been dropped";
 
 // The largest stamp of the deltas.
-Stamp latest_stamp(const std::vector<Delta>& deltas) {
+Stamp latest_stamp(std::span<const Delta> deltas) {
   Stamp latest = 0;
   for (const Delta& delta : deltas) {
     latest = std::max(latest, delta.stamp);
@@ -30,6 +32,16 @@ Stamp latest_stamp(const std::vector<Delta>& deltas) {
     }
   }
   return latest;
+}
+
+// Advances the replica's clock to a frame's last stamp, or refuses the frame.
+bool follow_clock(Replica& replica, Stamp latest, int64_t unix_ms, MergeOutcome* outcome) {
+  if (HybridClock::is_too_far_ahead(latest, unix_ms)) {
+    outcome->refused = kFromTheFuture;
+    return false;
+  }
+  if (!replica.faults.no_stamp_raise) replica.clock().advance_to(latest);
+  return true;
 }
 
 // A flush of everything names each database.
@@ -162,7 +174,7 @@ void FrameMerge::merge_key(const Delta& delta, KeyHash hash) {
 
 bool FrameMerge::merge_facts(const Delta& delta, KeyHash hash) {
   KeyMerge key(replica, delta.db, delta.key, hash, origin, now_ms, &outcome);
-  if (replica.faults.observed_by_winner) key.expect(latest_stamp({delta}));
+  if (replica.faults.observed_by_winner) key.expect(latest_stamp({&delta, 1}));
   key.apply(delta.facts);
   key.finish();
   if (replica.history_count() != 0) remember(replica, delta, key);
@@ -220,12 +232,7 @@ bool has_too_many_actors(const Delta& delta) {
 MergeOutcome merge(Replica& replica, const std::vector<Delta>& deltas, FrameOrigin origin,
                    int64_t unix_ms, std::string_view logged) {
   MergeOutcome outcome;
-  Stamp latest = latest_stamp(deltas);
-  if (HybridClock::is_too_far_ahead(latest, unix_ms)) {
-    outcome.refused = kFromTheFuture;
-    return outcome;
-  }
-  if (!replica.faults.no_stamp_raise) replica.clock().advance_to(latest);
+  if (!follow_clock(replica, latest_stamp(deltas), unix_ms, &outcome)) return outcome;
   const int64_t now_ms = replica.clock().now_ms(unix_ms);
   const std::vector<Delta> joined = deltas.size() < 2 ? std::vector<Delta>() : join(deltas);
   FrameMerge frame{replica, joined.empty() ? deltas : joined, origin, now_ms, logged, outcome};
@@ -240,6 +247,39 @@ MergeOutcome merge(Replica& replica, std::string_view frame, FrameOrigin origin,
   MergeOutcome outcome;
   outcome.refused = std::move(refused);
   return outcome;
+}
+
+std::string merge_stored(Replica& replica, int db, std::string_view name, std::string_view frame,
+                         int64_t unix_ms, size_t part_facts) {
+  auto merge_whole = [&] { return merge(replica, frame, FrameOrigin::kState, unix_ms).refused; };
+  if (frame.size() <= part_facts) return merge_whole();
+  const KeyHash hash = replica.keyspace().hash(name);
+  const int64_t now_ms = replica.clock().now_ms(unix_ms);
+  const std::vector<Delta> none;
+  MergeOutcome outcome;
+  FrameMerge parts{replica, none, FrameOrigin::kState, now_ms, {}, outcome};
+  bool has_lost_state = false;
+  auto merge_part = [&](const Delta& part) {
+    if (is_flush(part) || part.db != db || part.key != name) outcome.refused = kOfAnotherKey;
+    if (!outcome.refused.empty()) return false;
+    if (!follow_clock(replica, latest_stamp({&part, 1}), unix_ms, &outcome)) return false;
+    has_lost_state |= parts.merge_facts(part, hash);
+    return true;
+  };
+  // A key that is here already may be cold.
+  auto is_new = [&](const auto&) {
+    return replica.keyspace().find_word(hash, db, name) == nullptr;
+  };
+  auto body = [&] {
+    if (!replica.slot(hash.slot()).is_adopted) replica.adopt_locked(hash.slot());
+    std::string refused = read_frame_in_parts(frame, part_facts, std::ref(merge_part));
+    if (!refused.empty()) outcome.refused = std::move(refused);
+    // Not earlier: the log would replace the whole with a part.
+    if (has_lost_state && outcome.refused.empty()) replica.log_anew(hash.slot(), db, name, now_ms);
+  };
+  const bool has_run = replica.executor().try_under_locks({hash.slot()}, /*all=*/false, now_ms,
+                                                          std::ref(is_new), std::ref(body));
+  return has_run ? outcome.refused : merge_whole();
 }
 
 }  // namespace dyno

@@ -27,6 +27,9 @@
 namespace dyno {
 namespace {
 
+// The latest formats that have been compared with this reader: of Redis 8.8 and of Valkey 9.1.
+constexpr uint16_t kRedisVersionMax = 14;
+constexpr uint16_t kValkeyVersion = 80;
 constexpr size_t kVersionBytes = 2;
 constexpr size_t kTrailerBytes = kVersionBytes + 8;
 
@@ -191,7 +194,7 @@ std::optional<std::string_view> checked_object(std::string_view payload) {
   uint64_t checksum;
   std::memcpy(&version, trailer.data(), sizeof(version));
   std::memcpy(&checksum, trailer.data() + kVersionBytes, sizeof(checksum));
-  if (version > kRdbVersionTimed) return std::nullopt;
+  if (version > kRedisVersionMax && version != kValkeyVersion) return std::nullopt;
   if (checksum != crc64(payload.substr(0, payload.size() - 8))) return std::nullopt;
   return payload.substr(0, payload.size() - kTrailerBytes);
 }

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/types/rdb_load.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <cmath>
 #include <cstdlib>
 #include <cstring>
 #include <unordered_set>
 
+#include "engine/name_hash.h"
 #include "engine/types/lzf.h"
 #include "engine/types/rdb_blob.h"
 #include "protocol/number.h"
@@ -30,7 +32,6 @@ class Loader {
     if (has_runs_) value_.packed_list = object;
     if (!rest_.empty() || (value_.elements.empty() && !has_runs_)) return std::nullopt;
     if (value_.type == Type::kHash && value_.elements.size() % 2 != 0) return std::nullopt;
-    if (!distinct()) return std::nullopt;
     return std::move(value_);
   }
 
@@ -120,15 +121,17 @@ class Loader {
     return true;
   }
 
-  bool add_string() {
-    std::string_view text;
-    if (!string(&text)) return false;
+  // False for a member or field that has come before.
+  bool add(std::string_view text) {
+    const bool is_name = stride_ != 0 && value_.elements.size() % stride_ == 0;
+    if (is_name && !names_.insert(text).second) return false;
     value_.elements.push_back(text);
+    if (in_runs_ && value_.elements.size() >= kRunElements) end_run();
     return true;
   }
-  void add_item(const BlobItem& item) {
-    value_.elements.push_back(item.is_integer ? keep(item.integer) : item.text);
-    if (in_runs_ && value_.elements.size() >= kRunElements) end_run();
+  bool add_string() {
+    std::string_view text;
+    return string(&text) && add(text);
   }
 
   // Passes the elements that have been read of a packed list to `visit_`, and drops them.
@@ -164,7 +167,7 @@ class Loader {
         value_.type = Type::kString;
         return add_string();
       case kRdbList:
-        return strings(Type::kList, 1);
+        return strings(Type::kList, 0);
       case kRdbSet:
         return strings(Type::kSet, 1);
       case kRdbHash:
@@ -175,20 +178,22 @@ class Loader {
       case kRdbListZiplist:
         return list_node(read_ziplist);
       case kRdbSetIntset:
-        return blob(Type::kSet, read_intset);
+        return blob(Type::kSet, 1, read_intset);
       case kRdbZSetZiplist:
-        return blob(Type::kZSet, read_ziplist) && part_scores();
+        return blob(Type::kZSet, 2, read_ziplist) && part_scores();
       case kRdbHashZiplist:
-        return blob(Type::kHash, read_ziplist);
+        return blob(Type::kHash, 2, read_ziplist);
       case kRdbHashListpack:
-        return blob(Type::kHash, read_listpack);
+        return blob(Type::kHash, 2, read_listpack);
       case kRdbZSetListpack:
-        return blob(Type::kZSet, read_listpack) && part_scores();
+        return blob(Type::kZSet, 2, read_listpack) && part_scores();
       case kRdbSetListpack:
-        return blob(Type::kSet, read_listpack);
+        return blob(Type::kSet, 1, read_listpack);
       case kRdbQuicklist:
       case kRdbQuicklist2:
         return quicklist(type == kRdbQuicklist2);
+      case kRdbHashTimedValkey:
+        return timed_hash_of_valkey();
       case kRdbHashTimed:
         return timed_hash();
       case kRdbHashTimedListpack:
@@ -198,20 +203,27 @@ class Loader {
     }
   }
 
-  bool strings(Type type, uint64_t per_element) {
+  // Reads how many elements follow, each of which takes at least a byte.
+  bool begin(Type type, size_t stride, uint64_t* count) {
     value_.type = type;
+    stride_ = stride;
+    if (!plain_length(count) || *count > rest_.size()) return false;
+    if (stride != 0) names_.reserve(*count);
+    return true;
+  }
+
+  bool strings(Type type, size_t stride) {
     uint64_t count;
-    if (!plain_length(&count) || count > rest_.size()) return false;
-    for (uint64_t i = 0; i < count * per_element; ++i) {
+    if (!begin(type, stride, &count)) return false;
+    for (uint64_t i = 0; i < count * std::max<size_t>(stride, 1); ++i) {
       if (!add_string()) return false;
     }
     return true;
   }
 
   bool scored_strings(bool binary) {
-    value_.type = Type::kZSet;
     uint64_t count;
-    if (!plain_length(&count) || count > rest_.size()) return false;
+    if (!begin(Type::kZSet, 1, &count)) return false;
     for (uint64_t i = 0; i < count; ++i) {
       if (!add_string() || !(binary ? binary_score() : text_score())) return false;
     }
@@ -235,16 +247,22 @@ class Loader {
     return take(size, &text) && add_score_text(text);
   }
 
-  bool blob(Type type, bool (*read)(std::string_view, const VisitBlobItem&)) {
+  bool blob(Type type, size_t stride, bool (*read)(std::string_view, const VisitBlobItem&)) {
     value_.type = type;
+    stride_ = stride;
     std::string_view bytes;
     if (!string(&bytes)) return false;
     texts_of_node_ = value_.texts.size();  // Its own bytes may be among them.
-    return read(bytes, [&](const BlobItem& item) { add_item(item); });
+    // Nothing is kept after a repetition: a few compressed bytes may stand for millions.
+    bool are_distinct = true;
+    auto add_item = [&](const BlobItem& item) {
+      are_distinct = are_distinct && add(item.is_integer ? keep(item.integer) : item.text);
+    };
+    return read(bytes, add_item) && are_distinct;
   }
   bool list_node(bool (*read)(std::string_view, const VisitBlobItem&)) {
     in_runs_ = true;
-    if (!blob(Type::kList, read)) return false;
+    if (!blob(Type::kList, 0, read)) return false;
     end_node();
     return true;
   }
@@ -262,9 +280,8 @@ class Loader {
   }
 
   bool quicklist(bool has_containers) {
-    value_.type = Type::kList;
     uint64_t count;
-    if (!plain_length(&count) || count > rest_.size()) return false;
+    if (!begin(Type::kList, 0, &count)) return false;
     for (uint64_t i = 0; i < count; ++i) {
       uint64_t container = 2;
       if (has_containers && !plain_length(&container)) return false;
@@ -279,10 +296,9 @@ class Loader {
   }
 
   bool timed_hash() {
-    value_.type = Type::kHash;
     uint64_t minimum;
     uint64_t count;
-    if (!number(8, false, &minimum) || !plain_length(&count) || count > rest_.size()) return false;
+    if (!number(8, false, &minimum) || !begin(Type::kHash, 2, &count)) return false;
     constexpr uint64_t kLatest = INT64_MAX;
     if (minimum > kLatest) return false;
     for (uint64_t i = 0; i < count; ++i) {
@@ -294,10 +310,24 @@ class Loader {
     return true;
   }
 
+  bool timed_hash_of_valkey() {
+    uint64_t count;
+    if (!begin(Type::kHash, 2, &count)) return false;
+    for (uint64_t i = 0; i < count; ++i) {
+      uint64_t raw;
+      if (!add_string() || !add_string() || !number(8, false, &raw)) return false;
+      const auto deadline_ms = static_cast<int64_t>(raw);
+      if (deadline_ms < -1) return false;
+      // Valkey may take the largest number as a deadline, which a hash here cannot hold.
+      value_.deadlines_ms.push_back(std::min(deadline_ms, INT64_MAX - 1));
+    }
+    return true;
+  }
+
   // Elements are fields, values and deadlines in turn, 0 for none: keeps the pairs.
   bool timed_listpack() {
     uint64_t minimum;
-    if (!number(8, false, &minimum) || !blob(Type::kHash, read_listpack)) return false;
+    if (!number(8, false, &minimum) || !blob(Type::kHash, 3, read_listpack)) return false;
     auto& elements = value_.elements;
     if (elements.size() % 3 != 0) return false;
     size_t fields = elements.size() / 3;
@@ -312,23 +342,14 @@ class Loader {
     return true;
   }
 
-  bool distinct() const {
-    if (value_.type == Type::kString || value_.type == Type::kList) return true;
-    size_t step = value_.type == Type::kHash ? 2 : 1;
-    std::unordered_set<std::string_view> seen;
-    seen.reserve(value_.elements.size() / step);
-    for (size_t i = 0; i < value_.elements.size(); i += step) {
-      if (!seen.insert(value_.elements[i]).second) return false;
-    }
-    return true;
-  }
-
   std::string_view rest_;
   uint64_t string_bytes_max_;
   const VisitRun* visit_;
   bool in_runs_ = false;      // Reading a packed list.
   bool has_runs_ = false;     // The packed list has elements.
   size_t texts_of_node_ = 0;  // Texts to keep until the node has been read.
+  size_t stride_ = 0;         // Every so many elements one is a member or a field; 0: none is.
+  std::unordered_set<std::string_view, NameHash> names_;  // Those.
   RdbValue value_;
 };
 

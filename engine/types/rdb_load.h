@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A value as RESTORE reads it: the object format of Redis' RDB files, versions 1 to 12, every
-// encoding of the five types.
+// A value as RESTORE reads it: the object format of Redis' RDB files, versions 1 to 14, and of
+// Valkey's version 80: every encoding of the five types that Redis 2.6 or a later one writes.
 //
 //   object   := type:u8 body
 //   string   := length byte[length] | c0 i8 | c1 i16 | c2 i32 | c3 packed:length size:length lzf
@@ -14,6 +14,7 @@
 //             | blob                                  types 10 to 13, 16, 17, 20; blob := string
 //             | length (blob)*                        type 14
 //             | length (container:length blob)*       type 18; container := 1 plain, 2 packed
+//             | length (string string deadline:i64)*  type 22 as Valkey has it; -1 for none
 //             | minimum:u64 length (ttl:length string string)*
 //                                                     type 24; ttl - 1 ms after minimum
 //             | minimum:u64 blob                      type 25; field value deadline-or-0 ...
@@ -63,6 +64,7 @@ inline constexpr uint8_t kRdbHashListpack = 16;
 inline constexpr uint8_t kRdbZSetListpack = 17;
 inline constexpr uint8_t kRdbQuicklist2 = 18;
 inline constexpr uint8_t kRdbSetListpack = 20;
+inline constexpr uint8_t kRdbHashTimedValkey = 22;
 inline constexpr uint8_t kRdbHashTimed = 24;
 inline constexpr uint8_t kRdbHashTimedListpack = 25;
 

@@ -16,6 +16,7 @@
 #include "engine/context.h"
 #include "engine/disk/cold_value.h"
 #include "engine/disk/rocks_store.h"
+#include "engine/name_hash.h"
 #include "protocol/token.h"
 
 namespace dyno {
@@ -29,8 +30,7 @@ struct ColdName {
 };
 struct ColdNameHash {
   [[nodiscard]] size_t operator()(const ColdName& name) const {
-    return std::hash<std::string>()(name.text) ^ (size_t{name.slot} << 20) ^
-           (static_cast<size_t>(name.db) << 40);
+    return NameHash()(name.text) ^ (size_t{name.slot} << 20) ^ (static_cast<size_t>(name.db) << 40);
   }
 };
 

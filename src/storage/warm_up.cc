@@ -132,8 +132,8 @@ std::string WarmUp::read(SlotIndex slot) {
   const int64_t used_ms = began_ms_ - static_cast<int64_t>(slots_done()) * kOlderPerSlotMs;
   std::string failed =
       store_.read_slot(slot, [&](int db, std::string_view name, std::string_view frame) {
-        MergeOutcome outcome = merge(replica_, frame, FrameOrigin::kState, now_ms);
-        if (!outcome.refused.empty()) refused = outcome.refused;
+        std::string why = merge_stored(replica_, db, name, frame, now_ms);
+        if (!why.empty()) refused = std::move(why);
         if (has_limit) set_last_use(slot, db, name, used_ms);
         if (on_read_) on_read_(slot, db, name);
         keys_read_.fetch_add(1, std::memory_order_relaxed);
