@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "engine/bit_mix.h"
+#include "engine/subcommands.h"
 #include "protocol/check.h"
 #include "protocol/number.h"
 
@@ -74,10 +75,27 @@ void CommandTable::add(std::span<const CommandSpec> rows) {
   for (const CommandSpec& row : rows) {
     DYNO_CHECK(row.name.size() <= kNameBytesMax && row.arity != 0);
     all_.push_back(row);
+    if (row.is_container()) add_help(row);
   }
   std::sort(all_.begin(), all_.end(),
             [](const CommandSpec& a, const CommandSpec& b) { return a.name < b.name; });
   rebuild();
+}
+
+void CommandTable::add_help(const CommandSpec& container) {
+  help_names_.push_back(std::make_shared<const std::string>(std::string(container.name) + "|HELP"));
+  uint32_t flags = (container.flags & ~kContainer) | kLoading | kStale;
+  if (container.group == CommandGroup::kConnection) flags |= kConnection;
+  all_.push_back({*help_names_.back(),
+                  2,
+                  flags,
+                  {},
+                  container.group,
+                  container.since,
+                  "O(1)",
+                  "Print this help.",
+                  "",
+                  reply_help});
 }
 
 void CommandTable::rebuild() {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -119,7 +120,8 @@ bool keys_counted_with_destination(Args args, std::vector<int>* indexes);
 // All rows, found by name. Filled before the first thread starts, constant afterwards.
 class CommandTable {
  public:
-  // Copies the rows; invalidates pointers that find() returned before.
+  // Copies the rows, and gives each container the subcommand HELP. Invalidates pointers that find()
+  // returned before.
   void add(std::span<const CommandSpec> rows);
 
   // The row for a command line, or null: `args[1]` selects the row of a container's subcommand.
@@ -145,10 +147,12 @@ class CommandTable {
     bool subcommand = false;
   };
   [[nodiscard]] const Bucket* find_bucket(std::string_view name) const;
+  void add_help(const CommandSpec& container);
   void rebuild();
 
   std::vector<CommandSpec> all_;
-  std::vector<Bucket> buckets_;  // Open addressing, a power of two.
+  std::vector<Bucket> buckets_;                                 // Open addressing, a power of two.
+  std::vector<std::shared_ptr<const std::string>> help_names_;  // Rows point into them.
 };
 
 // The engine's families.

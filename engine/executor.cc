@@ -17,6 +17,8 @@
 #include "protocol/words.h"
 #if defined(__x86_64__)
 #include <x86intrin.h>
+
+#include "engine/subcommands.h"
 #endif
 
 namespace dyno {
@@ -77,14 +79,9 @@ bool Executor::refuse(Session& session, const CommandSpec* spec, Args args, Repl
     text = unknown_command(args);
   } else if (spec->is_container() && args.size() >= 2) {
     // DEBUG words its errors differently.
-    const bool is_debug = spec->name == "DEBUG";
-    std::string_view words = is_debug ? "ERR unknown subcommand or wrong number of arguments for '"
-                                      : "ERR unknown subcommand '";
-    text = std::string(words) + std::string(echo(args[1])) + "'. Try " + std::string(spec->name) +
-           " HELP.";
-    if (is_word(args[1], "HELP") && !is_debug) {
-      text = wrong_number_of_arguments(to_lower(spec->name) + "|help");
-    }
+    text = spec->name == "DEBUG" ? wrong_subcommand(args)
+                                 : "ERR unknown subcommand '" + std::string(echo(args[1])) +
+                                       "'. Try " + std::string(spec->name) + " HELP.";
   } else if (!spec->has_arity(args)) {
     text = wrong_number_of_arguments(to_lower(spec->name));
   } else if (!session.authenticated && !(spec->flags & kNoAuth)) {
@@ -117,24 +114,6 @@ bool Executor::refuse(Session& session, const CommandSpec* spec, Args args, Repl
   reply.error(text);
   if (spec != nullptr && observer_ != nullptr) observer_->on_rejected(*spec);
   return true;
-}
-
-// "CONFIG HELP" and its like, built from the rows of the subcommands.
-void Executor::help(const CommandSpec& container, Reply& reply) const {
-  std::string prefix = std::string(container.name) + "|";
-  std::vector<std::string> lines = {std::string(container.name) +
-                                    " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"};
-  for (const CommandSpec& spec : commands_.all()) {
-    if (!spec.name.starts_with(prefix)) continue;
-    std::string usage(spec.name.substr(prefix.size()));
-    if (!spec.syntax.empty()) usage.append(" ").append(spec.syntax);
-    lines.push_back(std::move(usage));
-    lines.push_back("    " + std::string(spec.summary));
-  }
-  lines.emplace_back("HELP");
-  lines.emplace_back("    Print this help.");
-  reply.array(lines.size());
-  for (const std::string& line : lines) reply.simple(line);
 }
 
 bool is_writing(const Session& session, const CommandSpec& spec) {
@@ -170,10 +149,6 @@ void Executor::run(Session& session, Args args, Reply& reply, int64_t now_ms,
   stats().commands.add();
   session.last_command = spec;
   session.awaits_disk = false;
-  if (spec != nullptr && spec->is_container() && args.size() == 2 && is_word(args[1], "HELP") &&
-      session.authenticated && !session.in_multi) [[unlikely]] {
-    return help(*spec, reply);
-  }
   if (refuse(session, spec, args, reply)) [[unlikely]] {
     stats().errors.add();
     session.attempts = {};

@@ -176,7 +176,6 @@ class Executor {
 
   // Answers with the error that keeps a command from running; false when it may run.
   [[nodiscard]] bool refuse(Session& session, const CommandSpec* spec, Args args, Reply& reply);
-  void help(const CommandSpec& container, Reply& reply) const;
   void queue(Session& session, const CommandSpec& spec, Args args, Reply& reply);
   void call(Context& context);
   // Shows the command to MONITOR's listeners, unless it is hidden from them or calls show() itself.

@@ -24,6 +24,7 @@ engine_sources = files(
   'slot_lock.cc',
   'span.cc',
   'stats.cc',
+  'subcommands.cc',
   'system_clock.cc',
   'table.cc',
   'value.cc',

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/command.h"
+#include "protocol/words.h"
 #include "src/network/client.h"
 #include "src/server.h"
 
@@ -173,13 +174,26 @@ void Tracking::note_postponed(Session& session) {
   if (tracker.caching == Tracker::Caching::kSaid) tracker.caching = Tracker::Caching::kSaidForNext;
 }
 
-void Tracking::note_read_elsewhere(Client& client, Args args) {
+Tracking::ExecKeys Tracking::keys_of_exec(const Client& client, Args args) {
+  std::vector<std::string> keys;
+  if (!is_word(args[0], "EXEC")) return keys;
+  for (const QueuedCommand& queued : client.queue) {
+    if ((queued.spec->flags & kRunsScript) != 0) return std::nullopt;
+    for_each_read(*queued.spec, queued.args, [&](std::string_view key) { keys.emplace_back(key); });
+  }
+  std::ranges::sort(keys);
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  return keys;
+}
+
+void Tracking::note_read_elsewhere(Client& client, Args args, const ExecKeys& queued) {
   const std::shared_ptr<Tracker>& tracker = client.tracker;
   const CommandSpec* spec = server_.commands().find(args);
   if (spec == nullptr) return;
   advance(*tracker, *spec);
   if (!tracker->keeps_copies()) return;
-  if (spec->name == "EXEC" || (spec->flags & kRunsScript) != 0) return tell_all(tracker);
+  if (!queued || (spec->flags & kRunsScript) != 0) return tell_all(tracker);
+  for (const std::string& key : *queued) tell(tracker, key);
   for_each_read(*spec, args, [&](std::string_view key) { tell(tracker, std::string(key)); });
 }
 

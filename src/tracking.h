@@ -81,7 +81,11 @@ class Tracking final : public KeyTracker {
   void stop(Client& client);
   // Another node has run the command, or will, so that nobody here knows when its keys change: the
   // client is told at once, behind the reply, that its copies are invalid.
-  void note_read_elsewhere(Client& client, Args args);
+  // `queued` is what keys_of_exec() has returned before, since the queue is gone by now.
+  using ExecKeys = std::optional<std::vector<std::string>>;
+  void note_read_elsewhere(Client& client, Args args, const ExecKeys& queued);
+  // If the request is EXEC, the keys that it reads. Nothing if it runs a script, which may read any.
+  [[nodiscard]] static ExecKeys keys_of_exec(const Client& client, Args args);
 
   struct Figures {
     int64_t clients = 0;

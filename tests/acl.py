@@ -69,10 +69,12 @@ class AclTest(unittest.TestCase):
 
     def test_rules_as_they_are_told(self):
         root = self.client(self.serve())
-        self.assertEqual(root.must("ACL", "LIST"), [b"user default on nopass ~* &* +@all"])
+        default = b"user default on nopass sanitize-payload ~* &* +@all"
+        self.assertEqual(root.must("ACL", "LIST"), [default])
         for rules, told in (
-            ([], "off resetchannels -@all"),
-            (["on", ">pw"], "on #%s resetchannels -@all" % sha256("pw")),
+            ([], "off sanitize-payload resetchannels -@all"),
+            (["skip-sanitize-payload"], "off skip-sanitize-payload resetchannels -@all"),
+            (["reset", "on", ">pw"], "on sanitize-payload #%s resetchannels -@all" % sha256("pw")),
             (["~a*", "%R~b", "%RW~c", "&n.*"], None),
             (["+GET", "+config|get", "-get", "+@read", "-@dangerous"], None),
             (["(+set ~x)", "(+del", "~y)"], None),
@@ -83,7 +85,7 @@ class AclTest(unittest.TestCase):
         rest = "~a* %%R~b ~c resetchannels &n.* -@all +config|get -get +@read -@dangerous %s" % (
             "(~x resetchannels -@all +set) (~y resetchannels -@all +del)"
         )
-        line = "user u on #%s %s" % (sha256("pw"), rest)
+        line = "user u on sanitize-payload #%s %s" % (sha256("pw"), rest)
         self.assertEqual(root.must("ACL", "LIST")[1], line.encode())
         # What is told makes the same user again.
         root.must("ACL", "SETUSER", "twin", *line.split()[2:])
@@ -106,13 +108,20 @@ class AclTest(unittest.TestCase):
         for name in names:
             root.must("ACL", "SETUSER", "u", "+" + name)
             root.must("ACL", "SETUSER", "u", "-" + name.upper())
-        told = b"user ann on nopass ~* resetchannels +@all -function -xadd +psync"
+        told = b"user ann on nopass sanitize-payload ~* resetchannels +@all -function -xadd +psync"
         self.assertEqual(root.must("ACL", "LIST")[0], told)
         root.must("ACL", "SETUSER", "ann", "-xgroup|create", "-xgroup")
         root.must("ACL", "SAVE")
         with open(path, encoding="utf-8") as file:
             self.assertIn(told.decode() + " -xgroup\n", file.read())
         self.client(server, "ann", "").must("SET", "k", "1")
+
+    def test_help_needs_permission(self):
+        server = self.serve()
+        self.client(server).must("ACL", "SETUSER", "u", "on", "nopass", "+client|help")
+        client = self.client(server, "u", "")
+        client.must("CLIENT", "HELP")
+        self.assert_refused(client.call("CONFIG", "HELP"), no_command("u", "config|help"))
 
     def test_bad_rules(self):
         root = self.client(self.serve())
@@ -329,7 +338,7 @@ class AclTest(unittest.TestCase):
         with open(path, encoding="utf-8") as file:
             saved = file.read()
         self.assertIn("user ann on #%s ~* resetchannels +@all\n" % sha256("pw"), saved)
-        self.assertIn("user bob on nopass ~b ~a resetchannels -@all +get\n", saved)
+        self.assertIn("user bob on nopass sanitize-payload ~b ~a resetchannels -@all +get\n", saved)
         with open(path, "w", encoding="utf-8") as file:
             file.write("user ann on >pw ~* +@all\nuser bob on +foo\n")
         refused = ann.call("ACL", "LOAD")

@@ -40,6 +40,7 @@ def cases(long):
     yield "an idle log", durable_data.idle_log
     yield "space", durable_data.space_comes_back
     yield "space of what expired while down", durable_data.space_comes_back_after_a_restart
+    yield "space of a flush", durable_data.space_of_a_flush_comes_back_after_a_restart
     for fsync, count in kills.items():
         yield "kills at " + fsync, durable_crash.crash_cycles, fsync, count, 11
     for fsync in "always", "everysec", "no":
@@ -114,6 +115,7 @@ def cases(long):
     yield "a node of a ring has damaged files", durable_ring.one_has_damaged_files, 1 if long else 4
     yield "a node of a ring cannot read its files", durable_ring.one_cannot_read_its_files
     yield "all of a ring lose power", durable_ring.all_lose_power, 10 if long else 1
+    yield "flushed counters", durable_ring.flushed_counters_leave_the_disk
     yield "WAITAOF on a ring", durable_ring.waitaof_covers_forwarded_writes
     yield "a long WAITAOF on a ring", durable_ring.waitaof_outlasts_a_look_at_waiting_clients
     yield "a ring starts with one node emptied", durable_ring.one_is_emptied_while_all_are_down

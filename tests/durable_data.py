@@ -320,6 +320,21 @@ def space_comes_back_after_a_restart():
         node.await_true("space comes back", lambda: used_bytes(node) < full / 10)
 
 
+def space_of_a_flush_comes_back_after_a_restart():
+    with Node() as node:
+        with node.client() as client:
+            client.pipeline([("SET", i, os.urandom(3000)) for i in range(100)] + [("SELECT", 1)])
+            client.pipeline([("SET", i, os.urandom(3000)) for i in range(2000)])
+            client.must("BGREWRITEAOF")
+            node.await_true("files are written", lambda: node.files(".sst"))
+            node.await_true("it has ended", lambda: node.info()["aof_rewrite_in_progress"] == "0")
+            full = used_bytes(node)
+            client.must("FLUSHDB")
+        node.shut_down()
+        node.start()
+        node.await_true("space comes back", lambda: used_bytes(node) < full / 4)
+
+
 def flushes_rewrite_little():
     """A flush of a few keys leaves the files of the others alone; one of all frees the disk."""
     with Node(options=["--storage-buffer", "1mb"]) as node, node.client() as client:

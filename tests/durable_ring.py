@@ -34,6 +34,19 @@ def ring(fsync, level, more=(), **shape):
     return DurableRing(fsync, level, more, **shape)
 
 
+def flushed_counters_leave_the_disk():
+    """They outlast the rewrite that follows the flush."""
+    with ring("no", "dc_one", racks=2) as nodes, nodes.client(nodes.nodes[0]) as client:
+        def used():
+            return int(resp_client.info(client, "persistence")["storage_disk_bytes"])
+
+        client.pipeline([("INCR", os.urandom(400)) for _ in range(10000)])
+        until(lambda: used() > 3 << 20, "files are written")
+        client.must("FLUSHALL")
+        until(lambda: resp_client.info(client, "persistence")["aof_rewrite_in_progress"] == "0"
+              and used() < 1 << 20, "space comes back")
+
+
 def write(nodes, number, acked, stop):
     """Counts keys of its own up at one node after the other, and notes what was answered."""
     rng = random.Random(number)

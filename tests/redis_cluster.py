@@ -14,6 +14,8 @@ import unittest
 import clients
 import local_ring
 from local_ring import Ring
+from server_process import ServerProcess
+from tally import until
 
 OPTIONS = [
     "--ring-redis-cluster=yes",
@@ -159,6 +161,43 @@ class RedisClusterTest(unittest.TestCase):
             timer.join()
             self.assertEqual(done.returncode, 0, done.stderr[-2000:])
             self.assertGreater(int(re.search(rb"done (\d+)", done.stdout).group(1)), 500)
+
+    def test_clients_with_an_old_map_are_redirected(self):
+        with Ring(options=OPTIONS + ["--ring-redirect=yes"]) as ring:
+            with ring.client(ring.nodes[0]) as client:
+                ports = owners(client)
+                slots = {"k%d" % i: client.must("CLUSTER", "KEYSLOT", "k%d" % i) for i in range(60)}
+
+                def moved(key):
+                    return b"MOVED %d 127.0.0.1:%d" % (slots[key], ports[slots[key]])
+
+                for key, slot in slots.items():
+                    is_here = ports[slot] == ring.nodes[0].port
+                    self.assertEqual(client.call("SET", key, 1), b"OK" if is_here else moved(key))
+                # Clients of Redis Cluster send no keys of several slots: there is no one to tell.
+                client.must("MGET", *slots)
+                ring.kill(ring.nodes[1])
+                until(lambda: ring.nodes[1].port not in owners(client), "others stand in")
+                now = owners(client)
+                key = next(key for key, slot in slots.items()
+                           if now[slot] == ring.nodes[0].port != ports[slot])
+                self.assertIsNone(client.must("GET", key))
+                ring.start(ring.nodes[1])
+                until(lambda: client.call("GET", key) == moved(key), "it is back")
+
+    def test_command_info_finds_keys_as_in_redis(self):
+        """For commands that count their keys, and for shard channels."""
+
+        def places(row):
+            return row[3:6], [spec[-4:] for spec in row[8]]
+
+        with ServerProcess("redis-server") as redis, ServerProcess(local_ring.SERVER[0]) as server:
+            with redis.client() as reference, server.client() as client:
+                rows = [row for row in reference.must("COMMAND")
+                        if re.search("keynum|not_key", repr(row[8]))]
+                self.assertGreater(len(rows), 15)
+                for row in rows:
+                    self.assertEqual(places(client.must("COMMAND", "INFO", row[0])[0]), places(row))
 
     def test_a_select_that_is_refused_in_a_transaction_changes_nothing(self):
         with Ring(racks=1, nodes=2, options=OPTIONS) as ring, ring.client(ring.nodes[0]) as client:

@@ -50,9 +50,12 @@ class TrackingTest(unittest.TestCase):
                 self.assertEqual(heard, set(keys) - owned)
                 self.assertNotEqual(owned, set())
                 client.must("MULTI")
-                client.must("GET", next(iter(heard)))
+                other = next(iter(heard))
+                client.must("GET", other)
                 client.must("EXEC")
                 client.must("PING")
+                self.assertEqual(list(client.pushes[-1]), [b"invalidate", [other.encode()]])
+                client.pipeline([["MULTI"], ["EVAL_RO", "return 1", 1, other], ["EXEC"], ["PING"]])
                 self.assertEqual(list(client.pushes[-1]), [b"invalidate", None])
             self.assert_stay_current(ring, options=((),))
 

@@ -161,6 +161,22 @@ def large_replies_are_refused(server):
         require(client.must("EVAL", "return #redis.call('GET', 'v')", 1, "v") == 1 << 20, "fine")
 
 
+def errors_count_once(server):
+    with server.client() as client:
+        client.must("SET", "text", "x")
+        for text in (
+            "redis.call('INCR', 'text')",
+            "return redis.pcall('INCR', 'text')",
+            "redis.pcall('NOSUCH')",
+            "redis.call('NOSUCH')",
+            "error('own')",
+        ):
+            client.must("CONFIG", "RESETSTAT")
+            client.call("EVAL", text, 1, "text")
+            said = bytes(client.must("INFO", "errorstats", "stats"))
+            require(b"ERR:count=1\r" in said and b"total_error_replies:1\r" in said, text)
+
+
 def log_lines_are_cut(server):
     with server.client() as client:
         client.must("EVAL", REPEATED + "redis.log(redis.LOG_WARNING, unpack(t))", 0)
@@ -326,6 +342,7 @@ def main():
             other_keys_are_used,
             harm_ends,
             large_replies_are_refused,
+            errors_count_once,
             log_lines_are_cut,
             compiled_scripts_leave_room,
             endless_is_killed,

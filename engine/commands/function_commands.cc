@@ -10,6 +10,7 @@
 #include "engine/context.h"
 #include "engine/executor.h"
 #include "engine/script/shebang.h"
+#include "engine/subcommands.h"
 #include "protocol/glob.h"
 #include "protocol/words.h"
 
@@ -27,11 +28,6 @@ LuaInterpreter::LoadOptions load_options(const Context& c) {
 
 void reply_outcome(Context& c, const std::string& error) {
   error.empty() ? c.reply.ok() : c.error(error);
-}
-
-void refuse_extra_arguments(Context& c) {
-  c.error("ERR unknown subcommand or wrong number of arguments for '" + std::string(c.args[1]) +
-          "'. Try FUNCTION HELP.");
 }
 
 void function_load(Context& c) {
@@ -62,7 +58,7 @@ void function_delete(Context& c) {
 }
 
 void function_flush(Context& c) {
-  if (c.args.size() > 3) return refuse_extra_arguments(c);
+  if (c.args.size() > 3) return c.error(wrong_subcommand(c.args));
   if (c.args.size() == 3 && !is_word(c.args[2], "SYNC") && !is_word(c.args[2], "ASYNC")) {
     return c.error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
   }
@@ -78,7 +74,7 @@ void function_dump(Context& c) {
 }
 
 void function_restore(Context& c) {
-  if (c.args.size() > 4) return refuse_extra_arguments(c);
+  if (c.args.size() > 4) return c.error(wrong_subcommand(c.args));
   const std::string_view word = c.args.size() == 4 ? c.args[3] : "APPEND";
   RestorePolicy policy = RestorePolicy::kAppend;
   if (is_word(word, "REPLACE")) {

@@ -18,6 +18,7 @@
 #include "engine/permissions.h"
 #include "engine/script/lua_interpreter.h"
 #include "engine/script/shebang.h"
+#include "engine/stats.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
 
@@ -52,6 +53,10 @@ std::string_view refuse_flags(const Context& c, const Script& script) {
   return "ERR Can not execute a script with write flag using *_ro command.";
 }
 
+std::string_view error_text(std::string_view reply) {
+  return reply.substr(1, reply.find('\r') - 1);
+}
+
 // Runs the commands of a script in the context of its EVAL.
 class KeyCommands : public ScriptCommands {
  public:
@@ -66,25 +71,17 @@ class KeyCommands : public ScriptCommands {
   }
 
   [[nodiscard]] bool run(Args args, Reply& reply) noexcept override {
-    const CommandSpec* spec = context_.executor.commands().find(args);
-    std::string refusal = refuse(spec, args);
-    if (context_.begins_anew) return false;
-    if (!refusal.empty()) {
-      CommandObserver* observer = context_.executor.observer();
-      if (spec != nullptr && observer != nullptr) observer->on_rejected(*spec);
-      reply.error(refusal);
-      return true;
-    }
-    if (is_on_disk(*spec, args, reply)) return !context_.session.awaits_disk;
-    if ((spec->flags & kWrite) != 0) {
-      if (!has_written_ && !may_write()) return false;
-      if (!run_.begin_writing()) return false;
-      has_written_ = true;
-    }
-    has_published_ |= publishes(*spec);
-    ++ran_;
-    context_.executor.run_inside(context_, *spec, args, reply, /*is_told=*/ran_ < told_);
-    return true;
+    const size_t begun = reply.begin();
+    const bool goes_on = run_command(args, reply);
+    const std::string_view text = reply.buffer().view().substr(begun);
+    if (text.starts_with('-')) [[unlikely]]
+      last_error_ = error_text(text);
+    return goes_on;
+  }
+
+  // Whether the script's error is that of one of its commands, which has been counted.
+  [[nodiscard]] bool passes_on(std::string_view error) const {
+    return !last_error_.empty() && error.starts_with(last_error_);
   }
 
   // To be called when the script has to begin anew: its next run does not tell of these again.
@@ -111,6 +108,30 @@ class KeyCommands : public ScriptCommands {
   }
 
  private:
+  [[nodiscard]] bool run_command(Args args, Reply& reply) {
+    const CommandSpec* spec = context_.executor.commands().find(args);
+    std::string refusal = refuse(spec, args);
+    if (context_.begins_anew) return false;
+    if (!refusal.empty()) {
+      CommandObserver* observer = context_.executor.observer();
+      if (spec != nullptr && observer != nullptr) observer->on_rejected(*spec);
+      count_error(refusal);
+      stats().errors.add();
+      reply.error(refusal);
+      return true;
+    }
+    if (is_on_disk(*spec, args, reply)) return !context_.session.awaits_disk;
+    if ((spec->flags & kWrite) != 0) {
+      if (!has_written_ && !may_write()) return false;
+      if (!run_.begin_writing()) return false;
+      has_written_ = true;
+    }
+    has_published_ |= publishes(*spec);
+    ++ran_;
+    context_.executor.run_inside(context_, *spec, args, reply, /*is_told=*/ran_ < told_);
+    return true;
+  }
+
   // Returns why the command must not run; empty if it may.
   [[nodiscard]] std::string refuse(const CommandSpec* spec, Args args) {
     if (spec == nullptr || spec->body == nullptr) {
@@ -213,6 +234,7 @@ class KeyCommands : public ScriptCommands {
   const Script& script_;
   bool is_readonly_;
   const uint32_t told_;  // The script itself and its first commands (session.h).
+  std::string last_error_;
   uint32_t ran_ = 0;
   bool has_written_ = false;
   bool has_published_ = false;
@@ -252,7 +274,8 @@ void run_script(Context& c, const LuaInterpreter::Compiled& compiled, Args keys)
   std::string_view reply = c.reply.buffer().view().substr(begun);
   if (!has_ended || !reply.starts_with('-')) return;
   c.failed = true;
-  count_error(reply.substr(1, reply.find('\r') - 1));
+  if (commands.passes_on(error_text(reply))) return stats().errors.add(-1);
+  count_error(error_text(reply));
 }
 
 // Null if there is none. Sets `error` if the script does not compile, but not if it is unknown.

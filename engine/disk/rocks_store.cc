@@ -428,7 +428,7 @@ void RocksStore::read_keys(std::span<KeyRead> keys) {
   }
 }
 
-std::string RocksStore::read_slot(SlotIndex slot, const Visit& visit) {
+std::string RocksStore::read_slot(SlotIndex slot, const Visit& visit, uint64_t* gone) {
   std::shared_lock lock(mutex_);
   if (files_ == nullptr) return std::string(kIsShut);
   Journal::Unsettled unsettled = files_->journal->find(slot);
@@ -445,7 +445,8 @@ std::string RocksStore::read_slot(SlotIndex slot, const Visit& visit) {
   record->Seek(RecordKey{slot, 0, {}}.bytes());
   auto show = [&](std::string_view key, std::string_view frame) {
     const RecordKey read = RecordKey::read(key);
-    if (!frame.empty()) visit(read.db, read.name, frame);
+    if (!frame.empty()) return visit(read.db, read.name, frame);
+    if (gone != nullptr) ++*gone;
   };
   auto show_before = [&](std::string_view key) {
     for (; record->Valid() && record->key().ToStringView() < key; record->Next()) {

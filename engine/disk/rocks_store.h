@@ -142,7 +142,8 @@ class RocksStore {
   void read_keys(std::span<KeyRead> keys);
   // Calls visit(db, name, frame) for each key of the slot.
   using Visit = std::function<void(int db, std::string_view name, std::string_view frame)>;
-  [[nodiscard]] std::string read_slot(SlotIndex slot, const Visit& visit);
+  // Adds to `gone` the records of which nothing is left, and that still take space.
+  [[nodiscard]] std::string read_slot(SlotIndex slot, const Visit& visit, uint64_t* gone = nullptr);
   // Frees the blocks that were kept for the next slots.
   void empty_cache();
 

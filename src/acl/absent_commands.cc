@@ -9,18 +9,15 @@ namespace {
 // What COMMAND LIST of Redis 7.2 has and the command table here has not, in the order of bytes.
 // clang-format off
 constexpr std::string_view kNames[] = {
-    "acl|help", "asking", "client|help", "cluster|addslots", "cluster|addslotsrange",
-    "cluster|bumpepoch", "cluster|count-failure-reports", "cluster|delslots",
-    "cluster|delslotsrange", "cluster|failover", "cluster|flushslots", "cluster|forget",
-    "cluster|help", "cluster|links", "cluster|meet", "cluster|replicate", "cluster|reset",
-    "cluster|saveconfig", "cluster|set-config-epoch", "cluster|setslot", "command|help",
-    "config|help", "failover", "function|help", "latency|help", "memory|help", "module|help",
-    "module|load", "module|loadex", "module|unload", "object|help", "psync", "pubsub|help",
-    "replconf", "script|debug", "script|help", "slowlog|help", "sync", "xack", "xadd", "xautoclaim",
-    "xclaim", "xdel", "xgroup", "xgroup|create", "xgroup|createconsumer", "xgroup|delconsumer",
-    "xgroup|destroy", "xgroup|help", "xgroup|setid", "xinfo", "xinfo|consumers", "xinfo|groups",
-    "xinfo|help", "xinfo|stream", "xlen", "xpending", "xrange", "xread", "xreadgroup", "xrevrange",
-    "xsetid", "xtrim",
+    "cluster|addslots", "cluster|addslotsrange", "cluster|bumpepoch",
+    "cluster|count-failure-reports", "cluster|delslots", "cluster|delslotsrange",
+    "cluster|failover", "cluster|flushslots", "cluster|forget", "cluster|links", "cluster|meet",
+    "cluster|replicate", "cluster|reset", "cluster|saveconfig", "cluster|set-config-epoch",
+    "cluster|setslot", "failover", "module|load", "module|loadex", "module|unload", "psync",
+    "replconf", "script|debug", "sync", "xack", "xadd", "xautoclaim", "xclaim", "xdel", "xgroup",
+    "xgroup|create", "xgroup|createconsumer", "xgroup|delconsumer", "xgroup|destroy", "xgroup|help",
+    "xgroup|setid", "xinfo", "xinfo|consumers", "xinfo|groups", "xinfo|help", "xinfo|stream",
+    "xlen", "xpending", "xrange", "xread", "xreadgroup", "xrevrange", "xsetid", "xtrim",
 };
 // clang-format on
 static_assert(std::is_sorted(std::begin(kNames), std::end(kNames)));

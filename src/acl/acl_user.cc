@@ -64,15 +64,14 @@ std::string AclRules::apply(std::span<const std::string_view> rules) {
 }
 
 std::string AclRules::apply(std::string_view rule) {
-  // Who restores a dump gets it checked in any case.
-  if (rule.empty() || is_word(rule, "sanitize-payload") || is_word(rule, "skip-sanitize-payload")) {
-    return "";
-  }
+  if (rule.empty()) return "";
   if (is_word(rule, "on") || is_word(rule, "off")) {
     is_on = is_word(rule, "on");
   } else if (is_word(rule, "nopass") || is_word(rule, "resetpass")) {
     needs_no_password = is_word(rule, "nopass");
     password_hashes.clear();
+  } else if (is_word(rule, kSanitizes) || is_word(rule, kSkipsSanitizing)) {
+    payload_rule = is_word(rule, kSanitizes) ? kSanitizes : kSkipsSanitizing;
   } else if (is_word(rule, "clearselectors")) {
     others.clear();
   } else if (is_word(rule, "reset")) {
@@ -164,6 +163,7 @@ bool AclRules::may_hear(std::string_view name, bool is_pattern) const {
 std::string AclRules::describe() const {
   std::string text = is_on ? "on" : "off";
   if (needs_no_password) text += " nopass";
+  text.append(" ").append(payload_rule);
   for (const std::string& hash : password_hashes) text += " #" + hash;
   text += " " + root.describe();
   for (const AclSelector& selector : others) text += " (" + selector.describe() + ")";

@@ -39,6 +39,10 @@ struct AclRules {
   const CommandTable* table;
   bool is_on = false;
   bool needs_no_password = false;
+  // Only told back, for tools that compare rules: RESTORE checks every payload.
+  static constexpr std::string_view kSanitizes = "sanitize-payload";
+  static constexpr std::string_view kSkipsSanitizing = "skip-sanitize-payload";
+  std::string_view payload_rule = kSanitizes;
   std::vector<std::string> password_hashes;  // In the order in which they came.
   AclSelector root;
   std::vector<AclSelector> others;

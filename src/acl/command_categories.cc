@@ -25,7 +25,8 @@ constexpr std::pair<std::string_view, std::string_view> kFurther[] = {
     {"SORT", "dangerous"},     {"SORT_RO", "list"},
     {"SORT_RO", "set"},        {"SORT_RO", "sortedset"},
     {"SORT_RO", "dangerous"},  {"RESTORE-ASKING", "keyspace"},
-    {"WAITAOF", "connection"},
+    {"WAITAOF", "connection"}, {"ROLE", "admin"},
+    {"LASTSAVE", "admin"},
 };
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "engine/subcommands.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
 #include "src/acl/acl.h"
@@ -79,9 +80,10 @@ void get_user(Context& c) {
   const auto rules = user->rules();
   c.reply.map(6);
   c.reply.bulk("flags");
-  c.reply.set(rules->needs_no_password ? 2 : 1);
+  c.reply.set(rules->needs_no_password ? 3 : 2);
   c.reply.bulk(rules->is_on ? "on" : "off");
   if (rules->needs_no_password) c.reply.bulk("nopass");
+  c.reply.bulk(rules->payload_rule);
   c.reply.bulk("passwords");
   c.reply.array(rules->password_hashes.size());
   for (const std::string& hash : rules->password_hashes) c.reply.bulk(hash);
@@ -114,7 +116,7 @@ void delete_users(Context& c) {
 }
 
 void categories(Context& c) {
-  if (c.args.size() > 3) return c.error("ERR wrong number of arguments for 'acl|cat' command");
+  if (c.args.size() > 3) return c.error(wrong_subcommand(c.args));
   const auto known = command_categories();
   if (c.args.size() == 2) {
     c.reply.array(known.size());
@@ -137,7 +139,7 @@ void categories(Context& c) {
 
 void make_password(Context& c) {
   int64_t bits = kPasswordBits;
-  if (c.args.size() > 3) return c.error("ERR wrong number of arguments for 'acl|genpass' command");
+  if (c.args.size() > 3) return c.error(wrong_subcommand(c.args));
   if (c.args.size() == 3) {
     const auto asked = parse_int64(c.args[2]);
     if (!asked) return c.error(errors::kNotInteger);
@@ -194,7 +196,7 @@ void reply_entry(Context& c, const AclLog::Entry& entry) {
 }
 
 void show_log(Context& c) {
-  if (c.args.size() > 3) return c.error("ERR wrong number of arguments for 'acl|log' command");
+  if (c.args.size() > 3) return c.error(wrong_subcommand(c.args));
   int64_t count = kLogEntries;
   if (c.args.size() == 3) {
     if (is_word(c.args[2], "RESET")) {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "engine/subcommands.h"
 #include "protocol/words.h"
 #include "src/acl/acl.h"
 #include "src/monitors.h"
@@ -193,7 +194,7 @@ void client_pause(Context& c) {
       return c.error("ERR CLIENT PAUSE mode must be WRITE or ALL");
     }
   } else if (c.args.size() != 3) {
-    return c.error("ERR wrong number of arguments for 'client|pause' command");
+    return c.error(wrong_subcommand(c.args));
   }
   auto timeout_ms = parse_int64(c.args[2]);
   if (!timeout_ms) return c.error("ERR timeout is not an integer or out of range");
@@ -233,7 +234,7 @@ void client_unblock(Context& c) {
       return c.error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
     }
   } else if (c.args.size() != 3) {
-    return c.error("ERR wrong number of arguments for 'client|unblock' command");
+    return c.error(wrong_subcommand(c.args));
   }
   if (!id) return c.error(errors::kNotInteger);
   bool blocked = false;

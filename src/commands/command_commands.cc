@@ -34,6 +34,7 @@ constexpr FlagName kFlagNames[] = {
     {kFast, "fast"},
     {kNoAuth, "no_auth"},
     {kNoMulti, "no_multi"},
+    {kRunsScript, "no_mandatory_keys"},
     {kMovableKeys, "movablekeys"},
 };
 
@@ -67,6 +68,23 @@ void reply_use(Context& c, KeyUse use, bool overwrites) {
   if (use.writes) c.reply.simple("update");
 }
 
+bool has_shard_channels(const CommandSpec& spec) {
+  return !is_subcommand(spec) && spec.syntax.find("shardchannel") != std::string_view::npos;
+}
+
+// Clients of a cluster choose a node for a shard channel as if it were a key.
+KeyRange shown_range(const CommandSpec& spec) {
+  if (!has_shard_channels(spec)) return spec.keys;
+  return {1, spec.arity < 0 ? -1 : 1, 1};
+}
+
+// The index of the argument that tells how many keys follow; 0 if there is none.
+int numkeys_index(const CommandSpec& spec) {
+  const size_t at = spec.syntax.find("numkeys");
+  if (at == std::string_view::npos) return 0;
+  return 1 + static_cast<int>(std::ranges::count(spec.syntax.substr(0, at), ' '));
+}
+
 // The combined use of all keys of a range.
 KeyUse use_in_range(const CommandSpec& spec) {
   KeyUse use = key_use(key_uses(spec), {}, 0);
@@ -75,32 +93,45 @@ KeyUse use_in_range(const CommandSpec& spec) {
   return {use.reads || other.reads, use.writes || other.writes};
 }
 
+// One step of a key specification.
+void reply_step(Context& c, std::string_view step, std::string_view type,
+                std::initializer_list<std::pair<std::string_view, int>> numbers) {
+  c.reply.bulk(step);
+  c.reply.map(2);
+  c.reply.bulk("type");
+  c.reply.bulk(type);
+  c.reply.bulk("spec");
+  c.reply.map(numbers.size());
+  for (const auto& [name, number] : numbers) {
+    c.reply.bulk(name);
+    c.reply.integer(number);
+  }
+}
+
 void reply_key_specs(Context& c, const CommandSpec& spec) {
-  if (spec.keys.first == 0) return c.reply.set(0);
-  c.reply.set(1);
-  c.reply.map(3);
-  c.reply.bulk("flags");
-  reply_use(c, use_in_range(spec), overwrites_key(spec, key_uses(spec), 0));
-  c.reply.bulk("begin_search");
-  c.reply.map(2);
-  c.reply.bulk("type");
-  c.reply.bulk("index");
-  c.reply.bulk("spec");
-  c.reply.map(1);
-  c.reply.bulk("index");
-  c.reply.integer(spec.keys.first);
-  c.reply.bulk("find_keys");
-  c.reply.map(2);
-  c.reply.bulk("type");
-  c.reply.bulk("range");
-  c.reply.bulk("spec");
-  c.reply.map(3);
-  c.reply.bulk("lastkey");
-  c.reply.integer(spec.keys.last < 0 ? spec.keys.last : spec.keys.last - spec.keys.first);
-  c.reply.bulk("keystep");
-  c.reply.integer(spec.keys.step);
-  c.reply.bulk("limit");
-  c.reply.integer(0);
+  const KeyRange range = shown_range(spec);
+  const int numkeys = numkeys_index(spec);
+  c.reply.set((range.first != 0 ? 1U : 0U) + (numkeys != 0 ? 1U : 0U));
+  if (range.first != 0) {
+    c.reply.map(3);
+    c.reply.bulk("flags");
+    if (has_shard_channels(spec)) {
+      c.reply.set(1);
+      c.reply.simple("not_key");
+    } else {
+      reply_use(c, use_in_range(spec), overwrites_key(spec, key_uses(spec), 0));
+    }
+    const int last = range.last < 0 ? range.last : range.last - range.first;
+    reply_step(c, "begin_search", "index", {{"index", range.first}});
+    reply_step(c, "find_keys", "range", {{"lastkey", last}, {"keystep", range.step}, {"limit", 0}});
+  }
+  if (numkeys != 0) {
+    c.reply.map(3);
+    c.reply.bulk("flags");
+    reply_use(c, key_use(key_uses(spec), {}, 1), /*overwrites=*/false);
+    reply_step(c, "begin_search", "index", {{"index", numkeys}});
+    reply_step(c, "find_keys", "keynum", {{"keynumidx", 0}, {"firstkey", 1}, {"keystep", 1}});
+  }
 }
 
 void reply_info(Context& c, const CommandSpec& spec) {
@@ -109,15 +140,18 @@ void reply_info(Context& c, const CommandSpec& spec) {
   c.reply.integer(spec.arity);
   size_t begun = c.reply.begin();
   size_t flags = 0;
+  // Whether a script writes is not known beforehand.
+  const uint32_t shown = (spec.flags & kRunsScript) != 0 ? spec.flags & ~kWrite : spec.flags;
   for (const FlagName& flag : kFlagNames) {
-    if (!(spec.flags & flag.flag)) continue;
+    if (!(shown & flag.flag)) continue;
     c.reply.simple(flag.name);
     ++flags;
   }
   c.reply.finish_set(begun, flags);
-  c.reply.integer(spec.keys.first);
-  c.reply.integer(spec.keys.last);
-  c.reply.integer(spec.keys.step);
+  const KeyRange range = shown_range(spec);
+  c.reply.integer(range.first);
+  c.reply.integer(range.last);
+  c.reply.integer(range.step);
   std::vector<std::string> names = categories_of(spec);
   c.reply.set(names.size());
   for (const std::string& name : names) c.reply.simple(name);

@@ -17,8 +17,8 @@ bool is_token(std::string_view word) {
 }
 
 std::string type_of(std::string_view name) {
-  if (name.starts_with("key") || name.starts_with("newkey") || name.starts_with("destination") ||
-      name == "source") {
+  if (name.starts_with("key") || name.ends_with("key") || name == "destination" ||
+      name == "source" || name == "dst" || name == "src") {
     return "key";
   }
   if (contains(name, "pattern")) return "pattern";

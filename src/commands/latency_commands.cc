@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "engine/subcommands.h"
 #include "protocol/number.h"
 #include "src/latency_events.h"
 #include "src/server.h"
@@ -20,7 +21,7 @@ void slowlog_get(Context& c) {
     if (!read || *read < -1) return c.error("ERR count should be greater than or equal to -1");
     count = *read;
   } else if (c.args.size() > 3) {
-    return c.error("ERR wrong number of arguments for 'slowlog|get' command");
+    return c.error(wrong_subcommand(c.args));
   }
   auto items = client_of(c).server.slow_log().newest(count);
   c.reply.array(items.size());

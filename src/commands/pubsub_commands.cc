@@ -6,6 +6,7 @@
 // Confirmations are not replies but messages to the subscriber: CLIENT REPLY does not silence them.
 #include <optional>
 
+#include "engine/subcommands.h"
 #include "protocol/glob.h"
 #include "src/channels.h"
 #include "src/server.h"
@@ -86,10 +87,7 @@ void publish(Context& c) {
 
 template <ChannelKind Kind>
 void names(Context& c) {
-  if (c.args.size() > 3) {
-    return c.error("ERR unknown subcommand or wrong number of arguments for '" +
-                   std::string(echo(c.args[1])) + "'. Try PUBSUB HELP.");
-  }
+  if (c.args.size() > 3) return c.error(wrong_subcommand(c.args));
   const size_t begun = c.reply.begin();
   size_t count = 0;
   client_of(c).server.channels().for_each(Kind, [&](const std::string& name) {

@@ -63,6 +63,7 @@ void wait(Context& c) {
   if (!replicas) return c.error(errors::kNotInteger);
   if (!timeout_ms) return c.error("ERR timeout is not an integer or out of range");
   if (*timeout_ms < 0) return c.error(errors::kTimeoutNegative);
+  if (*timeout_ms > INT64_MAX - c.now_ms) return c.error("ERR timeout is out of range");
   // RingGate serves WAIT if there are other racks. It leaves only transactions, which cannot ask
   // them, and nodes without other racks, where waiting would not change the result.
   c.reply.integer(0);
@@ -202,7 +203,7 @@ constexpr uint32_t kPower = kAdmin | kNoScript | kDangerous;
 const CommandSpec kRows[] = {
     {"TIME", 1, kPlain | kFast, {}, kGroup, "2.6.0", "O(1)", "Returns the server's time.", "",
      time_command},
-    {"ROLE", 1, kPlain | kNoScript | kFast | kAdmin | kDangerous, {}, kGroup, "2.8.12", "O(1)",
+    {"ROLE", 1, kPlain | kNoScript | kFast | kDangerous, {}, kGroup, "2.8.12", "O(1)",
      "Returns the role: always master, since every node may be written to.", "", role},
     {"SHUTDOWN", -1, kPower | kPlain | kNoMulti, {}, kGroup, "1.0.0", "O(1)", "Ends the process.",
      "[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]", shutdown},
@@ -217,6 +218,8 @@ const CommandSpec kRows[] = {
      "", nullptr},
     {"MODULE|LIST", 2, kAdmin | kNoScript, {}, kGroup, "4.0.0", "O(1)",
      "Lists the modules: there are none.", "", module_list},
+    {"ASKING", 1, kFast | kConnection, {}, CommandGroup::kConnection, "3.0.0", "O(1)",
+     "Does nothing: every node serves every key.", "", read_anywhere},
     {"READONLY", 1, kLoading | kStale | kFast | kConnection, {}, CommandGroup::kConnection, "3.0.0",
      "O(1)", "Does nothing: every node may be read.", "", read_anywhere},
     {"READWRITE", 1, kLoading | kStale | kFast | kConnection, {}, CommandGroup::kConnection,

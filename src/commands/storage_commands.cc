@@ -101,10 +101,11 @@ void waitaof(Context& c) {
   auto local = parse_int64(c.args[1]);
   auto replicas = parse_int64(c.args[2]);
   auto timeout_ms = parse_int64(c.args[3]);
-  if (!local || !replicas) return c.error(errors::kNotInteger);
-  if (*local < 0 || *local > 1 || *replicas < 0) {
-    return c.error("ERR value is out of range, must be positive");
+  if (!local) return c.error(errors::kNotInteger);
+  if (*local < 0 || *local > 1) {
+    return c.error("ERR value is out of range, value must between 0 and 1");
   }
+  if (!replicas || *replicas < 0) return c.error("ERR value is out of range, must be positive");
   if (!timeout_ms) return c.error("ERR timeout is not an integer or out of range");
   if (*timeout_ms < 0) return c.error(errors::kTimeoutNegative);
   Storage* storage = client_of(c).server.storage();
@@ -133,7 +134,7 @@ const CommandSpec kRows[] = {
     {"WAITAOF", 4, kNoScript, {}, CommandGroup::kGeneric, "7.2.0", "O(1)",
      "Waits until the connection's writes are on disk here and on replicas.",
      "numlocal numreplicas timeout", waitaof},
-    {"LASTSAVE", 1, kLoading | kStale | kFast | kAdmin | kDangerous, {}, kGroup, "1.0.0", "O(1)",
+    {"LASTSAVE", 1, kLoading | kStale | kFast | kDangerous, {}, kGroup, "1.0.0", "O(1)",
      "Returns when a snapshot was last made; before the first, when the data began.", "",
      lastsave},
     {"SAVE", 1, kPower | kNoMulti, {}, kGroup, "1.0.0", "O(N) with N the size of the buffers",

@@ -130,6 +130,7 @@ struct Config {
     std::atomic<RingHash> hash{RingHash::kXxhash};
     std::atomic<int64_t> hash_seed{0};
     std::atomic<bool> redis_cluster{false};
+    std::atomic<bool> redirect{false};
     SharedLevels levels;
     std::atomic<RingFailover> failover{RingFailover::kDatacenter};
     std::atomic<int64_t> timeout_ms{0};

@@ -92,7 +92,14 @@ void add_place_rows(std::vector<ConfigRow>& rows, Config& config) {
         .number = bind(ring.redis_cluster),
         .doc = "Serve the clients of Redis Cluster: keys have the slots that they have there, and "
                "CLUSTER shows the nodes of this data center as its masters. The same on all nodes, "
-               "for ever."}});
+               "for ever."},
+       {.name = "ring.redirect",
+        .shape = flag(),
+        .fallback = "no",
+        .change = ConfigChange::kLive,
+        .number = bind(ring.redirect),
+        .doc = "With ring.redis_cluster: answer MOVED for keys that CLUSTER shows at another node, "
+               "so that clients read the map anew. Other clients take that for an error."}});
 }
 
 // What requests ask of other nodes, and what may wait for them.

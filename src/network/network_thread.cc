@@ -245,6 +245,9 @@ bool NetworkThread::ring_takes(const Request& request, Args args) {
   Client& client = *request.client;
   std::string_view bytes = client.in.view().substr(0, request.size);
   const KeyHash* hash = request.prefetched ? &request.prefetch.hash : nullptr;
+  Tracking::ExecKeys queued;
+  if (client.tracks_keys) [[unlikely]]
+    queued = Tracking::keys_of_exec(client, args);
   switch (lane_->gate().take(client, args, bytes, hash)) {
     case RingGate::Take::kHere:
       return false;
@@ -254,7 +257,7 @@ bool NetworkThread::ring_takes(const Request& request, Args args) {
       break;
   }
   if (client.tracks_keys) [[unlikely]]
-    server_.tracking().note_read_elsewhere(client, args);
+    server_.tracking().note_read_elsewhere(client, args, queued);
   client.in.consume(request.size);
   client.parsed -= request.size;
   return true;

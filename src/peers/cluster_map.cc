@@ -78,6 +78,11 @@ size_t ClusterMap::self() const {
   return static_cast<size_t>(own - nodes.begin());
 }
 
+const ClusterMap::Node* ClusterMap::node_of(SlotIndex slot) const {
+  const auto range = std::ranges::lower_bound(ranges, slot, {}, &Range::last);
+  return range == ranges.end() || range->first > slot ? nullptr : &nodes[range->node];
+}
+
 size_t ClusterMap::served() const {
   size_t count = 0;
   for (const Range& range : ranges) count += size_t{range.last} - range.first + 1;

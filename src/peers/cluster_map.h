@@ -5,8 +5,8 @@
 //
 // A slot is shown at the node that originates its writes at quorum levels, so that requests run
 // where they arrive, and all racks share the load (Topology::preferred_rack()). When nodes come and
-// go, the map changes. Clients with an old map are still served, since any node serves any key:
-// there is no MOVED.
+// go, the map changes. Clients with an old map are still served, since any node serves any key,
+// unless ring.redirect has them read the new one.
 //
 // Immutable once made.
 #pragma once
@@ -41,6 +41,8 @@ struct ClusterMap {
   [[nodiscard]] static ClusterMap of_one(std::string id, ClientAddress clients);
 
   [[nodiscard]] size_t self() const;
+  // Null if no node serves the slot.
+  [[nodiscard]] const Node* node_of(SlotIndex slot) const;
   // The number of slots that some node serves.
   [[nodiscard]] size_t served() const;
   // The slots that commands over all keys leave to other nodes.

@@ -138,6 +138,21 @@ RingGate::Take RingGate::refuse(Client& client, std::string_view error) {
   return Take::kTaken;
 }
 
+std::string RingGate::redirection(const Client& client, Args args,
+                                  std::span<const int> indexes) const {
+  if (indexes.empty()) return {};
+  const Keyspace& keyspace = node_.server().keyspace();
+  auto slot_at = [&](int index) { return keyspace.hash(args[static_cast<size_t>(index)]).slot(); };
+  const SlotIndex slot = slot_at(indexes.front());
+  if (!keyspace.is_hidden(slot)) return {};
+  if (!std::ranges::all_of(indexes, [&](int index) { return slot_at(index) == slot; })) return {};
+  const std::shared_ptr<const ClusterMap> map = node_.cluster_map();
+  const ClusterMap::Node* shown = map == nullptr ? nullptr : map->node_of(slot);
+  if (shown == nullptr || shown->is_self) return {};
+  const uint16_t port = client.tls != nullptr ? shown->clients.tls_port : shown->clients.port;
+  return "MOVED " + std::to_string(slot) + " " + shown->clients.host + ":" + std::to_string(port);
+}
+
 RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
                               const KeyHash* hash) {
   if (is_closed_) [[unlikely]]
@@ -175,6 +190,10 @@ RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
   static thread_local std::vector<int> indexes;
   indexes.clear();
   if (!CommandTable::key_indexes(*spec, args, &indexes)) return Take::kHere;
+  if (node_.server().config().ring.redirect && !client.in_multi) [[unlikely]] {
+    const std::string moved = redirection(client, args, indexes);
+    if (!moved.empty()) return refuse(client, moved);
+  }
   if (special == Special::kElementScan && scanning_node(client, args) == kNoNode) {
     special = Special::kNone;
   }

@@ -190,6 +190,9 @@ class RingGate {
   [[nodiscard]] Level level_of(const Client& client, bool write) const;
   [[nodiscard]] SessionFacts facts_of(const Client& client) const;
   [[nodiscard]] Take refuse(Client& client, std::string_view error);
+  // The error MOVED, if the keys have one slot that CLUSTER shows at another node; else empty.
+  [[nodiscard]] std::string redirection(const Client& client, Args args,
+                                        std::span<const int> indexes) const;
   // `tokens` are those of the keys that the request touches.
   Place add_place(Client& client, bool write, std::span<const Token> tokens);
   [[nodiscard]] bool is_full() const;

@@ -35,7 +35,7 @@ bool is_of_node(const QueuedCommand& queued) {
   const bool is_of_scripts =
       name.starts_with("FUNCTION") || (name.starts_with("SCRIPT") && name != "SCRIPT|LOAD");
   return (queued.spec->flags & kAdmin) != 0 || is_of_scripts || name == "ACL|WHOAMI" ||
-         (queued.spec->group == CommandGroup::kConnection && !is_anywhere);
+         name == "LASTSAVE" || (queued.spec->group == CommandGroup::kConnection && !is_anywhere);
 }
 
 bool runs_script(const QueuedCommand& queued) {

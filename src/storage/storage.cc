@@ -425,9 +425,10 @@ bool Storage::has_much_to_reclaim(bool is_idle) {
   int64_t keys = 0;
   for (int db = 0; db < kDatabaseCount; ++db) keys += server_.keyspace().key_count(db);
   keys_max_ = std::max(keys_max_, keys);
-  // Some keys in the files may have expired while no process ran.
+  // Some keys in the files may have expired while no process ran, or were flushed just before.
   if (!std::exchange(has_counted_files_, warm_up_->is_done())) {
-    keys_max_ = std::max(keys_max_, static_cast<int64_t>(warm_up_->keys_read()));
+    const auto in_files = static_cast<int64_t>(warm_up_->keys_read() + warm_up_->keys_gone());
+    keys_max_ = std::max(keys_max_, in_files);
   }
   const bool was_flushed = log_->take_flushed();
   if (keys > keys_max_ / 2) return false;
@@ -438,6 +439,8 @@ bool Storage::has_much_to_reclaim(bool is_idle) {
     const bool is_paid = appended_at_reclaim_ == 0 || written >= disk_bytes / kRewrittenPerWritten;
     if (!is_paid || disk_bytes < kWorthBytes) return false;
   }
+  // Counters outlast a flush until they are collected; then the files are rewritten once more.
+  if (replica_->counts().tombstones() != 0) return true;
   keys_max_ = keys;
   appended_at_reclaim_ = appended_before_;
   return true;

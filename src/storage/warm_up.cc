@@ -130,14 +130,16 @@ std::string WarmUp::read(SlotIndex slot) {
   // What is read first is the hottest, and must not be the first to leave memory for being old.
   const bool has_limit = replica_.executor().limits().maxmemory_bytes != 0;
   const int64_t used_ms = began_ms_ - static_cast<int64_t>(slots_done()) * kOlderPerSlotMs;
-  std::string failed =
-      store_.read_slot(slot, [&](int db, std::string_view name, std::string_view frame) {
-        std::string why = merge_stored(replica_, db, name, frame, now_ms);
-        if (!why.empty()) refused = std::move(why);
-        if (has_limit) set_last_use(slot, db, name, used_ms);
-        if (on_read_) on_read_(slot, db, name);
-        keys_read_.fetch_add(1, std::memory_order_relaxed);
-      });
+  auto read_key = [&](int db, std::string_view name, std::string_view frame) {
+    std::string why = merge_stored(replica_, db, name, frame, now_ms);
+    if (!why.empty()) refused = std::move(why);
+    if (has_limit) set_last_use(slot, db, name, used_ms);
+    if (on_read_) on_read_(slot, db, name);
+    keys_read_.fetch_add(1, std::memory_order_relaxed);
+  };
+  uint64_t gone = 0;
+  std::string failed = store_.read_slot(slot, read_key, &gone);
+  keys_gone_.fetch_add(gone, std::memory_order_relaxed);
   return failed.empty() ? refused : failed;
 }
 

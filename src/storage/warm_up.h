@@ -55,6 +55,8 @@ class WarmUp {
   [[nodiscard]] bool want(std::span<const SlotIndex> slots);
   [[nodiscard]] uint64_t slots_done() const { return slots_done_.load(); }
   [[nodiscard]] uint64_t keys_read() const { return keys_read_.load(); }
+  // Keys that had been flushed or deleted, and were still in the files.
+  [[nodiscard]] uint64_t keys_gone() const { return keys_gone_.load(); }
   // Why reading stopped early: the disk failed, or its data is damaged.
   [[nodiscard]] std::string failure() const;
 
@@ -78,6 +80,7 @@ class WarmUp {
   std::atomic<bool> stopping_{false};
   std::atomic<uint64_t> slots_done_{0};
   std::atomic<uint64_t> keys_read_{0};
+  std::atomic<uint64_t> keys_gone_{0};
   std::vector<SlotIndex> order_;  // Used by the reading thread only, as is next_.
   size_t next_ = 0;
   int64_t began_ms_ = 0;
