@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "engine/expirer.h"
+#include "engine/replica/fold_slices.h"
 #include "tests/folded_log.h"
 #include "tests/replica_node.h"
 #include "tests/replica_storm.h"
@@ -316,6 +317,39 @@ TEST_CASE("registers that everybody knows become one fact") {
   CHECK(node.log.bytes() < 300 * 5);
   node("PFADD visitors more");
   node.check_restart();
+}
+
+TEST_CASE("the items of one command are folded in slices, and so are ranges of removed ones") {
+  for (uint32_t seed = 1; seed <= 20; ++seed) {
+    LoggedNode node(seed);
+    std::string items;
+    for (int i = 0; i < 200; ++i) items += " " + std::to_string(i % 7);
+    for (const char* push : {"RPUSH list", "LPUSH list"}) node(push + items);
+    for (const char* line : {"LINSERT list BEFORE 3 x", "LTRIM list 90 -70", "LREM list 9 2",
+                             "LSET list 50 y", "LPOP list 33"}) {
+      node(line);
+      node.check_restart();
+    }
+    node.forget();
+    node.check_restart();
+  }
+}
+
+TEST_CASE("no slice has most items of one command") {
+  auto item = [](uint32_t index) {
+    return Fact{.kind = FactKind::kItem, .stamp = 9, .item = {.index = index, .stamp = 9}};
+  };
+  FoldSlices slices;
+  for (uint32_t i = 0; i < 10'000; ++i) slices.note(item(i));
+  slices.divide(70'000, 100);
+  size_t all = 0;
+  for (size_t slice = 0; slice < slices.size(); ++slice) {
+    size_t count = 0;
+    for (uint32_t i = 0; i < 10'000; ++i) count += slices.part_of(item(i), slice).has_value();
+    CHECK(count <= 1000);
+    all += count;
+  }
+  CHECK(all == 10'000);
 }
 
 TEST_CASE("the shortcut for SETs gives the bytes that the long way gives") {

@@ -321,14 +321,13 @@ def space_comes_back_after_a_restart():
 
 
 def space_of_a_flush_comes_back_after_a_restart():
-    with Node() as node:
+    with Node(options=["--storage-buffer", "1mb"]) as node:
         with node.client() as client:
-            client.pipeline([("SET", i, os.urandom(3000)) for i in range(100)] + [("SELECT", 1)])
-            client.pipeline([("SET", i, os.urandom(3000)) for i in range(2000)])
-            client.must("BGREWRITEAOF")
+            client.pipeline([("SET", i, "v") for i in range(3000)] + [("SELECT", 1)])
+            client.pipeline([("SET", i, os.urandom(2000)) for i in range(5000)])
             node.await_true("files are written", lambda: node.files(".sst"))
-            node.await_true("it has ended", lambda: node.info()["aof_rewrite_in_progress"] == "0")
-            full = used_bytes(node)
+            time.sleep(0.3)
+            full = sum(map(size_of, node.files(".sst")))
             client.must("FLUSHDB")
         node.shut_down()
         node.start()

@@ -143,6 +143,16 @@ TEST_CASE("a collection that is too large is never told whole, but what differs 
   CHECK(frame.empty());
 }
 
+TEST_CASE("nor is one with too many elements, however small they are") {
+  LargeKey key;
+  key.node.replica.history_limits.whole_elements_max = 2;
+  HistoryPlace place;
+  FrameWriter frame;
+  key.node.locked("k", [&] {
+    CHECK(!export_rest(key.node.replica, 0, "k", key.node.client.now_ms, &place, &frame));
+  });
+}
+
 TEST_CASE("who has been nowhere and waits is not told all of a large key") {
   ReplicaNode one(1);
   ReplicaNode other(2);

@@ -14,6 +14,12 @@
 #include "engine/types/zset.h"
 
 namespace dyno {
+namespace {
+
+// Counters that are unpacked at once. A deletion or an expiry may concern a million.
+constexpr size_t kOpenMax = 1024;
+
+}  // namespace
 
 // Merges all facts of a counter at once: a change takes time in proportion to the counter's actors,
 // of which a frame may have many.
@@ -24,8 +30,6 @@ void KeyMerge::merge_counters() {
   };
   std::sort(counter_facts_.begin(), counter_facts_.end(),
             [&](const auto& a, const auto& b) { return counter_of(a) < counter_of(b); });
-  // A deletion may concern a million counters.
-  constexpr size_t kOpenMax = 1024;
   size_t merged = 0;
   for (auto first = counter_facts_.begin(); first != counter_facts_.end();) {
     auto end = std::find_if(first, counter_facts_.end(), [&](const CounterFact& each) {
@@ -129,7 +133,11 @@ void KeyMerge::refresh_counters() {
   std::vector<std::string> names;
   state_->counters->for_each_unspent(
       [&](std::string_view name, const SharedCounter&) { names.emplace_back(name); });
-  for (const std::string& name : names) refresh_one(name, *state_->counters->find(name));
+  size_t refreshed = 0;
+  for (const std::string& name : names) {
+    refresh_one(name, *state_->counters->find(name));
+    if (++refreshed % kOpenMax == 0) state_->counters->pack();
+  }
 }
 
 }  // namespace dyno

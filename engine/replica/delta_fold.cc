@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "engine/replica/delta_kinds.h"
+#include "engine/replica/fold_slices.h"
 #include "engine/replica/plain_string.h"
 #include "engine/types/sketch.h"
 
@@ -28,7 +29,6 @@ constexpr size_t kFactBytesMin = 2;
 constexpr char kMarkTag = 0;
 constexpr size_t kMarkBytes = 1 + sizeof(Stamp);
 
-constexpr size_t kSlicesMax = 4;
 constexpr size_t kLargeBytes = size_t{1} << 20;
 // Memory for a fold, as a multiple of the size of its frames: the facts of a slice, the output, and
 // copies that RocksDB makes.
@@ -346,27 +346,6 @@ void Folding::fold_items() {
   });
 }
 
-// The slice of a fact. Facts that compete share a slice.
-size_t slice_of(const Fact& fact, size_t slices) {
-  if (slices == 1) return 0;
-  switch (group_of(fact)) {
-    case Group::kTotal:
-    case Group::kObserved:
-    case Group::kField:
-    case Group::kFieldDeadline:
-    case Group::kMember:
-    case Group::kScore:
-      return std::hash<std::string_view>()(fact.element) % slices;
-    case Group::kItem:
-    case Group::kItemGone:
-      return std::hash<std::string_view>()(
-                 {reinterpret_cast<const char*>(&fact.item.stamp), sizeof(Stamp)}) %
-             slices;
-    default:
-      return 0;
-  }
-}
-
 // Held while folding a large record; and the memory that this takes.
 std::mutex large_fold_mutex;
 std::atomic<int64_t> large_fold_bytes{0};
@@ -482,16 +461,16 @@ std::string fold(std::span<const std::string_view> entries, const FoldBounds& bo
   }
   std::optional<LargeFold> large;
   if (bytes >= kLargeBytes) large.emplace(bytes);
-  size_t count = 0;
+  FoldSlices slices;
   Stamp clear = bounds.flushed;
   if (bytes > bounds.facts_at_once * kFactBytesMin) {
     std::string why = key.read([&](const Fact& fact) {
-      ++count;
+      slices.note(fact);
       if (fact.kind == FactKind::kClear) clear = std::max(clear, fact.stamp);
     });
     if (!why.empty()) return why;
   }
-  const size_t slices = std::min(count / bounds.facts_at_once + 1, kSlicesMax);
+  slices.divide(bytes, bounds.facts_at_once);
   Claims claims(bounds.flushed);
   FrameWriter writer;
   bool is_flushed = true;  // Nothing is left but the types that the key had before a flush.
@@ -500,12 +479,11 @@ std::string fold(std::span<const std::string_view> entries, const FoldBounds& bo
     is_flushed &= is_type && fact.stamp < bounds.flushed;
     key.write(fact, &writer);
   };
-  for (size_t i = 0; i < slices; ++i) {
+  for (size_t i = 0; i < slices.size(); ++i) {
     Folding slice(bounds.is_first, clear, horizon, &claims);
-    // Slices are not quite equal in size.
-    slice.expect(slices == 1 ? count : count / slices * 9 / 8);
+    slice.expect(slices.facts_each());
     std::string why = key.read([&](const Fact& fact) {
-      if (slice_of(fact, slices) == i) slice.add(fact);
+      if (const std::optional<Fact> part = slices.part_of(fact, i)) slice.add(*part);
     });
     if (!why.empty()) return why;
     slice.run();

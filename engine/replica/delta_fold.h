@@ -34,8 +34,7 @@ struct FoldBounds {
   Stamp flushed = 0;
   // Nothing of the key was logged before the entries. The result then has no mark.
   bool is_first = false;
-  // Limit for the facts in memory at once, 160 bytes each: a large collection is folded in up to
-  // four slices, one after the other.
+  // A collection with more facts is folded in slices (fold_slices.h).
   size_t facts_at_once = size_t{1} << 15;
 };
 

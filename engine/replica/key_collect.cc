@@ -55,7 +55,7 @@ void KeyState::collect_list(Stamp horizon) {
 }
 
 // In steps: a key that is gone may have had a million counters, which would take many seconds.
-bool KeyState::collect_counters(Stamp horizon, Stamp now, FrameWriter& told) {
+bool KeyState::collect_counters(Stamp horizon, Stamp now, const Tell& tell) {
   constexpr uint32_t kCountersAtOnce = 3000;
   KeyRecord& record = *record_;
   // No command removes increments that another type has hidden, once the key is gone.
@@ -77,7 +77,7 @@ bool KeyState::collect_counters(Stamp horizon, Stamp now, FrameWriter& told) {
   for (const std::string& name : names) {
     SharedCounter& counter = *record.counters->find(name);
     std::string_view element = KeyRecord::bare_element(name);
-    if (is_forsaken(counter)) observe_older(element, counter, UINT64_MAX, told);
+    if (is_forsaken(counter)) observe_older(element, counter, UINT64_MAX, tell);
     const SharedCounter::Cut cut = this->cut(element, counter);
     if (!counter.collect({cut.base, 0}, horizon, now)) continue;
     // Only the base is left: an ordinary element, or nothing.
@@ -102,14 +102,18 @@ bool KeyState::is_log_mostly_waste() const {
   return length && erased > litter + *length && litter + *length <= kSizeMax;
 }
 
+KeyState::Tell KeyState::adding_to(FrameWriter& frame) const {
+  return [this, &frame](const Fact& fact) { frame.add(record_->db, name_, fact); };
+}
+
 void KeyState::observe_older(std::string_view element, SharedCounter& counter, Stamp upto,
-                             FrameWriter& told) {
+                             const Tell& tell) {
   for (const Total& total : counter.totals()) {
     if (total.stamp >= upto) continue;
     Fact fact{.kind = FactKind::kObserved, .type = counter.type(), .stamp = total.stamp};
     fact.element = element;
     fact.total = total;
-    told.add(record_->db, name_, fact);
+    tell(fact);
   }
   change_counter(element, counter, [&] { counter.observe_older(upto); });
 }
@@ -128,21 +132,21 @@ void KeyState::for_each_to_observe(
   record_->counters->change_all(visit, /*with_spent=*/repeats);
 }
 
-void KeyState::settle_expiry(FrameWriter& told) {
+void KeyState::settle_expiry(const Tell& tell) {
   const Stamp upto = make_stamp(record_->deadline_ms, 0, 1);
-  told.add(record_->db, name_, {.kind = FactKind::kClear, .stamp = upto});
+  tell({.kind = FactKind::kClear, .stamp = upto});
   for_each_to_observe([&](std::string_view element, SharedCounter& counter) {
-    observe_older(element, counter, upto, told);
+    observe_older(element, counter, upto, tell);
   });
   set_clear(upto);
 }
 
-void KeyState::settle_field_expiry(std::string_view field, FrameWriter& told) {
+void KeyState::settle_field_expiry(std::string_view field, const Tell& tell) {
   const KeyRecord::FieldDeadline deadline = *shelved_deadline(field);
   const Fact removal = removal_after(field, deadline);
-  told.add(record_->db, name_, removal);
+  tell(removal);
   if (SharedCounter* counter = record_->counter(Type::kHash, field)) {
-    observe_older(field, *counter, first_stamp_of(deadline.at_ms), told);
+    observe_older(field, *counter, first_stamp_of(deadline.at_ms), tell);
     change_counter(field, *counter, [&] { (void)counter->set_base({.stamp = removal.stamp}); });
     await_collection();
   } else {
@@ -158,7 +162,7 @@ void KeyState::collect_deadline(Stamp horizon, Collected* collected) {
     return;
   }
   if (record.counters != nullptr) {
-    settle_expiry(collected->told);
+    settle_expiry(adding_to(collected->told));
   } else {
     collected->forgot_more = true;
   }
@@ -171,7 +175,7 @@ void KeyState::collect_field_deadlines(Stamp horizon, Collected* collected) {
     if (deadline.lapsed && first_stamp_of(deadline.at_ms) > horizon) return false;
     const SharedCounter* counter = deadline.lapsed ? record_->counter(Type::kHash, field) : nullptr;
     if (counter != nullptr && counter->base().stamp <= deadline.stamp) {
-      settle_field_expiry(field, collected->told);
+      settle_field_expiry(field, adding_to(collected->told));
     } else if (deadline.at_ms >= 0) {
       collected->gone_fields.add(record_->db, name_, removal_after(field, deadline));
     }
@@ -218,7 +222,7 @@ void KeyState::collect(Stamp horizon, Stamp early, Stamp now, Collected* collect
   collect_field_deadlines(horizon, collected);
   if (record.counters != nullptr) {
     const size_t counters = record.counters->size();
-    collected->has_more = !collect_counters(horizon, now, collected->told);
+    collected->has_more = !collect_counters(horizon, now, adding_to(collected->told));
     const bool has_fewer = record.counters == nullptr || record.counters->size() < counters;
     // In the log of a large key, their totals stay for now: they cancel out.
     if (has_fewer && (is_small(record) || is_log_mostly_waste())) {

@@ -174,9 +174,10 @@ class KeyState {
   // Calls observe(element, counter) for the counters that a removal of the whole key has to name.
   void for_each_to_observe(const std::function<void(std::string_view, SharedCounter&)>& observe);
   // Makes the expiry of the key or of a field final: what it hides is gone, and hidden increments
-  // count as observed. Adds the facts that say so to `told`.
-  void settle_expiry(FrameWriter& told);
-  void settle_field_expiry(std::string_view field, FrameWriter& told);
+  // count as observed. Passes the facts that say so to `tell`.
+  using Tell = std::function<void(const Fact&)>;
+  void settle_expiry(const Tell& tell);
+  void settle_field_expiry(std::string_view field, const Tell& tell);
 
   // Drops tombstones up to `horizon`, and those of elements up to `early` if that is later.
   void collect(Stamp horizon, Stamp early, Stamp now, Collected* collected);
@@ -216,13 +217,14 @@ class KeyState {
   void forget_gone(Stamp horizon);
   void collect_list(Stamp horizon);
   // Returns false if it has not looked at all of them.
-  [[nodiscard]] bool collect_counters(Stamp horizon, Stamp now, FrameWriter& told);
+  [[nodiscard]] bool collect_counters(Stamp horizon, Stamp now, const Tell& tell);
   // Whether the log has more counters that are gone than the key has elements and tombstones.
   [[nodiscard]] bool is_log_mostly_waste() const;
   void collect_deadline(Stamp horizon, Collected* collected);
   void collect_field_deadlines(Stamp horizon, Collected* collected);
   void observe_older(std::string_view element, SharedCounter& counter, Stamp upto,
-                     FrameWriter& told);
+                     const Tell& tell);
+  [[nodiscard]] Tell adding_to(FrameWriter& frame) const;
   void collect_sketch(Stamp horizon);
   [[nodiscard]] bool awaits_more(Stamp horizon) const;
 

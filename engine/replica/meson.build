@@ -11,6 +11,8 @@ engine_sources += files(
   'few_stamps.cc',
   'field_merge.cc',
   'flush_map.cc',
+  'fold_slices.cc',
+  'frame_cut.cc',
   'inline_record.cc',
   'item_ids.cc',
   'key_collect.cc',

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "engine/live_key.h"
+#include "engine/replica/frame_cut.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/origin_write.h"
 #include "engine/replica/plain_counter.h"
@@ -18,10 +19,6 @@ namespace {
 
 // Up to this many frames, a token's frame is found by a linear search.
 constexpr size_t kFewFrames = 16;
-// A frame of this size takes no more facts. So replicas, which merge a frame in one go, take less
-// than a tenth of a second for it, and a frame stays well below kFrameBytesMax, however many
-// strings of 512 MB a transaction writes.
-constexpr size_t kFullFrameBytes = size_t{1} << 20;
 
 // The memory of a longer key is not kept for the next command.
 constexpr size_t kKeptKeyBytes = 4096;
@@ -186,7 +183,7 @@ void Origin::Write::revive() {
   const int64_t due_ms =
       std::min(state_->deadline_ms, pending().now_ms + HybridClock::kLeadMaxMs / 2);
   Stamp stamp = stamp_after(std::max(state_->deadline_stamp, make_stamp(due_ms, 0, 1)));
-  state_.settle_expiry(pending().frame(hash_.token));
+  state_.settle_expiry([this](const Fact& fact) { emit(fact); });
   state_.note(stamp);
   if (!state_->lapsed) return;
   state_.set_deadline(stamp, -1);

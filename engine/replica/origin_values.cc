@@ -181,7 +181,7 @@ void Origin::Write::revive_field() {
   if (shelved == nullptr || !shelved->lapsed) return;
   // Later than anything that the deadline may hide.
   state_.note(stamp_after(shelved->stamp + 2));
-  state_.settle_field_expiry(effect_.element, pending().frame(hash_.token));
+  state_.settle_field_expiry(effect_.element, [this](const Fact& fact) { emit(fact); });
   state_.drop_shelved_deadline(effect_.element);
 }
 

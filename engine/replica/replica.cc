@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "engine/live_key.h"
+#include "engine/replica/frame_cut.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/merge.h"
@@ -192,10 +193,11 @@ Replica::KeyCollected Replica::collect_key(SlotIndex index, uint64_t key_hash, S
 }
 
 void Replica::tell(std::string_view name, FrameWriter& told, int64_t unix_ms) {
-  const std::string_view frame = told.finish();
-  remember(frame);
-  if (sink_ != nullptr) sink_->emit(keyspace().hash(name).token, clock_.draw(unix_ms), frame);
-  if (log_ != nullptr) log_->append({&frame, 1});
+  cut_frame(told.finish(), [&](std::string_view frame) {
+    remember(frame);
+    if (sink_ != nullptr) sink_->emit(keyspace().hash(name).token, clock_.draw(unix_ms), frame);
+    if (log_ != nullptr) log_->append({&frame, 1});
+  });
 }
 
 void Replica::log_collected(SlotIndex index, int db, std::string_view name, Collected& collected,
@@ -211,8 +213,9 @@ void Replica::log_collected(SlotIndex index, int db, std::string_view name, Coll
   // A key that is gone keeps some tombstone until it is erased, so that a restart collects it.
   if (is_gone && !collected.keeps_tombstones) return;
   if (has_fields) {
-    const std::string_view frame = collected.gone_fields.finish();
-    log_->append({&frame, 1});
+    cut_frame(collected.gone_fields.finish(), [&](std::string_view frame) {
+      log_->append({&frame, 1});
+    });
   }
   if (has_fields || collected.forgot_tombstones) log_->forget(index, db, name, horizon);
 }

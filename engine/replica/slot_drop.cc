@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "engine/replica/delta.h"
+#include "engine/replica/frame_cut.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/missing_values.h"
 #include "protocol/check.h"
@@ -12,22 +13,20 @@
 namespace dyno {
 
 void keep_later(std::string_view frame, Stamp limit, std::string* later) {
-  std::vector<Delta> deltas;
-  DYNO_CHECK(read_frame(frame, &deltas).empty());
+  constexpr size_t kPartFacts = 1024;
   FrameWriter writer;
-  // An observed total has the stamp of the total, not that of the write that observed it.
-  auto is_later = [limit](const Fact& fact) {
-    return fact.kind != FactKind::kObserved && fact.stamp > limit;
-  };
-  for (const Delta& delta : deltas) {
-    if (std::none_of(delta.facts.begin(), delta.facts.end(), is_later)) continue;
+  bool has_later = false;
+  auto keep = [&](const Delta& delta) {
     for (const Fact& fact : delta.facts) {
-      if (fact.kind == FactKind::kObserved || is_later(fact)) {
-        writer.add(delta.db, delta.key, fact);
-      }
+      // An observed total has the stamp of the total, not that of the write that observed it.
+      const bool is_observed = fact.kind == FactKind::kObserved;
+      has_later |= !is_observed && fact.stamp > limit;
+      if (is_observed || fact.stamp > limit) writer.add(delta.db, delta.key, fact);
     }
-  }
-  if (!writer.empty()) later->append(writer.finish());
+    return true;
+  };
+  DYNO_CHECK(read_frame_in_parts(frame, kPartFacts, std::ref(keep)).empty());
+  if (has_later) cut_frame(writer.finish(), [&](std::string_view part) { *later += part; });
 }
 
 void ask_for_later(Replica& replica, SlotIndex index, Stamp limit) {

@@ -15,8 +15,8 @@
 
 namespace dyno {
 
-// Appends a frame with the facts that are later than the stamp, if there are any. REQUIRES: a
-// well-formed frame.
+// Appends frames with the facts that are later than the stamp, if there are any. REQUIRES: a
+// well-formed frame of one key.
 void keep_later(std::string_view frame, Stamp limit, std::string* later);
 
 // Requests the values on disk that may hold something later than the stamp. The slot is locked.

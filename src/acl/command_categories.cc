@@ -48,6 +48,7 @@ std::vector<std::string> categories_of(const CommandSpec& spec) {
   const bool is_script = (spec.flags & kRunsScript) != 0;
   add_if((spec.flags & kReadonly) != 0 && !is_script, "read");
   add_if((spec.flags & kWrite) != 0 && !is_script, "write");
+  if (spec.name == "PUBSUB|HELP") group = "";
   add_if(!group.empty() && group != "keyspace" && group != "connection", group);
   add_if(spec.flags & kAdmin, "admin");
   add_if(spec.flags & kFast, "fast");

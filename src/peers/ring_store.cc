@@ -8,6 +8,7 @@
 #include "engine/cold_keys.h"
 #include "engine/read_sample.h"
 #include "engine/replica/delta.h"
+#include "engine/replica/frame_cut.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/missing_values.h"
@@ -240,7 +241,7 @@ Store::Exported RingStore::export_rest(const RequestKey& key, HistoryPlace* plac
   if (!dyno::export_rest(replica_, key.db, key.name, unix_ms, place, &frame)) {
     return Exported::kTooLarge;
   }
-  if (!frame.empty()) frames->append(frame.finish());
+  if (!frame.empty()) cut_frame(frame.finish(), [&](std::string_view part) { *frames += part; });
   return Exported::kDone;
 }
 
