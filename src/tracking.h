@@ -84,7 +84,7 @@ class Tracking final : public KeyTracker {
   // `queued` is what keys_of_exec() has returned before, since the queue is gone by now.
   using ExecKeys = std::optional<std::vector<std::string>>;
   void note_read_elsewhere(Client& client, Args args, const ExecKeys& queued);
-  // If the request is EXEC, the keys that it reads. Nothing if it runs a script, which may read any.
+  // If the request is EXEC, the keys that it reads. Nothing if a script may read any.
   [[nodiscard]] static ExecKeys keys_of_exec(const Client& client, Args args);
 
   struct Figures {

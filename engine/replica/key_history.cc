@@ -99,6 +99,14 @@ void KeyHistory::add(const Fact& fact) {
   while (bytes_ > bytes_max_) forget_oldest();
 }
 
+void KeyHistory::add_all(const std::vector<Fact>& facts) {
+  // So many would push each other out, which takes as long as merging them.
+  constexpr size_t kManyMin = 4096;
+  if (facts.size() > std::max(kManyMin, kFactsMax * bytes_max_ / kElementBytes))
+    return forget_all();
+  for (const Fact& fact : facts) add(fact);
+}
+
 void KeyHistory::add_version(Digest version) {
   if (!versions_.empty() && versions_.back().version == version) versions_.pop_back();
   versions_.push_back({version, next_});

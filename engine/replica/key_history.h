@@ -83,6 +83,7 @@ class KeyHistory {
   void grow(size_t bytes);
 
   void add(const Fact& fact);
+  void add_all(const std::vector<Fact>& facts);
   [[nodiscard]] HistoryPlace end() const { return {id_, next_}; }
   // A new end, which no earlier answer has reached. Deletions and deadlines of the whole key have
   // no place, so such an answer may lack them although the end has not moved.

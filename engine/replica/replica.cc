@@ -76,7 +76,7 @@ void Replica::remember(const Delta& delta) {
   ReplicaSlot& slot = slots_[keyspace().hash(delta.key).slot()];
   KeyHistory* history = slot.history(key_hash(delta.db, delta.key));
   if (history == nullptr) return;
-  for (const Fact& fact : delta.facts) history->add(fact);
+  history->add_all(delta.facts);
 }
 
 void Replica::remember_all(std::string_view frame) {
