@@ -10,6 +10,7 @@
 #include "engine/lock_set.h"
 #include "engine/permissions.h"
 #include "engine/stats.h"
+#include "engine/subcommands.h"
 #include "engine/types/element_prefetch.h"
 #include "protocol/byte_buffer.h"
 #include "protocol/check.h"
@@ -17,8 +18,6 @@
 #include "protocol/words.h"
 #if defined(__x86_64__)
 #include <x86intrin.h>
-
-#include "engine/subcommands.h"
 #endif
 
 namespace dyno {

@@ -143,14 +143,18 @@ TEST_CASE("a collection that is too large is never told whole, but what differs 
   CHECK(frame.empty());
 }
 
-TEST_CASE("nor is one with too many elements, however small they are") {
+TEST_CASE("a short queue with many tombstones is not told whole to a node that can wait") {
   LargeKey key;
-  key.node.replica.history_limits.whole_elements_max = 2;
-  HistoryPlace place;
-  FrameWriter frame;
-  key.node.locked("k", [&] {
-    CHECK(!export_rest(key.node.replica, 0, "k", key.node.client.now_ms, &place, &frame));
-  });
+  key.node("DEL k");
+  for (int i = 0; i < 5000; ++i) {
+    key.node("RPUSH k job");
+    key.node("LPOP k");
+  }
+  (void)key.node.version("k");
+  HistoryPlace unknown = key.answer_to({});
+  ++unknown.history;
+  key.node.client.now_ms += 1000;
+  CHECK(key.answer_to(unknown).is_postponed());
 }
 
 TEST_CASE("who has been nowhere and waits is not told all of a large key") {

@@ -171,6 +171,8 @@ class RedisClusterTest(unittest.TestCase):
                 def moved(key):
                     return b"MOVED %d 127.0.0.1:%d" % (slots[key], ports[slots[key]])
 
+                far = next(key for key, slot in slots.items() if ports[slot] != ring.nodes[0].port)
+                until(lambda: client.call("GET", far) == moved(far), "the map has settled")
                 for key, slot in slots.items():
                     is_here = ports[slot] == ring.nodes[0].port
                     self.assertEqual(client.call("SET", key, 1), b"OK" if is_here else moved(key))
@@ -184,6 +186,12 @@ class RedisClusterTest(unittest.TestCase):
                 self.assertIsNone(client.must("GET", key))
                 ring.start(ring.nodes[1])
                 until(lambda: client.call("GET", key) == moved(key), "it is back")
+                # Its stand-in would send the client back until it has heard of that.
+                near = next(key for key, slot in slots.items() if ports[slot] == ring.nodes[0].port)
+                began = time.monotonic()
+                ring.set_state(ring.nodes[0], "standby")
+                until(lambda: client.call("GET", near) != b"1", "it sends clients away")
+                self.assertGreater(time.monotonic() - began, 0.9)
 
     def test_command_info_finds_keys_as_in_redis(self):
         """For commands that count their keys, and for shard channels."""

@@ -16,8 +16,6 @@ namespace {
 
 // A time before all deadlines: expired data is found when the key is used.
 constexpr int64_t kBeforeAllMs = 0;
-// Facts merged at once: more would take more memory than the value itself.
-constexpr size_t kPartFacts = 4096;
 
 }  // namespace
 

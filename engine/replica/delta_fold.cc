@@ -21,8 +21,6 @@
 namespace dyno {
 namespace {
 
-// Facts read at once from a frame.
-constexpr size_t kPartFacts = 1024;
 constexpr size_t kFactBytesMin = 2;
 
 // No frame begins with this byte.

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "engine/bit_mix.h"
 #include "engine/name_hash.h"
 
 namespace dyno {
@@ -10,7 +11,7 @@ namespace {
 
 // Every slice reads all frames, so there are no more than it takes for the facts of one to need so
 // many times the frames' size.
-constexpr size_t kTimesTaken = 2;
+constexpr size_t kTimesTheFrames = 2;
 constexpr size_t kSlicesMax = 16;
 
 bool is_of_item(const Fact& fact) {
@@ -25,7 +26,7 @@ void FoldSlices::note(const Fact& fact) {
 }
 
 void FoldSlices::divide(size_t bytes, size_t facts_at_once) {
-  const size_t by_memory = facts_ * sizeof(Fact) / (kTimesTaken * bytes + 1) + 1;
+  const size_t by_memory = facts_ * sizeof(Fact) / (kTimesTheFrames * bytes + 1) + 1;
   slices_ = std::min({facts_ / facts_at_once + 1, by_memory, kSlicesMax});
   band_ = std::max<uint64_t>(facts_at_once, last_index_ / slices_ + 1);
 }
@@ -40,8 +41,7 @@ std::optional<Fact> FoldSlices::part_of(const Fact& fact, size_t slice) const {
     const size_t own = fact.element.empty() ? 0 : NameHash()(fact.element) % slices_;
     return own == slice ? std::optional(fact) : std::nullopt;
   }
-  const std::string_view stamp(reinterpret_cast<const char*>(&fact.item.stamp), sizeof(Stamp));
-  const uint64_t band = (slice + NameHash()(stamp)) % slices_;
+  const uint64_t band = (slice + (fact.item.stamp * kGoldenRatio >> 32)) % slices_;
   const bool is_range = fact.kind == FactKind::kItemGone && fact.item.is_pushed();
   const uint64_t first = std::max<uint64_t>(fact.item.index, band * band_);
   uint64_t end = uint64_t{fact.item.index} + (is_range ? fact.count : 1);

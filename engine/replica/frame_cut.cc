@@ -8,7 +8,6 @@ namespace dyno {
 
 void cut_frame(std::string_view frame, const std::function<void(std::string_view)>& visit,
                size_t full_bytes) {
-  constexpr size_t kPartFacts = 1024;
   if (frame.size() <= full_bytes) return visit(frame);
   FrameWriter part;
   std::string_view element;

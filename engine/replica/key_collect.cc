@@ -43,6 +43,7 @@ void KeyState::collect_list(Stamp horizon) {
     const auto count = static_cast<int64_t>(ids.size());
     count_tombstones(-count, -count);
     ids.clear();
+    list.gone.reset();
   };
   if (!list.dying.empty() && list.dying_stamp <= horizon) drop(list.dying);
   if (list.dying.empty() && !list.dead.empty()) {

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "engine/replica/element_stamps.h"
+#include "engine/replica/gone_items.h"
 #include "engine/replica/key_state.h"
 
 namespace dyno {
@@ -234,15 +235,8 @@ void KeyState::bury_items(const ItemId& first, uint32_t count, Stamp stamp) {
   ListRecord& list = record_->make_list();
   note(stamp);
   if (list.dead_stamp < stamp) list.dead_stamp = stamp;
-  const size_t known = list.dead.count_of(first, count) + list.dying.count_of(first, count);
-  if (known == count) return;
-  // Merge the new items and the known ones into one run.
-  for (ItemIds* ids : {&list.dead, &list.dying}) {
-    ids->for_each_range(first, count,
-                        [&](ItemIds::Range here) { ids->erase(here.position, here.count); });
-  }
-  (void)list.dead.insert(first, count);
-  const int64_t added = count - static_cast<int64_t>(known);
+  const int64_t added = add_gone_items(replica_.hash(), list, first, count);
+  if (added == 0) return;
   count_tombstones(added, added);
   await_collection();
 }

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "engine/replica/gone_items.h"
 #include "engine/replica/key_facts.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/plain_string.h"
@@ -78,33 +79,6 @@ enum Tombstone : uint64_t {
   kKeyDeadline
 };
 
-// The digest of `count` items with indexes from `first` on. It is made of their count, the sum of
-// their indexes and that of the squares, so that it does not depend on how they are split into
-// runs.
-Digest run_of(const DigestHash& hash, const ItemId& id, uint64_t first, uint64_t count) {
-  constexpr uint64_t kOfSum = 0x9e3779b97f4a7c15;
-  constexpr uint64_t kOfSquares = 0xc2b2ae3d27d4eb4f;
-  using Wide = unsigned __int128;
-  auto squares_below = [](Wide n) { return n == 0 ? Wide{0} : (n - 1) * n * (2 * n - 1) / 6; };
-  const Wide sum = Wide{count} * (2 * first + count - 1) / 2;
-  const Wide squares = squares_below(Wide{first} + count) - squares_below(first);
-  const uint64_t factor =
-      count + kOfSum * static_cast<uint64_t>(sum) + kOfSquares * static_cast<uint64_t>(squares);
-  const Digest one = hash.term(0, id.head ? 1 : 0, id.stamp);
-  return {one.low * factor, one.high * factor};
-}
-
-// Skips items below the floor, which a replica may or may not have kept.
-Digest items_of(const DigestHash& hash, const ItemIds& ids, Stamp floor) {
-  Digest sum;
-  ids.for_each_run(0, ids.size(), [&](const ItemId& id, uint32_t count) {
-    if (id.stamp < floor) return;
-    if (!id.is_pushed()) return void(sum += hash.term(0, hash.item(id), id.inserted));
-    sum += run_of(hash, id, id.head ? id.index - (count - 1) : id.index, count);
-  });
-  return sum;
-}
-
 // Equal on replicas that keep the same tombstones. Leaves out when the items of a list were
 // removed, on which replicas need not agree.
 Digest tombstones_of(const DigestHash& hash, const KeyRecord& record, std::string_view name,
@@ -115,9 +89,7 @@ Digest tombstones_of(const DigestHash& hash, const KeyRecord& record, std::strin
   sum += hash.term(key, 0, record.clear, kCleared);
   sum += hash.term(key, 0, record.other_stamp, kOtherType);
   if (record.gone != nullptr) sum += record.gone->digest();
-  if (record.list != nullptr) {
-    sum += items_of(hash, record.list->dead, floor) + items_of(hash, record.list->dying, floor);
-  }
+  if (record.list != nullptr) sum += gone_items_digest(hash, *record.list, floor);
   if (record.counters != nullptr) {
     const Digest bases = record.counters->bases(hash, floor);
     sum += hash.term(key, bases.low, bases.high, kCounterBases);

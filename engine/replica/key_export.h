@@ -32,7 +32,7 @@ void export_part(Replica& replica, int db, std::string_view name, int64_t unix_m
 // merged the frame; to nothing for small keys. With an empty place everything is sent. With another
 // place that the history does not reach, everything is sent only now and then, and never if that
 // takes long; otherwise nothing is sent, and the place is postponed. False, with nothing sent:
-// everything was due, but exceeds HistoryLimits::whole_bytes_max or whole_elements_max.
+// everything was due, but exceeds HistoryLimits::whole_bytes_max.
 [[nodiscard]] bool export_rest(Replica& replica, int db, std::string_view name, int64_t unix_ms,
                                HistoryPlace* place, FrameWriter* frame);
 

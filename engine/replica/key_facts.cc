@@ -114,15 +114,12 @@ void KeyFacts::add_latest(const KeyHistory& history, uint64_t begin, Reach* reac
   });
 }
 
-size_t KeyFacts::length() {
-  Entry* entry = key().entry();
-  return key().is_cold() ? Reach(entry).size() : value_ops(entry).length(entry);
-}
-
 bool KeyFacts::is_long(const HistoryLimits& limits) {
+  if (state_->is_collection() && state_->litter_count() > limits.elements_at_once) return true;
   if (!key().exists()) return false;
-  return length() >
-         (key().is(Type::kString) ? limits.string_bytes_at_once : limits.elements_at_once);
+  Entry* entry = key().entry();
+  const size_t length = key().is_cold() ? Reach(entry).size() : value_ops(entry).length(entry);
+  return length > (key().is(Type::kString) ? limits.string_bytes_at_once : limits.elements_at_once);
 }
 
 bool KeyFacts::is_too_large(const HistoryLimits& limits) {
@@ -131,7 +128,6 @@ bool KeyFacts::is_too_large(const HistoryLimits& limits) {
   if (!key().exists() || key().is(Type::kString)) return false;
   const Entry* entry = key().entry();
   if (entry->encoding() == Encoding::kCold) return false;
-  if (length() > limits.whole_elements_max) return true;
   const uint64_t away_bytes = key().is_cold() ? pages_of(entry)->directory().away_bytes() : 0;
   return away_bytes + value_ops(entry).memory_bytes(entry, kSamples) > limits.whole_bytes_max;
 }

@@ -77,7 +77,6 @@ class KeyFacts {
 
  private:
   [[nodiscard]] Key& key() { return live_.key(); }
-  [[nodiscard]] size_t length();  // REQUIRES: the key exists.
   [[nodiscard]] bool shows_value(int64_t now_ms) { return key().exists() && !is_expired(now_ms); }
   void add(const Fact& fact) { frame_->add(state_->db, state_.name(), fact); }
 

@@ -46,7 +46,6 @@ struct HistoryLimits {
   // Larger collections are left to repair, which sends them in parts. Writing one at once would
   // stop its thread for seconds, and the other node would have given up by then.
   size_t whole_bytes_max = size_t{512} << 20;
-  size_t whole_elements_max = size_t{1} << 20;
   // The room of a large key's history. Tombstones decide that of others: see key_export.cc.
   size_t bytes_max = size_t{512} << 10;
   size_t total_bytes_max = size_t{64} << 20;

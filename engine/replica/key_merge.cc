@@ -91,8 +91,12 @@ void KeyMerge::claim(Type type, Stamp stamp) {
     shelve_field_deadlines();
     drop_value();
   }
-  bool is_mine = state_.claim_type(type, stamp);
-  if (is_other) is_mine ? refresh_counters() : rise();
+  const Stamp other_before = state_->other_stamp;
+  if (state_.claim_type(type, stamp)) {
+    if (is_other) refresh_counters();
+  } else if (state_->other_stamp != other_before) {
+    rise();
+  }
 }
 
 void KeyMerge::drop_value() {
@@ -346,8 +350,9 @@ void KeyMerge::apply(const std::vector<Fact>& facts) {
   }
   clear(latest_clear);
   if (latest_other != 0) {
+    const bool rises = latest_other > state_->other_stamp;
     state_.set_other_stamp(latest_other);
-    rise();
+    if (rises) rise();
   }
   for (size_t type = 0; type < kClaims; ++type) {
     if (claims[type] != 0) claim(static_cast<Type>(type), claims[type]);

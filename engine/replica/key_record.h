@@ -50,6 +50,11 @@ struct ListRecord {
   ItemIds dying;
   Stamp dead_stamp = 0;
   Stamp dying_stamp = 0;
+  struct Gone {
+    Stamp floor;
+    Digest digest;
+  };
+  std::unique_ptr<Gone> gone;  // Of both, if it has been asked for (gone_items.h).
 };
 
 // A HyperLogLog's replicated state, beside its value: the registers that were raised lately. A

@@ -2,12 +2,14 @@
 #include "engine/replica/merge.h"
 
 #include <algorithm>
+#include <array>
 #include <functional>
 #include <mutex>
 #include <span>
 #include <tuple>
 #include <utility>
 
+#include "engine/replica/delta_kinds.h"
 #include "engine/replica/key_merge.h"
 #include "engine/replica/missing_values.h"
 #include "engine/replica/plain_counter.h"
@@ -184,6 +186,43 @@ bool FrameMerge::merge_facts(const Delta& delta, KeyHash hash) {
   return key.has_lost_state();
 }
 
+// What has to be known of a key's record before it is merged in parts.
+struct Survey {
+  std::string refused;
+  size_t facts = 0;
+  Stamp latest = 0;
+  // The facts about the key as a whole, and each type's last claim. They go with the first part:
+  // each later rise of the floor would visit all that has been merged.
+  Delta header;
+};
+
+Survey survey(int db, std::string_view name, std::string_view frame) {
+  Survey found{.header = {.db = db, .key = name}};
+  std::array<Stamp, kClaims> claims{};
+  bool is_of_key = true;
+  auto look = [&](const Delta& part) {
+    found.facts += part.facts.size();
+    found.latest = std::max(found.latest, latest_stamp({&part, 1}));
+    for (const Fact& fact : part.facts) {
+      const size_t type = claim_of(fact);
+      if (type != kClaims) claims[type] = std::max(claims[type], claim_stamp(fact));
+      if (fact.kind == FactKind::kClear || fact.kind == FactKind::kOtherType ||
+          fact.kind == FactKind::kDeadline) {
+        found.header.facts.push_back(fact);
+      }
+    }
+    return is_of_key = !is_flush(part) && part.db == db && part.key == name;
+  };
+  found.refused = read_frame_in_parts(frame, kPartFacts, std::ref(look));
+  if (!is_of_key) found.refused = kOfAnotherKey;
+  for (size_t type = 0; type < kClaims; ++type) {
+    if (claims[type] == 0) continue;
+    found.header.facts.push_back(
+        {.kind = FactKind::kType, .type = static_cast<Type>(type), .stamp = claims[type]});
+  }
+  return found;
+}
+
 }  // namespace
 
 std::vector<Delta> join(const std::vector<Delta>& deltas) {
@@ -253,17 +292,22 @@ std::string merge_stored(Replica& replica, int db, std::string_view name, std::s
                          int64_t unix_ms, size_t part_facts) {
   auto merge_whole = [&] { return merge(replica, frame, FrameOrigin::kState, unix_ms).refused; };
   if (frame.size() <= part_facts) return merge_whole();
+  Survey found = survey(db, name, frame);
+  if (!found.refused.empty()) return found.refused;
+  if (found.facts <= part_facts) return merge_whole();
+  MergeOutcome outcome;
+  if (!follow_clock(replica, found.latest, unix_ms, &outcome)) return outcome.refused;
   const KeyHash hash = replica.keyspace().hash(name);
   const int64_t now_ms = replica.clock().now_ms(unix_ms);
   const std::vector<Delta> none;
-  MergeOutcome outcome;
   FrameMerge parts{replica, none, FrameOrigin::kState, now_ms, {}, outcome};
   bool has_lost_state = false;
   auto merge_part = [&](const Delta& part) {
-    if (is_flush(part) || part.db != db || part.key != name) outcome.refused = kOfAnotherKey;
-    if (!outcome.refused.empty()) return false;
-    if (!follow_clock(replica, latest_stamp({&part, 1}), unix_ms, &outcome)) return false;
-    has_lost_state |= parts.merge_facts(part, hash);
+    std::vector<Fact>& first = found.header.facts;
+    const bool is_first = !first.empty();
+    if (is_first) first.insert(first.end(), part.facts.begin(), part.facts.end());
+    has_lost_state |= parts.merge_facts(is_first ? found.header : part, hash);
+    first.clear();
     return true;
   };
   // A key that is here already may be cold.
@@ -272,14 +316,13 @@ std::string merge_stored(Replica& replica, int db, std::string_view name, std::s
   };
   auto body = [&] {
     if (!replica.slot(hash.slot()).is_adopted) replica.adopt_locked(hash.slot());
-    std::string refused = read_frame_in_parts(frame, part_facts, std::ref(merge_part));
-    if (!refused.empty()) outcome.refused = std::move(refused);
+    DYNO_CHECK(read_frame_in_parts(frame, part_facts, std::ref(merge_part)).empty());
     // Not earlier: the log would replace the whole with a part.
-    if (has_lost_state && outcome.refused.empty()) replica.log_anew(hash.slot(), db, name, now_ms);
+    if (has_lost_state) replica.log_anew(hash.slot(), db, name, now_ms);
   };
   const bool has_run = replica.executor().try_under_locks({hash.slot()}, /*all=*/false, now_ms,
                                                           std::ref(is_new), std::ref(body));
-  return has_run ? outcome.refused : merge_whole();
+  return has_run ? std::string() : merge_whole();
 }
 
 }  // namespace dyno

@@ -64,10 +64,10 @@ struct MergeOutcome {
                                  FrameOrigin origin, int64_t unix_ms, std::string_view logged = {});
 
 // Merges the state of one key as this node's disk has it, `part_facts` facts at a time: all facts
-// of a large collection would take many times its memory. Returns the reason for a refusal, after
-// which some parts may have been applied. Locks the slot throughout.
+// of a large collection would take many times its memory. Returns the reason for a refusal, with
+// nothing applied. Locks the slot throughout.
 [[nodiscard]] std::string merge_stored(Replica& replica, int db, std::string_view name,
                                        std::string_view frame, int64_t unix_ms,
-                                       size_t part_facts = 4096);
+                                       size_t part_facts = kPartFacts);
 
 }  // namespace dyno

@@ -13,6 +13,7 @@ engine_sources += files(
   'flush_map.cc',
   'fold_slices.cc',
   'frame_cut.cc',
+  'gone_items.cc',
   'inline_record.cc',
   'item_ids.cc',
   'key_collect.cc',

@@ -13,7 +13,6 @@
 namespace dyno {
 
 void keep_later(std::string_view frame, Stamp limit, std::string* later) {
-  constexpr size_t kPartFacts = 1024;
   FrameWriter writer;
   bool has_later = false;
   auto keep = [&](const Delta& delta) {

@@ -48,6 +48,7 @@ struct ClusterMap {
   // The slots that commands over all keys leave to other nodes.
   [[nodiscard]] Keyspace::SlotBits hidden() const;
 
+  int64_t since_us = 0;  // The node has had these slots since then, by the monotonic clock.
   std::vector<Node> nodes;
   std::vector<Range> ranges;  // Ascending; without slots that no node serves.
 };

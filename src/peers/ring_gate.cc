@@ -149,7 +149,10 @@ std::string RingGate::redirection(const Client& client, Args args,
   const std::shared_ptr<const ClusterMap> map = node_.cluster_map();
   const ClusterMap::Node* shown = map == nullptr ? nullptr : map->node_of(slot);
   if (shown == nullptr || shown->is_self) return {};
+  // The other node may not know yet that the slot has left this one, and send the client back.
+  constexpr int64_t kSettleUs = 1'000'000;
   const uint16_t port = client.tls != nullptr ? shown->clients.tls_port : shown->clients.port;
+  if (port == 0 || monotonic_us() - map->since_us < kSettleUs) return {};
   return "MOVED " + std::to_string(slot) + " " + shown->clients.host + ":" + std::to_string(port);
 }
 

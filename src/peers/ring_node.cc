@@ -220,8 +220,13 @@ void RingNode::note_changes(const SharedView& changed) {
 
 void RingNode::draw_cluster_map(const View& view) {
   if (!server_.config().ring.redis_cluster) return;
-  auto map = std::make_shared<const ClusterMap>(ClusterMap::of_ring(topology(), identity_, view));
-  server_.keyspace().hide(map->hidden());
+  auto map = std::make_shared<ClusterMap>(ClusterMap::of_ring(topology(), identity_, view));
+  const Keyspace::SlotBits hidden = map->hidden();
+  const std::shared_ptr<const ClusterMap> former = cluster_map();
+  if (former != nullptr) {
+    map->since_us = former->hidden() == hidden ? former->since_us : monotonic_us();
+  }
+  server_.keyspace().hide(hidden);
   std::lock_guard lock(mutex_);
   cluster_map_ = std::move(map);
 }

@@ -431,16 +431,17 @@ bool Storage::has_much_to_reclaim(bool is_idle) {
     keys_max_ = std::max(keys_max_, in_files);
   }
   const bool was_flushed = log_->take_flushed();
+  const bool has_tombstones = replica_->counts().tombstones() != 0;
+  if (is_idle && !has_tombstones && std::exchange(has_flushed_counters_, false)) return true;
   if (keys > keys_max_ / 2) return false;
   if (!was_flushed) {
-    if (!is_idle || keys == keys_max_ || replica_->counts().tombstones() != 0) return false;
+    if (!is_idle || keys == keys_max_ || has_tombstones) return false;
     const uint64_t disk_bytes = store_.figures().disk_bytes;
     const uint64_t written = appended_before_ - appended_at_reclaim_;
     const bool is_paid = appended_at_reclaim_ == 0 || written >= disk_bytes / kRewrittenPerWritten;
     if (!is_paid || disk_bytes < kWorthBytes) return false;
   }
-  // Counters outlast a flush until they are collected; then the files are rewritten once more.
-  if (replica_->counts().tombstones() != 0) return true;
+  has_flushed_counters_ = was_flushed && has_tombstones;
   keys_max_ = keys;
   appended_at_reclaim_ = appended_before_;
   return true;

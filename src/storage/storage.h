@@ -153,6 +153,8 @@ class Storage {
   int64_t keys_max_ = 0;              // Since has_much_to_reclaim() was last true,
   uint64_t appended_at_reclaim_ = 0;  // and the position of the log then.
   bool has_counted_files_ = false;
+  // Counters outlast a flush until they are collected; then the files are rewritten once more.
+  bool has_flushed_counters_ = false;
   std::thread tender_;
 
   mutable std::mutex mutex_;

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "engine/replica/gone_items.h"
+
+#include <memory>
+
+namespace dyno {
+namespace {
+
+// The digest of `count` items with indexes from `first` on. It is made of their count, the sum of
+// their indexes and that of the squares, so that it does not depend on how they are split into
+// runs.
+Digest run_of(const DigestHash& hash, const ItemId& id, uint64_t first, uint64_t count) {
+  constexpr uint64_t kOfSum = 0x9e3779b97f4a7c15;
+  constexpr uint64_t kOfSquares = 0xc2b2ae3d27d4eb4f;
+  using Wide = unsigned __int128;
+  auto squares_below = [](Wide n) { return n == 0 ? Wide{0} : (n - 1) * n * (2 * n - 1) / 6; };
+  const Wide sum = Wide{count} * (2 * first + count - 1) / 2;
+  const Wide squares = squares_below(Wide{first} + count) - squares_below(first);
+  const uint64_t factor =
+      count + kOfSum * static_cast<uint64_t>(sum) + kOfSquares * static_cast<uint64_t>(squares);
+  const Digest one = hash.term(0, id.head ? 1 : 0, id.stamp);
+  return {one.low * factor, one.high * factor};
+}
+
+Digest items_of(const DigestHash& hash, const ItemId& first, uint32_t count, Stamp floor) {
+  if (first.stamp < floor) return {};
+  if (!first.is_pushed()) return hash.term(0, hash.item(first), first.inserted);
+  return run_of(hash, first, first.index, count);
+}
+
+Digest items_of(const DigestHash& hash, const ItemIds& ids, ItemIds::Range range, Stamp floor) {
+  Digest sum;
+  ids.for_each_run(range.position, range.count, [&](ItemId id, uint32_t count) {
+    if (id.head) id.index -= count - 1;
+    sum += items_of(hash, id, count, floor);
+  });
+  return sum;
+}
+
+}  // namespace
+
+Digest gone_items_digest(const DigestHash& hash, ListRecord& list, Stamp floor) {
+  if (list.dead.empty() && list.dying.empty()) return {};
+  if (list.gone == nullptr || list.gone->floor != floor) {
+    const Digest sum = items_of(hash, list.dead, {0, list.dead.size()}, floor) +
+                       items_of(hash, list.dying, {0, list.dying.size()}, floor);
+    list.gone = std::make_unique<ListRecord::Gone>(ListRecord::Gone{floor, sum});
+  }
+  return list.gone->digest;
+}
+
+uint32_t add_gone_items(const DigestHash& hash, ListRecord& list, const ItemId& first,
+                        uint32_t count) {
+  const size_t known = list.dead.count_of(first, count) + list.dying.count_of(first, count);
+  if (known == count) return 0;
+  ListRecord::Gone* gone = list.gone.get();
+  // Merge the new items and the known ones into one run.
+  for (ItemIds* ids : {&list.dead, &list.dying}) {
+    ids->for_each_range(first, count, [&](ItemIds::Range here) {
+      if (gone != nullptr) gone->digest -= items_of(hash, *ids, here, gone->floor);
+      ids->erase(here.position, here.count);
+    });
+  }
+  (void)list.dead.insert(first, count);
+  if (gone != nullptr) gone->digest += items_of(hash, first, count, gone->floor);
+  return count - static_cast<uint32_t>(known);
+}
+
+}  // namespace dyno

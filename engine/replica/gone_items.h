@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The digest of a list's tombstones, which replicas compare for every quorum write. A queue has
+// thousands of them, and millions while a node is away, so once the digest has been asked for it is
+// kept up. Items below the floor do not count: a replica may or may not have kept them.
+#pragma once
+
+#include <cstdint>
+
+#include "engine/replica/key_record.h"
+#include "engine/replica/slot_digest.h"
+
+namespace dyno {
+
+// The first call, and any call with another floor, goes through all tombstones.
+[[nodiscard]] Digest gone_items_digest(const DigestHash& hash, ListRecord& list, Stamp floor);
+
+// Adds tombstones for the `count` items of one command from the index of `first` on. Returns how
+// many of them are new.
+uint32_t add_gone_items(const DigestHash& hash, ListRecord& list, const ItemId& first,
+                        uint32_t count);
+
+}  // namespace dyno
