@@ -112,7 +112,13 @@ TEST_CASE("counters are what they were, whether packed or not") {
     if (random() % 3 != 0) map.pack();
     CHECK(map.size() == model.size());
     if (step % 100 == 0) CHECK(describe(map) == model);
-    if (step % 300 == 0) map.change_all([](std::string_view, SharedCounter&) {});
+    if (step % 300 == 0) {
+      map.change_all([&](std::string_view each, SharedCounter& changed) {
+        if (random() % 4 == 0) (void)changed.set_base({.stamp = stamp});
+        model[std::string(each)] = describe(changed);
+      });
+    }
+    if (step % 700 == 0) CHECK(map.bases(hash, UINT64_MAX) == Digest{});
     if (step % 10 != 0) continue;
     const Stamp floor = make_stamp(kStampEpochMs + step / 2000 * 1000, 0, 0);
     CHECK(map.bases(hash, floor) == bases_of(map, hash, floor));

@@ -33,6 +33,13 @@ TEST_CASE("ranges that overlap, at both ends, with inserted items and a floor") 
       REQUIRE(gone_items_digest(hash, kept, floor) == gone_items_digest(hash, walked, floor));
     }
     CHECK(kept.gone->digest != Digest{});
+    ListRecord later;
+    for (const ItemIds* ids : {&kept.dead, &kept.dying}) {
+      for (size_t i = 0; i < ids->size(); ++i) {
+        if (ids->at(i).stamp >= 13) (void)add_gone_items(hash, later, ids->at(i), 1);
+      }
+    }
+    CHECK(gone_items_digest(hash, later, 0) == kept.gone->digest);
   }
 }
 

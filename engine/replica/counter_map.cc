@@ -93,11 +93,14 @@ SharedCounter& CounterMap::add(const std::string& name) {
 void CounterMap::change_all(const std::function<void(std::string_view, SharedCounter&)>& change,
                             bool with_spent) {
   is_calm_ = false;
-  bases_.reset();
+  auto change_closed = [&](std::string_view name, SharedCounter& counter) {
+    if (bases_ != nullptr) bases_->sum -= bases_->term(name, counter);
+    change(name, counter);
+    if (bases_ != nullptr) bases_->add(name, counter);
+  };
   if (objects_ != nullptr) {
-    for (Objects* objects : {&objects_->open, &objects_->large}) {
-      for (auto& [name, counter] : *objects) change(name, counter);
-    }
+    for (auto& [name, counter] : objects_->open) change(name, counter);
+    for (auto& [name, counter] : objects_->large) change_closed(name, counter);
   }
   std::vector<CounterNode*> grown;  // Too large to stay packed.
   Objects large;
@@ -105,7 +108,7 @@ void CounterMap::change_all(const std::function<void(std::string_view, SharedCou
     if (!with_spent && is_spent(word)) return true;
     CounterNode* node = Table<CounterTraits>::node(*word);
     SharedCounter counter = read(node);
-    change(node->name(), counter);
+    change_closed(node->name(), counter);
     if (CounterBytes::can_tell(counter)) {
       Table<CounterTraits>::set_node(word, write(node->name(), counter));
       Table<CounterTraits>::set_flags(word, flags_of(counter));
@@ -132,7 +135,7 @@ void CounterMap::pack() {
   while (!open.empty()) {
     auto first = open.begin();
     const std::string& name = first->first;
-    if (bases_ != nullptr) bases_->sum += bases_->term(name, first->second);
+    if (bases_ != nullptr) bases_->add(name, first->second);
     if (!CounterBytes::can_tell(first->second)) {
       objects_->large.insert(open.extract(first));
       continue;
@@ -148,12 +151,20 @@ Digest CounterMap::Bases::term(std::string_view name, const SharedCounter& count
   return stamp < floor ? Digest{} : hash.term(0, hash.element(name), stamp);
 }
 
+void CounterMap::Bases::add(std::string_view name, const SharedCounter& counter) {
+  sum += term(name, counter);
+  latest = std::max(latest, counter.base().stamp);
+}
+
 Digest CounterMap::bases(const DigestHash& hash, Stamp floor) {
   pack();
-  if (bases_ == nullptr || bases_->floor != floor) {
+  if (bases_ != nullptr && bases_->latest < floor) {
+    bases_->floor = floor;
+    bases_->sum = {};
+  } else if (bases_ == nullptr || bases_->floor != floor) {
     bases_ = std::make_unique<Bases>(Bases{hash, floor, {}});
     for_each([this](std::string_view name, const SharedCounter& counter) {
-      bases_->sum += bases_->term(name, counter);
+      bases_->add(name, counter);
     });
   }
   return bases_->sum;

@@ -133,8 +133,8 @@ class CounterMap {
   void pack();
 
   // A digest of the stamps of all bases that are not older than `floor`, the same for all keys. The
-  // first call, and any call with another floor, goes through all counters; after that, every
-  // change updates the digest. Packs the counters.
+  // first call goes through all counters, and so does one with another floor unless all bases are
+  // older; after that, every change updates the digest. Packs the counters.
   [[nodiscard]] Digest bases(const DigestHash& hash, Stamp floor);
 
  private:
@@ -151,7 +151,9 @@ class CounterMap {
     DigestHash hash;
     Stamp floor;
     Digest sum;
+    Stamp latest = 0;  // No base is later.
 
+    void add(std::string_view name, const SharedCounter& counter);
     [[nodiscard]] Digest term(std::string_view name, const SharedCounter& counter) const;
   };
 

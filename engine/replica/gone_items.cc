@@ -37,13 +37,21 @@ Digest items_of(const DigestHash& hash, const ItemIds& ids, ItemIds::Range range
   return sum;
 }
 
+// The oldest items lie in the middle. After a deletion that is nearly all of them.
+Digest all_of(const DigestHash& hash, const ItemIds& ids, Stamp floor) {
+  if (floor == 0) return items_of(hash, ids, {0, ids.size()}, floor);
+  const size_t old_begin = ids.lower_bound({.head = true, .stamp = floor - 1});
+  const size_t old_end = ids.lower_bound({.head = false, .stamp = floor - 1});
+  return items_of(hash, ids, {0, old_begin}, floor) +
+         items_of(hash, ids, {old_end, ids.size() - old_end}, floor);
+}
+
 }  // namespace
 
 Digest gone_items_digest(const DigestHash& hash, ListRecord& list, Stamp floor) {
   if (list.dead.empty() && list.dying.empty()) return {};
   if (list.gone == nullptr || list.gone->floor != floor) {
-    const Digest sum = items_of(hash, list.dead, {0, list.dead.size()}, floor) +
-                       items_of(hash, list.dying, {0, list.dying.size()}, floor);
+    const Digest sum = all_of(hash, list.dead, floor) + all_of(hash, list.dying, floor);
     list.gone = std::make_unique<ListRecord::Gone>(ListRecord::Gone{floor, sum});
   }
   return list.gone->digest;

@@ -12,7 +12,7 @@
 
 namespace dyno {
 
-// The first call, and any call with another floor, goes through all tombstones.
+// The first call, and any call with another floor, goes through all that count.
 [[nodiscard]] Digest gone_items_digest(const DigestHash& hash, ListRecord& list, Stamp floor);
 
 // Adds tombstones for the `count` items of one command from the index of `first` on. Returns how

@@ -78,8 +78,9 @@ void KeyState::set_field_deadline(ElementHash element_hash, Stamp stamp) {
 
 const KeyRecord::FieldDeadline* KeyState::shelved_deadline(std::string_view field) const {
   if (record_->shelved_deadlines == nullptr) return nullptr;
-  auto at = record_->shelved_deadlines->find(field);
-  return at == record_->shelved_deadlines->end() ? nullptr : &at->second;
+  const ShelvedDeadlines::Map& all = record_->shelved_deadlines->all();
+  const auto at = all.find(field);
+  return at == all.end() ? nullptr : &at->second;
 }
 
 // The digest excludes what the deadline hides of a counter, so the counter's terms are renewed.
@@ -88,11 +89,9 @@ void KeyState::shelve_deadline(std::string_view field, const KeyRecord::FieldDea
   const SharedCounter* counter = record.counter(Type::kHash, field);
   if (counter != nullptr) add_counter_terms(field, *counter, -1);
   if (record.shelved_deadlines == nullptr) {
-    record.shelved_deadlines =
-        std::make_unique<std::map<std::string, KeyRecord::FieldDeadline, std::less<>>>();
+    record.shelved_deadlines = std::make_unique<ShelvedDeadlines>();
   }
-  bool is_new = record.shelved_deadlines->insert_or_assign(std::string(field), deadline).second;
-  if (is_new) count_tombstones(1);
+  if (record.shelved_deadlines->put(field, deadline)) count_tombstones(1);
   if (counter != nullptr) add_counter_terms(field, *counter, 1);
   note(deadline.stamp);
   await_collection();
@@ -103,8 +102,8 @@ void KeyState::drop_shelved_deadline(std::string_view field) {
   if (shelved_deadline(field) == nullptr) return;
   const SharedCounter* counter = record.counter(Type::kHash, field);
   if (counter != nullptr) add_counter_terms(field, *counter, -1);
-  record.shelved_deadlines->erase(record.shelved_deadlines->find(field));
-  if (record.shelved_deadlines->empty()) record.shelved_deadlines.reset();
+  record.shelved_deadlines->erase(field);
+  if (record.shelved_deadlines->all().empty()) record.shelved_deadlines.reset();
   count_tombstones(-1);
   if (counter != nullptr) add_counter_terms(field, *counter, 1);
 }

@@ -95,9 +95,7 @@ Digest tombstones_of(const DigestHash& hash, const KeyRecord& record, std::strin
     sum += hash.term(key, bases.low, bases.high, kCounterBases);
   }
   if (record.shelved_deadlines != nullptr) {
-    for (const auto& [field, deadline] : *record.shelved_deadlines) {
-      sum += hash.term(key, hash.element(field), deadline.stamp, kDeadline);
-    }
+    sum += record.shelved_deadlines->digest(hash, key, kDeadline);
   }
   return sum;
 }
@@ -240,7 +238,7 @@ std::optional<Digest> tombstones_version(Replica& replica, int db, std::string_v
 size_t tombstones_to_visit(const KeyRecord& record) {
   return static_cast<size_t>(record.gone_item_count()) +
          (record.counters == nullptr ? 0 : record.counters->size()) +
-         (record.shelved_deadlines == nullptr ? 0 : record.shelved_deadlines->size());
+         (record.shelved_deadlines == nullptr ? 0 : record.shelved_deadlines->all().size());
 }
 
 std::vector<NamedKey> replicated_keys(Replica& replica, SlotIndex index, int db) {

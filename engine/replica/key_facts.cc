@@ -442,7 +442,7 @@ bool KeyFacts::gone_from(size_t bytes_max, StatePlace* place, std::string* name)
 
 bool KeyFacts::shelved_from(size_t bytes_max, StatePlace* place, std::string* name) {
   if (state_->shelved_deadlines == nullptr) return true;
-  return from_place(*state_->shelved_deadlines, bytes_max, place, name,
+  return from_place(state_->shelved_deadlines->all(), bytes_max, place, name,
                     [&](const auto& each) { shelved_deadline(each.first, each.second); });
 }
 

@@ -34,6 +34,7 @@
 #include "engine/replica/item_ids.h"
 #include "engine/replica/listed_stamps.h"
 #include "engine/replica/shared_counter.h"
+#include "engine/replica/shelved_deadlines.h"
 #include "engine/replica/slot_digest.h"
 #include "engine/replica/stamp.h"
 #include "engine/replica/stamp_map.h"
@@ -102,12 +103,8 @@ struct KeyRecord {
   std::unique_ptr<StampMap> field_deadlines;
   // All other deadlines of fields: of fields that don't exist; those that say "no deadline"; and
   // those that `lapsed`, whose time has come, so that they hide what they cover.
-  struct FieldDeadline {
-    Stamp stamp = 0;
-    int64_t at_ms = -1;
-    bool lapsed = false;
-  };
-  std::unique_ptr<std::map<std::string, FieldDeadline, std::less<>>> shelved_deadlines;
+  using FieldDeadline = ShelvedDeadlines::Deadline;
+  std::unique_ptr<ShelvedDeadlines> shelved_deadlines;
   std::unique_ptr<ListRecord> list;
   std::unique_ptr<SketchRecord> sketch;
 
@@ -136,7 +133,7 @@ struct KeyRecord {
   // The number of tombstones, as counted by Replica::Counts::tombstones.
   [[nodiscard]] int64_t tombstone_count() const {
     size_t count = gone == nullptr ? 0 : gone->size();
-    if (shelved_deadlines != nullptr) count += shelved_deadlines->size();
+    if (shelved_deadlines != nullptr) count += shelved_deadlines->all().size();
     return static_cast<int64_t>(count) + gone_item_count();
   }
   // With the counters, whose elements may be gone as well: what a whole state has besides values.

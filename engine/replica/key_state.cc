@@ -197,7 +197,7 @@ void KeyState::end_old_deadlines() {
 void KeyState::drop_shelved_deadlines(const IsGone& is_gone) {
   if (record_->shelved_deadlines == nullptr) return;
   std::vector<std::string> fields;
-  for (const auto& [field, deadline] : *record_->shelved_deadlines) {
+  for (const auto& [field, deadline] : record_->shelved_deadlines->all()) {
     if (is_gone(field, deadline)) fields.push_back(field);
   }
   for (const std::string& field : fields) drop_shelved_deadline(field);

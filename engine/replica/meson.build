@@ -37,6 +37,7 @@ engine_sources += files(
   'replica_flush.cc',
   'replica_sketch.cc',
   'shared_counter.cc',
+  'shelved_deadlines.cc',
   'slot_digest.cc',
   'slot_drop.cc',
   'stamp.cc',
