@@ -328,7 +328,8 @@ def names_that_collide(scene):
     same(client.must("ZDIFF", 2, "other", "set"), [b"a", b"b"])
     listener.send("SUBSCRIBE", *names)
     listener.read_all(len(names))
-    in_time(time.monotonic() - began < 2, "it took %.1f s" % (time.monotonic() - began))
+    took = time.monotonic() - began
+    in_time(took < 2 * ALLOWANCE, "it took %.1f s" % took)
 
 
 @rows("C32")

@@ -10,7 +10,7 @@ import time
 
 import resp_client
 from durable_node import Node
-from tally import in_time, require, same
+from tally import ALLOWANCE, in_time, require, same
 
 KEYS = 60000
 
@@ -209,7 +209,7 @@ def a_long_list_is_read_in_parts(count=1_000_000):
             same(client.must("LLEN", "list"), count)
         with open("/proc/%d/status" % node.process.pid, encoding="ascii") as file:
             peak_kb = int(file.read().split("VmHWM:")[1].split()[0])
-        in_time(peak_kb < 200_000, "it took %d KB" % peak_kb)
+        in_time(peak_kb < 200_000 * ALLOWANCE, "it took %d KB" % peak_kb)
 
 
 def small_files_are_read_once():

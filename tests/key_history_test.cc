@@ -143,20 +143,6 @@ TEST_CASE("a collection that is too large is never told whole, but what differs 
   CHECK(frame.empty());
 }
 
-TEST_CASE("a short queue with many tombstones is not told whole to a node that can wait") {
-  LargeKey key;
-  key.node("DEL k");
-  for (int i = 0; i < 5000; ++i) {
-    key.node("RPUSH k job");
-    key.node("LPOP k");
-  }
-  (void)key.node.version("k");
-  HistoryPlace unknown = key.answer_to({});
-  ++unknown.history;
-  key.node.client.now_ms += 1000;
-  CHECK(key.answer_to(unknown).is_postponed());
-}
-
 TEST_CASE("who has been nowhere and waits is not told all of a large key") {
   ReplicaNode one(1);
   ReplicaNode other(2);

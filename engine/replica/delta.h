@@ -220,10 +220,10 @@ inline constexpr size_t kFrameHeadBytesMax = 16;
 // The same for a frame whose facts would take too much memory at once: visit() gets them in order,
 // as deltas of at most `facts_max` facts, until it returns false. If the frame is refused later on,
 // the facts that visit() got before are still valid.
-inline constexpr size_t kPartFacts = 4096;  // They take less than a megabyte.
 using VisitPart = std::function<bool(const Delta&)>;
 [[nodiscard]] std::string read_frame_in_parts(std::string_view frame, size_t facts_max,
                                               const VisitPart& visit);
+inline constexpr size_t kPartFacts = 4096;  // The usual part, of less than a megabyte.
 
 // The size of the frame that begins with `head`; 0 if it is not a frame. For streams of frames.
 // REQUIRES: kFrameHeadBytesMax bytes, or the whole frame if it is shorter.

@@ -115,7 +115,6 @@ void KeyFacts::add_latest(const KeyHistory& history, uint64_t begin, Reach* reac
 }
 
 bool KeyFacts::is_long(const HistoryLimits& limits) {
-  if (state_->is_collection() && state_->litter_count() > limits.elements_at_once) return true;
   if (!key().exists()) return false;
   Entry* entry = key().entry();
   const size_t length = key().is_cold() ? Reach(entry).size() : value_ops(entry).length(entry);
