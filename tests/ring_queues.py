@@ -14,7 +14,7 @@ import unittest
 
 import local_ring
 from local_ring import Ring
-from resp_client import Closed, encode
+from resp_client import Closed, Error, encode
 from tally import require_below
 
 QUORUM = ["--ring-read-consistency=dc_quorum", "--ring-write-consistency=dc_quorum"]
@@ -148,7 +148,12 @@ class QueueTest(unittest.TestCase):
         def work(*command):
             with contextlib.suppress(OSError, Closed), self.ring.client(node) as worker:
                 while True:
-                    popped.append(worker.must(*command))
+                    reply = worker.call(*command)
+                    # As it hands over its keys it may refuse a pop, which must then take nothing.
+                    if isinstance(reply, Error):
+                        self.assertRegex(reply, b"^(TRYAGAIN|NOREPLICAS) ")
+                    else:
+                        popped.append(reply)
 
         commands = 3 * [("LPOP", "q0"), ("BLPOP", "q0", 0)]
         workers = [self.pool.submit(work, *command) for command in commands]
