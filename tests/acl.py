@@ -337,7 +337,8 @@ class AclTest(unittest.TestCase):
         ann.must("ACL", "SAVE")
         with open(path, encoding="utf-8") as file:
             saved = file.read()
-        self.assertIn("user ann on sanitize-payload #%s ~* " % sha256("pw"), saved)
+        line = "user ann on sanitize-payload #%s ~* resetchannels +@all\n" % sha256("pw")
+        self.assertIn(line, saved)
         self.assertIn("user bob on nopass sanitize-payload ~b ~a resetchannels -@all +get\n", saved)
         with open(path, "w", encoding="utf-8") as file:
             file.write("user ann on >pw ~* +@all\nuser bob on +foo\n")
