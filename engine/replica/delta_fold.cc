@@ -16,6 +16,7 @@
 #include "engine/replica/delta_kinds.h"
 #include "engine/replica/fold_slices.h"
 #include "engine/replica/plain_string.h"
+#include "engine/replica/type_claims.h"
 #include "engine/types/sketch.h"
 
 namespace dyno {
@@ -107,29 +108,22 @@ class Claims {
   // A flush forgets types, while a clear does not: they still hide increments of other types.
   explicit Claims(Stamp flushed) : flushed_(flushed) {}
 
-  void note(const Fact& fact, bool is_kept);
+  void note(const Fact& fact, bool is_kept) { (is_kept ? kept_ : all_).note(fact); }
   // Dropped facts that were the latest for their type, as kType facts.
   [[nodiscard]] std::vector<Fact> lost() const;
 
  private:
   const Stamp flushed_;
-  std::array<Stamp, kClaims> all_{};
-  std::array<Stamp, kClaims> kept_{};
+  TypeClaims all_;
+  TypeClaims kept_;
 };
-
-void Claims::note(const Fact& fact, bool is_kept) {
-  const size_t type = claim_of(fact);
-  if (type == kClaims) return;
-  Stamp& stamp = (is_kept ? kept_ : all_)[type];
-  stamp = std::max(stamp, claim_stamp(fact));
-}
 
 std::vector<Fact> Claims::lost() const {
   std::vector<Fact> lost;
-  for (size_t type = 0; type < kClaims; ++type) {
-    if (all_[type] <= kept_[type] || all_[type] < flushed_) continue;
-    lost.push_back({.kind = FactKind::kType, .type = static_cast<Type>(type), .stamp = all_[type]});
-  }
+  all_.for_each([&](Type type, Stamp stamp) {
+    if (stamp <= kept_.of(type) || stamp < flushed_) return;
+    lost.push_back({.kind = FactKind::kType, .type = type, .stamp = stamp});
+  });
   return lost;
 }
 

@@ -89,35 +89,8 @@ static_assert(kFactKindLast == static_cast<uint8_t>(FactKind::kFlush));
          kind == FactKind::kScoreGone || kind == FactKind::kItemGone;
 }
 
-// The type that the fact gives the key, as an index; kClaims if it gives none.
-inline constexpr size_t kClaims = kTypeCount + 1;
-[[nodiscard]] inline size_t claim_of(const Fact& fact) {
-  switch (fact.kind) {
-    case FactKind::kValue:
-    case FactKind::kPatch:
-      return static_cast<size_t>(Type::kString);
-    case FactKind::kRegisters:
-      return static_cast<size_t>(kSketchType);
-    case FactKind::kField:
-      return static_cast<size_t>(Type::kHash);
-    case FactKind::kMember:
-      return static_cast<size_t>(Type::kSet);
-    case FactKind::kScore:
-      return static_cast<size_t>(Type::kZSet);
-    case FactKind::kItem:
-      return static_cast<size_t>(Type::kList);
-    case FactKind::kTotal:
-    case FactKind::kType:
-      return static_cast<size_t>(fact.type);
-    default:
-      return kClaims;
-  }
-}
-
-// Since when it does. Changing an item, or inserting beside it, says no more than pushing it did:
-// otherwise that would win over another type, and yet be gone with the item.
-[[nodiscard]] inline Stamp claim_stamp(const Fact& fact) {
-  return fact.kind == FactKind::kItem ? fact.item.stamp : fact.stamp;
+[[nodiscard]] inline bool is_of_item(const Fact& fact) {
+  return fact.kind == FactKind::kItem || fact.kind == FactKind::kItemGone;
 }
 
 // Low half of the XXH3 of a frame's body.

@@ -5,6 +5,7 @@
 
 #include "engine/bit_mix.h"
 #include "engine/name_hash.h"
+#include "engine/replica/delta_kinds.h"
 
 namespace dyno {
 namespace {
@@ -13,10 +14,6 @@ namespace {
 // many times the frames' size.
 constexpr size_t kTimesTheFrames = 2;
 constexpr size_t kSlicesMax = 16;
-
-bool is_of_item(const Fact& fact) {
-  return fact.kind == FactKind::kItem || fact.kind == FactKind::kItemGone;
-}
 
 }  // namespace
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/replica/frame_cut.h"
 
-#include "engine/replica/delta.h"
+#include "engine/replica/delta_kinds.h"
 #include "protocol/check.h"
 
 namespace dyno {
@@ -14,8 +14,7 @@ void cut_frame(std::string_view frame, const std::function<void(std::string_view
   auto add = [&](const Delta& delta) {
     for (const Fact& fact : delta.facts) {
       // Half of a counter would show a value that it never had. Items have no element.
-      const bool goes_on = fact.element == element && fact.kind != FactKind::kItem &&
-                           fact.kind != FactKind::kItemGone;
+      const bool goes_on = fact.element == element && !is_of_item(fact);
       // The next frame begins with the key's name again, which may be long.
       if (!goes_on && !part.empty() && part.byte_count() >= full_bytes + 2 * delta.key.size()) {
         visit(part.finish());

@@ -64,7 +64,7 @@ void KeyHistory::add(const Fact& fact) {
   // There is no way to tell whether registers are news.
   if (fact.kind == FactKind::kRegisters) return forget_all();
   Touched touched;
-  if (fact.kind == FactKind::kItem || fact.kind == FactKind::kItemGone) {
+  if (is_of_item(fact)) {
     touched.kind = Element::Kind::kItem;
     touched.item = fact.item;
     touched.count = fact.count;

@@ -5,8 +5,8 @@
 #include <array>
 #include <bit>
 
-#include "engine/replica/delta_kinds.h"
 #include "engine/replica/replica_sketch.h"
+#include "engine/replica/type_claims.h"
 #include "engine/stats.h"
 #include "engine/types/hash.h"
 #include "engine/types/list.h"
@@ -339,14 +339,13 @@ void KeyMerge::erase_items(const Fact& fact) {
 void KeyMerge::apply(const std::vector<Fact>& facts) {
   Stamp latest_clear = 0;
   Stamp latest_other = 0;
-  std::array<Stamp, kClaims> claims{};
+  TypeClaims claims;
   for (const Fact& fact : facts) {
     const bool clears = fact.kind == FactKind::kClear ||
                         (replica_.faults.whole_key_wins && fact.stamp > state_->latest);
     if (clears) latest_clear = std::max(latest_clear, fact.stamp);
     if (fact.kind == FactKind::kOtherType) latest_other = std::max(latest_other, fact.stamp);
-    const size_t type = claim_of(fact);
-    if (type != kClaims) claims[type] = std::max(claims[type], claim_stamp(fact));
+    claims.note(fact);
   }
   clear(latest_clear);
   if (latest_other != 0) {
@@ -354,9 +353,7 @@ void KeyMerge::apply(const std::vector<Fact>& facts) {
     state_.set_other_stamp(latest_other);
     if (rises) rise();
   }
-  for (size_t type = 0; type < kClaims; ++type) {
-    if (claims[type] != 0) claim(static_cast<Type>(type), claims[type]);
-  }
+  claims.for_each([&](Type type, Stamp stamp) { claim(type, stamp); });
   for (const Fact& fact : facts) {
     if (fact.kind == FactKind::kDeadline) apply(fact);
   }

@@ -2,19 +2,18 @@
 #include "engine/replica/merge.h"
 
 #include <algorithm>
-#include <array>
 #include <functional>
 #include <mutex>
 #include <span>
 #include <tuple>
 #include <utility>
 
-#include "engine/replica/delta_kinds.h"
 #include "engine/replica/key_merge.h"
 #include "engine/replica/missing_values.h"
 #include "engine/replica/plain_counter.h"
 #include "engine/replica/plain_string.h"
 #include "engine/replica/shared_counter.h"
+#include "engine/replica/type_claims.h"
 
 namespace dyno {
 namespace {
@@ -198,14 +197,13 @@ struct Survey {
 
 Survey survey(int db, std::string_view name, std::string_view frame) {
   Survey found{.header = {.db = db, .key = name}};
-  std::array<Stamp, kClaims> claims{};
+  TypeClaims claims;
   bool is_of_key = true;
   auto look = [&](const Delta& part) {
     found.facts += part.facts.size();
     found.latest = std::max(found.latest, latest_stamp({&part, 1}));
     for (const Fact& fact : part.facts) {
-      const size_t type = claim_of(fact);
-      if (type != kClaims) claims[type] = std::max(claims[type], claim_stamp(fact));
+      claims.note(fact);
       if (fact.kind == FactKind::kClear || fact.kind == FactKind::kOtherType ||
           fact.kind == FactKind::kDeadline) {
         found.header.facts.push_back(fact);
@@ -215,11 +213,9 @@ Survey survey(int db, std::string_view name, std::string_view frame) {
   };
   found.refused = read_frame_in_parts(frame, kPartFacts, std::ref(look));
   if (!is_of_key) found.refused = kOfAnotherKey;
-  for (size_t type = 0; type < kClaims; ++type) {
-    if (claims[type] == 0) continue;
-    found.header.facts.push_back(
-        {.kind = FactKind::kType, .type = static_cast<Type>(type), .stamp = claims[type]});
-  }
+  claims.for_each([&](Type type, Stamp stamp) {
+    found.header.facts.push_back({.kind = FactKind::kType, .type = type, .stamp = stamp});
+  });
   return found;
 }
 
