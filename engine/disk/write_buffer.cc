@@ -5,11 +5,13 @@
 #include <optional>
 #include <utility>
 
+#include "engine/name_hash.h"
+
 namespace dyno {
 namespace {
 
 uint16_t hash_of(std::string_view key) {
-  return static_cast<uint16_t>(std::hash<std::string_view>()(key));
+  return static_cast<uint16_t>(NameHash()(key));
 }
 
 [[gnu::always_inline]] inline void prefetch_change(const char* change) {
