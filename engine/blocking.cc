@@ -11,6 +11,8 @@
 namespace dyno {
 namespace {
 
+constexpr std::string_view kTimeoutTooLong = "ERR timeout is out of range";
+
 // The thread that reports changes also serves them, so each thread has its own counter.
 uint64_t next_order() {
   static thread_local uint64_t order = 0;
@@ -148,7 +150,7 @@ bool read_timeout(Context& context, std::string_view text, double* timeout_s) {
     return false;
   }
   if (*seconds > kTimeoutSecondsMax) {
-    context.error("ERR timeout is out of range");
+    context.error(kTimeoutTooLong);
     return false;
   }
   if (*seconds < 0) {
@@ -157,6 +159,21 @@ bool read_timeout(Context& context, std::string_view text, double* timeout_s) {
   }
   *timeout_s = *seconds;
   return true;
+}
+
+bool read_timeout_ms(Context& context, std::string_view text, int64_t* timeout_ms) {
+  const auto ms = parse_int64(text);
+  if (!ms) {
+    context.error("ERR timeout is not an integer or out of range");
+  } else if (*ms < 0) {
+    context.error(errors::kTimeoutNegative);
+  } else if (*ms > INT64_MAX - context.now_ms) {
+    context.error(kTimeoutTooLong);
+  } else {
+    *timeout_ms = *ms;
+    return true;
+  }
+  return false;
 }
 
 void block(Context& context, const BlockRequest& request) {

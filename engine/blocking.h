@@ -175,5 +175,7 @@ inline constexpr double kTimeoutSecondsMax = 9.2e15;
 // Reads a blocking command's timeout in seconds; answers with an error and returns false when
 // `text` is not a valid one.
 [[nodiscard]] bool read_timeout(Context& context, std::string_view text, double* timeout_s);
+// The same for whole milliseconds.
+[[nodiscard]] bool read_timeout_ms(Context& context, std::string_view text, int64_t* timeout_ms);
 
 }  // namespace dyno

@@ -2,8 +2,8 @@
 //
 // CLIENT: shows and controls connections.
 #include <algorithm>
-#include <limits>
 
+#include "engine/blocking.h"
 #include "engine/subcommands.h"
 #include "protocol/words.h"
 #include "src/acl/acl.h"
@@ -196,13 +196,9 @@ void client_pause(Context& c) {
   } else if (c.args.size() != 3) {
     return c.error(wrong_subcommand(c.args));
   }
-  auto timeout_ms = parse_int64(c.args[2]);
-  if (!timeout_ms) return c.error("ERR timeout is not an integer or out of range");
-  if (*timeout_ms < 0) return c.error(errors::kTimeoutNegative);
-  if (*timeout_ms > std::numeric_limits<int64_t>::max() - c.now_ms) {
-    return c.error("ERR timeout is out of range");
-  }
-  client_of(c).server.pause(c.now_ms + *timeout_ms, all);
+  int64_t timeout_ms = 0;
+  if (!read_timeout_ms(c, c.args[2], &timeout_ms)) return;
+  client_of(c).server.pause(c.now_ms + timeout_ms, all);
   c.reply.ok();
 }
 

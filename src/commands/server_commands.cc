@@ -4,6 +4,7 @@
 // store and copy data, whose replies say what holds here.
 #include <algorithm>
 
+#include "engine/blocking.h"
 #include "engine/system_clock.h"
 #include "engine/value.h"
 #include "protocol/redis_version.h"
@@ -58,12 +59,8 @@ void shutdown(Context& c) {
 }
 
 void wait(Context& c) {
-  auto replicas = parse_int64(c.args[1]);
-  auto timeout_ms = parse_int64(c.args[2]);
-  if (!replicas) return c.error(errors::kNotInteger);
-  if (!timeout_ms) return c.error("ERR timeout is not an integer or out of range");
-  if (*timeout_ms < 0) return c.error(errors::kTimeoutNegative);
-  if (*timeout_ms > INT64_MAX - c.now_ms) return c.error("ERR timeout is out of range");
+  if (!parse_int64(c.args[1])) return c.error(errors::kNotInteger);
+  if (int64_t timeout_ms = 0; !read_timeout_ms(c, c.args[2], &timeout_ms)) return;
   // RingGate serves WAIT if there are other racks. It leaves only transactions, which cannot ask
   // them, and nodes without other racks, where waiting would not change the result.
   c.reply.integer(0);

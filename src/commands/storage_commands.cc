@@ -3,7 +3,6 @@
 // Commands about the data on disk. SAVE and BGSAVE make a snapshot with a fixed name, since the
 // data is saved all the time. Without durable storage they return an error.
 #include <algorithm>
-#include <limits>
 #include <memory>
 #include <utility>
 
@@ -100,20 +99,16 @@ void snapshot(Context& c) {
 void waitaof(Context& c) {
   auto local = parse_int64(c.args[1]);
   auto replicas = parse_int64(c.args[2]);
-  auto timeout_ms = parse_int64(c.args[3]);
   if (!local) return c.error(errors::kNotInteger);
   if (*local < 0 || *local > 1) {
     return c.error("ERR value is out of range, value must between 0 and 1");
   }
   if (!replicas || *replicas < 0) return c.error("ERR value is out of range, must be positive");
-  if (!timeout_ms) return c.error("ERR timeout is not an integer or out of range");
-  if (*timeout_ms < 0) return c.error(errors::kTimeoutNegative);
+  int64_t timeout_ms = 0;
+  if (!read_timeout_ms(c, c.args[3], &timeout_ms)) return;
   Storage* storage = client_of(c).server.storage();
   if (*local > 0 && storage == nullptr) {
     return c.error("ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.");
-  }
-  if (*timeout_ms > std::numeric_limits<int64_t>::max() - c.now_ms) {
-    return c.error("ERR timeout is out of range");
   }
   // A transaction does not wait, since the disk may need the slots that it has locked.
   if (storage == nullptr || c.in_exec) return SyncWaiters::answer(c.reply, false);
@@ -121,7 +116,7 @@ void waitaof(Context& c) {
   waiter->protocol = c.session.protocol;
   waiter->wake = c.session.wake;
   waiter->give_up = [](Reply& reply) { SyncWaiters::answer(reply, false); };
-  if (*timeout_ms > 0) waiter->deadline_ms = c.now_ms + *timeout_ms;
+  if (timeout_ms > 0) waiter->deadline_ms = c.now_ms + timeout_ms;
   c.session.waiter = waiter;
   storage->await_sync(std::move(waiter));
 }
