@@ -95,6 +95,14 @@ void Frontier::pulled(NodeIndex node, Stamp watermark, const std::vector<KnownNo
   }
 }
 
+void Frontier::peers_are_at(Stamp clock) {
+  for (auto& [node, peer] : peers_) {
+    if (!peer.predecessor) continue;
+    Stamp& since = peer.predecessor->since;
+    since = std::min(since, HybridClock::furthest_ahead(clock));
+  }
+}
+
 void Frontier::forget(NodeIndex node) {
   auto found = peers_.find(node);
   if (found == peers_.end()) return;

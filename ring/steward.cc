@@ -170,6 +170,10 @@ void Steward::handle_timeout(Now now) {
       allow_pulls();
     }
     if (bootstrap_.is_filled()) anti_entropy_.take_hints(false);
+    if (is_ahead_ || detector_.is_fenced()) {
+      // Otherwise no node would drop a tombstone until the others had reached this node's time.
+      if (const std::optional<Stamp> clock = latest_peer_clock(now)) frontier_.peers_are_at(*clock);
+    }
     publish();
     frontier_.handle_timeout(now, store_.clock(), published_, absence_.awaits_majority());
     completeness_.set_horizon(frontier_.horizon(), frontier_.known_by_all());
@@ -270,6 +274,18 @@ bool Steward::is_ahead(Now now) const {
     return detector_.state_of(node) != NodeState::kDown &&
            !HybridClock::is_too_far_ahead(clocks_[node], now.unix_ms);
   });
+}
+
+std::optional<Stamp> Steward::latest_peer_clock(Now now) const {
+  std::optional<Stamp> latest;
+  for (NodeIndex node : topology_.node(self_).sharers) {
+    if (!is_awaited(node)) continue;
+    const std::optional<int64_t> epoch_ms = detector_.epoch_ms(node);
+    if (!epoch_ms || detector_.state_of(node) == NodeState::kDown) return std::nullopt;
+    const Stamp wall = first_stamp_of(*epoch_ms + now.mono_us / kMicrosPerMs + 1);
+    latest = std::max({latest.value_or(0), wall, clocks_[node]});
+  }
+  return latest;
 }
 
 // A peer that may hold data that is forgotten here counts as loading: nothing is requested from it.

@@ -135,6 +135,8 @@ class Steward {
   [[nodiscard]] bool others_write() const;
   // No replica would accept this node's writes: its clock was ahead, and stamps never go back.
   [[nodiscard]] bool is_ahead(Now now) const;
+  // A stamp that no clock of an awaited peer has passed; none while one of them is away.
+  [[nodiscard]] std::optional<Stamp> latest_peer_clock(Now now) const;
   // Drops the data of a stale node; false until that is done.
   [[nodiscard]] bool drop_if_stale(Now now);
   [[nodiscard]] bool may_drop(Now now);

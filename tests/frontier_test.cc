@@ -46,6 +46,19 @@ struct Example {
   }
 };
 
+TEST_CASE("a node whose clock is far ahead waits only for what its peers can have written") {
+  Example example;
+  const Stamp ring = 10 * kLead;
+  const Stamp own = 1000 * kLead;
+  for (const NodeIndex node : {1, 2}) example.frontier.peer_seen(node, 1, 1, own);
+  example.frontier.peers_are_at(ring);
+  for (const NodeIndex node : {1, 2}) example.mark(node, ring + kLead - 1, 0);
+  CHECK(example.frontier.wanted(own).empty());
+  example.frontier.peers_are_at(ring + kLead);
+  for (const NodeIndex node : {1, 2}) example.mark(node, ring + kLead, 0);
+  CHECK(example.frontier.wanted(own).size() == 2);
+}
+
 TEST_CASE("a mark of the far future does not vouch for what the peer writes later") {
   Example example;
   const Stamp clock = 10 * kLead;

@@ -81,6 +81,21 @@ class ClockTest(unittest.TestCase):
                 seconds, micros = map(int, client.must("TIME"))
                 self.assertAlmostEqual(seconds + micros / 1e6, time.time(), delta=0.5)
 
+    def test_a_node_that_starts_ahead_does_not_keep_tombstones(self):
+        with self.ring() as ring:
+            healthy, _, ahead = ring.nodes
+            ring.kill(ahead)
+            self.set_clock(ahead, HOUR)
+            ring.start(ahead)
+            with ring.client(healthy) as client:
+                ring.await_true("it is fenced", lambda: b"FENCED" in client.must("RING", "STATUS"))
+                client.pipeline([["SET", "key", 1], ["DEL", "key"], ["WAIT", 2, 5000]])
+            self.assertEqual(ring.ring_info(healthy)["ring_tombstones"], "1")
+            for node in ring.nodes:
+                ring.await_true(
+                    "it is collected", lambda: ring.ring_info(node)["ring_tombstones"] == "0"
+                )
+
 
 if __name__ == "__main__":
     local_ring.main()
