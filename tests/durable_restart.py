@@ -39,6 +39,30 @@ def slot_that_is_being_read():
             same(counting.read_reply(), 4)
 
 
+def a_large_tag_holds_up_no_other(count=400_000):
+    """Its slot is read first, and a command on another slot is served long before it is done."""
+    tag = "{06S}"  # Slot 0 of Redis Cluster.
+    with Node(fsync="no", options=["--ring-redis-cluster", "yes"]) as node:
+        with node.client() as client:
+            for start in range(0, count, 5000):
+                numbers = range(start, start + 5000)
+                client.must("MSET", *[word for i in numbers for word in (tag + str(i), i)])
+            client.must("SET", "other", "text")
+        node.crash()
+        with node.client() as client, node.client() as tagged:
+            tagged.send("GET", tag + "7")
+            while (before := keys_read(client)) == 0:
+                time.sleep(0.001)
+            same(client.must("GET", "other"), b"text")
+            require(keys_read(client) < count, "it waited for the tag, from key %d on" % before)
+            same(tagged.read_reply(), b"7")
+            same(client.must("DBSIZE"), count + 1)
+
+
+def keys_read(client):
+    return int(resp_client.info(client, "persistence")["storage_keys_read"])
+
+
 def at_once_and_right():
     rng = random.Random(3)
     with Node(fsync="no") as node:

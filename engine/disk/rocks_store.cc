@@ -430,7 +430,10 @@ void RocksStore::read_keys(std::span<KeyRead> keys) {
 
 std::string RocksStore::read_slot(SlotIndex slot, const Visit& visit, uint64_t* gone) {
   std::shared_lock lock(mutex_);
-  if (files_ == nullptr) return std::string(kIsShut);
+  return files_ == nullptr ? std::string(kIsShut) : read_slot_within(slot, visit, gone);
+}
+
+std::string RocksStore::read_slot_within(SlotIndex slot, const Visit& visit, uint64_t* gone) {
   Journal::Unsettled unsettled = files_->journal->find(slot);
   rocksdb::ManagedSnapshot moment(files_->db.get());
   std::string why = files_->journal->drop_settled(moment.snapshot(), &unsettled);

@@ -144,6 +144,8 @@ class RocksStore {
   using Visit = std::function<void(int db, std::string_view name, std::string_view frame)>;
   // Adds to `gone` the records of which nothing is left, and that still take space.
   [[nodiscard]] std::string read_slot(SlotIndex slot, const Visit& visit, uint64_t* gone = nullptr);
+  // The same for another slot meanwhile. REQUIRES: called by a visit of read_slot().
+  [[nodiscard]] std::string read_slot_within(SlotIndex slot, const Visit& visit, uint64_t* gone);
   // Frees the blocks that were kept for the next slots.
   void empty_cache();
 

@@ -18,6 +18,10 @@ namespace {
 // The clocks of keys have seconds.
 constexpr int64_t kOlderPerSlotMs = 10;
 constexpr auto kShutWait = std::chrono::milliseconds(100);
+// A slot with more keys than this takes turns with others, so many keys at a time.
+constexpr uint64_t kTurnKeys = 1024;
+// Each slot that is begun holds an iterator, and the changes that are not in the files yet.
+constexpr size_t kBegunMax = 8;
 
 }  // namespace
 
@@ -73,11 +77,15 @@ bool WarmUp::note_read(SlotIndex slot) {
   return std::erase(wanted_, slot) != 0;
 }
 
+int WarmUp::next_wanted() const {
+  std::lock_guard lock(mutex_);
+  const auto found = std::ranges::find_if(
+      wanted_, [this](SlotIndex slot) { return std::ranges::count(begun_, slot) == 0; });
+  return found == wanted_.end() ? -1 : *found;
+}
+
 int WarmUp::next() {
-  {
-    std::lock_guard lock(mutex_);
-    if (!wanted_.empty()) return wanted_.front();
-  }
+  if (const int slot = next_wanted(); slot >= 0) return slot;
   while (next_ < order_.size() && has(order_[next_])) ++next_;
   return next_ == order_.size() ? -1 : order_[next_];
 }
@@ -87,8 +95,7 @@ void WarmUp::run() {
   int64_t began_us = monotonic_us();
   std::string failure;
   for (int slot = next(); slot >= 0 && !stopping_; slot = next()) {
-    auto index = static_cast<SlotIndex>(slot);
-    failure = read(index);
+    failure = read(static_cast<SlotIndex>(slot));
     if (failure == RocksStore::kIsShut) {
       // The log opens them as soon as the disk lets it.
       std::this_thread::sleep_for(kShutWait);
@@ -96,7 +103,6 @@ void WarmUp::run() {
       continue;
     }
     if (!failure.empty()) break;
-    if (note_read(index)) on_progress_();
   }
   bool is_whole = slots_done_.load() == kSlotCount;
   done_.store(is_whole, std::memory_order_release);
@@ -130,17 +136,35 @@ std::string WarmUp::read(SlotIndex slot) {
   // What is read first is the hottest, and must not be the first to leave memory for being old.
   const bool has_limit = replica_.executor().limits().maxmemory_bytes != 0;
   const int64_t used_ms = began_ms_ - static_cast<int64_t>(slots_done()) * kOlderPerSlotMs;
+  uint64_t keys = 0;
   auto read_key = [&](int db, std::string_view name, std::string_view frame) {
     std::string why = merge_stored(replica_, db, name, frame, now_ms);
     if (!why.empty()) refused = std::move(why);
     if (has_limit) set_last_use(slot, db, name, used_ms);
     if (on_read_) on_read_(slot, db, name);
     keys_read_.fetch_add(1, std::memory_order_relaxed);
+    if (++keys % kTurnKeys == 0 && refused.empty()) refused = read_wanted();
   };
   uint64_t gone = 0;
-  std::string failed = store_.read_slot(slot, read_key, &gone);
+  begun_.push_back(slot);
+  const std::string failed = begun_.size() == 1 ? store_.read_slot(slot, read_key, &gone)
+                                                : store_.read_slot_within(slot, read_key, &gone);
+  begun_.pop_back();
   keys_gone_.fetch_add(gone, std::memory_order_relaxed);
-  return failed.empty() ? refused : failed;
+  if (!failed.empty() || !refused.empty()) return failed.empty() ? refused : failed;
+  if (note_read(slot)) on_progress_();
+  return {};
+}
+
+std::string WarmUp::read_wanted() {
+  const uint64_t end = keys_read() + kTurnKeys;
+  std::string failure;
+  while (failure.empty() && keys_read() < end && begun_.size() < kBegunMax && !stopping_) {
+    const int slot = next_wanted();
+    if (slot < 0) break;
+    failure = read(static_cast<SlotIndex>(slot));
+  }
+  return failure;
 }
 
 }  // namespace dyno

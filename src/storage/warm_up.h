@@ -6,7 +6,8 @@
 // and scripts, wait for the end.
 //
 // A slot is the right unit: its records are adjacent on disk, and with ten million keys it is read
-// in about a millisecond.
+// in about a millisecond. One that a hash tag has made large takes turns with those that are asked
+// for meanwhile.
 #pragma once
 
 #include <atomic>
@@ -67,7 +68,12 @@ class WarmUp {
   // Returns whether anybody waits for the slot.
   [[nodiscard]] bool note_read(SlotIndex slot);
   void set_last_use(SlotIndex slot, int db, std::string_view name, int64_t used_ms);
+  // The first slot that is asked for and not being read; -1: none.
+  [[nodiscard]] int next_wanted() const;
+  // Reads the slot, and lets commands use it.
   [[nodiscard]] std::string read(SlotIndex slot);
+  // Interrupts a large slot for a turn of others.
+  [[nodiscard]] std::string read_wanted();
 
   Replica& replica_;
   RocksStore& store_;
@@ -81,7 +87,8 @@ class WarmUp {
   std::atomic<uint64_t> slots_done_{0};
   std::atomic<uint64_t> keys_read_{0};
   std::atomic<uint64_t> keys_gone_{0};
-  std::vector<SlotIndex> order_;  // Used by the reading thread only, as is next_.
+  std::vector<SlotIndex> order_;  // Used by the reading thread only, as is what follows.
+  std::vector<SlotIndex> begun_;  // The slot that is being read, after those that it interrupts.
   size_t next_ = 0;
   int64_t began_ms_ = 0;
 
