@@ -7,6 +7,7 @@
 
 #include <map>
 #include <random>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -69,6 +70,33 @@ TEST_CASE("spent counters are left out until they are incremented again") {
   (void)map.find(name_of(Type::kHash, 1))->add(1, 513, {.whole = 1});
   CHECK(unspent() == 2);
   CHECK(describe(map).size() == 3);
+}
+
+TEST_CASE("a few counters among many spent ones are all found, as they come and go") {
+  constexpr int kCounters = 4000;
+  std::mt19937 random(11);
+  CounterMap map;
+  for (int i = 0; i < kCounters; ++i) (void)map.add(name_of(Type::kHash, i));
+  std::set<std::string> model;
+  for (Stamp stamp = 257; stamp < 257 + 5000 * 256; stamp += 256) {
+    const std::string name = name_of(Type::kHash, static_cast<int>(random() % kCounters));
+    SharedCounter* counter = map.find(name);
+    if (counter != nullptr && random() % 10 == 0) {
+      map.erase(name);
+      model.erase(name);
+    } else {
+      (void)(counter != nullptr ? *counter : map.add(name)).add(1, stamp, {.whole = 1});
+      model.insert(name);
+    }
+    map.pack();
+    std::set<std::string> found;
+    map.for_each_unspent([&](std::string_view each, const SharedCounter&) { found.emplace(each); });
+    REQUIRE(found == model);
+    // Often enough for both: a list that lasts, and one that grows too long.
+    if (random() % 100 != 0) continue;
+    map.change_all([](std::string_view, SharedCounter& each) { each.observe_all(); }, false);
+    model.clear();
+  }
 }
 
 TEST_CASE("counters are what they were, whether packed or not") {

@@ -13,6 +13,11 @@
 namespace dyno {
 namespace {
 
+// Looking a name up takes as long as passing over some dozen words. So the list of unspent counters
+// is made when they are one in kListedBelow, and dropped when they are one in kUnlistedAbove.
+constexpr size_t kListedBelow = 128;
+constexpr size_t kUnlistedAbove = 32;
+
 Type type_of(std::string_view name) {
   return static_cast<Type>(name[0]);
 }
@@ -104,8 +109,7 @@ void CounterMap::change_all(const std::function<void(std::string_view, SharedCou
   }
   std::vector<CounterNode*> grown;  // Too large to stay packed.
   Objects large;
-  packed_.for_each([&](uint64_t* word) {
-    if (!with_spent && is_spent(word)) return true;
+  auto change_packed = [&](uint64_t* word) {
     CounterNode* node = Table<CounterTraits>::node(*word);
     SharedCounter counter = read(node);
     change_closed(node->name(), counter);
@@ -118,7 +122,13 @@ void CounterMap::change_all(const std::function<void(std::string_view, SharedCou
       grown.push_back(node);
     }
     return true;
-  });
+  };
+  if (with_spent) {
+    unspent_.reset();
+    packed_.for_each(change_packed);
+  } else {
+    for_each_unspent_word(std::ref(change_packed));
+  }
   if (grown.empty()) return;
   for (CounterNode* node : grown) {
     const uint32_t position = CounterTraits::position(node);
@@ -127,6 +137,35 @@ void CounterMap::change_all(const std::function<void(std::string_view, SharedCou
   }
   (void)open();
   objects_->large.merge(large);
+}
+
+void CounterMap::for_each_unspent_word(const std::function<void(uint64_t*)>& visit) {
+  if (unspent_ != nullptr) {
+    std::erase_if(*unspent_, [&](std::string_view name) {
+      uint64_t* word = packed_.find(element_position(name), name);
+      if (word == nullptr || is_spent(word)) return true;
+      visit(word);
+      return false;
+    });
+    return;
+  }
+  const size_t few = packed_.size() / kListedBelow;
+  std::vector<const uint64_t*> unspent;
+  packed_.for_each([&](uint64_t* word) {
+    if (is_spent(word)) return true;
+    visit(word);
+    if (unspent.size() < few) unspent.push_back(word);
+    return true;
+  });
+  if (unspent.size() == few) return;
+  unspent_ = std::make_unique<std::set<std::string, std::less<>>>();
+  for (const uint64_t* word : unspent) unspent_->emplace(Table<CounterTraits>::node(*word)->name());
+}
+
+void CounterMap::note_unspent(std::string_view name) {
+  if (unspent_ == nullptr) return;
+  unspent_->emplace(name);
+  if (unspent_->size() > packed_.size() / kUnlistedAbove) unspent_.reset();
 }
 
 void CounterMap::pack() {
@@ -141,6 +180,7 @@ void CounterMap::pack() {
       continue;
     }
     packed_.insert(element_position(name), write(name, first->second), flags_of(first->second));
+    if (!first->second.is_spent()) note_unspent(name);
     open.erase(first);
   }
   if (objects_->large.empty()) objects_.reset();

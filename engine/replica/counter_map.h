@@ -12,6 +12,7 @@
 //
 // A key that expires and is filled again has far more spent counters than others, since collection
 // takes a while. So the table marks their nodes, and removals and expiries of the key skip them.
+// Where nearly all are spent, the names of the others are listed, too.
 #pragma once
 
 #include <cstddef>
@@ -19,6 +20,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -75,11 +77,8 @@ class CounterMap {
   }
   // The same, but may leave out those that are spent.
   template <class Visit>
-  void for_each_unspent(Visit&& visit) const {
-    packed_.for_each([&](const uint64_t* word) {
-      if (!is_spent(word)) visit_packed(word, visit);
-      return true;
-    });
+  void for_each_unspent(Visit&& visit) {
+    for_each_unspent_word([&](const uint64_t* word) { visit_packed(word, visit); });
     visit_objects(visit);
   }
   // Visits a stretch as Table::scan does, and after the last stretch the counters that are objects.
@@ -175,6 +174,9 @@ class CounterMap {
       for (const auto& [name, counter] : *objects) visit(std::string_view(name), counter);
     }
   }
+  // visit() may replace the node and the flags of the word.
+  void for_each_unspent_word(const std::function<void(uint64_t*)>& visit);
+  void note_unspent(std::string_view name);
   [[nodiscard]] static SharedCounter read(const CounterNode* node);
   [[nodiscard]] static CounterNode* write(std::string_view name, const SharedCounter& counter);
   [[nodiscard]] Objects& open();
@@ -182,6 +184,9 @@ class CounterMap {
   Table<CounterTraits> packed_;
   std::unique_ptr<Unpacked> objects_;
   std::unique_ptr<Bases> bases_;  // Null until bases() is called.
+  // Has the names of all packed counters that are not spent, and perhaps others. Null unless they
+  // are few among many.
+  std::unique_ptr<std::set<std::string, std::less<>>> unspent_;
   // Where the round continues among the packed counters; 0: at the beginning; 2^32: past them.
   uint64_t next_ = 0;
   bool is_calm_ = false;
