@@ -139,6 +139,49 @@ TEST_CASE("so do the node that removes a key, in whatever way, and one that lear
   }
 }
 
+TEST_CASE("a node that pulls an expired key has the same version, whatever the key had lost") {
+  for (const std::vector<std::string>& commands : std::vector<std::vector<std::string>>{
+           {"HINCRBY k a 1"},
+           {"HINCRBY k a 1", "HSET k a 5"},
+           {"HSET k a 1 b 2", "HDEL k a"},
+           {"HSET k a 1", "HEXPIRE k 99 FIELDS 1 a", "HPERSIST k FIELDS 1 a"},
+           {"SADD k a b", "SREM k a"},
+           {"ZINCRBY k 1 a", "ZINCRBY k 1 b", "ZREM k a"},
+           {"RPUSH k a b", "LPOP k"},
+       }) {
+    CAPTURE(commands.back());
+    ReplicaNode had(1);
+    ReplicaNode late(2);
+    for (const std::string& command : commands) (void)had(command);
+    (void)had("PEXPIRE k 50");
+    late.client.now_ms = had.client.now_ms += 100;
+    (void)had("PERSIST k");  // It finds the key expired.
+    late.pull_key(had, 0, "k");
+    CHECK(late.version("k") == had.version("k"));
+    CHECK(tombstones_version(late.replica, 0, "k") == tombstones_version(had.replica, 0, "k"));
+  }
+}
+
+TEST_CASE("only the first flush repeats what a deletion has observed") {
+  ReplicaNode node(1);
+  ReplicaNode other(2);
+  auto frames_after = [&](std::string_view command) {
+    other.client.now_ms = ++node.client.now_ms;
+    (void)node(command);
+    const std::vector<std::string> frames = frames_of(node);
+    for (const std::string& frame : frames) REQUIRE(other.receive(frame).refused.empty());
+    CHECK(node.version("c") == other.version("c"));
+    return frames.size();
+  };
+  (void)frames_after("INCR c");
+  (void)frames_after("DEL c");
+  CHECK(frames_after("FLUSHALL") == 2);
+  CHECK(frames_after("FLUSHALL") == 1);
+  (void)frames_after("INCR c");
+  CHECK(frames_after("FLUSHALL") == 2);
+  CHECK(other.describe() == node.describe());
+}
+
 TEST_CASE("similar names in different databases have different hashes") {
   for (uint64_t secret : {uint64_t{0}, uint64_t{0x0123456789abcdef}}) {
     const DigestHash hash(secret);

@@ -121,12 +121,12 @@ void KeyState::observe_older(std::string_view element, SharedCounter& counter, S
 
 // A removal says again what earlier ones have observed, which helps a replica that these have not
 // reached. With many counters, each removal would then cost as much as all before it, and keep
-// their totals from being collected.
+// their totals from being collected. The same goes for flushes, of which only the first repeats.
 void KeyState::for_each_to_observe(
     const std::function<void(std::string_view, SharedCounter&)>& observe) {
   constexpr size_t kRepeatedMax = 16;
   if (record_->counters == nullptr) return;
-  const bool repeats = record_->counters->size() <= kRepeatedMax;
+  const bool repeats = record_->counters->size() <= kRepeatedMax && record_->latest > flushed_;
   const auto visit = [&](std::string_view name, SharedCounter& counter) {
     if (repeats || counter.has_unobserved({})) observe(KeyRecord::bare_element(name), counter);
   };

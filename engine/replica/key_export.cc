@@ -88,6 +88,8 @@ Digest tombstones_of(const DigestHash& hash, const KeyRecord& record, std::strin
   const uint64_t key = hash.key(record.db, name);
   sum += hash.term(key, 0, record.clear, kCleared);
   sum += hash.term(key, 0, record.other_stamp, kOtherType);
+  // A replica takes nothing that is older than an expiry, so repair would fetch it again and again.
+  if (record.lapsed && record.latest < first_stamp_of(record.deadline_ms)) return sum;
   if (record.gone != nullptr) sum += record.gone->digest();
   if (record.list != nullptr) sum += gone_items_digest(hash, *record.list, floor);
   if (record.counters != nullptr) {
