@@ -40,6 +40,7 @@ struct ClientAddress {
   uint16_t port = 0;      // 0: no port known to others.
   uint16_t tls_port = 0;  // 0: none.
 
+  [[nodiscard]] uint16_t port_for(bool is_tls) const { return is_tls ? tls_port : port; }
   friend bool operator==(const ClientAddress&, const ClientAddress&) = default;
 };
 

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "ring/request.h"
 
-#include <iterator>
-
 namespace dyno {
 namespace {
 
-constexpr std::string_view kLevelNames[] = {"DC_ONE", "DC_QUORUM", "DC_SAFE_QUORUM",
-                                            "DC_EACH_SAFE_QUORUM"};
+constexpr std::string_view kLevelNames[kLevelCount] = {"DC_ONE", "DC_QUORUM", "DC_SAFE_QUORUM",
+                                                       "DC_EACH_SAFE_QUORUM"};
 
 }  // namespace
 
@@ -16,7 +14,7 @@ std::string_view level_name(Level level) {
 }
 
 std::optional<Level> parse_level(std::string_view name) {
-  for (size_t i = 0; i < std::size(kLevelNames); ++i) {
+  for (size_t i = 0; i < kLevelCount; ++i) {
     if (name.size() != kLevelNames[i].size()) continue;
     bool same = true;
     for (size_t at = 0; at < name.size() && same; ++at) {

@@ -23,6 +23,7 @@ enum class Level : uint8_t {
   kDcSafeQuorum = 2,      // Likewise; none knew a later write, and all hold what a read shows.
   kDcEachSafeQuorum = 3,  // The same in every data center.
 };
+inline constexpr size_t kLevelCount = 4;
 [[nodiscard]] std::string_view level_name(Level level);  // "DC_ONE"
 // Ignores case.
 [[nodiscard]] std::optional<Level> parse_level(std::string_view name);

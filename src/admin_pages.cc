@@ -1,34 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/admin_pages.h"
 
-#include <algorithm>
 #include <array>
-#include <functional>
 #include <utility>
 
 #include "protocol/number.h"
 #include "src/commands/info.h"
 #include "src/console.h"
+#include "src/metrics.h"
 #include "src/peers/ring_node.h"
 #include "src/server.h"
 
 namespace dyno {
 namespace {
-
-// Calls visit(name, value) for each field of INFO.
-void for_each_field(Server& server,
-                    const std::function<void(std::string_view, std::string_view)>& visit) {
-  std::string text = info_text(server, {});
-  std::string_view rest = text;
-  while (!rest.empty()) {
-    size_t end = rest.find("\r\n");
-    std::string_view line = rest.substr(0, end);
-    rest.remove_prefix(end == std::string_view::npos ? rest.size() : end + 2);
-    size_t colon = line.find(':');
-    if (line.empty() || line.front() == '#' || colon == std::string_view::npos) continue;
-    visit(line.substr(0, colon), line.substr(colon + 1));
-  }
-}
 
 std::string quoted(std::string_view text) {
   std::string out = "\"";
@@ -44,39 +28,15 @@ std::string quoted(std::string_view text) {
 
 AdminPage info_page(Server& server) {
   std::string body;
-  for_each_field(server, [&](std::string_view name, std::string_view value) {
+  for_each_info_field(server, [&](std::string_view name, std::string_view value) {
     body += (body.empty() ? "{" : ",\n") + quoted(name) + ":";
     body += parse_int64(value) ? std::string(value) : quoted(value);
   });
   return {.type = "application/json", .body = body + "}\n"};
 }
 
-// Adds nothing if the value is not a number.
-void add_metric(std::string_view name, std::string_view value, std::string* body) {
-  if (!parse_int64(value) && !parse_double(value)) return;
-  *body += "dyno_";
-  for (char c : name) {
-    bool allowed = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-    *body += allowed ? c : '_';
-  }
-  *body += " " + std::string(value) + "\n";
-}
-
 AdminPage metrics_page(Server& server) {
-  std::string body;
-  for_each_field(server, [&](std::string_view name, std::string_view value) {
-    add_metric(name, value, &body);
-    // db0:keys=2,expires=1 has several numbers: dyno_db0_keys and dyno_db0_expires.
-    while (name.starts_with("db") && !value.empty()) {
-      std::string_view part = value.substr(0, value.find(','));
-      value.remove_prefix(std::min(part.size() + 1, value.size()));
-      size_t equals = part.find('=');
-      if (equals == std::string_view::npos) continue;
-      add_metric(std::string(name) + "_" + std::string(part.substr(0, equals)),
-                 part.substr(equals + 1), &body);
-    }
-  });
-  return {.type = "text/plain; version=0.0.4; charset=utf-8", .body = std::move(body)};
+  return {.type = "text/plain; version=0.0.4; charset=utf-8", .body = metrics_text(server)};
 }
 
 AdminPage ready_page(Server& server) {

@@ -9,6 +9,7 @@ dyno_server_sources = files(
   'latency_events.cc',
   'log.cc',
   'main.cc',
+  'metrics.cc',
   'monitors.cc',
   'notifications.cc',
   'page_keeper.cc',

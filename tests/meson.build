@@ -164,11 +164,12 @@ process_tests = [
 ]
 foreach name : [
   'acl', 'atomicity', 'clients', 'commands_page', 'config_cli', 'console', 'differential',
-  'flush_race', 'golden', 'grow', 'long_absence', 'migrate', 'notifications', 'placement', 'pubsub',
-  'redis_cluster', 'replace', 'ring_cache', 'ring_clock', 'ring_faults', 'ring_fill', 'ring_gather',
-  'ring_levels', 'ring_locks', 'ring_order', 'ring_process', 'ring_queues', 'ring_script',
-  'ring_scripts', 'ring_strangers', 'ring_takeover', 'ring_tls', 'ring_tracking', 'ring_wait',
-  'ring_wan', 'ring_wide', 'script_libraries', 'stalls', 'takeover', 'tracking', 'undeclared',
+  'flush_race', 'golden', 'grow', 'long_absence', 'metrics', 'migrate', 'notifications',
+  'placement', 'pubsub', 'redis_cluster', 'replace', 'ring_cache', 'ring_clock', 'ring_faults',
+  'ring_fill', 'ring_gather', 'ring_levels', 'ring_locks', 'ring_order', 'ring_process',
+  'ring_queues', 'ring_script', 'ring_scripts', 'ring_strangers', 'ring_takeover', 'ring_tls',
+  'ring_tracking', 'ring_wait', 'ring_wan', 'ring_wide', 'script_libraries', 'stalls', 'takeover',
+  'tracking', 'undeclared',
 ]
   process_tests += [[name, []]]
 endforeach

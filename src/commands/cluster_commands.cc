@@ -41,7 +41,7 @@ SharedMap map_of(Context& c) {
 }
 
 uint16_t port_for(Context& c, const ClientAddress& address) {
-  return client_of(c).tls != nullptr ? address.tls_port : address.port;
+  return address.port_for(client_of(c).tls != nullptr);
 }
 
 // Each range with its node: the address, the id, and no further names.

@@ -400,6 +400,19 @@ std::string info_text(Server& server, Args names) {
   return text;
 }
 
+void for_each_info_field(Server& server, const VisitField& visit) {
+  std::string text = info_text(server, {});
+  std::string_view rest = text;
+  while (!rest.empty()) {
+    size_t end = rest.find("\r\n");
+    std::string_view line = rest.substr(0, end);
+    rest.remove_prefix(end == std::string_view::npos ? rest.size() : end + 2);
+    size_t colon = line.find(':');
+    if (line.empty() || line.front() == '#' || colon == std::string_view::npos) continue;
+    visit(line.substr(0, colon), line.substr(colon + 1));
+  }
+}
+
 namespace {
 
 void info(Context& c) {

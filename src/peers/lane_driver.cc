@@ -488,6 +488,7 @@ void LaneDriver::renew_figures() {
   LaneFigures figures;
   figures.counts = lane_->coordinator().counts();
   figures.gateways = lane_->gateway_counts();
+  figures.request_times = gate_.request_times();
   figures.wan = lane_->wan_counts();
   figures.unanswered = lane_->coordinator().unanswered();
   figures.pending_bytes = static_cast<uint64_t>(gate_.pending_bytes());

@@ -51,6 +51,7 @@ struct LaneFigures {
   CoordinatorCounts counts;
   GatewayCounts gateways;
   WanCounts wan;
+  RequestTimes request_times;
   int64_t hint_bytes = 0;  // The memory of frames that are kept for peers, or wait at their links.
   uint64_t unanswered = 0;
   uint64_t pending_bytes = 0;  // Of unanswered requests, and of replies that wait for earlier ones.

@@ -151,7 +151,7 @@ std::string RingGate::redirection(const Client& client, Args args,
   if (shown == nullptr || shown->is_self) return {};
   // The other node may not know yet that the slot has left this one, and send the client back.
   constexpr int64_t kSettleUs = 1'000'000;
-  const uint16_t port = client.tls != nullptr ? shown->clients.tls_port : shown->clients.port;
+  const uint16_t port = shown->clients.port_for(client.tls != nullptr);
   if (port == 0 || monotonic_us() - map->since_us < kSettleUs) return {};
   return "MOVED " + std::to_string(slot) + " " + shown->clients.host + ":" + std::to_string(port);
 }
@@ -431,6 +431,10 @@ uint64_t RingGate::begin(uint64_t client, const Place& place, Asked asked, Then 
 
 void RingGate::send(uint64_t id, Asked asked) {
   Now now = ring_now();
+  Waiting& waiting = *waiting_.find(id);
+  waiting.since_us = asked.has_deadline && asked.waits_us == 0 ? now.mono_us : kNever;
+  waiting.level = asked.level;
+  waiting.write = asked.write;
   Request request;
   request.id = id;
   request.write = asked.write;
@@ -452,6 +456,10 @@ void RingGate::send(uint64_t id, Asked asked) {
 void RingGate::answer(Outbox::Answer& answer) {
   Waiting* waiting = waiting_.find(answer.request);
   if (waiting == nullptr) return;
+  if (waiting->since_us != kNever) {
+    const auto waited_us = static_cast<uint64_t>(monotonic_us() - waiting->since_us);
+    request_times_.add(waiting->write, waiting->level, waited_us, waiting->owed.size());
+  }
   if (answer.writer != kNoNode) {
     uint64_t last = 0;
     for (const Owed& each : waiting->owed) {

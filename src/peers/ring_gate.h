@@ -40,6 +40,7 @@
 #include "ring/timer_queue.h"
 #include "src/network/client.h"
 #include "src/network/side_thread.h"
+#include "src/peers/request_times.h"
 #include "src/peers/session_facts.h"
 
 namespace dyno {
@@ -92,6 +93,7 @@ class RingGate {
   }
   // The bytes of unanswered requests, and of replies that wait for earlier ones.
   [[nodiscard]] int64_t pending_bytes() const;
+  [[nodiscard]] const RequestTimes& request_times() const { return request_times_; }
 
  private:
   static constexpr std::string_view kTooManyKeys =
@@ -131,6 +133,9 @@ class RingGate {
 
     std::vector<Owed> owed;  // One, or a group's, in the order of their commands.
     Then then;
+    int64_t since_us = kNever;  // kNever: it may block, and is not timed.
+    Level level = Level::kDcOne;
+    bool write = false;
   };
   // A node that has run writes of a client in WAIT.
   struct AskedWriter {
@@ -362,6 +367,7 @@ class RingGate {
   Pool<ReplicaWait> waits_;
   TimerQueue wait_looks_;                          // One for each of them; may outlive it.
   std::unordered_map<uint64_t, uint64_t> taking_;  // The requests of begin_taking(), by client.
+  RequestTimes request_times_;
   bool is_closed_ = false;
   uint64_t groups_made_ = 0;
   size_t wide_requests_ = 0;

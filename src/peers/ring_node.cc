@@ -411,6 +411,7 @@ LaneFigures RingNode::figures() const {
     sum.wan.bytes += each.wan.bytes;
     sum.wan.bytes_whole += each.wan.bytes_whole;
     sum.wan.waits += each.wan.waits;
+    sum.request_times.add(each.request_times);
     sum.hint_bytes += each.hint_bytes;
     sum.unanswered += each.unanswered;
     sum.pending_bytes += each.pending_bytes;

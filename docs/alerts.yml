@@ -1,0 +1,50 @@
+# SPDX-License-Identifier: Apache-2.0
+#
+# Alerts for Prometheus, whose job for Dyno's admin ports is called "dyno". MONITORING.md explains
+# the metrics, and TROUBLESHOOTING.md what to do.
+groups:
+  - name: dyno
+    rules:
+      - alert: DynoDown
+        expr: up{job="dyno"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} does not answer."}
+      - alert: DynoPeerNotNormal
+        expr: count by (job, dc, rack, token) (dyno_peer_normal == 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} nodes do not see {{ $labels.dc }}/{{ $labels.rack }} as NORMAL."
+      - alert: DynoPeerBehind
+        expr: dyno_peer_behind_bytes > 16 * 1024 * 1024 and dyno_peer_up == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.peer }} does not keep up with {{ $labels.instance }}."}
+      - alert: DynoLinksMissing
+        expr: dyno_ring_links_missing > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} cannot connect to a node that is up."}
+      - alert: DynoClockOff
+        expr: abs(dyno_peer_clock_offset_seconds) > 0.1 and dyno_peer_up == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "The clocks of {{ $labels.instance }} and {{ $labels.peer }} differ."}
+      - alert: DynoRequestsFail
+        expr: rate(dyno_ring_requests_refused[1m]) + rate(dyno_ring_requests_unknown[1m]) > 0
+        for: 3m
+        labels: {severity: critical}
+        annotations: {summary: "Requests at {{ $labels.instance }} find too few racks."}
+      - alert: DynoConnectionsRejected
+        expr: increase(dyno_rejected_connections[5m]) > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has reached client.maxclients."}
+      - alert: DynoOutOfMemory
+        expr: increase(dyno_errors_total{err="OOM"}[5m]) > 0 or dyno_storage_is_stuck == 1
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} refuses writes for lack of memory."}
+      - alert: DynoDiskFails
+        expr: dyno_storage_failing_since > 0
+        labels: {severity: critical}
+        annotations: {summary: "The disk of {{ $labels.instance }} takes no writes."}

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The state of the server in the text format of Prometheus, version 0.0.4: every number of INFO,
+// and series with labels for what INFO sums up or cannot show. docs/MONITORING.md lists them.
+#pragma once
+
+#include <string>
+
+namespace dyno {
+
+class Server;
+
+// Any thread.
+[[nodiscard]] std::string metrics_text(Server& server);
+
+}  // namespace dyno
