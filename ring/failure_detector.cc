@@ -55,7 +55,7 @@ void FailureDetector::handle_answer(Now now, NodeIndex node, const Heartbeat& an
   peer.epoch_ms = answer.unix_ms - answer.sent_us / kMicrosPerMs;
   // A sample is off by at most half of its round trip, so long round trips are of no use.
   int64_t half_ms = round_trip_us / 2 / kMicrosPerMs;
-  if (half_ms > kOffsetFenceMs) return;
+  if (half_ms > ClockVote::kFenceMs) return;
   int64_t offset_ms = answer.unix_ms - (now.unix_ms - half_ms);
   peer.offset_ms = peer.has_offset ? (peer.offset_ms * 3 + offset_ms) / 4 : offset_ms;
   peer.has_offset = true;
@@ -86,22 +86,15 @@ void FailureDetector::handle_timeout(Now now) {
   }
 }
 
-int64_t FailureDetector::own_offset_ms() const {
-  std::vector<int64_t> offsets = {0};
+std::vector<ClockVote::Voter> FailureDetector::voters() const {
+  std::vector<ClockVote::Voter> voters;
   for (NodeIndex node = 0; node < peers_.size(); ++node) {
     const Peer& peer = peers_[node];
     if (node != self_ && peer.has_offset && peer.state != NodeState::kDown) {
-      offsets.push_back(peer.offset_ms);
+      voters.push_back({peer.offset_ms, peer.state});
     }
   }
-  auto middle = offsets.begin() + static_cast<std::ptrdiff_t>((offsets.size() - 1) / 2);
-  std::nth_element(offsets.begin(), middle, offsets.end());
-  return -*middle;
-}
-
-bool FailureDetector::is_fenced() const {
-  int64_t offset_ms = own_offset_ms();
-  return offset_ms > kOffsetFenceMs || offset_ms < -kOffsetFenceMs;
+  return voters;
 }
 
 std::string FailureDetector::describe() const {

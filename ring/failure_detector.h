@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "protocol/peer_message.h"
+#include "ring/clock_vote.h"
 #include "ring/machine.h"
 #include "ring/round_trip.h"
 #include "ring/topology.h"
@@ -30,7 +31,6 @@ class FailureDetector {
   static constexpr int64_t kLinklessUs = 300 * kMicrosPerMs;
   static constexpr int64_t kIntervals = 6;  // Usual intervals of silence before a peer is down.
   static constexpr int64_t kOffsetWarnMs = 100;
-  static constexpr int64_t kOffsetFenceMs = 500;
 
   FailureDetector(const Topology& topology, NodeIndex self);
 
@@ -58,10 +58,8 @@ class FailureDetector {
   [[nodiscard]] std::optional<int64_t> epoch_ms(NodeIndex node) const {
     return peers_[node].epoch_ms;
   }
-  // How far this node's clock is from the median of all nodes that are up. Of two nodes, the one
-  // that is ahead is considered wrong.
-  [[nodiscard]] int64_t own_offset_ms() const;
-  [[nodiscard]] bool is_fenced() const;
+  // The peers that are up, and whose clocks are known.
+  [[nodiscard]] std::vector<ClockVote::Voter> voters() const;
   [[nodiscard]] std::string describe() const;
 
  private:

@@ -5,6 +5,7 @@ ring_sources = files(
   'anti_entropy_answers.cc',
   'anti_entropy_steps.cc',
   'bootstrap.cc',
+  'clock_vote.cc',
   'completeness.cc',
   'coordinator.cc',
   'coordinator_acks.cc',

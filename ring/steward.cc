@@ -159,7 +159,7 @@ void Steward::handle_timeout(Now now) {
     detector_.handle_timeout(now);
     // Watermarks advance with time even when nothing is written.
     (void)store_.observe(first_stamp_of(now.unix_ms));
-    is_ahead_ = is_ahead(now);
+    look_at_clocks(now);
     looked_us_ = now.mono_us;
     look_at_absent(now);
     look_at_place(now);
@@ -170,10 +170,6 @@ void Steward::handle_timeout(Now now) {
       allow_pulls();
     }
     if (bootstrap_.is_filled()) anti_entropy_.take_hints(false);
-    if (is_ahead_ || detector_.is_fenced()) {
-      // Otherwise no node would drop a tombstone until the others had reached this node's time.
-      if (const std::optional<Stamp> clock = latest_peer_clock(now)) frontier_.peers_are_at(*clock);
-    }
     publish();
     frontier_.handle_timeout(now, store_.clock(), published_, absence_.awaits_majority());
     completeness_.set_horizon(frontier_.horizon(), frontier_.known_by_all());
@@ -259,7 +255,7 @@ void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, Heart
   }
   heartbeat.stamp = store_.clock();
   heartbeat.state = static_cast<uint8_t>(own_state());
-  heartbeat.complete = completeness_.complete();
+  heartbeat.complete = is_far_ahead_ ? 0 : completeness_.complete();
   heartbeat.sound = completeness_.sound();
   heartbeat.horizon = std::ranges::max(horizons.nodes, {}, &NodeHorizon::horizon).horizon;
   heartbeat.extensions = extensions;
@@ -276,13 +272,27 @@ bool Steward::is_ahead(Now now) const {
   });
 }
 
+void Steward::look_at_clocks(Now now) {
+  vote_.count(own_state(), detector_.voters());
+  is_ahead_ = is_ahead(now);
+  // Deadlines go by the hybrid clock where that is later.
+  const int64_t lead_ms = is_ahead_ ? stamp_ms(store_.clock()) - now.unix_ms : 0;
+  is_far_ahead_ = vote_.own_offset_ms() + lead_ms > ClockVote::kFarAheadMs;
+  if (!is_ahead_ && !vote_.is_fenced()) return;
+  // Otherwise no node would drop a tombstone until the others had reached this node's time.
+  if (const std::optional<Stamp> clock = latest_peer_clock(now)) frontier_.peers_are_at(*clock);
+}
+
 std::optional<Stamp> Steward::latest_peer_clock(Now now) const {
+  const int64_t ring_ms = now.unix_ms - vote_.own_offset_ms();
   std::optional<Stamp> latest;
   for (NodeIndex node : topology_.node(self_).sharers) {
     if (!is_awaited(node)) continue;
     const std::optional<int64_t> epoch_ms = detector_.epoch_ms(node);
     if (!epoch_ms || detector_.state_of(node) == NodeState::kDown) return std::nullopt;
     const Stamp wall = first_stamp_of(*epoch_ms + now.mono_us / kMicrosPerMs + 1);
+    // It runs no writes either, and the others would refuse them.
+    if (stamp_ms(clocks_[node]) > ring_ms + ClockVote::kFarAheadMs) continue;
     latest = std::max({latest.value_or(0), wall, clocks_[node]});
   }
   return latest;
@@ -425,7 +435,8 @@ NodeState Steward::own_state() const {
   if (!bootstrap_.is_filled()) {
     return bootstrap_.is_refilling() ? NodeState::kRefilling : NodeState::kLoading;
   }
-  const bool is_fenced = detector_.is_fenced() || is_ahead_ || (refuses_writes_ && others_write());
+  if (may_begin && is_far_ahead_) return NodeState::kStandby;
+  const bool is_fenced = vote_.is_fenced() || is_ahead_ || (refuses_writes_ && others_write());
   if (!may_begin || !is_fenced) return wished_;
   // A node that takes only writes, and may not originate any, runs nothing.
   return wished_ == NodeState::kNormal ? NodeState::kFenced : NodeState::kStandby;

@@ -14,6 +14,7 @@
 #include "ring/address_book.h"
 #include "ring/anti_entropy.h"
 #include "ring/bootstrap.h"
+#include "ring/clock_vote.h"
 #include "ring/completeness.h"
 #include "ring/failure_detector.h"
 #include "ring/frontier.h"
@@ -135,7 +136,8 @@ class Steward {
   [[nodiscard]] bool others_write() const;
   // No replica would accept this node's writes: its clock was ahead, and stamps never go back.
   [[nodiscard]] bool is_ahead(Now now) const;
-  // A stamp that no clock of an awaited peer has passed; none while one of them is away.
+  void look_at_clocks(Now now);
+  // A stamp that no awaited peer has drawn for a write; none while one of them is away.
   [[nodiscard]] std::optional<Stamp> latest_peer_clock(Now now) const;
   // Drops the data of a stale node; false until that is done.
   [[nodiscard]] bool drop_if_stale(Now now);
@@ -163,6 +165,7 @@ class Steward {
   const bool may_leave_dc_;
   Outbox outbox_;
   FailureDetector detector_;
+  ClockVote vote_;
   Absence absence_;
   Frontier frontier_;
   AntiEntropy anti_entropy_;
@@ -185,6 +188,7 @@ class Steward {
   std::string missing_;                 // An extension of heartbeats; empty if no node is missing.
   bool refuses_writes_ = false;         // The disk takes none.
   bool is_ahead_ = false;               // The last result of is_ahead().
+  bool is_far_ahead_ = false;           // Of the ring, by either of its clocks (clock_vote.h).
   AddressBook book_;
   std::vector<uint64_t> told_;  // By node: the version of the book that it knows; 0: none.
   // By node: until when it must report that it has reached this one; kNever: nothing is due.

@@ -592,10 +592,12 @@ TEST_CASE("a node whose clock was ahead leaves writes to others until time has c
       first_stamp_of(ring.now.unix_ms + 1900);
   CHECK(ring.stores[0]->observe(first_stamp_of(ring.now.unix_ms + 2000)));
   ring.pass(200);
+  CHECK(ring.stewards[0]->own_state() == NodeState::kStandby);
+  ring.pass(900);
   CHECK(ring.stewards[0]->own_state() == NodeState::kFenced);
   CHECK(ring.ask(0, "a=1", Level::kDcOne) == "0 OK");
   CHECK(stamp_rack(ring.stores[0]->registers["a"].stamp) != 1);
-  ring.pass(1500);
+  ring.pass(600);
   CHECK(ring.stewards[0]->own_state() == NodeState::kNormal);
 }
 

@@ -110,26 +110,16 @@ TEST_CASE("times that no clock shows are no evidence") {
   }
 }
 
-TEST_CASE("the clock that is far from the median is fenced, of two the one ahead") {
+TEST_CASE("peers vote on the time with their offsets, as long as they are up") {
   Example example;
   example.link();
+  CHECK(example.detector.voters().empty());
   example.pass(1000, true, 300);
-  CHECK(example.detector.own_offset_ms() == -300);
-  CHECK_FALSE(example.detector.is_fenced());
-  example.pass(3000, true, -700);
-  CHECK(example.detector.is_fenced());
-  Topology two = racks(2);
-  for (int64_t offset_ms : {800, -800}) {
-    FailureDetector detector(two, 0);
-    Now now{1'000'000, 1'000'000};
-    detector.link_up(now, 1);
-    Heartbeat answer = detector.heartbeat(now, 1);
-    answer.unix_ms += offset_ms;
-    answer.state = static_cast<uint8_t>(NodeState::kNormal);
-    detector.handle_answer(now, 1, answer);
-    // The other is behind when its offset is negative: then this one is ahead.
-    CHECK(detector.is_fenced() == (offset_ms < 0));
-  }
+  REQUIRE(example.detector.voters().size() == 2);
+  CHECK(example.detector.voters()[0].offset_ms == 300);
+  example.pass(3000, false, -700);
+  REQUIRE(example.detector.voters().size() == 1);
+  CHECK(example.detector.voters()[0].offset_ms < -ClockVote::kFenceMs);
 }
 
 }  // namespace

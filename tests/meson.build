@@ -32,9 +32,10 @@ bench_tests = [
   'bench_schedule',
 ]
 ring_tests = [
-  'absence', 'address_book', 'anti_entropy', 'bootstrap', 'completeness', 'coordinator',
-  'failure_detector', 'frontier', 'gateways', 'joined_frames', 'lane', 'leases', 'pool', 'quorum',
-  'reservations', 'shared_level', 'stream', 'timer_queue', 'topology', 'wan_budget', 'wan_window',
+  'absence', 'address_book', 'anti_entropy', 'bootstrap', 'clock_vote', 'completeness',
+  'coordinator', 'failure_detector', 'frontier', 'gateways', 'joined_frames', 'lane', 'leases',
+  'pool', 'quorum', 'reservations', 'shared_level', 'stream', 'timer_queue', 'topology',
+  'wan_budget', 'wan_window',
 ]
 src_tests = [
   'config', 'config_file', 'config_value', 'lasting_memory', 'pending_replies', 'sparing',

@@ -45,8 +45,8 @@ class ClockTest(unittest.TestCase):
             file.write(struct.pack("q", seconds))
         node.command = ["env", "CLOCK_FILE=" + path]
 
-    def ring(self):
-        return Ring(place=lambda node, _: self.set_clock(node, 0))
+    def ring(self, racks=3):
+        return Ring(racks=racks, place=lambda node, _: self.set_clock(node, 0))
 
     def test_wrong_times_do_no_harm(self):
         with self.ring() as ring:
@@ -81,20 +81,63 @@ class ClockTest(unittest.TestCase):
                 seconds, micros = map(int, client.must("TIME"))
                 self.assertAlmostEqual(seconds + micros / 1e6, time.time(), delta=0.5)
 
-    def test_a_node_that_starts_ahead_does_not_keep_tombstones(self):
-        with self.ring() as ring:
-            healthy, _, ahead = ring.nodes
-            ring.kill(ahead)
-            self.set_clock(ahead, HOUR)
-            ring.start(ahead)
+    def restart(self, ring, node, seconds):
+        ring.kill(node)
+        self.set_clock(node, seconds)
+        ring.start(node)
+
+    def await_states(self, ring, node, states):
+        def shown():
+            with ring.client(node) as client:
+                return [line.split()[0] for line in client.must("RING", "STATUS").splitlines()]
+
+        ring.await_true("the states are %r" % states, lambda: shown() == states)
+
+    def test_nodes_that_start_ahead_do_not_keep_tombstones(self):
+        with self.ring(racks=5) as ring:
+            healthy = ring.nodes[0]
+            for node in ring.nodes[3:]:
+                self.restart(ring, node, HOUR)
+            self.await_states(ring, healthy, [b"NORMAL"] * 3 + [b"STANDBY"] * 2)
             with ring.client(healthy) as client:
-                ring.await_true("it is fenced", lambda: b"FENCED" in client.must("RING", "STATUS"))
-                client.pipeline([["SET", "key", 1], ["DEL", "key"], ["WAIT", 2, 5000]])
+                client.pipeline([["SET", "key", 1], ["DEL", "key"]])
             self.assertEqual(ring.ring_info(healthy)["ring_tombstones"], "1")
+            ring.await_true(
+                "it is collected",
+                lambda: all(ring.ring_info(node)["ring_tombstones"] == "0" for node in ring.nodes),
+            )
+
+    def test_a_node_that_is_far_ahead_answers_for_no_key(self):
+        """It has dropped the lock, and would help to grant it again."""
+        with self.ring() as ring:
+            first, second, ahead = ring.nodes
+            self.restart(ring, ahead, HOUR)
             for node in ring.nodes:
-                ring.await_true(
-                    "it is collected", lambda: ring.ring_info(node)["ring_tombstones"] == "0"
-                )
+                self.await_states(ring, node, [b"NORMAL", b"NORMAL", b"STANDBY"])
+            with ring.client(first) as client, ring.client(ahead) as its_client:
+                client.must("CLIENT", "CONSISTENCY", "WRITE", "DC_SAFE_QUORUM")
+                client.must("SET", "lock", "mine", "NX", "EX", 900)
+                ring.await_true("it is read", lambda: its_client.must("GET", "lock") == b"mine")
+                ring.kill(second)
+                self.await_states(ring, first, [b"NORMAL", b"DOWN", b"STANDBY"])
+                refusal = client.call("SET", "other", "mine", "NX", "EX", 900)
+                self.assertTrue(refusal.startswith(b"NOREPLICAS"), refusal)
+                ring.kill(first)
+                self.await_states(ring, ahead, [b"DOWN", b"DOWN", b"STANDBY"])
+                self.assertTrue(its_client.call("GET", "lock").startswith(b"CLUSTERDOWN"))
+
+    def test_a_new_node_that_is_behind_does_not_stop_the_other(self):
+        with self.ring(racks=2) as ring:
+            healthy, behind = ring.nodes
+            with ring.client(healthy) as client:
+                ring.kill(behind)
+                time.sleep(2.2)  # A process that seems older than its predecessor is refused.
+                self.set_clock(behind, -2)
+                ring.start(behind)
+                self.await_states(ring, healthy, [b"NORMAL", b"FENCED"])
+                time.sleep(0.5)
+                self.await_states(ring, behind, [b"NORMAL", b"FENCED"])
+                client.must("SET", "key", 1)
 
 
 if __name__ == "__main__":

@@ -6,13 +6,13 @@
 #include <utility>
 
 #include "engine/system_clock.h"
-#include "ring/failure_detector.h"
+#include "ring/clock_vote.h"
 
 namespace dyno {
 namespace {
 
 // A node that is off by no more than this is not fenced.
-constexpr int64_t kSmallStepMs = FailureDetector::kOffsetFenceMs / 2;
+constexpr int64_t kSmallStepMs = ClockVote::kFenceMs / 2;
 
 }  // namespace
 
@@ -40,8 +40,8 @@ bool ClockGuard::do_peers_agree(const View& view, int64_t step_ms) const {
     const View::NodeView& peer = view.nodes[node];
     if (node == self_ || peer.state == NodeState::kDown) continue;
     const int64_t then_off_ms = std::abs(peer.clock_offset_ms - step_ms);
-    const bool agrees = then_off_ms <= FailureDetector::kOffsetFenceMs &&
-                        then_off_ms < std::abs(peer.clock_offset_ms);
+    const bool agrees =
+        then_off_ms <= ClockVote::kFenceMs && then_off_ms < std::abs(peer.clock_offset_ms);
     lead += agrees ? 1 : -1;
   }
   return lead > 0 || view.nodes.size() == 1;

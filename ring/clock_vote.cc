@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ring/clock_vote.h"
+
+#include <algorithm>
+
+namespace dyno {
+namespace {
+
+using Voter = ClockVote::Voter;
+
+bool is_loading(const Voter& voter) {
+  return voter.state == NodeState::kLoading;
+}
+
+int64_t median_ms(std::vector<Voter>& voters) {
+  std::ranges::sort(voters, {}, &Voter::offset_ms);
+  const auto upper = voters.begin() + std::ssize(voters) / 2;
+  if (voters.size() % 2 == 1) return upper->offset_ms;
+  auto writes = [](const Voter& voter) { return View::may_write(voter.state); };
+  const bool is_upper_right =
+      std::count_if(upper, voters.end(), writes) > std::count_if(voters.begin(), upper, writes);
+  return (is_upper_right ? upper : upper - 1)->offset_ms;
+}
+
+}  // namespace
+
+void ClockVote::count(NodeState own, std::vector<Voter> peers) {
+  const bool is_alone = std::ranges::all_of(peers, is_loading);
+  const bool was_far_ahead = own_offset_ms_ > kFarAheadMs;
+  if (peers.empty() && was_far_ahead) return;
+  const bool all_vote = is_alone && (own == NodeState::kLoading || was_far_ahead);
+  peers.push_back({0, own});
+  if (!all_vote) std::erase_if(peers, is_loading);
+  own_offset_ms_ = -median_ms(peers);
+}
+
+}  // namespace dyno
