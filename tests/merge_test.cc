@@ -282,6 +282,52 @@ TEST_CASE("the tombstones of many keys with one tag go in steps") {
   CHECK(node.replica.counts().gone_keys == 0);
 }
 
+TEST_CASE("the expired fields of a large hash go in steps") {
+  constexpr int kFields = 10'000;
+  ReplicaNode node(1);
+  std::string write = "HSET h ";
+  SUBCASE("values") {}
+  SUBCASE("counters") {
+    write = "HINCRBY h ";
+  }
+  for (int i = 0; i < kFields; ++i) {
+    node(write + std::to_string(i) + " 1");
+    node("HPEXPIRE h 5 FIELDS 1 " + std::to_string(i));
+  }
+  node.client.now_ms += 1000;
+  for (int i = 0; i < kFields; ++i) node("HDEL h " + std::to_string(i));
+  const Replica::Counts& counts = node.replica.counts();
+  REQUIRE(counts.element_tombstones == kFields);
+  const SlotIndex slot = node.client.keyspace().hash("h").slot();
+  const auto collect = [&] {
+    return node.replica.collect(slot, first_stamp_of(node.client.now_ms), node.client.now_ms);
+  };
+  CHECK(collect());
+  CHECK(counts.element_tombstones > kFields / 2);
+  for (int round = 0; round < 4; ++round) {
+    node.client.now_ms += 1000;
+    for (int steps = 0; collect(); ++steps) REQUIRE(steps < 10);
+  }
+  CHECK(counts.records == 0);
+}
+
+TEST_CASE("a deletion that takes a hash at once spares the increment that it has not seen") {
+  ReplicaNode deletes(1);
+  ReplicaNode counts(2);
+  deletes("HSET h a 1 b 2 c 3 d 4 e 5 n 10");
+  deletes("HEXPIRE h 99 FIELDS 2 a n");
+  counts.pull(deletes);
+  counts("HINCRBY h n 1");
+  counts.client.now_ms = ++deletes.client.now_ms;
+  deletes("DEL h");
+  REQUIRE(counts.receive(deletes.written.back().frame).refused.empty());
+  CHECK(counts("HGETALL h") == "*2\r\n$1\r\nn\r\n$1\r\n1\r\n");
+  deletes.pull(counts);
+  CHECK(counts.describe() == deletes.describe());
+  CHECK(counts.digest() == deletes.digest());
+  CHECK(counts.damaged_slot() == -1);
+}
+
 TEST_CASE("tombstones leave room for data while a replica is away, those of evictions first") {
   ReplicaNode node(1);
   for (const char* key : {"a", "b", "c"}) node(std::string("SET ") + key + " v");

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Commands for keys of any type: delete, rename, copy, move, inspect. RENAME and MOVE hand over
-// what the old entry owns, so they cost the same for values of any size.
+// what the old entry owns, so they cost the same for values of any size. Only replicas and the log
+// get all of the value anew.
 //
 // Concurrent writes on replicas: a deletion removes only what it had seen; a rename deletes one key
 // and writes the whole state of another.

@@ -121,6 +121,7 @@ class CounterMap {
     next_ = 0;
     return true;
   }
+  [[nodiscard]] bool is_between_rounds() const { return next_ == 0; }
   // True if no counter was due in the last round, and none was found or added since it began.
   [[nodiscard]] bool is_calm() const { return next_ == 0 && is_calm_; }
   // Calls change(name, counter) for all counters, unpacking one at a time: a million objects would

@@ -17,6 +17,9 @@
 namespace dyno {
 namespace {
 
+// Counters and deadlines of fields go in steps: a key may have a million, which would take seconds.
+constexpr uint32_t kCollectedAtOnce = 3000;
+
 // The removal of a field, just later than anything that its deadline may hide.
 Fact removal_after(std::string_view field, const KeyRecord::FieldDeadline& deadline) {
   Stamp stamp = deadline.stamp + 1;
@@ -55,9 +58,7 @@ void KeyState::collect_list(Stamp horizon) {
   if (!is_list && list.dead.empty() && list.dying.empty()) record_->list.reset();
 }
 
-// In steps: a key that is gone may have had a million counters, which would take many seconds.
 bool KeyState::collect_counters(Stamp horizon, Stamp now, const Tell& tell) {
-  constexpr uint32_t kCountersAtOnce = 3000;
   KeyRecord& record = *record_;
   // No command removes increments that another type has hidden, once the key is gone.
   auto is_forsaken = [&](const SharedCounter& counter) {
@@ -66,7 +67,7 @@ bool KeyState::collect_counters(Stamp horizon, Stamp now, const Tell& tell) {
   };
   std::vector<std::string> names;
   const bool is_all = record.counters->visit_next(
-      kCountersAtOnce, [&](std::string_view name, const SharedCounter& counter) {
+      kCollectedAtOnce, [&](std::string_view name, const SharedCounter& counter) {
         const SharedCounter::Cut cut = this->cut(KeyRecord::bare_element(name), counter);
         const bool is_due =
             counter.is_settling() || is_forsaken(counter) || !counter.has_unobserved({cut.base, 0});
@@ -170,8 +171,12 @@ void KeyState::collect_deadline(Stamp horizon, Collected* collected) {
   set_deadline(0, -1);
 }
 
-void KeyState::collect_field_deadlines(Stamp horizon, Collected* collected) {
-  drop_shelved_deadlines([&](std::string_view field, const KeyRecord::FieldDeadline& deadline) {
+bool KeyState::collect_field_deadlines(Stamp horizon, Collected* collected) {
+  if (record_->shelved_deadlines == nullptr) return true;
+  const ShelvedDeadlines::Stretch step = record_->shelved_deadlines->next(kCollectedAtOnce);
+  const bool is_last = record_->shelved_deadlines->is_between_rounds();
+  drop_shelved_deadlines(step, [&](std::string_view field,
+                                   const ShelvedDeadlines::Deadline& deadline) {
     if (deadline.stamp > horizon) return false;
     if (deadline.lapsed && first_stamp_of(deadline.at_ms) > horizon) return false;
     const SharedCounter* counter = deadline.lapsed ? record_->counter(Type::kHash, field) : nullptr;
@@ -182,6 +187,7 @@ void KeyState::collect_field_deadlines(Stamp horizon, Collected* collected) {
     }
     return true;
   });
+  return is_last;
 }
 
 void KeyState::forget_gone(Stamp horizon) {
@@ -220,8 +226,11 @@ void KeyState::collect(Stamp horizon, Stamp early, Stamp now, Collected* collect
   early = std::max(early, horizon);
   forget_gone(early);
   collect_deadline(horizon, collected);
-  collect_field_deadlines(horizon, collected);
-  if (record.counters != nullptr) {
+  // One round after the other: side by side they might never end together.
+  if (record.counters == nullptr || record.counters->is_between_rounds()) {
+    collected->has_more = !collect_field_deadlines(horizon, collected);
+  }
+  if (record.counters != nullptr && !collected->has_more) {
     const size_t counters = record.counters->size();
     collected->has_more = !collect_counters(horizon, now, adding_to(collected->told));
     const bool has_fewer = record.counters == nullptr || record.counters->size() < counters;

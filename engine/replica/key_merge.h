@@ -110,6 +110,7 @@ class KeyMerge {
   [[nodiscard]] bool has_live(Type type, std::string_view element, SharedCounter::Base* base);
   void remove_live(Type type, std::string_view element);
 
+  [[nodiscard]] bool goes_as_a_whole(Stamp floor);
   void purge();
   void purge_cold(Stamp floor);
   void purge_string(Stamp floor);

@@ -19,20 +19,34 @@
 namespace dyno {
 namespace {
 
-// Lets a large collection go without visiting its elements, and its memory is freed in slices.
-bool goes_as_a_whole(const KeyRecord& record, Stamp floor) {
-  if (record.latest < floor) return true;
-  const bool has_plain_elements =
-      record.type == Type::kHash || record.type == Type::kSet || record.type == Type::kZSet;
-  return has_plain_elements && record.field_deadlines == nullptr && is_whole_below(record, floor);
+bool has_only_older_deadlines(const KeyRecord& record, Stamp floor) {
+  bool are_older = true;
+  if (record.field_deadlines == nullptr) return true;
+  record.field_deadlines->for_each([&](uint64_t, uint64_t stamp) { are_older &= stamp < floor; });
+  return are_older;
 }
 
 }  // namespace
 
+// Lets a large collection go without visiting its elements, and its memory is freed in slices.
+bool KeyMerge::goes_as_a_whole(Stamp floor) {
+  const KeyRecord& record = state_.record();
+  if (record.counters == nullptr && record.latest < floor) return true;
+  const bool has_plain_elements =
+      record.type == Type::kHash || record.type == Type::kSet || record.type == Type::kZSet;
+  if (!has_plain_elements) return false;
+  if (record.counters != nullptr || record.field_deadlines != nullptr) {
+    // What an expiry only hides must be kept. And rise() puts back the counters that are alive.
+    const size_t counters = record.counters == nullptr ? 0 : record.counters->size();
+    if (floor != state_.floor() || 2 * counters > state_.length().value_or(0)) return false;
+  }
+  return has_only_older_deadlines(record, floor) && is_whole_below(record, floor);
+}
+
 void KeyMerge::purge() {
   if (!key().exists()) return;
   Stamp floor = this->floor();
-  if (state_->counters == nullptr && goes_as_a_whole(state_.record(), floor)) {
+  if (goes_as_a_whole(floor)) {
     drop_value();
     return state_.drop_all();
   }

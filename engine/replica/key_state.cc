@@ -189,15 +189,15 @@ void KeyState::end_old_deadlines() {
   const Stamp floor = this->floor();
   if (record_->deadline_stamp != 0 && record_->deadline_stamp < floor) set_deadline(0, -1);
   if (record_->shelved_deadlines == nullptr) return;
-  drop_shelved_deadlines([&](std::string_view, const KeyRecord::FieldDeadline& deadline) {
+  auto is_old = [&](std::string_view, const KeyRecord::FieldDeadline& deadline) {
     return deadline.stamp < floor;
-  });
+  };
+  drop_shelved_deadlines(record_->shelved_deadlines->all(), is_old);
 }
 
-void KeyState::drop_shelved_deadlines(const IsGone& is_gone) {
-  if (record_->shelved_deadlines == nullptr) return;
+void KeyState::drop_shelved_deadlines(ShelvedDeadlines::Stretch among, const IsGone& is_gone) {
   std::vector<std::string> fields;
-  for (const auto& [field, deadline] : record_->shelved_deadlines->all()) {
+  for (const auto& [field, deadline] : among) {
     if (is_gone(field, deadline)) fields.push_back(field);
   }
   for (const std::string& field : fields) drop_shelved_deadline(field);

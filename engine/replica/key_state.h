@@ -213,7 +213,7 @@ class KeyState {
   // `items`: how many of them are list items.
   void count_tombstones(int64_t change, int64_t items = 0);
   using IsGone = std::function<bool(std::string_view field, const KeyRecord::FieldDeadline&)>;
-  void drop_shelved_deadlines(const IsGone& is_gone);
+  void drop_shelved_deadlines(ShelvedDeadlines::Stretch among, const IsGone& is_gone);
   void forget_gone(Stamp horizon);
   void collect_list(Stamp horizon);
   // Returns false if it has not looked at all of them.
@@ -221,7 +221,8 @@ class KeyState {
   // Whether the log has more counters that are gone than the key has elements and tombstones.
   [[nodiscard]] bool is_log_mostly_waste() const;
   void collect_deadline(Stamp horizon, Collected* collected);
-  void collect_field_deadlines(Stamp horizon, Collected* collected);
+  // Returns whether it has looked at the last one.
+  [[nodiscard]] bool collect_field_deadlines(Stamp horizon, Collected* collected);
   void observe_older(std::string_view element, SharedCounter& counter, Stamp upto,
                      const Tell& tell);
   [[nodiscard]] Tell adding_to(FrameWriter& frame) const;

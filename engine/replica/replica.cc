@@ -209,14 +209,16 @@ void Replica::log_collected(SlotIndex index, int db, std::string_view name, Coll
   // In the log of a paged value, totals that cancel out stay, however small it is.
   const bool forgot_more =
       collected.forgot_more && !keyspace().is_cold(keyspace().hash(name), db, name);
-  if (forgot_more || (has_fields && is_gone)) return log_anew(index, db, name, unix_ms);
-  // A key that is gone keeps some tombstone until it is erased, so that a restart collects it.
-  if (is_gone && !collected.keeps_tombstones) return;
+  if (forgot_more || (has_fields && is_gone && !collected.has_more)) {
+    return log_anew(index, db, name, unix_ms);
+  }
   if (has_fields) {
     cut_frame(collected.gone_fields.finish(), [&](std::string_view frame) {
       log_->append({&frame, 1});
     });
   }
+  // A key that is gone keeps some tombstone until it is erased, so that a restart collects it.
+  if (is_gone && !collected.keeps_tombstones) return;
   if (has_fields || collected.forgot_tombstones) log_->forget(index, db, name, horizon);
 }
 

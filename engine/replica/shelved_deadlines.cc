@@ -17,6 +17,13 @@ void ShelvedDeadlines::erase(std::string_view field) {
   all_.erase(at);
 }
 
+ShelvedDeadlines::Stretch ShelvedDeadlines::next(size_t wanted) {
+  const auto first = next_ == nullptr ? all_.begin() : all_.lower_bound(*next_);
+  const auto end = std::ranges::next(first, static_cast<ptrdiff_t>(wanted), all_.end());
+  next_ = end == all_.end() ? nullptr : std::make_unique<std::string>(end->first);
+  return {first, end};
+}
+
 Digest ShelvedDeadlines::digest(const DigestHash& hash, uint64_t key, uint64_t detail) {
   if (!sum_) {
     sum_.emplace(Sum{hash, key, detail, {}});

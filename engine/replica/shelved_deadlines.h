@@ -8,7 +8,9 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
+#include <ranges>
 #include <string>
 #include <string_view>
 
@@ -25,12 +27,18 @@ class ShelvedDeadlines {
     bool lapsed = false;
   };
   using Map = std::map<std::string, Deadline, std::less<>>;
+  using Stretch = std::ranges::subrange<Map::const_iterator>;
 
   [[nodiscard]] const Map& all() const { return all_; }
   // Returns whether the field had none.
   bool put(std::string_view field, const Deadline& deadline);
   // REQUIRES: the field has one.
   void erase(std::string_view field);
+
+  // Goes round all fields in steps, so that nobody waits for a million of them: returns the next
+  // `wanted` ones, or the rest. The round is over when is_between_rounds().
+  [[nodiscard]] Stretch next(size_t wanted);
+  [[nodiscard]] bool is_between_rounds() const { return next_ == nullptr; }
 
   // The sum of hash.term(key, field, stamp, detail). The first call goes through all fields.
   // REQUIRES: the same arguments in every call.
@@ -50,6 +58,7 @@ class ShelvedDeadlines {
 
   Map all_;
   std::optional<Sum> sum_;
+  std::unique_ptr<std::string> next_;  // The field at which the round goes on.
 };
 
 }  // namespace dyno
