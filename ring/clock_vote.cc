@@ -26,12 +26,16 @@ int64_t median_ms(std::vector<Voter>& voters) {
 
 void ClockVote::count(NodeState own, std::vector<Voter> peers) {
   const bool is_alone = std::ranges::all_of(peers, is_loading);
-  const bool was_far_ahead = own_offset_ms_ > kFarAheadMs;
-  if (peers.empty() && was_far_ahead) return;
-  const bool all_vote = is_alone && (own == NodeState::kLoading || was_far_ahead);
+  if (peers.empty() && is_outvoted_) return;
+  const bool all_vote = is_alone && (own == NodeState::kLoading || is_outvoted_);
   peers.push_back({0, own});
   if (!all_vote) std::erase_if(peers, is_loading);
   own_offset_ms_ = -median_ms(peers);
+  // Several, since a node that is loading has no vote of its own.
+  const auto behind = std::ranges::count_if(
+      peers, [](const Voter& voter) { return voter.offset_ms < -kFarAheadMs; });
+  const bool is_majority = behind > 1 && 2 * behind > std::ssize(peers);
+  is_outvoted_ = own_offset_ms_ > kFarAheadMs && (is_outvoted_ || is_majority);
 }
 
 }  // namespace dyno

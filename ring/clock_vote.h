@@ -8,8 +8,9 @@
 // 1. Nodes that are still loading vote only while no other is up. Otherwise new nodes with a wrong
 //    clock could stop the writes of a working ring, and never be filled.
 // 2. Of two halves, the one with more nodes that run writes is right; else the one that is behind.
-// 3. A node that was far ahead does not become right by being left alone. It has dropped keys whose
-//    time has not come, and the others would refuse its writes.
+// 3. A node that a majority has found far ahead does not become right by being left alone. It has
+//    dropped keys whose time has not come, and the others would refuse its writes. Half of the
+//    nodes prove nothing: they may be the ones that are wrong.
 #pragma once
 
 #include <cstdint>
@@ -41,6 +42,7 @@ class ClockVote {
 
  private:
   int64_t own_offset_ms_ = 0;
+  bool is_outvoted_ = false;  // Rule 3.
 };
 
 }  // namespace dyno

@@ -57,7 +57,9 @@ void FailureDetector::handle_answer(Now now, NodeIndex node, const Heartbeat& an
   int64_t half_ms = round_trip_us / 2 / kMicrosPerMs;
   if (half_ms > ClockVote::kFenceMs) return;
   int64_t offset_ms = answer.unix_ms - (now.unix_ms - half_ms);
-  peer.offset_ms = peer.has_offset ? (peer.offset_ms * 3 + offset_ms) / 4 : offset_ms;
+  // A clock that was set, or that of a new process, has nothing to do with the earlier samples.
+  const bool is_alike = std::abs(offset_ms - peer.offset_ms) <= half_ms + ClockVote::kFenceMs;
+  peer.offset_ms = peer.has_offset && is_alike ? (peer.offset_ms * 3 + offset_ms) / 4 : offset_ms;
   peer.has_offset = true;
   peer.round_trip_us = round_trip_us;
 }

@@ -275,9 +275,17 @@ bool Steward::is_ahead(Now now) const {
 void Steward::look_at_clocks(Now now) {
   vote_.count(own_state(), detector_.voters());
   is_ahead_ = is_ahead(now);
-  // Deadlines go by the hybrid clock where that is later.
-  const int64_t lead_ms = is_ahead_ ? stamp_ms(store_.clock()) - now.unix_ms : 0;
-  is_far_ahead_ = vote_.own_offset_ms() + lead_ms > ClockVote::kFarAheadMs;
+  const std::vector<NodeIndex>& sharers = topology_.node(self_).sharers;
+  const bool is_alone = std::ranges::all_of(
+      sharers, [this](NodeIndex node) { return detector_.state_of(node) == NodeState::kDown; });
+  // Deadlines go by the hybrid clock where that is later. As in rule 3 of clock_vote.h, it does not
+  // become right when the others go.
+  const bool leads = is_ahead_ || (is_far_ahead_ && is_alone);
+  const int64_t lead_ms = leads ? std::max<int64_t>(stamp_ms(store_.clock()) - now.unix_ms, 0) : 0;
+  // Where no other node could answer instead, an early expiry is the lesser harm.
+  const bool has_stand_in = std::ranges::any_of(
+      sharers, [this](NodeIndex node) { return may_leave_dc_ || topology_.same_dc(node, self_); });
+  is_far_ahead_ = has_stand_in && vote_.own_offset_ms() + lead_ms > ClockVote::kFarAheadMs;
   if (!is_ahead_ && !vote_.is_fenced()) return;
   // Otherwise no node would drop a tombstone until the others had reached this node's time.
   if (const std::optional<Stamp> clock = latest_peer_clock(now)) frontier_.peers_are_at(*clock);
@@ -405,6 +413,11 @@ void Steward::wish(NodeState state) {
   DYNO_CHECK(state == NodeState::kNormal || state == NodeState::kLeaving ||
              state == NodeState::kStandby || state == NodeState::kWritesOnly);
   wished_ = state;
+  if (state == NodeState::kNormal && is_far_ahead_ && detector_.voters().empty()) {
+    // The operator knows better whether the others will come back.
+    vote_ = {};
+    is_far_ahead_ = false;
+  }
   make_view();
 }
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cctype>
 #include <cstdio>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -136,7 +137,10 @@ void add_commands(Server& server, std::string* page) {
 
 void add_errors(std::string* page) {
   Family errors(page, "errors_total", "counter", "Error replies, by their first word.");
-  for (const auto& [word, count] : error_counts()) {
+  const auto seen = error_counts();
+  std::map<std::string, int64_t> counts(seen.begin(), seen.end());
+  counts.try_emplace("OOM", 0);  // For its alert: a series that appears has not increased.
+  for (const auto& [word, count] : counts) {
     errors.add(label("err", word), std::to_string(count));
   }
 }

@@ -48,12 +48,18 @@ TEST_CASE("of two halves the one that writes is right, else the one that is behi
   }
 }
 
-TEST_CASE("a node that was far ahead stays so until others say otherwise") {
+TEST_CASE("a node that a majority has found far ahead stays so until others say otherwise") {
   ClockVote vote;
   vote.count(kNormal, {{-800}, {-800}});
   vote.count(kFenced, {});
   CHECK(vote.own_offset_ms() == 0);
+  vote.count(kLoading, {{-kHourMs}});
+  vote.count(kStandby, {{-kHourMs}});
+  CHECK(vote.own_offset_ms() == kHourMs);
+  vote.count(kStandby, {});
+  CHECK(vote.own_offset_ms() == 0);
   vote.count(kNormal, {{-kHourMs}, {-kHourMs}});
+  vote.count(kStandby, {{-kHourMs}});
   vote.count(kStandby, {});
   CHECK(vote.own_offset_ms() == kHourMs);
   vote.count(kStandby, {{-kHourMs, kLoading}});

@@ -119,7 +119,9 @@ TEST_CASE("peers vote on the time with their offsets, as long as they are up") {
   CHECK(example.detector.voters()[0].offset_ms == 300);
   example.pass(3000, false, -700);
   REQUIRE(example.detector.voters().size() == 1);
-  CHECK(example.detector.voters()[0].offset_ms < -ClockVote::kFenceMs);
+  CHECK(example.detector.voters()[0].offset_ms == -700);
+  example.pass(100, false, 3'600'000);
+  CHECK(example.detector.voters()[0].offset_ms == 3'600'000);
 }
 
 }  // namespace

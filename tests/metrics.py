@@ -76,6 +76,7 @@ class MetricsTest(unittest.TestCase):
             )
             for word in ("%2522", "%22", "%5C"):
                 self.assertEqual(page.one("errors_total", err=word), 1)
+            self.assertEqual(page.one("errors_total", err="OOM"), 0)
 
     def test_waits_for_the_ring_and_a_peer_that_is_away(self):
         with Ring(options=["--ring-timeout=300ms"]) as ring, ring.client(ring.nodes[0]) as client:

@@ -45,8 +45,8 @@ class ClockTest(unittest.TestCase):
             file.write(struct.pack("q", seconds))
         node.command = ["env", "CLOCK_FILE=" + path]
 
-    def ring(self, racks=3):
-        return Ring(racks=racks, place=lambda node, _: self.set_clock(node, 0))
+    def ring(self, **shape):
+        return Ring(**shape, place=lambda node, _: self.set_clock(node, 0))
 
     def test_wrong_times_do_no_harm(self):
         with self.ring() as ring:
@@ -125,6 +125,34 @@ class ClockTest(unittest.TestCase):
                 ring.kill(first)
                 self.await_states(ring, ahead, [b"DOWN", b"DOWN", b"STANDBY"])
                 self.assertTrue(its_client.call("GET", "lock").startswith(b"CLUSTERDOWN"))
+                ring.set_state(ahead, "normal")
+                its_client.must("SET", "key", 1)
+
+    def test_a_node_stays_on_standby_after_its_clock_is_corrected(self):
+        """Its own time does not go back. It can start anew once no node remembers it."""
+        with self.ring() as ring:
+            *others, ahead = ring.nodes
+            self.restart(ring, ahead, HOUR)
+            self.await_states(ring, ahead, [b"NORMAL", b"NORMAL", b"STANDBY"])
+            self.set_clock(ahead, 0)
+            ring.await_true("it follows", lambda: "clock again" in ring.log(ahead))
+            ring.pause(*others)
+            self.await_states(ring, ahead, [b"DOWN", b"DOWN", b"STANDBY"])
+            time.sleep(0.2)
+            self.assertEqual(ring.ring_info(ahead)["ring_state"], "STANDBY")
+            ring.resume(*others)
+            ring.kill(ahead)
+            for node in others:
+                self.restart(ring, node, 0)
+                for each in others:
+                    self.await_states(ring, each, [b"NORMAL", b"NORMAL", b"DOWN"])
+            ring.start(ahead)
+            ring.await_normal(ring.nodes)
+
+    def test_a_node_without_replicas_serves_reads_however_far_ahead(self):
+        with self.ring(racks=1, nodes=3) as ring:
+            self.restart(ring, ring.nodes[2], HOUR)
+            self.await_states(ring, ring.nodes[0], [b"NORMAL", b"NORMAL", b"FENCED"])
 
     def test_a_new_node_that_is_behind_does_not_stop_the_other(self):
         with self.ring(racks=2) as ring:
