@@ -130,9 +130,24 @@ void AntiEntropy::note_busy(Now now, Peer& peer, Round& round) {
   }
 }
 
-bool AntiEntropy::is_busy(const Round& round, SlotIndex slot) const {
-  const auto found = round.busy.find(slot);
-  return found != round.busy.end() && found->second != store_.digest(slot, kAllTokens, true).live;
+bool AntiEntropy::has_changed(const std::map<SlotIndex, Version>& versions, SlotIndex slot) const {
+  const auto found = versions.find(slot);
+  return found != versions.end() && found->second != store_.digest(slot, kAllTokens, true).live;
+}
+
+void AntiEntropy::look_again(Now now, Round& round, TokenRange range,
+                             std::vector<SlotIndex>* differ) {
+  if (round.look == kLooks) round.hot_until_us = now.mono_us + kHotUs;
+  Piece again{range, {}};
+  std::erase_if(*differ, [&](SlotIndex slot) {
+    if (round.look == kLooks - 1) round.watched[slot] = store_.digest(slot, kAllTokens, true).live;
+    const bool is_hot = round.look >= kLooks && now.mono_us < round.hot_until_us &&
+                        has_changed(round.watched, slot) && !has_changed(round.busy, slot);
+    if (round.look >= kLooks && !is_hot) return false;
+    again.slots.push_back(slot);
+    return true;
+  });
+  if (!again.slots.empty()) round.look_again.push_back(std::move(again));
 }
 
 // An empty node pulls from all racks of a data center at once. Each pull begins at another place,

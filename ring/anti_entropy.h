@@ -11,8 +11,9 @@
 //
 // Background pulls are gentle and visit one peer after the other. A slot counts as different only
 // if it differs at each of several looks within a second, since writes on their way make most slots
-// differ for a moment. A key that is written all the time differs at every look, and may be large.
-// So a slot that keeps changing, and was pulled before, is left to the streams for kBusyUs, or
+// differ for a moment. A key that is written often may differ at all of these, and may be large. So
+// a slot that keeps changing gets many more looks, for kHotUs: one at which nothing is on its way
+// is enough. If it still differs, and was pulled before, it is left to the streams for kBusyUs, or
 // until any link is lost. While streams lag, all that is on its way differs at every look, and
 // copying it would make them lag more. So background pulls wait then, for kBusyUs at most.
 //
@@ -95,6 +96,8 @@ class AntiEntropy {
   static constexpr size_t kPullKeys = 4096;
   static constexpr int kLooks = 5;
   static constexpr int64_t kNextLookUs = 250 * kMicrosPerMs;
+  static constexpr int64_t kHotUs = 2000 * kMicrosPerMs;
+  static constexpr int64_t kNextHotLookUs = 20 * kMicrosPerMs;
   // For the writes that the node has missed.
   static constexpr int64_t kHintsUs = 30'000 * kMicrosPerMs;
   static constexpr int64_t kBusyUs = 600'000 * kMicrosPerMs;
@@ -188,16 +191,18 @@ class AntiEntropy {
   struct Round {
     bool background = false;
     bool full = false;
-    int look = 1;  // In the background: up to kLooks.
+    int look = 1;  // In the background: up to kLooks, and more for hot slots.
+    int64_t hot_until_us = 0;
     Stamp watermark = 0;
-    std::deque<Piece> ranges;           // Their sums are to be compared.
-    std::deque<Piece> pieces;           // Their digests are to be compared.
-    std::deque<Place> differ;           // Their keys are to be listed.
-    std::deque<Place> listed;           // Their keys are to be pulled.
-    std::vector<Piece> look_again;      // In the background: what has differed so far.
-    std::map<SlotIndex, Version> busy;  // The peer's busy slots, as they were here at the start.
-    std::vector<SlotIndex> differed;    // In the background: at every look.
-    std::vector<SlotsDirty> dirty;      // Streams to notify at the end.
+    std::deque<Piece> ranges;              // Their sums are to be compared.
+    std::deque<Piece> pieces;              // Their digests are to be compared.
+    std::deque<Place> differ;              // Their keys are to be listed.
+    std::deque<Place> listed;              // Their keys are to be pulled.
+    std::vector<Piece> look_again;         // In the background: what has differed so far.
+    std::map<SlotIndex, Version> busy;     // The peer's busy slots, as they were here at the start.
+    std::map<SlotIndex, Version> watched;  // As they were here at the look before kLooks.
+    std::vector<SlotIndex> differed;       // In the background: at every look.
+    std::vector<SlotsDirty> dirty;         // Streams to notify at the end.
     std::vector<KnownNode> known;
     bool has_known = false;
     Supply supply;  // The least since it began.
@@ -240,7 +245,11 @@ class AntiEntropy {
   [[nodiscard]] static SlotDigest digest_of(Store& store, TokenRange range, bool live_only);
   void start(Now now, NodeIndex node, Peer& peer, bool background);
   void note_busy(Now now, Peer& peer, Round& round);
-  [[nodiscard]] bool is_busy(const Round& round, SlotIndex slot) const;
+  // Whether the slot is among these, and its data here has another version by now.
+  [[nodiscard]] bool has_changed(const std::map<SlotIndex, Version>& versions,
+                                 SlotIndex slot) const;
+  // Removes those that are to get another look in a background pull from the slots that differ.
+  void look_again(Now now, Round& round, TokenRange range, std::vector<SlotIndex>* differ);
   void stagger(NodeIndex node, std::deque<Piece>* pieces) const;
   [[nodiscard]] std::deque<Piece> pieces_of(NodeIndex node, const SlotSet* slots) const;
   void ask_next(Now now, NodeIndex node, Peer& peer);

@@ -28,7 +28,7 @@ void AntiEntropy::ask_next(Now now, NodeIndex node, Peer& peer) {
   ++round.look;
   for (Piece& piece : round.look_again) round.pieces.push_back(std::move(piece));
   round.look_again.clear();
-  pause(round, now.mono_us + kNextLookUs);
+  pause(round, now.mono_us + (round.look > kLooks ? kNextHotLookUs : kNextLookUs));
 }
 
 int64_t AntiEntropy::rate_from(NodeIndex node) const {
@@ -207,15 +207,12 @@ void AntiEntropy::handle_digests(Now now, NodeIndex from, uint64_t id,
   }
   std::sort(differ.begin(), differ.end());
   differ.erase(std::unique(differ.begin(), differ.end()), differ.end());
-  if (round->background && round->look < kLooks) {
-    if (!differ.empty()) round->look_again.push_back({piece.range, std::move(differ)});
-  } else {
-    round->differed.insert(round->differed.end(), differ.begin(), differ.end());
-    counts_.slots_busy +=
-        std::erase_if(differ, [&](SlotIndex slot) { return is_busy(*round, slot); });
-    counts_.slots_differed += differ.size();
-    for (SlotIndex slot : differ) round->differ.push_back({piece.range, slot, {}, 0});
-  }
+  if (round->background) look_again(now, *round, piece.range, &differ);
+  round->differed.insert(round->differed.end(), differ.begin(), differ.end());
+  counts_.slots_busy +=
+      std::erase_if(differ, [&](SlotIndex slot) { return has_changed(round->busy, slot); });
+  counts_.slots_differed += differ.size();
+  for (SlotIndex slot : differ) round->differ.push_back({piece.range, slot, {}, 0});
   if (round->questions.empty()) ask_next(now, from, peers_[from]);
 }
 

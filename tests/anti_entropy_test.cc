@@ -5,6 +5,7 @@
 
 #include <doctest/doctest.h>
 
+#include <random>
 #include <string>
 #include <string_view>
 
@@ -52,7 +53,7 @@ struct FarExample : Example {
   using Example::Example;
 
   void exchange() {
-    now.mono_us += 200 * kMicrosPerMs;
+    now.mono_us += exchange_us;
     std::string bytes = std::move(outbox.to_nodes[1]);
     outbox.to_nodes.clear();
     bytes_asked += bytes.size();
@@ -106,6 +107,7 @@ struct FarExample : Example {
   AntiEntropy answering{topology, 1, options, peer, peer_outbox};
   PeerDecoder decoder;
   Now now;
+  int64_t exchange_us = 200 * kMicrosPerMs;
   int64_t bytes_per_ms = 0;  // Of states; 0: they take no time.
   size_t exchanges = 0;
   size_t bytes_asked = 0;
@@ -284,11 +286,25 @@ TEST_CASE("A key that is written all the time is not pulled again and again") {
   SUBCASE("but when a link was lost") {
     example.machine.link_down(1);
     example.machine.link_up(example.now, 1, true);
-    CHECK(run(15, true) == 1);
+    CHECK(run(15 + AntiEntropy::kHotUs / 1'000'000, true) == 1);
   }
   SUBCASE("but from time to time") {
     CHECK(run(600, true) == 1);
   }
+}
+
+TEST_CASE("A key that is written often is not pulled if it is equal now and then") {
+  FarExample example;
+  example.machine.link_up(example.now, 1, true);
+  example.exchange_us = 10 * kMicrosPerMs;
+  std::mt19937 random(5);
+  for (Stamp stamp = 256; example.machine.counts().pulls < 20; stamp += 256) {
+    const bool is_on_its_way = random() % 5 != 0;
+    example.store.registers["hot"] = {stamp, "value"};
+    example.peer.registers["hot"] = {stamp + (is_on_its_way ? 256 : 0), "value"};
+    example.exchange();
+  }
+  CHECK(example.machine.counts().keys_pulled == 0);
 }
 
 TEST_CASE("Background pulls wait while streams lag, but not for ever") {

@@ -4,7 +4,6 @@
 
 import os
 import re
-import signal
 import tempfile
 import time
 import unittest
@@ -90,15 +89,14 @@ class MetricsTest(unittest.TestCase):
             self.assertEqual(sum(page.all("ring_request_seconds_count")), 100)
             self.assertEqual(page.all("peer_up"), [1, 1])
 
-            for other in others:
-                other.process.send_signal(signal.SIGSTOP)
+            ring.pause(*others)
             self.assertNotEqual(client.call("SET", "key", 1), b"OK")
             writes = {"op": "write", "level": "dc_quorum"}
             page = self.page_once(node, lambda p: p.one("ring_request_seconds_count", **writes) > 0)
             self.assertGreater(page.one("ring_request_seconds_sum", **writes), 0.14)
             self.assertEqual(page.one("ring_request_seconds_bucket", le="0.131072", **writes), 0)
 
-            others[0].process.send_signal(signal.SIGCONT)
+            ring.resume(others[0])
             client.must("CLIENT", "CONSISTENCY", "WRITE", "DC_ONE")
             client.must("SET", "missed", 1)
             page = self.page_once(

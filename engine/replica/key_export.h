@@ -64,7 +64,7 @@ void keep_version(Replica& replica, int db, std::string_view name);
 [[nodiscard]] std::optional<Digest> tombstones_version(Replica& replica, int db,
                                                        std::string_view name);
 
-// What tombstones_version() has to visit. The slot is locked.
+// What tombstones_version() has to visit; a counter counts as several. The slot is locked.
 [[nodiscard]] size_t tombstones_to_visit(const KeyRecord& record);
 
 // Calls visit(db, name) for each key with replicated state, live or not. The slot is locked.

@@ -29,7 +29,7 @@ constexpr size_t kSmallIndexesMax = 512;
 constexpr size_t kSmallIndexKeys = 512;
 constexpr int64_t kIndexMs = 10'000;
 
-// What a digest may visit: keys with tombstones in a slot, and tombstones and counters in a key.
+// What a digest may visit: keys with tombstones in a slot, and tombstones_to_visit() of a key.
 constexpr size_t kDeadKeysMax = 50'000;
 constexpr size_t kDeadElementsMax = 1'000'000;
 
