@@ -132,6 +132,12 @@ class CounterMap {
   // Called when the changes are done: packs the counters.
   void pack();
 
+  // For collection (key_collect.cc): by this stamp some replica had observed each increment that
+  // the key's deadline hides. 0: not yet; kObserving: this round sees to it.
+  static constexpr Stamp kObserving = UINT64_MAX;
+  [[nodiscard]] Stamp expiry_observed() const { return expiry_observed_; }
+  void set_expiry_observed(Stamp stamp) { expiry_observed_ = stamp; }
+
   // A digest of the stamps of all bases that are not older than `floor`, the same for all keys. The
   // first call goes through all counters, and so does one with another floor unless all bases are
   // older; after that, every change updates the digest. Packs the counters.
@@ -190,6 +196,7 @@ class CounterMap {
   std::unique_ptr<std::set<std::string, std::less<>>> unspent_;
   // Where the round continues among the packed counters; 0: at the beginning; 2^32: past them.
   uint64_t next_ = 0;
+  Stamp expiry_observed_ = 0;
   bool is_calm_ = false;
 };
 

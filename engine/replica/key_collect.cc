@@ -27,6 +27,11 @@ Fact removal_after(std::string_view field, const KeyRecord::FieldDeadline& deadl
   return {.kind = FactKind::kFieldGone, .stamp = stamp, .element = field};
 }
 
+// The stamp below which a key's expiry is made final.
+Stamp expiry_stamp(const KeyRecord& record) {
+  return make_stamp(record.deadline_ms, 0, 1);
+}
+
 // How many things of a key's elements collection may drop.
 size_t collectable_count(const KeyRecord& record) {
   return record.litter_count() + (record.sketch == nullptr ? 0 : record.sketch->recent.size());
@@ -65,12 +70,13 @@ bool KeyState::collect_counters(Stamp horizon, Stamp now, const Tell& tell) {
     return !record.is_live && record.latest <= horizon && counter.type() != record.type &&
            counter.has_unobserved({});
   };
+  const bool observes = record.counters->expiry_observed() == CounterMap::kObserving;
   std::vector<std::string> names;
   const bool is_all = record.counters->visit_next(
       kCollectedAtOnce, [&](std::string_view name, const SharedCounter& counter) {
         const SharedCounter::Cut cut = this->cut(KeyRecord::bare_element(name), counter);
-        const bool is_due =
-            counter.is_settling() || is_forsaken(counter) || !counter.has_unobserved({cut.base, 0});
+        const bool is_due = observes || counter.is_settling() || is_forsaken(counter) ||
+                            !counter.has_unobserved({cut.base, 0});
         if (is_due) names.emplace_back(name);
         // A removal that increments have followed is in no digest of live data. Like any tombstone,
         // it must be compared until all replicas have it, and only keys that wait are.
@@ -80,6 +86,9 @@ bool KeyState::collect_counters(Stamp horizon, Stamp now, const Tell& tell) {
     SharedCounter& counter = *record.counters->find(name);
     std::string_view element = KeyRecord::bare_element(name);
     if (is_forsaken(counter)) observe_older(element, counter, UINT64_MAX, tell);
+    if (observes && counter.has_unobserved({})) {
+      observe_older(element, counter, expiry_stamp(record), tell);
+    }
     const SharedCounter::Cut cut = this->cut(element, counter);
     if (!counter.collect({cut.base, 0}, horizon, now)) continue;
     // Only the base is left: an ordinary element, or nothing.
@@ -90,6 +99,7 @@ bool KeyState::collect_counters(Stamp horizon, Stamp now, const Tell& tell) {
     record.counters->erase(name);
     ++record.collected_counters;
   }
+  if (observes && is_all) record.counters->set_expiry_observed(HybridClock::furthest_ahead(now));
   if (record.counters->empty()) record.counters.reset();
   return is_all;
 }
@@ -135,7 +145,7 @@ void KeyState::for_each_to_observe(
 }
 
 void KeyState::settle_expiry(const Tell& tell) {
-  const Stamp upto = make_stamp(record_->deadline_ms, 0, 1);
+  const Stamp upto = expiry_stamp(*record_);
   tell({.kind = FactKind::kClear, .stamp = upto});
   for_each_to_observe([&](std::string_view element, SharedCounter& counter) {
     observe_older(element, counter, upto, tell);
@@ -157,12 +167,23 @@ void KeyState::settle_field_expiry(std::string_view field, const Tell& tell) {
 }
 
 // Drops the deadline, and what it hid, once no extension can be on its way.
+//
+// Many counters are first observed in the steps of a round. Replicas share that work, since each
+// passes over what another has observed. So the deadline stays until all have heard from all: a
+// replica would show again what it has not heard of.
 void KeyState::collect_deadline(Stamp horizon, Collected* collected) {
   const KeyRecord& record = *record_;
-  if (!record.lapsed || first_stamp_of(record.deadline_ms) > horizon ||
-      record.deadline_stamp > horizon) {
-    return;
+  const bool is_due = record.lapsed && first_stamp_of(record.deadline_ms) <= horizon &&
+                      record.deadline_stamp <= horizon;
+  if (CounterMap* counters = record.counters.get()) {
+    if (is_due && counters->expiry_observed() > horizon) return;
+    if (is_due && counters->expiry_observed() == 0 && counters->size() > kCollectedAtOnce) {
+      if (counters->is_between_rounds()) counters->set_expiry_observed(CounterMap::kObserving);
+      return;
+    }
+    counters->set_expiry_observed(0);
   }
+  if (!is_due) return;
   if (record.counters != nullptr) {
     settle_expiry(adding_to(collected->told));
   } else {
