@@ -135,8 +135,8 @@ bool AntiEntropy::has_changed(const std::map<SlotIndex, Version>& versions, Slot
   return found != versions.end() && found->second != store_.digest(slot, kAllTokens, true).live;
 }
 
-void AntiEntropy::look_again(Now now, Round& round, TokenRange range,
-                             std::vector<SlotIndex>* differ) {
+void AntiEntropy::keep_for_next_look(Now now, Round& round, TokenRange range,
+                                     std::vector<SlotIndex>* differ) {
   if (round.look == kLooks) round.hot_until_us = now.mono_us + kHotUs;
   Piece again{range, {}};
   std::erase_if(*differ, [&](SlotIndex slot) {

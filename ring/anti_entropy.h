@@ -248,8 +248,8 @@ class AntiEntropy {
   // Whether the slot is among these, and its data here has another version by now.
   [[nodiscard]] bool has_changed(const std::map<SlotIndex, Version>& versions,
                                  SlotIndex slot) const;
-  // Removes those that are to get another look in a background pull from the slots that differ.
-  void look_again(Now now, Round& round, TokenRange range, std::vector<SlotIndex>* differ);
+  // Takes the slots that a background pull is to look at again out of those that differ.
+  void keep_for_next_look(Now now, Round& round, TokenRange range, std::vector<SlotIndex>* differ);
   void stagger(NodeIndex node, std::deque<Piece>* pieces) const;
   [[nodiscard]] std::deque<Piece> pieces_of(NodeIndex node, const SlotSet* slots) const;
   void ask_next(Now now, NodeIndex node, Peer& peer);

@@ -207,7 +207,7 @@ void AntiEntropy::handle_digests(Now now, NodeIndex from, uint64_t id,
   }
   std::sort(differ.begin(), differ.end());
   differ.erase(std::unique(differ.begin(), differ.end()), differ.end());
-  if (round->background) look_again(now, *round, piece.range, &differ);
+  if (round->background) keep_for_next_look(now, *round, piece.range, &differ);
   round->differed.insert(round->differed.end(), differ.begin(), differ.end());
   counts_.slots_busy +=
       std::erase_if(differ, [&](SlotIndex slot) { return has_changed(round->busy, slot); });

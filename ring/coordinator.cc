@@ -35,7 +35,7 @@ Coordinator::Coordinator(const Topology& topology, NodeIndex self,
       comparisons_(topology.nodes().size(), {CompareWindow(options.slow_state_bytes)}),
       unawaited_pulls_(topology.nodes().size()),
       awaited_(topology.nodes().size()) {
-  for (uint8_t level = 0; level <= static_cast<uint8_t>(Level::kDcEachSafeQuorum); ++level) {
+  for (uint8_t level = 0; level < kLevelCount; ++level) {
     quorums_.emplace_back(topology, static_cast<Level>(level), topology.node(self).dc_index);
   }
   auto view = std::make_shared<View>();

@@ -27,6 +27,7 @@ ring_sources = files(
   'request.cc',
   'reservations.cc',
   'steward.cc',
+  'steward_clocks.cc',
   'steward_messages.cc',
   'stream_receiver.cc',
   'stream_sender.cc',

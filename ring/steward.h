@@ -136,6 +136,7 @@ class Steward {
   [[nodiscard]] bool others_write() const;
   // No replica would accept this node's writes: its clock was ahead, and stamps never go back.
   [[nodiscard]] bool is_ahead(Now now) const;
+  [[nodiscard]] bool are_sharers_down() const;
   void look_at_clocks(Now now);
   // A stamp that no awaited peer has drawn for a write; none while one of them is away.
   [[nodiscard]] std::optional<Stamp> latest_peer_clock(Now now) const;

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Rings on machines whose clocks are set while the nodes run."""
+"""Rings on machines whose clocks are wrong from the start, or are set while the nodes run."""
 
 import os
 import struct
@@ -148,6 +148,20 @@ class ClockTest(unittest.TestCase):
                     self.await_states(ring, each, [b"NORMAL", b"NORMAL", b"DOWN"])
             ring.start(ahead)
             ring.await_normal(ring.nodes)
+
+    def test_an_operator_ends_the_standby_of_a_node_whose_replicas_are_away(self):
+        with self.ring(racks=2, nodes=2) as ring:
+            ahead = ring.nodes[0]
+            self.restart(ring, ahead, HOUR)
+            self.await_states(ring, ahead, [b"STANDBY"] + [b"NORMAL"] * 3)
+            self.set_clock(ahead, 0)
+            ring.await_true("it follows", lambda: "clock again" in ring.log(ahead))
+            for node in ring.nodes[2:]:
+                ring.kill(node)
+            self.await_states(ring, ahead, [b"STANDBY", b"NORMAL", b"DOWN", b"DOWN"])
+            ring.set_state(ahead, "normal")
+            time.sleep(0.3)
+            self.assertEqual(ring.ring_info(ahead)["ring_state"], "NORMAL")
 
     def test_a_node_without_replicas_serves_reads_however_far_ahead(self):
         with self.ring(racks=1, nodes=3) as ring:

@@ -20,8 +20,8 @@ namespace dyno {
 namespace {
 
 bool has_only_older_deadlines(const KeyRecord& record, Stamp floor) {
-  bool are_older = true;
   if (record.field_deadlines == nullptr) return true;
+  bool are_older = true;
   record.field_deadlines->for_each([&](uint64_t, uint64_t stamp) { are_older &= stamp < floor; });
   return are_older;
 }

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Collection within one large key goes in steps, between which nothing expired may show again.
+#include <doctest/doctest.h>
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tests/replica_node.h"
+
+namespace dyno {
+namespace {
+
+TEST_CASE("the expired fields of a large hash go in steps") {
+  constexpr int kFields = 10'000;
+  ReplicaNode node(1);
+  std::string write = "HSET h ";
+  SUBCASE("values") {}
+  SUBCASE("counters") {
+    write = "HINCRBY h ";
+  }
+  for (int i = 0; i < kFields; ++i) {
+    node(write + std::to_string(i) + " 1");
+    node("HPEXPIRE h 5 FIELDS 1 " + std::to_string(i));
+  }
+  node.client.now_ms += 1000;
+  for (int i = 0; i < kFields; ++i) node("HDEL h " + std::to_string(i));
+  const Replica::Counts& counts = node.replica.counts();
+  REQUIRE(counts.element_tombstones == kFields);
+  const SlotIndex slot = node.client.keyspace().hash("h").slot();
+  const auto collect = [&] {
+    return node.replica.collect(slot, first_stamp_of(node.client.now_ms), node.client.now_ms);
+  };
+  CHECK(collect());
+  CHECK(counts.element_tombstones > kFields / 2);
+  for (int round = 0; round < 4; ++round) {
+    node.client.now_ms += 1000;
+    for (int steps = 0; collect(); ++steps) REQUIRE(steps < 10);
+  }
+  CHECK(counts.records == 0);
+}
+
+TEST_CASE("the expiry of many counters is made final in steps, and none shows meanwhile") {
+  constexpr int kMembers = 10'000;
+  ReplicaNode first(1);
+  ReplicaNode second(2);
+  first("ZADD z 5 0");
+  for (int i = 0; i < kMembers; ++i) first("ZINCRBY z 1 " + std::to_string(i));
+  first("PEXPIRE z 500");
+  const SlotIndex slot = first.client.keyspace().hash("z").slot();
+  // Returns the number of facts.
+  const auto pass_on = [](ReplicaNode& from, ReplicaNode& to) {
+    size_t facts = 0;
+    for (const ReplicaNode::Written& each : std::exchange(from.written, {})) {
+      std::vector<Delta> deltas;
+      REQUIRE(read_frame(each.frame, &deltas).empty());
+      facts += deltas[0].facts.size();
+      REQUIRE(to.receive(each.frame).refused.empty());
+    }
+    return facts;
+  };
+  (void)pass_on(first, second);
+  SUBCASE("by both") {}
+  SUBCASE("by one") {
+    second.slots.clear();
+  }
+  size_t told = 0;
+  for (int step = 0; step < 30; ++step) {
+    second.client.now_ms = first.client.now_ms += 1000;
+    for (auto [node, other] : {std::pair(&first, &second), std::pair(&second, &first)}) {
+      REQUIRE((*node)("PERSIST z") == ":0\r\n");
+      if (node->slots.empty()) continue;
+      (void)node->replica.collect(slot, first_stamp_of(node->client.now_ms - 1),
+                                  node->client.now_ms);
+      const size_t facts = pass_on(*node, *other);
+      CHECK(facts < kMembers / 2);
+      told += facts;
+      REQUIRE((*other)("ZCARD z") == ":0\r\n");
+    }
+  }
+  CHECK(told >= kMembers);
+  CHECK(told < kMembers + 10);
+  CHECK(first.replica.counts().records == 0);
+  second("ZINCRBY z 1 0");
+  (void)pass_on(second, first);
+  CHECK(first.describe() == second.describe());
+}
+
+TEST_CASE("an expiry stays in force while a replica lacks what others have observed") {
+  ReplicaNode first(1);
+  ReplicaNode second(2);
+  ReplicaNode third(3);
+  for (int i = 0; i < 10'000; ++i) first("ZINCRBY z 1 " + std::to_string(i));
+  first("PEXPIRE z 500");
+  second.pull(first);
+  third.pull(first);
+  first.written.clear();
+  for (ReplicaNode* node : {&first, &second, &third}) {
+    node->client.now_ms += 1000;
+    REQUIRE((*node)("PERSIST z") == ":0\r\n");
+  }
+  const SlotIndex slot = first.client.keyspace().hash("z").slot();
+  const Stamp horizon = first_stamp_of(first.client.now_ms - 1);
+  (void)first.replica.collect(slot, horizon, first.client.now_ms);
+  REQUIRE(!first.written.empty());
+  for (const auto& each : first.written) REQUIRE(second.receive(each.frame).refused.empty());
+  for (int step = 0; step < 10; ++step) second.collect(horizon);
+  for (const auto& each : second.written) REQUIRE(third.receive(each.frame).refused.empty());
+  CHECK(third("ZCARD z") == ":0\r\n");
+}
+
+}  // namespace
+}  // namespace dyno
