@@ -192,13 +192,14 @@ void KeyState::end_old_deadlines() {
   auto is_old = [&](std::string_view, const KeyRecord::FieldDeadline& deadline) {
     return deadline.stamp < floor;
   };
-  drop_shelved_deadlines(record_->shelved_deadlines->all(), is_old);
+  const ShelvedDeadlines::Map& all = record_->shelved_deadlines->all();
+  drop_shelved_deadlines({all.begin(), all.end()}, is_old);
 }
 
 void KeyState::drop_shelved_deadlines(ShelvedDeadlines::Stretch among, const IsGone& is_gone) {
   std::vector<std::string> fields;
-  for (const auto& [field, deadline] : among) {
-    if (is_gone(field, deadline)) fields.push_back(field);
+  for (auto at = among.first; at != among.end; ++at) {
+    if (is_gone(at->first, at->second)) fields.push_back(at->first);
   }
   for (const std::string& field : fields) drop_shelved_deadline(field);
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/replica/shelved_deadlines.h"
 
+#include <iterator>
+
 namespace dyno {
 
 bool ShelvedDeadlines::put(std::string_view field, const Deadline& deadline) {

@@ -10,7 +10,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <ranges>
 #include <string>
 #include <string_view>
 
@@ -27,7 +26,11 @@ class ShelvedDeadlines {
     bool lapsed = false;
   };
   using Map = std::map<std::string, Deadline, std::less<>>;
-  using Stretch = std::ranges::subrange<Map::const_iterator>;
+  // Not std::ranges::subrange, which clang 14 cannot compile with this library.
+  struct Stretch {
+    Map::const_iterator first;
+    Map::const_iterator end;
+  };
 
   [[nodiscard]] const Map& all() const { return all_; }
   // Returns whether the field had none.
