@@ -57,21 +57,22 @@ class MetricsTest(unittest.TestCase):
         return page
 
     def test_commands_and_errors(self):
-        with Ring(racks=1) as ring, ring.client(ring.nodes[0]) as client:
+        options = ["--client-enable-debug-command=yes"]
+        with Ring(racks=1, options=options) as ring, ring.client(ring.nodes[0]) as client:
             client.pipeline([["SET", "k", "v"], ["INCR", "k"], ["INCR", "n"], ["INCR"]])
-            spin = "local t = os.clock() while os.clock() - t < 0.02 do end"
-            client.must("EVAL", spin, 0)
+            client.must("DEBUG", "SLEEP", "0.02")
             for word in ("%22", '"', "\\"):
                 client.call("EVAL_RO", "return {err = ARGV[1] .. ' no'}", 0, word)
             page = Page(ring.nodes[0])
             counts = ("commands_total", "commands_failed_total", "commands_rejected_total")
             self.assertEqual([page.one(name, cmd="incr") for name in counts], [2, 1, 1])
-            self.assertEqual(page.one("command_seconds_bucket", cmd="eval", le="0.016777216"), 0)
-            self.assertEqual(page.one("command_seconds_bucket", cmd="eval", le="+Inf"), 1)
-            took = page.one("command_seconds_sum", cmd="eval")
+            slept = {"cmd": "debug|sleep"}
+            self.assertEqual(page.one("command_seconds_bucket", **slept, le="0.016777216"), 0)
+            self.assertEqual(page.one("command_seconds_bucket", **slept, le="+Inf"), 1)
+            took = page.one("command_seconds_sum", **slept)
             bounds = [2**power / 1e9 for power in range(10, 31, 2)] + [float("inf")]
             self.assertEqual(
-                page.all("command_seconds_bucket", cmd="eval"), [took < each for each in bounds]
+                page.all("command_seconds_bucket", **slept), [took < each for each in bounds]
             )
             for word in ("%2522", "%22", "%5C"):
                 self.assertEqual(page.one("errors_total", err=word), 1)
