@@ -122,8 +122,7 @@ std::string Lane::handle_accepted(Now now, LinkId id, AcceptedLink& link,
       return handle_reset(link, message.body);
     case MessageKind::kForward: {
       Forward forward;
-      good = read_body(message.body, &forward) &&
-             forward.level <= static_cast<uint8_t>(Level::kDcEachSafeQuorum);
+      good = read_body(message.body, &forward) && forward.level < kLevelCount;
       if (good) coordinator_.handle_forward(now, id, message.id, forward);
       return good ? "" : bad();
     }

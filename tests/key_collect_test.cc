@@ -41,6 +41,49 @@ TEST_CASE("the expired fields of a large hash go in steps") {
   CHECK(counts.records == 0);
 }
 
+// Adds so many members to a set and removes them again.
+void leave_tombstones(ReplicaNode& node, const std::string& key, int count) {
+  for (int first = 0; first < count; first += 1000) {
+    std::string rest = " " + key;
+    for (int i = first; i < first + 1000; ++i) rest += " " + std::to_string(i);
+    node("SADD" + rest);
+    node("SREM" + rest);
+  }
+}
+
+TEST_CASE("the removed members of a large set go in steps") {
+  constexpr int kMembers = 100'000;
+  ReplicaNode node(1);
+  node("SADD s stays");
+  leave_tombstones(node, "s", kMembers);
+  const Replica::Counts& counts = node.replica.counts();
+  REQUIRE(counts.element_tombstones == kMembers);
+  const SlotIndex slot = node.client.keyspace().hash("s").slot();
+  node.client.now_ms += 1000;
+  const Stamp horizon = first_stamp_of(node.client.now_ms);
+  node("SREM s stays");
+  CHECK(node.replica.collect(slot, horizon, node.client.now_ms));
+  CHECK(counts.element_tombstones > kMembers / 2);
+  for (int steps = 0; node.replica.collect(slot, horizon, node.client.now_ms); ++steps) {
+    REQUIRE(steps < 10);
+  }
+  CHECK(counts.element_tombstones == 1);
+}
+
+TEST_CASE("the round of a slot ends although those of its keys began at different times") {
+  ReplicaNode node(1);
+  const SlotIndex slot = node.client.keyspace().hash("{t}").slot();
+  const Stamp horizon = first_stamp_of(node.client.now_ms);
+  const auto collect = [&] { return node.replica.collect(slot, horizon, node.client.now_ms); };
+  for (const std::string key : {"{t}a", "{t}b"}) {
+    node("SADD " + key + " stays");
+    leave_tombstones(node, key, 70'000);
+    REQUIRE(collect());
+  }
+  for (int steps = 0; collect(); ++steps) REQUIRE(steps < 10);
+  CHECK(node.replica.counts().element_tombstones == 140'000);
+}
+
 TEST_CASE("the expiry of many counters is made final in steps, and none shows meanwhile") {
   constexpr int kMembers = 10'000;
   ReplicaNode first(1);

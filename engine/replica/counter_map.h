@@ -24,6 +24,7 @@
 #include <string>
 #include <string_view>
 
+#include "engine/replica/map_round.h"
 #include "engine/replica/shared_counter.h"
 #include "engine/replica/slot_digest.h"
 #include "engine/table.h"
@@ -97,7 +98,7 @@ class CounterMap {
   // round.
   template <class Visit>
   bool visit_next(uint32_t wanted, Visit&& visit) {
-    if (next_ == 0) is_calm_ = true;
+    if (is_between_rounds()) is_calm_ = true;
     uint32_t visited = 0;
     auto look_at = [&](std::string_view name, const SharedCounter& counter) {
       ++visited;
@@ -111,19 +112,15 @@ class CounterMap {
     }
     if (objects_ != nullptr) {
       for (const auto& [name, counter] : objects_->open) look_at(name, counter);
-      auto at = objects_->large.lower_bound(objects_->next);
-      for (; at != objects_->large.end() && wanted > 0; ++at, --wanted) {
-        look_at(at->first, at->second);
-      }
-      objects_->next = at == objects_->large.end() ? "" : at->first;
-      if (!objects_->next.empty()) return false;
+      const auto look_at_large = [&](auto at) { look_at(at->first, at->second); };
+      if (!objects_->round.visit_next(objects_->large, wanted, look_at_large)) return false;
     }
     next_ = 0;
     return true;
   }
   [[nodiscard]] bool is_between_rounds() const { return next_ == 0; }
   // True if no counter was due in the last round, and none was found or added since it began.
-  [[nodiscard]] bool is_calm() const { return next_ == 0 && is_calm_; }
+  [[nodiscard]] bool is_calm() const { return is_between_rounds() && is_calm_; }
   // Calls change(name, counter) for all counters, unpacking one at a time: a million objects would
   // take hundreds of megabytes. change() must not use the map.
   // Without `with_spent`, it may leave out those that are spent.
@@ -147,9 +144,9 @@ class CounterMap {
   using Objects = std::map<std::string, SharedCounter, std::less<>>;
 
   struct Unpacked {
-    Objects open;      // Unpacked since the last pack().
-    Objects large;     // Those with too many actors to pack.
-    std::string next;  // Where the round continues in `large`.
+    Objects open;    // Unpacked since the last pack().
+    Objects large;   // Those with too many actors to pack.
+    MapRound round;  // Through `large`.
   };
 
   // The digest over all counters that are not open.

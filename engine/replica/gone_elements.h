@@ -13,6 +13,7 @@
 #include <string_view>
 #include <utility>
 
+#include "engine/replica/map_round.h"
 #include "engine/replica/slot_digest.h"
 #include "engine/replica/stamp.h"
 
@@ -50,12 +51,14 @@ class GoneElements {
     stamps_.erase(at);
     return true;
   }
-  // Erases the elements that were removed at `stamp` or before. Returns their number.
-  size_t erase_until(const DigestHash& hash, Stamp stamp) {
-    return std::erase_if(stamps_, [&](const auto& each) {
-      if (each.second > stamp) return false;
-      digest_ -= term(hash, each);
-      return true;
+  // Erases the elements that were removed at `stamp` or before. If there are more than `wanted`, it
+  // only looks at the next so many of a round. Returns true at the end of the round.
+  bool erase_until(const DigestHash& hash, Stamp stamp, size_t wanted) {
+    if (wanted >= size()) round_ = {};
+    return round_.visit_next(stamps_, wanted, [&](auto at) {
+      if (at->second > stamp) return;
+      digest_ -= term(hash, *at);
+      stamps_.erase(at);
     });
   }
 
@@ -68,6 +71,7 @@ class GoneElements {
 
   Stamps stamps_;
   Digest digest_;
+  MapRound round_;
 };
 
 }  // namespace dyno

@@ -19,6 +19,9 @@ namespace {
 
 // Counters and deadlines of fields go in steps: a key may have a million, which would take seconds.
 constexpr uint32_t kCollectedAtOnce = 3000;
+// Removed elements cost far less. A step takes a share of them, so that it keeps up with any queue.
+constexpr size_t kGoneAtOnceMin = 30'000;
+constexpr size_t kGoneShare = 32;
 
 // The removal of a field, just later than anything that its deadline may hide.
 Fact removal_after(std::string_view field, const KeyRecord::FieldDeadline& deadline) {
@@ -35,6 +38,10 @@ Stamp expiry_stamp(const KeyRecord& record) {
 // How many things of a key's elements collection may drop.
 size_t collectable_count(const KeyRecord& record) {
   return record.litter_count() + (record.sketch == nullptr ? 0 : record.sketch->recent.size());
+}
+
+bool is_in_round(const auto& part) {
+  return part != nullptr && !part->is_between_rounds();
 }
 
 bool is_small(KeyRecord& record) {
@@ -194,28 +201,31 @@ void KeyState::collect_deadline(Stamp horizon, Collected* collected) {
 
 bool KeyState::collect_field_deadlines(Stamp horizon, Collected* collected) {
   if (record_->shelved_deadlines == nullptr) return true;
-  const ShelvedDeadlines::Stretch step = record_->shelved_deadlines->next(kCollectedAtOnce);
-  const bool is_last = record_->shelved_deadlines->is_between_rounds();
-  drop_shelved_deadlines(step, [&](std::string_view field,
-                                   const ShelvedDeadlines::Deadline& deadline) {
-    if (deadline.stamp > horizon) return false;
-    if (deadline.lapsed && first_stamp_of(deadline.at_ms) > horizon) return false;
+  std::vector<std::string> fields;
+  const auto visit = [&](std::string_view field, const KeyRecord::FieldDeadline& deadline) {
+    if (deadline.stamp > horizon) return;
+    if (deadline.lapsed && first_stamp_of(deadline.at_ms) > horizon) return;
     const SharedCounter* counter = deadline.lapsed ? record_->counter(Type::kHash, field) : nullptr;
     if (counter != nullptr && counter->base().stamp <= deadline.stamp) {
       settle_field_expiry(field, adding_to(collected->told));
     } else if (deadline.at_ms >= 0) {
       collected->gone_fields.add(record_->db, name_, removal_after(field, deadline));
     }
-    return true;
-  });
-  return is_last;
+    fields.emplace_back(field);
+  };
+  const bool is_all = record_->shelved_deadlines->visit_next(kCollectedAtOnce, visit);
+  for (const std::string& field : fields) drop_shelved_deadline(field);
+  return is_all;
 }
 
-void KeyState::forget_gone(Stamp horizon) {
-  KeyRecord& record = *record_;
-  if (record.gone == nullptr) return;
-  count_tombstones(-static_cast<int64_t>(record.gone->erase_until(replica_.hash(), horizon)));
-  if (record.gone->empty()) record.gone.reset();
+bool KeyState::forget_gone(Stamp horizon, size_t wanted) {
+  if (record_->gone == nullptr) return true;
+  GoneElements& gone = *record_->gone;
+  const auto before = std::ssize(gone);
+  const bool is_all = gone.erase_until(replica_.hash(), horizon, wanted);
+  count_tombstones(std::ssize(gone) - before);
+  if (gone.empty()) record_->gone.reset();
+  return is_all;
 }
 
 void KeyState::collect_sketch(Stamp horizon) {
@@ -245,10 +255,14 @@ void KeyState::collect(Stamp horizon, Stamp early, Stamp now, Collected* collect
   KeyRecord& record = *record_;
   const size_t count_before = collectable_count(record);
   early = std::max(early, horizon);
-  forget_gone(early);
+  // One round after the other, since side by side they might never end together: through the
+  // removed elements, the deadlines of fields, and the counters.
+  const bool is_at_counters = is_in_round(record.counters);
+  if (!is_at_counters && !is_in_round(record.shelved_deadlines)) {
+    collected->has_more = !forget_gone(early, std::max(kGoneAtOnceMin, count_before / kGoneShare));
+  }
   collect_deadline(horizon, collected);
-  // One round after the other: side by side they might never end together.
-  if (record.counters == nullptr || record.counters->is_between_rounds()) {
+  if (!is_at_counters && !collected->has_more) {
     collected->has_more = !collect_field_deadlines(horizon, collected);
   }
   if (record.counters != nullptr && !collected->has_more) {

@@ -2,7 +2,6 @@
 #include "engine/replica/key_merge.h"
 
 #include <algorithm>
-#include <array>
 #include <bit>
 
 #include "engine/replica/replica_sketch.h"

@@ -189,17 +189,9 @@ void KeyState::end_old_deadlines() {
   const Stamp floor = this->floor();
   if (record_->deadline_stamp != 0 && record_->deadline_stamp < floor) set_deadline(0, -1);
   if (record_->shelved_deadlines == nullptr) return;
-  auto is_old = [&](std::string_view, const KeyRecord::FieldDeadline& deadline) {
-    return deadline.stamp < floor;
-  };
-  const ShelvedDeadlines::Map& all = record_->shelved_deadlines->all();
-  drop_shelved_deadlines({all.begin(), all.end()}, is_old);
-}
-
-void KeyState::drop_shelved_deadlines(ShelvedDeadlines::Stretch among, const IsGone& is_gone) {
   std::vector<std::string> fields;
-  for (auto at = among.first; at != among.end; ++at) {
-    if (is_gone(at->first, at->second)) fields.push_back(at->first);
+  for (const auto& [field, deadline] : record_->shelved_deadlines->all()) {
+    if (deadline.stamp < floor) fields.push_back(field);
   }
   for (const std::string& field : fields) drop_shelved_deadline(field);
 }
@@ -262,7 +254,7 @@ void KeyState::set_clear(Stamp stamp) {
   record.clear = stamp;
   add_all_counter_terms(1);
   end_old_deadlines();
-  forget_gone(stamp - 1);
+  (void)forget_gone(stamp - 1, SIZE_MAX);
   await_collection();
 }
 

@@ -212,17 +212,14 @@ class KeyState {
   void add_counter_terms(std::string_view element, const SharedCounter& counter, int sign);
   // `items`: how many of them are list items.
   void count_tombstones(int64_t change, int64_t items = 0);
-  using IsGone = std::function<bool(std::string_view field, const KeyRecord::FieldDeadline&)>;
-  void drop_shelved_deadlines(ShelvedDeadlines::Stretch among, const IsGone& is_gone);
-  void forget_gone(Stamp horizon);
-  void collect_list(Stamp horizon);
-  // Returns false if it has not looked at all of them.
+  // These three take one step of a round, and return whether it was the last.
+  [[nodiscard]] bool forget_gone(Stamp horizon, size_t wanted);
+  [[nodiscard]] bool collect_field_deadlines(Stamp horizon, Collected* collected);
   [[nodiscard]] bool collect_counters(Stamp horizon, Stamp now, const Tell& tell);
+  void collect_list(Stamp horizon);
   // Whether the log has more counters that are gone than the key has elements and tombstones.
   [[nodiscard]] bool is_log_mostly_waste() const;
   void collect_deadline(Stamp horizon, Collected* collected);
-  // Returns whether it has looked at the last one.
-  [[nodiscard]] bool collect_field_deadlines(Stamp horizon, Collected* collected);
   void observe_older(std::string_view element, SharedCounter& counter, Stamp upto,
                      const Tell& tell);
   [[nodiscard]] Tell adding_to(FrameWriter& frame) const;

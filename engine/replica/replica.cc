@@ -148,12 +148,16 @@ bool Replica::collect(SlotIndex index, Stamp horizon, int64_t unix_ms) {
   slot.unvisited -= count;
   bool has_more = false;
   for (uint64_t key_hash : visited) {
-    has_more |= collect_key(index, key_hash, horizon, now, unix_ms).has_more;
+    if (!collect_key(index, key_hash, horizon, now, unix_ms).has_more) continue;
+    // It stays in this round. The others wait for the next, or large keys might never end together.
+    std::swap(awaiting[slot.unvisited++], awaiting.back());
+    has_more = true;
   }
+  if (has_more) return true;
   // A new horizon is worth a whole round even if no key goes: a counter needs two visits.
   if (horizon == slot.round_horizon && awaiting.size() >= total) slot.unvisited = 0;
   if (slot.unvisited == 0) slot.round_horizon = horizon;
-  return has_more || slot.unvisited != 0;
+  return slot.unvisited != 0;
 }
 
 bool Replica::collect_loaded(SlotIndex index, int db, std::string_view name, Stamp horizon,
@@ -189,7 +193,7 @@ Replica::KeyCollected Replica::collect_key(SlotIndex index, uint64_t key_hash, S
       !collected.told.empty() || !collected.gone_fields.empty() || collected.forgot_more;
   if (!collected.told.empty()) tell(name, collected.told, unix_ms);
   if (log_ != nullptr) log_collected(index, key->db, name, collected, early, unix_ms);
-  return {collected.has_more, has_written};
+  return {collected.has_more && collected.waits, has_written};
 }
 
 void Replica::tell(std::string_view name, FrameWriter& told, int64_t unix_ms) {

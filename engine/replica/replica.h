@@ -254,7 +254,7 @@ class Replica {
   void release(uint64_t word);
   [[nodiscard]] Stamp early_horizon(int64_t share, Stamp horizon, int64_t unix_ms) const;
   struct KeyCollected {
-    bool has_more = false;  // It has left work that is due.
+    bool has_more = false;  // It has left work that is due, and is the last of `awaiting`.
     bool has_written = false;
   };
   // The slot is locked.

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/replica/shelved_deadlines.h"
 
-#include <iterator>
-
 namespace dyno {
 
 bool ShelvedDeadlines::put(std::string_view field, const Deadline& deadline) {
@@ -17,13 +15,6 @@ void ShelvedDeadlines::erase(std::string_view field) {
   const auto at = all_.find(field);
   if (sum_) sum_->digest -= sum_->term(*at);
   all_.erase(at);
-}
-
-ShelvedDeadlines::Stretch ShelvedDeadlines::next(size_t wanted) {
-  const auto first = next_ == nullptr ? all_.begin() : all_.lower_bound(*next_);
-  const auto end = std::ranges::next(first, static_cast<ptrdiff_t>(wanted), all_.end());
-  next_ = end == all_.end() ? nullptr : std::make_unique<std::string>(end->first);
-  return {first, end};
 }
 
 Digest ShelvedDeadlines::digest(const DigestHash& hash, uint64_t key, uint64_t detail) {

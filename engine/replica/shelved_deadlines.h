@@ -8,11 +8,11 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "engine/replica/map_round.h"
 #include "engine/replica/slot_digest.h"
 
 namespace dyno {
@@ -26,11 +26,6 @@ class ShelvedDeadlines {
     bool lapsed = false;
   };
   using Map = std::map<std::string, Deadline, std::less<>>;
-  // Not std::ranges::subrange, which clang 14 cannot compile with this library.
-  struct Stretch {
-    Map::const_iterator first;
-    Map::const_iterator end;
-  };
 
   [[nodiscard]] const Map& all() const { return all_; }
   // Returns whether the field had none.
@@ -38,10 +33,12 @@ class ShelvedDeadlines {
   // REQUIRES: the field has one.
   void erase(std::string_view field);
 
-  // Goes round all fields in steps, so that nobody waits for a million of them: returns the next
-  // `wanted` ones, or the rest. The round is over when is_between_rounds().
-  [[nodiscard]] Stretch next(size_t wanted);
-  [[nodiscard]] bool is_between_rounds() const { return next_ == nullptr; }
+  // Calls visit(field, deadline) for the next `wanted` fields of a round. Returns true at its end.
+  template <class Visit>
+  bool visit_next(size_t wanted, Visit&& visit) {
+    return round_.visit_next(all_, wanted, [&](auto at) { visit(at->first, at->second); });
+  }
+  [[nodiscard]] bool is_between_rounds() const { return round_.is_between_rounds(); }
 
   // The sum of hash.term(key, field, stamp, detail). The first call goes through all fields.
   // REQUIRES: the same arguments in every call.
@@ -61,7 +58,7 @@ class ShelvedDeadlines {
 
   Map all_;
   std::optional<Sum> sum_;
-  std::unique_ptr<std::string> next_;  // The field at which the round goes on.
+  MapRound round_;
 };
 
 }  // namespace dyno

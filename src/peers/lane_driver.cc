@@ -449,7 +449,8 @@ void LaneDriver::act(Outbox& box) {
   if (box.is_urgent && !box.runs.empty()) (void)flush_links();
   for (uint64_t run : box.withdrawn) runs_.withdraw(run);
   runs_.queue(box.runs);
-  for (Outbox::Answer& answer : box.answers) gate_.answer(answer);
+  const int64_t now_us = box.answers.empty() ? 0 : monotonic_us();
+  for (Outbox::Answer& answer : box.answers) gate_.answer(answer, now_us);
   for (const Outbox::Refusal& refusal : box.refusals) log_refusal(refusal);
   for (const Outbox::Publication& each : box.publications) {
     auto kind = each.sharded ? ChannelKind::kShardChannel : ChannelKind::kChannel;

@@ -453,11 +453,11 @@ void RingGate::send(uint64_t id, Asked asked) {
   lane_.begin(now, std::move(request));
 }
 
-void RingGate::answer(Outbox::Answer& answer) {
+void RingGate::answer(Outbox::Answer& answer, int64_t now_us) {
   Waiting* waiting = waiting_.find(answer.request);
   if (waiting == nullptr) return;
   if (waiting->since_us != kNever) {
-    const auto waited_us = static_cast<uint64_t>(monotonic_us() - waiting->since_us);
+    const auto waited_us = static_cast<uint64_t>(now_us - waiting->since_us);
     request_times_.add(waiting->write, waiting->level, waited_us, waiting->owed.size());
   }
   if (answer.writer != kNoNode) {

@@ -66,7 +66,7 @@ class RingGate {
   // Starts the requests that this turn has grouped.
   void begin_groups();
   // Handles the lane's answer to a request that was started here.
-  void answer(Outbox::Answer& answer);
+  void answer(Outbox::Answer& answer, int64_t now_us);
   // Whether the blocking command that a client waits in would still run here: the node's state or
   // the ring's level may have changed since it began.
   [[nodiscard]] bool may_wait_here(const Client& client) const;
