@@ -73,6 +73,13 @@ void Bootstrap::unreachable(NodeIndex node) {
   found->second.unreachable = true;
 }
 
+// Complete nodes do not wait so: in a circle of links that work one way, none would serve.
+void Bootstrap::called(Now now, NodeIndex node) {
+  auto found = peers_.find(node);
+  if (found == peers_.end() || (began_complete_ && !is_short_)) return;
+  found->second.calls_until_us = now.mono_us + kGraceUs;
+}
+
 void Bootstrap::pulled(NodeIndex node, Supply supply) {
   auto found = peers_.find(node);
   if (found == peers_.end()) return;
@@ -129,7 +136,9 @@ bool Bootstrap::lacks(Now now) const {
   for (const auto& [node, peer] : peers_) {
     const bool may_come =
         peer.there || (!peer.unreachable && now.mono_us - peer.silent_us < patience_us);
-    const bool is_awaited = is_to_pull(peer) && may_come;
+    const bool calls = !peer.there && now.mono_us < peer.calls_until_us;
+    const bool is_awaited =
+        (is_to_pull(peer) && may_come) || (calls && (peer.is_owing() || peer.is_undecided()));
     if (is_awaited && peer.near) return true;
     awaits_far |= is_awaited;
     if (peer.near && peer.given == Share::kComplete) near.push_back(node);

@@ -8,7 +8,8 @@
 // write that a quorum has acknowledged may survive at only one of them. A donor that falls silent
 // may just be slow: the node waits for kPatienceUs, or for kLongPatienceUs unless other donors have
 // filled all its keys, since it would otherwise serve without the data. It does not wait for an
-// unreachable donor.
+// unreachable donor, unless that shows on a link of its own that it serves: it would count this
+// node for its quorums, and send requests here.
 //
 // A write that the former process acknowledged may still be on its way to the donors, and its
 // origin counts that acknowledgement until it learns of the restart (coordinator.h). So no pull
@@ -81,6 +82,8 @@ class Bootstrap {
   void heard(NodeIndex node, Report report);
   // The peer could not be reached.
   void unreachable(NodeIndex node);
+  // A complete peer that serves has sent a heartbeat, whether or not this node reaches it.
+  void called(Now now, NodeIndex node);
   void pulled(NodeIndex node, Supply supply);
   // The node has dropped its data: it stops serving until it is filled again, however long no donor
   // is up. Every serving peer is then a donor; after a while, those that cannot fill it suffice.
@@ -124,7 +127,8 @@ class Bootstrap {
     // Whether it is there.
     bool there = false;
     bool unreachable = false;
-    int64_t silent_us = -1;  // Since when it is away; -1: it is up.
+    int64_t silent_us = -1;      // Since when it is away; -1: it is up.
+    int64_t calls_until_us = 0;  // So long it counts as serving, after called().
 
     // What it has said.
     bool has_data = false;  // As in greeted().

@@ -78,9 +78,13 @@ void FailureDetector::handle_timeout(Now now) {
   for (Peer& peer : peers_) {
     if (late_us > kLateUs) {
       peer.heard_us += late_us;
+      peer.asked_us += late_us;
       peer.linkless_since_us += late_us;
     }
-    if (peer.state == NodeState::kDown) continue;
+    if (peer.state == NodeState::kDown) {
+      peer.asked_us = now.mono_us;
+      continue;
+    }
     int64_t silence_us = now.mono_us - peer.heard_us;
     bool silent = silence_us > std::max(kSilenceLeastUs, kIntervals * peer.interval_us);
     bool cut = !peer.linked && now.mono_us - peer.linkless_since_us > kLinklessUs;

@@ -31,6 +31,8 @@ class FailureDetector {
   static constexpr int64_t kLinklessUs = 300 * kMicrosPerMs;
   static constexpr int64_t kIntervals = 6;  // Usual intervals of silence before a peer is down.
   static constexpr int64_t kOffsetWarnMs = 100;
+  // How long a peer that answers may take to send a heartbeat of its own.
+  static constexpr int64_t kReachUs = 5000 * kMicrosPerMs;
 
   FailureDetector(const Topology& topology, NodeIndex self);
 
@@ -43,12 +45,18 @@ class FailureDetector {
   void handle_answer(Now now, NodeIndex node, const Heartbeat& answer);
   // The peer has answered anything else on this node's link of lane 0.
   void heard(Now now, NodeIndex node);
+  // The peer has sent a heartbeat, on its own link.
+  void asked(Now now, NodeIndex node) { peers_[node].asked_us = now.mono_us; }
 
   // Marks peers as down that have been silent for too long.
   void handle_timeout(Now now);
   [[nodiscard]] int64_t next_timeout() const { return next_look_us_; }
 
   [[nodiscard]] NodeState state_of(NodeIndex node) const { return peers_[node].state; }
+  // The peer is up, but its own link to this node is not: its writes do not arrive.
+  [[nodiscard]] bool cannot_reach(NodeIndex node) const {
+    return looked_us_ - peers_[node].asked_us > kReachUs;
+  }
   [[nodiscard]] int64_t clock_offset_ms(NodeIndex node) const { return peers_[node].offset_ms; }
   [[nodiscard]] int64_t least_round_trip_us(NodeIndex node) const {
     return peers_[node].round_trips.least_us();
@@ -68,6 +76,7 @@ class FailureDetector {
     bool linked = false;
     int64_t linkless_since_us = 0;
     int64_t heard_us = 0;
+    int64_t asked_us = 0;  // Or when it was last seen down, if that is later.
     int64_t sent_us = 0;
     int64_t interval_us = kHeartbeatUs;  // The usual time between answers.
     uint64_t number = 0;

@@ -32,7 +32,6 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
       watermarks_(options.lanes),
       book_(topology, self, {incarnation, options.claim.draw}, options.claim),
       told_(topology.nodes().size()),
-      reach_by_us_(topology.nodes().size(), kNever),
       contradicts_(topology.nodes().size()) {
   processes_[self] = {incarnation, options.claim.draw};
   make_view();
@@ -51,7 +50,6 @@ void Steward::begin(Stamp known, Stamp horizon, Stamp born) {
 void Steward::link_up(Now now, NodeIndex node, uint64_t features) {
   ++links_;
   contradicts_[node] = false;
-  if ((features & kTellsAddresses) != 0) reach_by_us_[node] = now.mono_us + kReachUs;
   detector_.link_up(now, node);
   anti_entropy_.allow(node, may_pull_from(node));
   anti_entropy_.link_up(now, node, (features & kSumsRanges) != 0);
@@ -61,7 +59,6 @@ void Steward::link_up(Now now, NodeIndex node, uint64_t features) {
 
 void Steward::link_down(Now now, NodeIndex node) {
   --links_;
-  reach_by_us_[node] = kNever;
   detector_.link_down(now, node);
   anti_entropy_.link_down(node);
   completes_[node] = 0;
@@ -160,7 +157,6 @@ void Steward::handle_timeout(Now now) {
     // Watermarks advance with time even when nothing is written.
     (void)store_.observe(first_stamp_of(now.unix_ms));
     look_at_clocks(now);
-    looked_us_ = now.mono_us;
     look_at_absent(now);
     look_at_place(now);
     look_at_list(now);
@@ -328,7 +324,7 @@ bool Steward::is_lagging() const {
   return std::ranges::any_of(topology_.node(self_).sharers, [this](NodeIndex node) {
     // A watermark of 0 is that of a stream which has only just begun.
     const Stamp watermark = frontier_.watermark_of(node);
-    return View::may_write(state_of(node)) && watermark != 0 &&
+    return View::may_write(state_of(node)) && !detector_.cannot_reach(node) && watermark != 0 &&
            stamp_ms(watermark) + kLagMs < stamp_ms(store_.clock());
   });
 }
@@ -455,7 +451,7 @@ void Steward::make_view() {
     seen.state = node == self_ ? own_state() : state_of(node);
     seen.incarnation = processes_[node].incarnation;
     seen.draw = processes_[node].draw;
-    seen.cannot_reach = reach_by_us_[node] < looked_us_;
+    seen.cannot_reach = detector_.cannot_reach(node);
     seen.lacks_dcs = lacks_dcs_[node];
     seen.is_awaited = is_awaited(node);
     seen.is_given_up = absence_.is_given_up(node);

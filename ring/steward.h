@@ -44,8 +44,6 @@ class Steward {
  public:
   // How long a process waits for another one to give up its place, before it gives up itself.
   static constexpr int64_t kRefusedUs = 10'000 * kMicrosPerMs;
-  // How long a node may take to reach this one, once this one has reached it.
-  static constexpr int64_t kReachUs = 5000 * kMicrosPerMs;
   // How long a new process looks for nodes that accept its list, once others have refused it.
   static constexpr int64_t kOutvotedUs = 3000 * kMicrosPerMs;
 
@@ -119,7 +117,7 @@ class Steward {
   // Messages: steward_messages.cc.
   [[nodiscard]] bool is_in_future(Now now, Stamp horizon) const;
   [[nodiscard]] Handled take_heartbeat(Now now, NodeIndex from, const PeerMessage& message);
-  [[nodiscard]] Handled take_addresses(NodeIndex from, const PeerMessage& message);
+  [[nodiscard]] Handled take_addresses(const PeerMessage& message);
   void answer_heartbeat(Now now, NodeIndex from, uint64_t id, Heartbeat heartbeat,
                         std::string* out);
   void tell_addresses(NodeIndex to, std::string* out);
@@ -143,7 +141,7 @@ class Steward {
   // Drops the data of a stale node; false until that is done.
   [[nodiscard]] bool drop_if_stale(Now now);
   [[nodiscard]] bool may_drop(Now now);
-  // The writes of a peer that is up arrive seconds late.
+  // The writes of a peer that is up arrive, but seconds late.
   [[nodiscard]] bool is_lagging() const;
   void demand_pulls(Now now);
   // Some node of the last data center was heard from.
@@ -192,9 +190,6 @@ class Steward {
   bool is_far_ahead_ = false;           // Of the ring, by either of its clocks (clock_vote.h).
   AddressBook book_;
   std::vector<uint64_t> told_;  // By node: the version of the book that it knows; 0: none.
-  // By node: until when it must report that it has reached this one; kNever: nothing is due.
-  std::vector<int64_t> reach_by_us_;
-  int64_t looked_us_ = 0;
   SharedView view_;
   NodeState wished_ = NodeState::kNormal;
   int links_ = 0;  // How many own links of lane 0 are up.

@@ -63,7 +63,7 @@ Handled Steward::take_heartbeat(Now now, NodeIndex from, const PeerMessage& mess
   return Handled::kDone;
 }
 
-Handled Steward::take_addresses(NodeIndex from, const PeerMessage& message) {
+Handled Steward::take_addresses(const PeerMessage& message) {
   Addresses addresses;
   if (!read_body(message.body, &addresses) || addresses.nodes.size() > kNodesMax) {
     return Handled::kBroken;
@@ -74,10 +74,8 @@ Handled Steward::take_addresses(NodeIndex from, const PeerMessage& message) {
     if (!is_good) return Handled::kBroken;
     // The peer's list may be longer.
     if (each.node >= topology_.nodes().size()) continue;
-    const ProcessId process{each.incarnation, each.draw};
-    if (each.node == self_ && process == processes_[self_]) reach_by_us_[from] = kNever;
     book_.told({each.node,
-                process,
+                {each.incarnation, each.draw},
                 {std::string(each.host), each.port},
                 {std::string(each.listens_host), each.listens_port}});
   }
@@ -98,7 +96,7 @@ Handled Steward::handle_answer(Now now, NodeIndex from, const PeerMessage& messa
       return Handled::kDone;
     }
     case MessageKind::kAddresses:
-      return take_addresses(from, message);
+      return take_addresses(message);
     case MessageKind::kRangesAnswer:
     case MessageKind::kDigestsAnswer: {
       DigestsAnswer answer;
@@ -168,6 +166,9 @@ Handled Steward::handle_question(Now now, LinkId link, NodeIndex from, const Pee
       Heartbeat heartbeat;
       if (!read_body(message.body, &heartbeat)) return Handled::kBroken;
       absence_.heard(now, from);
+      detector_.asked(now, from);
+      const bool serves = static_cast<NodeState>(heartbeat.state) > NodeState::kLoading;
+      if (serves && heartbeat.complete != 0) bootstrap_.called(now, from);
       if (!is_in_future(now, heartbeat.horizon)) {
         completeness_.heard_horizon(from, heartbeat.horizon);
       }

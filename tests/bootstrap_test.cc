@@ -379,6 +379,40 @@ TEST_CASE("A donor that stays silent is given up, one that is gone at once") {
   CHECK(gone.is_filled());
 }
 
+TEST_CASE("An empty node waits for a peer that serves and calls, but cannot be reached") {
+  Example example;
+  Bootstrap machine(example.topology, 0);
+  example.pass(machine, 1);
+  SUBCASE("alone") {}
+  SUBCASE("although another has filled it") {
+    machine.heard(2, kServingPeer);
+    machine.pulled(2, kAll);
+  }
+  SUBCASE("although it has begun to serve") {
+    example.pass(machine, Bootstrap::kGraceUs);
+    REQUIRE(machine.is_filled());
+  }
+  for (int i = 0; i < 30; ++i) {
+    machine.unreachable(1);
+    machine.called(example.now, 1);
+    example.pass(machine, Bootstrap::kGraceUs / 2);
+    CHECK(!machine.is_filled());
+  }
+  example.pass(machine, Bootstrap::kGraceUs);
+  CHECK(machine.is_filled());
+}
+
+TEST_CASE("A node that has its data does not wait for a peer that cannot be reached") {
+  Example example;
+  Bootstrap machine(example.topology, 0);
+  machine.begin_with_data(true);
+  for (int i = 0; i < 3; ++i) {
+    machine.called(example.now, 1);
+    example.pass(machine, Bootstrap::kGraceUs / 2);
+  }
+  CHECK(machine.is_filled());
+}
+
 TEST_CASE("A node that is kept out waits until somebody who listens has the data") {
   Example example;
   Bootstrap machine(example.topology, 0);

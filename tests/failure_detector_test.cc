@@ -46,6 +46,22 @@ struct Example {
   }
 };
 
+TEST_CASE("a pause of either side does not make a peer one that cannot reach this node") {
+  Example example;
+  example.link();
+  example.pass(200, true);
+  SUBCASE("of the peer") {
+    example.pass(10'000, false);
+  }
+  SUBCASE("of this node") {
+    example.now.mono_us += 10'000 * kMicrosPerMs;
+  }
+  example.pass(200, true);
+  CHECK_FALSE(example.detector.cannot_reach(1));
+  example.pass(FailureDetector::kReachUs / kMicrosPerMs, true);
+  CHECK(example.detector.cannot_reach(1));
+}
+
 TEST_CASE("a peer is there as long as it answers") {
   Example example;
   CHECK(example.detector.state_of(1) == NodeState::kDown);

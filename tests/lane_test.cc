@@ -271,33 +271,47 @@ TEST_CASE("what one node has let in, all let in") {
   CHECK(greet(ring, claim(hello, 5, "new", &bytes)) == "welcome");
 }
 
-TEST_CASE("a node notices when another one does not reach it") {
+TEST_CASE("a node notices when another one does not reach it, and repair brings its writes") {
+  SmallRing ring;
+  auto cannot_reach = [&](NodeIndex node) {
+    return ring.stewards[0]->view()->nodes[node].cannot_reach;
+  };
+  ring.pass(3000);
+  ring.bar(1, 0);
+  REQUIRE(ring.ask(1, "k=new", Level::kDcOne).starts_with("0"));
+  ring.pass(FailureDetector::kReachUs / kMicrosPerMs - 200);
+  CHECK_FALSE(cannot_reach(1));
+  ring.pass(400);
+  CHECK(cannot_reach(1));
+  CHECK_FALSE(cannot_reach(2));
+  ring.pass(25'000);
+  CHECK(ring.stores[0]->registers["k"].value == "new");
+  SUBCASE("until it does") {
+    ring.join(0, 1);
+  }
+  SUBCASE("until it is down") {
+    ring.bar(0, 1);
+  }
+  ring.pass(5000);
+  CHECK_FALSE(cannot_reach(1));
+}
+
+TEST_CASE("an empty node does not serve while a replica that it cannot reach sends heartbeats") {
   SmallRing ring;
   Leases leases(ring.topology, 0, 0);
-  StewardOptions options;
-  options.claim.draw = 5;
-  Steward steward(ring.topology, 0, 1, options, *ring.stores[0], leases);
-  auto cannot_reach = [&](int64_t after_us) {
-    steward.handle_timeout({after_us, 0});
-    return steward.view()->nodes[1].cannot_reach;
-  };
-  steward.link_up({}, 1, kTellsAddresses);
-  CHECK_FALSE(cannot_reach(Steward::kReachUs));
-  CHECK(cannot_reach(Steward::kReachUs * 2));
-  for (uint64_t draw : {4, 5}) {
-    // Of another process, then of this one.
-    std::string body;
-    BodyWriter writer(&body);
-    Addresses addresses{{{0, 1, draw, "h", 1, "h", 1}}};
-    writer(addresses);
-    PeerMessage message{MessageKind::kAddresses, kSkip, 0, body};
-    CHECK(steward.handle_answer({}, 1, message) == Handled::kDone);
-    CHECK(cannot_reach(Steward::kReachUs * 3) == (draw == 4));
+  Steward steward(ring.topology, 0, 1, StewardOptions{}, *ring.stores[0], leases);
+  Heartbeat heartbeat;
+  heartbeat.state = static_cast<uint8_t>(NodeState::kNormal);
+  heartbeat.complete = 1;
+  std::string body;
+  BodyWriter writer(&body);
+  writer(heartbeat);
+  const PeerMessage message{MessageKind::kHeartbeat, 0, 0, body};
+  for (Now now; now.mono_us < 3 * Bootstrap::kGraceUs; now.mono_us += Bootstrap::kGraceUs / 4) {
+    REQUIRE(steward.handle_question(now, 1, 1, message) == Handled::kDone);
+    steward.handle_timeout(now);
+    CHECK(steward.own_state() == NodeState::kLoading);
   }
-  // One of an older version says nothing of it.
-  steward.link_up({}, 2, 0);
-  (void)cannot_reach(Steward::kReachUs * 4);
-  CHECK_FALSE(steward.view()->nodes[2].cannot_reach);
 }
 
 TEST_CASE("a node that fills its memory says so, whatever it is to be") {

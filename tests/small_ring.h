@@ -255,13 +255,15 @@ class SmallRing {
     }
     settle();
   }
+  // Closes the link that `from` has dialed, and refuses new ones.
+  void bar(NodeIndex from, NodeIndex to) {
+    lanes[from]->link_closed(now, to);
+    lanes[to]->accepted_closed(link_of(from, to));
+    cut_.insert({from, to});
+  }
   void cut(NodeIndex a, NodeIndex b) {
-    lanes[a]->link_closed(now, b);
-    lanes[b]->link_closed(now, a);
-    lanes[a]->accepted_closed(link_of(b, a));
-    lanes[b]->accepted_closed(link_of(a, b));
-    cut_.insert({a, b});
-    cut_.insert({b, a});
+    bar(a, b);
+    bar(b, a);
   }
   void join(NodeIndex a, NodeIndex b) {
     cut_.erase({a, b});
