@@ -317,11 +317,13 @@ bool Server::expire(uint32_t begin_slot, uint32_t end_slot, int64_t now_ms, int6
 void Server::note_other_memory(int64_t bytes, int64_t now_ms) {
   other_memory_bytes_.store(bytes, std::memory_order_relaxed);
   const bool is_reading = storage_ != nullptr && !storage_->warm_up().is_done();
-  // Without a disk nothing takes much for a moment.
+  // Without a disk only bulk changes take much for a moment.
   const int64_t usual_bytes = storage_ == nullptr ? INT64_MAX : limits_.maxmemory_bytes / 4;
-  lasting_memory_.look(
-      now_ms,
-      {.bytes = bytes, .usual_bytes = usual_bytes, .surges = is_reading || folding_bytes() != 0});
+  const int64_t bulk_changes = replica() == nullptr ? 0 : replica()->counts().bulk_changes.load();
+  lasting_memory_.look(now_ms, {.bytes = bytes,
+                                .usual_bytes = usual_bytes,
+                                .surges = is_reading || folding_bytes() != 0,
+                                .bulk_changes = bulk_changes});
 }
 
 void Server::tick(int64_t now_ms) {

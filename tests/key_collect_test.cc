@@ -130,6 +130,24 @@ TEST_CASE("the expiry of many counters is made final in steps, and none shows me
   CHECK(first.describe() == second.describe());
 }
 
+TEST_CASE("a write after the expiry of many counters shows none of them between its frames") {
+  ReplicaNode first(1);
+  ReplicaNode second(2);
+  const std::string padding(200, 'x');
+  for (int i = 0; i < 15'000; ++i) first("ZINCRBY z 1 " + std::to_string(i) + padding);
+  first("PEXPIRE z 500");
+  for (const auto& each : std::exchange(first.written, {})) (void)second.receive(each.frame);
+  second.client.now_ms = first.client.now_ms += 1000;
+  first("ZINCRBY z 1 new");
+  REQUIRE(first.written.size() > 2);
+  for (const auto& each : first.written) {
+    CHECK(second("ZCARD z") == ":0\r\n");
+    REQUIRE(second.receive(each.frame).refused.empty());
+  }
+  CHECK(second("ZCARD z") == ":1\r\n");
+  CHECK(first.replica.counts().bulk_changes > 0);
+}
+
 TEST_CASE("an expiry stays in force while a replica lacks what others have observed") {
   ReplicaNode first(1);
   ReplicaNode second(2);

@@ -26,6 +26,14 @@ TEST_CASE_FIXTURE(Process, "more than is usual counts when it has lasted, less a
   CHECK(after(1, {.bytes = 40, .usual_bytes = 25}) == 40);
 }
 
+TEST_CASE_FIXTURE(Process, "after a bulk change even a usual size counts only when it has lasted") {
+  CHECK(after(10, {.bytes = 10, .usual_bytes = 100}) == 10);
+  CHECK(after(4, {.bytes = 90, .usual_bytes = 100, .bulk_changes = 1}) == 10);
+  CHECK(after(2, {.bytes = 90, .usual_bytes = 100, .bulk_changes = 2}) == 90);
+  CHECK(after(5, {.bytes = 10, .usual_bytes = 100, .bulk_changes = 2}) == 10);
+  CHECK(after(1, {.bytes = 95, .usual_bytes = 100, .bulk_changes = 2}) == 95);
+}
+
 TEST_CASE_FIXTURE(Process, "nothing is added during a surge, however long it takes") {
   CHECK(after(1, {.bytes = 10, .usual_bytes = 25}) == 10);
   CHECK(after(20, {.bytes = 90, .usual_bytes = 25, .surges = true}) == 10);

@@ -75,6 +75,35 @@ TEST_CASE("a write of another replica reads only the pages that it changes") {
   pair.check_equal();
 }
 
+TEST_CASE("pages of a list that another replica trims away are not read") {
+  Pair pair;
+  CHECK(pair.pages_for("LTRIM list 101 -102") == 2);
+  (void)pair.pages_for("LINSERT list BEFORE 500 inserted");
+  CHECK(pair.pages_for("LTRIM list -10 -1") == 1);
+  pair.check_equal();
+}
+
+TEST_CASE("a paged value is not read only to expire") {
+  Pair pair;
+  ++pair.here.client.now_ms;
+  for (const std::string key : {"hash", "set", "zset", "list"}) pair.here("PEXPIRE " + key + " 50");
+  SUBCASE("when the deadline arrives late") {}
+  SUBCASE("when a write arrives after it") {
+    pair.tell();
+    pair.here("SADD set in-time");
+    pair.here("RPUSH list in-time");
+  }
+  REQUIRE(pair.cold.page_out().empty());
+  const uint64_t before = pair.cold.pager.figures().read;
+  pair.there.client.now_ms = pair.here.client.now_ms += 100;
+  pair.tell();
+  CHECK(pair.cold.pager.figures().read == before);
+  for (ReplicaNode* node : {&pair.here, &pair.there}) {
+    CHECK((*node)("DEL hash set zset list") == ":0\r\n");
+  }
+  pair.check_equal();
+}
+
 TEST_CASE("increments that a removal had not seen survive in a paged value, which is not read") {
   for (const char* removal : {"DEL hash", "FLUSHALL"}) {
     CAPTURE(std::string(removal));

@@ -25,6 +25,7 @@ constexpr size_t kOpenMax = 1024;
 // of which a frame may have many.
 void KeyMerge::merge_counters() {
   if (counter_facts_.empty()) return;
+  replica_.counts().note_counters(counter_facts_.size());
   auto counter_of = [](const CounterFact& each) {
     return std::tuple(each.type, each.fact->element);
   };

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/replica/gone_items.h"
 
+#include <algorithm>
 #include <memory>
 
 namespace dyno {
@@ -72,6 +73,24 @@ uint32_t add_gone_items(const DigestHash& hash, ListRecord& list, const ItemId& 
   (void)list.dead.insert(first, count);
   if (gone != nullptr) gone->digest += items_of(hash, first, count, gone->floor);
   return count - static_cast<uint32_t>(known);
+}
+
+std::vector<ItemIds::Range> removed_ranges(const ItemIds& ids, std::span<const Fact> facts) {
+  std::vector<ItemIds::Range> ranges;
+  for (const Fact& fact : facts) {
+    if (fact.kind != FactKind::kItemGone) continue;
+    ids.for_each_range(fact.item, fact.count, [&](ItemIds::Range each) { ranges.push_back(each); });
+  }
+  if (ranges.size() < 2) return ranges;
+  std::ranges::sort(ranges, {}, &ItemIds::Range::position);
+  auto last = ranges.begin();
+  for (const ItemIds::Range each : ranges) {
+    if (each.position > last->position + last->count) *++last = each;
+    last->count = std::max(last->count, each.position + each.count - last->position);
+  }
+  ranges.erase(last + 1, ranges.end());
+  std::ranges::reverse(ranges);
+  return ranges;
 }
 
 }  // namespace dyno

@@ -6,6 +6,8 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
+#include <vector>
 
 #include "engine/replica/key_record.h"
 #include "engine/replica/slot_digest.h"
@@ -19,5 +21,10 @@ namespace dyno {
 // many of them are new.
 uint32_t add_gone_items(const DigestHash& hash, ListRecord& list, const ItemId& first,
                         uint32_t count);
+
+// Where the items lie that these facts remove, the last first. Neighbours are joined, so that the
+// pages of a long stretch can go unread even if each item has a fact of its own.
+[[nodiscard]] std::vector<ItemIds::Range> removed_ranges(const ItemIds& ids,
+                                                         std::span<const Fact> facts);
 
 }  // namespace dyno

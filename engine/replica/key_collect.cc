@@ -144,6 +144,7 @@ void KeyState::for_each_to_observe(
     const std::function<void(std::string_view, SharedCounter&)>& observe) {
   constexpr size_t kRepeatedMax = 16;
   if (record_->counters == nullptr) return;
+  replica_.counts().note_counters(record_->counters->size());
   const bool repeats = record_->counters->size() <= kRepeatedMax && record_->latest > flushed_;
   const auto visit = [&](std::string_view name, SharedCounter& counter) {
     if (repeats || counter.has_unobserved({})) observe(KeyRecord::bare_element(name), counter);
@@ -153,10 +154,12 @@ void KeyState::for_each_to_observe(
 
 void KeyState::settle_expiry(const Tell& tell) {
   const Stamp upto = expiry_stamp(*record_);
-  tell({.kind = FactKind::kClear, .stamp = upto});
   for_each_to_observe([&](std::string_view element, SharedCounter& counter) {
     observe_older(element, counter, upto, tell);
   });
+  // Last, since it ends the deadline: the facts may take several frames, and a replica would show
+  // the counters of those that have not arrived.
+  tell({.kind = FactKind::kClear, .stamp = upto});
   set_clear(upto);
 }
 

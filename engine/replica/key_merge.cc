@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <bit>
 
+#include "engine/replica/gone_items.h"
 #include "engine/replica/replica_sketch.h"
 #include "engine/replica/type_claims.h"
 #include "engine/stats.h"
@@ -319,14 +320,19 @@ void KeyMerge::put_item(const Fact& fact) {
   changed_ = true;
 }
 
-void KeyMerge::erase_items(const Fact& fact) {
-  if (fact.item.stamp < floor()) return;
-  state_->make_list().ids.for_each_range(fact.item, fact.count, [&](ItemIds::Range here) {
+bool KeyMerge::removes_items(const Fact& fact) {
+  return fact.kind == FactKind::kItemGone && fact.item.stamp >= floor();
+}
+
+void KeyMerge::erase_items(const std::vector<Fact>& facts) {
+  for (const ItemIds::Range here : removed_ranges(state_->make_list().ids, facts)) {
     List(key()).erase(here.position, here.count);
     state_.drop_items(here.position, here.count, 0);
     changed_ = true;
-  });
-  state_.bury_items(fact.item, fact.count, fact.stamp);
+  }
+  for (const Fact& fact : facts) {
+    if (removes_items(fact)) state_.bury_items(fact.item, fact.count, fact.stamp);
+  }
 }
 
 // --- Facts --------------------------------------------------------------------------------------
@@ -359,9 +365,12 @@ void KeyMerge::apply(const std::vector<Fact>& facts) {
   for (const Fact& fact : facts) {
     if (fact.kind == FactKind::kFieldDeadline && replaces_due_deadline(fact)) apply(fact);
   }
+  bool has_removals = false;
   for (const Fact& fact : facts) {
     if (fact.kind != FactKind::kDeadline) apply(fact);
+    has_removals |= removes_items(fact);
   }
+  if (has_removals) erase_items(facts);
   raise_registers();
   merge_counters();
 }
@@ -374,6 +383,7 @@ void KeyMerge::apply(const Fact& fact) {
     case FactKind::kClear:
     case FactKind::kType:
     case FactKind::kOtherType:
+    case FactKind::kItemGone:
       return;
     case FactKind::kDeadline:
       return set_deadline(fact);
@@ -403,8 +413,6 @@ void KeyMerge::apply(const Fact& fact) {
       return erase_element(fact, Type::kZSet);
     case FactKind::kItem:
       return put_item(fact);
-    case FactKind::kItemGone:
-      return erase_items(fact);
     case FactKind::kFlush:
       break;
   }

@@ -93,7 +93,8 @@ class KeyMerge {
   [[nodiscard]] bool wins(const Fact& fact, Stamp old, Stamp gone, bool larger_bytes);
 
   void put_item(const Fact& fact);
-  void erase_items(const Fact& fact);
+  [[nodiscard]] bool removes_items(const Fact& fact);
+  void erase_items(const std::vector<Fact>& facts);
 
   struct CounterFact {
     Type type;

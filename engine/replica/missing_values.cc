@@ -8,6 +8,7 @@
 #include "engine/blocking.h"
 #include "engine/cold_keys.h"
 #include "engine/paging/pager.h"
+#include "engine/replica/gone_items.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/key_state.h"
 
@@ -43,9 +44,17 @@ bool ask(Replica& replica, int db, std::string_view name, MergeOutcome* outcome)
 bool replaces(Replica& replica, const Delta& delta, int64_t now_ms) {
   SlotIndex slot = replica.keyspace().hash(delta.key).slot();
   const KeyState state(replica, slot, delta.db, delta.key);
-  if (state.expiry_floor(now_ms) != 0) return false;
+  const KeyRecord& record = state.record();
+  // An expiry only hides increments, element by element.
+  const auto hides_all = [&](Stamp floor) { return !record.counters && record.latest < floor; };
+  if (const Stamp floor = state.expiry_floor(now_ms); floor != 0) return hides_all(floor);
   return std::any_of(delta.facts.begin(), delta.facts.end(), [&](const Fact& fact) {
-    return fact.kind == FactKind::kClear && fact.stamp > state.record().latest;
+    if (fact.stamp <= record.latest) return false;
+    // A deadline takes effect after the other facts, which may need the value.
+    const bool is_past = fact.kind == FactKind::kDeadline && delta.facts.size() == 1 &&
+                         fact.number >= 0 && fact.number <= now_ms;
+    if (!is_past) return fact.kind == FactKind::kClear;
+    return fact.stamp < first_stamp_of(fact.number) && hides_all(first_stamp_of(fact.number));
   });
 }
 
@@ -55,7 +64,8 @@ bool may_expire(const KeyState& state, std::string_view field) {
   return state.record().field_deadlines != nullptr || (shelved != nullptr && shelved->at_ms >= 0);
 }
 
-// Adds what merging the fact looks at. A fact that may raise the key's floor needs everything.
+// Adds what merging the fact looks at, except for removed items. A fact that may raise the key's
+// floor needs everything.
 void add_fact(const KeyState& state, const Fact& fact, int64_t now_ms, Reach* reach) {
   const KeyRecord& record = state.record();
   auto add_element = [&](Type type) {
@@ -90,13 +100,10 @@ void add_fact(const KeyState& state, const Fact& fact, int64_t now_ms, Reach* re
       return reach->add_all();
   }
   if (record.type != Type::kList) return reach->add_all();
+  if (fact.kind == FactKind::kItemGone) return;
   const ItemIds& ids = record.list->ids;
-  if (fact.kind == FactKind::kItem) {
-    const std::optional<size_t> index = ids.find(fact.item);
-    return index ? reach->add_ranks({*index, 1}) : reach->add_cut(ids.lower_bound(fact.item));
-  }
-  const ItemIds::Range gone = ids.span(fact.item, fact.count);
-  reach->add_ranks({gone.position, gone.count});
+  const std::optional<size_t> index = ids.find(fact.item);
+  index ? reach->add_ranks({*index, 1}) : reach->add_cut(ids.lower_bound(fact.item));
 }
 
 // Whether the key's value has to come back, or of a paged one some of what add(Reach*) names.
@@ -120,6 +127,11 @@ bool needs_value(Replica& replica, const Delta& delta, int64_t now_ms) {
     const KeyState state(replica, replica.keyspace().hash(delta.key).slot(), delta.db, delta.key);
     if (state.expiry_floor(now_ms) != 0) reach->add_all();
     for (const Fact& fact : delta.facts) add_fact(state, fact, now_ms, reach);
+    if (state.record().type != Type::kList) return;
+    for (const ItemIds::Range gone : removed_ranges(state.record().list->ids, delta.facts)) {
+      reach->add_cut(gone.position);
+      reach->add_cut(gone.position + gone.count);
+    }
   });
 }
 

@@ -94,7 +94,13 @@ class Replica {
     std::atomic<int64_t> applied_facts{0};
     std::atomic<int64_t> late_facts{0};     // Facts that changed nothing.
     std::atomic<int64_t> full_counters{0};  // Merges into counters that are at kActorsMax.
+    std::atomic<int64_t> bulk_changes{0};   // They take much memory for a moment.
 
+    // So many counters are about to change at once.
+    void note_counters(size_t count) {
+      constexpr size_t kMany = 5000;
+      if (count >= kMany) bulk_changes.fetch_add(1, std::memory_order_relaxed);
+    }
     // Counts a key's tombstone (`sign` 1), or stops counting it (-1).
     void add_tombstone(const ReplicaSlot::Tombstone& tombstone, int sign) {
       if (tombstone.bytes == 0) return;
