@@ -44,6 +44,11 @@ groups:
         expr: increase(dyno_errors_total{err="OOM"}[5m]) > 0 or dyno_storage_is_stuck == 1
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} refuses writes for lack of memory."}
+      - alert: DynoDiskHangs
+        expr: dyno_storage_is_stalled == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "Writes wait for the disk of {{ $labels.instance }} for seconds."}
       - alert: DynoDiskFails
         expr: dyno_storage_failing_since > 0
         labels: {severity: critical}

@@ -16,6 +16,7 @@
 #include "engine/slot_draw.h"
 #include "engine/stats.h"
 #include "engine/system_clock.h"
+#include "engine/value.h"
 
 namespace dyno {
 namespace {
@@ -42,6 +43,13 @@ constexpr int64_t kPositions = int64_t{1} << 32;  // In a table.
 uint64_t draw() {
   static thread_local uint64_t state = element_seed() ^ reinterpret_cast<uintptr_t>(&state);
   return split_mix(&state);
+}
+
+// About what a large collection in memory takes; 0 for other values.
+int64_t large_bytes(const Entry* entry) {
+  constexpr size_t kSamples = 4;
+  if (entry->encoding() != Encoding::kLarge) return 0;
+  return static_cast<int64_t>(value_ops(entry).memory_bytes(entry, kSamples));
 }
 
 // Waits for short commands, also for one whose thread has lost its processor, but not for a script.
@@ -124,7 +132,8 @@ int64_t Evictor::count_keys(bool volatile_only) {
 }
 
 int64_t Evictor::used_bytes() const {
-  return memory::used_bytes() + (other_bytes_ != nullptr ? other_bytes_(other_argument_) : 0);
+  return memory::used_bytes() - leaving_bytes_.load(std::memory_order_relaxed) +
+         (other_bytes_ != nullptr ? other_bytes_(other_argument_) : 0);
 }
 
 int64_t Evictor::estimated_bytes() const {
@@ -376,6 +385,9 @@ bool Evictor::evict(const Candidate& candidate, int64_t now_ms) {
   uint64_t* word = slot.table.find(position, {candidate.key, candidate.db});
   bool evicted = word != nullptr && score(EntryTable::node(*word), now_ms) >= candidate.score;
   if (evicted) {
+    // Recording a million counters takes seconds, during which other threads would evict on.
+    const int64_t leaving = recorder == nullptr ? 0 : large_bytes(EntryTable::node(*word));
+    if (leaving != 0) leaving_bytes_ += leaving;
     if (recorder != nullptr) {
       recorder->begin_command(now_ms);
       recorder->record({.kind = EffectKind::kEvicted, .db = candidate.db, .key = candidate.key});
@@ -385,6 +397,7 @@ bool Evictor::evict(const Candidate& candidate, int64_t now_ms) {
     stats().evicted_keys.add();
     executor_.tell(events::kEvicted, candidate.db, candidate.key);
     if (recorder != nullptr) recorder->commit();
+    if (leaving != 0) leaving_bytes_ -= leaving;
   }
   return evicted;
 }

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -99,6 +100,7 @@ class Evictor {
   std::function<bool(const Entry*)> is_needed_;
   int64_t (*other_bytes_)(void*) = nullptr;
   void* other_argument_ = nullptr;
+  std::atomic<int64_t> leaving_bytes_{0};  // Of values that are being evicted.
 };
 
 }  // namespace dyno

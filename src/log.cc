@@ -1,15 +1,47 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/log.h"
 
+#include <poll.h>
 #include <time.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <atomic>
+#include <cerrno>
+#include <climits>
 #include <cstdio>
+#include <mutex>
 
 #include "engine/system_clock.h"
 
 namespace dyno {
 namespace {
+
+// Of the process, like standard error.
+struct Backlog {
+  std::mutex mutex;
+  std::string text;
+  uint64_t dropped = 0;  // Lines that follow the text.
+  std::atomic<bool> is_empty{true};
+} backlog;
+
+// Removes what standard error takes until `end_us`. Returns whether that is all. The descriptor is
+// shared with other processes, so it stays blocking: a pipe that is ready takes PIPE_BUF bytes.
+bool write_out(std::string* text, int64_t end_us) {
+  std::string_view rest = *text;
+  while (!rest.empty()) {
+    pollfd out{STDERR_FILENO, POLLOUT, 0};
+    const int64_t left_ms = std::max<int64_t>(end_us - monotonic_us(), 0) / 1000;
+    if (::poll(&out, 1, static_cast<int>(left_ms)) <= 0) break;
+    const ssize_t written =
+        ::write(STDERR_FILENO, rest.data(), std::min<size_t>(rest.size(), PIPE_BUF));
+    if (written < 0 && (errno == EAGAIN || errno == EINTR)) break;
+    // Where the reader is gone or the disk is full, there is nothing to wait for.
+    rest.remove_prefix(written <= 0 ? rest.size() : static_cast<size_t>(written));
+  }
+  text->erase(0, text->size() - rest.size());
+  return text->empty();
+}
 
 std::string_view level_name(LogLevel level) {
   static constexpr std::string_view kNames[] = {"debug", "verbose", "notice", "warning", "nothing"};
@@ -74,8 +106,30 @@ void Log::write(LogLevel level, std::string_view message,
   std::string text =
       line(config_.format.load(std::memory_order_relaxed), level, unix_time_us(), message, fields);
   text += '\n';
-  // One write per line keeps lines of different threads whole.
-  [[maybe_unused]] ssize_t written = ::write(STDERR_FILENO, text.data(), text.size());
+  {
+    const std::lock_guard lock(backlog.mutex);
+    if (backlog.dropped == 0 && backlog.text.size() < kBacklogBytesMax) {
+      backlog.text += text;
+    } else {
+      ++backlog.dropped;
+    }
+    backlog.is_empty.store(false);
+  }
+  flush();
+}
+
+void Log::flush(int patience_ms) const {
+  if (backlog.is_empty.load()) return;
+  const int64_t end_us = monotonic_us() + int64_t{patience_ms} * 1000;
+  const std::lock_guard lock(backlog.mutex);
+  if (!write_out(&backlog.text, end_us)) return;
+  if (backlog.dropped != 0) {
+    backlog.text = line(config_.format.load(), LogLevel::kWarning, unix_time_us(),
+                        "lines were dropped, since the log was not read",
+                        {{"count", std::to_string(std::exchange(backlog.dropped, 0))}}) +
+                   '\n';
+  }
+  backlog.is_empty.store(write_out(&backlog.text, end_us));
 }
 
 }  // namespace dyno

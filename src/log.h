@@ -2,8 +2,12 @@
 //
 // The log: one line per event on standard error, as text, logfmt or JSON. Values are escaped, so
 // that nothing a client sends can forge a line. Thread-safe.
+//
+// No thread waits for a pipe or socket whose reader stalls. Up to kBacklogBytesMax are kept for it;
+// further lines are dropped, and a later line says how many.
 #pragma once
 
+#include <cstddef>
 #include <initializer_list>
 #include <string>
 #include <string_view>
@@ -20,10 +24,15 @@ struct LogField {
 
 class Log {
  public:
+  static constexpr size_t kBacklogBytesMax = size_t{1} << 20;
+
   explicit Log(const Config::Log& config) : config_(config) {}
 
   void write(LogLevel level, std::string_view message,
              std::initializer_list<LogField> fields = {}) const;
+
+  // Writes what is kept, as far as the reader takes it within `patience_ms`.
+  void flush(int patience_ms = 0) const;
 
   // One line in `format`, without the newline; public for tests.
   [[nodiscard]] static std::string line(LogFormat format, LogLevel level, int64_t unix_us,

@@ -26,16 +26,17 @@ namespace {
 // Each client needs a file descriptor. The start lowers maxclients to what the kernel allows; a
 // CONFIG SET beyond that is refused.
 void bound_clients_by_files(dyno::Config& config, dyno::ConfigTable& table) {
+  const int64_t own_files = dyno::own_files(config, dyno::thread_count(config));
   const int64_t wanted = config.client.maxclients;
-  const int64_t possible = dyno::raise_open_files(wanted);
+  const int64_t possible = dyno::raise_open_files(wanted, own_files);
   if (possible < wanted) {
     std::fprintf(stderr, "client.maxclients is lowered from %lld to %lld: see ulimit -n\n",
                  static_cast<long long>(wanted), static_cast<long long>(possible));
     config.client.maxclients = possible;
   }
-  table.on_change("maxclients", [&config]() -> std::optional<std::string> {
+  table.on_change("maxclients", [&config, own_files]() -> std::optional<std::string> {
     const int64_t changed = config.client.maxclients;
-    const int64_t fitting = dyno::raise_open_files(changed);
+    const int64_t fitting = dyno::raise_open_files(changed, own_files);
     if (fitting >= changed) return std::nullopt;
     return "The operating system is not able to handle the specified number of clients, try with " +
            std::to_string(fitting);
@@ -94,5 +95,7 @@ int main(int argc, char** argv) {
   std::signal(SIGXFSZ, SIG_IGN);  // Likewise for a file that grows too large.
   std::signal(SIGHUP, SIG_IGN);   // As in Redis: tools that rotate logs send it.
   dyno::Server server(config, table, limits);
-  return server.run();
+  const int exit_code = server.run();
+  server.log().flush(/*patience_ms=*/1000);
+  return exit_code;
 }

@@ -21,6 +21,7 @@
 #include "src/acl/secrets.h"
 #include "src/admin_server.h"
 #include "src/channels.h"
+#include "src/cores.h"
 #include "src/latency_events.h"
 #include "src/monitors.h"
 #include "src/network/client_placement.h"
@@ -139,11 +140,9 @@ int64_t Server::uncounted_memory_bytes() {
   return hint_bytes_.load(std::memory_order_relaxed) + replica->counts().kept_bytes();
 }
 
-int Server::thread_count() const {
-  int configured = static_cast<int>(config_.server.threads.load());
-  if (configured > 0) return configured;
-  int cores = static_cast<int>(std::thread::hardware_concurrency());
-  return std::clamp(cores, 1, kNetworkThreadsMax);
+int thread_count(const Config& config) {
+  const auto configured = static_cast<int>(config.server.threads.load());
+  return configured > 0 ? configured : std::min(usable_cores(), kNetworkThreadsMax);
 }
 
 // The configuration check has read these files before, but they may have changed since.
@@ -163,7 +162,7 @@ int Server::run() {
                "or has nopass or other passwords");
   }
   listener_ = std::make_unique<Listener>(*this);
-  int count = thread_count();
+  int count = thread_count(config_);
   for (int i = 0; i < count; ++i)
     threads_.push_back(std::make_unique<NetworkThread>(*this, i, count));
   placement_ = std::make_unique<ClientPlacement>(threads_, config_.server.threads.load() == 0);
@@ -189,6 +188,7 @@ int Server::run() {
   }
   listener_->run();
   if (ring_) ring_->drain();
+  if (ring_) ring_->resolver().stop();
   admin_.reset();
   stopping_.store(true);
   ScriptRun::end_all();
@@ -326,9 +326,24 @@ void Server::note_other_memory(int64_t bytes, int64_t now_ms) {
                                 .bulk_changes = bulk_changes});
 }
 
+void Server::look_at_disk() {
+  int64_t since_us = storage_ == nullptr ? 0 : storage_->log().waits_since_us();
+  const int64_t over_us = spill_ == nullptr ? 0 : spill_->over_since_us();
+  if (over_us != 0 && (since_us == 0 || over_us < since_us)) since_us = over_us;
+  if (!disk_watch_.look(since_us)) return;
+  if (disk_watch_.is_stalled()) {
+    log_.write(LogLevel::kWarning, "writes have waited for the disk for seconds");
+  } else {
+    log_.write(LogLevel::kNotice, "the disk keeps up again");
+  }
+  if (ring_ != nullptr) ring_->refuse_writes(RingNode::Refusal::kStall, disk_watch_.is_stalled());
+}
+
 void Server::tick(int64_t now_ms) {
   if (storage_ != nullptr) storage_->let_clock_run();
   limit_client_memory();
+  look_at_disk();
+  log_.flush();
   int64_t used = read_process_memory().allocated;
   note_other_memory(std::max<int64_t>(used - memory::used_bytes(), 0), now_ms);
   if (used > stats_.used_memory_peak.load()) stats_.used_memory_peak.store(used);

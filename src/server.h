@@ -28,6 +28,7 @@
 #include "src/network/client_registry.h"
 #include "src/network/network_thread.h"
 #include "src/recent_rates.h"
+#include "src/storage/disk_watch.h"
 
 namespace dyno {
 
@@ -106,7 +107,6 @@ class Server : public CommandObserver {
   // Memory of hints and of tombstones of deleted keys, which maxmemory leaves out: evicting keys
   // would only add to it, and both have limits of their own.
   [[nodiscard]] int64_t uncounted_memory_bytes();
-  [[nodiscard]] Listener& listener() { return *listener_; }
   [[nodiscard]] Monitors& monitors() { return *monitors_; }
   [[nodiscard]] Channels& channels() { return *channels_; }
   [[nodiscard]] Tracking& tracking() { return *tracking_; }
@@ -152,6 +152,7 @@ class Server : public CommandObserver {
   bool expire(uint32_t begin_slot, uint32_t end_slot, int64_t now_ms, int64_t budget_us);
   // Process-wide work, every 100 ms; called by the first network thread.
   void tick(int64_t now_ms);
+  [[nodiscard]] bool is_disk_stalled() const { return disk_watch_.is_stalled(); }
   // Unregisters a client that is about to be freed.
   void forget(Client& client);
 
@@ -184,10 +185,10 @@ class Server : public CommandObserver {
   // Call after the network threads have ended, or before they start. Afterwards everything is on
   // disk.
   void stop_disk();
+  void look_at_disk();
   void note_other_memory(int64_t bytes, int64_t now_ms);
   // Closes the largest clients until the rest are within maxmemory-clients.
   void limit_client_memory();
-  [[nodiscard]] int thread_count() const;
   [[nodiscard]] bool pause_is_on();
   // Applies notify.keyspace_events, also whenever it changes.
   void follow_told_events();
@@ -229,12 +230,16 @@ class Server : public CommandObserver {
   // Both together are INFO's used_memory, which maxmemory limits.
   std::atomic<int64_t> other_memory_bytes_{0};
   LastingMemory lasting_memory_;  // The part of it that keys are evicted for.
+  DiskWatch disk_watch_;
   std::atomic<int64_t> hint_bytes_{0};
   std::atomic<int64_t> warned_second_{0};
   std::atomic<int64_t> warnings_{0};  // Of strangers, in that second.
   std::atomic<int64_t> pause_end_ms_{0};
   std::atomic<bool> pause_all_{false};
 };
+
+// The number of network threads.
+[[nodiscard]] int thread_count(const Config& config);
 
 // The connection that runs a command.
 [[nodiscard]] inline Client& client_of(Context& context) {

@@ -39,8 +39,8 @@ ring_tests = [
   'wan_budget', 'wan_window',
 ]
 src_tests = [
-  'config', 'config_file', 'config_value', 'lasting_memory', 'pending_replies', 'sparing',
-  'tls_stream',
+  'config', 'config_file', 'config_value', 'disk_watch', 'lasting_memory', 'pending_replies',
+  'sparing', 'tls_stream',
 ]
 
 doctest_main = static_library(
@@ -166,12 +166,12 @@ process_tests = [
 ]
 foreach name : [
   'acl', 'atomicity', 'clients', 'commands_page', 'config_cli', 'console', 'differential',
-  'flush_race', 'golden', 'grow', 'long_absence', 'metrics', 'migrate', 'notifications',
-  'placement', 'pubsub', 'redis_cluster', 'replace', 'ring_cache', 'ring_clock', 'ring_faults',
-  'ring_fill', 'ring_gather', 'ring_levels', 'ring_locks', 'ring_order', 'ring_process',
-  'ring_queues', 'ring_script', 'ring_scripts', 'ring_strangers', 'ring_takeover', 'ring_tls',
-  'ring_tracking', 'ring_wait', 'ring_wan', 'ring_wide', 'script_libraries', 'stalls', 'takeover',
-  'tracking', 'undeclared',
+  'environment', 'flush_race', 'golden', 'grow', 'long_absence', 'metrics', 'migrate',
+  'notifications', 'placement', 'pubsub', 'redis_cluster', 'replace', 'ring_cache', 'ring_clock',
+  'ring_faults', 'ring_fill', 'ring_gather', 'ring_levels', 'ring_locks', 'ring_order',
+  'ring_process', 'ring_queues', 'ring_script', 'ring_scripts', 'ring_strangers', 'ring_takeover',
+  'ring_tls', 'ring_tracking', 'ring_wait', 'ring_wan', 'ring_wide', 'script_libraries', 'stalls',
+  'takeover', 'tracking', 'undeclared',
 ]
   process_tests += [[name, []]]
 endforeach

@@ -101,7 +101,10 @@ void add_persistence(Server& server, std::string* text) {
   s.add("aof_last_write_status", log.failing_since_ms != 0 ? "err" : "ok");
   s.add("aof_last_cow_size", int64_t{0});
   if (storage != nullptr) add_storage(*storage, log, s);
-  if (server.spill() != nullptr) add_spill(*server.spill(), s);
+  if (server.spill() != nullptr) {
+    s.add("storage_is_stalled", server.is_disk_stalled() ? 1 : 0);
+    add_spill(*server.spill(), s);
+  }
   if (server.scratch_values() != nullptr) add_scratch_values(*server.scratch_values(), s);
 }
 

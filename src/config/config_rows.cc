@@ -163,8 +163,9 @@ void add_server_rows(std::vector<ConfigRow>& rows, Config::Server& server, Limit
         .shape = {.kind = ConfigKind::kInt, .min = 0, .max = kNetworkThreadsMax, .lowers = true},
         .fallback = "0",
         .number = bind(server.threads),
-        .doc = "Network threads; each reads requests and runs them. 0: one per core, of which as "
-               "many serve clients as other processes leave processors free."},
+        .doc =
+            "Network threads; each reads requests and runs them. 0: one per core that the process "
+            "may use, of which as many serve clients as other processes leave processors free."},
        {.name = "server.hz",
         .shape = {.kind = ConfigKind::kInt, .min = 1, .max = 500, .lowers = true},
         .fallback = "10",

@@ -244,24 +244,6 @@ std::optional<std::string> Listener::listen_to_peers(const std::string& text) {
   return error ? "peer.listen: " + *error : error;
 }
 
-void Listener::resolve(const std::string& host, uint16_t port,
-                       std::function<void(std::string, std::vector<sockaddr_storage>)> done) {
-  asio::post(loop_->io, [this, host, port, done = std::move(done)] {
-    auto resolver = std::make_shared<asio::ip::tcp::resolver>(loop_->io);
-    resolver->async_resolve(
-        host, std::to_string(port),
-        [resolver, done](const boost::system::error_code& error, const auto& found) {
-          std::vector<sockaddr_storage> addresses;
-          for (const auto& each : found) {
-            sockaddr_storage address{};
-            std::memcpy(&address, each.endpoint().data(), each.endpoint().size());
-            addresses.push_back(address);
-          }
-          done(error ? error.message() : "no address", std::move(addresses));
-        });
-  });
-}
-
 void Listener::run() {
   loop_->signals.async_wait([this](const boost::system::error_code& error, int signal) {
     if (error) return;

@@ -4,14 +4,9 @@
 // in the main thread. If accepting fails (no descriptors left), it pauses and retries.
 #pragma once
 
-#include <sys/socket.h>
-
-#include <cstdint>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
 namespace dyno {
 
@@ -29,10 +24,6 @@ class Listener {
   [[nodiscard]] std::optional<std::string> listen_tls(const std::string& addresses);
   // The same for the address to which other nodes connect.
   [[nodiscard]] std::optional<std::string> listen_to_peers(const std::string& address);
-  // Any thread: resolves a host name and calls `done` in the main thread with the addresses; if
-  // there are none, the text is the reason.
-  void resolve(const std::string& host, uint16_t port,
-               std::function<void(std::string, std::vector<sockaddr_storage>)> done);
   // Serves until stop() or a signal. Afterwards SIGINT ends the process at once.
   void run();
   // Any thread.

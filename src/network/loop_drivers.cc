@@ -3,9 +3,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <system_error>
 
 #include "engine/executor.h"
 #include "engine/script/script_run.h"
+#include "protocol/check.h"
 #include "src/key_slots.h"
 #include "src/network/client_placement.h"
 #include "src/network/network_thread.h"
@@ -60,16 +62,25 @@ void LoopDrivers::join() {
   threads_.clear();
 }
 
+bool LoopDrivers::add_thread() {
+  if (threads_.size() >= threads_max()) return false;
+  try {
+    threads_.emplace_back([this] { drive(); });
+  } catch (const std::system_error&) {
+    // The system allows no more. Each loop needs one; spares only spare other clients a wait.
+    DYNO_CHECK(threads_.size() >= loops_.size());
+    return false;
+  }
+  return true;
+}
+
 void LoopDrivers::hand_out(Drive drive) {
   std::lock_guard lock(mutex_);
-  if (idle_ <= waiting_.size()) {
-    if (threads_.size() >= threads_max()) {
-      // Commands were not held back although a script has what they need: it took it a moment too
-      // late for them. None is left to serve a SCRIPT KILL.
-      (void)ScriptRun::kill_long_ones();
-      return;
-    }
-    threads_.emplace_back([this] { this->drive(); });
+  if (idle_ <= waiting_.size() && !add_thread()) {
+    // Commands were not held back although a script has what they need: it took it a moment too
+    // late for them. None is left to serve a SCRIPT KILL.
+    (void)ScriptRun::kill_long_ones();
+    return;
   }
   waiting_.push_back(drive);
   wake_.notify_all();

@@ -56,6 +56,8 @@ class LoopDrivers {
     uint64_t turn;  // The long command's, whose loop is taken over; 0: a fresh loop.
   };
 
+  // False if there may be no more. REQUIRES: mutex_ is locked.
+  [[nodiscard]] bool add_thread();
   void hand_out(Drive drive);
   void drive();
   void watch();

@@ -19,5 +19,6 @@ dyno_server_sources += files(
   'network_thread_takeover.cc',
   'network_thread_waiters.cc',
   'open_files.cc',
+  'resolver.cc',
   'side_thread.cc',
 )

@@ -292,7 +292,7 @@ void LaneDriver::dial(const Outbox::Dial& wanted) {
     ::freeaddrinfo(found);
     return;
   }
-  node_.resolve(
+  node_.resolver().resolve(
       peer.host, peer.port,
       [this, node = node](std::string error, std::vector<sockaddr_storage> addresses) {
         loop_.post([this, node, error = std::move(error), addresses = std::move(addresses)] {

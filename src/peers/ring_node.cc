@@ -16,7 +16,6 @@
 #include "engine/system_clock.h"
 #include "engine/types/element_cursor.h"
 #include "protocol/check.h"
-#include "src/network/listener.h"
 #include "src/server.h"
 
 namespace dyno {
@@ -251,10 +250,6 @@ SharedView RingNode::view() const {
   return view_;
 }
 
-void RingNode::resolve(const std::string& host, uint16_t port, Resolved done) {
-  server_.listener().resolve(host, port, std::move(done));
-}
-
 void RingNode::repair() {
   ++ordered_repairs_;
   lanes_.front()->run_here([this] {
@@ -275,7 +270,7 @@ void RingNode::refuse_writes(Refusal reason, bool refuses) {
     refusals_[static_cast<size_t>(reason)] = refuses;
     steward_->refuse_writes(refusals_.any());
   });
-  if (!refuses) return;
+  if (!refuses || reason == Refusal::kStall) return;
   // Hints only save a repair, and may be what fills the disk.
   for (LaneDriver* lane : lanes_) lane->drop_hints_on_disk();
 }

@@ -7,8 +7,6 @@
 // lane 0's thread; other threads see copies of its state.
 #pragma once
 
-#include <sys/socket.h>
-
 #include <atomic>
 #include <bitset>
 #include <cstdint>
@@ -24,6 +22,7 @@
 #include "ring/lane.h"
 #include "ring/steward.h"
 #include "src/config/ring_membership.h"
+#include "src/network/resolver.h"
 #include "src/peers/clock_guard.h"
 #include "src/peers/cluster_map.h"
 #include "src/peers/conflict_log.h"
@@ -70,15 +69,13 @@ class RingNode {
   [[nodiscard]] SharedView view() const;
   // Takes a socket that another node has connected.
   void accept(int fd, std::string address) { lanes_.front()->greet(fd, std::move(address)); }
-  // Resolves a host name without blocking any thread. If there is no address, the error says why.
-  using Resolved = std::function<void(std::string error, std::vector<sockaddr_storage>)>;
-  void resolve(const std::string& host, uint16_t port, Resolved done);
+  [[nodiscard]] Resolver& resolver() { return resolver_; }
   void repair();
   // Requests a state for this node, for an operator: Steward::wish(). drain() overrules it.
   void wish(NodeState state);
   [[nodiscard]] bool is_draining() const { return is_draining_.load(); }
   // Any thread: see Steward::refuse_writes(). Writes are refused while any reason holds.
-  enum class Refusal : uint8_t { kDisk, kMemory };
+  enum class Refusal : uint8_t { kDisk, kMemory, kStall };
   void refuse_writes(Refusal reason, bool refuses);
   // An operator declares that a node that is away will not come back: Absence::forget().
   void forget(NodeIndex node);
@@ -135,7 +132,8 @@ class RingNode {
   std::unique_ptr<Steward> steward_;
   std::vector<LaneDriver*> lanes_;
   std::vector<std::string> probes_;  // By node.
-  std::bitset<2> refusals_;          // By Refusal; for the steward's thread.
+  std::bitset<3> refusals_;          // By Refusal; for the steward's thread.
+  Resolver resolver_;
   std::atomic<bool> is_draining_{false};
   std::atomic<int> ordered_repairs_{0};  // Those that steward_text_ does not show yet.
   std::atomic<bool> may_write_{false};

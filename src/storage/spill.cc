@@ -136,7 +136,9 @@ bool Spill::make_room() {
   }
   int64_t used = coldest_.estimated_bytes();
   if (used <= share_of_limit(kHighShare)) return true;
-  if (used > limit() && !is_stuck_.load(std::memory_order_relaxed)) is_over_.store(true);
+  if (used > limit() && !is_stuck_.load(std::memory_order_relaxed) && !is_over()) {
+    over_since_us_.store(monotonic_us());
+  }
   call_mover();
   return used <= limit() || !is_stuck_.load(std::memory_order_relaxed);
 }
@@ -154,7 +156,7 @@ void Spill::call_mover() {
 }
 
 bool Spill::holds_back(const Client& client, Args args) const {
-  if (!is_over_.load()) [[likely]]
+  if (!is_over()) [[likely]]
     return false;
   // What it has waited for may be what fills memory, and would leave again.
   if (client.awaits_disk) return false;
@@ -309,7 +311,7 @@ void Spill::note_moving() {
 }
 
 void Spill::let_in() {
-  if (is_over_.exchange(false)) server_.disk_moved();
+  if (over_since_us_.exchange(0) != 0) server_.disk_moved();
 }
 
 bool Spill::move_batch(bool moves) {

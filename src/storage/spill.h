@@ -71,7 +71,8 @@ class Spill final : public ColdKeys {
   // The value that the calling thread has last asked for.
   [[nodiscard]] static const AwaitedValue& wanted_by_thread();
   // Memory is above its limit, and values are moving: disk_moved() will be called.
-  [[nodiscard]] bool is_over() const { return is_over_.load(); }
+  [[nodiscard]] bool is_over() const { return over_since_us() != 0; }
+  [[nodiscard]] int64_t over_since_us() const { return over_since_us_.load(); }
   // True when memory is within its limit, or will be soon. Starts to move values when necessary.
   [[nodiscard]] bool make_room();
   // A key was read from disk after a restart. If the policy makes room by evicting keys, does so
@@ -196,7 +197,8 @@ class Spill final : public ColdKeys {
   ColdGate gate_;
   std::thread mover_;
   std::vector<std::thread> readers_;
-  std::atomic<bool> is_over_{false};  // Memory is above its limit, and values are moving.
+  // Since when memory is above its limit, and values are moving; 0: it is not.
+  std::atomic<int64_t> over_since_us_{0};
   std::atomic<bool> is_stuck_{false};
   // The policy evicts, but has found no key, so that values move until there is room again.
   std::atomic<bool> lacks_victims_{false};
