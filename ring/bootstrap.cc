@@ -77,6 +77,7 @@ void Bootstrap::unreachable(NodeIndex node) {
 void Bootstrap::called(Now now, NodeIndex node) {
   auto found = peers_.find(node);
   if (found == peers_.end() || (began_complete_ && !is_short_)) return;
+  if (is_planted(PlantedFault::kIgnoresCallers)) return;
   found->second.calls_until_us = now.mono_us + kGraceUs;
 }
 

@@ -22,6 +22,7 @@ enum class PlantedFault : uint8_t {
   kLiveDigestsOnly,     // Slots are compared without tombstones.
   kServesEmpty,         // A node that lost its memory serves at once.
   kOneDonor,            // A node serves after pulling from one of its donors.
+  kIgnoresCallers,      // An empty node does not wait for a donor that only it cannot reach.
   kAnyPullFills,        // A pull from a peer that is being filled counts like one from a donor.
   kPartCovers,          // A donor of some keys counts for all.
   kCompleteAtEnd,       // A pull brings what the peer has when it ends.

@@ -49,7 +49,7 @@ Origin::Pending& Origin::pending() {
 }
 
 // DEL and MSET may have a million keys, each with a token of its own.
-FrameWriter& Origin::Pending::frame(Token token) {
+FrameWriter& Origin::Pending::frame(Token token, Cut cut) {
   size_t place = frame_count;
   if (frame_count <= kFewFrames) {
     while (place > 0 && frames[place - 1].token != token) --place;
@@ -57,16 +57,22 @@ FrameWriter& Origin::Pending::frame(Token token) {
     auto known = places.find(token);
     place = known == places.end() ? 0 : known->second;
   }
-  if (place != 0) {
+  if (place > closed_count) {
+    TokenFrame& open = frames[place - 1];
+    const size_t bytes = open.frame.byte_count();
     // The next frame would begin with the key's name again, which may be long.
-    FrameWriter& open = frames[place - 1].frame;
-    if (open.byte_count() < kFullFrameBytes + 2 * open.key_bytes()) return open;
+    if (bytes < kFullFrameBytes + 2 * open.frame.key_bytes()) return open.frame;
+    const bool goes_on =
+        cut == Cut::kNo || (cut == Cut::kRatherNot && !std::exchange(open.is_overdue, true));
+    if (goes_on && bytes < kFrameBytesMax / 3) return open.frame;
+    closed_count = frame_count;
   }
   if (frame_count >= kFewFrames) frames[frame_count - 1].frame.fit();
   if (frame_count == frames.size()) frames.emplace_back();
   TokenFrame& fresh = frames[frame_count++];
   fresh.token = token;
   fresh.stamp = stamp;
+  fresh.is_overdue = false;
   if (frame_count > kFewFrames) {
     for (size_t i = places.empty() ? 0 : frame_count - 1; i < frame_count; ++i) {
       places[frames[i].token] = i + 1;
@@ -77,7 +83,7 @@ FrameWriter& Origin::Pending::frame(Token token) {
 
 void Origin::Pending::clear_frames() {
   for (size_t i = 0; i < frame_count; ++i) frames[i].frame.clear();
-  frame_count = 0;
+  frame_count = closed_count = 0;
   if (places.empty()) return;
   places = std::unordered_map<Token, size_t>();
   frames = std::vector<TokenFrame>();
@@ -143,15 +149,17 @@ void Origin::Write::claim(Type type, Stamp stamp) {
 }
 
 void Origin::Write::clear(Stamp stamp) {
-  emit({.kind = FactKind::kClear, .stamp = stamp});
   observe_counters(stamp);
+  emit({.kind = FactKind::kClear, .stamp = stamp});
   state_.drop_all();
   state_.set_clear(stamp);
 }
 
 void Origin::Write::observe_counters(Stamp stamp, std::optional<Type> only) {
   state_.for_each_to_observe([&](std::string_view element, SharedCounter& counter) {
-    if (!only || counter.type() == *only) observe(element, counter, stamp);
+    if (only && counter.type() != *only) return;
+    cut_ = Cut::kYes;
+    observe(element, counter, stamp);
   });
 }
 
@@ -183,7 +191,7 @@ void Origin::Write::revive() {
   const int64_t due_ms =
       std::min(state_->deadline_ms, pending().now_ms + HybridClock::kLeadMaxMs / 2);
   Stamp stamp = stamp_after(std::max(state_->deadline_stamp, make_stamp(due_ms, 0, 1)));
-  state_.settle_expiry([this](const Fact& fact) { emit(fact); });
+  state_.settle_expiry([this](const Fact& fact) { emit_apart(fact); });
   state_.note(stamp);
   if (!state_->lapsed) return;
   state_.set_deadline(stamp, -1);
@@ -295,10 +303,9 @@ void Origin::Write::translate() {
       return insert_item();
     case EffectKind::kListSet:
       return set_item();
-    case EffectKind::kListErase: {
-      return emit_gone_items(static_cast<size_t>(effect_.position),
-                             static_cast<size_t>(effect_.count), stamp_after(0));
-    }
+    case EffectKind::kListErase:
+      return erase_items(static_cast<size_t>(effect_.position), static_cast<size_t>(effect_.count),
+                         stamp_after(0), [this](const Fact& fact) { emit_apart(fact); });
     case EffectKind::kFlush:
       break;
   }
@@ -350,7 +357,7 @@ bool Origin::record_plain(const Effect& effect, KeyHash hash) {
             .number = effect.position};
   if (!InlineRecord::fits(fact.stamp)) return false;
   // Each kind takes only its own parts.
-  auto emit = [&, &frame = p.frame(hash.token)](FactKind kind) {
+  auto emit = [&, &frame = p.frame(hash.token, Pending::cut_before(effect.kind))](FactKind kind) {
     fact.kind = kind;
     frame.add(effect.db, effect.key, fact);
   };
@@ -370,7 +377,7 @@ bool Origin::record_plain_increment(const Effect& effect, KeyHash hash) {
   }
   const Stamp stamp = p.stamp_after(replica_.clock(), state.counter().latest());
   if (!state.is_plain(stamp_ms(stamp))) return false;
-  FrameWriter& frame = p.frame(hash.token);
+  FrameWriter& frame = p.frame(hash.token, Pending::Cut::kYes);
   if (effect.is_new) {
     frame.add(effect.db, effect.key, {.kind = FactKind::kDeadline, .stamp = stamp, .number = -1});
   }
@@ -392,15 +399,23 @@ void Origin::commit() {
   Pending& p = pending();
   p.close();
   if (p.frame_count == 0 && p.flushes.empty()) return;
-  p.finished.assign(p.flushes.begin(), p.flushes.end());
-  for (size_t i = 0; i < p.frame_count; ++i) {
-    Pending::TokenFrame& each = p.frames[i];
-    p.finished.push_back(each.frame.finish());
-    replica_.remember(p.finished.back());
-    if (replica_.sink() != nullptr) {
-      replica_.sink()->emit(each.token, each.stamp, p.finished.back());
+  p.finished.clear();
+  FrameSink* sink = replica_.sink();
+  size_t next = 0;
+  const auto hand_on_until = [&](size_t end) {
+    for (; next < end; ++next) {
+      Pending::TokenFrame& each = p.frames[next];
+      p.finished.push_back(each.frame.finish());
+      replica_.remember(p.finished.back());
+      if (sink != nullptr) sink->emit(each.token, each.stamp, p.finished.back());
     }
+  };
+  for (const Pending::FlushFrame& each : p.flushes) {
+    hand_on_until(each.place);
+    p.finished.push_back(each.bytes);
+    if (sink != nullptr) sink->emit_everywhere(each.stamp, each.bytes);
   }
+  hand_on_until(p.frame_count);
   if (replica_.log() != nullptr) replica_.log()->append(p.finished);
   p.clear_frames();
   p.flushes.clear();
@@ -427,9 +442,8 @@ void Origin::flush(const Effect& effect) {
     observe_flushed(static_cast<SlotIndex>(i), effect.db, p.stamp);
   }
   replica_.forget_flushed(effect.db, p.stamp);
-  std::string_view bytes = frame.finish();
-  if (replica_.sink() != nullptr) replica_.sink()->emit_everywhere(p.stamp, bytes);
-  p.flushes.emplace_back(bytes);
+  p.closed_count = p.frame_count;
+  p.flushes.push_back({p.frame_count, p.stamp, std::string(frame.finish())});
 }
 
 }  // namespace dyno

@@ -5,7 +5,9 @@
 //
 //   A command has one stamp. If it writes an element twice, it continues with a later one.
 //   Effects that commit together on keys with one token make one frame, or several if they have
-//   more than 1 MB.
+//   more than 1 MB. A replica may get only the first ones, if the node dies. So frames are cut
+//   between elements, and what must not happen alone comes last: a clear, a flush, a removal of
+//   items that are pushed again.
 //   A write that replaces a counter states which increments it had seen.
 //   A deadline that passes while a command writes under it is moved behind the command's stamp.
 //   A patch of a string travels as the whole string if that has at most kWholeStringBytes, else as

@@ -315,16 +315,17 @@ void Origin::Write::put_item(const ItemId& id, std::string_view value, Stamp sta
   state_.put_item(id, stamp);
   Fact fact{.kind = FactKind::kItem, .stamp = stamp, .value = value};
   fact.item = id;
-  emit(fact);
+  emit_apart(fact);
 }
 
-void Origin::Write::emit_gone_items(size_t position, size_t count, Stamp stamp) {
+void Origin::Write::erase_items(size_t position, size_t count, Stamp stamp,
+                                const KeyState::Tell& tell) {
   state_->list->ids.for_each_run(position, count, [&](const ItemId& first, uint32_t run) {
     Fact fact{.kind = FactKind::kItemGone, .stamp = stamp};
     fact.item = first;
     if (first.head) fact.item.index = first.index - (run - 1);
     fact.count = run;
-    emit(fact);
+    tell(fact);
   });
   state_.drop_items(position, count, stamp);
 }
@@ -358,7 +359,8 @@ void Origin::Write::push_through(size_t position) {
   bool head = position <= size - position;
   size_t first = head ? 0 : position;
   size_t moved = head ? position : size - position;
-  emit_gone_items(first, moved, stamp);
+  std::vector<Fact> removals;
+  erase_items(first, moved, stamp, [&](const Fact& fact) { removals.push_back(fact); });
   auto put = [&](size_t, const packed::Item& item) {
     packed::Item::Buffer buffer;
     push_item(head, item.view(&buffer), stamp);
@@ -367,6 +369,7 @@ void Origin::Write::push_through(size_t position) {
   // At the head, the innermost element is pushed first.
   for (size_t i = moved + 1; head && i-- > 0;) put(i, list.at(i));
   if (!head) list.for_each(position, moved + 1, put);
+  for (const Fact& fact : removals) emit_apart(fact);
 }
 
 void Origin::Write::set_item() {

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "engine/replica/origin.h"
@@ -19,17 +20,26 @@ struct Origin::Pending {
   struct TokenFrame {
     Token token = 0;
     Stamp stamp = 0;
+    bool is_overdue = false;  // It has passed up a Cut::kRatherNot.
     FrameWriter frame;
   };
+  struct FlushFrame {
+    size_t place = 0;  // So many frames come before it.
+    Stamp stamp = 0;
+    std::string bytes;
+  };
+  // Whether a full frame ends before a fact.
+  enum class Cut : uint8_t { kYes, kRatherNot, kNo };
 
   int64_t now_ms = 0;
   Stamp stamp = 0;
   uint32_t next_item = 0;
   std::vector<TokenFrame> frames;  // The first `frame_count` are in use.
   size_t frame_count = 0;
+  size_t closed_count = 0;  // The first ones take no more facts, which would overtake the others.
   // The token's latest frame, counted from 1. Used only if there are more than a few frames.
   std::unordered_map<Token, size_t> places;
-  std::vector<std::string> flushes;        // Logged with the frames: a crash leaves all or none.
+  std::vector<FlushFrame> flushes;         // Logged with the frames: a crash leaves all or none.
   std::vector<std::string_view> finished;  // Used while commit() hands the frames on.
   // The key whose elements are being written: one command may write a million.
   std::string key;
@@ -39,11 +49,16 @@ struct Origin::Pending {
   [[nodiscard]] bool is_open(int db, std::string_view name) const {
     return state && state->record().db == db && key == name;
   }
+  // A deadline belongs to what was written just before.
+  [[nodiscard]] static Cut cut_before(EffectKind kind) {
+    const bool is_deadline = kind == EffectKind::kDeadline || kind == EffectKind::kFieldDeadline;
+    return is_deadline ? Cut::kRatherNot : Cut::kYes;
+  }
   void close();
   // The command's stamp; draws a new one if that is not later than `after`.
   Stamp stamp_after(HybridClock& clock, Stamp after);
   // The frame for facts of keys with this token.
-  FrameWriter& frame(Token token);
+  FrameWriter& frame(Token token, Cut cut);
   // Called when the frames have been handed on.
   void clear_frames();
 };
@@ -52,15 +67,28 @@ struct Origin::Pending {
 class Origin::Write {
  public:
   Write(Replica& replica, const Effect& effect, KeyHash hash, KeyState& state)
-      : replica_(replica), effect_(effect), hash_(hash), state_(state) {}
+      : replica_(replica),
+        effect_(effect),
+        hash_(hash),
+        state_(state),
+        cut_(Pending::cut_before(effect.kind)) {}
 
   void run();
   // A write at `stamp` has seen all increments of the key's counters, or of those of one type.
   void observe_counters(Stamp stamp, std::optional<Type> only = {});
 
  private:
+  using Cut = Pending::Cut;
+
   Stamp stamp_after(Stamp after) { return pending().stamp_after(replica_.clock(), after); }
-  void emit(const Fact& fact) { pending().frame(hash_.token).add(effect_.db, effect_.key, fact); }
+  void emit(const Fact& fact) {
+    pending().frame(hash_.token, std::exchange(cut_, Cut::kNo)).add(effect_.db, effect_.key, fact);
+  }
+  // For one of any number of facts.
+  void emit_apart(const Fact& fact) {
+    cut_ = Cut::kYes;
+    emit(fact);
+  }
   void emit_observed(std::string_view element, const SharedCounter& counter, Stamp stamp);
   void observe(std::string_view element, SharedCounter& counter, Stamp stamp);
   void emit_total(std::string_view element, Type type, const Total& total);
@@ -95,7 +123,8 @@ class Origin::Write {
   void push_through(size_t position);
   void push_item(bool head, std::string_view value, Stamp stamp);
   void put_item(const ItemId& id, std::string_view value, Stamp stamp);
-  void emit_gone_items(size_t position, size_t count, Stamp stamp);
+  // Gives the fact for each run of the items to `tell`.
+  void erase_items(size_t position, size_t count, Stamp stamp, const KeyState::Tell& tell);
   void set_item();
   void end_deadline();
   void come_alive();
@@ -111,6 +140,7 @@ class Origin::Write {
   const Effect& effect_;
   KeyHash hash_;
   KeyState& state_;
+  Cut cut_;  // Before the next fact.
 };
 
 }  // namespace dyno

@@ -10,7 +10,7 @@
 namespace dyno::simulator {
 
 bool World::is_whole() const {
-  if (!blocked_.empty()) return false;
+  if (!blocked_.empty() || !barred_.empty()) return false;
   for (NodeIndex node = 0; node < joined_; ++node) {
     const Process& process = processes_[node];
     if (!process.up || process.paused) return false;
@@ -137,6 +137,30 @@ void World::cut_links(const std::vector<std::pair<NodeIndex, NodeIndex>>& pairs)
                                              : fault_random_.between(4, 20) * kSecond;
   at(for_us, [this, pairs] {
     for (auto [a, b] : pairs) set_blocked(a, b, false);
+  });
+}
+
+// Between a node and each other, connections can be made in one direction only. Meanwhile it may
+// lose its memory. A write that a quorum has acknowledged may then be at any one of the others.
+void World::raise_firewalls(NodeIndex node) {
+  if (!is_long_whole()) return;
+  probe("scene: connections in one direction only");
+  const int64_t for_us = fault_random_.between(2000, 9000) * kMs;
+  const int outward_percent = fault_random_.percent(50) ? 100 : 50;
+  for (NodeIndex peer = 0; peer < processes_.size(); ++peer) {
+    if (peer == node) continue;
+    fault_random_.percent(outward_percent) ? bar(node, peer, for_us) : bar(peer, node, for_us);
+  }
+  if (fault_random_.percent(30)) return;
+  at(fault_random_.between(1, 1500) * kMs, [this, node] {
+    if (!calm_) restart_after(node, fault_random_.between(10, 300) * kMs);
+  });
+  at(for_us - kMs, [this, node] {
+    const bool lacks_donor = std::ranges::any_of(topology_.node(node).sharers, [&](NodeIndex peer) {
+      return topology_.same_dc(node, peer) && barred_.contains({node, peer});
+    });
+    if (!lacks_donor || processes_[node].steward->own_state() == NodeState::kLoading) return;
+    fail("node " + std::to_string(node) + " serves without the data of a replica that calls it");
   });
 }
 
@@ -361,6 +385,7 @@ void World::note_given_up(const View& view) {
 void World::heal() {
   calm_ = true;
   trace(9, 0);
+  barred_.clear();
   std::vector<std::pair<NodeIndex, NodeIndex>> pairs(blocked_.begin(), blocked_.end());
   for (auto [a, b] : pairs) set_blocked(a, b, false);
   for (NodeIndex node = 0; node < joined_; ++node) {

@@ -45,7 +45,7 @@ constexpr std::pair<std::string_view, Scene> kScenes[] = {
     {"acks", Scene::kLostAcks},        {"survivor", Scene::kSoleSurvivor},
     {"absent", Scene::kBesideAbsent},  {"left-out", Scene::kLeftOutDisks},
     {"uneven", Scene::kUnevenRacks},   {"cut", Scene::kCutOff},
-    {"fills", Scene::kDisturbedFills},
+    {"fills", Scene::kDisturbedFills}, {"firewalls", Scene::kFirewalls},
 };
 
 Scene scene_of(std::string_view name) {
@@ -160,6 +160,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kLiveDigestsOnly, "live digests only", 267},
     {dyno::PlantedFault::kServesEmpty, "serves empty", 202, Scene::kLostWithMemory},
     {dyno::PlantedFault::kOneDonor, "one donor", 206, Scene::kLostWithMemory},
+    {dyno::PlantedFault::kIgnoresCallers, "ignores callers", 201, Scene::kFirewalls},
     {dyno::PlantedFault::kAnyPullFills, "any pull fills", 285, Scene::kDisturbedFills},
     {dyno::PlantedFault::kPartCovers, "part covers", 205, Scene::kDisturbedFills},
     {dyno::PlantedFault::kCompleteAtEnd, "complete at end", 264, Scene::kDisturbedFills},

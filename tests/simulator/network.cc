@@ -27,7 +27,8 @@ void World::dial(NodeIndex node, uint16_t lane, const Outbox::Dial& wanted) {
   cut = cut || (wanted.address != processes_[peer].address && move_random_.percent(50));
   on(node, cut ? kSecond : delay_us, [this, node, lane, peer, address = wanted.address] {
     bool reached = processes_[peer].up && processes_[peer].address == address &&
-                   !is_blocked(node, peer) && !is_blocked(peer, node);
+                   !is_blocked(node, peer) && !is_blocked(peer, node) &&
+                   !barred_.contains({node, peer});
     Lane& dialer = *processes_[node].lanes[lane];
     if (!reached) {
       dialer.dial_failed(now_of(node), peer);
@@ -178,6 +179,16 @@ void World::unclog(uint64_t id, bool there) {
   NodeIndex from = there ? connection.from : connection.to;
   NodeIndex to = there ? connection.to : connection.from;
   if (!is_blocked(from, to) && !pipe.held.empty()) carry(id, there, std::exchange(pipe.held, {}));
+}
+
+void World::bar(NodeIndex from, NodeIndex to, int64_t for_us) {
+  note("", "no connections: " + std::to_string(from) + ">" + std::to_string(to));
+  upset();
+  barred_.insert({from, to});
+  at(for_us, [this, from, to] { barred_.erase({from, to}); });
+  for (const auto& [id, connection] : connections_) {
+    if (connection.from == from && connection.to == to && connection.there.open) break_link(id);
+  }
 }
 
 void World::set_blocked(NodeIndex a, NodeIndex b, bool blocked) {

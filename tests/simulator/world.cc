@@ -84,6 +84,7 @@ void World::draw_scene(Random& absences) {
   if (scene_ == Scene::kNone && Random(seed_ ^ 0x1ef7).percent(2)) scene_ = Scene::kLeftOutDisks;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0xac55).percent(2)) scene_ = Scene::kLostAcks;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0xf111).percent(3)) scene_ = Scene::kDisturbedFills;
+  if (scene_ == Scene::kNone && Random(seed_ ^ 0xf14e).percent(3)) scene_ = Scene::kFirewalls;
   if (staged != Scene::kNone) scene_ = staged;
 }
 

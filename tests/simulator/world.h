@@ -102,6 +102,7 @@ enum class Scene : uint8_t {
   kLeftOutDisks,
   kLostAcks,
   kDisturbedFills,
+  kFirewalls,
 };
 
 class World {
@@ -255,6 +256,8 @@ class World {
   void close_end(uint64_t id, bool at_acceptor);
   void hear_close(uint64_t id, bool at_acceptor);
   void set_blocked(NodeIndex a, NodeIndex b, bool blocked);
+  // Breaks the connections that `from` has dialed to `to`, and lets it make none for a while.
+  void bar(NodeIndex from, NodeIndex to, int64_t for_us);
   void clog(uint64_t id, bool there, int64_t for_us);
   void unclog(uint64_t id, bool there);
   [[nodiscard]] bool is_blocked(NodeIndex a, NodeIndex b) const {
@@ -294,6 +297,7 @@ class World {
   void make_partition();
   // From the first node of each pair to the second, for a while.
   void cut_links(const std::vector<std::pair<NodeIndex, NodeIndex>>& pairs);
+  void raise_firewalls(NodeIndex node);
   void make_pause();
   void make_crash();
   void crash_one(NodeIndex node);
@@ -403,8 +407,9 @@ class World {
   std::map<uint64_t, Connection> connections_;
   uint64_t next_connection_ = 1;
   std::set<std::pair<NodeIndex, NodeIndex>> blocked_;
-  bool calm_ = false;                // Faults have stopped.
-  bool loading_ = false;             // Clients are at work.
+  std::set<std::pair<NodeIndex, NodeIndex>> barred_;  // See bar().
+  bool calm_ = false;                                 // Faults have stopped.
+  bool loading_ = false;                              // Clients are at work.
   int64_t void_before_us_ = -1;      // Too many faults broke the quorum promises made before this.
   int64_t restored_before_us_ = -1;  // But what was acknowledged before this is back.
   int64_t last_disturbed_us_ = 0;
