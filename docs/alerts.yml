@@ -48,7 +48,7 @@ groups:
         expr: dyno_storage_is_stalled == 1
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: "Writes wait for the disk of {{ $labels.instance }} for seconds."}
+        annotations: {summary: "Requests wait for the disk of {{ $labels.instance }} for seconds."}
       - alert: DynoDiskFails
         expr: dyno_storage_failing_since > 0
         labels: {severity: critical}

@@ -107,14 +107,19 @@ void Coordinator::compare_more(Now now, uint64_t id, Operation& op, bool all) {
           wait.asked && !op.quorum.is_done(wait.rack) && !op.quorum.is_failed(wait.rack);
       if (topology_.rack(wait.rack).dc_index == dc && on_its_way && lacking > 0) --lacking;
     }
-    // Starts with a different rack for each slot, to spread the load.
+    // Starts with a different rack for each slot, to spread the load. Fenced nodes may
+    // have a disk that hangs, and are left for a second turn.
     size_t count = op.racks.size();
-    for (size_t i = 0; i < count && (lacking > 0 || all); ++i) {
+    for (size_t i = 0; i < 2 * count && (lacking > 0 || all); ++i) {
       RackWait& wait = op.racks[(i + slot_of(op.tokens.front())) % count];
       if (topology_.rack(wait.rack).dc_index != dc || wait.asked ||
           op.quorum.is_failed(wait.rack)) {
         continue;
       }
+      const auto is_ailing = [&](const Owed& owed) {
+        return owed.rack == wait.rack && view_->nodes[owed.node].state == NodeState::kFenced;
+      };
+      if (i < count && std::ranges::any_of(op.owed, is_ailing)) continue;
       wait.asked = true;
       if (lacking > 0) --lacking;
       for (const Owed& owed : op.owed) {

@@ -170,6 +170,7 @@ class Lane {
   [[nodiscard]] bool is_held(NodeIndex node) const;
   [[nodiscard]] bool is_held_accepted(LinkId link) const;
   [[nodiscard]] uint64_t held_messages() const { return held_messages_; }
+  [[nodiscard]] uint64_t forwards() const { return forwards_; }  // That have arrived so far.
   [[nodiscard]] size_t held_bytes() const;  // Of the messages that wait, on all links.
   [[nodiscard]] const GatewayCounts& gateway_counts() const { return gateways_.counts(); }
   [[nodiscard]] const WanCounts& wan_counts() const { return wan_counts_; }
@@ -300,6 +301,7 @@ class Lane {
   bool no_time_ = false;     // Only because it takes too long for this turn.
   uint64_t reads_told_ = 0;  // Calls of tell_reads().
   uint64_t held_messages_ = 0;
+  uint64_t forwards_ = 0;
   uint64_t closed_links_ = 0;
   uint64_t refused_frames_ = 0;
   uint64_t own_refused_frames_ = 0;

@@ -55,6 +55,7 @@ size_t Lane::accepted(Now now, LinkId id, std::string_view bytes) {
         close(id, link.decoder->error());
         return bytes.size();
       }
+      if (message.kind == MessageKind::kForward) ++forwards_;
       if (waits && !HeldMessages::passes(message.kind)) {
         link.held.push(now, message, /*tried=*/false);
         continue;

@@ -128,9 +128,13 @@ bool Server::evicts() const {
          config_.storage.mode != StorageMode::kSpill;
 }
 
+bool Server::runs_writes() const {
+  return ring_ == nullptr || ring_->may_write();
+}
+
 // An eviction goes to the other nodes, which may have more of the key than a loading one.
 bool Server::make_room() {
-  const bool must_not = ring_ != nullptr && !ring_->may_write() && evicts();
+  const bool must_not = !runs_writes() && evicts();
   return must_not || evictor_->make_room();
 }
 
@@ -326,28 +330,34 @@ void Server::note_other_memory(int64_t bytes, int64_t now_ms) {
                                 .bulk_changes = bulk_changes});
 }
 
-void Server::look_at_disk() {
-  int64_t since_us = storage_ == nullptr ? 0 : storage_->log().waits_since_us();
-  const int64_t over_us = spill_ == nullptr ? 0 : spill_->over_since_us();
-  if (over_us != 0 && (since_us == 0 || over_us < since_us)) since_us = over_us;
-  if (!disk_watch_.look(since_us)) return;
-  if (disk_watch_.is_stalled()) {
-    log_.write(LogLevel::kWarning, "writes have waited for the disk for seconds");
-  } else {
-    log_.write(LogLevel::kNotice, "the disk keeps up again");
+void Server::look_at_disk(uint64_t forwards) {
+  // There is a spill in either mode of storage.
+  if (spill_ == nullptr) return;
+  const bool was_stalled = disk_watch_.is_stalled();
+  const bool needed_relief = disk_watch_.needs_relief();
+  const int64_t log_us = storage_ == nullptr ? 0 : storage_->log().waited_us();
+  disk_watch_.look({.waited_us = std::max(log_us, spill_->waited_us()), .forwards = forwards});
+  if (disk_watch_.is_stalled() != was_stalled) {
+    log_.write(was_stalled ? LogLevel::kNotice : LogLevel::kWarning,
+               was_stalled ? "the disk keeps up again" : "requests wait for the disk for seconds");
   }
-  if (ring_ != nullptr) ring_->refuse_writes(RingNode::Refusal::kStall, disk_watch_.is_stalled());
+  if (disk_watch_.needs_relief() != needed_relief) {
+    ring_->refuse_writes(RingNode::Refusal::kStall, !needed_relief);
+  }
+  // Writes that wait for room may now go to another rack.
+  if (needed_relief) disk_moved();
 }
 
 void Server::tick(int64_t now_ms) {
   if (storage_ != nullptr) storage_->let_clock_run();
   limit_client_memory();
-  look_at_disk();
   log_.flush();
   int64_t used = read_process_memory().allocated;
   note_other_memory(std::max<int64_t>(used - memory::used_bytes(), 0), now_ms);
   if (used > stats_.used_memory_peak.load()) stats_.used_memory_peak.store(used);
-  if (ring_ != nullptr) hint_bytes_.store(ring_->figures().hint_bytes, std::memory_order_relaxed);
+  const LaneFigures ring = ring_ == nullptr ? LaneFigures{} : ring_->figures();
+  hint_bytes_.store(ring.hint_bytes, std::memory_order_relaxed);
+  look_at_disk(ring.forwards);
   RecentRates::Totals totals{now_ms, sum_stats([](ThreadStats& s) { return s.commands.get(); })};
   for (auto& thread : threads_) {
     totals.input_bytes += thread->stats().input_bytes.load(std::memory_order_relaxed);

@@ -152,6 +152,8 @@ class Server : public CommandObserver {
   bool expire(uint32_t begin_slot, uint32_t end_slot, int64_t now_ms, int64_t budget_us);
   // Process-wide work, every 100 ms; called by the first network thread.
   void tick(int64_t now_ms);
+  // False while a node of a ring forwards or refuses the writes of its clients.
+  [[nodiscard]] bool runs_writes() const;
   [[nodiscard]] bool is_disk_stalled() const { return disk_watch_.is_stalled(); }
   // Unregisters a client that is about to be freed.
   void forget(Client& client);
@@ -185,7 +187,7 @@ class Server : public CommandObserver {
   // Call after the network threads have ended, or before they start. Afterwards everything is on
   // disk.
   void stop_disk();
-  void look_at_disk();
+  void look_at_disk(uint64_t forwards);
   void note_other_memory(int64_t bytes, int64_t now_ms);
   // Closes the largest clients until the rest are within maxmemory-clients.
   void limit_client_memory();

@@ -170,6 +170,23 @@ TEST_CASE("a quorum read shows what another rack knows") {
   CHECK(ring.lanes[0]->coordinator().counts().states_merged == 1);
 }
 
+TEST_CASE("a quorum read asks a fenced node only if it has to") {
+  SmallRing ring;
+  ring.stewards[1]->refuse_writes(true);
+  ring.pass(300);
+  REQUIRE(ring.stewards[1]->own_state() == NodeState::kFenced);
+  SUBCASE("its answers hang") {
+    ring.hold(1, 0);
+  }
+  SUBCASE("the other is away") {
+    ring.cut(0, 2);
+    ring.pass(1000);
+  }
+  for (int i = 0; i < 10; ++i) {
+    CHECK(ring.ask(0, "k" + std::to_string(i) + "?", Level::kDcQuorum).starts_with("0 "));
+  }
+}
+
 TEST_CASE("a rack whose key is too large to send fails a quorum read at once") {
   SmallRing ring;
   for (NodeIndex node = 1; node < 3; ++node) {

@@ -97,8 +97,10 @@ class EnvironmentTest(unittest.TestCase):
                 switch.touch()
                 ring.await_true("it is fenced", is_fenced)
                 ring.await_true("all succeed", lambda: set(client.pipeline(writes)) == {b"OK"})
+                with ring.client(slow) as own:
+                    own.must("SET", "through it", 1)
                 self.assertEqual(ring.figure(slow, "storage_is_stalled"), 1)
-                self.assertIn("waited for the disk", ring.log(slow))
+                self.assertIn("wait for the disk", ring.log(slow))
                 switch.unlink()
                 ring.await_normal(ring.nodes)
                 self.assertEqual(ring.figure(slow, "storage_is_stalled"), 0)

@@ -500,6 +500,7 @@ void LaneDriver::renew_figures() {
   figures.blocked_runs = runs_.blocked();
   figures.parked_runs = runs_.parked();
   figures.held_messages = lane_->held_messages();
+  figures.forwards = lane_->forwards();
   figures.held_bytes = lane_->held_bytes();
   figures.peers.resize(node_.topology().nodes().size());
   const Stamp watermark = store_.watermark();

@@ -159,11 +159,19 @@ bool Spill::holds_back(const Client& client, Args args) const {
   if (!is_over()) [[likely]]
     return false;
   // What it has waited for may be what fills memory, and would leave again.
-  if (client.awaits_disk) return false;
+  if (client.awaits_disk || !server_.runs_writes()) return false;
   const CommandSpec* spec = server_.commands().find(args);
   if (spec == nullptr) return false;
   if (spec->name == "EXEC") return client.multi_needs_memory;
   return (spec->flags & (kDenyOom | kRunsScript)) != 0;
+}
+
+int64_t Spill::waited_us() const {
+  const int64_t now_us = monotonic_us();
+  const int64_t over_us = over_since_us_.load();
+  const std::lock_guard lock(mutex_);
+  return std::max(over_us == 0 ? 0 : now_us - over_us,
+                  small_reads_us_.empty() ? 0 : now_us - *small_reads_us_.begin());
 }
 
 bool Spill::is_reading(const AwaitedValue& value) const {

@@ -30,6 +30,7 @@
 #include <deque>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -71,8 +72,9 @@ class Spill final : public ColdKeys {
   // The value that the calling thread has last asked for.
   [[nodiscard]] static const AwaitedValue& wanted_by_thread();
   // Memory is above its limit, and values are moving: disk_moved() will be called.
-  [[nodiscard]] bool is_over() const { return over_since_us() != 0; }
-  [[nodiscard]] int64_t over_since_us() const { return over_since_us_.load(); }
+  [[nodiscard]] bool is_over() const { return over_since_us_.load() != 0; }
+  // How long writes have now waited for room, or the longest read of small values has taken.
+  [[nodiscard]] int64_t waited_us() const;
   // True when memory is within its limit, or will be soon. Starts to move values when necessary.
   [[nodiscard]] bool make_room();
   // A key was read from disk after a restart. If the policy makes room by evicting keys, does so
@@ -236,8 +238,9 @@ class Spill final : public ColdKeys {
   std::deque<ColdName> large_queue_;
   Names large_;  // Cold keys whose values take long to read, without wanted ones.
   size_t idle_readers_ = 0;
-  size_t large_reads_ = 0;  // Readers that are busy with a large value.
-  size_t paged_reads_ = 0;  // Those of them whose value is paged.
+  std::multiset<int64_t> small_reads_us_;  // When those began that are under way.
+  size_t large_reads_ = 0;                 // Readers that are busy with a large value.
+  size_t paged_reads_ = 0;                 // Those of them whose value is paged.
   uint64_t requests_ = 0;
   bool is_turn_of_large_ = false;  // Applies when both queues have values.
   struct ReadFailure {

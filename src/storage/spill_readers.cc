@@ -62,6 +62,8 @@ void Spill::read() {
     const bool is_paged = is_large && wanted_.at(values[0].name).is_paged;
     if (is_large) ++large_reads_;
     if (is_paged) ++paged_reads_;
+    // A large value may take seconds on any disk.
+    const auto timed = is_large ? small_reads_us_.end() : small_reads_us_.insert(monotonic_us());
     const bool leaves_some = has_work();
     lock.unlock();
     if (leaves_some) wake_readers_.notify_one();
@@ -77,6 +79,7 @@ void Spill::read() {
     lock.lock();
     if (is_large) --large_reads_;
     if (is_paged) --paged_reads_;
+    if (!is_large) small_reads_us_.erase(timed);
     figures_.read += values.size();
     figures_.read_us += took_us * values.size();
     figures_.read_us_max = std::max(figures_.read_us_max, took_us);

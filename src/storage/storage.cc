@@ -364,7 +364,7 @@ bool Storage::holds_back(const Client& client, Args args) {
     return false;
   const CommandSpec* spec = server_.commands().find(args);
   if (spec == nullptr || !spec->has_arity(args)) return false;
-  if (is_full && is_writing(client, *spec)) return true;
+  if (is_full && is_writing(client, *spec) && server_.runs_writes()) return true;
   if (warm_up_->is_done()) return false;
   if (needs_all_slots(*spec, args)) return true;
   return warm_up_->want(key_slots(server_.keyspace(), *spec, args));

@@ -341,6 +341,11 @@ void WriteLog::run() {
   }
 }
 
+int64_t WriteLog::waited_us() const {
+  const int64_t oldest_us = oldest_us_.load();
+  return oldest_us == 0 ? 0 : monotonic_us() - oldest_us;
+}
+
 void WriteLog::look_at_time() {
   const int64_t oldest_us = oldest_us_.load();
   if (oldest_us == 0 || replies_wait()) return;

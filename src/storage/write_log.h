@@ -107,8 +107,8 @@ class WriteLog final : public FrameLog {
   }
   // Called regularly by the network threads: checks whether the disk is late.
   void look_at_time();
-  // When the oldest frame that is not written was appended; 0: there is none.
-  [[nodiscard]] int64_t waits_since_us() const { return oldest_us_.load(); }
+  // How long the oldest frame has waited to be written; 0: there is none.
+  [[nodiscard]] int64_t waited_us() const;
   [[nodiscard]] bool is_failing() const { return failing_.load(std::memory_order_relaxed); }
   // The same, but also while the log tries to recover.
   [[nodiscard]] bool has_failed() const { return failing_since_ms_.load() != 0; }

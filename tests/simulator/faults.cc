@@ -155,7 +155,8 @@ void World::raise_firewalls(NodeIndex node) {
   at(fault_random_.between(1, 1500) * kMs, [this, node] {
     if (!calm_) restart_after(node, fault_random_.between(10, 300) * kMs);
   });
-  at(for_us - kMs, [this, node] {
+  at(for_us - kMs, [this, node, address = processes_[node].address] {
+    if (processes_[node].address != address) return;  // The others may not find it.
     const bool lacks_donor = std::ranges::any_of(topology_.node(node).sharers, [&](NodeIndex peer) {
       return topology_.same_dc(node, peer) && barred_.contains({node, peer});
     });
