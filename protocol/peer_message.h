@@ -82,12 +82,12 @@ enum class MessageKind : uint8_t {
 
 // Bits of Hello::features: optional abilities of a node.
 enum Feature : uint64_t {
-  kRelays = 1,      // Passes on the batches in a kRelay.
-  kSumsRanges = 2,  // Answers kRanges.
-  kRestores = 4,    // Accepts kCompressed.
-  kTellsAddresses = 8,
-  kDropsOld = 16,    // Drops its data when that is older than what other nodes have forgotten.
-  kTakesHints = 32,  // Has started with data, and does not serve yet.
+  kRelays = 1,          // Passes on the batches in a kRelay.
+  kSumsRanges = 2,      // Answers kRanges.
+  kRestores = 4,        // Accepts kCompressed.
+  kTellsAddresses = 8,  // Only older versions look at it.
+  kDropsOld = 16,       // Drops its data when that is older than what other nodes have forgotten.
+  kTakesHints = 32,     // Has started with data, and does not serve yet.
 };
 
 // The dialer's first message on a link. The acceptor answers with the same struct as a kWelcome, or

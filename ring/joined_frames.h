@@ -53,10 +53,10 @@ class JoinedFrames {
   // How far back find() looks: with several nodes per rack, writes for different owners alternate.
   static constexpr size_t kOpenMax = 8;
 
-  // The latest frame for these owners, if it is among the last few.
+  // The latest frame for these owners, if it is among the last few. None overtakes a flush.
   [[nodiscard]] Frame* find(uint16_t owner_set) {
     const size_t end = frames_.size();
-    for (size_t i = end; i > 0 && end - i < kOpenMax; --i) {
+    for (size_t i = end; i > 0 && end - i < kOpenMax && !frames_[i - 1].tokens.empty(); --i) {
       if (frames_[i - 1].owner_set == owner_set) return &frames_[i - 1];
     }
     return nullptr;

@@ -170,7 +170,7 @@ class Lane {
   [[nodiscard]] bool is_held(NodeIndex node) const;
   [[nodiscard]] bool is_held_accepted(LinkId link) const;
   [[nodiscard]] uint64_t held_messages() const { return held_messages_; }
-  [[nodiscard]] uint64_t forwards() const { return forwards_; }  // That have arrived so far.
+  [[nodiscard]] uint64_t forwards() const { return forwards_; }  // From other racks, so far.
   [[nodiscard]] size_t held_bytes() const;  // Of the messages that wait, on all links.
   [[nodiscard]] const GatewayCounts& gateway_counts() const { return gateways_.counts(); }
   [[nodiscard]] const WanCounts& wan_counts() const { return wan_counts_; }
@@ -264,6 +264,7 @@ class Lane {
   void fill_far();
   void send_far();
   void pack(NodeIndex node, bool compresses, std::string* bytes);
+  [[nodiscard]] bool is_of_other_rack(const AcceptedLink& link) const;
   [[nodiscard]] Inbound* inbound_of(const AcceptedLink& link);
 
   const Topology& topology_;

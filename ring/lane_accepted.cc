@@ -55,7 +55,7 @@ size_t Lane::accepted(Now now, LinkId id, std::string_view bytes) {
         close(id, link.decoder->error());
         return bytes.size();
       }
-      if (message.kind == MessageKind::kForward) ++forwards_;
+      if (message.kind == MessageKind::kForward && is_of_other_rack(link)) ++forwards_;
       if (waits && !HeldMessages::passes(message.kind)) {
         link.held.push(now, message, /*tried=*/false);
         continue;
@@ -76,6 +76,11 @@ size_t Lane::accepted(Now now, LinkId id, std::string_view bytes) {
       link.held.pop();
     }
   }
+}
+
+bool Lane::is_of_other_rack(const AcceptedLink& link) const {
+  return link.node != kNoNode &&
+         topology_.node(link.node).rack_number != topology_.node(identity_.self).rack_number;
 }
 
 void Lane::accepted_closed(LinkId id) {

@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <atomic>
 #include <cerrno>
 #include <climits>
 #include <cstdio>
@@ -22,7 +21,6 @@ struct Backlog {
   std::mutex mutex;
   std::string text;
   uint64_t dropped = 0;  // Lines that follow the text.
-  std::atomic<bool> is_empty{true};
 } backlog;
 
 // Removes what standard error takes until `end_us`. Returns whether that is all. The descriptor is
@@ -106,30 +104,28 @@ void Log::write(LogLevel level, std::string_view message,
   std::string text =
       line(config_.format.load(std::memory_order_relaxed), level, unix_time_us(), message, fields);
   text += '\n';
-  {
-    const std::lock_guard lock(backlog.mutex);
-    if (backlog.dropped == 0 && backlog.text.size() < kBacklogBytesMax) {
-      backlog.text += text;
-    } else {
-      ++backlog.dropped;
-    }
-    backlog.is_empty.store(false);
+  const std::lock_guard lock(backlog.mutex);
+  if (backlog.dropped == 0 && backlog.text.size() < kBacklogBytesMax) {
+    backlog.text += text;
+  } else {
+    ++backlog.dropped;
   }
-  flush();
+  write_backlog(0);
 }
 
 void Log::flush(int patience_ms) const {
-  if (backlog.is_empty.load()) return;
-  const int64_t end_us = monotonic_us() + int64_t{patience_ms} * 1000;
-  const std::lock_guard lock(backlog.mutex);
-  if (!write_out(&backlog.text, end_us)) return;
-  if (backlog.dropped != 0) {
-    backlog.text = line(config_.format.load(), LogLevel::kWarning, unix_time_us(),
-                        "lines were dropped, since the log was not read",
-                        {{"count", std::to_string(std::exchange(backlog.dropped, 0))}}) +
-                   '\n';
-  }
-  backlog.is_empty.store(write_out(&backlog.text, end_us));
+  // A thread that has the lock may be waiting for a file on a disk that hangs.
+  const std::unique_lock lock(backlog.mutex, std::try_to_lock);
+  if (lock) write_backlog(monotonic_us() + int64_t{patience_ms} * 1000);
+}
+
+void Log::write_backlog(int64_t end_us) const {
+  if (!write_out(&backlog.text, end_us) || backlog.dropped == 0) return;
+  const LogField count{"count", std::to_string(std::exchange(backlog.dropped, 0))};
+  backlog.text = line(config_.format.load(), LogLevel::kWarning, unix_time_us(),
+                      "lines were dropped, since the log was not read", {count});
+  backlog.text += '\n';
+  (void)write_out(&backlog.text, end_us);
 }
 
 }  // namespace dyno

@@ -40,6 +40,8 @@ class Log {
                                         std::initializer_list<LogField> fields);
 
  private:
+  void write_backlog(int64_t end_us) const;
+
   const Config::Log& config_;
 };
 

@@ -337,15 +337,14 @@ void Server::look_at_disk(uint64_t forwards) {
   const bool needed_relief = disk_watch_.needs_relief();
   const int64_t log_us = storage_ == nullptr ? 0 : storage_->log().waited_us();
   disk_watch_.look({.waited_us = std::max(log_us, spill_->waited_us()), .forwards = forwards});
-  if (disk_watch_.is_stalled() != was_stalled) {
-    log_.write(was_stalled ? LogLevel::kNotice : LogLevel::kWarning,
-               was_stalled ? "the disk keeps up again" : "requests wait for the disk for seconds");
-  }
-  if (disk_watch_.needs_relief() != needed_relief) {
+  if (ring_ != nullptr && disk_watch_.needs_relief() != needed_relief) {
     ring_->refuse_writes(RingNode::Refusal::kStall, !needed_relief);
   }
   // Writes that wait for room may now go to another rack.
-  if (needed_relief) disk_moved();
+  if (ring_ != nullptr && needed_relief) disk_moved();
+  if (disk_watch_.is_stalled() == was_stalled) return;
+  log_.write(was_stalled ? LogLevel::kNotice : LogLevel::kWarning,
+             was_stalled ? "the disk keeps up again" : "requests wait for the disk for seconds");
 }
 
 void Server::tick(int64_t now_ms) {

@@ -9,6 +9,7 @@ import pathlib
 import signal
 import subprocess
 import tempfile
+import threading
 import unittest
 
 import local_ring
@@ -105,6 +106,16 @@ class EnvironmentTest(unittest.TestCase):
                 ring.await_normal(ring.nodes)
                 self.assertEqual(ring.figure(slow, "storage_is_stalled"), 0)
                 ring.assert_equal(["k0", "k59"])
+
+    def test_a_single_node_waits_for_a_disk_that_hangs(self):
+        with faulty(HANGING_DISK) as (switch, heeding), tempfile.TemporaryDirectory() as path:
+            options = ["--storage-mode=durable", "--storage-fsync=always", "--storage-path=" + path]
+            with single(heeding, options) as (_, client):
+                switch.touch()
+                # Longer than DiskWatch::kHungUs.
+                threading.Timer(11, switch.unlink).start()
+                client.must("SET", "k", 1)
+                self.assertEqual(resp_client.info(client)["storage_is_stalled"], "1")
 
     def test_a_name_that_hangs_holds_up_no_other(self):
         with faulty(HANGING_NAME) as (switch, heeding):

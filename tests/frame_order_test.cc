@@ -60,6 +60,7 @@ TEST_CASE_FIXTURE(Pair, "counters that are being removed keep their deadline") {
 
 TEST_CASE_FIXTURE(Pair, "a write after a flush of its transaction follows the flush") {
   here("INCR k");
+  here("EXPIRE k 1000");
   here("SADD {k}set old");
   tell();
   for (const char* line : {"MULTI", "FLUSHALL", "SADD {k}set new", "EXEC"}) here(line);

@@ -33,6 +33,14 @@ TEST_CASE("frames with several owners, for every node, or to be kept apart are n
   CHECK(written.take().size() == 5);
 }
 
+TEST_CASE("no frame is joined to one that comes before a frame for every node") {
+  JoinedFrames frames;
+  frames.add(1, 10, 1, "a");
+  frames.add_everywhere(2, "flush");
+  frames.add(1, 10, 3, "b");
+  CHECK(frames.take().back().bytes == "b");
+}
+
 TEST_CASE("joined frames are small") {
   JoinedFrames written;
   for (Token token = 0; token < 2 * JoinedFrames::kJoinedMax; ++token) {

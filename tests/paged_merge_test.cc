@@ -110,8 +110,7 @@ TEST_CASE("increments that a removal had not seen survive in a paged value, whic
     Pair pair;
     (void)pair.pages_for("HINCRBY hash seen 1");
     CHECK(pair.there("HINCRBY hash f7 5") == ":12\r\n");
-    // What a flush has seen comes first, in a frame of its own: that reads the counter's page.
-    CHECK(pair.pages_for(removal) == (removal == std::string("FLUSHALL") ? 1 : 0));
+    CHECK(pair.pages_for(removal) == 0);
     CHECK(pair.there("HGETALL hash") == "*2\r\n" + bulk_reply("f7") + bulk_reply("5"));
     for (const ReplicaNode::Written& each : pair.there.written) (void)pair.here.receive(each.frame);
     pair.check_equal();

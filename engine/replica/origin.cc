@@ -148,9 +148,17 @@ void Origin::Write::claim(Type type, Stamp stamp) {
   emit({.kind = FactKind::kDeadline, .stamp = stamp, .number = deadline_ms});
 }
 
+// A clear or a flush ends the key's deadlines, so counters whose observations never arrive would
+// stay for ever. Otherwise these come later: then a replica need not read the value from its disk.
+bool Origin::Write::observes_first() const {
+  return state_->deadline_ms >= 0 || state_->field_deadlines != nullptr;
+}
+
 void Origin::Write::clear(Stamp stamp) {
-  observe_counters(stamp);
+  const bool is_first = observes_first();
+  if (is_first) observe_counters(stamp);
   emit({.kind = FactKind::kClear, .stamp = stamp});
+  if (!is_first) observe_counters(stamp);
   state_.drop_all();
   state_.set_clear(stamp);
 }
@@ -158,7 +166,7 @@ void Origin::Write::clear(Stamp stamp) {
 void Origin::Write::observe_counters(Stamp stamp, std::optional<Type> only) {
   state_.for_each_to_observe([&](std::string_view element, SharedCounter& counter) {
     if (only && counter.type() != *only) return;
-    cut_ = Cut::kYes;
+    if (!element.empty()) cut_ = Cut::kYes;
     observe(element, counter, stamp);
   });
 }
@@ -423,13 +431,15 @@ void Origin::commit() {
 
 // --- Flushing -----------------------------------------------------------------------------------
 
-void Origin::observe_flushed(SlotIndex index, int db, Stamp stamp) {
-  // Increments survive a flush that has not seen them, so the flush states which ones it has seen.
-  for (const NamedKey& key : counting_keys(replica_, index, db)) {
-    const Effect erase{.kind = EffectKind::kErase, .db = key.db, .key = key.name};
-    KeyState state(replica_, index, key.db, key.name);
-    Write(replica_, erase, replica_.keyspace().hash(key.name), state).observe_counters(stamp);
-  }
+// Increments survive a flush that has not seen them, so the flush states which ones it has seen.
+bool Origin::observe_flushed(const NamedKey& key, Stamp stamp, bool is_before) {
+  const Effect erase{.kind = EffectKind::kErase, .db = key.db, .key = key.name};
+  const KeyHash hash = replica_.keyspace().hash(key.name);
+  KeyState state(replica_, hash.slot(), key.db, key.name);
+  Write write(replica_, erase, hash, state);
+  if (is_before && !write.observes_first()) return false;
+  write.observe_counters(stamp);
+  return true;
 }
 
 void Origin::flush(const Effect& effect) {
@@ -438,12 +448,16 @@ void Origin::flush(const Effect& effect) {
   p.stamp = replica_.clock().draw(p.now_ms);
   FrameWriter frame;
   write_flush({.db = effect.db, .stamp = p.stamp, .ranges = replica_.ranges()}, &frame);
+  std::vector<NamedKey> later;
   for (uint32_t i = 0; i < kSlotCount; ++i) {
-    observe_flushed(static_cast<SlotIndex>(i), effect.db, p.stamp);
+    for (NamedKey& key : counting_keys(replica_, static_cast<SlotIndex>(i), effect.db)) {
+      if (!observe_flushed(key, p.stamp, /*is_before=*/true)) later.push_back(std::move(key));
+    }
   }
-  replica_.forget_flushed(effect.db, p.stamp);
   p.closed_count = p.frame_count;
   p.flushes.push_back({p.frame_count, p.stamp, std::string(frame.finish())});
+  for (const NamedKey& key : later) (void)observe_flushed(key, p.stamp, /*is_before=*/false);
+  replica_.forget_flushed(effect.db, p.stamp);
 }
 
 }  // namespace dyno

@@ -4,10 +4,10 @@
 // updates the key's replicated state, and the facts go to the sink when the command commits.
 //
 //   A command has one stamp. If it writes an element twice, it continues with a later one.
-//   Effects that commit together on keys with one token make one frame, or several if they have
-//   more than 1 MB. A replica may get only the first ones, if the node dies. So frames are cut
-//   between elements, and what must not happen alone comes last: a clear, a flush, a removal of
-//   items that are pushed again.
+//   Effects that commit together on keys with one token make one frame. When any frame exceeds
+//   1 MB, and at a flush, all begin anew. A replica may get only the first ones, if the node dies.
+//   So frames end between elements, and what must not happen alone comes last: the end of the
+//   deadline of counters, and the removal of items that are pushed again.
 //   A write that replaces a counter states which increments it had seen.
 //   A deadline that passes while a command writes under it is moved behind the command's stamp.
 //   A patch of a string travels as the whole string if that has at most kWholeStringBytes, else as
@@ -23,6 +23,8 @@
 #include "engine/replica/replica.h"
 
 namespace dyno {
+
+struct NamedKey;
 
 // One per node. Each thread collects the effects of its own command.
 class Origin final : public EffectRecorder {
@@ -53,7 +55,8 @@ class Origin final : public EffectRecorder {
   // The same for a whole number that is added to a plain counter (plain_counter.h).
   [[nodiscard]] bool record_plain_increment(const Effect& effect, KeyHash hash);
   void flush(const Effect& effect);
-  void observe_flushed(SlotIndex index, int db, Stamp stamp);
+  // False if the key is left until after the flush's frame.
+  [[nodiscard]] bool observe_flushed(const NamedKey& key, Stamp stamp, bool is_before);
 
   Replica& replica_;
 };

@@ -74,6 +74,8 @@ class Origin::Write {
         cut_(Pending::cut_before(effect.kind)) {}
 
   void run();
+  // Whether a removal of the key tells what it has observed before itself.
+  [[nodiscard]] bool observes_first() const;
   // A write at `stamp` has seen all increments of the key's counters, or of those of one type.
   void observe_counters(Stamp stamp, std::optional<Type> only = {});
 

@@ -78,7 +78,7 @@ void LoopDrivers::hand_out(Drive drive) {
   std::lock_guard lock(mutex_);
   if (idle_ <= waiting_.size() && !add_thread()) {
     // Commands were not held back although a script has what they need: it took it a moment too
-    // late for them. None is left to serve a SCRIPT KILL.
+    // late for them. Or the system has no more threads. None is left to serve a SCRIPT KILL.
     (void)ScriptRun::kill_long_ones();
     return;
   }

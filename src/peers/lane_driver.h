@@ -59,7 +59,7 @@ struct LaneFigures {
   uint64_t refused_frames = 0;      // Frames of other nodes that this node refused.
   uint64_t own_refused_frames = 0;  // Frames of this node that others refused.
   uint64_t long_commands = 0;  // They run beside the loop; the ring gets their writes at the end.
-  uint64_t forwards = 0;       // Requests that other nodes have ever sent here.
+  uint64_t forwards = 0;       // Requests that other racks have ever sent here.
   uint64_t blocked_runs = 0;
   uint64_t parked_runs = 0;    // Waiting for values on disk, for memory, or for a long command.
   uint64_t held_messages = 0;  // Messages that ever had to wait like that.

@@ -22,7 +22,7 @@ class DiskWatch {
   static constexpr int kStalledLooks = 20;
   // It ends after so many without a late one: the next sync may hang again.
   static constexpr int kTrialLooks = 100;
-  // For so many looks, a request of another node counts as a sign that more will come.
+  // For so many looks, a request of another rack counts as a sign that more will come.
   static constexpr int kAskedLooks = 600;
 
   // No disk that is merely busy takes so long.
@@ -30,7 +30,7 @@ class DiskWatch {
 
   struct Facts {
     int64_t waited_us = 0;  // The longest that anything has now waited for the disk.
-    uint64_t forwards = 0;  // Requests that other nodes have sent here so far.
+    uint64_t forwards = 0;  // Requests that other racks have sent here so far.
   };
   void look(const Facts& facts) {
     const bool is_late = facts.waited_us > kLateUs;
@@ -45,8 +45,8 @@ class DiskWatch {
   }
 
   [[nodiscard]] bool is_stalled() const { return is_stalled_.load(std::memory_order_relaxed); }
-  // Other racks should run the node's writes. Not if only its own clients wait for a busy disk, as
-  // in a bulk load at dc_one: the others are likely to be as busy, and requests would time out there.
+  // Other racks should run the node's writes. Not if only its own rack waits for a busy disk, as in
+  // a bulk load at dc_one: the others are likely to be as busy, and requests would time out there.
   [[nodiscard]] bool needs_relief() const { return needs_relief_; }
 
  private:
