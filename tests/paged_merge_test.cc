@@ -117,6 +117,16 @@ TEST_CASE("increments that a removal had not seen survive in a paged value, whic
   }
 }
 
+TEST_CASE("a flush reads no pages for counters with a deadline, if its node has values on disk") {
+  Pair pair;
+  (void)pair.pages_for("HINCRBY hash f7 1");
+  (void)pair.pages_for("EXPIRE hash 100");
+  ColdValues cold{pair.here.client, &pair.here.replica, pair.options};
+  REQUIRE(cold.page("set"));
+  CHECK(pair.pages_for("FLUSHALL") == 0);
+  pair.check_equal();
+}
+
 TEST_CASE("a flush that is older than all of a paged value changes nothing") {
   Pair pair;
   ReplicaNode third{3};

@@ -149,8 +149,10 @@ void Origin::Write::claim(Type type, Stamp stamp) {
 }
 
 // A clear or a flush ends the key's deadlines, so counters whose observations never arrive would
-// stay for ever. Otherwise these come later: then a replica need not read the value from its disk.
+// stay for ever. But a replica that gets these first reads their pages, which may take longer than
+// a quorum waits. It is likely to have paged collections if this node has values on disk.
 bool Origin::Write::observes_first() const {
+  if (state_->is_collection() && replica_.keyspace().has_chilled()) return false;
   return state_->deadline_ms >= 0 || state_->field_deadlines != nullptr;
 }
 
