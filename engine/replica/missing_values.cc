@@ -127,7 +127,7 @@ bool needs_value(Replica& replica, const Delta& delta, int64_t now_ms) {
     const KeyState state(replica, replica.keyspace().hash(delta.key).slot(), delta.db, delta.key);
     if (state.expiry_floor(now_ms) != 0) reach->add_all();
     for (const Fact& fact : delta.facts) add_fact(state, fact, now_ms, reach);
-    if (state.record().type != Type::kList) return;
+    if (state.record().list == nullptr) return;
     for (const ItemIds::Range gone : removed_ranges(state.record().list->ids, delta.facts)) {
       reach->add_cut(gone.position);
       reach->add_cut(gone.position + gone.count);

@@ -24,7 +24,6 @@ class DiskWatch {
   static constexpr int kTrialLooks = 100;
   // For so many looks, a request of another rack counts as a sign that more will come.
   static constexpr int kAskedLooks = 600;
-
   // No disk that is merely busy takes so long.
   static constexpr int64_t kHungUs = 10'000'000;
 
