@@ -191,8 +191,10 @@ int Server::run() {
                 {"pid", std::to_string(::getpid())}});
   }
   listener_->run();
-  if (ring_) ring_->drain();
-  if (ring_) ring_->resolver().stop();
+  if (ring_) {
+    ring_->drain();
+    ring_->resolver().stop();
+  }
   admin_.reset();
   stopping_.store(true);
   ScriptRun::end_all();

@@ -18,56 +18,10 @@ import time
 
 import resp_client
 import tally
+from server_process import Started
 from tally import PATIENCE, in_time, require, same
 
 LISTEN = ["--client-listen", "127.0.0.1:0"]
-
-
-class Started:
-    """A server that said on which port it listens."""
-
-    def __init__(self, words, env=None):
-        self.process = subprocess.Popen(
-            words,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            env={**os.environ, **(env or {})},
-            text=True,
-        )
-        self.said = ""
-        deadline = time.monotonic() + PATIENCE
-        while True:
-            line = self.process.stdout.readline()
-            self.said += line
-            match = re.search(r"127\.0\.0\.1:(\d+)", line)
-            if match:
-                self.port = int(match.group(1))
-                break
-            if not line or time.monotonic() > deadline:
-                self.process.kill()
-                raise AssertionError("no port in what it said: %r" % self.said)
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.process.send_signal(signal.SIGTERM)
-        try:
-            code = self.process.wait(PATIENCE)
-        except subprocess.TimeoutExpired:
-            self.process.kill()
-            raise
-        finally:
-            self.process.stdout.close()
-        same(code, 0, "exit code after SIGTERM")
-
-    def get(self, name):
-        with resp_client.Client(self.port) as client:
-            return client.call("CONFIG", "GET", name)[1].decode()
-
-    def call(self, *words):
-        with resp_client.Client(self.port) as client:
-            return client.call(*words)
 
 
 class Cases:

@@ -6,8 +6,6 @@ threads, files and processors."""
 import contextlib
 import os
 import pathlib
-import signal
-import subprocess
 import tempfile
 import threading
 import unittest
@@ -15,9 +13,9 @@ import unittest
 import local_ring
 import resp_client
 from local_ring import DiskRing, Ring
-from server_process import free_port
+from server_process import Started
 from slow_disk import preloaded
-from tally import PATIENCE, until
+from tally import PATIENCE
 
 # Each of these libraries misbehaves while the file exists that the variable SWITCH names.
 HEAD = """
@@ -60,25 +58,13 @@ def faulty(source):
 
 
 @contextlib.contextmanager
-def single(command=(), options=(), log=subprocess.DEVNULL):
-    """Gives the process of a node, and a client."""
-    port = free_port()
-    words = [*command, *local_ring.SERVER, "--client-listen=127.0.0.1:%d" % port, "--admin-listen="]
-    with subprocess.Popen(words + list(options), stderr=log) as process:
-        try:
-            clients = []
-
-            def connects():
-                with contextlib.suppress(OSError):
-                    clients.append(resp_client.Client(port, timeout=PATIENCE))
-                return clients
-
-            until(connects, "it listens")
-            with clients[0] as client:
-                client.must("PING")
-                yield process, client
-        finally:
-            process.kill()
+def single(command=(), options=()):
+    """Gives a node whose log is not read on, and a client."""
+    listen = ["--client-listen=127.0.0.1:0", "--admin-listen="]
+    with Started([*command, *local_ring.SERVER, *listen, *options]) as server:
+        with resp_client.Client(server.port, timeout=PATIENCE) as client:
+            client.must("PING")
+            yield server, client
 
 
 class EnvironmentTest(unittest.TestCase):
@@ -137,15 +123,14 @@ class EnvironmentTest(unittest.TestCase):
 
     def test_nobody_waits_for_the_reader_of_the_log(self):
         noisy = "for i = 1, 3000 do redis.log(redis.LOG_WARNING, i .. ('x'):rep(500)) end"
-        with single(log=subprocess.PIPE) as (process, client):
+        with single() as (server, client):
             client.must("EVAL", noisy, 0)
             lines = 0
-            while b"were dropped" not in (line := process.stderr.readline()):
-                lines += b"xxx" in line
-            self.assertIn(b'count="%d"' % (3000 - lines), line)
+            while "were dropped" not in (line := server.process.stdout.readline()):
+                lines += "xxx" in line
+            self.assertIn('count="%d"' % (3000 - lines), line)
+            # Started requires that SIGTERM ends it with 0, although the pipe is full.
             client.must("EVAL", noisy, 0)
-            process.send_signal(signal.SIGTERM)
-            self.assertEqual(process.wait(PATIENCE), 0)
 
     def test_a_long_command_needs_no_new_thread(self):
         with faulty(NO_THREADS) as (switch, heeding), single(heeding) as (_, client):
@@ -156,16 +141,14 @@ class EnvironmentTest(unittest.TestCase):
         limited = ["prlimit", "--nofile=400:400"]
         if os.geteuid() == 0:  # Root could raise the limit again.
             limited += ["setpriv", "--bounding-set=-sys_resource"]
-        with single(limited, ["--server-threads=48"]) as (process, client):
+        with single(limited, ["--server-threads=48"]) as (server, client):
             clients = int(resp_client.info(client, "clients")["maxclients"])
-            self.assertLess(clients + len(os.listdir("/proc/%d/fd" % process.pid)), 400)
+            self.assertLess(clients + len(os.listdir("/proc/%d/fd" % server.process.pid)), 400)
 
     def test_threads_follow_the_affinity(self):
         core = str(min(os.sched_getaffinity(0)))
-        with single(["taskset", "-c", core], log=subprocess.PIPE) as (process, _):
-            while b"ready to accept" not in (line := process.stderr.readline()):
-                self.assertTrue(line)
-            self.assertIn(b'threads="1"', line)
+        with single(["taskset", "-c", core]) as (server, _):
+            self.assertIn('threads="1"', server.said)
 
 
 if __name__ == "__main__":

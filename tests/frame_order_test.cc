@@ -15,18 +15,16 @@ namespace {
 
 struct Pair {
   // The other replica gets all that was written.
-  void tell() {
+  void pass_on(const std::function<void()>& after_each = [] {}) {
     for (const auto& each : std::exchange(here.written, {})) {
       REQUIRE(there.receive(each.frame).refused.empty());
+      after_each();
     }
   }
   // The same, with a check after each of several frames.
   void tell(const std::function<void()>& check) {
     REQUIRE(here.written.size() > 1);
-    for (const auto& each : std::exchange(here.written, {})) {
-      REQUIRE(there.receive(each.frame).refused.empty());
-      check();
-    }
+    pass_on(check);
     CHECK(there.digest() == here.digest());
   }
   [[nodiscard]] int64_t number(const std::string& line) {
@@ -44,7 +42,7 @@ struct Pair {
 TEST_CASE_FIXTURE(Pair, "counters that are being removed keep their deadline") {
   for (int i = 0; i < 1000; ++i) here("ZINCRBY z 1 " + name(i));
   here("EXPIRE z 1000");
-  tell();
+  pass_on();
   SUBCASE("by a deletion") {
     here("DEL z");
   }
@@ -62,14 +60,14 @@ TEST_CASE_FIXTURE(Pair, "a write after a flush of its transaction follows the fl
   here("INCR k");
   here("EXPIRE k 1000");
   here("SADD {k}set old");
-  tell();
+  pass_on();
   for (const char* line : {"MULTI", "FLUSHALL", "SADD {k}set new", "EXEC"}) here(line);
   tell([&] { CHECK(number("SCARD {k}set") < 2); });
 }
 
 TEST_CASE_FIXTURE(Pair, "the source of a RENAME goes last, also if it was written before") {
   for (int i = 0; i < 1000; ++i) here("SADD a " + name(i));
-  tell();
+  pass_on();
   for (const char* line : {"MULTI", "EXPIRE a 1000", "RENAME a b", "EXEC"}) here(line);
   tell([&] { CHECK((number("SCARD a") == 1000 || number("SCARD b") == 1000)); });
 }
@@ -79,7 +77,7 @@ TEST_CASE_FIXTURE(Pair, "items that an insertion renumbers are pushed before the
   // Halves one gap until it is used up.
   std::string pivot = name(1000);
   for (int i = 0; i < 200; ++i) {
-    tell();
+    pass_on();
     here(std::string("LINSERT l ") + (i % 2 == 0 ? "BEFORE " : "AFTER ") + pivot + " " +
          std::to_string(i));
     pivot = std::to_string(i);
@@ -105,7 +103,7 @@ TEST_CASE_FIXTURE(Pair,
     here("HINCRBY h " + name(i, 400'000) + " 1");
     write += " " + name(i, 400'000) + " value";
   }
-  tell();
+  pass_on();
   here(write);
   tell([&] { CHECK(number("HLEN h") == 8); });
 }
@@ -116,7 +114,7 @@ TEST_CASE_FIXTURE(Pair, "deadlines alone do not make a frame of any size") {
     here("HSET h " + name(i) + " v");
     fields += " " + name(i);
   }
-  tell();
+  pass_on();
   here("HEXPIRE h 1000 FIELDS 1000" + fields);
   CHECK(here.written.size() == 3);
 }

@@ -20,7 +20,7 @@ import tempfile
 import time
 
 import resp_client
-from tally import PATIENCE
+from tally import PATIENCE, same
 
 PORTS_AT_ONCE = 100
 PORTS = []  # Those of this program that were not given out yet.
@@ -58,6 +58,53 @@ def free_port():
             except OSError:
                 continue
         return port
+
+
+class Started:
+    """A server that said on which port it listens."""
+
+    def __init__(self, words, env=None):
+        self.process = subprocess.Popen(
+            words,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            env={**os.environ, **(env or {})},
+            text=True,
+        )
+        self.said = ""
+        deadline = time.monotonic() + PATIENCE
+        while True:
+            line = self.process.stdout.readline()
+            self.said += line
+            match = re.search(r"127\.0\.0\.1:(\d+)", line)
+            if match:
+                self.port = int(match.group(1))
+                break
+            if not line or time.monotonic() > deadline:
+                self.process.kill()
+                raise AssertionError("no port in what it said: %r" % self.said)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.process.send_signal(signal.SIGTERM)
+        try:
+            code = self.process.wait(PATIENCE)
+        except subprocess.TimeoutExpired:
+            self.process.kill()
+            raise
+        finally:
+            self.process.stdout.close()
+        same(code, 0, "exit code after SIGTERM")
+
+    def get(self, name):
+        with resp_client.Client(self.port) as client:
+            return client.call("CONFIG", "GET", name)[1].decode()
+
+    def call(self, *words):
+        with resp_client.Client(self.port) as client:
+            return client.call(*words)
 
 
 class ServerProcess:

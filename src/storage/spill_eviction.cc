@@ -61,8 +61,7 @@ void Spill::let_go(SlotIndex slot, int db, std::string_view name) {
 }
 
 bool Spill::is_catching_up() const {
-  const RingNode* ring = server_.ring();
-  return !server_.storage()->warm_up().is_done() || (ring != nullptr && !ring->may_write());
+  return !server_.storage()->warm_up().is_done() || !server_.runs_writes();
 }
 
 void Spill::note_catching_up() {
