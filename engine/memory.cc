@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "engine/span.h"
-#include "protocol/check.h"
 
 // Sanitizers track only objects of the process allocator. Compilers announce them in two ways.
 #if defined(__has_feature)
@@ -338,7 +337,7 @@ void release_to_span(void* object) {
 
 void* allocate_large(ThreadCache& own, size_t size) {
   void* object = size % 64 == 0 ? ::aligned_alloc(64, size) : std::malloc(size);
-  DYNO_CHECK(object != nullptr);
+  if (object == nullptr) out_of_memory(size);
   own.count_large(static_cast<int64_t>(::malloc_usable_size(object)));
   return object;
 }

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
+#include <cstdio>
+#include <cstdlib>
 #include <functional>
 #include <mutex>
 #include <utility>
@@ -128,8 +130,7 @@ Spans* reserve_spans() {
     span_range.bytes = range_bytes;
     return made;
   }
-  DYNO_CHECK(!"the system grants no address space");
-  return made;
+  out_of_memory(size_t{1} << 30);
 }
 
 Spans& all_spans() {
@@ -224,7 +225,7 @@ Span* take_span(SpanArea wanted, uint8_t size_class) {
   } else {
     // Skips a huge page that is being made, rather than wait for it.
     if (area.end == area.preparing) area.end += kSpansPerHugePage;
-    DYNO_CHECK(area.end < area.begin + all.spans_per_area);
+    if (area.end >= area.begin + all.spans_per_area) out_of_memory(kSpanBytes);
     span = span_range.spans + area.end++;
   }
   all.bytes.fetch_add(kSpanBytes, std::memory_order_relaxed);
@@ -338,6 +339,11 @@ void return_spare_spans(bool all_of_them) {
     std::lock_guard lock(all.mutex);
     for (Span* span : leaving) area.returned.push(span);
   }
+}
+
+void out_of_memory(size_t bytes) {
+  std::fprintf(stderr, "out of memory for %zu bytes: see ulimit -v and memory.maxmemory\n", bytes);
+  std::abort();
 }
 
 }  // namespace dyno::memory

@@ -96,4 +96,7 @@ bool make_huge_page_of_spans();
 // or of all.
 void return_spare_spans(bool all);
 
+// Ends the process, as Redis does when the system refuses it memory.
+[[noreturn]] void out_of_memory(size_t bytes);
+
 }  // namespace dyno::memory

@@ -2,6 +2,7 @@
 #include "ring/address_book.h"
 
 #include <algorithm>
+#include <string_view>
 
 namespace dyno {
 namespace {
@@ -11,6 +12,10 @@ void add(std::vector<PeerAddress>* addresses, const PeerAddress& address) {
   if (std::find(addresses->begin(), addresses->end(), address) == addresses->end()) {
     addresses->push_back(address);
   }
+}
+
+bool is_host_name(std::string_view host) {
+  return host.find(':') == host.npos && host.find_first_not_of("0123456789.") != host.npos;
 }
 
 }  // namespace
@@ -105,8 +110,8 @@ NodeAddresses AddressBook::addresses_of(NodeIndex node) const {
   const Entry& entry = entries_[node];
   NodeAddresses addresses{{}, entry.listens, entry.clients, entry.reached_by_others};
   add(&addresses.dialed, entry.reached);
-  if (!entry.has_moved) return addresses;
-  add(&addresses.dialed, topology_.node(node).address);
+  const PeerAddress& listed = topology_.node(node).address;
+  if (entry.has_moved || is_host_name(listed.host)) add(&addresses.dialed, listed);
   for (const PeerAddress& address : entry.heard) add(&addresses.dialed, address);
   return addresses;
 }

@@ -7,10 +7,10 @@
 // dials addresses in turn until the right node answers (Lane::check_hello): a wrong address costs
 // time, and nothing else. It dials
 //
-//   the address where this node last reached the process, and no other while the process listens
-//   where it did then;
-//   otherwise also the address in the configuration, the one that the process claims, and those
-//   where other nodes have reached it.
+//   the address where this node last reached the process;
+//   the address in the configuration if it is a name: servers may get other addresses unawares;
+//   unless the process listens where it did when it was reached, also any address in the
+//   configuration, the one that the process claims, and those where other nodes have reached it.
 //
 // A node tells others only where it has reached a process itself, never what it was told.
 #pragma once

@@ -18,7 +18,7 @@
 #include "protocol/words.h"
 #include "src/admin_pages.h"
 #include "src/config/listen_address.h"
-#include "src/thread_name.h"
+#include "src/named_thread.h"
 
 namespace dyno {
 namespace {
@@ -107,12 +107,11 @@ std::optional<std::string> AdminServer::start(const std::string& text) {
   wake_fd_ = ::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
   if (wake_fd_ < 0) return "cannot serve on " + text + ": " + std::strerror(errno);
   port_ = port_of(listen_fd_);
-  thread_ = std::thread([this] { run(); });
+  thread_ = start_thread("admin", [this] { run(); });
   return std::nullopt;
 }
 
 void AdminServer::run() {
-  name_thread("admin");
   std::vector<pollfd> polled;
   while (!stopping_.load()) {
     polled.clear();

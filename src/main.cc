@@ -7,8 +7,12 @@
 #include <algorithm>
 #include <csignal>
 #include <cstdio>
+#include <cstdlib>
+#include <exception>
+#include <new>
 #include <string>
 #include <string_view>
+#include <system_error>
 #include <vector>
 
 #include "engine/limits.h"
@@ -56,6 +60,24 @@ void set_stack_of_threads() {
   pthread_attr_destroy(&attributes);
 }
 
+// The standard library and RocksDB throw when the system refuses them a thread or memory.
+[[noreturn]] void explain_exception() {
+  try {
+    if (std::current_exception()) throw;
+  } catch (const std::bad_alloc&) {
+    std::fputs("out of memory: see ulimit -v and memory.maxmemory\n", stderr);
+  } catch (const std::exception& error) {
+    const auto* refusal = dynamic_cast<const std::system_error*>(&error);
+    if (refusal != nullptr && refusal->code() == std::errc::resource_unavailable_try_again) {
+      std::fputs("the system refuses a thread: see ulimit -u, pids.max and server.threads\n",
+                 stderr);
+      std::_Exit(1);
+    }
+    std::fprintf(stderr, "unexpected exception: %s\n", error.what());
+  }
+  std::abort();
+}
+
 // The rules in client.acl_file name commands, of which the configuration knows nothing.
 bool are_users_sound(dyno::Config& config, dyno::ConfigTable& table) {
   const dyno::CommandTable commands = dyno::all_commands();
@@ -90,6 +112,7 @@ int main(int argc, char** argv) {
   }
   bound_clients_by_files(config, table);
   set_stack_of_threads();
+  std::set_terminate(explain_exception);
   // Writing to a closed connection then makes the write fail, instead of ending the process.
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN);  // Likewise for a file that grows too large.

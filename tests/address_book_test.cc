@@ -10,14 +10,14 @@ namespace {
 
 using Dialed = std::vector<PeerAddress>;
 
-const PeerAddress kOld{"old", 1};
+const PeerAddress kOld{"10.0.0.1", 1};
 const PeerAddress kNew{"new", 2};
 const PeerAddress kListed{"name", 3};
 const PeerAddress kOther{"proxy", 4};
 
-Topology two_racks() {
+Topology two_racks(const std::string& host) {
   Topology topology;
-  std::vector<NodeSpec> specs = {{"dc1", "r1", {0}, "own", 9}, {"dc1", "r2", {0}, "old", 1}};
+  std::vector<NodeSpec> specs = {{"dc1", "r1", {0}, "own", 9}, {"dc1", "r2", {0}, host, 1}};
   REQUIRE(Topology::make(specs, &topology).empty());
   return topology;
 }
@@ -25,7 +25,7 @@ Topology two_racks() {
 struct Example {
   std::vector<PeerAddress> dialed(NodeIndex node = 1) { return (*book.shared())[node].dialed; }
 
-  const Topology topology = two_racks();
+  const Topology topology = two_racks(kOld.host);
   AddressBook book{topology, 0, {5, 50}, {50, {"", 9}, {"own", 9}}};
 };
 
@@ -45,6 +45,13 @@ TEST_CASE("a node is dialed where the configuration has it, and only there once 
   // It was restarted where it was.
   e.book.said(1, {2, 1}, {1, kNew, kListed});
   CHECK(e.dialed() == Dialed{kListed});
+}
+
+TEST_CASE("a name in the configuration is never given up for the address that it once had") {
+  Example e{two_racks("db.example")};
+  e.book.said(1, {1, 1}, {1, kNew, {}});
+  e.book.reached(1, {1, 1}, kNew);
+  CHECK(e.dialed() == Dialed{kNew, {"db.example", 1}});
 }
 
 TEST_CASE("a process elsewhere is dialed there too, and an older one changes nothing") {

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """What a node depends on hangs or runs out: its disk, the reader of its log, the name service,
-threads, files and processors."""
+threads, memory, files and processors."""
 
 import contextlib
 import os
 import pathlib
+import subprocess
 import tempfile
 import threading
 import unittest
@@ -15,8 +16,9 @@ import resp_client
 from local_ring import DiskRing, Ring
 from server_process import Started
 from slow_disk import preloaded
-from tally import PATIENCE
+from tally import PATIENCE, until
 
+LISTEN = ["--client-listen=127.0.0.1:0", "--admin-listen="]
 # Each of these libraries misbehaves while the file exists that the variable SWITCH names.
 HEAD = """
 #define _GNU_SOURCE
@@ -33,14 +35,23 @@ static int is_on(void) { return getenv("SWITCH") && access(getenv("SWITCH"), F_O
 HANGING_DISK = """
 int fdatasync(int file) { while (is_on()) usleep(10000); return 0; }
 """
-HANGING_NAME = """
+# The name of rack2 hangs, and that of rack0 is not found.
+BAD_NAMES = """
 int getaddrinfo(const char* host, const char* port, const struct addrinfo* hints,
                 struct addrinfo** found) {
   if (!host || !strstr(host, ".test") || (hints && (hints->ai_flags & AI_NUMERICHOST)))
     return REAL(getaddrinfo)(host, port, hints, found);
   while (!strcmp(host, "rack2.test") && is_on()) usleep(10000);
+  if (!strcmp(host, "rack0.test") && is_on()) return EAI_AGAIN;
   return REAL(getaddrinfo)("127.0.0.1", port, hints, found);
 }
+"""
+HANGING_READS = """
+ssize_t pread(int file, void* to, size_t size, off_t at) {
+  while (is_on()) usleep(10000);
+  return REAL(pread)(file, to, size, at);
+}
+ssize_t pread64(int file, void* to, size_t size, off_t at) { return pread(file, to, size, at); }
 """
 NO_THREADS = """
 int pthread_create(pthread_t* thread, const pthread_attr_t* how, void* (*run)(void*), void* with) {
@@ -60,11 +71,18 @@ def faulty(source):
 @contextlib.contextmanager
 def single(command=(), options=()):
     """Gives a node whose log is not read on, and a client."""
-    listen = ["--client-listen=127.0.0.1:0", "--admin-listen="]
-    with Started([*command, *local_ring.SERVER, *listen, *options]) as server:
+    with Started([*command, *local_ring.SERVER, *LISTEN, *options]) as server:
         with resp_client.Client(server.port, timeout=PATIENCE) as client:
             client.must("PING")
             yield server, client
+
+
+def is_stalled(client):
+    return resp_client.info(client)["storage_is_stalled"] == "1"
+
+
+def by_name(node, _):
+    node.peer_host, node.listen_host = node.rack + ".test", "127.0.0.1"
 
 
 class EnvironmentTest(unittest.TestCase):
@@ -101,15 +119,25 @@ class EnvironmentTest(unittest.TestCase):
                 # Longer than DiskWatch::kHungUs.
                 threading.Timer(11, switch.unlink).start()
                 client.must("SET", "k", 1)
-                self.assertEqual(resp_client.info(client)["storage_is_stalled"], "1")
+                self.assertTrue(is_stalled(client))
+
+    def test_a_page_that_hangs_stalls_the_disk(self):
+        with faulty(HANGING_READS) as (switch, heeding), tempfile.TemporaryDirectory() as path:
+            options = ["--storage-mode=spill", "--storage-path=" + path, "--memory-maxmemory=24mb"]
+            with single(heeding, options) as (server, client):
+                for _ in range(200):
+                    client.must("RPUSH", "list", *[os.urandom(2000) for _ in range(200)])
+                switch.touch()
+                with resp_client.Client(server.port) as reader:
+                    reader.send("LINDEX", "list", 10000)
+                    try:
+                        until(lambda: is_stalled(client), "a stall")
+                    finally:
+                        switch.unlink()
 
     def test_a_name_that_hangs_holds_up_no_other(self):
-        with faulty(HANGING_NAME) as (switch, heeding):
-
-            def place(node, _):
-                node.peer_host, node.listen_host = node.rack + ".test", "127.0.0.1"
-
-            ring = Ring(place=place)
+        with faulty(BAD_NAMES) as (switch, heeding):
+            ring = Ring(place=by_name)
             first, second, third = ring.nodes
             first.command = heeding
             # The name still hangs when the first node is to end.
@@ -120,6 +148,18 @@ class EnvironmentTest(unittest.TestCase):
                     ring.await_nodes_up(first, left)
                 ring.start(second)
                 ring.await_nodes_up(first, 2)
+
+    def test_a_node_that_finds_nobody_says_why(self):
+        with faulty(BAD_NAMES) as (switch, heeding), Ring(place=by_name) as ring:
+            for node in ring.nodes:
+                ring.kill(node)
+            lone = ring.nodes[1]
+            lone.command = heeding
+            self.assertNotIn("no other replica", ring.log(lone))
+            switch.touch()
+            ring.start(lone)
+            ring.await_true("it warns", lambda: "no other replica" in ring.log(lone))
+            self.assertRegex(ring.log(lone), "warning.*no link.*rack0.test")
 
     def test_nobody_waits_for_the_reader_of_the_log(self):
         noisy = "for i = 1, 3000 do redis.log(redis.LOG_WARNING, i .. ('x'):rep(500)) end"
@@ -136,6 +176,34 @@ class EnvironmentTest(unittest.TestCase):
         with faulty(NO_THREADS) as (switch, heeding), single(heeding) as (_, client):
             switch.touch()
             self.assertEqual(client.call("EVAL", "for i = 1, 1e7 do end return 1", 0), 1)
+
+    def test_a_durable_node_needs_no_new_thread(self):
+        with faulty(NO_THREADS) as (switch, heeding), tempfile.TemporaryDirectory() as path:
+            options = ["--storage-mode=durable", "--storage-path=" + path]
+            with single(heeding, options) as (_, client):
+                client.must("SET", "k", 1)
+                switch.touch()
+                self.assertEqual(client.call("WAITAOF", 1, 0, 0), [1, 0])
+                self.assertIn(b"refuses a thread", client.call("BGSAVE"))
+                self.assertEqual(resp_client.info(client)["rdb_last_bgsave_status"], "err")
+                switch.unlink()
+                client.must("BGSAVE")
+
+    def test_a_start_without_threads_says_so(self):
+        with faulty(NO_THREADS) as (switch, heeding):
+            switch.touch()
+            words = [*heeding, *local_ring.SERVER, *LISTEN]
+            done = subprocess.run(words, capture_output=True, timeout=PATIENCE, check=False)
+            self.assertEqual(done.returncode, 1)
+            self.assertIn(b"refuses a thread", done.stderr)
+
+    def test_the_end_for_lack_of_memory_says_so(self):
+        limited = ["prlimit", "--as=%d" % (3 << 30), "--core=0"]
+        server = Started([*limited, *local_ring.SERVER, *LISTEN])
+        with self.assertRaises((OSError, resp_client.Closed)):
+            for i in range(8):
+                server.call("SETRANGE", i, 500 << 20, "x")
+        self.assertIn("out of memory", server.process.communicate(timeout=PATIENCE)[0])
 
     def test_clients_leave_files_to_the_threads(self):
         limited = ["prlimit", "--nofile=400:400"]

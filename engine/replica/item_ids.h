@@ -53,8 +53,6 @@ class ItemIds {
     size_t position = 0;
     size_t count = 0;
   };
-  // Where they lie, together with those others.
-  [[nodiscard]] Range span(const ItemId& first, uint32_t count) const;
   // Calls visit(Range) for the adjacent ones, the last first. So it may erase them.
   template <class Visit>
   void for_each_range(const ItemId& first, uint32_t count, Visit&& visit) const {
@@ -168,6 +166,8 @@ class ItemIds {
   [[nodiscard]] std::optional<size_t> find_at(Place place, const ItemId& id) const;
   // The identity there; nothing at the end.
   [[nodiscard]] std::optional<ItemId> id_at(Place* place) const;
+  // Where such items of one command lie, together with those that were inserted between them.
+  [[nodiscard]] Range span(const ItemId& first, uint32_t count) const;
   [[nodiscard]] std::vector<Range> pushed_in(Range range) const;
   size_t insert_at(Place place, const Run& added);
   bool extend(const Place& place, const Run& run);

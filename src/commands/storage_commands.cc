@@ -56,8 +56,8 @@ void bgsave(Context& c) {
   if (c.args.size() > 1 && !schedules) return c.error(errors::kSyntax);
   Storage* storage = storage_to_save(c);
   if (storage == nullptr) return;
-  if (!storage->snapshots().begin(kSaved))
-    return c.error("ERR Background save already in progress");
+  const std::string why = storage->snapshots().begin(kSaved);
+  if (!why.empty()) return c.error("ERR " + why);
   c.reply.simple("Background saving started");
 }
 

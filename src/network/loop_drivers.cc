@@ -3,15 +3,14 @@
 
 #include <algorithm>
 #include <chrono>
-#include <system_error>
+#include <utility>
 
 #include "engine/executor.h"
 #include "engine/script/script_run.h"
-#include "protocol/check.h"
 #include "src/key_slots.h"
+#include "src/named_thread.h"
 #include "src/network/client_placement.h"
 #include "src/network/network_thread.h"
-#include "src/thread_name.h"
 
 namespace dyno {
 namespace {
@@ -48,7 +47,7 @@ LoopDrivers::~LoopDrivers() {
 
 void LoopDrivers::start() {
   for (const auto& loop : loops_) hand_out({loop.get(), 0});
-  watch_ = std::thread([this] { watch(); });
+  watch_ = start_thread("watch", [this] { watch(); });
 }
 
 void LoopDrivers::join() {
@@ -64,13 +63,12 @@ void LoopDrivers::join() {
 
 bool LoopDrivers::add_thread() {
   if (threads_.size() >= threads_max()) return false;
-  try {
-    threads_.emplace_back([this] { drive(); });
-  } catch (const std::system_error&) {
-    // The system allows no more. Each loop needs one; spares only spare other clients a wait.
-    DYNO_CHECK(threads_.size() >= loops_.size());
-    return false;
-  }
+  const auto run = [this] { drive(); };
+  // Each loop needs one; spares only spare other clients a wait.
+  std::thread thread =
+      threads_.size() < loops_.size() ? start_thread("network", run) : try_thread("network", run);
+  if (!thread.joinable()) return false;
+  threads_.push_back(std::move(thread));
   return true;
 }
 
@@ -87,7 +85,6 @@ void LoopDrivers::hand_out(Drive drive) {
 }
 
 void LoopDrivers::drive() {
-  name_thread("network");
   std::unique_lock lock(mutex_);
   for (;;) {
     ++idle_;
@@ -103,7 +100,6 @@ void LoopDrivers::drive() {
 }
 
 void LoopDrivers::watch() {
-  name_thread("watch");
   std::vector<uint64_t> seen(loops_.size());
   int quiet_looks = 0;
   std::unique_lock lock(mutex_);

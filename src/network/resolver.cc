@@ -10,7 +10,7 @@
 #include <thread>
 #include <utility>
 
-#include "src/thread_name.h"
+#include "src/named_thread.h"
 
 namespace dyno {
 
@@ -48,14 +48,10 @@ void Resolver::resolve(const std::string& host, uint16_t port, Done done) {
   if (lookups_->is_stopped) return;
   if (!lookups_->waiting.contains(name)) {
     if (lookups_->waiting.size() >= kLookupsMax) return done("too many lookups are under way", {});
-    try {
-      std::thread([lookups = lookups_, name] {
-        name_thread("resolver");
-        lookups->look_up(name);
-      }).detach();
-    } catch (const std::system_error& error) {
-      return done(std::string("no thread for the lookup: ") + error.what(), {});
-    }
+    std::thread thread =
+        try_thread("resolver", [lookups = lookups_, name] { lookups->look_up(name); });
+    if (!thread.joinable()) return done("the system refuses a thread for the lookup", {});
+    thread.detach();
   }
   lookups_->waiting[name].push_back(std::move(done));
 }

@@ -3,9 +3,11 @@
 
 #include <utility>
 
-#include "src/thread_name.h"
+#include "src/named_thread.h"
 
 namespace dyno {
+
+SideThread::SideThread(const char* name) : thread_(start_thread(name, [this] { run(); })) {}
 
 SideThread::~SideThread() {
   {
@@ -13,20 +15,18 @@ SideThread::~SideThread() {
     stopping_ = true;
   }
   wake_.notify_one();
-  if (thread_.joinable()) thread_.join();
+  thread_.join();
 }
 
 void SideThread::post(std::function<void()> task) {
   {
     std::lock_guard lock(mutex_);
     tasks_.push_back(std::move(task));
-    if (!thread_.joinable()) thread_ = std::thread([this] { run(); });
   }
   wake_.notify_one();
 }
 
 void SideThread::run() {
-  name_thread("side");
   std::unique_lock lock(mutex_);
   while (true) {
     wake_.wait(lock, [this] { return stopping_ || !tasks_.empty(); });

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A thread for tasks that may take seconds and need no network thread. It starts with the first
-// task, and runs one task after another.
+// A thread for tasks that may take seconds and need no network thread. It runs one task after
+// another.
 #pragma once
 
 #include <condition_variable>
@@ -14,7 +14,8 @@ namespace dyno {
 
 class SideThread {
  public:
-  SideThread() = default;
+  // Starts the thread: see start_thread().
+  explicit SideThread(const char* name);
   // Waits for the running task; drops those that have not begun.
   ~SideThread();
   SideThread(const SideThread&) = delete;

@@ -296,16 +296,17 @@ void LaneDriver::dial(const Outbox::Dial& wanted) {
       peer.host, peer.port,
       [this, node = node](std::string error, std::vector<sockaddr_storage> addresses) {
         loop_.post([this, node, error = std::move(error), addresses = std::move(addresses)] {
-          if (addresses.empty()) return dial_failed(node, error);
+          if (addresses.empty()) {
+            return dial_failed(node, error, number_ == 0 ? LogLevel::kWarning : LogLevel::kVerbose);
+          }
           // A different address each time, since some may not answer.
-          const sockaddr_storage& each = addresses[dials_[node] % addresses.size()];
+          const sockaddr_storage& each = addresses[dials_[node]++ % addresses.size()];
           connect(node, reinterpret_cast<const sockaddr*>(&each), sizeof each);
         });
       });
 }
 
 void LaneDriver::connect(NodeIndex node, const sockaddr* address, socklen_t size) {
-  ++dials_[node];
   if (address->sa_family == AF_INET) size = sizeof(sockaddr_in);
   if (address->sa_family == AF_INET6) size = sizeof(sockaddr_in6);
   int fd = ::socket(address->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -326,8 +327,8 @@ void LaneDriver::connect(NodeIndex node, const sockaddr* address, socklen_t size
   if (!added.flush()) lost(added);  // Makes the loop watch for the end of the attempt.
 }
 
-void LaneDriver::dial_failed(NodeIndex node, const std::string& why) {
-  note_trouble(node, why);
+void LaneDriver::dial_failed(NodeIndex node, const std::string& why, LogLevel level) {
+  note_trouble(node, why, level);
   lane_->dial_failed(ring_now(), node);
 }
 

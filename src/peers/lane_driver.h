@@ -122,7 +122,7 @@ class LaneDriver {
   void publish_written();
   void dial(const Outbox::Dial& wanted);
   void connect(NodeIndex node, const sockaddr* address, socklen_t size);
-  void dial_failed(NodeIndex node, const std::string& why);
+  void dial_failed(NodeIndex node, const std::string& why, LogLevel level = LogLevel::kVerbose);
   void connected(PeerLink& link);
   void read(PeerLink& link);
   // Gives the lane what has arrived.
@@ -171,7 +171,7 @@ class LaneDriver {
   // What was logged about a node since it was last linked; for links that others opened, at
   // kNoNode.
   std::map<NodeIndex, std::set<std::string>> troubles_;
-  std::vector<uint32_t> dials_;           // Attempts by node.
+  std::vector<uint32_t> dials_;           // Attempts at a looked up address, by node.
   std::set<NodeIndex> wants_encryption_;  // Nodes that have just refused an unencrypted link.
   LinkId next_link_ = 1;
   uint64_t closed_greetings_ = 0;

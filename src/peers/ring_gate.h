@@ -377,7 +377,7 @@ class RingGate {
     int64_t since_us;
   };
   std::deque<HeldBack> held_back_;  // Clients whose replies wait for others of their pipeline.
-  SideThread side_;                 // Ends first.
+  SideThread side_{"gather"};       // Ends first.
 };
 
 }  // namespace dyno

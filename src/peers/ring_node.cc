@@ -64,6 +64,13 @@ std::string name_of(const Topology::Node& node, const PeerAddress& address) {
   return node.dc + ":" + node.rack + ":" + address.text();
 }
 
+bool serves_alone(const Topology& topology, NodeIndex self, const View& view) {
+  const auto is_down = [&](NodeIndex node) { return view.nodes[node].state == NodeState::kDown; };
+  const auto& sharers = topology.node(self).sharers;
+  return view.nodes[self].state == NodeState::kNormal && !sharers.empty() &&
+         std::ranges::all_of(sharers, is_down);
+}
+
 }  // namespace
 
 RingNode::RingNode(Server& server, RingMembership membership, int lanes)
@@ -197,6 +204,10 @@ void RingNode::note_changes(const SharedView& changed) {
                         {{"node", name_of(topology().node(node), address)},
                          {"from", std::string(node_state_name(old_state))},
                          {"to", std::string(node_state_name(state))}});
+  }
+  if (before->nodes[self()].state == NodeState::kLoading && serves_alone(topology(), self(), now)) {
+    server_.log().write(LogLevel::kWarning,
+                        "no other replica answers: this node serves what it has until one does");
   }
   if (now.is_superseded && !before->is_superseded) {
     server_.log().write(LogLevel::kWarning,

@@ -60,7 +60,7 @@ class HintFile final : public HintDisk {
   std::atomic<size_t> queue_bytes_{0};
   std::atomic<int64_t> paused_until_us_{0};
   int fd_ = -1;  // The side thread's.
-  std::unique_ptr<SideThread> side_ = std::make_unique<SideThread>();
+  std::unique_ptr<SideThread> side_ = std::make_unique<SideThread>("hints");
 };
 
 }  // namespace dyno

@@ -40,7 +40,7 @@ class ScratchSpace {
   uint64_t records_ = 0;  // In the files, whether erased or not.
   uint64_t erased_ = 0;   // Those of them that are.
   std::atomic<bool> is_due_{false};
-  SideThread rewriting_;  // Ends first.
+  SideThread rewriting_{"rewrite"};  // Ends first.
 };
 
 }  // namespace dyno

@@ -15,8 +15,8 @@
 #include "protocol/number.h"
 #include "src/folder_sync.h"
 #include "src/log.h"
+#include "src/named_thread.h"
 #include "src/storage/write_log.h"
-#include "src/thread_name.h"
 
 namespace dyno {
 namespace {
@@ -79,18 +79,18 @@ std::string Snapshots::make(std::string_view name) {
   return run(name);
 }
 
-bool Snapshots::begin(std::string_view name) {
+std::string Snapshots::begin(std::string_view name) {
   const std::lock_guard lock(mutex_);
-  if (std::exchange(state_.is_running, true)) return false;
+  if (state_.is_running) return "Background save already in progress";
   // The last snapshot's thread does not take the lock again.
   finish();
-  thread_ = std::thread([this, wanted = std::string(name)] {
-    name_thread("snapshot");
+  thread_ = try_thread("snapshot", [this, wanted = std::string(name)] {
     if (std::string why = run(wanted); !why.empty()) {
       log_.write(LogLevel::kWarning, "a snapshot failed", {{"error", why}});
     }
   });
-  return true;
+  state_.is_running = thread_.joinable();
+  return state_.is_running ? "" : state_.failure = "the system refuses a thread for the snapshot";
 }
 
 Snapshots::State Snapshots::state() const {

@@ -46,8 +46,8 @@ class Snapshots {
 
   // Returns why it failed.
   [[nodiscard]] std::string make(std::string_view name);
-  // The same on a thread of its own; false if one is already being made.
-  [[nodiscard]] bool begin(std::string_view name);
+  // The same on a thread of its own. Returns why it has not begun.
+  [[nodiscard]] std::string begin(std::string_view name);
   [[nodiscard]] State state() const;
 
  private:

@@ -13,10 +13,10 @@
 #include "engine/replica/key_export.h"
 #include "engine/replica/missing_values.h"
 #include "engine/system_clock.h"
+#include "src/named_thread.h"
 #include "src/network/client.h"
 #include "src/peers/ring_node.h"
 #include "src/server.h"
-#include "src/thread_name.h"
 
 namespace dyno {
 namespace {
@@ -67,7 +67,8 @@ Spill::Spill(Server& server, ValueStore& values)
       pages_(server),
       pager_(server.executor(), pages_, {}),
       coldest_(server.executor(), /*moves=*/true),
-      gate_(server.keyspace(), *this) {}
+      gate_(server.keyspace(), *this),
+      timed_us_(static_cast<size_t>(server.config().storage.readers.load())) {}
 
 Spill::~Spill() {
   stop();
@@ -91,10 +92,11 @@ void Spill::start() {
   server_.executor().set_cold_gate(&gate_);
   server_.executor().set_make_room(
       [](void* spill) { return static_cast<Spill*>(spill)->make_room(); }, this);
-  mover_ = std::thread([this] { move(); });
-  int64_t count = server_.config().storage.readers.load();
-  large_reads_max_ = static_cast<size_t>(std::max<int64_t>(count - 1, 1));
-  for (int64_t i = 0; i < count; ++i) readers_.emplace_back([this] { read(); });
+  mover_ = start_thread("mover", [this] { move(); });
+  large_reads_max_ = std::max<size_t>(timed_us_.size() - 1, 1);
+  for (std::atomic<int64_t>& timed_us : timed_us_) {
+    readers_.push_back(start_thread("reader", [this, &timed_us] { read(timed_us); }));
+  }
 }
 
 void Spill::stop() {
@@ -168,10 +170,10 @@ bool Spill::holds_back(const Client& client, Args args) const {
 
 int64_t Spill::waited_us() const {
   const int64_t now_us = monotonic_us();
-  const int64_t over_us = over_since_us_.load();
-  const std::lock_guard lock(mutex_);
-  return std::max(over_us == 0 ? 0 : now_us - over_us,
-                  small_reads_us_.empty() ? 0 : now_us - *small_reads_us_.begin());
+  const auto since = [now_us](int64_t began_us) { return began_us == 0 ? 0 : now_us - began_us; };
+  int64_t longest_us = since(over_since_us_.load());
+  for (const auto& timed_us : timed_us_) longest_us = std::max(longest_us, since(timed_us.load()));
+  return longest_us;
 }
 
 bool Spill::is_reading(const AwaitedValue& value) const {
@@ -250,7 +252,6 @@ bool Spill::is_stopping() const {
 }
 
 void Spill::move() {
-  name_thread("mover");
   std::unique_lock lock(mutex_);
   int64_t full_since_us = monotonic_us();
   int64_t moved_us = full_since_us;

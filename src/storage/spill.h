@@ -30,7 +30,6 @@
 #include <deque>
 #include <mutex>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -73,7 +72,8 @@ class Spill final : public ColdKeys {
   [[nodiscard]] static const AwaitedValue& wanted_by_thread();
   // Memory is above its limit, and values are moving: disk_moved() will be called.
   [[nodiscard]] bool is_over() const { return over_since_us_.load() != 0; }
-  // How long writes have now waited for room, or the longest read of small values has taken.
+  // How long writes have now waited for room, or the longest read of small values or of a page has
+  // taken.
   [[nodiscard]] int64_t waited_us() const;
   // True when memory is within its limit, or will be soon. Starts to move values when necessary.
   [[nodiscard]] bool make_room();
@@ -167,14 +167,14 @@ class Spill final : public ColdKeys {
 
   // The readers.
   using Returning = std::vector<ValueStore::Returning>;
-  void read();
+  void read(std::atomic<int64_t>& timed_us);
   // False when there is no work for another reader. REQUIRES for this and the next: mutex_ is
   // locked.
   [[nodiscard]] bool has_work() const;
   // Takes several small values, or one that is large or paged and returns true.
   [[nodiscard]] bool take_work(Returning* values);
   void bring_back(Returning& values, int64_t* patience_ms);
-  void bring_back_pages(const ColdName& name);
+  void bring_back_pages(const ColdName& name, std::atomic<int64_t>& timed_us);
   // Waits until memory is within its limit, or the patience is used up.
   void wait_for_room(int64_t* patience_ms);
   void bring_back(ValueStore::Returning& value);
@@ -199,6 +199,9 @@ class Spill final : public ColdKeys {
   ColdGate gate_;
   std::thread mover_;
   std::vector<std::thread> readers_;
+  // By reader: when its read of small values or of a page began; 0: there is none. A large value
+  // may take seconds on any disk.
+  std::vector<std::atomic<int64_t>> timed_us_;
   // Since when memory is above its limit, and values are moving; 0: it is not.
   std::atomic<int64_t> over_since_us_{0};
   std::atomic<bool> is_stuck_{false};
@@ -238,9 +241,8 @@ class Spill final : public ColdKeys {
   std::deque<ColdName> large_queue_;
   Names large_;  // Cold keys whose values take long to read, without wanted ones.
   size_t idle_readers_ = 0;
-  std::multiset<int64_t> small_reads_us_;  // When those began that are under way.
-  size_t large_reads_ = 0;                 // Readers that are busy with a large value.
-  size_t paged_reads_ = 0;                 // Those of them whose value is paged.
+  size_t large_reads_ = 0;  // Readers that are busy with a large value.
+  size_t paged_reads_ = 0;  // Those of them whose value is paged.
   uint64_t requests_ = 0;
   bool is_turn_of_large_ = false;  // Applies when both queues have values.
   struct ReadFailure {

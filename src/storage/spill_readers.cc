@@ -12,7 +12,6 @@
 #include "engine/system_clock.h"
 #include "src/server.h"
 #include "src/storage/spill.h"
-#include "src/thread_name.h"
 
 namespace dyno {
 namespace {
@@ -49,8 +48,7 @@ bool Spill::take_work(Returning* values) {
   return is_large;
 }
 
-void Spill::read() {
-  name_thread("reader");
+void Spill::read(std::atomic<int64_t>& timed_us) {
   Returning values;
   std::unique_lock lock(mutex_);
   for (;;) {
@@ -62,15 +60,15 @@ void Spill::read() {
     const bool is_paged = is_large && wanted_.at(values[0].name).is_paged;
     if (is_large) ++large_reads_;
     if (is_paged) ++paged_reads_;
-    // A large value may take seconds on any disk.
-    const auto timed = is_large ? small_reads_us_.end() : small_reads_us_.insert(monotonic_us());
     const bool leaves_some = has_work();
     lock.unlock();
     if (leaves_some) wake_readers_.notify_one();
     int64_t patience_ms = is_large ? kLargeRoomWaitMs : kRoomWaitMs;
     if (!is_paged) wait_for_room(&patience_ms);
     const int64_t began_us = monotonic_us();
-    is_paged ? bring_back_pages(values[0].name) : bring_back(values, &patience_ms);
+    if (!is_large) timed_us.store(began_us);
+    is_paged ? bring_back_pages(values[0].name, timed_us) : bring_back(values, &patience_ms);
+    timed_us.store(0);
     const auto took_us = static_cast<uint64_t>(monotonic_us() - began_us);
     server_.disk_moved();
     memory::return_idle();
@@ -79,7 +77,6 @@ void Spill::read() {
     lock.lock();
     if (is_large) --large_reads_;
     if (is_paged) --paged_reads_;
-    if (!is_large) small_reads_us_.erase(timed);
     figures_.read += values.size();
     figures_.read_us += took_us * values.size();
     figures_.read_us_max = std::max(figures_.read_us_max, took_us);
@@ -94,13 +91,15 @@ void Spill::wait_for_room(int64_t* patience_ms) {
   }
 }
 
-void Spill::bring_back_pages(const ColdName& name) {
+void Spill::bring_back_pages(const ColdName& name, std::atomic<int64_t>& timed_us) {
   int64_t patience_ms = kRoomWaitMs;
   int64_t long_patience_ms = kLargeRoomWaitMs;
   const std::optional<std::string> failure =
       pager_.read_wanted(name.db, name.text, [&](bool are_many) {
         if (are_many) many_pages_read_us_.store(monotonic_us());
+        timed_us.store(0);
         wait_for_room(are_many ? &long_patience_ms : &patience_ms);
+        timed_us.store(monotonic_us());
         return !is_stopping();
       });
   if (failure && !failure->empty()) note_failure(name, *failure);

@@ -16,11 +16,11 @@
 #include "engine/system_clock.h"
 #include "protocol/number.h"
 #include "src/key_slots.h"
+#include "src/named_thread.h"
 #include "src/network/client.h"
 #include "src/peers/ring_node.h"
 #include "src/server.h"
 #include "src/storage/spill.h"
-#include "src/thread_name.h"
 
 namespace dyno {
 namespace {
@@ -297,7 +297,7 @@ std::string Storage::start() {
     if (warm_up_->is_done()) store_.empty_cache();
     if (!warm_up_->failure().empty()) server_.fail("the data on disk cannot be read");
   });
-  tender_ = std::thread([this] { tend(); });
+  tender_ = start_thread("storage", [this] { tend(); });
   if (server_.ring() == nullptr) return {};
   std::string why = warm_up_->finish();
   return why.empty() ? look_for_strangers() : why;
@@ -385,7 +385,6 @@ void Storage::let_clock_run() {
 // --- Background ---------------------------------------------------------------------------------
 
 void Storage::tend() {
-  name_thread("storage");
   Tombstones tombstones;
   bool was_warm = false;
   std::unique_lock lock(mutex_);

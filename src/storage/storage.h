@@ -162,7 +162,7 @@ class Storage {
   bool stopping_ = false;  // Guarded by mutex_.
 
   // Takes minutes when there is much data. Ends first.
-  SideThread compacting_;
+  SideThread compacting_{"compact"};
 };
 
 }  // namespace dyno

@@ -6,7 +6,7 @@
 
 #include "engine/blocking.h"
 #include "protocol/resp_reply.h"
-#include "src/thread_name.h"
+#include "src/named_thread.h"
 
 namespace dyno {
 namespace {
@@ -16,13 +16,15 @@ constexpr int64_t kLookMs = 100;
 
 }  // namespace
 
+SyncWaiters::SyncWaiters(WriteLog& log, RocksStore& store)
+    : log_(log), store_(store), thread_(start_thread("waitaof", [this] { run(); })) {}
+
 void SyncWaiters::add(std::shared_ptr<Waiter> waiter) {
   const uint64_t position = log_.appended();
   {
     std::lock_guard lock(mutex_);
     if (stopping_) return;
     waiting_.push_back({position, std::move(waiter)});
-    if (!thread_.joinable()) thread_ = std::thread([this] { run(); });
   }
   wake_.notify_one();
 }
@@ -37,7 +39,6 @@ void SyncWaiters::stop() {
 }
 
 void SyncWaiters::run() {
-  name_thread("waitaof");
   std::unique_lock lock(mutex_);
   while (true) {
     wake_.wait(lock, [this] { return stopping_ || !waiting_.empty(); });

@@ -21,11 +21,10 @@ struct Waiter;
 
 class SyncWaiters {
  public:
-  SyncWaiters(WriteLog& log, RocksStore& store) : log_(log), store_(store) {}
+  SyncWaiters(WriteLog& log, RocksStore& store);
   ~SyncWaiters() { stop(); }
 
-  // Any thread: serves the waiter when everything appended so far is on disk. The thread starts
-  // with the first one.
+  // Any thread: serves the waiter when everything appended so far is on disk.
   void add(std::shared_ptr<Waiter> waiter);
   // Those who still wait then are not served.
   void stop();
@@ -45,11 +44,11 @@ class SyncWaiters {
 
   WriteLog& log_;
   RocksStore& store_;
-  std::thread thread_;  // Guarded by mutex_, as is what follows.
   std::mutex mutex_;
   std::condition_variable wake_;
-  std::vector<Awaited> waiting_;
+  std::vector<Awaited> waiting_;  // Guarded by mutex_, as is stopping_.
   bool stopping_ = false;
+  std::thread thread_;
 };
 
 }  // namespace dyno

@@ -10,7 +10,7 @@
 #include "engine/live_key.h"
 #include "engine/replica/merge.h"
 #include "engine/system_clock.h"
-#include "src/thread_name.h"
+#include "src/named_thread.h"
 
 namespace dyno {
 namespace {
@@ -39,7 +39,7 @@ void WarmUp::start(std::vector<SlotIndex> order, std::function<void()> on_progre
   order_ = std::move(order);
   began_ms_ = unix_time_ms();
   on_progress_ = std::move(on_progress);
-  thread_ = std::thread([this] { run(); });
+  thread_ = start_thread("warm_up", [this] { run(); });
 }
 
 void WarmUp::stop() {
@@ -91,7 +91,6 @@ int WarmUp::next() {
 }
 
 void WarmUp::run() {
-  name_thread("warm_up");
   int64_t began_us = monotonic_us();
   std::string failure;
   for (int slot = next(); slot >= 0 && !stopping_; slot = next()) {

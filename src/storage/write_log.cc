@@ -17,7 +17,7 @@
 #include "engine/replica/merge.h"
 #include "engine/system_clock.h"
 #include "protocol/check.h"
-#include "src/thread_name.h"
+#include "src/named_thread.h"
 
 namespace dyno {
 namespace {
@@ -111,7 +111,7 @@ void WriteLog::start(std::function<void()> on_progress, std::function<void(std::
   is_read_ = std::move(is_read);
   on_progress_ = std::move(on_progress);
   on_state_ = std::move(on_state);
-  thread_ = std::thread([this] { run(); });
+  thread_ = start_thread("write_log", [this] { run(); });
 }
 
 void WriteLog::stop() {
@@ -292,7 +292,6 @@ void WriteLog::await_group(std::unique_lock<std::mutex>& lock) {
 }
 
 void WriteLog::run() {
-  name_thread("write_log");
   while (true) {
     uint64_t upto = 0;
     bool looks = false;
