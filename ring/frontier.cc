@@ -150,6 +150,16 @@ Stamp Frontier::watermark(Stamp clock) const {
   return least;
 }
 
+std::pair<Stamp, Stamp> Frontier::watermark_range(Stamp clock) const {
+  if (peers_.empty()) return {clock, clock};
+  std::pair<Stamp, Stamp> range{kLargest, 0};
+  for (const auto& [node, peer] : peers_) {
+    const Stamp watermark = peer.forgotten ? 0 : peer.watermark();
+    range = {std::min(range.first, watermark), std::max(range.second, watermark)};
+  }
+  return range;
+}
+
 Stamp Frontier::published(Stamp clock) const {
   Stamp least = clock;
   for (const auto& [node, peer] : peers_) {

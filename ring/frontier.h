@@ -36,6 +36,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/replica/stamp.h"
@@ -76,6 +77,8 @@ class Frontier {
   [[nodiscard]] Stamp watermark(Stamp clock) const;
   // That of one peer that shares keys.
   [[nodiscard]] Stamp watermark_of(NodeIndex node) const { return peers_.at(node).watermark(); }
+  // The smallest and the largest of them, or `clock`. That of a peer that does not count is 0.
+  [[nodiscard]] std::pair<Stamp, Stamp> watermark_range(Stamp clock) const;
   [[nodiscard]] Stamp published(Stamp clock) const;
   // What published() would be without the other data centers, and without rule 7: no quorum has
   // acknowledged such writes.

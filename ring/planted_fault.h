@@ -44,6 +44,7 @@ enum class PlantedFault : uint8_t {
   kNoReservations,      // Two nodes may compare for a write of the same key at the same time.
   kNoRivals,            // A write counts although another rack has written without knowing it.
   kSameIncarnation,     // A process that lost its memory keeps its incarnation.
+  kLeasesAtOnce,        // A process counts as its rack's actor as soon as it serves.
   kAnyIncarnation,      // Frames that a gateway relays count whichever process has sent them.
   kAcksBeforeSync,      // A replica acknowledges what its disk does not have yet.
   kRepliesBeforeSync,   // An origin answers before its own disk has the write.

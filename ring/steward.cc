@@ -89,6 +89,7 @@ void Steward::handle_note(const Note& note) {
     processes_[seen->node] = process;
     frontier_.peer_seen(seen->node, seen->incarnation, seen->lanes, store_.clock());
     completeness_.peer_seen(seen->node);
+    actor_lease_.peer_restarted();
     anti_entropy_.allow(seen->node, may_pull_from(seen->node));
     anti_entropy_.peer_seen(seen->node, seen->incarnation);
     publish();
@@ -167,6 +168,7 @@ void Steward::handle_timeout(Now now) {
     }
     if (bootstrap_.is_filled()) anti_entropy_.take_hints(false);
     publish();
+    renew_actor_lease();
     frontier_.handle_timeout(now, store_.clock(), published_, absence_.awaits_majority());
     completeness_.set_horizon(frontier_.horizon(), frontier_.known_by_all());
     demand_pulls(now);
@@ -317,6 +319,14 @@ void Steward::publish() {
   known_ = frontier_.known_near(own);
   published_ = store_.keep_known(frontier_.published(own), frontier_.horizon());
   completeness_.published(published_);
+}
+
+void Steward::renew_actor_lease() {
+  const Stamp clock = store_.clock();
+  const Stamp born = completeness_.born();
+  const auto [earliest, latest] = frontier_.watermark_range(clock);
+  const Stamp until = actor_lease_.look({clock, earliest, latest, published_, born});
+  if (until != 0) store_.lease_actor(born, until);
 }
 
 bool Steward::is_lagging() const {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "ring/absence.h"
+#include "ring/actor_lease.h"
 #include "ring/address_book.h"
 #include "ring/anti_entropy.h"
 #include "ring/bootstrap.h"
@@ -151,6 +152,7 @@ class Steward {
   void look_at_absent(Now now);
   void count_awaited();
   void publish();
+  void renew_actor_lease();
   // Up to where some other rack of its data center has all writes.
   [[nodiscard]] Stamp complete_beside(const Topology::Rack& own) const;
   void look_at_survival();
@@ -170,6 +172,7 @@ class Steward {
   AntiEntropy anti_entropy_;
   Bootstrap bootstrap_;
   Completeness completeness_;
+  ActorLease actor_lease_;
   Stamp dropping_until_ = 0;  // 0: the node drops nothing.
   // When it does so although no peers can replace the data; kNever: no peer is up; 0: it has begun.
   int64_t drops_anyway_us_ = kNever;

@@ -182,6 +182,8 @@ class Store {
   // up to `horizon`, which is not larger, may be dropped. Returns up to which stamp the node would
   // know every write after a restart; `known`, if no data outlives the process.
   virtual Stamp keep_known(Stamp known, Stamp /*horizon*/) { return known; }
+  // Increments up to `until` may count as those of the rack's actor for data of this birth.
+  virtual void lease_actor(Stamp /*born*/, Stamp /*until*/) {}
   // Drops everything up to `limit`, including tombstones, and nothing later or in the slots
   // `spared`. Called repeatedly until it returns true: everything is dropped.
   virtual bool drop_until(Stamp limit, const SlotSet& spared) = 0;

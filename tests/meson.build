@@ -33,10 +33,10 @@ bench_tests = [
   'bench_schedule',
 ]
 ring_tests = [
-  'absence', 'address_book', 'anti_entropy', 'bootstrap', 'clock_vote', 'completeness',
-  'coordinator', 'failure_detector', 'frontier', 'gateways', 'joined_frames', 'lane', 'leases',
-  'pool', 'quorum', 'reservations', 'shared_level', 'stream', 'timer_queue', 'topology',
-  'wan_budget', 'wan_window',
+  'absence', 'actor_lease', 'address_book', 'anti_entropy', 'bootstrap', 'clock_vote',
+  'completeness', 'coordinator', 'failure_detector', 'frontier', 'gateways', 'joined_frames',
+  'lane', 'leases', 'pool', 'quorum', 'reservations', 'shared_level', 'stream', 'timer_queue',
+  'topology', 'wan_budget', 'wan_window',
 ]
 src_tests = [
   'config', 'config_file', 'config_value', 'disk_watch', 'lasting_memory', 'pending_replies',
@@ -168,10 +168,10 @@ foreach name : [
   'acl', 'atomicity', 'clients', 'commands_page', 'config_cli', 'console', 'differential',
   'environment', 'flush_race', 'golden', 'grow', 'long_absence', 'metrics', 'migrate',
   'notifications', 'placement', 'pubsub', 'redis_cluster', 'replace', 'ring_cache', 'ring_clock',
-  'ring_faults', 'ring_fill', 'ring_gather', 'ring_levels', 'ring_locks', 'ring_order',
-  'ring_process', 'ring_queues', 'ring_script', 'ring_scripts', 'ring_strangers', 'ring_takeover',
-  'ring_tls', 'ring_tracking', 'ring_wait', 'ring_wan', 'ring_wide', 'script_libraries', 'stalls',
-  'takeover', 'tracking', 'undeclared',
+  'ring_counters', 'ring_faults', 'ring_fill', 'ring_gather', 'ring_levels', 'ring_locks',
+  'ring_order', 'ring_process', 'ring_queues', 'ring_script', 'ring_scripts', 'ring_strangers',
+  'ring_takeover', 'ring_tls', 'ring_tracking', 'ring_wait', 'ring_wan', 'ring_wide',
+  'script_libraries', 'stalls', 'takeover', 'tracking', 'undeclared',
 ]
   process_tests += [[name, []]]
 endforeach

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A compact encoding for counters: about a dozen bytes, and about fifteen for each process that has
-// incremented the counter. It is limited to kTotalsMax processes, a few years of restarts.
+// A compact encoding for counters: about a dozen bytes, and about fifteen for each actor that has
+// incremented the counter. It is limited to kTotalsMax actors.
 //
 //   counter  := head:u8 [many] [stamp] [text | score] total*     stamp, text and score are the
 //               base's; observed totals come last

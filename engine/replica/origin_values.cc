@@ -222,13 +222,15 @@ void Origin::Write::increment(Type type, std::string_view element) {
   if (type == Type::kHash) revive_field();
   Stamp latest = state_->gone_stamp(type, element);
   if (type == Type::kHash) latest = std::max(latest, field_deadline_stamp());
-  if (const SharedCounter* counter = state_->counter(type, element)) {
-    if (!counter->can_add(replica_.actor(), effect_.amount)) return put_sum(type, *counter);
-    latest = std::max(latest, counter->latest());
+  const SharedCounter* known = state_->counter(type, element);
+  if (known != nullptr) {
+    latest = std::max(latest, known->latest());
   } else if (!effect_.is_new) {
     latest = std::max(latest, state_.element_stamp(state_.element_hash(element)));
   }
   Stamp stamp = stamp_after(latest);
+  const Actor actor = replica_.actor_for(known, stamp);
+  if (known != nullptr && !known->can_add(actor, effect_.amount)) return put_sum(type, *known);
   claim(type, stamp);
   SharedCounter::Base base{0, true, std::string(effect_.before), effect_.score_before};
   if (effect_.before.empty() && type != Type::kZSet && !effect_.is_new) {
@@ -239,8 +241,7 @@ void Origin::Write::increment(Type type, std::string_view element) {
   SharedCounter& counter = state_.make_counter(type, element, !effect_.is_new, std::move(base));
   Total total;
   bool has_generations = !replica_.faults.no_generations;
-  const Actor actor = replica_.actor();
-  const Amount amount = rounded_amount(type, element, counter);
+  const Amount amount = rounded_amount(type, element, counter, actor);
   state_.change_total(element, counter, actor,
                       [&] { total = counter.add(actor, stamp, amount, has_generations); });
   come_alive();
@@ -252,7 +253,7 @@ void Origin::Write::increment(Type type, std::string_view element) {
 // The command has rounded its result. Adding what leads to that result, instead of what it was
 // given, keeps the counter at what the command has answered.
 Amount Origin::Write::rounded_amount(Type type, std::string_view element,
-                                     const SharedCounter& counter) {
+                                     const SharedCounter& counter, Actor actor) {
   if (effect_.amount.part == 0) return effect_.amount;
   const std::optional<long double> result =
       type == Type::kZSet
@@ -262,8 +263,7 @@ Amount Origin::Write::rounded_amount(Type type, std::string_view element,
       effect_.is_new ? Amount{} : counter.sum(state_.cut(element, counter));
   if (!result || !before) return effect_.amount;
   const Amount amount = Amount::of(*result) - *before;
-  return std::isfinite(amount.part) && counter.can_add(replica_.actor(), amount) ? amount
-                                                                                 : effect_.amount;
+  return std::isfinite(amount.part) && counter.can_add(actor, amount) ? amount : effect_.amount;
 }
 
 // A write of a field ends its deadline, but an increment must not.

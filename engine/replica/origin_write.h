@@ -116,7 +116,7 @@ class Origin::Write {
   [[nodiscard]] Stamp field_deadline_stamp() const;
   void increment(Type type, std::string_view element);
   [[nodiscard]] Amount rounded_amount(Type type, std::string_view element,
-                                      const SharedCounter& counter);
+                                      const SharedCounter& counter, Actor actor);
   void put_field_sum();
   void put_sum(Type type, const SharedCounter& counter);
   void write_back(Type type, std::string_view element, const SharedCounter& counter);

@@ -61,7 +61,7 @@ Digest PlainCounter::term_of(Actor actor) const {
 }
 
 Total PlainCounter::add(Stamp stamp, Amount amount) {
-  const Actor actor = replica_.actor();
+  const Actor actor = replica_.actor_for(&counter_, stamp);
   slot_.digest -= term_of(actor);
   const Total total = counter_.add(actor, stamp, amount);
   slot_.digest += term_of(actor);

@@ -90,7 +90,19 @@ void Replica::end_idle_histories(SlotIndex index) {
   slots_[index].end_idle_histories();
 }
 
+Actor Replica::actor_for(const SharedCounter* counter, Stamp stamp) const {
+  // A total of its own stays anyway.
+  const bool is_own = !has_lease(stamp) || (counter != nullptr && counter->has_total(actor()));
+  return is_own ? actor() : rack_actor_.load();
+}
+
+void Replica::lease_actor(Stamp born, Stamp until) {
+  rack_actor_.store(make_actor(clock_.rack(), static_cast<uint32_t>(born * kGoldenRatio >> 40)));
+  leased_until_.store(until);
+}
+
 void Replica::become_new_actor() {
+  has_lost_totals_.store(true);
   const Actor before = actor();
   actor_.store(make_actor(actor_rack(before), (before & kIncarnationMax) + 1),
                std::memory_order_relaxed);

@@ -31,6 +31,7 @@
 namespace dyno {
 
 struct Collected;
+class SharedCounter;
 
 // Sends this node's writes to the replicas. Called by the writing thread while the slots are
 // locked; frames of one thread come in the order of their stamps.
@@ -129,6 +130,11 @@ class Replica {
   [[nodiscard]] Keyspace& keyspace() { return executor_.keyspace(); }
   [[nodiscard]] HybridClock& clock() { return clock_; }
   [[nodiscard]] Actor actor() const { return actor_.load(std::memory_order_relaxed); }
+  // As whom this process adds to the counter at this stamp: itself, or its rack. Null: a new one.
+  [[nodiscard]] Actor actor_for(const SharedCounter* counter, Stamp stamp) const;
+  [[nodiscard]] bool has_lease(Stamp stamp) const {
+    return stamp <= leased_until_.load() && !has_lost_totals_.load();
+  }
   [[nodiscard]] const DigestHash& hash() const { return hash_; }
   // A key's record and an element's stamp are found by these hashes alone, so two names must never
   // share one. Clients may know the secret of the digests; this one is drawn by the process.
@@ -181,8 +187,11 @@ class Replica {
 
   // Gives this node the next incarnation, before it drops its data and with it totals of which its
   // peers may know only smaller ones. The next process cannot get the same one: incarnations count
-  // tenths of a second, and it starts later than that.
+  // tenths of a second, and it starts later than that. It never counts as its rack again.
   void become_new_actor();
+  // Up to this stamp no other process counts as the rack's actor for data of this birth, and this
+  // one has all its totals (ring/actor_lease.h).
+  void lease_actor(Stamp born, Stamp until);
   // As collect(), for a key that was just read from disk: until then its value cannot leave memory.
   // Returns true if it has logged facts, without which the disk would give another value back.
   [[nodiscard]] bool collect_loaded(SlotIndex index, int db, std::string_view name, Stamp horizon,
@@ -277,6 +286,9 @@ class Replica {
   HybridClock clock_;
   Stamp adoption_stamp_ = 0;
   std::atomic<Actor> actor_;
+  std::atomic<Actor> rack_actor_{0};
+  std::atomic<Stamp> leased_until_{0};
+  std::atomic<bool> has_lost_totals_{false};
   DigestHash hash_;
   DigestHash local_hash_;
   HistoryRoom history_room_;

@@ -12,6 +12,8 @@
 namespace dyno {
 namespace {
 
+constexpr size_t kManyActors = 16;
+
 std::vector<Total>::iterator place_of(std::vector<Total>& totals, Actor actor) {
   return std::lower_bound(totals.begin(), totals.end(), actor,
                           [](const Total& total, Actor wanted) { return total.actor < wanted; });
@@ -30,7 +32,12 @@ bool began_later(const Total& a, const Total& b) {
 bool raise(std::vector<Total>& totals, const Total& total) {
   auto at = place_of(totals, total.actor);
   if (at == totals.end() || at->actor != total.actor) {
-    totals.insert(at, total);
+    const auto place = at - totals.begin();
+    // New actors are rare, and a counter with so many stays an object: its room must not double.
+    if (totals.size() >= kManyActors && totals.size() == totals.capacity()) {
+      totals.reserve(totals.size() + totals.size() / 8);
+    }
+    totals.insert(totals.begin() + place, total);
     if (totals.size() <= SharedCounter::kActorsMax) return true;
     auto first = std::max_element(totals.begin(), totals.end(), began_later);
     const bool is_kept = first->actor != total.actor;
@@ -82,6 +89,10 @@ std::string format_whole(__int128 value) {
 }
 
 }  // namespace
+
+bool SharedCounter::has_total(Actor actor) const {
+  return find(totals_, actor) != nullptr;
+}
 
 bool SharedCounter::set_base(Base base) {
   if (base <= base_) return false;

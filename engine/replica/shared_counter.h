@@ -14,11 +14,11 @@
 // observed mark are dropped together, and only once every replica is known to have both, as well as
 // everything written before it had them.
 //
-// A counter that is never set gains an actor with each restart of a node that increments it.
-// kActorsMax allows for one restart a day in each of nine racks for twenty years, and bounds what a
-// hostile peer can make an increment cost. Beyond it, the totals whose generations began last are
-// kept, in whatever order they arrive, so that replicas still agree; the same goes for observed
-// totals.
+// A counter has an actor for each rack, and gains one with each process that increments it without
+// the lease of its rack's actor, as in its first seconds. kActorsMax allows for one restart a day
+// in each of nine racks for twenty years, and bounds what a hostile peer can make an increment
+// cost. Beyond it, the totals whose generations began last are kept, in whatever order they arrive,
+// so that replicas still agree; the same goes for observed totals.
 #pragma once
 
 #include <compare>
@@ -65,6 +65,7 @@ class SharedCounter {
   [[nodiscard]] const Base& base() const { return base_; }
   [[nodiscard]] const std::vector<Total>& totals() const { return totals_; }
   [[nodiscard]] const std::vector<Total>& observed() const { return observed_; }
+  [[nodiscard]] bool has_total(Actor actor) const;
 
   // Merge a fact; return true if something changed.
   bool set_base(Base base);

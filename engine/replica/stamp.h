@@ -52,7 +52,8 @@ inline Stamp raise(std::atomic<Stamp>& latest, Stamp stamp) {
 // An actor is a process that counts: its rack and its incarnation, which is new whenever the key's
 // owner in that rack starts with empty memory. A process that cannot prove that it knows everything
 // its predecessor knew takes the next incarnation, because its totals could otherwise be smaller
-// than those its peers hold for the same actor.
+// than those its peers hold for the same actor. Once it can, it counts as its rack's actor, which
+// outlives processes and has a number in place of the incarnation (ring/actor_lease.h).
 //
 //   actor := rack:8 incarnation:24
 using Actor = uint32_t;

@@ -182,6 +182,29 @@ void World::check_lock(const Op& op, const std::string& reply) {
   fail("the lock " + op.keys.front() + " was given twice", op.keys.front());
 }
 
+// A node that counts as its rack, and so replaces a total, must have known what others hold of it.
+void World::check_continued(NodeIndex node, const std::string& key, const HeldKey& before,
+                            std::string_view frame) {
+  for (auto& [name, write] : writes_of(frame)) {
+    if (name != key || !is_judged(key) || write.kind != FactKind::kTotal) continue;
+    if (write.total.actor == processes_[node].engine->actor()) continue;
+    probe("counted as the rack");
+    for (const Topology::Rack& rack : topology_.racks()) {
+      const Process& other = processes_[owner(rack.number, key)];
+      if (!other.up) continue;
+      const HeldKey held = other.engine->held(key);
+      const auto total = held.totals.find({write.place, write.total.actor});
+      if (total == held.totals.end() || total->second == write.total) continue;
+      Write earlier = write;
+      earlier.total = total->second;
+      if (ledger_.is_known(key, before, earlier, std::numeric_limits<Stamp>::max())) continue;
+      fail("node " + std::to_string(node) + " replaced a total of " + key + " " + write.place +
+               " that it did not know",
+           key);
+    }
+  }
+}
+
 // How many data centers every process has in its list.
 size_t World::known_dcs() const {
   size_t count = topology_.dcs().size();

@@ -217,7 +217,8 @@ void World::check_values() {
     if (is_judged(key) && !frames.empty()) state.add(frames, 0);
   }
   for (const WrittenFrame& frame : ledger_.frames) {
-    if (is_judged(ledger_.ops.at(frame.op).keys.front())) all.add(frame.bytes, frame.amount);
+    if (!is_judged(ledger_.ops.at(frame.op).keys.front())) continue;
+    all.add(frame.bytes, frame.amount, frame.incarnation, !must_survive(frame));
   }
   // A node that was given up may bring back an old state of a removed total, which is then added
   // to.

@@ -165,6 +165,24 @@ void World::raise_firewalls(NodeIndex node) {
   });
 }
 
+// A node's last increments reach only one peer, which is then away or slow while it restarts.
+void World::hide_last_totals(NodeIndex node, NodeIndex aware) {
+  if (!is_whole() || fault_random_.percent(40)) return;
+  for (NodeIndex peer = 0; peer < processes_.size(); ++peer) {
+    if (peer != node && peer != aware) slow_way(node, peer, kSecond, true);
+  }
+  at(fault_random_.between(100, 400) * kMs, [this, node, aware] {
+    if (calm_ || !processes_[node].up) return;
+    probe("scene: last totals at one peer");
+    void_before_us_ = now_us_;
+    restart_after(node, fault_random_.between(10, 50) * kMs);
+    if (conditions_.has_disks && fault_random_.percent(50)) lose_power(node);
+    const int64_t away_us = fault_random_.between(500, 8000) * kMs;
+    if (fault_random_.percent(70)) return isolate(aware, away_us);
+    at(100 * kMs, [=, this] { slow_way(aware, node, away_us, false); });
+  });
+}
+
 void World::make_pause() {
   auto node = static_cast<NodeIndex>(fault_random_.below(static_cast<int64_t>(processes_.size())));
   if (!processes_[node].up || processes_[node].paused) return;

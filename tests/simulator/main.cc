@@ -46,6 +46,7 @@ constexpr std::pair<std::string_view, Scene> kScenes[] = {
     {"absent", Scene::kBesideAbsent},  {"left-out", Scene::kLeftOutDisks},
     {"uneven", Scene::kUnevenRacks},   {"cut", Scene::kCutOff},
     {"fills", Scene::kDisturbedFills}, {"firewalls", Scene::kFirewalls},
+    {"totals", Scene::kAbsentTotals},
 };
 
 Scene scene_of(std::string_view name) {
@@ -180,6 +181,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kKeepsBirth, "keeps birth", 204, Scene::kLeftOutDisks},
     {dyno::PlantedFault::kForeignHorizon, "foreign horizon", 205, Scene::kUnevenRacks},
     {dyno::PlantedFault::kSameIncarnation, "same incarnation", 202},
+    {dyno::PlantedFault::kLeasesAtOnce, "leases at once", 202, Scene::kAbsentTotals},
     {dyno::PlantedFault::kAnyIncarnation, "any incarnation", 204, Scene::kLateRelays},
     {dyno::PlantedFault::kNoReservations, "no reservations", 202, Scene::kRestarts},
     {dyno::PlantedFault::kNoRivals, "no rivals", 202, Scene::kHeldUpLocks},

@@ -47,6 +47,7 @@ class NodeEngine {
 
   // Loads what the disk has, and logs all further changes there. The disk must outlive this.
   void use(Disk& disk);
+  [[nodiscard]] Actor actor() const { return node_.replica.actor(); }
   [[nodiscard]] Stamp clock() { return node_.replica.clock().last(); }
 
   void set_time(int64_t unix_ms) { node_.client.now_ms = unix_ms; }

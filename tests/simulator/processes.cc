@@ -398,6 +398,7 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
   }
   if (!op.write || !op.must_see.empty()) op.unseen[node] = unseen(node, op);
   op.saw_amiss |= op.write && op.level != Level::kDcOne && !sees_all_well(node);
+  const HeldKey before = op.amount != 0 ? process.engine->held(op.keys.front()) : HeldKey();
   std::optional<std::string> reply = process.engine->run(command);
   *frames = process.engine->take_written(is_safe(op.level));
   if (!reply) {
@@ -410,6 +411,7 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
        "node " + std::to_string(node) + " runs request " + std::to_string(id) + ": " + *reply);
   for (const Frame& frame : *frames) {
     note_frame(node, "wrote", frame.bytes);
+    if (op.amount != 0) check_continued(node, op.keys.front(), before, frame.bytes);
     ledger_.add({id, node, process.incarnation, frame.bytes, op.amount});
   }
   // Only a key's latest change is confirmed, which for a string is all that counts. With a failing

@@ -87,6 +87,13 @@ void World::set_scene() {
     c.hurry = 10;
     c.op_every_us = 10 * kMs;
     c.keys = static_cast<int>(random_.between(40, 120));
+  } else if (scene_ == Scene::kAbsentTotals) {
+    c.hurry = 10;
+    c.op_every_us = 10 * kMs;
+    c.load_us = 35 * kSecond;
+    c.has_disks = c.syncs_known = random_.percent(50);
+    c.sync_every_us = 100 * kMs;
+    c.absence_us = random_.percent(50) ? 1000 * kMs : 0;
   } else if (scene_ == Scene::kOldDisk) {
     c.lanes = 1;
     c.hurry = 10;
@@ -116,6 +123,7 @@ void World::play_scene() {
   if (scene_ == Scene::kDisturbedFills) return lose_all_but(topology_.node(first).rack_number);
   if (scene_ == Scene::kCutOff) return cut_off(first);
   if (scene_ == Scene::kFirewalls) return raise_firewalls(first);
+  if (scene_ == Scene::kAbsentTotals) return hide_last_totals(first, second);
   if (scene_ == Scene::kSoleSurvivor) return survive_alone(first);
   if (scene_ == Scene::kBesideAbsent) return restart_beside_absent(first, second);
   if (scene_ == Scene::kLeftOutDisks) return leave_disks_out(first);

@@ -85,6 +85,7 @@ void World::draw_scene(Random& absences) {
   if (scene_ == Scene::kNone && Random(seed_ ^ 0xac55).percent(2)) scene_ = Scene::kLostAcks;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0xf111).percent(3)) scene_ = Scene::kDisturbedFills;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0xf14e).percent(3)) scene_ = Scene::kFirewalls;
+  if (scene_ == Scene::kNone && Random(seed_ ^ 0x707a).percent(3)) scene_ = Scene::kAbsentTotals;
   if (staged != Scene::kNone) scene_ = staged;
 }
 
@@ -158,7 +159,8 @@ void World::build_topology() {
   const bool is_large = shapes.percent(4);
   int64_t dcs = churn_ || random_.percent(40) ? 1 : random_.percent(75) ? 2 : random_.between(3, 4);
   if (scene_ == Scene::kLateRelays || scene_ == Scene::kLostAcks) dcs = 2;
-  if (scene_ == Scene::kDisturbedFills && shapes.percent(25)) dcs = 2;
+  const bool may_be_wide = scene_ == Scene::kDisturbedFills || scene_ == Scene::kAbsentTotals;
+  if (may_be_wide && shapes.percent(25)) dcs = 2;
   for (int64_t dc = 0; dc < dcs; ++dc) {
     // A ring with one rack has no replicas, and nothing to agree on.
     int64_t racks = (random_.percent(70) && dcs < 3) || scene_ != Scene::kNone

@@ -103,6 +103,7 @@ enum class Scene : uint8_t {
   kLostAcks,
   kDisturbedFills,
   kFirewalls,
+  kAbsentTotals,
 };
 
 class World {
@@ -298,6 +299,7 @@ class World {
   // From the first node of each pair to the second, for a while.
   void cut_links(const std::vector<std::pair<NodeIndex, NodeIndex>>& pairs);
   void raise_firewalls(NodeIndex node);
+  void hide_last_totals(NodeIndex node, NodeIndex aware);
   void make_pause();
   void make_crash();
   void crash_one(NodeIndex node);
@@ -357,6 +359,8 @@ class World {
   void check_lock(const Op& op, const std::string& reply);
   [[nodiscard]] size_t known_dcs() const;
   void check_held(const Op& op);
+  void check_continued(NodeIndex node, const std::string& key, const HeldKey& before,
+                       std::string_view frame);
   void make_due(const Op& op);
   void check_frontier(NodeIndex node);
   void check_drop(NodeIndex node);

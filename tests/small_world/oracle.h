@@ -23,8 +23,10 @@ namespace dyno {
 
 class Oracle {
  public:
-  // `amount` is what the write's command added to a counter, or 0.
-  void add(const std::string& frame, int64_t amount) {
+  // `amount` is what the write's command added to a counter, or 0. If it `may_be_lost`, the next
+  // process of its node need not know of it.
+  void add(const std::string& frame, int64_t amount, uint32_t process = 0,
+           bool may_be_lost = false) {
     std::vector<Delta> deltas;
     DYNO_CHECK(read_frame(frame, &deltas).empty());
     for (const Delta& delta : deltas) {
@@ -40,7 +42,8 @@ class Oracle {
             static_cast<int64_t>(fact.total.sum.whole) + static_cast<int64_t>(fact.total.sum.part);
         const Total& total = fact.total;
         key.elements[std::string(fact.element)]
-            .chains[{total.actor, total.generation}][total.stamp] = {sum, amount};
+            .chains[{total.actor, total.generation}][total.stamp] = {sum, amount, process,
+                                                                     may_be_lost};
       }
     }
   }
@@ -51,12 +54,16 @@ class Oracle {
     for (const auto& [name, key] : keys_) {
       for (const auto& [element, state] : key.elements) {
         for (const auto& [actor, chain] : state.chains) {
-          int64_t before = 0;
+          std::set<int64_t> before = {0};  // What a successor may continue.
+          Link last;
           for (const auto& [stamp, link] : chain) {
-            if (link.first != before + link.second) {
+            const int64_t from = link.sum - link.amount;
+            if (link.process == last.process ? from != last.sum : !before.contains(from)) {
               return name + " " + element + " at " + std::to_string(stamp);
             }
-            before = link.first;
+            if (!link.may_be_lost) before.clear();
+            before.insert(link.sum);
+            last = link;
           }
         }
       }
@@ -80,6 +87,12 @@ class Oracle {
   }
 
  private:
+  struct Link {
+    int64_t sum = 0;
+    int64_t amount = 0;  // What its command added.
+    uint32_t process = 0;
+    bool may_be_lost = false;
+  };
   struct Deadline {
     Stamp stamp = 0;
     int64_t at_ms = -1;
@@ -91,8 +104,8 @@ class Oracle {
     Deadline deadline;
     std::map<Actor, Total> totals;
     std::map<Actor, Total> observed;
-    // By actor and generation, then by stamp: the total, and what its command added.
-    std::map<std::pair<Actor, Stamp>, std::map<Stamp, std::pair<int64_t, int64_t>>> chains;
+    // By actor and generation, then by stamp.
+    std::map<std::pair<Actor, Stamp>, std::map<Stamp, Link>> chains;
   };
   struct Item {
     Stamp stamp = 0;

@@ -1,0 +1,69 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Counters over the lives of many processes: they stay exact, and do not grow."""
+
+import unittest
+
+import local_ring
+from local_ring import DiskRing, Ring
+
+COUNT = 10000  # Of each kind of counter.
+INCREMENTS = [
+    command
+    for i in range(COUNT)
+    for command in (("INCR", "c%d" % i), ("HINCRBY", "h", i, 1), ("ZINCRBY", "z", 1, i))
+]
+
+
+def await_lease(ring, node, wanted=1):
+    ring.await_true("the lease", lambda: ring.figure(node, "ring_counts_as_rack") == wanted)
+
+
+def increment_all(ring, node):
+    await_lease(ring, node)
+    with ring.client(node) as client:
+        replies = client.pipeline(INCREMENTS)
+    ring.await_settled()
+    return {int(reply) for reply in replies}
+
+
+class CountersTest(unittest.TestCase):
+    def assert_no_growth(self, ring):
+        restarted = ring.nodes[0]
+        used = []
+        for life in range(1, 6):
+            self.assertEqual(increment_all(ring, restarted), {life})
+            used.append(ring.figure(ring.nodes[-1], "used_memory"))
+            ring.kill(restarted)
+            ring.start(restarted)
+            ring.await_normal(ring.nodes)
+        # Three more totals would take some 50 bytes.
+        self.assertLess((used[-1] - used[1]) / len(INCREMENTS), 15, used)
+
+    def test_restarts_without_memory(self):
+        with Ring() as ring:
+            self.assert_no_growth(ring)
+
+    def test_restarts_with_a_disk(self):
+        with DiskRing(options=["--storage-mode=durable"]) as ring:
+            self.assert_no_growth(ring)
+
+    def test_a_node_that_was_cut_off_needs_all_replicas_again(self):
+        with Ring() as ring:
+            node, second, third = ring.nodes
+            increment_all(ring, node)
+            ring.pause(second, third)
+            await_lease(ring, node, 0)
+            with ring.client(node) as client:
+                self.assertEqual(client.must("INCR", "c0"), 2)
+                ring.resume(second)
+                ring.await_nodes_up(node, 2)
+                self.assertEqual(ring.figure(node, "ring_counts_as_rack"), 0)
+                ring.resume(third)
+                await_lease(ring, node)
+                self.assertEqual(client.must("INCR", "c0"), 3)
+            ring.assert_equal(["c0"])
+
+
+if __name__ == "__main__":
+    local_ring.main()
