@@ -54,6 +54,25 @@ TEST_CASE("a counter that comes alive between two parts is in one of them, with 
   CHECK(other("HEXISTS h n") == ":1\r\n");
 }
 
+TEST_CASE("counters are in the parts once, also if their key had expired when these began") {
+  constexpr size_t kCount = 2000;
+  for (const bool has_expired : {false, true}) {
+    ReplicaNode one(1);
+    for (size_t i = 0; i < kCount; ++i) (void)one("ZINCRBY z 1 member" + std::to_string(i));
+    (void)one("PEXPIRE z 1000");
+    std::string place;
+    size_t facts = 0;
+    do {
+      FrameWriter part;
+      const int64_t now_ms = one.client.now_ms + (has_expired && facts == 0 ? 2000 : 0);
+      one.locked("z", [&] { export_part(one.replica, 0, "z", now_ms, 20'000, &place, &part); });
+      facts += part.fact_count();
+    } while (!place.empty());
+    CHECK(facts >= kCount);
+    CHECK(facts < kCount + kCount / 10);
+  }
+}
+
 TEST_CASE("a part has only a few elements that are larger than it") {
   constexpr size_t kValueBytes = 10'000;
   ReplicaNode node(1);

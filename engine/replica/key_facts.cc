@@ -68,22 +68,22 @@ void KeyFacts::write_part(int64_t now_ms, size_t bytes_max, StatePlace* place, s
   header();
   // Every part repeats the name, which must not be most of it.
   bytes_max = std::max(bytes_max, 2 * state_.name().size());
-  // Counters that exist go with the elements. But one may have come alive since an earlier part.
   const bool is_first = place->step == StatePlace::kElements && place->position == 0;
   if (place->step == StatePlace::kElements) {
-    if (shows_value(now_ms) && !elements(bytes_max, place, name)) return;
-    *place = {.step = StatePlace::kGone};
+    const bool has_elements = shows_value(now_ms);
+    if (has_elements && !elements(bytes_max, place, name)) return;
+    *place = {.step = StatePlace::kGone, .had_elements = has_elements};
   }
   if (place->step == StatePlace::kGone) {
     if (!gone_from(bytes_max, place, name)) return;
-    *place = {.step = StatePlace::kShelved};
+    *place = {.step = StatePlace::kShelved, .had_elements = place->had_elements};
   }
   if (place->step == StatePlace::kShelved) {
     if (!shelved_from(bytes_max, place, name)) return;
-    *place = {.step = StatePlace::kCounters};
+    *place = {.step = StatePlace::kCounters, .had_elements = place->had_elements};
   }
   if (place->step == StatePlace::kCounters) {
-    if (!counters_from(bytes_max, place, is_first && shows_value(now_ms))) return;
+    if (!counters_from(bytes_max, place, is_first)) return;
     *place = {.step = StatePlace::kDead};
   }
   if (gone_items_from(bytes_max, place)) *place = {.step = StatePlace::kEnd};
@@ -482,16 +482,27 @@ void KeyFacts::shelved_deadline(std::string_view name, const KeyRecord::FieldDea
   add(fact);
 }
 
-bool KeyFacts::counters_from(size_t bytes_max, StatePlace* place, bool skips_live) {
+bool KeyFacts::was_never_gone(const SharedCounter& counter) const {
+  const KeyRecord& record = state_.record();
+  const bool was_removed = counter.base().stamp != 0 && !counter.base().exists;
+  const bool may_be_hidden = counter.type() != record.type || record.other_stamp != 0 ||
+                             record.field_deadlines != nullptr ||
+                             record.shelved_deadlines != nullptr;
+  return !counter.totals().empty() && counter.observed().empty() && !was_removed && !may_be_hidden;
+}
+
+// Counters of elements went with these. But one may have come alive since an earlier part.
+bool KeyFacts::counters_from(size_t bytes_max, StatePlace* place, bool is_first) {
   if (state_->counters == nullptr) return true;
+  const auto write = [&](std::string_view named, const SharedCounter& counted) {
+    const std::string_view name = KeyRecord::bare_element(named);
+    const bool is_written =
+        place->had_elements && (is_first ? is_live(counted.type(), name) : was_never_gone(counted));
+    if (!is_written) counter(name, counted);
+  };
   do {
-    place->position =
-        state_->counters->scan(static_cast<uint32_t>(place->position), kStretch,
-                               [&](std::string_view named, const SharedCounter& counted) {
-                                 const std::string_view name = KeyRecord::bare_element(named);
-                                 if (!skips_live || !is_live(counted.type(), name))
-                                   counter(name, counted);
-                               });
+    const auto from = static_cast<uint32_t>(place->position);
+    place->position = state_->counters->scan(from, kStretch, write);
   } while (place->position != 0 && frame_->byte_count() < bytes_max);
   return place->position == 0;
 }

@@ -43,7 +43,11 @@ struct StatePlace {
   std::string_view name;  // Last name written among gone or shelved ones.
   // A paged table is written in the order of its pages: up to {position, name}, or for a sorted set
   // {stamp, name}. The position of a sorted set is then 1, and is_head is set.
-  void visit(auto& codec) { codec(step, position, is_head, index, stamp, offset, inserted, name); }
+  bool had_elements = false;  // The step kElements has gone through all of them.
+
+  void visit(auto& codec) {
+    codec(step, position, is_head, index, stamp, offset, inserted, name, had_elements);
+  }
 };
 
 class KeyFacts {
@@ -113,8 +117,10 @@ class KeyFacts {
   [[nodiscard]] bool gone_items_from(size_t bytes_max, StatePlace* place);
   [[nodiscard]] bool gone_items(const ItemIds& ids, Stamp stamp, size_t bytes_max,
                                 StatePlace* place);
-  // `skips_live`: counters of existing elements were already written with them.
-  [[nodiscard]] bool counters_from(size_t bytes_max, StatePlace* place, bool skips_live);
+  // `is_first`: the elements are in the same part.
+  [[nodiscard]] bool counters_from(size_t bytes_max, StatePlace* place, bool is_first);
+  // Whether its element has existed ever since it was incremented. Does not need the value.
+  [[nodiscard]] bool was_never_gone(const SharedCounter& counter) const;
   [[nodiscard]] std::optional<SharedCounter> counter_of(Type type, std::string_view name) const;
   void counter(std::string_view name, const SharedCounter& counter);
   void field_deadline(std::string_view name, int64_t deadline_ms);
