@@ -14,14 +14,17 @@ uint32_t make_lfu(uint32_t counter, int64_t now_ms) {
   return counter | (minute(now_ms) << 8);
 }
 
+uint32_t elapsed_minutes(const Entry* entry, int64_t now_ms) {
+  return (minute(now_ms) - (entry->clock() >> 8)) & kLfuMinuteMask;
+}
+
 }  // namespace
 
 uint32_t lfu_counter(const Entry* entry, const Limits& limits, int64_t now_ms) {
   uint32_t counter = entry->clock() & 255;
   int64_t decay_minutes = limits.lfu_decay_minutes;
   if (decay_minutes == 0) return counter;
-  uint32_t elapsed = (minute(now_ms) - (entry->clock() >> 8)) & kLfuMinuteMask;
-  auto periods = static_cast<uint32_t>(elapsed / decay_minutes);
+  auto periods = static_cast<uint32_t>(elapsed_minutes(entry, now_ms) / decay_minutes);
   return periods > counter ? 0 : counter - periods;
 }
 
@@ -60,6 +63,22 @@ void set_idle_seconds(Entry* entry, int64_t idle_s, int64_t now_ms) {
 
 void set_lfu_counter(Entry* entry, uint32_t counter, int64_t now_ms) {
   entry->set_clock(make_lfu(std::min<uint32_t>(counter, 255), now_ms));
+}
+
+void age_clock(Entry* entry, const Limits& limits, int64_t now_ms) {
+  // So close to wrapping, a clock is rather ahead: set by another thread, or before the time was.
+  constexpr uint32_t kAheadMinutes = 120;
+  if (!limits.policy_is_lfu()) {
+    const int64_t idle_s = idle_seconds(entry, now_ms);
+    const bool is_old = idle_s > kIdleSecondsMax && idle_s < Entry::kClockMask - kAheadMinutes * 60;
+    if (!is_old && entry->clock() != kClockReturned) return;
+    return set_idle_seconds(entry, std::min(idle_s, kIdleSecondsMax), now_ms);
+  }
+  const int64_t decay_minutes = limits.lfu_decay_minutes;
+  const uint32_t elapsed = elapsed_minutes(entry, now_ms);
+  if (decay_minutes == 0 || elapsed > kLfuMinuteMask - kAheadMinutes) return;
+  const int64_t decayed_ms = now_ms - elapsed % decay_minutes * 60'000;
+  set_lfu_counter(entry, lfu_counter(entry, limits, now_ms), decayed_ms);
 }
 
 }  // namespace dyno

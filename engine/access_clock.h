@@ -22,6 +22,8 @@ inline constexpr uint32_t kLfuMinuteMask = 0xfff;
 // its first access is dated back.
 inline constexpr uint32_t kClockReturned = Entry::kClockMask;
 inline constexpr uint32_t kReturnedSeconds = 3;
+// age_clock() lowers longer idle times to this.
+inline constexpr int64_t kIdleSecondsMax = 11 * 24 * 3600;
 
 // Marks an access.
 inline void touch_clock(Entry* entry, const Limits& limits, int64_t now_ms, uint64_t random);
@@ -44,6 +46,8 @@ void set_returned_clock(Entry* entry, const Limits& limits, int64_t now_ms, uint
 
 void set_idle_seconds(Entry* entry, int64_t idle_s, int64_t now_ms);
 void set_lfu_counter(Entry* entry, uint32_t counter, int64_t now_ms);
+// Keeps the clock from wrapping, if it is called at least twice a day.
+void age_clock(Entry* entry, const Limits& limits, int64_t now_ms);
 
 inline void touch_clock(Entry* entry, const Limits& limits, int64_t now_ms, uint64_t random) {
   if (limits.policy_is_lfu()) [[unlikely]] {

@@ -3,6 +3,7 @@ rocksdb_dep = dependency('rocksdb')
 engine_sources = files(
   'access_clock.cc',
   'blocking.cc',
+  'clock_sweep.cc',
   'cold_gate.cc',
   'command.cc',
   'compactor.cc',

@@ -439,6 +439,17 @@ TEST_CASE_FIXTURE(Hashes, "effects are absolute facts") {
                                  "0 emptied h"});
 }
 
+TEST_CASE_FIXTURE(Hashes, "the deadlines of fields that are gone leave no memory behind") {
+  const int64_t before = memory::used_bytes();
+  for (int i = 0; i < 20000; ++i) {
+    client("HSET h f" + std::to_string(i) + " v");
+    client("HEXPIRE h 100 FIELDS 1 f" + std::to_string(i));
+  }
+  for (int i = 1; i < 20000; ++i) client("HDEL h f" + std::to_string(i));
+  CHECK(client("HTTL h FIELDS 1 f0") == "*1\r\n:100\r\n");
+  CHECK(memory::used_bytes() - before < 50'000);
+}
+
 TEST_CASE_FIXTURE(Hashes, "a large hash is freed in slices, copied and measured") {
   std::vector<std::string> set = {"HSET", "h"};
   for (int i = 0; i < 20000; ++i) {

@@ -17,10 +17,10 @@ protocol_tests = [
   'glob', 'number', 'peer_message', 'resp_reply', 'resp_request', 'token',
 ]
 engine_tests = [
-  'adoption', 'bitmap', 'blocking', 'brief_record', 'btree', 'cold_gate', 'compactor',
-  'counter_map', 'delta', 'delta_fold', 'delta_laws', 'delta_refusal', 'dump', 'effects',
-  'element_stamps', 'entry', 'evictor', 'executor', 'expirer', 'expiry', 'field_merge', 'flush_map',
-  'frame_cut', 'frame_order', 'generic', 'geo', 'gone_items', 'hash', 'hyperloglog',
+  'adoption', 'bitmap', 'blocking', 'brief_record', 'btree', 'clock_sweep', 'cold_gate',
+  'compactor', 'counter_map', 'delta', 'delta_fold', 'delta_laws', 'delta_refusal', 'dump',
+  'effects', 'element_stamps', 'entry', 'evictor', 'executor', 'expirer', 'expiry', 'field_merge',
+  'flush_map', 'frame_cut', 'frame_order', 'generic', 'geo', 'gone_items', 'hash', 'hyperloglog',
   'inline_record', 'item_ids', 'key_collect', 'key_history', 'key_parts', 'key_version', 'lcs',
   'list', 'log_damage', 'memory', 'merge', 'merge_laws', 'merge_result', 'missing_values', 'packed',
   'packed_rows', 'page_directory', 'paged_merge', 'pager', 'plain_string', 'recording', 'replica',

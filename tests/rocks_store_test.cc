@@ -699,6 +699,28 @@ TEST_CASE("the journal's pages leave the disk, also those that a snapshot has pu
   }
 }
 
+TEST_CASE("the list of files does not grow with the time that a store is open") {
+  Disk disk;
+  disk.options.list_bytes_max = 2000;
+  disk.reopen();
+  for (int i = 0; i < 100; ++i) {
+    REQUIRE(disk.set("a", 10 + i, std::to_string(i), true) == "");
+    REQUIRE(disk.store.shorten_log() == "");
+  }
+  size_t bytes = 0;
+  for (const auto& each : std::filesystem::directory_iterator(disk.options.path)) {
+    if (each.path().filename().string().starts_with("MANIFEST")) bytes += each.file_size();
+  }
+  CHECK(bytes < 4 * disk.options.list_bytes_max);
+  CHECK(disk.store.look() == "");
+  CHECK(disk.store.snapshot(disk.folder + "/copy") == "");
+  for (const char* name : {"/db", "/copy"}) {
+    disk.options.path = disk.folder + name;
+    disk.reopen();
+    CHECK(disk.read() == std::map<std::string, std::string>{{"a", "99"}});
+  }
+}
+
 TEST_CASE("a directory that goes is noticed") {
   Disk disk;
   CHECK(disk.store.look() == "");

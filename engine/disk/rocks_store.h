@@ -46,7 +46,9 @@ class RocksStore {
     std::string path;
     size_t cache_bytes = size_t{64} << 20;   // For blocks that were read.
     size_t buffer_bytes = size_t{16} << 20;  // Writes gathered before they become a file.
-    HashRule hash_rule{0};                   // A flush may cover only some tokens.
+    // The list of files is a log, which a start reads. It is written anew when it is that long.
+    size_t list_bytes_max = size_t{4} << 20;
+    HashRule hash_rule{0};  // A flush may cover only some tokens.
     bool is_scratch = false;
     // If not empty, open() salvages damaged logs, after it has copied them to this directory.
     std::string salvage_path;

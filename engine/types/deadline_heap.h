@@ -6,6 +6,7 @@
 // or removed without a search. Guarded, like the whole hash, by the lock of its slot.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <cstring>
 #include <utility>
@@ -28,7 +29,7 @@ class DeadlineHeap {
   [[nodiscard]] const Item& at(uint32_t index) const { return items_[index]; }
 
   void push(int64_t deadline_ms, Node* node) {
-    if (size_ == capacity_) grow();
+    if (size_ == capacity_) resize(std::max(kCapacityMin, capacity_ + capacity_ / 2));
     items_[size_] = {deadline_ms, node};
     rise(size_++);
   }
@@ -44,7 +45,8 @@ class DeadlineHeap {
       items_[index] = items_[size_];
       sink(rise(index));
     }
-    if (size_ == 0) release();
+    if (size_ == 0) return release();
+    if (size_ < capacity_ / 4) resize(capacity_ / 2);
   }
   void release() {
     memory::release(items_);
@@ -92,8 +94,7 @@ class DeadlineHeap {
     }
     place(index, item);
   }
-  void grow() {
-    uint32_t capacity = capacity_ == 0 ? kCapacityMin : capacity_ + capacity_ / 2;
+  void resize(uint32_t capacity) {
     auto* items = static_cast<Item*>(memory::allocate(capacity * sizeof(Item)));
     if (size_ != 0) std::memcpy(items, items_, size_ * sizeof(Item));
     memory::release(items_);

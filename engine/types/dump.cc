@@ -116,7 +116,7 @@ void set_clock(Context& c, Entry* entry, const RestoreOptions& options) {
     if (options.counter < 0) return;
     set_lfu_counter(entry, static_cast<uint32_t>(options.counter), c.now_ms);
   } else if (options.idle_s >= 0) {
-    set_idle_seconds(entry, std::min<int64_t>(options.idle_s, Entry::kClockMask), c.now_ms);
+    set_idle_seconds(entry, std::min(options.idle_s, kIdleSecondsMax), c.now_ms);
   }
 }
 

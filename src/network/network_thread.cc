@@ -69,7 +69,8 @@ NetworkThread::NetworkThread(Server& server, int index, int count)
       index_(index),
       begin_slot_(share_begin(index, count)),
       end_slot_(share_begin(index + 1, count)),
-      compactor_(server.keyspace(), begin_slot_, end_slot_) {
+      compactor_(server.keyspace(), begin_slot_, end_slot_),
+      clock_sweep_(server.keyspace(), begin_slot_, end_slot_) {
   batch_.reserve(kBatchMax);
 }
 
@@ -185,6 +186,7 @@ int NetworkThread::on_tick(int64_t now_ms) {
       next_choice_ms_ = now_ms + kChoicePeriodMs;
     }
     compactor_.run(server_.replica());
+    clock_sweep_.run(server_.executor().limits(), now_ms);
     // When processors are scarce, all threads together spend no more on it than the threads in use
     // would.
     const size_t idle = server_.threads().size() - server_.placement().threads_in_use();

@@ -24,6 +24,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/clock_sweep.h"
 #include "engine/compactor.h"
 #include "engine/executor.h"
 #include "engine/replication.h"
@@ -274,6 +275,7 @@ class NetworkThread {
   const uint32_t begin_slot_;
   const uint32_t end_slot_;
   Compactor compactor_;
+  ClockSweep clock_sweep_;
   int64_t pending_reply_bytes_ = 0;  // Outlives all members that hold pending replies.
   EventLoop loop_;
   std::atomic<uint64_t> turn_{0};
