@@ -11,12 +11,15 @@
 // 1. A lease covers writes up to kTermMs after the latest mark of any peer. A peer sends no marks
 //    to a process once it knows of a successor.
 // 2. It begins a term after all peers have sent marks to this process, when any other has ended,
-//    and once this node has all writes up to then. All peers includes those that were given up: a
-//    predecessor may be cut off together with them.
+//    and once all replicas have all writes up to then. A disk that returns with more of them is
+//    stale within seconds, and they are dropped anyway. All peers includes those that were given
+//    up: a predecessor may be cut off together with them.
 // 3. A lease that has run out is not renewed, but begins anew; so does the wait for one when a peer
 //    restarts. A new process of a peer does not know who had the place meanwhile.
-// 4. The actor is named after the birth of the data (completeness.h). A ring that has begun from
-//    nothing cannot have the totals of disks that may yet return.
+// 4. The actor is named after the birth of the data (completeness.h), and after the node's
+//    directory if it has one: who begins from nothing lacks the totals of disks that may return.
+// 5. It never replaces one of its generations (Replica::actor_for()). A predecessor that has done
+//    so unheard would win over all that was added to the old one since.
 //
 // Without the lease, a process counts as an actor of its own, which is always safe.
 #pragma once
@@ -37,7 +40,7 @@ class ActorLease {
     Stamp clock = 0;
     Stamp earliest_mark = 0;  // Of all peers; 0: one has sent none, or is given up.
     Stamp latest_mark = 0;
-    Stamp published = 0;
+    Stamp known_by_all = 0;
     Stamp born = 0;
   };
   // Returns the last stamp that the lease covers; 0: there is none.
@@ -55,7 +58,7 @@ class ActorLease {
     } else if (begins_ == 0) {
       begins_ = HybridClock::furthest_ahead(now) + kTerm;
     }
-    if (until_ != 0 || (begins_ != 0 && facts.published >= begins_)) {
+    if (until_ != 0 || (begins_ != 0 && facts.known_by_all >= begins_)) {
       until_ = std::max(until_, facts.latest_mark + kTerm);
     }
     return until_;

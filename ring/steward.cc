@@ -168,9 +168,9 @@ void Steward::handle_timeout(Now now) {
     }
     if (bootstrap_.is_filled()) anti_entropy_.take_hints(false);
     publish();
-    renew_actor_lease();
     frontier_.handle_timeout(now, store_.clock(), published_, absence_.awaits_majority());
     completeness_.set_horizon(frontier_.horizon(), frontier_.known_by_all());
+    renew_actor_lease();
     demand_pulls(now);
     make_view();
   }
@@ -325,7 +325,7 @@ void Steward::renew_actor_lease() {
   const Stamp clock = store_.clock();
   const Stamp born = completeness_.born();
   const auto [earliest, latest] = frontier_.watermark_range(clock);
-  const Stamp until = actor_lease_.look({clock, earliest, latest, published_, born});
+  const Stamp until = actor_lease_.look({clock, earliest, latest, frontier_.known_by_all(), born});
   if (until != 0) store_.lease_actor(born, until);
 }
 

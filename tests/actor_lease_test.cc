@@ -23,7 +23,7 @@ struct Example {
       facts.clock = at(now_ms += 100);
       if (peers_up == 2) facts.earliest_mark = facts.clock;
       if (peers_up >= 1) facts.latest_mark = facts.clock;
-      if (publishes) facts.published = facts.clock;
+      if (publishes) facts.known_by_all = facts.clock;
       until = lease.look(facts);
     }
     return until;

@@ -77,6 +77,17 @@ def single(command=(), options=()):
             yield server, client
 
 
+@contextlib.contextmanager
+def paged_list(command=()):
+    """As single(), with a list of which most is on disk."""
+    with tempfile.TemporaryDirectory() as path:
+        options = ["--storage-mode=spill", "--storage-path=" + path, "--memory-maxmemory=24mb"]
+        with single(command, options) as (server, client):
+            for _ in range(200):
+                client.must("RPUSH", "list", *[os.urandom(2000) for _ in range(200)])
+            yield server, client
+
+
 def is_stalled(client):
     return resp_client.info(client)["storage_is_stalled"] == "1"
 
@@ -122,18 +133,23 @@ class EnvironmentTest(unittest.TestCase):
                 self.assertTrue(is_stalled(client))
 
     def test_a_page_that_hangs_stalls_the_disk(self):
-        with faulty(HANGING_READS) as (switch, heeding), tempfile.TemporaryDirectory() as path:
-            options = ["--storage-mode=spill", "--storage-path=" + path, "--memory-maxmemory=24mb"]
-            with single(heeding, options) as (server, client):
-                for _ in range(200):
-                    client.must("RPUSH", "list", *[os.urandom(2000) for _ in range(200)])
-                switch.touch()
-                with resp_client.Client(server.port) as reader:
-                    reader.send("LINDEX", "list", 10000)
-                    try:
-                        until(lambda: is_stalled(client), "a stall")
-                    finally:
-                        switch.unlink()
+        with faulty(HANGING_READS) as (switch, heeding), paged_list(heeding) as (server, client):
+            switch.touch()
+            with resp_client.Client(server.port) as reader:
+                reader.send("LINDEX", "list", 10000)
+                try:
+                    until(lambda: is_stalled(client), "a stall")
+                finally:
+                    switch.unlink()
+
+    def test_a_script_that_holds_up_a_page_stalls_no_disk(self):
+        wait = """local function now() return tonumber(redis.call('TIME')[1]) end
+                  local began = now() while now() < began + 5 do end"""
+        with paged_list() as (server, client), resp_client.Client(server.port) as reader:
+            reader.send("LPOS", "list", "absent")
+            until(lambda: resp_client.info(client)["storage_pages_read"] != "0", "a read")
+            client.must("EVAL", wait, 1, "{list}other")
+            self.assertFalse(is_stalled(client))
 
     def test_a_name_that_hangs_holds_up_no_other(self):
         with faulty(BAD_NAMES) as (switch, heeding):

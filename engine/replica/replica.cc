@@ -91,13 +91,17 @@ void Replica::end_idle_histories(SlotIndex index) {
 }
 
 Actor Replica::actor_for(const SharedCounter* counter, Stamp stamp) const {
-  // A total of its own stays anyway.
-  const bool is_own = !has_lease(stamp) || (counter != nullptr && counter->has_total(actor()));
-  return is_own ? actor() : rack_actor_.load();
+  if (!has_lease(stamp)) return actor();
+  const Actor rack = rack_actor_.load();
+  // A total of its own stays anyway. For the rest, see rule 5 of ring/actor_lease.h.
+  const bool is_own =
+      counter != nullptr && (counter->has_total(actor()) || counter->is_observed(rack));
+  return is_own ? actor() : rack;
 }
 
 void Replica::lease_actor(Stamp born, Stamp until) {
-  rack_actor_.store(make_actor(clock_.rack(), static_cast<uint32_t>(born * kGoldenRatio >> 40)));
+  const uint64_t name = (born * kGoldenRatio ^ directory_) * kGoldenRatio;
+  rack_actor_.store(make_actor(clock_.rack(), static_cast<uint32_t>(name >> 40)));
   leased_until_.store(until);
 }
 

@@ -192,6 +192,8 @@ class Replica {
   // Up to this stamp no other process counts as the rack's actor for data of this birth, and this
   // one has all its totals (ring/actor_lease.h).
   void lease_actor(Stamp born, Stamp until);
+  // Tells the node's directory from others that it has had. Before any lease.
+  void set_directory(uint64_t number) { directory_ = number; }
   // As collect(), for a key that was just read from disk: until then its value cannot leave memory.
   // Returns true if it has logged facts, without which the disk would give another value back.
   [[nodiscard]] bool collect_loaded(SlotIndex index, int db, std::string_view name, Stamp horizon,
@@ -286,6 +288,7 @@ class Replica {
   HybridClock clock_;
   Stamp adoption_stamp_ = 0;
   std::atomic<Actor> actor_;
+  uint64_t directory_ = 0;
   std::atomic<Actor> rack_actor_{0};
   std::atomic<Stamp> leased_until_{0};
   std::atomic<bool> has_lost_totals_{false};

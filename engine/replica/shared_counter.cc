@@ -94,6 +94,12 @@ bool SharedCounter::has_total(Actor actor) const {
   return find(totals_, actor) != nullptr;
 }
 
+bool SharedCounter::is_observed(Actor actor) const {
+  const Total* own = find(totals_, actor);
+  const Total* seen = find(observed_, actor);
+  return seen != nullptr && (own == nullptr || !is_later(*own, *seen));
+}
+
 bool SharedCounter::set_base(Base base) {
   if (base <= base_) return false;
   base_ = std::move(base);
@@ -116,9 +122,7 @@ Total SharedCounter::add(Actor actor, Stamp stamp, Amount amount, bool has_gener
   Total next{actor, stamp, stamp, amount};
   if (!has_generations) next.generation = actor_rack(actor);
   const Total* own = find(totals_, actor);
-  const Total* seen = find(observed_, actor);
-  const bool counts = own != nullptr && (seen == nullptr || is_later(*own, *seen));
-  if (counts || (own != nullptr && !has_generations)) {
+  if (own != nullptr && (!is_observed(actor) || !has_generations)) {
     next.generation = own->generation;
     next.sum = own->sum + amount;
   }

@@ -66,6 +66,8 @@ class SharedCounter {
   [[nodiscard]] const std::vector<Total>& totals() const { return totals_; }
   [[nodiscard]] const std::vector<Total>& observed() const { return observed_; }
   [[nodiscard]] bool has_total(Actor actor) const;
+  // All that the actor has added is observed, and not collected yet.
+  [[nodiscard]] bool is_observed(Actor actor) const;
 
   // Merge a fact; return true if something changed.
   bool set_base(Base base);

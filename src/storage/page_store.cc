@@ -31,6 +31,7 @@ RocksStore::Options PageStore::options() const {
 }
 
 std::string PageStore::read(uint64_t number, std::string* bytes) {
+  const PendingReads::Read pending(reads_);
   return store_.get(numbered_name(number), bytes);
 }
 

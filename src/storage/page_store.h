@@ -14,6 +14,7 @@
 
 #include "engine/disk/rocks_store.h"
 #include "engine/paging/page_disk.h"
+#include "src/storage/pending_reads.h"
 #include "src/storage/scratch_space.h"
 
 namespace dyno {
@@ -34,6 +35,7 @@ class PageStore final : public PageDisk {
   // Any thread.
   [[nodiscard]] Figures figures() const;
   [[nodiscard]] bool is_failing() const;
+  [[nodiscard]] int64_t waited_us() const { return reads_.waited_us(); }
 
   // --- PageDisk ---
   [[nodiscard]] std::string read(uint64_t number, std::string* bytes) override;
@@ -49,6 +51,7 @@ class PageStore final : public PageDisk {
 
   Server& server_;
   RocksStore store_;
+  PendingReads reads_;
   std::atomic<bool> is_open_{false};
   bool is_shut_ = false;  // Emptying it has failed, and has to be repeated before a write.
   mutable std::mutex mutex_;

@@ -67,8 +67,7 @@ Spill::Spill(Server& server, ValueStore& values)
       pages_(server),
       pager_(server.executor(), pages_, {}),
       coldest_(server.executor(), /*moves=*/true),
-      gate_(server.keyspace(), *this),
-      timed_us_(static_cast<size_t>(server.config().storage.readers.load())) {}
+      gate_(server.keyspace(), *this) {}
 
 Spill::~Spill() {
   stop();
@@ -93,9 +92,10 @@ void Spill::start() {
   server_.executor().set_make_room(
       [](void* spill) { return static_cast<Spill*>(spill)->make_room(); }, this);
   mover_ = start_thread("mover", [this] { move(); });
-  large_reads_max_ = std::max<size_t>(timed_us_.size() - 1, 1);
-  for (std::atomic<int64_t>& timed_us : timed_us_) {
-    readers_.push_back(start_thread("reader", [this, &timed_us] { read(timed_us); }));
+  int64_t count = server_.config().storage.readers.load();
+  large_reads_max_ = static_cast<size_t>(std::max<int64_t>(count - 1, 1));
+  for (int64_t i = 0; i < count; ++i) {
+    readers_.push_back(start_thread("reader", [this] { read(); }));
   }
 }
 
@@ -169,11 +169,9 @@ bool Spill::holds_back(const Client& client, Args args) const {
 }
 
 int64_t Spill::waited_us() const {
-  const int64_t now_us = monotonic_us();
-  const auto since = [now_us](int64_t began_us) { return began_us == 0 ? 0 : now_us - began_us; };
-  int64_t longest_us = since(over_since_us_.load());
-  for (const auto& timed_us : timed_us_) longest_us = std::max(longest_us, since(timed_us.load()));
-  return longest_us;
+  const int64_t over_us = over_since_us_.load();
+  return std::max(
+      {over_us == 0 ? 0 : monotonic_us() - over_us, small_reads_.waited_us(), pages_.waited_us()});
 }
 
 bool Spill::is_reading(const AwaitedValue& value) const {

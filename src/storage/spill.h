@@ -44,6 +44,7 @@
 #include "engine/paging/pager.h"
 #include "engine/session.h"
 #include "src/storage/page_store.h"
+#include "src/storage/pending_reads.h"
 #include "src/storage/sparing.h"
 #include "src/storage/value_store.h"
 
@@ -167,14 +168,14 @@ class Spill final : public ColdKeys {
 
   // The readers.
   using Returning = std::vector<ValueStore::Returning>;
-  void read(std::atomic<int64_t>& timed_us);
+  void read();
   // False when there is no work for another reader. REQUIRES for this and the next: mutex_ is
   // locked.
   [[nodiscard]] bool has_work() const;
   // Takes several small values, or one that is large or paged and returns true.
   [[nodiscard]] bool take_work(Returning* values);
-  void bring_back(Returning& values, int64_t* patience_ms);
-  void bring_back_pages(const ColdName& name, std::atomic<int64_t>& timed_us);
+  void bring_back(Returning& values, bool is_large, int64_t* patience_ms);
+  void bring_back_pages(const ColdName& name);
   // Waits until memory is within its limit, or the patience is used up.
   void wait_for_room(int64_t* patience_ms);
   void bring_back(ValueStore::Returning& value);
@@ -199,9 +200,7 @@ class Spill final : public ColdKeys {
   ColdGate gate_;
   std::thread mover_;
   std::vector<std::thread> readers_;
-  // By reader: when its read of small values or of a page began; 0: there is none. A large value
-  // may take seconds on any disk.
-  std::vector<std::atomic<int64_t>> timed_us_;
+  PendingReads small_reads_;
   // Since when memory is above its limit, and values are moving; 0: it is not.
   std::atomic<int64_t> over_since_us_{0};
   std::atomic<bool> is_stuck_{false};

@@ -3,6 +3,7 @@
 // How values come back from disk (spill.h).
 #include <algorithm>
 #include <chrono>
+#include <optional>
 #include <utility>
 
 #include "engine/access_clock.h"
@@ -48,7 +49,7 @@ bool Spill::take_work(Returning* values) {
   return is_large;
 }
 
-void Spill::read(std::atomic<int64_t>& timed_us) {
+void Spill::read() {
   Returning values;
   std::unique_lock lock(mutex_);
   for (;;) {
@@ -66,9 +67,7 @@ void Spill::read(std::atomic<int64_t>& timed_us) {
     int64_t patience_ms = is_large ? kLargeRoomWaitMs : kRoomWaitMs;
     if (!is_paged) wait_for_room(&patience_ms);
     const int64_t began_us = monotonic_us();
-    if (!is_large) timed_us.store(began_us);
-    is_paged ? bring_back_pages(values[0].name, timed_us) : bring_back(values, &patience_ms);
-    timed_us.store(0);
+    is_paged ? bring_back_pages(values[0].name) : bring_back(values, is_large, &patience_ms);
     const auto took_us = static_cast<uint64_t>(monotonic_us() - began_us);
     server_.disk_moved();
     memory::return_idle();
@@ -91,23 +90,25 @@ void Spill::wait_for_room(int64_t* patience_ms) {
   }
 }
 
-void Spill::bring_back_pages(const ColdName& name, std::atomic<int64_t>& timed_us) {
+void Spill::bring_back_pages(const ColdName& name) {
   int64_t patience_ms = kRoomWaitMs;
   int64_t long_patience_ms = kLargeRoomWaitMs;
   const std::optional<std::string> failure =
       pager_.read_wanted(name.db, name.text, [&](bool are_many) {
         if (are_many) many_pages_read_us_.store(monotonic_us());
-        timed_us.store(0);
         wait_for_room(are_many ? &long_patience_ms : &patience_ms);
-        timed_us.store(monotonic_us());
         return !is_stopping();
       });
   if (failure && !failure->empty()) note_failure(name, *failure);
   (void)end_want(name);
 }
 
-void Spill::bring_back(Returning& values, int64_t* patience_ms) {
+void Spill::bring_back(Returning& values, bool is_large, int64_t* patience_ms) {
+  // A large value may take seconds on any disk.
+  std::optional<PendingReads::Read> pending;
+  if (!is_large) pending.emplace(small_reads_);
   values_.read(values);
+  pending.reset();
   for (ValueStore::Returning& each : values) {
     if (each.failure.empty()) values_.make(each, [&] { wait_for_room(patience_ms); });
     bring_back(each);

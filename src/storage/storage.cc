@@ -30,6 +30,8 @@ constexpr std::string_view kFunctionsName = "functions";
 constexpr std::string_view kHeatName = "heat";
 // View::born. Without this record the data counts as older than any other.
 constexpr std::string_view kBornName = "born";
+// The incarnation that first had the directory in a ring: see Replica::set_directory().
+constexpr std::string_view kFounderName = "founder";
 // Where damaged logs are copied, and damaged stores moved, in storage.path.
 constexpr std::string_view kDamagedFolder = "damaged";
 constexpr int kFormatVersion = 1;
@@ -217,7 +219,11 @@ std::string Storage::read_known() {
   log_->begin(kept_.known);
   if (std::string why = store_.get(kBornName, &bytes); !why.empty()) return why;
   kept_.born = kept_.has_data ? parse_uint64(bytes).value_or(0) : server_.ring()->view()->born;
+  if (std::string why = store_.get(kFounderName, &bytes); !why.empty()) return why;
+  const uint64_t founder = parse_uint64(bytes).value_or(server_.ring()->identity().incarnation);
+  server_.ring()->replica().set_directory(founder);
   RocksStore::Batch batch;
+  batch.put(kFounderName, std::to_string(founder));
   batch.put(WriteLog::kKnownName, WriteLog::bytes_of_known(kept_.known));
   batch.put(kBornName, std::to_string(kept_.born));
   return store_.write(batch, true);

@@ -181,7 +181,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kKeepsBirth, "keeps birth", 204, Scene::kLeftOutDisks},
     {dyno::PlantedFault::kForeignHorizon, "foreign horizon", 205, Scene::kUnevenRacks},
     {dyno::PlantedFault::kSameIncarnation, "same incarnation", 202},
-    {dyno::PlantedFault::kLeasesAtOnce, "leases at once", 202, Scene::kAbsentTotals},
+    {dyno::PlantedFault::kLeasesAtOnce, "leases at once", 205, Scene::kAbsentTotals},
     {dyno::PlantedFault::kAnyIncarnation, "any incarnation", 204, Scene::kLateRelays},
     {dyno::PlantedFault::kNoReservations, "no reservations", 202, Scene::kRestarts},
     {dyno::PlantedFault::kNoRivals, "no rivals", 202, Scene::kHeldUpLocks},
