@@ -73,6 +73,23 @@ TEST_CASE("counters are in the parts once, also if their key had expired when th
   }
 }
 
+TEST_CASE("counters that a deadline hides are in the parts, since it may yet be extended") {
+  ReplicaNode one(1);
+  ReplicaNode late(2);
+  ReplicaNode other(3);
+  (void)one("ZINCRBY h 5 hidden");
+  (void)one("PEXPIRE h 1000");
+  other.client.now_ms = late.client.now_ms = one.client.now_ms += 2000;
+  for (int i = 0; i < 2000; ++i) (void)late("ZINCRBY h 1 member" + std::to_string(i));
+  // Without the first, which says that the key is new.
+  for (size_t i = 1; i < late.written.size(); ++i) one.receive(late.written[i].frame);
+  REQUIRE(one("ZCARD h") == ":1999\r\n");
+  CHECK(move_in_parts(one, other, "h", 20'000, [] {}) > 2);
+  for (ReplicaNode* node : {&one, &other}) node->receive(late.written[0].frame);
+  CHECK(other("ZSCORE h hidden") == "$1\r\n5\r\n");
+  CHECK(one.version("h") == other.version("h"));
+}
+
 TEST_CASE("a part has only a few elements that are larger than it") {
   constexpr size_t kValueBytes = 10'000;
   ReplicaNode node(1);

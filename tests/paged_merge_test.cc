@@ -201,6 +201,28 @@ TEST_CASE("a paged value is sent in parts of few pages, also if it is whole in b
   }
 }
 
+TEST_CASE("a member whose score falls behind the parts of a paged set is in them all the same") {
+  Pair pair;
+  (void)pair.pages_for("ZINCRBY zset 5 m900");
+  ReplicaNode third{3};
+  Replica& replica = pair.there.replica;
+  std::string place;
+  do {
+    REQUIRE(pair.cold.page_out().empty());
+    while (pair.there.locked("zset", [&] { return lacks_part(replica, 0, "zset", place); })) {
+      pair.cold.bring_back_wanted();
+    }
+    FrameWriter frame;
+    const int64_t now_ms = pair.there.client.now_ms;
+    const bool is_first = place.empty();
+    pair.there.locked("zset",
+                      [&] { export_part(replica, 0, "zset", now_ms, 2000, &place, &frame); });
+    REQUIRE(third.receive(frame.finish(), FrameOrigin::kState).refused.empty());
+    if (is_first) (void)pair.pages_for("ZINCRBY zset -1000 m900");
+  } while (!place.empty());
+  CHECK(third("ZSCORE zset m900") == bulk_reply("-95"));
+}
+
 TEST_CASE("a replica that lags is sent the latest changes from their pages") {
   Pair pair;
   Replica& replica = pair.there.replica;

@@ -68,22 +68,34 @@ void KeyFacts::write_part(int64_t now_ms, size_t bytes_max, StatePlace* place, s
   header();
   // Every part repeats the name, which must not be most of it.
   bytes_max = std::max(bytes_max, 2 * state_.name().size());
-  const bool is_first = place->step == StatePlace::kElements && place->position == 0;
+  bool has_gaps = place->has_gaps;
+  bool is_whole = false;
   if (place->step == StatePlace::kElements) {
-    const bool has_elements = shows_value(now_ms);
-    if (has_elements && !elements(bytes_max, place, name)) return;
-    *place = {.step = StatePlace::kGone, .had_elements = has_elements};
+    // A deadline hides counters, and in the order of scores a member may fall behind the place.
+    has_gaps |= !shows_value(now_ms) || state_->lapsed || place->is_head;
+    is_whole = place->position == 0 && shows_value(now_ms);
+  }
+  const Written earlier = has_gaps ? Written::kUnknown : Written::kNeverGone;
+  write_steps(now_ms, bytes_max, is_whole ? Written::kLive : earlier, place, name);
+  place->has_gaps = has_gaps;
+}
+
+void KeyFacts::write_steps(int64_t now_ms, size_t bytes_max, Written written, StatePlace* place,
+                           std::string* name) {
+  if (place->step == StatePlace::kElements) {
+    if (shows_value(now_ms) && !elements(bytes_max, place, name)) return;
+    *place = {.step = StatePlace::kGone};
   }
   if (place->step == StatePlace::kGone) {
     if (!gone_from(bytes_max, place, name)) return;
-    *place = {.step = StatePlace::kShelved, .had_elements = place->had_elements};
+    *place = {.step = StatePlace::kShelved};
   }
   if (place->step == StatePlace::kShelved) {
     if (!shelved_from(bytes_max, place, name)) return;
-    *place = {.step = StatePlace::kCounters, .had_elements = place->had_elements};
+    *place = {.step = StatePlace::kCounters};
   }
   if (place->step == StatePlace::kCounters) {
-    if (!counters_from(bytes_max, place, is_first)) return;
+    if (!counters_from(bytes_max, place, written)) return;
     *place = {.step = StatePlace::kDead};
   }
   if (gone_items_from(bytes_max, place)) *place = {.step = StatePlace::kEnd};
@@ -491,14 +503,13 @@ bool KeyFacts::was_never_gone(const SharedCounter& counter) const {
   return !counter.totals().empty() && counter.observed().empty() && !was_removed && !may_be_hidden;
 }
 
-// Counters of elements went with these. But one may have come alive since an earlier part.
-bool KeyFacts::counters_from(size_t bytes_max, StatePlace* place, bool is_first) {
+bool KeyFacts::counters_from(size_t bytes_max, StatePlace* place, Written written) {
   if (state_->counters == nullptr) return true;
   const auto write = [&](std::string_view named, const SharedCounter& counted) {
     const std::string_view name = KeyRecord::bare_element(named);
-    const bool is_written =
-        place->had_elements && (is_first ? is_live(counted.type(), name) : was_never_gone(counted));
-    if (!is_written) counter(name, counted);
+    if (written == Written::kLive && is_live(counted.type(), name)) return;
+    if (written == Written::kNeverGone && was_never_gone(counted)) return;
+    counter(name, counted);
   };
   do {
     const auto from = static_cast<uint32_t>(place->position);

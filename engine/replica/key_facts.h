@@ -43,10 +43,10 @@ struct StatePlace {
   std::string_view name;  // Last name written among gone or shelved ones.
   // A paged table is written in the order of its pages: up to {position, name}, or for a sorted set
   // {stamp, name}. The position of a sorted set is then 1, and is_head is set.
-  bool had_elements = false;  // The step kElements has gone through all of them.
+  bool has_gaps = false;  // The step kElements may have passed over some that were incremented.
 
   void visit(auto& codec) {
-    codec(step, position, is_head, index, stamp, offset, inserted, name, had_elements);
+    codec(step, position, is_head, index, stamp, offset, inserted, name, has_gaps);
   }
 };
 
@@ -117,8 +117,12 @@ class KeyFacts {
   [[nodiscard]] bool gone_items_from(size_t bytes_max, StatePlace* place);
   [[nodiscard]] bool gone_items(const ItemIds& ids, Stamp stamp, size_t bytes_max,
                                 StatePlace* place);
-  // `is_first`: the elements are in the same part.
-  [[nodiscard]] bool counters_from(size_t bytes_max, StatePlace* place, bool is_first);
+  // The counters that went with the elements: none is sure to, those that were never gone, or those
+  // that are live.
+  enum class Written : uint8_t { kUnknown, kNeverGone, kLive };
+  void write_steps(int64_t now_ms, size_t bytes_max, Written written, StatePlace* place,
+                   std::string* name);
+  [[nodiscard]] bool counters_from(size_t bytes_max, StatePlace* place, Written written);
   // Whether its element has existed ever since it was incremented. Does not need the value.
   [[nodiscard]] bool was_never_gone(const SharedCounter& counter) const;
   [[nodiscard]] std::optional<SharedCounter> counter_of(Type type, std::string_view name) const;
