@@ -43,6 +43,7 @@ struct StatePlace {
   std::string_view name;  // Last name written among gone or shelved ones.
   // A paged table is written in the order of its pages: up to {position, name}, or for a sorted set
   // {stamp, name}. The position of a sorted set is then 1, and is_head is set.
+
   bool has_gaps = false;  // The step kElements may have passed over some that were incremented.
 
   void visit(auto& codec) {
