@@ -12,12 +12,12 @@
 //    to a process once it knows of a successor.
 // 2. It begins a term after all peers have sent marks to this process, when any other has ended,
 //    and once all replicas have all writes up to then. A disk that returns with more of them is
-//    stale within seconds, and they are dropped anyway. All peers includes those that were given
-//    up: a predecessor may be cut off together with them.
+//    stale within seconds, and they are dropped anyway. Peers that were given up count, too: a
+//    predecessor may be cut off together with them.
 // 3. A lease that has run out is not renewed, but begins anew; so does the wait for one when a peer
 //    restarts. A new process of a peer does not know who had the place meanwhile.
 // 4. The actor is named after the birth of the data (completeness.h), and after the node's
-//    directory if it has one: who begins from nothing lacks the totals of disks that may return.
+//    directory if it has one: a new one lacks the totals of disks that may yet return.
 // 5. It never replaces one of its generations (Replica::actor_for()). A predecessor that has done
 //    so unheard would win over all that was added to the old one since.
 //

@@ -33,7 +33,7 @@ bool raise(std::vector<Total>& totals, const Total& total) {
   auto at = place_of(totals, total.actor);
   if (at == totals.end() || at->actor != total.actor) {
     const auto place = at - totals.begin();
-    // New actors are rare, and a counter with so many stays an object: its room must not double.
+    // New actors are rare, and a counter with many may stay an object: its room must not double.
     if (totals.size() >= kManyActors && totals.size() == totals.capacity()) {
       totals.reserve(totals.size() + totals.size() / 8);
     }
