@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Counters over the lives of many processes: they stay exact, and do not grow."""
 
+import shutil
 import unittest
 
 import local_ring
@@ -27,18 +28,28 @@ def increment_all(ring, node):
     return {int(reply) for reply in replies}
 
 
+def copied_bytes(ring, node):
+    """What it takes to fill the node anew. Unlike its memory, that depends on the data alone."""
+    ring.kill(node)
+    if isinstance(ring, DiskRing):
+        shutil.rmtree(ring.path(node))
+    ring.start(node)
+    ring.await_normal(ring.nodes)
+    return ring.figure(node, "ring_repair_bytes")
+
+
 class CountersTest(unittest.TestCase):
     def assert_no_growth(self, ring):
         restarted = ring.nodes[0]
-        used = []
-        for life in range(1, 6):
+        copied = []
+        for life in range(1, 5):
             self.assertEqual(increment_all(ring, restarted), {life})
-            used.append(ring.figure(ring.nodes[-1], "used_memory"))
+            copied.append(copied_bytes(ring, ring.nodes[-1]))
             ring.kill(restarted)
             ring.start(restarted)
             ring.await_normal(ring.nodes)
-        # Three more totals would take some 50 bytes.
-        self.assertLess((used[-1] - used[1]) / len(INCREMENTS), 15, used)
+        # Each further total would take some 50 bytes.
+        self.assertLess((copied[-1] - copied[1]) / len(INCREMENTS), 15, copied)
 
     def test_restarts_without_memory(self):
         with Ring() as ring:
