@@ -109,8 +109,9 @@ void* reserve(size_t bytes) {
 }
 
 Spans* reserve_spans() {
+  constexpr size_t kRangeBytesMin = size_t{1} << 30;
   auto* made = new Spans;
-  for (size_t bytes = size_t{1} << 42; bytes >= size_t{1} << 30; bytes /= 2) {
+  for (size_t bytes = size_t{1} << 42; bytes >= kRangeBytesMin; bytes /= 2) {
     void* at = reserve(bytes);
     if (at == nullptr) continue;
     uintptr_t aligned =
@@ -130,7 +131,7 @@ Spans* reserve_spans() {
     span_range.bytes = range_bytes;
     return made;
   }
-  out_of_memory(size_t{1} << 30);
+  out_of_memory(kRangeBytesMin);
 }
 
 Spans& all_spans() {

@@ -42,6 +42,18 @@ struct Pair {
     tell();
     return cold.pager.figures().read - before;
   }
+  // Brings back the pages that the next part of the key needs.
+  void prepare_part(const std::string& key, const std::string& place) {
+    while (there.locked(key, [&] { return lacks_part(there.replica, 0, key, place); })) {
+      cold.bring_back_wanted();
+    }
+  }
+  void send_part(const std::string& key, std::string* place, ReplicaNode& to) {
+    FrameWriter frame;
+    const int64_t now_ms = there.client.now_ms;
+    there.locked(key, [&] { export_part(there.replica, 0, key, now_ms, 2000, place, &frame); });
+    REQUIRE(to.receive(frame.finish(), FrameOrigin::kState).refused.empty());
+  }
   void check_equal() {
     cold.warm_all();
     CHECK(there.describe() == here.describe());
@@ -183,15 +195,9 @@ TEST_CASE("a paged value is sent in parts of few pages, also if it is whole in b
         parts == whole_at ? pair.cold.warm(key) : static_cast<void>(pair.cold.page(key));
         REQUIRE(pair.cold.page_out().empty());
         const uint64_t before = pair.cold.pager.figures().read;
-        Replica& replica = pair.there.replica;
-        while (pair.there.locked(key, [&] { return lacks_part(replica, 0, key, place); })) {
-          pair.cold.bring_back_wanted();
-        }
+        pair.prepare_part(key, place);
         if (whole_at != 0) CHECK(pair.cold.pager.figures().read - before <= 32);
-        FrameWriter frame;
-        const int64_t now_ms = pair.there.client.now_ms;
-        pair.there.locked(key, [&] { export_part(replica, 0, key, now_ms, 2000, &place, &frame); });
-        REQUIRE(third.receive(frame.finish(), FrameOrigin::kState).refused.empty());
+        pair.send_part(key, &place, third);
         ++parts;
       } while (!place.empty());
       CHECK(parts > 3);
@@ -205,19 +211,12 @@ TEST_CASE("a member whose score falls behind the parts of a paged set is in them
   Pair pair;
   (void)pair.pages_for("ZINCRBY zset 5 m900");
   ReplicaNode third{3};
-  Replica& replica = pair.there.replica;
   std::string place;
   do {
     REQUIRE(pair.cold.page_out().empty());
-    while (pair.there.locked("zset", [&] { return lacks_part(replica, 0, "zset", place); })) {
-      pair.cold.bring_back_wanted();
-    }
-    FrameWriter frame;
-    const int64_t now_ms = pair.there.client.now_ms;
+    pair.prepare_part("zset", place);
     const bool is_first = place.empty();
-    pair.there.locked("zset",
-                      [&] { export_part(replica, 0, "zset", now_ms, 2000, &place, &frame); });
-    REQUIRE(third.receive(frame.finish(), FrameOrigin::kState).refused.empty());
+    pair.send_part("zset", &place, third);
     if (is_first) (void)pair.pages_for("ZINCRBY zset -1000 m900");
   } while (!place.empty());
   CHECK(third("ZSCORE zset m900") == bulk_reply("-95"));

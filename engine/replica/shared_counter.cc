@@ -95,9 +95,10 @@ bool SharedCounter::has_total(Actor actor) const {
 }
 
 bool SharedCounter::is_observed(Actor actor) const {
-  const Total* own = find(totals_, actor);
   const Total* seen = find(observed_, actor);
-  return seen != nullptr && (own == nullptr || !is_later(*own, *seen));
+  if (seen == nullptr) return false;
+  const Total* own = find(totals_, actor);
+  return own == nullptr || !is_later(*own, *seen);
 }
 
 bool SharedCounter::set_base(Base base) {
