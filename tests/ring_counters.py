@@ -28,24 +28,28 @@ def increment_all(ring, node):
     return {int(reply) for reply in replies}
 
 
-def copied_bytes(ring, node):
-    """What it takes to fill the node anew. Unlike its memory, that depends on the data alone."""
+def copied_bytes(ring, node, donor):
+    """What it takes to fill the node anew. That depends on the data alone if no other donor is up:
+    two would both send some of it."""
     ring.kill(node)
     if isinstance(ring, DiskRing):
         shutil.rmtree(ring.path(node))
     ring.start(node)
-    ring.await_normal(ring.nodes)
+    ring.await_normal([node, donor])
     return ring.figure(node, "ring_repair_bytes")
 
 
 class CountersTest(unittest.TestCase):
     def assert_no_growth(self, ring):
-        restarted = ring.nodes[0]
+        restarted, donor, filled = ring.nodes
+        # Fields that HINCRBY has made are copied twice for some seconds.
+        with ring.client(restarted) as client:
+            client.must("HSET", "h", *[word for i in range(COUNT) for word in (i, 0)])
         copied = []
         for life in range(1, 5):
             self.assertEqual(increment_all(ring, restarted), {life})
-            copied.append(copied_bytes(ring, ring.nodes[-1]))
             ring.kill(restarted)
+            copied.append(copied_bytes(ring, filled, donor))
             ring.start(restarted)
             ring.await_normal(ring.nodes)
         # Each further total would take some 50 bytes.
