@@ -5,6 +5,7 @@ dyno_server_sources = files(
   'admin_server.cc',
   'channels.cc',
   'command_stats.cc',
+  'control_group.cc',
   'delta_dump.cc',
   'latency_events.cc',
   'log.cc',

@@ -2,12 +2,10 @@
 #include "src/process_memory.h"
 
 #include <malloc.h>
-#include <sys/sysinfo.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cstdio>
-#include <fstream>
 
 #include "engine/memory.h"
 
@@ -66,18 +64,6 @@ ProcessMemory read_process_memory() {
   memory.allocator_resident = memory.active;
 #endif
   return memory;
-}
-
-int64_t machine_memory_bytes() {
-  struct sysinfo machine;
-  ::sysinfo(&machine);
-  int64_t bytes = static_cast<int64_t>(machine.totalram) * machine.mem_unit;
-  int64_t group_bytes = 0;
-  // Without a limit the file says "max", which is no number.
-  if (std::ifstream("/sys/fs/cgroup/memory.max") >> group_bytes && group_bytes > 0) {
-    bytes = std::min(bytes, group_bytes);
-  }
-  return bytes;
 }
 
 void purge_process_memory() {

@@ -18,8 +18,6 @@ struct ProcessMemory {
 
 // Takes some microseconds. Any thread.
 [[nodiscard]] ProcessMemory read_process_memory();
-// How much memory the process may use: the machine's, or its control group's limit if that is less.
-[[nodiscard]] int64_t machine_memory_bytes();
 // Gives unused pages back to the system.
 void purge_process_memory();
 

@@ -21,7 +21,7 @@
 #include "src/acl/secrets.h"
 #include "src/admin_server.h"
 #include "src/channels.h"
-#include "src/cores.h"
+#include "src/control_group.h"
 #include "src/latency_events.h"
 #include "src/monitors.h"
 #include "src/network/client_placement.h"
@@ -90,7 +90,7 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits)
       tracking_(std::make_unique<Tracking>(*this)),
       run_id_(random_hex(40)),
       started_ms_(unix_time_ms()) {
-  limits_.machine_bytes = machine_memory_bytes();
+  limits_.machine_bytes = usable_memory_bytes();
   executor_.set_observer(this);
   executor_.set_clock(unix_time_ms);
   follow_told_events();

@@ -52,6 +52,7 @@ doctest_main = static_library(
 # Files of the process that stand for themselves.
 ring_store_sources = files('../src/peers/ring_store.cc', '../src/peers/ring_store_repair.cc')
 foreach name, sources : {
+  'control_group': files('../src/control_group.cc'),
   'request_text': files('../src/peers/request_text.cc'),
   'ring_store': ring_store_sources,
   'collector': ring_store_sources + files('../src/peers/collector.cc'),
