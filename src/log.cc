@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/log.h"
 
+#include <fcntl.h>
 #include <poll.h>
 #include <time.h>
 #include <unistd.h>
@@ -23,16 +24,23 @@ struct Backlog {
   uint64_t dropped = 0;  // Lines that follow the text.
 } backlog;
 
-// Removes what standard error takes until `end_us`. Returns whether that is all. The descriptor is
-// shared with other processes, so it stays blocking: a pipe that is ready takes PIPE_BUF bytes.
+// Standard error is shared with other processes, so it stays blocking: a pipe that is ready takes
+// PIPE_BUF bytes. A terminal that is ready may take a single one, so it is opened again.
+int open_output() {
+  constexpr int kFlags = O_WRONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC;
+  const int own = ::isatty(STDERR_FILENO) ? ::open("/proc/self/fd/2", kFlags) : -1;
+  return own < 0 ? STDERR_FILENO : own;
+}
+
+// Removes what standard error takes until `end_us`. Returns whether that is all.
 bool write_out(std::string* text, int64_t end_us) {
+  static const int output = open_output();
   std::string_view rest = *text;
   while (!rest.empty()) {
-    pollfd out{STDERR_FILENO, POLLOUT, 0};
+    pollfd out{output, POLLOUT, 0};
     const int64_t left_ms = std::max<int64_t>(end_us - monotonic_us(), 0) / 1000;
     if (::poll(&out, 1, static_cast<int>(left_ms)) <= 0) break;
-    const ssize_t written =
-        ::write(STDERR_FILENO, rest.data(), std::min<size_t>(rest.size(), PIPE_BUF));
+    const ssize_t written = ::write(output, rest.data(), std::min<size_t>(rest.size(), PIPE_BUF));
     if (written < 0 && (errno == EAGAIN || errno == EINTR)) break;
     // Where the reader is gone or the disk is full, there is nothing to wait for.
     rest.remove_prefix(written <= 0 ? rest.size() : static_cast<size_t>(written));

@@ -6,6 +6,7 @@ threads, memory, files and processors."""
 import contextlib
 import os
 import pathlib
+import re
 import subprocess
 import tempfile
 import threading
@@ -19,6 +20,7 @@ from slow_disk import preloaded
 from tally import PATIENCE, until
 
 LISTEN = ["--client-listen=127.0.0.1:0", "--admin-listen="]
+NOISY = "for i = 1, 3000 do redis.log(redis.LOG_WARNING, i .. ('x'):rep(500)) end"
 # Each of these libraries misbehaves while the file exists that the variable SWITCH names.
 HEAD = """
 #define _GNU_SOURCE
@@ -178,15 +180,30 @@ class EnvironmentTest(unittest.TestCase):
             self.assertRegex(ring.log(lone), "warning.*no link.*rack0.test")
 
     def test_nobody_waits_for_the_reader_of_the_log(self):
-        noisy = "for i = 1, 3000 do redis.log(redis.LOG_WARNING, i .. ('x'):rep(500)) end"
         with single() as (server, client):
-            client.must("EVAL", noisy, 0)
+            client.must("EVAL", NOISY, 0)
             lines = 0
             while "were dropped" not in (line := server.process.stdout.readline()):
                 lines += "xxx" in line
             self.assertIn('count="%d"' % (3000 - lines), line)
             # Started requires that SIGTERM ends it with 0, although the pipe is full.
-            client.must("EVAL", noisy, 0)
+            client.must("EVAL", NOISY, 0)
+
+    def test_nobody_waits_for_a_terminal(self):
+        """Unlike a pipe, it says that it is ready while it has room for only part of a line."""
+        screen, terminal = os.openpty()
+        words = [*local_ring.SERVER, *LISTEN]
+        with open(screen, "rb", 0) as shown, open(terminal, "wb", 0) as out:
+            with subprocess.Popen(words, stdout=out, stderr=out) as server:
+                try:
+                    while not (port := re.search(rb"127.0.0.1:(\d+)", shown.readline())):
+                        pass
+                    client = resp_client.Client(int(port[1]))
+                    client.must("EVAL", NOISY, 0)
+                    server.terminate()
+                    self.assertEqual(server.wait(PATIENCE), 0)
+                finally:
+                    server.kill()
 
     def test_a_long_command_needs_no_new_thread(self):
         with faulty(NO_THREADS) as (switch, heeding), single(heeding) as (_, client):
