@@ -269,7 +269,15 @@ void Storage::write_heat() {
 std::string Storage::read_clock_and_flushes() {
   std::string bytes;
   if (std::string why = store_.get(WriteLog::kClockName, &bytes); !why.empty()) return why;
-  replica_->clock().advance_to(WriteLog::stamp_of(bytes));
+  const Stamp clock = WriteLog::stamp_of(bytes);
+  replica_->clock().advance_to(clock);
+  if (const int64_t ahead_ms = stamp_ms(clock) - unix_time_ms();
+      alone_ == nullptr && ahead_ms >= kAheadMs) {
+    server_.log().write(LogLevel::kWarning,
+                        "the clock was ahead when this directory was last used: the node is on "
+                        "standby until that time, unless it starts with an empty one",
+                        {{"ms", std::to_string(ahead_ms)}});
+  }
   FlushMap flushes;
   for (int db = 0; db < kDatabaseCount; ++db) {
     if (std::string why = store_.get(WriteLog::flush_name(db), &bytes); !why.empty()) return why;
