@@ -20,11 +20,11 @@ struct HistoryPlace {
   // The answer when sending everything would take long: nothing learned before this place was sent.
   // With `tombstones`, the version sent along does not cover what was removed.
   [[nodiscard]] constexpr HistoryPlace postponed(bool tombstones) const {
-    return {history, next | kPostponed | (tombstones ? kHasTombstones : 0)};
+    return {history, if_told().next | kPostponed | (tombstones ? kHasTombstones : 0)};
   }
   [[nodiscard]] bool is_postponed() const { return (next & kPostponed) != 0; }
   [[nodiscard]] bool has_tombstones() const { return (next & kHasTombstones) != 0; }
-  [[nodiscard]] HistoryPlace if_told() const {
+  [[nodiscard]] constexpr HistoryPlace if_told() const {
     return {history, next & ~(kPostponed | kHasTombstones)};
   }
   [[nodiscard]] bool is_somewhere() const { return history != 0 && next != 0 && !is_postponed(); }

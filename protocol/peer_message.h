@@ -473,6 +473,10 @@ struct Places {
   void visit(auto& codec) { codec(places); }
 };
 
+// Extension of the answer, a Latest: for each postponed key, the stamp of its latest change, or 0.
+// A dialer that has every write up to there has reached the postponed place.
+inline constexpr uint8_t kAwaitTag = 131;
+
 // Extension of the answer to a compare that asked for a reservation.
 inline constexpr uint8_t kReservedTag = 129;
 struct Reserved {

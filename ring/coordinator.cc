@@ -65,6 +65,7 @@ void Coordinator::Operation::reset() {
   empty(stands_in);
   empty(waits);
   empty(later);
+  empty(postponed);
   empty(turns);
   empty(equal);
   empty(doubted);

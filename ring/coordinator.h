@@ -109,6 +109,7 @@ struct CoordinatorCounts {
   uint64_t asked_whole = 0;      // Reads whose keys changed while they were compared.
   uint64_t states_merged = 0;    // Keys that a read found outdated here.
   uint64_t parts_merged = 0;     // Keys of which only the latest writes were sent.
+  uint64_t awaited = 0;          // Large keys that the streams have brought instead.
   uint64_t asked_again = 0;      // Nodes that could not yet say what differs in a large key.
   uint64_t deferred = 0;         // Comparisons that had to wait for others.
   uint64_t declined = 0;         // Comparisons whose states were too large to send, or to read.
@@ -259,6 +260,7 @@ class Coordinator {
     bool was_refused = false;    // Since it asked: time has passed without it being slow.
     int64_t reserves_us = Reservations::kFirstUs;
     bool asks_whole = false;    // For states, even if versions are equal.
+    bool is_postponed = false;  // An answer was: later questions cover tombstones.
     bool is_awaited = true;     // For a pull: its result is waited for.
     bool catches_up = false;    // One of catching_up_.
     bool lacks_more = false;    // Another pull must follow: more has come, or this one failed.
@@ -273,8 +275,16 @@ class Coordinator {
   static constexpr size_t kNoKey = SIZE_MAX;
   // Indexes of keys, and the versions that another rack had too, so that it sent no state.
   using EqualKeys = std::vector<std::pair<size_t, Version>>;
+  // A key that a node has postponed: this one reaches `place` once it has received `stamp`.
+  struct Postponed {
+    NodeIndex node = kNoNode;
+    size_t index = 0;
+    HistoryPlace place;
+    Stamp stamp = 0;
+  };
   struct Operation : OperationFacts {
     void reset();
+    [[nodiscard]] std::vector<Postponed>::iterator find_postponed(NodeIndex node, size_t index);
 
     Quorum quorum;                    // Set by begin_quorum().
     std::vector<Token> tokens;        // Of its keys, in their order.
@@ -289,6 +299,7 @@ class Coordinator {
     // Nodes to ask again, and for which key: they could not yet say what differs, or they told how
     // a value has changed that is not the one here. Or they have not reserved its slot (kNoKey).
     std::vector<std::pair<NodeIndex, size_t>> later;
+    std::vector<Postponed> postponed;  // Of those, the ones that the streams may bring.
     std::vector<std::pair<NodeIndex, int64_t>> turns;  // Of the reservations that it runs by.
     EqualKeys equal;
     std::vector<size_t> doubted;  // Indexes of the keys that must be confirmed.
@@ -389,6 +400,8 @@ class Coordinator {
   [[nodiscard]] Handled take_compare_answer(Now now, NodeIndex from, uint64_t id,
                                             const CompareAnswer& answer);
   void send_hold(uint64_t id, const Operation& op, NodeIndex node);
+  // Whether this node has, by now, what a node had when it first postponed the key.
+  [[nodiscard]] bool has_arrived(Operation& op, const Postponed& told);
   [[nodiscard]] Handled merge_states(Operation& op, NodeIndex from, const CompareAnswer& answer,
                                      Reported* reported);
   void ask_again(Now now, uint64_t id, Operation& op);

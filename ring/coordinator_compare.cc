@@ -39,6 +39,7 @@ struct Differences {
 
   CompareAnswer answer;  // Points into `states`.
   Places reached;
+  Latest awaited;                 // Empty unless some key is postponed.
   std::vector<size_t> differing;  // Indexes of keys.
   std::vector<std::string> states;
 };
@@ -71,6 +72,14 @@ Store::Exported Differences::gather(Store& store, const std::vector<RequestKey>&
     bytes += state.size();
     if (bytes > kStatesBytesMax) return Store::Exported::kTooLarge;
     answer.keys[i].state = state;
+    if (!reached.places[i].is_postponed()) continue;
+    // The version then covers what was removed.
+    if (compare.tombstones) reached.places[i] = reached.places[i].postponed(false);
+    // Another thread may have written since, and whoever has had the version claims the place.
+    const Version version = store.version(keys[i], compare.tombstones);
+    answer.keys[i] = {version.low, version.high, {}};
+    awaited.stamps.resize(keys.size());
+    awaited.stamps[i] = store.latest(keys[i]);
   }
   return Store::Exported::kDone;
 }
@@ -172,6 +181,7 @@ Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64
   const bool has_places = std::any_of(reached.places.begin(), reached.places.end(),
                                       [](HistoryPlace place) { return place != HistoryPlace{}; });
   if (has_places) append_extension(kPlacesTag, reached, &extensions);
+  if (!found.awaited.stamps.empty()) append_extension(kAwaitTag, found.awaited, &extensions);
   if (reserve.asked_us != 0) append_extension(kReservedTag, reserved, &extensions);
   if (reserved.is_reserved) append_extension(kTurnTag, turn, &extensions);
   answer.extensions = extensions;
@@ -179,11 +189,41 @@ Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64
   return Handled::kDone;
 }
 
+auto Coordinator::Operation::find_postponed(NodeIndex node, size_t index)
+    -> std::vector<Postponed>::iterator {
+  return std::ranges::find_if(
+      postponed, [&](const Postponed& each) { return each.node == node && each.index == index; });
+}
+
+// Replicas of a key that is written all the time may never have the same version, and drop their
+// tombstones at different times. But what the other node had is made of writes up to some stamp,
+// which the streams bring within moments. Later answers name later stamps, so the first one stays.
+bool Coordinator::has_arrived(Operation& op, const Postponed& told) {
+  const RequestKey& key = op.request.keys[told.index];
+  Postponed first = told;
+  if (const auto known = op.find_postponed(told.node, told.index); known != op.postponed.end()) {
+    if (known->place.history == told.place.history) first = *known;
+    op.postponed.erase(known);
+  }
+  if (first.stamp == 0) return false;
+  if (view_->received < first.stamp && !is_planted(PlantedFault::kNothingAwaited)) {
+    if (store_.may_await(key)) op.postponed.push_back(first);
+    return false;
+  }
+  if (!store_.reach(key, first.node, first.place, op.losses)) return false;
+  // Another key may make it ask again.
+  op.postponed.push_back(first);
+  ++counts_.awaited;
+  return true;
+}
+
 Handled Coordinator::merge_states(Operation& op, NodeIndex from, const CompareAnswer& answer,
                                   Reported* reported) {
   const std::vector<size_t> indexes = keys_of(op, from);
   Places places;
+  Latest awaited;
   const bool is_good = answer.keys.size() == indexes.size() &&
+                       read_extension(answer.extensions, kAwaitTag, &awaited) &&
                        read_extension(answer.extensions, kPlacesTag, &places);
   if (!is_good) return Handled::kBroken;
   places.places.resize(indexes.size());
@@ -197,7 +237,10 @@ Handled Coordinator::merge_states(Operation& op, NodeIndex from, const CompareAn
     const RequestKey& key = op.request.keys[indexes[i]];
     reported->versions.push_back(version);
     if (place.is_postponed()) {
-      if (!store_.has_had(key, from, place, version)) op.later.emplace_back(from, indexes[i]);
+      const Stamp stamp = i < awaited.stamps.size() ? awaited.stamps[i] : 0;
+      const bool has_all = store_.has_had(key, from, place, version) ||
+                           has_arrived(op, {from, indexes[i], place.if_told(), stamp});
+      if (!has_all) op.later.emplace_back(from, indexes[i]);
       continue;
     }
     if (state.state.empty()) reported->equal.emplace_back(indexes[i], version);
@@ -267,7 +310,11 @@ Handled Coordinator::take_compare_answer(Now now, NodeIndex from, uint64_t id,
       return Handled::kDone;
     }
     op.was_refused |= !reserved.is_reserved;
-    if (!reserved.is_reserved) op.later.emplace_back(from, kNoKey);
+    if (!reserved.is_reserved) {
+      op.later.emplace_back(from, kNoKey);
+      // Another rack may write before this one is given the slot.
+      std::erase_if(op.postponed, [from](const Postponed& each) { return each.node == from; });
+    }
   }
   const bool is_later = std::any_of(op.later.begin(), op.later.end(),
                                     [from](const auto& each) { return each.first == from; });
@@ -289,18 +336,24 @@ Handled Coordinator::take_compare_answer(Now now, NodeIndex from, uint64_t id,
 }
 
 // Asks the nodes that could not yet say what differs, or reserve a slot. After a while the whole
-// keys are pulled, once for all requests that wait for that.
+// keys are pulled, once for all requests that wait for that, unless the streams bring them in time.
 void Coordinator::ask_again(Now now, uint64_t id, Operation& op) {
   op.again_us = kNever;
   if (is_reserving(op) && leases_.reservations().is_lost(op.tokens)) return give_way(now, id, op);
   const int64_t waited_us = now.mono_us - op.asked_us;
-  const bool is_late = waited_us > (op.request.deadline_us - op.asked_us) / kPatienceShare;
+  const int64_t patience_us = (op.request.deadline_us - op.asked_us) / kPatienceShare;
+  const bool is_late = waited_us > patience_us;
+  const int64_t lag_ms = stamp_ms(store_.clock()) - stamp_ms(view_->received);
+  const bool streams_keep_up = lag_ms < patience_us / kMicrosPerMs;
   std::vector<std::pair<NodeIndex, RequestKey>> pulled;
   std::vector<NodeIndex> nodes;
   for (const auto& [node, index] : std::exchange(op.later, {})) {
     if (nodes.empty() || nodes.back() != node) nodes.push_back(node);
     if (index == kNoKey) continue;
     const RequestKey& key = op.request.keys[index];
+    op.is_postponed = true;
+    const bool is_awaited = op.find_postponed(node, index) != op.postponed.end();
+    if (is_awaited && streams_keep_up) continue;
     if (is_late || (waited_us > kPatienceUs && !store_.is_cold(key)))
       pulled.emplace_back(node, key);
   }

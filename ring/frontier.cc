@@ -169,6 +169,10 @@ Stamp Frontier::published(Stamp clock) const {
   return least;
 }
 
+bool Frontier::counts_all() const {
+  return std::ranges::none_of(peers_, [](const auto& entry) { return entry.second.forgotten; });
+}
+
 Stamp Frontier::known_near(Stamp clock) const {
   Stamp least = clock;
   for (const auto& [node, peer] : peers_) {

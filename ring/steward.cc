@@ -312,12 +312,14 @@ bool Steward::may_drop(Now now) {
 }
 
 void Steward::publish() {
-  published_ = known_ = 0;
+  published_ = received_ = known_ = 0;
   if (!bootstrap_.is_filled()) return;
   // The store has every write of a lane up to the lane's watermark.
   Stamp own = *std::min_element(watermarks_.begin(), watermarks_.end());
   known_ = frontier_.known_near(own);
-  published_ = store_.keep_known(frontier_.published(own), frontier_.horizon());
+  const Stamp received = frontier_.published(own);
+  if (frontier_.counts_all()) received_ = received;
+  published_ = store_.keep_known(received, frontier_.horizon());
   completeness_.published(published_);
 }
 
@@ -477,6 +479,7 @@ void Steward::make_view() {
   view->horizon = frontier_.horizon();
   // Lanes drop tombstones up to there. A restart that misses them must find the horizon, too.
   (void)store_.keep_known(0, view->horizon);
+  view->received = received_;
   view->known = known_;
   view->born = completeness_.born();
   view->addresses = book_.shared();

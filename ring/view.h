@@ -82,6 +82,8 @@ struct View {
   Stamp published = 0;
   // Tombstones up to this stamp may be dropped (frontier.h).
   Stamp horizon = 0;
+  // Like `published`, without waiting for the disk; 0 unless all replicas are awaited.
+  Stamp received = 0;
   // This node has every write of its data center up to this stamp to the keys that it owns.
   Stamp known = 0;
   Stamp born = 0;  // See completeness.h.

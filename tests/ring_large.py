@@ -18,7 +18,11 @@ from tally import require_below
 
 QUORUM = ["--ring-read-consistency=dc_quorum", "--ring-write-consistency=dc_quorum"]
 FIELDS = 100_000
+HUGE = 1_000_000
 BATCH = 1000
+# By then each replica drops tombstones, at moments of its own.
+TOMBSTONE_SECONDS = 13
+AWAITED = "ring_read_repairs_awaited"
 READ_SECONDS = 2
 # Of reads of a small hash in the same time.
 SHARE_LEAST = 0.2
@@ -103,6 +107,50 @@ class LargeTest(unittest.TestCase):
 
             require_below(1 / SHARE_LEAST, times_slower, "reads of the large one are slower")
             self.assert_equal(ring, "large")
+
+    def read_while_fields_come_and_go(self, ring, key, before):
+        """One rack replaces fields without a pause. After `before()` the others begin to read."""
+        ends = threading.Event()
+
+        def replace():
+            with ring.client(ring.nodes[0]) as client:
+                fields = range(0)
+                while not ends.is_set():
+                    fields = range(fields.stop, fields.stop + 20)
+                    changes = [("HDEL", key, i) for i in fields]
+                    client.pipeline(changes + [("HSET", key, HUGE + i, "x") for i in fields])
+
+        with ring.client(ring.nodes[0]) as client:
+            fill(client, key, HUGE)
+        ring.await_settled()
+        writer = threading.Thread(target=replace)
+        writer.start()
+        try:
+            for node in before():
+                for level in ("DC_QUORUM", "DC_SAFE_QUORUM"):
+                    with ring.client(node) as client:
+                        client.must("CLIENT", "CONSISTENCY", "READ", level)
+                        for _ in range(10):
+                            self.assertGreater(client.must("HLEN", key), HUGE // 2)
+        finally:
+            ends.set()
+            writer.join()
+
+    def test_replicas_that_are_never_equal_do_not_copy_each_other(self):
+        """A copy would take longer than a request has, and be outdated when it arrives."""
+        with Ring() as ring:
+
+            def when_tombstones_go():
+                time.sleep(TOMBSTONE_SECONDS)
+                return ring.nodes[1:]
+
+            def when_a_rack_is_away():
+                ring.kill(ring.nodes[2])
+                return ring.nodes[1:2]
+
+            self.read_while_fields_come_and_go(ring, "one", when_tombstones_go)
+            self.assertGreater(sum(ring.figure(node, AWAITED) for node in ring.nodes), 0)
+            self.read_while_fields_come_and_go(ring, "other", when_a_rack_is_away)
 
     def test_a_node_that_stood_still_is_not_buried_in_questions(self):
         """Thousands of reads have asked it meanwhile, and none may cost it all of the key."""

@@ -6,10 +6,10 @@
 #include <optional>
 #include <utility>
 
-#include "engine/replica/gone_items.h"
 #include "engine/replica/key_facts.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/plain_string.h"
+#include "engine/replica/tombstone_digest.h"
 #include "engine/types/sketch.h"
 #include "engine/value.h"
 #include "protocol/peer_message.h"
@@ -67,66 +67,6 @@ void use_history(Replica& replica, const KeyState& state, KeyHash hash) {
   replica.use_history(hash.slot(), key_hash, room_for_removals(state, limits), /*is_large=*/false);
 }
 
-// Keeps the terms of different kinds of tombstones in tombstones_of() apart.
-enum Tombstone : uint64_t {
-  kCleared = 1,
-  kOtherType,
-  kCounterBases,
-  kDeadline,
-  kTotal,
-  kObserved,
-  kType,
-  kKeyDeadline
-};
-
-// Equal on replicas that keep the same tombstones. Leaves out when the items of a list were
-// removed, on which replicas need not agree.
-Digest tombstones_of(const DigestHash& hash, const KeyRecord& record, std::string_view name,
-                     Stamp floor) {
-  Digest sum;
-  if (!record.awaits_collection) return sum;
-  const uint64_t key = hash.key(record.db, name);
-  sum += hash.term(key, 0, record.clear, kCleared);
-  sum += hash.term(key, 0, record.other_stamp, kOtherType);
-  // A replica takes nothing that is older than an expiry, so repair would fetch it again and again.
-  if (record.lapsed && record.latest < first_stamp_of(record.deadline_ms)) return sum;
-  if (record.gone != nullptr) sum += record.gone->digest();
-  if (record.list != nullptr) sum += gone_items_digest(hash, *record.list, floor);
-  if (record.counters != nullptr) {
-    const Digest bases = record.counters->bases(hash, floor);
-    sum += hash.term(key, bases.low, bases.high, kCounterBases);
-  }
-  if (record.shelved_deadlines != nullptr) {
-    sum += record.shelved_deadlines->digest(hash, key, kDeadline);
-  }
-  return sum;
-}
-
-// Totals that cancel out are in no other digest.
-Digest totals_of(const DigestHash& hash, const KeyRecord& record, std::string_view name) {
-  Digest sum;
-  if (record.counters == nullptr) return sum;
-  const uint64_t key = hash.key(record.db, name);
-  record.counters->for_each([&](std::string_view element, const SharedCounter& counter) {
-    for (const Total& total : counter.totals()) {
-      sum += total_term(hash, key + kTotal, hash.element(element), total, nullptr);
-    }
-    for (const Total& total : counter.observed()) {
-      sum += total_term(hash, key + kObserved, hash.element(element), total, nullptr);
-    }
-  });
-  return sum;
-}
-
-// The type and the deadline of a key that is gone are in no other digest.
-Digest header_of(const DigestHash& hash, const KeyRecord& record, std::string_view name) {
-  const uint64_t key = hash.key(record.db, name);
-  const uint64_t type = record.type_stamp == 0 ? 0 : static_cast<uint64_t>(record.type);
-  return hash.term(key, type, record.type_stamp, kType) +
-         hash.term(key, static_cast<uint64_t>(record.deadline_ms), record.deadline_stamp,
-                   kKeyDeadline);
-}
-
 // Bytes that are not a place mean the beginning, so everything is sent again. The place points into
 // them.
 StatePlace read_place(std::string_view bytes) {
@@ -155,6 +95,7 @@ bool export_rest(Replica& replica, int db, std::string_view name, int64_t unix_m
     if (history->reaches_back_to(from) && state.write_latest(*history, from.next)) return true;
     const bool may_ask_again = from != HistoryPlace{};
     if (may_ask_again && (state.is_long(limits) || !history->may_tell_all(now_ms))) {
+      history->want_versions();
       *place = history->advance().postponed(state.has_tombstones());
       return true;
     }
@@ -162,6 +103,11 @@ bool export_rest(Replica& replica, int db, std::string_view name, int64_t unix_m
   if (!is_expired && state.is_too_large(limits)) return false;
   state.write_all(now_ms);
   return true;
+}
+
+bool is_worth_awaiting(Replica& replica, int db, std::string_view name) {
+  if (replica.slot(replica.keyspace().hash(name).slot()).has_lost_writes) return false;
+  return KeyFacts(replica, db, name, nullptr).is_slow_to_copy(replica.history_limits);
 }
 
 void export_part(Replica& replica, int db, std::string_view name, int64_t unix_ms, size_t bytes_max,

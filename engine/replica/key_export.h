@@ -36,8 +36,12 @@ void export_part(Replica& replica, int db, std::string_view name, int64_t unix_m
 [[nodiscard]] bool export_rest(Replica& replica, int db, std::string_view name, int64_t unix_ms,
                                HistoryPlace* place, FrameWriter* frame);
 
-// What the last two need in memory of a paged value (engine/types/pages.h), for these places. All
-// other exports need the whole value.
+// Whether the key is a collection that takes longer to copy than its writes take to arrive, and of
+// which this node has all that has arrived. The slot is locked.
+[[nodiscard]] bool is_worth_awaiting(Replica& replica, int db, std::string_view name);
+
+// What export_part() and export_rest() need in memory of a paged value (engine/types/pages.h), for
+// these places. All other exports need the whole value.
 void add_part(Replica& replica, std::string_view place, Reach* reach);
 void add_rest(Replica& replica, int64_t unix_ms, HistoryPlace place, Reach* reach);
 

@@ -133,6 +133,15 @@ bool KeyFacts::is_long(const HistoryLimits& limits) {
   return length > (key().is(Type::kString) ? limits.string_bytes_at_once : limits.elements_at_once);
 }
 
+bool KeyFacts::is_slow_to_copy(const HistoryLimits& limits) {
+  constexpr size_t kSamples = 16;
+  if (!key().exists() || key().is(Type::kString)) return false;
+  if (key().is_cold()) return true;
+  const Entry* entry = key().entry();
+  return value_ops(entry).length(entry) + state_.record().litter_count() > limits.elements_copied ||
+         value_ops(entry).memory_bytes(entry, kSamples) > limits.bytes_copied;
+}
+
 bool KeyFacts::is_too_large(const HistoryLimits& limits) {
   // So many that a few long elements do not mislead.
   constexpr size_t kSamples = 100'000;

@@ -72,6 +72,8 @@ class KeyFacts {
 
   // Whether writing the whole state takes long.
   [[nodiscard]] bool is_long(const HistoryLimits& limits);
+  // Whether it is a collection, and that takes some tenths of a second, or may on another node.
+  [[nodiscard]] bool is_slow_to_copy(const HistoryLimits& limits);
   // Whether it is too much for one answer. An estimate, which includes pages on disk.
   [[nodiscard]] bool is_too_large(const HistoryLimits& limits);
   [[nodiscard]] bool has_tombstones() const { return state_.record().awaits_collection; }

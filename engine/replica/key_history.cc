@@ -110,8 +110,11 @@ void KeyHistory::add_all(const std::vector<Fact>& facts) {
 void KeyHistory::add_version(Digest version) {
   if (!versions_.empty() && versions_.back().version == version) versions_.pop_back();
   versions_.push_back({version, next_});
-  if (versions_.size() > std::max(bytes_max_ / kRoomPerVersion, kVersionsMin))
-    versions_.pop_front();
+  if (versions_.size() > versions_max()) versions_.pop_front();
+}
+
+size_t KeyHistory::versions_max() const {
+  return std::max(bytes_max_ / kRoomPerVersion, kVersionsMin);
 }
 
 HistoryPlace KeyHistory::place_of(Digest version) const {

@@ -43,6 +43,9 @@ struct HistoryLimits {
   // Larger keys are never sent whole to a node that can wait for the difference.
   size_t elements_at_once = 4096;
   size_t string_bytes_at_once = size_t{64} << 10;
+  // Of larger collections, a node that lags rather waits for the writes than fetches everything.
+  size_t elements_copied = 16'384;
+  size_t bytes_copied = size_t{4} << 20;
   // Larger collections are left to repair, which sends them in parts. Writing one at once would
   // stop its thread for seconds, and the other node would have given up by then.
   size_t whole_bytes_max = size_t{512} << 20;
@@ -92,8 +95,12 @@ class KeyHistory {
   void set_timed(bool is_timed) {
     if (!std::exchange(is_timed_, is_timed) && is_timed) versions_.clear();
   }
-  // The key has this version, and no tombstones.
+  // The key has this version, which covers its tombstones.
   void add_version(Digest version);
+  // Summing tombstones may take long, so versions that have some are added only for a while after
+  // a node has found no place. take_wanted() counts one such version off.
+  void want_versions() { wanted_ = versions_max(); }
+  [[nodiscard]] bool take_wanted() { return wanted_ != 0 && wanted_-- != 0; }
   // The place where the key lately had this version; an empty place if it did not. A node with this
   // version has everything from before that place.
   [[nodiscard]] HistoryPlace place_of(Digest version) const;
@@ -130,6 +137,7 @@ class KeyHistory {
 
     [[nodiscard]] size_t bytes() const;
   };
+  [[nodiscard]] size_t versions_max() const;
   void forget_oldest();
   void forget_all();
   // The string was set at the stamp, so patches of the former one are useless.
@@ -150,6 +158,7 @@ class KeyHistory {
   size_t bytes_ = 0;
   Stamp whole_ = 0;                   // When the string was last set.
   std::deque<PastVersion> versions_;  // In order, the latest at the end.
+  size_t wanted_ = 0;
   std::map<uint16_t, HistoryPlace> had_;
   int64_t told_all_ms_ = 0;
   bool is_timed_ = false;

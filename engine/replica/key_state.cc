@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "engine/replica/element_stamps.h"
+#include "engine/replica/tombstone_digest.h"
 #include "protocol/check.h"
 
 namespace dyno {
@@ -57,7 +58,9 @@ KeyState::~KeyState() {
   }
   if (KeyHistory* history = slot_.history(hash_); history != nullptr && record_->is_live) {
     history->set_timed(record_->deadline_ms >= 0);
-    if (!record_->awaits_collection) history->add_version(version());
+    if (!record_->awaits_collection || (record_->is_collection() && history->take_wanted())) {
+      history->add_version(version() + tombstones_of(replica_.hash(), *record_, name_, floor()));
+    }
   }
   if (record_->is_whole()) {
     // Its stamp says that everything older is gone, a deadline too.

@@ -42,5 +42,6 @@ engine_sources += files(
   'slot_drop.cc',
   'stamp.cc',
   'stamp_map.cc',
+  'tombstone_digest.cc',
   'waiting_frames.cc',
 )

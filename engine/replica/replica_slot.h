@@ -187,6 +187,9 @@ class ReplicaSlot {
   alignas(64) Digest digest;
   // Whether the slot's data has stamps. False on a node that was standalone, until adopt().
   bool is_adopted = true;
+  // A deadline has dropped data here before its extension arrived. That the writes of the slot have
+  // arrived no longer shows that they are here. Never reset: nothing tells when all of it is back.
+  bool has_lost_writes = false;
 
  private:
   static constexpr uint32_t kPartBlocks = 3;  // About 60 keys.

@@ -277,7 +277,21 @@ bool RingStore::has_had(const RequestKey& key, NodeIndex node, HistoryPlace plac
   const bool has_all =
       !place.has_tombstones() && history->place_of(digest_of(version)).is_somewhere();
   history->set_had(node, has_all ? place.if_told() : HistoryPlace{});
+  if (!has_all) history->want_versions();
   return has_all;
+}
+
+bool RingStore::may_await(const RequestKey& key) {
+  std::lock_guard lock(replica_.keyspace().slot(slot_of(key.token)).lock);
+  return is_worth_awaiting(replica_, key.db, key.name);
+}
+
+bool RingStore::reach(const RequestKey& key, NodeIndex node, HistoryPlace place, uint32_t losses) {
+  std::lock_guard lock(replica_.keyspace().slot(slot_of(key.token)).lock);
+  if (replica_.losses() != losses || !is_worth_awaiting(replica_, key.db, key.name)) return false;
+  KeyHistory* history = history_of(key);
+  if (history != nullptr && !history->had(node).reaches(place)) history->set_had(node, place);
+  return true;
 }
 
 Stamp RingStore::latest(const RequestKey& key) {

@@ -91,6 +91,7 @@ class NodeEngine {
                                     .string_bytes_least = 1,
                                     .elements_at_once = 1,
                                     .string_bytes_at_once = 1,
+                                    .elements_copied = bytes_max % 3 == 0 ? SIZE_MAX / 2 : 0,
                                     .bytes_max = bytes_max,
                                     .total_bytes_max = 100 * bytes_max};
   }

@@ -533,6 +533,7 @@ void World::collect_probes(const Process& process) {
     probe("read was overtaken", counts.asked_whole);
     probe("state told in part", counts.parts_merged);
     probe("comparison deferred", counts.deferred);
+    probe("state awaited from the streams", counts.awaited);
     probe("state asked for again", counts.asked_again);
     probe("read found a rack behind", counts.racks_behind);
     probe("write stamped anew", counts.restamped);
