@@ -13,8 +13,6 @@
 #include <utility>
 #include <vector>
 
-#include "protocol/check.h"
-
 namespace dyno::memory {
 namespace {
 
@@ -123,8 +121,10 @@ Spans* reserve_spans() {
     span_range.spans = static_cast<Span*>(reserve(count * sizeof(Span)));
     made->huge_pages =
         static_cast<HugePage*>(reserve(count / kSpansPerHugePage * sizeof(HugePage)));
-    DYNO_CHECK(span_range.class_of_span != nullptr && span_range.spans != nullptr &&
-               made->huge_pages != nullptr);
+    if (span_range.class_of_span == nullptr || span_range.spans == nullptr ||
+        made->huge_pages == nullptr) {
+      out_of_memory(count * sizeof(Span));
+    }
     ::madvise(span_range.begin, range_bytes, MADV_NOHUGEPAGE);
     made->spans_per_area = count / 2;
     made->areas[1].begin = made->areas[1].end = made->spans_per_area;

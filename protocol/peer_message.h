@@ -443,6 +443,16 @@ struct Latest {
   std::vector<uint64_t> stamps;  // One for each key.
   void visit(auto& codec) { codec(stamps); }
 };
+// Extension of a compare: the dialer can tell which writes it has, except those of the nodes that it
+// passes over. It is offered stamps to wait for (kAwaitTag), and need not be sent what is older
+// than `since`.
+inline constexpr uint8_t kReceivedTag = 131;
+struct Received {
+  bool is_known = false;
+  uint64_t since = 0;
+  std::vector<uint16_t> passed_over;
+  void visit(auto& codec) { codec(is_known, since, passed_over); }
+};
 // The dialer's writes that asked for these slots until then have ended. Sent with the flag kSkip.
 struct Unreserve {
   int64_t asked_us = 0;  // The largest such Reserve::asked_us.

@@ -276,6 +276,7 @@ class Coordinator {
   // Indexes of keys, and the versions that another rack had too, so that it sent no state.
   using EqualKeys = std::vector<std::pair<size_t, Version>>;
   // A key that a node has postponed: this one reaches `place` once it has received `stamp`.
+  // 0: it cannot wait for that.
   struct Postponed {
     NodeIndex node = kNoNode;
     size_t index = 0;
@@ -299,7 +300,7 @@ class Coordinator {
     // Nodes to ask again, and for which key: they could not yet say what differs, or they told how
     // a value has changed that is not the one here. Or they have not reserved its slot (kNoKey).
     std::vector<std::pair<NodeIndex, size_t>> later;
-    std::vector<Postponed> postponed;  // Of those, the ones that the streams may bring.
+    std::vector<Postponed> postponed;                  // The first such answer for each key.
     std::vector<std::pair<NodeIndex, int64_t>> turns;  // Of the reservations that it runs by.
     EqualKeys equal;
     std::vector<size_t> doubted;  // Indexes of the keys that must be confirmed.
@@ -402,6 +403,10 @@ class Coordinator {
   void send_hold(uint64_t id, const Operation& op, NodeIndex node);
   // Whether this node has, by now, what a node had when it first postponed the key.
   [[nodiscard]] bool has_arrived(Operation& op, const Postponed& told);
+  // Whether the asker counts the writes of all nodes from which this one takes any.
+  [[nodiscard]] bool covers_all_here(NodeIndex from, const Received& received) const;
+  // Whether all awaited replicas are there, and their writes arrive within that time.
+  [[nodiscard]] bool do_streams_keep_up(int64_t lag_us) const;
   [[nodiscard]] Handled merge_states(Operation& op, NodeIndex from, const CompareAnswer& answer,
                                      Reported* reported);
   void ask_again(Now now, uint64_t id, Operation& op);

@@ -27,6 +27,8 @@ constexpr uint64_t kIsForRead = kAsksAgain >> 1;
 constexpr int64_t kAgainUs = 20 * kMicrosPerMs;
 constexpr int64_t kPatienceUs = 60 * kMicrosPerMs;
 constexpr int64_t kPatienceShare = 3;
+// Streams that lag by more are not waited for, however much time the request has.
+constexpr int64_t kLagUs = 1000 * kMicrosPerMs;
 // Of one answer. Leaves room for the rest of it.
 constexpr size_t kStatesBytesMax = kBodyBytesMax / 4 * 3;
 // When a state needs a value from disk, so many of the following ones have theirs read ahead.
@@ -37,6 +39,10 @@ struct Differences {
   [[nodiscard]] Store::Exported gather(Store& store, const std::vector<RequestKey>& keys,
                                        const Compare& compare, const Had& had);
 
+  void postpone(Store& store, const RequestKey& key, size_t index, bool tombstones);
+
+  Stamp complete = 0;    // The asker has all flushes up to here.
+  Received received;     // Unknown, if it passes over a node whose writes may be here.
   CompareAnswer answer;  // Points into `states`.
   Places reached;
   Latest awaited;                 // Empty unless some key is postponed.
@@ -65,23 +71,35 @@ Store::Exported Differences::gather(Store& store, const std::vector<RequestKey>&
   if (lacks_values) return Store::Exported::kNotYet;
   states.reserve(differing.size());
   size_t bytes = 0;
+  int flushed_db = -1;
   for (const size_t i : differing) {
     std::string& state = states.emplace_back();
-    const Store::Exported exported = store.export_rest(keys[i], &reached.places[i], &state);
+    const Store::Exported exported =
+        store.export_rest(keys[i], received.since, &reached.places[i], &state);
     if (exported != Store::Exported::kDone) return exported;
+    if (reached.places[i].is_postponed()) {
+      postpone(store, keys[i], i, compare.tombstones);
+      continue;
+    }
+    if (keys[i].db != flushed_db && store.export_flushes(keys[i], complete, &state)) {
+      flushed_db = keys[i].db;
+    }
     bytes += state.size();
     if (bytes > kStatesBytesMax) return Store::Exported::kTooLarge;
     answer.keys[i].state = state;
-    if (!reached.places[i].is_postponed()) continue;
-    // The version then covers what was removed.
-    if (compare.tombstones) reached.places[i] = reached.places[i].postponed(false);
-    // Another thread may have written since, and whoever has had the version claims the place.
-    const Version version = store.version(keys[i], compare.tombstones);
-    answer.keys[i] = {version.low, version.high, {}};
-    awaited.stamps.resize(keys.size());
-    awaited.stamps[i] = store.latest(keys[i]);
   }
   return Store::Exported::kDone;
+}
+
+// Tells the asker how to find out that it has reached the postponed place all the same.
+void Differences::postpone(Store& store, const RequestKey& key, size_t index, bool tombstones) {
+  // Whoever has had the version claims the place, and another thread may have written in between.
+  const Version version = store.version(key, tombstones);
+  answer.keys[index] = {version.low, version.high, {}};
+  if (tombstones) reached.places[index] = reached.places[index].postponed(/*tombstones=*/false);
+  if (!received.is_known) return;
+  awaited.stamps.resize(answer.keys.size());
+  awaited.stamps[index] = store.latest(key);
 }
 
 }  // namespace
@@ -116,7 +134,7 @@ void Coordinator::send_compare(Now now, uint64_t id, const Operation& op, NodeIn
     Version version = op.asks_whole ? kNoVersion : store_.version(key, compares_tombstones(op));
     body.keys.push_back({{key.db, key.name}, version.low, version.high});
     HistoryPlace place = op.needs_all ? HistoryPlace{} : store_.had_from(node, key);
-    if (op.catches_up && place.is_waiting()) place = {};
+    if (op.catches_up && (place.is_waiting() || op.is_postponed)) place = {};
     had.places.push_back(place);
     has_places |= place != HistoryPlace{};
   }
@@ -124,6 +142,11 @@ void Coordinator::send_compare(Now now, uint64_t id, const Operation& op, NodeIn
   std::string extensions;
   if (has_places) append_extension(kHadTag, had, &extensions);
   if (!latest.stamps.empty()) append_extension(kLatestTag, latest, &extensions);
+  if (op.is_postponed || op.catches_up) {
+    const bool has_older = op.catches_up && store_.may_await(op.request.keys.front());
+    Received received{true, has_older ? view_->received : 0, view_->passed_over};
+    append_extension(kReceivedTag, received, &extensions);
+  }
   Reserve reserve{op.asked_us, static_cast<uint32_t>(op.reserves_us / kMicrosPerMs)};
   if (is_reserving(op)) append_extension(kReserveTag, reserve, &extensions);
   body.extensions = extensions;
@@ -142,12 +165,22 @@ void Coordinator::send_deferred(Now now, NodeIndex node) {
   }
 }
 
+bool Coordinator::covers_all_here(NodeIndex from, const Received& received) const {
+  const auto is_passed_over = [this](NodeIndex node) {
+    return node < view_->nodes.size() && !view_->nodes[node].is_awaited;
+  };
+  return received.is_known && !view_->nodes[from].lacks_dcs &&
+         std::ranges::all_of(received.passed_over, is_passed_over);
+}
+
 Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64_t id,
                                     const Compare& compare, int64_t waited_us) {
   Had had;
   Reserve reserve;
   Latest latest;
+  Received received;
   if (!read_extension(compare.extensions, kHadTag, &had) ||
+      !read_extension(compare.extensions, kReceivedTag, &received) ||
       !read_extension(compare.extensions, kLatestTag, &latest) ||
       !read_extension(compare.extensions, kReserveTag, &reserve)) {
     return Handled::kBroken;
@@ -160,7 +193,8 @@ Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64
   // Comes before the versions: no write may begin here between the two.
   Turn turn{has_data() && reserve.asked_us != 0 ? reserve_for(now, from, compare, reserve) : 0};
   Reserved reserved{reserve.asked_us, turn.turn != 0};
-  Differences found;
+  Differences found{.complete = view_->nodes[from].complete};
+  if (covers_all_here(from, received)) found.received = std::move(received);
   // A write may have more keys, and would be refused for ever while a rack is away.
   if (has_data() && (compare.keys.size() <= kCompareKeysMax || reserve.asked_us != 0)) {
     std::vector<RequestKey> keys;
@@ -200,19 +234,16 @@ auto Coordinator::Operation::find_postponed(NodeIndex node, size_t index)
 // which the streams bring within moments. Later answers name later stamps, so the first one stays.
 bool Coordinator::has_arrived(Operation& op, const Postponed& told) {
   const RequestKey& key = op.request.keys[told.index];
-  Postponed first = told;
-  if (const auto known = op.find_postponed(told.node, told.index); known != op.postponed.end()) {
-    if (known->place.history == told.place.history) first = *known;
-    op.postponed.erase(known);
-  }
-  if (first.stamp == 0) return false;
-  if (view_->received < first.stamp && !is_planted(PlantedFault::kNothingAwaited)) {
-    if (store_.may_await(key)) op.postponed.push_back(first);
-    return false;
-  }
-  if (!store_.reach(key, first.node, first.place, op.losses)) return false;
-  // Another key may make it ask again.
-  op.postponed.push_back(first);
+  auto first = op.find_postponed(told.node, told.index);
+  if (first == op.postponed.end()) first = op.postponed.insert(first, told);
+  if (first->place.history != told.place.history) *first = told;
+  // A pull may have brought it, too.
+  if (store_.had_from(told.node, key).reaches(first->place)) return true;
+  if (first->stamp == 0) first->stamp = told.stamp;
+  if (first->stamp != 0 && !store_.may_await(key)) first->stamp = 0;
+  if (first->stamp == 0) return false;
+  if (view_->received < first->stamp && !is_planted(PlantedFault::kNothingAwaited)) return false;
+  if (!store_.reach(key, first->node, first->place, op.losses)) return false;
   ++counts_.awaited;
   return true;
 }
@@ -335,6 +366,15 @@ Handled Coordinator::take_compare_answer(Now now, NodeIndex from, uint64_t id,
   return Handled::kDone;
 }
 
+bool Coordinator::do_streams_keep_up(int64_t lag_us) const {
+  const auto is_there = [this](NodeIndex node) {
+    const View::NodeView& seen = view_->nodes[node];
+    return !seen.is_awaited || (linked_[node] && seen.state != NodeState::kDown);
+  };
+  return stamp_ms(store_.clock()) - stamp_ms(view_->received) < lag_us / kMicrosPerMs &&
+         std::ranges::all_of(topology_.node(self_).sharers, is_there);
+}
+
 // Asks the nodes that could not yet say what differs, or reserve a slot. After a while the whole
 // keys are pulled, once for all requests that wait for that, unless the streams bring them in time.
 void Coordinator::ask_again(Now now, uint64_t id, Operation& op) {
@@ -343,8 +383,7 @@ void Coordinator::ask_again(Now now, uint64_t id, Operation& op) {
   const int64_t waited_us = now.mono_us - op.asked_us;
   const int64_t patience_us = (op.request.deadline_us - op.asked_us) / kPatienceShare;
   const bool is_late = waited_us > patience_us;
-  const int64_t lag_ms = stamp_ms(store_.clock()) - stamp_ms(view_->received);
-  const bool streams_keep_up = lag_ms < patience_us / kMicrosPerMs;
+  const bool awaits = !op.postponed.empty() && do_streams_keep_up(std::min(patience_us, kLagUs));
   std::vector<std::pair<NodeIndex, RequestKey>> pulled;
   std::vector<NodeIndex> nodes;
   for (const auto& [node, index] : std::exchange(op.later, {})) {
@@ -352,8 +391,8 @@ void Coordinator::ask_again(Now now, uint64_t id, Operation& op) {
     if (index == kNoKey) continue;
     const RequestKey& key = op.request.keys[index];
     op.is_postponed = true;
-    const bool is_awaited = op.find_postponed(node, index) != op.postponed.end();
-    if (is_awaited && streams_keep_up) continue;
+    const auto first = op.find_postponed(node, index);
+    if (awaits && first != op.postponed.end() && first->stamp != 0) continue;
     if (is_late || (waited_us > kPatienceUs && !store_.is_cold(key)))
       pulled.emplace_back(node, key);
   }

@@ -169,8 +169,12 @@ Stamp Frontier::published(Stamp clock) const {
   return least;
 }
 
-bool Frontier::counts_all() const {
-  return std::ranges::none_of(peers_, [](const auto& entry) { return entry.second.forgotten; });
+std::vector<NodeIndex> Frontier::passed_over() const {
+  std::vector<NodeIndex> nodes;
+  for (const auto& [node, peer] : peers_) {
+    if (peer.forgotten) nodes.push_back(node);
+  }
+  return nodes;
 }
 
 Stamp Frontier::known_near(Stamp clock) const {

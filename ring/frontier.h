@@ -80,8 +80,8 @@ class Frontier {
   // The smallest and the largest of them, or `clock`. That of a peer that does not count is 0.
   [[nodiscard]] std::pair<Stamp, Stamp> watermark_range(Stamp clock) const;
   [[nodiscard]] Stamp published(Stamp clock) const;
-  // False: published() passes over a peer, from which others may have writes.
-  [[nodiscard]] bool counts_all() const;
+  // The peers that published() does not wait for.
+  [[nodiscard]] std::vector<NodeIndex> passed_over() const;
   // What published() would be without the other data centers, and without rule 7: no quorum has
   // acknowledged such writes.
   [[nodiscard]] Stamp known_near(Stamp clock) const;

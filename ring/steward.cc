@@ -317,9 +317,9 @@ void Steward::publish() {
   // The store has every write of a lane up to the lane's watermark.
   Stamp own = *std::min_element(watermarks_.begin(), watermarks_.end());
   known_ = frontier_.known_near(own);
-  const Stamp received = frontier_.published(own);
-  if (frontier_.counts_all()) received_ = received;
-  published_ = store_.keep_known(received, frontier_.horizon());
+  received_ = frontier_.published(own);
+  passed_over_ = frontier_.passed_over();
+  published_ = store_.keep_known(received_, frontier_.horizon());
   completeness_.published(published_);
 }
 
@@ -480,6 +480,7 @@ void Steward::make_view() {
   // Lanes drop tombstones up to there. A restart that misses them must find the horizon, too.
   (void)store_.keep_known(0, view->horizon);
   view->received = received_;
+  view->passed_over = passed_over_;
   view->known = known_;
   view->born = completeness_.born();
   view->addresses = book_.shared();

@@ -178,8 +178,9 @@ class Steward {
   int64_t drops_anyway_us_ = kNever;
   SlotSet spared_;  // From the drop that has begun.
   uint64_t drops_ = 0;
-  Stamp published_ = 0;  // As in the view; the next two, too.
+  Stamp published_ = 0;  // As in the view; the next three, too.
   Stamp received_ = 0;
+  std::vector<NodeIndex> passed_over_;
   Stamp known_ = 0;
   std::vector<ProcessId> processes_;    // By node.
   std::vector<Stamp> survives_;         // By node: see View.

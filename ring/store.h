@@ -108,11 +108,16 @@ class Store {
   // Like export_key(), for a node that has this node's state of the key up to `*place`. It may
   // leave that part out, so that a large key costs only what has changed. `*place` becomes the
   // place that the other node reaches by merging the result. If the given place is not empty, it
-  // may also append nothing and postpone the place.
-  [[nodiscard]] virtual Exported export_rest(const RequestKey& key, HistoryPlace* place,
-                                             std::string* frames) {
+  // may also append nothing and postpone the place. The other node has all writes up to `since`.
+  [[nodiscard]] virtual Exported export_rest(const RequestKey& key, Stamp /*since*/,
+                                             HistoryPlace* place, std::string* frames) {
     *place = {};
     return export_key(key, frames) ? Exported::kDone : Exported::kNotYet;
+  }
+  // The state of a key does not tell of flushes. If the key was flushed after `since`, appends the
+  // flushes of its database and returns true.
+  virtual bool export_flushes(const RequestKey& /*key*/, Stamp /*since*/, std::string* /*frames*/) {
+    return false;
   }
   // Whether export_rest() would return kNotYet. Requests what is missing.
   [[nodiscard]] virtual bool lacks_rest(const RequestKey& /*key*/, HistoryPlace /*place*/) {
@@ -128,7 +133,7 @@ class Store {
     return {version(key, tombstones), {}};
   }
   // `node` postponed its answer and sent only its version. True if this node has already had that
-  // version, and so lacks nothing. If not, the store forgets which place it had reached at `node`.
+  // version, and so lacks nothing.
   virtual bool has_had(const RequestKey& /*key*/, NodeIndex /*node*/, HistoryPlace /*place*/,
                        Version /*version*/) {
     return false;

@@ -82,8 +82,10 @@ struct View {
   Stamp published = 0;
   // Tombstones up to this stamp may be dropped (frontier.h).
   Stamp horizon = 0;
-  // Like `published`, without waiting for the disk; 0 unless all replicas are awaited.
+  // Like `published`, without waiting for the disk. Both leave out the writes of these replicas,
+  // which are not awaited.
   Stamp received = 0;
+  std::vector<NodeIndex> passed_over;
   // This node has every write of its data center up to this stamp to the keys that it owns.
   Stamp known = 0;
   Stamp born = 0;  // See completeness.h.

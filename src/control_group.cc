@@ -35,8 +35,8 @@ void lower_to_group(const fs::path& group, GroupLimits* limits) {
 }  // namespace
 
 // A line is "number:controllers:path". Version 2 names no controllers; version 1 mounts a tree for
-// each line, under their name. A container may have its own group mounted as the top of the tree,
-// although the path is the host's: the directories below then do not exist.
+// each line, with a link for each of their names. A container may have its own group mounted as the
+// top of the tree, although the path is the host's: the directories below then do not exist.
 GroupLimits read_group_limits(const fs::path& root) {
   GroupLimits limits;
   std::ifstream lines(root / "proc/self/cgroup");
@@ -45,7 +45,7 @@ GroupLimits read_group_limits(const fs::path& root) {
   std::string path;
   while (std::getline(lines, number, ':') && std::getline(lines, controllers, ':') &&
          std::getline(lines, path)) {
-    fs::path group = root / "sys/fs/cgroup" / controllers;
+    fs::path group = root / "sys/fs/cgroup" / controllers.substr(0, controllers.find(','));
     lower_to_group(group, &limits);
     for (const fs::path& name : fs::path(path).relative_path()) {
       lower_to_group(group /= name, &limits);

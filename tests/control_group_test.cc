@@ -47,8 +47,8 @@ TEST_CASE("a service has the least limits of its group and of those above it") {
 
 TEST_CASE("version 1 has a tree for each controller, and may show the host's path") {
   const auto limits = limits_of("5:memory:/docker/abc\n4:cpu,cpuacct:/docker/abc\n0::/",
-                                {{"cpu,cpuacct/cpu.cfs_quota_us", "50000"},
-                                 {"cpu,cpuacct/cpu.cfs_period_us", "100000"},
+                                {{"cpu/cpu.cfs_quota_us", "50000"},
+                                 {"cpu/cpu.cfs_period_us", "100000"},
                                  {"memory/docker/abc/memory.limit_in_bytes", "8192"}});
   CHECK(limits.cores == 1);
   CHECK(limits.memory_bytes == 8192);

@@ -63,6 +63,32 @@ class LaggingRackTest(unittest.TestCase):
             reader.must("UNWATCH")
 
 
+class FlushTest(unittest.TestCase):
+    """A flush of the second rack reaches the third, but not the first."""
+
+    def setUp(self):
+        self.ring = self.enterContext(Ring(route=towards_first_rack))
+        first, second, third = self.ring.nodes
+        self.lagging, flushing, self.flushed = (
+            self.enterContext(self.ring.client(node)) for node in (first, second, third)
+        )
+        flushing.must("SET", "k", 1)
+        self.ring.await_settled()
+        self.ring.links[second, first].hold()
+        flushing.must("CLIENT", "CONSISTENCY", "WRITE", "dc_quorum")
+        flushing.must("FLUSHALL")
+        self.ring.kill(second)
+
+    def test_a_quorum_read_does_not_miss_it(self):
+        self.lagging.must("CLIENT", "CONSISTENCY", "READ", "dc_quorum")
+        self.assertIsNone(self.lagging.must("GET", "k"))
+
+    def test_a_safe_read_makes_a_majority_hold_it(self):
+        self.flushed.must("CLIENT", "CONSISTENCY", "READ", "dc_safe_quorum")
+        self.assertIsNone(self.flushed.must("GET", "k"))
+        self.assertIsNone(self.lagging.must("GET", "k"))
+
+
 class WaitingTest(unittest.TestCase):
     def worker(self, ring, node, *command):
         client = self.enterContext(ring.client(node))

@@ -195,6 +195,19 @@ TEST_CASE("a paged value with counters and tombstones is compared as if it were 
   CHECK(digest().dead == in_memory.dead);
 }
 
+TEST_CASE("the writes of a key that was dropped here do not show that it is complete") {
+  Fixture f;
+  f.node.replica.history_limits.elements_copied = 1;
+  const RequestKey key{0, f.key("k", true), f.token(f.key("k", true))};
+  RingStore store = f.store();
+  f.node("SADD " + key.name + " a b");
+  CHECK(store.reach(key, 2, {1, 1}, store.losses()));
+  f.node.replica.forget_key(slot_of(key.token), 0, key.name);
+  f.node("SADD " + key.name + " c d");
+  CHECK_FALSE(store.may_await(key));
+  CHECK_FALSE(store.reach(key, 2, {1, 1}, store.losses()));
+}
+
 TEST_CASE("a write is merged when its value has come back, even if that has filled memory") {
   Fixture f;
   ColdValues cold(f.node.client, &f.node.replica);

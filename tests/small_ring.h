@@ -105,8 +105,10 @@ class RegisterStore : public Store {
     *frames += frame_of(key.name, registers[key.name]);
     return true;
   }
-  Exported export_rest(const RequestKey& key, HistoryPlace* place, std::string* frames) override {
-    return huge.contains(key.name) ? Exported::kTooLarge : Store::export_rest(key, place, frames);
+  Exported export_rest(const RequestKey& key, Stamp since, HistoryPlace* place,
+                       std::string* frames) override {
+    return huge.contains(key.name) ? Exported::kTooLarge
+                                   : Store::export_rest(key, since, place, frames);
   }
   Applied apply_rest(const RequestKey& key, NodeIndex, HistoryPlace, uint32_t,
                      std::string_view frames) override {

@@ -82,7 +82,7 @@ void export_key(Replica& replica, int db, std::string_view name, int64_t unix_ms
 }
 
 bool export_rest(Replica& replica, int db, std::string_view name, int64_t unix_ms,
-                 HistoryPlace* place, FrameWriter* frame) {
+                 HistoryPlace* place, FrameWriter* frame, Stamp since) {
   const SlotIndex slot = replica.keyspace().hash(name).slot();
   const int64_t now_ms = replica.clock().now_ms(unix_ms);
   const HistoryPlace from = std::exchange(*place, {});
@@ -101,7 +101,12 @@ bool export_rest(Replica& replica, int db, std::string_view name, int64_t unix_m
     }
   }
   if (!is_expired && state.is_too_large(limits)) return false;
-  state.write_all(now_ms);
+  if (history != nullptr && state.is_slow_to_copy(limits)) {
+    // Otherwise the writes that wait meanwhile push the place out before it can be used.
+    constexpr size_t kRooms = 8;
+    replica.use_history(slot, replica.key_hash(db, name), kRooms * limits.bytes_max, false);
+  }
+  state.write_all(now_ms, since);
   return true;
 }
 

@@ -32,9 +32,10 @@ void export_part(Replica& replica, int db, std::string_view name, int64_t unix_m
 // merged the frame; to nothing for small keys. With an empty place everything is sent. With another
 // place that the history does not reach, everything is sent only now and then, and never if that
 // takes long; otherwise nothing is sent, and the place is postponed. False, with nothing sent:
-// everything was due, but exceeds HistoryLimits::whole_bytes_max.
+// everything was due, but exceeds HistoryLimits::whole_bytes_max. If the replica has every write up
+// to `since`, everything of a collection means only what came later.
 [[nodiscard]] bool export_rest(Replica& replica, int db, std::string_view name, int64_t unix_ms,
-                               HistoryPlace* place, FrameWriter* frame);
+                               HistoryPlace* place, FrameWriter* frame, Stamp since = 0);
 
 // Whether the key is a collection that takes longer to copy than its writes take to arrive, and of
 // which this node has all that has arrived. The slot is locked.

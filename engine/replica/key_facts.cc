@@ -3,11 +3,11 @@
 
 #include <algorithm>
 #include <limits>
-#include <map>
 #include <optional>
 #include <vector>
 
 #include "engine/paging/page_elements.h"
+#include "engine/replica/delta_kinds.h"
 #include "engine/replica/replica_sketch.h"
 #include "engine/types/list.h"
 #include "engine/types/set.h"
@@ -53,7 +53,8 @@ StatePlace place_at(uint8_t step, const ItemId& id) {
 
 }  // namespace
 
-void KeyFacts::write_all(int64_t now_ms) {
+void KeyFacts::write_all(int64_t now_ms, Stamp since) {
+  since_ = state_->is_collection() ? since : 0;
   DYNO_CHECK(!shows_value(now_ms) || !key().is_cold());
   StatePlace place;
   std::string name;
@@ -101,85 +102,19 @@ void KeyFacts::write_steps(int64_t now_ms, size_t bytes_max, Written written, St
   if (gone_items_from(bytes_max, place)) *place = {.step = StatePlace::kEnd};
 }
 
-bool KeyFacts::write_latest(const KeyHistory& history, uint64_t begin) {
-  if (key().is(Type::kString)) return patches(history, begin);
-  header();
-  history.for_each(begin, [&](const KeyHistory::Element& each) {
-    if (each.kind == KeyHistory::Element::Kind::kItem) items(each.item, each.count);
-    if (each.kind == KeyHistory::Element::Kind::kNamed) element(each.name);
-  });
-  return true;
-}
-
 void KeyFacts::add_part(const StatePlace& place, Reach* reach) {
   if (place.step != StatePlace::kElements) return;
   const std::optional<Boundary> from = boundary_of(place);
   from ? reach->add_pages(*from) : reach->add_all();
 }
 
-void KeyFacts::add_latest(const KeyHistory& history, uint64_t begin, Reach* reach) {
-  const bool is_list = key().is(Type::kList);
-  history.for_each(begin, [&](const KeyHistory::Element& each) {
-    if (!is_list && each.kind == KeyHistory::Element::Kind::kNamed) reach->add_element(each.name);
-    if (!is_list || each.kind != KeyHistory::Element::Kind::kItem) return;
-    if (const auto index = state_->list->ids.find(each.item)) reach->add_ranks({*index, 1});
-  });
-}
-
-bool KeyFacts::is_long(const HistoryLimits& limits) {
-  if (!key().exists()) return false;
-  Entry* entry = key().entry();
-  const size_t length = key().is_cold() ? Reach(entry).size() : value_ops(entry).length(entry);
-  return length > (key().is(Type::kString) ? limits.string_bytes_at_once : limits.elements_at_once);
-}
-
-bool KeyFacts::is_slow_to_copy(const HistoryLimits& limits) {
-  constexpr size_t kSamples = 16;
-  if (!key().exists() || key().is(Type::kString)) return false;
-  if (key().is_cold()) return true;
-  const Entry* entry = key().entry();
-  return value_ops(entry).length(entry) + state_.record().litter_count() > limits.elements_copied ||
-         value_ops(entry).memory_bytes(entry, kSamples) > limits.bytes_copied;
-}
-
-bool KeyFacts::is_too_large(const HistoryLimits& limits) {
-  // So many that a few long elements do not mislead.
-  constexpr size_t kSamples = 100'000;
-  if (!key().exists() || key().is(Type::kString)) return false;
-  const Entry* entry = key().entry();
-  if (entry->encoding() == Encoding::kCold) return false;
-  const uint64_t away_bytes = key().is_cold() ? pages_of(entry)->directory().away_bytes() : 0;
-  return away_bytes + value_ops(entry).memory_bytes(entry, kSamples) > limits.whole_bytes_max;
-}
-
-// Follows the patches from the present string back to an earlier one: each names the version that
-// it changed. Patches outside this chain have lost to one in it.
-bool KeyFacts::patches(const KeyHistory& history, uint64_t begin) {
-  std::map<Stamp, std::string_view> known;
-  bool was_counted = false;
-  history.for_each(begin, [&](const KeyHistory::Element& each) {
-    if (each.kind == KeyHistory::Element::Kind::kPatch) known[each.item.stamp] = each.name;
-    was_counted |= each.kind == KeyHistory::Element::Kind::kNamed;
-  });
-  if (was_counted) return false;
-  if (known.empty()) {
-    header();
-    return true;
+// What a removal has observed keeps the stamp of the total, and so does not tell when that was. Nor
+// need the facts about the whole key: an eviction has the stamp of what it saw.
+void KeyFacts::add(const Fact& fact) {
+  if (fact.stamp <= since_ && fact.kind != FactKind::kObserved) {
+    if (is_of_item(fact) || (row_of(fact.kind).parts & kPartElement) != 0) return;
   }
-  std::vector<Fact> chain;
-  std::vector<Delta> deltas;
-  Stamp stamp = state_->base;
-  for (auto at = known.find(stamp); at != known.end(); at = known.find(stamp)) {
-    DYNO_CHECK(read_frame(at->second, &deltas).empty());
-    chain.push_back(deltas[0].facts[0]);
-    // No writer patches a later version, but a malformed frame may claim so.
-    if (chain.back().prev >= stamp) return false;
-    stamp = chain.back().prev;
-  }
-  if (stamp == 0) return false;
-  header();
-  for (auto patch = chain.rbegin(); patch != chain.rend(); ++patch) add(*patch);
-  return true;
+  frame_->add(state_->db, state_.name(), fact);
 }
 
 void KeyFacts::header() {

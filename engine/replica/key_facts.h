@@ -58,7 +58,8 @@ class KeyFacts {
         live_(replica.executor(), db, name, INT64_MIN),
         frame_(frame) {}
 
-  void write_all(int64_t now_ms);
+  // Leaves out what writes up to `since` have told of the elements of a collection.
+  void write_all(int64_t now_ms, Stamp since = 0);
   // Writes from `*place` on until the frame has about `bytes_max`, but always makes progress. Then
   // moves `*place`, whose name points into `*name`, to where the next part begins.
   void write_part(int64_t now_ms, size_t bytes_max, StatePlace* place, std::string* name);
@@ -85,7 +86,7 @@ class KeyFacts {
  private:
   [[nodiscard]] Key& key() { return live_.key(); }
   [[nodiscard]] bool shows_value(int64_t now_ms) { return key().exists() && !is_expired(now_ms); }
-  void add(const Fact& fact) { frame_->add(state_->db, state_.name(), fact); }
+  void add(const Fact& fact);
 
   void header();
   [[nodiscard]] bool patches(const KeyHistory& history, uint64_t begin);
@@ -136,6 +137,7 @@ class KeyFacts {
   KeyState state_;
   LiveKey live_;
   FrameWriter* frame_;
+  Stamp since_ = 0;
 };
 
 }  // namespace dyno

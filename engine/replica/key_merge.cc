@@ -438,9 +438,8 @@ void KeyMerge::finish() {
   if (changed_) key().changed();
   if (has_lost_state_) {
     outcome_->has_expired = true;
-    const SlotIndex slot = replica_.keyspace().hash(state_.name()).slot();
-    replica_.slot(slot).has_lost_writes = true;
-    replica_.end_history_by_loss(slot, replica_.key_hash(state_->db, state_.name()));
+    replica_.end_history_by_loss(replica_.keyspace().hash(state_.name()).slot(),
+                                 replica_.key_hash(state_->db, state_.name()));
   }
   if (lacks_state_) outcome_->to_pull.emplace_back(state_->db, state_.name());
 }

@@ -20,6 +20,7 @@ engine_sources += files(
   'key_elements.cc',
   'key_export.cc',
   'key_facts.cc',
+  'key_facts_latest.cc',
   'key_history.cc',
   'key_merge.cc',
   'key_prefetch.cc',

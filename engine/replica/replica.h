@@ -243,6 +243,7 @@ class Replica {
   [[nodiscard]] uint32_t losses() const { return losses_.load(); }
   void end_history_by_loss(SlotIndex index, uint64_t key_hash) {
     ++losses_;
+    slots_[index].has_lost_writes = true;
     slots_[index].end_history(key_hash);
   }
   // Marks the key's history as used. Begins it, or lets it grow to that size, if there is room.

@@ -187,8 +187,9 @@ class ReplicaSlot {
   alignas(64) Digest digest;
   // Whether the slot's data has stamps. False on a node that was standalone, until adopt().
   bool is_adopted = true;
-  // A deadline has dropped data here before its extension arrived. That the writes of the slot have
-  // arrived no longer shows that they are here. Never reset: nothing tells when all of it is back.
+  // Data was dropped that others have: it was unreadable, or the extension of its deadline came
+  // late. That the slot's writes have arrived then no longer shows that they are here. Never reset,
+  // since nothing tells when all of it is back.
   bool has_lost_writes = false;
 
  private:

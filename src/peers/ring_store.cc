@@ -232,17 +232,26 @@ bool RingStore::export_key(const RequestKey& key, std::string* frames) {
   return true;
 }
 
-Store::Exported RingStore::export_rest(const RequestKey& key, HistoryPlace* place,
+Store::Exported RingStore::export_rest(const RequestKey& key, Stamp since, HistoryPlace* place,
                                        std::string* frames) {
   FrameWriter frame;
   std::lock_guard lock(replica_.keyspace().slot(slot_of(key.token)).lock);
   const int64_t unix_ms = unix_ms_();
   if (dyno::lacks_rest(replica_, key.db, key.name, unix_ms, *place)) return Exported::kNotYet;
-  if (!dyno::export_rest(replica_, key.db, key.name, unix_ms, place, &frame)) {
+  if (!dyno::export_rest(replica_, key.db, key.name, unix_ms, place, &frame, since)) {
     return Exported::kTooLarge;
   }
   if (!frame.empty()) cut_frame(frame.finish(), [&](std::string_view part) { *frames += part; });
   return Exported::kDone;
+}
+
+bool RingStore::export_flushes(const RequestKey& key, Stamp since, std::string* frames) {
+  std::lock_guard lock(replica_.keyspace().slot(slot_of(key.token)).lock);
+  if (replica_.flushed(key.db, key.name) <= since) return false;
+  FrameWriter frame;
+  dyno::export_flushes(replica_, key.db, &frame);
+  if (!frame.empty()) frames->append(frame.finish());
+  return true;
 }
 
 bool RingStore::lacks_rest(const RequestKey& key, HistoryPlace place) {
@@ -276,8 +285,7 @@ bool RingStore::has_had(const RequestKey& key, NodeIndex node, HistoryPlace plac
   if (history->had(node).reaches(place.if_told())) return true;
   const bool has_all =
       !place.has_tombstones() && history->place_of(digest_of(version)).is_somewhere();
-  history->set_had(node, has_all ? place.if_told() : HistoryPlace{});
-  if (!has_all) history->want_versions();
+  has_all ? history->set_had(node, place.if_told()) : history->want_versions();
   return has_all;
 }
 

@@ -61,8 +61,9 @@ class RingStore : public Store {
   }
   [[nodiscard]] Version version(const RequestKey& key, bool tombstones) override;
   [[nodiscard]] bool export_key(const RequestKey& key, std::string* frames) override;
-  [[nodiscard]] Exported export_rest(const RequestKey& key, HistoryPlace* place,
+  [[nodiscard]] Exported export_rest(const RequestKey& key, Stamp since, HistoryPlace* place,
                                      std::string* frames) override;
+  bool export_flushes(const RequestKey& key, Stamp since, std::string* frames) override;
   [[nodiscard]] bool lacks_rest(const RequestKey& key, HistoryPlace place) override;
   [[nodiscard]] Compared compare(const RequestKey& key, Version known, bool tombstones) override;
   [[nodiscard]] bool has_had(const RequestKey& key, NodeIndex node, HistoryPlace place,
