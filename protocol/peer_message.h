@@ -443,8 +443,8 @@ struct Latest {
   std::vector<uint64_t> stamps;  // One for each key.
   void visit(auto& codec) { codec(stamps); }
 };
-// Extension of a compare: the dialer can tell which writes it has, except those of the nodes that it
-// passes over. It is offered stamps to wait for (kAwaitTag), and need not be sent what is older
+// Extension of a compare: the dialer can tell which writes it has, except those of the nodes that
+// it passes over. It is offered stamps to wait for (kAwaitTag), and need not be sent what is older
 // than `since`.
 inline constexpr uint8_t kReceivedTag = 131;
 struct Received {
@@ -486,6 +486,8 @@ struct Places {
 // Extension of the answer, a Latest: for each postponed key, the stamp of its latest change, or 0.
 // A dialer that has every write up to there has reached the postponed place.
 inline constexpr uint8_t kAwaitTag = 131;
+// Likewise: for each key that differs, the stamp of a flush that the dialer may lack, or 0.
+inline constexpr uint8_t kFlushedTag = 132;
 
 // Extension of the answer to a compare that asked for a reservation.
 inline constexpr uint8_t kReservedTag = 129;

@@ -34,18 +34,22 @@ constexpr size_t kStatesBytesMax = kBodyBytesMax / 4 * 3;
 // When a state needs a value from disk, so many of the following ones have theirs read ahead.
 constexpr size_t kAskedAhead = 512;
 
+Stamp stamp_at(const Latest& latest, size_t index) {
+  return index < latest.stamps.size() ? latest.stamps[index] : 0;
+}
+
 // The versions of the keys of a question, and the states of those that differ.
 struct Differences {
   [[nodiscard]] Store::Exported gather(Store& store, const std::vector<RequestKey>& keys,
                                        const Compare& compare, const Had& had);
-
   void postpone(Store& store, const RequestKey& key, size_t index, bool tombstones);
 
   Stamp complete = 0;    // The asker has all flushes up to here.
   Received received;     // Unknown, if it passes over a node whose writes may be here.
   CompareAnswer answer;  // Points into `states`.
   Places reached;
-  Latest awaited;                 // Empty unless some key is postponed.
+  Latest awaited;                 // Empty unless some key has a stamp.
+  Latest flushed;                 // Likewise.
   std::vector<size_t> differing;  // Indexes of keys.
   std::vector<std::string> states;
 };
@@ -71,7 +75,6 @@ Store::Exported Differences::gather(Store& store, const std::vector<RequestKey>&
   if (lacks_values) return Store::Exported::kNotYet;
   states.reserve(differing.size());
   size_t bytes = 0;
-  int flushed_db = -1;
   for (const size_t i : differing) {
     std::string& state = states.emplace_back();
     const Store::Exported exported =
@@ -81,8 +84,9 @@ Store::Exported Differences::gather(Store& store, const std::vector<RequestKey>&
       postpone(store, keys[i], i, compare.tombstones);
       continue;
     }
-    if (keys[i].db != flushed_db && store.export_flushes(keys[i], complete, &state)) {
-      flushed_db = keys[i].db;
+    if (const Stamp stamp = store.flushed(keys[i]); stamp > complete) {
+      flushed.stamps.resize(keys.size());
+      flushed.stamps[i] = stamp;
     }
     bytes += state.size();
     if (bytes > kStatesBytesMax) return Store::Exported::kTooLarge;
@@ -99,7 +103,7 @@ void Differences::postpone(Store& store, const RequestKey& key, size_t index, bo
   if (tombstones) reached.places[index] = reached.places[index].postponed(/*tombstones=*/false);
   if (!received.is_known) return;
   awaited.stamps.resize(answer.keys.size());
-  awaited.stamps[index] = store.latest(key);
+  awaited.stamps[index] = std::max(store.latest(key), store.flushed(key));
 }
 
 }  // namespace
@@ -145,6 +149,7 @@ void Coordinator::send_compare(Now now, uint64_t id, const Operation& op, NodeIn
   if (op.is_postponed || op.catches_up) {
     const bool has_older = op.catches_up && store_.may_await(op.request.keys.front());
     Received received{true, has_older ? view_->received : 0, view_->passed_over};
+    if (has_older && is_planted(PlantedFault::kClaimsAllWrites)) received.since = store_.clock();
     append_extension(kReceivedTag, received, &extensions);
   }
   Reserve reserve{op.asked_us, static_cast<uint32_t>(op.reserves_us / kMicrosPerMs)};
@@ -216,6 +221,7 @@ Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64
                                       [](HistoryPlace place) { return place != HistoryPlace{}; });
   if (has_places) append_extension(kPlacesTag, reached, &extensions);
   if (!found.awaited.stamps.empty()) append_extension(kAwaitTag, found.awaited, &extensions);
+  if (!found.flushed.stamps.empty()) append_extension(kFlushedTag, found.flushed, &extensions);
   if (reserve.asked_us != 0) append_extension(kReservedTag, reserved, &extensions);
   if (reserved.is_reserved) append_extension(kTurnTag, turn, &extensions);
   answer.extensions = extensions;
@@ -253,8 +259,10 @@ Handled Coordinator::merge_states(Operation& op, NodeIndex from, const CompareAn
   const std::vector<size_t> indexes = keys_of(op, from);
   Places places;
   Latest awaited;
+  Latest flushed;
   const bool is_good = answer.keys.size() == indexes.size() &&
                        read_extension(answer.extensions, kAwaitTag, &awaited) &&
+                       read_extension(answer.extensions, kFlushedTag, &flushed) &&
                        read_extension(answer.extensions, kPlacesTag, &places);
   if (!is_good) return Handled::kBroken;
   places.places.resize(indexes.size());
@@ -268,16 +276,21 @@ Handled Coordinator::merge_states(Operation& op, NodeIndex from, const CompareAn
     const RequestKey& key = op.request.keys[indexes[i]];
     reported->versions.push_back(version);
     if (place.is_postponed()) {
-      const Stamp stamp = i < awaited.stamps.size() ? awaited.stamps[i] : 0;
-      const bool has_all = store_.has_had(key, from, place, version) ||
-                           has_arrived(op, {from, indexes[i], place.if_told(), stamp});
+      const bool has_all =
+          store_.has_had(key, from, place, version) ||
+          has_arrived(op, {from, indexes[i], place.if_told(), stamp_at(awaited, i)});
       if (!has_all) op.later.emplace_back(from, indexes[i]);
       continue;
     }
-    if (state.state.empty()) reported->equal.emplace_back(indexes[i], version);
-    const bool tells = !state.state.empty() || place.is_somewhere();
+    std::string_view frames = state.state;
+    std::string with_flush;
+    if (const Stamp stamp = stamp_at(flushed, i); stamp != 0 && stamp > store_.flushed(key)) {
+      frames = with_flush = std::string(frames) + store_.flush_frame(key, stamp);
+    }
+    if (frames.empty()) reported->equal.emplace_back(indexes[i], version);
+    const bool tells = !frames.empty() || place.is_somewhere();
     if (!tells || is_planted(PlantedFault::kStaleCompare)) continue;
-    const Store::Applied applied = store_.apply_rest(key, from, place, op.losses, state.state);
+    const Store::Applied applied = store_.apply_rest(key, from, place, op.losses, frames);
     const Store::Refusal refusal = applied.refusal;
     if (refusal == Store::Refusal::kNotYet) {
       const size_t end = std::min(indexes.size(), i + kAskedAhead);
@@ -289,8 +302,7 @@ Handled Coordinator::merge_states(Operation& op, NodeIndex from, const CompareAn
       op.needs_all = true;
       op.later.emplace_back(from, indexes[i]);
     }
-    if (!state.state.empty())
-      ++(place.is_somewhere() ? counts_.parts_merged : counts_.states_merged);
+    if (!frames.empty()) ++(place.is_somewhere() ? counts_.parts_merged : counts_.states_merged);
   }
   return Handled::kDone;
 }

@@ -12,8 +12,8 @@ namespace dyno {
 
 // A node that holds what a safe read showed must also hold the tombstones of what the read did not
 // show: another read might show that again. So must a node that pulls for a read. A write must not
-// mistake data for new that arrives late and was removed elsewhere. And only a version
-// with tombstones tells which place in the history of a large key a node has reached.
+// mistake data for new that arrives late and was removed elsewhere. And only a version with
+// tombstones tells which place in the history of a large key a node has reached.
 bool Coordinator::compares_tombstones(const Operation& op) {
   if (is_planted(PlantedFault::kAliveVersions)) return false;
   return op.phase == Phase::kPulling || op.request.write || op.is_confirming || op.is_postponed ||

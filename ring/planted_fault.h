@@ -36,6 +36,7 @@ enum class PlantedFault : uint8_t {
   kNoConfirming,        // A quorum write that changes nothing is answered at once.
   kStaleCompare,        // A quorum read compares, but does not merge.
   kNothingAwaited,      // A postponed answer counts before the streams have brought what it had.
+  kClaimsAllWrites,     // A node that pulls a large key claims to have every write so far.
   kRefusesLate,         // A write whose link broke counts as not applied.
   kTrustsOldData,       // A node that returns with outdated data keeps it.
   kTrustsGivenUp,       // A node that was given up while running keeps its data.

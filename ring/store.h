@@ -114,11 +114,10 @@ class Store {
     *place = {};
     return export_key(key, frames) ? Exported::kDone : Exported::kNotYet;
   }
-  // The state of a key does not tell of flushes. If the key was flushed after `since`, appends the
-  // flushes of its database and returns true.
-  virtual bool export_flushes(const RequestKey& /*key*/, Stamp /*since*/, std::string* /*frames*/) {
-    return false;
-  }
+  // The stamp of the key's last flush, of which its state does not tell; 0: none.
+  virtual Stamp flushed(const RequestKey& /*key*/) { return 0; }
+  // A frame that does to this key alone what a flush at the stamp does.
+  virtual std::string flush_frame(const RequestKey& /*key*/, Stamp /*stamp*/) { return {}; }
   // Whether export_rest() would return kNotYet. Requests what is missing.
   [[nodiscard]] virtual bool lacks_rest(const RequestKey& /*key*/, HistoryPlace /*place*/) {
     return false;

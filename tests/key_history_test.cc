@@ -15,10 +15,12 @@ namespace dyno {
 namespace {
 
 // What one node tells the other of the key; returns how many bytes that took.
-size_t tell(ReplicaNode& from, ReplicaNode& to, const std::string& name, HistoryPlace* place) {
+size_t tell(ReplicaNode& from, ReplicaNode& to, const std::string& name, HistoryPlace* place,
+            Stamp since = 0) {
   FrameWriter frame;
-  from.locked(
-      name, [&] { CHECK(export_rest(from.replica, 0, name, from.client.now_ms, place, &frame)); });
+  from.locked(name, [&] {
+    CHECK(export_rest(from.replica, 0, name, from.client.now_ms, place, &frame, since));
+  });
   if (frame.empty()) return 0;
   const std::string bytes(frame.finish());
   REQUIRE(to.receive(bytes, FrameOrigin::kState).refused.empty());
@@ -141,6 +143,30 @@ TEST_CASE("a collection that is too large is never told whole, but what differs 
   one.locked("h",
              [&] { CHECK(!export_rest(one.replica, 0, "h", one.client.now_ms, &place, &frame)); });
   CHECK(frame.empty());
+}
+
+TEST_CASE("who has every write up to a stamp is told only of later ones") {
+  const std::vector<std::vector<std::string>> cases = {
+      {"HINCRBY k f# 1", "HDEL k f1", "HINCRBY k f2 1", "HSET k f3 x", "HEXPIRE k 99 FIELDS 1 f4"},
+      {"SADD k m#", "SREM k m1", "SADD k new", "EXPIRE k 99"},
+      {"ZADD k 0 m#", "ZINCRBY k 1 m1", "ZREM k m1 m2"},
+      {"RPUSH k #", "LSET k 5 x", "LPOP k", "LINSERT k BEFORE 7 y"},
+  };
+  for (const auto& commands : cases) {
+    CAPTURE(commands[0]);
+    ReplicaNode one(1);
+    ReplicaNode other(2);
+    for (int i = 0; i < 1000; ++i) {
+      std::string command = commands[0];
+      (void)one(command.replace(command.find('#'), 1, std::to_string(i)));
+    }
+    HistoryPlace place;
+    const size_t whole_bytes = tell(one, other, "k", &place);
+    const Stamp since = one.replica.clock().last();
+    for (size_t i = 1; i < commands.size(); ++i) (void)one(commands[i]);
+    CHECK(tell(one, other, "k", &(place = {}), since) < whole_bytes / 20);
+    CHECK(other.describe() == one.describe());
+  }
 }
 
 TEST_CASE("who has been nowhere and waits is not told all of a large key") {

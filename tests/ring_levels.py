@@ -73,6 +73,7 @@ class FlushTest(unittest.TestCase):
             self.enterContext(self.ring.client(node)) for node in (first, second, third)
         )
         flushing.must("SET", "k", 1)
+        flushing.pipeline([("SET", "n", 100), ("INCRBY", "n", 5)])
         self.ring.await_settled()
         self.ring.links[second, first].hold()
         flushing.must("CLIENT", "CONSISTENCY", "WRITE", "dc_quorum")
@@ -82,6 +83,10 @@ class FlushTest(unittest.TestCase):
     def test_a_quorum_read_does_not_miss_it(self):
         self.lagging.must("CLIENT", "CONSISTENCY", "READ", "dc_quorum")
         self.assertIsNone(self.lagging.must("GET", "k"))
+        self.lagging.must("CLIENT", "CONSISTENCY", "READ", "dc_one")
+        self.assertIn(self.lagging.must("GET", "n"), (b"105", None))
+        self.lagging.must("CLIENT", "CONSISTENCY", "READ", "dc_quorum")
+        self.assertIsNone(self.lagging.must("GET", "n"))
 
     def test_a_safe_read_makes_a_majority_hold_it(self):
         self.flushed.must("CLIENT", "CONSISTENCY", "READ", "dc_safe_quorum")

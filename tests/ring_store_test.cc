@@ -202,10 +202,22 @@ TEST_CASE("the writes of a key that was dropped here do not show that it is comp
   RingStore store = f.store();
   f.node("SADD " + key.name + " a b");
   CHECK(store.reach(key, 2, {1, 1}, store.losses()));
-  f.node.replica.forget_key(slot_of(key.token), 0, key.name);
+  f.node.locked(key.name, [&] { f.node.replica.forget_key(slot_of(key.token), 0, key.name); });
   f.node("SADD " + key.name + " c d");
   CHECK_FALSE(store.may_await(key));
   CHECK_FALSE(store.reach(key, 2, {1, 1}, store.losses()));
+}
+
+TEST_CASE("an answer to an earlier question does not undo the place that a pull has brought") {
+  Fixture f;
+  f.node.replica.history_limits.elements_least = 1;
+  const RequestKey key{0, f.key("k", true), f.token(f.key("k", true))};
+  RingStore store = f.store();
+  f.node("SADD " + key.name + " a b");
+  const HistoryPlace pulled{7, 5};
+  (void)store.apply_rest(key, 2, pulled, store.losses(), {});
+  CHECK_FALSE(store.has_had(key, 2, HistoryPlace{7, 6}.postponed(true), {}));
+  CHECK(store.had_from(2, key) == pulled);
 }
 
 TEST_CASE("a write is merged when its value has come back, even if that has filled memory") {

@@ -63,8 +63,10 @@ void use_history(Replica& replica, const KeyState& state, KeyHash hash) {
   if (bytes == 0) return;
   const uint64_t key_hash = replica.key_hash(record.db, state.name());
   // One after the other, since there may be room only for the first.
-  replica.use_history(hash.slot(), key_hash, bytes, has_large_value);
-  replica.use_history(hash.slot(), key_hash, room_for_removals(state, limits), /*is_large=*/false);
+  replica.use_history(hash.slot(), key_hash, bytes,
+                      has_large_value ? HistoryNeed::kLargeValue : HistoryNeed::kTombstones);
+  replica.use_history(hash.slot(), key_hash, room_for_removals(state, limits),
+                      HistoryNeed::kTombstones);
 }
 
 // Bytes that are not a place mean the beginning, so everything is sent again. The place points into
@@ -104,7 +106,8 @@ bool export_rest(Replica& replica, int db, std::string_view name, int64_t unix_m
   if (history != nullptr && state.is_slow_to_copy(limits)) {
     // Otherwise the writes that wait meanwhile push the place out before it can be used.
     constexpr size_t kRooms = 8;
-    replica.use_history(slot, replica.key_hash(db, name), kRooms * limits.bytes_max, false);
+    replica.use_history(slot, replica.key_hash(db, name), kRooms * limits.bytes_max,
+                        HistoryNeed::kAfterCopy);
   }
   state.write_all(now_ms, since);
   return true;

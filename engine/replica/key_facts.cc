@@ -111,7 +111,7 @@ void KeyFacts::add_part(const StatePlace& place, Reach* reach) {
 // What a removal has observed keeps the stamp of the total, and so does not tell when that was. Nor
 // need the facts about the whole key: an eviction has the stamp of what it saw.
 void KeyFacts::add(const Fact& fact) {
-  if (fact.stamp <= since_ && fact.kind != FactKind::kObserved) {
+  if (since_ != 0 && fact.stamp <= since_ && fact.kind != FactKind::kObserved) {
     if (is_of_item(fact) || (row_of(fact.kind).parts & kPartElement) != 0) return;
   }
   frame_->add(state_->db, state_.name(), fact);

@@ -16,6 +16,7 @@ constexpr size_t kFactsMax = 16;
 // another node misses while it is silent for a second or two.
 constexpr size_t kRoomPerVersion = 64;
 constexpr size_t kVersionsMin = 256;
+constexpr size_t kVersionsMax = 8192;  // A comparison may look through all of them.
 
 // Equal for a write and for the state that results from it.
 uint64_t identity_of(const Fact& fact) {
@@ -114,7 +115,7 @@ void KeyHistory::add_version(Digest version) {
 }
 
 size_t KeyHistory::versions_max() const {
-  return std::max(bytes_max_ / kRoomPerVersion, kVersionsMin);
+  return std::clamp(bytes_max_ / kRoomPerVersion, kVersionsMin, kVersionsMax);
 }
 
 HistoryPlace KeyHistory::place_of(Digest version) const {

@@ -54,6 +54,10 @@ struct HistoryLimits {
   size_t total_bytes_max = size_t{64} << 20;
 };
 
+// Why a history needs room, as the quarters of total_bytes_max up to which it gets any. Large keys
+// would cost most without one.
+enum class HistoryNeed : uint8_t { kAfterCopy = 2, kTombstones = 3, kLargeValue = 4 };
+
 // What all histories of a node have taken. Thread-safe; threads may exceed the limit by one history
 // each.
 struct HistoryRoom {

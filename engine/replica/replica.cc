@@ -56,13 +56,13 @@ Replica::Replica(Executor& executor, uint8_t rack, uint32_t incarnation, uint64_
       hash_(digest_secret),
       local_hash_(element_seed() ^ actor_) {}
 
-void Replica::use_history(SlotIndex index, uint64_t key_hash, size_t bytes, bool is_large) {
+void Replica::use_history(SlotIndex index, uint64_t key_hash, size_t bytes, HistoryNeed need) {
   KeyHistory* history = slots_[index].history(key_hash);
   if (history != nullptr) history->set_used();
   const size_t has_bytes = history == nullptr ? 0 : history->room_bytes();
   if (bytes <= has_bytes) return;
   const size_t total_bytes = history_room_.bytes.load() + bytes - has_bytes;
-  if (total_bytes > history_limits.total_bytes_max / 4 * (is_large ? 4 : 3)) return;
+  if (total_bytes > history_limits.total_bytes_max / 4 * static_cast<size_t>(need)) return;
   if (history == nullptr) {
     // Unique among all histories of this node, including those of its former processes.
     const uint64_t id = uint64_t{actor()} << 32 | ++last_history_;

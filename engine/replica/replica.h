@@ -247,8 +247,7 @@ class Replica {
     slots_[index].end_history(key_hash);
   }
   // Marks the key's history as used. Begins it, or lets it grow to that size, if there is room.
-  // A quarter of all room is left to large keys, which would cost most without one.
-  void use_history(SlotIndex index, uint64_t key_hash, size_t bytes, bool is_large);
+  void use_history(SlotIndex index, uint64_t key_hash, size_t bytes, HistoryNeed need);
   // Adds what the node has just learned to the keys' histories. Cheap if there are none.
   void remember(std::string_view frame) {
     if (history_count() != 0) remember_all(frame);

@@ -245,13 +245,16 @@ Store::Exported RingStore::export_rest(const RequestKey& key, Stamp since, Histo
   return Exported::kDone;
 }
 
-bool RingStore::export_flushes(const RequestKey& key, Stamp since, std::string* frames) {
+Stamp RingStore::flushed(const RequestKey& key) {
   std::lock_guard lock(replica_.keyspace().slot(slot_of(key.token)).lock);
-  if (replica_.flushed(key.db, key.name) <= since) return false;
+  return replica_.flushed(key.db, key.name);
+}
+
+// The flush itself would leave other counters with increments whose removal has not arrived.
+std::string RingStore::flush_frame(const RequestKey& key, Stamp stamp) {
   FrameWriter frame;
-  dyno::export_flushes(replica_, key.db, &frame);
-  if (!frame.empty()) frames->append(frame.finish());
-  return true;
+  frame.add(key.db, key.name, {.kind = FactKind::kClear, .stamp = stamp});
+  return std::string(frame.finish());
 }
 
 bool RingStore::lacks_rest(const RequestKey& key, HistoryPlace place) {
@@ -283,10 +286,12 @@ bool RingStore::has_had(const RequestKey& key, NodeIndex node, HistoryPlace plac
   if (history == nullptr) return false;
   // Merges in the meantime may have gone beyond the answer.
   if (history->had(node).reaches(place.if_told())) return true;
-  const bool has_all =
-      !place.has_tombstones() && history->place_of(digest_of(version)).is_somewhere();
-  has_all ? history->set_had(node, place.if_told()) : history->want_versions();
-  return has_all;
+  if (place.has_tombstones() || !history->place_of(digest_of(version)).is_somewhere()) {
+    history->want_versions();
+    return false;
+  }
+  history->set_had(node, place.if_told());
+  return true;
 }
 
 bool RingStore::may_await(const RequestKey& key) {

@@ -63,7 +63,8 @@ class RingStore : public Store {
   [[nodiscard]] bool export_key(const RequestKey& key, std::string* frames) override;
   [[nodiscard]] Exported export_rest(const RequestKey& key, Stamp since, HistoryPlace* place,
                                      std::string* frames) override;
-  bool export_flushes(const RequestKey& key, Stamp since, std::string* frames) override;
+  [[nodiscard]] Stamp flushed(const RequestKey& key) override;
+  [[nodiscard]] std::string flush_frame(const RequestKey& key, Stamp stamp) override;
   [[nodiscard]] bool lacks_rest(const RequestKey& key, HistoryPlace place) override;
   [[nodiscard]] Compared compare(const RequestKey& key, Version known, bool tombstones) override;
   [[nodiscard]] bool has_had(const RequestKey& key, NodeIndex node, HistoryPlace place,

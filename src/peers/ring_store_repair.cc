@@ -255,7 +255,7 @@ size_t RingStore::export_hashes(SlotIndex slot, TokenRange range, std::span<cons
     }
     if (const auto flush = flushes.find(hash); flush != flushes.end()) {
       FrameWriter alone;
-      dyno::export_flushes(replica_, flush->second, &alone);
+      export_flushes(replica_, flush->second, &alone);
       if (!alone.empty()) frames->append(alone.finish());
     }
     if (is_in_parts(keys)) {
