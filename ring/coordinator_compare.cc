@@ -146,7 +146,7 @@ void Coordinator::send_compare(Now now, uint64_t id, const Operation& op, NodeIn
   std::string extensions;
   if (has_places) append_extension(kHadTag, had, &extensions);
   if (!latest.stamps.empty()) append_extension(kLatestTag, latest, &extensions);
-  if (op.is_postponed || op.catches_up) {
+  if (has_places || op.catches_up) {
     const bool has_older = op.catches_up && store_.may_await(op.request.keys.front());
     Received received{true, has_older ? view_->received : 0, view_->passed_over};
     if (has_older && is_planted(PlantedFault::kClaimsAllWrites)) received.since = store_.clock();

@@ -12,6 +12,7 @@ import time
 import unittest
 
 import local_ring
+from held_link import HeldLink
 from local_ring import Ring
 from resp_client import encode
 from tally import require_below
@@ -149,8 +150,26 @@ class LargeTest(unittest.TestCase):
                 return ring.nodes[1:2]
 
             self.read_while_fields_come_and_go(ring, "one", when_tombstones_go)
-            self.assertGreater(sum(ring.figure(node, AWAITED) for node in ring.nodes), 0)
             self.read_while_fields_come_and_go(ring, "other", when_a_rack_is_away)
+
+    def test_a_read_waits_for_the_writes_where_no_version_matches(self):
+        """All racks write, and each hears of the others late."""
+        with Ring(route=lambda _, node: HeldLink(node.peer)) as ring:
+            with ring.client(ring.nodes[0]) as client:
+                fill(client, "large", FIELDS)
+                ring.await_settled()
+                for link in ring.links.values():
+                    link.delay_seconds = 0.05
+                write = functools.partial(change, "large", FIELDS)
+                loads = [Load(ring, node, write) for node in ring.nodes]
+                try:
+                    ring.await_true("writes", lambda: all(load.count for load in loads))
+                    client.must("CLIENT", "CONSISTENCY", "READ", "DC_QUORUM")
+                    self.assertEqual(client.must("HLEN", "large"), FIELDS)
+                finally:
+                    for load in loads:
+                        load.end()
+            ring.await_true("waited", lambda: ring.figure(ring.nodes[0], AWAITED) > 0)
 
     def test_a_node_that_stood_still_is_not_buried_in_questions(self):
         """Thousands of reads have asked it meanwhile, and none may cost it all of the key."""

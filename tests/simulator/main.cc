@@ -175,7 +175,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kNoConfirming, "no confirming", 211},
     {dyno::PlantedFault::kStaleCompare, "stale compare", 202},
     {dyno::PlantedFault::kNothingAwaited, "nothing awaited", 218},
-    {dyno::PlantedFault::kClaimsAllWrites, "claims all writes", 202},
+    {dyno::PlantedFault::kClaimsAllWrites, "claims all writes", 218},
     {dyno::PlantedFault::kRefusesLate, "refuses late", 202},
     {dyno::PlantedFault::kTrustsOldData, "trusts old data", 201, Scene::kOldDisk},
     {dyno::PlantedFault::kTrustsGivenUp, "trusts given up", 281, Scene::kCutOff},
