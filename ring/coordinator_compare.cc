@@ -246,8 +246,10 @@ bool Coordinator::has_arrived(Operation& op, const Postponed& told) {
   // A pull may have brought it, too.
   if (store_.had_from(told.node, key).reaches(first->place)) return true;
   if (first->stamp == 0) first->stamp = told.stamp;
-  if (first->stamp != 0 && !store_.may_await(key)) first->stamp = 0;
-  if (first->stamp == 0) return false;
+  if (first->stamp == 0 || op.losses != store_.losses() || !store_.may_await(key)) {
+    first->stamp = 0;
+    return false;
+  }
   if (view_->received < first->stamp && !is_planted(PlantedFault::kNothingAwaited)) return false;
   if (!store_.reach(key, first->node, first->place, op.losses)) return false;
   ++counts_.awaited;

@@ -274,8 +274,8 @@ std::string Storage::read_clock_and_flushes() {
   if (const int64_t ahead_ms = stamp_ms(clock) - unix_time_ms();
       alone_ == nullptr && ahead_ms >= kAheadMs) {
     server_.log().write(LogLevel::kWarning,
-                        "the clock was ahead when this directory was last used: the node is on "
-                        "standby until that time, unless it starts with an empty one",
+                        "the clock was ahead when this directory was last used: the node may be "
+                        "on standby until that time, unless it starts with an empty one",
                         {{"ms", std::to_string(ahead_ms)}});
   }
   FlushMap flushes;
