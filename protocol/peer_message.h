@@ -647,6 +647,14 @@ struct Room {
   void visit(auto& codec) { codec(bytes); }
 };
 
+// Extension of a pull: the first piece was asked for so recently that the dialer needs no
+// confirmation. It drops the last piece if that would be late as an answer to the first question.
+inline constexpr uint8_t kRecentTag = 131;
+struct Recent {
+  bool is_recent = false;
+  void visit(auto& codec) { codec(is_recent); }
+};
+
 // A message that a client of the dialer has published. Sent with the flag kSkip; neither
 // acknowledged nor repeated.
 struct Published {

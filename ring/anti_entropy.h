@@ -29,9 +29,10 @@
 // and how much is requested at once, which grows while answers are small. Large collections come in
 // parts, each read when it is requested, so that none is too large to arrive in time. A value that
 // cannot be divided, such as a long string, is kept by the peer and sent in pieces. It is merged if
-// it was still the key's state when the last piece was sent. Over a slow line all of these are
-// smaller: no more is requested at once than the rate allows in a second, or than the line has
-// shown to carry (pull_window.h), so that long lists come in pages.
+// they all came within the time of one answer, or if it was still the key's state when the last
+// piece was sent. Over a slow line all of these are smaller: no more is requested at once than the
+// rate allows in a second, or than the line has shown to carry (pull_window.h), so that long lists
+// come in pages.
 #pragma once
 
 #include <cstdint>
@@ -175,6 +176,8 @@ class AntiEntropy {
     std::string part;              // Where the next key's state continues; empty: it begins.
     StatePiece piece;              // The last piece of that state; size 0: none.
     std::string pieces;            // All its pieces so far.
+    int64_t begun_us = 0;          // When the first of them was asked for.
+    bool is_recent = false;        // The last question said so: see Recent.
     uint64_t first_hash = 0;       // Before it is listed: where the next page begins.
 
     // Adds a piece if it is the next one of that state, or the first of another.
@@ -185,6 +188,8 @@ class AntiEntropy {
   struct Kept {
     uint64_t state = 0;
     std::string bytes;
+    size_t count = 0;  // Of the keys that are complete with it.
+    std::string part;  // Where the next key's state continues.
     int64_t asked_us = 0;
   };
   // A pull in progress.
@@ -259,6 +264,8 @@ class AntiEntropy {
   void ask_ranges(Now now, NodeIndex node, Round& round);
   template <class Body>
   void ask(Now now, NodeIndex node, Round& round, Step step, MessageKind kind, Body& body);
+  // Aborts the pull if a state that was asked for at that time is too old by now.
+  [[nodiscard]] bool abort_if_late(Now now, Peer& peer, int64_t asked_us);
   // The pull whose next unanswered question this answers in time, or null. awaited() removes it.
   [[nodiscard]] Round* find_awaited(Now now, NodeIndex from, uint64_t id, Step step);
   [[nodiscard]] Round* awaited(Now now, NodeIndex from, uint64_t id, Step step);

@@ -97,6 +97,8 @@ bool AntiEntropy::answer(Now now, NodeIndex from, const Pull& pull, PullAnswer* 
   size_t count = 0;
   Room room;
   if (!read_extension(pull.extensions, kRoomTag, &room)) room = {};
+  Recent recent;
+  if (!read_extension(pull.extensions, kRecentTag, &recent)) recent = {};
   const size_t room_bytes = std::clamp<size_t>(room.bytes, kFlightBytesMin, kFlightBytes);
   const size_t pull_bytes = room_bytes / kPullsInFlight;
   const size_t piece_bytes = std::min(room_bytes, options_.piece_bytes);
@@ -111,6 +113,11 @@ bool AntiEntropy::answer(Now now, NodeIndex from, const Pull& pull, PullAnswer* 
   if (had.offset < kept_size && kept_size - had.offset > piece_bytes) {
     kept->asked_us = now.mono_us;
     give_piece(*kept, had.offset);
+  } else if (had.offset < kept_size && recent.is_recent) {
+    give_piece(*kept, had.offset);
+    count = kept->count;
+    part = std::move(kept->part);
+    kept_.erase(from);
   } else {
     auto read = [&](std::span<const uint64_t> of) {
       part = begins.place;
@@ -128,7 +135,7 @@ bool AntiEntropy::answer(Now now, NodeIndex from, const Pull& pull, PullAnswer* 
       give_piece(*kept, had.offset);
       kept_.erase(from);
     } else if (is_large && kept == nullptr) {
-      Kept& anew = kept_[from] = {next_question_++, std::move(*bytes), now.mono_us};
+      Kept& anew = kept_[from] = {next_question_++, std::move(*bytes), count, part, now.mono_us};
       give_piece(anew, 0);
       count = 0;
     }

@@ -77,7 +77,7 @@ void AntiEntropy::ask_pulls(Now now, NodeIndex node, Round& round) {
     round.pulls_at_once = std::min(round.pulls_at_once, kPullsAtOnce);
   }
   for (size_t i = 0; i < count; ++i) {
-    const Place& place = round.listed[i];
+    Place& place = round.listed[i];
     size_t keys = keys_at_once(node, place);
     auto from = place.hashes.begin() + static_cast<std::ptrdiff_t>(place.pulled);
     std::vector<uint64_t> hashes(from, from + static_cast<std::ptrdiff_t>(keys));
@@ -87,6 +87,10 @@ void AntiEntropy::ask_pulls(Now now, NodeIndex node, Round& round) {
     append_extension(kPartTag, part, &extensions);
     StatePiece piece{place.piece.state, place.pieces.size(), place.piece.size};
     append_extension(kPieceTag, piece, &extensions);
+    place.is_recent =
+        place.piece.size != 0 && now.mono_us - place.begun_us < options_.age.answer_max_us / 2;
+    Recent recent{place.is_recent};
+    if (place.is_recent) append_extension(kRecentTag, recent, &extensions);
     Room room{
         static_cast<uint32_t>(flight_bytes(node) * kPullsAtOnce / std::max(count, kPullsAtOnce))};
     if (room.bytes < kFlightBytes) append_extension(kRoomTag, room, &extensions);
@@ -158,20 +162,22 @@ void AntiEntropy::pause(Round& round, int64_t until_us) {
   round.resume_us = until_us;
 }
 
+bool AntiEntropy::abort_if_late(Now now, Peer& peer, int64_t asked_us) {
+  if (now.mono_us - asked_us <= options_.age.answer_max_us) return false;
+  if (is_planted(PlantedFault::kLateAnswers)) return false;
+  ++counts_.late_answers;
+  peer.window.note_late();
+  abort(now, peer);
+  return true;
+}
+
 AntiEntropy::Round* AntiEntropy::find_awaited(Now now, NodeIndex from, uint64_t id, Step step) {
   auto found = peers_.find(from);
   if (found == peers_.end() || !found->second.round) return nullptr;
   Round& round = *found->second.round;
   if (round.step != step || round.questions.empty() || round.questions.front() != id)
     return nullptr;
-  if (now.mono_us - round.asked_us > options_.age.answer_max_us &&
-      !is_planted(PlantedFault::kLateAnswers)) {
-    ++counts_.late_answers;
-    found->second.window.note_late();
-    abort(now, found->second);
-    return nullptr;
-  }
-  return &round;
+  return abort_if_late(now, found->second, round.asked_us) ? nullptr : &round;
 }
 
 AntiEntropy::Round* AntiEntropy::awaited(Now now, NodeIndex from, uint64_t id, Step step) {
@@ -275,6 +281,10 @@ Handled AntiEntropy::handle_pull(Now now, NodeIndex from, uint64_t id, const Pul
     return Handled::kDone;
   }
   if (piece.size != 0) {
+    if (piece.offset == 0) place.begun_us = round->asked_us;
+    if (place.has_all() && place.is_recent && abort_if_late(now, peers_[from], place.begun_us)) {
+      return Handled::kDone;
+    }
     states = place.has_all() ? std::string_view(place.pieces) : "";
   } else {
     place.piece = {};

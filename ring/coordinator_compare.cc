@@ -251,7 +251,7 @@ bool Coordinator::has_arrived(Operation& op, const Postponed& told) {
     return false;
   }
   if (view_->received < first->stamp && !is_planted(PlantedFault::kNothingAwaited)) return false;
-  if (!store_.reach(key, first->node, first->place, op.losses)) return false;
+  (void)store_.apply_rest(key, first->node, first->place, op.losses, /*frames=*/{});
   ++counts_.awaited;
   return true;
 }

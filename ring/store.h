@@ -140,12 +140,6 @@ class Store {
   // Whether waiting for the streams is a way to get the key: copying it takes longer, and nothing
   // that they have brought of it may have been dropped here.
   [[nodiscard]] virtual bool may_await(const RequestKey& /*key*/) { return false; }
-  // The streams have brought all that `node` had of the key at this place. False if that does not
-  // help any longer: see may_await(), and `losses` as in apply_rest().
-  [[nodiscard]] virtual bool reach(const RequestKey& /*key*/, NodeIndex /*node*/,
-                                   HistoryPlace /*place*/, uint32_t /*losses*/) {
-    return false;
-  }
   // The stamp of the key's latest change, a removal included; 0 if none is known.
   virtual Stamp latest(const RequestKey& /*key*/) { return 0; }
   // Whether all or some of the key's value is only on disk.

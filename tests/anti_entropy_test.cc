@@ -156,7 +156,38 @@ TEST_CASE("Slots with many tombstones are compared a few at a time, and none is 
   CHECK(example.machine.counts().keys_pulled == 300);
 }
 
-TEST_CASE("A long string comes in pieces, and is what it was when the last one was sent") {
+// The peer has a string of two pieces. It has changed since the first came; the second is asked for.
+struct LastPieceExample : FarExample {
+  static constexpr size_t kBytes = size_t{3} << 19;
+
+  LastPieceExample() {
+    exchange_us = 150 * kMicrosPerMs;
+    peer.registers["large"] = {256, std::string(kBytes, 'a')};
+    machine.link_up(now, 1, true);
+    machine.demand(1);
+    machine.handle_timeout(now);
+    while (machine.counts().bytes_pulled == 0 || outbox.to_nodes[1].empty()) exchange();
+    REQUIRE(store.registers.empty());
+    peer.registers["large"] = {512, std::string(kBytes, 'b')};
+  }
+};
+
+TEST_CASE("A long string that changes is sent once if its pieces come quickly") {
+  LastPieceExample example;
+  example.exchange();
+  CHECK(example.store.registers["large"].stamp == 256);
+  CHECK(example.machine.counts().bytes_pulled < LastPieceExample::kBytes + 100);
+}
+
+TEST_CASE("A long string is as old as its first piece, unless the last one confirms it") {
+  LastPieceExample example;
+  example.exchange_us = example.options.age.answer_max_us - 100 * kMicrosPerMs;
+  example.exchange();
+  CHECK(example.machine.counts().late_answers == 1);
+  CHECK(example.store.registers.empty());
+}
+
+TEST_CASE("A long string that comes slowly is what it was when the last piece was sent") {
   const std::string old_value(5 * (size_t{1} << 20), 'a');
   const std::string new_value(3 * (size_t{1} << 20) + 1, 'b');
   FarExample example;
@@ -166,6 +197,8 @@ TEST_CASE("A long string comes in pieces, and is what it was when the last one w
   example.peer.registers["large"] = {256, old_value};
   example.machine.demand(1);
   example.machine.handle_timeout(example.now);
+  while (example.machine.counts().bytes_pulled < (size_t{1} << 20)) example.exchange();
+  example.now.mono_us += example.options.age.answer_max_us / 2;
   while (!example.machine.is_quiet() && example.exchanges < 100) {
     // It changes when three pieces have come.
     if (example.machine.counts().bytes_pulled > 3 * (size_t{1} << 20)) {

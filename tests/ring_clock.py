@@ -9,7 +9,7 @@ import time
 import unittest
 
 import local_ring
-from local_ring import Ring
+from local_ring import DiskRing, Ring
 from slow_disk import preloaded
 
 HOUR = 3600
@@ -148,6 +148,18 @@ class ClockTest(unittest.TestCase):
                     self.await_states(ring, each, [b"NORMAL", b"NORMAL", b"DOWN"])
             ring.start(ahead)
             ring.await_normal(ring.nodes)
+
+    def test_a_node_says_that_its_disk_has_a_later_time(self):
+        warning = "the clock was ahead when this directory was last used"
+        options = ["--storage-mode=durable", "--storage-fsync=always"]
+        with DiskRing(options=options, place=lambda node, _: self.set_clock(node, HOUR)) as ring:
+            node = ring.nodes[0]
+            with ring.client(node) as client:
+                client.must("SET", "key", 1)
+            self.assertNotIn(warning, ring.log(node))
+            self.restart(ring, node, 0)
+            ring.await_true("it warns", lambda: warning in ring.log(node))
+            ring.kill(node)
 
     def test_an_operator_ends_the_standby_of_a_node_whose_replicas_are_away(self):
         with self.ring(racks=2, nodes=2) as ring:

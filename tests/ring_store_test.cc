@@ -201,11 +201,10 @@ TEST_CASE("the writes of a key that was dropped here do not show that it is comp
   const RequestKey key{0, f.key("k", true), f.token(f.key("k", true))};
   RingStore store = f.store();
   f.node("SADD " + key.name + " a b");
-  CHECK(store.reach(key, 2, {1, 1}, store.losses()));
+  CHECK(store.may_await(key));
   f.node.locked(key.name, [&] { f.node.replica.forget_key(slot_of(key.token), 0, key.name); });
   f.node("SADD " + key.name + " c d");
   CHECK_FALSE(store.may_await(key));
-  CHECK_FALSE(store.reach(key, 2, {1, 1}, store.losses()));
 }
 
 TEST_CASE("an answer to an earlier question does not undo the place that a pull has brought") {

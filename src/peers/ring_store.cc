@@ -299,14 +299,6 @@ bool RingStore::may_await(const RequestKey& key) {
   return is_worth_awaiting(replica_, key.db, key.name);
 }
 
-bool RingStore::reach(const RequestKey& key, NodeIndex node, HistoryPlace place, uint32_t losses) {
-  std::lock_guard lock(replica_.keyspace().slot(slot_of(key.token)).lock);
-  if (replica_.losses() != losses || !is_worth_awaiting(replica_, key.db, key.name)) return false;
-  KeyHistory* history = history_of(key);
-  if (history != nullptr && !history->had(node).reaches(place)) history->set_had(node, place);
-  return true;
-}
-
 Stamp RingStore::latest(const RequestKey& key) {
   const SlotIndex slot = slot_of(key.token);
   std::lock_guard lock(replica_.keyspace().slot(slot).lock);

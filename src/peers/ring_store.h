@@ -70,8 +70,6 @@ class RingStore : public Store {
   [[nodiscard]] bool has_had(const RequestKey& key, NodeIndex node, HistoryPlace place,
                              Version version) override;
   [[nodiscard]] bool may_await(const RequestKey& key) override;
-  [[nodiscard]] bool reach(const RequestKey& key, NodeIndex node, HistoryPlace place,
-                           uint32_t losses) override;
   [[nodiscard]] Stamp latest(const RequestKey& key) override;
   [[nodiscard]] bool was_written_lately(const RequestKey& key) override;
   [[nodiscard]] bool is_cold(const RequestKey& key) override;
