@@ -84,20 +84,41 @@ TEST_CASE("so does what differs of a small key with many tombstones, or counters
   }
 }
 
-TEST_CASE("many such keys leave room for the histories of large ones, and all room is bounded") {
-  for (const auto& [members, queues] : {std::pair(256, 768), {2100, 96}}) {
-    ReplicaNode one(1);
-    std::string words;
-    for (int i = 0; i < members; ++i) words += " m" + std::to_string(i);
-    const auto add_key = [&](const std::string& key, bool is_emptied) {
-      (void)one("SADD " + key + words);
-      if (is_emptied) (void)one("SREM " + key + words);
-      (void)one.version(key);
-    };
-    for (int i = 0; i < queues * 3 / 2; ++i) add_key("queue" + std::to_string(i), true);
-    CHECK(one.replica.history_count() == queues);
-    for (int i = 0; i < 50; ++i) add_key("large" + std::to_string(i), false);
-    CHECK(one.replica.history_count() == queues + 32);
+TEST_CASE("histories take room as they fill, leave some for costlier keys, and are bounded") {
+  ReplicaNode one(1);
+  ReplicaNode other(2);
+  // Room for 256 histories that have just begun, or for 8 full ones.
+  one.replica.history_limits = {.elements_least = 2,
+                                .elements_at_once = 4,
+                                .elements_copied = 8,
+                                .total_bytes_max = size_t{4} << 20};
+  const auto add_keys = [&](const std::string& kind, int count, const std::string& members) {
+    for (int i = 0; i < count; ++i) {
+      (void)one("SADD " + kind + std::to_string(i) + " " + members);
+      (void)one.version(kind + std::to_string(i));
+    }
+    return one.replica.history_count();
+  };
+  const auto churn = [&](const std::string& key, int count) {
+    for (int i = 0; i < count; ++i) {
+      for (const char* verb : {"SADD ", "SREM "}) (void)one(verb + key + " m" + std::to_string(i));
+    }
+  };
+  SUBCASE("keys that do not change") {
+    CHECK(add_keys("short", 300, "a b") == 160);
+    CHECK(add_keys("long", 300, "a b c d e") == 224);
+    CHECK(add_keys("huge", 300, "a b c d e f g h i") == 256);
+  }
+  SUBCASE("keys that do") {
+    add_keys("short", 20, "a b");
+    for (int i = 0; i < 20; ++i) churn("short" + std::to_string(i), 3000);
+    CHECK(add_keys("huge", 1, "a b c d e f g h i") == 21);
+    HistoryPlace place;
+    (void)tell(one, other, "huge0", &place);
+    churn("huge0", 1000);
+    CHECK(tell(one, other, "huge0", &place) > 1000);
+    // The short keys have half of the room, and this one a sixteenth.
+    CHECK(add_keys("more", 300, "a b c d e f g h i") == 21 + 256 - 128 - 16);
   }
 }
 

@@ -17,23 +17,43 @@
 namespace dyno {
 namespace {
 
-// Whether the value is paged, or in memory and so large that sending only the difference pays off.
-bool is_large(Replica& replica, int db, std::string_view name, KeyHash hash) {
-  Keyspace& keyspace = replica.keyspace();
-  const uint64_t* word = keyspace.find_word(hash, db, name);
+// Of a value that a history can tell about. A paged one counts as huge.
+struct ValueSize {
+  size_t elements = 0;
+  size_t collection_bytes = 0;
+  size_t string_bytes = 0;
+
+  // Whether sending only the difference pays off.
+  [[nodiscard]] bool is_large(const HistoryLimits& limits) const {
+    return elements >= limits.elements_least || string_bytes >= limits.string_bytes_least ||
+           collection_bytes >= limits.collection_bytes_least;
+  }
+  [[nodiscard]] HistoryNeed need(const HistoryLimits& limits, size_t litter) const {
+    const bool is_huge = elements + litter > limits.elements_copied ||
+                         collection_bytes + string_bytes > limits.bytes_copied;
+    const bool is_long =
+        elements + litter > limits.elements_at_once || string_bytes > limits.string_bytes_at_once;
+    return is_huge ? HistoryNeed::kHuge : is_long ? HistoryNeed::kLong : HistoryNeed::kShort;
+  }
+};
+
+ValueSize size_of(Replica& replica, int db, std::string_view name, KeyHash hash) {
+  const uint64_t* word = replica.keyspace().find_word(hash, db, name);
   const Entry* entry = word == nullptr ? nullptr : EntryTable::node(*word);
-  if (entry == nullptr) return false;
-  if ((EntryTable::flags(*word) & kWordCold) != 0) return entry->encoding() != Encoding::kCold;
-  const HistoryLimits& limits = replica.history_limits;
+  if (entry == nullptr || entry->encoding() == Encoding::kCold) return {};
+  if ((EntryTable::flags(*word) & kWordCold) != 0) return {.elements = UINT32_MAX};
   const size_t length = value_ops(entry).length(entry);
   if (entry->type() != Type::kString) {
     constexpr size_t kSamples = 16;
-    return length >= limits.elements_least ||
-           value_ops(entry).memory_bytes(entry, kSamples) >= limits.collection_bytes_least;
+    return {.elements = length, .collection_bytes = value_ops(entry).memory_bytes(entry, kSamples)};
   }
   // A history cannot tell which registers are news.
   const bool is_sketch = !entry->is_number() && sketch::is_sketch(entry->text());
-  return length >= limits.string_bytes_least && !is_sketch;
+  return {.string_bytes = is_sketch ? 0 : length};
+}
+
+bool is_large(Replica& replica, int db, std::string_view name, KeyHash hash) {
+  return size_of(replica, db, name, hash).is_large(replica.history_limits);
 }
 
 // The room for the history of a small key; 0: it needs none. With many tombstones, or counters of
@@ -58,15 +78,13 @@ size_t room_for_removals(const KeyState& state, const HistoryLimits& limits) {
 void use_history(Replica& replica, const KeyState& state, KeyHash hash) {
   const KeyRecord& record = state.record();
   const HistoryLimits& limits = replica.history_limits;
-  const bool has_large_value = record.is_live && is_large(replica, record.db, state.name(), hash);
-  const size_t bytes = has_large_value ? limits.bytes_max : room_for_litter(record, limits);
+  const ValueSize size =
+      record.is_live ? size_of(replica, record.db, state.name(), hash) : ValueSize{};
+  const size_t bytes = size.is_large(limits) ? limits.bytes_max : room_for_litter(record, limits);
   if (bytes == 0) return;
-  const uint64_t key_hash = replica.key_hash(record.db, state.name());
-  // One after the other, since there may be room only for the first.
-  replica.use_history(hash.slot(), key_hash, bytes,
-                      has_large_value ? HistoryNeed::kLargeValue : HistoryNeed::kTombstones);
-  replica.use_history(hash.slot(), key_hash, room_for_removals(state, limits),
-                      HistoryNeed::kTombstones);
+  replica.use_history(hash.slot(), replica.key_hash(record.db, state.name()),
+                      std::max(bytes, room_for_removals(state, limits)),
+                      size.need(limits, record.litter_count()));
 }
 
 // Bytes that are not a place mean the beginning, so everything is sent again. The place points into
@@ -106,8 +124,7 @@ bool export_rest(Replica& replica, int db, std::string_view name, int64_t unix_m
   if (history != nullptr && state.is_slow_to_copy(limits)) {
     // Otherwise the writes that wait meanwhile push the place out before it can be used.
     constexpr size_t kRooms = 8;
-    replica.use_history(slot, replica.key_hash(db, name), kRooms * limits.bytes_max,
-                        HistoryNeed::kAfterCopy);
+    history->allow(kRooms * limits.bytes_max, HistoryNeed::kHuge);
   }
   state.write_all(now_ms, since);
   return true;

@@ -44,8 +44,10 @@ size_t KeyHistory::Touched::bytes() const {
   return sizeof(Touched) + kNodes + 2 * name.size() + facts.capacity() * sizeof(uint64_t);
 }
 
-KeyHistory::KeyHistory(uint64_t id, HistoryRoom& room) : id_(id), room_(room) {
+KeyHistory::KeyHistory(uint64_t id, HistoryRoom& room)
+    : id_(id), room_(room), bytes_max_(room.limits.first_bytes()) {
   ++room_.count;
+  room_.bytes += bytes_max_;
 }
 
 KeyHistory::~KeyHistory() {
@@ -53,9 +55,14 @@ KeyHistory::~KeyHistory() {
   room_.bytes -= bytes_max_;
 }
 
-void KeyHistory::grow(size_t bytes) {
-  bytes_max_ += bytes;
-  room_.bytes += bytes;
+bool KeyHistory::grow() {
+  const size_t bytes = std::min(2 * bytes_max_, allowed_bytes_);
+  // A few that take more than the usual room would leave none for other huge keys.
+  const HistoryNeed need = bytes > room_.limits.bytes_max ? HistoryNeed::kShort : need_;
+  if (bytes <= bytes_max_ || !room_.has(bytes - bytes_max_, static_cast<size_t>(need)))
+    return false;
+  room_.bytes += bytes - std::exchange(bytes_max_, bytes);
+  return true;
 }
 
 // Replicas send back to each other what they received. Known facts must not count as news, or they
@@ -97,13 +104,15 @@ void KeyHistory::add(const Fact& fact) {
   touched.facts.push_back(identity);
   bytes_ += touched.bytes();
   touched_.emplace_hint(touched_.end(), next_++, std::move(touched));
-  while (bytes_ > bytes_max_) forget_oldest();
+  while (bytes_ > bytes_max_) {
+    if (!grow()) forget_oldest();
+  }
 }
 
 void KeyHistory::add_all(const std::vector<Fact>& facts) {
   // So many would push each other out, which takes as long as merging them.
   constexpr size_t kManyMin = 4096;
-  if (facts.size() > std::max(kManyMin, kFactsMax * bytes_max_ / kElementBytes))
+  if (facts.size() > std::max(kManyMin, kFactsMax * allowed_bytes_ / kElementBytes))
     return forget_all();
   for (const Fact& fact : facts) add(fact);
 }
@@ -111,6 +120,7 @@ void KeyHistory::add_all(const std::vector<Fact>& facts) {
 void KeyHistory::add_version(Digest version) {
   if (!versions_.empty() && versions_.back().version == version) versions_.pop_back();
   versions_.push_back({version, next_});
+  if (versions_.size() > versions_max() && versions_max() < kVersionsMax) (void)grow();
   if (versions_.size() > versions_max()) versions_.pop_front();
 }
 

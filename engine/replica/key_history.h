@@ -16,6 +16,7 @@
 // ends when the node loses part of the key.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -49,20 +50,33 @@ struct HistoryLimits {
   // Larger collections are left to repair, which sends them in parts. Writing one at once would
   // stop its thread for seconds, and the other node would have given up by then.
   size_t whole_bytes_max = size_t{512} << 20;
-  // The room of a large key's history. Tombstones decide that of others: see key_export.cc.
+  // The room to which a large key's history may grow. Tombstones decide that of others: see
+  // key_export.cc.
   size_t bytes_max = size_t{512} << 10;
   size_t total_bytes_max = size_t{64} << 20;
+
+  [[nodiscard]] size_t first_bytes() const { return std::max<size_t>(bytes_max / 32, 1); }
 };
 
-// Why a history needs room, as the quarters of total_bytes_max up to which it gets any. Large keys
-// would cost most without one.
-enum class HistoryNeed : uint8_t { kAfterCopy = 2, kTombstones = 3, kLargeValue = 4 };
+// What a key would cost without a history, as the eighths of total_bytes_max up to which it may
+// grow; one eighth more is for those that begin. So many keys of one kind leave room for costlier
+// ones. kLong and kHuge are beyond the limits "at once" and "copied".
+enum class HistoryNeed : uint8_t { kShort = 4, kLong = 6, kHuge = 7 };
 
-// What all histories of a node have taken. Thread-safe; threads may exceed the limit by one history
+// What all histories of a node have taken. Thread-safe; threads may exceed the limit by one step
 // each.
 struct HistoryRoom {
+  const HistoryLimits& limits;
   std::atomic<int> count{0};
   std::atomic<size_t> bytes{0};
+
+  [[nodiscard]] bool may_begin(HistoryNeed need) const {
+    return has(limits.first_bytes(), static_cast<size_t>(need) + 1);
+  }
+  [[nodiscard]] bool has(size_t more_bytes, size_t eighths) const {
+    return bytes.load(std::memory_order_relaxed) + more_bytes <=
+           limits.total_bytes_max / 8 * eighths;
+  }
 };
 
 class KeyHistory {
@@ -79,14 +93,17 @@ class KeyHistory {
   // About what an element with a short name takes.
   static constexpr size_t kElementBytes = 256;
 
-  // It has no room until it grows.
+  // It takes HistoryLimits::first_bytes() of the room, and more only as it fills.
   KeyHistory(uint64_t id, HistoryRoom& room);
   ~KeyHistory();
   KeyHistory(const KeyHistory&) = delete;
   KeyHistory& operator=(const KeyHistory&) = delete;
 
-  [[nodiscard]] size_t room_bytes() const { return bytes_max_; }
-  void grow(size_t bytes);
+  // The history may grow to so many bytes, or to what was allowed before.
+  void allow(size_t bytes, HistoryNeed need) {
+    allowed_bytes_ = std::max(allowed_bytes_, bytes);
+    need_ = need;
+  }
 
   void add(const Fact& fact);
   void add_all(const std::vector<Fact>& facts);
@@ -142,6 +159,7 @@ class KeyHistory {
     [[nodiscard]] size_t bytes() const;
   };
   [[nodiscard]] size_t versions_max() const;
+  [[nodiscard]] bool grow();
   void forget_oldest();
   void forget_all();
   // The string was set at the stamp, so patches of the former one are useless.
@@ -154,7 +172,9 @@ class KeyHistory {
 
   const uint64_t id_;
   HistoryRoom& room_;
-  size_t bytes_max_ = 0;
+  size_t bytes_max_;  // What it has taken of the room.
+  size_t allowed_bytes_ = 0;
+  HistoryNeed need_ = HistoryNeed::kShort;
   std::map<uint64_t, Touched> touched_;                         // By place.
   std::unordered_map<std::string, uint64_t, NameHash> places_;  // By key_of().
   uint64_t next_ = 1;

@@ -58,17 +58,14 @@ Replica::Replica(Executor& executor, uint8_t rack, uint32_t incarnation, uint64_
 
 void Replica::use_history(SlotIndex index, uint64_t key_hash, size_t bytes, HistoryNeed need) {
   KeyHistory* history = slots_[index].history(key_hash);
-  if (history != nullptr) history->set_used();
-  const size_t has_bytes = history == nullptr ? 0 : history->room_bytes();
-  if (bytes <= has_bytes) return;
-  const size_t total_bytes = history_room_.bytes.load() + bytes - has_bytes;
-  if (total_bytes > history_limits.total_bytes_max / 4 * static_cast<size_t>(need)) return;
   if (history == nullptr) {
+    if (!history_room_.may_begin(need)) return;
     // Unique among all histories of this node, including those of its former processes.
     const uint64_t id = uint64_t{actor()} << 32 | ++last_history_;
     history = &slots_[index].begin_history(key_hash, id, history_room_);
   }
-  history->grow(bytes - has_bytes);
+  history->set_used();
+  history->allow(bytes, need);
 }
 
 void Replica::remember(const Delta& delta) {

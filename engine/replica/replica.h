@@ -246,7 +246,7 @@ class Replica {
     slots_[index].has_lost_writes = true;
     slots_[index].end_history(key_hash);
   }
-  // Marks the key's history as used. Begins it, or lets it grow to that size, if there is room.
+  // Marks the key's history as used. Begins it if there is room, and lets it grow to that size.
   void use_history(SlotIndex index, uint64_t key_hash, size_t bytes, HistoryNeed need);
   // Adds what the node has just learned to the keys' histories. Cheap if there are none.
   void remember(std::string_view frame) {
@@ -294,7 +294,7 @@ class Replica {
   std::atomic<bool> has_lost_totals_{false};
   DigestHash hash_;
   DigestHash local_hash_;
-  HistoryRoom history_room_;
+  HistoryRoom history_room_{history_limits};
   std::atomic<uint32_t> last_history_{0};
   std::atomic<uint32_t> losses_{0};
   std::atomic<Stamp> collected_{0};
