@@ -14,8 +14,9 @@
 // differ for a moment. A key that is written often may differ at all of these, and may be large. So
 // a slot that keeps changing gets many more looks, for kHotUs: one at which nothing is on its way
 // is enough. If it still differs, and was pulled before, it is left to the streams for kBusyUs, or
-// until any link is lost. While streams lag, all that is on its way differs at every look, and
-// copying it would make them lag more. So background pulls wait then, for kBusyUs at most.
+// until any link is lost, and not at all while some stream reaches only the peer. While streams
+// lag, all that is on its way differs at every look, and copying it would make them lag more. So
+// background pulls wait then, for kBusyUs at most.
 //
 // Demanded pulls compare once: the slots that a stream skipped (SlotsDirty), or everything when a
 // node fills its memory, when a peer has a new incarnation, or when an operator asks. A demanded
