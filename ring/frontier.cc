@@ -96,6 +96,7 @@ void Frontier::pulled(NodeIndex node, Stamp watermark, const std::vector<KnownNo
 }
 
 void Frontier::peers_are_at(Stamp clock) {
+  returned_ = std::min(returned_, HybridClock::furthest_ahead(clock));
   for (auto& [node, peer] : peers_) {
     if (!peer.predecessor) continue;
     Stamp& since = peer.predecessor->since;
@@ -128,11 +129,12 @@ void Frontier::pass_over(NodeIndex node) {
   }
 }
 
-void Frontier::remember(NodeIndex node) {
+void Frontier::remember(NodeIndex node, Stamp clock) {
   auto found = peers_.find(node);
   if (found == peers_.end() || !found->second.forgotten) return;
   // Samples that were taken without this peer would make it stale again and again.
   samples_.clear();
+  returned_ = HybridClock::furthest_ahead(clock);
   found->second.forgotten = false;
   found->second.predecessor.reset();
 }
@@ -225,7 +227,8 @@ void Frontier::handle_timeout(Now now, Stamp clock, Stamp own, bool has_majority
 }
 
 std::string Frontier::describe() const {
-  std::string text = "horizon " + std::to_string(horizon_) + "\n";
+  std::string text = "horizon " + std::to_string(horizon_);
+  text += horizon_ < returned_ ? ", tombstones stay since a node has returned\n" : "\n";
   for (const auto& [node, peer] : peers_) {
     text += std::to_string(node) + " incarnation " + std::to_string(peer.incarnation) +
             " watermark " + std::to_string(peer.watermark()) + " published " +

@@ -28,6 +28,9 @@
 // 7. A new incarnation may have writes of its predecessor on disk that were never sent. So what
 //    this node publishes stays at the predecessor's watermark until it has pulled from the new one,
 //    too. Otherwise a removal among those writes would be forgotten before anybody else knew it.
+// 8. A peer that returns brings removals that the horizon has passed long ago, and may reach some
+//    nodes much later than others. So nothing is dropped until the horizon has passed its return.
+//    By then every node has heard that it is missed no longer, and waits for its writes.
 #pragma once
 
 #include <cstdint>
@@ -62,15 +65,15 @@ class Frontier {
   // Everything that the peer knew when it was asked is pulled. `watermark` is what watermark()
   // returned when the pull began; `known` are the incarnations that the peer reported.
   void pulled(NodeIndex node, Stamp watermark, const std::vector<KnownNode>& known);
-  // No peer's clock has passed this so far. Rule 4 then waits for no later stamp than they can have
-  // drawn, however far this node's own clock was ahead.
+  // No peer's clock has passed this so far. Rules 4 and 8 then wait for no later stamp than they can
+  // have drawn, however far this node's own clock was ahead.
   void peers_are_at(Stamp clock);
   // Leaves out a peer that was never heard from, until remember().
   void forget(NodeIndex node);
   // Rule 6. The peer counts again after remember(), or when a new incarnation appears.
   void give_up(NodeIndex node, Stamp clock);
   // Has no effect on a peer that counts.
-  void remember(NodeIndex node);
+  void remember(NodeIndex node, Stamp clock);
 
   [[nodiscard]] uint32_t incarnation_of(NodeIndex node) const;
   // The smallest watermark of all peers; `clock`, if there are none.
@@ -86,6 +89,8 @@ class Frontier {
   // acknowledged such writes.
   [[nodiscard]] Stamp known_near(Stamp clock) const;
   [[nodiscard]] Stamp horizon() const { return horizon_; }
+  // Up to which stamp tombstones may be dropped at present: the horizon, or 0 under rule 8.
+  [[nodiscard]] Stamp droppable() const { return horizon_ >= returned_ ? horizon_ : 0; }
   // All awaited peers know every write up to this stamp: the horizon before it has aged.
   [[nodiscard]] Stamp known_by_all() const { return known_by_all_; }
   // The peers from which a pull would now advance rule 4, each with the watermark that this node
@@ -133,6 +138,7 @@ class Frontier {
   std::map<NodeIndex, Peer> peers_;  // Those that share keys.
   std::deque<std::pair<int64_t, Stamp>> samples_;
   Stamp horizon_ = 0;
+  Stamp returned_ = 0;  // Rule 8.
   Stamp known_by_all_ = 0;
   int64_t next_sample_us_ = 0;
 };

@@ -81,7 +81,7 @@ void Steward::handle_note(const Note& note) {
     book_.said(seen->node, process, seen->claim);
     if (seen->reached.port != 0) book_.reached(seen->node, process, seen->reached);
     if (process == processes_[seen->node]) {
-      if (view_->addresses != book_.shared()) make_view();
+      if (view_->addresses != book_.shared() || view_->horizon > frontier_.droppable()) make_view();
       return;
     }
     formers_[seen->node] = {processes_[seen->node].incarnation,
@@ -135,7 +135,7 @@ void Steward::count_awaited() {
     if (absence_.is_given_up(node)) {
       frontier_.give_up(node, store_.clock());
     } else {
-      is_awaited(node) ? frontier_.remember(node) : frontier_.forget(node);
+      is_awaited(node) ? frontier_.remember(node, store_.clock()) : frontier_.forget(node);
     }
   }
 }
@@ -476,9 +476,9 @@ void Steward::make_view() {
     view->nodes.push_back(seen);
   }
   view->published = published_;
-  view->horizon = frontier_.horizon();
+  view->horizon = frontier_.droppable();
   // Lanes drop tombstones up to there. A restart that misses them must find the horizon, too.
-  (void)store_.keep_known(0, view->horizon);
+  (void)store_.keep_known(0, frontier_.horizon());
   view->received = received_;
   view->passed_over = passed_over_;
   view->known = known_;

@@ -80,7 +80,8 @@ struct View {
   std::vector<NodeView> nodes;  // By NodeIndex, including this node.
   // This node has every write up to this stamp to the keys that it owns; 0: nothing is certain.
   Stamp published = 0;
-  // Tombstones up to this stamp may be dropped (frontier.h).
+  // Tombstones up to this stamp may be dropped (frontier.h). It is 0 again for a while after a node
+  // has returned.
   Stamp horizon = 0;
   // Like `published`, without waiting for the disk. Both leave out the writes of these replicas,
   // which are not awaited.

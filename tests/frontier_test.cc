@@ -196,6 +196,25 @@ TEST_CASE("a pull counts for a node that is given up, even if the peer has never
   CHECK(example.frontier.wanted(later).empty());
 }
 
+TEST_CASE("after a return no tombstone is dropped until all have published something later") {
+  Example example;
+  example.settle(2 * kLead);
+  example.frontier.give_up(2, 2 * kLead);
+  const auto pass_at = [&](Stamp stamp, Stamp published_by_1) {
+    example.mark(1, stamp, published_by_1);
+    example.mark(2, stamp, stamp);
+    example.frontier.pulled(1, stamp, {{1, 1}});
+    example.pass(2 * StateAge{}.kept_us, stamp);
+    return example.frontier.droppable();
+  };
+  CHECK(pass_at(5 * kLead, 5 * kLead) == 5 * kLead);
+  example.frontier.remember(2, 6 * kLead);
+  // Node 1 has published this while it did not wait for node 2.
+  CHECK(pass_at(9 * kLead, 6 * kLead) == 0);
+  CHECK(example.frontier.horizon() == 6 * kLead);
+  CHECK(pass_at(9 * kLead, 8 * kLead) == 8 * kLead);
+}
+
 TEST_CASE("a node without replicas is complete") {
   Topology topology;
   REQUIRE(Topology::make({{"dc", "r1", {0}, "h", 1}}, &topology).empty());

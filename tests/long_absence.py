@@ -9,6 +9,7 @@ import time
 import unittest
 
 import local_ring
+from held_link import HeldLink
 from local_ring import DiskRing, Ring
 
 KEYS = ["k%d" % i for i in range(500)]
@@ -91,6 +92,32 @@ class AbsenceTest(unittest.TestCase):
             for node in first, stopped:
                 with ring.client(node) as client:
                     self.assertEqual(client.must("EXISTS", *KEYS), 0)
+
+    def test_removals_of_who_returns_stay_until_all_have_them(self):
+        def route(dialer, node):
+            return HeldLink(node.peer) if "rack2" in (dialer.rack, node.rack) else None
+
+        with Ring(options=["--ring-hint-window=3"], route=route) as ring:
+            early, late, away = ring.nodes
+            with ring.client(early) as client, ring.client(away) as away_client:
+                client.pipeline([("SET", key, "old") for key in KEYS])
+                ring.await_settled()
+                for link in ring.links.values():
+                    link.hold()
+                away_client.pipeline([("DEL", key) for key in KEYS])
+                self.await_horizon(ring, early)
+                for pair in (early, away), (away, early):
+                    ring.links[pair].release()
+                ring.await_true("they have arrived", lambda: client.must("DBSIZE") == 0)
+                time.sleep(2)  # A third of a round of collection.
+                self.assertGreaterEqual(self.tombstones(ring, early), len(KEYS))
+                for link in ring.links.values():
+                    link.release()
+                ring.await_true("they go", lambda: self.tombstones(ring, early) < len(KEYS))
+            ring.await_normal(ring.nodes)
+            for node in ring.nodes:
+                with ring.client(node) as client:
+                    self.assertEqual(client.must("DBSIZE"), 0)
 
     def test_who_has_the_only_copy_keeps_it(self):
         with DiskRing(options=["--ring-hint-window=3", "--storage-mode=durable"]) as ring:
