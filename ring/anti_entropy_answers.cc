@@ -17,6 +17,25 @@ bool same(const auto& sums, bool live_only, auto digest) {
          digest(false).dead == Version{sums.dead_low, sums.dead_high};
 }
 
+// What the extensions of a pull say. A broken one counts as absent.
+struct PullTerms {
+  explicit PullTerms(const Pull& pull) : takes_parts(!pull.extensions.empty()) {
+    constexpr uint64_t kNotSaid = UINT64_MAX;
+    had.size = kNotSaid;
+    takes_pieces = read_extension(pull.extensions, kPieceTag, &had) && had.size != kNotSaid;
+    if (!read_extension(pull.extensions, kPartTag, &begins)) begins = {};
+    if (!read_extension(pull.extensions, kRoomTag, &room)) room = {};
+    if (!read_extension(pull.extensions, kRecentTag, &recent)) recent = {};
+  }
+
+  bool takes_parts;
+  bool takes_pieces;
+  StatePiece had;
+  StatePart begins;
+  Room room;
+  Recent recent;
+};
+
 }  // namespace
 
 SlotDigest AntiEntropy::digest_of(Store& store, TokenRange range, bool live_only) {
@@ -85,49 +104,40 @@ bool AntiEntropy::answer(Now now, NodeIndex from, const Pull& pull, PullAnswer* 
   std::span<const uint64_t> hashes(pull.hashes);
   hashes = hashes.subspan(std::min<size_t>(pull.skip, hashes.size()));
   const TokenRange range{pull.first_token, pull.last_token};
-  StatePart begins;
-  constexpr uint64_t kNotSaid = UINT64_MAX;
-  StatePiece had{.size = kNotSaid};
-  const bool takes_parts = !pull.extensions.empty();
-  if (!read_extension(pull.extensions, kPartTag, &begins)) begins = {};
-  const bool takes_pieces =
-      read_extension(pull.extensions, kPieceTag, &had) && had.size != kNotSaid;
-  std::string part(begins.place);
+  const PullTerms terms(pull);
+  const StatePiece& had = terms.had;
+  std::string part(terms.begins.place);
   StatePiece piece;
   size_t count = 0;
-  Room room;
-  if (!read_extension(pull.extensions, kRoomTag, &room)) room = {};
-  Recent recent;
-  if (!read_extension(pull.extensions, kRecentTag, &recent)) recent = {};
-  const size_t room_bytes = std::clamp<size_t>(room.bytes, kFlightBytesMin, kFlightBytes);
+  const size_t room_bytes = std::clamp<size_t>(terms.room.bytes, kFlightBytesMin, kFlightBytes);
   const size_t pull_bytes = room_bytes / kPullsInFlight;
   const size_t piece_bytes = std::min(room_bytes, options_.piece_bytes);
   auto give_piece = [&](const Kept& of, uint64_t offset) {
     piece = {of.state, offset, of.bytes.size()};
     bytes->assign(of.bytes, offset, piece_bytes);
   };
-  Kept* kept = takes_pieces && had.size != 0 && kept_.contains(from) ? &kept_[from] : nullptr;
+  Kept* kept = terms.takes_pieces && had.size != 0 && kept_.contains(from) ? &kept_[from] : nullptr;
   if (kept != nullptr && kept->state != had.state) kept = nullptr;
   // The offset may be any number.
   const size_t kept_size = kept == nullptr ? 0 : kept->bytes.size();
   if (had.offset < kept_size && kept_size - had.offset > piece_bytes) {
     kept->asked_us = now.mono_us;
     give_piece(*kept, had.offset);
-  } else if (had.offset < kept_size && recent.is_recent) {
+  } else if (had.offset < kept_size && terms.recent.is_recent) {
     give_piece(*kept, had.offset);
     count = kept->count;
     part = std::move(kept->part);
     kept_.erase(from);
   } else {
     auto read = [&](std::span<const uint64_t> of) {
-      part = begins.place;
+      part = terms.begins.place;
       bytes->clear();
-      return store_.export_hashes(pull.slot, range, of, pull_bytes, takes_parts ? &part : nullptr,
-                                  bytes);
+      return store_.export_hashes(pull.slot, range, of, pull_bytes,
+                                  terms.takes_parts ? &part : nullptr, bytes);
     };
     count = read(hashes);
     if (count == 0 && bytes->empty() && !hashes.empty()) return false;
-    const bool is_large = takes_pieces && bytes->size() > piece_bytes;
+    const bool is_large = terms.takes_pieces && bytes->size() > piece_bytes;
     if (is_large && count > 1) {
       // The last state is the large one. It is left out, until it is the first.
       count = read(hashes.first(count - 1));

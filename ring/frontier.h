@@ -65,8 +65,8 @@ class Frontier {
   // Everything that the peer knew when it was asked is pulled. `watermark` is what watermark()
   // returned when the pull began; `known` are the incarnations that the peer reported.
   void pulled(NodeIndex node, Stamp watermark, const std::vector<KnownNode>& known);
-  // No peer's clock has passed this so far. Rules 4 and 8 then wait for no later stamp than they can
-  // have drawn, however far this node's own clock was ahead.
+  // No peer's clock has passed this so far. Rules 4 and 8 then wait for no later stamp than they
+  // can have drawn, however far this node's own clock was ahead.
   void peers_are_at(Stamp clock);
   // Leaves out a peer that was never heard from, until remember().
   void forget(NodeIndex node);

@@ -156,7 +156,7 @@ TEST_CASE("Slots with many tombstones are compared a few at a time, and none is 
   CHECK(example.machine.counts().keys_pulled == 300);
 }
 
-// The peer has a string of two pieces. It has changed since the first came; the second is asked for.
+// The peer has a string of two pieces. It changed after the first; the second is asked for.
 struct LastPieceExample : FarExample {
   static constexpr size_t kBytes = size_t{3} << 19;
 

@@ -34,9 +34,6 @@ constexpr size_t kSentBytesMax = 512 * 1024;
 constexpr int64_t kReclaimBudgetUs = 500;
 constexpr int64_t kExpireBudgetUs = 500;
 constexpr int64_t kVisitPeriodMs = 100;
-constexpr int64_t kQuietMs = 500;  // After this, a client's buffers are released.
-// A client that has closed its sending side may be gone: its last replies wait no longer than this.
-constexpr int64_t kLastRepliesMs = 10'000;
 constexpr int64_t kCompactionPeriodMs = 10;
 constexpr int64_t kChoicePeriodMs = 100;  // For choosing the spans that compaction empties.
 
@@ -460,8 +457,8 @@ void NetworkThread::end_input(Client& client) {
   watch_socket(client);
 }
 
-// The requests that have been read still run, as they would have if none had had to wait, but for
-// kLastRepliesMs at most.
+// The requests that have been read still run, as they would have if none had had to wait, but not
+// for long: see visit_clients().
 void NetworkThread::lose(Client& client) {
   const bool is_blocked = client.waits_on_ring || client.waiter != nullptr;
   if (client.in.empty() || is_blocked || !(client.scheduled || client.is_owed_replies())) {
@@ -487,62 +484,6 @@ void NetworkThread::limit_unread(Client& client) {
   const bool waits = (client.parked && !client.waits_on_ring) || client.paused;
   const bool is_backed_up = waits && client.in.size() > kWaitingBytesMax;
   if (std::exchange(client.is_backed_up, is_backed_up) != is_backed_up) watch_socket(client);
-}
-
-void NetworkThread::close(Client& client, CloseReason reason) {
-  if (client.closing != CloseReason::kNone) return;
-  client.closing = reason;
-  if (client.tls != nullptr) [[unlikely]]
-    server_.note_end_of_tls(client);
-  if (client.waiter != nullptr) {
-    // If another thread has claimed the waiter already, the element goes to a client that is gone,
-    // as in Redis.
-    [[maybe_unused]] bool claimed = client.waiter->claim();
-    server_.executor().leave_queues(client.waiter);
-    forget_waiter(client);
-  }
-  if (client.waits_on_ring) lane_->gate().end_waiting(client);
-  end_postponement(client);
-  server_.executor().end_multi(client);
-  server_.forget(client);
-  loop_.remove(client.facts.fd);
-  std::erase(scheduled_, &client);
-  std::erase(paused_, &client);
-  std::erase(held_, &client);
-  auto found = clients_.find(client.id);
-  closed_.push_back(std::move(found->second));
-  clients_.erase(found);
-  stats_.clients.fetch_sub(1, std::memory_order_relaxed);
-}
-
-void NetworkThread::visit_clients(int64_t now_ms) {
-  int64_t memory = 0;
-  int64_t timeout_ms = 1000 * server_.config().client.timeout_s.load(std::memory_order_relaxed);
-  std::vector<Client*> idle;
-  for (auto& [_, client] : clients_) {
-    if (client->detached) continue;
-    if (is_of_ring() && client->waiter != nullptr) hand_waiter_to_ring(*client);
-    client->shrink_buffers(now_ms - client->last_use_ms > kQuietMs);
-    // When all clients together use too much memory, these figures show the largest.
-    client->publish();
-    memory += client->facts.memory_bytes.load(std::memory_order_relaxed);
-    const bool waits = client->waiter != nullptr || client->paused || client->held;
-    bool may_time_out =
-        !waits && !client->monitor && !client->subscribed && client->pending.empty();
-    const int64_t idle_ms = now_ms - client->last_use_ms;
-    const bool is_idle = (timeout_ms > 0 && may_time_out && idle_ms > timeout_ms) ||
-                         (client->has_sent_all && idle_ms > kLastRepliesMs);
-    if (is_idle || client->is_late(now_ms)) {
-      idle.push_back(client.get());
-    } else if (client->soft_limit_since_ms != 0 && over_limits(*client, now_ms)) {
-      break;  // The set of clients has changed; the rest is visited next time.
-    }
-  }
-  for (Client* client : idle) close(*client, CloseReason::kIdle);
-  closed_.clear();
-  give_away_surplus();
-  stats_.client_memory_bytes.store(memory, std::memory_order_relaxed);
-  if (index_ == 0) server_.tick(now_ms);
 }
 
 }  // namespace dyno

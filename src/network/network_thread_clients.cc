@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The network thread's part for clients that arrive, move to another thread (client_placement.h),
-// or are reached from other threads.
+// are reached from other threads, or leave.
 #include <sys/ioctl.h>
 
 #include <algorithm>
 
+#include "engine/blocking.h"
 #include "engine/system_clock.h"
 #include "src/acl/acl.h"
 #include "src/network/client.h"
 #include "src/network/client_placement.h"
 #include "src/network/network_thread.h"
+#include "src/peers/lane_driver.h"
 #include "src/server.h"
 
 namespace dyno {
@@ -18,6 +20,9 @@ namespace {
 
 // After this time, a client's publications are on their way to the other nodes.
 constexpr int64_t kBroadcastMs = 1000;
+constexpr int64_t kQuietMs = 500;  // After this, a client's buffers are released.
+// A client that has closed its sending side may be gone: its last replies wait no longer than this.
+constexpr int64_t kLastRepliesMs = 10'000;
 
 // The client has nothing in progress, so it can live on any thread.
 bool is_at_rest(const Client& client) {
@@ -149,6 +154,62 @@ void NetworkThread::when_back(Client& client, std::function<void(Client&)> act) 
   } else {
     act(client);
   }
+}
+
+void NetworkThread::close(Client& client, CloseReason reason) {
+  if (client.closing != CloseReason::kNone) return;
+  client.closing = reason;
+  if (client.tls != nullptr) [[unlikely]]
+    server_.note_end_of_tls(client);
+  if (client.waiter != nullptr) {
+    // If another thread has claimed the waiter already, the element goes to a client that is gone,
+    // as in Redis.
+    [[maybe_unused]] bool claimed = client.waiter->claim();
+    server_.executor().leave_queues(client.waiter);
+    forget_waiter(client);
+  }
+  if (client.waits_on_ring) lane_->gate().end_waiting(client);
+  end_postponement(client);
+  server_.executor().end_multi(client);
+  server_.forget(client);
+  loop_.remove(client.facts.fd);
+  std::erase(scheduled_, &client);
+  std::erase(paused_, &client);
+  std::erase(held_, &client);
+  auto found = clients_.find(client.id);
+  closed_.push_back(std::move(found->second));
+  clients_.erase(found);
+  stats_.clients.fetch_sub(1, std::memory_order_relaxed);
+}
+
+void NetworkThread::visit_clients(int64_t now_ms) {
+  int64_t memory = 0;
+  int64_t timeout_ms = 1000 * server_.config().client.timeout_s.load(std::memory_order_relaxed);
+  std::vector<Client*> idle;
+  for (auto& [_, client] : clients_) {
+    if (client->detached) continue;
+    if (is_of_ring() && client->waiter != nullptr) hand_waiter_to_ring(*client);
+    client->shrink_buffers(now_ms - client->last_use_ms > kQuietMs);
+    // When all clients together use too much memory, these figures show the largest.
+    client->publish();
+    memory += client->facts.memory_bytes.load(std::memory_order_relaxed);
+    const bool waits = client->waiter != nullptr || client->paused || client->held;
+    bool may_time_out =
+        !waits && !client->monitor && !client->subscribed && client->pending.empty();
+    const int64_t idle_ms = now_ms - client->last_use_ms;
+    const bool is_idle = (timeout_ms > 0 && may_time_out && idle_ms > timeout_ms) ||
+                         (client->has_sent_all && idle_ms > kLastRepliesMs);
+    if (is_idle || client->is_late(now_ms)) {
+      idle.push_back(client.get());
+    } else if (client->soft_limit_since_ms != 0 && over_limits(*client, now_ms)) {
+      break;  // The set of clients has changed; the rest is visited next time.
+    }
+  }
+  for (Client* client : idle) close(*client, CloseReason::kIdle);
+  closed_.clear();
+  give_away_surplus();
+  stats_.client_memory_bytes.store(memory, std::memory_order_relaxed);
+  if (index_ == 0) server_.tick(now_ms);
 }
 
 }  // namespace dyno

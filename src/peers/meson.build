@@ -6,6 +6,7 @@ dyno_server_sources += files(
   'conflict_log.cc',
   'held_watches.cc',
   'lane_driver.cc',
+  'lane_driver_dial.cc',
   'lane_driver_eviction.cc',
   'lane_driver_greetings.cc',
   'link_encryption.cc',

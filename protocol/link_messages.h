@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The bodies of the messages by which nodes meet and watch each other: hello, heartbeat, addresses.
+// peer_message.h has their grammar.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+namespace dyno {
+
+// Reads as "DYNO" in a dump.
+inline constexpr uint32_t kPeerMagic = 0x4f4e5944;
+// A node accepts peers of its own version and the two adjacent ones.
+inline constexpr uint16_t kPeerVersion = 1;
+
+// Bits of Hello::features: optional abilities of a node.
+enum Feature : uint64_t {
+  kRelays = 1,          // Passes on the batches in a kRelay.
+  kSumsRanges = 2,      // Answers kRanges.
+  kRestores = 4,        // Accepts kCompressed.
+  kTellsAddresses = 8,  // Only older versions look at it.
+  kDropsOld = 16,       // Drops its data when that is older than what other nodes have forgotten.
+  kTakesHints = 32,     // Has started with data, and does not serve yet.
+};
+
+// The dialer's first message on a link. The acceptor answers with the same struct as a kWelcome, or
+// with a kRefusal.
+struct Hello {
+  uint32_t magic = kPeerMagic;
+  uint16_t version = kPeerVersion;
+  std::string_view cluster;
+  uint8_t hash_kind = 0;  // TokenHash
+  uint64_t hash_seed = 0;
+  std::string_view dc;
+  std::string_view rack;
+  std::vector<uint32_t> tokens;
+  uint32_t incarnation = 0;
+  uint16_t lane = 0;   // The dialer's lane that this link and its stream belong to.
+  uint16_t lanes = 1;  // How many lanes the sender has.
+  uint64_t topology = 0;
+  uint64_t features = 0;
+  // In a welcome: the number of the frame that the acceptor expects next in the stream of this
+  // incarnation and lane of the dialer; 0: it does not know the stream.
+  uint64_t next = 0;
+  std::string_view extensions;  // See append_extension().
+
+  void visit(auto& codec) {
+    codec(magic, version, cluster, hash_kind, hash_seed, dc, rack, tokens);
+    codec(incarnation, lane, lanes, topology, features, next);
+    codec.rest(extensions);
+  }
+};
+
+// Extension of a hello and a welcome: distinguishes processes that claim to be the same node.
+inline constexpr uint8_t kClaimTag = 128;
+struct Claim {
+  uint64_t draw = 0;      // Random, not 0. Decides between equal incarnations.
+  std::string_view host;  // Where the process listens. Empty: at the host it dials from.
+  uint16_t port = 0;
+  std::string_view listed_host;  // Its address in its own configuration; port 0: none.
+  uint16_t listed_port = 0;
+  void visit(auto& codec) { codec(draw, host, port, listed_host, listed_port); }
+};
+
+// Extension of a hello and a welcome: the fingerprints of the sender's list of nodes without its
+// last data center, without its last two, and so on.
+inline constexpr uint8_t kShorterListsTag = 129;
+struct ShorterLists {
+  std::vector<uint64_t> topologies;
+  void visit(auto& codec) { codec(topologies); }
+};
+
+// Extension of a hello and a welcome: where the sender serves clients.
+inline constexpr uint8_t kServesTag = 130;
+struct Serves {
+  std::string_view host;  // Empty: the host it dials from.
+  uint16_t port = 0;      // 0: no port known to others.
+  uint16_t tls_port = 0;  // 0: none.
+  void visit(auto& codec) { codec(host, port, tls_port); }
+};
+
+struct Refusal {
+  std::string_view reason;
+  std::string_view extensions = {};  // See append_extension().
+
+  void visit(auto& codec) {
+    codec(reason);
+    codec.rest(extensions);
+  }
+};
+
+// Extension of a refusal because of a different list of nodes: whether the acceptor serves.
+inline constexpr uint8_t kHasDataTag = 128;
+struct HasData {
+  bool has_data = false;
+  void visit(auto& codec) { codec(has_data); }
+};
+
+// Sent every 100 ms on lane 0 by the dialer; the acceptor answers with the same struct.
+struct Heartbeat {
+  uint64_t number = 0;
+  int64_t sent_us = 0;  // The dialer's own clock; the answer returns it unchanged.
+  int64_t unix_ms = 0;  // The sender's wall clock.
+  uint64_t stamp = 0;   // The sender's hybrid clock.
+  uint8_t state = 0;    // ring/view.h: NodeState
+  // The sender's: see ring/completeness.h.
+  uint64_t complete = 0;
+  uint64_t sound = 0;
+  uint64_t horizon = 0;
+  std::string_view extensions;  // See append_extension().
+
+  void visit(auto& codec) {
+    codec(number, sent_us, unix_ms, stamp, state, complete, sound, horizon);
+    codec.rest(extensions);
+  }
+};
+
+// Extension of the answer to a heartbeat: nodes that the sender has not heard from for long, and
+// those of them that an operator has given up. See ring/absence.h.
+inline constexpr uint8_t kMissingTag = 128;
+struct Missing {
+  std::vector<uint16_t> nodes;
+  std::vector<uint16_t> ordered;
+  void visit(auto& codec) { codec(nodes, ordered); }
+};
+
+// Extension of the answer to a heartbeat: of which nodes' horizons `horizon` is the largest, unless
+// it is the sender's own. See ring/completeness.h.
+inline constexpr uint8_t kHorizonsTag = 129;
+struct NodeHorizon {
+  uint16_t node = 0;
+  uint64_t horizon = 0;
+  void visit(auto& codec) { codec(node, horizon); }
+};
+struct Horizons {
+  std::vector<NodeHorizon> nodes;
+  void visit(auto& codec) { codec(nodes); }
+};
+
+// Extension of the answer to a heartbeat: when the sender's data began from nothing. See
+// ring/completeness.h.
+inline constexpr uint8_t kBirthTag = 132;  // Earlier builds used 131 for something else.
+struct Birth {
+  uint64_t stamp = 0;
+  void visit(auto& codec) { codec(stamp); }
+};
+
+// Extension of the answer to a heartbeat: the latest changes of the consistency levels that the
+// sender knows. See ring/shared_level.h.
+inline constexpr uint8_t kLevelsTag = 130;
+struct LevelChanges {
+  uint64_t read = 0;
+  uint64_t write = 0;
+  void visit(auto& codec) { codec(read, write); }
+};
+
+// Where the acceptor has reached nodes, and as which processes. Sent with the flag kSkip, after the
+// answer to a heartbeat.
+struct NodeAddress {
+  uint16_t node = 0;
+  uint32_t incarnation = 0;
+  uint64_t draw = 0;
+  std::string_view host;
+  uint16_t port = 0;
+  std::string_view listens_host;  // From the process's Claim; port 0: it made none.
+  uint16_t listens_port = 0;
+  void visit(auto& codec) {
+    codec(node, incarnation, draw, host, port, listens_host, listens_port);
+  }
+};
+struct Addresses {
+  std::vector<NodeAddress> nodes;
+  void visit(auto& codec) { codec(nodes); }
+};
+
+}  // namespace dyno
