@@ -25,7 +25,10 @@ namespace {
 // Garbage that may remain after a run.
 constexpr size_t kGarbageBytesMax = size_t{4} << 20;
 constexpr size_t kReplyBytesKept = size_t{64} << 10;
-constexpr size_t kCompiledMax = 512;
+// Compiled scripts are forgotten when there are so many, or that many that take so much memory.
+constexpr size_t kCompiledMax = 4096;
+constexpr size_t kCompiledMany = 512;
+constexpr size_t kCompiledBytesMax = size_t{32} << 20;
 // Of one call of redis.log; the rest is cut off.
 constexpr size_t kLogBytesMax = 4096;
 // Instructions between two checks of whether the script must end: about a millisecond.
@@ -205,7 +208,8 @@ void LuaInterpreter::forget_stale() {
   uint64_t edition = script_library().edition();
   // What was compiled, also in vain, must not use up the memory of all later scripts.
   const bool is_crowded = bytes_ > kLuaBytesMax / 2;
-  if (edition == edition_ && compiled_.size() < kCompiledMax && !is_crowded) return;
+  const size_t count_max = bytes_ > kCompiledBytesMax ? kCompiledMany : kCompiledMax;
+  if (edition == edition_ && compiled_.size() <= count_max && !is_crowded) return;
   for (const auto& each : compiled_) luaL_unref(lua_, LUA_REGISTRYINDEX, each->function);
   by_text_.clear();
   by_name_.clear();
