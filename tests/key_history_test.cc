@@ -122,6 +122,29 @@ TEST_CASE("histories take room as they fill, leave some for costlier keys, and a
   }
 }
 
+TEST_CASE_FIXTURE(LargeKey, "histories take a share of a small memory, and give it back at rest") {
+  node.client.limits().maxmemory_bytes = 16 << 20;
+  const auto count_with_more = [this](const std::string& name) {
+    for (int i = 0; i < 100; ++i) {
+      node("SADD " + name + std::to_string(i) + " a b");
+      (void)node.version(name + std::to_string(i));
+    }
+    return node.replica.history_count();
+  };
+  for (int i = 0; i < 3000; ++i) node("SADD k m" + std::to_string(i));
+  // Five eighths of 1 MiB, of which this key has four.
+  CHECK(count_with_more("a") == 1 + 8);
+  HistoryPlace place = answer_to({});
+  for (int look = 0; look < 2; ++look) {
+    (void)node.version("k");
+    node.replica.end_idle_histories(node.client.keyspace().hash("k").slot());
+  }
+  CHECK(count_with_more("b") == 40);
+  node("SADD k new");
+  ReplicaNode other(2);
+  CHECK(tell(node, other, "k", &place) < 100);
+}
+
 TEST_CASE("a few long fields make a large key") {
   ReplicaNode one(1);
   ReplicaNode other(2);

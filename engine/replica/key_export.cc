@@ -31,8 +31,9 @@ struct ValueSize {
   [[nodiscard]] HistoryNeed need(const HistoryLimits& limits, size_t litter) const {
     const bool is_huge = elements + litter > limits.elements_copied ||
                          collection_bytes + string_bytes > limits.bytes_copied;
-    const bool is_long =
-        elements + litter > limits.elements_at_once || string_bytes > limits.string_bytes_at_once;
+    const bool is_long = elements + litter > limits.elements_at_once ||
+                         string_bytes > limits.string_bytes_at_once ||
+                         collection_bytes > limits.bytes_max;
     return is_huge ? HistoryNeed::kHuge : is_long ? HistoryNeed::kLong : HistoryNeed::kShort;
   }
 };

@@ -29,6 +29,13 @@ uint64_t identity_of(const Fact& fact) {
 
 }  // namespace
 
+bool HistoryRoom::has(size_t more_bytes, size_t eighths) const {
+  const auto share = static_cast<size_t>(node_limits.memory_bytes() / 16);
+  const size_t total =
+      share == 0 ? limits.total_bytes_max : std::min(limits.total_bytes_max, share);
+  return bytes.load(std::memory_order_relaxed) + more_bytes <= total / 8 * eighths;
+}
+
 std::string KeyHistory::key_of(const Element& element) {
   if (element.kind == Element::Kind::kNamed) return "." + element.name;
   const ItemId& item = element.item;
@@ -63,6 +70,17 @@ bool KeyHistory::grow() {
     return false;
   room_.bytes += bytes - std::exchange(bytes_max_, bytes);
   return true;
+}
+
+bool KeyHistory::take_used() {
+  const size_t first_bytes = room_.limits.first_bytes();
+  if (std::exchange(looked_next_, next_) == next_ && bytes_max_ > first_bytes) {
+    while (!touched_.empty()) forget_oldest();
+    places_.rehash(0);
+    while (versions_.size() > 1) versions_.pop_front();
+    room_.bytes -= std::exchange(bytes_max_, first_bytes) - first_bytes;
+  }
+  return std::exchange(is_used_, false);
 }
 
 // Replicas send back to each other what they received. Known facts must not count as news, or they

@@ -28,6 +28,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/limits.h"
 #include "engine/name_hash.h"
 #include "engine/replica/delta.h"
 #include "engine/replica/slot_digest.h"
@@ -53,6 +54,7 @@ struct HistoryLimits {
   // The room to which a large key's history may grow. Tombstones decide that of others: see
   // key_export.cc.
   size_t bytes_max = size_t{512} << 10;
+  // Or a sixteenth of the node's memory, if that is less.
   size_t total_bytes_max = size_t{64} << 20;
 
   [[nodiscard]] size_t first_bytes() const { return std::max<size_t>(bytes_max / 32, 1); }
@@ -67,16 +69,14 @@ enum class HistoryNeed : uint8_t { kShort = 4, kLong = 6, kHuge = 7 };
 // each.
 struct HistoryRoom {
   const HistoryLimits& limits;
+  const Limits& node_limits;
   std::atomic<int> count{0};
   std::atomic<size_t> bytes{0};
 
   [[nodiscard]] bool may_begin(HistoryNeed need) const {
     return has(limits.first_bytes(), static_cast<size_t>(need) + 1);
   }
-  [[nodiscard]] bool has(size_t more_bytes, size_t eighths) const {
-    return bytes.load(std::memory_order_relaxed) + more_bytes <=
-           limits.total_bytes_max / 8 * eighths;
-  }
+  [[nodiscard]] bool has(size_t more_bytes, size_t eighths) const;
 };
 
 class KeyHistory {
@@ -146,8 +146,9 @@ class KeyHistory {
   // with the whole key.
   [[nodiscard]] bool may_tell_all(int64_t now_ms);
 
-  // Whether the history was used since the last call.
-  [[nodiscard]] bool take_used() { return std::exchange(is_used_, false); }
+  // Whether the history was used since the last call. If the key has not changed since then, the
+  // history forgets all but its end, and gives its room back.
+  [[nodiscard]] bool take_used();
   void set_used() { is_used_ = true; }
 
  private:
@@ -179,6 +180,7 @@ class KeyHistory {
   std::unordered_map<std::string, uint64_t, NameHash> places_;  // By key_of().
   uint64_t next_ = 1;
   uint64_t forgotten_ = 0;
+  uint64_t looked_next_ = 0;  // next_ at the last take_used().
   size_t bytes_ = 0;
   Stamp whole_ = 0;                   // When the string was last set.
   std::deque<PastVersion> versions_;  // In order, the latest at the end.

@@ -294,7 +294,7 @@ class Replica {
   std::atomic<bool> has_lost_totals_{false};
   DigestHash hash_;
   DigestHash local_hash_;
-  HistoryRoom history_room_{history_limits};
+  HistoryRoom history_room_{history_limits, executor_.limits()};
   std::atomic<uint32_t> last_history_{0};
   std::atomic<uint32_t> losses_{0};
   std::atomic<Stamp> collected_{0};
