@@ -12,7 +12,6 @@ namespace {
 constexpr int64_t kAgainUs = 500 * kMicrosPerMs;  // After an aborted pull.
 // After a pull with refused states, which may only become valid with time.
 constexpr int64_t kRefusedAgainUs = 2000 * kMicrosPerMs;
-constexpr int64_t kStalledMs = 5000;
 
 // Whether these are all slots of the range.
 bool is_whole(TokenRange range, size_t slots) {
@@ -122,9 +121,7 @@ void AntiEntropy::start(Now now, NodeIndex node, Peer& peer, bool background) {
 }
 
 void AntiEntropy::note_busy(Now now, Peer& peer, Round& round) {
-  // The peer has writes of a node whose stream does not reach this one.
-  const bool lacks_stream = stamp_ms(peer.supply.complete) > stamp_ms(watermark_) + kStalledMs;
-  if (now.mono_us >= peer.busy_until_us || lacks_stream) {
+  if (now.mono_us >= peer.busy_until_us) {
     peer.busy.clear();
     peer.busy_until_us = now.mono_us + kBusyUs;
   }

@@ -122,6 +122,8 @@ class AntiEntropy {
   void heard(NodeIndex node, std::optional<Supply> supply, int64_t round_trip_us);
   // Called again and again while a stream to this node lags: background pulls wait.
   void put_off(Now now);
+  // Called again and again while the peer gets writes that no stream brings to this node.
+  void lacks_stream(NodeIndex node) { peers_.at(node).busy_until_us = 0; }
   // `sums_ranges`: the peer has Feature::kSumsRanges.
   void link_up(Now now, NodeIndex node, bool sums_ranges);
   void link_down(NodeIndex node);

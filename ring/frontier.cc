@@ -31,6 +31,10 @@ Stamp Frontier::Peer::known() const {
   return predecessor ? std::min(least, predecessor->reached) : least;
 }
 
+void Frontier::Peer::await_own_pull() {
+  unsent_after = std::min(unsent_after.value_or(kLargest), watermark());
+}
+
 Frontier::Frontier(const Topology& topology, NodeIndex self, StateAge age) : age_(age) {
   for (NodeIndex node : topology.node(self).sharers) {
     peers_[node].is_near = topology.same_dc(node, self);
@@ -58,9 +62,7 @@ void Frontier::peer_seen(NodeIndex node, uint32_t incarnation, uint16_t lanes, S
   if (found == peers_.end() || incarnation <= found->second.incarnation) return;
   Peer& peer = found->second;
   await_pulls(node, peer, clock);
-  if (!is_planted(PlantedFault::kPredecessorDropped)) {
-    peer.unsent_after = std::min(peer.unsent_after.value_or(kLargest), peer.watermark());
-  }
+  if (!is_planted(PlantedFault::kPredecessorDropped)) peer.await_own_pull();
   // The samples count what the peer's predecessor knew, which may be lost.
   samples_.clear();
   peer.incarnation = incarnation;
@@ -93,6 +95,10 @@ void Frontier::pulled(NodeIndex node, Stamp watermark, const std::vector<KnownNo
     peer.predecessor->unpulled.erase(node);
     if (peer.predecessor->unpulled.empty()) peer.predecessor.reset();
   }
+}
+
+void Frontier::dropped() {
+  for (auto& [node, peer] : peers_) peer.await_own_pull();
 }
 
 void Frontier::peers_are_at(Stamp clock) {

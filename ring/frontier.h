@@ -28,6 +28,8 @@
 // 7. A new incarnation may have writes of its predecessor on disk that were never sent. So what
 //    this node publishes stays at the predecessor's watermark until it has pulled from the new one,
 //    too. Otherwise a removal among those writes would be forgotten before anybody else knew it.
+//    The same holds for all peers when this node has dropped its data: one that was cut off with it
+//    may have sent it writes that no other has, and does not send them again.
 // 8. A peer that returns brings removals that the horizon has passed long ago, and may reach some
 //    nodes much later than others. So nothing is dropped until the horizon has passed its return.
 //    By then every node has heard that it is missed no longer, and waits for its writes.
@@ -65,6 +67,8 @@ class Frontier {
   // Everything that the peer knew when it was asked is pulled. `watermark` is what watermark()
   // returned when the pull began; `known` are the incarnations that the peer reported.
   void pulled(NodeIndex node, Stamp watermark, const std::vector<KnownNode>& known);
+  // Rule 7: this node has dropped its old data.
+  void dropped();
   // No peer's clock has passed this so far. Rules 4 and 8 then wait for no later stamp than they
   // can have drawn, however far this node's own clock was ahead.
   void peers_are_at(Stamp clock);
@@ -127,6 +131,7 @@ class Frontier {
 
     [[nodiscard]] Stamp watermark() const;
     [[nodiscard]] Stamp published() const;
+    void await_own_pull();  // Rule 7.
     // Everything that the peer and its predecessors originated up to this stamp has arrived here.
     [[nodiscard]] Stamp known() const;
   };

@@ -29,6 +29,7 @@ ring_sources = files(
   'steward.cc',
   'steward_clocks.cc',
   'steward_messages.cc',
+  'steward_repair.cc',
   'stream_receiver.cc',
   'stream_sender.cc',
   'streams.cc',

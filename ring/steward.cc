@@ -2,7 +2,6 @@
 #include "ring/steward.h"
 
 #include <algorithm>
-#include <map>
 #include <variant>
 
 #include "protocol/check.h"
@@ -266,51 +265,6 @@ NodeState Steward::state_of(NodeIndex node) const {
   return state == NodeState::kDown || completeness_.trusts(node) ? state : NodeState::kLoading;
 }
 
-bool Steward::may_pull_from(NodeIndex node) const {
-  return dropping_until_ == 0 && bootstrap_.may_pull() && !bootstrap_.defers(node) &&
-         completeness_.trusts(node);
-}
-
-void Steward::allow_pulls() {
-  for (NodeIndex node : topology_.node(self_).sharers) {
-    anti_entropy_.allow(node, may_pull_from(node));
-  }
-}
-
-bool Steward::drop_if_stale(Now now) {
-  Stamp limit = dropping_until_ != 0 ? dropping_until_ : completeness_.stale_until();
-  if (limit == 0) return true;
-  const bool is_first = std::exchange(dropping_until_, limit) == 0;
-  for (NodeIndex node : topology_.node(self_).sharers) anti_entropy_.allow(node, false);
-  // Nothing is dropped before all lanes know that no command may run here.
-  if (is_first) bootstrap_.begin_anew(now);
-  if (is_first || !may_drop(now) || !store_.drop_until(limit, spared_)) return false;
-  dropping_until_ = 0;
-  drops_anyway_us_ = kNever;
-  ++drops_;
-  completeness_.begin_again(store_.clock(), !spared_.empty());
-  completeness_.dropped(limit);
-  bootstrap_.begin_anew(now);
-  // This has dropped what was pulled before, too.
-  (void)anti_entropy_.take_pulled();
-  return true;
-}
-
-// Rule 8 of completeness.h.
-bool Steward::may_drop(Now now) {
-  if (drops_anyway_us_ == 0) return true;
-  std::vector<NodeIndex> peers = topology_.node(self_).sharers;
-  std::erase_if(peers, [this](NodeIndex node) { return state_of(node) == NodeState::kDown; });
-  const int64_t late_us = now.mono_us + Bootstrap::kPatienceUs;
-  drops_anyway_us_ = peers.empty() ? kNever : std::min(drops_anyway_us_, late_us);
-  std::erase_if(peers, [this](NodeIndex node) { return state_of(node) == NodeState::kLoading; });
-  const bool can_replace = completeness_.can_replace(peers, dropping_until_);
-  if (!can_replace && now.mono_us < drops_anyway_us_) return false;
-  spared_ = can_replace ? SlotSet() : completeness_.best_slots();
-  drops_anyway_us_ = 0;
-  return true;
-}
-
 void Steward::publish() {
   published_ = received_ = known_ = 0;
   if (!bootstrap_.is_filled()) return;
@@ -329,44 +283,6 @@ void Steward::renew_actor_lease() {
   const auto [earliest, latest] = frontier_.watermark_range(clock);
   const Stamp until = actor_lease_.look({clock, earliest, latest, frontier_.known_by_all(), born});
   if (until != 0) store_.lease_actor(born, until);
-}
-
-bool Steward::is_lagging() const {
-  constexpr int64_t kLagMs = 2000;
-  return std::ranges::any_of(topology_.node(self_).sharers, [this](NodeIndex node) {
-    // A watermark of 0 is that of a stream which has only just begun.
-    const Stamp watermark = frontier_.watermark_of(node);
-    return View::may_write(state_of(node)) && !detector_.cannot_reach(node) && watermark != 0 &&
-           stamp_ms(watermark) + kLagMs < stamp_ms(store_.clock());
-  });
-}
-
-void Steward::demand_pulls(Now now) {
-  if (is_lagging()) anti_entropy_.put_off(now);
-  for (const AntiEntropy::Pulled& pulled : anti_entropy_.take_pulled()) {
-    // This drops what was pulled, too.
-    if (dropping_until_ != 0) continue;
-    frontier_.pulled(pulled.node, pulled.watermark, pulled.known);
-    if (!bootstrap_.is_filled()) completeness_.filled_from(pulled.node, pulled.supply);
-    completeness_.pulled(pulled.node, pulled.supply);
-    bootstrap_.pulled(pulled.node, pulled.supply);
-  }
-  anti_entropy_.set_watermark(frontier_.watermark(store_.clock()));
-  // A pull that is under way suffices.
-  for (NodeIndex node : bootstrap_.wanted()) anti_entropy_.demand_since(node, 0);
-  std::map<NodeIndex, Stamp> wanted = frontier_.wanted(store_.clock());
-  for (NodeIndex node : frontier_.restarted()) {
-    // While it fills its memory, most slots would differ.
-    if (state_of(node) > NodeState::kLoading) wanted.try_emplace(node, 0);
-  }
-  for (auto [node, since] : wanted) {
-    // A peer that does not know all nodes would be asked again and again.
-    if (!lacks_dcs_[node] || !has_last_dc()) anti_entropy_.demand_since(node, since);
-  }
-}
-
-void Steward::repair() {
-  for (NodeIndex node : topology_.node(self_).sharers) anti_entropy_.demand(node);
 }
 
 int64_t Steward::next_timeout() const {

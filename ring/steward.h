@@ -144,6 +144,7 @@ class Steward {
   [[nodiscard]] bool may_drop(Now now);
   // The writes of a peer that is up arrive, but seconds late.
   [[nodiscard]] bool is_lagging() const;
+  void look_at_cut_streams();
   void demand_pulls(Now now);
   // Some node of the last data center was heard from.
   [[nodiscard]] bool has_last_dc() const;

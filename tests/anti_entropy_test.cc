@@ -322,11 +322,10 @@ TEST_CASE("A key that is written all the time is not pulled again and again") {
     CHECK(run(15 + AntiEntropy::kHotUs / 1'000'000, true) == 1);
   }
   SUBCASE("but each time while the peer has writes that no stream brings") {
-    example.machine.set_watermark(first_stamp_of(kStampEpochMs + 1000));
-    example.machine.heard(1, Supply{true, first_stamp_of(kStampEpochMs + 2000)}, 0);
-    CHECK(run(60, true) == 0);
-    example.machine.heard(1, Supply{true, first_stamp_of(kStampEpochMs + 60'000)}, 0);
-    CHECK(run(60, true) >= 3);
+    for (int i = 0; i < 3; ++i) {
+      example.machine.lacks_stream(1);
+      CHECK(run(15 + AntiEntropy::kHotUs / 1'000'000, true) == 1);
+    }
   }
   SUBCASE("but from time to time") {
     CHECK(run(600, true) == 1);

@@ -215,6 +215,20 @@ TEST_CASE("after a return no tombstone is dropped until all have published somet
   CHECK(pass_at(9 * kLead, 8 * kLead) == 8 * kLead);
 }
 
+TEST_CASE("a node that has dropped its data pulls from a peer before it counts its marks again") {
+  Example example;
+  example.settle(2 * kLead);
+  example.frontier.dropped();
+  const Stamp later = 5 * kLead;
+  example.frontier.pulled(1, later, {{1, 1}, {2, 1}});
+  example.mark(1, later, later);
+  example.mark(2, later, later);
+  CHECK(example.frontier.published(later) == 2 * kLead);
+  CHECK(example.frontier.restarted() == std::vector<NodeIndex>{2});
+  example.frontier.pulled(2, later, {{1, 1}, {2, 1}});
+  CHECK(example.frontier.published(later) == later);
+}
+
 TEST_CASE("a node without replicas is complete") {
   Topology topology;
   REQUIRE(Topology::make({{"dc", "r1", {0}, "h", 1}}, &topology).empty());
