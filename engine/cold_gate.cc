@@ -70,7 +70,7 @@ void ColdGate::ask(Context& context, SlotIndex slot, std::string_view name, int 
   if (!session.awaits_disk && session.attempts.disk_asks >= kAsksMax) {
     return refuse(context, "OOM the values of this command's keys do not fit into memory together");
   }
-  bool is_new = cold_.want(slot, db, name);
+  bool is_new = cold_.want(slot, db, name, &session.attempts.disk_turn);
   if (is_new && !session.awaits_disk) ++session.attempts.disk_asks;
   session.awaits_disk = true;
 }
@@ -87,7 +87,7 @@ bool ColdGate::holds_pages(Context& context, const Reach& reach) {
   return true;
 }
 
-void ColdGate::ask_ahead(const CommandSpec& spec, Args args, int db) {
+void ColdGate::ask_ahead(const CommandSpec& spec, Args args, int db, uint64_t turn) {
   if (!spec.has_arity(args)) return;
   for_each_key(spec, args, [&](size_t index) {
     KeyHash hash = keyspace_.hash(args[index]);
@@ -102,7 +102,7 @@ void ColdGate::ask_ahead(const CommandSpec& spec, Args args, int db) {
       Pager& pager = *keyspace_.pager();
       if (reach.is_all() || !pager.refusal(reach).empty() || pager.admit(reach)) return;
     }
-    cold_.want(hash.slot(), db, args[index]);
+    cold_.want(hash.slot(), db, args[index], &turn);
   });
 }
 

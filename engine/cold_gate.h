@@ -27,9 +27,9 @@ class ColdGate {
  public:
   ColdGate(Keyspace& keyspace, ColdKeys& cold) : keyspace_(keyspace), cold_(cold) {}
 
-  // Requests the values that a command will lack while it is still queued behind another. Locks the
-  // slots itself.
-  void ask_ahead(const CommandSpec& spec, Args args, int db);
+  // Requests the values that a command will lack while it is still queued behind another, in that
+  // one's turn. Locks the slots itself.
+  void ask_ahead(const CommandSpec& spec, Args args, int db, uint64_t turn);
 
   // Each of these is true when the command must not run now. `name` is a key whose value it reads.
   [[nodiscard]] bool holds_key(Context& context, std::string_view name, int db);

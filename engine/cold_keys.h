@@ -13,6 +13,7 @@
 // The key's slot is locked in all calls unless they say otherwise; implementations lock no slot.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -25,8 +26,10 @@ class ColdKeys {
   virtual ~ColdKeys() = default;
 
   // Requests the value, or of a paged one what the pager has noted. False when it has been
-  // requested already.
-  virtual bool want(SlotIndex slot, int db, std::string_view name) = 0;
+  // requested already. Values are read by the turns of those who ask, the oldest first. A `*turn`
+  // of 0 becomes a new one; null takes a new one. Whoever keeps its turn does not queue again for
+  // what has left memory while it waited: in a long queue, something always would have.
+  virtual bool want(SlotIndex slot, int db, std::string_view name, uint64_t* turn) = 0;
   // Why the last request for the value failed; reported once. Empty: no failure is known.
   [[nodiscard]] virtual std::string take_failure(SlotIndex slot, int db, std::string_view name) = 0;
   // The key is gone or has a new value in memory, so the value on disk is obsolete.

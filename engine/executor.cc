@@ -269,7 +269,7 @@ void Executor::show(const Context& context) const {
 void Executor::ask_ahead(const Session& session, Args args) const {
   const CommandSpec* spec = commands_.find(args);
   if (spec == nullptr) return;
-  cold_gate_->ask_ahead(*spec, args, keyspace_.physical_db(session.db));
+  cold_gate_->ask_ahead(*spec, args, keyspace_.physical_db(session.db), session.attempts.disk_turn);
 }
 
 bool Executor::lacks_values(Context& context, const LockSet& locks) {

@@ -54,6 +54,7 @@ struct Attempts {
   uint32_t disk_asks = 0;  // So many of them have ended with a request to the disk.
   // MONITOR and the statistics know of so many commands: itself and, of a script, its first ones.
   uint32_t told_commands = 0;
+  uint64_t disk_turn = 0;  // See ColdKeys::want().
 };
 
 struct Session {

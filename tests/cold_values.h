@@ -156,7 +156,7 @@ class ColdValues final : public ColdKeys {
   void set_full(bool is_full) { is_full_ = is_full; }
 
   // --- ColdKeys ---
-  bool want(SlotIndex slot, int db, std::string_view name) override {
+  bool want(SlotIndex slot, int db, std::string_view name, uint64_t*) override {
     Name wanted{slot, db, std::string(name)};
     if (!asked_.insert(wanted).second) return false;
     wanted_.push_back(std::move(wanted));

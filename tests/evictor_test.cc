@@ -84,7 +84,7 @@ struct NoDisk final : ColdKeys {
     keyspace.unlock_all();
     keyspace.set_cold_keys(nullptr);
   }
-  bool want(SlotIndex, int, std::string_view) override { return false; }
+  bool want(SlotIndex, int, std::string_view, uint64_t*) override { return false; }
   std::string take_failure(SlotIndex, int, std::string_view) override { return {}; }
   void forget(SlotIndex, int, std::string_view) override {}
   void forget_all() override {}

@@ -578,6 +578,25 @@ def many_values_gather_while_others_write(count=10000):
             thread.join()
 
 
+def many_clients_do_not_push_out_each_others_values(clients=150, count=30, keys=3000):
+    """Together they ask for several times as much as fits."""
+    value = b"x" * 20_000
+    with spilling() as node, node.client() as client, contextlib.ExitStack() as stack:
+        fill(client, keys, lambda _: value)
+        crowd = [stack.enter_context(node.client()) for _ in range(clients)]
+        for is_pipelined in False, True:
+            before = int(info(client)["storage_values_read"])
+            for each in crowd:
+                names = ["key:%d" % i for i in random.sample(range(keys), count)]
+                commands = [["GET", name] for name in names] if is_pipelined else [["MGET"] + names]
+                each.send_raw(b"".join(map(resp_client.encode, commands)))
+            for each in crowd:
+                values = [each.read() for _ in range(count)] if is_pipelined else each.read()
+                require(values == [value] * count, "values differ: %.80r" % values)
+            reads = int(info(client)["storage_values_read"]) - before
+            require(reads < 3 * clients * count, "%d values were read" % reads)
+
+
 CASES = [
     everything_comes_back,
     every_type_is_changed_on_disk,
@@ -593,6 +612,7 @@ CASES = [
     client_caching_outlasts_the_wait_for_a_value,
     values_move_while_a_script_runs,
     many_values_gather_while_others_write,
+    many_clients_do_not_push_out_each_others_values,
     a_full_memory_is_told,
     a_damaged_file_is_told,
     a_failed_read_is_not_told_later,

@@ -123,7 +123,7 @@ class KeptNode final : public ColdKeys, public FrameLog {
     }
   }
 
-  bool want(SlotIndex slot, int db, std::string_view name) override {
+  bool want(SlotIndex slot, int db, std::string_view name, uint64_t*) override {
     return wanted_.emplace(slot, db, std::string(name)).second;
   }
   std::string take_failure(SlotIndex, int, std::string_view) override { return {}; }

@@ -62,7 +62,7 @@ class PartsEngine final : public EngineFixture, public ColdKeys {
     return form;
   }
 
-  bool want(SlotIndex, int, std::string_view) override { return true; }
+  bool want(SlotIndex, int, std::string_view, uint64_t*) override { return true; }
   std::string take_failure(SlotIndex, int, std::string_view) override { return {}; }
   void forget(SlotIndex, int, std::string_view) override { ++forgotten; }
   void forget_all() override {}

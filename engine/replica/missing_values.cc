@@ -26,7 +26,7 @@ bool ask(Replica& replica, int db, std::string_view name, MergeOutcome* outcome)
   ColdKeys& cold = *replica.keyspace().cold_keys();
   SlotIndex slot = replica.keyspace().hash(name).slot();
   if (cold.take_failure(slot, db, name).empty()) {
-    const bool is_new = cold.want(slot, db, name);
+    const bool is_new = cold.want(slot, db, name, /*turn=*/nullptr);
     if (outcome != nullptr) outcome->has_asked_anew |= is_new;
     return true;
   }
@@ -247,7 +247,7 @@ void ask_for_values(Replica& replica, std::span<const Delta> deltas, int64_t now
     SlotIndex slot = replica.keyspace().hash(delta.key).slot();
     std::lock_guard lock(replica.keyspace().slot(slot).lock);
     if (!needs_value(replica, delta, now_ms)) continue;
-    (void)replica.keyspace().cold_keys()->want(slot, delta.db, delta.key);
+    (void)replica.keyspace().cold_keys()->want(slot, delta.db, delta.key, /*turn=*/nullptr);
   }
 }
 

@@ -200,6 +200,10 @@ class Client : public LoopMember, public Session {
   bool paused = false;                // Held back by CLIENT PAUSE, or until the disk is ready.
   bool postponed = false;             // Held back by CLIENT PAUSE: INFO counts it as blocked.
   AwaitedValue awaited;               // If awaits_disk: continues when this value is read.
+  // The turn at the disk of the last request that has waited. So many bytes of requests that had
+  // come with it share the turn.
+  uint64_t shared_turn = 0;
+  size_t sharing_bytes = 0;
   bool monitor = false;
   // Replies wait until the disk has reached this position (storage/write_log.h); 0: they do not
   // wait.

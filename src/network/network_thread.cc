@@ -226,7 +226,7 @@ void NetworkThread::run_request(Request request) {
     return;
   if (has_disk_or_ring_ && !args.empty()) [[unlikely]] {
     // There is a spill in either mode of storage.
-    if (spill_ != nullptr && disk_holds_back(client, args)) return pause(client);
+    if (spill_ != nullptr && disk_holds_back(client, args, request.size)) return pause(client);
     if (is_of_ring() && ring_takes(request, args)) return;
   }
   if (args.empty()) {

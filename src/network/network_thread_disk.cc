@@ -59,7 +59,11 @@ void NetworkThread::ask_ahead(Client& client, Args args) {
   client.awaited = Spill::wanted_by_thread();
 }
 
-bool NetworkThread::disk_holds_back(Client& client, Args args) {
+bool NetworkThread::disk_holds_back(Client& client, Args args, size_t size) {
+  if (client.sharing_bytes != 0 && client.attempts.disk_turn == 0) {
+    client.sharing_bytes -= std::min(client.sharing_bytes, size);
+    client.attempts.disk_turn = client.shared_turn;
+  }
   if (!has_to_wait(client, args)) return false;
   // Checked again, since the disk may have progressed before it knew that a client waits.
   awaits_disk_.store(true);
@@ -76,6 +80,10 @@ void NetworkThread::end_request(Client& client, size_t size) {
     // The values may have been read before the disk knew that a client waits for them.
     awaits_disk_.store(true);
     client.awaited = Spill::wanted_by_thread();
+    if (client.shared_turn != client.attempts.disk_turn) {
+      client.shared_turn = client.attempts.disk_turn;
+      client.sharing_bytes = client.parsed - std::min(client.parsed, size);
+    }
     pause(client);
     if (!spill_->is_reading(client.awaited)) disk_moved();
     return;

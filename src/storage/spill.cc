@@ -184,25 +184,32 @@ const AwaitedValue& Spill::wanted_by_thread() {
   return thread_wanted;
 }
 
-bool Spill::want(SlotIndex slot, int db, std::string_view name) {
+bool Spill::want(SlotIndex slot, int db, std::string_view name, uint64_t* turn) {
   const ColdName& wanted = thread_wanted.name = {slot, db, std::string(name)};
   const Keyspace& keyspace = server_.keyspace();
   const bool is_paged =
       pager_.has_values() && keyspace.find_paged(keyspace.hash(name), db, name) != nullptr;
   std::lock_guard lock(mutex_);
-  const auto [want, is_new] = wanted_.try_emplace(wanted);
+  const auto [found, is_new] = wanted_.try_emplace(wanted);
+  Want& want = found->second;
+  const uint64_t request = ++requests_;
+  const uint64_t own_turn = turn == nullptr || *turn == 0 ? request : *turn;
+  if (turn != nullptr) *turn = own_turn;
   if (is_new) {
-    want->second = {.request = ++requests_,
-                    .is_large = is_paged || large_.erase(wanted) != 0,
-                    .is_paged = is_paged};
+    want = {.request = request,
+            .turn = own_turn,
+            .is_large = is_paged || large_.erase(wanted) != 0,
+            .is_paged = is_paged};
   }
-  thread_wanted.request = want->second.request;
-  if (!is_new) return false;
-  std::deque<ColdName>& queue = want->second.is_large ? large_queue_ : queue_;
-  queue.push_back(wanted);
+  thread_wanted.request = want.request;
+  Queue& queue = want.is_large ? large_queue_ : queue_;
+  const bool moves_up = own_turn < want.turn && queue.erase({want.turn, want.request}) != 0;
+  if (!is_new && !moves_up) return false;
+  want.turn = own_turn;
+  queue.try_emplace({want.turn, want.request}, wanted);
   // A reader that leaves work to others wakes them.
   if (queue.size() == 1) wake_readers_.notify_one();
-  return true;
+  return is_new;
 }
 
 std::string Spill::take_failure(SlotIndex slot, int db, std::string_view name) {

@@ -9,8 +9,8 @@
 //            (evictor.h), or among those that came back longest ago, which costs less.
 //   reading  A command that needs such values does not run (cold_gate.h); its client is parked.
 //            Reader threads read the values, several keys at once and each key once, and parked
-//            clients try again. A large value is read alone, and one of several readers is always
-//            left to the small ones.
+//            clients try again. The command that has waited longest comes first. A large value is
+//            read alone, and one of several readers is always left to the small ones.
 //   room     Moving begins below memory.maxmemory. Above it, commands that need memory wait until
 //            values have moved; if no value may go, they are refused as in Redis.
 //
@@ -28,6 +28,7 @@
 #include <condition_variable>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -103,7 +104,7 @@ class Spill final : public ColdKeys {
   [[nodiscard]] Figures figures() const;
 
   // --- ColdKeys ---
-  bool want(SlotIndex slot, int db, std::string_view name) override;
+  bool want(SlotIndex slot, int db, std::string_view name, uint64_t* turn) override;
   [[nodiscard]] std::string take_failure(SlotIndex slot, int db, std::string_view name) override;
   void forget(SlotIndex slot, int db, std::string_view name) override;
   void forget_all() override;
@@ -182,6 +183,7 @@ class Spill final : public ColdKeys {
   // A value that is being fetched.
   struct Want {
     uint64_t request = 0;
+    uint64_t turn = 0;       // The oldest of those who want it.
     bool is_current = true;  // It still is the key's value.
     bool is_large = false;   // It may take long to read.
     bool is_paged = false;
@@ -236,8 +238,10 @@ class Spill final : public ColdKeys {
   std::condition_variable wake_readers_;
   bool stopping_ = false;  // Guarded by mutex_, as is what follows.
   std::unordered_map<ColdName, Want, ColdNameHash> wanted_;
-  std::deque<ColdName> queue_;  // Those of them that no reader has taken yet.
-  std::deque<ColdName> large_queue_;
+  // Those of them that no reader has taken yet, by turn and request.
+  using Queue = std::map<std::pair<uint64_t, uint64_t>, ColdName>;
+  Queue queue_;
+  Queue large_queue_;
   Names large_;  // Cold keys whose values take long to read, without wanted ones.
   size_t idle_readers_ = 0;
   size_t large_reads_ = 0;  // Readers that are busy with a large value.

@@ -40,11 +40,10 @@ bool Spill::take_work(Returning* values) {
   is_turn_of_large_ = !is_large;
   const size_t share = queue_.size() / (idle_readers_ + 1);
   const size_t count = is_large ? 1 : std::clamp(share, kReadKeysMin, kReadKeysMax);
-  std::deque<ColdName>& queue = is_large ? large_queue_ : queue_;
+  Queue& queue = is_large ? large_queue_ : queue_;
   values->clear();
   while (!queue.empty() && values->size() < count) {
-    values->emplace_back().name = std::move(queue.front());
-    queue.pop_front();
+    values->emplace_back().name = std::move(queue.extract(queue.begin()).mapped());
   }
   return is_large;
 }
