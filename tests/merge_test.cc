@@ -686,19 +686,6 @@ TEST_CASE("what concerns a large key as a whole is done once for a frame") {
   }
 }
 
-TEST_CASE("the zeros before the first bytes of a new string do not travel") {
-  for (const char* line : {"SETBIT k 8000000 1", "SETRANGE k 1000000 text",
-                           "BITFIELD k SET u8 0 7 SET u8 8000000 9"}) {
-    ReplicaNode origin(1);
-    ReplicaNode other(2);
-    origin(line);
-    REQUIRE(origin.written.size() == 1);
-    CHECK(origin.written[0].frame.size() < 200);
-    CHECK(other.receive(origin.written[0].frame).to_pull.empty());
-    CHECK(other.describe() == origin.describe());
-  }
-}
-
 TEST_CASE("a key whose value does not fit many patches is asked for once") {
   ReplicaNode node(2);
   FrameWriter writer;

@@ -65,11 +65,8 @@ void Origin::Write::patch_string() {
   if (!state_->is_live) {
     Stamp stamp = stamp_after(state_->latest);
     clear(stamp);
-    if (value.size() <= effect_.element.size() + kWholeStringBytes) {
-      return put_value(value, stamp, 0);
-    }
-    // The first bit of a bitmap may have many megabytes of zeros before it.
-    put_value({}, stamp, 0);
+    // An empty string and a patch would be shorter, but a replica may take only the first of them.
+    return put_value(value, stamp, 0);
   }
   SharedCounter* counter = state_->counter(Type::kString, {});
   Stamp prev = counter != nullptr ? counter->latest() : state_->base;
