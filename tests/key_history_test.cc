@@ -87,7 +87,7 @@ TEST_CASE("so does what differs of a small key with many tombstones, or counters
 TEST_CASE("histories take room as they fill, leave some for costlier keys, and are bounded") {
   ReplicaNode one(1);
   ReplicaNode other(2);
-  // Room for 256 histories that have just begun, or for 8 full ones.
+  // Room for 1,024 histories that have just begun, or for 8 full ones.
   one.replica.history_limits = {.elements_least = 2,
                                 .elements_at_once = 4,
                                 .elements_copied = 8,
@@ -105,9 +105,9 @@ TEST_CASE("histories take room as they fill, leave some for costlier keys, and a
     }
   };
   SUBCASE("keys that do not change") {
-    CHECK(add_keys("short", 300, "a b") == 160);
-    CHECK(add_keys("long", 300, "a b c d e") == 224);
-    CHECK(add_keys("huge", 300, "a b c d e f g h i") == 256);
+    CHECK(add_keys("short", 1100, "a b") == 640);
+    CHECK(add_keys("long", 1100, "a b c d e") == 896);
+    CHECK(add_keys("huge", 1100, "a b c d e f g h i") == 1024);
   }
   SUBCASE("keys that do") {
     add_keys("short", 20, "a b");
@@ -118,14 +118,14 @@ TEST_CASE("histories take room as they fill, leave some for costlier keys, and a
     churn("huge0", 1000);
     CHECK(tell(one, other, "huge0", &place) > 1000);
     // The short keys have half of the room, and this one a sixteenth.
-    CHECK(add_keys("more", 300, "a b c d e f g h i") == 21 + 256 - 128 - 16);
+    CHECK(add_keys("more", 1100, "a b c d e f g h i") == 21 + 1024 - 512 - 64);
   }
 }
 
 TEST_CASE_FIXTURE(LargeKey, "histories take a share of a small memory, and give it back at rest") {
   node.client.limits().maxmemory_bytes = 16 << 20;
   const auto count_with_more = [this](const std::string& name) {
-    for (int i = 0; i < 100; ++i) {
+    for (int i = 0; i < 200; ++i) {
       node("SADD " + name + std::to_string(i) + " a b");
       (void)node.version(name + std::to_string(i));
     }
@@ -133,13 +133,13 @@ TEST_CASE_FIXTURE(LargeKey, "histories take a share of a small memory, and give 
   };
   for (int i = 0; i < 3000; ++i) node("SADD k m" + std::to_string(i));
   // Five eighths of 1 MiB, of which this key has four.
-  CHECK(count_with_more("a") == 1 + 8);
+  CHECK(count_with_more("a") == 1 + 32);
   HistoryPlace place = answer_to({});
   for (int look = 0; look < 2; ++look) {
     (void)node.version("k");
     node.replica.end_idle_histories(node.client.keyspace().hash("k").slot());
   }
-  CHECK(count_with_more("b") == 40);
+  CHECK(count_with_more("b") == 160);
   node("SADD k new");
   ReplicaNode other(2);
   CHECK(tell(node, other, "k", &place) < 100);

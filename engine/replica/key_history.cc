@@ -15,7 +15,7 @@ constexpr size_t kFactsMax = 16;
 // Past versions: one for so many bytes of room. Those of a large key allow for the writes that
 // another node misses while it is silent for a second or two.
 constexpr size_t kRoomPerVersion = 64;
-constexpr size_t kVersionsMin = 256;
+constexpr size_t kVersionsMin = 64;
 constexpr size_t kVersionsMax = 8192;  // A comparison may look through all of them.
 
 // Equal for a write and for the state that results from it.

@@ -57,7 +57,7 @@ struct HistoryLimits {
   // Or a sixteenth of the node's memory, if that is less.
   size_t total_bytes_max = size_t{64} << 20;
 
-  [[nodiscard]] size_t first_bytes() const { return std::max<size_t>(bytes_max / 32, 1); }
+  [[nodiscard]] size_t first_bytes() const { return std::max<size_t>(bytes_max / 128, 1); }
 };
 
 // What a key would cost without a history, as the eighths of total_bytes_max up to which it may
