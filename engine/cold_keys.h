@@ -26,9 +26,9 @@ class ColdKeys {
   virtual ~ColdKeys() = default;
 
   // Requests the value, or of a paged one what the pager has noted. False when it has been
-  // requested already. Values are read by the turns of those who ask, the oldest first. A `*turn`
-  // of 0 becomes a new one; null takes a new one. Whoever keeps its turn does not queue again for
-  // what has left memory while it waited: in a long queue, something always would have.
+  // requested already. The oldest turn is preferred; a `*turn` of 0 becomes a new one. Whoever
+  // keeps its turn does not queue again for what has left memory while it waited: in a long
+  // queue, something always would have. Null is older than all: for the links of other nodes.
   virtual bool want(SlotIndex slot, int db, std::string_view name, uint64_t* turn) = 0;
   // Why the last request for the value failed; reported once. Empty: no failure is known.
   [[nodiscard]] virtual std::string take_failure(SlotIndex slot, int db, std::string_view name) = 0;

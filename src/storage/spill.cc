@@ -193,23 +193,23 @@ bool Spill::want(SlotIndex slot, int db, std::string_view name, uint64_t* turn) 
   const auto [found, is_new] = wanted_.try_emplace(wanted);
   Want& want = found->second;
   const uint64_t request = ++requests_;
-  const uint64_t own_turn = turn == nullptr || *turn == 0 ? request : *turn;
-  if (turn != nullptr) *turn = own_turn;
+  if (turn != nullptr && *turn == 0) *turn = request;
+  const uint64_t own_turn = turn == nullptr ? 0 : *turn;
   if (is_new) {
     want = {.request = request,
-            .turn = own_turn,
             .is_large = is_paged || large_.erase(wanted) != 0,
             .is_paged = is_paged};
   }
   thread_wanted.request = want.request;
-  Queue& queue = want.is_large ? large_queue_ : queue_;
-  const bool moves_up = own_turn < want.turn && queue.erase({want.turn, want.request}) != 0;
-  if (!is_new && !moves_up) return false;
-  want.turn = own_turn;
-  queue.try_emplace({want.turn, want.request}, wanted);
+  ReadQueue& queue = want.is_large ? large_queue_ : queue_;
+  if (!is_new) {
+    queue.share(want.request, own_turn);
+    return false;
+  }
+  queue.add(request, own_turn, wanted);
   // A reader that leaves work to others wakes them.
   if (queue.size() == 1) wake_readers_.notify_one();
-  return is_new;
+  return true;
 }
 
 std::string Spill::take_failure(SlotIndex slot, int db, std::string_view name) {

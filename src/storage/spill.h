@@ -9,8 +9,8 @@
 //            (evictor.h), or among those that came back longest ago, which costs less.
 //   reading  A command that needs such values does not run (cold_gate.h); its client is parked.
 //            Reader threads read the values, several keys at once and each key once, and parked
-//            clients try again. The command that has waited longest comes first. A large value is
-//            read alone, and one of several readers is always left to the small ones.
+//            clients try again. read_queue.h has the order. A large value is read alone, and one of
+//            several readers is always left to the small ones.
 //   room     Moving begins below memory.maxmemory. Above it, commands that need memory wait until
 //            values have moved; if no value may go, they are refused as in Redis.
 //
@@ -28,7 +28,6 @@
 #include <condition_variable>
 #include <cstdint>
 #include <deque>
-#include <map>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -46,6 +45,7 @@
 #include "engine/session.h"
 #include "src/storage/page_store.h"
 #include "src/storage/pending_reads.h"
+#include "src/storage/read_queue.h"
 #include "src/storage/sparing.h"
 #include "src/storage/value_store.h"
 
@@ -177,13 +177,12 @@ class Spill final : public ColdKeys {
   [[nodiscard]] bool take_work(Returning* values);
   void bring_back(Returning& values, bool is_large, int64_t* patience_ms);
   void bring_back_pages(const ColdName& name);
-  // Waits until memory is within its limit, or the patience is used up.
+  // Waits until memory is somewhat below its limit, or the patience is used up.
   void wait_for_room(int64_t* patience_ms);
   void bring_back(ValueStore::Returning& value);
   // A value that is being fetched.
   struct Want {
     uint64_t request = 0;
-    uint64_t turn = 0;       // The oldest of those who want it.
     bool is_current = true;  // It still is the key's value.
     bool is_large = false;   // It may take long to read.
     bool is_paged = false;
@@ -238,10 +237,8 @@ class Spill final : public ColdKeys {
   std::condition_variable wake_readers_;
   bool stopping_ = false;  // Guarded by mutex_, as is what follows.
   std::unordered_map<ColdName, Want, ColdNameHash> wanted_;
-  // Those of them that no reader has taken yet, by turn and request.
-  using Queue = std::map<std::pair<uint64_t, uint64_t>, ColdName>;
-  Queue queue_;
-  Queue large_queue_;
+  ReadQueue queue_;  // Those of them that no reader has taken yet.
+  ReadQueue large_queue_;
   Names large_;  // Cold keys whose values take long to read, without wanted ones.
   size_t idle_readers_ = 0;
   size_t large_reads_ = 0;  // Readers that are busy with a large value.

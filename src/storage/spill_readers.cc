@@ -23,6 +23,9 @@ constexpr size_t kReadKeysMax = 32;
 constexpr size_t kReadKeysMin = 4;
 // The maximum number of remembered failures that commands have not been told yet.
 constexpr size_t kFailuresMax = 1024;
+// Reads wait above this share of the limit. The rest is for writes, which wait only at the limit
+// and would otherwise find all room taken.
+constexpr double kReadShare = 0.975;
 // How long a read waits for room; then memory exceeds its limit by what is read. A large value also
 // waits while it is being loaded, since it takes its memory bit by bit.
 constexpr int64_t kRoomWaitMs = 50;
@@ -40,10 +43,10 @@ bool Spill::take_work(Returning* values) {
   is_turn_of_large_ = !is_large;
   const size_t share = queue_.size() / (idle_readers_ + 1);
   const size_t count = is_large ? 1 : std::clamp(share, kReadKeysMin, kReadKeysMax);
-  Queue& queue = is_large ? large_queue_ : queue_;
+  ReadQueue& queue = is_large ? large_queue_ : queue_;
   values->clear();
   while (!queue.empty() && values->size() < count) {
-    values->emplace_back().name = std::move(queue.extract(queue.begin()).mapped());
+    values->emplace_back().name = queue.take();
   }
   return is_large;
 }
@@ -83,7 +86,7 @@ void Spill::read() {
 
 void Spill::wait_for_room(int64_t* patience_ms) {
   for (; *patience_ms > 0; --*patience_ms) {
-    if (!is_beyond(1) || finds_nothing_.load()) return;
+    if (!is_beyond(kReadShare) || finds_nothing_.load()) return;
     (void)make_room();
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
