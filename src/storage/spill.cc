@@ -43,8 +43,6 @@ constexpr int64_t kBatchFreedMin = int64_t{1} << 20;
 constexpr size_t kLargeBytes = size_t{256} << 10;
 constexpr int64_t kFreeUs = 1000;
 
-thread_local AwaitedValue thread_wanted;
-
 // Whether some slot stays locked for longer than the mover waits.
 bool has_busy_slot(Keyspace& keyspace) {
   for (uint32_t i = 0; i < kSlotCount; ++i) {
@@ -148,7 +146,9 @@ bool Spill::make_room() {
 bool Spill::has_room() {
   if (limit() == 0) return true;
   (void)make_room();
-  return !is_over();
+  if (!is_over()) return true;
+  merge_waited_us_.store(monotonic_us());
+  return false;
 }
 
 void Spill::call_mover() {
@@ -172,56 +172,6 @@ int64_t Spill::waited_us() const {
   const int64_t over_us = over_since_us_.load();
   return std::max(
       {over_us == 0 ? 0 : monotonic_us() - over_us, small_reads_.waited_us(), pages_.waited_us()});
-}
-
-bool Spill::is_reading(const AwaitedValue& value) const {
-  std::lock_guard lock(mutex_);
-  const auto want = wanted_.find(value.name);
-  return want != wanted_.end() && want->second.request == value.request;
-}
-
-const AwaitedValue& Spill::wanted_by_thread() {
-  return thread_wanted;
-}
-
-bool Spill::want(SlotIndex slot, int db, std::string_view name, uint64_t* turn) {
-  const ColdName& wanted = thread_wanted.name = {slot, db, std::string(name)};
-  const Keyspace& keyspace = server_.keyspace();
-  const bool is_paged =
-      pager_.has_values() && keyspace.find_paged(keyspace.hash(name), db, name) != nullptr;
-  std::lock_guard lock(mutex_);
-  const auto [found, is_new] = wanted_.try_emplace(wanted);
-  Want& want = found->second;
-  const uint64_t request = ++requests_;
-  if (turn != nullptr && *turn == 0) *turn = request;
-  const uint64_t own_turn = turn == nullptr ? 0 : *turn;
-  if (is_new) {
-    want = {.request = request,
-            .is_large = is_paged || large_.erase(wanted) != 0,
-            .is_paged = is_paged};
-  }
-  thread_wanted.request = want.request;
-  ReadQueue& queue = want.is_large ? large_queue_ : queue_;
-  if (!is_new) {
-    queue.share(want.request, own_turn);
-    return false;
-  }
-  queue.add(request, own_turn, wanted);
-  // A reader that leaves work to others wakes them.
-  if (queue.size() == 1) wake_readers_.notify_one();
-  return true;
-}
-
-std::string Spill::take_failure(SlotIndex slot, int db, std::string_view name) {
-  std::lock_guard lock(mutex_);
-  if (read_failures_.empty()) return {};
-  auto found = read_failures_.find(ColdName{slot, db, std::string(name)});
-  if (found == read_failures_.end()) return {};
-  ReadFailure failure = std::move(found->second);
-  read_failures_.erase(found);
-  // Whoever waited for that read may have been refused for another key. The disk may work again.
-  constexpr int64_t kFreshUs = 500'000;
-  return monotonic_us() - failure.at_us < kFreshUs ? std::move(failure.text) : std::string();
 }
 
 void Spill::forget(SlotIndex slot, int db, std::string_view name) {

@@ -177,7 +177,7 @@ class Spill final : public ColdKeys {
   [[nodiscard]] bool take_work(Returning* values);
   void bring_back(Returning& values, bool is_large, int64_t* patience_ms);
   void bring_back_pages(const ColdName& name);
-  // Waits until memory is somewhat below its limit, or the patience is used up.
+  // Waits until memory is within its limit, or the patience is used up.
   void wait_for_room(int64_t* patience_ms);
   void bring_back(ValueStore::Returning& value);
   // A value that is being fetched.
@@ -210,6 +210,7 @@ class Spill final : public ColdKeys {
   Sparing sparing_;
   std::atomic<bool> finds_nothing_{false};      // The mover has had nothing to move for a while.
   std::atomic<int64_t> many_pages_read_us_{0};  // When a command last waited for many.
+  std::atomic<int64_t> merge_waited_us_{0};     // When has_room() last said no.
   std::atomic<bool> is_due_{false};             // The mover has been called.
 
   size_t large_reads_max_ = 1;  // Set before the readers begin.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How values come back from disk (spill.h).
+// How values are asked for, and come back from disk (spill.h).
 #include <algorithm>
 #include <chrono>
 #include <optional>
@@ -23,15 +23,68 @@ constexpr size_t kReadKeysMax = 32;
 constexpr size_t kReadKeysMin = 4;
 // The maximum number of remembered failures that commands have not been told yet.
 constexpr size_t kFailuresMax = 1024;
-// Reads wait above this share of the limit. The rest is for writes, which wait only at the limit
-// and would otherwise find all room taken.
-constexpr double kReadShare = 0.975;
+// For a while after writes of other nodes have found memory full, reads wait above this share of
+// it. Otherwise a crowd of readers takes all room that is freed, and the node falls behind.
+constexpr double kYieldingShare = 0.975;
+constexpr int64_t kYieldUs = 1'000'000;
 // How long a read waits for room; then memory exceeds its limit by what is read. A large value also
 // waits while it is being loaded, since it takes its memory bit by bit.
 constexpr int64_t kRoomWaitMs = 50;
 constexpr int64_t kLargeRoomWaitMs = 1000;
 
+thread_local AwaitedValue thread_wanted;
+
 }  // namespace
+
+bool Spill::is_reading(const AwaitedValue& value) const {
+  std::lock_guard lock(mutex_);
+  const auto want = wanted_.find(value.name);
+  return want != wanted_.end() && want->second.request == value.request;
+}
+
+const AwaitedValue& Spill::wanted_by_thread() {
+  return thread_wanted;
+}
+
+bool Spill::want(SlotIndex slot, int db, std::string_view name, uint64_t* turn) {
+  const ColdName& wanted = thread_wanted.name = {slot, db, std::string(name)};
+  const Keyspace& keyspace = server_.keyspace();
+  const bool is_paged =
+      pager_.has_values() && keyspace.find_paged(keyspace.hash(name), db, name) != nullptr;
+  std::lock_guard lock(mutex_);
+  const auto [found, is_new] = wanted_.try_emplace(wanted);
+  Want& want = found->second;
+  const uint64_t request = ++requests_;
+  if (turn != nullptr && *turn == 0) *turn = request;
+  const uint64_t own_turn = turn == nullptr ? 0 : *turn;
+  if (is_new) {
+    want = {.request = request,
+            .is_large = is_paged || large_.erase(wanted) != 0,
+            .is_paged = is_paged};
+  }
+  thread_wanted.request = want.request;
+  ReadQueue& queue = want.is_large ? large_queue_ : queue_;
+  if (!is_new) {
+    queue.share(want.request, own_turn);
+    return false;
+  }
+  queue.add(request, own_turn, wanted);
+  // A reader that leaves work to others wakes them.
+  if (queue.size() == 1) wake_readers_.notify_one();
+  return true;
+}
+
+std::string Spill::take_failure(SlotIndex slot, int db, std::string_view name) {
+  std::lock_guard lock(mutex_);
+  if (read_failures_.empty()) return {};
+  auto found = read_failures_.find(ColdName{slot, db, std::string(name)});
+  if (found == read_failures_.end()) return {};
+  ReadFailure failure = std::move(found->second);
+  read_failures_.erase(found);
+  // Whoever waited for that read may have been refused for another key. The disk may work again.
+  constexpr int64_t kFreshUs = 500'000;
+  return monotonic_us() - failure.at_us < kFreshUs ? std::move(failure.text) : std::string();
+}
 
 bool Spill::has_work() const {
   return !queue_.empty() || (!large_queue_.empty() && large_reads_ < large_reads_max_);
@@ -85,8 +138,9 @@ void Spill::read() {
 }
 
 void Spill::wait_for_room(int64_t* patience_ms) {
+  const double share = monotonic_us() - merge_waited_us_.load() < kYieldUs ? kYieldingShare : 1;
   for (; *patience_ms > 0; --*patience_ms) {
-    if (!is_beyond(kReadShare) || finds_nothing_.load()) return;
+    if (!is_beyond(share) || finds_nothing_.load()) return;
     (void)make_room();
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
