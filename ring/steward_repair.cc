@@ -25,7 +25,7 @@ bool Steward::drop_if_stale(Now now) {
   Stamp limit = dropping_until_ != 0 ? dropping_until_ : completeness_.stale_until();
   if (limit == 0) return true;
   const bool is_first = std::exchange(dropping_until_, limit) == 0;
-  for (NodeIndex node : topology_.node(self_).sharers) anti_entropy_.allow(node, false);
+  allow_pulls();
   // Nothing is dropped before all lanes know that no command may run here.
   if (is_first) bootstrap_.begin_anew(now);
   if (is_first || !may_drop(now) || !store_.drop_until(limit, spared_)) return false;
