@@ -117,13 +117,14 @@ void Executor::serve_key(Context& context, const std::vector<SlotIndex>& slots, 
         waiter->deadline_ms != 0 && context.now_ms - kOverdueMs > waiter->deadline_ms;
     if (is_merge && waiter->takes_only_local) waiter->has_to_ask_again.store(true);
     const bool asks_again = waiter->has_to_ask_again.load();
-    if (is_overdue || !ready.is(waiter->type) || (asks_again && has_asker)) {
+    const bool takes_later = asks_again || (waiter->spec->flags & kWrite) == 0;
+    if (is_overdue || !ready.is(waiter->type) || (takes_later && has_asker)) {
       ++at;
       continue;
     }
     if (!waiter->claim()) continue;
     at = slot.side->remove(queue, at);
-    has_asker |= asks_again;
+    has_asker |= takes_later;
     asks_again ? waiter->answer_late() : serve(context, slots, db, *waiter);
     served->push_back(std::move(waiter));
   }

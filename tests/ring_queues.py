@@ -7,6 +7,8 @@ The queues have different origins. Each job must go to one worker, and replies a
 
 import concurrent.futures
 import contextlib
+import re
+import select
 import socket
 import struct
 import time
@@ -15,7 +17,7 @@ import unittest
 import local_ring
 from local_ring import Ring
 from resp_client import Closed, Error, encode
-from tally import require_below
+from tally import ALLOWANCE, require_below
 
 QUORUM = ["--ring-read-consistency=dc_quorum", "--ring-write-consistency=dc_quorum"]
 QUEUES = ["q%d" % i for i in range(6)]
@@ -51,6 +53,50 @@ class QueueTest(unittest.TestCase):
         self.client.must("LPUSH", SHARED, *["end"] * len(workers))
         jobs = [job for worker in workers for job in worker.result()]
         self.assertEqual(sorted(jobs), list(range(JOBS)))
+
+    def test_a_job_does_not_wake_all_workers(self):
+        def pops():
+            count = 0
+            for node in self.ring.nodes:
+                with self.ring.client(node) as client:
+                    found = re.search(rb"_rpop:calls=(\d+)", client.must("INFO", "commandstats"))
+                count += int(found[1]) if found else 0
+            return count
+
+        request = ("BRPOP", *OWN, SHARED, 0)
+        clients = [self.enterContext(self.ring.client(node)) for node in self.ring.nodes * 50]
+        workers = {each.sock: each for each in clients}
+        for worker in clients:
+            worker.send(*request)
+        time.sleep(0.2)
+        before = pops()
+        for job in range(JOBS):
+            self.client.must("LPUSH", SHARED, job)
+            (worker,) = map(workers.get, select.select(workers, [], [], 10)[0])
+            self.assertEqual(int(worker.read_reply()[1]), job)
+            worker.send(*request)
+            time.sleep(0.005)
+        # Besides, each worker asks its queues once a second.
+        self.assertLess(pops() - before, JOBS * len(workers) / 3 * ALLOWANCE)
+        for worker in clients:
+            worker.close()
+        time.sleep(0.2)
+
+    def test_a_worker_that_has_gone_is_not_woken_in_place_of_another(self):
+        def wait():
+            node, request = self.ring.nodes[0], ("BRPOP", *OWN, SHARED, 0)
+            with self.ring.client(node) as gone, self.ring.client(node) as worker:
+                for each in gone, worker:
+                    each.send(*request)
+                    time.sleep(0.05)
+                gone.close()
+                time.sleep(0.05)
+                began = time.monotonic()
+                self.client.must("LPUSH", SHARED, "job")
+                self.assertEqual(worker.read_reply(), [SHARED.encode(), b"job"])
+                return time.monotonic() - began
+
+        require_below(0.3, wait, "seconds until the job is taken")
 
     def move_jobs(self, number):
         """The reliable queue of Redis's manual.  Gives the longest time to finish a job."""

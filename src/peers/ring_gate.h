@@ -275,7 +275,7 @@ class RingGate {
   // Begins a slice, at the level that the client has now.
   void begin_slice(const Client& client, Blocked blocked);
   void wait_at_owner(const Blocked& blocked);
-  // Begins a request that may take an element, and is withdrawn if the client goes.
+  // Begins a request that may take an element or wait for one, and is withdrawn if the client goes.
   void begin_taking(const Blocked& blocked, Asked asked, Then then);
   // Those from `first` up to, not including, `end`; then it waits.
   void try_sources(const Blocked& blocked, size_t first, size_t end);

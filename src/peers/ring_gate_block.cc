@@ -211,7 +211,8 @@ void RingGate::wait_for_source(const Blocked& blocked) {
   const std::string slice = blocked->next_slice();
   words.push_back(slice);
   append_request(&asked.command, words);
-  begin(blocked->client, blocked->place, std::move(asked), [this, blocked](std::string reply) {
+  // An element wakes one client only, which must not be one that has gone.
+  begin_taking(blocked, std::move(asked), [this, blocked](std::string reply) {
     if (is_error_reply(reply)) return settle(blocked->client, blocked->place, std::move(reply));
     if (!waits_on(*blocked)) return;
     const std::span<const RequestKey> sources = blocked->sources();
