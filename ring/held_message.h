@@ -12,6 +12,7 @@
 // So a waiting link gets no priority over others.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -71,16 +72,23 @@ class HeldMessages {
     first.tried = true;
     return {first.kind, first.flags, first.id, first.body};
   }
+  // Shows each message behind the first to `look` once, which returns a weight for it. Stops while
+  // those that were shown and are still held weigh `weight_max`.
+  void look_ahead(size_t weight_max, const auto& look) {
+    for (seen_ = std::max<size_t>(seen_, 1); seen_ < messages_.size() && weight_ < weight_max;) {
+      Message& next = messages_[seen_++];
+      weight_ += next.weight = look(PeerMessage{next.kind, next.flags, next.id, next.body});
+    }
+  }
   // When the first message arrived.
   [[nodiscard]] int64_t since_us() const { return messages_.front().since_us; }
   void pop() {
     bytes_ -= messages_.front().body.size();
+    weight_ -= messages_.front().weight;
+    if (seen_ != 0) --seen_;
     messages_.pop_front();
   }
-  void clear() {
-    messages_.clear();
-    bytes_ = 0;
-  }
+  void clear() { *this = {}; }
 
  private:
   struct Message {
@@ -90,9 +98,12 @@ class HeldMessages {
     std::string body;
     bool tried;
     int64_t since_us;
+    size_t weight = 0;
   };
   std::deque<Message> messages_;
   size_t bytes_ = 0;
+  size_t seen_ = 0;  // By look_ahead(), from the first on.
+  size_t weight_ = 0;
 };
 
 }  // namespace dyno

@@ -204,6 +204,7 @@ class Lane {
     bool compresses = false;   // The peer is far away, and can read it.
     std::optional<WanWindow> window;  // Of the stream, if the peer is far away.
     std::unique_ptr<PeerDecoder> decoder;
+    size_t unread_bytes = 0;  // What received() has left, and will be given again.
     HeldMessages held;
   };
   struct AcceptedLink {
@@ -237,6 +238,7 @@ class Lane {
   // REQUIRES: the link has a window. See WanWindow::update().
   void pace(Now now, NodeIndex node, OwnLink& link, size_t acked_bytes, bool was_full);
   void look_at_silence(Now now, NodeIndex node, OwnLink& link);
+  size_t take_answers(Now now, NodeIndex node, OwnLink& link, std::string_view bytes);
   Handled handle_own(Now now, NodeIndex node, OwnLink& link, const PeerMessage& message);
   bool handle_welcome(Now now, NodeIndex node, OwnLink& link, const PeerMessage& message);
   std::string handle_accepted(Now now, LinkId id, AcceptedLink& link, const PeerMessage& message,
@@ -247,6 +249,7 @@ class Lane {
   std::string handle_relayed(Now now, const AcceptedLink& link, std::string_view body);
   [[nodiscard]] size_t expect(std::span<const StreamReceiver::NumberedFrame> frames);
   void ask_ahead(Inbound& inbound, std::span<const StreamReceiver::NumberedFrame> frames);
+  void ask_ahead(HeldMessages& held);
   void apply_batch(Now now, NodeIndex origin, uint16_t lane, const Batch& batch);
   void note_rival(Now now, NodeIndex origin, StreamReceiver& stream, uint64_t number,
                   std::span<const std::string_view> keys);

@@ -19,6 +19,32 @@ constexpr size_t kExpected = 16;
 // How many frames behind one that waits for the disk have their values requested, too.
 constexpr size_t kAskedAhead = 256;
 
+// What a relay has for its target with that index.
+Batch batch_of(const Relay& relay, size_t index) {
+  const RelayTarget& target = relay.targets[index];
+  Batch batch{target.first, {}, target.has_mark, target.watermark, target.published};
+  for (const RelayFrame& frame : relay.frames) {
+    if ((frame.targets >> index & 1) != 0) batch.frames.push_back({frame.stamp, frame.bytes});
+  }
+  return batch;
+}
+
+// The frames that a message brings for this node; none if it is broken.
+std::vector<StreamFrame> frames_of(const PeerMessage& message, NodeIndex self) {
+  if (Batch batch; message.kind == MessageKind::kBatch && read_body(message.body, &batch)) {
+    return std::move(batch.frames);
+  }
+  if (Relayed passed; message.kind == MessageKind::kRelayed && read_body(message.body, &passed)) {
+    return std::move(passed.batch.frames);
+  }
+  if (Relay relay; message.kind == MessageKind::kRelay && read_body(message.body, &relay)) {
+    for (size_t i = 0; i < std::min(relay.targets.size(), Gateways::kTargetsMax); ++i) {
+      if (relay.targets[i].node == self) return batch_of(relay, i).frames;
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 std::optional<uint16_t> hello_lane(std::string_view bytes) {
@@ -41,16 +67,17 @@ size_t Lane::accepted(Now now, LinkId id, std::string_view bytes) {
   if (!link.decoder) link.decoder = std::make_unique<PeerDecoder>();
   std::string_view rest = bytes;
   PeerMessage message;
-  bool waits = false;  // The first held message still has to wait.
+  bool waits = false;        // The first held message still has to wait,
+  bool awaits_disk = false;  // and not just for its next turn.
   while (true) {
     bool is_held = !link.held.empty() && !waits;
     again_ = false;
     if (is_held) {
       message = link.held.try_first(&again_);
     } else {
-      if (link.held.is_full()) return bytes.size() - rest.size();
+      if (link.held.is_full()) break;
       PeerDecoder::Result result = link.decoder->next(&rest, &message);
-      if (result == PeerDecoder::Result::kNeedMore) return bytes.size() - rest.size();
+      if (result == PeerDecoder::Result::kNeedMore) break;
       if (result == PeerDecoder::Result::kBroken) {
         close(id, link.decoder->error());
         return bytes.size();
@@ -72,10 +99,13 @@ size_t Lane::accepted(Now now, LinkId id, std::string_view bytes) {
       if (!is_held) link.held.push(now, message, /*tried=*/true);
       if (!again_ && !no_time_) ++held_messages_;
       waits = true;
+      awaits_disk = !no_time_;
     } else if (is_held) {
       link.held.pop();
     }
   }
+  if (awaits_disk) ask_ahead(link.held);
+  return bytes.size() - rest.size();
 }
 
 bool Lane::is_of_other_rack(const AcceptedLink& link) const {
@@ -196,6 +226,16 @@ void Lane::ask_ahead(Inbound& inbound, std::span<const StreamReceiver::NumberedF
   }
 }
 
+// Writes that come one by one have a batch each, and would wait for the disk one after the other.
+void Lane::ask_ahead(HeldMessages& held) {
+  held.look_ahead(kAskedAhead, [this](const PeerMessage& message) {
+    const std::vector<StreamFrame> frames = frames_of(message, identity_.self);
+    const size_t count = std::min(frames.size(), kAskedAhead);
+    for (size_t i = 0; i < count; ++i) store_.ask_ahead(frames[i].bytes);
+    return count;
+  });
+}
+
 // The stream's link is up.
 void Lane::apply_batch(Now now, NodeIndex origin, uint16_t lane, const Batch& batch) {
   Inbound& inbound = inbound_.at({origin, lane});
@@ -275,10 +315,7 @@ std::string Lane::handle_relay(Now now, LinkId id, AcceptedLink& link, std::stri
     bool is_near = target.node < topology_.nodes().size() && target.node != link.node &&
                    topology_.same_dc(target.node, identity_.self);
     if (!is_near) return "a relay to a node that is not of this data center";
-    Batch batch{target.first, {}, target.has_mark, target.watermark, target.published};
-    for (const RelayFrame& frame : relay.frames) {
-      if ((frame.targets >> i & 1) != 0) batch.frames.push_back({frame.stamp, frame.bytes});
-    }
+    Batch batch = batch_of(relay, i);
     if (batch.frames.empty() && !batch.has_mark) continue;
     if (target.node == identity_.self) {
       apply_batch(now, link.node, link.lane, batch);

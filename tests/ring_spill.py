@@ -420,6 +420,24 @@ class RingSpillTest(unittest.TestCase):
                 ring.await_settled()
                 self.require_cold(ring, COUNT // 8)
 
+    def test_the_values_for_writes_that_come_one_by_one_are_read_together(self):
+        count, read_ms = 400, 20
+        with slow_reads(read_ms) as switch, ColdRing("spill", racks=2) as ring:
+            writer, replica = ring.nodes
+            with ring.client(writer) as client:
+                client.pipeline([("SET", key, os.urandom(40_000)) for key in range(count)])
+                ring.await_settled()
+                ring.send_to_disk(replica, count)
+                with open(switch, "w", encoding="utf-8"):
+                    began = time.monotonic()
+                    for key in range(count):
+                        client.must("APPEND", key, "x")
+                        time.sleep(0.001)
+                    ring.await_settled()
+            # One after the other they take twice as long, and four readers half as long.
+            self.assertLess(time.monotonic() - began, count * read_ms / 2000 * ALLOWANCE)
+            self.assertEqual(ring.figure(replica, "storage_values_read"), count)
+
     def test_a_write_that_has_timed_out_does_not_begin_when_its_value_comes(self):
         more = ["--ring-timeout=1s"]
         with slow_reads(2000) as switch, ColdRing("spill", more, racks=1, nodes=2) as ring:
