@@ -279,6 +279,7 @@ void Coordinator::run(uint64_t id, Operation& op) {
   op.phase = Phase::kRunning;
   Outbox::Run& run = outbox_.runs.emplace_back();
   run.run = id;
+  run.link = op.asker.link;
   run.write = op.request.write;
   run.is_quorum = is_quorum(op.request.level);
   if (!op.asker.is_client) run.begins_by_us = op.request.deadline_us;

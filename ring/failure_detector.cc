@@ -11,7 +11,7 @@ FailureDetector::FailureDetector(const Topology& topology, NodeIndex self)
 void FailureDetector::link_up(Now now, NodeIndex node) {
   Peer& peer = peers_[node];
   peer.linked = true;
-  peer.heard_us = now.mono_us;
+  heard(now, node);
   peer.sent_us = 0;
   peer.round_trips = {};
 }
@@ -66,6 +66,12 @@ void FailureDetector::handle_answer(Now now, NodeIndex node, const Heartbeat& an
 
 void FailureDetector::heard(Now now, NodeIndex node) {
   peers_[node].heard_us = now.mono_us;
+  peers_[node].traffic_us = 0;
+}
+
+void FailureDetector::note_traffic(Now now, NodeIndex node) {
+  Peer& peer = peers_[node];
+  peer.traffic_us = std::clamp<int64_t>(now.mono_us - peer.heard_us, 0, kTrafficUs);
 }
 
 void FailureDetector::handle_timeout(Now now) {
@@ -85,7 +91,7 @@ void FailureDetector::handle_timeout(Now now) {
       peer.asked_us = now.mono_us;
       continue;
     }
-    int64_t silence_us = now.mono_us - peer.heard_us;
+    int64_t silence_us = now.mono_us - peer.heard_us - peer.traffic_us;
     bool silent = silence_us > std::max(kSilenceLeastUs, kIntervals * peer.interval_us);
     bool cut = !peer.linked && now.mono_us - peer.linkless_since_us > kLinklessUs;
     if (silent || cut) peer.state = NodeState::kDown;

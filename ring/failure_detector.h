@@ -8,6 +8,9 @@
 // learned, and at least 600 ms; or 300 ms after its link broke, if there is no new one. A node that
 // was itself stopped notices that its timers are late, and gives every peer that time again (local
 // health, as in Lifeguard, Dadgar et al. 2018).
+//
+// A heartbeat or its answer may queue behind large requests or replies. So other traffic from the
+// peer ends a silence too, but only for a while: a link on which all takes that long is of no use.
 #pragma once
 
 #include <cstdint>
@@ -28,6 +31,7 @@ class FailureDetector {
  public:
   static constexpr int64_t kHeartbeatUs = 100 * kMicrosPerMs;
   static constexpr int64_t kSilenceLeastUs = 600 * kMicrosPerMs;
+  static constexpr int64_t kTrafficUs = 1500 * kMicrosPerMs;  // Counts so long after an answer.
   static constexpr int64_t kLinklessUs = 300 * kMicrosPerMs;
   static constexpr int64_t kIntervals = 6;  // Usual intervals of silence before a peer is down.
   static constexpr int64_t kOffsetWarnMs = 100;
@@ -43,8 +47,10 @@ class FailureDetector {
   [[nodiscard]] Heartbeat heartbeat(Now now, NodeIndex node);
   // An answer to a heartbeat of this node. An unknown state counts as kLoading.
   void handle_answer(Now now, NodeIndex node, const Heartbeat& answer);
-  // The peer has answered anything else on this node's link of lane 0.
+  // The peer has answered another question of the steward.
   void heard(Now now, NodeIndex node);
+  // Any bytes have arrived on this node's link of lane 0.
+  void note_traffic(Now now, NodeIndex node);
   // The peer has sent a heartbeat, on its own link.
   void asked(Now now, NodeIndex node) { peers_[node].asked_us = now.mono_us; }
 
@@ -76,7 +82,8 @@ class FailureDetector {
     bool linked = false;
     int64_t linkless_since_us = 0;
     int64_t heard_us = 0;
-    int64_t asked_us = 0;  // Or when it was last seen down, if that is later.
+    int64_t traffic_us = 0;  // How long after that it last counted.
+    int64_t asked_us = 0;    // Or when it was last seen down, if that is later.
     int64_t sent_us = 0;
     int64_t interval_us = kHeartbeatUs;  // The usual time between answers.
     uint64_t number = 0;

@@ -106,6 +106,13 @@ void Lane::hang_up(Now now, NodeIndex node, std::string reason) {
 
 size_t Lane::received(Now now, NodeIndex node, std::string_view bytes) {
   OwnLink& link = own_links_.at(node);
+  if (steward_ != nullptr && bytes.size() > link.unread_bytes) steward_->note_traffic(now, node);
+  const size_t taken = take_answers(now, node, link, bytes);
+  link.unread_bytes = bytes.size() - taken;
+  return taken;
+}
+
+size_t Lane::take_answers(Now now, NodeIndex node, OwnLink& link, std::string_view bytes) {
   std::string_view rest = bytes;
   PeerMessage message;
   bool waits = false;  // The first held message still has to wait.

@@ -30,6 +30,7 @@ struct Outbox {
   // Run this command here, then call Lane::ran() with the frames that it wrote.
   struct Run {
     uint64_t run = 0;
+    LinkId link = 0;  // On which it came, and its reply goes; 0: it is of this node's clients.
     bool write = false;
     bool is_quorum = false;
     // By then the node that has sent it gives up. A command that has to wait must not begin later:

@@ -72,6 +72,7 @@ class Steward {
   void set_contradicts(NodeIndex node, bool contradicts) { contradicts_[node] = contradicts; }
   // The peer has opened a new link to this node.
   void greeted(NodeIndex node) { told_[node] = 0; }
+  void note_traffic(Now now, NodeIndex from) { detector_.note_traffic(now, from); }
   // Messages of the kinds that the steward handles. kBroken: the body is invalid.
   [[nodiscard]] static bool is_answer(MessageKind kind);
   [[nodiscard]] Handled handle_answer(Now now, NodeIndex from, const PeerMessage& message);

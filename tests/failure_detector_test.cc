@@ -62,6 +62,27 @@ TEST_CASE("a pause of either side does not make a peer one that cannot reach thi
   CHECK(example.detector.cannot_reach(1));
 }
 
+TEST_CASE("traffic stands in for the answers behind it, but not for ever") {
+  Example example;
+  example.link();
+  example.pass(200, true);
+  const auto pass_with_traffic = [&](int64_t ms) {
+    for (int64_t spent = 0; spent < ms; spent += 100) {
+      example.pass(100, false);
+      example.detector.note_traffic(example.now, 1);
+    }
+  };
+  pass_with_traffic(1000);
+  CHECK(example.detector.state_of(1) == NodeState::kNormal);
+  SUBCASE("it goes on") {
+    pass_with_traffic(1300);
+  }
+  SUBCASE("it ends") {
+    example.pass(700, false);
+  }
+  CHECK(example.detector.state_of(1) == NodeState::kDown);
+}
+
 TEST_CASE("a peer is there as long as it answers") {
   Example example;
   CHECK(example.detector.state_of(1) == NodeState::kDown);

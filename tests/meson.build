@@ -40,7 +40,7 @@ ring_tests = [
 ]
 src_tests = [
   'config', 'config_file', 'config_value', 'disk_watch', 'lasting_memory', 'pending_replies',
-  'read_queue', 'sparing', 'tls_stream',
+  'read_queue', 'reply_windows', 'sparing', 'tls_stream',
 ]
 
 doctest_main = static_library(

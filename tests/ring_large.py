@@ -12,7 +12,7 @@ import time
 import unittest
 
 import local_ring
-from held_link import HeldLink
+from held_link import HeldLink, Line
 from local_ring import Ring
 from resp_client import encode
 from tally import require_below
@@ -266,16 +266,65 @@ class LargeTest(unittest.TestCase):
             self.assertEqual(beginnings, {bytes(31), b"TRYAGAIN too many large replies"})
             self.assertEqual(ring.ring_info(owner)["ring_links_closed"], "0")
 
-    def test_replies_that_take_many_turns_count_together(self):
+    @staticmethod
+    def beginnings_of_many_replies(more, **layout):
         size, count = 1 << 20, 256
-        options = ["--ring-timeout=20s", "--ring-pending-limit=4mb"]
-        with Ring(racks=1, nodes=2, options=options) as ring:
-            (owner,) = ring.holders("value")
+        options = ["--ring-timeout=20s", "--ring-pending-limit=4mb", *more]
+        with Ring(options=options, **layout) as ring:
+            owner = ring.holders("value")[0]
             with ring.client(ring.nodes[ring.nodes[0] is owner]) as client:
                 client.must("SETRANGE", "value", size - 1, "x")
                 client.send_raw(encode(("GET", "value")) * count)
-                beginnings = {client.read_reply()[:31] for _ in range(count)}
-            self.assertEqual(beginnings, {bytes(31), b"TRYAGAIN too many large replies"})
+                return {client.read_reply()[:31] for _ in range(count)}
+
+    def test_replies_that_take_many_turns_count_together(self):
+        beginnings = self.beginnings_of_many_replies(QUORUM, racks=2)
+        self.assertEqual(beginnings, {bytes(31), b"TRYAGAIN too many large replies"})
+
+    def test_replies_that_another_node_waits_for_are_made_one_after_the_other(self):
+        self.assertEqual(self.beginnings_of_many_replies([], racks=1, nodes=2), {bytes(31)})
+
+    def test_requests_wait_for_a_link_that_takes_no_replies_and_hold_up_no_other(self):
+        size, count = 1 << 20, 300
+
+        def route(dialer, node):
+            return HeldLink(node.peer) if dialer.token == 0 else None
+
+        with Ring(racks=1, nodes=3, options=["--ring-timeout=60s"], route=route) as ring:
+            near, owner, other = ring.nodes
+            (key,) = ring.keys_of(owner, 1)
+            crowd = [self.enterContext(ring.client(near)) for _ in range(count)]
+            crowd[0].must("SETRANGE", key, size - 1, "x")
+            before = ring.figure(owner, "used_memory")
+            ring.links[near, owner].hold(forth=False)
+            for client in crowd:
+                client.send("GET", key)
+            time.sleep(1)
+            with ring.client(other) as client:
+                self.assertEqual(client.must("STRLEN", key), size)
+            self.assertLess(ring.figure(owner, "used_memory") - before, count * size / 2)
+            self.assertGreater(ring.figure(owner, "ring_requests_await_disk"), 0)
+            ring.links[near, owner].release()
+            self.assertEqual({len(client.read_reply()) for client in crowd}, {size})
+
+    def test_a_node_whose_heartbeats_wait_behind_large_values_stays_up(self):
+        value, count, line = bytes(100_000), 120, Line()
+        line.bytes_per_second = 10e6
+
+        def route(_, node):
+            return HeldLink(node.peer, (line, line))
+
+        options = ["--ring-timeout=20s", "--server-threads=1"]
+        with Ring(racks=1, nodes=2, options=options, route=route) as ring:
+            (key,) = ring.keys_of(ring.nodes[1], 1)
+            crowd = [self.enterContext(ring.client(ring.nodes[0])) for _ in range(count)]
+
+            def writes():
+                for client in crowd:
+                    client.send("SET", key, value)
+                self.assertEqual({client.read_reply() for client in crowd}, {b"OK"})
+
+            self.assert_nobody_is_missed(ring, writes)
 
 
 if __name__ == "__main__":

@@ -59,7 +59,8 @@ LaneDriver::LaneDriver(RingNode& node, NetworkThread& thread, EventLoop& loop, u
                                    node.lane_options(hint_file_, log_.get()), store_, node.leases(),
                                    steward)),
       gate_(node, thread, *lane_),
-      runs_(node, thread, loop, *lane_, store_, log_.get()),
+      runs_(node, thread, loop, *lane_, store_, log_.get(),
+            [this](LinkId id) { return unsent_on(id); }),
       dials_(node.topology().nodes().size()) {
   figures_.peers.resize(node.topology().nodes().size());
 }
@@ -308,6 +309,11 @@ size_t LaneDriver::unsent_to(NodeIndex node) const {
   return found == own_links_.end() ? 0 : found->second->unsent();
 }
 
+std::optional<size_t> LaneDriver::unsent_on(LinkId id) const {
+  const auto found = accepted_.find(id);
+  return found == accepted_.end() ? std::nullopt : std::optional(found->second->unsent());
+}
+
 void LaneDriver::broadcast(const Outbox::Publication& publication) {
   const auto unsent = [this](NodeIndex node) { return unsent_to(node); };
   Published published{publication.sharded, publication.channel, publication.message};
@@ -406,6 +412,8 @@ void LaneDriver::look_around(int64_t now_us) {
     }
   }
   if (number_ == 0) node_.publish_steward();
+  // Runs whose link takes nothing are refused when their time is up.
+  runs_.retry_soon();
   are_reads_due_ = true;
   collect_some();
   renew_figures();

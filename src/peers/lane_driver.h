@@ -61,7 +61,7 @@ struct LaneFigures {
   uint64_t long_commands = 0;  // They run beside the loop; the ring gets their writes at the end.
   uint64_t forwards = 0;       // Requests that other racks have ever sent here.
   uint64_t blocked_runs = 0;
-  uint64_t parked_runs = 0;    // Waiting for values on disk, for memory, or for a long command.
+  uint64_t parked_runs = 0;    // Waiting for values on disk, memory, a long command or their link.
   uint64_t held_messages = 0;  // Messages that ever had to wait like that.
   uint64_t held_bytes = 0;     // Of those that wait now, and of what is behind them.
   uint64_t missing_links = 0;  // To nodes that are up. Only set in a sum.
@@ -144,6 +144,7 @@ class LaneDriver {
   void renew_figures();
   void collect_some();
   [[nodiscard]] size_t unsent_to(NodeIndex node) const;
+  [[nodiscard]] std::optional<size_t> unsent_on(LinkId id) const;
   // These two are in lane_driver_eviction.cc.
   void evict_for_peers();
   void tell_reads();

@@ -54,8 +54,14 @@ void for_each_request(std::string_view bytes, auto visit) {
 }  // namespace
 
 RemoteRuns::RemoteRuns(RingNode& node, NetworkThread& thread, EventLoop& loop, Lane& lane,
-                       RingStore& store, LogDisk* log)
-    : node_(node), thread_(thread), loop_(loop), lane_(lane), store_(store), log_(log) {}
+                       RingStore& store, LogDisk* log, ReplyWindows::Unsent unsent)
+    : node_(node),
+      thread_(thread),
+      loop_(loop),
+      lane_(lane),
+      store_(store),
+      log_(log),
+      windows_(std::move(unsent)) {}
 
 RemoteRuns::~RemoteRuns() = default;
 
@@ -78,10 +84,12 @@ void RemoteRuns::refuse(const Outbox::Run& run, std::string_view text) {
 void RemoteRuns::end_turn() {
   reply_bytes_ = 0;
   spent_us_ = 0;
+  windows_.end_turn();
 }
 
 void RemoteRuns::catch_up(size_t unsent_bytes) {
   is_behind_ = false;
+  windows_.reopen();
   if (parked_.empty()) return;
   reply_bytes_ += unsent_bytes;
   for (const auto& job : parked_) reply_bytes_ += job->progress.replies.size();
@@ -125,9 +133,13 @@ size_t RemoteRuns::prefetch(std::span<const Outbox::Run> runs) {
 }
 
 void RemoteRuns::start(Outbox::Run& run) {
-  if (has_too_many_replies()) return refuse(run, kTooManyReplies);
   if (!current_) current_ = std::make_unique<Job>();
   current_->run = std::move(run);
+  if (awaits_link(*current_)) {
+    note_needs(*current_);
+    return parked_.push_back(std::move(current_));
+  }
+  if (has_too_many_replies()) return refuse(std::exchange(current_->run, {}), kTooManyReplies);
   if (!parked_.empty() || is_full() || is_out_of_time() || LoopDrivers::are_crowded()) {
     note_needs(*current_);
     if (has_to_wait(*current_)) return park(std::move(current_));
@@ -137,11 +149,12 @@ void RemoteRuns::start(Outbox::Run& run) {
 
 void RemoteRuns::retry(std::unique_ptr<Job> job) {
   if (job->away) return park(std::move(job));
+  const bool is_late = ring_now().mono_us > job->run.begins_by_us;
+  if (!is_late && awaits_link(*job)) return parked_.push_back(std::move(job));
   if (job->progress.replies.empty() && has_too_many_replies())
     return refuse(job->run, kTooManyReplies);
   AwaitedValue& awaited = job->progress.awaited;
   if (awaited.request != 0 && !node_.server().spill()->is_reading(awaited)) awaited = {};
-  const bool is_late = ring_now().mono_us > job->run.begins_by_us;
   if (!is_late && (awaited.request != 0 || has_to_wait(*job))) return park(std::move(job));
   current_ = std::move(job);
   try_current(is_late);
@@ -181,6 +194,12 @@ bool RemoteRuns::lacks_thread(const Job& job) const {
     needs_one |= may_take_long(server.executor(), args, /*in_multi=*/false);
   });
   return needs_one;
+}
+
+bool RemoteRuns::awaits_link(const Job& job) {
+  // Its replies would only take memory for longer, and values that it has fetched leave again.
+  const bool has_begun = !job.progress.replies.empty() || job.progress.attempts.disk_turn != 0;
+  return job.run.link != 0 && !has_begun && !windows_.admit(job.run.link);
 }
 
 bool RemoteRuns::has_to_wait(const Job& job) const {
@@ -253,6 +272,7 @@ void RemoteRuns::try_current(bool is_late) {
 bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& session) {
   Progress& made = attempt.progress;
   reply_bytes_ += made.replies.size();
+  if (job.run.link != 0) windows_.note_reply(job.run.link, made.replies.size());
   Progress earlier = std::exchange(job.progress, {});
   if (!earlier.replies.empty() || !earlier.frames.empty()) {
     made.replies = std::move(earlier.replies.append(made.replies));

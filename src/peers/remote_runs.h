@@ -15,9 +15,10 @@
 // parked until the next turn after a few milliseconds, and so are all runs once a turn has had its
 // share of them.
 //
-// A reply that is too large to send to another node is replaced by an error. Requests that follow
-// more than ring.pending_limit of replies in one turn are refused: otherwise a few short requests
-// could fill the memory of one node after another.
+// A run is also parked while its link has too many replies to send (reply_windows.h). It then holds
+// up only the later runs of that link. A reply that is too large to send to another node is
+// replaced by an error. Requests that still follow more than ring.pending_limit of replies in one
+// turn are refused: otherwise a few short requests could fill the memory of one node after another.
 //
 // While one command takes long, another thread takes over the loop (network/loop_drivers.h). The
 // run is then away: it counts as parked until its thread hands in the result.
@@ -40,6 +41,7 @@
 
 #include "ring/lane.h"
 #include "src/network/client.h"
+#include "src/peers/reply_windows.h"
 #include "src/peers/ring_store.h"
 #include "src/peers/session_facts.h"
 #include "src/storage/value_store.h"
@@ -53,13 +55,13 @@ class RingNode;
 class RemoteRuns {
  public:
   RemoteRuns(RingNode& node, NetworkThread& thread, EventLoop& loop, Lane& lane, RingStore& store,
-             LogDisk* log);
+             LogDisk* log, ReplyWindows::Unsent unsent);
   ~RemoteRuns();
 
   // A turn that another thread has taken over has not ended: it gets no new share of time.
   void end_turn();
   // Parked runs may be able to go on: the next turn should begin at once, and with catch_up().
-  [[nodiscard]] bool is_behind() const { return is_behind_; }
+  [[nodiscard]] bool is_behind() const { return is_behind_ || windows_.may_reopen(); }
   // What parked runs wait for may have come.
   void retry_soon() { is_behind_ |= !parked_.empty(); }
   // Queues them for run_queued(). Their earlier replies, of which the links still have
@@ -127,6 +129,8 @@ class RemoteRuns {
   [[nodiscard]] bool has_too_many_replies() const;
   [[nodiscard]] bool is_out_of_time() const;
   [[nodiscard]] bool lacks_thread(const Job& job) const;
+  // If so, it is parked without holding its slots.
+  [[nodiscard]] bool awaits_link(const Job& job);
   [[nodiscard]] bool has_to_wait(const Job& job) const;
   void park(std::unique_ptr<Job> job);
   // Runs current_, and parks it if it has to wait.
@@ -154,7 +158,8 @@ class RemoteRuns {
   EventLoop& loop_;
   Lane& lane_;
   RingStore& store_;
-  LogDisk* const log_;      // Null unless the node is durable.
+  LogDisk* const log_;  // Null unless the node is durable.
+  ReplyWindows windows_;
   size_t reply_bytes_ = 0;  // Of this turn.
   int64_t spent_us_ = 0;    // Likewise.
   int64_t began_us_ = 0;    // When current_ began to run.
@@ -170,7 +175,7 @@ class RemoteRuns {
   std::deque<std::unique_ptr<Job>> retried_;
   std::vector<Outbox::Run> fresh_;
   size_t next_fresh_ = 0;
-  std::unordered_map<SlotIndex, size_t> parked_slots_;  // How many of parked_ touch a slot.
+  std::unordered_map<SlotIndex, size_t> parked_slots_;  // How many of parked_ hold a slot.
 };
 
 }  // namespace dyno
