@@ -65,6 +65,7 @@ void Frontier::peer_seen(NodeIndex node, uint32_t incarnation, uint16_t lanes, S
   if (!is_planted(PlantedFault::kPredecessorDropped)) peer.await_own_pull();
   // The samples count what the peer's predecessor knew, which may be lost.
   samples_.clear();
+  if (peer.incarnation == 0) returned_ = HybridClock::furthest_ahead(clock);
   peer.incarnation = incarnation;
   peer.forgotten = false;
   peer.lanes.assign(lanes, {});
@@ -143,6 +144,7 @@ void Frontier::remember(NodeIndex node, Stamp clock) {
   returned_ = HybridClock::furthest_ahead(clock);
   found->second.forgotten = false;
   found->second.predecessor.reset();
+  found->second.await_own_pull();
 }
 
 uint32_t Frontier::incarnation_of(NodeIndex node) const {
@@ -205,7 +207,7 @@ std::map<NodeIndex, Stamp> Frontier::wanted(Stamp clock) const {
   return nodes;
 }
 
-std::vector<NodeIndex> Frontier::restarted() const {
+std::vector<NodeIndex> Frontier::unpulled() const {
   std::vector<NodeIndex> nodes;
   for (const auto& [node, peer] : peers_) {
     if (peer.unsent_after && !peer.forgotten) nodes.push_back(node);
@@ -240,7 +242,7 @@ std::string Frontier::describe() const {
             " watermark " + std::to_string(peer.watermark()) + " published " +
             std::to_string(peer.published());
     if (peer.forgotten) text += " forgotten";
-    if (peer.unsent_after) text += " not pulled from since it started";
+    if (peer.unsent_after) text += " to be pulled from";
     if (peer.predecessor) {
       text += " predecessor reached " + std::to_string(peer.predecessor->reached) + ", pull from";
       for (NodeIndex other : peer.predecessor->unpulled) text += " " + std::to_string(other);

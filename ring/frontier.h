@@ -29,10 +29,12 @@
 //    this node publishes stays at the predecessor's watermark until it has pulled from the new one,
 //    too. Otherwise a removal among those writes would be forgotten before anybody else knew it.
 //    The same holds for all peers when this node has dropped its data: one that was cut off with it
-//    may have sent it writes that no other has, and does not send them again.
+//    may have sent it writes that no other has, and does not send them again. And it holds for a
+//    peer that returns: it may have the writes of one that was cut off with it, and has died.
 // 8. A peer that returns brings removals that the horizon has passed long ago, and may reach some
 //    nodes much later than others. So nothing is dropped until the horizon has passed its return.
 //    By then every node has heard that it is missed no longer, and waits for its writes.
+//    A process does not know whom its predecessor gave up, so each peer that it meets first counts.
 #pragma once
 
 #include <cstdint>
@@ -101,7 +103,7 @@ class Frontier {
   // must have, and has, when the pull begins.
   [[nodiscard]] std::map<NodeIndex, Stamp> wanted(Stamp clock) const;
   // The peers from which any pull would advance rule 7.
-  [[nodiscard]] std::vector<NodeIndex> restarted() const;
+  [[nodiscard]] std::vector<NodeIndex> unpulled() const;
 
   // Samples the minimum, and ages the earlier samples. `own` is what this node publishes.
   // Without `has_majority`, known_by_all() stands still: those that were given up may return, and

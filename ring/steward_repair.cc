@@ -96,7 +96,7 @@ void Steward::demand_pulls(Now now) {
   // A pull that is under way suffices.
   for (NodeIndex node : bootstrap_.wanted()) anti_entropy_.demand_since(node, 0);
   std::map<NodeIndex, Stamp> wanted = frontier_.wanted(store_.clock());
-  for (NodeIndex node : frontier_.restarted()) {
+  for (NodeIndex node : frontier_.unpulled()) {
     // While it fills its memory, most slots would differ.
     if (state_of(node) > NodeState::kLoading) wanted.try_emplace(node, 0);
   }

@@ -148,14 +148,14 @@ TEST_CASE("what a restarted peer had reached stays until it was pulled from itse
   Example example;
   Stamp stamp = kLead + 100;
   example.settle(stamp);
-  CHECK(example.frontier.restarted().empty());
+  CHECK(example.frontier.unpulled().empty());
   example.frontier.peer_seen(1, 2, 1, stamp);
   Stamp later = stamp + kLead + 1;
   example.mark(1, later, later, 2);
   example.mark(2, later, later);
   example.frontier.pulled(2, later, {{1, 2}});
   CHECK(example.frontier.published(later) == stamp);
-  CHECK(example.frontier.restarted() == std::vector<NodeIndex>{1});
+  CHECK(example.frontier.unpulled() == std::vector<NodeIndex>{1});
   // That was its predecessor's answer.
   example.frontier.pulled(1, later, {{1, 1}});
   CHECK(example.frontier.published(later) == stamp);
@@ -211,6 +211,10 @@ TEST_CASE("after a return no tombstone is dropped until all have published somet
   example.frontier.remember(2, 6 * kLead);
   // Node 1 has published this while it did not wait for node 2.
   CHECK(pass_at(9 * kLead, 6 * kLead) == 0);
+  // It may have the removals of a third node.
+  CHECK(example.frontier.unpulled() == std::vector<NodeIndex>{2});
+  example.frontier.pulled(2, 6 * kLead, {{1, 1}, {2, 1}});
+  CHECK(pass_at(9 * kLead, 6 * kLead) == 0);
   CHECK(example.frontier.horizon() == 6 * kLead);
   CHECK(pass_at(9 * kLead, 8 * kLead) == 8 * kLead);
 }
@@ -224,7 +228,7 @@ TEST_CASE("a node that has dropped its data pulls from a peer before it counts i
   example.mark(1, later, later);
   example.mark(2, later, later);
   CHECK(example.frontier.published(later) == 2 * kLead);
-  CHECK(example.frontier.restarted() == std::vector<NodeIndex>{2});
+  CHECK(example.frontier.unpulled() == std::vector<NodeIndex>{2});
   example.frontier.pulled(2, later, {{1, 1}, {2, 1}});
   CHECK(example.frontier.published(later) == later);
 }

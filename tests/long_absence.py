@@ -27,6 +27,17 @@ class AbsenceTest(unittest.TestCase):
             client.pipeline([("SET", "gone", 1), ("DEL", "gone")])
         ring.await_true("it is forgotten", lambda: self.tombstones(ring, node) == 0)
 
+    def remove_while_cut_off(self, ring, away):
+        """Holds all links, until the first node has given up the one that has removed the keys."""
+        with ring.client(ring.nodes[0]) as client, ring.client(away) as away_client:
+            client.pipeline([("SET", key, "old") for key in KEYS])
+            ring.await_settled()
+            time.sleep(1)  # Until all know that all know of it.
+            for link in ring.links.values():
+                link.hold()
+            away_client.pipeline([("DEL", key) for key in KEYS])
+        self.await_horizon(ring, ring.nodes[0])
+
     def assert_given_up(self, ring, observer, node):
         self.assertIn(b"given up", ring.status_line(observer, node))
         self.assertRegex(ring.log(observer), "a node is given up.*:%d" % node.peer)
@@ -99,13 +110,8 @@ class AbsenceTest(unittest.TestCase):
 
         with Ring(options=["--ring-hint-window=3"], route=route) as ring:
             early, late, away = ring.nodes
-            with ring.client(early) as client, ring.client(away) as away_client:
-                client.pipeline([("SET", key, "old") for key in KEYS])
-                ring.await_settled()
-                for link in ring.links.values():
-                    link.hold()
-                away_client.pipeline([("DEL", key) for key in KEYS])
-                self.await_horizon(ring, early)
+            self.remove_while_cut_off(ring, away)
+            with ring.client(early) as client:
                 for pair in (early, away), (away, early):
                     ring.links[pair].release()
                 ring.await_true("they have arrived", lambda: client.must("DBSIZE") == 0)
@@ -118,6 +124,46 @@ class AbsenceTest(unittest.TestCase):
             for node in ring.nodes:
                 with ring.client(node) as client:
                     self.assertEqual(client.must("DBSIZE"), 0)
+
+    def test_a_node_that_has_restarted_keeps_the_removals_of_who_returns(self):
+        def route(dialer, node):
+            return HeldLink(node.peer) if "rack2" in (dialer.rack, node.rack) else None
+
+        options = ["--ring-hint-window=8", "--storage-mode=durable"]
+        with DiskRing(options=options, route=route) as ring:
+            early, _, away = ring.nodes
+            self.remove_while_cut_off(ring, away)
+            ring.kill(early)
+            ring.start(early)
+            ring.await_true("it serves", lambda: self.state(ring, early) == "NORMAL")
+            for pair in (early, away), (away, early):
+                ring.links[pair].release()
+            with ring.client(early) as client:
+                ring.await_true("they have arrived", lambda: client.must("DBSIZE") == 0)
+            time.sleep(2)  # A third of a round of collection.
+            self.assertGreaterEqual(self.tombstones(ring, early), len(KEYS))
+
+    def test_who_returns_hands_on_the_removals_of_who_was_away_with_it(self):
+        def route(dialer, node):
+            is_far = [each.rack in ("rack3", "rack4") for each in (dialer, node)]
+            return HeldLink(node.peer) if is_far[0] != is_far[1] else None
+
+        with Ring(racks=5, options=["--ring-hint-window=3"], route=route) as ring:
+            *others, dead = ring.nodes
+            self.remove_while_cut_off(ring, dead)
+            ring.kill(dead)
+            time.sleep(4)  # The streams of the dead node end with its links.
+            for link in ring.links.values():
+                link.release()
+            ring.await_true(
+                "it has dropped what it had",
+                lambda: int(ring.ring_info(others[-1])["ring_old_data_dropped"]) > 0,
+            )
+            for node in others:
+                self.await_horizon(ring, node)
+            for node in others:
+                with ring.client(node) as client:
+                    self.assertEqual(client.must("EXISTS", *KEYS), 0)
 
     def test_who_has_the_only_copy_keeps_it(self):
         with DiskRing(options=["--ring-hint-window=3", "--storage-mode=durable"]) as ring:
