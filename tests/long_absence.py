@@ -152,8 +152,9 @@ class AbsenceTest(unittest.TestCase):
             *others, dead = ring.nodes
             self.remove_while_cut_off(ring, dead)
             ring.kill(dead)
-            time.sleep(4)  # The streams of the dead node end with its links.
+            time.sleep(4)
             for link in ring.links.values():
+                link.sever()  # What the dead node has sent is lost.
                 link.release()
             ring.await_true(
                 "it has dropped what it had",

@@ -15,6 +15,7 @@ import time
 import unittest
 
 import local_ring
+from held_link import HeldLink
 from local_ring import Ring
 from resp_client import Closed, Error, encode
 from tally import ALLOWANCE, require_below
@@ -282,6 +283,29 @@ class ChangeOfOwnerTest(unittest.TestCase):
             client.must("RPUSH", key, "job")
             time.sleep(0.2)
             self.assertEqual(client.must("LPOP", key), b"job")
+
+    def test_a_worker_that_goes_while_its_link_is_full_takes_no_job(self):
+        def route(dialer, node):
+            return HeldLink(node.peer) if dialer.token == 0 else None
+
+        options = ["--server-threads=1", "--ring-timeout=20s"]
+        with Ring(racks=1, nodes=2, options=options, route=route) as ring:
+            near, owner = ring.nodes
+            queue, large = ring.keys_of(owner, 2)
+            with ring.client(near) as reader, ring.client(owner) as producer:
+                producer.must("SETRANGE", large, 30 << 20, "x")
+                ring.links[near, owner].hold(forth=False)
+                reader.send("GET", large)
+                time.sleep(0.1)
+                with ring.client(near) as worker:
+                    worker.send("BRPOP", queue, 0)
+                    time.sleep(0.1)
+                time.sleep(0.2)
+                producer.must("RPUSH", queue, "job")
+                ring.links[near, owner].release()
+                reader.read_reply()
+                time.sleep(0.2)
+                self.assertEqual(producer.must("LPOP", queue), b"job")
 
     def test_a_worker_that_goes_while_one_queue_is_slow_takes_no_job_of_the_next(self):
         with Ring(options=QUORUM) as ring, ring.client(ring.nodes[0]) as client:

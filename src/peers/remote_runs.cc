@@ -137,7 +137,7 @@ void RemoteRuns::start(Outbox::Run& run) {
   current_->run = std::move(run);
   if (awaits_link(*current_)) {
     note_needs(*current_);
-    return parked_.push_back(std::move(current_));
+    return park_for_link(std::move(current_));
   }
   if (has_too_many_replies()) return refuse(std::exchange(current_->run, {}), kTooManyReplies);
   if (!parked_.empty() || is_full() || is_out_of_time() || LoopDrivers::are_crowded()) {
@@ -149,8 +149,12 @@ void RemoteRuns::start(Outbox::Run& run) {
 
 void RemoteRuns::retry(std::unique_ptr<Job> job) {
   if (job->away) return park(std::move(job));
+  // It could take an element that was pushed after its client had gone.
+  if (job->progress.has_awaited_link && lane_.coordinator().is_withdrawn(job->run.run)) {
+    return lane_.ran(ring_now(), job->run.run, std::string(Coordinator::kWithdrawnReply), {});
+  }
   const bool is_late = ring_now().mono_us > job->run.begins_by_us;
-  if (!is_late && awaits_link(*job)) return parked_.push_back(std::move(job));
+  if (!is_late && awaits_link(*job)) return park_for_link(std::move(job));
   if (job->progress.replies.empty() && has_too_many_replies())
     return refuse(job->run, kTooManyReplies);
   AwaitedValue& awaited = job->progress.awaited;
@@ -200,6 +204,11 @@ bool RemoteRuns::awaits_link(const Job& job) {
   // Its replies would only take memory for longer, and values that it has fetched leave again.
   const bool has_begun = !job.progress.replies.empty() || job.progress.attempts.disk_turn != 0;
   return job.run.link != 0 && !has_begun && !windows_.admit(job.run.link);
+}
+
+void RemoteRuns::park_for_link(std::unique_ptr<Job> job) {
+  job->progress.has_awaited_link = true;
+  parked_.push_back(std::move(job));
 }
 
 bool RemoteRuns::has_to_wait(const Job& job) const {

@@ -91,6 +91,7 @@ class RemoteRuns {
     Stamp before = 0;        // All their writes have later stamps; 0: they have no frames.
     Attempts attempts;       // Of the command that waits.
     AwaitedValue awaited;
+    bool has_awaited_link = false;  // So runs of other links may have overtaken it.
   };
   // One go at a run. It belongs to the thread that runs the commands.
   struct Attempt {
@@ -129,8 +130,9 @@ class RemoteRuns {
   [[nodiscard]] bool has_too_many_replies() const;
   [[nodiscard]] bool is_out_of_time() const;
   [[nodiscard]] bool lacks_thread(const Job& job) const;
-  // If so, it is parked without holding its slots.
   [[nodiscard]] bool awaits_link(const Job& job);
+  // It does not hold its slots meanwhile.
+  void park_for_link(std::unique_ptr<Job> job);
   [[nodiscard]] bool has_to_wait(const Job& job) const;
   void park(std::unique_ptr<Job> job);
   // Runs current_, and parks it if it has to wait.
