@@ -26,8 +26,8 @@ struct PeerSocket {
 class PeerLink : public LoopMember {
  public:
   // Output that the kernel has not taken yet. A peer that is further behind loses its link at the
-  // next message. Other limits apply before: a window for streams, and one for
-  // replies, whose last one may be as large as a string can be.
+  // next message. Other limits apply before: a window for streams, and one for replies, whose last
+  // one may be as large as a string can be.
   static constexpr size_t kOutBytesMax = size_t{1} << 30;
 
   enum class Role : uint8_t { kOwn, kAccepted, kGreeting };
