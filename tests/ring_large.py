@@ -290,7 +290,8 @@ class LargeTest(unittest.TestCase):
         def route(dialer, node):
             return HeldLink(node.peer) if dialer.token == 0 else None
 
-        with Ring(racks=1, nodes=3, options=["--ring-timeout=60s"], route=route) as ring:
+        options = ["--ring-timeout=60s", "--server-threads=1"]
+        with Ring(racks=1, nodes=3, options=options, route=route) as ring:
             near, owner, other = ring.nodes
             (key,) = ring.keys_of(owner, 1)
             crowd = [self.enterContext(ring.client(near)) for _ in range(count)]
@@ -308,11 +309,11 @@ class LargeTest(unittest.TestCase):
             self.assertEqual({len(client.read_reply()) for client in crowd}, {size})
 
     def test_a_node_whose_heartbeats_wait_behind_large_values_stays_up(self):
-        value, count, line = bytes(100_000), 120, Line()
-        line.bytes_per_second = 10e6
+        value, count, line = bytes(20_000), 24, Line()
+        line.bytes_per_second = 400_000
 
-        def route(_, node):
-            return HeldLink(node.peer, (line, line))
+        def route(dialer, node):
+            return HeldLink(node.peer, (line, Line())) if dialer.token == 0 else None
 
         options = ["--ring-timeout=20s", "--server-threads=1"]
         with Ring(racks=1, nodes=2, options=options, route=route) as ring:
