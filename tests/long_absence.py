@@ -15,6 +15,10 @@ from local_ring import DiskRing, Ring
 KEYS = ["k%d" % i for i in range(500)]
 
 
+def links_of_last_rack(dialer, node):
+    return HeldLink(node.peer) if "rack2" in (dialer.rack, node.rack) else None
+
+
 class AbsenceTest(unittest.TestCase):
     def tombstones(self, ring, node):
         return int(ring.ring_info(node)["ring_tombstones"])
@@ -37,6 +41,15 @@ class AbsenceTest(unittest.TestCase):
                 link.hold()
             away_client.pipeline([("DEL", key) for key in KEYS])
         self.await_horizon(ring, ring.nodes[0])
+
+    def assert_keeps_removals(self, ring, early, away):
+        """The node that was away returns, at first to one other only."""
+        for pair in (early, away), (away, early):
+            ring.links[pair].release()
+        with ring.client(early) as client:
+            ring.await_true("they have arrived", lambda: client.must("DBSIZE") == 0)
+        time.sleep(2)  # A third of a round of collection.
+        self.assertGreaterEqual(self.tombstones(ring, early), len(KEYS))
 
     def assert_given_up(self, ring, observer, node):
         self.assertIn(b"given up", ring.status_line(observer, node))
@@ -105,43 +118,27 @@ class AbsenceTest(unittest.TestCase):
                     self.assertEqual(client.must("EXISTS", *KEYS), 0)
 
     def test_removals_of_who_returns_stay_until_all_have_them(self):
-        def route(dialer, node):
-            return HeldLink(node.peer) if "rack2" in (dialer.rack, node.rack) else None
-
-        with Ring(options=["--ring-hint-window=3"], route=route) as ring:
-            early, late, away = ring.nodes
+        with Ring(options=["--ring-hint-window=3"], route=links_of_last_rack) as ring:
+            early, _, away = ring.nodes
             self.remove_while_cut_off(ring, away)
-            with ring.client(early) as client:
-                for pair in (early, away), (away, early):
-                    ring.links[pair].release()
-                ring.await_true("they have arrived", lambda: client.must("DBSIZE") == 0)
-                time.sleep(2)  # A third of a round of collection.
-                self.assertGreaterEqual(self.tombstones(ring, early), len(KEYS))
-                for link in ring.links.values():
-                    link.release()
-                ring.await_true("they go", lambda: self.tombstones(ring, early) < len(KEYS))
+            self.assert_keeps_removals(ring, early, away)
+            for link in ring.links.values():
+                link.release()
+            ring.await_true("they go", lambda: self.tombstones(ring, early) < len(KEYS))
             ring.await_normal(ring.nodes)
             for node in ring.nodes:
                 with ring.client(node) as client:
                     self.assertEqual(client.must("DBSIZE"), 0)
 
     def test_a_node_that_has_restarted_keeps_the_removals_of_who_returns(self):
-        def route(dialer, node):
-            return HeldLink(node.peer) if "rack2" in (dialer.rack, node.rack) else None
-
         options = ["--ring-hint-window=8", "--storage-mode=durable"]
-        with DiskRing(options=options, route=route) as ring:
+        with DiskRing(options=options, route=links_of_last_rack) as ring:
             early, _, away = ring.nodes
             self.remove_while_cut_off(ring, away)
             ring.kill(early)
             ring.start(early)
             ring.await_true("it serves", lambda: self.state(ring, early) == "NORMAL")
-            for pair in (early, away), (away, early):
-                ring.links[pair].release()
-            with ring.client(early) as client:
-                ring.await_true("they have arrived", lambda: client.must("DBSIZE") == 0)
-            time.sleep(2)  # A third of a round of collection.
-            self.assertGreaterEqual(self.tombstones(ring, early), len(KEYS))
+            self.assert_keeps_removals(ring, early, away)
 
     def test_who_returns_hands_on_the_removals_of_who_was_away_with_it(self):
         def route(dialer, node):
