@@ -41,6 +41,11 @@ Frontier::Frontier(const Topology& topology, NodeIndex self, StateAge age) : age
   }
 }
 
+void Frontier::begin(Stamp horizon) {
+  horizon_ = horizon;
+  returned_ = horizon + 1;
+}
+
 // Rule 4, for what the peer's current incarnation has reached.
 void Frontier::await_pulls(NodeIndex node, Peer& peer, Stamp clock) {
   Predecessor predecessor;

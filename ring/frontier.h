@@ -35,6 +35,7 @@
 //    nodes much later than others. So nothing is dropped until the horizon has passed its return.
 //    By then every node has heard that it is missed no longer, and waits for its writes.
 //    A process does not know whom its predecessor gave up, so each peer that it meets first counts.
+//    Nor does it know who had just returned, so it drops nothing by the horizon that it finds.
 #pragma once
 
 #include <cstdint>
@@ -60,7 +61,7 @@ class Frontier {
   Frontier(const Topology& topology, NodeIndex self, StateAge age = {});
 
   // The node starts with data that has this horizon.
-  void begin(Stamp horizon) { horizon_ = horizon; }
+  void begin(Stamp horizon);
   // A peer was heard from, as this incarnation and with this many lanes. `clock` is this node's.
   void peer_seen(NodeIndex node, uint32_t incarnation, uint16_t lanes, Stamp clock);
   // A mark counts only as far as any clock may be ahead of `clock`, so a false one does not last.

@@ -243,6 +243,30 @@ TEST_CASE("tombstones stay until they have met all that was logged before their 
   CHECK(again("SMEMBERS s") == "*1\r\n$5\r\nstays\r\n");
 }
 
+TEST_CASE("a removal that comes after a later mark stays until the next one") {
+  for (uint32_t seed = 1; seed <= 20; ++seed) {
+    LoggedNode node(seed);
+    ReplicaNode away(2);
+    node("SADD s first late stays");
+    REQUIRE(away.receive(node.node.written[0].frame).refused == "");
+    away("SREM s late");
+    node("SREM s first");
+    node.forget();
+    node.receive(away);
+    const auto tombstones_in_log = [&] {
+      ReplicaNode again(3);
+      node.log.replay([&](std::string_view frame) {
+        REQUIRE(again.receive(frame, FrameOrigin::kState).refused == "");
+      });
+      CHECK(again("SMEMBERS s") == "*1\r\n$5\r\nstays\r\n");
+      return again.replica.counts().tombstones();
+    };
+    CHECK(tombstones_in_log() > 0);
+    node.forget();
+    CHECK(tombstones_in_log() == 0);
+  }
+}
+
 TEST_CASE("patches of large strings end up in the string") {
   for (uint32_t seed = 1; seed <= 20; ++seed) {
     LoggedNode node(seed);

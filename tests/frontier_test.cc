@@ -219,6 +219,14 @@ TEST_CASE("after a return no tombstone is dropped until all have published somet
   CHECK(pass_at(9 * kLead, 8 * kLead) == 8 * kLead);
 }
 
+TEST_CASE("nor after a restart, since a return may have been under way") {
+  Example example;
+  example.frontier.begin(100);
+  example.pass(2 * StateAge{}.kept_us, 200);
+  CHECK(example.frontier.horizon() == 100);
+  CHECK(example.frontier.droppable() == 0);
+}
+
 TEST_CASE("a node that has dropped its data pulls from a peer before it counts its marks again") {
   Example example;
   example.settle(2 * kLead);

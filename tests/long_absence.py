@@ -140,6 +140,21 @@ class AbsenceTest(unittest.TestCase):
             ring.await_true("it serves", lambda: self.state(ring, early) == "NORMAL")
             self.assert_keeps_removals(ring, early, away)
 
+    def test_removals_of_who_returns_outlast_a_restart(self):
+        options = ["--ring-hint-window=3", "--storage-mode=durable", "--storage-fsync=always"]
+        with DiskRing(options=options, route=links_of_last_rack) as ring:
+            early, late, away = ring.nodes
+            self.remove_while_cut_off(ring, away)
+            self.assert_keeps_removals(ring, early, away)
+            # Now only this disk has them.
+            ring.kill(away)
+            ring.kill(early)
+            ring.start(early)
+            ring.await_true("it serves", lambda: self.state(ring, early) == "NORMAL")
+            for node in early, late:
+                with ring.client(node) as client:
+                    ring.await_true("they are gone", lambda: client.call("DBSIZE") == 0)
+
     def test_who_returns_hands_on_the_removals_of_who_was_away_with_it(self):
         def route(dialer, node):
             is_far = [each.rack in ("rack3", "rack4") for each in (dialer, node)]

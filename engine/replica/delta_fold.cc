@@ -130,14 +130,14 @@ std::vector<Fact> Claims::lost() const {
 // Folds the facts of one slice.
 class Folding {
  public:
-  // Everything older than `clear` is gone. If the facts are the key's first, tombstones up to
-  // `horizon` go.
-  Folding(bool is_first, Stamp clear, Stamp horizon, Claims* claims)
-      : is_first_(is_first), clear_(clear), horizon_(is_first ? horizon : 0), claims_(*claims) {}
+  // Everything older than `clear` is gone.
+  Folding(bool is_first, Stamp clear, Claims* claims)
+      : is_first_(is_first), clear_(clear), claims_(*claims) {}
 
   void expect(size_t count) { facts_.reserve(count); }
   void add(const Fact& fact) { facts_.push_back(fact); }
-  void run();
+  // Tombstones up to `horizon` go.
+  void run(Stamp horizon);
   // The facts that are left.
   [[nodiscard]] const std::vector<Fact>& facts() const { return facts_; }
 
@@ -148,18 +148,17 @@ class Folding {
   void fold_string();
   [[nodiscard]] std::string_view patched(std::string_view value, std::span<const Fact> all,
                                          std::span<const size_t> patches);
-  void fold_registers();
+  void fold_registers(Stamp horizon);
   void fold_items();
 
   const bool is_first_;
   const Stamp clear_;
-  const Stamp horizon_;
   Claims& claims_;
   std::vector<Fact> facts_;
   std::deque<std::string> bytes_;  // Holds values that are in no frame.
 };
 
-void Folding::run() {
+void Folding::run(Stamp horizon) {
   // Must come before drop_cleared(), which may remove the string that a later patch changed.
   fold_string();
   for (const Fact& fact : facts_) claims_.note(fact, false);
@@ -171,11 +170,11 @@ void Folding::run() {
   });
   keep_latest();
   drop_void_deadlines();
-  fold_registers();
+  fold_registers(horizon);
   fold_items();
   for (const Fact& fact : facts_) claims_.note(fact, true);
-  std::erase_if(
-      facts_, [this](const Fact& fact) { return is_removal(fact.kind) && fact.stamp <= horizon_; });
+  std::erase_if(facts_,
+                [&](const Fact& fact) { return is_removal(fact.kind) && fact.stamp <= horizon; });
 }
 
 // A field's deadline is void if the field was written or removed since.
@@ -273,9 +272,9 @@ std::string_view Folding::patched(std::string_view value, std::span<const Fact> 
 
 // Joins the registers that were raised up to the horizon: they no longer need their stamps, since
 // no clear can separate them.
-void Folding::fold_registers() {
-  auto is_old = [this](const Fact& fact) {
-    return fact.kind == FactKind::kRegisters && fact.stamp <= horizon_;
+void Folding::fold_registers(Stamp horizon) {
+  auto is_old = [horizon](const Fact& fact) {
+    return fact.kind == FactKind::kRegisters && fact.stamp <= horizon;
   };
   if (std::count_if(facts_.begin(), facts_.end(), is_old) < 2) return;
   std::vector<uint8_t> ranks(sketch::kRegisterCount);
@@ -373,6 +372,8 @@ class OneKey {
   template <class Visit>
   [[nodiscard]] std::string read(Visit&& visit);
   void write(const Fact& fact, FrameWriter* writer) const { writer->add(db_, name_, fact); }
+  // Up to which stamp the marks let tombstones go. REQUIRES: read() has succeeded.
+  [[nodiscard]] Stamp horizon() const { return horizon_; }
 
  private:
   [[nodiscard]] std::string refuse(const Delta& delta);
@@ -380,6 +381,7 @@ class OneKey {
   std::span<const std::string_view> entries_;
   int db_ = -1;
   std::string_view name_;
+  Stamp horizon_ = 0;
 };
 
 std::string OneKey::refuse(const Delta& delta) {
@@ -396,15 +398,21 @@ std::string OneKey::read(Visit&& visit) {
   auto visit_part = [&](const Delta& delta) {
     why = refuse(delta);
     if (!why.empty()) return false;
-    for (const Fact& fact : delta.facts) visit(fact);
+    for (const Fact& fact : delta.facts) {
+      if (is_removal(fact.kind)) horizon_ = std::min(horizon_, std::max<Stamp>(fact.stamp, 1) - 1);
+      visit(fact);
+    }
     return true;
   };
+  horizon_ = 0;
   for (std::string_view frame : entries_) {
-    (void)take_mark(&frame);
-    if (frame.empty()) continue;
-    std::string refused = read_frame_in_parts(frame, kPartFacts, std::ref(visit_part));
-    if (!refused.empty()) return refused;
-    if (!why.empty()) return why;
+    const Stamp mark = take_mark(&frame);
+    if (!frame.empty()) {
+      std::string refused = read_frame_in_parts(frame, kPartFacts, std::ref(visit_part));
+      if (!refused.empty()) return refused;
+      if (!why.empty()) return why;
+    }
+    horizon_ = std::max(horizon_, mark);
   }
   return {};
 }
@@ -446,11 +454,7 @@ std::string fold(std::span<const std::string_view> entries, const FoldBounds& bo
   }
   OneKey key(entries);
   size_t bytes = 0;
-  Stamp horizon = 0;
-  for (std::string_view entry : entries) {
-    horizon = std::max(horizon, take_mark(&entry));
-    bytes += entry.size();
-  }
+  for (const std::string_view entry : entries) bytes += entry.size();
   std::optional<LargeFold> large;
   if (bytes >= kLargeBytes) large.emplace(bytes);
   FoldSlices slices;
@@ -472,17 +476,17 @@ std::string fold(std::span<const std::string_view> entries, const FoldBounds& bo
     key.write(fact, &writer);
   };
   for (size_t i = 0; i < slices.size(); ++i) {
-    Folding slice(bounds.is_first, clear, horizon, &claims);
+    Folding slice(bounds.is_first, clear, &claims);
     slice.expect(slices.facts_each());
     std::string why = key.read([&](const Fact& fact) {
       if (const std::optional<Fact> part = slices.part_of(fact, i)) slice.add(*part);
     });
     if (!why.empty()) return why;
-    slice.run();
+    slice.run(bounds.is_first ? key.horizon() : 0);
     std::ranges::for_each(slice.facts(), write);
   }
   std::ranges::for_each(claims.lost(), write);
-  if (!bounds.is_first && horizon != 0) out->append(horizon_mark(horizon));
+  if (!bounds.is_first && key.horizon() != 0) out->append(horizon_mark(key.horizon()));
   if (!writer.empty() && !(bounds.is_first && is_flushed)) out->append(writer.finish());
   return {};
 }

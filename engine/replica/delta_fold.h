@@ -16,6 +16,9 @@
 // Tombstones go only by a *mark*, which the log gets when the node has forgotten them, and only in
 // a fold of everything that was logged before it. The time alone cannot decide this: a write that
 // lost to a tombstone may lie in a later file, and would come back without it.
+//
+// A mark does not cover later entries. A removal among them that is older than the mark comes from
+// a node that was given up (rule 8 of ring/frontier.h), and lowers the mark to just before itself.
 #pragma once
 
 #include <cstddef>
@@ -42,8 +45,8 @@ struct FoldBounds {
 [[nodiscard]] std::string horizon_mark(Stamp horizon);
 
 // Appends the folded entry to `out`; nothing if nothing needs to be kept. The entries are of one
-// key, were logged one after the other, and may be given in any order. Returns the reason if they
-// are refused, else an empty string. Thread-safe.
+// key, and were logged one after the other, in this order. Returns the reason if they are
+// refused, else an empty string. Thread-safe.
 [[nodiscard]] std::string fold(std::span<const std::string_view> entries, const FoldBounds& bounds,
                                std::string* out);
 

@@ -47,6 +47,16 @@ void adopt_key(Replica& replica, SlotIndex index, const NamedKey& named, Stamp s
   if (key.deadline() >= 0) state.set_deadline(stamp, key.deadline());
 }
 
+bool has_removals(uint64_t word) {
+  if (ReplicaSlot::is_gone(word)) return true;
+  if (!ReplicaSlot::is_record(word)) return false;
+  const KeyRecord& record = *ReplicaSlot::record(word);
+  if (record.gone != nullptr || record.gone_item_count() != 0) return true;
+  const auto has_lapsed = [](const auto& field) { return field.second.lapsed; };
+  return record.shelved_deadlines != nullptr &&
+         std::ranges::any_of(record.shelved_deadlines->all(), has_lapsed);
+}
+
 }  // namespace
 
 Replica::Replica(Executor& executor, uint8_t rack, uint32_t incarnation, uint64_t digest_secret)
@@ -182,7 +192,8 @@ bool Replica::collect_loaded(SlotIndex index, int db, std::string_view name, Sta
   // Collecting a counter may be a write, which is for the threads that have streams. A node without
   // any has no writes to wait for either, and takes both steps at once.
   const bool is_alone = sink_ == nullptr;
-  if (!is_alone && ReplicaSlot::has_counters(slot.find(key_hash))) return false;
+  const uint64_t word = slot.find(key_hash);
+  if (!is_alone && (ReplicaSlot::has_counters(word) || has_removals(word))) return false;
   slot.awaiting.pop_back();
   const Stamp now = is_alone ? horizon : clock_.draw(unix_ms);
   return collect_key(index, key_hash, horizon, now, unix_ms).has_written;
