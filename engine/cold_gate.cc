@@ -158,7 +158,7 @@ bool ColdGate::read_pages_of(Context& context, size_t index, int db) {
     Entry* paged = keyspace_.find_paged(context.hash(name), db, name);
     if (paged == nullptr) return true;
     const Reach reach = reach_of(context, index, paged);
-    if (const std::string_view refusal = pager.refusal(reach); !refusal.empty()) {
+    if (const std::string_view refusal = pager.refusal(reach, context.in_exec); !refusal.empty()) {
       refuse(context, refusal);
     } else if (reach.missing() == 0 && pager.admit(reach)) {
       return true;

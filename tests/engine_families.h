@@ -3,7 +3,9 @@
 // All command families of the engine, for tests that take any command.
 #pragma once
 
+#include <iterator>
 #include <span>
+#include <vector>
 
 #include "engine/command.h"
 
@@ -16,5 +18,11 @@ inline const std::span<const CommandSpec> kEngineFamilies[] = {
     kHyperLogLogCommands, kGenericCommands,     kExpiryCommands,  kScanCommands,
     kTransactionCommands, kSortCommands,        kDumpCommands,
 };
+
+inline std::vector<std::span<const CommandSpec>> engine_families_and_scripts() {
+  std::vector all(std::begin(kEngineFamilies), std::end(kEngineFamilies));
+  all.push_back(kScriptCommands);
+  return all;
+}
 
 }  // namespace dyno

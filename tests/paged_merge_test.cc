@@ -62,7 +62,7 @@ struct Pair {
   }
 
   ReplicaNode here{1};
-  ReplicaNode there{2};
+  ReplicaNode there{2, 1, table_of(engine_families_and_scripts())};
   Pager::Options options{.page = {.elements = 8}, .stay_us = 0, .loaded_bytes_min = 0};
   ColdValues cold{there.client, &there.replica, options};
 };
@@ -275,6 +275,25 @@ TEST_CASE("a value with replicated state does not grow beyond memory") {
   // Other replicas have taken their writes, so they are never refused.
   (void)pair.pages_for("RPUSH list new");
   CHECK(pair.there("LINDEX list -1") == bulk_reply("new"));
+}
+
+TEST_CASE("that limit stops no script or transaction half way") {
+  Pair pair;
+  REQUIRE(pair.cold.page_out().empty());
+  auto& maxmemory = pair.there.client.limits().maxmemory_bytes;
+  maxmemory = 1000;
+  const auto run = [&](const char* script) {
+    return pair.there.run({"EVAL", script, "2", "jobs", "list"});
+  };
+  pair.there("SADD jobs job");
+  CHECK(run("return redis.call('RPUSH', KEYS[2], 'job')").starts_with("-OOM on a ring"));
+  CHECK(run("return redis.call('RPUSH', KEYS[2], redis.call('SPOP', KEYS[1]))") == ":1001\r\n");
+
+  while (pair.there("RPUSH list new").starts_with("-OOM")) maxmemory = maxmemory + 1000;
+  pair.there("MULTI");
+  for (int i = 0; i < 100; ++i) pair.there("RPUSH list " + std::string(100, 'v'));
+  CHECK(pair.there("EXEC").find("OOM") == std::string::npos);
+  CHECK(pair.there("RPUSH list new").starts_with("-OOM on a ring"));
 }
 
 TEST_CASE("replicas converge while their collections are paged") {

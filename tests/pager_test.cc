@@ -26,13 +26,6 @@ namespace {
 
 using Words = std::vector<std::string>;
 
-std::vector<std::span<const CommandSpec>> families() {
-  std::vector<std::span<const CommandSpec>> all(std::begin(kEngineFamilies),
-                                                std::end(kEngineFamilies));
-  all.push_back(kScriptCommands);
-  return all;
-}
-
 struct PagedEngine {
   explicit PagedEngine(const Pager::Options& options) : cold(client, nullptr, options) {}
 
@@ -51,7 +44,7 @@ struct PagedEngine {
   }
   [[nodiscard]] Pager::Figures figures() const { return cold.pager.figures(); }
 
-  EngineClient client{families()};
+  EngineClient client{engine_families_and_scripts()};
   ColdValues cold;
 };
 
@@ -93,7 +86,7 @@ struct Collections {
     same("LRANGE list 0 -1");
   }
 
-  EngineClient plain{families()};
+  EngineClient plain{engine_families_and_scripts()};
   PagedEngine paged;
 };
 
@@ -179,7 +172,7 @@ class Storm {
 
   std::mt19937 random_;
   RandomCommand::Draw draw_ = [this](uint32_t n) { return n == 0 ? 0 : random_() % n; };
-  EngineClient plain_{families()};
+  EngineClient plain_{engine_families_and_scripts()};
   PagedEngine paged_;
   std::vector<const CommandSpec*> specs_;
   bool is_busy_ = false;

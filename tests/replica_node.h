@@ -27,8 +27,9 @@ class ReplicaNode final : public FrameSink {
  public:
   static constexpr uint64_t kSecret = 0x5ec2e7;
 
-  explicit ReplicaNode(uint8_t rack, uint32_t incarnation = 1)
-      : client(all_commands()),
+  explicit ReplicaNode(uint8_t rack, uint32_t incarnation = 1,
+                       std::shared_ptr<const CommandTable> commands = all_commands())
+      : client(std::move(commands)),
         replica(client.executor(), rack, incarnation, kSecret),
         origin(replica) {
     client.now_ms = 1'800'000'000'000;

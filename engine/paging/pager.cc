@@ -159,7 +159,7 @@ std::string Pager::erase_obsolete() {
 
 // --- Commands and merges ------------------------------------------------------------------------
 
-std::string_view Pager::refusal(const Reach& reach) const {
+std::string_view Pager::refusal(const Reach& reach, bool is_inner) const {
   const int64_t maxmemory = executor_.limits().maxmemory_bytes;
   if (maxmemory <= 0) return {};
   const uint64_t limit = std::max(static_cast<uint64_t>(maxmemory), options_.loaded_bytes_min);
@@ -168,7 +168,7 @@ std::string_view Pager::refusal(const Reach& reach) const {
     return kTooMuchAtOnce;
   }
   // Repair, compaction and a restart handle a key's state as a whole.
-  if (executor_.recorder() == nullptr || !reach.grows()) return {};
+  if (executor_.recorder() == nullptr || !reach.grows() || is_inner) return {};
   Value& value = Value::of(paged);
   const uint64_t away =
       Value::bytes_of(paged->type(), value.away(), value.directory().away_bytes());

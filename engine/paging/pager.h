@@ -82,8 +82,9 @@ class Pager {
 
   // --- Commands and merges ---
 
-  // The error for a command that would need too much memory; empty if it may run.
-  [[nodiscard]] std::string_view refusal(const Reach& reach) const;
+  // The error for a command that would need too much memory; empty if it may run. One that
+  // `is_inner` may grow the value in any case: its transaction or script must not stop half way.
+  [[nodiscard]] std::string_view refusal(const Reach& reach, bool is_inner = false) const;
   // True if the pages are in memory. Otherwise notes those that are not, for read_wanted().
   [[nodiscard]] bool admit(const Reach& reach);
   // Reads them on this thread, for those who cannot wait and try again.
