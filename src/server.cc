@@ -321,7 +321,6 @@ bool Server::expire(uint32_t begin_slot, uint32_t end_slot, int64_t now_ms, int6
 }
 
 void Server::note_other_memory(int64_t bytes, int64_t now_ms) {
-  other_memory_bytes_.store(bytes, std::memory_order_relaxed);
   const bool is_reading = storage_ != nullptr && !storage_->warm_up().is_done();
   // Without a disk only bulk changes take much for a moment.
   const int64_t usual_bytes = storage_ == nullptr ? INT64_MAX : limits_.maxmemory_bytes / 4;
@@ -330,6 +329,9 @@ void Server::note_other_memory(int64_t bytes, int64_t now_ms) {
                                 .usual_bytes = usual_bytes,
                                 .surges = is_reading || folding_bytes() != 0,
                                 .bulk_changes = bulk_changes});
+  // No value that goes to disk makes a fold end sooner, and all writes would wait for that.
+  const bool folds = !is_reading && lasting_memory_.is_surging(now_ms);
+  other_memory_bytes_.store(folds ? lasting_memory_.bytes() : bytes, std::memory_order_relaxed);
 }
 
 void Server::look_at_disk(uint64_t forwards) {

@@ -229,7 +229,7 @@ class Server : public CommandObserver {
   RecentRates rates_;
 
   // Memory of the process besides the data set, clients' buffers included, as of the last tick.
-  // Both together are INFO's used_memory, which maxmemory limits.
+  // Both together are INFO's used_memory, which maxmemory limits; but this leaves out folds.
   std::atomic<int64_t> other_memory_bytes_{0};
   LastingMemory lasting_memory_;  // The part of it that keys are evicted for.
   DiskWatch disk_watch_;

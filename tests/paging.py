@@ -308,6 +308,27 @@ def a_script_that_waits_for_a_page_holds_up_nobody():
             require(other_s < script_s / 2, "it took %.3f s of %.3f" % (other_s, script_s))
 
 
+def writes_go_on_while_a_collection_is_compacted():
+    """That takes more than maxmemory for a moment, and moving values to disk does not help."""
+    filler = [("SET", "f%d" % i, PAD) for i in range(200)] + [("RPUSH", "list", "more")]
+    waits = []
+    with Node(options=LIMIT) as node, node.client() as client:
+        fill(client, "RPUSH", "list", lambda i: [text(i)])
+        end = time.monotonic() + 60 * ALLOWANCE
+        while len(waits) < 60:
+            require(time.monotonic() < end, "it was compacted too seldom")
+            if int(resp_client.info(client, "memory")["used_memory"]) < 3 * MEMORY:
+                client.pipeline(filler)
+                continue
+            began = time.monotonic()
+            for _ in range(10):
+                client.must("SET", "lock", 1)
+            waits.append(time.monotonic() - began)
+            time.sleep(0.02)
+    held = sum(wait > 0.08 * ALLOWANCE for wait in waits)
+    require(held < len(waits) / 10, "%d of %d waited" % (held, len(waits)))
+
+
 CASES = [
     each_type_outgrows_memory,
     too_much_at_once_is_refused,
@@ -320,6 +341,7 @@ CASES = [
     a_damaged_page_is_told,
     a_full_disk_loses_nothing,
     durable_pages_survive,
+    writes_go_on_while_a_collection_is_compacted,
 ]
 
 
