@@ -103,6 +103,7 @@ void Coordinator::charge(Operation& op, size_t bytes) {
 void Coordinator::erase(uint64_t id, Operation& op) {
   bytes_ -= op.bytes;
   if (op.request.is_withdrawable) withdrawable_.erase(op.asker);
+  leave_window(op);
   end_standing_in(op);
   if (op.has_asked) (void)leases_.reservations().ended(op.tokens);
   operations_.erase(id);
@@ -133,10 +134,18 @@ void Coordinator::begin(Now now, Request request) {
 
 void Coordinator::start(Now now, uint64_t id, Operation& op) {
   if (op.is_withdrawn) return end_withdrawn(id);
+  if (!op.asker.is_client) {
+    if (can_run(self_, op.request.write)) return dispatch(now, id, op, self_);
+    return finish(id, Outcome::kElsewhere, refusal_for(op.tokens));
+  }
   NodeIndex node = next_node(op);
   if (node == kNoNode) return finish(id, Outcome::kNotApplied, refusal_for(op.tokens));
-  if (node == self_) return run_here(now, id, op);
-  forward(now, id, op, node);
+  dispatch(now, id, op, node);
+}
+
+void Coordinator::dispatch(Now now, uint64_t id, Operation& op, NodeIndex node) {
+  if (!enter_window(now, id, op, node)) return;
+  node == self_ ? run_here(now, id, op) : forward(now, id, op, node);
 }
 
 void Coordinator::forward(Now now, uint64_t id, Operation& op, NodeIndex node) {
@@ -211,10 +220,7 @@ void Coordinator::handle_forward(Now now, LinkId link, uint64_t id, const Forwar
     refusal = error("TRYAGAIN this node does not own the keys");
   }
   if (!refusal.empty()) return finish(op_id, Outcome::kNotApplied, std::move(refusal));
-  if (!can_run(self_, op.request.write)) {
-    return finish(op_id, Outcome::kElsewhere, refusal_for(op.tokens));
-  }
-  run_here(now, op_id, op);
+  start(now, op_id, op);
 }
 
 void Coordinator::handle_reply(Now now, NodeIndex from, uint64_t id, const ForwardReply& reply) {
@@ -253,8 +259,7 @@ void Coordinator::try_elsewhere(Now now, uint64_t id, Operation& op) {
   if (op.is_withdrawn) return end_withdrawn(id);
   NodeIndex node = kNoNode;
   if (now.mono_us < op.request.deadline_us) node = next_node(op);
-  if (node == self_) return run_here(now, id, op);
-  if (node != kNoNode) return forward(now, id, op, node);
+  if (node != kNoNode) return dispatch(now, id, op, node);
   std::string bytes = op.reply.empty() ? refusal_for(op.tokens) : std::move(op.reply);
   finish(id, Outcome::kNotApplied, std::move(bytes));
 }
@@ -417,6 +422,10 @@ void Coordinator::lose(Now now, uint64_t id, Operation& op, NodeIndex node) {
 
 void Coordinator::handle_timeout(Now now) {
   while (next_timeout() <= now.mono_us) {
+    if (!vacated_.empty()) {
+      begin_queued(now);
+      continue;
+    }
     TimerQueue& timers = hedges_.next_us() < deadlines_.next_us() ? hedges_ : deadlines_;
     uint64_t id = timers.take_next();
     Operation* found = operations_.find(id);
@@ -440,22 +449,19 @@ void Coordinator::handle_timeout(Now now) {
 }
 
 int64_t Coordinator::next_timeout() const {
-  return std::min(deadlines_.next_us(), hedges_.next_us());
+  return vacated_.empty() ? std::min(deadlines_.next_us(), hedges_.next_us()) : 0;
 }
 
 void Coordinator::hedge(Now now, uint64_t id, Operation& op) {
   if (op.phase == Phase::kComparing) return compare_more(now, id, op, true);
   if (op.phase != Phase::kForwarded) return;
-  NodeIndex node = next_node(op);
-  if (node == self_) {
-    run_here(now, id, op);
-  } else if (node != kNoNode) {
-    forward(now, id, op, node);
-  }
+  if (const NodeIndex node = next_node(op); node != kNoNode) dispatch(now, id, op, node);
 }
 
 void Coordinator::expire(Now now, uint64_t id, Operation& op) {
   switch (op.phase) {
+    case Phase::kQueued:
+      return refuse_queued(id);
     case Phase::kForwarded:
       if (op.request.write) {
         return finish(id, Outcome::kUnknown, error(kUnknownText));
@@ -463,7 +469,7 @@ void Coordinator::expire(Now now, uint64_t id, Operation& op) {
       return finish(id, Outcome::kNotApplied, error("TRYAGAIN no replica answered in time"));
     case Phase::kRunning:
       // A running command is not stopped. Its time for acknowledgements begins when it has run.
-      return;
+      return leave_window(op);
     case Phase::kPulling:
       return end_pull(now, id, op, false);
     case Phase::kWaiting:
@@ -492,8 +498,8 @@ void Coordinator::give_up(uint64_t id, const Operation& op) {
 }
 
 std::string Coordinator::describe() const {
-  static constexpr std::string_view kPhases[] = {"forwarded", "waiting", "comparing", "running",
-                                                 "holding",   "acking",  "pulling"};
+  static constexpr std::string_view kPhases[] = {"queued",  "forwarded", "waiting", "comparing",
+                                                 "running", "holding",   "acking",  "pulling"};
   std::string text;
   operations_.each([&](uint64_t id, const Operation& op) {
     text += std::to_string(id) + " " + std::string(kPhases[static_cast<size_t>(op.phase)]) +

@@ -69,6 +69,7 @@
 #include "ring/timer_queue.h"
 #include "ring/topology.h"
 #include "ring/view.h"
+#include "ring/write_window.h"
 
 namespace dyno {
 
@@ -84,6 +85,7 @@ struct CoordinatorOptions {
   size_t requests_max = 65536;
   size_t request_bytes_max = size_t{256} << 20;
   size_t slow_state_bytes = size_t{32} << 10;  // See CompareWindow.
+  WriteWindowLimits writes;
 };
 
 // What to do with a request, before it begins.
@@ -102,6 +104,7 @@ struct Plan {
 struct CoordinatorCounts {
   uint64_t forwarded = 0;        // To another node.
   uint64_t failed_over = 0;      // Forwarded again, to another node.
+  uint64_t queued = 0;           // Large writes that had to wait for others.
   uint64_t compared = 0;         // Reads that asked other racks.
   uint64_t writes_compared = 0;  // Writes that asked other racks.
   uint64_t confirmed = 0;        // Writes that asked other racks after they had run.
@@ -195,6 +198,7 @@ class Coordinator {
 
  private:
   enum class Phase : uint8_t {
+    kQueued,  // For room in a WriteWindow.
     kForwarded,
     kWaiting,  // For the end of another node's lease, or for a reservation.
     kComparing,
@@ -237,6 +241,19 @@ class Coordinator {
     LinkId link = 0;
     std::string message;
   };
+  struct WriteQueue {
+    explicit WriteQueue(const WriteWindowLimits& limits) : window(limits) {}
+
+    WriteWindow window;
+    std::deque<uint64_t> waiting;  // And some that have ended.
+  };
+  // The room that a write takes in a window.
+  struct WindowPlace {
+    WriteQueue* queue = nullptr;
+    size_t bytes = 0;
+    int64_t since_us = 0;
+    int64_t deadline_us = 0;
+  };
   // The fields of an operation, except its buffers.
   struct OperationFacts {
     Request request;
@@ -244,13 +261,14 @@ class Coordinator {
     Phase phase = Phase::kForwarded;
     int64_t hedge_us = kNever;
     int64_t free_us = kNever;  // When that lease ends, or the pause after a pull.
-    int64_t asked_us = 0;      // When it was forwarded, racks were asked, or its leases were.
+    int64_t asked_us = 0;      // When it was queued or forwarded, or racks or leases were asked.
     bool maybe_applied = false;
     bool is_withdrawn = false;
     NodeIndex writer = kNoNode;  // The other node that ran it, or may have; or that it pulls from.
     std::string reply;
     LogPosition logged = 0;  // See ran().
     size_t bytes = 0;        // Its share of bytes_.
+    WindowPlace place;
     bool restamped = false;
     bool has_expired = false;    // A rack had dropped data whose deadline the write extends.
     bool has_rival = false;      // A rack does not count because of one (reservations.h).
@@ -358,6 +376,8 @@ class Coordinator {
   }
   void hedge_later(Now now, uint64_t id, Operation& op);
   void start(Now now, uint64_t id, Operation& op);
+  // Runs it at that node, which may be this one.
+  void dispatch(Now now, uint64_t id, Operation& op, NodeIndex node);
   void forward(Now now, uint64_t id, Operation& op, NodeIndex node);
   void try_elsewhere(Now now, uint64_t id, Operation& op);
   // Whether another node may run what that node has refused.
@@ -374,6 +394,15 @@ class Coordinator {
   }
   void charge(Operation& op, size_t bytes);
   void erase(uint64_t id, Operation& op);
+
+  // Large writes that wait for each other: coordinator_queue.cc.
+  [[nodiscard]] bool needs_window(const Operation& op, NodeIndex node) const;
+  // False: it is queued, and starts again later.
+  [[nodiscard]] bool enter_window(Now now, uint64_t id, Operation& op, NodeIndex node);
+  void leave_window(Operation& op);
+  // Hands on the first of vacated_.
+  void begin_queued(Now now);
+  void refuse_queued(uint64_t id);
 
   // Clients that have gone: coordinator_withdraw.cc.
   void withdraw(const Asker& asker);
@@ -467,6 +496,9 @@ class Coordinator {
   std::vector<Quorum> quorums_;           // By level, with nothing done yet.
   Pool<Operation> operations_;
   std::map<Asker, uint64_t> withdrawable_;  // Those of them that may still be withdrawn.
+  // By the node that runs the writes, and by level: a far data center must not hold up the others.
+  std::map<std::pair<NodeIndex, Level>, WriteQueue> write_queues_;
+  std::deque<WindowPlace> vacated_;
   // The pulls of catch_up() that run, or ended recently: by node, database and key name.
   std::map<std::tuple<NodeIndex, uint8_t, std::string>, uint64_t> catching_up_;
   std::vector<int> unawaited_pulls_;  // By the node pulled from.

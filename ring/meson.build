@@ -13,6 +13,7 @@ ring_sources = files(
   'coordinator_confirm.cc',
   'coordinator_plan.cc',
   'coordinator_pulls.cc',
+  'coordinator_queue.cc',
   'coordinator_quorum.cc',
   'coordinator_withdraw.cc',
   'failure_detector.cc',

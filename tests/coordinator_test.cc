@@ -62,6 +62,38 @@ TEST_CASE("a write that arrives late has only the rest of its time to begin") {
   CHECK(ring.stores[origin]->registers["a"].value.empty());
 }
 
+TEST_CASE("large writes take turns, and one whose turn does not come is not applied") {
+  LaneOptions options;
+  options.coordinator.writes = {.large_bytes = 8, .bytes_min = 1, .bytes_max = 1};
+  for (const int hops : {0, 1}) {
+    SmallRing ring(options);
+    ring.are_withdrawable = false;
+    const NodeIndex origin = origin_of(ring, "a");
+    const auto asked = static_cast<NodeIndex>((origin + hops) % 3);
+    const auto write = [&](std::initializer_list<const char*> commands) {
+      for (NodeIndex node = 0; node < 3; ++node) ring.hold(origin, node);
+      for (const char* command : commands) ring.begin(asked, command, Level::kDcQuorum);
+    };
+    const auto value = [&] { return ring.stores[origin]->registers["a"].value; };
+    write({"a=the first", "a=the second", "a=the third"});
+    CHECK(value() == "the first");
+    ring.release();
+    ring.pass(50);
+    CHECK(ring.answers == std::vector<std::string>(3, "0 OK"));
+    CHECK(value() == "the third");
+
+    write({"a=in time", "a=too late", "a=1"});
+    CHECK(value() == "1");
+    ring.pass(510);
+    CHECK(std::ranges::count_if(ring.answers, [](const std::string& answer) {
+            return answer.find("TRYAGAIN too many large writes") != std::string::npos;
+          }) == 1);
+    ring.release();
+    ring.pass(100);
+    CHECK(value() == "1");
+  }
+}
+
 TEST_CASE("without acknowledgements the outcome of a write is not known") {
   for (Level level : {Level::kDcQuorum, Level::kDcSafeQuorum}) {
     SmallRing ring;

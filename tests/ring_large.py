@@ -4,6 +4,7 @@
 between replicas, not on its size.
 """
 
+import concurrent.futures
 import functools
 import random
 import signal
@@ -285,12 +286,17 @@ class LargeTest(unittest.TestCase):
         self.assertEqual(self.beginnings_of_many_replies([], racks=1, nodes=2), {bytes(31)})
 
     def test_requests_wait_for_a_link_that_takes_no_replies_and_hold_up_no_other(self):
-        size, count = 1 << 20, 300
+        self.assertEqual(self.sizes_behind_stuck_link(1 << 20, count=300), {1 << 20})
 
+    def test_a_stuck_reply_above_the_limit_holds_up_no_other_link(self):
+        options = ["--ring-pending-limit=4mb"]
+        self.assertIn(20 << 20, self.sizes_behind_stuck_link(20 << 20, count=20, options=options))
+
+    def sizes_behind_stuck_link(self, size, count, options=()):
         def route(dialer, node):
             return HeldLink(node.peer) if dialer.token == 0 else None
 
-        options = ["--ring-timeout=60s", "--server-threads=1"]
+        options = ["--ring-timeout=60s", "--server-threads=1", *options]
         with Ring(racks=1, nodes=3, options=options, route=route) as ring:
             near, owner, other = ring.nodes
             (key,) = ring.keys_of(owner, 1)
@@ -300,13 +306,14 @@ class LargeTest(unittest.TestCase):
             ring.links[near, owner].hold(forth=False)
             for client in crowd:
                 client.send("GET", key)
-            time.sleep(1)
             with ring.client(other) as client:
-                self.assertEqual(client.must("STRLEN", key), size)
+                end = time.monotonic() + 1
+                while time.monotonic() < end:
+                    self.assertEqual(client.must("STRLEN", key), size)
             self.assertLess(ring.figure(owner, "used_memory") - before, count * size / 2)
             self.assertGreater(ring.figure(owner, "ring_requests_await_disk"), 0)
             ring.links[near, owner].release()
-            self.assertEqual({len(client.read_reply()) for client in crowd}, {size})
+            return {len(client.read_reply()) for client in crowd}
 
     def test_a_node_whose_heartbeats_wait_behind_large_values_stays_up(self):
         value, count, line = bytes(20_000), 24, Line()
@@ -326,6 +333,53 @@ class LargeTest(unittest.TestCase):
                 self.assertEqual({client.read_reply() for client in crowd}, {b"OK"})
 
             self.assert_nobody_is_missed(ring, writes)
+
+    @staticmethod
+    def ring_behind_line(bytes_per_second, options, **layout):
+        """What the first node sends to the second shares one line."""
+        line = Line()
+        line.bytes_per_second = bytes_per_second
+
+        def route(dialer, node):
+            is_first = (dialer.rack, dialer.token) == ("rack0", 0)
+            return HeldLink(node.peer, (line, Line())) if is_first else None
+
+        return Ring(options=["--server-threads=1", *options], route=route, **layout)
+
+    def test_a_burst_of_quorum_writes_does_not_overrun_the_stream(self):
+        value = bytes(1 << 20)
+        options = [*QUORUM, "--ring-timeout=20s", "--ring-hint-limit=16mb"]
+        with self.ring_behind_line(30e6, options, racks=2) as ring:
+            crowd = [self.enterContext(ring.client(ring.nodes[0])) for _ in range(80)]
+            for i, client in enumerate(crowd):
+                client.send("SET", "k%d" % i, value)
+            self.assertEqual({client.read_reply() for client in crowd}, {b"OK"})
+
+    def check_writes_beyond_the_line(self, options, **layout):
+        size, per_second, seconds = 100_000, 40, 3
+        with self.ring_behind_line(size * per_second, options, **layout) as ring:
+            keys = ring.keys_of(ring.nodes[1], 200) if "nodes" in layout else range(200)
+            done = []
+
+            def write(key):
+                with ring.client(ring.nodes[0]) as client:
+                    while time.monotonic() < end:
+                        if client.call("SET", key, bytes(size)) == b"OK":
+                            done.append(time.monotonic())
+                        else:
+                            time.sleep(0.1)
+
+            end = time.monotonic() + 5 + seconds
+            with concurrent.futures.ThreadPoolExecutor(len(keys)) as pool:
+                list(pool.map(write, keys))
+            late = sum(end - seconds < at < end for at in done)
+            self.assertGreater(late, per_second * seconds / 3)
+
+    def test_forwarded_writes_go_on_when_there_are_more_than_the_line_carries(self):
+        self.check_writes_beyond_the_line([], racks=1, nodes=2)
+
+    def test_quorum_writes_go_on_when_there_are_more_than_the_line_carries(self):
+        self.check_writes_beyond_the_line(QUORUM, racks=2)
 
 
 if __name__ == "__main__":

@@ -280,7 +280,7 @@ class SmallRing {
     request.id = 1;
     request.write = !command.ends_with('?');
     request.repeatable = repeatable;
-    request.is_withdrawable = true;
+    request.is_withdrawable = are_withdrawable;
     request.level = level;
     request.only_node = only_node;
     request.deadline_us = now.mono_us + timeout_ms * kMicrosPerMs;
@@ -308,6 +308,7 @@ class SmallRing {
   std::vector<std::unique_ptr<Steward>> stewards;
   std::vector<std::unique_ptr<Lane>> lanes;
   int64_t timeout_ms = 500;
+  bool are_withdrawable = true;
   std::vector<std::string> more_keys;  // Of every request.
   std::vector<std::string> answers;
   std::vector<std::string> heard;  // Node, channel and message of what others published.

@@ -88,6 +88,7 @@ void add_ring(RingNode& ring, std::string* text) {
   s.add("ring_pending_bytes", figures.pending_bytes);
   s.add("ring_requests_forwarded", figures.counts.forwarded);
   s.add("ring_requests_failed_over", figures.counts.failed_over);
+  s.add("ring_requests_queued", figures.counts.queued);
   s.add("ring_requests_refused", figures.counts.refused);
   s.add("ring_requests_unknown", figures.counts.unknown);
   s.add("ring_reads_compared", figures.counts.compared);

@@ -321,11 +321,7 @@ void LaneDriver::broadcast(const Outbox::Publication& publication) {
 }
 
 void LaneDriver::turn() {
-  if (runs_.is_behind()) {
-    size_t unsent = 0;
-    for (const auto& [_, link] : accepted_) unsent += link->unsent();
-    runs_.catch_up(unsent);
-  }
+  if (runs_.is_behind()) runs_.catch_up();
   runs_.run_queued();
   if (slot_retry_us_ != INT64_MAX && monotonic_us() >= slot_retry_us_) {
     slot_retry_us_ = INT64_MAX;

@@ -87,11 +87,10 @@ void RemoteRuns::end_turn() {
   windows_.end_turn();
 }
 
-void RemoteRuns::catch_up(size_t unsent_bytes) {
+void RemoteRuns::catch_up() {
   is_behind_ = false;
   windows_.reopen();
   if (parked_.empty()) return;
-  reply_bytes_ += unsent_bytes;
   for (const auto& job : parked_) reply_bytes_ += job->progress.replies.size();
   std::ranges::move(retried_, std::back_inserter(parked_));
   retried_ = std::exchange(parked_, {});
@@ -155,7 +154,7 @@ void RemoteRuns::retry(std::unique_ptr<Job> job) {
   }
   const bool is_late = ring_now().mono_us > job->run.begins_by_us;
   if (!is_late && awaits_link(*job)) return park_for_link(std::move(job));
-  if (job->progress.replies.empty() && has_too_many_replies())
+  if (job->progress.replies.empty() && has_too_many_replies(windows_.unsent(job->run.link)))
     return refuse(job->run, kTooManyReplies);
   AwaitedValue& awaited = job->progress.awaited;
   if (awaited.request != 0 && !node_.server().spill()->is_reading(awaited)) awaited = {};
@@ -182,8 +181,9 @@ bool RemoteRuns::is_full() const {
   return (spill != nullptr && spill->is_over()) || (storage != nullptr && storage->log().is_full());
 }
 
-bool RemoteRuns::has_too_many_replies() const {
-  return std::cmp_greater(reply_bytes_, node_.server().config().ring.pending_bytes_max.load());
+bool RemoteRuns::has_too_many_replies(size_t earlier_bytes) const {
+  return std::cmp_greater(earlier_bytes + reply_bytes_,
+                          node_.server().config().ring.pending_bytes_max.load());
 }
 
 bool RemoteRuns::is_out_of_time() const {

@@ -17,8 +17,9 @@
 //
 // A run is also parked while its link has too many replies to send (reply_windows.h). It then holds
 // up only the later runs of that link. A reply that is too large to send to another node is
-// replaced by an error. Requests that still follow more than ring.pending_limit of replies in one
-// turn are refused: otherwise a few short requests could fill the memory of one node after another.
+// replaced by an error. Requests that still follow more than ring.pending_limit of replies, in one
+// turn or on their link, are refused: otherwise a few short requests could fill the memory of one
+// node after another.
 //
 // While one command takes long, another thread takes over the loop (network/loop_drivers.h). The
 // run is then away: it counts as parked until its thread hands in the result.
@@ -64,9 +65,8 @@ class RemoteRuns {
   [[nodiscard]] bool is_behind() const { return is_behind_ || windows_.may_reopen(); }
   // What parked runs wait for may have come.
   void retry_soon() { is_behind_ |= !parked_.empty(); }
-  // Queues them for run_queued(). Their earlier replies, of which the links still have
-  // `unsent_bytes`, count for this turn.
-  void catch_up(size_t unsent_bytes);
+  // Queues them for run_queued(). The replies that they have so far count for this turn.
+  void catch_up();
   // Queues new runs, and empties `runs`. REQUIRES: run_queued() has returned since the last call.
   void queue(std::vector<Outbox::Run>& runs);
   // Runs them, and tells the lane of each: at once, unless it blocks or is parked. Does not return
@@ -127,7 +127,7 @@ class RemoteRuns {
   void note_needs(Job& job);
   // Memory, or the log of writes for the disk, is full.
   [[nodiscard]] bool is_full() const;
-  [[nodiscard]] bool has_too_many_replies() const;
+  [[nodiscard]] bool has_too_many_replies(size_t earlier_bytes = 0) const;
   [[nodiscard]] bool is_out_of_time() const;
   [[nodiscard]] bool lacks_thread(const Job& job) const;
   [[nodiscard]] bool awaits_link(const Job& job);

@@ -34,6 +34,8 @@ class ReplyWindows {
   // The link gets these bytes later in the turn, or when their run is done.
   void note_reply(LinkId link, size_t bytes) { made_[link] += bytes; }
   void end_turn() { made_.clear(); }
+  // What is left of earlier turns.
+  [[nodiscard]] size_t unsent(LinkId link) const { return unsent_(link).value_or(0); }
 
   // Whether a run of that link may begin. If not, none may until reopen().
   [[nodiscard]] bool admit(LinkId link) {

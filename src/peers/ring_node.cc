@@ -398,6 +398,7 @@ LaneFigures RingNode::figures() const {
     LaneFigures each = lane->figures();
     sum.counts.forwarded += each.counts.forwarded;
     sum.counts.failed_over += each.counts.failed_over;
+    sum.counts.queued += each.counts.queued;
     sum.counts.compared += each.counts.compared;
     sum.counts.confirmed += each.counts.confirmed;
     sum.counts.writes_compared += each.counts.writes_compared;

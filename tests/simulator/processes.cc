@@ -134,6 +134,9 @@ void World::make_machines(NodeIndex node) {
   options.coordinator.may_leave_dc = conditions_.fails_over;
   options.coordinator.hash = NodeEngine::kHashSeed;
   options.coordinator.slow_state_bytes = 64;
+  if (conditions_.queues_writes) {
+    options.coordinator.writes = {.large_bytes = 1, .bytes_min = 30, .bytes_max = 120};
+  }
   options.stream.log_bytes_max = conditions_.log_bytes_max;
   options.stream.window_bytes_max = 4096;
   options.stream.batch_bytes_max = 1024;
@@ -525,6 +528,7 @@ void World::collect_probes(const Process& process) {
     const CoordinatorCounts& counts = lane->coordinator().counts();
     probe("request forwarded", counts.forwarded);
     probe("request failed over", counts.failed_over);
+    probe("write queued", counts.queued);
     probe("read compared", counts.compared);
     probe("write compared first", counts.writes_compared);
     probe("write confirmed afterwards", counts.confirmed);

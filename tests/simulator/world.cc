@@ -31,7 +31,7 @@ std::string Conditions::describe() const {
          (awaits_syncs ? ", which writes wait for" : "") +
          (syncs_known ? ", what is known too" : "") +
          (cold_percent > 0 ? ", values on disk " + number(cold_percent) + " %" : "") +
-         (has_pages ? ", in pages" : "") +
+         (has_pages ? ", in pages" : "") + (queues_writes ? ", writes queue" : "") +
          (wish_percent > 0 ? ", operator " + number(wish_percent) + " %" : "") +
          (move_percent > 0 ? ", moves " + number(move_percent) + " %" : "") +
          (hint_disk_bytes > 0 ? ", hints on disk " + std::to_string(hint_disk_bytes) : "") +
@@ -129,6 +129,7 @@ void World::draw_conditions() {
   c.flush_every_us = flush_random_.percent(25) ? flush_random_.between(100, 800) * kMs : 0;
   Random hints(seed_ ^ 0x5e1f);
   c.hint_disk_bytes = hints.percent(50) ? static_cast<size_t>(hints.between(1000, 30'000)) : 0;
+  c.queues_writes = Random(seed_ ^ 0x9e0e).percent(20);
   Random wishes(seed_ ^ 0x3154);
   c.wish_percent = wishes.percent(20) ? wishes.between(10, 40) : 0;
   c.absence_us = absences.percent(20) ? absences.between(1500, 6000) * kMs : 0;

@@ -64,6 +64,7 @@ struct Conditions {
   int64_t patience_us = 100 * kMs;  // The shortest time that a client waits for its answer.
   int64_t wan_rate = 0;             // Bytes per second of each lane; 0: no limit.
   bool compresses = true;
+  bool queues_writes = false;  // All count as large, and few fit into a window.
   bool has_disks = false;
   int64_t sync_every_us = 0;          // Between syncs of a disk; 0: with every write.
   bool syncs_known = false;           // Nodes publish only what is synced.
