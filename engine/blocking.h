@@ -129,6 +129,11 @@ class SlotSide {
     std::string key;
   };
   [[nodiscard]] std::vector<Changed> take_changed() { return std::exchange(changed_, {}); }
+  [[nodiscard]] bool has_changed() const { return !changed_.empty(); }
+  // In any database.
+  [[nodiscard]] bool is_destination(const std::string& key) const {
+    return destinations_.contains(key);
+  }
   // The slots of all waiters' destinations, each with a count.
   [[nodiscard]] const std::map<SlotIndex, uint32_t>& destination_slots() const {
     return destination_slots_;

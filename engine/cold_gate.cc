@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/cold_gate.h"
 
+#include <algorithm>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -179,6 +180,13 @@ void ColdGate::for_each_awaited(const std::vector<SlotIndex>& slots, bool all,
 }
 
 bool ColdGate::holds_waiters(Context& context, const std::vector<SlotIndex>& slots) {
+  const auto has_changed = [this](SlotIndex index) {
+    const auto& side = keyspace_.slot(index).side;
+    return side != nullptr && side->has_changed();
+  };
+  // A read makes no list ready.
+  if ((context.spec->flags & kReadonly) != 0 && std::ranges::none_of(slots, has_changed))
+    return false;
   bool holds = false;
   for_each_awaited(slots, context.holds_all,
                    [&](const std::string& name, int db) { holds |= holds_key(context, name, db); });

@@ -333,6 +333,8 @@ TEST_CASE("who waits may be given what goes to a list on disk") {
   cold.client.executor().run(waiting, words, reply, cold.client.now_ms);
   REQUIRE(waiting.waiter != nullptr);
   cold.chill_all();
+  CHECK(cold("LLEN source") == ":0\r\n");
+  CHECK(cold.waits == 0);
   CHECK(cold("RPUSH source moved") == ":1\r\n");
   CHECK(cold.waits == 1);
   CHECK(waiting.waiter->state.load() == Waiter::kServed);

@@ -306,6 +306,7 @@ class LargeTest(unittest.TestCase):
             ring.links[near, owner].hold(forth=False)
             for client in crowd:
                 client.send("GET", key)
+            time.sleep(1)
             with ring.client(other) as client:
                 end = time.monotonic() + 1
                 while time.monotonic() < end:

@@ -597,6 +597,19 @@ def many_clients_do_not_push_out_each_others_values(clients=150, count=30, keys=
             require(reads < 3 * clients * count, "%d values were read" % reads)
 
 
+def short_lists_of_idle_workers_stay_in_memory():
+    with spilling() as node, node.client() as client, contextlib.ExitStack() as workers:
+        for i in range(100):
+            worker = workers.enter_context(node.client())
+            worker.must("RPUSH", "{q}%d" % i, PAD)
+            worker.send("BLMOVE", "{q}in", "{q}%d" % i, "LEFT", "RIGHT", 0)
+        time.sleep(1.1)  # They are the oldest values.
+        fill(client, 60000)
+        require(int(info(client)["storage_cold_keys"]) > 0, "nothing has left memory")
+        client.must("RPUSH", "{q}in", "job")
+        same(int(info(client)["storage_values_read"]), 0)
+
+
 CASES = [
     everything_comes_back,
     every_type_is_changed_on_disk,
@@ -613,6 +626,7 @@ CASES = [
     values_move_while_a_script_runs,
     many_values_gather_while_others_write,
     many_clients_do_not_push_out_each_others_values,
+    short_lists_of_idle_workers_stay_in_memory,
     a_full_memory_is_told,
     a_damaged_file_is_told,
     a_failed_read_is_not_told_later,

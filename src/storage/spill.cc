@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "engine/blocking.h"
 #include "engine/disk/state_loader.h"
 #include "engine/live_key.h"
 #include "engine/memory.h"
@@ -52,6 +53,17 @@ bool has_busy_slot(Keyspace& keyspace) {
   return false;
 }
 
+// Each write to a slot needs the lists of all who wait there to move an element, and would bring
+// them back at once. A small one takes less memory than its client does.
+bool is_awaited(Keyspace& keyspace, const Entry* entry) {
+  constexpr size_t kBytesMax = size_t{4} << 10;
+  if (entry->type() != Type::kList) return false;
+  const auto& side = keyspace.slot(keyspace.hash(entry->key()).slot()).side;
+  if (side == nullptr || !side->is_destination(std::string(entry->key()))) return false;
+  size_t bytes = 0;
+  return disk_form(entry, &bytes) == DiskForm::kWhole && bytes <= kBytesMax;
+}
+
 // Null if writes leave no replicated state.
 Replica* recording_replica(Server& server) {
   return server.executor().recorder() == nullptr ? nullptr : server.replica();
@@ -82,6 +94,7 @@ void Spill::start() {
       &server_);
   if (server_.storage() != nullptr) coldest_.leave_volatile_keys();
   coldest_.leave_values([this](const Entry* entry) {
+    if (is_awaited(server_.keyspace(), entry)) return true;
     Replica* replica = recording_replica(server_);
     return replica != nullptr && !may_be_cold(*replica, entry);
   });
