@@ -461,7 +461,8 @@ void Coordinator::hedge(Now now, uint64_t id, Operation& op) {
 void Coordinator::expire(Now now, uint64_t id, Operation& op) {
   switch (op.phase) {
     case Phase::kQueued:
-      return refuse_queued(id);
+      return finish(id, Outcome::kNotApplied,
+                    error("TRYAGAIN too many large writes wait for other nodes"));
     case Phase::kForwarded:
       if (op.request.write) {
         return finish(id, Outcome::kUnknown, error(kUnknownText));

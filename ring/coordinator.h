@@ -241,18 +241,28 @@ class Coordinator {
     LinkId link = 0;
     std::string message;
   };
+  // The writes that share a window. Those for a far data center must not hold up the others.
+  struct WriteClass {
+    NodeIndex node = kNoNode;  // Runs them.
+    Level level = Level::kDcOne;
+    int size_class = 0;
+
+    auto operator<=>(const WriteClass&) const = default;
+  };
   struct WriteQueue {
     explicit WriteQueue(const WriteWindowLimits& limits) : window(limits) {}
 
     WriteWindow window;
-    std::deque<uint64_t> waiting;  // And some that have ended.
+    // In the order of their arrival, with some that have ended.
+    std::deque<uint64_t> waiting;
+    std::deque<uint64_t> late;
   };
   // The room that a write takes in a window.
   struct WindowPlace {
     WriteQueue* queue = nullptr;
     size_t bytes = 0;
-    int64_t since_us = 0;
     int64_t deadline_us = 0;
+    bool was_late = false;
   };
   // The fields of an operation, except its buffers.
   struct OperationFacts {
@@ -396,13 +406,13 @@ class Coordinator {
   void erase(uint64_t id, Operation& op);
 
   // Large writes that wait for each other: coordinator_queue.cc.
+  [[nodiscard]] static bool is_late(Now now, const Operation& op);
   [[nodiscard]] bool needs_window(const Operation& op, NodeIndex node) const;
   // False: it is queued, and starts again later.
   [[nodiscard]] bool enter_window(Now now, uint64_t id, Operation& op, NodeIndex node);
   void leave_window(Operation& op);
   // Hands on the first of vacated_.
   void begin_queued(Now now);
-  void refuse_queued(uint64_t id);
 
   // Clients that have gone: coordinator_withdraw.cc.
   void withdraw(const Asker& asker);
@@ -496,8 +506,7 @@ class Coordinator {
   std::vector<Quorum> quorums_;           // By level, with nothing done yet.
   Pool<Operation> operations_;
   std::map<Asker, uint64_t> withdrawable_;  // Those of them that may still be withdrawn.
-  // By the node that runs the writes, and by level: a far data center must not hold up the others.
-  std::map<std::pair<NodeIndex, Level>, WriteQueue> write_queues_;
+  std::map<WriteClass, WriteQueue> write_queues_;
   std::deque<WindowPlace> vacated_;
   // The pulls of catch_up() that run, or ended recently: by node, database and key name.
   std::map<std::tuple<NodeIndex, uint8_t, std::string>, uint64_t> catching_up_;

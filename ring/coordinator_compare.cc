@@ -350,7 +350,9 @@ Handled Coordinator::take_compare_answer(Now now, NodeIndex from, uint64_t id,
   bool is_good = merged == Handled::kDone;
   if (reserves && is_good) {
     if (now.mono_us - op.asked_us > op.reserves_us / 2) {
-      if (!op.was_refused) op.reserves_us = std::min(op.reserves_us * 2, Reservations::kLongestUs);
+      if (!op.was_refused) {
+        op.reserves_us = Reservations::longer_us(op.reserves_us, now.mono_us - op.asked_us);
+      }
       begin_comparing(now, id, op);
       return Handled::kDone;
     }

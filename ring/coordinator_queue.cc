@@ -3,12 +3,19 @@
 // The part of the coordinator in which large writes wait for room in a window (write_window.h).
 //
 // Writes wait only while their window is full: the room of one that has ended is freed in
-// begin_queued() alone, which gives it to the oldest first.
+// begin_queued() alone. The oldest gets it, unless that is *late*: half of its time is gone. Under
+// lasting overload the oldest is always about to time out. So late ones get only the room that no
+// other wants, the newest first (Maurer, "Fail at Scale", 2015: adaptive LIFO).
 #include <utility>
 
 #include "ring/coordinator.h"
 
 namespace dyno {
+
+bool Coordinator::is_late(Now now, const Operation& op) {
+  return op.phase == Phase::kQueued &&
+         now.mono_us - op.asked_us > op.request.deadline_us - now.mono_us;
+}
 
 // A request without a deadline, or one that may block, would keep its room for any length of time.
 bool Coordinator::needs_window(const Operation& op, NodeIndex node) const {
@@ -21,11 +28,11 @@ bool Coordinator::needs_window(const Operation& op, NodeIndex node) const {
 bool Coordinator::enter_window(Now now, uint64_t id, Operation& op, NodeIndex node) {
   leave_window(op);
   if (!needs_window(op, node)) return true;
-  WriteQueue& queue =
-      write_queues_.try_emplace({node, op.request.level}, options_.writes).first->second;
+  const WriteClass of{node, op.request.level, options_.writes.size_class(op.bytes)};
+  WriteQueue& queue = write_queues_.try_emplace(of, options_.writes).first->second;
   if (queue.window.has_room()) {
-    queue.window.note_begin(op.bytes);
-    op.place = {&queue, op.bytes, now.mono_us, op.request.deadline_us};
+    queue.window.note_begin(now, op.bytes);
+    op.place = {&queue, op.bytes, op.request.deadline_us, is_late(now, op)};
     return true;
   }
   op.phase = Phase::kQueued;
@@ -42,24 +49,23 @@ void Coordinator::leave_window(Operation& op) {
 void Coordinator::begin_queued(Now now) {
   const WindowPlace place = vacated_.front();
   vacated_.pop_front();
-  auto& [window, waiting] = *place.queue;
-  window.note_end(place.bytes, now.mono_us - place.since_us, now.mono_us >= place.deadline_us);
-  while (window.has_room() && !waiting.empty()) {
-    const uint64_t id = waiting.front();
-    waiting.pop_front();
-    Operation* op = operations_.find(id);
-    if (op == nullptr) continue;
-    const int64_t left_us = op->request.deadline_us - now.mono_us;
-    if (window.is_worth_beginning(now.mono_us - op->asked_us, left_us)) {
-      start(now, id, *op);
-    } else {
-      refuse_queued(id);
-    }
+  auto& [window, waiting, late] = *place.queue;
+  window.note_end(now, place.bytes);
+  if (now.mono_us < place.deadline_us) {
+    window.note_success(place.bytes);
+  } else if (!place.was_late) {
+    window.note_timeout(place.bytes);
   }
-}
-
-void Coordinator::refuse_queued(uint64_t id) {
-  finish(id, Outcome::kNotApplied, error("TRYAGAIN too many large writes wait for other nodes"));
+  while (!late.empty() && !operations_.contains(late.front())) late.pop_front();
+  while (window.has_room() && !(waiting.empty() && late.empty())) {
+    const bool takes_late = waiting.empty();
+    const uint64_t id = takes_late ? late.back() : waiting.front();
+    takes_late ? late.pop_back() : waiting.pop_front();
+    Operation* op = operations_.find(id);
+    // Its timer refuses one whose time is up.
+    if (op == nullptr || op->request.deadline_us <= now.mono_us) continue;
+    !takes_late&& is_late(now, *op) ? late.push_back(id) : start(now, id, *op);
+  }
 }
 
 }  // namespace dyno

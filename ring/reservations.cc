@@ -13,6 +13,8 @@ namespace {
 constexpr int64_t kNextUs = 100 * kMicrosPerMs;
 // If a node dies, its reservations must end before the requests that wait for them do.
 constexpr int64_t kFirstUsMax = 800 * kMicrosPerMs;
+// The same after one slow answer, which may be due to a pause.
+constexpr int64_t kSecondUsMax = 1200 * kMicrosPerMs;
 // How long a slow write is remembered.
 constexpr int64_t kSlowUs = 60'000 * kMicrosPerMs;
 
@@ -91,6 +93,11 @@ int64_t Reservations::first_us(Now now, std::span<const Token> tokens) {
     if (now.mono_us < slot.slow_until_us) for_us = std::max(for_us, slot.slow_us);
   }
   return for_us;
+}
+
+// Doubling alone would take many round trips just where they are long.
+int64_t Reservations::longer_us(int64_t for_us, int64_t took_us) {
+  return std::min(std::max(2 * for_us, std::min(3 * took_us, kSecondUsMax)), kLongestUs);
 }
 
 void Reservations::needed(Now now, std::span<const Token> tokens, int64_t took_us) {

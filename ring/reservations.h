@@ -11,8 +11,8 @@
 //
 //   lasting     As long as the asker wishes: at first kFirstUs. It runs its write within half of
 //               that time since it asked, so that its write arrives before others may ask. If
-//               the answers take longer, it asks anew, for twice as long. After a slow write, the
-//               next ones of that slot ask for longer at once
+//               the answers take longer, it asks anew, for longer. After a slow write, the next
+//               ones of that slot ask for longer at once
 //   own writes  A node reserves its own slots in the same way. That ends as soon as the write has
 //               run, since from then on the node tells others of it
 //   release     Once enough racks have a write, whoever asks next learns of it. So its node tells
@@ -62,6 +62,9 @@ class Reservations {
       : topology_(topology),
         dc_index_(topology.node(self).dc_index),
         own_(topology.node(self).rack_number) {}
+
+  // For how long to ask next, when the answers took more than half of `for_us`.
+  [[nodiscard]] static int64_t longer_us(int64_t for_us, int64_t took_us);
 
   // Reserves the slots of these keys for a rack of this data center, which may be this node's own.
   // Returns the turn; 0: at least one is reserved for another rack. `asked_us`: by the clock of the

@@ -27,10 +27,6 @@ class LastingMemory {
   };
 
   [[nodiscard]] int64_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
-  // For the thread that looks.
-  [[nodiscard]] bool is_surging(int64_t now_ms) const {
-    return std::abs(now_ms - surged_ms_) < kSurgeMs;
-  }
 
   void look(int64_t now_ms, const Facts& facts) {
     recent_bytes_[looks_++ % recent_bytes_.size()] = facts.bytes;
@@ -39,7 +35,7 @@ class LastingMemory {
     const int64_t usual_bytes = std::abs(now_ms - bulk_ms_) < kBulkMs ? bytes() : facts.usual_bytes;
     if (lasting > usual_bytes) lasting = std::clamp(median(), usual_bytes, lasting);
     if (facts.surges) surged_ms_ = now_ms;
-    if (is_surging(now_ms)) lasting = std::min(lasting, bytes());
+    if (std::abs(now_ms - surged_ms_) < kSurgeMs) lasting = std::min(lasting, bytes());
     bytes_.store(lasting, std::memory_order_relaxed);
   }
 

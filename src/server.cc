@@ -330,8 +330,10 @@ void Server::note_other_memory(int64_t bytes, int64_t now_ms) {
                                 .surges = is_reading || folding_bytes() != 0,
                                 .bulk_changes = bulk_changes});
   // No value that goes to disk makes a fold end sooner, and all writes would wait for that.
-  const bool folds = !is_reading && lasting_memory_.is_surging(now_ms);
-  other_memory_bytes_.store(folds ? lasting_memory_.bytes() : bytes, std::memory_order_relaxed);
+  // What a fold has made takes some ticks more to be written.
+  fold_bytes_ = is_reading ? 0 : std::max(folding_bytes(), fold_bytes_ / 8 * 7);
+  other_memory_bytes_.store(std::max(bytes - fold_bytes_, lasting_memory_.bytes()),
+                            std::memory_order_relaxed);
 }
 
 void Server::look_at_disk(uint64_t forwards) {

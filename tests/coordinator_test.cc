@@ -94,6 +94,23 @@ TEST_CASE("large writes take turns, and one whose turn does not come is not appl
   }
 }
 
+TEST_CASE("a write that has used up half of its time lets a newer one go first") {
+  LaneOptions options;
+  options.coordinator.writes = {.large_bytes = 1, .bytes_min = 1, .bytes_max = 1};
+  SmallRing ring(options);
+  ring.are_withdrawable = false;
+  const NodeIndex origin = origin_of(ring, "a");
+  for (NodeIndex node = 0; node < 3; ++node) ring.hold(origin, node);
+  ring.begin(origin, "a=first", Level::kDcQuorum);
+  ring.begin(origin, "a=old", Level::kDcQuorum);
+  ring.pass(260);
+  ring.begin(origin, "a=new", Level::kDcQuorum);
+  ring.release();
+  ring.pass(50);
+  CHECK(ring.answers == std::vector<std::string>(3, "0 OK"));
+  CHECK(ring.stores[origin]->registers["a"].value == "old");
+}
+
 TEST_CASE("without acknowledgements the outcome of a write is not known") {
   for (Level level : {Level::kDcQuorum, Level::kDcSafeQuorum}) {
     SmallRing ring;

@@ -356,6 +356,20 @@ class LargeTest(unittest.TestCase):
                 client.send("SET", "k%d" % i, value)
             self.assertEqual({client.read_reply() for client in crowd}, {b"OK"})
 
+    def test_large_writes_that_wait_for_a_script_hold_up_no_smaller_ones(self):
+        with Ring(racks=1, nodes=2, options=["--server-threads=1", "--ring-timeout=20s"]) as ring:
+            near, owner = ring.nodes
+            busy, other = ring.keys_of(owner, 2)
+            script = self.enterContext(ring.client(owner))
+            script.send("EVAL", "while true do end", 1, busy)
+            time.sleep(0.2)
+            for _ in range(10):
+                self.enterContext(ring.client(near)).send("SET", busy, bytes(1 << 20))
+            ring.await_true("some wait", lambda: ring.figure(near, "ring_requests_queued") > 0)
+            with ring.client(near) as client, ring.client(owner) as operator:
+                client.must("SET", other, bytes(20_000))
+                ring.await_true("it still ran", lambda: operator.call("SCRIPT", "KILL") == b"OK")
+
     def check_writes_beyond_the_line(self, options, **layout):
         size, per_second, seconds = 100_000, 40, 3
         with self.ring_behind_line(size * per_second, options, **layout) as ring:

@@ -19,6 +19,23 @@ def beside_first_rack(dialer, node):
     return HeldLink(node.peer) if {node.rack, dialer.rack} == {"rack1", "rack2"} else None
 
 
+class FarRacksTest(unittest.TestCase):
+    def test_a_write_without_a_lease_takes_few_round_trips(self):
+        round_trip = 0.4
+        options = ["--ring-write-consistency=dc_quorum", "--ring-timeout=20s"]
+        with Ring(options=options, route=lambda _, node: HeldLink(node.peer)) as ring:
+            for link in ring.links.values():
+                link.delay_seconds = round_trip / 2
+            time.sleep(2)  # Until leases have lapsed, and all count as up again.
+            taken = []
+            with ring.client(ring.nodes[0]) as client:
+                for i in range(4):
+                    began = time.monotonic()
+                    client.must("SET", "k%d" % i, "v")
+                    taken.append(time.monotonic() - began)
+            self.assertLess(min(taken), 4.5 * round_trip, taken)
+
+
 class LaggingRackTest(unittest.TestCase):
     """The client's rack gets the writes of the others 50 ms late."""
 
