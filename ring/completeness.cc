@@ -41,6 +41,8 @@ void Completeness::begin(Stamp complete, Stamp born) {
 
 // While others wait for this node, no horizon passes what it has published.
 void Completeness::published(Stamp stamp) {
+  // No pull tells a stale node of the removals that its peers have forgotten.
+  if (stale_until() != 0) return;
   published_ = std::max(published_, stamp);
   if (stamp != 0) has_old_data_ = false;
   known_ = std::max(known_, stamp);

@@ -267,7 +267,8 @@ NodeState Steward::state_of(NodeIndex node) const {
 
 void Steward::publish() {
   published_ = received_ = known_ = 0;
-  if (!bootstrap_.is_filled()) return;
+  // Neither the peers nor the disk may take a node for complete that is about to drop its data.
+  if (!bootstrap_.is_filled() || completeness_.stale_until() != 0) return;
   // The store has every write of a lane up to the lane's watermark.
   Stamp own = *std::min_element(watermarks_.begin(), watermarks_.end());
   known_ = frontier_.known_near(own);

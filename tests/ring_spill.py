@@ -338,7 +338,7 @@ class RingSpillTest(unittest.TestCase):
                 other.must("APPEND", key, "!")
                 self.assertIsNone(execute())
                 # It does wait for the list of a worker in the same slot.
-                other.must("RPUSH", "{%s}done" % key, PAD)
+                other.must("RPUSH", "{%s}done" % key, PAD * 5)  # A short one would stay in memory.
                 other.send("BLMOVE", "{%s}todo" % key, "{%s}done" % key, "LEFT", "LEFT", 0)
                 client.must("WATCH", key)
                 ring.send_to_disk(owner, 2)
