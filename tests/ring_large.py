@@ -304,7 +304,9 @@ class LargeTest(unittest.TestCase):
             crowd[0].must("SETRANGE", key, size - 1, "x")
             before = ring.figure(owner, "used_memory")
             ring.links[near, owner].hold(forth=False)
-            for client in crowd:
+            crowd[0].send("GET", key)
+            time.sleep(0.2)  # Requests that travel together with it would all be answered.
+            for client in crowd[1:]:
                 client.send("GET", key)
             time.sleep(1)
             with ring.client(other) as client:
