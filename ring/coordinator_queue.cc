@@ -57,14 +57,26 @@ void Coordinator::begin_queued(Now now) {
     window.note_timeout(place.bytes);
   }
   while (!late.empty() && !operations_.contains(late.front())) late.pop_front();
-  while (window.has_room() && !(waiting.empty() && late.empty())) {
-    const bool takes_late = waiting.empty();
-    const uint64_t id = takes_late ? late.back() : waiting.front();
-    takes_late ? late.pop_back() : waiting.pop_front();
+  // Its timer refuses one whose time is up.
+  const auto find_in_time = [&](uint64_t id) {
     Operation* op = operations_.find(id);
-    // Its timer refuses one whose time is up.
-    if (op == nullptr || op->request.deadline_us <= now.mono_us) continue;
-    !takes_late&& is_late(now, *op) ? late.push_back(id) : start(now, id, *op);
+    return op != nullptr && now.mono_us < op->request.deadline_us ? op : nullptr;
+  };
+  while (window.has_room() && !waiting.empty()) {
+    const uint64_t id = waiting.front();
+    waiting.pop_front();
+    Operation* op = find_in_time(id);
+    if (op == nullptr) continue;
+    if (is_late(now, *op)) {
+      late.push_back(id);
+    } else {
+      start(now, id, *op);
+    }
+  }
+  while (window.has_room() && !late.empty()) {
+    const uint64_t id = late.back();
+    late.pop_back();
+    if (Operation* op = find_in_time(id)) start(now, id, *op);
   }
 }
 

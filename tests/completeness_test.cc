@@ -221,22 +221,17 @@ TEST_CASE("who was given up while it lived drops what all had known, and nothing
   CHECK(own.trusts(1));
   CHECK(own.stale_until() == 450);
   CHECK(own.sound() == 500);
+  SUBCASE("it drops at once") {}
+  SUBCASE("it stays stale, even if it catches up before it has begun to drop") {
+    own.published(8500);
+    CHECK(own.stale_until() == 450);
+    CHECK(own.sound() == 500);
+  }
   own.dropped(450);
   CHECK(own.stale_until() == 0);
   own.heard(1, {true, 9100, 9100, 8100});
   CHECK(own.sound() == 9100);
   CHECK(own.stale_until() == 0);
-}
-
-TEST_CASE("a stale node stays so, even if it catches up before it has begun to drop") {
-  Example example;
-  Completeness own(example.topology, 0);
-  own.set_horizon(300, 450);
-  own.published(500);
-  own.heard(1, {true, 9000, 9000, 8000});
-  own.published(8500);
-  CHECK(own.stale_until() == 450);
-  CHECK(own.sound() == 500);
 }
 
 TEST_CASE("nobody is trusted before it has spoken, or that may hold what is forgotten") {

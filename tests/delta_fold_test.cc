@@ -40,12 +40,15 @@ struct LoggedNode {
       node.collect(first_stamp_of(node.client.now_ms - 1));
     }
   }
-  void check_restart() {
-    ReplicaNode again(3);
+  void restart_as(ReplicaNode& again) {
     again.client.now_ms = node.client.now_ms;
     log.replay([&](std::string_view frame) {
       REQUIRE(again.receive(frame, FrameOrigin::kState).refused == "");
     });
+  }
+  void check_restart() {
+    ReplicaNode again(3);
+    restart_as(again);
     CHECK(ReplicaStorm::difference(node.describe(), again.describe()) == "");
     CHECK(again.damaged_slot() == -1);
   }
@@ -255,9 +258,7 @@ TEST_CASE("a removal that comes after a later mark stays until the next one") {
     node.receive(away);
     const auto tombstones_in_log = [&] {
       ReplicaNode again(3);
-      node.log.replay([&](std::string_view frame) {
-        REQUIRE(again.receive(frame, FrameOrigin::kState).refused == "");
-      });
+      node.restart_as(again);
       CHECK(again("SMEMBERS s") == "*1\r\n$5\r\nstays\r\n");
       return again.replica.counts().tombstones();
     };

@@ -319,14 +319,8 @@ class LargeTest(unittest.TestCase):
             return {len(client.read_reply()) for client in crowd}
 
     def test_a_node_whose_heartbeats_wait_behind_large_values_stays_up(self):
-        value, count, line = bytes(20_000), 24, Line()
-        line.bytes_per_second = 400_000
-
-        def route(dialer, node):
-            return HeldLink(node.peer, (line, Line())) if dialer.token == 0 else None
-
-        options = ["--ring-timeout=20s", "--server-threads=1"]
-        with Ring(racks=1, nodes=2, options=options, route=route) as ring:
+        value, count = bytes(20_000), 24
+        with self.ring_behind_line(400_000, ["--ring-timeout=20s"], racks=1, nodes=2) as ring:
             (key,) = ring.keys_of(ring.nodes[1], 1)
             crowd = [self.enterContext(ring.client(ring.nodes[0])) for _ in range(count)]
 
