@@ -404,6 +404,20 @@ def make_disk_fail(node, client):
     require(any(reply != b"OK" for reply in writes), "the disk takes nothing, and all is written")
 
 
+def memory_that_a_failing_disk_left_full_refuses_nothing_after_it():
+    """The values can move now, so writes wait for that."""
+    with spilling() as node, node.client() as client:
+        fill(client, 30000)
+        make_disk_fail(node, client)
+        client.must("CONFIG", "SET", "maxmemory", MEMORY * 3 // 4)
+        node.await_true("no value may go", lambda: int(info(client)["storage_is_stuck"]))
+        limit_files(node, resource.RLIM_INFINITY)
+        deadline = time.monotonic() + 20 * ALLOWANCE
+        while (reply := client.call("SET", "after", "x")) != b"OK":
+            require(reply.startswith(b"MISCONF") and time.monotonic() < deadline, reply)
+        fill(client, 1000)
+
+
 def reads_stay_within_memory_while_the_disk_fails(count=10000):
     with spilling() as node, node.client() as client:
         fill(client, count, lambda _: PAD * 20)
@@ -631,6 +645,7 @@ CASES = [
     a_damaged_file_is_told,
     a_failed_read_is_not_told_later,
     a_failing_disk_is_told,
+    memory_that_a_failing_disk_left_full_refuses_nothing_after_it,
     reads_stay_within_memory_while_the_disk_fails,
     a_failing_disk_lets_keys_be_removed,
 ]

@@ -149,11 +149,16 @@ bool Spill::make_room() {
   }
   int64_t used = coldest_.estimated_bytes();
   if (used <= share_of_limit(kHighShare)) return true;
-  if (used > limit() && !is_stuck_.load(std::memory_order_relaxed) && !is_over()) {
-    over_since_us_.store(monotonic_us());
-  }
+  const bool refuses = used > limit() && is_stuck();
+  if (used > limit() && !refuses && !is_over()) over_since_us_.store(monotonic_us());
   call_mover();
-  return used <= limit() || !is_stuck_.load(std::memory_order_relaxed);
+  return !refuses;
+}
+
+// Writes are let in again as soon as the disk works, which is before the mover has looked.
+bool Spill::is_stuck() const {
+  const Stuck stuck = stuck_.load();
+  return stuck == Stuck::kByDisk ? server_.executor().refuses_writes() : stuck == Stuck::kByKeys;
 }
 
 bool Spill::has_room() {
@@ -227,7 +232,9 @@ void Spill::move() {
     is_due_.store(false);
     lock.unlock();
     memory::return_idle();
-    const bool was_stuck = is_stuck_.load();
+    const bool disk_failed = server_.executor().refuses_writes();
+    const bool was_stuck = is_stuck();
+    if (!was_stuck && stuck_.exchange(Stuck::kNo) != Stuck::kNo) full_since_us = monotonic_us();
     // The values that a script holds may go when it ends, so they are no reason to refuse commands.
     const bool may_be_stuck = was_stuck || (monotonic_us() - full_since_us > kPatienceUs &&
                                             !has_busy_slot(server_.keyspace()));
@@ -253,7 +260,8 @@ void Spill::move() {
     const bool gains =
         !was_stuck && freed_ >= std::min(coldest_.used_bytes() - limit(), kBatchFreedMin);
     if (!is_full || gains) full_since_us = monotonic_us();
-    is_stuck_.store(is_full && may_be_stuck && monotonic_us() - full_since_us > kPatienceUs);
+    const bool sticks = is_full && may_be_stuck && monotonic_us() - full_since_us > kPatienceUs;
+    stuck_.store(!sticks ? Stuck::kNo : disk_failed ? Stuck::kByDisk : Stuck::kByKeys);
     look_at_sparing();
     tell_ring();
     let_in();
@@ -277,13 +285,13 @@ bool Spill::will_have_room() const {
 void Spill::tell_ring() {
   constexpr int64_t kTrialUs = 2'000'000;
   if (limit() != 0 && server_.executor().refuses_writes()) tried_us_ = monotonic_us() + kTrialUs;
-  const bool lacks_room = (is_stuck_.load() && pages_.is_failing()) || monotonic_us() < tried_us_;
+  const bool lacks_room = (is_stuck() && pages_.is_failing()) || monotonic_us() < tried_us_;
   if (server_.ring() == nullptr || std::exchange(lacks_room_, lacks_room) == lacks_room) return;
   server_.ring()->refuse_writes(RingNode::Refusal::kMemory, lacks_room);
 }
 
 void Spill::note_moving() {
-  is_stuck_.store(false);
+  stuck_.store(Stuck::kNo);
   finds_nothing_.store(false);
 }
 
@@ -461,7 +469,7 @@ Spill::Figures Spill::figures() const {
   figures.pager = pager_.figures();
   figures.pages = std::move(pages);
   figures.wanted = wanted_.size();
-  figures.is_stuck = is_stuck_.load();
+  figures.is_stuck = is_stuck();
   return figures;
 }
 

@@ -125,6 +125,7 @@ class Spill final : public ColdKeys {
   [[nodiscard]] int64_t share_of_limit(double share) const;
   // Whether memory is above that share of its limit, if it has one.
   [[nodiscard]] bool is_beyond(double share) const;
+  [[nodiscard]] bool is_stuck() const;
   // For any thread that holds no slot's lock.
   void call_mover();
 
@@ -156,7 +157,7 @@ class Spill final : public ColdKeys {
 
   // Policies that evict: spill_eviction.cc.
   void evict_down();
-  [[nodiscard]] bool spares_keys() const { return sparing_.is_on() && !is_stuck_.load(); }
+  [[nodiscard]] bool spares_keys() const { return sparing_.is_on() && !is_stuck(); }
   // The node reads its data back, or takes writes from others without running any.
   [[nodiscard]] bool is_catching_up() const;
   void note_catching_up();
@@ -204,7 +205,9 @@ class Spill final : public ColdKeys {
   PendingReads small_reads_;
   // Since when memory is above its limit, and values are moving; 0: it is not.
   std::atomic<int64_t> over_since_us_{0};
-  std::atomic<bool> is_stuck_{false};
+  // What the mover last found: memory is full, and why no value may go.
+  enum class Stuck : uint8_t { kNo, kByKeys, kByDisk };
+  std::atomic<Stuck> stuck_{Stuck::kNo};
   // The policy evicts, but has found no key, so that values move until there is room again.
   std::atomic<bool> lacks_victims_{false};
   Sparing sparing_;

@@ -80,7 +80,7 @@ void Spill::look_at_sparing() {
   sparing_.look({.maxmemory_bytes = limits.maxmemory_bytes,
                  .is_volatile = is_volatile(limits.policy()),
                  .has_room = used <= kHighShare * static_cast<double>(limits.maxmemory_bytes),
-                 .moves_nothing = is_stuck_.load() || finds_nothing_.load(),
+                 .moves_nothing = is_stuck() || finds_nothing_.load(),
                  .is_catching_up = is_catching_up(),
                  .is_mostly_cold = Keyspace::cold_count() > Evictor::count_keys(true)});
 }
