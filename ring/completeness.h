@@ -101,6 +101,10 @@ class Completeness {
   [[nodiscard]] Stamp born() const { return born_; }
   // As the peer has last reported it.
   [[nodiscard]] Stamp born_of(NodeIndex node) const;
+  // The peer has reported that its data began before this node's.
+  [[nodiscard]] bool is_born_before(NodeIndex node) const {
+    return born_of(node) != 0 && born_of(node) < born_;
+  }
   // The horizons that concern the peer: this node's own first, then larger ones of rule 5.
   [[nodiscard]] Horizons horizons_for(NodeIndex peer) const;
   // What this node reports: kAll as long as no known horizon has passed what it published.

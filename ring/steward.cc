@@ -276,6 +276,9 @@ void Steward::publish() {
   passed_over_ = frontier_.passed_over();
   published_ = store_.keep_known(received_, frontier_.horizon());
   completeness_.published(published_);
+  // Data that has returned under rule 11 of completeness.h has old writes that no stream brings.
+  const auto is_older = [this](NodeIndex node) { return completeness_.is_born_before(node); };
+  if (std::ranges::any_of(frontier_.unpulled(), is_older)) received_ = 0;
 }
 
 void Steward::renew_actor_lease() {

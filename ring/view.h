@@ -84,7 +84,7 @@ struct View {
   // has returned.
   Stamp horizon = 0;
   // Like `published`, without waiting for the disk. Both leave out the writes of these replicas,
-  // which are not awaited.
+  // which are not awaited. It is 0 while older data than this node's has yet to be pulled.
   Stamp received = 0;
   std::vector<NodeIndex> passed_over;
   // This node has every write of its data center up to this stamp to the keys that it owns.

@@ -40,6 +40,9 @@ test('simulator_young_disk', simulator, args: ['--seeds', '30149'], suite: ['uni
 # So did a node that was filled by peers which had begun anew, before it turned out to be stale.
 test('simulator_filled_disk', simulator, args: ['--scene', 'left-out', '--seeds', '4625'],
      suite: ['unit', 'ring'])
+# A node that fetched a large collection left out the old elements that had returned with a disk.
+test('simulator_old_elements', simulator, args: ['--scene', 'left-out', '--seeds', '133081'],
+     suite: ['unit', 'ring'])
 # Checks that the simulator finds planted mistakes. About one seed in a hundred finds the rarest. If
 # a change of the ring makes these seeds miss it, others find it (--control NAME --seeds 601..1000).
 test('simulator_controls', simulator, args: ['--controls', '--seeds', '201..600'], suite: ['unit', 'ring'],
