@@ -11,6 +11,7 @@
 #include "engine/command.h"
 #include "engine/commands/command_reach.h"
 #include "engine/executor.h"
+#include "engine/memory.h"
 #include "engine/paging/pager.h"
 
 namespace dyno {
@@ -23,6 +24,11 @@ constexpr uint32_t kAsksMax = 64;
 // after that many requests, so few elements are read while the slot stays locked.
 constexpr uint32_t kPageAsksMax = 8;
 constexpr uint64_t kReadLockedMax = 4096;
+// Values cannot leave while their slots are locked. So much may memory exceed its limit for those
+// that are read meanwhile.
+constexpr int64_t kLockedExcessBytes = int64_t{256} << 20;
+constexpr std::string_view kTooMany =
+    "OOM the values of this command's keys do not fit into memory together";
 constexpr std::string_view kNotRead = "MISCONF Errors reading from disk: ";
 
 // Calls visit(index) for each key of a command that looks at values.
@@ -35,12 +41,17 @@ void for_each_key(const CommandSpec& spec, Args args, Visit&& visit) {
   for (int index : indexes) visit(static_cast<size_t>(index));
 }
 
-// What the running command needs of a paged value.
-Reach reach_of(const Context& context, size_t index, Entry* paged) {
+// What the running command needs of a paged value; all, if none of its arguments names the key.
+Reach reach_of(const Context& context, std::optional<size_t> index, Entry* paged) {
   Reach reach(paged);
+  if (!index) {
+    reach.add_all();
+    return reach;
+  }
   // An expired key is removed on sight.
   if (paged->has_deadline() && paged->deadline() <= context.now_ms) return reach;
-  add_command({*context.spec, context.args, index, context.executor.recorder() != nullptr}, &reach);
+  add_command({*context.spec, context.args, *index, context.executor.recorder() != nullptr},
+              &reach);
   return reach;
 }
 
@@ -69,7 +80,7 @@ void ColdGate::ask(Context& context, SlotIndex slot, std::string_view name, int 
   const std::string failure = cold_.take_failure(slot, db, name);
   if (!failure.empty()) return refuse(context, std::string(kNotRead) + failure);
   if (!session.awaits_disk && session.attempts.disk_asks >= kAsksMax) {
-    return refuse(context, "OOM the values of this command's keys do not fit into memory together");
+    return refuse(context, kTooMany);
   }
   bool is_new = cold_.want(slot, db, name, &session.attempts.disk_turn);
   if (is_new && !session.awaits_disk) ++session.attempts.disk_asks;
@@ -111,13 +122,12 @@ bool ColdGate::holds_key(Context& context, std::string_view name, int db) {
   KeyHash hash = context.hash(name);
   Entry* cold = keyspace_.find_cold(hash, db, name);
   if (cold == nullptr) return false;
+  if (context.in_exec) return !read_key(context, name, db, {});
   if (cold->encoding() == Encoding::kCold) {
     ask(context, hash.slot(), name, db);
     return true;
   }
-  Reach reach(cold);
-  reach.add_all();
-  return holds_pages(context, reach);
+  return holds_pages(context, reach_of(context, {}, cold));
 }
 
 bool ColdGate::holds_command(Context& context, int db, bool awaits_pages) {
@@ -135,7 +145,7 @@ bool ColdGate::holds_command(Context& context, int db, bool awaits_pages) {
       const bool is_chasing = context.session.attempts.disk_asks >= kPageAsksMax &&
                               cold->type() == Type::kList && !reach.is_all() &&
                               reach.missing() <= kReadLockedMax;
-      holds |= is_chasing ? !read_pages_of(context, index, db) : holds_pages(context, reach);
+      holds |= is_chasing ? !read_key(context, name, db, index) : holds_pages(context, reach);
     }
   });
   if (context.session.attempts.disk_asks > 1) [[unlikely]]
@@ -143,21 +153,42 @@ bool ColdGate::holds_command(Context& context, int db, bool awaits_pages) {
   return holds;
 }
 
-bool ColdGate::read_pages(Context& context, std::optional<std::string_view> only) {
-  Pager* pager = keyspace_.pager();
-  if (pager == nullptr || !pager->has_values()) return true;
+bool ColdGate::read_now(Context& context) {
   for_each_key(*context.spec, context.args, [&](size_t index) {
-    if (!only || context.args[index] == *only) (void)read_pages_of(context, index, context.db);
+    const std::string_view name = context.args[index];
+    (void)read_key(context, name, context.db, index);
   });
   return !context.failed;
 }
 
-bool ColdGate::read_pages_of(Context& context, size_t index, int db) {
-  Pager& pager = *keyspace_.pager();
-  const std::string_view name = context.args[index];
+bool ColdGate::read_now(Context& context, const Waiter& waiter, std::string_view name) {
+  // A push needs no page.
+  if (waiter.has_destination && !read_value(context, waiter.destination, context.db)) return false;
+  for_each_key(*context.spec, context.args, [&](size_t index) {
+    if (context.args[index] == name) (void)read_key(context, name, context.db, index);
+  });
+  return !context.failed;
+}
+
+bool ColdGate::read_value(Context& context, std::string_view name, int db) {
+  const KeyHash hash = context.hash(name);
+  if (context.failed || !keyspace_.is_all_cold(hash, db, name)) return !context.failed;
+  const int64_t limit = context.limits.maxmemory_bytes;
+  if (limit > 0 && memory::used_bytes() - limit > kLockedExcessBytes) {
+    refuse(context, kTooMany);
+  } else if (const std::string failure = cold_.read_now(hash.slot(), db, name); !failure.empty()) {
+    refuse(context, std::string(kNotRead) + failure);
+  }
+  return !context.failed;
+}
+
+bool ColdGate::read_key(Context& context, std::string_view name, int db,
+                        std::optional<size_t> index) {
   while (!context.failed) {
-    Entry* paged = keyspace_.find_paged(context.hash(name), db, name);
+    Entry* paged = keyspace_.find_cold(context.hash(name), db, name);
     if (paged == nullptr) return true;
+    if (paged->encoding() == Encoding::kCold) return read_value(context, name, db);
+    Pager& pager = *keyspace_.pager();
     const Reach reach = reach_of(context, index, paged);
     if (const std::string_view refusal = pager.refusal(reach, context.in_exec); !refusal.empty()) {
       refuse(context, refusal);
@@ -170,15 +201,6 @@ bool ColdGate::read_pages_of(Context& context, size_t index, int db) {
   return false;
 }
 
-template <class Visit>
-void ColdGate::for_each_awaited(const std::vector<SlotIndex>& slots, bool all,
-                                const Visit& visit) const {
-  for (SlotIndex index : slots) {
-    const Slot& slot = keyspace_.slot(index);
-    if (slot.side != nullptr) slot.side->for_each_cold(keyspace_, /*may_swap=*/all, visit);
-  }
-}
-
 bool ColdGate::holds_waiters(Context& context, const std::vector<SlotIndex>& slots) {
   const auto has_changed = [this](SlotIndex index) {
     const auto& side = keyspace_.slot(index).side;
@@ -188,15 +210,14 @@ bool ColdGate::holds_waiters(Context& context, const std::vector<SlotIndex>& slo
   if ((context.spec->flags & kReadonly) != 0 && std::ranges::none_of(slots, has_changed))
     return false;
   bool holds = false;
-  for_each_awaited(slots, context.holds_all,
-                   [&](const std::string& name, int db) { holds |= holds_key(context, name, db); });
+  const auto ask_for = [&](const std::string& name, int db) {
+    holds |= holds_key(context, name, db);
+  };
+  for (SlotIndex index : slots) {
+    const auto& side = keyspace_.slot(index).side;
+    if (side != nullptr) side->for_each_cold(keyspace_, /*may_swap=*/context.holds_all, ask_for);
+  }
   return holds;
-}
-
-bool ColdGate::lacks_for(const std::vector<SlotIndex>& slots) const {
-  bool lacks = false;
-  for_each_awaited(slots, /*all=*/true, [&](const std::string&, int) { lacks = true; });
-  return lacks;
 }
 
 }  // namespace dyno

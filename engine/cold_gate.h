@@ -8,6 +8,8 @@
 // session; the connection retries the command when values have come back. The command fails with an
 // error when a value cannot be read, or when the values that it needs do not fit into memory
 // together.
+//
+// What cannot be tried again, as the middle of a script, reads what it lacks while it has its locks.
 #pragma once
 
 #include <optional>
@@ -21,6 +23,7 @@
 namespace dyno {
 
 class Reach;
+struct Waiter;
 
 // Thread-safe, given the locks of the slots concerned.
 class ColdGate {
@@ -31,28 +34,29 @@ class ColdGate {
   // one's turn. Locks the slots itself.
   void ask_ahead(const CommandSpec& spec, Args args, int db, uint64_t turn);
 
-  // Each of these is true when the command must not run now. `name` is a key whose value it reads.
+  // Each of these is true when the command must not run now. `name` is a key whose value it reads;
+  // in a transaction or script, it is read at once.
   [[nodiscard]] bool holds_key(Context& context, std::string_view name, int db);
   // Checks the command's own keys; `context` has its row and arguments. Without `awaits_pages`,
-  // paged values are left to read_pages().
+  // paged values are left to read_now().
   [[nodiscard]] bool holds_command(Context& context, int db, bool awaits_pages = true);
   // Checks the keys that it may use on behalf of clients that wait in these slots (blocking.h).
   [[nodiscard]] bool holds_waiters(Context& context, const std::vector<SlotIndex>& slots);
-  // Whether that would hold a command that has all locks. Requests nothing.
-  [[nodiscard]] bool lacks_for(const std::vector<SlotIndex>& slots) const;
 
-  // For a command that cannot be tried again, as in the middle of a transaction: reads the pages
-  // that it lacks of its keys, or of `only` one, on this thread. False after an error reply.
-  [[nodiscard]] bool read_pages(Context& context, std::optional<std::string_view> only = {});
+  // For a command that cannot be tried again: each reads on this thread, and is false after an
+  // error reply. What the command lacks of its keys:
+  [[nodiscard]] bool read_now(Context& context);
+  // What a client that has waited lacks to be served from the key `name`.
+  [[nodiscard]] bool read_now(Context& context, const Waiter& waiter, std::string_view name);
 
  private:
-  // Calls visit(name, db) for the values on disk that clients who wait in these slots may need.
-  // Paged ones are left to read_pages().
-  template <class Visit>
-  void for_each_awaited(const std::vector<SlotIndex>& slots, bool all, const Visit& visit) const;
   [[nodiscard]] bool holds_pages(Context& context, const Reach& reach);
-  // As read_pages(), for the key that is this argument.
-  [[nodiscard]] bool read_pages_of(Context& context, size_t index, int db);
+  // As read_now(), for one key. Of a paged value, the pages that the command needs for that argument
+  // or, without one, all.
+  [[nodiscard]] bool read_key(Context& context, std::string_view name, int db,
+                              std::optional<size_t> index);
+  // The same, but leaves a paged value as it is.
+  [[nodiscard]] bool read_value(Context& context, std::string_view name, int db);
   // Requests the value of a cold key.
   void ask(Context& context, SlotIndex slot, std::string_view name, int db);
 

@@ -32,6 +32,8 @@ class ColdKeys {
   virtual bool want(SlotIndex slot, int db, std::string_view name, uint64_t* turn) = 0;
   // Why the last request for the value failed; reported once. Empty: no failure is known.
   [[nodiscard]] virtual std::string take_failure(SlotIndex slot, int db, std::string_view name) = 0;
+  // Reads the value of a key that is all on disk, on this thread. Returns why that has failed.
+  [[nodiscard]] virtual std::string read_now(SlotIndex slot, int db, std::string_view name) = 0;
   // The key is gone or has a new value in memory, so the value on disk is obsolete.
   virtual void forget(SlotIndex slot, int db, std::string_view name) = 0;
   // The same for all keys. All slots are locked.

@@ -417,7 +417,9 @@ void Executor::run_inside(const Context& outer, const CommandSpec& spec, Args ar
   if (context.session.tracks_keys) [[unlikely]]
     keyspace_.tracker()->note_command(context.session, spec, args, /*is_inner=*/true);
   uint64_t started = cycles();
-  if (cold_gate_ == nullptr || cold_gate_->read_pages(context)) run_body(context);
+  // Comes first: a value that is read is checked against the state that earlier commands have left.
+  if (context.records()) context.effects->begin_command(context.now_ms);
+  if (cold_gate_ == nullptr || cold_gate_->read_now(context)) spec.body(context);
   if (is_told) return;
   if (context.failed) stats().errors.add();
   if (observer_ == nullptr) return;

@@ -85,7 +85,6 @@ bool Executor::lock_also(Context& context, std::optional<SlotIndex> index) {
     added.add(*index);
   }
   locks.all = lock_others(locks, patience_us, &added);
-  if (locks.all && cold_gate_ != nullptr) locks.all = !cold_gate_->lacks_for(slots_to_serve(locks));
   if (!locks.all) added.unlock(keyspace_);
   context.holds_all = locks.all;
   return locks.all;

@@ -151,7 +151,8 @@ void Executor::serve(Context& context, const std::vector<SlotIndex>& slots, int 
   serving.effects = context.effects;
   if (serving.records()) serving.effects->begin_command(serving.now_ms);
   const std::string_view name = first_ready_key(serving, waiter, slots);
-  if (cold_gate_ == nullptr || cold_gate_->read_pages(serving, name)) waiter.serve(serving, name);
+  if (cold_gate_ == nullptr || cold_gate_->read_now(serving, waiter, name))
+    waiter.serve(serving, name);
 }
 
 bool Executor::watched_key_expired(Context& exec) {

@@ -84,10 +84,7 @@ class ColdEngine final : public ColdKeys {
     REQUIRE(!wanted.empty());
     for (const auto& [slot, db, name] : wanted) {
       std::lock_guard lock(client.keyspace().slot(slot).lock);
-      LiveKey live(client.executor(), db, name, client.now_ms);
-      if (!live.key().exists()) continue;
-      std::string bytes = disk_.at({slot, db, name});
-      REQUIRE(restore_cold_value(live.key(), bytes));
+      restore(slot, db, name);
     }
   }
 
@@ -96,6 +93,12 @@ class ColdEngine final : public ColdKeys {
   }
   std::string take_failure(SlotIndex, int, std::string_view) override {
     return std::exchange(failure, {});
+  }
+  std::string read_now(SlotIndex slot, int db, std::string_view name) override {
+    if (!failure.empty()) return std::exchange(failure, {});
+    ++read_at_once;
+    restore(slot, db, std::string(name));
+    return {};
   }
   void forget(SlotIndex slot, int db, std::string_view name) override {
     CHECK(disk_.erase({slot, db, std::string(name)}) == 1);
@@ -108,8 +111,16 @@ class ColdEngine final : public ColdKeys {
   int chilled = 0;
   int unwritten = 0;  // Of those, which were on disk already.
   int waits = 0;
+  int read_at_once = 0;
 
  private:
+  void restore(SlotIndex slot, int db, const std::string& name) {
+    LiveKey live(client.executor(), db, name, client.now_ms);
+    if (!live.key().exists()) return;
+    std::string bytes = disk_.at({slot, db, name});
+    REQUIRE(restore_cold_value(live.key(), bytes));
+  }
+
   std::map<Name, std::string> disk_;
   std::set<Name> wanted_;
   ColdGate gate_{client.keyspace(), *this};
@@ -295,7 +306,7 @@ TEST_CASE("a transaction finds values of the database that it turns to") {
   CHECK(cold.waits == 1);
 }
 
-TEST_CASE("a transaction that sorts by values on disk is told so") {
+TEST_CASE("a transaction that sorts by values on disk reads them") {
   ColdEngine cold;
   cold("RPUSH list 1 2");
   cold("SET weight_1 " + kLong);
@@ -304,8 +315,8 @@ TEST_CASE("a transaction that sorts by values on disk is told so") {
   cold.chill_all();
   cold("MULTI");
   cold("SORT list BY weight_* ALPHA");
-  CHECK(cold("EXEC") ==
-        "*1\r\n-ERR SORT in a transaction needs values that are on disk: read them first\r\n");
+  CHECK(cold("EXEC") == "*1\r\n*2\r\n" + bulk_reply("2") + bulk_reply("1"));
+  CHECK(cold.read_at_once == 1);
 }
 
 TEST_CASE("SORT reads what its patterns name") {

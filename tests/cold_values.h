@@ -115,9 +115,7 @@ class ColdValues final : public ColdKeys {
       return;
     }
     std::lock_guard lock(client_.keyspace().slot(slot).lock);
-    LiveKey live(client_.executor(), db, key, INT64_MIN);
-    if (!live.key().exists() || !live.key().is_cold()) return;
-    DYNO_CHECK(restore_cold_value(live.key(), disk_.at(name)));
+    restore(name);
   }
   void bring_back_wanted() {
     for (const Name& name : take_wanted()) bring_back(name);
@@ -165,6 +163,11 @@ class ColdValues final : public ColdKeys {
   [[nodiscard]] std::string take_failure(SlotIndex slot, int db, std::string_view name) override {
     return damaged_.erase({slot, db, std::string(name)}) == 0 ? "" : "damaged";
   }
+  [[nodiscard]] std::string read_now(SlotIndex slot, int db, std::string_view name) override {
+    std::string failure = take_failure(slot, db, name);
+    if (failure.empty()) restore({slot, db, std::string(name)});
+    return failure;
+  }
   void forget(SlotIndex slot, int db, std::string_view name) override {
     disk_.erase({slot, db, std::string(name)});
   }
@@ -176,6 +179,12 @@ class ColdValues final : public ColdKeys {
 
  private:
   static constexpr char kObject = 1;  // See cold_value.h.
+
+  void restore(const Name& name) {
+    LiveKey live(client_.executor(), std::get<1>(name), std::get<2>(name), INT64_MIN);
+    if (!live.key().exists() || !live.key().is_cold()) return;
+    DYNO_CHECK(restore_cold_value(live.key(), disk_.at(name)));
+  }
 
   EngineClient& client_;
   Replica* replica_;

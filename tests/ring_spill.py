@@ -376,6 +376,25 @@ class RingSpillTest(unittest.TestCase):
                 ring.assert_equal(["{a}to", "{a}from"])
                 self.assertEqual(pushing.call("LRANGE", "{a}to", 0, -1), [PAD.encode(), b"moved"])
 
+    def test_scripts_change_values_that_they_have_not_named(self):
+        """As job queues do. Others ask for the same values at the same moment."""
+        script = "redis.call('INCR', KEYS[1]) return redis.call('RPUSH', ARGV[1], ARGV[2])"
+        names = ["{%d}job" % i for i in range(300)]
+        for mode in ("durable", "spill"):
+            with ColdRing(mode) as ring, ring.client(ring.nodes[0]) as client:
+                client.pipeline([("RPUSH", name, PAD) for name in names])
+                ring.await_settled()
+                for node in ring.nodes:
+                    ring.send_to_disk(node, len(names))
+                with ring.client(ring.nodes[0]) as reader:
+                    for name in names:
+                        reader.send("LINDEX", name, 0)
+                        self.assertEqual(client.call("EVAL", script, 1, name + "s", name, "x"), 2)
+                        self.assertEqual(reader.read(), PAD.encode())
+                self.assertGreater(ring.figure(ring.nodes[0], "storage_values_read_under_lock"), 0)
+                ring.await_settled()
+                ring.assert_equal(names)
+
     def test_verified_load(self):
         """Keys of a verified load leave memory and come back while nodes are killed and stopped."""
         for mode in ("durable", "spill"):

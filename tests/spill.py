@@ -466,7 +466,7 @@ def a_slow_disk_holds_up_only_its_values():
 
 
 def scripts_find_values():
-    """Of declared keys before they begin; of others with the same tag by beginning anew."""
+    """Of declared keys before they begin; of others by beginning anew, or on the spot."""
     with spilling() as node, node.client() as client:
         names = ["{%d}%s" % (i, part) for i in range(100) for part in "abc"]
         for name in names:
@@ -482,8 +482,38 @@ def scripts_find_values():
             require(client.call("EVAL", both, 1, a, b) == expected, "%s and %s" % (a, b))
         late = "redis.call('SET', KEYS[1], 1) return redis.call('GET', ARGV[1])"
         replies = [client.call("EVAL", late, 1, c[:-1] + "new", c) for c in names[2::3]]
-        refused = [reply for reply in replies if isinstance(reply, Error)]
-        require(refused and all(b"is on disk" in reply for reply in refused), replies[:3])
+        same(replies, [(name + PAD).encode() for name in names[2::3]])
+        require(int(info(client)["storage_values_read_under_lock"]) > 0, "none was on disk")
+
+
+def a_script_walks_over_many_values(count=2000):
+    """It names none of them, and does not begin anew for each."""
+    walk = "local n = 0 for i = 1, ARGV[1] do n = n + #redis.call('GET', 'key:' .. i) end return n"
+    with spilling() as node, node.client() as client:
+        fill(client, count + 1, lambda _: PAD)
+        chill(client)
+        same(client.call("EVAL", walk, 0, count), count * len(PAD))
+
+
+def a_script_cannot_read_far_more_than_fits():
+    walk = "for i = 0, 399 do redis.call('STRLEN', 'key:' .. i) end"
+    with spilling() as node, node.client() as client:
+        for i in range(400):
+            client.must("SETRANGE", "key:%d" % i, 1 << 20, "x")
+        reply = client.call("EVAL", walk, 0)
+        require(isinstance(reply, Error) and b"do not fit into memory" in reply, reply)
+        until(lambda: client.call("SET", "a", "b") == b"OK", "writes are taken")
+
+
+def a_script_serves_one_who_waits_with_a_list_on_disk():
+    push = "redis.call('SET', KEYS[1], 1) return redis.call('RPUSH', ARGV[1], 'job')"
+    with spilling() as node, node.client() as client, node.client() as worker:
+        client.must("RPUSH", "taken", PAD)
+        worker.send("BLMOVE", "jobs", "taken", "LEFT", "RIGHT", 0)
+        chill(client)
+        same(client.call("EVAL", push, 1, "first", "jobs"), 1)
+        same(worker.read(), b"job")
+        same(client.must("LRANGE", "taken", 0, -1), [PAD.encode(), b"job"])
 
 
 def a_monitor_shows_a_sort_once():
@@ -634,6 +664,9 @@ CASES = [
     nothing_outlives_the_process,
     space_comes_back,
     scripts_find_values,
+    a_script_walks_over_many_values,
+    a_script_cannot_read_far_more_than_fits,
+    a_script_serves_one_who_waits_with_a_list_on_disk,
     a_monitor_shows_a_sort_once,
     a_pipeline_that_meets_a_script_holds_up_nobody,
     client_caching_outlasts_the_wait_for_a_value,

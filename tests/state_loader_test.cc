@@ -23,6 +23,7 @@
 #include "engine/replica/key_export.h"
 #include "engine/replica/merge.h"
 #include "engine/replica/origin.h"
+#include "engine/script/script_library.h"
 #include "tests/cold_storm.h"
 #include "tests/command_storm.h"
 #include "tests/engine_client.h"
@@ -38,11 +39,12 @@ constexpr uint64_t kSecret = 0x5ec2e7;
 // A node that is alone and keeps every write in a map for a disk, folded.
 class KeptNode final : public ColdKeys, public FrameLog {
  public:
-  KeptNode() : client({std::begin(kEngineFamilies), std::end(kEngineFamilies)}) {
+  KeptNode() : client(engine_families_and_scripts()) {
     client.keyspace().set_cold_keys(this);
     client.executor().set_cold_gate(&gate_);
     client.executor().set_recorder(&origin_);
     replica.set_log(this);
+    script_library().set_all_keys_here();
     client.now_ms = 1'800'000'000'000;
   }
   ~KeptNode() override {
@@ -127,6 +129,12 @@ class KeptNode final : public ColdKeys, public FrameLog {
     return wanted_.emplace(slot, db, std::string(name)).second;
   }
   std::string take_failure(SlotIndex, int, std::string_view) override { return {}; }
+  std::string read_now(SlotIndex, int db, std::string_view name) override {
+    ++read_at_once;
+    LiveKey live(client.executor(), db, name, INT64_MIN);
+    LooseValue value = loader.load_at_once(db, name, disk[{db, std::string(name)}]);
+    return loader.give(live.key(), value) ? "" : "damaged";
+  }
   void forget(SlotIndex, int, std::string_view) override {}
   void forget_all() override {}
 
@@ -136,6 +144,7 @@ class KeptNode final : public ColdKeys, public FrameLog {
   std::map<std::pair<int, std::string>, std::string> disk;
   int chilled = 0;
   int restored_count = 0;
+  int read_at_once = 0;
   bool expects_all = true;
 
  private:
@@ -162,17 +171,35 @@ class KeptNode final : public ColdKeys, public FrameLog {
   ColdGate gate_{client.keyspace(), *this};
 };
 
-void run_seed(uint32_t seed, int steps) {
+// A script that cannot begin anew, and then runs both commands without having named their keys.
+std::vector<std::string> as_script(const std::vector<std::string>& first,
+                                   const std::vector<std::string>& second) {
+  std::vector<std::string> words = {
+      "EVAL",
+      "redis.call('INCR', 'runs') local n = ARGV[1] + 1 "
+      "return {redis.pcall(unpack(ARGV, 2, n)), redis.pcall(unpack(ARGV, n + 1))}",
+      "0", std::to_string(first.size())};
+  words.insert(words.end(), first.begin(), first.end());
+  words.insert(words.end(), second.begin(), second.end());
+  return words;
+}
+
+void run_seed(uint32_t seed, int steps, bool in_scripts) {
   std::mt19937 random(seed);
   RandomCommand::Draw draw = [&](uint32_t n) { return n == 0 ? 0 : random() % n; };
   KeptNode plain;
   KeptNode cold;
   const std::vector<const CommandSpec*> specs = comparable_commands();
+  std::vector<std::string> earlier = {"EXISTS", "runs"};
   for (int i = 0; i < steps; ++i) {
     const CommandSpec& spec = *specs[draw(static_cast<uint32_t>(specs.size()))];
     if (spec.name.starts_with("FLUSH") && draw(60) != 0) continue;
     std::vector<std::string> words = RandomCommand(spec, plain.client.now_ms, draw).write();
     if (std::find(words.begin(), words.end(), "BYLEX") != words.end()) continue;
+    if (in_scripts) {
+      const std::vector<std::string> first = std::exchange(earlier, words);
+      words = as_script(first, earlier);
+    }
     if (draw(3) == 0) cold.chill_all();
     std::string expected = plain.run(words);
     std::string text;
@@ -189,7 +216,7 @@ void run_seed(uint32_t seed, int steps) {
   }
   cold.check_digests();
   CHECK(cold.chilled > 0);
-  CHECK(cold.restored_count > 0);
+  CHECK((in_scripts ? cold.read_at_once : cold.restored_count) > 0);
 }
 
 const std::string kLong(100, 'x');
@@ -197,7 +224,30 @@ const std::string kLong(100, 'x');
 }  // namespace
 
 TEST_CASE("any command finds values that are kept as the state of their keys") {
-  for (uint32_t seed = 1; seed <= 20; ++seed) run_seed(seed, 1500);
+  for (uint32_t seed = 1; seed <= 20; ++seed) run_seed(seed, 1500, /*in_scripts=*/false);
+}
+
+TEST_CASE("so does any command of a script that has written") {
+  for (uint32_t seed = 1; seed <= 10; ++seed) run_seed(seed, 1500, /*in_scripts=*/true);
+}
+
+TEST_CASE("a value is loaded at once although a load of an older state of it pauses") {
+  KeptNode node;
+  std::string members;
+  for (int i = 0; i < 10'000; ++i) members += " member" + std::to_string(i);
+  node("SADD set" + members);
+  const std::string before = node.disk[{0, "set"}];
+  node("DEL set");
+  node("SADD set " + kLong);
+  node.client.now_ms += 5000;
+  node.forget_tombstones();
+  (void)node.loader.load(0, "set", before, [&] {
+    node.chill_all();
+    CHECK(node.run(as_script({"SCARD", "set"}, {"SCARD", "none"})) == "*2\r\n:1\r\n:0\r\n");
+  });
+  CHECK(node.read_at_once > 1);
+  node.chill_all();
+  CHECK(node("SCARD set") == ":1\r\n");
 }
 
 TEST_CASE("what replaces or removes a value does not read it") {

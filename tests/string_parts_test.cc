@@ -64,6 +64,7 @@ class PartsEngine final : public EngineFixture, public ColdKeys {
 
   bool want(SlotIndex, int, std::string_view, uint64_t*) override { return true; }
   std::string take_failure(SlotIndex, int, std::string_view) override { return {}; }
+  std::string read_now(SlotIndex, int, std::string_view) override { return "there is no disk"; }
   void forget(SlotIndex, int, std::string_view) override { ++forgotten; }
   void forget_all() override {}
 

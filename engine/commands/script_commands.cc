@@ -213,20 +213,17 @@ class KeyCommands : public ScriptCommands {
   }
 
   // The value of an undeclared key, or of one in another database, may be on disk, since it was not
-  // requested before the script began. The script restarts once the value is in memory, if it has
-  // had no visible effects yet.
+  // requested before the script began. A script that has had no visible effects yet restarts once
+  // the value is in memory, so that nobody waits for its locks meanwhile. Otherwise the command
+  // reads the value itself.
   [[nodiscard]] bool is_on_disk(const CommandSpec& spec, Args args, Reply& reply) {
-    Session& session = context_.session;
-    // A script that goes from page to page would begin anew for each.
-    constexpr uint32_t kRestartsMax = 4;
-    const bool awaits_pages = may_begin_anew() && session.attempts.disk_asks < kRestartsMax;
-    if (!context_.executor.lacks_values_inside(context_, spec, args, reply, awaits_pages))
-      return false;
-    if (session.awaits_disk && !may_begin_anew()) {
-      session.awaits_disk = false;
-      reply.error("ERR the value of a key is on disk: pass the key in KEYS");
-    }
-    return true;
+    // A script that goes from key to key, or from page to page, would begin anew for each.
+    constexpr uint32_t kRestartsMax = 16;
+    constexpr uint32_t kPageRestartsMax = 4;
+    const uint32_t restarts = context_.session.attempts.disk_asks;
+    return may_begin_anew() && restarts < kRestartsMax &&
+           context_.executor.lacks_values_inside(context_, spec, args, reply,
+                                                 /*awaits_pages=*/restarts < kPageRestartsMax);
   }
 
   Context& context_;

@@ -219,17 +219,13 @@ bool read_score(std::string_view text, double* score) {
   return *end == 0 && errno != ERANGE && !std::isnan(*score);
 }
 
-// Returns true if values that the patterns name are on disk: the command must be retried.
+// Returns true if values that the patterns name are on disk: the command has failed, or must be
+// retried.
 bool lacks_values(Context& c, std::span<Pattern> patterns, std::span<const Row> rows) {
   if (c.executor.cold_gate() == nullptr) return false;
   bool lacks = false;
   for (const Row& row : rows) {
     for (Pattern& pattern : patterns) lacks |= pattern.is_cold(c, row.element);
-  }
-  if (lacks && c.in_exec && !c.failed) {
-    // The earlier commands of the transaction cannot run twice.
-    c.session.awaits_disk = false;
-    c.error("ERR SORT in a transaction needs values that are on disk: read them first");
   }
   return lacks;
 }

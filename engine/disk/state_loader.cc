@@ -48,7 +48,6 @@ Digest written_version(Replica& replica, int db, std::string_view name) {
 }
 
 void StateLoader::merge_part(const Delta& delta) {
-  std::lock_guard lock(keyspace_.slot(keyspace_.hash(delta.key).slot()).lock);
   const Uncounted uncounted;
   MergeOutcome unused;
   KeyMerge merge(scratch_, delta.db, delta.key, scratch_.keyspace().hash(delta.key),
@@ -59,7 +58,6 @@ void StateLoader::merge_part(const Delta& delta) {
 
 LooseValue StateLoader::take(int db, std::string_view name) {
   const SlotIndex index = keyspace_.hash(name).slot();
-  std::lock_guard lock(keyspace_.slot(index).lock);
   const Uncounted uncounted;
   LooseValue value;
   value.state = key_version(scratch_, db, name);
@@ -75,6 +73,22 @@ LooseValue StateLoader::take(int db, std::string_view name) {
 
 LooseValue StateLoader::load(int db, std::string_view name, std::string_view frame,
                              const std::function<void()>& pause) {
+  std::unique_lock lock(keyspace_.slot(keyspace_.hash(name).slot()).lock);
+  return build(db, name, frame, [&] {
+    lock.unlock();
+    pause();
+    lock.lock();
+  });
+}
+
+LooseValue StateLoader::load_at_once(int db, std::string_view name, std::string_view frame) {
+  const std::lock_guard lock(keyspace_.slot(keyspace_.hash(name).slot()).lock);
+  (void)take(db, name);
+  return build(db, name, frame, [] {});
+}
+
+LooseValue StateLoader::build(int db, std::string_view name, std::string_view frame,
+                              const std::function<void()>& pause) {
   bool is_mine = true;
   const std::string refused = read_frame_in_parts(frame, kPartFacts, [&](const Delta& delta) {
     is_mine = !is_flush(delta) && delta.db == db && delta.key == name;

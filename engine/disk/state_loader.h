@@ -32,7 +32,7 @@ namespace dyno {
 [[nodiscard]] Digest written_version(Replica& replica, int db, std::string_view name);
 
 // Thread-safe, except that it must be constructed before other threads access keys, since it has a
-// keyspace of its own. REQUIRES: only one value is loaded per key at a time.
+// keyspace of its own. REQUIRES: only one load() runs per key at a time.
 class StateLoader {
  public:
   explicit StateLoader(Replica& replica);
@@ -42,11 +42,17 @@ class StateLoader {
   [[nodiscard]] LooseValue load(
       int db, std::string_view name, std::string_view frame,
       const std::function<void()>& pause = [] {});
+  // The same without pauses, for a thread that has the lock of the key's slot and so cannot wait for
+  // a load() of that key. Such a load() then returns a wrong value, or none.
+  [[nodiscard]] LooseValue load_at_once(int db, std::string_view name, std::string_view frame);
   // Gives a cold key the loaded value. Returns false and changes nothing if the value does not
   // match the state in memory. The slot is locked.
   [[nodiscard]] bool give(Key& key, LooseValue& value);
 
  private:
+  // REQUIRES for all three: the key's slot in keyspace_ is locked, except while `pause` runs.
+  [[nodiscard]] LooseValue build(int db, std::string_view name, std::string_view frame,
+                                 const std::function<void()>& pause);
   void merge_part(const Delta& delta);
   [[nodiscard]] LooseValue take(int db, std::string_view name);
 

@@ -43,6 +43,7 @@ void add_spill(Spill& spill, Section& s) {
   s.add("storage_values_moved", figures.moved);
   s.add("storage_moves_in_vain", figures.kept);
   s.add("storage_values_read", figures.read);
+  s.add("storage_values_read_under_lock", figures.read_under_lock);
   s.add("storage_read_usec", figures.read_us);
   s.add("storage_read_usec_max", figures.read_us_max);
   s.add("storage_values_wanted", figures.wanted);

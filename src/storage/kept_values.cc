@@ -80,4 +80,8 @@ void KeptValues::make(Returning& value, const std::function<void()>& pause) {
   value.value = loader_.load(value.name.db, value.name.text, value.bytes, pause);
 }
 
+void KeptValues::make_at_once(Returning& value) {
+  value.value = loader_.load_at_once(value.name.db, value.name.text, value.bytes);
+}
+
 }  // namespace dyno

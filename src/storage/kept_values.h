@@ -33,6 +33,7 @@ class KeptValues final : public ValueStore {
   void write(std::vector<Leaving>& values) override;
   void note_left(const ColdName& name) override;
   void make(Returning& value, const std::function<void()>& pause) override;
+  void make_at_once(Returning& value) override;
   [[nodiscard]] bool restore(Key& key, Returning& value) override;
   void forget(const ColdName&) override {}
   void forget_all() override {}

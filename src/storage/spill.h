@@ -20,7 +20,7 @@
 // A node that keeps its data over a restart may be configured to evict keys
 // (memory.maxmemory_policy). It then makes room by eviction, and values only come back.
 //
-// No network thread waits for the disk. While the disk takes no values, commands that write are
+// No network thread waits for the disk, except in read_now(). While the disk takes no values, commands that write are
 // refused with the reason; if a value cannot be read, only its command fails.
 #pragma once
 
@@ -95,9 +95,10 @@ class Spill final : public ColdKeys {
     uint64_t read = 0;     // Values that came back, and batches of pages.
     uint64_t read_us = 0;  // Of all reads together; read_us_max: of the longest.
     uint64_t read_us_max = 0;
-    uint64_t wanted = 0;         // Values that commands wait for now.
-    uint64_t read_failures = 0;  // Values that could not be read.
-    bool is_stuck = false;       // Above maxmemory, and no value may go.
+    uint64_t read_under_lock = 0;  // Values that read_now() has read.
+    uint64_t wanted = 0;           // Values that commands wait for now.
+    uint64_t read_failures = 0;    // Values that could not be read.
+    bool is_stuck = false;         // Above maxmemory, and no value may go.
     Pager::Figures pager;
     PageStore::Figures pages;
   };
@@ -106,6 +107,7 @@ class Spill final : public ColdKeys {
   // --- ColdKeys ---
   bool want(SlotIndex slot, int db, std::string_view name, uint64_t* turn) override;
   [[nodiscard]] std::string take_failure(SlotIndex slot, int db, std::string_view name) override;
+  [[nodiscard]] std::string read_now(SlotIndex slot, int db, std::string_view name) override;
   void forget(SlotIndex slot, int db, std::string_view name) override;
   void forget_all() override;
   [[nodiscard]] bool has_room() override;
@@ -191,6 +193,9 @@ class Spill final : public ColdKeys {
   // The value has been read.
   [[nodiscard]] Want end_want(const ColdName& name);
   void note_failure(const ColdName& name, std::string failure);
+  // REQUIRES for both: mutex_ is locked.
+  void note_arrival(const ColdName& name);
+  void note_reads(size_t count, int64_t took_us);
   // Returns why the value cannot be restored; empty: it is restored.
   [[nodiscard]] std::string restore(Key& key, ValueStore::Returning& value);
 

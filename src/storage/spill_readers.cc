@@ -86,6 +86,28 @@ std::string Spill::take_failure(SlotIndex slot, int db, std::string_view name) {
   return monotonic_us() - failure.at_us < kFreshUs ? std::move(failure.text) : std::string();
 }
 
+std::string Spill::read_now(SlotIndex slot, int db, std::string_view name) {
+  ValueStore::Returning value{.name = {slot, db, std::string(name)}};
+  const int64_t began_us = monotonic_us();
+  values_.read({&value, 1});
+  if (value.failure.empty()) values_.make_at_once(value);
+  LiveKey live(server_.executor(), db, name, INT64_MIN);
+  std::string failure = value.failure.empty() ? restore(live.key(), value) : value.failure;
+  const std::lock_guard lock(mutex_);
+  // A reader may have the value too. When it gets the slot, that may have changed and left again.
+  if (auto found = wanted_.find(value.name); found != wanted_.end())
+    found->second.is_current = false;
+  note_reads(1, monotonic_us() - began_us);
+  ++figures_.read_under_lock;
+  if (failure.empty()) {
+    large_.erase(value.name);
+    note_arrival(value.name);
+  } else {
+    ++figures_.read_failures;
+  }
+  return failure;
+}
+
 bool Spill::has_work() const {
   return !queue_.empty() || (!large_queue_.empty() && large_reads_ < large_reads_max_);
 }
@@ -123,7 +145,7 @@ void Spill::read() {
     if (!is_paged) wait_for_room(&patience_ms);
     const int64_t began_us = monotonic_us();
     is_paged ? bring_back_pages(values[0].name) : bring_back(values, is_large, &patience_ms);
-    const auto took_us = static_cast<uint64_t>(monotonic_us() - began_us);
+    const int64_t took_us = monotonic_us() - began_us;
     server_.disk_moved();
     memory::return_idle();
     // Commands that only read do not ask for room, and would push memory to its limit.
@@ -131,10 +153,19 @@ void Spill::read() {
     lock.lock();
     if (is_large) --large_reads_;
     if (is_paged) --paged_reads_;
-    figures_.read += values.size();
-    figures_.read_us += took_us * values.size();
-    figures_.read_us_max = std::max(figures_.read_us_max, took_us);
+    note_reads(values.size(), took_us);
   }
+}
+
+void Spill::note_reads(size_t count, int64_t took_us) {
+  figures_.read += count;
+  figures_.read_us += static_cast<uint64_t>(took_us) * count;
+  figures_.read_us_max = std::max(figures_.read_us_max, static_cast<uint64_t>(took_us));
+}
+
+void Spill::note_arrival(const ColdName& name) {
+  if (arrived_.size() >= kArrivedMax) arrived_.pop_front();
+  arrived_.emplace_back(monotonic_us(), name);
 }
 
 void Spill::wait_for_room(int64_t* patience_ms) {
@@ -201,10 +232,7 @@ Spill::Want Spill::end_want(const ColdName& name) {
   const auto found = wanted_.find(name);
   const Want want = found->second;
   wanted_.erase(found);
-  if (want.is_current) {
-    if (arrived_.size() >= kArrivedMax) arrived_.pop_front();
-    arrived_.emplace_back(monotonic_us(), name);
-  }
+  if (want.is_current) note_arrival(name);
   return want;
 }
 

@@ -75,6 +75,10 @@ class ValueStore {
   // Does the work that would take long under the lock of the key's slot. Calls `pause` from time to
   // time. REQUIRES: no slot is locked.
   virtual void make(Returning& value, const std::function<void()>& pause) = 0;
+  // The same while the key's slot is locked. It may spoil a make() of that key that is under way.
+  virtual void make_at_once(Returning& value) {
+    make(value, [] {});
+  }
   // Gives a cold key its value. False, without any change, if the value is not this key's.
   // REQUIRES: the slot is locked.
   [[nodiscard]] virtual bool restore(Key& key, Returning& value) = 0;
