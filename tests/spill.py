@@ -638,7 +638,7 @@ def many_clients_do_not_push_out_each_others_values(clients=150, count=30, keys=
                 values = each.read_all(count) if is_pipelined else each.read()
                 require(values == [value] * count, "values differ: %.80r" % values)
             reads = int(info(client)["storage_values_read"]) - before
-            require(reads < 3 * clients * count, "%d values were read" % reads)
+            require(reads < 2 * clients * count, "%d values were read" % reads)
 
 
 def short_lists_of_idle_workers_stay_in_memory():

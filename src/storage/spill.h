@@ -173,13 +173,16 @@ class Spill final : public ColdKeys {
   // The readers.
   using Returning = std::vector<ValueStore::Returning>;
   void read();
-  // False when there is no work for another reader. REQUIRES for this and the next: mutex_ is
+  // False when there is no work for another reader. REQUIRES for this and the next two: mutex_ is
   // locked.
   [[nodiscard]] bool has_work() const;
-  // Takes several small values, or one that is large or paged and returns true.
-  [[nodiscard]] bool take_work(Returning* values);
+  // Whether the next work is one value that is large or paged, and not several small ones.
+  [[nodiscard]] bool takes_large();
+  void take_work(bool is_large, Returning* values);
   void bring_back(Returning& values, bool is_large, int64_t* patience_ms);
   void bring_back_pages(const ColdName& name);
+  // Memory is too full for reads, and values are moving.
+  [[nodiscard]] bool awaits_room() const;
   // Waits until memory is within its limit, or the patience is used up.
   void wait_for_room(int64_t* patience_ms);
   void bring_back(ValueStore::Returning& value);

@@ -112,10 +112,14 @@ bool Spill::has_work() const {
   return !queue_.empty() || (!large_queue_.empty() && large_reads_ < large_reads_max_);
 }
 
-bool Spill::take_work(Returning* values) {
+bool Spill::takes_large() {
   const bool may_be_large = !large_queue_.empty() && large_reads_ < large_reads_max_;
   const bool is_large = may_be_large && (queue_.empty() || is_turn_of_large_);
   is_turn_of_large_ = !is_large;
+  return is_large;
+}
+
+void Spill::take_work(bool is_large, Returning* values) {
   const size_t share = queue_.size() / (idle_readers_ + 1);
   const size_t count = is_large ? 1 : std::clamp(share, kReadKeysMin, kReadKeysMax);
   ReadQueue& queue = is_large ? large_queue_ : queue_;
@@ -123,7 +127,6 @@ bool Spill::take_work(Returning* values) {
   while (!queue.empty() && values->size() < count) {
     values->emplace_back().name = queue.take();
   }
-  return is_large;
 }
 
 void Spill::read() {
@@ -134,15 +137,25 @@ void Spill::read() {
     wake_readers_.wait(lock, [this] { return stopping_ || has_work(); });
     --idle_readers_;
     if (stopping_) return;
-    const bool is_large = take_work(&values);
+    const bool is_large = takes_large();
+    int64_t patience_ms = is_large ? kLargeRoomWaitMs : kRoomWaitMs;
+    // Values are chosen after the wait. A command that asks again would otherwise wait twice, and
+    // by then the values that it had got may have left.
+    if (!is_large && awaits_room()) {
+      lock.unlock();
+      wake_readers_.notify_one();
+      wait_for_room(&patience_ms);
+      lock.lock();
+      if (queue_.empty()) continue;
+    }
+    take_work(is_large, &values);
     const bool is_paged = is_large && wanted_.at(values[0].name).is_paged;
     if (is_large) ++large_reads_;
     if (is_paged) ++paged_reads_;
     const bool leaves_some = has_work();
     lock.unlock();
     if (leaves_some) wake_readers_.notify_one();
-    int64_t patience_ms = is_large ? kLargeRoomWaitMs : kRoomWaitMs;
-    if (!is_paged) wait_for_room(&patience_ms);
+    if (is_large && !is_paged) wait_for_room(&patience_ms);
     const int64_t began_us = monotonic_us();
     is_paged ? bring_back_pages(values[0].name) : bring_back(values, is_large, &patience_ms);
     const int64_t took_us = monotonic_us() - began_us;
@@ -168,10 +181,13 @@ void Spill::note_arrival(const ColdName& name) {
   arrived_.emplace_back(monotonic_us(), name);
 }
 
-void Spill::wait_for_room(int64_t* patience_ms) {
+bool Spill::awaits_room() const {
   const double share = monotonic_us() - merge_waited_us_.load() < kYieldUs ? kYieldingShare : 1;
-  for (; *patience_ms > 0; --*patience_ms) {
-    if (!is_beyond(share) || finds_nothing_.load()) return;
+  return is_beyond(share) && !finds_nothing_.load();
+}
+
+void Spill::wait_for_room(int64_t* patience_ms) {
+  for (; *patience_ms > 0 && awaits_room(); --*patience_ms) {
     (void)make_room();
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
