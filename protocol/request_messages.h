@@ -153,6 +153,13 @@ struct Places {
 inline constexpr uint8_t kAwaitTag = 131;
 // Likewise: for each key that differs, the stamp of a flush that the dialer may lack, or 0.
 inline constexpr uint8_t kFlushedTag = 132;
+// Extension of the answer to a dialer that may be stale without knowing it (ring/completeness.h):
+// the answer says nothing of what was removed up to this stamp.
+inline constexpr uint8_t kForgottenTag = 133;
+struct Forgotten {
+  uint64_t horizon = 0;
+  void visit(auto& codec) { codec(horizon); }
+};
 
 // Extension of the answer to a compare that asked for a reservation.
 inline constexpr uint8_t kReservedTag = 129;

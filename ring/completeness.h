@@ -46,6 +46,9 @@
 // 12. A birth tells since when data has no gap. A node that drops its data is born again. One that
 //    keeps it under rule 11 lacks what was written between its end and the birth of its peers, and
 //    a third node may return with that. So it counts as born just before them, no earlier.
+// 13. A node that was stopped runs requests before a heartbeat tells it that it is stale. So peers
+//    that do not trust it name their horizon in each comparison, and count for no quorum of a node
+//    that is not sound up to there.
 #pragma once
 
 #include <algorithm>
@@ -107,8 +110,13 @@ class Completeness {
   }
   // The horizons that concern the peer: this node's own first, then larger ones of rule 5.
   [[nodiscard]] Horizons horizons_for(NodeIndex peer) const;
+  [[nodiscard]] static Stamp largest(const Horizons& horizons) {
+    return std::ranges::max(horizons.nodes, {}, &NodeHorizon::horizon).horizon;
+  }
   // What this node reports: kAll as long as no known horizon has passed what it published.
   [[nodiscard]] Stamp sound() const { return takes_part() ? kAll : sound_; }
+  // Rule 13: a later horizon would make this node stale.
+  [[nodiscard]] Stamp sound_until() const { return sound_; }
   // Rule 3. Always true for nodes that share no keys, since nothing is pulled from them.
   [[nodiscard]] bool trusts(NodeIndex node) const;
   // Rule 5.

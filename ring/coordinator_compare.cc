@@ -222,6 +222,8 @@ Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64
   if (has_places) append_extension(kPlacesTag, reached, &extensions);
   if (!found.awaited.stamps.empty()) append_extension(kAwaitTag, found.awaited, &extensions);
   if (!found.flushed.stamps.empty()) append_extension(kFlushedTag, found.flushed, &extensions);
+  Forgotten forgotten{view_->nodes[from].untold_horizon};
+  if (forgotten.horizon != 0) append_extension(kForgottenTag, forgotten, &extensions);
   if (reserve.asked_us != 0) append_extension(kReservedTag, reserved, &extensions);
   if (reserved.is_reserved) append_extension(kTurnTag, turn, &extensions);
   answer.extensions = extensions;
@@ -262,11 +264,13 @@ Handled Coordinator::merge_states(Operation& op, NodeIndex from, const CompareAn
   Places places;
   Latest awaited;
   Latest flushed;
+  Forgotten forgotten;
   const bool is_good = answer.keys.size() == indexes.size() &&
+                       read_extension(answer.extensions, kForgottenTag, &forgotten) &&
                        read_extension(answer.extensions, kAwaitTag, &awaited) &&
                        read_extension(answer.extensions, kFlushedTag, &flushed) &&
                        read_extension(answer.extensions, kPlacesTag, &places);
-  if (!is_good) return Handled::kBroken;
+  if (!is_good || forgotten.horizon > view_->sound) return Handled::kBroken;
   places.places.resize(indexes.size());
   reported->versions.reserve(indexes.size());
   reported->equal.reserve(indexes.size());

@@ -254,7 +254,7 @@ void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, Heart
   heartbeat.state = static_cast<uint8_t>(own_state());
   heartbeat.complete = is_far_ahead_ ? 0 : completeness_.complete();
   heartbeat.sound = completeness_.sound();
-  heartbeat.horizon = std::ranges::max(horizons.nodes, {}, &NodeHorizon::horizon).horizon;
+  heartbeat.horizon = Completeness::largest(horizons);
   heartbeat.extensions = extensions;
   write_message(kind, id, heartbeat, out);
 }
@@ -393,6 +393,9 @@ void Steward::make_view() {
     seen.survives = survives_[node];
     seen.former = formers_[node];
     seen.round_trip_us = detector_.least_round_trip_us(node);
+    if (!completeness_.trusts(node)) {
+      seen.untold_horizon = Completeness::largest(completeness_.horizons_for(node));
+    }
     view->nodes.push_back(seen);
   }
   view->published = published_;
@@ -403,6 +406,7 @@ void Steward::make_view() {
   view->passed_over = passed_over_;
   view->known = known_;
   view->born = completeness_.born();
+  view->sound = completeness_.sound_until();
   view->addresses = book_.shared();
   view->is_superseded = is_superseded_;
   view->has_wrong_list = has_wrong_list_;

@@ -61,6 +61,8 @@ struct View {
     Stamp survives = 0;
     FormerProcess former = {};
     int64_t round_trip_us = 0;  // See round_trip.h.
+    // The horizon that it has to be told, if it is not known to be sound up to there; otherwise 0.
+    Stamp untold_horizon = 0;
 
     [[nodiscard]] ProcessId process() const { return {incarnation, draw}; }
     [[nodiscard]] bool is_being_filled() const {
@@ -89,7 +91,8 @@ struct View {
   std::vector<NodeIndex> passed_over;
   // This node has every write of its data center up to this stamp to the keys that it owns.
   Stamp known = 0;
-  Stamp born = 0;  // See completeness.h.
+  Stamp born = 0;  // See completeness.h for both.
+  Stamp sound = 0;
   // Where the nodes are reached; null: at the configured addresses.
   SharedAddresses addresses;
   // Another process has taken this one's place, for good.

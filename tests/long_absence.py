@@ -4,6 +4,7 @@
 removed meanwhile comes back with them.
 """
 
+import contextlib
 import shutil
 import time
 import unittest
@@ -88,6 +89,32 @@ class AbsenceTest(unittest.TestCase):
                     self.assertEqual(client.must("DBSIZE"), 2)
                     self.assertEqual(client.must("SMEMBERS", "set"), [b"kept"])
                     self.assertEqual(client.must("GET", "new"), b"v")
+
+    def test_who_was_stopped_for_long_gets_no_quorum_for_old_data(self):
+        """Its clients' requests are there before any heartbeat can tell it that it is stale."""
+        keys = KEYS[:40]
+        with Ring(options=["--ring-hint-window=3"]) as ring, contextlib.ExitStack() as stack:
+            first, second, stopped = ring.nodes
+            client = stack.enter_context(ring.client(first))
+            client.pipeline([("SET", key, "old") for key in keys])
+            ring.await_settled()
+            time.sleep(1)  # Until all know that all know of it.
+            waiting = [stack.enter_context(ring.client(stopped)) for _ in keys]
+            for each in waiting:
+                each.must("CLIENT", "CONSISTENCY", "READ", "DC_QUORUM")
+                each.must("CLIENT", "CONSISTENCY", "WRITE", "DC_QUORUM")
+            ring.pause(stopped)
+            # More than its socket takes, so that it does not get the removals.
+            for _ in range(240):
+                client.must("SET", "filler", "v" * 100_000)
+            client.pipeline([("DEL", key) for key in keys])
+            for node in first, second:
+                ring.await_true("it is forgotten", lambda: self.tombstones(ring, node) == 0)
+            for i, (each, key) in enumerate(zip(waiting, keys)):
+                each.send(*(("GET", key) if i % 2 else ("APPEND", key, "new")))
+            ring.resume(stopped)
+            replies = [each.read() for each in waiting]
+            self.assertEqual([reply for reply in replies if reply in (b"old", len("oldnew"))], [])
 
     def test_who_started_while_another_was_away_brings_nothing_back(self):
         with Ring(racks=5, options=["--ring-hint-window=6"]) as ring:
