@@ -140,11 +140,10 @@ class WaitingTest(unittest.TestCase):
             time.sleep(0.2)
             own.must("RING", "DRAIN")
 
-            def blocked():
-                return resp_client.info(own, "clients")["blocked_clients"]
+            def waits_at(node):
+                return ring.ring_info(node)["ring_blocked_here_for_others"] == "1"
 
-            time.sleep(0.15)  # INFO may be 0.1 s old.
-            ring.await_true("it waits elsewhere", lambda: blocked() == "0")
+            ring.await_true("it waits elsewhere", lambda: any(map(waits_at, ring.nodes[1:])))
             other.must("RPUSH", "from", "job")
             self.assertEqual(worker.read_reply(), b"job")
 

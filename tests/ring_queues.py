@@ -17,7 +17,7 @@ import unittest
 import local_ring
 from held_link import HeldLink
 from local_ring import Ring
-from resp_client import Closed, Error, encode
+from resp_client import Closed, Error, blocked_clients, encode
 from tally import ALLOWANCE, require_below
 
 QUORUM = ["--ring-read-consistency=dc_quorum", "--ring-write-consistency=dc_quorum"]
@@ -133,6 +133,27 @@ class QueueTest(unittest.TestCase):
             self.client.must("LPUSH", SHARED, "job")
             time.sleep(0.05)
             self.assertEqual(self.client.must("RPOP", SHARED), b"job")
+
+    def test_a_worker_that_waits_at_another_node_is_listed_and_can_be_unblocked(self):
+        unblocked = b"UNBLOCKED client unblocked via CLIENT UNBLOCK"
+        with Ring(racks=1, nodes=2) as ring:
+            own, other = ring.nodes
+            (queue,) = ring.keys_of(other, 1)
+            with ring.client(own) as worker, ring.client(own) as client:
+                number = worker.must("CLIENT", "ID")
+                for how, reply in ("TIMEOUT", None), ("ERROR", unblocked):
+                    worker.send("BLPOP", queue, 0)
+                    ring.await_true("it is counted", lambda: blocked_clients(client) == 1)
+                    self.assertIn(b"flags=b", client.must("CLIENT", "LIST", "ID", number))
+                    self.assertEqual(client.must("CLIENT", "UNBLOCK", number, how), 1)
+                    self.assertEqual(worker.read_reply(), reply)
+                    ring.await_true("it is not", lambda: blocked_clients(client) == 0)
+                client.must("RPUSH", queue, "job")
+                self.assertEqual(worker.call("BLPOP", queue, 0), [queue.encode(), b"job"])
+                worker.send("BLPOP", queue, 0)
+                ring.await_true("it waits again", lambda: blocked_clients(client) == 1)
+                client.must("CLIENT", "KILL", "ID", number)
+                ring.await_true("it has gone", lambda: blocked_clients(client) == 0)
 
     def test_the_workers_of_a_node_that_has_ended_take_no_jobs(self):
         node = self.ring.nodes[2]

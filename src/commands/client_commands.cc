@@ -233,11 +233,12 @@ void client_unblock(Context& c) {
     return c.error(wrong_subcommand(c.args));
   }
   if (!id) return c.error(errors::kNotInteger);
+  const Unblocking how = error ? Unblocking::kError : Unblocking::kTimeout;
   bool blocked = false;
   client_of(c).server.clients().with(static_cast<uint64_t>(*id),
                                      [&](const ClientFacts& facts, NetworkThread& thread) {
                                        blocked = facts.blocked.load();
-                                       if (blocked) thread.unblock(facts.id, error);
+                                       if (blocked) thread.unblock(facts.id, how);
                                      });
   c.reply.integer(blocked ? 1 : 0);
 }

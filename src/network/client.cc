@@ -105,7 +105,7 @@ void Client::publish() {
   facts.queue_bytes.store(static_cast<int64_t>(queue_bytes), relaxed);
   facts.output_bytes.store(static_cast<int64_t>(out.size()), relaxed);
   facts.memory_bytes.store(memory_bytes(), relaxed);
-  facts.blocked.store(waiter != nullptr, relaxed);
+  facts.blocked.store(waiter != nullptr || pops_on_ring, relaxed);
   facts.postponed.store(postponed, relaxed);
   facts.monitor.store(monitor, relaxed);
   facts.no_evict.store(no_evict, relaxed);

@@ -38,6 +38,10 @@ class Server;
 struct CommandSpec;
 struct Tracker;
 
+// How CLIENT UNBLOCK ends a command: as if its time were up, or with kUnblocked.
+enum class Unblocking : uint8_t { kTimeout, kError };
+inline constexpr std::string_view kUnblocked = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
+
 // What CLIENT LIST shows of a client, readable from any thread.
 struct ClientFacts {
   // Set once, before the client is registered.
@@ -214,11 +218,12 @@ class Client : public LoopMember, public Session {
   // them the configuration's apply.
   PendingReplies pending;
   bool parked = false;
-  bool held_back = false;           // Replies that have arrived wait for the others.
-  size_t parked_until = 0;          // Continues when at most this many replies are pending.
-  bool waits_on_ring = false;       // Parked until a blocking command, or WAIT, is served.
-  bool pops_on_ring = false;        // It is the former, which may have taken an element already.
-  std::optional<CatchUp> catch_up;  // For its next request, which was parked meanwhile.
+  bool held_back = false;      // Replies that have arrived wait for the others.
+  size_t parked_until = 0;     // Continues when at most this many replies are pending.
+  bool waits_on_ring = false;  // Parked until a blocking command, or WAIT, is served.
+  bool pops_on_ring = false;   // It is the former, which may have taken an element already.
+  std::optional<Unblocking> unblocking;  // How CLIENT UNBLOCK wants that command to end.
+  std::optional<CatchUp> catch_up;       // For its next request, which was parked meanwhile.
   std::optional<Level> read_level;
   std::optional<Level> write_level;
   // Keys under WATCH that other nodes own, by database and name; they count in `watched_bytes`.

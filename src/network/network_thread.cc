@@ -113,7 +113,8 @@ bool NetworkThread::hand_over_pending(uint64_t id, bool flush) {
 bool NetworkThread::hand_over(Client& client, bool flush) {
   client.pending.hand_over(&client.out);
   if (client.parked && client.pending.size() <= client.parked_until) {
-    client.parked = client.waits_on_ring = client.pops_on_ring = false;
+    client.parked = client.waits_on_ring = false;
+    end_ring_pop(client);
     schedule(client);
   }
   const bool owes_more = !flush && !client.pending.empty();

@@ -96,8 +96,10 @@ class NetworkThread {
   [[nodiscard]] bool is_late() const;
   // Any thread of a ring: sends a message to listeners on other nodes.
   void broadcast(ChannelKind kind, std::string_view channel, std::string_view message);
-  // Any thread: CLIENT UNBLOCK. With `error` the client gets an UNBLOCKED error.
-  void unblock(uint64_t id, bool error);
+  // Any thread: CLIENT UNBLOCK.
+  void unblock(uint64_t id, Unblocking how);
+  // The client's blocking command waits by way of the ring, until its reply is handed over.
+  void begin_ring_pop(Client& client);
   // Any thread: clients that CLIENT PAUSE held back may go on.
   void resume_paused();
   // Any thread: the disk has finished a read or a write that clients may wait for.
@@ -257,7 +259,8 @@ class NetworkThread {
   void limit_unread(Client& client);
   void close(Client& client, CloseReason reason);
   void schedule(Client& client);
-  void unblock_now(Client& client, bool error);
+  void unblock_now(Client& client, Unblocking how);
+  void end_ring_pop(Client& client);
   void finish_waiter(Client& client, const std::shared_ptr<Waiter>& waiter);
   // If its command may no longer run on this node.
   void hand_waiter_to_ring(Client& client);

@@ -169,6 +169,7 @@ void NetworkThread::close(Client& client, CloseReason reason) {
     forget_waiter(client);
   }
   if (client.waits_on_ring) lane_->gate().end_waiting(client);
+  end_ring_pop(client);
   end_postponement(client);
   server_.executor().end_multi(client);
   server_.forget(client);

@@ -12,23 +12,37 @@
 
 namespace dyno {
 
-void NetworkThread::unblock(uint64_t id, bool error) {
-  reach(id, [error](NetworkThread& home, Client& client) { home.unblock_now(client, error); });
+void NetworkThread::unblock(uint64_t id, Unblocking how) {
+  reach(id, [how](NetworkThread& home, Client& client) { home.unblock_now(client, how); });
 }
 
-void NetworkThread::unblock_now(Client& client, bool error) {
+void NetworkThread::unblock_now(Client& client, Unblocking how) {
+  if (client.pops_on_ring) {
+    client.unblocking = how;
+    return lane_->gate().end_waiting(client);
+  }
   if (client.waiter == nullptr) return;
   std::shared_ptr<Waiter> waiter = client.waiter;
   if (!waiter->claim()) return;
   server_.executor().leave_queues(waiter);
-  if (error) {
-    constexpr std::string_view kUnblocked = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
+  if (how == Unblocking::kError) {
     count_error(kUnblocked);
     Reply(&waiter->reply, waiter->protocol).error(kUnblocked);
   } else {
     waiter->answer_late();
   }
   finish_waiter(client, waiter);
+}
+
+void NetworkThread::begin_ring_pop(Client& client) {
+  client.pops_on_ring = true;
+  stats_.blocked_clients.fetch_add(1, std::memory_order_relaxed);
+}
+
+void NetworkThread::end_ring_pop(Client& client) {
+  if (!std::exchange(client.pops_on_ring, false)) return;
+  client.unblocking.reset();
+  stats_.blocked_clients.fetch_sub(1, std::memory_order_relaxed);
 }
 
 void NetworkThread::hand_waiter_to_ring(Client& client) {

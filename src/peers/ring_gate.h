@@ -72,7 +72,7 @@ class RingGate {
   [[nodiscard]] bool may_wait_here(const Client& client) const;
   // Lets such a command go on where it would run now. REQUIRES: the waiter has left its queues.
   void take_waiter(Client& client, const Waiter& waiter);
-  // The client has gone: nothing must be taken from a queue for it any more.
+  // The client has gone or is unblocked: nothing must be taken from a queue for it any more.
   void end_waiting(const Client& client);
   // The process is about to end: no further request is taken, and blocking commands stop waiting.
   void close();

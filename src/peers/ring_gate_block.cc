@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Blocking commands of a ring's clients. They wait for one slice of their timeout at a time, so
-// that they follow the keys to another node. When a client goes, its slice is withdrawn.
+// that they follow the keys to another node. When a client goes or is unblocked, its slice is withdrawn.
 //
 // As a rule a command waits where it would run, and takes there what arrives. At a quorum level
 // only a key's origin may do that: clients that waited at two replicas would both get the same
@@ -105,7 +105,7 @@ RingGate::Take RingGate::take_blocking(Client& client, const CommandSpec& spec, 
   if (*timeout_s > 0 && *timeout_s < kEndlessS) {
     end_us = monotonic_us() + static_cast<int64_t>(*timeout_s * 1e6);
   }
-  client.pops_on_ring = true;
+  thread_.begin_ring_pop(client);
   // A client that has sent all gets only what is there.
   if (client.has_sent_all) end_us = 0;
   asked.command.clear();
@@ -232,7 +232,11 @@ bool RingGate::waits_on(const Blocking& blocking) {
     settle(blocking.client, blocking.place, {});
     return false;
   }
-  if (client == nullptr || monotonic_us() >= blocking.end_us) {
+  if (client != nullptr && client->unblocking == Unblocking::kError) {
+    settle(blocking.client, blocking.place, "-" + std::string(kUnblocked) + "\r\n");
+    return false;
+  }
+  if (client == nullptr || client->unblocking || monotonic_us() >= blocking.end_us) {
     settle(blocking.client, blocking.place,
            blocking.asked.facts.protocol == 3 ? "_\r\n" : "*-1\r\n");
     return false;
