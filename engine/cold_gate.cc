@@ -25,7 +25,7 @@ constexpr uint32_t kAsksMax = 64;
 constexpr uint32_t kPageAsksMax = 8;
 constexpr uint64_t kReadLockedMax = 4096;
 // Values cannot leave while their slots are locked. So much may memory exceed its limit for those
-// that are read meanwhile.
+// that are read meanwhile, or by half if that is less.
 constexpr int64_t kLockedExcessBytes = int64_t{256} << 20;
 constexpr std::string_view kTooMany =
     "OOM the values of this command's keys do not fit into memory together";
@@ -174,7 +174,7 @@ bool ColdGate::read_value(Context& context, std::string_view name, int db) {
   const KeyHash hash = context.hash(name);
   if (context.failed || !keyspace_.is_all_cold(hash, db, name)) return !context.failed;
   const int64_t limit = context.limits.maxmemory_bytes;
-  if (limit > 0 && memory::used_bytes() - limit > kLockedExcessBytes) {
+  if (limit > 0 && memory::used_bytes() - limit > std::min(limit / 2, kLockedExcessBytes)) {
     refuse(context, kTooMany);
   } else if (const std::string failure = cold_.read_now(hash.slot(), db, name); !failure.empty()) {
     refuse(context, std::string(kNotRead) + failure);

@@ -9,7 +9,7 @@
 // error when a value cannot be read, or when the values that it needs do not fit into memory
 // together.
 //
-// What cannot be tried again, as the middle of a script, reads what it lacks while it has its locks.
+// What cannot be tried again, as the middle of a script, reads what it lacks under its locks.
 #pragma once
 
 #include <optional>
@@ -51,8 +51,8 @@ class ColdGate {
 
  private:
   [[nodiscard]] bool holds_pages(Context& context, const Reach& reach);
-  // As read_now(), for one key. Of a paged value, the pages that the command needs for that argument
-  // or, without one, all.
+  // As read_now(), for one key. Of a paged value, the pages that the command needs for that
+  // argument or, without one, all.
   [[nodiscard]] bool read_key(Context& context, std::string_view name, int db,
                               std::optional<size_t> index);
   // The same, but leaves a paged value as it is.

@@ -496,13 +496,25 @@ def a_script_walks_over_many_values(count=2000):
 
 
 def a_script_cannot_read_far_more_than_fits():
-    walk = "for i = 0, 399 do redis.call('STRLEN', 'key:' .. i) end"
+    walk = "for i = 0, 99 do redis.call('STRLEN', 'key:' .. i) end"
     with spilling() as node, node.client() as client:
-        for i in range(400):
+        for i in range(100):
             client.must("SETRANGE", "key:%d" % i, 1 << 20, "x")
         reply = client.call("EVAL", walk, 0)
         require(isinstance(reply, Error) and b"do not fit into memory" in reply, reply)
         until(lambda: client.call("SET", "a", "b") == b"OK", "writes are taken")
+
+
+def a_script_that_waits_for_a_slow_disk_can_be_killed(count=2000):
+    walk = "for i = 0, ARGV[1] - 1 do redis.call('GET', 'key:' .. i) end"
+    with slow_reads(10) as switch, spilling() as node, node.client() as client:
+        fill(client, count)
+        send_to_disk(client, count)
+        with node.client() as runner, open(switch, "wb"):
+            runner.send("EVAL", walk, 0, count)
+            until(lambda: client.call("SCRIPT", "KILL") == b"OK", "it has run for a second")
+            reply = runner.read()
+        require(isinstance(reply, Error) and b"Script killed" in reply, reply)
 
 
 def a_script_serves_one_who_waits_with_a_list_on_disk():
@@ -666,6 +678,7 @@ CASES = [
     scripts_find_values,
     a_script_walks_over_many_values,
     a_script_cannot_read_far_more_than_fits,
+    a_script_that_waits_for_a_slow_disk_can_be_killed,
     a_script_serves_one_who_waits_with_a_list_on_disk,
     a_monitor_shows_a_sort_once,
     a_pipeline_that_meets_a_script_holds_up_nobody,

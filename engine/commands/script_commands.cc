@@ -109,6 +109,8 @@ class KeyCommands : public ScriptCommands {
 
  private:
   [[nodiscard]] bool run_command(Args args, Reply& reply) {
+    // Lua looks only after many instructions, and each command may wait for the disk.
+    if (!run_.why_end().empty()) return false;
     const CommandSpec* spec = context_.executor.commands().find(args);
     std::string refusal = refuse(spec, args);
     if (context_.begins_anew) return false;
@@ -217,11 +219,14 @@ class KeyCommands : public ScriptCommands {
   // the value is in memory, so that nobody waits for its locks meanwhile. Otherwise the command
   // reads the value itself.
   [[nodiscard]] bool is_on_disk(const CommandSpec& spec, Args args, Reply& reply) {
-    // A script that goes from key to key, or from page to page, would begin anew for each.
+    // A script that goes from key to key, or from page to page, would begin anew for each. That
+    // is worth it for longer if everybody would wait.
     constexpr uint32_t kRestartsMax = 16;
+    constexpr uint32_t kRestartsWithAllMax = 56;
     constexpr uint32_t kPageRestartsMax = 4;
     const uint32_t restarts = context_.session.attempts.disk_asks;
-    return may_begin_anew() && restarts < kRestartsMax &&
+    return may_begin_anew() &&
+           restarts < (context_.holds_all ? kRestartsWithAllMax : kRestartsMax) &&
            context_.executor.lacks_values_inside(context_, spec, args, reply,
                                                  /*awaits_pages=*/restarts < kPageRestartsMax);
   }

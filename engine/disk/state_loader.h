@@ -42,8 +42,8 @@ class StateLoader {
   [[nodiscard]] LooseValue load(
       int db, std::string_view name, std::string_view frame,
       const std::function<void()>& pause = [] {});
-  // The same without pauses, for a thread that has the lock of the key's slot and so cannot wait for
-  // a load() of that key. Such a load() then returns a wrong value, or none.
+  // The same without pauses, for a thread that has the lock of the key's slot and so cannot wait
+  // for a load() of that key. Such a load() then returns a wrong value, or none.
   [[nodiscard]] LooseValue load_at_once(int db, std::string_view name, std::string_view frame);
   // Gives a cold key the loaded value. Returns false and changes nothing if the value does not
   // match the state in memory. The slot is locked.

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Blocking commands of a ring's clients. They wait for one slice of their timeout at a time, so
-// that they follow the keys to another node. When a client goes or is unblocked, its slice is withdrawn.
+// that they follow the keys to another node. When a client goes or is unblocked, its slice is
+// withdrawn.
 //
 // As a rule a command waits where it would run, and takes there what arrives. At a quorum level
 // only a key's origin may do that: clients that waited at two replicas would both get the same

@@ -20,8 +20,9 @@
 // A node that keeps its data over a restart may be configured to evict keys
 // (memory.maxmemory_policy). It then makes room by eviction, and values only come back.
 //
-// No network thread waits for the disk, except in read_now(). While the disk takes no values, commands that write are
-// refused with the reason; if a value cannot be read, only its command fails.
+// No network thread waits for the disk, except in read_now(). While the disk takes no values,
+// commands that write are refused with the reason; if a value cannot be read, only its command
+// fails.
 #pragma once
 
 #include <atomic>
@@ -30,6 +31,7 @@
 #include <deque>
 #include <mutex>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -179,6 +181,7 @@ class Spill final : public ColdKeys {
   // Whether the next work is one value that is large or paged, and not several small ones.
   [[nodiscard]] bool takes_large();
   void take_work(bool is_large, Returning* values);
+  void read_records(std::span<ValueStore::Returning> values, bool is_large);
   void bring_back(Returning& values, bool is_large, int64_t* patience_ms);
   void bring_back_pages(const ColdName& name);
   // Memory is too full for reads, and values are moving.
@@ -251,10 +254,10 @@ class Spill final : public ColdKeys {
   std::unordered_map<ColdName, Want, ColdNameHash> wanted_;
   ReadQueue queue_;  // Those of them that no reader has taken yet.
   ReadQueue large_queue_;
-  Names large_;  // Cold keys whose values take long to read, without wanted ones.
-  size_t idle_readers_ = 0;
-  size_t large_reads_ = 0;  // Readers that are busy with a large value.
-  size_t paged_reads_ = 0;  // Those of them whose value is paged.
+  Names large_;              // Cold keys whose values take long to read, without wanted ones.
+  size_t idle_readers_ = 0;  // They wait for work, or for room.
+  size_t large_reads_ = 0;   // Readers that are busy with a large value.
+  size_t paged_reads_ = 0;   // Those of them whose value is paged.
   uint64_t requests_ = 0;
   bool is_turn_of_large_ = false;  // Applies when both queues have values.
   struct ReadFailure {

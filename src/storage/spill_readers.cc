@@ -89,11 +89,14 @@ std::string Spill::take_failure(SlotIndex slot, int db, std::string_view name) {
 std::string Spill::read_now(SlotIndex slot, int db, std::string_view name) {
   ValueStore::Returning value{.name = {slot, db, std::string(name)}};
   const int64_t began_us = monotonic_us();
-  values_.read({&value, 1});
+  std::unique_lock lock(mutex_);
+  const bool is_large = large_.contains(value.name);
+  lock.unlock();
+  read_records({&value, 1}, is_large);
   if (value.failure.empty()) values_.make_at_once(value);
   LiveKey live(server_.executor(), db, name, INT64_MIN);
   std::string failure = value.failure.empty() ? restore(live.key(), value) : value.failure;
-  const std::lock_guard lock(mutex_);
+  lock.lock();
   // A reader may have the value too. When it gets the slot, that may have changed and left again.
   if (auto found = wanted_.find(value.name); found != wanted_.end())
     found->second.is_current = false;
@@ -142,10 +145,12 @@ void Spill::read() {
     // Values are chosen after the wait. A command that asks again would otherwise wait twice, and
     // by then the values that it had got may have left.
     if (!is_large && awaits_room()) {
+      ++idle_readers_;
       lock.unlock();
       wake_readers_.notify_one();
       wait_for_room(&patience_ms);
       lock.lock();
+      --idle_readers_;
       if (queue_.empty()) continue;
     }
     take_work(is_large, &values);
@@ -206,12 +211,15 @@ void Spill::bring_back_pages(const ColdName& name) {
   (void)end_want(name);
 }
 
-void Spill::bring_back(Returning& values, bool is_large, int64_t* patience_ms) {
+void Spill::read_records(std::span<ValueStore::Returning> values, bool is_large) {
   // A large value may take seconds on any disk.
   std::optional<PendingReads::Read> pending;
   if (!is_large) pending.emplace(small_reads_);
   values_.read(values);
-  pending.reset();
+}
+
+void Spill::bring_back(Returning& values, bool is_large, int64_t* patience_ms) {
+  read_records(values, is_large);
   for (ValueStore::Returning& each : values) {
     if (each.failure.empty()) values_.make(each, [&] { wait_for_room(patience_ms); });
     bring_back(each);
