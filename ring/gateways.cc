@@ -95,17 +95,21 @@ bool Gateways::carries(NodeIndex node) const {
 // Lanes and nodes prefer different gateways, to spread the load.
 NodeIndex Gateways::choose(const std::vector<NodeIndex>& nodes) const {
   NodeIndex present = kNoNode;
+  bool has_frames = false;  // On their way through it.
   bool is_kept = false;
   for (NodeIndex node : nodes) {
     if (!carries(node)) continue;
     const Peer& peer = peers_.at(node);
     present = peer.gateway;
-    is_kept |= streams_.to(node)->sent() != streams_.to(node)->acked() &&
-               now_us_ - peer.routed_us < kReturnUs;
+    if (streams_.to(node)->sent() == streams_.to(node)->acked()) continue;
+    has_frames = true;
+    is_kept |= now_us_ - peer.routed_us < kReturnUs;
   }
   const auto works = [&](NodeIndex node) {
     const Peer& peer = peers_.at(node);
-    return peer.able && peer.avoid_until_us <= now_us_ && (node == present || !is_down(node));
+    // Marks are not acknowledged, so only frames can show whether one that is down has stalled.
+    const bool is_on_trial = node == present && has_frames;
+    return peer.able && peer.avoid_until_us <= now_us_ && (is_on_trial || !is_down(node));
   };
   if (is_kept && works(present)) return present;
   for (size_t i = 0; i < nodes.size(); ++i) {

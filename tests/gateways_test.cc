@@ -219,6 +219,15 @@ TEST_CASE("a gateway that goes is left, and what it had is sent again") {
   }
 }
 
+TEST_CASE("a gateway that is down is left although it has only marks to pass on") {
+  Near near;
+  for (auto& [node, sender] : near.streams->all()) sender.set_mark(9, 9);
+  CHECK(near.fill() == "3: mark mark mark");
+  near.see(NodeState::kDown, 3);
+  for (auto& [node, sender] : near.streams->all()) sender.set_mark(10, 10);
+  CHECK(near.fill() == "4: mark mark mark");
+}
+
 TEST_CASE("while the line carries nothing, the last gateway is kept") {
   Near near;
   near.publish(1);
