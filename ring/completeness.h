@@ -115,8 +115,8 @@ class Completeness {
   }
   // What this node reports: kAll as long as no known horizon has passed what it published.
   [[nodiscard]] Stamp sound() const { return takes_part() ? kAll : sound_; }
-  // Rule 13: a later horizon would make this node stale.
-  [[nodiscard]] Stamp sound_until() const { return sound_; }
+  // Rules 13 and 10: a later horizon would make this node stale.
+  [[nodiscard]] Stamp sound_until() const { return std::min(sound_, std::max(joined_, known_)); }
   // Rule 3. Always true for nodes that share no keys, since nothing is pulled from them.
   [[nodiscard]] bool trusts(NodeIndex node) const;
   // Rule 5.

@@ -356,6 +356,7 @@ TEST_CASE("a node that began empty is stale when it is given up before it has pu
   own.heard(1, {true, 600, kAll, 500});
   CHECK(own.stale_until() == 0);
   CHECK(own.sound() == kAll);
+  CHECK(own.sound_until() == 500);
   own.heard_horizon(1, 900);
   CHECK(own.stale_until() == 900);
   CHECK(own.sound() < 900);
