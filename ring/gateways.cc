@@ -65,12 +65,20 @@ int64_t Gateways::waited_us(NodeIndex node) const {
   return peer.waits_since_us < 0 ? 0 : now_us_ - peer.waits_since_us;
 }
 
+bool Gateways::is_idle(NodeIndex node) const {
+  const StreamSender& sender = *streams_.to(node);
+  return sender.acked() == sender.last() && now_us_ - peers_.at(node).busy_us > kStuckUs;
+}
+
 void Gateways::handle_timeout(Now now) {
   now_us_ = now.mono_us;
   for (auto& [node, peer] : peers_) {
     const StreamSender& sender = *streams_.to(node);
     const bool has_moved = std::exchange(peer.acked, sender.acked()) != sender.acked();
     if (has_moved) peer.is_stuck = false;
+    if (has_moved || sender.acked() != sender.last()) peer.busy_us = now_us_;
+    // This gives up no gateway, and nothing has to be sent again.
+    if (is_idle(node)) peer.gateway = kNoNode;
     const bool waits = peer.gateway != kNoNode && sender.sent() != sender.acked();
     if (!waits || peer.waits_since_us < 0 || has_moved) peer.waits_since_us = waits ? now_us_ : -1;
   }
@@ -95,21 +103,17 @@ bool Gateways::carries(NodeIndex node) const {
 // Lanes and nodes prefer different gateways, to spread the load.
 NodeIndex Gateways::choose(const std::vector<NodeIndex>& nodes) const {
   NodeIndex present = kNoNode;
-  bool has_frames = false;  // On their way through it.
   bool is_kept = false;
   for (NodeIndex node : nodes) {
     if (!carries(node)) continue;
     const Peer& peer = peers_.at(node);
     present = peer.gateway;
-    if (streams_.to(node)->sent() == streams_.to(node)->acked()) continue;
-    has_frames = true;
-    is_kept |= now_us_ - peer.routed_us < kReturnUs;
+    is_kept |= streams_.to(node)->sent() != streams_.to(node)->acked() &&
+               now_us_ - peer.routed_us < kReturnUs;
   }
   const auto works = [&](NodeIndex node) {
     const Peer& peer = peers_.at(node);
-    // Marks are not acknowledged, so only frames can show whether one that is down has stalled.
-    const bool is_on_trial = node == present && has_frames;
-    return peer.able && peer.avoid_until_us <= now_us_ && (is_on_trial || !is_down(node));
+    return peer.able && peer.avoid_until_us <= now_us_ && (node == present || !is_down(node));
   };
   if (is_kept && works(present)) return present;
   for (size_t i = 0; i < nodes.size(); ++i) {
@@ -121,7 +125,7 @@ NodeIndex Gateways::choose(const std::vector<NodeIndex>& nodes) const {
 
 bool Gateways::is_eligible(NodeIndex node) const {
   const Peer& peer = peers_.at(node);
-  return peer.able && !peer.is_stuck && peer.direct_until_us <= now_us_ &&
+  return peer.able && !peer.is_stuck && peer.direct_until_us <= now_us_ && !is_idle(node) &&
          streams_.to(node)->is_plain();
 }
 

@@ -24,7 +24,8 @@
 // preferred one gets its place back when nothing is on its way, or after kReturnUs.
 //
 // A stream is sent directly for kDirectUs when the gateway has no link to the peer, and when the
-// peer alone acknowledges nothing for kStuckUs; in that case also until the peer does.
+// peer alone acknowledges nothing for kStuckUs; in that case also until the peer does. So is one
+// that has had no frame for kStuckUs: marks get no ack, so nothing would show that they are lost.
 #pragma once
 
 #include <cstdint>
@@ -86,12 +87,14 @@ class Gateways {
     int64_t waits_since_us = -1;
     uint64_t acked = 0;
     int64_t routed_us = 0;  // When `gateway` last changed.
+    int64_t busy_us = 0;    // When it last had frames.
     bool is_stuck = false;  // It has left its gateway for that, and `acked` is still the same.
   };
 
   [[nodiscard]] NodeIndex choose(const std::vector<NodeIndex>& nodes) const;
   [[nodiscard]] bool is_down(NodeIndex node) const;
   [[nodiscard]] int64_t waited_us(NodeIndex node) const;
+  [[nodiscard]] bool is_idle(NodeIndex node) const;
   [[nodiscard]] bool is_eligible(NodeIndex node) const;
   void set_way(NodeIndex node, NodeIndex gateway);
   bool write_relay(const std::vector<NodeIndex>& targets, size_t bytes_max, std::string* out);

@@ -219,13 +219,19 @@ TEST_CASE("a gateway that goes is left, and what it had is sent again") {
   }
 }
 
-TEST_CASE("a gateway that is down is left although it has only marks to pass on") {
+TEST_CASE("marks go directly while there are no frames, which would show that they get lost") {
   Near near;
+  near.publish(1);
+  CHECK(near.fill() == "3: 7");
+  for (NodeIndex node : {3, 4, 5}) near.acknowledge(node, 1);
+  near.pass(100);
+  near.pass(1100);
   for (auto& [node, sender] : near.streams->all()) sender.set_mark(9, 9);
-  CHECK(near.fill() == "3: mark mark mark");
-  near.see(NodeState::kDown, 3);
-  for (auto& [node, sender] : near.streams->all()) sender.set_mark(10, 10);
-  CHECK(near.fill() == "4: mark mark mark");
+  CHECK(near.fill().empty());
+  CHECK_FALSE(near.gateways->carries(4));
+  CHECK(near.gateways->counts().left == 0);
+  near.publish(10);
+  CHECK(near.fill().starts_with("3: 7"));
 }
 
 TEST_CASE("while the line carries nothing, the last gateway is kept") {
