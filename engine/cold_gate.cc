@@ -24,8 +24,8 @@ constexpr uint32_t kAsksMax = 64;
 // after that many requests, so few elements are read while the slot stays locked.
 constexpr uint32_t kPageAsksMax = 8;
 constexpr uint64_t kReadLockedMax = 4096;
-// Values cannot leave while their slots are locked. So much may memory exceed its limit for those
-// that are read meanwhile, or by half if that is less.
+// Values cannot leave while their slots are locked. For those that are read meanwhile, memory may
+// exceed its limit by half, and by this at most.
 constexpr int64_t kLockedExcessBytes = int64_t{256} << 20;
 constexpr std::string_view kTooMany =
     "OOM the values of this command's keys do not fit into memory together";
@@ -155,8 +155,7 @@ bool ColdGate::holds_command(Context& context, int db, bool awaits_pages) {
 
 bool ColdGate::read_now(Context& context) {
   for_each_key(*context.spec, context.args, [&](size_t index) {
-    const std::string_view name = context.args[index];
-    (void)read_key(context, name, context.db, index);
+    (void)read_key(context, context.args[index], context.db, index);
   });
   return !context.failed;
 }
@@ -185,11 +184,11 @@ bool ColdGate::read_value(Context& context, std::string_view name, int db) {
 bool ColdGate::read_key(Context& context, std::string_view name, int db,
                         std::optional<size_t> index) {
   while (!context.failed) {
-    Entry* paged = keyspace_.find_cold(context.hash(name), db, name);
-    if (paged == nullptr) return true;
-    if (paged->encoding() == Encoding::kCold) return read_value(context, name, db);
+    Entry* cold = keyspace_.find_cold(context.hash(name), db, name);
+    if (cold == nullptr) return true;
+    if (cold->encoding() == Encoding::kCold) return read_value(context, name, db);
     Pager& pager = *keyspace_.pager();
-    const Reach reach = reach_of(context, index, paged);
+    const Reach reach = reach_of(context, index, cold);
     if (const std::string_view refusal = pager.refusal(reach, context.in_exec); !refusal.empty()) {
       refuse(context, refusal);
     } else if (reach.missing() == 0 && pager.admit(reach)) {

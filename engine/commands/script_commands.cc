@@ -220,7 +220,7 @@ class KeyCommands : public ScriptCommands {
   // reads the value itself.
   [[nodiscard]] bool is_on_disk(const CommandSpec& spec, Args args, Reply& reply) {
     // A script that goes from key to key, or from page to page, would begin anew for each. That
-    // is worth it for longer if everybody would wait.
+    // is worth it for longer if everybody would wait, but the gate refuses after 64 requests.
     constexpr uint32_t kRestartsMax = 16;
     constexpr uint32_t kRestartsWithAllMax = 56;
     constexpr uint32_t kPageRestartsMax = 4;
