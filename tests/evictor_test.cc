@@ -86,6 +86,7 @@ struct NoDisk final : ColdKeys {
   }
   bool want(SlotIndex, int, std::string_view, uint64_t*) override { return false; }
   std::string take_failure(SlotIndex, int, std::string_view) override { return {}; }
+  std::string read_now(SlotIndex, int, std::string_view) override { return "there is no disk"; }
   void forget(SlotIndex, int, std::string_view) override {}
   void forget_all() override {}
   bool has_room() override { return true; }
