@@ -154,6 +154,7 @@ bool ColdGate::holds_command(Context& context, int db, bool awaits_pages) {
 }
 
 bool ColdGate::read_now(Context& context) {
+  if (!keyspace_.has_chilled()) return true;
   for_each_key(*context.spec, context.args, [&](size_t index) {
     (void)read_key(context, context.args[index], context.db, index);
   });
