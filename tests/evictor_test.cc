@@ -197,7 +197,10 @@ TEST_CASE_FIXTURE(Evicting, "LRU: what was used lately survives beside many idle
   client.now_ms = real_ms();
   for (int i = 0; i < 2000; ++i) set("user:" + std::to_string(i));
   limit_to(0);
-  for (int i = 20'000; i < 25'000; ++i) set("{shop}:" + std::to_string(i));
+  // This thread still knows where the last test had its keys, in a keyspace at the same address.
+  std::thread([&] {
+    for (int i = 20'000; i < 25'000; ++i) set("{shop}:" + std::to_string(i));
+  }).join();
   CHECK(count("user:", 0, 2000) >= 1990);
   CHECK(count("{shop}:", 20'000, 25'000) >= 4950);
 }
