@@ -2,6 +2,7 @@
 #include "ring/reservations.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "ring/planted_fault.h"
@@ -29,17 +30,19 @@ int64_t Reservations::reserve(Now now, std::span<const Token> tokens, RackNumber
   if (is_planted(PlantedFault::kNoReservations)) return 1;
   const std::lock_guard lock(mutex_);
   if (slots_.empty()) slots_.resize(kSlotCount);
-  const auto is_free = [&](Token token) { return is_free_for(now, slot_of(token), rack); };
+  const bool yields = yields_to(now, tokens, rack);
+  const auto is_free = [&](Token token) {
+    return is_free_for(now, slots_[slot_of(token)], rack, yields);
+  };
   if (!std::ranges::all_of(tokens, is_free)) return 0;
   ++turn_;
   for (Token token : tokens) grant(now, slots_[slot_of(token)], rack, for_us, asked_us);
   return turn_;
 }
 
-bool Reservations::is_free_for(Now now, SlotIndex index, RackNumber rack) {
-  Slot& slot = slots_[index];
-  const bool is_taken =
-      slot.rack != rack && now.mono_us < slot.until_us && !yields_to(index, slot, rack);
+bool Reservations::is_free_for(Now now, Slot& slot, RackNumber rack, bool yields) const {
+  const bool is_yielded = yields && slot.rack == own_ && slot.running == 0;
+  const bool is_taken = slot.rack != rack && now.mono_us < slot.until_us && !is_yielded;
   const bool is_anothers_turn =
       rack != own_ && slot.next != rack && now.mono_us < slot.next_until_us;
   if (is_taken && !is_anothers_turn && rack != own_ && slot.rack != own_) {
@@ -128,12 +131,18 @@ Unreserve Reservations::ended(std::span<const Token> tokens) {
   return free;
 }
 
-bool Reservations::yields_to(SlotIndex index, const Slot& slot, RackNumber rack) const {
-  if (slot.rack != own_ || slot.running > 0) return false;
+bool Reservations::yields_to(Now now, std::span<const Token> tokens, RackNumber rack) const {
+  std::optional<SlotIndex> lowest;
+  for (Token token : tokens) {
+    const SlotIndex index = slot_of(token);
+    const bool is_own = slots_[index].rack == own_ && now.mono_us < slots_[index].until_us;
+    if (is_own) lowest = std::min(index, lowest.value_or(index));
+  }
+  if (!lowest) return false;
   RackSet both;
   both.insert(own_);
   both.insert(rack);
-  return topology_.preferred_rack(dc_index_, index, both) == rack;
+  return topology_.preferred_rack(dc_index_, *lowest, both) == rack;
 }
 
 bool Reservations::run(std::span<const Token> tokens, int64_t turn, int64_t until_us) {

@@ -18,7 +18,8 @@
 //   release     Once enough racks have a write, whoever asks next learns of it. So its node tells
 //               the others that they need not keep the slot, unless it has other writes there
 //   preference  Two nodes that wait for each other: the one whose rack is preferred for the slot
-//               (Topology::preferred_rack) takes over what the other has not yet begun to run
+//               (Topology::preferred_rack) takes over what the other has not yet begun to run. If
+//               they both want several slots, the lowest one decides for all: a write needs all
 //   turns       A rack that was refused is next: the present one may not renew its reservation
 //
 // Reservations and leases end by time, and a write may be held up for longer. Another rack, its
@@ -115,11 +116,11 @@ class Reservations {
     uint32_t asking = 0;   // Writes of this node between ask() and ended().
   };
 
-  // If not, the rack may become the next one.
-  [[nodiscard]] bool is_free_for(Now now, SlotIndex index, RackNumber rack);
+  // If not, the rack may become the next one. `yields`: what yields_to() says.
+  [[nodiscard]] bool is_free_for(Now now, Slot& slot, RackNumber rack, bool yields) const;
   void grant(Now now, Slot& slot, RackNumber rack, int64_t for_us, int64_t asked_us);
-  // Whether this node's own reservation must make way for that rack.
-  [[nodiscard]] bool yields_to(SlotIndex index, const Slot& slot, RackNumber rack) const;
+  // Whether this node's own reservations of these slots must make way for that rack.
+  [[nodiscard]] bool yields_to(Now now, std::span<const Token> tokens, RackNumber rack) const;
 
   const Topology& topology_;
   const uint16_t dc_index_;

@@ -112,6 +112,19 @@ TEST_CASE_FIXTURE(Fixture,
   CHECK(reservations.run(token, next, 1700 * kMs));
 }
 
+TEST_CASE_FIXTURE(Fixture, "of two nodes that want the same slots, exactly one yields") {
+  for (Token second = 0; second < 64 * kTokensPerSlot; second += kTokensPerSlot) {
+    const std::array here{token[0], second};
+    const std::array there{second, token[0]};
+    Reservations one{topology, node_of(own)};
+    Reservations other{topology, node_of(third)};
+    REQUIRE(one.reserve(at(0), here, own, kFor));
+    REQUIRE(other.reserve(at(0), there, third, kFor));
+    const bool yields = one.reserve(at(1), there, third, kFor) != 0;
+    CHECK(yields == (other.reserve(at(1), here, own, kFor) == 0));
+  }
+}
+
 TEST_CASE_FIXTURE(Fixture, "the rival of a rack is the last other one that had the slot") {
   CHECK_FALSE(reservations.may_have_rivals(at(0)));
   const int64_t one = reservations.reserve(at(0), token, third, kFor);

@@ -12,6 +12,7 @@ import unittest
 
 import local_ring
 import resp_client
+from held_link import HeldLink
 from local_ring import Ring
 
 OPTIONS = [
@@ -90,6 +91,20 @@ class LocksTest(unittest.TestCase):
             self.assertGreater(len(won), 500)
             known = {"LOADING", "NOREPLICAS", "UNKNOWN", "TRYAGAIN", "CLUSTERDOWN"}
             self.assertLessEqual(errors, known)
+
+    def test_moves_in_both_directions(self):
+        """Each of two nodes reserves both queues for itself, and needs the other for a quorum."""
+        with Ring(racks=2, options=OPTIONS, route=lambda _, node: HeldLink(node.peer)) as ring:
+            for link in ring.links.values():
+                link.delay_seconds = 0.002
+            with ring.client(ring.nodes[0]) as one, ring.client(ring.nodes[1]) as other:
+                # About half of the pairs have different origins.
+                for pair in range(20):
+                    a, b = "%d:a" % pair, "%d:b" % pair
+                    one.pipeline([("RPUSH", a, "job"), ("RPUSH", b, "job")])
+                    one.send("RPOPLPUSH", a, b)
+                    other.send("RPOPLPUSH", b, a)
+                    self.assertEqual([one.read(), other.read()], [b"job", b"job"])
 
 
 if __name__ == "__main__":
