@@ -30,7 +30,8 @@ enum class Handled : uint8_t { kDone, kBroken, kNotYet };
 // Of one link.
 class HeldMessages {
  public:
-  // At this size, nothing more is taken from the link. Peers send no more than this unasked.
+  // With so much behind the first, nothing more is taken from the link. Peers send no more than this
+  // unasked. The first may be a whole collection, which must not keep out heartbeats and acks.
   static constexpr size_t kBytesMax = size_t{16} << 20;
 
   // Whether messages of this kind may overtake held ones. They keep their order among each other.
@@ -57,7 +58,9 @@ class HeldMessages {
   }
 
   [[nodiscard]] bool empty() const { return messages_.empty(); }
-  [[nodiscard]] bool is_full() const { return bytes_ >= kBytesMax; }
+  [[nodiscard]] bool is_full() const {
+    return !empty() && bytes_ - messages_.front().body.size() >= kBytesMax;
+  }
   [[nodiscard]] size_t bytes() const { return bytes_; }
   // `tried`: handling it was attempted, and may have been done in part.
   void push(Now now, const PeerMessage& message, bool tried) {

@@ -589,6 +589,18 @@ TEST_CASE("a state is told, and merged, when its value has come from disk") {
   CHECK(ring.answers == std::vector<std::string>{"0 new"});
 }
 
+TEST_CASE("a node stays up while a large state of it waits for the disk") {
+  SmallRing ring;
+  ring.pass(500);
+  ring.cut(0, 2);
+  ring.stores[1]->registers["a"] = {513, std::string(HeldMessages::kBytesMax, 'x')};
+  ring.stores[0]->away = {"a"};
+  CHECK(ring.ask(0, "a?", Level::kDcQuorum) == "nothing");
+  REQUIRE(ring.lanes[0]->held_bytes() > HeldMessages::kBytesMax);
+  ring.pass(3000);
+  CHECK(ring.stewards[0]->view()->nodes[1].state == NodeState::kNormal);
+}
+
 TEST_CASE("a comparison whose values do not fit into memory together frees its link") {
   SmallRing ring;
   ring.cut(0, 2);
