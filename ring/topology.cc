@@ -51,17 +51,18 @@ std::string bad_name(std::string_view what, std::string_view name) {
   return "";
 }
 
+std::string node_text(const NodeSpec& spec) {
+  return "node of rack " + quoted(spec.rack) + " of " + quoted(spec.dc);
+}
+
 std::string bad_spec(const NodeSpec& spec) {
   if (std::string why = bad_name("data center", spec.dc); !why.empty()) return why;
   if (std::string why = bad_name("rack", spec.rack); !why.empty()) return why;
-  std::string where = "node of rack " + quoted(spec.rack) + " of " + quoted(spec.dc);
+  const std::string where = node_text(spec);
   if (!may_be_host(spec.host)) {
     return where + ": expected a host without blanks, quotes and control characters";
   }
   if (spec.port == 0) return where + ": expected a port from 1 to 65535";
-  if (spec.tokens.empty() || spec.tokens.size() > kTokensMax) {
-    return where + ": expected 1 to " + std::to_string(kTokensMax) + " tokens";
-  }
   return "";
 }
 
@@ -153,6 +154,9 @@ std::string Topology::make(const std::vector<NodeSpec>& specs, Topology* topolog
   for (const NodeSpec& spec : specs) {
     std::vector<Token>& tokens = merged[{spec.dc, spec.rack, spec.host, spec.port}];
     tokens.insert(tokens.end(), spec.tokens.begin(), spec.tokens.end());
+    if (spec.tokens.empty() || tokens.size() > kTokensMax) {
+      return node_text(spec) + ": expected 1 to " + std::to_string(kTokensMax) + " tokens";
+    }
   }
   if (merged.size() > kNodesMax) {
     return std::to_string(merged.size()) + " nodes: expected at most " + std::to_string(kNodesMax);

@@ -111,6 +111,14 @@ class Cases:
         ):
             self.refused_file(own + text + "\n", expected)
 
+    def case_a_rack_of_many_small_ranges(self):
+        """Each is smaller than a slot."""
+        nodes, count = 17, 17 * 1024
+        seeds = ['"h%d:1:r2:dc1:%d"' % (i % nodes, (i << 32) // count) for i in range(count)]
+        self.write('[ring]\nrack = "r1"\nseeds = [%s]\n' % ",\n".join(seeds))
+        words = self.server + ["--check-config", "--config", self.path]
+        same(subprocess.run(words, capture_output=True, check=False).stderr, b"")
+
     def case_wrong_section(self):
         self.refused_file("[clinet]\n", ":1:1: unknown section [clinet]", "[client]?")
 

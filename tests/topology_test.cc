@@ -249,6 +249,10 @@ TEST_CASE("what is refused, and what was expected") {
   CHECK(refusal({node("dc", "r", {5, 5}, "a")}) ==
         "token 5 twice in rack 'r' of 'dc': expected each once");
   CHECK(refusal({node("dc", "r", {}, "a")}).ends_with("expected 1 to 1024 tokens"));
+  std::vector<NodeSpec> one_by_one;
+  for (Token token = 0; token <= kTokensMax; ++token)
+    one_by_one.push_back(node("dc", "r", {token}, "a"));
+  CHECK(refusal(one_by_one).ends_with("expected 1 to 1024 tokens"));
   CHECK(refusal({node("dc", "r:1", {0}, "a")}).starts_with("rack 'r:1': expected no colon"));
   CHECK(refusal({node(std::string("d\0c", 3), "r", {0}, "a")}).find("expected no colon") !=
         std::string::npos);

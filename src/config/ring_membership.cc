@@ -70,10 +70,9 @@ std::string check_place(const NodeSpec& spec, const NodeSpec& self) {
 // of its own.
 std::string check_shares(const Topology& topology) {
   for (const Topology::Node& node : topology.nodes()) {
-    const bool has_share = std::any_of(
-        node.ranges.begin(), node.ranges.end(),
-        [](const TokenRange& range) { return range.last - range.first >= kTokensPerSlot - 1; });
-    if (has_share || node.ranges.empty()) continue;
+    uint64_t tokens = 0;
+    for (const TokenRange& range : node.ranges) tokens += uint64_t{range.last} - range.first + 1;
+    if (tokens >= kTokensPerSlot || node.ranges.empty()) continue;
     return "ring.seeds: " + node.address.text() + " owns next to no keys: expected tokens that " +
            "divide 0 to 4294967295 evenly, such as 0 and 2147483648 for a rack of two nodes";
   }
