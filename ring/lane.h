@@ -190,6 +190,9 @@ class Lane {
   // A process that is refused with this may retry for a while: the other one may just have died.
   static constexpr std::string_view kIsTaken =
       "another process has the place of the node, and is there";
+  // Says nothing about the process that is refused.
+  static constexpr std::string_view kIsSuperseded =
+      "the process that was dialed has lost its place to another one";
 
   enum class LinkState : uint8_t { kIdle, kDialing, kGreeting, kUp };
   struct OwnLink {

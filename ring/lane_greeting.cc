@@ -170,7 +170,7 @@ bool Lane::handle_welcome(Now now, NodeIndex node, OwnLink& link, const PeerMess
     HasData there;
     bool good = read_body(message.body, &refusal) &&
                 read_extension(refusal.extensions, kHasDataTag, &there);
-    if (steward_ != nullptr) {
+    if (steward_ != nullptr && refusal.reason != kIsSuperseded) {
       steward_->turned_away(now, there.has_data);
       steward_->set_contradicts(node, there.has_data && refusal.reason.starts_with(kOtherTopology));
     }
@@ -224,7 +224,7 @@ std::string Lane::handle_hello(LinkId id, AcceptedLink& link, const PeerMessage&
   std::string why = check_hello(hello, link.from, &node, &claim);
   ProcessId process{hello.incarnation, claim.draw};
   if (why.empty() && hello.lane >= hello.lanes) why = "a lane that it does not have";
-  if (why.empty() && view_->is_superseded) why = "this process has lost its place to another one";
+  if (why.empty() && view_->is_superseded) why = kIsSuperseded;
   if (why.empty()) {
     auto known = inbound_.find({node, hello.lane});
     if (known != inbound_.end() && process < known->second.process) why = kHasSuccessor;
