@@ -26,6 +26,8 @@ class ClockVote {
   static constexpr int64_t kFenceMs = 500;
   // A node that is further ahead lets keys expire so early that it must not answer for them.
   static constexpr int64_t kFarAheadMs = 1000;
+  // A node that is further behind refuses every write of the others until its own time has come.
+  static constexpr int64_t kFarBehindMs = 1000;
 
   struct Voter {
     int64_t offset_ms = 0;  // Its wall clock minus this node's.

@@ -332,7 +332,8 @@ NodeState Steward::own_state() const {
   if (!bootstrap_.is_filled()) {
     return bootstrap_.is_refilling() ? NodeState::kRefilling : NodeState::kLoading;
   }
-  if (may_begin && is_far_ahead_) return NodeState::kStandby;
+  const bool lags = vote_.own_offset_ms() < -ClockVote::kFarBehindMs && others_write();
+  if (may_begin && (is_far_ahead_ || lags)) return NodeState::kStandby;
   const bool is_fenced = vote_.is_fenced() || is_ahead_ || (refuses_writes_ && others_write());
   if (!may_begin || !is_fenced) return wished_;
   // A node that takes only writes, and may not originate any, runs nothing.

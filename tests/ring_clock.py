@@ -188,10 +188,23 @@ class ClockTest(unittest.TestCase):
                 time.sleep(2.2)  # A process that seems older than its predecessor is refused.
                 self.set_clock(behind, -2)
                 ring.start(behind)
-                self.await_states(ring, healthy, [b"NORMAL", b"FENCED"])
+                self.await_states(ring, healthy, [b"NORMAL", b"STANDBY"])
                 time.sleep(0.5)
-                self.await_states(ring, behind, [b"NORMAL", b"FENCED"])
+                self.await_states(ring, behind, [b"NORMAL", b"STANDBY"])
                 client.must("SET", "key", 1)
+            # It refuses that write, and must not answer without it.
+            with ring.client(behind) as its_client:
+                self.assertEqual(its_client.must("GET", "key"), b"1")
+
+    def test_a_process_that_is_refused_for_good_holds_up_nobody(self):
+        with self.ring(racks=2) as ring:
+            healthy, refused = ring.nodes
+            self.restart(ring, refused, -HOUR)
+            ring.await_true(
+                "it has given up", lambda: ring.ring_info(refused)["ring_state"] == "LEAVING"
+            )
+            self.restart(ring, healthy, 0)
+            self.await_states(ring, healthy, [b"NORMAL", b"DOWN"])
 
 
 if __name__ == "__main__":
