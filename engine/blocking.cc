@@ -124,22 +124,15 @@ void SlotSide::tidy(int db, std::string_view key) {
   if (found != queues_.end() && found->second.empty()) queues_.erase(found);
 }
 
-void SlotSide::for_each_cold(const Keyspace& keyspace, bool may_swap,
+void SlotSide::for_each_cold(const Keyspace& keyspace,
                              const std::function<void(const std::string&, int)>& visit) const {
-  const auto visit_if_cold = [&](const std::string& key, KeyHash hash) {
-    for (int db = 0; db < kDatabaseCount; ++db) {
-      const bool may_need = may_swap || dbs_[static_cast<size_t>(db)];
-      if (may_need && keyspace.is_all_cold(hash, db, key)) visit(key, db);
-    }
-  };
   const auto has_cold = [&](const auto& each) { return keyspace.cold_count(each.first) != 0; };
-  if (std::ranges::any_of(destination_slots_, has_cold)) {
-    for (const auto& [key, destination] : destinations_) visit_if_cold(key, destination.hash);
-  }
-  if (!may_swap) return;
-  for (const auto& [full, _] : queues_) {
-    const std::string key = full.substr(1);
-    visit_if_cold(key, keyspace.hash(key));
+  if (std::ranges::none_of(destination_slots_, has_cold)) return;
+  for (const auto& [key, destination] : destinations_) {
+    for (int db = 0; db < kDatabaseCount; ++db) {
+      if (dbs_[static_cast<size_t>(db)] && keyspace.is_all_cold(destination.hash, db, key))
+        visit(key, db);
+    }
   }
 }
 

@@ -138,10 +138,9 @@ class SlotSide {
   [[nodiscard]] const std::map<SlotIndex, uint32_t>& destination_slots() const {
     return destination_slots_;
   }
-  // Calls visit(name, db) for the waiters' destinations whose values are on disk as a whole. With
-  // `may_swap`, also for such keys that they wait for, and in every database: SWAPDB makes keys
-  // ready that it does not name. REQUIRES: the slots of the destinations are locked, too.
-  void for_each_cold(const Keyspace& keyspace, bool may_swap,
+  // Calls visit(name, db) for the waiters' destinations whose values are on disk as a whole.
+  // REQUIRES: the slots of the destinations are locked, too.
+  void for_each_cold(const Keyspace& keyspace,
                      const std::function<void(const std::string& name, int db)>& visit) const;
 
  private:

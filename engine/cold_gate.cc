@@ -11,7 +11,6 @@
 #include "engine/command.h"
 #include "engine/commands/command_reach.h"
 #include "engine/executor.h"
-#include "engine/memory.h"
 #include "engine/paging/pager.h"
 
 namespace dyno {
@@ -24,9 +23,6 @@ constexpr uint32_t kAsksMax = 64;
 // after that many requests, so few elements are read while the slot stays locked.
 constexpr uint32_t kPageAsksMax = 8;
 constexpr uint64_t kReadLockedMax = 4096;
-// Values cannot leave while their slots are locked. For those that are read meanwhile, memory may
-// exceed its limit by half, and by this at most.
-constexpr int64_t kLockedExcessBytes = int64_t{256} << 20;
 constexpr std::string_view kTooMany =
     "OOM the values of this command's keys do not fit into memory together";
 constexpr std::string_view kNotRead = "MISCONF Errors reading from disk: ";
@@ -173,8 +169,7 @@ bool ColdGate::read_now(Context& context, const Waiter& waiter, std::string_view
 bool ColdGate::read_value(Context& context, std::string_view name, int db) {
   const KeyHash hash = context.hash(name);
   if (context.failed || !keyspace_.is_all_cold(hash, db, name)) return !context.failed;
-  const int64_t limit = context.limits.maxmemory_bytes;
-  if (limit > 0 && memory::used_bytes() - limit > std::min(limit / 2, kLockedExcessBytes)) {
+  if (cold_.is_far_over()) {
     refuse(context, kTooMany);
   } else if (const std::string failure = cold_.read_now(hash.slot(), db, name); !failure.empty()) {
     refuse(context, std::string(kNotRead) + failure);
@@ -194,6 +189,8 @@ bool ColdGate::read_key(Context& context, std::string_view name, int db,
       refuse(context, refusal);
     } else if (reach.missing() == 0 && pager.admit(reach)) {
       return true;
+    } else if (context.in_exec && cold_.is_far_over()) {
+      refuse(context, kTooMany);
     } else if (const std::string failure = pager.read_now(reach); !failure.empty()) {
       refuse(context, std::string(kNotRead) + failure);
     }
@@ -202,6 +199,7 @@ bool ColdGate::read_key(Context& context, std::string_view name, int db,
 }
 
 bool ColdGate::holds_waiters(Context& context, const std::vector<SlotIndex>& slots) {
+  if (context.holds_all) return false;
   const auto has_changed = [this](SlotIndex index) {
     const auto& side = keyspace_.slot(index).side;
     return side != nullptr && side->has_changed();
@@ -215,7 +213,7 @@ bool ColdGate::holds_waiters(Context& context, const std::vector<SlotIndex>& slo
   };
   for (SlotIndex index : slots) {
     const auto& side = keyspace_.slot(index).side;
-    if (side != nullptr) side->for_each_cold(keyspace_, /*may_swap=*/context.holds_all, ask_for);
+    if (side != nullptr) side->for_each_cold(keyspace_, ask_for);
   }
   return holds;
 }

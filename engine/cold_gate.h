@@ -41,6 +41,7 @@ class ColdGate {
   // paged values are left to read_now().
   [[nodiscard]] bool holds_command(Context& context, int db, bool awaits_pages = true);
   // Checks the keys that it may use on behalf of clients that wait in these slots (blocking.h).
+  // One that holds all slots serves few of their clients, and reads what those need at once.
   [[nodiscard]] bool holds_waiters(Context& context, const std::vector<SlotIndex>& slots);
 
   // For a command that cannot be tried again: each reads on this thread, and is false after an

@@ -42,6 +42,8 @@ class ColdKeys {
   // False while memory is over its limit and values are moving to disk: writes from other nodes
   // must then wait. No slot is locked.
   [[nodiscard]] virtual bool has_room() { return true; }
+  // Memory is so far over its limit that nothing more may be read under locks, which keep it there.
+  [[nodiscard]] virtual bool is_far_over() const { return false; }
 };
 
 }  // namespace dyno

@@ -278,7 +278,7 @@ bool Executor::lacks_values(Context& context, const LockSet& locks) {
   // A command that locks slots itself asks the gate itself.
   const bool has_locks = (context.spec->flags & kLocksItself) == 0;
   bool lacks = has_locks && cold_gate_->holds_command(context, context.db);
-  return cold_gate_->holds_waiters(context, slots_to_serve(locks)) || lacks;
+  return cold_gate_->holds_waiters(context, locks.slots) || lacks;
 }
 
 void Executor::run_body(Context& context) {
@@ -342,7 +342,7 @@ void Executor::run_locked(Context& context) {
 bool Executor::queue_lacks_values(Context& exec, const LockSet& locks) {
   if (cold_gate_ == nullptr) [[likely]]
     return false;
-  bool lacks = cold_gate_->holds_waiters(exec, slots_to_serve(locks));
+  bool lacks = cold_gate_->holds_waiters(exec, locks.slots);
   const std::vector<QueuedCommand>& queue = exec.session.queue;
   // Which database these select is known only when they run, so the others may read any database.
   bool changes_db = std::any_of(queue.begin(), queue.end(), [](const QueuedCommand& queued) {

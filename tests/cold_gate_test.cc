@@ -345,7 +345,9 @@ TEST_CASE("who waits may be given what goes to a list on disk") {
   REQUIRE(waiting.waiter != nullptr);
   cold.chill_all();
   CHECK(cold("LLEN source") == ":0\r\n");
-  CHECK(cold.waits == 0);
+  // This locks all slots, but serves nobody.
+  CHECK(cold("SORT none BY w*") == "*0\r\n");
+  CHECK(cold.waits + cold.read_at_once == 0);
   CHECK(cold("RPUSH source moved") == ":1\r\n");
   CHECK(cold.waits == 1);
   CHECK(waiting.waiter->state.load() == Waiter::kServed);
@@ -366,7 +368,7 @@ TEST_CASE("who waits is given a list on disk that comes from another database") 
   REQUIRE(waiting.waiter != nullptr);
   cold.chill_all();
   CHECK(cold("SWAPDB 0 1") == "+OK\r\n");
-  CHECK(cold.waits == 1);
+  CHECK(cold.read_at_once == 1);
   CHECK(waiting.waiter->reply.view() == "*2\r\n" + bulk_reply("list") + bulk_reply(kLong));
   cold.client.executor().end_multi(waiting);
 }

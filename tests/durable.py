@@ -76,6 +76,7 @@ def cases(long):
     yield "no eviction for buffers", durable_cold.nothing_is_evicted_for_buffers
     yield "rewritten values stay on disk", durable_cold.rewritten_values_stay_on_disk
     yield "idle counters", durable_cold.idle_counters_do_not_hold_up_other_values
+    yield "tombstones keep no script from the disk", durable_cold.a_script_reads_beside_tombstones
     yield "keys alone fill memory", durable_cold.keys_alone_fill_memory
     yield "loss at everysec", durable_crash.everysec_loses_little
     yield "answers while reading", durable_restart.at_once_and_right

@@ -308,6 +308,15 @@ def a_script_that_waits_for_a_page_holds_up_nobody():
             require(other_s < script_s / 2, "it took %.3f s of %.3f" % (other_s, script_s))
 
 
+def a_script_cannot_read_far_more_pages_than_fit():
+    walk = "for i = 0, ARGV[1], 500 do redis.call('LRANGE', KEYS[1], i, i + 499) end"
+    with Node(mode="spill", options=LIMIT) as node, node.client() as client:
+        fill(client, "RPUSH", "list", lambda i: [text(i)], 2 * COUNT)
+        reply = client.call("EVAL_RO", walk, 1, "list", 2 * COUNT)
+        require(isinstance(reply, Error) and b"do not fit into memory" in reply, reply)
+        same(client.must("LINDEX", "list", -1), text(2 * COUNT - 1))
+
+
 def writes_go_on_while_a_collection_is_compacted():
     """That takes more than maxmemory for a moment, and moving values to disk does not help."""
     filler = [("SET", "f%d" % i, PAD) for i in range(200)] + [("RPUSH", "list", "more")]
@@ -337,6 +346,7 @@ CASES = [
     members_with_one_score_leave_memory,
     a_large_read_harms_nobody,
     a_script_that_waits_for_a_page_holds_up_nobody,
+    a_script_cannot_read_far_more_pages_than_fit,
     the_space_of_one_collection_comes_back,
     a_damaged_page_is_told,
     a_full_disk_loses_nothing,

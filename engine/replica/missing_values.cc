@@ -167,7 +167,7 @@ bool waiters_lack_values(Replica& replica, const std::vector<SlotIndex>& held,
   for (SlotIndex index : held) {
     const Slot& slot = keyspace.slot(index);
     if (slot.side == nullptr) continue;
-    slot.side->for_each_cold(keyspace, /*may_swap=*/false, [&](const std::string& name, int db) {
+    slot.side->for_each_cold(keyspace, [&](const std::string& name, int db) {
       lacks |= ask(replica, db, name, outcome);
     });
   }

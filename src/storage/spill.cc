@@ -169,6 +169,11 @@ bool Spill::has_room() {
   return false;
 }
 
+bool Spill::is_far_over() const {
+  constexpr int64_t kExcessBytesMax = int64_t{256} << 20;
+  return limit() > 0 && coldest_.used_bytes() - limit() > std::min(limit() / 2, kExcessBytesMax);
+}
+
 void Spill::call_mover() {
   if (is_due_.exchange(true)) return;
   std::lock_guard lock(mutex_);

@@ -113,6 +113,7 @@ class Spill final : public ColdKeys {
   void forget(SlotIndex slot, int db, std::string_view name) override;
   void forget_all() override;
   [[nodiscard]] bool has_room() override;
+  [[nodiscard]] bool is_far_over() const override;
 
  private:
   // Values start to move above the high share of maxmemory, and stop at the low one.
