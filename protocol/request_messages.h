@@ -101,6 +101,12 @@ struct Reserve {
   uint32_t for_ms = 0;   // From the answer on.
   void visit(auto& codec) { codec(asked_us, for_ms); }
 };
+// Follows it: when the write first asked. Older ones go first.
+inline constexpr uint8_t kSinceTag = 132;
+struct Since {
+  int64_t unix_ms = 0;
+  void visit(auto& codec) { codec(unix_ms); }
+};
 // Extension of a compare: the dialer only asks whether its latest change of each key has arrived.
 // The answer has no states, and repeats the dialer's version where a change that late is known.
 inline constexpr uint8_t kLatestTag = 130;

@@ -287,6 +287,7 @@ class Coordinator {
     bool has_reserved = false;   // It runs by a reservation.
     bool was_refused = false;    // Since it asked: time has passed without it being slow.
     int64_t reserves_us = Reservations::kFirstUs;
+    int64_t since_ms = 0;       // When it first wanted them.
     bool asks_whole = false;    // For states, even if versions are equal.
     bool is_postponed = false;  // An answer was: later questions cover tombstones.
     bool is_awaited = true;     // For a pull: its result is waited for.
@@ -370,7 +371,7 @@ class Coordinator {
   void wait_for_turn(uint64_t id, Operation& op, int64_t free_us);
   // Returns the turn; 0: refused.
   [[nodiscard]] int64_t reserve_for(Now now, NodeIndex from, const Compare& compare,
-                                    const Reserve& reserve);
+                                    const Reserve& reserve, int64_t since_ms);
   void unreserve(Operation& op);
   // 0: that node has not reserved the slots for the write.
   [[nodiscard]] static int64_t turn_at(const Operation& op, NodeIndex node);

@@ -153,7 +153,11 @@ void Coordinator::send_compare(Now now, uint64_t id, const Operation& op, NodeIn
     append_extension(kReceivedTag, received, &extensions);
   }
   Reserve reserve{op.asked_us, static_cast<uint32_t>(op.reserves_us / kMicrosPerMs)};
-  if (is_reserving(op)) append_extension(kReserveTag, reserve, &extensions);
+  Since since{op.since_ms};
+  if (is_reserving(op)) {
+    append_extension(kReserveTag, reserve, &extensions);
+    append_extension(kSinceTag, since, &extensions);
+  }
   body.extensions = extensions;
   if (op.asks_whole) id |= kAsksAgain;
   write_message(MessageKind::kCompare, id, body, &outbox_.to_nodes[node]);
@@ -182,11 +186,13 @@ Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64
                                     const Compare& compare, int64_t waited_us) {
   Had had;
   Reserve reserve;
+  Since since;
   Latest latest;
   Received received;
   if (!read_extension(compare.extensions, kHadTag, &had) ||
       !read_extension(compare.extensions, kReceivedTag, &received) ||
       !read_extension(compare.extensions, kLatestTag, &latest) ||
+      !read_extension(compare.extensions, kSinceTag, &since) ||
       !read_extension(compare.extensions, kReserveTag, &reserve)) {
     return Handled::kBroken;
   }
@@ -196,7 +202,8 @@ Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64
   }
   had.places.resize(compare.keys.size());
   // Comes before the versions: no write may begin here between the two.
-  Turn turn{has_data() && reserve.asked_us != 0 ? reserve_for(now, from, compare, reserve) : 0};
+  const bool reserves = has_data() && reserve.asked_us != 0;
+  Turn turn{reserves ? reserve_for(now, from, compare, reserve, since.unix_ms) : 0};
   Reserved reserved{reserve.asked_us, turn.turn != 0};
   Differences found{.complete = view_->nodes[from].complete};
   if (covers_all_here(from, received)) found.received = std::move(received);
@@ -339,15 +346,15 @@ Handled Coordinator::take_compare_answer(Now now, NodeIndex from, uint64_t id,
                      ? std::find(op.pending.begin(), op.pending.end(), from) != op.pending.end()
                      : op.phase == Phase::kComparing;
   if (!is_owed) return Handled::kDone;
-  Reserved reserved{op.asked_us, true};
+  Reserved reserved;
   const bool reserves = is_reserving(op);
   Turn turn;
   if (reserves && !(read_extension(answer.extensions, kReservedTag, &reserved) &&
                     read_extension(answer.extensions, kTurnTag, &turn))) {
     late = true;
+  } else if (reserves && reserved.asked_us != op.asked_us) {
+    return Handled::kDone;  // This answers an earlier question.
   }
-  // This answers an earlier question.
-  if (reserved.asked_us != op.asked_us) return Handled::kDone;
   Reported reported;
   Handled merged = late ? Handled::kBroken : merge_states(op, from, answer, &reported);
   if (merged == Handled::kNotYet) return merged;

@@ -183,6 +183,7 @@ std::string Coordinator::refusal_for(std::span<const Token> tokens) const {
 // Begins to compare before a write, once no other node may run a write on its keys unasked.
 void Coordinator::stand_in(Now now, uint64_t id, Operation& op) {
   op.free_us = now.mono_us;
+  if (op.since_ms == 0) op.since_ms = now.unix_ms;
   op.reserves_us = std::max(op.reserves_us, leases_.reservations().first_us(now, op.tokens));
   for (Token token : op.tokens) {
     NodeIndex node = origin(token);
@@ -212,7 +213,10 @@ void Coordinator::give_way(Now now, uint64_t id, Operation& op) {
   finish(id, Outcome::kElsewhere, error("TRYAGAIN another node runs the writes of these keys"));
 }
 
+// Others need not keep its slots meanwhile, and it does not ask them again.
 void Coordinator::wait_for_turn(uint64_t id, Operation& op, int64_t free_us) {
+  unreserve(op);
+  op.again_us = kNever;
   op.phase = Phase::kWaiting;
   op.free_us = free_us;
   hedges_.add(free_us, id);
@@ -236,14 +240,14 @@ void Coordinator::blocked(uint64_t run) {
 
 // The data centers do not exclude each other's writes.
 int64_t Coordinator::reserve_for(Now now, NodeIndex from, const Compare& compare,
-                                 const Reserve& reserve) {
+                                 const Reserve& reserve, int64_t since_ms) {
   const Topology::Node& asker = topology_.node(from);
   if (asker.dc_index != topology_.node(self_).dc_index) return 1;
   std::vector<Token> tokens;
   for (const KeyVersion& key : compare.keys) {
     tokens.push_back(token_of(key.name.key, options_.hash));
   }
-  return leases_.reservations().reserve(now, tokens, asker.rack_number,
+  return leases_.reservations().reserve(now, tokens, {since_ms, asker.rack_number},
                                         reserve.for_ms * kMicrosPerMs, reserve.asked_us);
 }
 

@@ -4,6 +4,7 @@
 // and making racks hold what a read showed.
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 #include "ring/coordinator.h"
 #include "ring/planted_fault.h"
@@ -64,7 +65,8 @@ std::vector<size_t> Coordinator::keys_of(const Operation& op, NodeIndex node) co
 void Coordinator::begin_comparing(Now now, uint64_t id, Operation& op) {
   if (op.request.write) {
     const RackNumber own = topology_.node(self_).rack_number;
-    const int64_t turn = leases_.reservations().reserve(now, op.tokens, own, op.reserves_us);
+    const int64_t turn =
+        leases_.reservations().reserve(now, op.tokens, {op.since_ms, own}, op.reserves_us);
     if (turn == 0) return give_way(now, id, op);
     op.turns.assign(1, {self_, turn});
   }
@@ -72,10 +74,9 @@ void Coordinator::begin_comparing(Now now, uint64_t id, Operation& op) {
   op.phase = Phase::kComparing;
   op.asked_us = now.mono_us;
   if (op.request.write) {
-    if (op.has_asked) (void)leases_.reservations().ended(op.tokens);
-    op.has_asked = true;
     op.was_refused = false;
     op.asked_us = leases_.reservations().ask(now, op.tokens);
+    if (std::exchange(op.has_asked, true)) (void)leases_.reservations().ended(op.tokens);
   }
   op.losses = store_.losses();
   op.reported.clear();

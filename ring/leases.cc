@@ -4,7 +4,7 @@
 namespace dyno {
 
 Leases::Leases(const Topology& topology, NodeIndex self, int64_t began_us)
-    : reservations_(topology, self), peers_(topology.nodes().size()) {
+    : reservations_(topology.node(self).rack_number), peers_(topology.nodes().size()) {
   const Topology::Node& own = topology.node(self);
   bool is_alone = true;
   for (NodeIndex node : own.sharers) {

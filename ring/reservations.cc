@@ -2,7 +2,6 @@
 #include "ring/reservations.h"
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 
 #include "ring/planted_fault.h"
@@ -10,8 +9,6 @@
 namespace dyno {
 namespace {
 
-// More than the time between two questions of a node that was refused.
-constexpr int64_t kNextUs = 100 * kMicrosPerMs;
 // If a node dies, its reservations must end before the requests that wait for them do.
 constexpr int64_t kFirstUsMax = 800 * kMicrosPerMs;
 // The same after one slow answer, which may be due to a pause.
@@ -25,40 +22,36 @@ Reservations::Grant later_of(Reservations::Grant a, Reservations::Grant b) {
 
 }  // namespace
 
-int64_t Reservations::reserve(Now now, std::span<const Token> tokens, RackNumber rack,
-                              int64_t for_us, int64_t asked_us) {
+int64_t Reservations::reserve(Now now, std::span<const Token> tokens, Asker asker, int64_t for_us,
+                              int64_t asked_us) {
   if (is_planted(PlantedFault::kNoReservations)) return 1;
   const std::lock_guard lock(mutex_);
   if (slots_.empty()) slots_.resize(kSlotCount);
-  const bool yields = yields_to(now, tokens, rack);
-  const auto is_free = [&](Token token) {
-    return is_free_for(now, slots_[slot_of(token)], rack, yields);
-  };
-  if (!std::ranges::all_of(tokens, is_free)) return 0;
+  const int64_t until_us = now.mono_us + std::clamp<int64_t>(for_us, 0, kLongestUs);
+  bool are_free = true;
+  for (Token token : tokens) are_free &= claim(now, slots_[slot_of(token)], asker, until_us);
+  if (!are_free) return 0;
   ++turn_;
-  for (Token token : tokens) grant(now, slots_[slot_of(token)], rack, for_us, asked_us);
+  for (Token token : tokens) grant(now, slots_[slot_of(token)], asker.rack, until_us, asked_us);
   return turn_;
 }
 
-bool Reservations::is_free_for(Now now, Slot& slot, RackNumber rack, bool yields) const {
-  const bool is_yielded = yields && slot.rack == own_ && slot.running == 0;
-  const bool is_taken = slot.rack != rack && now.mono_us < slot.until_us && !is_yielded;
-  const bool is_anothers_turn =
-      rack != own_ && slot.next != rack && now.mono_us < slot.next_until_us;
-  if (is_taken && !is_anothers_turn && rack != own_ && slot.rack != own_) {
-    slot.next = rack;
-    slot.next_until_us = now.mono_us + kNextUs;
+// Younger writes of a rack share its claim, but do not prolong it.
+bool Reservations::claim(Now now, Slot& slot, Asker asker, int64_t until_us) const {
+  if (now.mono_us >= slot.claimed_until_us || asker <= slot.claim) {
+    slot.claim = asker;
+    slot.claimed_until_us = until_us;
   }
-  return !is_taken && !is_anothers_turn;
+  const bool yields = slot.rack == own_ && slot.running == 0;
+  const bool is_taken = slot.rack != asker.rack && now.mono_us < slot.until_us && !yields;
+  return slot.claim.rack == asker.rack && !is_taken;
 }
 
-void Reservations::grant(Now now, Slot& slot, RackNumber rack, int64_t for_us, int64_t asked_us) {
-  if (slot.next == rack) slot.next_until_us = 0;
+void Reservations::grant(Now now, Slot& slot, RackNumber rack, int64_t until_us, int64_t asked_us) {
   // Another lane's question may have overtaken this one.
   const bool is_renewed = slot.rack == rack && now.mono_us < slot.until_us;
   slot.asked_us = is_renewed ? std::max(slot.asked_us, asked_us) : asked_us;
   // A renewal never shortens what another write of that rack relies on.
-  const int64_t until_us = now.mono_us + std::clamp<int64_t>(for_us, 0, kLongestUs);
   slot.until_us = is_renewed ? std::max(slot.until_us, until_us) : until_us;
   if (slot.rack != rack) slot.before = later_of(slot.before, std::exchange(slot.grant, {}));
   slot.grant = later_of(slot.grant, {turn_, slot.until_us});
@@ -82,7 +75,9 @@ void Reservations::release(Now now, SlotIndex slot, RackNumber rack, int64_t ask
   const std::lock_guard lock(mutex_);
   if (slots_.empty()) return;
   Slot& held = slots_[slot];
-  if (held.rack != rack || held.asked_us > asked_us) return;
+  if (held.rack == rack && held.asked_us > asked_us) return;
+  if (held.claim.rack == rack) held.claimed_until_us = 0;
+  if (held.rack != rack) return;
   held.until_us = 0;
   held.grant.end_us = std::min(held.grant.end_us, now.mono_us);
 }
@@ -126,23 +121,12 @@ Unreserve Reservations::ended(std::span<const Token> tokens) {
   Unreserve free{last_asked_us_, {}};
   for (Token token : tokens) {
     const SlotIndex index = slot_of(token);
-    if (--slots_[index].asking == 0) free.slots.push_back(index);
+    Slot& slot = slots_[index];
+    if (--slot.asking != 0) continue;
+    if (slot.claim.rack == own_) slot.claimed_until_us = 0;
+    free.slots.push_back(index);
   }
   return free;
-}
-
-bool Reservations::yields_to(Now now, std::span<const Token> tokens, RackNumber rack) const {
-  std::optional<SlotIndex> lowest;
-  for (Token token : tokens) {
-    const SlotIndex index = slot_of(token);
-    const bool is_own = slots_[index].rack == own_ && now.mono_us < slots_[index].until_us;
-    if (is_own) lowest = std::min(index, lowest.value_or(index));
-  }
-  if (!lowest) return false;
-  RackSet both;
-  both.insert(own_);
-  both.insert(rack);
-  return topology_.preferred_rack(dc_index_, *lowest, both) == rack;
 }
 
 bool Reservations::run(std::span<const Token> tokens, int64_t turn, int64_t until_us) {

@@ -17,10 +17,11 @@
 //               run, since from then on the node tells others of it
 //   release     Once enough racks have a write, whoever asks next learns of it. So its node tells
 //               the others that they need not keep the slot, unless it has other writes there
-//   preference  Two nodes that wait for each other: the one whose rack is preferred for the slot
-//               (Topology::preferred_rack) takes over what the other has not yet begun to run. If
-//               they both want several slots, the lowest one decides for all: a write needs all
-//   turns       A rack that was refused is next: the present one may not renew its reservation
+//   claims      The oldest write that asks for a slot *claims* it, even if it is refused. No other
+//               rack gets the slot or renews it while the claim lasts, which is as long as a
+//               reservation. And it takes over what this node has not yet begun to run (wound-wait:
+//               Rosenkrantz, Stearns, Lewis 1978). All nodes agree on the ages, so writes never wait
+//               for each other in a circle, and a busy rack does not keep a slot for ever
 //
 // Reservations and leases end by time, and a write may be held up for longer. Another rack, its
 // *rival*, then writes without knowing of it. That cannot be prevented, but one of the two can be
@@ -59,19 +60,24 @@ class Reservations {
     int64_t end_us = std::numeric_limits<int64_t>::min();  // At the latest.
   };
 
-  Reservations(const Topology& topology, NodeIndex self)
-      : topology_(topology),
-        dc_index_(topology.node(self).dc_index),
-        own_(topology.node(self).rack_number) {}
+  // A write that asks. Of two, the lesser goes first.
+  struct Asker {
+    int64_t since_ms = 0;  // When it first asked, by the wall clock of its node.
+    RackNumber rack = 0;
+
+    auto operator<=>(const Asker&) const = default;
+  };
+
+  explicit Reservations(RackNumber own) : own_(own) {}
 
   // For how long to ask next, when the answers took more than half of `for_us`.
   [[nodiscard]] static int64_t longer_us(int64_t for_us, int64_t took_us);
 
   // Reserves the slots of these keys for a rack of this data center, which may be this node's own.
-  // Returns the turn; 0: at least one is reserved for another rack. `asked_us`: by the clock of the
-  // one who asks.
-  [[nodiscard]] int64_t reserve(Now now, std::span<const Token> tokens, RackNumber rack,
-                                int64_t for_us, int64_t asked_us = 0);
+  // Returns the turn; 0: at least one is reserved or claimed for another rack. `asked_us`: by the
+  // clock of the one who asks.
+  [[nodiscard]] int64_t reserve(Now now, std::span<const Token> tokens, Asker asker, int64_t for_us,
+                                int64_t asked_us = 0);
   // The writes of that rack on the slot that asked until then have ended.
   void release(Now now, SlotIndex slot, RackNumber rack, int64_t asked_us);
 
@@ -104,26 +110,22 @@ class Reservations {
  private:
   struct Slot {
     int64_t until_us = 0;
-    int64_t next_until_us = 0;
+    int64_t claimed_until_us = 0;
     int64_t asked_us = 0;       // When `rack` asked last, by its clock.
     int64_t slow_us = 0;        // What first_us() says,
     int64_t slow_until_us = 0;  // and until when.
     Grant grant;                // The last one, to `rack`.
     Grant before;               // Covers the earlier ones, up to the last to another rack.
+    Asker claim;
     RackNumber rack = 0;
-    RackNumber next = 0;   // Was refused, and will ask again before next_until_us.
     uint32_t running = 0;  // Writes of this node.
     uint32_t asking = 0;   // Writes of this node between ask() and ended().
   };
 
-  // If not, the rack may become the next one. `yields`: what yields_to() says.
-  [[nodiscard]] bool is_free_for(Now now, Slot& slot, RackNumber rack, bool yields) const;
-  void grant(Now now, Slot& slot, RackNumber rack, int64_t for_us, int64_t asked_us);
-  // Whether this node's own reservations of these slots must make way for that rack.
-  [[nodiscard]] bool yields_to(Now now, std::span<const Token> tokens, RackNumber rack) const;
+  // Lets the asker claim the slot, unless an older write has. Returns whether it may have it now.
+  [[nodiscard]] bool claim(Now now, Slot& slot, Asker asker, int64_t until_us) const;
+  void grant(Now now, Slot& slot, RackNumber rack, int64_t until_us, int64_t asked_us);
 
-  const Topology& topology_;
-  const uint16_t dc_index_;
   const RackNumber own_;
   std::mutex mutex_;
   std::vector<Slot> slots_;    // Guarded by mutex_. Empty until something is reserved.

@@ -574,6 +574,39 @@ TEST_CASE("who stands in waits until the origin's lease has ended, and the origi
   CHECK(ring.lanes[stands_in]->coordinator().counts().stood_in == 2);
 }
 
+TEST_CASE("a write that has waited for its turn counts no answer from before") {
+  SmallRing ring;
+  const NodeIndex runs = origin_of(ring, "a");
+  const auto refuses = static_cast<NodeIndex>((runs + 1) % 3);
+  const auto agrees = static_cast<NodeIndex>((runs + 2) % 3);
+  const std::array tokens{token_of("a", 0)};
+  const auto reserve_for_rival = [&](NodeIndex at, int64_t for_ms) {
+    const Reservations::Asker rival{0, ring.topology.node(refuses).rack_number};
+    REQUIRE(
+        ring.leases[at]->reservations().reserve(ring.now, tokens, rival, for_ms * kMicrosPerMs));
+  };
+  ring.pass(2000);
+  // With a key of another origin, it asks first.
+  ring.more_keys = {"b"};
+  while (origin_of(ring, ring.more_keys[0]) == runs) ring.more_keys[0] += "b";
+  ring.begin(runs, "a=1", Level::kDcQuorum);
+  ring.pass(600);
+  REQUIRE(ring.ask(runs, "a=1", Level::kDcQuorum) == "0 OK");
+
+  reserve_for_rival(refuses, 200);
+  ring.hold(agrees, runs);
+  ring.begin(runs, "a=2", Level::kDcQuorum);
+  reserve_for_rival(runs, 30);
+  ring.deliver(agrees, runs);
+  ring.hold(refuses, runs);
+  ring.pass(40);
+  ring.deliver(refuses, runs);
+  CHECK(ring.stores[runs]->registers["a"].value == "1");
+  ring.release();
+  ring.pass(300);
+  CHECK(ring.answers == std::vector<std::string>{"0 OK"});
+}
+
 TEST_CASE("a request that is withdrawn runs only if it need not wait") {
   SmallRing ring;
   const NodeIndex origin = origin_of(ring, "a");

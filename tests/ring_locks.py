@@ -6,6 +6,7 @@ Clients at all nodes want the same locks at the same time, a new one every few m
 client that gets an error has not won: its write may have been applied, but nobody told it so.
 """
 
+import concurrent.futures
 import threading
 import time
 import unittest
@@ -55,6 +56,14 @@ class Contender(threading.Thread):
             self.errors.add(reply.split(b" ")[0].decode())
 
 
+def distant_ring(racks):
+    """Questions of two nodes cross on their way."""
+    ring = Ring(racks=racks, options=OPTIONS, route=lambda _, node: HeldLink(node.peer))
+    for link in ring.links.values():
+        link.delay_seconds = 0.002
+    return ring
+
+
 class LocksTest(unittest.TestCase):
     def test_restarts(self):
         with Ring(options=OPTIONS) as ring:
@@ -94,9 +103,7 @@ class LocksTest(unittest.TestCase):
 
     def test_moves_in_both_directions(self):
         """Each of two nodes reserves both queues for itself, and needs the other for a quorum."""
-        with Ring(racks=2, options=OPTIONS, route=lambda _, node: HeldLink(node.peer)) as ring:
-            for link in ring.links.values():
-                link.delay_seconds = 0.002
+        with distant_ring(racks=2) as ring:
             with ring.client(ring.nodes[0]) as one, ring.client(ring.nodes[1]) as other:
                 # About half of the pairs have different origins.
                 for pair in range(20):
@@ -105,6 +112,27 @@ class LocksTest(unittest.TestCase):
                     one.send("RPOPLPUSH", a, b)
                     other.send("RPOPLPUSH", b, a)
                     self.assertEqual([one.read(), other.read()], [b"job", b"job"])
+
+    def test_a_busy_key_does_not_keep_out_scripts_of_other_origins(self):
+        script = "return redis.call('INCR', KEYS[2])"
+        is_over = threading.Event()
+
+        def count(node):
+            replies = []
+            with ring.client(node) as client:
+                while not is_over.is_set():
+                    replies.append(client.must("INCR", "busy"))
+            return replies
+
+        with distant_ring(racks=3) as ring, concurrent.futures.ThreadPoolExecutor(6) as pool:
+            counters = [pool.submit(count, node) for node in ring.nodes * 2]
+            try:
+                with ring.client(ring.nodes[0]) as client:
+                    counts = [client.must("EVAL", script, 2, first, "busy") for first in range(12)]
+            finally:
+                is_over.set()
+            counts += [number for counter in counters for number in counter.result()]
+            self.assertEqual(sorted(counts), list(range(1, len(counts) + 1)))
 
 
 if __name__ == "__main__":
