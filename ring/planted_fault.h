@@ -45,6 +45,7 @@ enum class PlantedFault : uint8_t {
   kForeignHorizon,      // A horizon is passed on to nodes that it did not wait for.
   kNoReservations,      // Two nodes may compare for a write of the same key at the same time.
   kNoRivals,            // A write counts although another rack has written without knowing it.
+  kNoClaims,            // A slot stays with whoever has it, however old the writes of others are.
   kSameIncarnation,     // A process that lost its memory keeps its incarnation.
   kLeasesAtOnce,        // A process counts as its rack's actor as soon as it serves.
   kAnyIncarnation,      // Frames that a gateway relays count whichever process has sent them.

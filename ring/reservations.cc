@@ -38,13 +38,14 @@ int64_t Reservations::reserve(Now now, std::span<const Token> tokens, Asker aske
 
 // Younger writes of a rack share its claim, but do not prolong it.
 bool Reservations::claim(Now now, Slot& slot, Asker asker, int64_t until_us) const {
+  const bool is_others = slot.rack != asker.rack && now.mono_us < slot.until_us;
+  if (is_planted(PlantedFault::kNoClaims)) return !is_others;
   if (now.mono_us >= slot.claimed_until_us || asker <= slot.claim) {
     slot.claim = asker;
     slot.claimed_until_us = until_us;
   }
   const bool yields = slot.rack == own_ && slot.running == 0;
-  const bool is_taken = slot.rack != asker.rack && now.mono_us < slot.until_us && !yields;
-  return slot.claim.rack == asker.rack && !is_taken;
+  return slot.claim.rack == asker.rack && (!is_others || yields);
 }
 
 void Reservations::grant(Now now, Slot& slot, RackNumber rack, int64_t until_us, int64_t asked_us) {

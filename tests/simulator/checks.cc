@@ -123,7 +123,7 @@ void World::check_answer(const Op& op, const std::string& reply) {
   }
   bool is_healthy = op.healthy != 0 && op.healthy == health();
   if (is_healthy || op.saw_amiss) check_seen(op);
-  if (is_healthy) check_once(op, reply);
+  if (is_healthy && scene_ != Scene::kContention) check_once(op, reply);
   check_lock(op, reply);
   check_held(op);
   make_due(op);
@@ -180,6 +180,23 @@ void World::check_lock(const Op& op, const std::string& reply) {
   // Too many faults may also have lost the first winner's write.
   if (seen_once_.insert(name + " " + std::to_string(void_before_us_)).second) return;
   fail("the lock " + op.keys.front() + " was given twice", op.keys.front());
+}
+
+// Writes on several keys take turns: each counter returns each number once. If all links are quick,
+// every write gets its turn.
+void World::check_turn(const Op& op, const std::string& reply) {
+  if (!op.done) {
+    const bool is_quick = conditions_.delay_us_spread < kMs;
+    if (!is_quick || op.healthy == 0 || op.healthy != health()) return;
+    return fail("request " + std::to_string(op.id) + " got no turn: " + reply, op.keys.front());
+  }
+  const auto counts = elements_of_reply(reply);
+  if (!counts || counts->size() != op.keys.size()) return fail("EXEC was answered " + reply);
+  for (size_t i = 0; i < op.keys.size(); ++i) {
+    const std::string count((*counts)[i]);
+    if (seen_once_.insert("turn " + op.keys[i] + count).second) continue;
+    fail(op.keys[i] + " has returned twice " + count, op.keys[i]);
+  }
 }
 
 // A node that counts as its rack, and so replaces a total, must have known what others hold of it.

@@ -414,8 +414,13 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
        "node " + std::to_string(node) + " runs request " + std::to_string(id) + ": " + *reply);
   for (const Frame& frame : *frames) {
     note_frame(node, "wrote", frame.bytes);
-    if (op.amount != 0) check_continued(node, op.keys.front(), before, frame.bytes);
-    ledger_.add({id, node, process.incarnation, frame.bytes, op.amount});
+    // The frames of a transaction's slots may be joined.
+    for (std::string_view rest = frame.bytes; !rest.empty();) {
+      const std::string part(rest.substr(0, frame_bytes(rest.substr(0, kFrameHeadBytesMax))));
+      rest.remove_prefix(part.size());
+      if (op.amount != 0) check_continued(node, op.keys.front(), before, part);
+      ledger_.add({id, node, process.incarnation, part, op.amount});
+    }
   }
   // Only a key's latest change is confirmed, which for a string is all that counts. With a failing
   // disk, a real node would have answered with an error instead of what it found.

@@ -94,6 +94,12 @@ void World::set_scene() {
     c.has_disks = c.syncs_known = random_.percent(50);
     c.sync_every_us = 100 * kMs;
     c.absence_us = random_.percent(50) ? 1000 * kMs : 0;
+  } else if (scene_ == Scene::kContention) {
+    c.hurry = 10;
+    c.op_every_us = random_.between(2, 20) * kMs;
+    c.keys = static_cast<int>(random_.between(2, 8));
+    c.patience_us = 2 * kSecond;
+    if (random_.percent(50)) c.delay_us_spread = random_.between(20, 200) * kMs;
   } else if (scene_ == Scene::kOldDisk) {
     c.lanes = 1;
     c.hurry = 10;
@@ -110,7 +116,7 @@ void World::set_scene() {
 }
 
 void World::play_scene() {
-  if (calm_ || scene_ == Scene::kNone) return;
+  if (calm_ || scene_ == Scene::kNone || scene_ == Scene::kContention) return;
   at(scene_ == Scene::kSlowRemovals ? kSecond : 3 * kSecond, [this] { play_scene(); });
   auto first = static_cast<NodeIndex>(fault_random_.below(std::ssize(processes_)));
   auto step = static_cast<NodeIndex>(1 + fault_random_.below(std::ssize(processes_) - 1));

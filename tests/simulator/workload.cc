@@ -193,6 +193,7 @@ void World::draw_keys() {
   for (int i = 0; i < conditions_.keys; ++i) {
     const auto& [family, head] = kFamilies[random_.below(std::ssize(kFamilies))];
     keys_.push_back({family, head + std::to_string(i)});
+    if (scene_ == Scene::kContention) keys_.back() = {Family::kCounter, "c" + std::to_string(i)};
   }
 }
 
@@ -237,6 +238,27 @@ Op World::draw_op() {
   return op;
 }
 
+// A quorum write of one counter, or of two, which may have different origins.
+Op World::draw_increments() {
+  Op op;
+  op.id = next_op_++;
+  op.family = Family::kCounter;
+  op.write = true;
+  op.verb = "MULTI";
+  op.amount = 1;
+  op.level = Level::kDcQuorum;
+  op.node = static_cast<NodeIndex>(op_random_.below(std::ssize(processes_)));
+  op.command = request({"MULTI"});
+  for (int64_t left = op_random_.between(1, 2); left > 0; --left) {
+    const std::string& key = keys_[static_cast<size_t>(op_random_.below(std::ssize(keys_)))].second;
+    if (!op.keys.empty() && op.keys.front() == key) break;
+    op.keys.push_back(key);
+    op.command += request({"INCR", key});
+  }
+  op.command += request({"EXEC"});
+  return op;
+}
+
 void World::next_op() {
   if (!loading_) return;
   at(op_random_.between(1, 2 * conditions_.op_every_us), [this] { next_op(); });
@@ -244,7 +266,7 @@ void World::next_op() {
   bool rests =
       conditions_.burst_us > 0 && now_us_ % conditions_.burst_us > conditions_.burst_us / 3;
   if (rests) return;
-  submit(draw_op());
+  submit(scene_ == Scene::kContention ? draw_increments() : draw_op());
 }
 
 void World::use_slot(SlotIndex slot) {
@@ -342,6 +364,7 @@ void World::answered(uint64_t id, Outcome outcome, const std::string& bytes) {
   op.refused = outcome == Outcome::kNotApplied;
   note(op.keys.front(), "request " + std::to_string(id) + " is answered: " + bytes);
   trace(11, id * 4 + static_cast<uint64_t>(outcome));
+  if (scene_ == Scene::kContention) check_turn(op, bytes);
   if (!op.done) {
     probe("answer " + bytes.substr(0, bytes.find(' ')));
   } else if (is_error_reply(bytes)) {

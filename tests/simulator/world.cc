@@ -86,6 +86,7 @@ void World::draw_scene(Random& absences) {
   if (scene_ == Scene::kNone && Random(seed_ ^ 0xf111).percent(3)) scene_ = Scene::kDisturbedFills;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0xf14e).percent(3)) scene_ = Scene::kFirewalls;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0x707a).percent(3)) scene_ = Scene::kAbsentTotals;
+  if (scene_ == Scene::kNone && Random(seed_ ^ 0xc047).percent(3)) scene_ = Scene::kContention;
   if (staged != Scene::kNone) scene_ = staged;
 }
 
@@ -162,10 +163,11 @@ void World::build_topology() {
   if (scene_ == Scene::kLateRelays || scene_ == Scene::kLostAcks) dcs = 2;
   const bool may_be_wide = scene_ == Scene::kDisturbedFills || scene_ == Scene::kAbsentTotals;
   if (may_be_wide && shapes.percent(25)) dcs = 2;
+  const int64_t usual_racks = scene_ == Scene::kContention ? shapes.between(2, 5) : 3;
   for (int64_t dc = 0; dc < dcs; ++dc) {
     // A ring with one rack has no replicas, and nothing to agree on.
     int64_t racks = (random_.percent(70) && dcs < 3) || scene_ != Scene::kNone
-                        ? 3
+                        ? usual_racks
                         : random_.between(dcs == 1 ? 2 : 1, 3);
     // Two of five may be away, and the rest still give them up.
     if (scene_ == Scene::kBesideAbsent) racks = 5;

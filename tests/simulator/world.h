@@ -105,6 +105,7 @@ enum class Scene : uint8_t {
   kDisturbedFills,
   kFirewalls,
   kAbsentTotals,
+  kContention,
 };
 
 class World {
@@ -326,6 +327,7 @@ class World {
   // Clients.
   void draw_keys();
   [[nodiscard]] Op draw_op();
+  [[nodiscard]] Op draw_increments();
   void say(int64_t after_us, NodeIndex node, int lane, const char* verb);
   void use_slot(SlotIndex slot);
   void submit(Op op);
@@ -358,6 +360,7 @@ class World {
   void check_shown(const Op& op, const std::string& reply);
   void check_once(const Op& op, const std::string& reply);
   void check_lock(const Op& op, const std::string& reply);
+  void check_turn(const Op& op, const std::string& reply);
   [[nodiscard]] size_t known_dcs() const;
   void check_held(const Op& op);
   void check_continued(NodeIndex node, const std::string& key, const HeldKey& before,
