@@ -283,11 +283,11 @@ class Coordinator {
     bool has_expired = false;    // A rack had dropped data whose deadline the write extends.
     bool has_rival = false;      // A rack does not count because of one (reservations.h).
     bool is_confirming = false;  // It has run as a write, and goes on as a read that does not run.
-    bool has_asked = false;      // For reservations (reservations.h), which others may keep for it.
     bool has_reserved = false;   // It runs by a reservation.
     bool was_refused = false;    // Since it asked: time has passed without it being slow.
     int64_t reserves_us = Reservations::kFirstUs;
-    int64_t since_ms = 0;       // When it first wanted them.
+    int64_t since_ms = 0;       // When it first wanted reservations (reservations.h).
+    int64_t reserved_us = 0;    // When it asked for those that others may keep for it; 0: none.
     bool asks_whole = false;    // For states, even if versions are equal.
     bool is_postponed = false;  // An answer was: later questions cover tombstones.
     bool is_awaited = true;     // For a pull: its result is waited for.
@@ -366,7 +366,8 @@ class Coordinator {
   // When a write may run: also there.
   void stand_in(Now now, uint64_t id, Operation& op);
   void end_standing_in(Operation& op);
-  void run_reserved(uint64_t id, Operation& op);
+  [[nodiscard]] static int64_t next_try_us(Now now, const Operation& op);
+  void run_reserved(Now now, uint64_t id, Operation& op);
   void give_way(Now now, uint64_t id, Operation& op);
   void wait_for_turn(uint64_t id, Operation& op, int64_t free_us);
   // Returns the turn; 0: refused.

@@ -20,6 +20,8 @@ constexpr Version kNoVersion{std::numeric_limits<uint64_t>::max(),
 constexpr uint64_t kAsksAgain = uint64_t{1} << 63;
 // Likewise for one that counts in the window of comparisons.
 constexpr uint64_t kIsForRead = kAsksAgain >> 1;
+// Marks those by which a write is confirmed. The answers from before it ran have waited for no disk.
+constexpr uint64_t kConfirms = kIsForRead >> 1;
 // When to ask a node again that would have to send all of a large key. Once both nodes have the
 // same version for a moment, it can tell what changes from then on. If that takes longer than
 // kPatienceUs or a third of the request's time, the whole key is pulled. For a value on disk only
@@ -33,6 +35,10 @@ constexpr int64_t kLagUs = 1000 * kMicrosPerMs;
 constexpr size_t kStatesBytesMax = kBodyBytesMax / 4 * 3;
 // When a state needs a value from disk, so many of the following ones have theirs read ahead.
 constexpr size_t kAskedAhead = 512;
+
+uint64_t round_of(const auto& op) {
+  return (op.asks_whole ? kAsksAgain : 0) | (op.is_confirming ? kConfirms : 0);
+}
 
 Stamp stamp_at(const Latest& latest, size_t index) {
   return index < latest.stamps.size() ? latest.stamps[index] : 0;
@@ -159,8 +165,7 @@ void Coordinator::send_compare(Now now, uint64_t id, const Operation& op, NodeIn
     append_extension(kSinceTag, since, &extensions);
   }
   body.extensions = extensions;
-  if (op.asks_whole) id |= kAsksAgain;
-  write_message(MessageKind::kCompare, id, body, &outbox_.to_nodes[node]);
+  write_message(MessageKind::kCompare, id | round_of(op), body, &outbox_.to_nodes[node]);
 }
 
 // The latest come first: those that have waited long would get their answers too late.
@@ -334,10 +339,10 @@ Handled Coordinator::handle_compare_answer(Now now, NodeIndex from, uint64_t id,
 
 Handled Coordinator::take_compare_answer(Now now, NodeIndex from, uint64_t id,
                                          const CompareAnswer& answer) {
-  const bool is_second = (id & kAsksAgain) != 0;
-  id &= ~kAsksAgain;
+  const uint64_t round = id & (kAsksAgain | kConfirms);
+  id &= ~round;
   Operation* found = operations_.find(id);
-  if (found == nullptr || found->asks_whole != is_second) return Handled::kDone;
+  if (found == nullptr || round_of(*found) != round) return Handled::kDone;
   Operation& op = *found;
   bool late = now.mono_us - op.asked_us > options_.age.answer_max_us &&
               !is_planted(PlantedFault::kLateAnswers);
@@ -377,7 +382,7 @@ Handled Coordinator::take_compare_answer(Now now, NodeIndex from, uint64_t id,
   const bool is_later = std::any_of(op.later.begin(), op.later.end(),
                                     [from](const auto& each) { return each.first == from; });
   if (is_good && is_later) {
-    op.again_us = now.mono_us + kAgainUs;
+    op.again_us = reserves && !reserved.is_reserved ? next_try_us(now, op) : now.mono_us + kAgainUs;
     hedges_.add(op.again_us, id);
     if (!is_pulling) compare_more(now, id, op, true);
   } else if (is_pulling) {

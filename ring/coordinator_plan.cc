@@ -12,9 +12,6 @@ namespace {
 constexpr std::string_view kCrossSlot =
     "CROSSSLOT Keys in request don't hash to the same slot, and no node owns all of them";
 
-// How long a write waits whose keys are another rack's at present.
-constexpr int64_t kNextTryUs = 20 * kMicrosPerMs;
-
 template <class Items, class Item>
 bool has(const Items& items, const Item& item) {
   return std::find(items.begin(), items.end(), item) != items.end();
@@ -205,12 +202,19 @@ void Coordinator::end_standing_in(Operation& op) {
 // this node has just heard of that.
 void Coordinator::give_way(Now now, uint64_t id, Operation& op) {
   if (choose(op.tokens, true, op.request.level, op.tried) == self_) {
-    return wait_for_turn(id, op, now.mono_us + kNextTryUs);
+    return wait_for_turn(id, op, next_try_us(now, op));
   }
   end_standing_in(op);
   unreserve(op);
   if (op.asker.is_client) return start(now, id, op);
   finish(id, Outcome::kElsewhere, error("TRYAGAIN another node runs the writes of these keys"));
+}
+
+// When a write that was refused a slot asks again. Those behind it wait meanwhile, but a crowd that
+// waits for long must not keep its thread busy.
+int64_t Coordinator::next_try_us(Now now, const Operation& op) {
+  const int64_t waited_ms = now.unix_ms - op.since_ms;
+  return now.mono_us + std::clamp<int64_t>(waited_ms / 16, 2, 20) * kMicrosPerMs;
 }
 
 // Others need not keep its slots meanwhile, and it does not ask them again.
@@ -223,11 +227,11 @@ void Coordinator::wait_for_turn(uint64_t id, Operation& op, int64_t free_us) {
 }
 
 // Enough racks have answered and reserved the slots, unless this node has yielded meanwhile.
-void Coordinator::run_reserved(uint64_t id, Operation& op) {
+void Coordinator::run_reserved(Now now, uint64_t id, Operation& op) {
   if (is_planted(PlantedFault::kNoReservations)) return run(id, op);
   op.has_reserved =
       leases_.reservations().run(op.tokens, turn_at(op, self_), op.asked_us + op.reserves_us);
-  op.has_reserved ? run(id, op) : wait_for_turn(id, op, op.asked_us + kNextTryUs);
+  op.has_reserved ? run(id, op) : wait_for_turn(id, op, next_try_us(now, op));
 }
 
 // It takes only what another write adds here, and must not keep other racks from writing meanwhile.
@@ -253,12 +257,13 @@ int64_t Coordinator::reserve_for(Now now, NodeIndex from, const Compare& compare
 
 // The write has reached enough racks, or was not applied: nobody need keep its slots any longer.
 void Coordinator::unreserve(Operation& op) {
-  if (!std::exchange(op.has_asked, false)) return;
-  Unreserve unreserve = leases_.reservations().ended(op.tokens);
-  if (unreserve.slots.empty()) return;
-  for (NodeIndex node : topology_.node(self_).sharers) {
-    if (!leases_.is_near(node) || !linked_[node]) continue;
-    write_message(MessageKind::kUnreserve, 0, unreserve, &outbox_.to_nodes[node], kSkip);
+  const int64_t asked_us = std::exchange(op.reserved_us, 0);
+  if (asked_us == 0) return;
+  for (Unreserve& unreserve : leases_.reservations().ended(op.tokens, asked_us)) {
+    for (NodeIndex node : topology_.node(self_).sharers) {
+      if (!leases_.is_near(node) || !linked_[node]) continue;
+      write_message(MessageKind::kUnreserve, 0, unreserve, &outbox_.to_nodes[node], kSkip);
+    }
   }
 }
 

@@ -76,7 +76,8 @@ void Coordinator::begin_comparing(Now now, uint64_t id, Operation& op) {
   if (op.request.write) {
     op.was_refused = false;
     op.asked_us = leases_.reservations().ask(now, op.tokens);
-    if (std::exchange(op.has_asked, true)) (void)leases_.reservations().ended(op.tokens);
+    const int64_t former_us = std::exchange(op.reserved_us, op.asked_us);
+    if (former_us != 0) (void)leases_.reservations().ended(op.tokens, former_us);
   }
   op.losses = store_.losses();
   op.reported.clear();
@@ -94,7 +95,7 @@ void Coordinator::go_on(Now now, uint64_t id, Operation& op) {
     if (op.phase != Phase::kComparing || has_latest_arrived)
       return finish(id, Outcome::kDone, std::move(op.reply));
     if (op.is_confirming) return make_racks_hold(now, id, op, versions_of(op));
-    return op.request.write ? run_reserved(id, op) : run(id, op);
+    return op.request.write ? run_reserved(now, id, op) : run(id, op);
   }
   if (!op.quorum.possible()) return give_up(id, op);
   // A write asks all racks: no other node can take it over while it waits for a slow one.

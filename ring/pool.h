@@ -23,7 +23,7 @@ class Pool {
  public:
   static constexpr size_t kSparesMax = 1024;
 
-  // Adds an object and returns its id, which is never 0 and leaves the two highest bits free.
+  // Adds an object and returns its id, which is never 0 and leaves the three highest bits free.
   uint64_t add() {
     if (free_.empty()) {
       DYNO_CHECK(ids_.size() < kPlaces);
@@ -74,7 +74,7 @@ class Pool {
 
  private:
   static constexpr uint64_t kPlaces = uint64_t{1} << 24;
-  static constexpr uint64_t kCountMax = (uint64_t{1} << 38) - 1;
+  static constexpr uint64_t kCountMax = (uint64_t{1} << 37) - 1;
 
   void forget_places() {
     (void)std::exchange(ids_, {});

@@ -28,35 +28,43 @@ int64_t Reservations::reserve(Now now, std::span<const Token> tokens, Asker aske
   const std::lock_guard lock(mutex_);
   if (slots_.empty()) slots_.resize(kSlotCount);
   const int64_t until_us = now.mono_us + std::clamp<int64_t>(for_us, 0, kLongestUs);
-  bool are_free = true;
-  for (Token token : tokens) are_free &= claim(now, slots_[slot_of(token)], asker, until_us);
-  if (!are_free) return 0;
+  const auto is_free = [&](Token token) { return is_free_for(now, slots_[slot_of(token)], asker); };
+  if (!std::ranges::all_of(tokens, is_free)) {
+    for (Token token : tokens) claim(now, slots_[slot_of(token)], asker, until_us, asked_us);
+    return 0;
+  }
   ++turn_;
-  for (Token token : tokens) grant(now, slots_[slot_of(token)], asker.rack, until_us, asked_us);
+  for (Token token : tokens) grant(now, slots_[slot_of(token)], asker, until_us, asked_us);
   return turn_;
 }
 
-// Younger writes of a rack share its claim, but do not prolong it.
-bool Reservations::claim(Now now, Slot& slot, Asker asker, int64_t until_us) const {
-  const bool is_others = slot.rack != asker.rack && now.mono_us < slot.until_us;
+bool Reservations::is_free_for(Now now, const Slot& slot, Asker asker) const {
+  const bool is_others = slot.holder.rack != asker.rack && now.mono_us < slot.until_us;
   if (is_planted(PlantedFault::kNoClaims)) return !is_others;
-  if (now.mono_us >= slot.claimed_until_us || asker <= slot.claim) {
-    slot.claim = asker;
-    slot.claimed_until_us = until_us;
-  }
-  const bool yields = slot.rack == own_ && slot.running == 0;
-  return slot.claim.rack == asker.rack && (!is_others || yields);
+  const bool yields = slot.holder.rack == own_ && slot.running == 0 && asker < slot.holder;
+  const bool is_claimed =
+      now.mono_us < slot.claimed_until_us && slot.claim.rack != asker.rack && slot.claim < asker;
+  return !is_claimed && (!is_others || yields);
 }
 
-void Reservations::grant(Now now, Slot& slot, RackNumber rack, int64_t until_us, int64_t asked_us) {
+void Reservations::claim(Now now, Slot& slot, Asker asker, int64_t until_us, int64_t asked_us) {
+  if (now.mono_us < slot.claimed_until_us && slot.claim < asker) return;
+  slot.claim = asker;
+  slot.claimed_until_us = until_us;
+  slot.claim_asked_us = asked_us;
+}
+
+void Reservations::grant(Now now, Slot& slot, Asker asker, int64_t until_us, int64_t asked_us) {
+  if (slot.claim == asker) slot.claimed_until_us = 0;
   // Another lane's question may have overtaken this one.
-  const bool is_renewed = slot.rack == rack && now.mono_us < slot.until_us;
+  const bool is_renewed = slot.holder.rack == asker.rack && now.mono_us < slot.until_us;
   slot.asked_us = is_renewed ? std::max(slot.asked_us, asked_us) : asked_us;
   // A renewal never shortens what another write of that rack relies on.
   slot.until_us = is_renewed ? std::max(slot.until_us, until_us) : until_us;
-  if (slot.rack != rack) slot.before = later_of(slot.before, std::exchange(slot.grant, {}));
+  if (slot.holder.rack != asker.rack)
+    slot.before = later_of(slot.before, std::exchange(slot.grant, {}));
   slot.grant = later_of(slot.grant, {turn_, slot.until_us});
-  slot.rack = rack;
+  slot.holder = is_renewed ? std::min(slot.holder, asker) : asker;
   last_end_us_.store(std::max(last_end_us_.load(), slot.until_us));
 }
 
@@ -67,7 +75,7 @@ Reservations::Grant Reservations::rival(std::span<const Token> tokens, RackNumbe
   for (Token token : tokens) {
     const Slot& slot = slots_[slot_of(token)];
     last = later_of(last, slot.before);
-    if (slot.rack != rack) last = later_of(last, slot.grant);
+    if (slot.holder.rack != rack) last = later_of(last, slot.grant);
   }
   return last;
 }
@@ -76,9 +84,8 @@ void Reservations::release(Now now, SlotIndex slot, RackNumber rack, int64_t ask
   const std::lock_guard lock(mutex_);
   if (slots_.empty()) return;
   Slot& held = slots_[slot];
-  if (held.rack == rack && held.asked_us > asked_us) return;
-  if (held.claim.rack == rack) held.claimed_until_us = 0;
-  if (held.rack != rack) return;
+  if (held.claim.rack == rack && held.claim_asked_us <= asked_us) held.claimed_until_us = 0;
+  if (held.holder.rack != rack || held.asked_us > asked_us) return;
   held.until_us = 0;
   held.grant.end_us = std::min(held.grant.end_us, now.mono_us);
 }
@@ -112,29 +119,36 @@ void Reservations::needed(Now now, std::span<const Token> tokens, int64_t took_u
 int64_t Reservations::ask(Now now, std::span<const Token> tokens) {
   const std::lock_guard lock(mutex_);
   if (slots_.empty()) slots_.resize(kSlotCount);
-  for (Token token : tokens) ++slots_[slot_of(token)].asking;
   last_asked_us_ = std::max(last_asked_us_ + 1, now.mono_us);
+  for (Token token : tokens) asking_.emplace(slot_of(token), last_asked_us_);
   return last_asked_us_;
 }
 
-Unreserve Reservations::ended(std::span<const Token> tokens) {
+std::vector<Unreserve> Reservations::ended(std::span<const Token> tokens, int64_t asked_us) {
   const std::lock_guard lock(mutex_);
-  Unreserve free{last_asked_us_, {}};
+  std::vector<Unreserve> releases;
+  Unreserve unused{last_asked_us_, {}};
   for (Token token : tokens) {
     const SlotIndex index = slot_of(token);
-    Slot& slot = slots_[index];
-    if (--slot.asking != 0) continue;
-    if (slot.claim.rack == own_) slot.claimed_until_us = 0;
-    free.slots.push_back(index);
+    if (asking_.erase({index, asked_us}) == 0) continue;  // Another key of the same slot.
+    const auto first = asking_.lower_bound({index, 0});
+    if (first == asking_.end() || first->first != index) {
+      Slot& slot = slots_[index];
+      if (slot.holder.rack == own_ && slot.running == 0) slot.until_us = 0;
+      unused.slots.push_back(index);
+    } else if (first->second > asked_us) {
+      releases.push_back({first->second - 1, {index}});
+    }
   }
-  return free;
+  if (!unused.slots.empty()) releases.push_back(std::move(unused));
+  return releases;
 }
 
 bool Reservations::run(std::span<const Token> tokens, int64_t turn, int64_t until_us) {
   const std::lock_guard lock(mutex_);
   const bool is_own = std::all_of(tokens.begin(), tokens.end(), [&](Token token) {
     const Slot& slot = slots_[slot_of(token)];
-    return slot.rack == own_ && slot.before.turn < turn;
+    return slot.holder.rack == own_ && slot.before.turn < turn;
   });
   if (!is_own) return false;
   for (Token token : tokens) {
@@ -148,14 +162,14 @@ bool Reservations::run(std::span<const Token> tokens, int64_t turn, int64_t unti
 bool Reservations::is_lost(std::span<const Token> tokens) {
   const std::lock_guard lock(mutex_);
   return std::any_of(tokens.begin(), tokens.end(),
-                     [this](Token token) { return slots_[slot_of(token)].rack != own_; });
+                     [this](Token token) { return slots_[slot_of(token)].holder.rack != own_; });
 }
 
 void Reservations::ran(std::span<const Token> tokens) {
   const std::lock_guard lock(mutex_);
   for (Token token : tokens) {
     Slot& slot = slots_[slot_of(token)];
-    if (--slot.running == 0 && slot.rack == own_) slot.until_us = 0;
+    if (--slot.running == 0 && slot.holder.rack == own_) slot.until_us = 0;
   }
 }
 

@@ -16,12 +16,14 @@
 //   own writes  A node reserves its own slots in the same way. That ends as soon as the write has
 //               run, since from then on the node tells others of it
 //   release     Once enough racks have a write, whoever asks next learns of it. So its node tells
-//               the others that they need not keep the slot, unless it has other writes there
-//   claims      The oldest write that asks for a slot *claims* it, even if it is refused. No other
-//               rack gets the slot or renews it while the claim lasts, which is as long as a
-//               reservation. And it takes over what this node has not yet begun to run (wound-wait:
-//               Rosenkrantz, Stearns, Lewis 1978). All nodes agree on the ages, so writes never wait
-//               for each other in a circle, and a busy rack does not keep a slot for ever
+//               the others that they need not keep the slot, unless they have granted it to a
+//               write that asked later, or an earlier one has not ended
+//   age         An older write of another rack takes over what this node has reserved for itself
+//               and not yet begun to run (wound-wait: Rosenkrantz, Stearns, Lewis 1978). All nodes
+//               agree on the ages, so writes never wait for each other in a circle
+//   claims      A write that is refused *claims* all its slots, for as long as it wanted them.
+//               Younger writes of other racks may neither get nor renew them, so a busy rack does
+//               not keep a slot for ever
 //
 // Reservations and leases end by time, and a write may be held up for longer. Another rack, its
 // *rival*, then writes without knowing of it. That cannot be prevented, but one of the two can be
@@ -37,7 +39,9 @@
 #include <cstdint>
 #include <limits>
 #include <mutex>
+#include <set>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "protocol/peer_message.h"
@@ -95,9 +99,8 @@ class Reservations {
   // A write of this node asks others to reserve its slots. Returns when: later than any before it.
   // ended() must follow.
   [[nodiscard]] int64_t ask(Now now, std::span<const Token> tokens);
-  // The write needs its slots no longer. Returns those that others may release now, and until when
-  // this node has asked for them.
-  Unreserve ended(std::span<const Token> tokens);
+  // The write that asked then needs its slots no longer. Returns what others may release now.
+  std::vector<Unreserve> ended(std::span<const Token> tokens, int64_t asked_us);
 
   // Another rack has taken over what this node had reserved here.
   [[nodiscard]] bool is_lost(std::span<const Token> tokens);
@@ -111,26 +114,28 @@ class Reservations {
   struct Slot {
     int64_t until_us = 0;
     int64_t claimed_until_us = 0;
-    int64_t asked_us = 0;       // When `rack` asked last, by its clock.
+    int64_t claim_asked_us = 0;
+    int64_t asked_us = 0;       // When the holder asked last, by its clock.
     int64_t slow_us = 0;        // What first_us() says,
     int64_t slow_until_us = 0;  // and until when.
-    Grant grant;                // The last one, to `rack`.
+    Grant grant;                // The last one, to the holder.
     Grant before;               // Covers the earlier ones, up to the last to another rack.
-    Asker claim;
-    RackNumber rack = 0;
-    uint32_t running = 0;  // Writes of this node.
-    uint32_t asking = 0;   // Writes of this node between ask() and ended().
+    Asker holder;               // The oldest since the slot was last free.
+    Asker claim;                // The oldest that was refused.
+    uint32_t running = 0;       // Writes of this node.
   };
 
-  // Lets the asker claim the slot, unless an older write has. Returns whether it may have it now.
-  [[nodiscard]] bool claim(Now now, Slot& slot, Asker asker, int64_t until_us) const;
-  void grant(Now now, Slot& slot, RackNumber rack, int64_t until_us, int64_t asked_us);
+  [[nodiscard]] bool is_free_for(Now now, const Slot& slot, Asker asker) const;
+  static void claim(Now now, Slot& slot, Asker asker, int64_t until_us, int64_t asked_us);
+  void grant(Now now, Slot& slot, Asker asker, int64_t until_us, int64_t asked_us);
 
   const RackNumber own_;
   std::mutex mutex_;
   std::vector<Slot> slots_;    // Guarded by mutex_. Empty until something is reserved.
   int64_t last_asked_us_ = 0;  // Guarded by mutex_.
   int64_t turn_ = 0;           // Guarded by mutex_.
+  // The slots of this node's writes between ask() and ended(), and when they asked. Guarded by mutex_.
+  std::set<std::pair<SlotIndex, int64_t>> asking_;
   std::atomic<int64_t> last_end_us_{Grant{}.end_us};
 };
 

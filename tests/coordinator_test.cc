@@ -18,6 +18,12 @@ NodeIndex origin_of(SmallRing& ring, const std::string& key, NodeIndex away = kN
                                 1);
 }
 
+std::string key_of_another_origin(SmallRing& ring, NodeIndex origin) {
+  std::string key = "b";
+  while (origin_of(ring, key) == origin) key += "b";
+  return key;
+}
+
 TEST_CASE("at DC_ONE a request runs here") {
   SmallRing ring;
   std::vector<Token> tokens = {token_of("a", 0)};
@@ -162,6 +168,27 @@ TEST_CASE("a write that changes nothing is answered when a majority holds what i
       ring.settle();
       CHECK(ring.answers == std::vector<std::string>{"0 same"});
     }
+  }
+  SUBCASE("not by an answer from before it ran, which has waited for no disk") {
+    const auto late = static_cast<NodeIndex>((origin + 1) % 3);
+    // With a key of another origin, it compares first.
+    ring.more_keys = {key_of_another_origin(ring, origin)};
+    ring.timeout_ms = 2000;
+    for (NodeIndex node = 0; node < 3; ++node) {
+      ring.stores[node]->registers["a"] = {UINT64_MAX, "in memory"};
+      ring.stores[node]->registers[ring.more_keys[0]] = {UINT64_MAX, "in memory"};
+      ring.logs[node].appended = node == origin ? 0 : 1;
+    }
+    ring.begin(origin, "a=1", Level::kDcQuorum);
+    ring.pass(300);
+    ring.hold(late, origin);
+    ring.pass(250);
+    REQUIRE(ring.lanes[origin]->coordinator().counts().confirmed == 1);
+    ring.release();
+    CHECK(ring.answers.empty());
+    for (ModelLogDisk& log : ring.logs) log.synced = 1;
+    ring.pass(500);
+    CHECK(ring.answers == std::vector<std::string>{"0 same"});
   }
   SUBCASE("they are not") {
     for (NodeIndex node = 0; node < 3; ++node) ring.hold(origin, node);
@@ -587,8 +614,7 @@ TEST_CASE("a write that has waited for its turn counts no answer from before") {
   };
   ring.pass(2000);
   // With a key of another origin, it asks first.
-  ring.more_keys = {"b"};
-  while (origin_of(ring, ring.more_keys[0]) == runs) ring.more_keys[0] += "b";
+  ring.more_keys = {key_of_another_origin(ring, runs)};
   ring.begin(runs, "a=1", Level::kDcQuorum);
   ring.pass(600);
   REQUIRE(ring.ask(runs, "a=1", Level::kDcQuorum) == "0 OK");

@@ -59,17 +59,17 @@ TEST_CASE_FIXTURE(Fixture, "after a slow write the next ones of its slot ask for
 }
 
 TEST_CASE_FIXTURE(Fixture, "the oldest write that was refused is next, unless it no longer asks") {
-  const RackNumber waiter = own;
   CHECK(reserve(0, token, third, kFor));
-  CHECK_FALSE(reserve(10, token, waiter, kFor));
-  // The rack is busy, and would keep the slot for ever.
-  CHECK(reserve(450, token, third, kFor));
+  CHECK(reserve(400, token, third, kFor));
+  CHECK_FALSE(reserve(410, token, own, kFor));
+  // The rack is busy, and would keep the slot for ever. But an older write may renew it.
+  CHECK_FALSE(reserve(420, token, third, kFor));
+  CHECK(reservations.reserve(at(450), token, {400, third}, kFor));
   CHECK_FALSE(reserve(500, token, first, kFor));
-  CHECK_FALSE(reservations.reserve(at(510), token, {10, waiter}, kFor));
-  CHECK_FALSE(reserve(600, token, third, kFor));
+  CHECK_FALSE(reservations.reserve(at(510), token, {410, own}, kFor));
   CHECK_FALSE(reservations.reserve(at(950), token, {500, first}, kFor));
   SUBCASE("it asks") {
-    CHECK(reservations.reserve(at(950), token, {10, waiter}, kFor));
+    CHECK(reservations.reserve(at(950), token, {410, own}, kFor));
   }
   SUBCASE("it has gone") {
     CHECK(reserve(1010, token, third, kFor));
@@ -152,18 +152,25 @@ TEST_CASE_FIXTURE(Fixture,
   CHECK(reserve(4, token, fourth, kFor, 3));
 }
 
-TEST_CASE_FIXTURE(Fixture, "a node releases a slot when the last of its writes there has ended") {
-  const std::array<Token, 2> two{token[0], 0};
-  const int64_t one_asked = reservations.ask(at(5), token);
-  const int64_t two_asked = reservations.ask(at(5), two);
-  CHECK(one_asked == 5 * kMs);
-  CHECK(two_asked > one_asked);
-  Unreserve free = reservations.ended(two);
-  CHECK(free.slots == std::vector<uint16_t>{0});
-  CHECK(free.asked_us == two_asked);
-  CHECK(reservations.ended(token).slots == std::vector<uint16_t>{slot_of(token[0])});
+TEST_CASE_FIXTURE(Fixture,
+                  "a node releases a slot up to the first of its writes that has not ended") {
+  const std::array<Token, 3> more{token[0], 0, 0};
+  const std::vector<uint16_t> slot{slot_of(token[0])};
+  const int64_t one = reservations.ask(at(5), token);
+  const int64_t two = reservations.ask(at(5), more);
+  const int64_t three = reservations.ask(at(5), token);
+  CHECK(one == 5 * kMs);
+  CHECK(two > one);
+  const auto releases = [&](std::span<const Token> tokens, int64_t asked_us) {
+    const std::vector<Unreserve> all = reservations.ended(tokens, asked_us);
+    REQUIRE(all.size() == 1);
+    return std::pair(all[0].slots, all[0].asked_us);
+  };
+  CHECK(releases(more, two) == std::pair(std::vector<uint16_t>{0}, three));
+  CHECK(releases(token, one) == std::pair(slot, three - 1));
+  CHECK(releases(token, three) == std::pair(slot, three));
   // Whoever asks later is not mistaken for one of them.
-  CHECK(reservations.ask(at(4), token) > free.asked_us);
+  CHECK(reservations.ask(at(4), token) > three);
 }
 
 }  // namespace
