@@ -20,7 +20,7 @@ constexpr Version kNoVersion{std::numeric_limits<uint64_t>::max(),
 constexpr uint64_t kAsksAgain = uint64_t{1} << 63;
 // Likewise for one that counts in the window of comparisons.
 constexpr uint64_t kIsForRead = kAsksAgain >> 1;
-// Marks those by which a write is confirmed. The answers from before it ran have waited for no disk.
+// Marks those by which a write is confirmed. Answers from before it ran have waited for no disk.
 constexpr uint64_t kConfirms = kIsForRead >> 1;
 // When to ask a node again that would have to send all of a large key. Once both nodes have the
 // same version for a moment, it can tell what changes from then on. If that takes longer than

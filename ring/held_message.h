@@ -30,7 +30,7 @@ enum class Handled : uint8_t { kDone, kBroken, kNotYet };
 // Of one link.
 class HeldMessages {
  public:
-  // With so much behind the first, nothing more is taken from the link. Peers send no more than this
+  // With so much behind the first, nothing more is taken from the link. Peers send no more
   // unasked. The first may be a whole collection, which must not keep out heartbeats and acks.
   static constexpr size_t kBytesMax = size_t{16} << 20;
 

@@ -134,7 +134,7 @@ class Reservations {
   std::vector<Slot> slots_;    // Guarded by mutex_. Empty until something is reserved.
   int64_t last_asked_us_ = 0;  // Guarded by mutex_.
   int64_t turn_ = 0;           // Guarded by mutex_.
-  // The slots of this node's writes between ask() and ended(), and when they asked. Guarded by mutex_.
+  // Guarded by mutex_. Slot and time of this node's writes between ask() and ended().
   std::set<std::pair<SlotIndex, int64_t>> asking_;
   std::atomic<int64_t> last_end_us_{Grant{}.end_us};
 };

@@ -384,13 +384,13 @@ def idle_counters_do_not_hold_up_other_values():
 def a_script_reads_beside_tombstones():
     """These do not count towards maxmemory."""
     litter = (
-        "for i = 1, 2000 do local key = '{t}' .. string.rep('k', 2000) .. ARGV[1] .. ':' .. i "
+        "for i = 1, 2000 do local key = '{t}' .. string.rep('k', 150) .. ARGV[1] .. ':' .. i "
         "redis.call('SET', key, 1) redis.call('DEL', key) end"
     )
     late = "redis.call('INCR', KEYS[1]) return redis.call('GET', ARGV[1])"
     with Node(fsync="no", options=list(LIMIT)) as node, node.client() as client:
         fill(client, 20000)
-        for turn in range(40):
+        for turn in range(250):
             client.must("EVAL", litter, 1, "{t}", turn)
             same(client.call("EVAL", late, 1, "count", "cold%d" % turn), value_of(turn))
         require(int(node.info()["storage_values_read_under_lock"]) > 0, "none was on disk")

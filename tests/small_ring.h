@@ -374,4 +374,19 @@ class SmallRing {
   std::map<std::pair<NodeIndex, LinkId>, std::string> unread_;
 };
 
+// The node that originates the quorum writes of a key, when one is away.
+inline NodeIndex origin_of(SmallRing& ring, const std::string& key, NodeIndex away = kNoNode) {
+  RackSet all;
+  for (RackNumber rack = 1; rack <= 3; ++rack) all.insert(rack);
+  if (away != kNoNode) all.erase(static_cast<RackNumber>(away + 1));
+  return static_cast<NodeIndex>(ring.topology.preferred_rack(0, slot_of(token_of(key, 0)), all) -
+                                1);
+}
+
+inline std::string key_of_another_origin(SmallRing& ring, NodeIndex origin) {
+  std::string key = "b";
+  while (origin_of(ring, key) == origin) key += "b";
+  return key;
+}
+
 }  // namespace dyno

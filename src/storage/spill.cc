@@ -169,9 +169,11 @@ bool Spill::has_room() {
   return false;
 }
 
+// RocksDB's memory is left out: a script must not fail half done for one of its peaks.
 bool Spill::is_far_over() const {
   constexpr int64_t kExcessBytesMax = int64_t{256} << 20;
-  return limit() > 0 && coldest_.used_bytes() - limit() > std::min(limit() / 2, kExcessBytesMax);
+  const int64_t used = memory::used_bytes() - server_.uncounted_memory_bytes();
+  return limit() > 0 && used - limit() > std::min(limit() / 2, kExcessBytesMax);
 }
 
 void Spill::call_mover() {

@@ -11,14 +11,14 @@ namespace dyno::simulator {
 void World::set_scene() {
   Conditions& c = conditions_;
   churn_ = true;
-  c.fault_every_us = c.reset_per_million = c.clog_percent = 0;
-  c.crash_percent = 0;
+  c.fault_every_us = c.reset_per_million = c.clog_percent = c.crash_percent = 0;
   c.unsafe_crashes = false;
   c.delay_us_spread = 500;
   c.log_bytes_max = size_t{1} << 20;
   c.op_every_us = random_.between(2, 3) * kMs;
   c.load_us = random_.between(12, 20) * kSecond;
   c.keys = static_cast<int>(random_.between(2, 4));
+  if (scene_ == Scene::kContention) return set_contention();
   if (scene_ == Scene::kLostWithMemory) {
     c.lanes = 1;
     c.burst_us = 0;
@@ -94,12 +94,6 @@ void World::set_scene() {
     c.has_disks = c.syncs_known = random_.percent(50);
     c.sync_every_us = 100 * kMs;
     c.absence_us = random_.percent(50) ? 1000 * kMs : 0;
-  } else if (scene_ == Scene::kContention) {
-    c.hurry = 10;
-    c.op_every_us = random_.between(2, 20) * kMs;
-    c.keys = static_cast<int>(random_.between(2, 8));
-    c.patience_us = 2 * kSecond;
-    if (random_.percent(50)) c.delay_us_spread = random_.between(20, 200) * kMs;
   } else if (scene_ == Scene::kOldDisk) {
     c.lanes = 1;
     c.hurry = 10;
@@ -113,6 +107,16 @@ void World::set_scene() {
     c.hurry = random_.percent(80) ? 10 : 1;
     c.patience_us = 1800 * kMs;
   }
+}
+
+// Nothing fails, but in half of the seeds some messages take longer than a reservation lasts.
+void World::set_contention() {
+  Conditions& c = conditions_;
+  c.hurry = 10;
+  c.op_every_us = random_.between(2, 20) * kMs;
+  c.keys = static_cast<int>(random_.between(2, 8));
+  c.patience_us = 2 * kSecond;
+  if (random_.percent(50)) c.delay_us_spread = random_.between(20, 200) * kMs;
 }
 
 void World::play_scene() {

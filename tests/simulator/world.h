@@ -272,6 +272,7 @@ class World {
     return scene_ == Scene::kRestarts || scene_ == Scene::kHeldUpLocks;
   }
   void set_scene();
+  void set_contention();
   void play_scene();
   void lose_with_memory(NodeIndex node, NodeIndex unaware);
   void late_answers(NodeIndex asker, NodeIndex writer);
