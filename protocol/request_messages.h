@@ -126,7 +126,7 @@ struct Received {
 };
 // The dialer's writes that asked for these slots until then have ended. Sent with the flag kSkip.
 struct Unreserve {
-  int64_t asked_us = 0;  // The largest such Reserve::asked_us.
+  int64_t asked_us = 0;  // An upper bound of their Reserve::asked_us.
   std::vector<uint16_t> slots;
   void visit(auto& codec) { codec(asked_us, slots); }
 };

@@ -196,6 +196,8 @@ void Coordinator::stand_in(Now now, uint64_t id, Operation& op) {
 void Coordinator::end_standing_in(Operation& op) {
   for (NodeIndex node : op.stands_in) leases_.end_standing_in(node);
   op.stands_in.clear();
+  if (op.since_ms == 0) return;
+  leases_.reservations().unclaim(op.tokens, {op.since_ms, topology_.node(self_).rack_number});
 }
 
 // Another rack runs the writes of these keys at present. As a rule, it is to do so from now on, and

@@ -80,6 +80,15 @@ Reservations::Grant Reservations::rival(std::span<const Token> tokens, RackNumbe
   return last;
 }
 
+void Reservations::unclaim(std::span<const Token> tokens, Asker asker) {
+  const std::lock_guard lock(mutex_);
+  if (slots_.empty()) return;
+  for (Token token : tokens) {
+    Slot& slot = slots_[slot_of(token)];
+    if (slot.claim == asker) slot.claimed_until_us = 0;
+  }
+}
+
 void Reservations::release(Now now, SlotIndex slot, RackNumber rack, int64_t asked_us) {
   const std::lock_guard lock(mutex_);
   if (slots_.empty()) return;
@@ -137,7 +146,10 @@ std::vector<Unreserve> Reservations::ended(std::span<const Token> tokens, int64_
       if (slot.holder.rack == own_ && slot.running == 0) slot.until_us = 0;
       unused.slots.push_back(index);
     } else if (first->second > asked_us) {
-      releases.push_back({first->second - 1, {index}});
+      const int64_t until_us = first->second - 1;
+      if (releases.empty() || releases.back().asked_us != until_us)
+        releases.push_back({until_us, {}});
+      releases.back().slots.push_back(index);
     }
   }
   if (!unused.slots.empty()) releases.push_back(std::move(unused));

@@ -82,6 +82,8 @@ class Reservations {
   // clock of the one who asks.
   [[nodiscard]] int64_t reserve(Now now, std::span<const Token> tokens, Asker asker, int64_t for_us,
                                 int64_t asked_us = 0);
+  // The write runs elsewhere, or not at all.
+  void unclaim(std::span<const Token> tokens, Asker asker);
   // The writes of that rack on the slot that asked until then have ended.
   void release(Now now, SlotIndex slot, RackNumber rack, int64_t asked_us);
 

@@ -25,7 +25,7 @@ enum class NodeState : uint8_t {
   // Its clock is too far off, or its disk takes nothing: serves reads, applies writes, originates
   // none.
   kFenced = 4,
-  // On an operator's request, or its clock is far ahead: applies writes, runs no commands.
+  // On an operator's request, or its clock is far off: applies writes, runs no commands.
   kStandby = 5,
   kWritesOnly = 6,  // On an operator's request: applies and runs writes, serves no reads.
   kRefilling = 7,   // Like kLoading, but it has served, and may alone have what it wrote.

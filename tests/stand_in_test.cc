@@ -179,6 +179,25 @@ TEST_CASE("a write that has waited for its turn counts no answer from before") {
   CHECK(ring.answers == std::vector<std::string>{"0 OK"});
 }
 
+TEST_CASE("a write that has given up keeps no other rack from its slot") {
+  SmallRing ring;
+  const NodeIndex runs = origin_of(ring, "a");
+  const auto rack_of = [&](int step) {
+    return ring.topology.node(static_cast<NodeIndex>((runs + step) % 3)).rack_number;
+  };
+  const std::array tokens{token_of("a", 0)};
+  Reservations& reservations = ring.leases[runs]->reservations();
+  ring.pass(2000);
+  REQUIRE(reservations.reserve(ring.now, tokens, {0, rack_of(1)}, 1000 * kMicrosPerMs));
+  ring.more_keys = {key_of_another_origin(ring, runs)};
+  ring.timeout_ms = 700;
+  ring.begin(runs, "a=1", Level::kDcQuorum);
+  ring.pass(710);
+  REQUIRE(ring.answers.size() == 1);
+  reservations.release(ring.now, slot_of(tokens[0]), rack_of(1), 0);
+  CHECK(reservations.reserve(ring.now, tokens, {ring.now.unix_ms, rack_of(2)}, kMicrosPerMs));
+}
+
 TEST_CASE("a request that is withdrawn runs only if it need not wait") {
   SmallRing ring;
   const NodeIndex origin = origin_of(ring, "a");
