@@ -82,9 +82,7 @@ class FoldedLog : public FrameLog {
   void add_frames(std::string_view frames) {
     std::vector<Delta> deltas;
     while (!frames.empty()) {
-      const size_t size = frame_bytes(frames.substr(0, kFrameHeadBytesMax));
-      DYNO_CHECK(read_frame(frames.substr(0, size), &deltas).empty());
-      frames.remove_prefix(size);
+      DYNO_CHECK(read_frame(take_frame(&frames), &deltas).empty());
       for (const Delta& delta : deltas) add(delta);
     }
   }

@@ -75,12 +75,9 @@ void deliver(ReplicaNode& from, ReplicaNode& to) {
   from.written.clear();
 }
 
-void merge_again(ReplicaNode& node, std::string later) {
-  while (!later.empty()) {
-    const size_t size = frame_bytes(later);
-    REQUIRE(node.receive(later.substr(0, size), FrameOrigin::kState).refused.empty());
-    later.erase(0, size);
-  }
+void merge_again(ReplicaNode& node, std::string_view later) {
+  while (!later.empty())
+    REQUIRE(node.receive(std::string(take_frame(&later)), FrameOrigin::kState).refused.empty());
 }
 
 void drop(ReplicaNode& node, Stamp limit) {

@@ -380,4 +380,11 @@ std::string read_frame_in_parts(std::string_view frame, size_t facts_max, const 
   return in.ok() ? in.offset() + read.body_bytes : 0;
 }
 
+std::string_view take_frame(std::string_view* frames) {
+  const size_t size = frame_bytes(frames->substr(0, kFrameHeadBytesMax));
+  const std::string_view frame = size == 0 ? *frames : frames->substr(0, size);
+  frames->remove_prefix(frame.size());
+  return frame;
+}
+
 }  // namespace dyno

@@ -51,7 +51,7 @@ struct FirstKey {
   std::string_view rest;  // Of the frame.
 };
 
-FirstKey take_frame(std::string_view* frames) {
+FirstKey take_unchecked(std::string_view* frames) {
   constexpr size_t kBeforeSize = 7;
   constexpr size_t kBeforeKey = 9;
   frames->remove_prefix(std::min(kBeforeSize, frames->size()));
@@ -66,7 +66,7 @@ FirstKey take_frame(std::string_view* frames) {
 }  // namespace
 
 std::string_view take_first_key(std::string_view* frames) {
-  return take_frame(frames).name;
+  return take_unchecked(frames).name;
 }
 
 size_t prefetch_merges(Replica& replica, std::span<const std::string_view> texts) {
@@ -77,7 +77,7 @@ size_t prefetch_merges(Replica& replica, std::span<const std::string_view> texts
     std::string_view rest = texts[taken];
     for (size_t i = 0; i < KeyPrefetch::kKeysMax && !rest.empty(); ++i) {
       if (prefetch.room() == 0) prefetch.finish();
-      const FirstKey key = take_frame(&rest);
+      const FirstKey key = take_unchecked(&rest);
       prefetch.add(key.db, key.name, replica.keyspace().hash(key.name), first_element(key.rest));
       ++frames;
     }

@@ -142,12 +142,8 @@ void RingStore::expect_keys(std::span<const RequestKey> keys) {
 
 void RingStore::ask_ahead(std::string_view frames) {
   if (!replica_.keyspace().has_chilled()) return;
-  for (size_t i = 0; i < kAskedAhead && !frames.empty(); ++i) {
-    size_t size = frame_bytes(frames.substr(0, kFrameHeadBytesMax));
-    if (size == 0 || size > frames.size()) return;
-    ask_for_values(replica_, frames.substr(0, size), unix_ms_());
-    frames.remove_prefix(size);
-  }
+  for (size_t i = 0; i < kAskedAhead && !frames.empty(); ++i)
+    ask_for_values(replica_, take_frame(&frames), unix_ms_());
 }
 
 // Reads the next frame, without its deltas for keys of other nodes.
@@ -176,13 +172,10 @@ Store::Applied RingStore::merge_all(std::string_view frames, RackNumber writer, 
   keys_.clear();
   if (keys_.capacity() > kDeltasKept) keys_.shrink_to_fit();
   while (!frames.empty()) {
-    size_t size = frame_bytes(frames.substr(0, kFrameHeadBytesMax));
-    // Without its end, the start of the next frame is unknown.
-    if (size == 0 || size > frames.size()) size = frames.size();
-    std::string_view frame = frames.substr(0, size);
+    const std::string_view frame = take_frame(&frames);
     Refusal refusal = read_next(frame, writer);
     MergeOutcome outcome;
-    merged_large_ |= size >= kLargeFrameBytes;
+    merged_large_ |= frame.size() >= kLargeFrameBytes;
     if (refusal == Refusal::kNone) outcome = waiting_.merge(frame, deltas_, origin, unix_ms);
     // The frame is readable, so only its time can be refused.
     if (!outcome.refused.empty()) refusal = Refusal::kTooEarly;
@@ -190,7 +183,6 @@ Store::Applied RingStore::merge_all(std::string_view frames, RackNumber writer, 
       if (origin == FrameOrigin::kWrite) return {.refusal = refusal};
       refused = refusal;
       applied.passed_over = true;
-      frames.remove_prefix(size);
       continue;
     }
     for (auto& [db, name] : outcome.to_pull) {
@@ -198,14 +190,15 @@ Store::Applied RingStore::merge_all(std::string_view frames, RackNumber writer, 
     }
     applied.has_expired |= outcome.has_expired;
     if (outcome.lacks_values) {
-      ask_ahead(frames.substr(size));
+      ask_ahead(frames);
       applied.refusal = Refusal::kNotYet;
-      applied.taken = size_of_all - frames.size();
+      applied.taken = size_of_all - frames.size() - frame.size();
       return applied;
     }
-    frames.remove_prefix(size);
     applied.dominated = std::max(applied.dominated, outcome.dominated);
     if (origin != FrameOrigin::kWrite) continue;
+    if (outcome.latest != 0 && stamp_ms(outcome.latest) + Backlog::kLateMs < unix_ms)
+      has_late_write_ = true;
     for (const Delta& delta : deltas_) keys_.push_back(delta.key);
   }
   applied.keys = keys_;

@@ -58,10 +58,7 @@ void for_each_queued(std::string_view queue, VisitDelta&& visit_delta, VisitChan
       visit_change(RecordKey::read(change->key), *change);
       continue;
     }
-    size_t size = frame_bytes(queue.substr(0, kFrameHeadBytesMax));
-    DYNO_CHECK(size != 0 && size <= queue.size());
-    std::string_view frame = queue.substr(0, size);
-    queue.remove_prefix(size);
+    const std::string_view frame = take_frame(&queue);
     std::string refused = read_frame(frame, &deltas);
     DYNO_CHECK(refused.empty());
     for (const Delta& delta : deltas) visit_delta(delta, frame, deltas.size() == 1);

@@ -416,8 +416,7 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
     note_frame(node, "wrote", frame.bytes);
     // The frames of a transaction's slots may be joined.
     for (std::string_view rest = frame.bytes; !rest.empty();) {
-      const std::string part(rest.substr(0, frame_bytes(rest.substr(0, kFrameHeadBytesMax))));
-      rest.remove_prefix(part.size());
+      const std::string part(take_frame(&rest));
       if (op.amount != 0) check_continued(node, op.keys.front(), before, part);
       ledger_.add({id, node, process.incarnation, part, op.amount});
     }

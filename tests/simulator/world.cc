@@ -280,10 +280,8 @@ void World::note(const std::string& key, const std::string& what) {
 
 void World::note_frame(NodeIndex node, const char* verb, std::string_view frames) {
   while (verbose_ && !frames.empty()) {
-    size_t size = frame_bytes(frames.substr(0, kFrameHeadBytesMax));
     std::vector<Delta> deltas;
-    if (size == 0 || !read_frame(frames.substr(0, size), &deltas).empty()) return;
-    frames.remove_prefix(size);
+    if (!read_frame(take_frame(&frames), &deltas).empty()) return;
     for (const Delta& delta : deltas) {
       std::string text = dyno::describe(delta);
       note(std::string(delta.key), "node " + std::to_string(node) + " " + verb + ": " + text);
