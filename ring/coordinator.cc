@@ -105,7 +105,7 @@ void Coordinator::erase(uint64_t id, Operation& op) {
   if (op.request.is_withdrawable) withdrawable_.erase(op.asker);
   leave_window(op);
   end_standing_in(op);
-  if (op.reserved_us != 0) (void)leases_.reservations().ended(op.tokens, op.reserved_us);
+  if (op.has_asked) (void)leases_.reservations().ended(op.tokens, op.asked_us);
   operations_.erase(id);
   auto is_alive = [this](uint64_t each) { return operations_.contains(each); };
   deadlines_.forget(operations_.size(), is_alive);
@@ -144,6 +144,7 @@ void Coordinator::start(Now now, uint64_t id, Operation& op) {
 }
 
 void Coordinator::dispatch(Now now, uint64_t id, Operation& op, NodeIndex node) {
+  DYNO_CHECK(!op.has_asked);
   if (!enter_window(now, id, op, node)) return;
   node == self_ ? run_here(now, id, op) : forward(now, id, op, node);
 }

@@ -183,8 +183,8 @@ class Coordinator {
   void handle_acknowledged(Now now, NodeIndex from, const StreamSender::Acknowledged& acks);
   void link_up(Now now, NodeIndex node, uint32_t incarnation);
   void link_down(Now now, NodeIndex node);
-  // The node has been silent for long, although its link is up. Requests without a deadline, such
-  // as blocking ones, stop waiting for it.
+  // The node has been down for a while, although its link is up. Requests without a deadline, such
+  // as KEYS, stop waiting for it.
   void node_silent(Now now, NodeIndex node);
   void set_view(SharedView view) { view_ = std::move(view); }
 
@@ -283,11 +283,13 @@ class Coordinator {
     bool has_expired = false;    // A rack had dropped data whose deadline the write extends.
     bool has_rival = false;      // A rack does not count because of one (reservations.h).
     bool is_confirming = false;  // It has run as a write, and goes on as a read that does not run.
+    bool claims = false;         // This node has refused it its slots, so it has claims here.
+    bool has_asked = false;      // Others may keep its slots for its question of `asked_us`.
     bool has_reserved = false;   // It runs by a reservation.
     bool was_refused = false;    // Since it asked: time has passed without it being slow.
     int64_t reserves_us = Reservations::kFirstUs;
-    int64_t since_ms = 0;       // When it first wanted reservations (reservations.h).
-    int64_t reserved_us = 0;    // When it asked for those that others may keep for it; 0: none.
+    Reservations::Asker rank;   // Set when it first wants reservations,
+    int64_t ranked_us = 0;      // which is at this time.
     bool asks_whole = false;    // For states, even if versions are equal.
     bool is_postponed = false;  // An answer was: later questions cover tombstones.
     bool is_awaited = true;     // For a pull: its result is waited for.
@@ -373,7 +375,10 @@ class Coordinator {
   // Returns the turn; 0: refused.
   [[nodiscard]] int64_t reserve_for(Now now, NodeIndex from, const Compare& compare,
                                     const Reserve& reserve, int64_t since_ms);
+  // Whether no quorum is left without the racks that have refused the write its slots.
+  [[nodiscard]] bool is_shut_out(const Operation& op) const;
   void unreserve(Operation& op);
+  void send_releases(std::vector<Unreserve> releases);
   // 0: that node has not reserved the slots for the write.
   [[nodiscard]] static int64_t turn_at(const Operation& op, NodeIndex node);
   // Whether another rack may have been answered by this node without learning of the write.

@@ -21,7 +21,7 @@ void Coordinator::write_ran(Now now, uint64_t id, Operation& op) {
 }
 
 void Coordinator::note_duration(Now now, const Operation& op) {
-  if (op.reserved_us == 0 || op.was_refused) return;
+  if (!op.has_asked || op.was_refused) return;
   leases_.reservations().needed(now, op.tokens, now.mono_us - op.asked_us);
 }
 

@@ -159,7 +159,7 @@ void Coordinator::send_compare(Now now, uint64_t id, const Operation& op, NodeIn
     append_extension(kReceivedTag, received, &extensions);
   }
   Reserve reserve{op.asked_us, static_cast<uint32_t>(op.reserves_us / kMicrosPerMs)};
-  Since since{op.since_ms};
+  Since since{op.rank.since_ms};
   if (is_reserving(op)) {
     append_extension(kReserveTag, reserve, &extensions);
     append_extension(kSinceTag, since, &extensions);
@@ -412,6 +412,7 @@ bool Coordinator::do_streams_keep_up(int64_t lag_us) const {
 void Coordinator::ask_again(Now now, uint64_t id, Operation& op) {
   op.again_us = kNever;
   if (is_reserving(op) && leases_.reservations().is_lost(op.tokens)) return give_way(now, id, op);
+  if (is_reserving(op) && is_shut_out(op)) return begin_comparing(now, id, op);
   const int64_t waited_us = now.mono_us - op.asked_us;
   const int64_t patience_us = (op.request.deadline_us - op.asked_us) / kPatienceShare;
   const bool is_late = waited_us > patience_us;

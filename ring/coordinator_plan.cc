@@ -103,7 +103,7 @@ NodeIndex Coordinator::next_node(const Operation& op) const {
 uint32_t Coordinator::companions(Token token, bool write, Level level) const {
   const uint32_t owners = topology_.owner_set(slot_of(token));
   // At the safe levels, one write that meets a later one fails the whole request.
-  if (owners == 0 || is_safe(level)) return 0;
+  if (owners == 0 || (write && is_safe(level))) return 0;
   const bool has_origin = write && is_quorum(level);
   const NodeIndex node = has_origin ? runner(token) : self_;
   return node == kNoNode ? 0 : owners << 16 | node;
@@ -180,7 +180,11 @@ std::string Coordinator::refusal_for(std::span<const Token> tokens) const {
 // Begins to compare before a write, once no other node may run a write on its keys unasked.
 void Coordinator::stand_in(Now now, uint64_t id, Operation& op) {
   op.free_us = now.mono_us;
-  if (op.since_ms == 0) op.since_ms = now.unix_ms;
+  if (op.rank.rack == 0) {
+    // By the wall clock, the writes of a node that is ahead would always come last.
+    op.rank = {std::max(now.unix_ms, stamp_ms(store_.clock())), topology_.node(self_).rack_number};
+    op.ranked_us = now.mono_us;
+  }
   op.reserves_us = std::max(op.reserves_us, leases_.reservations().first_us(now, op.tokens));
   for (Token token : op.tokens) {
     NodeIndex node = origin(token);
@@ -196,8 +200,7 @@ void Coordinator::stand_in(Now now, uint64_t id, Operation& op) {
 void Coordinator::end_standing_in(Operation& op) {
   for (NodeIndex node : op.stands_in) leases_.end_standing_in(node);
   op.stands_in.clear();
-  if (op.since_ms == 0) return;
-  leases_.reservations().unclaim(op.tokens, {op.since_ms, topology_.node(self_).rack_number});
+  if (std::exchange(op.claims, false)) leases_.reservations().unclaim(op.tokens, op.rank);
 }
 
 // Another rack runs the writes of these keys at present. As a rule, it is to do so from now on, and
@@ -215,8 +218,11 @@ void Coordinator::give_way(Now now, uint64_t id, Operation& op) {
 // When a write that was refused a slot asks again. Those behind it wait meanwhile, but a crowd that
 // waits for long must not keep its thread busy.
 int64_t Coordinator::next_try_us(Now now, const Operation& op) {
-  const int64_t waited_ms = now.unix_ms - op.since_ms;
-  return now.mono_us + std::clamp<int64_t>(waited_ms / 16, 2, 20) * kMicrosPerMs;
+  constexpr int64_t kPauseMinUs = 2 * kMicrosPerMs;
+  constexpr int64_t kPauseMaxUs = 20 * kMicrosPerMs;
+  constexpr int64_t kWaitedShare = 16;
+  const int64_t waited_us = now.mono_us - op.ranked_us;
+  return now.mono_us + std::clamp(waited_us / kWaitedShare, kPauseMinUs, kPauseMaxUs);
 }
 
 // Others need not keep its slots meanwhile, and it does not ask them again.
@@ -257,11 +263,22 @@ int64_t Coordinator::reserve_for(Now now, NodeIndex from, const Compare& compare
                                         reserve.for_ms * kMicrosPerMs, reserve.asked_us);
 }
 
+bool Coordinator::is_shut_out(const Operation& op) const {
+  Quorum rest = op.quorum;
+  for (const auto& [node, index] : op.later) {
+    if (index == kNoKey) rest.failed(topology_.node(node).rack_number);
+  }
+  return !rest.possible();
+}
+
 // The write has reached enough racks, or was not applied: nobody need keep its slots any longer.
 void Coordinator::unreserve(Operation& op) {
-  const int64_t asked_us = std::exchange(op.reserved_us, 0);
-  if (asked_us == 0) return;
-  for (Unreserve& unreserve : leases_.reservations().ended(op.tokens, asked_us)) {
+  if (std::exchange(op.has_asked, false))
+    send_releases(leases_.reservations().ended(op.tokens, op.asked_us));
+}
+
+void Coordinator::send_releases(std::vector<Unreserve> releases) {
+  for (Unreserve& unreserve : releases) {
     for (NodeIndex node : topology_.node(self_).sharers) {
       if (!leases_.is_near(node) || !linked_[node]) continue;
       write_message(MessageKind::kUnreserve, 0, unreserve, &outbox_.to_nodes[node], kSkip);

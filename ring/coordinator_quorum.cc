@@ -64,20 +64,20 @@ std::vector<size_t> Coordinator::keys_of(const Operation& op, NodeIndex node) co
 
 void Coordinator::begin_comparing(Now now, uint64_t id, Operation& op) {
   if (op.request.write) {
-    const RackNumber own = topology_.node(self_).rack_number;
-    const int64_t turn =
-        leases_.reservations().reserve(now, op.tokens, {op.since_ms, own}, op.reserves_us);
-    if (turn == 0) return give_way(now, id, op);
+    const int64_t turn = leases_.reservations().reserve(now, op.tokens, op.rank, op.reserves_us);
+    op.claims = turn == 0;
+    if (op.claims) return give_way(now, id, op);
     op.turns.assign(1, {self_, turn});
   }
   begin_quorum(op, true);
   op.phase = Phase::kComparing;
-  op.asked_us = now.mono_us;
+  const int64_t former_us = std::exchange(op.asked_us, now.mono_us);
+  std::vector<Unreserve> releases;
   if (op.request.write) {
     op.was_refused = false;
     op.asked_us = leases_.reservations().ask(now, op.tokens);
-    const int64_t former_us = std::exchange(op.reserved_us, op.asked_us);
-    if (former_us != 0) (void)leases_.reservations().ended(op.tokens, former_us);
+    if (std::exchange(op.has_asked, true))
+      releases = leases_.reservations().ended(op.tokens, former_us);
   }
   op.losses = store_.losses();
   op.reported.clear();
@@ -86,6 +86,8 @@ void Coordinator::begin_comparing(Now now, uint64_t id, Operation& op) {
   op.postponed.clear();
   if (!op.is_confirming) ++(op.request.write ? counts_.writes_compared : counts_.compared);
   go_on(now, id, op);
+  // Behind the questions, so that it loses only the slots that an older write has claimed.
+  send_releases(std::move(releases));
 }
 
 // Takes the next step of an operation after a rack has answered or failed.

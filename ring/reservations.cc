@@ -30,7 +30,10 @@ int64_t Reservations::reserve(Now now, std::span<const Token> tokens, Asker aske
   const int64_t until_us = now.mono_us + std::clamp<int64_t>(for_us, 0, kLongestUs);
   const auto is_free = [&](Token token) { return is_free_for(now, slots_[slot_of(token)], asker); };
   if (!std::ranges::all_of(tokens, is_free)) {
-    for (Token token : tokens) claim(now, slots_[slot_of(token)], asker, until_us, asked_us);
+    for (Token token : tokens) {
+      Claim& claim = slots_[slot_of(token)].claim;
+      if (!claim.is_before(now, asker)) claim = {asker, until_us, asked_us};
+    }
     return 0;
   }
   ++turn_;
@@ -42,20 +45,12 @@ bool Reservations::is_free_for(Now now, const Slot& slot, Asker asker) const {
   const bool is_others = slot.holder.rack != asker.rack && now.mono_us < slot.until_us;
   if (is_planted(PlantedFault::kNoClaims)) return !is_others;
   const bool yields = slot.holder.rack == own_ && slot.running == 0 && asker < slot.holder;
-  const bool is_claimed =
-      now.mono_us < slot.claimed_until_us && slot.claim.rack != asker.rack && slot.claim < asker;
+  const bool is_claimed = slot.claim.asker.rack != asker.rack && slot.claim.is_before(now, asker);
   return !is_claimed && (!is_others || yields);
 }
 
-void Reservations::claim(Now now, Slot& slot, Asker asker, int64_t until_us, int64_t asked_us) {
-  if (now.mono_us < slot.claimed_until_us && slot.claim < asker) return;
-  slot.claim = asker;
-  slot.claimed_until_us = until_us;
-  slot.claim_asked_us = asked_us;
-}
-
 void Reservations::grant(Now now, Slot& slot, Asker asker, int64_t until_us, int64_t asked_us) {
-  if (slot.claim == asker) slot.claimed_until_us = 0;
+  slot.claim.end_for(asker);
   // Another lane's question may have overtaken this one.
   const bool is_renewed = slot.holder.rack == asker.rack && now.mono_us < slot.until_us;
   slot.asked_us = is_renewed ? std::max(slot.asked_us, asked_us) : asked_us;
@@ -83,17 +78,14 @@ Reservations::Grant Reservations::rival(std::span<const Token> tokens, RackNumbe
 void Reservations::unclaim(std::span<const Token> tokens, Asker asker) {
   const std::lock_guard lock(mutex_);
   if (slots_.empty()) return;
-  for (Token token : tokens) {
-    Slot& slot = slots_[slot_of(token)];
-    if (slot.claim == asker) slot.claimed_until_us = 0;
-  }
+  for (Token token : tokens) slots_[slot_of(token)].claim.end_for(asker);
 }
 
 void Reservations::release(Now now, SlotIndex slot, RackNumber rack, int64_t asked_us) {
   const std::lock_guard lock(mutex_);
   if (slots_.empty()) return;
   Slot& held = slots_[slot];
-  if (held.claim.rack == rack && held.claim_asked_us <= asked_us) held.claimed_until_us = 0;
+  if (held.claim.asker.rack == rack && held.claim.asked_us <= asked_us) held.claim.until_us = 0;
   if (held.holder.rack != rack || held.asked_us > asked_us) return;
   held.until_us = 0;
   held.grant.end_us = std::min(held.grant.end_us, now.mono_us);

@@ -24,6 +24,8 @@
 //   claims      A write that is refused *claims* all its slots, for as long as it wanted them.
 //               Younger writes of other racks may neither get nor renew them, so a busy rack does
 //               not keep a slot for ever
+//   refusal     A write that can have no quorum without the racks that have refused it asks all
+//               anew, and releases what it had. So it lets go of what older writes have claimed
 //
 // Reservations and leases end by time, and a write may be held up for longer. Another rack, its
 // *rival*, then writes without knowing of it. That cannot be prevented, but one of the two can be
@@ -66,7 +68,7 @@ class Reservations {
 
   // A write that asks. Of two, the lesser goes first.
   struct Asker {
-    int64_t since_ms = 0;  // When it first asked, by the wall clock of its node.
+    int64_t since_ms = 0;  // When it first asked, by the hybrid clock of its node.
     RackNumber rack = 0;
 
     auto operator<=>(const Asker&) const = default;
@@ -113,22 +115,31 @@ class Reservations {
   void ran(std::span<const Token> tokens);
 
  private:
+  struct Claim {
+    [[nodiscard]] bool is_before(Now now, Asker other) const {
+      return now.mono_us < until_us && asker < other;
+    }
+    void end_for(Asker ended) {
+      if (asker == ended) until_us = 0;
+    }
+
+    Asker asker;
+    int64_t until_us = 0;
+    int64_t asked_us = 0;
+  };
   struct Slot {
     int64_t until_us = 0;
-    int64_t claimed_until_us = 0;
-    int64_t claim_asked_us = 0;
     int64_t asked_us = 0;       // When the holder asked last, by its clock.
     int64_t slow_us = 0;        // What first_us() says,
     int64_t slow_until_us = 0;  // and until when.
     Grant grant;                // The last one, to the holder.
     Grant before;               // Covers the earlier ones, up to the last to another rack.
     Asker holder;               // The oldest since the slot was last free.
-    Asker claim;                // The oldest that was refused.
+    Claim claim;                // Of the oldest that was refused.
     uint32_t running = 0;       // Writes of this node.
   };
 
   [[nodiscard]] bool is_free_for(Now now, const Slot& slot, Asker asker) const;
-  static void claim(Now now, Slot& slot, Asker asker, int64_t until_us, int64_t asked_us);
   void grant(Now now, Slot& slot, Asker asker, int64_t until_us, int64_t asked_us);
 
   const RackNumber own_;

@@ -43,6 +43,9 @@ test('simulator_filled_disk', simulator, args: ['--scene', 'left-out', '--seeds'
 # A node that fetched a large collection left out the old elements that had returned with a disk.
 test('simulator_old_elements', simulator, args: ['--scene', 'left-out', '--seeds', '133081'],
      suite: ['unit', 'ring'])
+# Writes that were refused kept the slots that they had, and older ones piled up behind them.
+test('simulator_contention', simulator, args: ['--scene', 'contention', '--seeds', '935'],
+     suite: ['unit', 'ring'])
 # Checks that the simulator finds planted mistakes. About one seed in a hundred finds the rarest. If
 # a change of the ring makes these seeds miss it, others find it (--control NAME --seeds 601..1000).
 test('simulator_controls', simulator, args: ['--controls', '--seeds', '201..600'], suite: ['unit', 'ring'],
