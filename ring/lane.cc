@@ -317,7 +317,7 @@ void Lane::handle_note(Now now, const Note& note) {
 
 // The kernel keeps the connections of a process that is stopped or hangs.
 void Lane::look_at_silence(Now now, NodeIndex node, OwnLink& link) {
-  constexpr int64_t kPatienceUs = 10'000 * kMicrosPerMs;
+  constexpr int64_t kPatienceUs = 1000 * kMicrosPerMs;
   const bool is_down = view_->nodes[node].state == NodeState::kDown;
   if (!is_down || link.silent_us < 0) link.silent_us = is_down ? now.mono_us : -1;
   if (!is_down || now.mono_us - link.silent_us < kPatienceUs) return;

@@ -284,6 +284,19 @@ class QueueTest(unittest.TestCase):
 
 
 class ChangeOfOwnerTest(unittest.TestCase):
+    def test_a_worker_does_not_wait_long_at_a_node_that_hangs(self):
+        with Ring(racks=3, nodes=2, options=QUORUM) as ring:
+            queues = ring.keys_of(ring.nodes[1], 8)
+            with ring.client(ring.nodes[0]) as worker, ring.client(ring.nodes[0]) as client:
+                worker.send("BLPOP", *queues, 0)
+                time.sleep(0.5)
+                ring.pause(ring.nodes[1])
+                time.sleep(2)
+                client.must("RPUSH", queues[1], "job")
+                began = time.monotonic()
+                self.assertEqual(worker.read_reply()[1], b"job")
+                self.assertLess(time.monotonic() - began, 4)
+
     def test_a_worker_that_goes_after_the_owner_is_back_takes_no_job(self):
         with Ring(racks=2, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
             near, owner = ring.nodes[:2]
