@@ -207,6 +207,30 @@ class OrderTest(unittest.TestCase):
                 commands, replies = zip(*(command() for _ in range(4000)))
                 self.assertEqual(client.pipeline(commands), list(replies), level)
 
+    def test_pipelined_reads_of_a_key_run_in_their_order(self):
+        with Ring(racks=1, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
+            near, far = (ring.keys_of(node, 1)[0] for node in ring.nodes)
+            for node, calls in (
+                (ring.nodes[1], [("GET", far), ("MGET", near, far)]),
+                (ring.nodes[0], [("MGET", near, far), ("GET", near)]),
+            ):
+                with ring.client(node) as monitor:
+                    monitor.must("MONITOR")
+                    client.pipeline(calls)
+                    for name, *_ in calls:
+                        self.assertIn(b'"%s"' % name.encode(), monitor.read_reply())
+
+    def test_pipelined_safe_reads_keep_their_order_although_a_rack_is_slow(self):
+        """The first key of a read decides which other rack it asks."""
+        firsts = ["first%d" % i for i in range(16)]
+        with Ring(options=["--ring-read-consistency=dc_safe_quorum"]) as ring:
+            with ring.client(ring.nodes[0]) as client, ring.client(ring.nodes[0]) as monitor:
+                monitor.must("MONITOR")
+                ring.pause(ring.nodes[2])
+                client.pipeline([("MGET", first, "common") for first in firsts])
+                ran = [monitor.read_reply().split(b'"')[3].decode() for _ in firsts]
+                self.assertEqual(ran, firsts)
+
     def test_a_load_that_is_faster_than_the_ring(self):
         """What may not run yet waits in the socket, not in a buffer that has a limit."""
         options = ["--client-query-buffer-limit=4mb"]

@@ -53,32 +53,41 @@ class PendingReplies {
   [[nodiscard]] size_t size() const { return waiting_.size(); }
 
   // For a request on keys with these tokens; without tokens if its order does not matter.
-  void add(Place place, bool write, std::span<const Token> tokens) {
+  void add(Place place, bool is_exclusive, std::span<const Token> tokens) {
     if (waiting_.empty()) is_chained_ = std::exchange(is_held_up_, false);
     for (Token token : tokens) {
       keys_[mark_of(token)] = true;
-      if (write) written_[mark_of(token)] = true;
+      if (is_exclusive) exclusive_[mark_of(token)] = true;
     }
     Waiting& added = waiting_.emplace_back();
     added.place = std::move(place);
-    added.write = write;
+    added.is_exclusive = is_exclusive;
     if (!tokens.empty()) added.token = tokens.front();
     added.has_token = !tokens.empty();
     if (tokens.size() <= 1) return;
+    has_several_keys_ = true;
     added.tokens.assign(tokens.begin() + 1, tokens.end());
     std::ranges::sort(added.tokens);
   }
-  // A new request meets a pending one if they have a token in common, and one of them writes.
+  // A new request meets a pending one if they have a token in common, and one is exclusive, as
+  // writes are.
   // `group` is the one that it would go in; 0: none.
   enum class Meeting : uint8_t { kNone, kInGroup, kElsewhere };
-  [[nodiscard]] Meeting meeting(bool write, std::span<const Token> tokens, uint64_t group) const {
-    const Marks& marks = write ? keys_ : written_;
+  [[nodiscard]] Meeting meeting(bool is_exclusive, std::span<const Token> tokens,
+                                uint64_t group) const {
+    const Marks& marks = is_exclusive ? keys_ : exclusive_;
     Meeting worst = Meeting::kNone;
     for (Token token : tokens) {
-      if (marks[mark_of(token)]) worst = std::max(worst, meeting(write, token, group));
+      if (marks[mark_of(token)]) worst = std::max(worst, meeting(is_exclusive, token, group));
     }
     return worst;
   }
+  // Whether a pending request has one of these tokens, if only to read.
+  [[nodiscard]] bool has_any(std::span<const Token> tokens) const {
+    return meeting(/*is_exclusive=*/true, tokens, /*group=*/0) != Meeting::kNone;
+  }
+  // Whether some request has had several keys, since nothing was last pending.
+  [[nodiscard]] bool has_several_keys() const { return has_several_keys_; }
   // A request has to wait for one that it meets. It begins a chain, which the later ones belong to
   // until nothing is pending again: they are likely to depend on each other, too.
   void hold_up() { is_held_up_ = true; }
@@ -90,7 +99,9 @@ class PendingReplies {
       if (!reply.silent) out->append(reply.bytes());
       waiting_.pop_front();
     }
-    if (waiting_.empty()) keys_ = written_ = {};
+    if (!waiting_.empty()) return;
+    keys_ = exclusive_ = {};
+    has_several_keys_ = false;
   }
 
  private:
@@ -98,31 +109,32 @@ class PendingReplies {
     Place place;
     Token token = 0;  // The first one,
     bool has_token = false;
-    bool write = false;
+    bool is_exclusive = false;
     std::vector<Token> tokens;  // and the others, sorted.
   };
 
   using Marks = std::bitset<512>;
 
   [[nodiscard]] static size_t mark_of(Token token) { return token >> 23; }
-  [[nodiscard]] Meeting meeting(bool write, Token token, uint64_t group) const {
+  [[nodiscard]] Meeting meeting(bool is_exclusive, Token token, uint64_t group) const {
     Meeting found = Meeting::kNone;
     for (auto each = waiting_.rbegin(); each != waiting_.rend(); ++each) {
-      if (!each->has_token || (!write && !each->write)) continue;
+      if (!each->has_token || (!is_exclusive && !each->is_exclusive)) continue;
       const bool is_met = each->token == token || std::ranges::binary_search(each->tokens, token);
       if (!is_met || each->place->done) continue;
       if (group == 0 || each->place->group != group) return Meeting::kElsewhere;
-      // A write has met all earlier ones itself.
-      if (each->write) return Meeting::kInGroup;
+      // It has met all earlier ones itself.
+      if (each->is_exclusive) return Meeting::kInGroup;
       found = Meeting::kInGroup;
     }
     return found;
   }
 
   std::deque<Waiting> waiting_;
-  // A bit for each token of all requests, and of those that write, since nothing was last pending.
+  // A bit for each token of all requests, and of exclusive ones, since nothing was last pending.
   Marks keys_;
-  Marks written_;
+  Marks exclusive_;
+  bool has_several_keys_ = false;
   bool is_held_up_ = false;
   bool is_chained_ = false;
 };

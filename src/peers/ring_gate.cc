@@ -280,7 +280,13 @@ RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Arg
     client.pending.hold_up();
     return park(client, 0);
   }
-  if (plan.kind == Plan::Kind::kLocal) return Take::kHere;
+  if (plan.kind == Plan::Kind::kLocal) {
+    // This node's part of an MGET runs only at the end of the turn.
+    const bool would_overtake = client.pending.has_several_keys() && client.pending.has_any(tokens);
+    return would_overtake ? park(client, 0) : Take::kHere;
+  }
+  // An earlier read of one of its keys may still wait in a group.
+  if (member.companions == 0 && client.pending.has_any(tokens)) begin_groups();
   if (plan.kind == Plan::Kind::kRefuse) {
     // The one node that has all keys may be away, while others have each of them.
     const bool gathers = may_gather(spec, args, indexes) &&
@@ -412,11 +418,16 @@ bool RingGate::is_full() const {
   return pending_bytes() > node_.server().config().ring.pending_bytes_max.load();
 }
 
+// Two comparisons may end in any order, and safe reads must not go back in time.
+bool RingGate::is_exclusive(const Client& client, bool write) const {
+  return write || is_safe(level_of(client, false));
+}
+
 RingGate::Place RingGate::add_place(Client& client, bool write, std::span<const Token> tokens) {
   Place place = thread_.make_place();
   place->silent = client.reply_mode != ReplyMode::kOn;
   if (client.reply_mode == ReplyMode::kSkipThis) client.reply_mode = ReplyMode::kOn;
-  client.pending.add(place, write, tokens);
+  client.pending.add(place, is_exclusive(client, write), tokens);
   return place;
 }
 

@@ -8,8 +8,8 @@
 // its client's `pending`; replies that are ready earlier get a place behind it. A pipeline
 // continues meanwhile, except where order could show: commands without keys, transactions and
 // blocking commands wait until nothing is pending, and so does a request for a key of a pending
-// one, unless both only read or go in one group. A request also waits while its thread has more
-// than ring.pending_limit bytes of waiting requests and replies.
+// one, unless both go in one group, or only read at a level that is not safe. A request also waits
+// while its thread has more than ring.pending_limit bytes of waiting requests and replies.
 //
 // Small requests on single keys that go to the same nodes start together, at the end of a turn
 // (ring_gate_group.cc).
@@ -198,6 +198,8 @@ class RingGate {
   // The error MOVED, if the keys have one slot that CLUSTER shows at another node; else empty.
   [[nodiscard]] std::string redirection(const Client& client, Args args,
                                         std::span<const int> indexes) const;
+  // Whether the request must not run beside another one of its client on the same key.
+  [[nodiscard]] bool is_exclusive(const Client& client, bool write) const;
   // `tokens` are those of the keys that the request touches.
   Place add_place(Client& client, bool write, std::span<const Token> tokens);
   [[nodiscard]] bool is_full() const;
@@ -371,6 +373,7 @@ class RingGate {
   bool is_closed_ = false;
   uint64_t groups_made_ = 0;
   size_t wide_requests_ = 0;
+  size_t gatherings_ = 0;           // Until their commands have run.
   std::vector<uint64_t> answered_;  // Clients with replies to be handed over.
   struct HeldBack {
     uint64_t client;

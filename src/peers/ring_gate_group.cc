@@ -71,8 +71,8 @@ PendingReplies::Meeting RingGate::meeting_of(const Client& client, const Member&
   using Meeting = PendingReplies::Meeting;
   if (client.pending.empty()) return Meeting::kNone;
   const Group* group = open_group(client, member);
-  const Meeting meeting =
-      client.pending.meeting(member.write, member.tokens, group == nullptr ? 0 : group->number);
+  const Meeting meeting = client.pending.meeting(is_exclusive(client, member.write), member.tokens,
+                                                 group == nullptr ? 0 : group->number);
   if (group == nullptr || meeting != Meeting::kInGroup) return meeting;
   const CommandSpec& spec = *member.spec;
   const bool is_quick = (spec.flags & kFast) != 0 || spec.complexity.starts_with("O(1)");
