@@ -6,6 +6,7 @@ Every command runs twice, on keys that are spread over the nodes, and on others 
 tag. The replies and the contents of all keys must be the same.
 """
 
+import os
 import unittest
 
 import local_ring
@@ -178,6 +179,14 @@ class GatherTest(unittest.TestCase):
                 self.assertIn(b"hash tag", client.call("SUNION", *KEYS))
                 self.assertEqual(client.must("PING"), b"PONG")
                 self.assertEqual(client.must("SUNIONSTORE", "d", *KEYS[:2]), 1)
+
+    def test_a_pipeline_waits_for_room_for_its_copies(self):
+        with Ring(racks=1, nodes=2, options=["--ring-pending-limit=8mb"]) as ring:
+            keys = [ring.keys_of(node, 1)[0] for node in ring.nodes]
+            with ring.client(ring.nodes[0]) as client:
+                for key in keys:
+                    client.must("SADD", key, os.urandom(100_000))
+                self.assertEqual(client.pipeline([("SINTERCARD", 2, *keys)] * 400), [0] * 400)
 
     def test_what_keys_evicts_is_gone_everywhere(self):
         """KEYS of another node's client runs on a thread of its own, which also makes room."""

@@ -53,6 +53,10 @@ const Gathered* find_gathered(const CommandSpec& spec) {
 constexpr std::string_view kTooLarge =
     "-ERR no node owns all keys, and copies of them take more than ring.pending_limit: "
     "give them a common hash tag\r\n";
+constexpr std::string_view kNoRoom = "-TRYAGAIN too many requests wait for other nodes\r\n";
+// The size of copies is known only when they arrive. So with this many commands of a thread on their
+// way, pipelines wait.
+constexpr size_t kGatheringsMax = 16;
 
 }  // namespace
 
@@ -89,6 +93,7 @@ bool RingGate::may_gather(const CommandSpec& spec, Args args, const std::vector<
 
 RingGate::Take RingGate::gather(Client& client, const CommandSpec& spec, Args args,
                                 std::vector<int> indexes) {
+  if (gatherings_ >= kGatheringsMax && !client.pending.empty()) return park(client, 0);
   auto work = std::make_shared<Gathering>(thread_.pending_reply_bytes());
   work->client = client.id;
   work->protocol = client.protocol;
@@ -135,6 +140,7 @@ RingGate::Take RingGate::gather(Client& client, const CommandSpec& spec, Args ar
   }
   // The rest of the client's pipeline may use the destination.
   if (work->store.write) (void)park(client, 0);
+  ++gatherings_;
   work->missing = plan.groups.size();
   work->answers.resize(plan.groups.size());
   work->names.resize(plan.groups.size());
@@ -162,7 +168,11 @@ void RingGate::add_gathered(const std::shared_ptr<Gathering>& work, size_t index
   work->total += bytes;
   // It may have gone as a write, but has changed nothing.
   if (answer.starts_with("-UNKNOWN")) answer = "-TRYAGAIN no replica answered in time\r\n";
-  work->answers[index] = is_full() ? std::string(kTooLarge) : std::move(answer);
+  if (is_full()) {
+    const int64_t most = node_.server().config().ring.pending_bytes_max.load();
+    answer = std::string(work->bytes > most ? kTooLarge : kNoRoom);
+  }
+  work->answers[index] = std::move(answer);
   if (--work->missing > 0) return;
   // The work comes back, since only this thread may end it.
   side_.post([this, work = work]() mutable {
@@ -204,6 +214,7 @@ void RingGate::run_gathered(Gathering& work) {
 }
 
 void RingGate::end_gathering(const std::shared_ptr<Gathering>& work) {
+  --gatherings_;
   if (!work->store.write || is_error_reply(work->reply)) {
     return settle(work->client, work->place, std::move(work->reply), /*is_counted=*/true);
   }
