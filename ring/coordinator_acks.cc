@@ -64,6 +64,10 @@ void Coordinator::handle_acknowledged(Now now, NodeIndex from,
     if (leases_.is_near(from)) note_duration(now, op);
     if (has_rival_at(now, op, from, number, acks.rivals)) {
       op.has_rival = true;
+      // Otherwise it would wait for a rack that is down until its time is up.
+      for (const Owed& owed : op.owed) {
+        if (!takes_part(owed.node, /*write=*/true)) op.quorum.failed(owed.rack);
+      }
       rack_failed(now, id, op, from);
       continue;
     }

@@ -250,6 +250,10 @@ TEST_CASE("a write that is held up is not acknowledged if another rack has writt
     ring.pass(1500);
     CHECK(ring.ask(rival, "a=2", Level::kDcQuorum) == "0 OK");
     expected = "2 -UNKNOWN write applied on 1 of 2 required replicas; outcome unknown\r\n";
+    SUBCASE("both racks say so") {}
+    SUBCASE("one says so, and the other is away") {
+      ring.cut(origin, other);
+    }
   }
   ring.answers.clear();
   ring.release();
