@@ -312,7 +312,13 @@ void Coordinator::ran(Now now, uint64_t run, std::string reply, std::vector<Fram
   op.logged = is_planted(PlantedFault::kRepliesBeforeSync) ? 0 : logged;
   charge(op, op.reply.size());
   for (Frame& frame : frames) {
-    op.frames.push_back(std::make_shared<const Frame>(std::move(frame)));
+    auto shared = std::make_shared<const Frame>(std::move(frame));
+    // Whoever else writes an evicted key is no rival of the command.
+    if (shared->is_eviction) {
+      streams_.publish(shared, nullptr);
+    } else {
+      op.frames.push_back(std::move(shared));
+    }
   }
   // It was admitted before this node began to drop its data, and may have found only a part.
   const bool is_void = view_->nodes[self_].state == NodeState::kLoading;

@@ -20,6 +20,7 @@ struct Frame {
   std::vector<Token> tokens;  // Of its keys; none: the frame is for every node.
   std::string bytes;
   uint16_t owner_set = 0;     // Of all its tokens (topology.h); 0: they may differ.
+  bool is_eviction = false;   // It has made room for a command, and is no part of it.
   mutable uint16_t logs = 0;  // How many streams hold it; all are of one thread.
 };
 using SharedFrame = std::shared_ptr<const Frame>;

@@ -30,6 +30,7 @@
 #include "src/page_keeper.h"
 #include "src/peers/request_text.h"
 #include "src/peers/ring_node.h"
+#include "src/peers/written_frames.h"
 #include "src/process_memory.h"
 #include "src/slow_log.h"
 #include "src/storage/scratch_values.h"
@@ -132,10 +133,19 @@ bool Server::runs_writes() const {
   return ring_ == nullptr || ring_->may_write();
 }
 
-// An eviction goes to the other nodes, which may have more of the key than a loading one.
 bool Server::make_room() {
-  const bool must_not = !runs_writes() && evicts();
-  return must_not || evictor_->make_room();
+  const int64_t limit = limits_.maxmemory_bytes;
+  if (ring_ == nullptr || limit == 0 || !evicts()) return evictor_->make_room();
+  const int64_t over = evictor_->estimated_bytes() - limit;
+  // An eviction goes to the other nodes, which may have more of the key than a loading one.
+  if (over <= 0 || !runs_writes()) return true;
+  // One stream's writes may arrive before another one's evictions.
+  const int64_t tolerated = std::max(limit / 4, config_.ring.hint_bytes_max.load());
+  if (over < tolerated && ring_->backlog().counts(monotonic_us())) return true;
+  WrittenFrames::set_evicting(true);
+  const bool has_room = evictor_->make_room();
+  WrittenFrames::set_evicting(false);
+  return has_room;
 }
 
 int64_t Server::uncounted_memory_bytes() {

@@ -100,7 +100,8 @@ class Server : public CommandObserver {
   [[nodiscard]] Evictor& evictor() { return *evictor_; }
   // Whether keys are removed to stay within maxmemory.
   [[nodiscard]] bool evicts() const;
-  // As Evictor::make_room(), but a node of a ring evicts only while it may write.
+  // As Evictor::make_room(), but a node of a ring evicts only while it may write, and puts
+  // that off during a backlog (peers/backlog.h).
   [[nodiscard]] bool make_room();
   // Memory in use besides the data set, as of the last tick.
   [[nodiscard]] int64_t other_memory_bytes() const { return other_memory_bytes_.load(); }

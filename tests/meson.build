@@ -39,8 +39,8 @@ ring_tests = [
   'timer_queue', 'topology', 'wan_budget', 'wan_window',
 ]
 src_tests = [
-  'config', 'config_file', 'config_value', 'disk_watch', 'lasting_memory', 'pending_replies',
-  'read_queue', 'reply_windows', 'sparing', 'tls_stream',
+  'backlog', 'config', 'config_file', 'config_value', 'disk_watch', 'lasting_memory',
+  'pending_replies', 'read_queue', 'reply_windows', 'sparing', 'tls_stream',
 ]
 
 doctest_main = static_library(

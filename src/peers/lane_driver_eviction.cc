@@ -7,6 +7,7 @@
 
 #include "engine/evictor.h"
 #include "engine/read_sample.h"
+#include "engine/system_clock.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/ring_node.h"
 #include "src/server.h"
@@ -33,6 +34,7 @@ bool needs_reads(Server& server) {
 // which keys its clients use. That is not enough for a replica with less memory, or more keys.
 void LaneDriver::evict_for_peers() {
   constexpr int64_t kToleratedShare = 10;
+  if (store_.take_late_write()) node_.backlog().note_late_write(monotonic_us());
   Server& server = node_.server();
   const int64_t limit = server.limits().maxmemory_bytes;
   if (limit == 0 || !server.evicts()) return;

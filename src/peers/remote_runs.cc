@@ -150,12 +150,16 @@ void RemoteRuns::retry(std::unique_ptr<Job> job) {
   if (job->away) return park(std::move(job));
   // It could take an element that was pushed after its client had gone.
   if (job->progress.has_awaited_link && lane_.coordinator().is_withdrawn(job->run.run)) {
+    lane_.publish(std::move(job->progress.frames));
     return lane_.ran(ring_now(), job->run.run, std::string(Coordinator::kWithdrawnReply), {});
   }
   const bool is_late = ring_now().mono_us > job->run.begins_by_us;
   if (!is_late && awaits_link(*job)) return park_for_link(std::move(job));
-  if (job->progress.replies.empty() && has_too_many_replies(windows_.unsent(job->run.link)))
+  if (job->progress.replies.empty() && has_too_many_replies(windows_.unsent(job->run.link))) {
+    // Keys may have been evicted for its first command.
+    lane_.publish(std::move(job->progress.frames));
     return refuse(job->run, kTooManyReplies);
+  }
   AwaitedValue& awaited = job->progress.awaited;
   if (awaited.request != 0 && !node_.server().spill()->is_reading(awaited)) awaited = {};
   if (!is_late && (awaited.request != 0 || has_to_wait(*job))) return park(std::move(job));

@@ -23,6 +23,7 @@
 #include "ring/steward.h"
 #include "src/config/ring_membership.h"
 #include "src/network/resolver.h"
+#include "src/peers/backlog.h"
 #include "src/peers/clock_guard.h"
 #include "src/peers/cluster_map.h"
 #include "src/peers/conflict_log.h"
@@ -57,6 +58,7 @@ class RingNode {
   [[nodiscard]] const LinkEncryption& encryption() const { return encryption_; }
   [[nodiscard]] Replica& replica() { return replica_; }
   [[nodiscard]] Leases& leases() { return leases_; }
+  [[nodiscard]] Backlog& backlog() { return backlog_; }
   // Used only if the ring has no replicas.
   [[nodiscard]] HeldWatches& held_watches() { return held_watches_; }
   [[nodiscard]] LaneDriver& lane_of(uint16_t number) { return *lanes_[number % lanes_.size()]; }
@@ -126,6 +128,7 @@ class RingNode {
   Replica replica_;
   Origin origin_;
   WrittenFrames sink_;
+  Backlog backlog_;
   HeldWatches held_watches_;
   std::pair<Level, Level> logged_levels_;
   std::unique_ptr<RingStore> store_;

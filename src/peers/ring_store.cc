@@ -14,6 +14,7 @@
 #include "engine/replica/missing_values.h"
 #include "engine/system_clock.h"
 #include "protocol/check.h"
+#include "src/peers/backlog.h"
 
 namespace dyno {
 namespace {

@@ -102,6 +102,8 @@ class RingStore : public Store {
   [[nodiscard]] bool is_out_of_time() const { return is_out_of_time_; }
   // apply() has stopped in this turn with kNoTime, since a long command has a slot that it needs.
   [[nodiscard]] bool awaits_slot() const { return awaits_slot_; }
+  // Whether apply() has merged part of a backlog (backlog.h) since the last call.
+  [[nodiscard]] bool take_late_write() { return std::exchange(has_late_write_, false); }
   // Whether a long command has locked the slot. May wait 20 ms to find out.
   [[nodiscard]] bool is_taken(SlotIndex slot);
 
@@ -158,6 +160,7 @@ class RingStore : public Store {
   uint32_t merged_ = 0;        // Frames in this turn.
   bool merged_large_ = false;  // The last one took long.
   bool is_out_of_time_ = false;
+  bool has_late_write_ = false;
   bool awaits_slot_ = false;
   int64_t impatient_until_us_ = 0;  // A slot was taken lately.
   std::multiset<Stamp> holds_;

@@ -8,7 +8,9 @@ namespace {
 
 struct Written {
   JoinedFrames frames;
+  JoinedFrames evictions;
   bool are_apart = false;
+  bool is_evicting = false;
 };
 
 Written& written() {
@@ -21,7 +23,7 @@ Written& written() {
 void WrittenFrames::emit(Token token, Stamp stamp, std::string_view frame) {
   Written& mine = written();
   const uint16_t owner_set = mine.are_apart ? 0 : topology_.owner_set(slot_of(token));
-  mine.frames.add(owner_set, token, stamp, frame);
+  (mine.is_evicting ? mine.evictions : mine.frames).add(owner_set, token, stamp, frame);
 }
 
 void WrittenFrames::emit_everywhere(Stamp stamp, std::string_view frame) {
@@ -29,16 +31,25 @@ void WrittenFrames::emit_everywhere(Stamp stamp, std::string_view frame) {
 }
 
 std::vector<Frame> WrittenFrames::take() {
-  written().are_apart = false;
-  return written().frames.take();
+  Written& mine = written();
+  mine.are_apart = false;
+  if (mine.evictions.empty()) return mine.frames.take();
+  std::vector<Frame> frames = mine.evictions.take();
+  for (Frame& frame : frames) frame.is_eviction = true;
+  for (Frame& frame : mine.frames.take()) frames.push_back(std::move(frame));
+  return frames;
 }
 
 bool WrittenFrames::empty() {
-  return written().frames.empty();
+  return written().frames.empty() && written().evictions.empty();
 }
 
 void WrittenFrames::keep_apart() {
   written().are_apart = true;
+}
+
+void WrittenFrames::set_evicting(bool is_evicting) {
+  written().is_evicting = is_evicting;
 }
 
 }  // namespace dyno

@@ -22,10 +22,13 @@ class WrittenFrames final : public FrameSink {
   void emit_everywhere(Stamp stamp, std::string_view frame) override;
 
   // The calling thread's frames, joined (ring/joined_frames.h) unless keep_apart() was called.
+  // Evictions come first, in frames of their own.
   [[nodiscard]] static std::vector<Frame> take();
   [[nodiscard]] static bool empty();
   // Until this thread's next take(), each command's writes stay a frame of their own.
   static void keep_apart();
+  // Whether what this thread writes from now on are evictions.
+  static void set_evicting(bool is_evicting);
 
  private:
   const Topology& topology_;
