@@ -228,8 +228,8 @@ inline constexpr size_t kPartFacts = 4096;  // The usual part, of less than a me
 // The size of the frame that begins with `head`; 0 if it is not a frame. For streams of frames.
 // REQUIRES: kFrameHeadBytesMax bytes, or the whole frame if it is shorter.
 [[nodiscard]] size_t frame_bytes(std::string_view head);
-// Removes the first of several frames, and returns it. If its end is unknown, so is the start of the
-// next: then that is all of them, which read_frame() refuses.
+// Removes the first of several frames, and returns it. If its end is unknown, so is the start of
+// the next: then that is all of them, which read_frame() refuses.
 [[nodiscard]] std::string_view take_frame(std::string_view* frames);
 
 // The delta as text, one line for it and one per fact: `dyno-server --dump-delta FILE`.

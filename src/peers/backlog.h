@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whether a node is catching up on the writes of others, as after a pause. It should not evict then:
-// what it takes for cold or volatile may long be neither, and an eviction reaches all replicas. Nor
-// need it, as a rule, since the evictions that made room for these writes are on their way, too.
+// Whether a node is catching up on the writes of others, as after a pause. It should not evict
+// then: what it takes for cold or volatile may long be neither, and an eviction reaches all
+// replicas. Nor need it, as a rule: the evictions that made room for these writes are on their way.
 //
 // A node that lags for good must keep to its memory all the same, so a backlog counts only for its
 // first seconds. Any thread may call any method; times are those of monotonic_us().

@@ -54,8 +54,8 @@ constexpr std::string_view kTooLarge =
     "-ERR no node owns all keys, and copies of them take more than ring.pending_limit: "
     "give them a common hash tag\r\n";
 constexpr std::string_view kNoRoom = "-TRYAGAIN too many requests wait for other nodes\r\n";
-// The size of copies is known only when they arrive. So with this many commands of a thread on their
-// way, pipelines wait.
+// The size of copies is known only when they arrive. So with this many commands of a thread on
+// their way, pipelines wait.
 constexpr size_t kGatheringsMax = 16;
 
 }  // namespace
