@@ -231,6 +231,14 @@ class OrderTest(unittest.TestCase):
                 ran = [monitor.read_reply().split(b'"')[3].decode() for _ in firsts]
                 self.assertEqual(ran, firsts)
 
+    def test_pipelined_safe_reads_of_a_key_share_their_round_trips(self):
+        with Ring(options=["--ring-read-consistency=dc_safe_quorum"]) as ring:
+            with ring.client(ring.nodes[0]) as client:
+                client.must("SET", "common", "v")
+                calls = [("MGET", "common", i) for i in range(640)]
+                self.assertEqual(client.pipeline(calls), [[b"v", None]] * len(calls))
+            self.assertLess(ring.figure(ring.nodes[0], "ring_reads_compared"), len(calls) / 10)
+
     def test_a_load_that_is_faster_than_the_ring(self):
         """What may not run yet waits in the socket, not in a buffer that has a limit."""
         options = ["--client-query-buffer-limit=4mb"]

@@ -280,10 +280,10 @@ RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Arg
     client.pending.hold_up();
     return park(client, 0);
   }
-  if (plan.kind == Plan::Kind::kLocal) {
-    // This node's part of an MGET runs only at the end of the turn.
-    const bool would_overtake = client.pending.has_several_keys() && client.pending.has_any(tokens);
-    return would_overtake ? park(client, 0) : Take::kHere;
+  // This node's part of an MGET runs at the end of the turn, and so must a read that follows it.
+  if (plan.kind == Plan::Kind::kLocal &&
+      !(client.pending.has_several_keys() && client.pending.has_any(tokens))) {
+    return Take::kHere;
   }
   // An earlier read of one of its keys may still wait in a group.
   if (member.companions == 0 && client.pending.has_any(tokens)) begin_groups();

@@ -10,6 +10,9 @@
 //
 // Where no quorum is involved, a chain of one client's requests (pending_replies.h) has groups of
 // its own. These take reads and writes alike, and also scripts, several keys and larger requests.
+// Reads at a safe level go only in the groups of chains: one key that changes holds up all others.
+#include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "engine/replica/key_prefetch.h"
@@ -28,21 +31,34 @@ constexpr size_t kFollowedMembersMax = 256;
 constexpr size_t kMemberBytesMax = size_t{4} << 10;
 constexpr size_t kGroupBytesMax = kFollowedMembersMax * kMemberBytesMax;
 constexpr size_t kGroupsMax = 16;
+// Of a safe read in a group, whose keys are all compared at once.
+constexpr size_t kSafeKeysMax = Coordinator::kCompareKeysMax / kFollowedMembersMax;
 
 constexpr std::string_view kNoAnswer =
     "-ERR a node of the ring gave an answer that cannot be understood\r\n";
+
+// Other racks would send the state of a key as often as it is named.
+void name_once(std::vector<RequestKey>& keys) {
+  const auto name_of = [](const RequestKey& key) { return std::tie(key.token, key.db, key.name); };
+  std::ranges::sort(keys, {}, name_of);
+  const auto is_same = [&](const auto& a, const auto& b) { return name_of(a) == name_of(b); };
+  keys.erase(std::unique(keys.begin(), keys.end(), is_same), keys.end());
+}
 
 }  // namespace
 
 void RingGate::find_companions(const Client& client, Member* member) const {
   const CommandSpec& spec = *member->spec;
   if ((spec.flags & kBlocking) != 0) return;
+  const bool is_safe_read = !member->write && is_safe(member->level);
   const bool is_chained =
-      client.pending.is_chained() && !needs_quorum(client, true) && !needs_quorum(client, false);
+      client.pending.is_chained() &&
+      (is_safe_read ? member->tokens.size() <= kSafeKeysMax
+                    : !needs_quorum(client, true) && !needs_quorum(client, false));
   const bool is_plain = member->tokens.size() == 1 && (spec.flags & kRunsScript) == 0 &&
                         member->bytes.starts_with('*') && member->bytes.size() <= kMemberBytesMax &&
                         !may_change_db(spec);
-  if (!is_chained && !is_plain) return;
+  if (!is_chained && (!is_plain || is_safe_read)) return;
   const auto companions_of = [&](Token token) {
     return lane_.companions(token, member->write, member->level);
   };
@@ -115,6 +131,7 @@ void RingGate::join(Client& client, const Member& member, bool follows) {
 }
 
 void RingGate::begin_group(Group& group) {
+  if (is_safe(group.asked.level)) name_once(group.asked.keys);
   const uint64_t id = waiting_.add();
   waiting_.find(id)->owed.swap(group.owed);
   send(id, std::move(group.asked));
