@@ -198,12 +198,29 @@ TEST_CASE("a string that was evicted once, or was a list, needs no record for go
   node("RPUSH list v");
   node("LPOP list");
   for (const char* key : {"evicted", "list"}) node(std::string("SET ") + key + " v");
-  CHECK(node.replica.counts().records == 2);
+  CHECK(node.replica.counts().records == 1);
   node.client.now_ms += 1000;
   node.collect(first_stamp_of(node.client.now_ms));
   CHECK(node.replica.counts().records == 0);
   CHECK(node.replica.counts().element_tombstones == 0);
   CHECK(node.damaged_slot() == -1);
+}
+
+TEST_CASE("a string that is set anew keeps nothing of its eviction") {
+  ReplicaNode node(1);
+  node("SET evicted v");
+  node.evict("evicted");
+  CHECK(node.replica.counts().element_tombstones == 1);
+  node("SET evicted v");
+  ReplicaNode other(2);
+  for (const ReplicaNode::Written& each : node.written)
+    CHECK(other.receive(each.frame).refused == "");
+  for (ReplicaNode* each : {&node, &other}) {
+    CHECK(each->replica.counts().records == 0);
+    CHECK(each->replica.counts().element_tombstones == 0);
+    CHECK(each->replica.counts().kept_bytes() == 0);
+    CHECK(each->damaged_slot() == -1);
+  }
 }
 
 TEST_CASE("items that were taken from a list count for what their tombstones take") {

@@ -258,6 +258,7 @@ void KeyState::set_clear(Stamp stamp) {
   add_all_counter_terms(1);
   end_old_deadlines();
   (void)forget_gone(stamp - 1, SIZE_MAX);
+  if (record.list != nullptr) collect_list(stamp - 1);
   await_collection();
 }
 
