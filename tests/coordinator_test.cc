@@ -498,9 +498,9 @@ TEST_CASE("nobody waits for ever for a node that has stopped") {
   request.keys.push_back({0, "a", token_of("a", 0)});
   request.command = "a?";
   ring.lanes[0]->begin(ring.now, std::move(request));
-  ring.pass(10'000);
+  ring.pass(1000);
   CHECK(ring.answers.empty());
-  ring.pass(2000);
+  ring.pass(1000);
   REQUIRE(ring.answers.size() == 1);
   CHECK(ring.answers.front().starts_with("1 -CLUSTERDOWN"));
 }

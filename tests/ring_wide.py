@@ -342,6 +342,15 @@ class QuorumTest(unittest.TestCase):
                 reply = third.call("DBSIZE")
             self.assertEqual(reply, 20000)
 
+    def test_a_node_without_replicas_is_waited_for_through_a_pause(self):
+        with Ring(racks=1, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
+            client.must("MSET", *range(200))
+            ring.pause(ring.nodes[1])
+            client.send("DBSIZE")
+            time.sleep(3)
+            ring.resume(ring.nodes[1])
+            self.assertEqual(client.read_reply(), 100)
+
     def test_a_rack_that_is_read_in_place_of_another_has_to_catch_up_too(self):
         def route(dialer, node):
             return HeldLink(node.peer) if {dialer.rack, node.rack} == {"rack1", "rack2"} else None
