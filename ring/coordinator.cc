@@ -115,8 +115,7 @@ void Coordinator::erase(uint64_t id, Operation& op) {
 void Coordinator::begin(Now now, Request request) {
   DYNO_CHECK(!request.keys.empty());
   if (is_full()) {
-    outbox_.answers.push_back({request.id, Outcome::kNotApplied,
-                               error("TRYAGAIN too many requests wait for other nodes")});
+    outbox_.answers.push_back({request.id, Outcome::kNotApplied, std::string(kFullReply)});
     ++counts_.refused;
     return;
   }
@@ -204,7 +203,7 @@ void Coordinator::handle_forward(Now now, LinkId link, uint64_t id, const Forwar
   }
   std::string refusal;
   if (is_full()) {
-    refusal = error("TRYAGAIN too many requests wait for other nodes");
+    refusal = kFullReply;
   } else if (request.hops != 1 || request.keys.empty()) {
     refusal = error("TRYAGAIN the request was forwarded too often");
   } else if (Expiry expiry; read_extension(forward.extensions, kExpiryTag, &expiry)) {

@@ -131,6 +131,8 @@ class Coordinator {
   // and the link is held up meanwhile.
   static constexpr int64_t kValuesUs = 2000 * kMicrosPerMs;
   static constexpr std::string_view kWithdrawnReply = "-TRYAGAIN the request was withdrawn\r\n";
+  static constexpr std::string_view kFullReply =
+      "-TRYAGAIN too many requests wait for other nodes\r\n";
 
   Coordinator(const Topology& topology, NodeIndex self, const CoordinatorOptions& options,
               Store& store, Leases& leases, Streams& streams, LogDisk* log, Outbox& outbox);

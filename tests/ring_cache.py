@@ -22,6 +22,11 @@ KEY_BYTES = 240
 
 
 class CacheTest(unittest.TestCase):
+    def fill(self, client, first, count, *options):
+        for start in range(first, first + count, 200):
+            calls = [("SET", key, b"v" * 1000, *options) for key in range(start, start + 200)]
+            self.assertEqual(set(client.pipeline(calls)), {b"OK"})
+
     def test_small_values_stay(self):
         options = ["--memory-maxmemory=%d" % MEMORY, "--memory-maxmemory-policy=allkeys-lru"]
         with Ring(options=options) as ring:
@@ -79,18 +84,13 @@ class CacheTest(unittest.TestCase):
         options = ["--memory-maxmemory=%d" % MEMORY, "--memory-maxmemory-policy=volatile-lru"]
         orders = ["order%d" % i for i in range(1000)]
         with Ring(racks=2, options=options) as ring, ring.client(ring.nodes[0]) as client:
-            def fill(first, count):
-                for start in range(first, first + count, 200):
-                    keys = range(start, start + 200)
-                    client.pipeline([("SET", key, b"v" * 1000, "EX", 3600) for key in keys])
-
             client.pipeline([("SET", key, "v", "EX", 3600) for key in orders])
-            fill(0, 14000)
+            self.fill(client, 0, 14000, "EX", 3600)
             ring.await_settled()
             # The paused node will not learn of the room that the other one has.
             client.must("CONFIG", "SET", "maxmemory", 2 * MEMORY)
             ring.pause(ring.nodes[1])
-            fill(14000, 14000)
+            self.fill(client, 14000, 14000, "EX", 3600)
             time.sleep(1.1)
             self.assertEqual(client.pipeline([("PERSIST", key) for key in orders]), [1] * 1000)
             ring.resume(ring.nodes[1])
@@ -103,17 +103,12 @@ class CacheTest(unittest.TestCase):
         """The other origin has just reserved the slots of many keys that are evicted."""
         options = ["--memory-maxmemory=%d" % MEMORY, "--memory-maxmemory-policy=allkeys-random"]
         with Ring(options=options) as ring, ring.client(ring.nodes[0]) as client:
-            def fill(first, count):
-                for start in range(first, first + count, 200):
-                    calls = [("SET", key, b"v" * 1000) for key in range(start, start + 200)]
-                    self.assertEqual(set(client.pipeline(calls)), {b"OK"})
-
-            fill(0, 25000)
+            self.fill(client, 0, 25000)
             ring.await_settled()
             ring.kill(ring.nodes[2])
             time.sleep(2)
             client.must("CLIENT", "CONSISTENCY", "WRITE", "DC_QUORUM")
-            fill(25000, 40000)
+            self.fill(client, 25000, 40000)
 
     def test_a_durable_replica_that_may_evict_nothing_moves_values(self):
         with ColdRing("durable", ["--memory-maxmemory-policy=volatile-lru"], racks=2) as ring:

@@ -70,8 +70,7 @@ class PendingReplies {
     std::ranges::sort(added.tokens);
   }
   // A new request meets a pending one if they have a token in common, and one is exclusive, as
-  // writes are.
-  // `group` is the one that it would go in; 0: none.
+  // writes are. `group` is the one that it would go in; 0: none.
   enum class Meeting : uint8_t { kNone, kInGroup, kElsewhere };
   [[nodiscard]] Meeting meeting(bool is_exclusive, std::span<const Token> tokens,
                                 uint64_t group) const {

@@ -280,13 +280,15 @@ RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Arg
     client.pending.hold_up();
     return park(client, 0);
   }
-  // This node's part of an MGET runs at the end of the turn, and so must a read that follows it.
-  if (plan.kind == Plan::Kind::kLocal &&
-      !(client.pending.has_several_keys() && client.pending.has_any(tokens))) {
+  // An earlier read of one of its keys may still wait in a group, or be this node's part of an
+  // MGET, which runs at the end of the turn. An exclusive request has waited for those already.
+  const bool is_local = plan.kind == Plan::Kind::kLocal;
+  const bool may_overtake = is_local ? client.pending.has_several_keys() : member.companions == 0;
+  if (may_overtake && !is_exclusive(client, member.write) && client.pending.has_any(tokens)) {
+    begin_groups();
+  } else if (is_local) {
     return Take::kHere;
   }
-  // An earlier read of one of its keys may still wait in a group.
-  if (member.companions == 0 && client.pending.has_any(tokens)) begin_groups();
   if (plan.kind == Plan::Kind::kRefuse) {
     // The one node that has all keys may be away, while others have each of them.
     const bool gathers = may_gather(spec, args, indexes) &&

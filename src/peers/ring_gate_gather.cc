@@ -53,7 +53,6 @@ const Gathered* find_gathered(const CommandSpec& spec) {
 constexpr std::string_view kTooLarge =
     "-ERR no node owns all keys, and copies of them take more than ring.pending_limit: "
     "give them a common hash tag\r\n";
-constexpr std::string_view kNoRoom = "-TRYAGAIN too many requests wait for other nodes\r\n";
 // The size of copies is known only when they arrive. So with this many commands of a thread on
 // their way, pipelines wait.
 constexpr size_t kGatheringsMax = 16;
@@ -170,7 +169,7 @@ void RingGate::add_gathered(const std::shared_ptr<Gathering>& work, size_t index
   if (answer.starts_with("-UNKNOWN")) answer = "-TRYAGAIN no replica answered in time\r\n";
   if (is_full()) {
     const int64_t most = node_.server().config().ring.pending_bytes_max.load();
-    answer = std::string(work->bytes > most ? kTooLarge : kNoRoom);
+    answer = std::string(work->bytes > most ? kTooLarge : Coordinator::kFullReply);
   }
   work->answers[index] = std::move(answer);
   if (--work->missing > 0) return;
