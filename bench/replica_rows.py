@@ -27,6 +27,7 @@ KINDS = [
     ("string, then EXPIRE", 0, ["SET {key} " + VALUE, "EXPIRE {key} 100000"]),
     ("counter", 0, ["INCR {key}"]),
     ("counter on a string", 0, ["SET {key} 1000", "INCRBY {key} 5"]),
+    ("counter of a rate limiter", 0, ["INCR {key}", "EXPIRE {key} 100000", "INCR {key}"]),
     ("hash of 10 at once", 0, [HASH]),
     ("hash of 10, then EXPIRE", 0, [HASH, "EXPIRE {key} 100000"]),
     ("set of 2 one by one", 2, ["SADD {key} one", "SADD {key} two"]),

@@ -91,7 +91,7 @@ TEST_CASE("a key that is gone has its name, its stamps, and the item of its evic
       CHECK(brief->name() == "name");
       CHECK(brief->db() == 7);
       CHECK(brief->latest() == latest);
-      CHECK(brief->tombstone_count() == record.tombstone_count());
+      CHECK(brief->tombstone_count() == (evicted != 0 ? 1 : 0));
       KeyRecord read;
       brief->read(&read);
       BriefRecord::release(brief);
@@ -103,9 +103,42 @@ TEST_CASE("a key that is gone has its name, its stamps, and the item of its evic
       CHECK(read.clear == record.clear);
       CHECK(read.deadline_stamp == record.deadline_stamp);
       CHECK(read.deadline_ms == record.deadline_ms);
-      CHECK(read.tombstone_count() == record.tombstone_count());
+      CHECK(read.tombstone_count() == (evicted != 0 ? 1 : 0));
       if (evicted == 1) CHECK(read.list->dead.at(0) == ItemId{.stamp = latest});
       if (evicted == 2) CHECK(read.list->dying.at(0) == ItemId{.stamp = latest});
+    }
+  }
+}
+
+TEST_CASE("a key that was made anew has the items of its evictions, beside those of a list") {
+  const Stamp latest = make_stamp(kNowMs, 3, 1);
+  const auto older = [&](size_t by) { return make_stamp(kNowMs - 7 * int64_t(by), 0, 2); };
+  for (size_t pushed : {0, 1, 20, 2000}) {
+    for (size_t dead = 0; dead <= 4; ++dead) {
+      for (size_t dying = 0; dying <= 4; ++dying) {
+        KeyRecord record = timed_string(latest, older(20), -1);
+        record.type = pushed == 0 ? Type::kHash : Type::kList;
+        record.awaits_collection = true;
+        ListRecord& list = record.make_list();
+        for (size_t i = 0; i < pushed; ++i) (void)list.ids.insert({.stamp = latest + (i << 8)});
+        for (size_t i = 1; i <= dead; ++i) (void)list.dead.insert({.stamp = older(i)});
+        for (size_t i = 1; i <= dying; ++i) (void)list.dying.insert({.stamp = older(10 + i)});
+        list.dead_stamp = older(1);
+        list.dying_stamp = older(11);
+        REQUIRE(BriefRecord::can_tell(record, "name") == (dead < 4 && dying < 4));
+        if (dead == 4 || dying == 4) continue;
+        BriefRecord* brief = BriefRecord::write(record, nullptr, "name");
+        CHECK((brief->awaits_collection() && !brief->is_gone() && brief->name() == "name"));
+        CHECK(brief->tombstone_count() == dead + dying);
+        KeyRecord read;
+        brief->read(&read);
+        BriefRecord::release(brief);
+        CHECK((read.is_live && read.awaits_collection && read.deadline_stamp == older(20)));
+        const ListRecord& got = read.make_list();
+        CHECK((got.ids.size() == pushed && got.dead.size() == dead && got.dying.size() == dying));
+        if (dead != 0) CHECK((got.dead.at(0).stamp == older(dead) && got.dead_stamp == older(1)));
+        if (dying != 0) CHECK(got.dying_stamp == older(11));
+      }
     }
   }
 }

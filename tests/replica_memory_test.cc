@@ -35,7 +35,11 @@ double bytes_per_key(ReplicaNode& node, int keys, const std::vector<std::string>
     for (int i = 0; i < keys; ++i) {
       if (i % kKeysPerStep == 0) node.client.now_ms += kMsPerStep;
       words[1] = "{" + std::to_string(1000 + i % kTags) + "}" + std::to_string(100'000 + i);
-      DYNO_CHECK(node.run(words)[0] != '-');
+      if (words[0] == "EVICT") {
+        node.evict(words[1]);
+      } else {
+        DYNO_CHECK(node.run(words)[0] != '-');
+      }
       node.written.clear();
     }
   }
@@ -95,11 +99,23 @@ TEST_CASE("a key that was removed takes some dozen bytes until all know of it") 
   CHECK(bytes_per_key(node, kKeys, {"SET KEY value", "DEL KEY"}) <= 64);
 }
 
-TEST_CASE("counters of one writer take some dozen bytes more") {
-  CHECK(cost_per_key(kKeys, {"INCR KEY"}) <= 36);
-  CHECK(cost_per_key(kKeys, {"INCRBY KEY 1000000", "DECR KEY", "INCRBYFLOAT KEY 2"}) <= 52);
-  CHECK(cost_per_key(kKeys, {"SET KEY 100", "INCR KEY"}) <= 48);
-  CHECK(cost_per_key(kKeys, {"INCR KEY", "EXPIRE KEY 100"}) <= 48);
+TEST_CASE("a key that is made anew after its eviction takes some dozen bytes more") {
+  for (const char* command : {"INCR KEY", "HSET KEY field value", "RPUSH KEY value"}) {
+    CAPTURE(std::string(command));
+    ReplicaNode fresh(1, kIncarnation);
+    ReplicaNode node(1, kIncarnation);
+    CHECK(bytes_per_key(node, kKeys, {command, "EVICT KEY", command}) <=
+          bytes_per_key(fresh, kKeys, {command}) + 80);
+  }
+}
+
+TEST_CASE("counters of one writer take a few bytes more than strings") {
+  CHECK(cost_per_key(kKeys, {"INCR KEY"}) <= 16);
+  CHECK(cost_per_key(kKeys, {"INCR KEY", "INCRBY KEY 100"}) <= 16);
+  CHECK(cost_per_key(kKeys, {"SET KEY 100", "INCR KEY"}) <= 17);
+  CHECK(cost_per_key(kKeys, {"INCR KEY", "EXPIRE KEY 100"}) <= 16);
+  CHECK(cost_per_key(kKeys, {"INCR KEY", "EXPIRE KEY 100", "INCR KEY"}) <= 20);
+  CHECK(cost_per_key(kKeys, {"INCRBY KEY 1000000", "DECR KEY", "INCRBYFLOAT KEY 2"}) <= 18);
 }
 
 TEST_CASE("fields and scores that were incremented take some dozen bytes more") {

@@ -30,12 +30,18 @@ constexpr unsigned kStampsShift = 19;
 constexpr unsigned kListShift = 21;
 constexpr uint32_t kHasCounters = 1U << 23;
 
-// How a part is kept. kGone, as the form of the list, means that the key is gone.
-enum Form : uint32_t { kNone, kSmall, kObject, kGone };
+// The notes, in the head as head() returns it.
+constexpr unsigned kNotesShift = 24;
+constexpr uint32_t kAwaits = 1U << kNotesShift;
+constexpr uint32_t kIsGone = 1U << 26;
+constexpr uint32_t kLapsed = 1U << 27;
+constexpr unsigned kDeadShift = 28;
+constexpr unsigned kDyingShift = 30;
+constexpr uint32_t kEvictionsMax = 3;  // Of each generation; also their mask.
+
+// How a part is kept. kInNotes, as the form of the list, means that the record awaits collection.
+enum Form : uint32_t { kNone, kSmall, kObject, kInNotes };
 constexpr uint32_t kFormMask = 3;
-// Where the item of an eviction is kept. Takes the place of the form of stamps if the key is gone.
-enum Evicted : uint32_t { kNot, kDead, kDying };
-constexpr uint32_t kLapsed = kHasFieldDeadlines;
 // Parts in allocations of their own, except for a string's one counter, which is in the record.
 constexpr uint32_t kParts =
     kHasFieldDeadlines | kHasCounters | kFormMask << kStampsShift | kFormMask << kListShift;
@@ -44,7 +50,10 @@ constexpr size_t kBitsBytes = 3;
 constexpr size_t kHeadBytes = kBitsBytes + sizeof(Stamp);
 constexpr size_t kNameBytesMax = 255;
 constexpr size_t kAddressBytes = 6;  // As in table.h.
-constexpr size_t kBytesMax = kHeadBytes + 1 + kNameBytesMax + (kStampCount + 2) * kVarintBytesMax +
+constexpr size_t kWaitingBytesMax = 2 + kNameBytesMax + 2 * kEvictionsMax * kVarintBytesMax;
+// Repair looks at the full record to tell whether a key has too many to compare.
+constexpr size_t kWaitingCountersMax = 64;
+constexpr size_t kBytesMax = kHeadBytes + kWaitingBytesMax + (kStampCount + 2) * kVarintBytesMax +
                              sizeof(Digest) + 2 + 4 * kAddressBytes + FewStamps::kBytesMax +
                              CounterBytes::kBytesMax;
 
@@ -61,7 +70,10 @@ bool is_string(uint32_t head) {
   return static_cast<Type>(head >> kTypeShift & kTypeMask) == Type::kString;
 }
 bool is_of_gone(uint32_t head) {
-  return (head >> kListShift & kFormMask) == kGone;
+  return (head & kIsGone) != 0;
+}
+uint32_t eviction_count(uint32_t head) {
+  return (head >> kDeadShift & kEvictionsMax) + (head >> kDyingShift);
 }
 bool has_unlisted(const KeyRecord& record, uint32_t head) {
   return record.base != 0 && !is_string(head);
@@ -70,7 +82,6 @@ bool has_own_counter(uint32_t head) {
   return is_string(head) && (head & kHasCounters) != 0;
 }
 bool owns_parts(uint32_t head) {
-  if (is_of_gone(head)) return false;
   return (head & (is_string(head) ? kParts & ~kHasCounters : kParts)) != 0;
 }
 
@@ -86,6 +97,16 @@ T take(const uint8_t** at) {
   std::memcpy(&value, *at, sizeof(value));
   *at += sizeof(value);
   return value;
+}
+
+// The inverse of BriefRecord::head().
+void put_head(uint8_t* bytes, uint32_t head) {
+  if ((head & kAwaits) != 0) {
+    const uint32_t list = head >> kListShift & kFormMask;
+    bytes[kHeadBytes] = static_cast<uint8_t>((head >> kNotesShift & ~kFormMask) | list);
+    head |= kInNotes << kListShift;
+  }
+  std::memcpy(bytes, &head, kBitsBytes);
 }
 
 uint8_t* put_address(uint8_t* at, const void* object) {
@@ -174,36 +195,56 @@ const uint8_t* read_owned(const uint8_t* at, uint32_t head, KeyRecord* record) {
   return at;
 }
 
-// Whether the items are just the one that stands for an eviction at the latest stamp (origin.cc).
-bool is_eviction(const ItemIds& ids, Stamp stamp, Stamp latest) {
-  return ids.size() == 1 && stamp == latest && ids.at(0) == ItemId{.stamp = latest};
-}
-
-// Where the record of a key that is gone keeps the item of an eviction; nothing if it has other
-// items.
-std::optional<Evicted> eviction_of(const KeyRecord& record) {
-  const ListRecord* list = record.list.get();
-  if (list == nullptr) return kNot;
-  if (!list->ids.empty() || !list->changed.empty()) return std::nullopt;
-  if (list->dead.empty() && list->dying.empty()) return kNot;
-  if (list->dying.empty() && is_eviction(list->dead, list->dead_stamp, record.latest)) return kDead;
-  if (list->dead.empty() && is_eviction(list->dying, list->dying_stamp, record.latest)) {
-    return kDying;
+// The latest stamp of a few items that stand for evictions (origin.cc), 0 if there are none;
+// nothing if there are other items.
+std::optional<Stamp> last_eviction(const ItemIds& ids) {
+  if (ids.size() > kEvictionsMax) return std::nullopt;
+  Stamp last = 0;
+  for (size_t i = 0; i < ids.size(); ++i) {
+    const ItemId id = ids.at(i);
+    if (id != ItemId{.stamp = id.stamp}) return std::nullopt;
+    last = std::max(last, id.stamp);
   }
-  return std::nullopt;
+  return last;
 }
 
-// Reads what write() stores for a key that is gone, besides its stamps and its name.
-void read_gone(uint32_t head, KeyRecord* record) {
-  record->is_live = false;
-  record->awaits_collection = true;
-  record->lapsed = (head & kLapsed) != 0;
-  const uint32_t evicted = head >> kStampsShift & kFormMask;
-  if (evicted == kNot) return;
-  ListRecord& list = record->make_list();
-  (void)(evicted == kDead ? list.dead : list.dying).insert({.stamp = record->latest});
-  list.dead_stamp = record->latest;
-  if (evicted == kDying) list.dying_stamp = record->latest;
+// Whether the stamps of the removed items tell all about them.
+bool has_only_evictions(const ListRecord& list) {
+  const std::optional<Stamp> dead = last_eviction(list.dead);
+  const std::optional<Stamp> dying = last_eviction(list.dying);
+  return dead && dying && (list.dying.empty() || list.dying_stamp == *dying) &&
+         (list.dead.empty() || list.dead_stamp == std::max(*dead, *dying));
+}
+
+// Takes the items of evictions out of the record, and sets the notes in the head.
+uint8_t* write_waiting(uint8_t* at, KeyRecord& record, std::string_view name, uint32_t* head) {
+  *head |= kAwaits | (record.is_live ? 0 : kIsGone) | (record.lapsed ? kLapsed : 0);
+  ++at;  // For put_head().
+  *at++ = static_cast<uint8_t>(name.size());
+  at = std::copy(name.begin(), name.end(), at);
+  if (record.list == nullptr) return at;
+  ListRecord& list = *record.list;
+  *head |= static_cast<uint32_t>(list.dead.size() << kDeadShift | list.dying.size() << kDyingShift);
+  const StampCode code{record.latest, 0};
+  for (ItemIds* ids : {&list.dead, &list.dying}) {
+    for (size_t i = 0; i < ids->size(); ++i) at = code.write_distance(at, ids->at(i).stamp);
+    ids->clear();
+  }
+  list.gone.reset();
+  list.dead_stamp = list.dying_stamp = 0;
+  if (list.ids.empty() && list.changed.empty()) record.list.reset();
+  return at;
+}
+
+// Calls visit(stamp, is_dying) for the items of evictions. Returns the end of `waiting`.
+const uint8_t* read_waiting(const uint8_t* at, uint32_t head, Stamp latest, auto&& visit) {
+  at += 2 + at[1];
+  for (uint32_t i = 0; i < eviction_count(head); ++i) {
+    Stamp stamp;
+    at = StampCode{latest, 0}.read_distance(at, &stamp);
+    visit(stamp, i >= (head >> kDeadShift & kEvictionsMax));
+  }
+  return at;
 }
 
 // Whether it is a string's counter, which the record can hold itself. REQUIRES: it has counters.
@@ -227,13 +268,21 @@ bool BriefRecord::can_tell(const KeyRecord& record, std::string_view name) {
       record.deadline_ms < -1) {
     return false;
   }
-  if (!record.is_live) {
-    return record.awaits_collection && !name.empty() && name.size() <= kNameBytesMax &&
-           (record.counters == nullptr || is_one_counter(record)) && record.stamps.empty() &&
-           record.field_deadlines == nullptr && record.digest == Digest{} && eviction_of(record);
+  const ListRecord* list = record.list.get();
+  if (record.awaits_collection) {
+    if (name.empty() || name.size() > kNameBytesMax) return false;
+    if (list != nullptr && !has_only_evictions(*list)) return false;
+  } else if (!record.is_live || record.gone_item_count() != 0) {
+    return false;
   }
-  if (record.lapsed || record.awaits_collection) return false;
-  if (record.list != nullptr && !(record.list->dead.empty() && record.list->dying.empty())) {
+  if (!record.is_live) {
+    return (record.counters == nullptr || is_one_counter(record)) && record.stamps.empty() &&
+           record.field_deadlines == nullptr && record.digest == Digest{} &&
+           (list == nullptr || (list->ids.empty() && list->changed.empty()));
+  }
+  if (record.lapsed) return false;
+  if (record.awaits_collection && record.counters != nullptr &&
+      (record.counters->size() > kWaitingCountersMax || record.collected_counters != 0)) {
     return false;
   }
   if (record.type != Type::kString) return true;
@@ -256,12 +305,7 @@ BriefRecord* BriefRecord::write(KeyRecord& record, const SharedCounter* counter,
   uint32_t head = static_cast<uint32_t>(record.db) | static_cast<uint32_t>(record.type)
                                                          << kTypeShift;
   uint8_t* at = put(bytes.data() + kBitsBytes, record.latest);
-  if (!record.is_live) {
-    head |= kGone << kListShift | *eviction_of(record) << kStampsShift;
-    if (record.lapsed) head |= kLapsed;
-    *at++ = static_cast<uint8_t>(name.size());
-    at = std::copy(name.begin(), name.end(), at);
-  }
+  if (record.awaits_collection) at = write_waiting(at, record, name, &head);
   StampCode code{record.latest, 0};
   unsigned shift = kCodesShift;
   for (const Stamp* stamp : stamps_of(record)) {
@@ -286,7 +330,7 @@ BriefRecord* BriefRecord::write(KeyRecord& record, const SharedCounter* counter,
     head |= kHasCounters;
     at = CounterBytes::write(at, *counter, counter_stamps(record));
   }
-  std::memcpy(bytes.data(), &head, kBitsBytes);
+  put_head(bytes.data(), head);
 
   const auto size = static_cast<size_t>(at - bytes.data());
   if (old == nullptr || memory::usable_bytes(old) != memory::rounded_tight_bytes(size)) {
@@ -301,10 +345,12 @@ const uint8_t* BriefRecord::read_numbers(KeyRecord* record) const {
   const uint32_t head = this->head();
   record->db = db();
   record->type = static_cast<Type>(head >> kTypeShift & kTypeMask);
-  record->is_live = true;
+  record->is_live = !is_of_gone(head);
+  record->lapsed = (head & kLapsed) != 0;
+  record->awaits_collection = (head & kAwaits) != 0;
   record->latest = latest();
   const uint8_t* at = bytes() + kHeadBytes;
-  if (is_of_gone(head)) at += 1 + *at;
+  if (record->awaits_collection) at = read_waiting(at, head, record->latest, [](Stamp, bool) {});
   StampCode code{record->latest, 0};
   unsigned shift = kCodesShift;
   for (Stamp* stamp : stamps_of(*record)) {
@@ -330,24 +376,30 @@ const uint8_t* BriefRecord::read_numbers(KeyRecord* record) const {
 void BriefRecord::read(KeyRecord* record) {
   const uint32_t head = this->head();
   const uint8_t* at = read_numbers(record);
-  if (!is_of_gone(head)) at = read_owned(at, head, record);
+  at = read_owned(at, head, record);
   if (has_own_counter(head)) {
     CounterBytes::read(at, counter_stamps(*record), &record->add_counter(Type::kString, {}));
   }
-  if (is_of_gone(head)) return read_gone(head, record);
-  const uint32_t left = head & ~kParts;
-  std::memcpy(bytes(), &left, kBitsBytes);
+  if (eviction_count(head) != 0) {
+    ListRecord& list = record->make_list();
+    (void)read_waiting(bytes() + kHeadBytes, head, latest(), [&](Stamp stamp, bool is_dying) {
+      (void)(is_dying ? list.dying : list.dead).insert({.stamp = stamp});
+      list.dead_stamp = std::max(list.dead_stamp, stamp);
+      if (is_dying) list.dying_stamp = std::max(list.dying_stamp, stamp);
+    });
+  }
+  if (!is_of_gone(head)) put_head(bytes(), head & ~kParts);
 }
 
 bool BriefRecord::copy_counter(KeyRecord* record, SharedCounter* counter) const {
-  if (!has_own_counter(head()) || owns_parts(head()) || is_gone()) return false;
+  if (!has_own_counter(head()) || owns_parts(head()) || awaits_collection()) return false;
   const uint8_t* at = read_numbers(record);
   CounterBytes::read(at, counter_stamps(*record), counter);
   return true;
 }
 
 void BriefRecord::prefetch_stamps() const {
-  if (is_gone() || (head() >> kStampsShift & kFormMask) != kSmall) return;
+  if ((head() >> kStampsShift & kFormMask) != kSmall) return;
   KeyRecord unused;
   const uint8_t* at = read_numbers(&unused);
   const char* block = take_address<char>(&at);
@@ -367,7 +419,6 @@ void BriefRecord::release(BriefRecord* brief) {
 BriefRecord* BriefRecord::leave_thin_spans(BriefRecord* brief) {
   if (memory::in_thin_span(brief)) brief = static_cast<BriefRecord*>(memory::move(brief));
   const uint32_t head = brief->head();
-  if (is_of_gone(head)) return brief;
   const uint32_t stamps = head >> kStampsShift & kFormMask;
   const uint32_t list = head >> kListShift & kFormMask;
   if (stamps != kSmall && list != kSmall) return brief;
@@ -383,7 +434,10 @@ BriefRecord* BriefRecord::leave_thin_spans(BriefRecord* brief) {
 uint32_t BriefRecord::head() const {
   uint32_t head = 0;
   std::memcpy(&head, this, kBitsBytes);
-  return head;
+  if ((head >> kListShift & kFormMask) != kInNotes) return head;
+  const uint32_t notes = bytes()[kHeadBytes];
+  return (head & ~(kFormMask << kListShift)) | (notes & kFormMask) << kListShift | kAwaits |
+         (notes & ~kFormMask) << kNotesShift;
 }
 
 int BriefRecord::db() const {
@@ -403,13 +457,17 @@ bool BriefRecord::is_gone() const {
   return is_of_gone(head());
 }
 
+bool BriefRecord::awaits_collection() const {
+  return (head() & kAwaits) != 0;
+}
+
 std::string_view BriefRecord::name() const {
-  const uint8_t* at = bytes() + kHeadBytes;
+  const uint8_t* at = bytes() + kHeadBytes + 1;
   return {reinterpret_cast<const char*>(at + 1), *at};
 }
 
 int64_t BriefRecord::tombstone_count() const {
-  return is_gone() && (head() >> kStampsShift & kFormMask) != kNot ? 1 : 0;
+  return eviction_count(head());
 }
 
 }  // namespace dyno

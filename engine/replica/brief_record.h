@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A compact KeyRecord in a single allocation. It fits keys that exist and keep no tombstones, such
-// as counters and collections that several commands have written, and keys that are gone as a
-// whole, of which there are as many as were removed or evicted lately. It is small because most of
-// a key's stamps equal that of its last write.
+// A compact KeyRecord in a single allocation. It fits keys that keep no tombstones of elements:
+// counters, collections that several commands have written, and keys that were removed or evicted
+// as a whole lately, whether they have been made anew or not. It is small because most of a key's
+// stamps equal that of its last write.
 //
-//   brief   := head:u24 latest:u64 [size:u8 name] [base] [type_stamp] [clear] [deadline_stamp]
+//   brief   := head:u24 latest:u64 [waiting] [base] [type_stamp] [clear] [deadline_stamp]
 //              [other_stamp] [deadline:varint] [contents] [unlisted:u8] [stamps]
 //              [field deadlines] [list] [counters]
 //   head    := db:4 type:3, the code of each optional stamp (stamp_code.h; near is the base), a bit
 //              each for whether deadline, field deadlines and counters follow, two bits each for
 //              stamps and list: none, small, object
+//   waiting := notes:u8 size:u8 name distance{dead + dying}
+//   notes   := list:2 is_gone:1 lapsed:1 dead:2 dying:2
 //   deadline := the time since deadline_stamp, modulo 2^63 ms: ms * 2, or seconds * 2 + 1
 //   contents := keeps_digest:1 shape:7 [digest:byte[16]] [elements | items]
 //              Of a collection. Stamps that fit here (few_stamps.h) need no `stamps` or `list`
@@ -18,10 +20,10 @@
 //              A string has its one counter in place of an address, see counter_bytes.h; near is
 //              clear or, if there is none, deadline_stamp
 //
-// The record of a key that is gone has the name, which is kept nowhere else, and no digest; that
-// of a string may still have its counter. The bits for the list then say that the key is gone,
-// those for the stamps where the item that stands for an eviction (origin.cc) is kept, and the one
-// for field deadlines whether the key lapsed.
+// A record that awaits collection has a fourth value in the head's bits for the list, and their
+// real one in `notes`. It has the key's name, by which it is collected, and the stamps of the items
+// that stand for evictions (origin.cc): one, unless several nodes have evicted the key at once.
+// Of a key that is gone there are no parts and no digest, but a string may still have its counter.
 //
 // `Small` means a map of one block or a list whose identities fit one chunk; the address is that of
 // the block or chunk. The digest of a string is not kept, since it follows from the stamps.
@@ -44,7 +46,8 @@ class BriefRecord {
                                           std::string_view name = {});
   // Hands over what it holds to `record`. Afterwards, it must be written again or released.
   void read(KeyRecord* record);
-  // Copies a string's counter, and the rest of its record; false if this is anything else.
+  // Copies a string's counter, and the rest of its record; false if this is anything else, or
+  // awaits collection.
   [[nodiscard]] bool copy_counter(KeyRecord* record, SharedCounter* counter) const;
   // As write(), with a string's own counter, which is not in `record`; or null.
   [[nodiscard]] static BriefRecord* write(KeyRecord& record, const SharedCounter* counter,
@@ -60,7 +63,8 @@ class BriefRecord {
   [[nodiscard]] bool has_counters() const;
   // The key does not exist: this is a tombstone of it.
   [[nodiscard]] bool is_gone() const;
-  // REQUIRES: is_gone().
+  [[nodiscard]] bool awaits_collection() const;
+  // REQUIRES: awaits_collection().
   [[nodiscard]] std::string_view name() const;
   // As KeyRecord::tombstone_count().
   [[nodiscard]] int64_t tombstone_count() const;
@@ -68,6 +72,7 @@ class BriefRecord {
  private:
   // Reads everything except the parts that it owns and the counter. Returns where those begin.
   [[nodiscard]] const uint8_t* read_numbers(KeyRecord* record) const;
+  // With the notes, if it has any.
   [[nodiscard]] uint32_t head() const;
   [[nodiscard]] const uint8_t* bytes() const { return reinterpret_cast<const uint8_t*>(this); }
   [[nodiscard]] uint8_t* bytes() { return reinterpret_cast<uint8_t*>(this); }

@@ -8,9 +8,9 @@
 namespace dyno {
 namespace {
 
-constexpr uint8_t kCountMask = 7;
-static_assert(ListedStamps::kFewMax <= kCountMask);
-constexpr uint8_t kIsWide = 8;
+constexpr uint8_t kCountMask = 15;
+static_assert(FewStamps::kItemsMax <= kCountMask);
+constexpr uint8_t kIsWide = 16;
 
 constexpr size_t kKeyBytes = StampMap::kHashBits / 8;
 constexpr unsigned kHighestShift = StampMap::kHashBits - 8;
@@ -20,7 +20,7 @@ constexpr uint64_t kIsAtHead = 1U << StampCode::kBits;
 constexpr unsigned kIndexShift = StampCode::kBits + 1;
 
 uint8_t shape_of_items(const ListRecord& list) {
-  if (list.ids.size() > kCountMask || !list.changed.empty()) return 0;
+  if (list.ids.size() > FewStamps::kItemsMax || !list.changed.empty()) return 0;
   bool are_pushed = true;
   list.ids.for_each_run(0, list.ids.size(), [&](const ItemId& id, uint32_t) {
     are_pushed &= id == ItemId{id.head, id.index, id.stamp};

@@ -3,7 +3,7 @@
 // A compact encoding for the stamps of a collection that has few of them, as part of its brief
 // record (brief_record.h).
 //
-//   shape    := count:3 is_wide:1                         low bits first; 0: nothing is encoded
+//   shape    := count:4 is_wide:1                         low bits first; 0: nothing is encoded
 //   elements := (key distance){count}                     see stamp_code.h
 //   key      := the lowest and the highest of its seven bytes | all seven, if is_wide
 //   items    := (head:varint [distance]){count}           in the order of the list
@@ -20,7 +20,10 @@
 namespace dyno {
 
 struct FewStamps {
-  static constexpr size_t kBytesMax = ListedStamps::kFewMax * (2 * kVarintBytesMax + 1);
+  // Each write to a list reads all of them. For more, a chunk takes less than nine bytes each.
+  static constexpr size_t kItemsMax = 10;
+  static_assert(ListedStamps::kFewMax <= kItemsMax);
+  static constexpr size_t kBytesMax = kItemsMax * (2 * kVarintBytesMax + 1);
 
   // 0 if the encoding cannot hold the stamps of the elements or the identities of the items, or if
   // there are none. REQUIRES: a collection without tombstones.

@@ -2,11 +2,11 @@
 #include "engine/replica/inline_record.h"
 
 #include <optional>
+#include <tuple>
 
 namespace dyno {
 namespace {
 
-constexpr uint64_t kTypeMask = 7;
 constexpr uint64_t kIsUncleared = 8;
 constexpr uint64_t kIsRewritten = 16;
 constexpr unsigned kElementsShift = 5;
@@ -20,13 +20,6 @@ Stamp deadline_stamp_of(const KeyRecord& record, Stamp decided, bool is_timed) {
 Stamp before_rewrite(const KeyRecord& record) {
   const Stamp made = record.clear != 0 ? record.clear : record.deadline_stamp;
   return record.type_stamp == record.latest && made < record.latest ? made : 0;
-}
-
-bool has_more(const KeyRecord& record) {
-  return !record.is_live || record.lapsed || record.awaits_collection || record.keeps_digest ||
-         record.other_stamp != 0 || !record.stamps.empty() || record.gone != nullptr ||
-         record.counters != nullptr || record.sketch != nullptr ||
-         record.field_deadlines != nullptr || record.shelved_deadlines != nullptr;
 }
 
 // Nothing unless the items are all those that one command pushed at `made`.
@@ -52,18 +45,25 @@ std::optional<uint64_t> elements_of(const KeyRecord& record) {
 
 }  // namespace
 
+bool InlineRecord::has_more(const KeyRecord& record) {
+  return !record.is_live || !fits(record.latest) || record.lapsed || record.awaits_collection ||
+         record.keeps_digest || record.other_stamp != 0 || !record.stamps.empty() ||
+         record.gone != nullptr || record.sketch != nullptr || record.field_deadlines != nullptr ||
+         record.shelved_deadlines != nullptr;
+}
+
 InlineRecord InlineRecord::of(const KeyRecord& record) {
   const Stamp before = before_rewrite(record);
   const bool is_rewritten = before != 0;
   const Stamp made = is_rewritten ? before : record.type_stamp;
   const bool is_timed = record.deadline_ms >= 0;
-  if (has_more(record) || !fits(record.latest) || stamp_rack(made) == 0) return {};
+  if (has_more(record) || record.counters != nullptr || stamp_rack(made) == 0) return {};
   if (record.clear != 0 && record.clear != made) return {};
   const Stamp decided = is_rewritten ? made : record.latest;
   if (record.deadline_stamp != deadline_stamp_of(record, decided, is_timed)) return {};
   const std::optional<uint64_t> elements = elements_of(record);
   if (!elements) return {};
-  const uint64_t word = is_timed ? record.latest | kTimedMark : record.latest;
+  const uint64_t word = word_of(record);
   const uint64_t shape = static_cast<uint64_t>(record.type) |
                          (record.clear == 0 ? kIsUncleared : 0) |
                          (is_rewritten ? kIsRewritten : 0) | *elements << kElementsShift;
@@ -73,7 +73,7 @@ InlineRecord InlineRecord::of(const KeyRecord& record) {
 }
 
 void InlineRecord::read(KeyRecord* record) const {
-  const auto [shape, age_ms, logical, rack] = notes;
+  const auto [shape, age_ms, logical, rack] = std::tie(notes[0], notes[1], notes[2], notes[3]);
   const Stamp made = rack == 0
                          ? latest()
                          : make_stamp(stamp_ms(latest()) - static_cast<int64_t>(age_ms),

@@ -227,9 +227,8 @@ std::vector<NamedKey> replicated_keys(Replica& replica, SlotIndex index, int db)
 std::vector<NamedKey> counting_keys(Replica& replica, SlotIndex index, int db) {
   if (!replica.slot(index).has_counters()) return {};
   std::vector<NamedKey> keys = replicated_keys(replica, index, db);
-  std::erase_if(keys, [&](const NamedKey& key) {
-    return !ReplicaSlot::has_counters(replica.word_of(index, key.db, key.name));
-  });
+  std::erase_if(
+      keys, [&](const NamedKey& key) { return !replica.has_counters(index, key.db, key.name); });
   return keys;
 }
 

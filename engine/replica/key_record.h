@@ -6,7 +6,7 @@
 // The value itself lies in the keyspace, in the same encodings as on a node without replicas, which
 // has no records at all. This is the form in which a record is changed. Between changes most are
 // smaller: those of keys that one command made are a row of the slot's map (inline_record.h), and
-// others without tombstones a few dozen bytes (brief_record.h).
+// others without tombstones of elements a few dozen bytes (brief_record.h).
 //
 //   type rule   The latest fact that gives the key a type decides its type. Elements no later than
 //               the latest fact of any other type are gone: writing another type is a deletion, in

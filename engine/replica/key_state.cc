@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "engine/replica/element_stamps.h"
+#include "engine/replica/inline_counter.h"
 #include "engine/replica/tombstone_digest.h"
 #include "protocol/check.h"
 
@@ -30,23 +31,11 @@ KeyState::KeyState(Replica& replica, SlotIndex slot, int db, std::string_view na
     brief_ = ReplicaSlot::brief(found_.word);
     brief_->read(&scratch_);
   } else {
-    found_.read(&scratch_);
-    if (found_.is_timed()) scratch_.deadline_ms = deadline_of_entry();
+    replica.read_inline(found_, db, name, &scratch_);
   }
   knows_version_ = !record_->is_live || record_->type == kSketchType || record_->keeps_digest;
   was_awaiting_ = record_->awaits_collection;
   listed_before_ = record_->stamps.size();
-}
-
-// An overwritten string may already have lost its former deadline, since effects are recorded after
-// the write; then it matters only that there was one. Removals are recorded before the entry goes.
-int64_t KeyState::deadline_of_entry() const {
-  Keyspace& keyspace = replica_.keyspace();
-  const KeyHash hash = keyspace.hash(name_);
-  const uint32_t position = position_in_slot(hash.inner, scratch_.db);
-  const uint64_t* word = keyspace.slot(hash.slot()).table.find(position, {name_, scratch_.db});
-  const Entry* entry = word == nullptr ? nullptr : EntryTable::node(*word);
-  return entry != nullptr && entry->has_deadline() ? entry->deadline() : INT64_MAX;
 }
 
 KeyState::~KeyState() {
@@ -68,7 +57,7 @@ KeyState::~KeyState() {
     if (record_->deadline_ms < 0) record_->deadline_stamp = 0;
   }
   const bool is_kept = record_ != &scratch_;
-  auto [word, notes] = InlineRecord::of(*record_);
+  auto [word, notes] = as_row();
   if (word != 0 || !is_worth_keeping()) {
     forget_tombstones();
   } else {
@@ -86,6 +75,14 @@ KeyState::~KeyState() {
   const int added = is_counted(word) - is_counted(found_.word);
   if (added != 0) replica_.counts().records.fetch_add(added, std::memory_order_relaxed);
   word == 0 ? slot_.erase(hash_) : slot_.set(hash_, word, notes);
+}
+
+InlineRecord KeyState::as_row() const {
+  if (record_->counters == nullptr) return InlineRecord::of(*record_);
+  if (record_->type != Type::kString || record_->counters->size() != 1) return {};
+  const SharedCounter* counter = record_->counter(Type::kString, {});
+  if (counter == nullptr) return {};
+  return InlineCounter::of(*record_, *counter, replica_.actor_numbers());
 }
 
 uint64_t KeyState::store() {

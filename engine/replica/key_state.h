@@ -201,8 +201,8 @@ class KeyState {
   void shorten_stamps();
   // Gives the record an allocation of its own, and returns the word for that.
   [[nodiscard]] uint64_t store();
-  // The deadline in the key's entry; INT64_MAX if a write has already removed it.
-  [[nodiscard]] int64_t deadline_of_entry() const;
+  // Without a word if the record needs one.
+  [[nodiscard]] InlineRecord as_row() const;
   void forget_tombstones();
   void add(Digest term);
   void subtract(Digest term);

@@ -14,6 +14,7 @@ engine_sources += files(
   'fold_slices.cc',
   'frame_cut.cc',
   'gone_items.cc',
+  'inline_counter.cc',
   'inline_record.cc',
   'item_ids.cc',
   'key_collect.cc',

@@ -31,10 +31,10 @@ bool ask(Replica& replica, int db, std::string_view name, MergeOutcome* outcome)
     return true;
   }
   // Otherwise this node would count from nothing again, in place of the totals that others have.
-  if (ReplicaSlot::has_counters(replica.word_of(slot, db, name))) {
-    replica.become_new_actor();
-  }
+  if (replica.has_counters(slot, db, name)) replica.become_new_actor();
   replica.forget_key(slot, db, name);
+  // If the key is gone at the other replicas by now, nothing else tells of a change.
+  replica.keyspace().touch(replica.keyspace().slot(slot), db, name);
   if (outcome != nullptr) outcome->to_pull.emplace_back(db, name);
   return false;
 }

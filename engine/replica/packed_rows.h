@@ -153,7 +153,7 @@ class PackedRows {
     std::array<uint8_t, kPacked> widths{};
 
     [[nodiscard]] bool has_rare() const {
-      uint32_t rare = 0;
+      uint64_t rare = 0;
       if constexpr (kRare == sizeof(rare)) {
         std::memcpy(&rare, widths.data() + kUsualColumns, kRare);
       } else {

@@ -2,9 +2,11 @@
 #include "engine/replica/plain_counter.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/live_key.h"
 #include "engine/replica/counter_bytes.h"
+#include "engine/replica/inline_counter.h"
 #include "engine/types/string.h"
 #include "protocol/number.h"
 
@@ -26,11 +28,14 @@ PlainCounter::PlainCounter(Replica& replica, SlotIndex slot, int db, std::string
       shared_hash_(replica.hash().key(db, name)),
       flushed_(replica.flushed(db, name)),
       counter_(thread_counter()) {
-  const uint64_t word = slot_.find(hash_);
+  const InlineRecord row = slot_.find_with_notes(hash_);
+  const uint64_t word = row.word;
   if (word == 0) {
     is_new_ = record_.is_live = true;
     record_.db = db;
     counter_.clear();
+  } else if (row.is_counter()) {
+    replica.read_inline(row, db, name, &record_, &counter_);
   } else if (ReplicaSlot::is_brief(word) &&
              ReplicaSlot::brief(word)->copy_counter(&record_, &counter_)) {
     brief_ = ReplicaSlot::brief(word);
@@ -38,8 +43,8 @@ PlainCounter::PlainCounter(Replica& replica, SlotIndex slot, int db, std::string
 }
 
 bool PlainCounter::is_plain(int64_t now_ms) const {
-  if ((brief_ == nullptr && !is_new_) || slot_.history(hash_) != nullptr ||
-      replica_.faults.no_shortcuts || replica_.faults.no_generations) {
+  if (!record_.is_live || slot_.history(hash_) != nullptr || replica_.faults.no_shortcuts ||
+      replica_.faults.no_generations) {
     return false;
   }
   const std::vector<Total>& totals = counter_.totals();
@@ -80,13 +85,18 @@ bool PlainCounter::merge(const Total& total) {
 void PlainCounter::store(Stamp stamp) {
   record_.type_stamp = std::max(record_.type_stamp, stamp);
   record_.latest = std::max(record_.latest, stamp);
-  if (is_new_) {
-    record_.deadline_stamp = stamp;
-    replica_.counts().records.fetch_add(1, std::memory_order_relaxed);
-  }
+  if (is_new_) record_.deadline_stamp = stamp;
   BriefRecord* const old = brief_;
-  brief_ = BriefRecord::write(record_, &counter_, old, {});
-  if (brief_ != old) slot_.set(hash_, ReplicaSlot::word(brief_));
+  const InlineRecord row = InlineCounter::of(record_, counter_, replica_.actor_numbers());
+  if (row.word != 0) {
+    BriefRecord::release(std::exchange(brief_, nullptr));
+    slot_.set(hash_, row.word, row.notes);
+  } else {
+    brief_ = BriefRecord::write(record_, &counter_, old, {});
+    if (brief_ != old) slot_.set(hash_, ReplicaSlot::word(brief_));
+  }
+  if ((old == nullptr) == (brief_ == nullptr)) return;
+  replica_.counts().records.fetch_add(old == nullptr ? 1 : -1, std::memory_order_relaxed);
 }
 
 bool merge_plain_counter(Replica& replica, const Delta& delta, KeyHash hash, bool is_write,

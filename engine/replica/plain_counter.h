@@ -42,9 +42,9 @@ class PlainCounter {
   uint64_t hash_;
   uint64_t shared_hash_;  // As in digests.
   Stamp flushed_;
-  BriefRecord* brief_ = nullptr;  // Null if the key is no such counter.
+  BriefRecord* brief_ = nullptr;  // Null if the key has none.
   bool is_new_ = false;
-  KeyRecord record_;
+  KeyRecord record_;  // Not live if the key is no such counter.
   SharedCounter& counter_;
 };
 

@@ -10,6 +10,7 @@
 
 #include "engine/live_key.h"
 #include "engine/replica/frame_cut.h"
+#include "engine/replica/inline_counter.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/merge.h"
@@ -49,6 +50,7 @@ void adopt_key(Replica& replica, SlotIndex index, const NamedKey& named, Stamp s
 
 bool has_removals(uint64_t word) {
   if (ReplicaSlot::is_gone(word)) return true;
+  if (ReplicaSlot::is_brief(word)) return ReplicaSlot::brief(word)->tombstone_count() != 0;
   if (!ReplicaSlot::is_record(word)) return false;
   const KeyRecord& record = *ReplicaSlot::record(word);
   if (record.gone != nullptr || record.gone_item_count() != 0) return true;
@@ -95,6 +97,26 @@ void Replica::remember_all(std::string_view frame) {
 void Replica::end_idle_histories(SlotIndex index) {
   std::lock_guard lock(keyspace().slot(index).lock);
   slots_[index].end_idle_histories();
+}
+
+// A key that was overwritten or renamed may already have lost its deadline, since effects are
+// recorded after the write; then it matters only that there was one. Other removals are recorded
+// before the entry goes.
+void Replica::read_inline(const InlineRecord& row, int db, std::string_view name, KeyRecord* record,
+                          SharedCounter* counter) {
+  record->db = db;
+  if (row.is_counter()) {
+    if (counter == nullptr) counter = &record->add_counter(Type::kString, {});
+    InlineCounter::read(row, actor_numbers_, record, counter);
+  } else {
+    row.read(record);
+  }
+  if (!row.is_timed()) return;
+  const KeyHash hash = keyspace().hash(name);
+  const uint32_t position = position_in_slot(hash.inner, db);
+  const uint64_t* word = keyspace().slot(hash.slot()).table.find(position, {name, db});
+  const Entry* entry = word == nullptr ? nullptr : EntryTable::node(*word);
+  record->deadline_ms = entry != nullptr && entry->has_deadline() ? entry->deadline() : INT64_MAX;
 }
 
 Actor Replica::actor_for(const SharedCounter* counter, Stamp stamp) const {
@@ -192,8 +214,8 @@ bool Replica::collect_loaded(SlotIndex index, int db, std::string_view name, Sta
   // Collecting a counter may be a write, which is for the threads that have streams. A node without
   // any has no writes to wait for either, and takes both steps at once.
   const bool is_alone = sink_ == nullptr;
-  const uint64_t word = slot.find(key_hash);
-  if (!is_alone && (ReplicaSlot::has_counters(word) || has_removals(word))) return false;
+  if (!is_alone && (has_counters(index, db, name) || has_removals(slot.find(key_hash))))
+    return false;
   slot.awaiting.pop_back();
   const Stamp now = is_alone ? horizon : clock_.draw(unix_ms);
   return collect_key(index, key_hash, horizon, now, unix_ms).has_written;

@@ -22,6 +22,7 @@
 #include "engine/bit_mix.h"
 #include "engine/executor.h"
 #include "engine/keyspace.h"
+#include "engine/replica/actor_numbers.h"
 #include "engine/replica/flush_map.h"
 #include "engine/replica/replica_slot.h"
 #include "engine/replica/slot_digest.h"
@@ -89,7 +90,7 @@ class Replica {
     std::atomic<int64_t> element_tombstones{0};
     std::atomic<int64_t> gone_items{0};    // Those of list elements, which are kept as runs.
     std::atomic<int64_t> gone_keys{0};     // Keys of which only a tombstone is left.
-    std::atomic<int64_t> evicted_keys{0};  // Those that were evicted; each has one item tombstone.
+    std::atomic<int64_t> evicted_keys{0};  // Those that were evicted; each has an item tombstone.
     std::atomic<int64_t> tombstone_bytes{0};  // Memory taken by the tombstones of gone keys.
     std::atomic<int64_t> records{0};
     std::atomic<int64_t> applied_facts{0};
@@ -157,6 +158,15 @@ class Replica {
     const uint64_t word = word_of(index, db, name);
     return word == 0 ? 0 : ReplicaSlot::latest(word);
   }
+  // Whether the key has counters, spent or not. The slot is locked.
+  [[nodiscard]] bool has_counters(SlotIndex index, int db, std::string_view name) {
+    return ReplicaSlot::has_counters(slots_[index].find_with_notes(key_hash(db, name)));
+  }
+  // Fills an empty record from the key's inline row, and a counter into `counter` if that is given.
+  // The slot is locked.
+  void read_inline(const InlineRecord& row, int db, std::string_view name, KeyRecord* record,
+                   SharedCounter* counter = nullptr);
+  [[nodiscard]] ActorNumbers& actor_numbers() { return actor_numbers_; }
   [[nodiscard]] Counts& counts() { return counts_; }
 
   // The tokens that this node speaks for when it flushes, or passes flushes on. They include those
@@ -294,6 +304,7 @@ class Replica {
   std::atomic<Actor> rack_actor_{0};
   std::atomic<Stamp> leased_until_{0};
   std::atomic<bool> has_lost_totals_{false};
+  ActorNumbers actor_numbers_;
   DigestHash hash_;
   DigestHash local_hash_;
   HistoryRoom history_room_{history_limits, executor_.limits()};

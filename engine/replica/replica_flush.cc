@@ -25,13 +25,17 @@ bool is_all_older(const ReplicaSlot& slot, Stamp stamp) {
 }
 
 // The full record of a key with counters, with its digest reset.
-KeyRecord* without_digest(uint64_t word, const std::string& name) {
+KeyRecord* without_digest(Replica& replica, const InlineRecord& row, const NamedKey& key) {
+  const uint64_t word = row.word;
   KeyRecord* record = ReplicaSlot::is_record(word) ? ReplicaSlot::record(word) : new KeyRecord;
   if (ReplicaSlot::is_brief(word)) {
     ReplicaSlot::brief(word)->read(record);
     BriefRecord::release(ReplicaSlot::brief(word));
-    record->name = name;
+  } else if (ReplicaSlot::is_inline(word)) {
+    replica.read_inline(row, key.db, key.name, record);
+    replica.counts().records.fetch_add(1, std::memory_order_relaxed);
   }
+  record->name = key.name;
   record->digest = {};
   record->keeps_digest = true;
   return record;
@@ -68,13 +72,14 @@ void Replica::forget_all(SlotIndex index) {
   slot.digest = {};
   slot.awaiting.clear();
   keys.for_each([&](uint64_t, uint64_t word) {
-    if (!ReplicaSlot::has_counters(word)) release(word);
+    if (!ReplicaSlot::has_counters({word})) release(word);
   });
   for (const NamedKey& key : counting) {
     const uint64_t key_hash = this->key_hash(key.db, key.name);
-    const uint64_t word = keys.find(key_hash);
-    counts_.add_tombstone(ReplicaSlot::tombstone(word), -1);
-    KeyRecord* record = without_digest(word, key.name);
+    InlineRecord row;
+    row.word = keys.find(key_hash, &row.notes);
+    counts_.add_tombstone(ReplicaSlot::tombstone(row.word), -1);
+    KeyRecord* record = without_digest(*this, row, key);
     record->awaits_collection = false;
     counts_.add_tombstone(ReplicaSlot::tombstone(ReplicaSlot::word(record)), 1);
     slot.set(key_hash, ReplicaSlot::word(record));

@@ -61,7 +61,9 @@ class ReplicaSlot {
     if (is_inline(word)) return InlineRecord{word}.latest();
     return is_brief(word) ? brief(word)->latest() : record(word)->latest;
   }
-  [[nodiscard]] static bool has_counters(uint64_t word) {
+  [[nodiscard]] static bool has_counters(const InlineRecord& row) {
+    const uint64_t word = row.word;
+    if (is_inline(word)) return row.is_counter();
     if (is_brief(word)) return brief(word)->has_counters();
     return is_record(word) && record(word)->counters != nullptr;
   }
@@ -70,6 +72,10 @@ class ReplicaSlot {
   [[nodiscard]] static bool is_gone(uint64_t word) {
     return is_record(word) ? !record(word)->is_live : is_brief(word) && brief(word)->is_gone();
   }
+  [[nodiscard]] static bool awaits_collection(uint64_t word) {
+    if (is_record(word)) return record(word)->awaits_collection;
+    return is_brief(word) && brief(word)->awaits_collection();
+  }
   // The key's name, which only words that may keep tombstones have. Valid as long as the word.
   struct KeyName {
     int db;
@@ -77,7 +83,7 @@ class ReplicaSlot {
   };
   [[nodiscard]] static std::optional<KeyName> key_name(uint64_t word) {
     if (is_record(word)) return KeyName{record(word)->db, record(word)->name};
-    if (!is_brief(word) || !brief(word)->is_gone()) return std::nullopt;
+    if (!is_brief(word) || !brief(word)->awaits_collection()) return std::nullopt;
     return KeyName{brief(word)->db(), brief(word)->name()};
   }
 
@@ -108,14 +114,12 @@ class ReplicaSlot {
   void erase(uint64_t key_hash) { keys_.erase(key_hash); }
   [[nodiscard]] const KeyMap& keys() const { return keys_; }
   [[nodiscard]] bool has_counters() const {
-    bool has = false;
-    keys_.for_each([&](uint64_t, uint64_t word) { has |= has_counters(word); });
-    return has;
+    return keys_.has_any([](uint64_t word, const KeyMap::Notes& notes) {
+      return has_counters({word, notes});
+    });
   }
   [[nodiscard]] bool is_all_before(Stamp stamp) const {
-    bool is_before = true;
-    keys_.for_each([&](uint64_t, uint64_t word) { is_before &= latest(word) < stamp; });
-    return is_before;
+    return !keys_.has_any([&](uint64_t word, const auto&) { return latest(word) >= stamp; });
   }
   // Whether all records are of `db`. Inline ones don't count: only keys that exist have them.
   [[nodiscard]] bool is_only_of(int db) const {

@@ -139,6 +139,6 @@ size_t WordMap<kNotes>::memory_bytes() const {
 }
 
 template class WordMap<0>;
-template class WordMap<4>;
+template class WordMap<8>;
 
 }  // namespace dyno

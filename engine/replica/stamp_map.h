@@ -26,12 +26,13 @@
 
 namespace dyno {
 
-// Not thread-safe. A word is never 0. It has `kNotes` further numbers of at most 57 bits, which
+// Not thread-safe. A word is never 0. It has `kNotes` further numbers of at most kNoteBits, which
 // take no room in blocks where they are all 0.
 template <size_t kNotes>
 class WordMap {
  public:
   static constexpr unsigned kHashBits = 56;
+  static constexpr unsigned kNoteBits = 57;
   using Notes = std::array<uint64_t, kNotes>;
 
   WordMap() = default;
@@ -86,6 +87,19 @@ class WordMap {
         visit(row[kTag] << kTagShift | row[kRest] << known_bits(i) | lowest, word_of(row));
       }
     }
+  }
+
+  // Whether is_wanted(word, notes) holds for any.
+  template <class IsWanted>
+  [[nodiscard]] bool has_any(IsWanted&& is_wanted) const {
+    for (uint32_t i = 0; i < block_count_; ++i) {
+      const Rows& rows = block(i);
+      for (size_t at = 0; at < rows.size(); ++at) {
+        const Row row = rows.at(at);
+        if (is_wanted(word_of(row), notes_of(row))) return true;
+      }
+    }
+    return false;
   }
 
   // Moves `count` blocks from `first` on out of thin spans (memory.h), and replaces each of their
@@ -173,6 +187,6 @@ class WordMap {
 
 using StampMap = WordMap<0>;
 // A slot's keys: see inline_record.h for the notes.
-using KeyMap = WordMap<4>;
+using KeyMap = WordMap<8>;
 
 }  // namespace dyno

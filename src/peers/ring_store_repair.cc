@@ -69,9 +69,7 @@ Version RingStore::unique_version() {
 Version RingStore::dead_version(SlotIndex slot, int db, std::string_view name) {
   // A key that awaits collection may have been overwritten as a whole since.
   const uint64_t word = replica_.word_of(slot, db, name);
-  const bool awaits = ReplicaSlot::is_record(word) ? ReplicaSlot::record(word)->awaits_collection
-                                                   : ReplicaSlot::is_gone(word);
-  if (!awaits) return {};
+  if (!ReplicaSlot::awaits_collection(word)) return {};
   if (ReplicaSlot::is_record(word) &&
       tombstones_to_visit(*ReplicaSlot::record(word)) > kDeadElementsMax) {
     return unique_version();

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "engine/replica/inline_counter.h"
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <optional>
+#include <string>
+
+#include "protocol/number.h"
+
+namespace dyno {
+namespace {
+
+// The stamps that a place can name, in the order of their codes.
+enum Place : size_t { kFirst, kLatest, kMiddle, kNone };
+using Stamps = std::array<Stamp, kNone + 1>;
+
+// Bits of the shape.
+constexpr unsigned kTotalShift = 3;
+constexpr unsigned kGenerationShift = 5;
+constexpr unsigned kDeadlineShift = 7;
+constexpr uint64_t kPlaceMask = 3;
+constexpr uint64_t kIsCleared = 1U << 9;
+constexpr uint64_t kHasBase = 1U << 10;
+constexpr uint64_t kExists = 1U << 11;
+constexpr uint64_t kIsEarly = 1U << 12;
+
+struct Distance {
+  uint64_t ms;
+  uint64_t rest;
+};
+
+Distance distance(Stamp earlier, Stamp later) {
+  const Stamp both = earlier ^ later;
+  return {static_cast<uint64_t>(stamp_ms(later) - stamp_ms(earlier)),
+          uint64_t{stamp_rack(both)} << kStampLogicalBits | stamp_logical(both)};
+}
+
+// The stamp at a distance from `from`, in the direction of `sign`.
+Stamp stamp_at(Stamp from, int64_t sign, Distance distance) {
+  const uint64_t logical = distance.rest & ((1U << kStampLogicalBits) - 1);
+  const Stamp moved = from + (static_cast<Stamp>(sign) * distance.ms << kStampMsShift);
+  return moved ^ (logical << kStampRackBits | distance.rest >> kStampLogicalBits);
+}
+
+// Nothing if the number is too large for a note.
+std::optional<uint64_t> note_of(__int128 number) {
+  constexpr int64_t kLimit = int64_t{1} << (KeyMap::kNoteBits - 1);
+  if (number < -kLimit || number >= kLimit) return std::nullopt;
+  return zigzag(static_cast<int64_t>(number));
+}
+
+std::optional<uint64_t> note_of(const Amount& sum) {
+  return sum.part != 0 || std::signbit(sum.part) ? std::nullopt : note_of(sum.whole);
+}
+
+std::optional<uint64_t> note_of(const SharedCounter::Base& base) {
+  if (base.score != 0 || (!base.exists && !base.text.empty())) return std::nullopt;
+  const std::optional<int64_t> number = base.exists ? parse_int64(base.text) : 0;
+  return number ? note_of(*number) : std::nullopt;
+}
+
+bool has_more(const KeyRecord& record, const SharedCounter& counter) {
+  return InlineRecord::has_more(record) || record.type != Type::kString || record.base != 0 ||
+         record.list != nullptr || counter.totals().size() != 1 || !counter.observed().empty() ||
+         counter.is_settling() || record.type_stamp != counter.totals().front().stamp ||
+         (counter.base().stamp != 0 && counter.base().stamp != record.clear);
+}
+
+// Nothing unless three are enough, and the clear is the first.
+std::optional<Stamps> stamps_of(const KeyRecord& record, const Total& total) {
+  const std::array used{total.stamp, total.generation, record.deadline_stamp, record.clear};
+  Stamps stamps{record.latest, record.latest, 0, 0};
+  for (Stamp stamp : used) {
+    if (stamp > record.latest) return std::nullopt;
+    if (stamp != 0) stamps[kFirst] = std::min(stamps[kFirst], stamp);
+  }
+  if (record.clear > stamps[kFirst]) return std::nullopt;
+  for (Stamp stamp : used) {
+    if (std::ranges::find(stamps, stamp) != stamps.end()) continue;
+    if (stamps[kMiddle] != 0) return std::nullopt;
+    stamps[kMiddle] = stamp;
+  }
+  return stamps;
+}
+
+}  // namespace
+
+InlineRecord InlineCounter::of(const KeyRecord& record, const SharedCounter& counter,
+                               ActorNumbers& actors) {
+  if (has_more(record, counter)) return {};
+  const Total& total = counter.totals().front();
+  const SharedCounter::Base& base = counter.base();
+  const std::optional<Stamps> stamps = stamps_of(record, total);
+  const std::optional<uint64_t> total_note = note_of(total.sum);
+  const std::optional<uint64_t> base_note = note_of(base);
+  if (!stamps || !total_note || !base_note) return {};
+  const std::optional<uint32_t> actor = actors.number_of(total.actor);
+  if (!actor) return {};
+
+  const auto place = [&](Stamp stamp) -> uint64_t {
+    if (stamp == 0) return kNone;
+    return static_cast<uint64_t>(std::ranges::find(*stamps, stamp) - stamps->begin());
+  };
+  uint64_t shape = InlineRecord::kCounterType | place(total.stamp) << kTotalShift |
+                   place(total.generation) << kGenerationShift |
+                   place(record.deadline_stamp) << kDeadlineShift |
+                   (record.clear != 0 ? kIsCleared : 0) | (base.stamp != 0 ? kHasBase : 0) |
+                   (base.exists ? kExists : 0);
+  const Distance first = distance((*stamps)[kFirst], record.latest);
+  Distance middle{};
+  if (const Stamp stamp = (*stamps)[kMiddle]; stamp != 0) {
+    middle = distance(stamp, record.latest);
+    if (middle.ms > first.ms / 2) {
+      shape |= kIsEarly;
+      middle = distance((*stamps)[kFirst], stamp);
+    }
+  }
+  return {InlineRecord::word_of(record),
+          {shape, first.ms, first.rest, *actor, middle.ms, middle.rest, *total_note, *base_note}};
+}
+
+void InlineCounter::read(const InlineRecord& row, const ActorNumbers& actors, KeyRecord* record,
+                         SharedCounter* counter) {
+  const auto [shape, first_ms, first_rest, actor, middle_ms, middle_rest, total, base] = row.notes;
+  const Stamp first = stamp_at(row.latest(), -1, {first_ms, first_rest});
+  const Stamp middle = (shape & kIsEarly) != 0
+                           ? stamp_at(first, 1, {middle_ms, middle_rest})
+                           : stamp_at(row.latest(), -1, {middle_ms, middle_rest});
+  const Stamps stamps{first, row.latest(), middle, 0};
+  record->is_live = true;
+  record->type = Type::kString;
+  record->latest = row.latest();
+  record->type_stamp = stamps[shape >> kTotalShift & kPlaceMask];
+  record->deadline_stamp = stamps[shape >> kDeadlineShift & kPlaceMask];
+  record->clear = (shape & kIsCleared) != 0 ? first : 0;
+  counter->clear();
+  if ((shape & (kHasBase | kExists)) != 0) {
+    const bool exists = (shape & kExists) != 0;
+    (void)counter->set_base({.stamp = (shape & kHasBase) != 0 ? first : 0,
+                             .exists = exists,
+                             .text = exists ? std::to_string(unzigzag(base)) : std::string()});
+  }
+  (void)counter->add_total({.actor = actors.actor(static_cast<uint32_t>(actor)),
+                            .generation = stamps[shape >> kGenerationShift & kPlaceMask],
+                            .stamp = record->type_stamp,
+                            .sum = {.whole = unzigzag(total)}});
+}
+
+}  // namespace dyno
