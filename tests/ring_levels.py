@@ -80,6 +80,53 @@ class LaggingRackTest(unittest.TestCase):
             reader.must("UNWATCH")
 
 
+class WatchTest(unittest.TestCase):
+    def test_a_read_shows_the_watched_version_of_an_owner_that_takes_only_writes(self):
+        def from_owner(dialer, node):
+            is_owner = dialer.rack == "rack0" and dialer.token != 0
+            return HeldLink(node.peer) if is_owner and node.rack != "rack0" else None
+
+        with Ring(nodes=2, route=from_owner) as ring:
+            other, owner = ring.nodes[:2]
+            (key,) = ring.keys_of(owner, 1)
+            ring.set_state(owner, "writes_only")
+            for link in ring.links.values():
+                link.delay_seconds = 0.01
+            for node in ring.nodes:
+                ring.await_true("seen", lambda: b"WRITES_ONLY" in ring.status_line(node, owner))
+            for node in (owner, other):
+                for level in ("dc_one", "dc_quorum", "dc_safe_quorum"):
+                    with self.subTest(at_owner=node is owner, level=level):
+                        self.check_reads(ring, node, owner, level, key)
+
+    def check_reads(self, ring, node, owner, level, key):
+        with ring.client(node) as client, ring.client(owner) as counting:
+            counting.must("CONFIG", "RESETSTAT")
+            client.must("CLIENT", "CONSISTENCY", "READ", level)
+            for value in (b"%d" % i for i in range(10)):
+                client.must("SET", key, value)
+                client.must("WATCH", key)
+                self.assertEqual(client.must("GET", key), value)
+                client.must("UNWATCH")
+            self.assertEqual(resp_client.info(counting, "stats")["keyspace_hits"], "10")
+
+    def test_a_read_of_all_data_centers_stays_one(self):
+        def towards_second(dialer, node):
+            return HeldLink(node.peer) if (dialer.dc, node.dc) == ("dc0", "dc1") else None
+
+        options = ["--ring-write-consistency=dc_quorum"]
+        with Ring(dcs=2, racks=2, options=options, route=towards_second) as ring:
+            for link in ring.links.values():
+                link.delay_seconds = 0.03
+            time.sleep(1)  # Without a lease, even a write would ask the others first.
+            with ring.client(ring.nodes[0]) as writer, ring.client(ring.nodes[2]) as reader:
+                reader.must("CLIENT", "CONSISTENCY", "READ", "dc_each_safe_quorum")
+                reader.must("WATCH", "other")
+                for value in (b"%d" % i for i in range(10)):
+                    writer.must("SET", "k", value)
+                    self.assertEqual(reader.must("GET", "k"), value)
+
+
 class FlushTest(unittest.TestCase):
     """A flush of the second rack reaches the third, but not the first."""
 

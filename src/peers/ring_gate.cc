@@ -240,13 +240,6 @@ RingGate::Take RingGate::take_special(Client& client, const CommandSpec& spec, S
   }
 }
 
-// After WATCH, reads run where the transaction will run. If that is at DC_ONE, a quorum read runs
-// there anyway, and would lose its quorum as a write.
-bool RingGate::reads_at_origin(const Client& client) const {
-  return !client.remote_watches.empty() &&
-         (needs_quorum(client, true) || !needs_quorum(client, false));
-}
-
 RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Args args,
                                     const std::vector<int>& indexes, std::string_view bytes,
                                     const KeyHash* hash) {
@@ -263,8 +256,8 @@ RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Arg
     return Take::kHere;
   }
   const bool is_write = (spec.flags & kWrite) != 0;
-  const bool write = is_write || reads_at_origin(client);
-  const Level level = std::max(level_of(client, write), level_of(client, is_write));
+  const auto [write, level] =
+      is_write ? Route{true, level_of(client, true)} : route_of_read(client, tokens);
   Plan plan = plan_of(tokens, write, may_split(spec), level);
   if (client.pending.size() >= kPendingMax) return park(client, kPendingMax / 2);
   Member member{0, 0, write, level, &spec, args, indexes, tokens, bytes};

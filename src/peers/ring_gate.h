@@ -229,7 +229,19 @@ class RingGate {
   void begin_group(Group& group);
   void divide(const std::vector<Owed>& owed, const Outbox::Answer& answer);
 
-  [[nodiscard]] bool reads_at_origin(const Client& client) const;
+  // Whether a request goes where writes run, and at which level.
+  struct Route {
+    bool write;
+    Level level;
+  };
+  [[nodiscard]] Route route_of_read(const Client& client, std::span<const Token> tokens) const {
+    if (client.watched.empty() && client.remote_watches.empty()) {
+      return {false, level_of(client, false)};
+    }
+    return route_after_watch(client, tokens);
+  }
+  [[nodiscard]] Route route_after_watch(const Client& client, std::span<const Token> tokens) const;
+  [[nodiscard]] bool is_watched_without_reads(const Client& client, Token token) const;
   // REQUIRES: all earlier requests of the client are answered.
   [[nodiscard]] Take take_special(Client& client, const CommandSpec& spec, Special special,
                                   Args args);

@@ -247,6 +247,35 @@ RingGate::Take RingGate::take_exec(Client& client) {
   return Take::kTaken;
 }
 
+// A read must not be older than the watched version, so it runs where the transaction will. Some
+// reads would lose their quorum as writes, and see that version anyway: a write does not ask other
+// data centers, and one at DC_ONE asks nobody.
+RingGate::Route RingGate::route_after_watch(const Client& client,
+                                            std::span<const Token> tokens) const {
+  const Level read = level_of(client, false);
+  const Level write = level_of(client, true);
+  if (!needs_quorum(client, false)) return {true, std::max(read, write)};
+  if (needs_quorum(client, true)) {
+    return read == Level::kDcEachSafeQuorum ? Route{false, read}
+                                            : Route{true, std::max(read, write)};
+  }
+  const auto is_unseen = [&](Token token) { return is_watched_without_reads(client, token); };
+  return std::ranges::any_of(tokens, is_unseen) ? Route{true, write} : Route{false, read};
+}
+
+// Whether the client watches a key of the token at an owner that no quorum of reads includes.
+bool RingGate::is_watched_without_reads(const Client& client, Token token) const {
+  const Topology& topology = node_.topology();
+  const NodeIndex owner = topology.owner(topology.node(node_.self()).rack_number, token);
+  if (may_ask(owner, /*write=*/false) || !may_ask(owner, /*write=*/true)) return false;
+  const auto has_token = [&](std::string_view name) {
+    return node_.server().keyspace().hash(name).token == token;
+  };
+  return std::ranges::any_of(client.watched, has_token, &WatchedKey::key) ||
+         std::ranges::any_of(client.remote_watches,
+                             [&](const auto& watch) { return has_token(watch.first.second); });
+}
+
 RingGate::Take RingGate::take_watch(Client& client, Args args) {
   std::vector<Token> tokens;
   for (std::string_view name : args.subspan(1)) {

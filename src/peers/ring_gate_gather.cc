@@ -119,12 +119,11 @@ RingGate::Take RingGate::gather(Client& client, const CommandSpec& spec, Args ar
     sources.push_back(key_at(index));
     tokens.push_back(sources.back().token);
   }
-  const bool at_origin = reads_at_origin(client);
-  const Level level =
-      std::max({level_of(client, false), level_of(client, at_origin), work->store.level});
+  const Route route = route_of_read(client, tokens);
+  const Level level = std::max(route.level, work->store.level);
   // Without a quorum, only the nodes that ran the client's writes are sure to have them.
   const bool follows_writes = work->store.write && !lane_.coordinator().is_quorum(level);
-  const bool as_write = at_origin || follows_writes;
+  const bool as_write = route.write || follows_writes;
   Plan plan = lane_.plan(tokens, as_write, true, level);
   if (is_too_much_to_compare(plan, tokens.size(), level)) return refuse(client, kTooManyKeys);
   if (plan.kind != Plan::Kind::kScatter) {

@@ -452,10 +452,11 @@ void RingGate::scan(const Client& client, Nodes rack, Wide wide) {
 NodeIndex RingGate::scanning_node(const Client& client, Args args) const {
   const auto named = ElementCursor::node_of(parse_cursor(args[2]).value_or(0));
   const Topology& topology = node_.topology();
-  if (!named || *named >= topology.nodes().size() || reads_at_origin(client)) return kNoNode;
+  if (!named || *named >= topology.nodes().size()) return kNoNode;
   const auto node = static_cast<NodeIndex>(*named);
-  const bool owns = topology.owns(node, node_.server().keyspace().hash(args[1]).token);
-  return owns && may_ask(node, /*write=*/false) ? node : kNoNode;
+  const Token token = node_.server().keyspace().hash(args[1]).token;
+  if (route_of_read(client, {&token, 1}).write) return kNoNode;
+  return topology.owns(node, token) && may_ask(node, /*write=*/false) ? node : kNoNode;
 }
 
 RingGate::Take RingGate::take_element_scan(Client& client, Args args) {
