@@ -191,10 +191,14 @@ void Tracking::note_read_elsewhere(Client& client, Args args, const ExecKeys& qu
   const CommandSpec* spec = server_.commands().find(args);
   if (spec == nullptr) return;
   advance(*tracker, *spec);
-  if (!tracker->keeps_copies()) return;
+  const bool is_broadcast = tracker->mode == Tracker::Mode::kBroadcast;
+  if (!is_broadcast && !tracker->keeps_copies()) return;
   if (!queued || (spec->flags & kRunsScript) != 0) return tell_all(tracker);
-  for (const std::string& key : *queued) tell(tracker, key);
-  for_each_read(*spec, args, [&](std::string_view key) { tell(tracker, std::string(key)); });
+  const auto note = [&](std::string_view key) {
+    if (!is_broadcast || tracker->has_prefix_of(key)) tell(tracker, std::string(key));
+  };
+  for (const std::string& key : *queued) note(key);
+  for_each_read(*spec, args, note);
 }
 
 void Tracking::remember(const std::shared_ptr<Tracker>& tracker, std::string_view key) {

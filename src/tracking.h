@@ -57,6 +57,10 @@ struct Tracker {
     const uint64_t other = redirect.load();
     return other != 0 ? other : id;
   }
+  [[nodiscard]] bool has_prefix_of(std::string_view key) const {
+    auto after = prefixes.upper_bound(key);
+    return after != prefixes.begin() && key.starts_with(*--after);
+  }
   // Whether it may keep what the present command reads.
   [[nodiscard]] bool keeps_copies() const {
     const bool is_said = caching == Caching::kSaid;

@@ -159,6 +159,19 @@ TEST_CASE("of a key whose value cannot be read nothing is left, and it is to be 
   pair.check_equal();
 }
 
+TEST_CASE("that is a change for whoever watches the key, even if no state of it follows") {
+  Pair pair;
+  pair.here("RPUSH list one");
+  CHECK(pair.tell() == 0);
+  pair.there("WATCH list");
+  CHECK(pair.cold.chill("list"));
+  pair.cold.damage("list");
+  pair.here("LPOP list");
+  CHECK(pair.there.receive(pair.take_written().at(0)).to_pull.size() == 1);
+  pair.there("MULTI");
+  CHECK(pair.there("EXEC") == "*-1\r\n");
+}
+
 TEST_CASE("a flush takes values that are on disk, whole or in part") {
   Pair pair;
   ReplicaNode third{3};

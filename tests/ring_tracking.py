@@ -34,6 +34,15 @@ class TrackingTest(unittest.TestCase):
                 other.must("SET", "key", 1)
             self.assertEqual(list(client.read()), [b"invalidate", [b"key"]])
 
+    def test_a_broadcast_client_keeps_nothing_that_another_rack_has_read(self):
+        with Ring() as ring, ring.client(ring.nodes[0], resp=3) as client:
+            client.must("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "a:", "PREFIX", "c:")
+            ring.set_state(ring.nodes[0], "writes_only")
+            for key in ("0", "a:1", "b:1", "c:1", "d"):
+                client.must("GET", key)
+            client.must("PING")
+            self.assertEqual([push[1] for push in client.pushes], [[b"a:1"], [b"c:1"]])
+
     def test_several_nodes_to_a_rack(self):
         with Ring(racks=2, nodes=2) as ring:
             with ring.client(ring.nodes[0], resp=3) as client:
