@@ -139,6 +139,16 @@ class ScriptsTest(unittest.TestCase):
                 ring.assert_equal([state])
                 self.assertEqual(client.call("EVAL_RO", get, 0, state), b"4")
 
+    def test_those_without_keys_are_told_to_try_again_while_no_node_serves(self):
+        get = "return redis.call('GET', 'k')"
+        with Ring() as ring, ring.client(ring.nodes[0]) as client:
+            for node in ring.nodes:
+                ring.set_state(node, "standby")
+            ring.await_true("seen", lambda: client.must("RING", "STATUS").count(b"STANDBY") == 3)
+            calls = [("EVAL", get, 0), ("MULTI",), ("EVAL", get, 0), ("EXEC",)]
+            for reply in client.pipeline(calls)[::3]:
+                self.assertRegex(reply, b"^CLUSTERDOWN")
+
     def test_a_call_with_too_few_keys_leaves_the_script_to_the_next(self):
         with Ring(racks=1, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
             far, name = ring.keys_of(ring.nodes[1], 1)[0], client.must("SCRIPT", "LOAD", "return 7")

@@ -44,7 +44,7 @@ std::optional<RequestKey> RingGate::key_for_scripts(const Client& client, bool w
   if (!scripts_reach_keys(client)) return std::nullopt;
   const Token token = node_.server().keyspace().hash("").token;
   const Plan plan = lane_.plan({&token, 1}, write, false, level_of(client, write));
-  if (plan.kind != Plan::Kind::kBegin) return std::nullopt;
+  if (plan.kind == Plan::Kind::kLocal) return std::nullopt;
   return RequestKey{static_cast<uint8_t>(client.db), "", token};
 }
 
