@@ -10,7 +10,12 @@
 
 namespace dyno {
 
+// A crowded store drops tombstones early. A peer that is still taking the writes that it has missed
+// has some keys without their removal, and would bring them back.
 bool Steward::may_pull_from(NodeIndex node) const {
+  if (state_of(node) == NodeState::kLoading && bootstrap_.is_filled() && store_.is_crowded()) {
+    return false;
+  }
   return dropping_until_ == 0 && bootstrap_.may_pull() && !bootstrap_.defers(node) &&
          completeness_.trusts(node);
 }

@@ -167,6 +167,7 @@ class RegisterStore : public Store {
     return true;
   }
   bool drop_until(Stamp, const SlotSet&) override { return true; }
+  bool is_crowded() const override { return crowded; }
   Stamp clock() override { return last_; }
   Stamp next_stamp() { return last_ = (last_ / 256 + 1) * 256 + rack_; }
 
@@ -174,6 +175,7 @@ class RegisterStore : public Store {
   int frames_left = -1;                  // Frames to merge in this turn; -1: no limit.
   std::string written_lately;            // The key for which was_written_lately() is true.
   size_t tombstone_count = 0;            // What tombstone_keys() returns for each slot.
+  bool crowded = false;                  // By tombstones.
   Stamp latest_accepted = ~Stamp{0};     // Later stamps are refused, as too far in the future.
   std::set<std::string> away;            // Keys whose values are on disk.
   std::set<std::string> huge;            // Keys that are too large for a comparison.
@@ -201,16 +203,23 @@ class SmallRing {
     REQUIRE(Topology::make(specs, &topology).empty());
     for (NodeIndex node = 0; node < kNodes; ++node) {
       stores.push_back(std::make_unique<RegisterStore>(static_cast<uint8_t>(node + 1)));
-      leases.push_back(std::make_unique<Leases>(topology, node, now.mono_us));
-      stewards.push_back(std::make_unique<Steward>(topology, node, 1, StewardOptions{},
-                                                   *stores.back(), *leases.back()));
-      options.log_disk = &logs[node];
-      lanes.push_back(std::make_unique<Lane>(topology, Identity{"ring", 0, node, 1, 1}, uint16_t{0},
-                                             options, *stores.back(), *leases.back(),
-                                             stewards.back().get()));
+      start(node, 1, options);
     }
     pass(1000);
     for (const auto& steward : stewards) REQUIRE(steward->own_state() == NodeState::kNormal);
+  }
+
+  // Begins a process of the node on what its store has. REQUIRES: its links are cut.
+  void start(NodeIndex node, uint32_t incarnation, LaneOptions options = {}) {
+    lanes[node].reset();
+    stewards[node].reset();
+    leases[node] = std::make_unique<Leases>(topology, node, now.mono_us);
+    stewards[node] = std::make_unique<Steward>(topology, node, incarnation, StewardOptions{},
+                                               *stores[node], *leases[node]);
+    options.log_disk = &logs[node];
+    lanes[node] =
+        std::make_unique<Lane>(topology, Identity{"ring", 0, node, incarnation, 1}, uint16_t{0},
+                               options, *stores[node], *leases[node], stewards[node].get());
   }
 
   void pass(int64_t ms) {
@@ -304,9 +313,9 @@ class SmallRing {
   Now now{1'000'000, 1'800'000'000'000};
   std::array<ModelLogDisk, kNodes> logs;
   std::vector<std::unique_ptr<RegisterStore>> stores;
-  std::vector<std::unique_ptr<Leases>> leases;
-  std::vector<std::unique_ptr<Steward>> stewards;
-  std::vector<std::unique_ptr<Lane>> lanes;
+  std::array<std::unique_ptr<Leases>, kNodes> leases;
+  std::array<std::unique_ptr<Steward>, kNodes> stewards;
+  std::array<std::unique_ptr<Lane>, kNodes> lanes;
   int64_t timeout_ms = 500;
   bool are_withdrawable = true;
   std::vector<std::string> more_keys;  // Of every request.
