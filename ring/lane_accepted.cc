@@ -241,6 +241,7 @@ void Lane::apply_batch(Now now, NodeIndex origin, uint16_t lane, const Batch& ba
   Inbound& inbound = inbound_.at({origin, lane});
   StreamReceiver& stream = inbound.stream;
   std::vector<StreamReceiver::NumberedFrame> fresh = stream.receive(batch);
+  if (!fresh.empty()) store_.note_written_at(fresh.front().frame.stamp);
   size_t expected = 0;
   for (size_t i = 0; i < fresh.size(); ++i) {
     if (i == expected) expected += expect(std::span(fresh).subspan(i));

@@ -87,6 +87,8 @@ class Store {
   virtual void expect_keys(std::span<const RequestKey> /*keys*/) {}
   // Hint: this frame waits behind one that is not yet merged. Requests its values from disk.
   virtual void ask_ahead(std::string_view /*frame*/) {}
+  // Hint: the frames that a stream brings now were written at this stamp, or later.
+  virtual void note_written_at(Stamp /*stamp*/) {}
   // Hint: clients of another node have read these keys.
   virtual void note_reads(std::span<const KeyRead> /*keys*/) {}
   // Merges frames in order, each as a whole or not at all if its values fit into memory. Skips keys

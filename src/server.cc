@@ -100,7 +100,7 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits)
   evictor_->set_other_bytes(
       [](void* argument) {
         auto* server = static_cast<Server*>(argument);
-        return server->lasting_memory_.bytes() - server->uncounted_memory_bytes();
+        return server->lasting_memory_.bytes() - server->tombstone_bytes();
       },
       this);
 }
@@ -148,10 +148,13 @@ bool Server::make_room() {
   return has_room;
 }
 
-int64_t Server::uncounted_memory_bytes() {
+int64_t Server::tombstone_bytes() {
   Replica* replica = this->replica();
-  if (replica == nullptr) return 0;
-  return hint_bytes_.load(std::memory_order_relaxed) + replica->counts().kept_bytes();
+  return replica == nullptr ? 0 : replica->counts().kept_bytes();
+}
+
+int64_t Server::uncounted_memory_bytes() {
+  return hint_bytes_.load(std::memory_order_relaxed) + tombstone_bytes();
 }
 
 int thread_count(const Config& config) {
@@ -330,19 +333,28 @@ bool Server::expire(uint32_t begin_slot, uint32_t end_slot, int64_t now_ms, int6
   return expirer_->run(begin_slot, end_slot, now_ms, budget_us);
 }
 
+// On a ring, requests pile up whenever another node stalls, and an eviction is for all replicas.
+// A single node without a disk evicts for its clients' buffers at once, as Redis does.
+int64_t Server::usual_other_bytes() const {
+  if (storage_ != nullptr) return limits_.maxmemory_bytes / 4;
+  return ring_ != nullptr ? limits_.maxmemory_bytes / 8 : INT64_MAX;
+}
+
 void Server::note_other_memory(int64_t bytes, int64_t now_ms) {
   const bool is_reading = storage_ != nullptr && !storage_->warm_up().is_done();
-  // Without a disk only bulk changes take much for a moment.
-  const int64_t usual_bytes = storage_ == nullptr ? INT64_MAX : limits_.maxmemory_bytes / 4;
+  const int64_t hint_bytes = hint_bytes_.load(std::memory_order_relaxed);
   const int64_t bulk_changes = replica() == nullptr ? 0 : replica()->counts().bulk_changes.load();
-  lasting_memory_.look(now_ms, {.bytes = bytes,
-                                .usual_bytes = usual_bytes,
-                                .surges = is_reading || folding_bytes() != 0,
-                                .bulk_changes = bulk_changes});
+  // A node evicts nothing while it catches up, and what that takes says nothing of later.
+  if (runs_writes()) {
+    lasting_memory_.look(now_ms, {.bytes = std::max<int64_t>(bytes - hint_bytes, 0),
+                                  .usual_bytes = usual_other_bytes(),
+                                  .surges = is_reading || folding_bytes() != 0,
+                                  .bulk_changes = bulk_changes});
+  }
   // No value that goes to disk makes a fold end sooner, and all writes would wait for that.
   // What a fold has made takes some ticks more to be written.
   fold_bytes_ = is_reading ? 0 : std::max(folding_bytes(), fold_bytes_ / 8 * 7);
-  other_memory_bytes_.store(std::max(bytes - fold_bytes_, lasting_memory_.bytes()),
+  other_memory_bytes_.store(std::max(bytes - fold_bytes_, lasting_memory_.bytes() + hint_bytes),
                             std::memory_order_relaxed);
 }
 
@@ -368,10 +380,10 @@ void Server::tick(int64_t now_ms) {
   limit_client_memory();
   log_.flush();
   int64_t used = read_process_memory().allocated;
-  note_other_memory(std::max<int64_t>(used - memory::used_bytes(), 0), now_ms);
   if (used > stats_.used_memory_peak.load()) stats_.used_memory_peak.store(used);
   const LaneFigures ring = ring_ == nullptr ? LaneFigures{} : ring_->figures();
   hint_bytes_.store(ring.hint_bytes, std::memory_order_relaxed);
+  note_other_memory(std::max<int64_t>(used - memory::used_bytes(), 0), now_ms);
   look_at_disk(ring.forwards);
   RecentRates::Totals totals{now_ms, sum_stats([](ThreadStats& s) { return s.commands.get(); })};
   for (auto& thread : threads_) {

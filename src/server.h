@@ -189,6 +189,9 @@ class Server : public CommandObserver {
   // disk.
   void stop_disk();
   void look_at_disk(uint64_t forwards);
+  [[nodiscard]] int64_t tombstone_bytes();
+  // Of the memory besides the data set, so much counts at once (lasting_memory.h).
+  [[nodiscard]] int64_t usual_other_bytes() const;
   void note_other_memory(int64_t bytes, int64_t now_ms);
   // Closes the largest clients until the rest are within maxmemory-clients.
   void limit_client_memory();
@@ -233,7 +236,7 @@ class Server : public CommandObserver {
   // Both together are INFO's used_memory, which maxmemory limits; but this leaves out folds.
   std::atomic<int64_t> other_memory_bytes_{0};
   int64_t fold_bytes_ = 0;        // What it leaves out at most.
-  LastingMemory lasting_memory_;  // The part of it that keys are evicted for.
+  LastingMemory lasting_memory_;  // The part of it that keys are evicted for; no hints.
   DiskWatch disk_watch_;
   std::atomic<int64_t> hint_bytes_{0};
   std::atomic<int64_t> warned_second_{0};

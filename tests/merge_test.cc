@@ -329,6 +329,11 @@ TEST_CASE("tombstones leave room for data while a replica is away, those of evic
   const int64_t bytes = node.replica.counts().tombstone_bytes;
   CHECK(node.replica.counts().gone_keys == 3);
   node.client.limits().maxmemory_bytes = bytes * 9 / 4;
+  // What they remove may still be on its way.
+  node.replica.set_lag_ms(2000);
+  node.collect(0);
+  CHECK(node.replica.counts().gone_keys == 3);
+  node.replica.set_lag_ms(0);
   node.collect(0);
   CHECK(node.replica.counts().gone_keys == 1);
   node.client.limits().maxmemory_bytes = bytes / 3;

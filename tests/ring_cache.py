@@ -99,6 +99,36 @@ class CacheTest(unittest.TestCase):
             ring.await_settled()
             self.assertEqual(client.must("EXISTS", *orders), len(orders))
 
+    def test_counters_that_expire_are_not_taken_for_a_backlog(self):
+        options = ["--memory-maxmemory=%d" % MEMORY, "--memory-maxmemory-policy=allkeys-lru"]
+        with Ring(options=options) as ring, ring.client(ring.nodes[0]) as client:
+            client.pipeline([("INCR", "counter"), ("PEXPIRE", "counter", 100)])
+            # Its expiry is made final some seconds later, by a write with old stamps.
+            for step in range(100):
+                self.fill(client, step * 1000, 1000)
+                self.assertEqual(client.must("WAIT", 2, 0), 2)
+                memory = resp_client.info(client, "memory")
+                counted = int(memory["used_memory"]) - int(memory["mem_not_counted_for_evict"])
+                self.assertLess(counted, MEMORY * 1.25)
+                time.sleep(0.08)
+
+    def test_requests_that_wait_for_a_stopped_node_displace_few_keys(self):
+        options = ["--memory-maxmemory=%d" % MEMORY, "--memory-maxmemory-policy=allkeys-lru"]
+        with Ring(racks=2, nodes=2, options=options) as ring:
+            node, stopped = ring.nodes[:2]
+            client = self.enterContext(ring.client(node))
+            self.fill(client, 0, 50_000)
+            before = int(resp_client.info(client, "stats")["evicted_keys"])
+            ring.pause(stopped)
+            waiting = [self.enterContext(ring.client(node)) for _ in range(30)]
+            for each, key in zip(waiting, ring.keys_of(stopped, len(waiting))):
+                each.send("SET", key, b"v" * 500_000)
+            for _ in range(50):
+                client.pipeline([("PING",)] * 100)
+                time.sleep(0.01)
+            evicted = int(resp_client.info(client, "stats")["evicted_keys"]) - before
+            self.assertLess(evicted * 1000, MEMORY / 4)
+
     def test_evictions_do_not_fail_quorum_writes_while_a_node_is_down(self):
         """The other origin has just reserved the slots of many keys that are evicted."""
         options = ["--memory-maxmemory=%d" % MEMORY, "--memory-maxmemory-policy=allkeys-random"]

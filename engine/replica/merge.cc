@@ -267,8 +267,7 @@ bool has_too_many_actors(const Delta& delta) {
 MergeOutcome merge(Replica& replica, const std::vector<Delta>& deltas, FrameOrigin origin,
                    int64_t unix_ms, std::string_view logged) {
   MergeOutcome outcome;
-  outcome.latest = latest_stamp(deltas);
-  if (!follow_clock(replica, outcome.latest, unix_ms, &outcome)) return outcome;
+  if (!follow_clock(replica, latest_stamp(deltas), unix_ms, &outcome)) return outcome;
   const int64_t now_ms = replica.clock().now_ms(unix_ms);
   const std::vector<Delta> joined = deltas.size() < 2 ? std::vector<Delta>() : join(deltas);
   FrameMerge frame{replica, joined.empty() ? deltas : joined, origin, now_ms, logged, outcome};

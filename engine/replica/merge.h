@@ -32,7 +32,6 @@ struct MergeOutcome {
   // have been requested; merge the frame again once they are in memory.
   bool lacks_values = false;
   bool has_asked_anew = false;  // Some of them were not being read yet.
-  Stamp latest = 0;             // Of the frame's facts.
   // The largest stamp that won over a fact of the frame and was drawn by another rack, which may
   // not have known the fact; 0 if there is none.
   Stamp dominated = 0;

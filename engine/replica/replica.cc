@@ -166,7 +166,7 @@ Stamp Replica::early_horizon(int64_t share, Stamp horizon, int64_t unix_ms) cons
   constexpr int64_t kKeptMs = 10'000;
   const int64_t limit = executor_.limits().memory_bytes();
   if (limit == 0 || counts_.kept_bytes() < limit / share) return horizon;
-  return std::max(horizon, first_stamp_of(unix_ms - kKeptMs));
+  return std::max(horizon, first_stamp_of(unix_ms - kKeptMs - lag_ms_.load()));
 }
 
 bool Replica::collect(SlotIndex index, Stamp horizon, int64_t unix_ms) {

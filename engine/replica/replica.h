@@ -225,6 +225,8 @@ class Replica {
   // other keys and of elements once they take half of it. Locks the slot. Returns true if more is
   // left to look at than one call should do under the lock: call again soon.
   bool collect(SlotIndex index, Stamp horizon, int64_t unix_ms);
+  // Writes of other nodes arrive so late at present. That is added to those ten seconds.
+  void set_lag_ms(int64_t lag_ms) { lag_ms_.store(lag_ms, std::memory_order_relaxed); }
   // Tombstones up to this stamp may have been dropped. It changes under the lock of the
   // slot whose tombstones go.
   [[nodiscard]] Stamp collected() const { return collected_.load(std::memory_order_relaxed); }
@@ -311,6 +313,7 @@ class Replica {
   std::atomic<uint32_t> last_history_{0};
   std::atomic<uint32_t> losses_{0};
   std::atomic<Stamp> collected_{0};
+  std::atomic<int64_t> lag_ms_{0};
   std::vector<TokenRange> ranges_ = {kAllTokens};
   FlushMap flushes_;
   SlotArray<ReplicaSlot> slots_;

@@ -458,6 +458,7 @@ void LaneDriver::collect_some() {
   // Data that the disk has missed may be written again from memory, including tombstones.
   Storage* storage = node_.server().storage();
   if (!view_ || (storage != nullptr && storage->log().is_failing())) return;
+  node_.replica().set_lag_ms(node_.backlog().lag_ms(monotonic_us()));
   collector_.look(node_.horizon(), unix_time_ms());
 }
 

@@ -34,7 +34,12 @@ bool needs_reads(Server& server) {
 // which keys its clients use. That is not enough for a replica with less memory, or more keys.
 void LaneDriver::evict_for_peers() {
   constexpr int64_t kToleratedShare = 10;
-  if (store_.take_late_write()) node_.backlog().note_late_write(monotonic_us());
+  if (const Stamp oldest = store_.take_oldest_write(); oldest != UINT64_MAX) {
+    const int64_t lag_ms = unix_time_ms() - stamp_ms(oldest);
+    if (lag_ms > Backlog::kLateMs) {
+      node_.backlog().note_late_write(monotonic_us(), lag_ms, node_.may_write());
+    }
+  }
   Server& server = node_.server();
   const int64_t limit = server.limits().maxmemory_bytes;
   if (limit == 0 || !server.evicts()) return;

@@ -14,7 +14,6 @@
 #include "engine/replica/missing_values.h"
 #include "engine/system_clock.h"
 #include "protocol/check.h"
-#include "src/peers/backlog.h"
 
 namespace dyno {
 namespace {
@@ -198,8 +197,6 @@ Store::Applied RingStore::merge_all(std::string_view frames, RackNumber writer, 
     }
     applied.dominated = std::max(applied.dominated, outcome.dominated);
     if (origin != FrameOrigin::kWrite) continue;
-    if (outcome.latest != 0 && stamp_ms(outcome.latest) + Backlog::kLateMs < unix_ms)
-      has_late_write_ = true;
     for (const Delta& delta : deltas_) keys_.push_back(delta.key);
   }
   applied.keys = keys_;

@@ -93,6 +93,7 @@ class RingStore : public Store {
   void lease_actor(Stamp born, Stamp until) override { replica_.lease_actor(born, until); }
   bool drop_until(Stamp limit, const SlotSet& spared) override;
   [[nodiscard]] bool is_crowded() const override;
+  void note_written_at(Stamp stamp) override { oldest_write_ = std::min(oldest_write_, stamp); }
   [[nodiscard]] Stamp clock() override { return replica_.clock().last(); }
 
   // From now on apply() merges for this long, but at least a few frames. Without this call there is
@@ -102,8 +103,8 @@ class RingStore : public Store {
   [[nodiscard]] bool is_out_of_time() const { return is_out_of_time_; }
   // apply() has stopped in this turn with kNoTime, since a long command has a slot that it needs.
   [[nodiscard]] bool awaits_slot() const { return awaits_slot_; }
-  // Whether apply() has merged part of a backlog (backlog.h) since the last call.
-  [[nodiscard]] bool take_late_write() { return std::exchange(has_late_write_, false); }
+  // The oldest stamp that note_written_at() was told since the last call; UINT64_MAX if none.
+  [[nodiscard]] Stamp take_oldest_write() { return std::exchange(oldest_write_, UINT64_MAX); }
   // Whether a long command has locked the slot. May wait 20 ms to find out.
   [[nodiscard]] bool is_taken(SlotIndex slot);
 
@@ -160,7 +161,7 @@ class RingStore : public Store {
   uint32_t merged_ = 0;        // Frames in this turn.
   bool merged_large_ = false;  // The last one took long.
   bool is_out_of_time_ = false;
-  bool has_late_write_ = false;
+  Stamp oldest_write_ = UINT64_MAX;
   bool awaits_slot_ = false;
   int64_t impatient_until_us_ = 0;  // A slot was taken lately.
   std::multiset<Stamp> holds_;
