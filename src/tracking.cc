@@ -186,13 +186,14 @@ Tracking::ExecKeys Tracking::keys_of_exec(const Client& client, Args args) {
   return keys;
 }
 
-void Tracking::note_read_elsewhere(Client& client, Args args, const ExecKeys& queued) {
+void Tracking::note_read_elsewhere(Client& client, Args args, const ExecKeys& queued,
+                                   bool serves_reads) {
   const std::shared_ptr<Tracker>& tracker = client.tracker;
   const CommandSpec* spec = server_.commands().find(args);
   if (spec == nullptr) return;
   advance(*tracker, *spec);
   const bool is_broadcast = tracker->mode == Tracker::Mode::kBroadcast;
-  if (!is_broadcast && !tracker->keeps_copies()) return;
+  if (is_broadcast ? serves_reads : !tracker->keeps_copies()) return;
   if (!queued || (spec->flags & kRunsScript) != 0) return tell_all(tracker);
   const auto note = [&](std::string_view key) {
     if (!is_broadcast || tracker->has_prefix_of(key)) tell(tracker, std::string(key));

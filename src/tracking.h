@@ -85,9 +85,10 @@ class Tracking final : public KeyTracker {
   void stop(Client& client);
   // Another node has run the command, or will, so that nobody here knows when its keys change: the
   // client is told at once, behind the reply, that its copies are invalid.
-  // `queued` is what keys_of_exec() has returned before, since the queue is gone by now.
+  // `queued` is what keys_of_exec() has returned before, since the queue is gone by now. While
+  // the node `serves_reads` it has all keys of a BCAST client, which hears of their changes anyway.
   using ExecKeys = std::optional<std::vector<std::string>>;
-  void note_read_elsewhere(Client& client, Args args, const ExecKeys& queued);
+  void note_read_elsewhere(Client& client, Args args, const ExecKeys& queued, bool serves_reads);
   // If the request is EXEC, the keys that it reads. Nothing if a script may read any.
   [[nodiscard]] static ExecKeys keys_of_exec(const Client& client, Args args);
 

@@ -110,6 +110,13 @@ class WatchTest(unittest.TestCase):
                 client.must("UNWATCH")
             self.assertEqual(resp_client.info(counting, "stats")["keyspace_hits"], "10")
 
+    def test_a_read_of_another_owner_still_fails_over(self):
+        with Ring(racks=2, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
+            (near,), (far,) = (ring.keys_of(node, 1) for node in ring.nodes[:2])
+            client.pipeline([("SET", far, "v"), ("WAIT", 1, 0), ("WATCH", near)])
+            ring.pause(ring.nodes[1])
+            self.assertEqual(client.call("GET", far), b"v")
+
     def test_a_read_of_all_data_centers_stays_one(self):
         def towards_second(dialer, node):
             return HeldLink(node.peer) if (dialer.dc, node.dc) == ("dc0", "dc1") else None

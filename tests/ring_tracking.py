@@ -37,6 +37,8 @@ class TrackingTest(unittest.TestCase):
     def test_a_broadcast_client_keeps_nothing_that_another_rack_has_read(self):
         with Ring() as ring, ring.client(ring.nodes[0], resp=3) as client:
             client.must("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "a:", "PREFIX", "c:")
+            client.must("CLIENT", "CONSISTENCY", "READ", "DC_QUORUM")
+            client.must("GET", "a:0")  # This one the node has itself.
             ring.set_state(ring.nodes[0], "writes_only")
             for key in ("0", "a:1", "b:1", "c:1", "d"):
                 client.must("GET", key)

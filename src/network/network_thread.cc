@@ -257,7 +257,7 @@ bool NetworkThread::ring_takes(const Request& request, Args args) {
       break;
   }
   if (client.tracks_keys) [[unlikely]]
-    server_.tracking().note_read_elsewhere(client, args, queued);
+    server_.tracking().note_read_elsewhere(client, args, queued, lane_->gate().serves_reads());
   client.in.consume(request.size);
   client.parsed -= request.size;
   return true;

@@ -409,6 +409,10 @@ bool RingGate::has_near_owner(std::span<const Token> tokens) const {
                      [&](Token token) { return topology.owner(rack, token) == owner; });
 }
 
+bool RingGate::serves_reads() const {
+  return may_ask(node_.self(), /*write=*/false);
+}
+
 bool RingGate::is_full() const {
   return pending_bytes() > node_.server().config().ring.pending_bytes_max.load();
 }

@@ -91,6 +91,7 @@ class RingGate {
   [[nodiscard]] bool needs_quorum(const Client& client, bool write) const {
     return lane_.coordinator().is_quorum(level_of(client, write));
   }
+  [[nodiscard]] bool serves_reads() const;
   // The bytes of unanswered requests, and of replies that wait for earlier ones.
   [[nodiscard]] int64_t pending_bytes() const;
   [[nodiscard]] const RequestTimes& request_times() const { return request_times_; }

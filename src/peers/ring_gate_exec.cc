@@ -254,16 +254,15 @@ RingGate::Route RingGate::route_after_watch(const Client& client,
                                             std::span<const Token> tokens) const {
   const Level read = level_of(client, false);
   const Level write = level_of(client, true);
-  if (!needs_quorum(client, false)) return {true, std::max(read, write)};
-  if (needs_quorum(client, true)) {
-    return read == Level::kDcEachSafeQuorum ? Route{false, read}
-                                            : Route{true, std::max(read, write)};
-  }
+  const bool keeps_quorum = !needs_quorum(client, false) ||
+                            (needs_quorum(client, true) && read != Level::kDcEachSafeQuorum);
+  if (keeps_quorum && !client.remote_watches.empty()) return {true, std::max(read, write)};
+  if (needs_quorum(client, true)) return {false, read};
   const auto is_unseen = [&](Token token) { return is_watched_without_reads(client, token); };
   return std::ranges::any_of(tokens, is_unseen) ? Route{true, write} : Route{false, read};
 }
 
-// Whether the client watches a key of the token at an owner that no quorum of reads includes.
+// Whether the client watches a key of the token at an owner that runs writes, but no reads.
 bool RingGate::is_watched_without_reads(const Client& client, Token token) const {
   const Topology& topology = node_.topology();
   const NodeIndex owner = topology.owner(topology.node(node_.self()).rack_number, token);
