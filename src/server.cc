@@ -334,23 +334,23 @@ bool Server::expire(uint32_t begin_slot, uint32_t end_slot, int64_t now_ms, int6
 }
 
 // On a ring, requests pile up whenever another node stalls, and an eviction is for all replicas.
-// A single node without a disk evicts for its clients' buffers at once, as Redis does.
+// Otherwise the buffers of a node without a disk count at once, as in Redis.
 int64_t Server::usual_other_bytes() const {
   if (storage_ != nullptr) return limits_.maxmemory_bytes / 4;
-  return ring_ != nullptr ? limits_.maxmemory_bytes / 8 : INT64_MAX;
+  return ring_ != nullptr && evicts() ? limits_.maxmemory_bytes / 8 : INT64_MAX;
 }
 
 void Server::note_other_memory(int64_t bytes, int64_t now_ms) {
   const bool is_reading = storage_ != nullptr && !storage_->warm_up().is_done();
   const int64_t hint_bytes = hint_bytes_.load(std::memory_order_relaxed);
   const int64_t bulk_changes = replica() == nullptr ? 0 : replica()->counts().bulk_changes.load();
-  // A node evicts nothing while it catches up, and what that takes says nothing of later.
-  if (runs_writes()) {
-    lasting_memory_.look(now_ms, {.bytes = std::max<int64_t>(bytes - hint_bytes, 0),
-                                  .usual_bytes = usual_other_bytes(),
-                                  .surges = is_reading || folding_bytes() != 0,
-                                  .bulk_changes = bulk_changes});
-  }
+  int64_t counted = std::max<int64_t>(bytes - hint_bytes, 0);
+  // What a node takes while it catches up says nothing of later.
+  if (!runs_writes()) counted = std::min(counted, lasting_memory_.bytes());
+  lasting_memory_.look(now_ms, {.bytes = counted,
+                                .usual_bytes = usual_other_bytes(),
+                                .surges = is_reading || folding_bytes() != 0,
+                                .bulk_changes = bulk_changes});
   // No value that goes to disk makes a fold end sooner, and all writes would wait for that.
   // What a fold has made takes some ticks more to be written.
   fold_bytes_ = is_reading ? 0 : std::max(folding_bytes(), fold_bytes_ / 8 * 7);
