@@ -21,7 +21,7 @@ namespace dyno {
 
 struct FewStamps {
   // Each write to a list reads all of them. For more, a chunk takes less than nine bytes each.
-  static constexpr size_t kItemsMax = 10;
+  static constexpr size_t kItemsMax = 8;
   static_assert(ListedStamps::kFewMax <= kItemsMax);
   static constexpr size_t kBytesMax = kItemsMax * (2 * kVarintBytesMax + 1);
 

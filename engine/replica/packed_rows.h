@@ -20,6 +20,7 @@
 #include <limits>
 #include <span>
 #include <utility>
+#include <vector>
 
 #include "engine/memory.h"
 #include "protocol/check.h"
@@ -292,11 +293,13 @@ class PackedRows {
   void rebuild(size_t capacity, const Row& row) {
     uint64_t base = row[0];
     Row largest = row;
-    for (size_t i = 0; i < size(); ++i) widen(at(i), &base, &largest);
+    static thread_local std::vector<Row> rows;
+    rows.clear();
+    for (size_t i = 0; i < size(); ++i) widen(rows.emplace_back(at(i)), &base, &largest);
     largest[0] -= base;
     if (!empty()) largest[0] <<= size() < kFewRows ? kEarlyBits : 1;
     PackedRows fresh = make(base, largest, capacity);
-    for (size_t i = 0; i < size(); ++i) fresh.write_row(fresh.block_->count++, at(i));
+    for (const Row& each : rows) fresh.write_row(fresh.block_->count++, each);
     std::swap(block_, fresh.block_);
   }
 
