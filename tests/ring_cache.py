@@ -129,6 +129,34 @@ class CacheTest(unittest.TestCase):
             evicted = int(resp_client.info(client, "stats")["evicted_keys"]) - before
             self.assertLess(evicted * 1000, MEMORY / 4)
 
+    def test_buffers_that_a_node_had_before_its_standby_displace_nothing(self):
+        options = ["--memory-maxmemory=%d" % (3 * MEMORY), "--storage-mode=durable"]
+        with DiskRing(options=options) as ring:
+            other, client = (self.enterContext(ring.client(node)) for node in ring.nodes[:2])
+            with ring.client(ring.nodes[1]) as slow:
+                slow.send_raw(resp_client.encode(["SET", "k", b"v" * (2 * MEMORY)])[:-10])
+                time.sleep(6)  # Until they count.
+                ring.set_state(ring.nodes[1], "standby")
+            time.sleep(0.5)
+            self.fill(other, 0, 36_000)
+            ring.await_settled()
+            time.sleep(0.5)
+            self.assertEqual(resp_client.info(client)["storage_cold_keys"], "0")
+
+    def test_tombstones_make_no_room_where_nothing_is_evicted(self):
+        with Ring(racks=2, options=["--memory-maxmemory=%d" % MEMORY]) as ring:
+            client = self.enterContext(ring.client(ring.nodes[0]))
+            members = ["member%d" % i for i in range(20_000)]
+            for key in range(9):
+                client.pipeline([("SADD", key, "x", *members), ("SREM", key, *members)])
+                client.must("WAIT", 1, 0)
+            time.sleep(0.3)
+            taken = 0
+            while client.call("SET", "k%d" % taken, b"v" * 100_000) == b"OK":
+                taken += 100_000
+                client.must("WAIT", 1, 0)
+            self.assertLess(taken, MEMORY * 1.1)
+
     def test_evictions_do_not_fail_quorum_writes_while_a_node_is_down(self):
         """The other origin has just reserved the slots of many keys that are evicted."""
         options = ["--memory-maxmemory=%d" % MEMORY, "--memory-maxmemory-policy=allkeys-random"]

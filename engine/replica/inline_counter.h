@@ -2,10 +2,10 @@
 //
 // The inline record (inline_record.h) of a string to which one actor has added whole numbers: of
 // most counters where there are many, and of all that are written at a quorum level on a healthy
-// ring. It fits if the key's stamps have at most three values, the first, the middle and the latest.
+// ring. It fits if the key's stamps have at most three values: first, middle and latest.
 //
 //   notes    := shape first actor middle total base
-//   shape    := kCounterType:3 places is_cleared:1 has_base:1 exists:1 is_early:1     low bits first
+//   shape    := kCounterType:3 places is_cleared:1 has_base:1 exists:1 is_early:1    low bits first
 //   places   := total:2 generation:2 deadline:2       which of the three each stamp is, or none
 //   first    := distance                              from the latest stamp
 //   middle   := distance                              from the first if is_early, else the latest
