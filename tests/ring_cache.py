@@ -15,6 +15,7 @@ from local_ring import DiskRing, Ring
 from ring_spill import ColdRing
 
 MEMORY = 24 << 20
+LRU = ["--memory-maxmemory=%d" % MEMORY, "--memory-maxmemory-policy=allkeys-lru"]
 VALUE = b"x" * 32
 BATCH = 2000
 # What a key takes at most, with its share of what the process takes without any.
@@ -28,8 +29,7 @@ class CacheTest(unittest.TestCase):
             self.assertEqual(set(client.pipeline(calls)), {b"OK"})
 
     def test_small_values_stay(self):
-        options = ["--memory-maxmemory=%d" % MEMORY, "--memory-maxmemory-policy=allkeys-lru"]
-        with Ring(options=options) as ring:
+        with Ring(options=LRU) as ring:
             with ring.client(ring.nodes[0]) as client:
                 for start in range(0, 5 * MEMORY // KEY_BYTES, BATCH):
                     requests = [("SET", "key:%d" % i, VALUE) for i in range(start, start + BATCH)]
@@ -48,8 +48,7 @@ class CacheTest(unittest.TestCase):
             ring.await_true("all hold the same", lambda: len(set(map(keys, ring.nodes))) == 1)
 
     def test_writes_for_absent_nodes_displace_nothing(self):
-        options = ["--memory-maxmemory=%d" % MEMORY, "--memory-maxmemory-policy=allkeys-lru"]
-        with Ring(racks=2, nodes=lambda _, rack: 1 + 3 * rack, options=options) as ring:
+        with Ring(racks=2, nodes=lambda _, rack: 1 + 3 * rack, options=LRU) as ring:
             for node in ring.nodes[1:]:
                 ring.kill(node)
             with ring.client(ring.nodes[0]) as client:
@@ -59,9 +58,8 @@ class CacheTest(unittest.TestCase):
                 self.assertEqual(client.must("DBSIZE"), 4000)
 
     def test_counters_are_evicted_a_few_at_a_time(self):
-        options = ["--memory-maxmemory=%d" % MEMORY, "--memory-maxmemory-policy=allkeys-lru"]
         for command in ("INCR",), ("HINCRBY", "f", 1):
-            with Ring(racks=2, options=options) as ring, ring.client(ring.nodes[0]) as client:
+            with Ring(racks=2, options=LRU) as ring, ring.client(ring.nodes[0]) as client:
                 start = most = 0
                 while int(resp_client.info(client, "stats")["evicted_keys"]) < 10 * BATCH:
                     keys = ["%0100d" % i for i in range(start, start + BATCH)]
@@ -100,8 +98,7 @@ class CacheTest(unittest.TestCase):
             self.assertEqual(client.must("EXISTS", *orders), len(orders))
 
     def test_counters_that_expire_are_not_taken_for_a_backlog(self):
-        options = ["--memory-maxmemory=%d" % MEMORY, "--memory-maxmemory-policy=allkeys-lru"]
-        with Ring(options=options) as ring, ring.client(ring.nodes[0]) as client:
+        with Ring(options=LRU) as ring, ring.client(ring.nodes[0]) as client:
             client.pipeline([("INCR", "counter"), ("PEXPIRE", "counter", 100)])
             # Its expiry is made final some seconds later, by a write with old stamps.
             for step in range(100):
@@ -113,8 +110,7 @@ class CacheTest(unittest.TestCase):
                 time.sleep(0.08)
 
     def test_requests_that_wait_for_a_stopped_node_displace_few_keys(self):
-        options = ["--memory-maxmemory=%d" % MEMORY, "--memory-maxmemory-policy=allkeys-lru"]
-        with Ring(racks=2, nodes=2, options=options) as ring:
+        with Ring(racks=2, nodes=2, options=LRU) as ring:
             node, stopped = ring.nodes[:2]
             client = self.enterContext(ring.client(node))
             self.fill(client, 0, 50_000)

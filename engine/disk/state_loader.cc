@@ -32,8 +32,7 @@ bool may_go(Replica& replica, const Key& key, size_t* memory_bytes) {
 
 bool may_be_cold(Replica& replica, const Entry* entry) {
   SlotIndex index = replica.keyspace().hash(entry->key()).slot();
-  const InlineRecord row =
-      replica.slot(index).find_with_notes(replica.key_hash(entry->db(), entry->key()));
+  const InlineRecord row = replica.row_of(index, entry->db(), entry->key());
   const uint64_t word = row.word;
   if (word == 0 || ReplicaSlot::is_gone(word) || ReplicaSlot::has_counters(row)) return false;
   if (!ReplicaSlot::is_record(word)) return true;

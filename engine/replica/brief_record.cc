@@ -247,10 +247,9 @@ const uint8_t* read_waiting(const uint8_t* at, uint32_t head, Stamp latest, auto
   return at;
 }
 
-// Whether it is a string's counter, which the record can hold itself. REQUIRES: it has counters.
+// Whether it is a string's counter, which the record can hold itself.
 bool is_one_counter(const KeyRecord& record) {
-  if (record.type != Type::kString || record.counters->size() != 1) return false;
-  const SharedCounter* counter = record.counter(Type::kString, {});
+  const SharedCounter* counter = record.only_counter();
   return counter != nullptr && CounterBytes::can_tell(*counter);
 }
 

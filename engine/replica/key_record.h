@@ -122,6 +122,11 @@ struct KeyRecord {
   [[nodiscard]] SharedCounter* counter(Type of, std::string_view element) const {
     return counters == nullptr ? nullptr : counters->find(element_name(of, element));
   }
+  // The counter of a string that has no others; else null.
+  [[nodiscard]] const SharedCounter* only_counter() const {
+    const bool has_one = type == Type::kString && counters != nullptr && counters->size() == 1;
+    return has_one ? counter(Type::kString, {}) : nullptr;
+  }
   [[nodiscard]] bool has_counter(Type of, std::string_view element) const {
     return counters != nullptr && counters->has(element_name(of, element));
   }

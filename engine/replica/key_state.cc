@@ -78,10 +78,8 @@ KeyState::~KeyState() {
 }
 
 InlineRecord KeyState::as_row() const {
-  if (record_->counters == nullptr) return InlineRecord::of(*record_);
-  if (record_->type != Type::kString || record_->counters->size() != 1) return {};
-  const SharedCounter* counter = record_->counter(Type::kString, {});
-  if (counter == nullptr) return {};
+  const SharedCounter* counter = record_->only_counter();
+  if (counter == nullptr) return InlineRecord::of(*record_);
   return InlineCounter::of(*record_, *counter, replica_.actor_numbers());
 }
 

@@ -34,7 +34,10 @@ enum class RowLayout : uint8_t {
   kTagged,
 };
 
-// Not thread-safe. At most 65535 rows; numbers of at most 57 bits, in column 0 of 48.
+// So many bits lie within eight bytes, wherever they begin.
+inline constexpr unsigned kColumnBitsMax = 57;
+
+// Not thread-safe. At most 65535 rows; numbers of at most kColumnBitsMax bits, in column 0 of 48.
 // The last `kRare` columns, besides a tag, cost no time in blocks where they are all 0.
 template <size_t kColumns, RowLayout kLayout, size_t kRare = 0>
 class PackedRows {
@@ -142,7 +145,6 @@ class PackedRows {
   static constexpr size_t kPacked = kIsTagged ? kColumns - 1 : kColumns;  // Columns in the row.
   static constexpr size_t kUsualColumns = kPacked - kRare;
   static constexpr size_t kSpareRows = 2;
-  static constexpr unsigned kWidthMax = 57;
   static constexpr size_t kBaseBytes = 6;
   static constexpr size_t kFewRows = 8;
   static constexpr unsigned kEarlyBits = 4;
@@ -227,7 +229,7 @@ class PackedRows {
     size_t piece_width = 0;
     each_column([&](size_t c) {
       const size_t width = block_->widths[c];
-      if (piece_width + width > kWidthMax) {
+      if (piece_width + width > kColumnBitsMax) {
         write(bit, piece_width, piece);
         bit += std::exchange(piece_width, 0);
         piece = 0;
@@ -262,7 +264,7 @@ class PackedRows {
     std::memcpy(head.base.data(), &base, kBaseBytes);
     for (size_t c = 0; c < kPacked; ++c) {
       head.widths[c] = static_cast<uint8_t>(std::bit_width(largest[c]));
-      DYNO_CHECK(head.widths[c] <= kWidthMax);
+      DYNO_CHECK(head.widths[c] <= kColumnBitsMax);
     }
     return make(head, capacity);
   }

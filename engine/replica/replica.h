@@ -153,6 +153,10 @@ class Replica {
   [[nodiscard]] uint64_t word_of(SlotIndex index, int db, std::string_view name) {
     return slots_[index].find(key_hash(db, name));
   }
+  // The same with its notes.
+  [[nodiscard]] InlineRecord row_of(SlotIndex index, int db, std::string_view name) {
+    return slots_[index].find_with_notes(key_hash(db, name));
+  }
   // The key's latest stamp; 0 if it has no state. The slot is locked.
   [[nodiscard]] Stamp latest_of(SlotIndex index, int db, std::string_view name) {
     const uint64_t word = word_of(index, db, name);
@@ -160,7 +164,7 @@ class Replica {
   }
   // Whether the key has counters, spent or not. The slot is locked.
   [[nodiscard]] bool has_counters(SlotIndex index, int db, std::string_view name) {
-    return ReplicaSlot::has_counters(slots_[index].find_with_notes(key_hash(db, name)));
+    return ReplicaSlot::has_counters(row_of(index, db, name));
   }
   // Fills an empty record from the key's inline row, and a counter into `counter` if that is given.
   // The slot is locked.

@@ -72,6 +72,7 @@ void Replica::forget_all(SlotIndex index) {
   slot.digest = {};
   slot.awaiting.clear();
   keys.for_each([&](uint64_t, uint64_t word) {
+    // The notes do not matter: an inline word owns nothing.
     if (!ReplicaSlot::has_counters({word})) release(word);
   });
   for (const NamedKey& key : counting) {

@@ -123,12 +123,10 @@ class ReplicaSlot {
   }
   // Whether all records are of `db`. Inline ones don't count: only keys that exist have them.
   [[nodiscard]] bool is_only_of(int db) const {
-    bool is_only = true;
-    keys_.for_each([&](uint64_t, uint64_t word) {
-      if (is_brief(word)) is_only &= brief(word)->db() == db;
-      if (is_record(word)) is_only &= record(word)->db == db;
+    return !keys_.has_any([&](uint64_t word, const auto&) {
+      if (is_brief(word)) return brief(word)->db() != db;
+      return is_record(word) && record(word)->db != db;
     });
-    return is_only;
   }
   // Takes all words out, and drops the histories, which are of no use without them.
   [[nodiscard]] KeyMap take_keys() {

@@ -32,7 +32,7 @@ template <size_t kNotes>
 class WordMap {
  public:
   static constexpr unsigned kHashBits = 56;
-  static constexpr unsigned kNoteBits = 57;
+  static constexpr unsigned kNoteBits = kColumnBitsMax;
   using Notes = std::array<uint64_t, kNotes>;
 
   WordMap() = default;
