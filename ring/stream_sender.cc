@@ -73,7 +73,9 @@ bool StreamSender::link_up(uint64_t next, bool keeps_hints) {
   reset_due_ = is_unlogged_ = false;
   mark_due_ = watermark_ != 0;
   sent_ = first_ - 1;
-  if (next == 0 && reached_ == 0) {
+  // Only a reset tells the peer that there are hints to wait for.
+  const bool has_hints = last_hint_ != 0 || (keeps_hints && last() != 0);
+  if (next == 0 && reached_ == 0 && !has_hints) {
     // Nothing was ever sent or dropped: the stream begins with its first frame.
     return true;
   }

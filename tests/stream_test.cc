@@ -103,6 +103,25 @@ TEST_CASE("a peer's next process gets the frames that were never sent, and no ot
   CHECK(sender.acknowledge(*second.stream.take_ack()).first == 3);
 }
 
+TEST_CASE(
+    "a peer is told of hints although nothing was sent before, also if the first link breaks") {
+  for (bool breaks : {false, true}) {
+    StreamSender sender(kSmall);
+    for (Stamp stamp : {1, 2}) sender.append(frame(stamp, 0));
+    Receiver receiver;
+    if (breaks) {
+      REQUIRE(sender.link_up(0, /*keeps_hints=*/true));
+      sender.link_down();
+    }
+    REQUIRE(sender.link_up(0, /*keeps_hints=*/!breaks));
+    std::string out;
+    CHECK((sender.fill(&out, 1) && receiver.take(out)));
+    CHECK(receiver.stream.awaits_hints() == !breaks);
+    // Else it would never clean the slots that keep the sender from sending marks.
+    CHECK(receiver.stream.dirty().size() == kSlotCount);
+  }
+}
+
 TEST_CASE("not even the first frame is sent to two processes: a mark may have covered it") {
   for (bool keeps_hints : {false, true}) {
     StreamSender sender(kSmall);
