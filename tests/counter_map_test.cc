@@ -5,6 +5,7 @@
 
 #include <doctest/doctest.h>
 
+#include <array>
 #include <map>
 #include <random>
 #include <set>
@@ -99,15 +100,16 @@ TEST_CASE("a few counters among many spent ones are all found, as they come and 
   }
 }
 
-TEST_CASE("counters are what they were, whether packed or not") {
-  std::mt19937_64 random(7);
+// Changes counters of `elements` names and the first `type_count` types at random.
+void check_against_model(uint64_t seed, int steps, uint64_t elements, uint64_t type_count) {
+  std::mt19937_64 random(seed);
   CounterMap map;
   std::map<std::string, std::string> model;
   const DigestHash hash(7);
-  const Type types[] = {Type::kString, Type::kHash, Type::kZSet};
-  for (int step = 0; step < 20'000; ++step) {
-    const Type type = types[random() % 3];
-    const std::string name = name_of(type, static_cast<int>(random() % 300));
+  const Type types[] = {Type::kZSet, Type::kHash, Type::kString};
+  for (int step = 0; step < steps; ++step) {
+    const Type type = types[random() % type_count];
+    const std::string name = name_of(type, static_cast<int>(random() % elements));
     CHECK(map.has(name) == model.contains(name));
     SharedCounter* counter = map.find(name);
     CHECK((counter != nullptr) == model.contains(name));
@@ -152,6 +154,51 @@ TEST_CASE("counters are what they were, whether packed or not") {
     CHECK(map.bases(hash, floor) == bases_of(map, hash, floor));
   }
   CHECK(describe(map) == model);
+}
+
+TEST_CASE("counters are what they were, whether packed or not") {
+  check_against_model(7, 20'000, 300, 3);
+}
+
+TEST_CASE("a few counters are what they were, also when they become too many or of two types") {
+  for (uint64_t seed = 0; seed < 60; ++seed) {
+    CAPTURE(seed);
+    check_against_model(seed, 700, 1 + seed % 12, seed % 5 == 0 ? 2 : 1);
+  }
+}
+
+TEST_CASE(
+    "a few counters are what they were after their bytes were written, whatever their stamps") {
+  std::mt19937_64 random(3);
+  for (int round = 0; round < 3000; ++round) {
+    const Stamp middle = random();
+    const auto stamp = [&] { return middle ^ (random() >> random() % 64); };
+    FewCounters few;
+    std::map<std::string, std::string> model;
+    for (int i = 0;; ++i) {
+      SharedCounter counter(Type::kHash);
+      const Stamp generation = stamp();
+      const int shift = static_cast<int>(random() % 70);
+      const __int128 whole = (__int128{static_cast<int64_t>(random())} * 64) >> shift;
+      (void)counter.add_total({.actor = random() % 4 == 0 ? 2U : 1U,
+                               .generation = generation,
+                               .stamp = random() % 2 == 0 ? generation : stamp(),
+                               .sum = {.whole = whole, .part = random() % 8 == 0 ? 0.5L : 0}});
+      if (random() % 8 == 0) counter.observe_all();
+      if (random() % 8 == 0) (void)counter.set_base({stamp(), true, "7"});
+      const std::string name = name_of(Type::kHash, i) + std::string(random() % 20, 'x');
+      if (!few.add(name, counter)) break;
+      REQUIRE(few.read(name)->totals() == counter.totals());
+      model[name] = describe(counter);
+    }
+    std::array<uint8_t, FewCounters::kBytesMax> bytes;
+    const Stamp latest = stamp();
+    const uint8_t* end = few.write(bytes.data(), latest);
+    FewCounters copy;
+    CHECK(copy.read(bytes.data(), Type::kHash, latest) == end);
+    CHECK(copy.size() == model.size());
+    CHECK(describe(CounterMap(std::move(copy))) == model);
+  }
 }
 
 TEST_CASE("a round meets every counter once, some at a time, whatever comes and goes") {

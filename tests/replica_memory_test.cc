@@ -26,10 +26,14 @@ constexpr int kMsPerStep = 100;
 constexpr uint32_t kIncarnation = kIncarnationMax / 2;  // As large as those of real processes.
 
 // Runs the commands for each key, all keys' first ones first; of `commands` the word KEY is the
-// key. Returns the bytes that a key takes.
+// key, and COLLECT drops all tombstones. Returns the bytes that a key takes.
 double bytes_per_key(ReplicaNode& node, int keys, const std::vector<std::string>& commands) {
   const int64_t before = memory::used_bytes();
   for (const std::string& command : commands) {
+    if (command == "COLLECT") {
+      node.collect(node.replica.clock().last());
+      continue;
+    }
     std::vector<std::string> words;
     REQUIRE(split_words(command, &words));
     for (int i = 0; i < keys; ++i) {
@@ -118,9 +122,20 @@ TEST_CASE("counters of one writer take a few bytes more than strings") {
   CHECK(cost_per_key(kKeys, {"INCRBY KEY 1000000", "DECR KEY", "INCRBYFLOAT KEY 2"}) <= 18);
 }
 
-TEST_CASE("fields and scores that were incremented take some dozen bytes more") {
-  CHECK(cost_per_key(kKeys / 4, one_by_one("HINCRBY KEY field# 1")) <= 10 * 60);
-  CHECK(cost_per_key(kKeys / 4, one_by_one("ZINCRBY KEY 2 member#")) <= 10 * 60);
+// The lower bounds see to it that the records are brief: a full one, or a map, comes from the
+// process allocator, whose bytes are not counted here.
+TEST_CASE("a few fields and scores that were incremented take their names and some bytes more") {
+  const auto check_cost = [](std::vector<std::string> commands, int least, int most) {
+    CAPTURE(commands.back());
+    commands.emplace_back("COLLECT");
+    const double cost = cost_per_key(kKeys / 4, commands);
+    CHECK(cost >= least);
+    CHECK(cost <= most);
+  };
+  check_cost({"HINCRBY KEY views 1"}, 36, 44);
+  check_cost({"HSET KEY name x views 0", "HINCRBY KEY views 1"}, 36, 66);
+  check_cost(one_by_one("HINCRBY KEY field# 1"), 100, 185);
+  check_cost(one_by_one("ZINCRBY KEY 2 member#"), 100, 195);
 }
 
 TEST_CASE("elements that were written one by one take nine bytes each at most") {

@@ -42,7 +42,7 @@ constexpr uint32_t kEvictionsMax = 3;  // Of each generation; also their mask.
 // How a part is kept. kInNotes, as the form of the list, means that the record awaits collection.
 enum Form : uint32_t { kNone, kSmall, kObject, kInNotes };
 constexpr uint32_t kFormMask = 3;
-// Parts in allocations of their own, except for a string's one counter, which is in the record.
+// Parts that may have allocations of their own. A string's one counter never has.
 constexpr uint32_t kParts =
     kHasFieldDeadlines | kHasCounters | kFormMask << kStampsShift | kFormMask << kListShift;
 
@@ -55,7 +55,7 @@ constexpr size_t kWaitingBytesMax = 2 + kNameBytesMax + 2 * kEvictionsMax * kVar
 constexpr size_t kWaitingCountersMax = 64;
 constexpr size_t kBytesMax = kHeadBytes + kWaitingBytesMax + (kStampCount + 2) * kVarintBytesMax +
                              sizeof(Digest) + 2 + 4 * kAddressBytes + FewStamps::kBytesMax +
-                             CounterBytes::kBytesMax;
+                             std::max(CounterBytes::kBytesMax, FewCounters::kBytesMax);
 
 std::array<Stamp*, kStampCount> stamps_of(KeyRecord& record) {
   return {&record.base, &record.type_stamp, &record.clear, &record.deadline_stamp,
@@ -146,6 +146,30 @@ int64_t coded_deadline_ms(Stamp stamp, uint64_t code) {
                               kDeadlineMask);
 }
 
+uint8_t* write_counters(uint8_t* at, KeyRecord& record) {
+  record.counters->pack();
+  const FewCounters* few = record.counters->as_few();
+  if (few == nullptr || few->type() != record.type) {
+    *at++ = 0;
+    return put_address(at, record.counters.release());
+  }
+  at = few->write(at, record.latest);
+  record.counters.reset();
+  return at;
+}
+
+const uint8_t* read_counters(const uint8_t* at, KeyRecord* record) {
+  if (*at == 0) {
+    ++at;
+    record->counters.reset(take_address<CounterMap>(&at));
+    return at;
+  }
+  FewCounters few;
+  at = few.read(at, record->type, record->latest);
+  record->counters = std::make_unique<CounterMap>(std::move(few));
+  return at;
+}
+
 // Writes the parts that the record owns, and sets their bits in the head.
 uint8_t* write_owned(uint8_t* at, KeyRecord& record, uint32_t* head) {
   StampMap& map = record.stamps.pack();
@@ -166,8 +190,7 @@ uint8_t* write_owned(uint8_t* at, KeyRecord& record, uint32_t* head) {
   if (list == kObject) at = put_address(at, record.list.release());
   if (record.counters != nullptr) {
     *head |= kHasCounters;
-    record.counters->pack();
-    at = put_address(at, record.counters.release());
+    at = write_counters(at, record);
   }
   *head |= stamps << kStampsShift | list << kListShift;
   return at;
@@ -189,9 +212,7 @@ const uint8_t* read_owned(const uint8_t* at, uint32_t head, KeyRecord* record) {
     record->make_list().ids = ItemIds(chunk, size);
   }
   if (list == kObject) record->list.reset(take_address<ListRecord>(&at));
-  if ((head & kHasCounters) != 0 && !is_string(head)) {
-    record->counters.reset(take_address<CounterMap>(&at));
-  }
+  if ((head & kHasCounters) != 0 && !is_string(head)) at = read_counters(at, record);
   return at;
 }
 

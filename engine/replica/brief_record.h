@@ -16,9 +16,10 @@
 //   deadline := the time since deadline_stamp, modulo 2^63 ms: ms * 2, or seconds * 2 + 1
 //   contents := keeps_digest:1 shape:7 [digest:byte[16]] [elements | items]
 //              Of a collection. Stamps that fit here (few_stamps.h) need no `stamps` or `list`
-//   stamps, field deadlines, list, counters := address:u48; for a small list, size:varint follows.
-//              A string has its one counter in place of an address, see counter_bytes.h; near is
-//              clear or, if there is none, deadline_stamp
+//   stamps, field deadlines, list := address:u48; for a small list, size:varint follows
+//   counters := few | 0 address:u48                       see few_counters.h
+//              A string has its one counter instead, see counter_bytes.h; near is clear or, if
+//              there is none, deadline_stamp
 //
 // A record that awaits collection has a fourth value in the head's bits for the list, and their
 // real one in `notes`. It has the key's name, by which it is collected, and the stamps of the items

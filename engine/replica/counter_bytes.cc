@@ -71,6 +71,11 @@ bool CounterBytes::can_tell(const SharedCounter& counter) {
          base.text.size() <= text_max && (is_score || base.score == 0);
 }
 
+StampCode CounterBytes::references_of(const SharedCounter& counter) {
+  const std::vector<Total>& totals = counter.totals();
+  return {counter.latest(), totals.empty() ? counter.base().stamp : totals.front().generation};
+}
+
 uint8_t* CounterBytes::write(uint8_t* at, const SharedCounter& counter, const StampCode& stamps) {
   const SharedCounter::Base& base = counter.base();
   const size_t totals = counter.totals().size();

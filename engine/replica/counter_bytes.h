@@ -36,6 +36,9 @@ struct CounterBytes {
 
   // Whether the encoding can hold the counter.
   [[nodiscard]] static bool can_tell(const SharedCounter& counter);
+  // Reference stamps for a counter by itself: its latest, and the generation of its first total or,
+  // if it has none, the stamp of its base.
+  [[nodiscard]] static StampCode references_of(const SharedCounter& counter);
   // REQUIRES: room for kBytesMax bytes. Returns the end.
   [[nodiscard]] static uint8_t* write(uint8_t* at, const SharedCounter& counter,
                                       const StampCode& stamps);

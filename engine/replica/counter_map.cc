@@ -43,8 +43,8 @@ CounterMap::~CounterMap() {
 }
 
 size_t CounterMap::size() const {
-  if (objects_ == nullptr) return packed_.size();
-  return packed_.size() + objects_->open.size() + objects_->large.size();
+  const size_t objects = objects_ == nullptr ? 0 : objects_->open.size() + objects_->large.size();
+  return few_.size() + packed_.size() + objects;
 }
 
 CounterMap::Objects& CounterMap::open() {
@@ -64,18 +64,27 @@ SharedCounter* CounterMap::find(std::string_view name) {
       return &objects_->open.insert(objects_->large.extract(large)).position->second;
     }
   }
+  if (packed_.size() == 0) {
+    std::optional<SharedCounter> counter = few_.take(name);
+    return counter ? &unpack(name, std::move(*counter)) : nullptr;
+  }
   const uint32_t position = element_position(name);
   uint64_t* word = packed_.find(position, name);
   if (word == nullptr) return nullptr;
   CounterNode* node = Table<CounterTraits>::node(*word);
-  SharedCounter& counter = open().try_emplace(std::string(name), read(node)).first->second;
-  if (bases_ != nullptr) bases_->sum -= bases_->term(name, counter);
+  SharedCounter& counter = unpack(name, read(node));
   packed_.erase(position, word);
   memory::release(node);
   return &counter;
 }
 
+SharedCounter& CounterMap::unpack(std::string_view name, SharedCounter counter) {
+  if (bases_ != nullptr) bases_->sum -= bases_->term(name, counter);
+  return open().try_emplace(std::string(name), std::move(counter)).first->second;
+}
+
 std::optional<SharedCounter> CounterMap::read(std::string_view name) const {
+  if (std::optional<SharedCounter> counter = few_.read(name)) return counter;
   const uint64_t* word = packed_.find(element_position(name), name);
   if (word != nullptr) return read(Table<CounterTraits>::node(*word));
   if (objects_ == nullptr) return std::nullopt;
@@ -87,7 +96,7 @@ std::optional<SharedCounter> CounterMap::read(std::string_view name) const {
 }
 
 bool CounterMap::has(std::string_view name) const {
-  if (packed_.find(element_position(name), name) != nullptr) return true;
+  if (few_.has(name) || packed_.find(element_position(name), name) != nullptr) return true;
   return objects_ != nullptr && (objects_->open.contains(name) || objects_->large.contains(name));
 }
 
@@ -103,6 +112,8 @@ void CounterMap::change_all(const std::function<void(std::string_view, SharedCou
     change(name, counter);
     if (bases_ != nullptr) bases_->add(name, counter);
   };
+  std::exchange(few_, {}).for_each(
+      [this](std::string_view name, const SharedCounter& counter) { (void)unpack(name, counter); });
   if (objects_ != nullptr) {
     for (auto& [name, counter] : objects_->open) change(name, counter);
     for (auto& [name, counter] : objects_->large) change_closed(name, counter);
@@ -170,6 +181,10 @@ void CounterMap::note_unspent(std::string_view name) {
 
 void CounterMap::pack() {
   if (objects_ == nullptr) return;
+  const auto insert = [this](std::string_view name, const SharedCounter& counter) {
+    packed_.insert(element_position(name), write(name, counter), flags_of(counter));
+    if (!counter.is_spent()) note_unspent(name);
+  };
   Objects& open = objects_->open;
   while (!open.empty()) {
     auto first = open.begin();
@@ -179,11 +194,18 @@ void CounterMap::pack() {
       objects_->large.insert(open.extract(first));
       continue;
     }
-    packed_.insert(element_position(name), write(name, first->second), flags_of(first->second));
-    if (!first->second.is_spent()) note_unspent(name);
+    if (packed_.size() != 0 || !few_.add(name, first->second)) {
+      if (!few_.empty()) std::exchange(few_, {}).for_each(insert);
+      insert(name, first->second);
+    }
     open.erase(first);
   }
   if (objects_->large.empty()) objects_.reset();
+}
+
+const FewCounters* CounterMap::as_few() const {
+  const bool is_all = !few_.empty() && objects_ == nullptr;
+  return is_all && is_between_rounds() && expiry_observed_ == 0 ? &few_ : nullptr;
 }
 
 Digest CounterMap::Bases::term(std::string_view name, const SharedCounter& counter) const {
@@ -224,10 +246,7 @@ SharedCounter CounterMap::read(const CounterNode* node) {
 }
 
 CounterNode* CounterMap::write(std::string_view name, const SharedCounter& counter) {
-  StampCode stamps;
-  stamps.latest = counter.latest();
-  stamps.near =
-      counter.totals().empty() ? counter.base().stamp : counter.totals().front().generation;
+  const StampCode stamps = CounterBytes::references_of(counter);
   std::array<uint8_t, sizeof(Stamp) + 10 + CounterBytes::kBytesMax> bytes;
   std::memcpy(bytes.data(), &stamps.latest, sizeof(stamps.latest));
   uint8_t* end = write_varint(bytes.data() + sizeof(stamps.latest), stamps.latest - stamps.near);

@@ -2,13 +2,12 @@
 //
 // The counters of a key by the names of their elements (key_record.h). A counter is an object only
 // while a command or a merge uses it, or if it has more actors than counter_bytes.h can encode;
-// otherwise it is packed into a node.
+// otherwise it is packed: with all others if they are few (few_counters.h), else into a node.
 //
 //   node := name_size:varint name latest:u64 near:varint counter
 //
-// latest and near are the reference stamps of the counter (stamp_code.h). near is the generation of
-// the first total or, if there are no totals, the base's stamp; it is stored as its distance to
-// latest.
+// latest and near are the reference stamps of the counter (counter_bytes.h); near is stored as its
+// distance to latest.
 //
 // A key that expires and is filled again has far more spent counters than others, since collection
 // takes a while. So the table marks their nodes, and removals and expiries of the key skip them.
@@ -23,7 +22,9 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
+#include "engine/replica/few_counters.h"
 #include "engine/replica/map_round.h"
 #include "engine/replica/shared_counter.h"
 #include "engine/replica/slot_digest.h"
@@ -49,6 +50,7 @@ struct CounterTraits {
 class CounterMap {
  public:
   CounterMap() = default;
+  explicit CounterMap(FewCounters few) : few_(std::move(few)) {}
   ~CounterMap();
   CounterMap(const CounterMap&) = delete;
   CounterMap& operator=(const CounterMap&) = delete;
@@ -67,28 +69,33 @@ class CounterMap {
   // REQUIRES: the counter was found or added since pack().
   void erase(const std::string& name) { open().erase(name); }
   // Calls visit(name, const SharedCounter&) for all, in no particular order. visit() must not
-  // change the map, nor call find().
+  // change the map, nor call find(), nor keep its arguments.
   template <class Visit>
   void for_each(Visit&& visit) const {
     packed_.for_each([&](const uint64_t* word) {
       visit_packed(word, visit);
       return true;
     });
+    few_.for_each(std::ref(visit));
     visit_objects(visit);
   }
   // The same, but may leave out those that are spent.
   template <class Visit>
   void for_each_unspent(Visit&& visit) {
     for_each_unspent_word([&](const uint64_t* word) { visit_packed(word, visit); });
+    few_.for_each([&](std::string_view name, const SharedCounter& counter) {
+      if (!counter.is_spent()) visit(name, counter);
+    });
     visit_objects(visit);
   }
-  // Visits a stretch as Table::scan does, and after the last stretch the counters that are objects.
+  // Visits a stretch as Table::scan does, and after the last stretch the counters without nodes.
   // Returns the next position, or 0 at the end.
   template <class Visit>
   uint64_t scan(uint32_t from, uint32_t wanted, Visit&& visit) const {
     const uint64_t next =
         packed_.scan(from, wanted, [&](const uint64_t* word) { visit_packed(word, visit); });
     if (next <= UINT32_MAX) return next;
+    few_.for_each(std::ref(visit));
     visit_objects(visit);
     return 0;
   }
@@ -110,6 +117,7 @@ class CounterMap {
       next_ = packed_.scan(static_cast<uint32_t>(next_), wanted - visited,
                            [&](const uint64_t* word) { visit_packed(word, look_at); });
     }
+    few_.for_each(std::ref(look_at));
     if (objects_ != nullptr) {
       for (const auto& [name, counter] : objects_->open) look_at(name, counter);
       const auto look_at_large = [&](auto at) { look_at(at->first, at->second); };
@@ -128,6 +136,8 @@ class CounterMap {
                   bool with_spent = true);
   // Called when the changes are done: packs the counters.
   void pack();
+  // Null unless these are all counters, and a map made of them would do as well as this one.
+  [[nodiscard]] const FewCounters* as_few() const;
 
   // For collection (key_collect.cc): by this stamp some replica had observed each increment that
   // the key's deadline hides. 0: not yet; kObserving: this round sees to it.
@@ -184,7 +194,10 @@ class CounterMap {
   [[nodiscard]] static SharedCounter read(const CounterNode* node);
   [[nodiscard]] static CounterNode* write(std::string_view name, const SharedCounter& counter);
   [[nodiscard]] Objects& open();
+  // Makes an object of a counter that was packed.
+  SharedCounter& unpack(std::string_view name, SharedCounter counter);
 
+  FewCounters few_;  // Empty if the table has any.
   Table<CounterTraits> packed_;
   std::unique_ptr<Unpacked> objects_;
   std::unique_ptr<Bases> bases_;  // Null until bases() is called.

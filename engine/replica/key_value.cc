@@ -21,6 +21,8 @@ namespace {
 // The version of so many elements takes some tenths of a microsecond to compute. For more, storing
 // it takes less than a byte each.
 constexpr size_t kFewElements = 16;
+// A counter has to be unpacked for that.
+constexpr size_t kElementsPerCounter = 5;
 // Listing so many elements anew takes about a millisecond.
 constexpr size_t kRelistedMax = 8192;
 
@@ -51,8 +53,9 @@ void KeyState::settle_version() {
   const KeyRecord& record = *record_;
   const bool is_list = record.type == Type::kList && record.list != nullptr;
   const size_t count = is_list ? record.list->ids.size() : ElementStamps(*record_).count();
+  const size_t counters = record.counters == nullptr ? 0 : record.counters->size();
   const bool is_cheap =
-      count <= kFewElements && record.counters == nullptr && slot_.history(hash_) == nullptr;
+      count + kElementsPerCounter * counters <= kFewElements && slot_.history(hash_) == nullptr;
   if (!is_cheap) keep_version();
 }
 
@@ -64,7 +67,8 @@ Digest KeyState::recomputed_version() {
     if (deadline != 0) sum += field_deadline_term(hash, deadline);
   };
   if (record.counters != nullptr) {
-    record.counters->for_each_unspent([&](std::string_view name, const SharedCounter& counter) {
+    // The field of a spent counter may still have its deadline, while the key is being removed.
+    record.counters->for_each([&](std::string_view name, const SharedCounter& counter) {
       if (counter.type() != record.type) return;
       sum += counter_terms(KeyRecord::bare_element(name), counter);
       add_field_deadline(element_hash(KeyRecord::bare_element(name)));

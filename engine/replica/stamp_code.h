@@ -79,6 +79,10 @@ struct StampCode {
     *stamp = (latest - (ms << kStampMsShift)) ^ (logical << kStampRackBits | rack);
     return at;
   }
+  [[nodiscard]] static const uint8_t* skip_distance(const uint8_t* at) {
+    Stamp unused;
+    return StampCode{}.read_distance(at, &unused);
+  }
 };
 
 }  // namespace dyno
