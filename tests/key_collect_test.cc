@@ -171,5 +171,23 @@ TEST_CASE("an expiry stays in force while a replica lacks what others have obser
   CHECK(third("ZCARD z") == ":0\r\n");
 }
 
+TEST_CASE("a key with counters that had another type does not await collection for ever") {
+  ReplicaNode node(1);
+  for (const char* command : {"SET k v", "DEL k", "HINCRBY k f 1"}) node(command);
+  const ReplicaSlot& slot = node.replica.slot(node.client.keyspace().hash("k").slot());
+  const auto collect = [&] {
+    for (int round = 0; round < 3; ++round) {
+      node.client.now_ms += 1000;
+      node.collect(first_stamp_of(node.client.now_ms));
+    }
+  };
+  collect();
+  CHECK(slot.awaiting.empty());
+  CHECK(node("HINCRBY k f 1") == ":2\r\n");
+  node("DEL k");
+  collect();
+  CHECK(slot.keys().empty());
+}
+
 }  // namespace
 }  // namespace dyno

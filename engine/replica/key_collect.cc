@@ -243,10 +243,12 @@ void KeyState::collect_sketch(Stamp horizon) {
 // Whether something is left to drop later.
 bool KeyState::awaits_more(Stamp horizon) const {
   const KeyRecord& record = *record_;
-  if (record.gone != nullptr || record.shelved_deadlines != nullptr || record.other_stamp != 0 ||
-      record.lapsed || record.clear > horizon) {
+  if (record.gone != nullptr || record.shelved_deadlines != nullptr || record.lapsed ||
+      record.clear > horizon) {
     return true;
   }
+  // It stays as long as there are counters, which in a key that exists may be for ever.
+  if (record.other_stamp > (record.is_live ? horizon : 0)) return true;
   if (record.list != nullptr && !(record.list->dead.empty() && record.list->dying.empty())) {
     return true;
   }
