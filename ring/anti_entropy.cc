@@ -52,6 +52,12 @@ void AntiEntropy::allow(NodeIndex node, bool allowed) {
   if (!allowed) abort({}, found->second);
 }
 
+void AntiEntropy::allow_background(NodeIndex node, bool allowed) {
+  Peer& peer = peers_.at(node);
+  peer.allows_background = allowed;
+  if (!allowed && peer.round && peer.round->background) abort({}, peer);
+}
+
 void AntiEntropy::demand(NodeIndex node) {
   auto found = peers_.find(node);
   if (found != peers_.end()) found->second.wants_all = true;
@@ -270,7 +276,7 @@ void AntiEntropy::handle_timeout(Now now) {
   auto next = peers_.upper_bound(background_next_);
   for (size_t i = 0; i < peers_.size(); ++i) {
     if (next == peers_.end()) next = peers_.begin();
-    if (next->second.can_be_asked() && !next->second.wants()) {
+    if (next->second.can_be_asked() && next->second.allows_background && !next->second.wants()) {
       background_next_ = next->first;
       start(now, next->first, next->second, true);
       return;

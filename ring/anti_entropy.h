@@ -129,6 +129,8 @@ class AntiEntropy {
   void link_down(NodeIndex node);
   // Whether anything may be pulled from the peer; initially true.
   void allow(NodeIndex node, bool allowed);
+  // The same for background pulls alone.
+  void allow_background(NodeIndex node, bool allowed);
   // Pulls everything from the peer once it is up. demand_dirty(): only these slots.
   void demand(NodeIndex node);
   // The same, unless such a pull is under way that began when set_watermark() was at least `since`.
@@ -230,6 +232,7 @@ class AntiEntropy {
     bool is_silent = false;
     Supply supply;  // When it last spoke.
     bool allowed = true;
+    bool allows_background = true;
     bool sums_ranges = false;
     uint32_t incarnation = 0;
     int64_t round_trip_us = 0;

@@ -189,9 +189,14 @@ bool Lane::handle_welcome(Now now, NodeIndex node, OwnLink& link, const PeerMess
   std::string why = check_hello(hello, link.address.host, &who, &claim);
   if (who != kNoNode && who != node) why = "another node than the one dialed";
   StreamSender* sender = streams_.to(node);
-  if (why.empty() && sender != nullptr && !view_->nodes[node].is_awaited) sender->begin_anew();
   // A node of another data center gets what it has missed sooner from its neighbours.
   const bool keeps_hints = (hello.features & kTakesHints) != 0 && !is_far(node);
+  // A new process gets nothing of other streams that have begun. What they removed must not come
+  // by this one, if its tombstones may have been dropped early.
+  const bool may_bring_back = hello.next == 0 && !keeps_hints && store_.is_crowded();
+  if (why.empty() && sender != nullptr && (may_bring_back || !view_->nodes[node].is_awaited)) {
+    sender->begin_anew();
+  }
   if (why.empty() && sender != nullptr && !sender->link_up(hello.next, keeps_hints)) {
     why = "a stream position that was never reached";
   }

@@ -127,6 +127,7 @@ class Steward {
   void look_at_list(Now now);
   [[nodiscard]] NodeState state_of(NodeIndex node) const;
   [[nodiscard]] bool may_pull_from(NodeIndex node) const;
+  [[nodiscard]] bool may_lack_removals(NodeIndex node) const;
   void allow_pulls();
   // Adds what this node reports about itself to `to`, and writes the message.
   void write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, Heartbeat heartbeat,

@@ -20,9 +20,18 @@ bool Steward::may_pull_from(NodeIndex node) const {
          completeness_.trusts(node);
 }
 
+// The same goes for a peer that serves, but gets some node's writes late. What is demanded of it is
+// still pulled: it may lag for good, and have writes that no other node has.
+bool Steward::may_lack_removals(NodeIndex node) const {
+  constexpr int64_t kBehindMs = 5000;  // Half of what tombstones last: Replica::early_horizon().
+  return stamp_ms(completes_[node]) + kBehindMs < stamp_ms(completeness_.complete()) &&
+         store_.is_crowded();
+}
+
 void Steward::allow_pulls() {
   for (NodeIndex node : topology_.node(self_).sharers) {
     anti_entropy_.allow(node, may_pull_from(node));
+    anti_entropy_.allow_background(node, !may_lack_removals(node));
   }
 }
 

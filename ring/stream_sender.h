@@ -79,8 +79,8 @@ class StreamSender {
   // because the frames before it were never sent. `keeps_hints`: for a new process of the peer.
   [[nodiscard]] bool link_up(uint64_t next, bool keeps_hints = false);
   void link_down();
-  // Nobody has waited for the peer until now: other nodes may have removed what was appended so
-  // far, and forgotten it. So none of it is sent, and all slots are dirty.
+  // For when other nodes may have removed what was appended so far, and forgotten it, as when
+  // nobody has waited for the peer. None of it is sent, and all slots are dirty.
   void begin_anew() {
     if (last() != 0) start_over();
   }

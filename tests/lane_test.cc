@@ -324,28 +324,6 @@ TEST_CASE("a node that fills its memory says so, whatever it is to be") {
   }
 }
 
-TEST_CASE("nodes that may have dropped tombstones early pull nothing from one that is loading") {
-  for (bool is_crowded : {false, true}) {
-    SmallRing ring;
-    for (const auto& store : ring.stores) store->crowded = is_crowded;
-    for (NodeIndex node : {0, 2}) ring.cut(1, node);
-    // The others cannot fill it while this value is on their disks.
-    for (NodeIndex node : {0, 2}) {
-      ring.stores[node]->registers["cold"] = {256, "v"};
-      ring.stores[node]->away = {"cold"};
-    }
-    ring.stores[1]->registers["k"] = {ring.stores[1]->next_stamp(), "old"};
-    ring.start(1, 2);
-    for (NodeIndex node : {0, 2}) ring.join(1, node);
-    ring.pass(25'000);
-    REQUIRE(ring.stewards[1]->own_state() == NodeState::kLoading);
-    CHECK(ring.stores[0]->registers.contains("k") == !is_crowded);
-    for (NodeIndex node : {0, 2}) ring.bring_back(node);
-    ring.pass(30'000);
-    CHECK(ring.stores[0]->registers.contains("k"));
-  }
-}
-
 TEST_CASE("a node that all refuse does not begin without the data that they have") {
   SmallRing ring;
   Leases leases(ring.topology, 0, 0);

@@ -34,9 +34,9 @@ bench_tests = [
 ]
 ring_tests = [
   'absence', 'actor_lease', 'address_book', 'anti_entropy', 'bootstrap', 'clock_vote',
-  'completeness', 'coordinator', 'failure_detector', 'frontier', 'gateways', 'joined_frames',
-  'lane', 'leases', 'pool', 'quorum', 'reservations', 'shared_level', 'stand_in', 'stream',
-  'timer_queue', 'topology', 'wan_budget', 'wan_window',
+  'completeness', 'coordinator', 'crowded_ring', 'failure_detector', 'frontier', 'gateways',
+  'joined_frames', 'lane', 'leases', 'pool', 'quorum', 'reservations', 'shared_level', 'stand_in',
+  'stream', 'timer_queue', 'topology', 'wan_budget', 'wan_window',
 ]
 src_tests = [
   'backlog', 'config', 'config_file', 'config_value', 'disk_watch', 'lasting_memory',
