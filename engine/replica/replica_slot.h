@@ -94,7 +94,9 @@ class ReplicaSlot {
     bool is_bare = false;  // The key has no other state.
   };
   [[nodiscard]] static Tombstone tombstone(uint64_t word) {
-    constexpr int64_t kPlaceBytes = 16;
+    // Its row, which the address widens together with its neighbours; its hash in `awaiting`; and
+    // the spare room of both. What is missing here is made up for by evicting further keys.
+    constexpr int64_t kPlaceBytes = 32;
     if (!is_gone(word)) return {};
     if (is_record(word)) return {.bytes = record(word)->estimated_bytes() + kPlaceBytes};
     return {static_cast<int64_t>(memory::usable_bytes(brief(word))) + kPlaceBytes,
