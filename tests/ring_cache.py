@@ -131,10 +131,13 @@ class CacheTest(unittest.TestCase):
             other, client = (self.enterContext(ring.client(node)) for node in ring.nodes[:2])
             with ring.client(ring.nodes[1]) as slow:
                 slow.send_raw(resp_client.encode(["SET", "k", b"v" * (2 * MEMORY)])[:-10])
-                time.sleep(6)  # Until they count.
+                time.sleep(7)  # Until they count.
                 ring.set_state(ring.nodes[1], "standby")
             time.sleep(0.5)
-            self.fill(other, 0, 36_000)
+            # Slowly: the buffers of a burst would take the room that is to be shown.
+            for first in range(0, 36_000, 1000):
+                self.fill(other, first, 1000)
+                time.sleep(0.1)
             ring.await_settled()
             time.sleep(0.5)
             self.assertEqual(resp_client.info(client)["storage_cold_keys"], "0")
