@@ -154,6 +154,7 @@ class Steward {
   [[nodiscard]] bool is_awaited(NodeIndex node) const;
   void look_at_absent(Now now);
   void count_awaited();
+  void note_presence(Now now, NodeIndex node);
   void publish();
   void renew_actor_lease();
   // Up to where some other rack of its data center has all writes.

@@ -83,9 +83,18 @@ Handled Steward::take_addresses(const PeerMessage& message) {
   return Handled::kDone;
 }
 
+// No view may say that the peer is awaited, and publish a stamp that passes over its writes.
+void Steward::note_presence(Now now, NodeIndex node) {
+  const bool was_given_up = absence_.is_given_up(node);
+  absence_.heard(now, node);
+  if (!was_given_up) return;
+  count_awaited();
+  publish();
+}
+
 Handled Steward::handle_answer(Now now, NodeIndex from, const PeerMessage& message) {
   detector_.heard(now, from);
-  absence_.heard(now, from);
+  note_presence(now, from);
   switch (message.kind) {
     case MessageKind::kHeartbeatAnswer:
       return take_heartbeat(now, from, message);
@@ -165,7 +174,7 @@ Handled Steward::handle_question(Now now, LinkId link, NodeIndex from, const Pee
     case MessageKind::kHeartbeat: {
       Heartbeat heartbeat;
       if (!read_body(message.body, &heartbeat)) return Handled::kBroken;
-      absence_.heard(now, from);
+      note_presence(now, from);
       detector_.asked(now, from);
       const bool serves = static_cast<NodeState>(heartbeat.state) > NodeState::kLoading;
       if (serves && heartbeat.complete != 0) bootstrap_.called(now, from);

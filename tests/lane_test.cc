@@ -43,6 +43,20 @@ std::string greet(SmallRing& ring, Hello hello, LinkId link = 999) {
   return greet(*ring.lanes[0], ring.now, hello, link);
 }
 
+TEST_CASE("no view awaits a node whose writes it passes over") {
+  SmallRing ring;
+  for (NodeIndex node : {0, 1}) ring.cut(2, node);
+  ring.pass(5'000);
+  Steward& steward = *ring.stewards[0];
+  steward.forget(2);
+  ring.pass(30'000);
+  REQUIRE(steward.view()->passed_over == std::vector<NodeIndex>{2});
+  (void)steward.handle_answer(ring.now, 2, {.kind = MessageKind::kLease});
+  steward.wish(NodeState::kNormal);  // Makes a view before the next tick.
+  CHECK(steward.view()->nodes[2].is_awaited);
+  CHECK(steward.view()->passed_over.empty());
+}
+
 TEST_CASE("who is refused, and why") {
   SmallRing ring;
   Hello good = hello_of(ring, 1);
