@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cmath>
 #include <cstring>
 
 #include "engine/replica/counter_bytes.h"
@@ -109,7 +108,7 @@ bool FewCounters::is_plain(const SharedCounter& counter) const {
   }
   const Total& total = counter.totals().front();
   return total.actor == actor_ && total.sum.whole == static_cast<int64_t>(total.sum.whole) &&
-         total.sum.part == 0 && !std::signbit(total.sum.part);
+         !CounterBytes::has_part(total.sum);
 }
 
 bool FewCounters::add(std::string_view name, const SharedCounter& counter) {

@@ -3,10 +3,10 @@
 
 #include <algorithm>
 #include <array>
-#include <cmath>
 #include <optional>
 #include <string>
 
+#include "engine/replica/counter_bytes.h"
 #include "protocol/number.h"
 
 namespace dyno {
@@ -52,7 +52,7 @@ std::optional<uint64_t> note_of(__int128 number) {
 }
 
 std::optional<uint64_t> note_of(const Amount& sum) {
-  return sum.part != 0 || std::signbit(sum.part) ? std::nullopt : note_of(sum.whole);
+  return CounterBytes::has_part(sum) ? std::nullopt : note_of(sum.whole);
 }
 
 std::optional<uint64_t> note_of(const SharedCounter::Base& base) {
