@@ -5,6 +5,8 @@
 // only a broken peer can send, wrap around, with the same result in any order.
 #pragma once
 
+#include <cmath>
+
 namespace dyno {
 
 struct Amount {
@@ -18,6 +20,8 @@ struct Amount {
     const auto whole = static_cast<__int128>(number);
     return {whole, number - static_cast<long double>(whole)};
   }
+  // Whether `whole` alone would not restore the bits: a negative zero counts.
+  [[nodiscard]] bool has_part() const { return part != 0 || std::signbit(part); }
   [[nodiscard]] long double rounded() const { return static_cast<long double>(whole) + part; }
 
   friend Amount operator+(Amount a, Amount b) {

@@ -26,7 +26,7 @@ uint8_t* write_total(uint8_t* at, const Total& total, const StampCode& stamps) {
   uint32_t head = stamps.of(total.stamp) | stamps.of(total.generation) << kGenerationShift;
   auto narrow = static_cast<int64_t>(total.sum.whole);
   if (narrow != total.sum.whole) head |= kIsWide;
-  if (CounterBytes::has_part(total.sum)) head |= kHasPart;
+  if (total.sum.has_part()) head |= kHasPart;
   *at++ = static_cast<uint8_t>(head);
   std::memcpy(at, &total.actor, sizeof(total.actor));
   at = stamps.write(at + sizeof(total.actor), total.stamp);

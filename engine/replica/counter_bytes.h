@@ -15,7 +15,6 @@
 //   part     := byte[kPartBytes]                  as in memory
 #pragma once
 
-#include <cmath>
 #include <cstddef>
 #include <cstdint>
 #include <limits>
@@ -37,10 +36,6 @@ struct CounterBytes {
 
   // Whether the encoding can hold the counter.
   [[nodiscard]] static bool can_tell(const SharedCounter& counter);
-  // Whether the whole number alone would not restore the sum's bits: a negative zero counts.
-  [[nodiscard]] static bool has_part(const Amount& sum) {
-    return sum.part != 0 || std::signbit(sum.part);
-  }
   // Reference stamps for a counter by itself: its latest, and the generation of its first total or,
   // if it has none, the stamp of its base.
   [[nodiscard]] static StampCode references_of(const SharedCounter& counter);

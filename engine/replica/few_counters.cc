@@ -108,7 +108,7 @@ bool FewCounters::is_plain(const SharedCounter& counter) const {
   }
   const Total& total = counter.totals().front();
   return total.actor == actor_ && total.sum.whole == static_cast<int64_t>(total.sum.whole) &&
-         !CounterBytes::has_part(total.sum);
+         !total.sum.has_part();
 }
 
 bool FewCounters::add(std::string_view name, const SharedCounter& counter) {

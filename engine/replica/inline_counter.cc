@@ -6,7 +6,6 @@
 #include <optional>
 #include <string>
 
-#include "engine/replica/counter_bytes.h"
 #include "protocol/number.h"
 
 namespace dyno {
@@ -52,7 +51,7 @@ std::optional<uint64_t> note_of(__int128 number) {
 }
 
 std::optional<uint64_t> note_of(const Amount& sum) {
-  return CounterBytes::has_part(sum) ? std::nullopt : note_of(sum.whole);
+  return sum.has_part() ? std::nullopt : note_of(sum.whole);
 }
 
 std::optional<uint64_t> note_of(const SharedCounter::Base& base) {
