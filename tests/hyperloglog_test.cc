@@ -236,6 +236,44 @@ TEST_CASE("random bytes behind a good header do no harm") {
   }
 }
 
+TEST_CASE("each register of a dense sketch is read whole, and may be too high for a rank") {
+  std::string bytes = sketch::empty();
+  REQUIRE(sketch::make_dense(&bytes));
+  auto* dense = reinterpret_cast<uint8_t*>(bytes.data());
+  // The byte before the first register is no part of it.
+  sketch::set_count(dense, UINT64_MAX);
+  for (uint32_t place = 0; place < 32; ++place) {
+    const uint32_t index = place < 16 ? place : sketch::kRegisterCount - 32 + place;
+    for (int value = 63; value >= 0; --value) {
+      sketch::set_dense_register(dense, index, static_cast<uint8_t>(value));
+      sketch::Registers expected{};
+      sketch::Registers merged{};
+      expected.fill(1);
+      merged.fill(1);
+      expected[index] = static_cast<uint8_t>(std::max(value, 1));
+      REQUIRE((sketch::merge_into(&merged, bytes) && merged == expected));
+      REQUIRE(sketch::is_intact(bytes) == (value <= 51));
+    }
+  }
+}
+
+TEST_CASE("a cursor changes nothing in the bytes of a sketch") {
+  std::mt19937_64 random(11);
+  for (int round = 0; round < 200; ++round) {
+    std::string plain = sketch::empty();
+    std::string resumed = plain;
+    sketch::Cursor cursor;
+    uint32_t index = 0;
+    for (int i = 0; i < 500; ++i) {
+      // Mostly ascending, and through the same registers several times, so that runs are joined.
+      index = static_cast<uint32_t>(random() % 50 == 0 ? random() % 100 : index + random() % 3);
+      const sketch::Place place{index, static_cast<uint8_t>(1 + random() % 3)};
+      REQUIRE(sketch::raise(&resumed, place, 3000, &cursor) == sketch::raise(&plain, place, 3000));
+      REQUIRE(resumed == plain);
+    }
+  }
+}
+
 TEST_CASE("sparse and dense sketches hold the same registers as a plain array") {
   std::mt19937_64 random(10);
   for (size_t limit : {size_t{0}, size_t{40}, size_t{300}, size_t{3000}, size_t{100000}}) {

@@ -168,10 +168,11 @@ void pfmerge(Context& c) {
   if (any_dense && !sketch::make_dense(&copy)) return c.error(kDamagedError);
   Growth growth;
   bool grew = !destination.exists();
+  sketch::Cursor cursor;
   for (uint32_t index = 0; index < sketch::kRegisterCount; ++index) {
     uint8_t rank = (*registers)[index];
     if (rank == 0) continue;
-    auto raised = sketch::raise(&copy, {index, rank}, sparse_bytes_max(c));
+    auto raised = sketch::raise(&copy, {index, rank}, sparse_bytes_max(c), &cursor);
     if (raised == sketch::Raised::kDamaged) return c.error(kDamagedError);
     if (raised != sketch::Raised::kYes || !destination.records()) continue;
     grew = true;

@@ -25,8 +25,9 @@ void append_raised(std::string& out, uint32_t index, uint8_t rank) {
   out.push_back(static_cast<char>(rank));
 }
 
-bool raise_one(std::string* sketch, const SketchRecord::Raised& raised, size_t sparse_bytes_max) {
-  return sketch::raise(sketch, {raised.index, raised.rank}, sparse_bytes_max) !=
+bool raise_one(std::string* sketch, const SketchRecord::Raised& raised, size_t sparse_bytes_max,
+               sketch::Cursor* cursor) {
+  return sketch::raise(sketch, {raised.index, raised.rank}, sparse_bytes_max, cursor) !=
          sketch::Raised::kDamaged;
 }
 
@@ -69,16 +70,18 @@ void forget_raised(SketchRecord& sketch, Stamp floor) {
 
 bool raise_all(std::string* sketch, std::string_view raised, size_t sparse_bytes_max) {
   if (!sketch::is_sketch(*sketch)) return false;
+  sketch::Cursor cursor;
   for (size_t at = 0; at + kRaisedBytes <= raised.size(); at += kRaisedBytes) {
-    if (!raise_one(sketch, read_raised(raised, at), sparse_bytes_max)) return false;
+    if (!raise_one(sketch, read_raised(raised, at), sparse_bytes_max, &cursor)) return false;
   }
   return true;
 }
 
 bool raise_all(std::string* sketch, const SketchRecord& recent, size_t sparse_bytes_max) {
   if (!sketch::is_sketch(*sketch)) return false;
+  sketch::Cursor cursor;
   for (const SketchRecord::Raised& raised : recent.recent) {
-    if (raised.rank != 0 && !raise_one(sketch, raised, sparse_bytes_max)) return false;
+    if (raised.rank != 0 && !raise_one(sketch, raised, sparse_bytes_max, &cursor)) return false;
   }
   return true;
 }

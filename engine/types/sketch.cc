@@ -136,7 +136,7 @@ Raised raise_dense(uint8_t* sketch, Place place) {
   return Raised::kYes;
 }
 
-Raised raise_sparse(std::string* sketch, Place place, size_t sparse_bytes_max) {
+Raised raise_sparse(std::string* sketch, Place place, size_t sparse_bytes_max, Cursor* before) {
   auto grow_dense = [&] {
     if (!make_dense(sketch)) return Raised::kDamaged;
     return raise_dense(reinterpret_cast<uint8_t*>(sketch->data()), place);
@@ -146,14 +146,15 @@ Raised raise_sparse(std::string* sketch, Place place, size_t sparse_bytes_max) {
   // The opcode that covers the register, and where the one before it is.
   auto* bytes = reinterpret_cast<uint8_t*>(sketch->data());
   const uint8_t* end = bytes + sketch->size();
-  size_t at = kHeaderBytes;
-  size_t before = kHeaderBytes;
-  uint32_t first = 0;
   Opcode opcode;
+  if (!read_opcode(bytes + before->offset, end, &opcode)) return Raised::kDamaged;
+  if (place.index < before->first + opcode.run) *before = {};
+  size_t at = before->offset;
+  uint32_t first = before->first;
   for (;;) {
     if (!read_opcode(bytes + at, end, &opcode)) return Raised::kDamaged;
     if (place.index < first + opcode.run) break;
-    before = at;
+    *before = {at, first};
     at += opcode.bytes;
     first += opcode.run;
   }
@@ -179,7 +180,7 @@ Raised raise_sparse(std::string* sketch, Place place, size_t sparse_bytes_max) {
     return grow_dense();
   }
   sketch->replace(at, opcode.bytes, reinterpret_cast<const char*>(fresh), fresh_bytes);
-  join_values(sketch, before);
+  join_values(sketch, before->offset);
   set_stale(reinterpret_cast<uint8_t*>(sketch->data()));
   return Raised::kYes;
 }
@@ -237,6 +238,47 @@ void for_each_dense(const uint8_t* sketch, Visit&& visit) {
     uint64_t eight = load_word(at, 6);
     for (uint32_t i = 0; i < 8; ++i)
       visit(index + i, static_cast<uint8_t>((eight >> (6 * i)) & 63));
+  }
+}
+
+// Two words of eight registers each, for the processor's vector instructions.
+using WordPair = uint64_t __attribute__((vector_size(16)));
+constexpr uint32_t kPairRegisters = 16;
+
+// The registers from `index` on, in the lowest 48 bits of each word.
+WordPair load_pair(std::string_view dense, uint32_t index) {
+  // Each load begins two bytes early, since the last one would end behind the sketch.
+  const uint8_t* at = begin_of(dense) + size_t{index} * 6 / 8 - 2;
+  return WordPair{load_word(at), load_word(at + 6)} >> 16;
+}
+
+// Gives each of the registers a byte.
+WordPair spread(WordPair pair) {
+  pair = (pair & 0x0000'0000'00ff'ffff) | (pair << 8 & 0x00ff'ffff'0000'0000);
+  pair = (pair & 0x0000'0fff'0000'0fff) | (pair << 4 & 0x0fff'0000'0fff'0000);
+  return (pair & 0x003f'003f'003f'003f) | (pair << 2 & 0x3f00'3f00'3f00'3f00);
+}
+
+bool has_only_ranks(std::string_view dense) {
+  // A number of six bits is larger if it has the upper two and one of the next two.
+  static_assert(kRankMax == 0b110011);
+  constexpr uint64_t kTopBits = 0x8208'2082'0820;
+  WordPair too_high{};
+  for (uint32_t index = 0; index < kRegisterCount; index += kPairRegisters) {
+    const WordPair pair = load_pair(dense, index);
+    too_high |= pair & pair << 1 & (pair << 2 | pair << 3);
+  }
+  return ((too_high[0] | too_high[1]) & kTopBits) == 0;
+}
+
+void merge_dense(Registers* registers, std::string_view dense) {
+  using Bytes = uint8_t __attribute__((vector_size(kPairRegisters)));
+  for (uint32_t index = 0; index < kRegisterCount; index += kPairRegisters) {
+    const auto theirs = std::bit_cast<Bytes>(spread(load_pair(dense, index)));
+    Bytes ours;
+    std::memcpy(&ours, &(*registers)[index], sizeof(ours));
+    ours = ours > theirs ? ours : theirs;
+    std::memcpy(&(*registers)[index], &ours, sizeof(ours));
   }
 }
 
@@ -312,27 +354,20 @@ uint64_t estimate(const Registers& registers) {
 }
 
 bool is_intact(std::string_view sketch) {
-  bool is_possible = true;
-  auto look = [&](uint8_t value) { is_possible &= value <= kRankMax; };
-  if (is_dense(sketch)) {
-    for_each_dense(reinterpret_cast<const uint8_t*>(sketch.data()),
-                   [&](uint32_t, uint8_t value) { look(value); });
-    return is_possible;
-  }
-  return for_each_run(sketch, [&](uint8_t value, uint32_t, uint32_t) { look(value); }) &&
-         is_possible;
+  static_assert(kSparseValueMax <= kRankMax);
+  if (is_dense(sketch)) return has_only_ranks(sketch);
+  return for_each_run(sketch, [](uint8_t, uint32_t, uint32_t) {});
 }
 
 bool merge_into(Registers* registers, std::string_view sketch) {
-  auto raise_one = [&](uint32_t index, uint8_t value) {
-    (*registers)[index] = std::max((*registers)[index], value);
-  };
   if (is_dense(sketch)) {
-    for_each_dense(reinterpret_cast<const uint8_t*>(sketch.data()), raise_one);
+    merge_dense(registers, sketch);
     return true;
   }
   return for_each_run(sketch, [&](uint8_t value, uint32_t first, uint32_t run) {
-    for (uint32_t i = 0; value != 0 && i < run; ++i) raise_one(first + i, value);
+    for (uint32_t i = first; value != 0 && i < first + run; ++i) {
+      (*registers)[i] = std::max((*registers)[i], value);
+    }
   });
 }
 
@@ -350,9 +385,10 @@ void set_dense_register(uint8_t* sketch, uint32_t index, uint8_t value) {
   std::memcpy(sketch + range.offset, &word, range.size);
 }
 
-Raised raise(std::string* sketch, Place place, size_t sparse_bytes_max) {
-  if (!is_dense(*sketch)) return raise_sparse(sketch, place, sparse_bytes_max);
-  return raise_dense(reinterpret_cast<uint8_t*>(sketch->data()), place);
+Raised raise(std::string* sketch, Place place, size_t sparse_bytes_max, Cursor* cursor) {
+  if (is_dense(*sketch)) return raise_dense(reinterpret_cast<uint8_t*>(sketch->data()), place);
+  Cursor start;
+  return raise_sparse(sketch, place, sparse_bytes_max, cursor != nullptr ? cursor : &start);
 }
 
 bool make_dense(std::string* sketch) {

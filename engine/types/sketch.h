@@ -73,10 +73,17 @@ inline void set_stale(uint8_t* sketch) {
 void set_dense_register(uint8_t* sketch, uint32_t index, uint8_t value);
 
 enum class Raised { kNo, kYes, kDamaged };
+// Where the opcodes of a sparse sketch were last changed. Valid while only raise() changes it, and
+// always with this cursor.
+struct Cursor {
+  size_t offset = kHeaderBytes;
+  uint32_t first = 0;  // Of the registers of the opcode there.
+};
 // Raises a register to the place's rank. A sparse sketch becomes dense when it would outgrow
 // `sparse_bytes_max`, its header included, or cannot hold the rank. The count is marked out of date
-// when something changed.
-[[nodiscard]] Raised raise(std::string* sketch, Place place, size_t sparse_bytes_max);
+// when something changed. With a cursor, ascending registers take one pass over it together.
+[[nodiscard]] Raised raise(std::string* sketch, Place place, size_t sparse_bytes_max,
+                           Cursor* cursor = nullptr);
 
 // Does nothing to a dense sketch; false when the registers are damaged.
 [[nodiscard]] bool make_dense(std::string* sketch);
