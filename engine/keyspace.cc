@@ -201,18 +201,20 @@ void Keyspace::touch(const Slot& slot, int physical_db, std::string_view key, ui
   if (KeyTracker* tracker = this->tracker()) tracker->note_change(key, by);
 }
 
-void Keyspace::flush_slot(Slot& slot, int physical_db) {
+void Keyspace::flush_slot(Slot& slot, int physical_db,
+                          const std::function<bool(const Entry&)>& spares) {
   DYNO_CHECK(slot.lock.is_locked());
   std::vector<Entry*> going;
   slot.table.for_each([&](uint64_t* word) {
     Entry* entry = EntryTable::node(*word);
-    if (entry->db() == physical_db) going.push_back(entry);
+    if (physical_db >= 0 && entry->db() != physical_db) return true;
+    if (spares == nullptr || !spares(*entry)) going.push_back(entry);
     return true;
   });
   for (Entry* entry : going) {
-    touch(slot, physical_db, entry->key());
+    touch(slot, entry->db(), entry->key());
     uint32_t position = EntryTraits::position(entry);
-    remove(slot, position, slot.table.find(position, {entry->key(), physical_db}));
+    remove(slot, position, slot.table.find(position, {entry->key(), entry->db()}));
   }
 }
 

@@ -13,6 +13,7 @@
 #include <atomic>
 #include <bitset>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string_view>
@@ -130,8 +131,10 @@ class Keyspace {
   void flush(int db, bool lazy);
   // Only the client's database `db` has keys, so that flush() costs the same for any size.
   [[nodiscard]] bool is_alone(int db) const;
-  // Removes the keys of one physical database from one locked slot.
-  void flush_slot(Slot& slot, int physical_db);
+  // Removes the keys of one physical database, or of all with -1, from one locked slot; except
+  // those for which spares() is true.
+  void flush_slot(Slot& slot, int physical_db,
+                  const std::function<bool(const Entry&)>& spares = nullptr);
 
   // Inserts the entry of a key that does not exist; returns its word. The slot is locked.
   uint64_t* insert(Slot& slot, uint32_t position, Entry* entry);

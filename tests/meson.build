@@ -24,9 +24,10 @@ engine_tests = [
   'inline_counter', 'inline_record', 'item_ids', 'key_collect', 'key_history', 'key_parts',
   'key_version', 'lcs', 'list', 'log_damage', 'memory', 'merge', 'merge_laws', 'merge_result',
   'missing_values', 'packed', 'packed_rows', 'page_directory', 'paged_merge', 'pager',
-  'plain_string', 'rack_actor', 'recording', 'replica', 'replica_memory', 'rocks_store', 'scan',
-  'set', 'shared_counter', 'shelved_deadlines', 'slot_digest', 'slot_drop', 'sort', 'stamp',
-  'stamp_map', 'state_loader', 'string_parts', 'table', 'transaction', 'two_ended_vector', 'zset',
+  'plain_string', 'rack_actor', 'recording', 'removal_cost', 'replica', 'replica_memory',
+  'rocks_store', 'scan', 'set', 'shared_counter', 'shelved_deadlines', 'slot_digest', 'slot_drop',
+  'sort', 'stamp', 'stamp_map', 'state_loader', 'string_parts', 'table', 'transaction',
+  'two_ended_vector', 'zset',
 ]
 bench_tests = [
   'bench_distribution', 'bench_histogram', 'bench_process_meter', 'bench_reply_parser',

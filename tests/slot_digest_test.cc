@@ -42,6 +42,7 @@ constexpr std::array kSteps = {"HINCRBY K F 1",
                                "RENAME K L",
                                "COPY K L REPLACE",
                                "FLUSHDB",
+                               "MSET {t}a 1 {t}b 1 {t}c 1",
                                "evict",
                                "wait",
                                "wait",
@@ -56,11 +57,12 @@ class History {
  public:
   explicit History(uint32_t seed) : random_(seed) {
     for (ReplicaNode& node : nodes_) node.slots = {node.client.keyspace().hash("{t}").slot()};
-    // A flush then goes key by key. The nodes share the process' counts of keys, so nothing else
-    // may happen in that database.
-    for (const char* command : {"SELECT 1", seed % 2 == 0 ? "SET {t}0 v" : "PING", "SELECT 0"}) {
-      (void)nodes_[0](command);
-    }
+    if (seed % 2 != 0) return;
+    // A flush then has to tell the databases apart. The nodes share the process' counts of keys, so
+    // nothing else may happen in that database.
+    nodes_[0].client.session().db = 1;
+    REQUIRE(nodes_[0]("SET {t}0 v") == "+OK\r\n");
+    nodes_[0].client.session().db = 0;
   }
 
   // False if a digest is wrong afterwards.

@@ -405,7 +405,7 @@ constexpr auto kGroup = CommandGroup::kGeneric;
 constexpr auto kServer = CommandGroup::kServer;
 constexpr std::string_view kFlushComplexity =
     "O(1), and O(N) in the background with N the number of keys removed; on a ring or a durable "
-    "node O(C) at once with C the number of counters";
+    "node O(N) at once, and more for each counter";
 
 // clang-format off
 const CommandSpec kRows[] = {

@@ -173,6 +173,14 @@ void CounterMap::for_each_unspent_word(const std::function<void(uint64_t*)>& vis
   for (const uint64_t* word : unspent) unspent_->emplace(Table<CounterTraits>::node(*word)->name());
 }
 
+void CounterMap::spend_below(Stamp floor) {
+  if (floor <= spent_below_) return;
+  spent_below_ = floor;
+  for_each_unspent_word([this](uint64_t* word) {
+    Table<CounterTraits>::set_flags(word, flags_of(read(Table<CounterTraits>::node(*word))));
+  });
+}
+
 void CounterMap::note_unspent(std::string_view name) {
   if (unspent_ == nullptr) return;
   unspent_->emplace(name);
@@ -183,7 +191,7 @@ void CounterMap::pack() {
   if (objects_ == nullptr) return;
   const auto insert = [this](std::string_view name, const SharedCounter& counter) {
     packed_.insert(element_position(name), write(name, counter), flags_of(counter));
-    if (!counter.is_spent()) note_unspent(name);
+    if (!is_spent(counter)) note_unspent(name);
   };
   Objects& open = objects_->open;
   while (!open.empty()) {

@@ -9,9 +9,10 @@
 // latest and near are the reference stamps of the counter (counter_bytes.h); near is stored as its
 // distance to latest.
 //
-// A key that expires and is filled again has far more spent counters than others, since collection
-// takes a while. So the table marks their nodes, and removals and expiries of the key skip them.
-// Where nearly all are spent, the names of the others are listed, too.
+// A counter is spent if it only waits for collection: all its increments are observed, and its base
+// is gone. A key that expires and is filled again has far more spent counters than others, since
+// collection takes a while. So the table marks their nodes, and removals and expiries of the key
+// skip them. Where nearly all are spent, the names of the others are listed, too.
 #pragma once
 
 #include <cstddef>
@@ -84,7 +85,7 @@ class CounterMap {
   void for_each_unspent(Visit&& visit) {
     for_each_unspent_word([&](const uint64_t* word) { visit_packed(word, visit); });
     few_.for_each([&](std::string_view name, const SharedCounter& counter) {
-      if (!counter.is_spent()) visit(name, counter);
+      if (!is_spent(counter)) visit(name, counter);
     });
     visit_objects(visit);
   }
@@ -134,6 +135,8 @@ class CounterMap {
   // Without `with_spent`, it may leave out those that are spent.
   void change_all(const std::function<void(std::string_view, SharedCounter&)>& change,
                   bool with_spent = true);
+  // Bases older than `floor` are gone for good, and so are the elements that showed them.
+  void spend_below(Stamp floor);
   // Called when the changes are done: packs the counters.
   void pack();
   // Null unless these are all counters, and a map made of them would do as well as this one.
@@ -172,8 +175,11 @@ class CounterMap {
 
   static constexpr uint64_t kSpent = 1;  // A flag of the table.
 
-  [[nodiscard]] static uint64_t flags_of(const SharedCounter& counter) {
-    return counter.is_spent() ? kSpent : 0;
+  [[nodiscard]] bool is_spent(const SharedCounter& counter) const {
+    return !counter.is_alive({.base = spent_below_});
+  }
+  [[nodiscard]] uint64_t flags_of(const SharedCounter& counter) const {
+    return is_spent(counter) ? kSpent : 0;
   }
   [[nodiscard]] static bool is_spent(const uint64_t* word) {
     return Table<CounterTraits>::flags(*word) == kSpent;
@@ -206,6 +212,7 @@ class CounterMap {
   std::unique_ptr<std::set<std::string, std::less<>>> unspent_;
   // Where the round continues among the packed counters; 0: at the beginning; 2^32: past them.
   uint64_t next_ = 0;
+  Stamp spent_below_ = 0;
   Stamp expiry_observed_ = 0;
   bool is_calm_ = false;
 };

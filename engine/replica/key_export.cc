@@ -226,9 +226,12 @@ std::vector<NamedKey> replicated_keys(Replica& replica, SlotIndex index, int db)
 
 std::vector<NamedKey> counting_keys(Replica& replica, SlotIndex index, int db) {
   if (!replica.slot(index).has_counters()) return {};
-  std::vector<NamedKey> keys = replicated_keys(replica, index, db);
-  std::erase_if(
-      keys, [&](const NamedKey& key) { return !replica.has_counters(index, key.db, key.name); });
+  std::vector<NamedKey> keys;
+  for_each_replicated_key(replica, index, [&](int key_db, std::string_view name) {
+    if ((db < 0 || key_db == db) && replica.has_counters(index, key_db, name)) {
+      keys.push_back({key_db, std::string(name)});
+    }
+  });
   return keys;
 }
 

@@ -75,7 +75,14 @@ void keep_version(Replica& replica, int db, std::string_view name);
 // Calls visit(db, name) for each key with replicated state, live or not. The slot is locked.
 template <class Visit>
 void for_each_replicated_key(Replica& replica, SlotIndex index, Visit&& visit) {
-  replica.keyspace().slot(index).table.for_each([&](uint64_t* word) {
+  // Entries lie all over memory. So many fit into the processor's cache.
+  constexpr uint32_t kPrefetchedMax = 4096;
+  const EntryTable& table = replica.keyspace().slot(index).table;
+  table.for_each([count = uint32_t{0}](uint64_t* word) mutable {
+    __builtin_prefetch(EntryTable::node(*word));
+    return ++count < kPrefetchedMax;
+  });
+  table.for_each([&](uint64_t* word) {
     const Entry* entry = EntryTable::node(*word);
     visit(entry->db(), entry->key());
     return true;

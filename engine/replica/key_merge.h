@@ -32,6 +32,7 @@ class KeyMerge {
   void rise() {
     purge();
     refresh_counters();
+    state_.spend_counters();
   }
   // Updates deadline and liveness, and notifies watchers and waiting clients.
   void finish();

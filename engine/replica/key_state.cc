@@ -183,6 +183,14 @@ void KeyState::set_other_stamp(Stamp stamp) {
   await_collection();
 }
 
+void KeyState::follow_flush(Stamp before) {
+  const Stamp flushed = std::exchange(flushed_, before);
+  add_all_counter_terms(-1);
+  flushed_ = flushed;
+  add_all_counter_terms(1);
+  end_old_deadlines();
+}
+
 void KeyState::end_old_deadlines() {
   const Stamp floor = this->floor();
   if (record_->deadline_stamp != 0 && record_->deadline_stamp < floor) set_deadline(0, -1);

@@ -152,15 +152,17 @@ class KeyState {
     return stamp > record_->type_stamp || (stamp == record_->type_stamp && type > record_->type);
   }
   void set_other_stamp(Stamp stamp);
-  // Called with -1 before a flush raises the floor, and with 1 after it.
-  void add_all_counter_terms(int sign);
+  // Called first when the stamp of the key's flush has risen from `before`. Elements stay.
+  void follow_flush(Stamp before);
   // Drops all elements and their digest; counters keep their totals.
   void drop_all();
+  // The value has nothing below the floor any more, so later removals can pass over such counters.
+  void spend_counters() {
+    if (record_->counters != nullptr) record_->counters->spend_below(floor());
+  }
   void set_live(bool live);
   void set_clear(Stamp stamp);
   void set_deadline(Stamp stamp, int64_t deadline_ms);
-  // Drops the deadlines that lie below the floor, which has risen.
-  void end_old_deadlines();
   // The deadline has passed. lapse() drops everything; after mark_lapsed() the caller drops what is
   // older than the deadline.
   void lapse();
@@ -195,6 +197,10 @@ class KeyState {
   [[nodiscard]] Digest sketch_term(uint64_t registers_hash) const;
 
  private:
+  // Called with -1 before the floor rises, and with 1 after it.
+  void add_all_counter_terms(int sign);
+  // Drops the deadlines that lie below the floor, which has risen.
+  void end_old_deadlines();
   [[nodiscard]] bool is_worth_keeping() const;
   // Called at the end (key_value.cc).
   void settle_version();

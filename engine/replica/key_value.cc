@@ -62,6 +62,14 @@ void KeyState::settle_version() {
 Digest KeyState::recomputed_version() {
   const KeyRecord& record = *record_;
   Digest sum = deadline_term();
+  if (record.type == Type::kString) {
+    // It may have replaced a collection with a million counters.
+    if (record.counters != nullptr) {
+      const auto counter = record.counters->read(KeyRecord::element_name(Type::kString, {}));
+      if (counter) sum += counter_terms({}, *counter);
+    }
+    return record.base == 0 ? sum : sum + element_term(element_hash({}).shared, record.base);
+  }
   auto add_field_deadline = [&](ElementHash hash) {
     const Stamp deadline = field_deadline_stamp(hash);
     if (deadline != 0) sum += field_deadline_term(hash, deadline);
@@ -73,9 +81,6 @@ Digest KeyState::recomputed_version() {
       sum += counter_terms(KeyRecord::bare_element(name), counter);
       add_field_deadline(element_hash(KeyRecord::bare_element(name)));
     });
-  }
-  if (record.type == Type::kString) {
-    return record.base == 0 ? sum : sum + element_term(element_hash({}).shared, record.base);
   }
   if (record.type == Type::kList) {
     for (size_t i = 0; record.list != nullptr && i < record.list->ids.size(); ++i) {

@@ -163,6 +163,7 @@ void Origin::Write::clear(Stamp stamp) {
   if (!is_first) observe_counters(stamp);
   state_.drop_all();
   state_.set_clear(stamp);
+  state_.spend_counters();
 }
 
 void Origin::Write::observe_counters(Stamp stamp, std::optional<Type> only) {
@@ -202,6 +203,7 @@ void Origin::Write::revive() {
       std::min(state_->deadline_ms, pending().now_ms + HybridClock::kLeadMaxMs / 2);
   Stamp stamp = stamp_after(std::max(state_->deadline_stamp, make_stamp(due_ms, 0, 1)));
   state_.settle_expiry([this](const Fact& fact) { emit_apart(fact); });
+  state_.spend_counters();
   state_.note(stamp);
   if (!state_->lapsed) return;
   state_.set_deadline(stamp, -1);
@@ -405,30 +407,37 @@ void Origin::begin_command(int64_t now_ms) {
   p.next_item = 0;
 }
 
+void Origin::hand_on() {
+  Pending& p = pending();
+  p.finished.clear();
+  for (size_t i = 0; i < p.frame_count; ++i) {
+    Pending::TokenFrame& each = p.frames[i];
+    p.finished.push_back(each.frame.finish());
+    replica_.remember(p.finished.back());
+    if (FrameSink* sink = replica_.sink()) sink->emit(each.token, each.stamp, p.finished.back());
+  }
+}
+
+void Origin::seal() {
+  Pending& p = pending();
+  hand_on();
+  if (replica_.log() != nullptr)
+    p.sealed.insert(p.sealed.end(), p.finished.begin(), p.finished.end());
+  p.clear_frames();
+}
+
 void Origin::commit() {
   Pending& p = pending();
   p.close();
-  if (p.frame_count == 0 && p.flushes.empty()) return;
-  p.finished.clear();
-  FrameSink* sink = replica_.sink();
-  size_t next = 0;
-  const auto hand_on_until = [&](size_t end) {
-    for (; next < end; ++next) {
-      Pending::TokenFrame& each = p.frames[next];
-      p.finished.push_back(each.frame.finish());
-      replica_.remember(p.finished.back());
-      if (sink != nullptr) sink->emit(each.token, each.stamp, p.finished.back());
-    }
-  };
-  for (const Pending::FlushFrame& each : p.flushes) {
-    hand_on_until(each.place);
-    p.finished.push_back(each.bytes);
-    if (sink != nullptr) sink->emit_everywhere(each.stamp, each.bytes);
+  if (!p.sealed.empty()) {
+    seal();
+    const std::vector<std::string> sealed = std::exchange(p.sealed, {});
+    return replica_.log()->append(std::vector<std::string_view>(sealed.begin(), sealed.end()));
   }
-  hand_on_until(p.frame_count);
+  if (p.frame_count == 0) return;
+  hand_on();
   if (replica_.log() != nullptr) replica_.log()->append(p.finished);
   p.clear_frames();
-  p.flushes.clear();
 }
 
 // --- Flushing -----------------------------------------------------------------------------------
@@ -437,16 +446,20 @@ void Origin::commit() {
 bool Origin::observe_flushed(const NamedKey& key, Stamp stamp, bool is_before) {
   const Effect erase{.kind = EffectKind::kErase, .db = key.db, .key = key.name};
   const KeyHash hash = replica_.keyspace().hash(key.name);
-  KeyState state(replica_, hash.slot(), key.db, key.name);
-  Write write(replica_, erase, hash, state);
-  if (is_before && !write.observes_first()) return false;
-  write.observe_counters(stamp);
+  {
+    KeyState state(replica_, hash.slot(), key.db, key.name);
+    Write write(replica_, erase, hash, state);
+    if (is_before && !write.observes_first()) return false;
+    write.observe_counters(stamp);
+  }
+  seal();
   return true;
 }
 
 void Origin::flush(const Effect& effect) {
   Pending& p = pending();
   p.close();
+  seal();
   p.stamp = replica_.clock().draw(p.now_ms);
   FrameWriter frame;
   write_flush({.db = effect.db, .stamp = p.stamp, .ranges = replica_.ranges()}, &frame);
@@ -456,8 +469,9 @@ void Origin::flush(const Effect& effect) {
       if (!observe_flushed(key, p.stamp, /*is_before=*/true)) later.push_back(std::move(key));
     }
   }
-  p.closed_count = p.frame_count;
-  p.flushes.push_back({p.frame_count, p.stamp, std::string(frame.finish())});
+  const std::string_view bytes = frame.finish();
+  if (FrameSink* sink = replica_.sink()) sink->emit_everywhere(p.stamp, bytes);
+  if (replica_.log() != nullptr) p.sealed.emplace_back(bytes);
   for (const NamedKey& key : later) (void)observe_flushed(key, p.stamp, /*is_before=*/false);
   replica_.forget_flushed(effect.db, p.stamp);
 }

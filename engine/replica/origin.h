@@ -24,8 +24,6 @@
 
 namespace dyno {
 
-struct NamedKey;
-
 // One per node. Each thread collects the effects of its own command.
 class Origin final : public EffectRecorder {
  public:
@@ -54,6 +52,11 @@ class Origin final : public EffectRecorder {
   [[nodiscard]] bool record_plain(const Effect& effect, KeyHash hash);
   // The same for a whole number that is added to a plain counter (plain_counter.h).
   [[nodiscard]] bool record_plain_increment(const Effect& effect, KeyHash hash);
+  // Finishes the open frames, and gives them to the sink.
+  void hand_on();
+  // The same before the command commits: a flush may have a million, which would take hundreds of
+  // megabytes while they are open.
+  void seal();
   void flush(const Effect& effect);
   // False if the key is left until after the flush's frame.
   [[nodiscard]] bool observe_flushed(const NamedKey& key, Stamp stamp, bool is_before);

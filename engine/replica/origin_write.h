@@ -23,11 +23,6 @@ struct Origin::Pending {
     bool is_overdue = false;  // It has passed up a Cut::kRatherNot.
     FrameWriter frame;
   };
-  struct FlushFrame {
-    size_t place = 0;  // So many frames come before it.
-    Stamp stamp = 0;
-    std::string bytes;
-  };
   // Whether a full frame ends before a fact.
   enum class Cut : uint8_t { kYes, kRatherNot, kNo };
 
@@ -39,8 +34,9 @@ struct Origin::Pending {
   size_t closed_count = 0;  // The first ones take no more facts, which would overtake the others.
   // The token's latest frame, counted from 1. Used only if there are more than a few frames.
   std::unordered_map<Token, size_t> places;
-  std::vector<FlushFrame> flushes;         // Logged with the frames: a crash leaves all or none.
-  std::vector<std::string_view> finished;  // Used while commit() hands the frames on.
+  // Frames that a flush has handed on. They are logged with the rest: a crash leaves all or none.
+  std::vector<std::string> sealed;
+  std::vector<std::string_view> finished;  // Used while the frames are handed on.
   // The key whose elements are being written: one command may write a million.
   std::string key;
   KeyHash hash{};

@@ -32,6 +32,7 @@
 namespace dyno {
 
 struct Collected;
+struct NamedKey;
 class SharedCounter;
 
 // Sends this node's writes to the replicas. Called by the writing thread while the slots are
@@ -283,9 +284,15 @@ class Replica {
   HistoryLimits history_limits;
 
  private:
-  [[nodiscard]] bool concerns_all(SlotIndex index, int db) const;
-  void raise_floors(const Flush& flush, const std::vector<bool>& goes_whole);
-  void forget_all(SlotIndex index);
+  // `before`: the stamp of the key's flush until now.
+  using FlushKey = std::function<void(const NamedKey& key, KeyHash hash, Stamp before)>;
+  using DropEntries = std::function<void(SlotIndex index)>;
+  // Notes the flush, and calls flush_key() for its keys. Where most keys of a slot leave no trace,
+  // it forgets those at once instead, and then calls drop_entries(). All of `emptied` are such.
+  void raise_floors(const Flush& flush, const Keyspace::SlotBits& emptied,
+                    const FlushKey& flush_key, const DropEntries& drop_entries);
+  // Forgets the state of all other keys of the slot.
+  void keep_only(SlotIndex index, const std::vector<NamedKey>& keys);
   void release(uint64_t word);
   [[nodiscard]] Stamp early_horizon(int64_t share, Stamp horizon, int64_t unix_ms) const;
   struct KeyCollected {
@@ -298,8 +305,6 @@ class Replica {
   void tell(std::string_view name, FrameWriter& told, int64_t unix_ms);
   void log_collected(SlotIndex index, int db, std::string_view name, Collected& collected,
                      Stamp horizon, int64_t unix_ms);
-  void flush_keys(SlotIndex index, const Flush& flush, int64_t now_ms);
-  void forget_keys(SlotIndex index, int db);
   void remember_all(std::string_view frame);
 
   Executor& executor_;

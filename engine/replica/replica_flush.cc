@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Flushing replicated databases. A flush raises the floor of every key at once. Only counters need
-// to be visited one by one, since increments that a flush has not seen survive it. So flushing
-// everything, or the only database with keys, costs the same whatever the size of the values, as
-// without replicas.
+// Flushing replicated databases. A flush raises the floor of every key at once. Only keys with
+// counters, whose increments survive a flush that has not seen them, and keys that were written
+// later have to be merged one by one. All others go without a trace, and their values unvisited.
 #include <algorithm>
-#include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,85 +18,79 @@
 namespace dyno {
 namespace {
 
-// Whether nothing in the slot survives a flush at the stamp.
-bool is_all_older(const ReplicaSlot& slot, Stamp stamp) {
-  return slot.is_all_before(stamp) && !slot.has_counters();
+// Whether something may be left of a key after a flush at the stamp.
+bool leaves_trace(const InlineRecord& row, Stamp stamp) {
+  return row.word != 0 &&
+         (ReplicaSlot::latest(row.word) >= stamp || ReplicaSlot::has_counters(row));
 }
 
-// The full record of a key with counters, with its digest reset.
-KeyRecord* without_digest(Replica& replica, const InlineRecord& row, const NamedKey& key) {
-  const uint64_t word = row.word;
-  KeyRecord* record = ReplicaSlot::is_record(word) ? ReplicaSlot::record(word) : new KeyRecord;
-  if (ReplicaSlot::is_brief(word)) {
-    ReplicaSlot::brief(word)->read(record);
-    BriefRecord::release(ReplicaSlot::brief(word));
-  } else if (ReplicaSlot::is_inline(word)) {
-    replica.read_inline(row, key.db, key.name, record);
-    replica.counts().records.fetch_add(1, std::memory_order_relaxed);
+// Whether the flush leaves nothing in the slot, provided that no other database holds keys.
+bool empties(const Flush& flush, SlotIndex index, const ReplicaSlot& slot) {
+  const auto stays = [&](uint64_t word, const KeyMap::Notes& notes) {
+    return leaves_trace({word, notes}, flush.stamp);
+  };
+  return flush.covers(tokens_of(index)) && !slot.keys().has_any(stays) &&
+         (flush.db < 0 || slot.is_only_of(flush.db));
+}
+
+// The slots of which that is known without a look at their entries.
+Keyspace::SlotBits emptied_slots(Replica& replica, const Flush& flush) {
+  Keyspace::SlotBits emptied;
+  // Databases keep their numbers, since SWAPDB is refused.
+  if (flush.db >= 0 && !replica.keyspace().is_alone(flush.db)) return emptied;
+  for (uint32_t i = 0; i < kSlotCount; ++i) {
+    const auto index = static_cast<SlotIndex>(i);
+    emptied[i] = empties(flush, index, replica.slot(index));
   }
-  record->name = key.name;
-  record->digest = {};
-  record->keeps_digest = true;
-  return record;
+  return emptied;
+}
+
+bool has_most_keys(const Keyspace& keyspace, int db) {
+  if (db < 0) return true;
+  int64_t all = 0;
+  for (int each = 0; each < kDatabaseCount; ++each) all += keyspace.key_count(each);
+  return 2 * keyspace.key_count(db) >= all;
+}
+
+// The keys of the slot that the flush does not remove without a trace; nothing if they are more
+// than half.
+std::optional<std::vector<NamedKey>> few_staying(Replica& replica, SlotIndex index,
+                                                 const Flush& flush) {
+  if (!flush.covers(tokens_of(index))) return std::nullopt;
+  const size_t most = replica.slot(index).keys().size() / 2;
+  std::vector<NamedKey> keys;
+  for_each_replicated_key(replica, index, [&](int db, std::string_view name) {
+    if (keys.size() > most) return;
+    if (flush.concerns(db) && !leaves_trace(replica.row_of(index, db, name), flush.stamp)) return;
+    keys.push_back({db, std::string(name)});
+  });
+  if (keys.size() > most) return std::nullopt;
+  return keys;
 }
 
 }  // namespace
 
-// Whether a flush of the database empties the slot, provided that no other database holds keys.
-bool Replica::concerns_all(SlotIndex index, int db) const {
-  return db < 0 || slots_[index].is_only_of(db);
-}
-
-// The digest of a counter depends on its floor. Slots that go as a whole get a new digest anyway.
-void Replica::raise_floors(const Flush& flush, const std::vector<bool>& goes_whole) {
-  const auto add_counter_terms = [&](int sign) {
-    for (uint32_t i = 0; i < kSlotCount; ++i) {
-      if (goes_whole[i] || !flush.overlaps(tokens_of(i))) continue;
-      const auto index = static_cast<SlotIndex>(i);
-      for (const NamedKey& key : counting_keys(*this, index, flush.db)) {
-        KeyState(*this, index, key.db, key.name).add_all_counter_terms(sign);
-      }
-    }
-  };
-  add_counter_terms(-1);
-  flushes_.raise(flush);
-  add_counter_terms(1);
-}
-
-// Counters stay, with the increments that no write has observed.
-void Replica::forget_all(SlotIndex index) {
+void Replica::keep_only(SlotIndex index, const std::vector<NamedKey>& keys) {
   ReplicaSlot& slot = slots_[index];
-  const std::vector<NamedKey> counting = counting_keys(*this, index, -1);
-  const KeyMap keys = slot.take_keys();
-  slot.digest = {};
-  slot.awaiting.clear();
-  keys.for_each([&](uint64_t, uint64_t word) {
-    // The notes do not matter: an inline word owns nothing.
-    if (!ReplicaSlot::has_counters({word})) release(word);
-  });
-  for (const NamedKey& key : counting) {
+  KeyMap going = slot.take_keys();
+  Digest digest;
+  for (const NamedKey& key : keys) {
     const uint64_t key_hash = this->key_hash(key.db, key.name);
     InlineRecord row;
-    row.word = keys.find(key_hash, &row.notes);
-    counts_.add_tombstone(ReplicaSlot::tombstone(row.word), -1);
-    KeyRecord* record = without_digest(*this, row, key);
-    record->awaits_collection = false;
-    counts_.add_tombstone(ReplicaSlot::tombstone(ReplicaSlot::word(record)), 1);
-    slot.set(key_hash, ReplicaSlot::word(record));
-    KeyState state(*this, index, key.db, key.name);
-    state.drop_all();
-    state.end_old_deadlines();
-    state.await_collection();
+    row.word = going.find(key_hash, &row.notes);
+    if (row.word == 0) continue;
+    going.erase(key_hash);
+    slot.set(key_hash, row.word, row.notes);
+    digest += key_version(*this, key.db, key.name);
   }
+  slot.digest = digest;
+  std::erase_if(slot.awaiting, [&](uint64_t key_hash) { return slot.find(key_hash) == 0; });
+  going.for_each([&](uint64_t, uint64_t word) { release(word); });
 }
 
 void Replica::forget_slot(SlotIndex index) {
   ++losses_;
-  ReplicaSlot& slot = slots_[index];
-  const KeyMap keys = slot.take_keys();
-  slot.digest = {};
-  slot.awaiting.clear();
-  keys.for_each([&](uint64_t, uint64_t word) { release(word); });
+  keep_only(index, {});
 }
 
 void Replica::forget_key(SlotIndex index, int db, std::string_view name) {
@@ -130,39 +123,41 @@ void Replica::release(uint64_t word) {
   delete record;
 }
 
-void Replica::forget_keys(SlotIndex index, int db) {
-  for (const NamedKey& key : replicated_keys(*this, index, db)) {
-    KeyState state(*this, index, key.db, key.name);
-    state.drop_all();
-    state.end_old_deadlines();
-    state.await_collection();
-  }
-}
-
-void Replica::flush_keys(SlotIndex index, const Flush& flush, int64_t now_ms) {
-  MergeOutcome unused;
-  for (const NamedKey& key : replicated_keys(*this, index, flush.db)) {
-    const KeyHash hash = keyspace().hash(key.name);
-    if (!flush.contains(hash.token)) continue;
-    KeyState(*this, index, key.db, key.name).end_old_deadlines();
-    KeyMerge merge(*this, key.db, key.name, hash, FrameOrigin::kState, now_ms, &unused);
-    merge.rise();
-    merge.finish();
+void Replica::raise_floors(const Flush& flush, const Keyspace::SlotBits& emptied,
+                           const FlushKey& flush_key, const DropEntries& drop_entries) {
+  const FlushMap before = flushes_;
+  flushes_.raise(flush);
+  const bool is_most = has_most_keys(keyspace(), flush.db);
+  for (uint32_t i = 0; i < kSlotCount; ++i) {
+    const auto index = static_cast<SlotIndex>(i);
+    if (!flush.overlaps(tokens_of(index))) continue;
+    std::optional<std::vector<NamedKey>> staying;
+    if (emptied[i]) {
+      staying.emplace();
+    } else if (is_most) {
+      staying = few_staying(*this, index, flush);
+    }
+    for (const NamedKey& key : staying ? *staying : replicated_keys(*this, index, flush.db)) {
+      const KeyHash hash = keyspace().hash(key.name);
+      if (!flush.concerns(key.db) || !flush.contains(hash.token)) continue;
+      flush_key(key, hash, before.of_key(key.db, key.name, keyspace().hash_rule()));
+    }
+    if (!staying) continue;
+    keep_only(index, *staying);
+    drop_entries(index);
   }
 }
 
 void Replica::forget_flushed(int db, Stamp stamp) {
-  // Databases keep their numbers, since SWAPDB is refused.
-  const bool is_alone = db < 0 || keyspace().is_alone(db);
-  std::vector<bool> goes_whole(kSlotCount);
-  for (uint32_t i = 0; i < kSlotCount; ++i) {
-    goes_whole[i] = is_alone && concerns_all(static_cast<SlotIndex>(i), db);
-  }
-  raise_floors({.db = db, .stamp = stamp}, goes_whole);
-  for (uint32_t i = 0; i < kSlotCount; ++i) {
-    const auto index = static_cast<SlotIndex>(i);
-    goes_whole[i] ? forget_all(index) : forget_keys(index, db);
-  }
+  const Flush flush{.db = db, .stamp = stamp};
+  const auto forget = [&](const NamedKey& key, KeyHash hash, Stamp before) {
+    KeyState state(*this, hash.slot(), key.db, key.name);
+    state.follow_flush(before);
+    state.drop_all();
+    state.spend_counters();
+    state.await_collection();
+  };
+  raise_floors(flush, emptied_slots(*this, flush), forget, [](SlotIndex) {});
 }
 
 // With one stamp for all tokens, no key has to be hashed to find its own.
@@ -186,28 +181,23 @@ void Replica::flush(Flush flush, int64_t now_ms) {
   if (std::ranges::all_of(ranges_, [&](TokenRange own) { return flush.covers(own); })) {
     flush.ranges = {kAllTokens};
   }
-  const bool is_alone = flush.db < 0 || keyspace().is_alone(flush.db);
-  std::vector<bool> goes_whole(kSlotCount);
-  for (uint32_t i = 0; is_alone && i < kSlotCount; ++i) {
-    goes_whole[i] = flush.covers(tokens_of(i)) && is_all_older(slots_[i], flush.stamp) &&
-                    concerns_all(static_cast<SlotIndex>(i), flush.db);
-  }
-  // Writes that followed the flush usually arrive before it, but only in a few slots.
-  const bool all_go = std::find(goes_whole.begin(), goes_whole.end(), false) == goes_whole.end();
-  if (all_go) keyspace().flush(-1, /*lazy=*/true);
-  raise_floors(flush, goes_whole);
-  for (uint32_t i = 0; i < kSlotCount; ++i) {
-    const auto index = static_cast<SlotIndex>(i);
-    if (!goes_whole[i]) {
-      if (flush.overlaps(tokens_of(i))) flush_keys(index, flush, now_ms);
-      continue;
-    }
-    Slot& slot = keyspace().slot(index);
-    for (int db = 0; db < kDatabaseCount && !slot.table.empty(); ++db) {
-      if (flush.concerns(db)) keyspace().flush_slot(slot, db);
-    }
-    forget_all(index);
-  }
+  const Keyspace::SlotBits emptied = emptied_slots(*this, flush);
+  if (emptied.all()) keyspace().flush(-1, /*lazy=*/true);
+  const auto merge_key = [&](const NamedKey& key, KeyHash hash, Stamp before) {
+    // Apart, since a merge first looks whether the deadline has passed, which the flush may end.
+    KeyState(*this, hash.slot(), key.db, key.name).follow_flush(before);
+    counts_.applied_facts.fetch_add(1, std::memory_order_relaxed);
+    MergeOutcome unused;
+    KeyMerge merge(*this, key.db, key.name, hash, FrameOrigin::kState, now_ms, &unused);
+    merge.rise();
+    merge.finish();
+  };
+  const auto drop_entries = [&](SlotIndex index) {
+    keyspace().flush_slot(keyspace().slot(index), flush.db, [&](const Entry& entry) {
+      return row_of(index, entry.db(), entry.key()).word != 0;
+    });
+  };
+  raise_floors(flush, emptied, merge_key, drop_entries);
 }
 
 }  // namespace dyno

@@ -93,8 +93,6 @@ class SharedCounter {
   [[nodiscard]] bool has_unobserved(const Cut& cut) const {
     return !for_each_unobserved(cut, [](const Total&, const Total*) { return false; });
   }
-  // Not alive at any cut: it only waits for collection.
-  [[nodiscard]] bool is_spent() const { return !is_alive({}); }
   // Calls visit(total, seen) for the totals that are not fully observed, by ascending actor, until
   // it returns false. `seen` is the observed total of the same generation, or null. Returns whether
   // it reached the end.

@@ -62,9 +62,7 @@ bool SlotDrop::save(Replica& replica, int64_t unix_ms) {
 
 size_t SlotDrop::drop(Replica& replica, std::string* later) {
   Keyspace& keyspace = replica.keyspace();
-  for (int db = 0; db < kDatabaseCount; ++db) {
-    keyspace.flush_slot(keyspace.slot(index_), db);
-  }
+  keyspace.flush_slot(keyspace.slot(index_), -1);
   replica.forget_slot(index_);
   for (; !saved_.empty(); saved_.erase(saved_.begin())) later->append(saved_.begin()->second.frame);
   return key_count_;
