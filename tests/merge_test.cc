@@ -498,6 +498,41 @@ TEST_CASE("changes of a large string cost what they change") {
   CHECK(other.digest() == node.digest());
 }
 
+TEST_CASE("a sketch keeps no stamps for a copy's registers, and no room for collected ones") {
+  const auto room_of = [](ReplicaNode& node) {
+    const uint64_t word = node.replica.word_of(node.client.keyspace().hash("k").slot(), 0, "k");
+    return ReplicaSlot::record(word)->sketch->recent.capacity();
+  };
+  Trio trio;
+  for (int i = 0; i < 3000; ++i) trio.a("PFADD k " + std::to_string(i));
+  CHECK(room_of(trio.a) > 2000);
+  trio.advance(10);
+  trio.a.collect(first_stamp_of(trio.a.client.now_ms));
+  CHECK(room_of(trio.a) == 0);
+  trio.b.pull(trio.a);
+  CHECK(room_of(trio.b) == 0);
+  CHECK(trio.b("PFCOUNT k") == trio.a("PFCOUNT k"));
+}
+
+TEST_CASE("a deletion between two additions to a sketch spares the later, in whatever order") {
+  Trio trio;
+  trio.a("PFADD k early both");
+  trio.advance(1);
+  trio.b("SET k v");
+  (void)Trio::take(trio.b);
+  trio.b("DEL k");
+  trio.advance(1);
+  trio.c("PFADD k late both");
+  std::array frames{Trio::take(trio.a), Trio::take(trio.b), Trio::take(trio.c)};
+  std::ranges::sort(frames);
+  do {
+    ReplicaNode node(4);
+    for (const auto& each : frames) Trio::tell(node, each);
+    CHECK(node("PFCOUNT k") == ":2\r\n");
+    CHECK(node.digest() == trio.c.digest());
+  } while (std::ranges::next_permutation(frames).found);
+}
+
 TEST_CASE("a flush of everything that comes late leaves a later one of a database as it is") {
   ReplicaNode node(1);
   auto later = [](int i) { return kS + (Stamp{1} << kStampRackBits) * i; };

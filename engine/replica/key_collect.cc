@@ -13,6 +13,7 @@
 
 #include "engine/replica/element_stamps.h"
 #include "engine/replica/key_state.h"
+#include "engine/replica/replica_sketch.h"
 
 namespace dyno {
 namespace {
@@ -233,11 +234,11 @@ bool KeyState::forget_gone(Stamp horizon, size_t wanted) {
 
 void KeyState::collect_sketch(Stamp horizon) {
   SketchRecord& sketch = *record_->sketch;
-  std::erase_if(sketch.recent, [&](const SketchRecord::Raised& raised) {
-    if (raised.stamp > horizon) return false;
-    sketch.folded = std::max(sketch.folded, raised.stamp);
-    return true;
-  });
+  for (const SketchRecord::Raised& raised : sketch.recent) {
+    if (raised.stamp > horizon) break;
+    sketch.folded = raised.stamp;
+  }
+  forget_raised(sketch, sketch.folded + 1);
 }
 
 // Whether something is left to drop later.

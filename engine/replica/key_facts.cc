@@ -232,7 +232,7 @@ void KeyFacts::string() {
   std::string_view bytes = String(key()).view(&buffer);
   const SketchRecord* sketch = state_->sketch.get();
   if (state_->type != kSketchType) return value(FactKind::kValue, {}, bytes, 0);
-  // Registers whose stamps were dropped are older than any clear that is still on its way.
+  // With the later ones, which any clear that spares these spares too.
   if (sketch->folded != 0) {
     std::string all = raised_of(bytes);
     add({.kind = FactKind::kRegisters, .stamp = sketch->folded, .value = all});

@@ -171,6 +171,8 @@ void KeyMerge::raise_registers() {
   std::string bytes = key().exists() ? std::string(String(key()).view(&buffer)) : sketch::empty();
   auto sparse_max =
       static_cast<size_t>(std::max<int64_t>(live_.context().limits.hyperloglog_sparse_bytes, 0));
+  const Stamp oldest = std::ranges::min(raised_, {}, &RaisedAt::stamp).stamp;
+  if (state_->sketch != nullptr && oldest < state_->sketch->folded) unfold(state_, bytes);
   for (const RaisedAt& each : raised_) DYNO_CHECK(raise_all(&bytes, each.raised, sparse_max));
   sketch::set_stale(reinterpret_cast<uint8_t*>(bytes.data()));
   store_string(bytes);

@@ -83,7 +83,6 @@ void KeyMerge::purge_string(Stamp floor) {
   drop_value();
 }
 
-// Registers whose stamps were dropped are older than any clear that is still on its way.
 void KeyMerge::purge_sketch(Stamp floor) {
   SketchRecord& sketch = *state_->sketch;
   size_t before = sketch.recent.size();

@@ -67,7 +67,9 @@ struct SketchRecord {
     uint8_t rank;
   };
   std::vector<Raised> recent;  // By stamp, then by index.
-  Stamp folded = 0;            // Latest stamp of the registers that have left `recent`.
+  // The stamp of all other registers: that of the write which made the sketch, or the latest that
+  // has left `recent`. None in `recent` is older, so no clear can remove those and spare these.
+  Stamp folded = 0;
   uint64_t registers_hash = 0;
 };
 

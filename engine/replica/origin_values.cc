@@ -84,7 +84,8 @@ void Origin::Write::patch_string() {
 void Origin::Write::raise_registers() {
   bool was_live = state_->is_live;
   bool was_string = was_live && state_->type != kSketchType;
-  Stamp stamp = stamp_after(was_string ? state_->latest : 0);
+  const Stamp folded = state_->sketch != nullptr ? state_->sketch->folded : 0;
+  Stamp stamp = stamp_after(was_string ? state_->latest : folded);
   std::string live = live_string();
   // A value that was set as a string becomes registers as a whole.
   std::string raised = was_string ? raised_of(live) : std::string(effect_.element);

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <memory>
 #include <tuple>
+#include <utility>
 
 #include "engine/types/sketch.h"
 
@@ -36,18 +37,25 @@ bool raise_one(std::string* sketch, const SketchRecord::Raised& raised, size_t s
 void note_raised(KeyState& state, std::span<const RaisedAt> all) {
   using Raised = SketchRecord::Raised;
   if (all.empty()) return;
-  if (state->sketch == nullptr) state->sketch = std::make_unique<SketchRecord>();
+  if (state->sketch == nullptr) {
+    // A copy of a sketch would otherwise take twenty times its size.
+    state->sketch = std::make_unique<SketchRecord>();
+    state->sketch->folded = std::ranges::min(all, {}, &RaisedAt::stamp).stamp;
+  }
+  state.await_collection();
   std::vector<Raised>& recent = state->sketch->recent;
   const auto known = static_cast<std::ptrdiff_t>(recent.size());
   for (const auto& [stamp, raised] : all) {
+    state.note(stamp);
+    if (stamp == state->sketch->folded) continue;
     for (size_t at = 0; at + kRaisedBytes <= raised.size(); at += kRaisedBytes) {
       recent.push_back(read_raised(raised, at));
       recent.back().stamp = stamp;
     }
     // A sketch without registers needs a stamp, too.
     if (raised.empty()) recent.push_back({stamp, 0, 0});
-    state.note(stamp);
   }
+  if (std::ssize(recent) == known) return;
   // For each stamp and register, the highest rank comes first and is kept.
   auto is_before = [](const Raised& a, const Raised& b) {
     return std::tuple(a.stamp, a.index, b.rank) < std::tuple(b.stamp, b.index, a.rank);
@@ -61,11 +69,18 @@ void note_raised(KeyState& state, std::span<const RaisedAt> all) {
       recent.begin(), added, [&](const Raised& each) { return each.stamp < added->stamp; });
   std::inplace_merge(first, added, recent.end(), is_before);
   recent.erase(std::unique(first, recent.end(), is_same), recent.end());
-  state.await_collection();
+}
+
+// Those that were raised later are listed twice, which does no harm.
+void unfold(KeyState& state, std::string_view sketch) {
+  const std::string raised = raised_of(sketch);
+  const RaisedAt all{std::exchange(state->sketch->folded, 0), raised};
+  note_raised(state, {&all, 1});
 }
 
 void forget_raised(SketchRecord& sketch, Stamp floor) {
   std::erase_if(sketch.recent, [&](const auto& raised) { return raised.stamp < floor; });
+  if (sketch.recent.size() <= sketch.recent.capacity() / 4) sketch.recent.shrink_to_fit();
 }
 
 bool raise_all(std::string* sketch, std::string_view raised, size_t sparse_bytes_max) {

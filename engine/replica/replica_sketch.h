@@ -19,8 +19,12 @@ struct RaisedAt {
   std::string_view raised;
 };
 // Remembers when registers were raised, until no older clear can be on its way. Takes time linear
-// in the new registers and the known ones of the same time or later.
+// in the new registers and the known ones of the same time or later. REQUIRES: none is older than
+// SketchRecord::folded.
 void note_raised(KeyState& state, std::span<const RaisedAt> all);
+
+// Lists the folded registers again, before an older write is merged into `sketch`.
+void unfold(KeyState& state, std::string_view sketch);
 
 // Forgets registers that were raised before `floor`.
 void forget_raised(SketchRecord& sketch, Stamp floor);
