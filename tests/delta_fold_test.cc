@@ -6,6 +6,8 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
+#include <array>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -142,6 +144,62 @@ TEST_CASE("and those of a larger key that is busy all the time") {
   }
   CHECK(bytes.back() < bytes[1] * 7);
   node.check_restart();
+}
+
+// Counts the frames that a restart would have to read if none were folded.
+struct CountingLog : FoldedLog {
+  CountingLog() : FoldedLog(1) {}
+  void append(std::span<const std::string_view> added) override {
+    frames += added.size();
+    most = std::max(most, frames);
+    FoldedLog::append(added);
+  }
+  void replace_key(SlotIndex slot, int db, std::string_view name, std::string_view frame) override {
+    frames = 1;
+    ++rewrites;
+    FoldedLog::replace_key(slot, db, name, frame);
+  }
+
+  size_t frames = 0;
+  size_t most = 0;
+  size_t rewrites = 0;
+};
+
+TEST_CASE("the log of a bitmap or a queue does not grow with its writes, on either node") {
+  constexpr int kRounds = 30'000;
+  for (const std::vector<std::string>& round : {std::vector<std::string>{"SETBIT k # 1"},
+                                                {"LPUSH k #", "LTRIM k 0 9"},
+                                                {"SADD k #", "SPOP k"}}) {
+    CAPTURE(round[0]);
+    std::array<ReplicaNode, 2> nodes{ReplicaNode(1), ReplicaNode(2)};
+    std::array<CountingLog, 2> logs;
+    for (size_t i : {0, 1}) {
+      nodes[i].replica.set_log(&logs[i]);
+      nodes[i].slots = {nodes[i].client.keyspace().hash("k").slot()};
+    }
+    for (int i = 0; i < kRounds; ++i) {
+      for (std::string line : round) {
+        if (const size_t at = line.find('#'); at != line.npos) {
+          line.replace(at, 1, std::to_string(kRounds - i));
+        }
+        nodes[0](line);
+      }
+      for (const auto& written : std::exchange(nodes[0].written, {}))
+        nodes[1].receive(written.frame);
+      for (ReplicaNode& node : nodes) {
+        ++node.client.now_ms;
+        if (i % 100 == 0) node.collect(first_stamp_of(node.client.now_ms - 200));
+      }
+    }
+    for (CountingLog& log : logs) {
+      CHECK(log.most < kRounds / 3);
+      CHECK(log.rewrites < 60);
+      ReplicaNode again(3);
+      again.client.now_ms = nodes[0].client.now_ms;
+      log.replay([&](std::string_view frame) { again.receive(frame, FrameOrigin::kState); });
+      CHECK(again.describe() == nodes[0].describe());
+    }
+  }
 }
 
 TEST_CASE("a flush leaves nothing of a key") {

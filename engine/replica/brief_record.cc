@@ -302,7 +302,7 @@ bool BriefRecord::can_tell(const KeyRecord& record, std::string_view name) {
   }
   if (record.lapsed) return false;
   if (record.awaits_collection && record.counters != nullptr &&
-      (record.counters->size() > kWaitingCountersMax || record.collected_counters != 0)) {
+      (record.counters->size() > kWaitingCountersMax || record.log_waste != 0)) {
     return false;
   }
   if (record.type != Type::kString) return true;

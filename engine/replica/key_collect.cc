@@ -24,6 +24,12 @@ constexpr uint32_t kCollectedAtOnce = 3000;
 constexpr size_t kGoneAtOnceMin = 30'000;
 constexpr size_t kGoneShare = 32;
 
+// A key is logged anew when the waste is so many times its size. A tombstone counts as one, since
+// it only waits for a compaction. The totals of a counter would stay for good, so it counts as this.
+constexpr uint32_t kWasteShare = 8;
+// Fewer tombstones are read back within some milliseconds.
+constexpr uint32_t kWasteMin = 4096;
+
 // The removal of a field, just later than anything that its deadline may hide.
 Fact removal_after(std::string_view field, const KeyRecord::FieldDeadline& deadline) {
   Stamp stamp = deadline.stamp + 1;
@@ -105,7 +111,7 @@ bool KeyState::collect_counters(Stamp horizon, Stamp now, const Tell& tell) {
       put_element(element_hash(element), 0, counter.base().stamp);
     }
     record.counters->erase(name);
-    ++record.collected_counters;
+    record.log_waste += kWasteShare;
   }
   if (observes && is_all) record.counters->set_expiry_observed(HybridClock::furthest_ahead(now));
   if (record.counters->empty()) record.counters.reset();
@@ -115,7 +121,7 @@ bool KeyState::collect_counters(Stamp horizon, Stamp now, const Tell& tell) {
 bool KeyState::is_log_mostly_waste() const {
   // The key is logged anew in one piece, with its slot locked.
   constexpr size_t kSizeMax = 200'000;
-  const size_t erased = record_->collected_counters;
+  const size_t erased = record_->log_waste / kWasteShare;
   const size_t litter = collectable_count(*record_);
   if (erased <= litter || replica_.log() == nullptr) return false;
   const std::optional<size_t> length = this->length();
@@ -260,6 +266,7 @@ bool KeyState::awaits_more(Stamp horizon) const {
 void KeyState::collect(Stamp horizon, Stamp early, Stamp now, Collected* collected) {
   KeyRecord& record = *record_;
   const size_t count_before = collectable_count(record);
+  const int64_t tombstones_before = record.tombstone_count();
   early = std::max(early, horizon);
   // One round after the other, since side by side they might never end together: through the
   // removed elements, the deadlines of fields, and the counters.
@@ -278,7 +285,7 @@ void KeyState::collect(Stamp horizon, Stamp early, Stamp now, Collected* collect
     // In the log of a large key, their totals stay for now: they cancel out.
     if (has_fewer && (is_small(record) || is_log_mostly_waste())) {
       collected->forgot_more = true;
-      record.collected_counters = 0;
+      record.log_waste = 0;
     }
   }
   if (record.list != nullptr) collect_list(early);
@@ -299,6 +306,14 @@ void KeyState::collect(Stamp horizon, Stamp early, Stamp now, Collected* collect
   collected->waits = record.awaits_collection = waits;
   collected->forgot_tombstones = collectable_count(record) < count_before;
   collected->keeps_tombstones = record.gone != nullptr || record.gone_item_count() != 0;
+  // A restart would read all that has ever passed through a queue.
+  if (replica_.log() == nullptr || (!collected->keeps_tombstones && !record.is_live)) return;
+  record.log_waste +=
+      static_cast<uint32_t>(std::max<int64_t>(tombstones_before - record.tombstone_count(), 0));
+  if (record.log_waste >= kWasteMin && is_log_mostly_waste()) {
+    collected->forgot_more = true;
+    record.log_waste = 0;
+  }
 }
 
 }  // namespace dyno

@@ -83,8 +83,8 @@ struct KeyRecord {
   // `digest` is valid although the key exists. See KeyState::version().
   bool keeps_digest = false;
   uint8_t unlisted = 0;  // The elements that have `base`: see element_stamps.h.
-  // Counters that were collected here and are still in the log; may be too low.
-  uint32_t collected_counters = 0;
+  // What was collected here and is still in the log (key_collect.cc); may be too low.
+  uint32_t log_waste = 0;
 
   Stamp clear = 0;
   Stamp deadline_stamp = 0;

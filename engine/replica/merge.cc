@@ -149,7 +149,16 @@ bool FrameMerge::admit() {
 // base has come, and then lack the string that later writes here change.
 void FrameMerge::log() {
   if (logged.empty() || replica.log() == nullptr) return;
-  if (refused.empty()) return replica.log()->append({&logged, 1});
+  if (refused.empty()) {
+    replica.log()->append({&logged, 1});
+    for (const Delta& delta : deltas) {
+      for (const Fact& fact : delta.facts) {
+        if (fact.kind == FactKind::kPatch)
+          replica.end_patches(delta.db, delta.key, fact.stamp, now_ms);
+      }
+    }
+    return;
+  }
   FrameWriter taken;
   auto next = refused.begin();
   for (const Delta& delta : deltas) {

@@ -429,15 +429,19 @@ void Origin::seal() {
 void Origin::commit() {
   Pending& p = pending();
   p.close();
-  if (!p.sealed.empty()) {
-    seal();
-    const std::vector<std::string> sealed = std::exchange(p.sealed, {});
-    return replica_.log()->append(std::vector<std::string_view>(sealed.begin(), sealed.end()));
-  }
-  if (p.frame_count == 0) return;
+  if (p.frame_count == 0 && p.sealed.empty()) return;
   hand_on();
+  if (!p.sealed.empty()) p.finished.insert(p.finished.begin(), p.sealed.begin(), p.sealed.end());
   if (replica_.log() != nullptr) replica_.log()->append(p.finished);
   p.clear_frames();
+  if (!p.sealed.empty()) {
+    p.sealed = std::vector<std::string>();
+    p.finished = std::vector<std::string_view>();
+  }
+  for (const Pending::Patch& patch : p.patches) {
+    replica_.end_patches(patch.db, patch.key, patch.stamp, p.now_ms);
+  }
+  p.patches.clear();
 }
 
 // --- Flushing -----------------------------------------------------------------------------------

@@ -79,6 +79,9 @@ void Origin::Write::patch_string() {
   Fact fact{.kind = FactKind::kPatch, .stamp = stamp, .prev = prev, .value = effect_.element};
   fact.number = effect_.position;
   emit(fact);
+  if (replica_.log() != nullptr && Replica::may_end_patches(stamp)) {
+    pending().patches.push_back({effect_.db, std::string(effect_.key), stamp});
+  }
 }
 
 void Origin::Write::raise_registers() {

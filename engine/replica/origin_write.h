@@ -23,6 +23,11 @@ struct Origin::Pending {
     bool is_overdue = false;  // It has passed up a Cut::kRatherNot.
     FrameWriter frame;
   };
+  struct Patch {
+    int db = 0;
+    std::string key;
+    Stamp stamp = 0;
+  };
   // Whether a full frame ends before a fact.
   enum class Cut : uint8_t { kYes, kRatherNot, kNo };
 
@@ -37,6 +42,7 @@ struct Origin::Pending {
   // Frames that a flush has handed on. They are logged with the rest: a crash leaves all or none.
   std::vector<std::string> sealed;
   std::vector<std::string_view> finished;  // Used while the frames are handed on.
+  std::vector<Patch> patches;              // For Replica::end_patches().
   // The key whose elements are being written: one command may write a million.
   std::string key;
   KeyHash hash{};
