@@ -512,6 +512,39 @@ TEST_CASE_FIXTURE(Lists, "any sequence of commands does what it does to a deque"
   }
 }
 
+TEST_CASE_FIXTURE(Lists,
+                  "a list that has shrunk takes little more than one that was never larger") {
+  const auto bytes_of = [&](const std::string& key) {
+    Keyspace& keyspace = client.keyspace();
+    const Entry* entry = EntryTable::node(*keyspace.find_word(keyspace.hash(key), 0, key));
+    return value_ops(entry).memory_bytes(entry, /*samples=*/0);
+  };
+  const auto fill = [&](const std::string& key, int count, const std::string& item) {
+    client("DEL " + key);
+    for (int i = 0; i < count; ++i) client("RPUSH " + key + " " + item);
+  };
+  const std::string long_item(1000, 'x');
+  fill("f", 3, "item");
+  for (const char* shrink : {"LPOP k 197", "LTRIM k 0 2", "LREM k 197 item"}) {
+    CAPTURE(shrink);
+    fill("k", 200, "item");
+    client(shrink);
+    CHECK(bytes_of("k") == bytes_of("f"));
+    CHECK(client("LRANGE k 0 -1") == client("LRANGE f 0 -1"));
+  }
+
+  fill("f", 5, long_item);
+  fill("k", 5000, long_item);
+  for (int i = 5; i < 5000; ++i) client("LPOP k");
+  CHECK(bytes_of("k") < 2 * bytes_of("f"));
+
+  fill("f", 1000, "done");
+  fill("k", 1000, long_item);
+  for (int i = 0; i < 1000; ++i) client("LSET k " + std::to_string(i) + " done");
+  CHECK(bytes_of("k") < 2 * bytes_of("f"));
+  CHECK(client("LRANGE k 0 -1") == client("LRANGE f 0 -1"));
+}
+
 TEST_CASE_FIXTURE(Lists, "deleting a large list gives all memory back") {
   int64_t used_before = memory::used_bytes();
   for (int i = 0; i < 5000; ++i)

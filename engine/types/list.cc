@@ -5,7 +5,7 @@
 //
 // Encodings: kPacked, a run of items inside the entry (packed.h), while there are at most
 // kPackedItemsMax of them in kPackedBytesMax bytes; then kLarge, nodes of such runs (list_nodes.h),
-// and never back. Both ends are cheap to push and pop at any size.
+// until it has shrunk to half of that. Both ends are cheap to push and pop at any size.
 //
 // OBJECT ENCODING answers something else: what Redis 7.2 would have made of the same list,
 // "listpack" up to list-max-listpack-size and "quicklist" beyond, until it has shrunk to half that
@@ -33,75 +33,6 @@ constexpr size_t kPackedItemsMax = 128;
 constexpr size_t kPackedBytesMax = 2048;
 // The largest header of an item that fits a packed run.
 constexpr size_t kItemHeadBytesMax = 3;
-
-// --- Replies
-
-// "$5\r\n" for every size of a short text.
-struct BulkHead {
-  char bytes[7];
-  uint8_t size;
-};
-
-constexpr std::array<BulkHead, 128> make_bulk_heads() {
-  std::array<BulkHead, 128> heads{};
-  for (uint32_t i = 0; i < 128; ++i) {
-    BulkHead& head = heads[i];
-    head.bytes[head.size++] = '$';
-    if (i >= 100) head.bytes[head.size++] = static_cast<char>('0' + i / 100);
-    if (i >= 10) head.bytes[head.size++] = static_cast<char>('0' + i / 10 % 10);
-    head.bytes[head.size++] = static_cast<char>('0' + i % 10);
-    head.bytes[head.size++] = '\r';
-    head.bytes[head.size++] = '\n';
-  }
-  return heads;
-}
-
-constexpr std::array<BulkHead, 128> kBulkHeads = make_bulk_heads();
-
-// The most bytes that a bulk reply has beyond those of its item; copies may overshoot into them.
-constexpr size_t kBulkBytesMax = 48;
-
-char* write_long_bulk(char* to, const uint8_t* at) {
-  packed::Item::Buffer buffer;
-  std::string_view text = packed::read(at).view(&buffer);
-  *to++ = '$';
-  to += format_int64(static_cast<int64_t>(text.size()), to);
-  *to++ = '\r';
-  *to++ = '\n';
-  std::memcpy(to, text.data(), text.size());
-  to += text.size();
-  *to++ = '\r';
-  *to++ = '\n';
-  return to;
-}
-
-// Writes `count` items as bulk strings; `end` is where the memory that may be read ends.
-void write_bulks(ByteBuffer& out, const uint8_t* at, uint32_t count, const uint8_t* end) {
-  char* start = out.reserve(count * kBulkBytesMax + static_cast<size_t>(end - at));
-  char* to = start;
-  for (; count > 0; --count) {
-    uint32_t size = *at;
-    if (size >= 0x80) {
-      to = write_long_bulk(to, at);
-      at = packed::next(at);
-      continue;
-    }
-    const BulkHead& head = kBulkHeads[size];
-    std::memcpy(to, head.bytes, sizeof(head.bytes));
-    to += head.size;
-    ++at;
-    if (at + ((size + 15) & ~15u) <= end) [[likely]] {
-      for (uint32_t i = 0; i < size; i += 16) std::memcpy(to + i, at + i, 16);
-    } else {
-      std::memcpy(to, at, size);
-    }
-    to += size;
-    at += size;
-    *to++ = '\r';
-    *to++ = '\n';
-  }
-  out.commit(static_cast<size_t>(to - start));
-}
 
 // --- What every type offers
 
@@ -195,26 +126,6 @@ packed::Item List::end(ListEnd end) const {
   return packed::read(head ? nodes()->front() : nodes()->back());
 }
 
-void List::reply_range(Reply& reply, size_t first, size_t count, bool reverse) const {
-  reply.array(count);
-  if (count == 0) return;
-  ByteBuffer& out = reply.buffer();
-  if (reverse) {
-    for_each_item_backwards(first + count - 1, count, [&](size_t, const uint8_t* item) {
-      write_bulks(out, item, 1, next_item(item));
-      return true;
-    });
-  } else if (is_packed()) {
-    write_bulks(out, packed_at(first), static_cast<uint32_t>(count), packed::end(value()));
-  } else {
-    nodes()->for_each_run(in_nodes(first, count), count,
-                          [&](const uint8_t* at, uint32_t run, const uint8_t* end) {
-                            write_bulks(out, at, run, end);
-                            return true;
-                          });
-  }
-}
-
 size_t List::find(std::string_view element) const {
   packed::Encoded encoded(element);
   ItemMatcher wanted(encoded);
@@ -253,6 +164,22 @@ void List::make_large() {
   key_.moved(entry);
 }
 
+void List::make_packed() {
+  ListNodes* large = nodes();
+  const size_t bytes = large->items_bytes();
+  Entry* entry = Entry::resize_value(key_.entry(), packed::kHeaderBytes + bytes, 0);
+  entry->set_encoding(Encoding::kPacked);
+  packed::set_header(entry->value(), static_cast<uint32_t>(bytes),
+                     static_cast<uint32_t>(large->size()));
+  uint8_t* to = entry->value() + packed::kHeaderBytes;
+  large->for_each_run(0, large->size(), [&](const uint8_t* first, uint32_t count, const uint8_t*) {
+    to = std::copy(first, skip_items(first, count), to);
+    return true;
+  });
+  key_.moved(entry);
+  DYNO_CHECK(ListNodes::destroy_some(large, SIZE_MAX));
+}
+
 void List::expect(size_t count, size_t bytes) {
   int64_t fill = key_.context().limits.list_packed_size;
   if (!key_.exists() || is_packed()) {
@@ -284,10 +211,20 @@ void List::note_removed(const packed::Item& item) {
   if (!nodes()->is_quicklist) nodes()->listpack_bytes -= listpack_bytes(item);
 }
 
-// A quicklist that has shrunk to half of a listpack's limit is a listpack again.
 void List::note_shrinkage() {
+  if (key_.is_cold()) return;
   ListNodes* list = nodes();
-  if (!list->is_quicklist || key_.is_cold()) return;
+  list->fit_directory();
+  if (list->is_quicklist) end_quicklist();
+  if (!list->is_quicklist && list->size() <= kPackedItemsMax / 2 &&
+      list->items_bytes() <= kPackedBytesMax / 2) {
+    make_packed();
+  }
+}
+
+// A quicklist that has shrunk to half of a listpack's limit is a listpack again.
+void List::end_quicklist() {
+  ListNodes* list = nodes();
   ListpackLimit limit = listpack_limit(key_.context().limits.list_packed_size);
   // Most items take one byte more in Redis, for reading backwards.
   size_t estimate = kListpackHeaderBytes + list->items_bytes() + list->size();

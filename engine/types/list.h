@@ -73,10 +73,13 @@ class List {
   // they would not fit packed, and notes when it becomes what Redis calls a quicklist.
   void expect(size_t count, size_t bytes);
   void make_large();
+  void make_packed();
   // Keep ListNodes::listpack_bytes up to date while the list is not a quicklist.
   void note_added(std::string_view element);
   void note_removed(const packed::Item& item);
+  // May make the list packed.
   void note_shrinkage();
+  void end_quicklist();
   // Opens a gap of `bytes` for `count` items before `at` in the packed run, and closes one.
   uint8_t* open_packed(const uint8_t* at, size_t bytes, uint32_t count);
   void close_packed(const uint8_t* from, const uint8_t* to, uint32_t count);

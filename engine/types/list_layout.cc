@@ -24,7 +24,7 @@ void ListNodes::rearrange_directory(bool toward_front) {
   ListNode** old_directory = directory_;
   ListNode** old_nodes = directory_ == nullptr ? nullptr : nodes();
   uint16_t* old_counts = directory_ == nullptr ? nullptr : counts();
-  bool reuse = free > node_count_ / 4 + 2;
+  bool reuse = free > node_count_ / 4 + 2 && !has_thin_directory();
   if (!reuse) {
     DYNO_CHECK(node_count_ < UINT32_MAX / 2);
     capacity_ = node_count_ + node_count_ / 2 + 4;

@@ -286,6 +286,10 @@ void ListNodes::replace(size_t index, const packed::Encoded& item) {
   node->end = static_cast<uint16_t>(node->end - old_size + size);
   bytes_ += size - old_size;
   if (place.node == last()) tail_known_ = 0;
+  if (size < old_size && node->used() < capacity_of(node) / 2) {
+    trim(place.node);
+    merge_around(place.node);
+  }
 }
 
 void ListNodes::erase(size_t first, size_t count) {

@@ -131,6 +131,11 @@ class ListNodes {
   // are few, returns null and changes nothing.
   [[nodiscard]] ListNodes* cut(size_t first, size_t* count);
 
+  // Called after removals: gives back the room for nodes that are long gone.
+  void fit_directory() {
+    if (has_thin_directory()) rearrange_directory(/*toward_front=*/false);
+  }
+
   // Removes up to `limit` items that equal `item`, from the head or the tail on, and calls
   // on_erase(current index) for each. Returns how many.
   template <class OnErase>
@@ -168,6 +173,7 @@ class ListNodes {
     return reinterpret_cast<uint16_t*>(directory_ + capacity_) + first_;
   }
   [[nodiscard]] uint32_t last() const { return node_count_ - 1; }
+  [[nodiscard]] bool has_thin_directory() const { return capacity_ / 4 > node_count_ + 4; }
   [[nodiscard]] static uint32_t capacity_of(const ListNode* node) {
     return static_cast<uint32_t>(std::min<size_t>(memory::usable_bytes(node), kNodeBytes));
   }

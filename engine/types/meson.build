@@ -8,6 +8,7 @@ engine_sources += files(
   'list.cc',
   'list_layout.cc',
   'list_nodes.cc',
+  'list_reply.cc',
   'listpack_size.cc',
   'lzf.cc',
   'member_index.cc',
