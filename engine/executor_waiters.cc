@@ -181,7 +181,9 @@ void Executor::unwatch(Session& session) {
   for (WatchedKey& watched : session.watched) {
     depart({std::move(watched.key), watched.db, nullptr, session.watch});
   }
+  constexpr size_t kKeptMax = 64;
   session.watched.clear();
+  if (session.watched.capacity() > kKeptMax) session.watched.shrink_to_fit();
   session.watched_bytes = 0;
   session.watch.reset();
 }

@@ -288,7 +288,7 @@ Handled AntiEntropy::handle_pull(Now now, NodeIndex from, uint64_t id, const Pul
     states = place.has_all() ? std::string_view(place.pieces) : "";
   } else {
     place.piece = {};
-    place.pieces = {};
+    std::string().swap(place.pieces);
   }
   Store::Applied applied = store_.apply_state(states.substr(round->merged_bytes));
   const bool is_refused =
@@ -323,7 +323,7 @@ void AntiEntropy::pulled(Now now, NodeIndex from, Round& round, const PullAnswer
   if (!awaits_piece) {
     place.part = part.place;
     place.piece = {};
-    place.pieces = {};
+    std::string().swap(place.pieces);
   }
   counts_.keys_pulled += answer.next_skip;
   counts_.bytes_pulled += answer.states.size();

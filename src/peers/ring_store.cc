@@ -204,7 +204,7 @@ Store::Applied RingStore::merge_all(std::string_view frames, RackNumber writer, 
                   std::any_of(deltas_.begin(), deltas_.end(), [](const Delta& delta) {
                     return delta.facts.capacity() > kFactsKept;
                   });
-  if (is_large) deltas_ = {};
+  if (is_large) deltas_ = std::vector<Delta>();
   applied.refusal = refused;
   return applied;
 }

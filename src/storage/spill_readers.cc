@@ -225,7 +225,7 @@ void Spill::bring_back(Returning& values, bool is_large, int64_t* patience_ms) {
     bring_back(each);
     // Frees what was not used, without holding a lock.
     each.value.entry.reset();
-    each.bytes = {};
+    std::string().swap(each.bytes);
   }
 }
 
