@@ -70,6 +70,20 @@ TEST_CASE("a flush of the database with most keys spares the others") {
   trio.check_equal();
 }
 
+TEST_CASE("a flush ends the histories of its own keys only") {
+  ReplicaNode node(1);
+  node.replica.history_limits = {.elements_least = 2};
+  for (int i = 0; i < 10; ++i) node("SET {t}" + std::to_string(i) + " v");
+  for (int db : {1, 0}) {
+    node.client.session().db = db;
+    node("SADD {t}s a b c");
+    (void)node.locked("{t}s", [&] { return compared_version(node.replica, db, "{t}s", false); });
+  }
+  REQUIRE(node.replica.history_count() == 2);
+  node("FLUSHDB");
+  CHECK(node.replica.history_count() == 1);
+}
+
 TEST_CASE("a key that had many counters is cheap to replace again before they are collected") {
   for (const char* again : {"ZADD k 1 m", "SET k v"}) {
     CAPTURE(again);

@@ -84,7 +84,7 @@ void Replica::keep_only(SlotIndex index, const std::vector<NamedKey>& keys) {
     digest += key_version(*this, key.db, key.name);
   }
   slot.digest = digest;
-  std::erase_if(slot.awaiting, [&](uint64_t key_hash) { return slot.find(key_hash) == 0; });
+  slot.forget_taken();
   going.for_each([&](uint64_t, uint64_t word) { release(word); });
 }
 

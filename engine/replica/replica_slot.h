@@ -130,10 +130,13 @@ class ReplicaSlot {
       return is_record(word) && record(word)->db != db;
     });
   }
-  // Takes all words out, and drops the histories, which are of no use without them.
-  [[nodiscard]] KeyMap take_keys() {
-    histories_.reset();
-    return std::exchange(keys_, KeyMap());
+  // Takes all words out. Some may be set again before forget_taken().
+  [[nodiscard]] KeyMap take_keys() { return std::exchange(keys_, KeyMap()); }
+  // Drops what else the slot has of keys without a word.
+  void forget_taken() {
+    std::erase_if(awaiting, [this](uint64_t key_hash) { return find(key_hash) == 0; });
+    if (histories_ == nullptr) return;
+    std::erase_if(*histories_, [this](const auto& each) { return find(each.first) == 0; });
   }
 
   // Null if there is none.
