@@ -89,6 +89,8 @@ Keyspace::~Keyspace() {
   lock_all();
   if (!is_empty) flush(-1, /*lazy=*/false);
   unlock_all();
+  // One that was emptied key by key may still have its directory.
+  for (uint32_t i = 0; i < kSlotCount; ++i) slots_[i].table.release();
   reclaimer_->finish();
 }
 
