@@ -202,6 +202,20 @@ TEST_CASE("the log of a bitmap or a queue does not grow with its writes, on eith
   }
 }
 
+TEST_CASE("a queue with a large backlog is not logged anew") {
+  ReplicaNode node(1);
+  node.slots = {node.client.keyspace().hash("k").slot()};
+  for (int i = 0; i < 4; ++i) node.run({"RPUSH", "k", std::string(10 << 20, 'x')});
+  CountingLog log;
+  node.replica.set_log(&log);
+  for (int i = 0; i < 10'000; ++i) {
+    node("LPUSH k job");
+    node("LPOP k");
+    if (i % 100 == 0) node.collect(first_stamp_of(++node.client.now_ms));
+  }
+  CHECK(log.rewrites == 0);
+}
+
 TEST_CASE("a flush leaves nothing of a key") {
   LoggedNode node;
   for (const char* line : {"SET s v", "HSET h f v", "INCR n", "SET n 5"}) node(line);

@@ -10,9 +10,9 @@
 
 namespace dyno {
 
-// A frame of this size takes no more facts. So replicas, which merge a frame in one go, take at most
-// some tenths of a second for it, and a frame stays well below kFrameBytesMax, however many strings
-// of 512 MB a transaction writes.
+// A frame of this size takes no more facts. So replicas, which merge a frame in one go, take some
+// tenths of a second for it at most, and a frame stays well below kFrameBytesMax, however many
+// strings of 512 MB a transaction writes.
 inline constexpr size_t kFullFrameBytes = size_t{1} << 20;
 
 // Calls visit() with frames of about `full_bytes` that have the same facts in the same order.

@@ -14,6 +14,7 @@
 #include "engine/replica/element_stamps.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/replica_sketch.h"
+#include "engine/value.h"
 
 namespace dyno {
 namespace {
@@ -25,7 +26,7 @@ constexpr size_t kGoneAtOnceMin = 30'000;
 constexpr size_t kGoneShare = 32;
 
 // A key is logged anew when the waste is so many times its size. A tombstone counts as one, since
-// it only waits for a compaction. The totals of a counter would stay for good, so it counts as this.
+// it only waits for a compaction. A counter counts as this many: its totals would stay for good.
 constexpr uint32_t kWasteShare = 8;
 // Fewer tombstones are read back within some milliseconds.
 constexpr uint32_t kWasteMin = 4096;
@@ -55,6 +56,16 @@ bool is_small(KeyRecord& record) {
   constexpr size_t kElementsMax = 50;  // See ElementStamps::count().
   return record.list == nullptr &&
          ElementStamps(record).count() + collectable_count(record) <= kElementsMax;
+}
+
+// Logging a large value anew would keep its slot locked for too long.
+bool has_few_bytes(const Keyspace& keyspace, int db, std::string_view name) {
+  constexpr size_t kBytesMax = 32 << 20;
+  constexpr size_t kSamples = 64;
+  const uint64_t* word = keyspace.find_word(keyspace.hash(name), db, name);
+  if (word == nullptr) return true;
+  const Entry* entry = EntryTable::node(*word);
+  return value_ops(entry).memory_bytes(entry, kSamples) <= kBytesMax;
 }
 
 }  // namespace
@@ -310,7 +321,8 @@ void KeyState::collect(Stamp horizon, Stamp early, Stamp now, Collected* collect
   if (replica_.log() == nullptr || (!collected->keeps_tombstones && !record.is_live)) return;
   record.log_waste +=
       static_cast<uint32_t>(std::max<int64_t>(tombstones_before - record.tombstone_count(), 0));
-  if (record.log_waste >= kWasteMin && is_log_mostly_waste()) {
+  if (record.log_waste >= kWasteMin && is_log_mostly_waste() &&
+      has_few_bytes(replica_.keyspace(), record.db, name_)) {
     collected->forgot_more = true;
     record.log_waste = 0;
   }
