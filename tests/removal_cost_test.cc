@@ -18,6 +18,25 @@ std::clock_t cpu_of(const auto& work) {
   return std::clock() - start;
 }
 
+TEST_CASE("a flush that meets a later write looks one by one at the keys beside that only") {
+  constexpr int kKeys = 2000;
+  for (const char* flush : {"FLUSHALL", "FLUSHDB"}) {
+    CAPTURE(flush);
+    Trio trio;
+    for (int i = 0; i < kKeys; ++i) trio.b("SET k" + std::to_string(i) + " v");
+    trio.advance(1);
+    trio.a(flush);
+    trio.advance(1);
+    trio.b("SET later v");
+    const int64_t before = trio.b.replica.counts().applied_facts;
+    Trio::tell(trio.b, Trio::take(trio.a));
+    CHECK(trio.b.replica.counts().applied_facts - before < kKeys / 10);
+    CHECK(trio.b("EXISTS k0 k1 k1999") == ":0\r\n");
+    CHECK(trio.b("GET later") == "$1\r\nv\r\n");
+    CHECK(trio.b.damaged_slot() == -1);
+  }
+}
+
 TEST_CASE("a flush merges only the counters and the later writes among the keys of a slot") {
   for (const char* flush : {"FLUSHALL", "FLUSHDB"}) {
     CAPTURE(flush);
