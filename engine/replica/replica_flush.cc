@@ -127,6 +127,14 @@ void Replica::raise_floors(const Flush& flush, const Keyspace::SlotBits& emptied
                            const FlushKey& flush_key, const DropEntries& drop_entries) {
   const FlushMap before = flushes_;
   flushes_.raise(flush);
+  const auto flush_keys = [&](const std::vector<NamedKey>& keys) {
+    for (const NamedKey& key : keys) {
+      if (!flush.concerns(key.db)) continue;
+      const KeyHash hash = keyspace().hash(key.name);
+      if (!flush.contains(hash.token)) continue;
+      flush_key(key, hash, before.of_key(key.db, key.name, keyspace().hash_rule()));
+    }
+  };
   const bool is_most = has_most_keys(keyspace(), flush.db);
   for (uint32_t i = 0; i < kSlotCount; ++i) {
     const auto index = static_cast<SlotIndex>(i);
@@ -137,12 +145,11 @@ void Replica::raise_floors(const Flush& flush, const Keyspace::SlotBits& emptied
     } else if (is_most) {
       staying = few_staying(*this, index, flush);
     }
-    for (const NamedKey& key : staying ? *staying : replicated_keys(*this, index, flush.db)) {
-      const KeyHash hash = keyspace().hash(key.name);
-      if (!flush.concerns(key.db) || !flush.contains(hash.token)) continue;
-      flush_key(key, hash, before.of_key(key.db, key.name, keyspace().hash_rule()));
+    if (!staying) {
+      flush_keys(replicated_keys(*this, index, flush.db));
+      continue;
     }
-    if (!staying) continue;
+    flush_keys(*staying);
     keep_only(index, *staying);
     drop_entries(index);
   }
