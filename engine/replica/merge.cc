@@ -65,6 +65,12 @@ void remember(Replica& replica, const Delta& delta, const KeyMerge& key) {
   replica.remember(learned);
 }
 
+void end_patches(Replica& replica, const Delta& delta, int64_t now_ms) {
+  for (const Fact& fact : delta.facts) {
+    if (fact.kind == FactKind::kPatch) replica.end_patches(delta.db, delta.key, fact.stamp, now_ms);
+  }
+}
+
 // Merges the deltas of one frame, under the locks of their slots.
 struct FrameMerge {
   // The usual frame has one key, for which no client waits and which is in memory. Returns false
@@ -151,12 +157,7 @@ void FrameMerge::log() {
   if (logged.empty() || replica.log() == nullptr) return;
   if (refused.empty()) {
     replica.log()->append({&logged, 1});
-    for (const Delta& delta : deltas) {
-      for (const Fact& fact : delta.facts) {
-        if (fact.kind == FactKind::kPatch)
-          replica.end_patches(delta.db, delta.key, fact.stamp, now_ms);
-      }
-    }
+    for (const Delta& delta : deltas) end_patches(replica, delta, now_ms);
     return;
   }
   FrameWriter taken;
