@@ -125,7 +125,7 @@ def main():
             result.fail(row.id, "the server does not answer after it: %s" % error)
             server.kill()
             server.start()
-    server.stop(quiet=True)
+    result.run("the server ends well", server.stop)
     if not options.rows:
         for name, why in LEFT_OUT.items():
             print("left out %s: %s" % (name, why))

@@ -175,7 +175,7 @@ def replies_before_the_sync_are_found():
     try:
         power_cycles("no", 3, loses=False)
     except AssertionError as error:
-        return require("answered" in str(error), error)
+        return require(" answered, " in str(error), error)
     raise AssertionError("no write was missed")
 
 

@@ -306,8 +306,9 @@ def all_are_killed(fsync, cycles):
             three.await_settled()
             three.assert_equal(list(acked)[::29])
             check(three, acked)
-        print("ring, %s: %d writes answered by a quorum" %
-              (fsync, sum(least for least, _ in acked.values())))
+        answered = sum(least for least, _ in acked.values())
+        print("ring, %s: %d writes answered by a quorum" % (fsync, answered))
+        require(answered > 10 * cycles, "few writes were answered")
 
 
 def waitaof_outlasts_a_look_at_waiting_clients():

@@ -173,7 +173,8 @@ TEST_CASE_FIXTURE(Commands, "many threads with several keys each") {
         std::string reply = say({"MGET", a, b});
         size_t half = (reply.size() - 4) / 2;
         if (reply.substr(4, half) != reply.substr(4 + half)) ++torn;
-        if (i % 100 == 0) say({i % 200 == 0 ? "KEYS" : "DBSIZE", "*"});
+        if (i % 200 == 0) say({"KEYS", "*"});
+        if (i % 200 == 100 && !say({"DBSIZE"}).starts_with(':')) ++torn;
         if (i % 1000 == 500) say({"SWAPDB", "0", "1"});
       }
     });

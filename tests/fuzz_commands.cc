@@ -18,20 +18,13 @@
 #include "protocol/check.h"
 #include "protocol/resp_reply.h"
 #include "protocol/resp_request.h"
+#include "tests/engine_families.h"
 
 namespace dyno {
 namespace {
 
 constexpr size_t kLinesMax = 64;
 constexpr size_t kDepthMax = 16;
-
-const std::span<const CommandSpec> kFamilies[] = {
-    kStringCommands, kBitmapCommands,      kHashCommands,        kHashExpiryCommands,
-    kListCommands,   kSetCommands,         kZSetCommands,        kZSetAlgebraCommands,
-    kGeoCommands,    kHyperLogLogCommands, kGenericCommands,     kExpiryCommands,
-    kScanCommands,   kSortCommands,        kTransactionCommands, kDumpCommands,
-    kLcsCommands,
-};
 
 // The offset behind the reply that begins at `at`. A reply that is not well-formed is an invariant
 // broken.
@@ -62,7 +55,7 @@ size_t skip_reply(std::string_view bytes, size_t at, size_t depth) {
 class Engine {
  public:
   Engine() : executor_(keyspace_, commands_, limits_) {
-    for (const std::span<const CommandSpec>& family : kFamilies) commands_.add(family);
+    for (const std::span<const CommandSpec>& family : kEngineFamilies) commands_.add(family);
     limits_.bulk_bytes_max = 1 << 20;
     limits_.hash_packed_entries = 4;
     limits_.set_packed_entries = 4;

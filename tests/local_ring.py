@@ -20,7 +20,7 @@ import urllib.request
 
 import resp_client
 from server_process import free_port
-from tally import PATIENCE
+from tally import PATIENCE, forget_thread_errors, raise_thread_error
 
 SERVER = []
 TOKENS = 1 << 32
@@ -312,10 +312,29 @@ def content(client, key):
     return None
 
 
+class Result(unittest.TextTestResult):
+    """Fails a test in which a thread has ended with an exception."""
+
+    def startTest(self, test):
+        forget_thread_errors()
+        super().startTest(test)
+
+    def addSuccess(self, test):
+        try:
+            raise_thread_error()
+        except Exception:  # pylint: disable=broad-except
+            return self.addError(test, sys.exc_info())
+        return super().addSuccess(test)
+
+
+class Runner(unittest.TextTestRunner):
+    resultclass = Result
+
+
 def main():
     """Runs the tests of the calling script on the server that it was given."""
     parser = argparse.ArgumentParser()
     parser.add_argument("--server", default="build/dyno-server")
     given, rest = parser.parse_known_args()
     SERVER.append(os.path.abspath(given.server))
-    unittest.main(module="__main__", argv=[sys.argv[0]] + rest)
+    unittest.main(module="__main__", argv=[sys.argv[0]] + rest, testRunner=Runner)

@@ -7,6 +7,7 @@ Also owns the arguments that all these tests share: --server, --reference, --lon
 import argparse
 import os
 import sys
+import threading
 import time
 import traceback
 
@@ -19,6 +20,26 @@ ALLOWANCE = float(os.environ.get("DYNO_TEST_ALLOWANCE", "1"))
 PATIENCE = 60 * ALLOWANCE
 # So often a case may be late before that counts as a failure.
 ATTEMPTS = 3
+
+_thread_errors = []
+
+
+def _note_thread_error(ended):
+    _thread_errors.append(ended.exc_value)
+    threading.__excepthook__(ended)
+
+
+threading.excepthook = _note_thread_error
+
+
+def forget_thread_errors():
+    _thread_errors.clear()
+
+
+def raise_thread_error():
+    """Raises what has ended a thread of this case: one whose load has died shows nothing."""
+    if _thread_errors:
+        raise _thread_errors[0]
 
 
 def arguments(description):
@@ -61,8 +82,10 @@ class Tally:
 
     def run(self, case, function, *args):
         """Run one case; an exception is a failure, with the place it came from."""
+        forget_thread_errors()
         try:
             attempt(case, function, *args)
+            raise_thread_error()
         except Skip as skip:
             self.skip(case, str(skip))
         except Exception as error:  # pylint: disable=broad-except
@@ -104,6 +127,7 @@ def attempt(case, function, *args):
             return function(*args)
         except Late as late:
             print("again, since it was late: %s: %s" % (case, late), flush=True)
+            forget_thread_errors()
     return function(*args)
 
 
