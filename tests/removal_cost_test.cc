@@ -7,16 +7,11 @@
 #include <ctime>
 #include <string>
 
+#include "tests/cpu_time.h"
 #include "tests/replica_trio.h"
 
 namespace dyno {
 namespace {
-
-std::clock_t cpu_of(const auto& work) {
-  const std::clock_t start = std::clock();
-  work();
-  return std::clock() - start;
-}
 
 TEST_CASE("a flush that meets a later write looks one by one at the keys beside that only") {
   constexpr int kKeys = 2000;

@@ -11,6 +11,7 @@
 #include "engine/commands/item_reply.h"
 #include "engine/errors.h"
 #include "engine/types/element_scan.h"
+#include "engine/types/field_search.h"
 #include "engine/types/hash.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
@@ -81,7 +82,8 @@ void hget(Context& context) {
 void hmget(Context& context) {
   Key key(context, context.args[1], Key::Use::kRead);
   if (!key.allows(Type::kHash)) return;
-  Hash hash(key);
+  FieldSearch search;
+  Hash hash(key, &search);
   context.reply.array(context.args.size() - 2);
   for (std::string_view field : context.args.subspan(2)) {
     FieldPlace found = hash.find(field);

@@ -18,7 +18,10 @@ void KeyMerge::put_field(const Fact& fact) {
   if (!admits(fact, Type::kHash)) return;
   expire_field(fact.element);
   if (is_of_counter(fact, Type::kHash)) return;
-  Hash hash(key());
+  // Deadlines move the fields in ways that a search does not follow. A field brings none, so
+  // the search is unused until the last one has gone, or was reset by the fact that brought one.
+  const bool is_timed = state_->field_deadlines != nullptr || state_->shelved_deadlines != nullptr;
+  Hash hash(key(), is_timed ? nullptr : &search_);
   ElementHash element_hash = state_.element_hash(fact.element);
   FieldPlace place =
       key().exists() ? hash.fields().find(fact.element, HashFields::kBeforeAll) : FieldPlace{};

@@ -381,6 +381,7 @@ void KeyMerge::apply(const Fact& fact) {
   const PlantedFaults& faults = replica_.faults;
   if (faults.observed_by_winner && fact.kind == FactKind::kObserved && is_beaten_) return;
   state_.note(fact.stamp);
+  if (fact.kind != FactKind::kField) search_.reset();
   switch (fact.kind) {
     case FactKind::kClear:
     case FactKind::kType:

@@ -17,6 +17,7 @@
 #include "engine/replica/key_state.h"
 #include "engine/replica/merge.h"
 #include "engine/replica/replica_sketch.h"
+#include "engine/types/field_search.h"
 
 namespace dyno {
 
@@ -142,6 +143,7 @@ class KeyMerge {
   bool lacks_state_ = false;
   bool has_lost_state_ = false;
   std::vector<Stamp> refused_;  // Stamps of refused patches.
+  FieldSearch search_;          // For facts of fields that follow each other.
 };
 
 }  // namespace dyno

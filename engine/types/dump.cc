@@ -15,6 +15,7 @@
 #include "engine/command.h"
 #include "engine/context.h"
 #include "engine/types/crc64.h"
+#include "engine/types/field_search.h"
 #include "engine/types/hash.h"
 #include "engine/types/list.h"
 #include "engine/types/rdb_load.h"
@@ -101,7 +102,8 @@ void build_zset(Key& key, const RdbValue& value) {
 }
 
 void build_hash(Key& key, const RdbValue& value) {
-  Hash hash(key);
+  FieldSearch search;
+  Hash hash(key, value.deadlines_ms.empty() ? &search : nullptr);
   for (size_t i = 0; i < value.elements.size(); i += 2) {
     std::string_view field = value.elements[i];
     int64_t deadline_ms = value.deadlines_ms.empty() ? kNoDeadline : value.deadlines_ms[i / 2];

@@ -12,6 +12,7 @@
 #include <string>
 
 #include "engine/stats.h"
+#include "engine/types/field_search.h"
 #include "engine/types/pages.h"
 #include "engine/value.h"
 
@@ -222,6 +223,8 @@ int64_t Hash::set_all(Args pairs) {
   if (!key_.exists() || !fields().is_large()) {
     if (must_be_large(pairs)) {
       make_large();
+    } else if (pairs.size() / 2 >= FieldSearch::kLongSeries) {
+      return set_many(pairs);
     } else if (!key_.exists()) {
       Entry* fresh = HashFields::make_of(key_.db(), key_.name(), pairs, &taken);
       if (fresh != nullptr) key_.put(fresh);
@@ -236,6 +239,14 @@ int64_t Hash::set_all(Args pairs) {
     added += key_.records() ? set_and_record(pairs[i], pairs[i + 1])
                             : write(pairs[i], pairs[i + 1], HashFields::Deadline::kDropped);
   }
+  return added;
+}
+
+int64_t Hash::set_many(Args pairs) {
+  FieldSearch search;
+  Hash hash(key_, &search);
+  int64_t added = 0;
+  for (size_t i = 0; i < pairs.size(); i += 2) added += hash.set(pairs[i], pairs[i + 1]);
   return added;
 }
 

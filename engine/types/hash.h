@@ -15,7 +15,8 @@ namespace dyno {
 
 class Hash {
  public:
-  explicit Hash(Key& key) : key_(key) {}
+  // A `search` speeds up a series of find() and set(), and allows no other change.
+  explicit Hash(Key& key, FieldSearch* search = nullptr) : key_(key), search_(search) {}
 
   // Fields that are not due.
   [[nodiscard]] size_t size() const {
@@ -27,7 +28,7 @@ class Hash {
     return fields().find(field, now_ms());
   }
   // The key exists.
-  [[nodiscard]] HashFields fields() const { return HashFields(key_.entry()); }
+  [[nodiscard]] HashFields fields() const { return HashFields(key_.entry(), search_); }
 
   // Sets a field, creating a missing key; true when the field is new.
   bool set(std::string_view field, std::string_view value);
@@ -64,8 +65,10 @@ class Hash {
                                   Amount amount, std::string_view sum_before = {});
   [[nodiscard]] bool must_be_large(Args pairs) const;
   void make_large();
+  [[gnu::noinline]] int64_t set_many(Args pairs);
 
   Key& key_;
+  FieldSearch* search_;
 };
 
 // Removes the fields of a hash that are past their deadline, at most a thousand or so at a time.

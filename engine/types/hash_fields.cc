@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <new>
 
+#include "engine/types/field_search.h"
 #include "engine/types/packed_entry.h"
 #include "protocol/check.h"
 
@@ -142,10 +143,13 @@ std::optional<FieldView> HashFields::find_due(int64_t now_ms) const {
   return due;
 }
 
-HashFields::Packed HashFields::find_packed(const packed::Encoded& field) const {
+HashFields::Packed HashFields::find_packed(std::string_view field,
+                                           const packed::Encoded& item) const {
   const uint8_t* value = entry_->value();
   Packed found;
-  found.field = packed::find(packed::begin(value), packed::end(value), field, stride());
+  found.field = search_ != nullptr
+                    ? search_->find(value, stride(), field, item)
+                    : packed::find(packed::begin(value), packed::end(value), item, stride());
   if (found.field == nullptr) return found;
   found.value = packed::next(found.field);
   found.end = packed::next(found.value);
@@ -164,7 +168,7 @@ FieldPlace HashFields::find(std::string_view field, int64_t now_ms) const {
     place.node = FieldTable::node(*word);
     if (place.node->is_timed()) place.deadline_ms = place.node->deadline();
   } else {
-    Packed found = find_packed(packed::Encoded(field));
+    Packed found = find_packed(field, packed::Encoded(field));
     if (found.field == nullptr) return {};
     place.item = found.value;
     place.deadline_ms = found.deadline_ms();
@@ -192,7 +196,7 @@ bool HashFields::set_packed(std::string_view field, std::string_view value, cons
                             int64_t now_ms, Deadline deadline) {
   packed::Encoded field_item(field);
   packed::Encoded value_item(value);
-  Packed found = find_packed(field_item);
+  Packed found = find_packed(field, field_item);
   bool is_timed = is_packed_timed();
   if (found.field == nullptr) {
     uint32_t end = packed::items_bytes(entry_->value());
@@ -205,6 +209,7 @@ bool HashFields::set_packed(std::string_view field, std::string_view value, cons
     uint8_t* at = entry_->value() + packed::kHeaderBytes + end;
     at = value_item.write(field_item.write(at));
     if (is_timed) packed::Encoded(kPackedNoDeadline).write(at);
+    if (search_ != nullptr) search_->note_added(field);
     return true;
   }
   int64_t old_deadline_ms = found.deadline_ms();
@@ -269,7 +274,7 @@ void HashFields::replace(uint64_t* word, std::string_view value, int64_t deadlin
 
 HashFields::Erased HashFields::erase(std::string_view field, int64_t now_ms) {
   if (!is_large()) {
-    Packed found = find_packed(packed::Encoded(field));
+    Packed found = find_packed(field, packed::Encoded(field));
     if (found.field == nullptr) return Erased::kNothing;
     int64_t deadline_ms = found.deadline_ms();
     auto offset = static_cast<size_t>(found.field - packed::begin(entry_->value()));
@@ -302,7 +307,7 @@ void HashFields::set_deadline(std::string_view field, int64_t deadline_ms) {
 }
 
 void HashFields::set_packed_deadline(std::string_view field, int64_t deadline_ms) {
-  Packed found = find_packed(packed::Encoded(field));
+  Packed found = find_packed(field, packed::Encoded(field));
   DYNO_CHECK(found.field != nullptr);
   packed::Encoded item(deadline_ms == kNoDeadline ? kPackedNoDeadline : deadline_ms);
   auto removed = static_cast<size_t>(found.end - found.deadline);

@@ -32,6 +32,7 @@
 
 namespace dyno {
 
+class FieldSearch;
 class Pages;
 
 inline constexpr int64_t kNoDeadline = -1;
@@ -128,7 +129,9 @@ class HashFields {
   // A time for readers that want due fields, too.
   static constexpr int64_t kBeforeAll = INT64_MIN;
 
-  explicit HashFields(Entry* entry) : entry_(entry) {}
+  // With a `search`, only find() and set() may be used, and whatever looks for no field.
+  explicit HashFields(Entry* entry, FieldSearch* search = nullptr)
+      : entry_(entry), search_(search) {}
 
   // An empty hash under a name, in no table.
   [[nodiscard]] static Entry* make(int db, std::string_view name);
@@ -190,7 +193,7 @@ class HashFields {
     return entry_->encoding() == Encoding::kPackedTimed;
   }
   [[nodiscard]] uint32_t stride() const { return is_packed_timed() ? 3 : 2; }
-  [[nodiscard]] Packed find_packed(const packed::Encoded& field) const;
+  [[nodiscard]] Packed find_packed(std::string_view field, const packed::Encoded& item) const;
   [[nodiscard]] bool fits(size_t removed, size_t added) const;
   void make_packed_timed();
   bool set_packed(std::string_view field, std::string_view value, const Limits& limits,
@@ -204,6 +207,7 @@ class HashFields {
   [[nodiscard]] static FieldView view_node(const FieldNode* node);
 
   Entry* entry_;
+  FieldSearch* search_;
 };
 
 template <class Visit>

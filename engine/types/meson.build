@@ -3,6 +3,7 @@ engine_sources += files(
   'crc64.cc',
   'dump.cc',
   'element_prefetch.cc',
+  'field_search.cc',
   'hash.cc',
   'hash_fields.cc',
   'list.cc',
