@@ -67,8 +67,10 @@ DiskForm disk_form(const Entry* entry, size_t* memory_bytes) {
   }
   const size_t length = ops.length(entry);
   *memory_bytes = ops.memory_bytes(entry, kElementSamples);
-  const bool is_short = length <= kCopiedElementsMax && *memory_bytes <= kCopiedBytesMax;
-  return is_short ? DiskForm::kWhole : DiskForm::kPages;
+  if (length > kCopiedElementsMax) return DiskForm::kPages;
+  // One long element may mislead the estimate, and the pager would bring a small value back.
+  if (*memory_bytes > kCopiedBytesMax) *memory_bytes = ops.memory_bytes(entry, /*samples=*/0);
+  return *memory_bytes <= kCopiedBytesMax ? DiskForm::kWhole : DiskForm::kPages;
 }
 
 bool save_cold_value(Key& key, std::string* out) {

@@ -24,6 +24,9 @@ struct Pager::Value final : Pages {
     constexpr uint64_t kOverheadBytes[kTypeCount] = {0, 0, 12, 24, 14};
     return record_bytes + count * kOverheadBytes[static_cast<size_t>(type)];
   }
+  [[nodiscard]] uint64_t away_bytes(Type type) {
+    return bytes_of(type, away(), directory().away_bytes());
+  }
   // A rough estimate for so many elements, by those that it has had.
   [[nodiscard]] uint64_t bytes_of(uint64_t count) const {
     return count * (measured_bytes / measured_count);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/access_clock.h"
+#include "engine/evictor.h"
 #include "engine/executor.h"
 #include "engine/live_key.h"
 #include "engine/paging/paged_value.h"
@@ -19,6 +20,10 @@ namespace {
 constexpr size_t kFewPages = 64;
 constexpr size_t kElementSamples = 64;
 constexpr size_t kErasedAtOnce = 1 << 16;
+// Far below the size from which a value is paged (cold_value.cc), so that none goes to and fro.
+constexpr uint64_t kSmallElements = 1024;
+constexpr uint64_t kSmallBytes = uint64_t{256} << 10;
+constexpr uint64_t kLookedAtOnce = 16;
 
 constexpr std::string_view kTooMuchAtOnce =
     "OOM the command needs more of this value at once than fits into 'maxmemory': read it in "
@@ -93,6 +98,44 @@ void Pager::end(Entry* paged) {
   LiveKey live(executor_, paged->db(), paged->key(), INT64_MIN);
   keyspace_.warm(live.key().slot(), live.key().word());
   forget(paged);
+}
+
+std::optional<Pager::Absent> Pager::end_unless_away(Entry* paged) {
+  const PageDirectory& directory = Value::of(paged).directory();
+  if (const PageDirectory::Place place = directory.next_away({}); place != directory.end()) {
+    return Absent{directory[place].number, directory[place].begin};
+  }
+  // Otherwise it would be the first to leave again.
+  set_returned_clock(paged, executor_.limits(), unix_time_ms(), /*random=*/0);
+  end(paged);
+  return std::nullopt;
+}
+
+void Pager::end_small() {
+  std::optional<Absent> next;
+  auto look = [&](Entry* paged, Value& value) {
+    const ValueOps& ops = value_ops(paged);
+    const bool is_small =
+        value.away() + ops.length(paged) <= kSmallElements &&
+        value.away_bytes(paged->type()) + ops.memory_bytes(paged, /*samples=*/0) <= kSmallBytes;
+    next = is_small ? end_unless_away(paged) : std::nullopt;
+  };
+  for (uint64_t left = std::min(kLookedAtOnce, value_count_.load()); left > 0; --left) {
+    std::unique_lock lock(mutex_);
+    const uint64_t id = id_at(small_hand_);
+    lock.unlock();
+    small_hand_ = id + 1;
+    // A page that cannot be read stays as it is; commands that need it will say so.
+    while (with_value(id, look, Evictor::kMoverPatienceUs) && next &&
+           read(id, *next, /*dissolves=*/false, Evictor::kMoverPatienceUs).empty()) {
+    }
+  }
+}
+
+uint64_t Pager::id_at(uint64_t hand) const {
+  if (values_.empty()) return 0;
+  const auto next = values_.lower_bound(hand);
+  return (next == values_.end() ? values_.begin() : next)->first;
 }
 
 void Pager::count(const Entry* paged) {
@@ -170,8 +213,7 @@ std::string_view Pager::refusal(const Reach& reach, bool is_inner) const {
   // Repair, compaction and a restart handle a key's state as a whole.
   if (executor_.recorder() == nullptr || !reach.grows() || is_inner) return {};
   Value& value = Value::of(paged);
-  const uint64_t away =
-      Value::bytes_of(paged->type(), value.away(), value.directory().away_bytes());
+  const uint64_t away = value.away_bytes(paged->type());
   // The first estimate is cheap, but knows nothing of elements that were removed.
   const ValueOps& ops = value_ops(paged);
   const bool is_too_large = away + value.bytes_of(ops.length(paged)) > limit &&
@@ -250,16 +292,7 @@ std::string Pager::read(uint64_t id, const Absent& page, bool dissolves, int64_t
 std::string Pager::read_all(uint64_t id, const GoOn& go_on) {
   std::string failure;
   std::optional<Absent> next;
-  auto find_next = [&](Entry* paged, Value& value) {
-    const PageDirectory& directory = value.directory();
-    if (const PageDirectory::Place place = directory.next_away({}); place != directory.end()) {
-      next = {directory[place].number, directory[place].begin};
-      return;
-    }
-    // Otherwise it would be the first to leave again.
-    set_returned_clock(paged, executor_.limits(), unix_time_ms(), /*random=*/0);
-    end(paged);
-  };
+  auto find_next = [&](Entry* paged, Value&) { next = end_unless_away(paged); };
   ++whole_reads_;
   with_value(id, [](Entry*, Value& value) { ++value.whole_reads; });
   while (failure.empty() && go_on(true) && with_value(id, find_next) && next) {

@@ -102,6 +102,9 @@ class Pager {
   // Frees about `bytes` of memory, or what one write to the disk makes possible; less if there is
   // no more. Adds an estimate to `freed`.
   [[nodiscard]] std::string page_out(int64_t bytes, int64_t* freed);
+  // Looks at the next few values, and makes those ordinary again that have become small: a paged
+  // value keeps its records on disk, and is never logged anew (replica.h).
+  void end_small();
   // To be called from time to time.
   [[nodiscard]] std::string erase_obsolete();
 
@@ -114,6 +117,10 @@ class Pager {
   // the slot stays locked for `patience_us`.
   bool with_value(uint64_t id, const std::function<void(Entry*, Value&)>& visit,
                   int64_t patience_us = SlotLock::kForEver);
+  // The least id from `hand` on, or else the least of all; 0 if there is none. mutex_ is held.
+  [[nodiscard]] uint64_t id_at(uint64_t hand) const;
+  // Ends the paging if no page is away, else returns the first that is.
+  [[nodiscard]] std::optional<Absent> end_unless_away(Entry* paged);
   // Where the page is, if it still exists and is in that state.
   [[nodiscard]] static std::optional<PageDirectory::Place> find(Value& value, const Absent& page,
                                                                 Page::State state);
@@ -141,7 +148,8 @@ class Pager {
   std::atomic<uint64_t> read_under_lock_{0};
 
   // Used only by the thread that pages out.
-  uint64_t hand_ = 0;  // The least id of the value that is swept next.
+  uint64_t hand_ = 0;        // The least id of the value that is swept next.
+  uint64_t small_hand_ = 0;  // The same for end_small().
   uint64_t next_number_ = 0;
   bool has_records_ = false;
 

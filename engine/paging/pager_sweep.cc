@@ -78,9 +78,7 @@ class Pager::Sweep {
 uint64_t Pager::Sweep::value_at_hand() {
   const std::lock_guard lock(pager_.mutex_);
   if (!pager_.fresh_.empty()) return pager_.fresh_.front();
-  if (pager_.values_.empty()) return 0;
-  const auto next = pager_.values_.lower_bound(pager_.hand_);
-  return (next == pager_.values_.end() ? pager_.values_.begin() : next)->first;
+  return pager_.id_at(pager_.hand_);
 }
 
 void Pager::Sweep::pass_value(uint64_t id) {

@@ -272,6 +272,7 @@ void Spill::move() {
     look_at_sparing();
     tell_ring();
     let_in();
+    if (!disk_failed && !is_beyond(1)) pager_.end_small();
     lock.lock();
     // Searching again at once would only keep other threads from the slots.
     if (!may_move && is_due) wake_mover_.wait_for(lock, kLookEvery, [this] { return stopping_; });
