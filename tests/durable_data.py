@@ -306,6 +306,17 @@ def space_comes_back():
             same(client.must("DBSIZE"), 2)
 
 
+def space_comes_back_when_values_shrink():
+    with Node(fsync="no") as node, node.client() as client:
+        client.pipeline([("SET", i, os.urandom(50000)) for i in range(600)])
+        client.must("BGREWRITEAOF")
+        node.await_true("it is compacted", lambda: node.info()["aof_rewrite_in_progress"] == "0")
+        require(sum(map(size_of, node.files(".sst"))) > 20 * MIB, "the values are in no file")
+        client.pipeline([("SET", i, "x") for i in range(600)])
+        node.await_true("space comes back", lambda: sum(map(size_of, node.files(".sst"))) < MIB)
+        same(client.must("MGET", *range(600)), [b"x"] * 600)
+
+
 def space_comes_back_after_a_restart():
     with Node(fsync="no") as node:
         with node.client() as client:

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "engine/commands/function_dump.h"
+#include "engine/memory.h"
 #include "engine/system_clock.h"
 #include "protocol/number.h"
 #include "src/key_slots.h"
@@ -446,8 +447,9 @@ bool Storage::has_much_to_reclaim(bool is_idle) {
   const bool was_flushed = log_->take_flushed();
   const bool has_tombstones = replica_->counts().tombstones() != 0;
   if (is_idle && !has_tombstones && std::exchange(has_flushed_counters_, false)) return true;
-  if (keys > keys_max_ / 2) return false;
-  if (!was_flushed) {
+  const bool has_shrunk = is_idle && !has_tombstones && files_dwarf_data();
+  if (keys > keys_max_ / 2 && !has_shrunk) return false;
+  if (!was_flushed && !has_shrunk) {
     if (!is_idle || keys == keys_max_ || has_tombstones) return false;
     const uint64_t disk_bytes = store_.figures().disk_bytes;
     const uint64_t written = appended_before_ - appended_at_reclaim_;
@@ -460,8 +462,25 @@ bool Storage::has_much_to_reclaim(bool is_idle) {
   return true;
 }
 
+// Values may have shrunk while their keys stay. That shows only while all of them are in memory.
+// Files may also be larger for good, so one of the two must have changed since they were rewritten.
+bool Storage::files_dwarf_data() const {
+  constexpr uint64_t kTimesLarger = 4;
+  constexpr uint64_t kWorthBytes = uint64_t{16} << 20;
+  if (!warm_up_->is_done() || Keyspace::cold_count() != 0) return false;
+  if (is_compacting_.load() || log_->is_failing()) return false;
+  const uint64_t disk_bytes = store_.figures().disk_bytes;
+  const auto data_bytes = static_cast<uint64_t>(memory::used_bytes());
+  return disk_bytes >= std::max(kWorthBytes, kTimesLarger * data_bytes) &&
+         (disk_bytes >= 2 * compacted_.disk_bytes || 2 * data_bytes <= compacted_.data_bytes);
+}
+
 void Storage::compact() {
+  // The size of values on disk is not known.
+  compacted_.data_bytes =
+      Keyspace::cold_count() != 0 ? UINT64_MAX : static_cast<uint64_t>(memory::used_bytes());
   const std::string why = store_.compact();
+  compacted_.disk_bytes = store_.figures().disk_bytes;
   is_compacting_.store(false);
   if (why.empty() || ends()) return;
   server_.log().write(LogLevel::kWarning, "compacting the data on disk failed", {{"error", why}});

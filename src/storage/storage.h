@@ -126,6 +126,7 @@ class Storage {
   void shorten_log();
   void log_unreachable_keys();
   [[nodiscard]] bool has_much_to_reclaim(bool is_idle);
+  [[nodiscard]] bool files_dwarf_data() const;
   void compact();
   [[nodiscard]] bool ends() const;
   // Tombstones up to `horizon` can go once the log is kept up to `position`.
@@ -148,6 +149,11 @@ class Storage {
   Kept kept_;
   std::atomic<bool> compact_soon_{false};
   std::atomic<bool> is_compacting_{false};
+  // As of the last compact(), which has them to itself while is_compacting_.
+  struct {
+    uint64_t disk_bytes = 0;
+    uint64_t data_bytes = 0;
+  } compacted_;
   bool is_ahead_ = false;             // As let_clock_run() has told in the log.
   uint64_t appended_before_ = 0;      // As of tend()'s last look.
   int64_t keys_max_ = 0;              // Since has_much_to_reclaim() was last true,
