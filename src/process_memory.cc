@@ -6,8 +6,12 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <mutex>
+#include <optional>
+#include <vector>
 
 #include "engine/memory.h"
+#include "protocol/check.h"
 
 #if defined(DYNO_JEMALLOC)
 #include <jemalloc/jemalloc.h>
@@ -40,6 +44,56 @@ int64_t jemalloc_bytes(const char* name) {
   size_t size = sizeof(value);
   return ::mallctl(name, &value, &size, nullptr, 0) == 0 ? static_cast<int64_t>(value) : 0;
 }
+
+// What the thread that makes it allocates from then on, and does not free. jemalloc counts that for
+// each thread anyway.
+class PassingWork {
+ public:
+  PassingWork() : before_(held_bytes()) {
+    const std::lock_guard lock(all().mutex);
+    all().works.push_back(this);
+  }
+  ~PassingWork() {
+    const std::lock_guard lock(all().mutex);
+    std::erase(all().works, this);
+  }
+  PassingWork(const PassingWork&) = delete;
+  PassingWork& operator=(const PassingWork&) = delete;
+
+  [[nodiscard]] static int64_t bytes_of_all() {
+    const std::lock_guard lock(all().mutex);
+    int64_t sum = 0;
+    for (const PassingWork* work : all().works) {
+      sum += std::max<int64_t>(work->held_bytes() - work->before_, 0);
+    }
+    return sum;
+  }
+
+ private:
+  struct All {
+    std::mutex mutex;
+    std::vector<const PassingWork*> works;
+  };
+  // Never destroyed: RocksDB's threads end after main().
+  static All& all() {
+    static All* const all = new All();
+    return *all;
+  }
+  static const uint64_t* thread_counter(const char* name) {
+    uint64_t* counter = nullptr;
+    size_t size = sizeof(counter);
+    DYNO_CHECK(::mallctl(name, static_cast<void*>(&counter), &size, nullptr, 0) == 0);
+    return counter;
+  }
+  [[nodiscard]] int64_t held_bytes() const {
+    return static_cast<int64_t>(__atomic_load_n(allocated_, __ATOMIC_RELAXED) -
+                                __atomic_load_n(freed_, __ATOMIC_RELAXED));
+  }
+
+  const uint64_t* allocated_ = thread_counter("thread.allocatedp");
+  const uint64_t* freed_ = thread_counter("thread.deallocatedp");
+  int64_t before_;
+};
 #endif
 
 }  // namespace
@@ -51,7 +105,10 @@ ProcessMemory read_process_memory() {
 #if defined(DYNO_JEMALLOC)
   uint64_t epoch = 1;
   size_t size = sizeof(epoch);
+  // Before and after, since a large buffer may come or go in between.
+  memory.passing = PassingWork::bytes_of_all();
   ::mallctl("epoch", &epoch, &size, &epoch, size);
+  memory.passing = std::max(memory.passing, PassingWork::bytes_of_all());
   memory.allocator = "jemalloc-" JEMALLOC_VERSION;
   memory.allocated = jemalloc_bytes("stats.allocated") + memory::small_used_bytes();
   memory.active = jemalloc_bytes("stats.active") + spans;
@@ -64,6 +121,14 @@ ProcessMemory read_process_memory() {
   memory.allocator_resident = memory.active;
 #endif
   return memory;
+}
+
+void note_passing_work([[maybe_unused]] bool begins) {
+#if defined(DYNO_JEMALLOC)
+  static thread_local std::optional<PassingWork> work;
+  work.reset();
+  if (begins) work.emplace();
+#endif
 }
 
 void purge_process_memory() {

@@ -13,11 +13,16 @@ struct ProcessMemory {
   int64_t active = 0;              // Pages that hold them.
   int64_t allocator_resident = 0;  // Pages held by the allocators.
   int64_t resident = 0;            // The process, by the kernel's count.
+  // Part of `allocated`: what threads hold since they called note_passing_work(true). Only jemalloc
+  // tells that; with another allocator it is 0.
+  int64_t passing = 0;
   std::string_view allocator;
 };
 
 // Takes some microseconds. Any thread.
 [[nodiscard]] ProcessMemory read_process_memory();
+// The calling thread begins or ends work whose memory will be free when that ends.
+void note_passing_work(bool begins);
 // Gives unused pages back to the system.
 void purge_process_memory();
 

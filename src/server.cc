@@ -340,22 +340,26 @@ int64_t Server::usual_other_bytes() const {
   return ring_ != nullptr && evicts() ? limits_.maxmemory_bytes / 8 : INT64_MAX;
 }
 
-void Server::note_other_memory(int64_t bytes, int64_t now_ms) {
+void Server::note_other_memory(int64_t bytes, int64_t compacting_bytes, int64_t now_ms) {
+  // What an ordinary compaction takes counts. One of a large record takes several times its size.
+  constexpr int64_t kCompactionBytes = int64_t{4} << 20;
+  const int64_t passing = std::max<int64_t>(compacting_bytes - kCompactionBytes, 0);
   const bool is_reading = storage_ != nullptr && !storage_->warm_up().is_done();
   const int64_t hint_bytes = hint_bytes_.load(std::memory_order_relaxed);
   const int64_t bulk_changes = replica() == nullptr ? 0 : replica()->counts().bulk_changes.load();
-  int64_t counted = std::max<int64_t>(bytes - hint_bytes, 0);
+  int64_t counted = std::max<int64_t>(bytes - passing - hint_bytes, 0);
   // What a node takes while it catches up says nothing of later.
   if (!runs_writes()) counted = std::min(counted, lasting_memory_.bytes());
   lasting_memory_.look(now_ms, {.bytes = counted,
                                 .usual_bytes = usual_other_bytes(),
                                 .surges = is_reading || folding_bytes() != 0,
                                 .bulk_changes = bulk_changes});
-  // No value that goes to disk makes a fold end sooner, and all writes would wait for that.
-  // What a fold has made takes some ticks more to be written.
+  // No value that goes to disk makes a fold or a compaction end sooner, and all writes would wait
+  // for that. What a fold has made takes some ticks more to be written.
   fold_bytes_ = is_reading ? 0 : std::max(folding_bytes(), fold_bytes_ / 8 * 7);
-  other_memory_bytes_.store(std::max(bytes - fold_bytes_, lasting_memory_.bytes() + hint_bytes),
-                            std::memory_order_relaxed);
+  other_memory_bytes_.store(
+      std::max(bytes - std::max(fold_bytes_, passing), lasting_memory_.bytes() + hint_bytes),
+      std::memory_order_relaxed);
 }
 
 void Server::look_at_disk(uint64_t forwards) {
@@ -379,11 +383,12 @@ void Server::tick(int64_t now_ms) {
   if (storage_ != nullptr) storage_->let_clock_run();
   limit_client_memory();
   log_.flush();
-  int64_t used = read_process_memory().allocated;
+  const ProcessMemory process = read_process_memory();
+  const int64_t used = process.allocated;
   if (used > stats_.used_memory_peak.load()) stats_.used_memory_peak.store(used);
   const LaneFigures ring = ring_ == nullptr ? LaneFigures{} : ring_->figures();
   hint_bytes_.store(ring.hint_bytes, std::memory_order_relaxed);
-  note_other_memory(std::max<int64_t>(used - memory::used_bytes(), 0), now_ms);
+  note_other_memory(std::max<int64_t>(used - memory::used_bytes(), 0), process.passing, now_ms);
   look_at_disk(ring.forwards);
   RecentRates::Totals totals{now_ms, sum_stats([](ThreadStats& s) { return s.commands.get(); })};
   for (auto& thread : threads_) {

@@ -192,7 +192,7 @@ class Server : public CommandObserver {
   [[nodiscard]] int64_t tombstone_bytes();
   // Of the memory besides the data set, so much counts at once (lasting_memory.h).
   [[nodiscard]] int64_t usual_other_bytes() const;
-  void note_other_memory(int64_t bytes, int64_t now_ms);
+  void note_other_memory(int64_t bytes, int64_t compacting_bytes, int64_t now_ms);
   // Closes the largest clients until the rest are within maxmemory-clients.
   void limit_client_memory();
   [[nodiscard]] bool pause_is_on();

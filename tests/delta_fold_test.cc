@@ -8,8 +8,11 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
+#include <span>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -467,6 +470,30 @@ TEST_CASE("the shortcut for SETs gives the bytes that the long way gives") {
       CHECK(by_shortcut == the_long_way);
     }
   }
+}
+
+TEST_CASE("a fold does not wait for a far larger one") {
+  ReplicaNode node(1);
+  for (int i = 0; i < 1000; ++i) node.run({"RPUSH", "list", std::string(100'000, 'v')});
+  std::vector<std::string_view> entries;
+  for (const auto& written : node.written) entries.push_back(written.frame);
+  auto fold_first = [&](size_t count) {
+    std::string out;
+    CHECK(fold(std::span(entries).first(count), {}, &out) == "");
+  };
+  // The machine may stop this thread until the large fold is over.
+  bool has_passed = false;
+  for (int attempt = 0; attempt < 10 && !has_passed; ++attempt) {
+    std::atomic<bool> has_ended{false};
+    const std::jthread large([&] {
+      fold_first(entries.size());
+      has_ended = true;
+    });
+    while (folding_bytes() == 0 && !has_ended) std::this_thread::yield();
+    fold_first(12);
+    has_passed = folding_bytes() != 0;
+  }
+  CHECK(has_passed);
 }
 
 TEST_CASE("frames that do not belong together are refused") {

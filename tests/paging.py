@@ -338,6 +338,44 @@ def writes_go_on_while_a_collection_is_compacted():
     require(held < len(waits) / 10, "%d of %d waited" % (held, len(waits)))
 
 
+def a_compaction_pushes_nothing_out_of_memory():
+    """Writes would wait for that, and be refused when nothing is left to go."""
+    options = ["--memory-maxmemory", "96mb", "--storage-buffer", "1mb"]
+    with Node("no", options) as node, node.client() as client:
+        if not resp_client.info(client, "memory")["mem_allocator"].startswith("jemalloc"):
+            raise tally.Skip("only jemalloc tells what a thread holds")
+        for _ in range(3 * COUNT // 2 // 25):
+            client.must("RPUSH", "queue", *(os.urandom(len(PAD)) for _ in range(25)))
+            time.sleep(0.001)
+        client.must("BGREWRITEAOF")
+        node.await_true("it is compacted", lambda: figure(node, "aof_rewrite_in_progress") == 0)
+        peak = int(resp_client.info(client, "memory")["used_memory_peak"])
+        require(peak > 150 << 20, "the compaction took only %d bytes" % peak)
+        same(figure(node, "storage_pages_written"), 0)
+
+
+def a_collection_that_has_become_small_is_not_paged():
+    with Node("no", LIMIT) as node, node.client() as client:
+        fill(client, "RPUSH", "list", lambda i: [text(i)])
+        fill(client, "ZADD", "zset", lambda i: [i, text(i)])
+        same(figure(node, "storage_paged_keys"), 2)
+        # What stays lies in pages that are away.
+        client.must("LTRIM", "list", 5000, 5049)
+        client.must("ZREMRANGEBYRANK", "zset", 50, -1)
+        node.await_true("none is paged", lambda: figure(node, "storage_paged_keys") == 0)
+        same(client.must("LRANGE", "list", 0, -1), [text(i) for i in range(5000, 5050)])
+        same(client.must("ZRANGE", "zset", 0, -1), [text(i) for i in range(50)])
+
+
+def one_long_member_does_not_keep_a_small_collection_in_memory():
+    members = [word for i in range(1, 200) for word in (i, "member%d" % i)]
+    with Node(options=LIMIT, mode="spill") as node, node.client() as client:
+        for key in range(800):
+            client.must("ZADD", key, 0, b"x" * 50000, *members)
+        same(figure(node, "storage_pages_written"), 0)
+        require(figure(node, "storage_cold_keys") > 300, "few values have left")
+
+
 CASES = [
     each_type_outgrows_memory,
     too_much_at_once_is_refused,
@@ -352,6 +390,9 @@ CASES = [
     a_full_disk_loses_nothing,
     durable_pages_survive,
     writes_go_on_while_a_collection_is_compacted,
+    a_compaction_pushes_nothing_out_of_memory,
+    a_collection_that_has_become_small_is_not_paged,
+    one_long_member_does_not_keep_a_small_collection_in_memory,
 ]
 
 

@@ -218,6 +218,26 @@ TEST_CASE("a scratch store that cannot compact says so, and goes on when it can"
   for (int i = 0; i < 200; ++i) REQUIRE(write());
 }
 
+TEST_CASE("a store does not wait for the compaction of another") {
+  std::array<Disk, 2> disks;
+  std::atomic<int> begun{0};
+  std::atomic<int> met{0};
+  std::vector<std::jthread> threads;
+  for (Disk& disk : disks) {
+    disk.options.note_compaction = [&](bool begins) {
+      if (!begins || ++begun > 2) return;
+      const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(20);
+      while (begun < 2 && std::chrono::steady_clock::now() < end) std::this_thread::yield();
+      met += begun >= 2;
+    };
+    disk.reopen();
+    REQUIRE(disk.set("key", 1 << 20, "value", false) == "");
+    threads.emplace_back([&] { CHECK(disk.store.compact() == ""); });
+  }
+  threads.clear();
+  CHECK(met == 2);
+}
+
 TEST_CASE("the changes of many slots become records in their order, few to a slot or many") {
   Disk disk;
   std::mt19937 random(1);

@@ -15,9 +15,11 @@
 
 #include <cstdarg>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace dyno {
@@ -33,6 +35,10 @@ constexpr size_t kScratchBlockBytes = size_t{4} << 10;
 // whole next level, so a durable store, which is written far more often than read, waits longer.
 constexpr int kFilesToCompact = 24;
 constexpr int kScratchFilesToCompact = 8;
+// The compaction of a large collection takes seconds, in which the store of pages would stop taking
+// writes if it had to wait for the same thread. So each has one, and a third is for a compact(),
+// which may run beside the ordinary compaction of its store.
+constexpr int kCompactingThreads = 3;
 
 class FoldOperator final : public rocksdb::MergeOperator {
  public:
@@ -113,6 +119,19 @@ class Yielding final : public rocksdb::EventListener {
     static thread_local const int result = setpriority(PRIO_PROCESS, 0, kNice);
     (void)result;
   }
+};
+
+class CompactionNotes final : public rocksdb::EventListener {
+ public:
+  explicit CompactionNotes(std::function<void(bool)> note) : note_(std::move(note)) {}
+
+  void OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo&) override { note_(true); }
+  void OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo&) override {
+    note_(false);
+  }
+
+ private:
+  std::function<void(bool)> note_;
 };
 
 // After any failure to write but a full disk, RocksDB wants to be opened again. A scratch store has
@@ -200,6 +219,7 @@ rocksdb::Options record_options(const RocksStore::Options& options, RecordFold& 
   db.write_buffer_size = options.buffer_bytes;
   db.max_write_buffer_number = kBuffersMax;
   db.max_background_jobs = 2;
+  db.env->IncBackgroundThreadsIfNeeded(kCompactingThreads, rocksdb::Env::LOW);
   db.max_manifest_file_size = options.list_bytes_max;
   db.allow_concurrent_memtable_write = false;
   db.bytes_per_sync = size_t{1} << 20;
@@ -207,6 +227,9 @@ rocksdb::Options record_options(const RocksStore::Options& options, RecordFold& 
   db.level_compaction_dynamic_level_bytes = true;
   db.info_log = std::make_shared<NoLog>();
   db.listeners.push_back(std::make_shared<Yielding>());
+  if (options.note_compaction) {
+    db.listeners.push_back(std::make_shared<CompactionNotes>(options.note_compaction));
+  }
   db.statistics = rocksdb::CreateDBStatistics();
   db.statistics->set_stats_level(rocksdb::StatsLevel::kExceptHistogramOrTimers);
   rocksdb::BlockBasedTableOptions table;

@@ -55,6 +55,8 @@ class RocksStore {
     // open() checks all files, and replaces a store that is beyond salvage. It moves that into
     // `salvage_path`, unless an earlier one is still there.
     bool replaces_damaged = false;
+    // Unless empty, a thread calls it when it begins a compaction, and when it ends that.
+    std::function<void(bool begins)> note_compaction;
     // Null: the machine's file system. Tests of failing disks set their own.
     std::shared_ptr<rocksdb::FileSystem> files;
   };

@@ -337,20 +337,33 @@ void Folding::fold_items() {
   });
 }
 
-// Held while folding a large record; and the memory that this takes.
-std::mutex large_fold_mutex;
-std::atomic<int64_t> large_fold_bytes{0};
+// Large records are folded one at a time, since each takes several times its size. One that is much
+// smaller may run beside: new writes are folded when they become a file, and all clients would wait
+// for the seconds that a huge record takes.
+struct FoldLane {
+  std::mutex mutex;
+  std::atomic<int64_t> bytes{0};  // The memory that its fold takes.
+};
+FoldLane main_lane;
+FoldLane side_lane;
 
 class LargeFold {
  public:
-  explicit LargeFold(size_t bytes) : lock_(large_fold_mutex) {
-    large_fold_bytes.store(static_cast<int64_t>(bytes) * kTimesTaken, std::memory_order_relaxed);
+  explicit LargeFold(size_t record_bytes)
+      : bytes_(static_cast<int64_t>(record_bytes) * kTimesTaken),
+        lane_(bytes_ * kTimesSmaller <= main_lane.bytes.load() ? side_lane : main_lane),
+        lock_(lane_.mutex) {
+    lane_.bytes.store(bytes_);
   }
-  ~LargeFold() { large_fold_bytes.store(0, std::memory_order_relaxed); }
+  ~LargeFold() { lane_.bytes.store(0); }
   LargeFold(const LargeFold&) = delete;
   LargeFold& operator=(const LargeFold&) = delete;
 
  private:
+  static constexpr int64_t kTimesSmaller = 4;
+
+  int64_t bytes_;
+  FoldLane& lane_;
   std::lock_guard<std::mutex> lock_;
 };
 
@@ -492,7 +505,7 @@ std::string fold(std::span<const std::string_view> entries, const FoldBounds& bo
 }
 
 int64_t folding_bytes() {
-  return large_fold_bytes.load(std::memory_order_relaxed);
+  return main_lane.bytes.load() + side_lane.bytes.load();
 }
 
 }  // namespace dyno

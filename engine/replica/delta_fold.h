@@ -50,8 +50,8 @@ struct FoldBounds {
 [[nodiscard]] std::string fold(std::span<const std::string_view> entries, const FoldBounds& bounds,
                                std::string* out);
 
-// The approximate memory in use for folding a large record, which will be free within seconds. Only
-// one such fold runs at a time, since each takes several times the size of its record.
+// The approximate memory in use for folding large records, which will be free within seconds. Only
+// one such fold runs at a time, and perhaps a much smaller one.
 [[nodiscard]] int64_t folding_bytes();
 
 }  // namespace dyno

@@ -20,6 +20,7 @@
 #include "src/named_thread.h"
 #include "src/network/client.h"
 #include "src/peers/ring_node.h"
+#include "src/process_memory.h"
 #include "src/server.h"
 #include "src/storage/spill.h"
 
@@ -114,6 +115,7 @@ RocksStore::Options store_options(Server& server, std::string_view folder) {
   options.hash_rule = server.keyspace().hash_rule();
   options.cache_bytes = share_of_memory(server, config.cache_bytes.load(), kCacheShare);
   options.buffer_bytes = share_of_memory(server, config.buffer_bytes.load(), kBufferShare);
+  options.note_compaction = note_passing_work;
   return options;
 }
 
