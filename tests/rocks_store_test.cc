@@ -35,7 +35,8 @@ using rocksdb::IOStatus;
 constexpr SlotIndex kSlot = 77;
 
 struct Disk {
-  Disk() {
+  explicit Disk(const std::string& suffix = "") {
+    folder += suffix;
     options.path = folder + "/db";
     options.files = faults;
     REQUIRE(store.open(options) == "");
@@ -219,7 +220,7 @@ TEST_CASE("a scratch store that cannot compact says so, and goes on when it can"
 }
 
 TEST_CASE("a store does not wait for the compaction of another") {
-  std::array<Disk, 2> disks;
+  std::array disks{Disk(), Disk("-other")};
   std::atomic<int> begun{0};
   std::atomic<int> met{0};
   std::vector<std::jthread> threads;
@@ -231,7 +232,7 @@ TEST_CASE("a store does not wait for the compaction of another") {
       met += begun >= 2;
     };
     disk.reopen();
-    REQUIRE(disk.set("key", 1 << 20, "value", false) == "");
+    REQUIRE(disk.set("key", make_stamp(1000, 0, 1), "value", false) == "");
     threads.emplace_back([&] { CHECK(disk.store.compact() == ""); });
   }
   threads.clear();
