@@ -194,6 +194,7 @@ void set_up_durable(RecordFold& fold, rocksdb::Options* db,
   db->level0_file_num_compaction_trigger = kFilesToCompact;
   db->level0_slowdown_writes_trigger = 2 * kFilesToCompact;
   db->level0_stop_writes_trigger = 3 * kFilesToCompact;
+  db->env->IncBackgroundThreadsIfNeeded(kCompactingThreads, rocksdb::Env::LOW);
   db->create_missing_column_families = true;
   // The default would silently stop at the first damaged record, wherever it is.
   db->wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
@@ -219,7 +220,6 @@ rocksdb::Options record_options(const RocksStore::Options& options, RecordFold& 
   db.write_buffer_size = options.buffer_bytes;
   db.max_write_buffer_number = kBuffersMax;
   db.max_background_jobs = 2;
-  db.env->IncBackgroundThreadsIfNeeded(kCompactingThreads, rocksdb::Env::LOW);
   db.max_manifest_file_size = options.list_bytes_max;
   db.allow_concurrent_memtable_write = false;
   db.bytes_per_sync = size_t{1} << 20;

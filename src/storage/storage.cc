@@ -115,7 +115,6 @@ RocksStore::Options store_options(Server& server, std::string_view folder) {
   options.hash_rule = server.keyspace().hash_rule();
   options.cache_bytes = share_of_memory(server, config.cache_bytes.load(), kCacheShare);
   options.buffer_bytes = share_of_memory(server, config.buffer_bytes.load(), kBufferShare);
-  options.note_compaction = note_passing_work;
   return options;
 }
 
@@ -148,6 +147,7 @@ std::string Storage::open(Replica* replica) {
     options.salvage_path = server_.config().storage.path.get() + "/" + std::string(kDamagedFolder);
   }
   options.replaces_damaged = has_replicas;
+  options.note_compaction = note_passing_work;
   std::string why = store_.open(options);
   if (why.empty()) {
     if (!has_replicas || server_.config().storage.salvage) store_.note_repaired();
