@@ -318,6 +318,23 @@ TEST_CASE("pages keep their size while elements are removed, and their records g
   CHECK(both.paged.cold.pages.records.empty());
 }
 
+TEST_CASE("a list that has become small is ordinary again, however much of it was in memory") {
+  for (const bool pages_leave : {false, true}) {
+    CAPTURE(pages_leave);
+    PagedEngine paged({.stay_us = 0});
+    const std::string item(2000, 'x');
+    for (int i = 0; i < 30'000; ++i) paged.run({"RPUSH", "list", item});
+    REQUIRE(paged.cold.page("list"));
+    if (pages_leave) REQUIRE(paged.cold.page_out().empty());
+    paged.cold.pager.end_small();
+    CHECK(paged.figures().values == 1);
+    paged("LTRIM list 5000 5049");
+    paged.cold.pager.end_small();
+    CHECK(paged.figures().values == 0);
+    CHECK(paged("LLEN list") == ":50\r\n");
+  }
+}
+
 TEST_CASE("a transaction or a script reads what turns out to be missing") {
   Collections both;
   both.same("MULTI");

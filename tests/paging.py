@@ -356,7 +356,10 @@ def a_compaction_pushes_nothing_out_of_memory():
 
 def a_collection_that_has_become_small_is_not_paged():
     with Node("no", LIMIT) as node, node.client() as client:
+        # All of the list is in memory at first, as when the disk lags.
+        client.must("CONFIG", "SET", "maxmemory", 0)
         fill(client, "RPUSH", "list", lambda i: [text(i)])
+        client.must("CONFIG", "SET", "maxmemory", MEMORY)
         fill(client, "ZADD", "zset", lambda i: [i, text(i)])
         same(figure(node, "storage_paged_keys"), 2)
         # What stays lies in pages that are away.

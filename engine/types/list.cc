@@ -212,9 +212,9 @@ void List::note_removed(const packed::Item& item) {
 }
 
 void List::note_shrinkage() {
-  if (key_.is_cold()) return;
   ListNodes* list = nodes();
   list->fit_directory();
+  if (key_.is_cold()) return;
   if (list->is_quicklist) end_quicklist();
   if (!list->is_quicklist && list->size() <= kPackedItemsMax / 2 &&
       list->items_bytes() <= kPackedBytesMax / 2) {
@@ -353,6 +353,7 @@ void List::erase(size_t first, size_t count) {
   } else if (key_.is_cold()) [[unlikely]] {
     const RankRange here = nodes()->pages->close({first, count}, size());
     if (here.count != 0) erase_from_nodes(here.first, here.count);
+    note_shrinkage();
   } else {
     erase_from_nodes(first, count);
     note_shrinkage();
