@@ -31,6 +31,8 @@ constexpr size_t kAheadShare = 64;
 // An area that has not grown for so many calls of return_spare_spans() lets go of what it prepared.
 constexpr int kRestCalls = 10;
 
+constexpr uint64_t kAddressMask = (uint64_t{1} << 48) - 1;
+
 // The most spans that stray_spans() returns.
 constexpr size_t kStraySpansMax = 1024;
 
@@ -212,6 +214,18 @@ size_t next_to_prepare(Area& area, size_t spans_per_area) {
 }  // namespace
 
 SpanRange span_range;
+
+uint64_t offset_of(const void* object) {
+  // The range begins elsewhere once it is reserved.
+  (void)all_spans();
+  return (reinterpret_cast<uintptr_t>(object) - reinterpret_cast<uintptr_t>(span_range.begin)) &
+         kAddressMask;
+}
+
+void* object_at(uint64_t offset) {
+  return reinterpret_cast<void*>((reinterpret_cast<uintptr_t>(span_range.begin) + offset) &
+                                 kAddressMask);
+}
 
 Span* take_span(SpanArea wanted, uint8_t size_class) {
   Spans& all = all_spans();

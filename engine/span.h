@@ -73,6 +73,11 @@ extern SpanRange span_range;
   return span_range.begin + static_cast<size_t>(span - span_range.spans) * kSpanBytes;
 }
 
+// Any address as a number of 48 bits with the same alignment, which is small for most objects in
+// spans; and back.
+[[nodiscard]] uint64_t offset_of(const void* object);
+[[nodiscard]] void* object_at(uint64_t offset);
+
 // Takes an empty span for objects of this class; its bytes are uninitialized. It has the lowest
 // free address of its area, so that used spans lie close together.
 [[nodiscard]] Span* take_span(SpanArea area, uint8_t size_class);

@@ -143,9 +143,7 @@ TEST_CASE("elements that were written one by one take nine bytes each at most") 
     for (int count : {2, 3, 4, 5, 6, 7, 8, 9, 10}) {
       CAPTURE(std::string(command));
       CAPTURE(count);
-      // The smallest ones miss it by the rounding of their one allocation.
-      const int allowed = 16 + 9 * count + (count <= 3 ? 3 : 0);
-      CHECK(cost_per_key(kKeys, one_by_one(command, count)) <= allowed);
+      CHECK(cost_per_key(kKeys, one_by_one(command, count)) <= 16 + 9 * count);
     }
   }
 }

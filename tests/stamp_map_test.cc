@@ -81,6 +81,24 @@ TEST_CASE("stamps of one day take about ten bytes each") {
   }
 }
 
+TEST_CASE("small words without a rack do not widen the stamps among which they lie") {
+  constexpr int64_t kNowMs = kStampEpochMs + 100'000'000'000;
+  std::mt19937_64 random(1);
+  StampMap stamps;
+  StampMap mixed;
+  std::map<uint64_t, uint64_t> model;
+  for (int64_t i = 0; i < 10'000; ++i) {
+    const uint64_t hash = random();
+    const Stamp stamp = make_stamp(kNowMs + i, random() % (1 << kStampLogicalBits), 1);
+    stamps.set(hash, stamp);
+    mixed.set(hash, stamp);
+    model[hash] = i % 3 == 0 ? stamp : (1 + random() % (1 << 26)) << kStampRackBits;
+    mixed.set(hash, model[hash]);
+  }
+  for (const auto& [hash, word] : model) REQUIRE(mixed.find(hash) == word);
+  CHECK(mixed.memory_bytes() <= stamps.memory_bytes() * 21 / 20);
+}
+
 TEST_CASE("a map that was moved from is empty") {
   StampMap map;
   for (uint64_t i = 0; i < 500; ++i) map.set(i, i + 1);

@@ -151,7 +151,9 @@ void KeyPrefetch::finish() {
   step([](const Look& look) __attribute__((always_inline)) {
     const uint64_t word = look.replica_slot->find(look.key_hash);
     if (word == 0 || ReplicaSlot::is_inline(word)) return;
-    const auto* record = reinterpret_cast<const char*>(ReplicaSlot::record(word));
+    const auto* record = ReplicaSlot::is_brief(word)
+                             ? reinterpret_cast<const char*>(ReplicaSlot::brief(word))
+                             : reinterpret_cast<const char*>(ReplicaSlot::record(word));
     __builtin_prefetch(record);
     __builtin_prefetch(record + 64);
   });

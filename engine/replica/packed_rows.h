@@ -39,7 +39,9 @@ inline constexpr unsigned kColumnBitsMax = 57;
 
 // Not thread-safe. At most 65535 rows; numbers of at most kColumnBitsMax bits, in column 0 of 48.
 // The last `kRare` columns, besides a tag, cost no time in blocks where they are all 0.
-template <size_t kColumns, RowLayout kLayout, size_t kRare = 0>
+// If a column `kFramedBy` is named, rows that have 0 there keep column 0 as it is: so small numbers
+// can lie among large ones without widening them.
+template <size_t kColumns, RowLayout kLayout, size_t kRare = 0, size_t kFramedBy = 0>
 class PackedRows {
   static constexpr bool kIsTagged = kLayout == RowLayout::kTagged;
 
@@ -74,13 +76,7 @@ class PackedRows {
 
   [[nodiscard]] Row at(size_t i) const {
     Row row{};
-    size_t bit = first_bit(i);
-    each_column([&](size_t c) {
-      row[c] = read(bit, block_->widths[c]);
-      bit += block_->widths[c];
-    });
-    row[0] += base();
-    if constexpr (kIsTagged) row.back() = body()[i];
+    read_row(i, &row);
     return row;
   }
   // One column of a row, other than column 0 and the tag.
@@ -107,11 +103,7 @@ class PackedRows {
   void assign(std::span<const Row> rows) {
     *this = PackedRows();
     if (rows.empty()) return;
-    uint64_t base = rows[0][0];
-    Row largest = rows[0];
-    for (const Row& row : rows) widen(row, &base, &largest);
-    largest[0] = (largest[0] - base) << 1;
-    *this = make(base, largest, room_after(rows.size()));
+    *this = make(rows, /*spare_bits=*/1, room_after(rows.size()));
     for (const Row& row : rows) write_row(block_->count++, row);
   }
   void set(size_t i, const Row& row) {
@@ -185,6 +177,10 @@ class PackedRows {
     std::memcpy(&word, block_, sizeof(word));
     return word & ((uint64_t{1} << 8 * kBaseBytes) - 1);
   }
+  [[nodiscard]] static bool is_framed(const Row& row) {
+    return kFramedBy == 0 || row[kFramedBy] != 0;
+  }
+  [[nodiscard]] uint64_t base_of(const Row& row) const { return is_framed(row) ? base() : 0; }
   [[nodiscard]] uint8_t* body() const { return reinterpret_cast<uint8_t*>(block_ + 1); }
   // Calls visit(c) for the columns that may have bits.
   [[gnu::always_inline]] void each_column(auto&& visit) const {
@@ -221,6 +217,16 @@ class PackedRows {
     word = (word & ~mask) | number << shift;
     std::memcpy(at, &word, sizeof(word));
   }
+  // Leaves the rare columns as they are if the block has none.
+  void read_row(size_t i, Row* row) const {
+    size_t bit = first_bit(i);
+    each_column([&](size_t c) {
+      (*row)[c] = read(bit, block_->widths[c]);
+      bit += block_->widths[c];
+    });
+    row->front() += base_of(*row);
+    if constexpr (kIsTagged) row->back() = body()[i];
+  }
   // Gathers columns before writing: reading back a word that was just written in part stalls.
   void write_row(size_t i, const Row& row) {
     if constexpr (kIsTagged) body()[i] = static_cast<uint8_t>(row.back());
@@ -234,7 +240,7 @@ class PackedRows {
         bit += std::exchange(piece_width, 0);
         piece = 0;
       }
-      piece |= (c == 0 ? row[c] - base() : row[c]) << piece_width;
+      piece |= (c == 0 ? row[c] - base_of(row) : row[c]) << piece_width;
       piece_width += width;
     });
     write(bit, piece_width, piece);
@@ -249,21 +255,25 @@ class PackedRows {
   }
 
   [[nodiscard]] bool fits(const Row& row) const {
-    if (block_ == nullptr || row[0] < base()) return false;
-    uint64_t beyond = (row[0] - base()) >> block_->widths[0];
+    if (block_ == nullptr || row[0] < base_of(row)) return false;
+    uint64_t beyond = (row[0] - base_of(row)) >> block_->widths[0];
     for (size_t c = 1; c < kPacked; ++c) beyond |= row[c] >> block_->widths[c];
     return beyond == 0;
   }
-  static void widen(const Row& row, uint64_t* base, Row* largest) {
-    *base = std::min(*base, row[0]);
-    for (size_t c = 0; c < kPacked; ++c) (*largest)[c] = std::max((*largest)[c], row[c]);
-  }
-  [[nodiscard]] static PackedRows make(uint64_t base, const Row& largest, size_t capacity) {
-    DYNO_CHECK(base >> 8 * kBaseBytes == 0);
+  // An empty block that is wide enough for these rows, and by `spare_bits` more for later distances.
+  [[nodiscard]] static PackedRows make(std::span<const Row> rows, unsigned spare_bits,
+                                       size_t capacity) {
+    uint64_t base = (uint64_t{1} << 8 * kBaseBytes) - 1;
+    for (const Row& row : rows) base = is_framed(row) ? std::min(base, row[0]) : base;
+    Row bits{};
+    for (const Row& row : rows) {
+      bits[0] |= is_framed(row) ? (row[0] - base) << spare_bits : row[0];
+      for (size_t c = 1; c < kPacked; ++c) bits[c] |= row[c];
+    }
     Block head;
     std::memcpy(head.base.data(), &base, kBaseBytes);
     for (size_t c = 0; c < kPacked; ++c) {
-      head.widths[c] = static_cast<uint8_t>(std::bit_width(largest[c]));
+      head.widths[c] = static_cast<uint8_t>(std::bit_width(bits[c]));
       DYNO_CHECK(head.widths[c] <= kColumnBitsMax);
     }
     return make(head, capacity);
@@ -293,14 +303,13 @@ class PackedRows {
   // Moves the rows into a block with room for `capacity` rows and for the numbers of `row`. Small
   // blocks get more room in column 0, since larger numbers come soon.
   void rebuild(size_t capacity, const Row& row) {
-    uint64_t base = row[0];
-    Row largest = row;
     static thread_local std::vector<Row> rows;
-    rows.clear();
-    for (size_t i = 0; i < size(); ++i) widen(rows.emplace_back(at(i)), &base, &largest);
-    largest[0] -= base;
-    if (!empty()) largest[0] <<= size() < kFewRows ? kEarlyBits : 1;
-    PackedRows fresh = make(base, largest, capacity);
+    rows.assign(size(), {});
+    // In place, since copying a row that was just read would stall.
+    for (size_t i = 0; i < size(); ++i) read_row(i, &rows[i]);
+    rows.push_back(row);
+    PackedRows fresh = make(rows, size() < kFewRows ? kEarlyBits : 1, capacity);
+    rows.pop_back();
     for (const Row& each : rows) fresh.write_row(fresh.block_->count++, each);
     std::swap(block_, fresh.block_);
   }

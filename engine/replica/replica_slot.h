@@ -5,7 +5,7 @@
 //
 //   word of a key := that of an InlineRecord                its low byte, the rack, is not 0
 //                  | address of a KeyRecord << 8            addresses are even
-//                  | (address of a BriefRecord | 1) << 8
+//                  | (offset of a BriefRecord | 1) << 8     see memory::offset_of()
 #pragma once
 
 #include <algorithm>
@@ -27,6 +27,7 @@
 #include "engine/replica/key_record.h"
 #include "engine/replica/slot_digest.h"
 #include "engine/replica/stamp_map.h"
+#include "engine/span.h"
 #include "protocol/token.h"
 
 namespace dyno {
@@ -47,13 +48,13 @@ class ReplicaSlot {
     return reinterpret_cast<KeyRecord*>(word >> 8);
   }
   [[nodiscard]] static BriefRecord* brief(uint64_t word) {
-    return reinterpret_cast<BriefRecord*>((word ^ kBriefMark) >> 8);
+    return static_cast<BriefRecord*>(memory::object_at((word ^ kBriefMark) >> 8));
   }
   [[nodiscard]] static uint64_t word(const KeyRecord* record) {
     return static_cast<uint64_t>(reinterpret_cast<uintptr_t>(record)) << 8;
   }
   [[nodiscard]] static uint64_t word(const BriefRecord* brief) {
-    return static_cast<uint64_t>(reinterpret_cast<uintptr_t>(brief)) << 8 | kBriefMark;
+    return memory::offset_of(brief) << 8 | kBriefMark;
   }
 
   // The latest stamp that the word holds.

@@ -135,7 +135,8 @@ class WordMap {
   static constexpr unsigned kTagShift = kHashBits - 8;
   static constexpr uint64_t kTop = uint64_t{1} << 63;
   static constexpr uint64_t kRackMask = (1U << kStampRackBits) - 1;
-  using Rows = PackedRows<kTag + 1, RowLayout::kTagged, kNotes>;
+  // Words without a rack are no stamps, and far smaller.
+  using Rows = PackedRows<kTag + 1, RowLayout::kTagged, kNotes, kRackAndTop>;
   using Row = typename Rows::Row;
 
   [[nodiscard]] static uint64_t word_of(const Row& row) {
