@@ -2,6 +2,7 @@
 #include "engine/replica/few_stamps.h"
 
 #include <cstring>
+#include <optional>
 
 #include "engine/replica/stamp_code.h"
 
@@ -11,6 +12,7 @@ namespace {
 constexpr uint8_t kCountMask = 15;
 static_assert(FewStamps::kItemsMax <= kCountMask);
 constexpr uint8_t kIsWide = 16;
+constexpr uint8_t kHasLatest = 32;
 
 constexpr size_t kKeyBytes = StampMap::kHashBits / 8;
 constexpr unsigned kHighestShift = StampMap::kHashBits - 8;
@@ -53,17 +55,36 @@ uint8_t* write_key(uint8_t* at, uint64_t key, bool is_wide) {
   return at + 2;
 }
 
-const uint8_t* read_element(const uint8_t* at, bool is_wide, const StampCode& code,
-                            ListedStamps* stamps) {
-  uint64_t key = 0;
-  if (is_wide) {
-    std::memcpy(&key, at, kKeyBytes);
-  } else {
-    key = at[0] | uint64_t{at[1]} << kHighestShift;
+const uint8_t* read_key(const uint8_t* at, bool is_wide, uint64_t* key) {
+  *key = at[0] | uint64_t{at[1]} << kHighestShift;
+  if (!is_wide) return at + 2;
+  std::memcpy(key, at, kKeyBytes);
+  return at + kKeyBytes;
+}
+
+uint8_t* write_elements(uint8_t* at, uint8_t shape, const StampCode& code,
+                        const ListedStamps& stamps) {
+  const bool is_wide = (shape & kIsWide) != 0;
+  std::optional<uint64_t> last;
+  stamps.for_each([&](uint64_t key, Stamp stamp) {
+    if (stamp == code.latest && !last) {
+      last = key;
+    } else {
+      at = code.write_distance(write_key(at, key, is_wide), stamp);
+    }
+  });
+  return last ? write_key(at, *last, is_wide) : at;
+}
+
+const uint8_t* read_elements(const uint8_t* at, uint8_t shape, const StampCode& code,
+                             ListedStamps* stamps) {
+  for (int left = shape & kCountMask; left > 0; --left) {
+    uint64_t key;
+    Stamp stamp = code.latest;
+    at = read_key(at, (shape & kIsWide) != 0, &key);
+    if (left > 1 || (shape & kHasLatest) == 0) at = code.read_distance(at, &stamp);
+    stamps->set(key, stamp);
   }
-  Stamp stamp;
-  at = code.read_distance(at + (is_wide ? kKeyBytes : 2), &stamp);
-  stamps->set(key, stamp);
   return at;
 }
 
@@ -73,8 +94,9 @@ uint8_t FewStamps::shape_of(const KeyRecord& record) {
   if (record.type == Type::kList) return record.list == nullptr ? 0 : shape_of_items(*record.list);
   if (record.stamps.size() > ListedStamps::kFewMax) return 0;
   auto shape = static_cast<uint8_t>(record.stamps.size());
-  record.stamps.for_each([&](uint64_t key, Stamp) {
+  record.stamps.for_each([&](uint64_t key, Stamp stamp) {
     if ((key & kMiddleBits) != 0) shape |= kIsWide;
+    if (stamp == record.latest) shape |= kHasLatest;
   });
   return shape;
 }
@@ -87,19 +109,16 @@ uint8_t* FewStamps::write(uint8_t* at, uint8_t shape, KeyRecord& record) {
     record.list.reset();
     return at;
   }
-  record.stamps.for_each([&](uint64_t key, Stamp stamp) {
-    at = code.write_distance(write_key(at, key, (shape & kIsWide) != 0), stamp);
-  });
+  at = write_elements(at, shape, code, record.stamps);
   record.stamps.clear();
   return at;
 }
 
 const uint8_t* FewStamps::read(const uint8_t* at, uint8_t shape, KeyRecord* record) {
   const StampCode code{record->latest, record->deadline_stamp};
+  if (record->type != Type::kList) return read_elements(at, shape, code, &record->stamps);
   for (int left = shape & kCountMask; left > 0; --left) {
-    at = record->type == Type::kList
-             ? read_item(at, code, &record->make_list().ids)
-             : read_element(at, (shape & kIsWide) != 0, code, &record->stamps);
+    at = read_item(at, code, &record->make_list().ids);
   }
   return at;
 }

@@ -3,8 +3,9 @@
 // A compact encoding for the stamps of a collection that has few of them, as part of its brief
 // record (brief_record.h).
 //
-//   shape    := count:4 is_wide:1                         low bits first; 0: nothing is encoded
-//   elements := (key distance){count}                     see stamp_code.h
+//   shape    := count:4 is_wide:1 has_latest:1            low bits first; 0: nothing is encoded
+//   elements := (key distance){count}                     see stamp_code.h; with has_latest the last
+//                                                         has the key's stamp, and no distance
 //   key      := the lowest and the highest of its seven bytes | all seven, if is_wide
 //   items    := (head:varint [distance]){count}           in the order of the list
 //   head     := code of the stamp:2 is_at_head:1 index    near is the stamp of the key's deadline,
