@@ -114,12 +114,11 @@ uint8_t* put_address(uint8_t* at, const void* object) {
   return at + kAddressBytes;
 }
 
+// In two parts: reading a word of which only some bytes were just written would stall.
 template <class T>
 T* take_address(const uint8_t** at) {
-  T* object = nullptr;
-  std::memcpy(static_cast<void*>(&object), *at, kAddressBytes);
-  *at += kAddressBytes;
-  return object;
+  const uintptr_t low = take<uint32_t>(at);
+  return reinterpret_cast<T*>(low | uintptr_t{take<uint16_t>(at)} << 32);
 }
 
 Form stamps_form(const StampMap& stamps) {
@@ -452,8 +451,9 @@ BriefRecord* BriefRecord::leave_thin_spans(BriefRecord* brief) {
 }
 
 uint32_t BriefRecord::head() const {
-  uint32_t head = 0;
-  std::memcpy(&head, this, kBitsBytes);
+  // In two parts, as take_address() does.
+  const uint8_t* at = bytes();
+  const uint32_t head = take<uint16_t>(&at) | uint32_t{bytes()[2]} << 16;
   if ((head >> kListShift & kFormMask) != kInNotes) return head;
   const uint32_t notes = bytes()[kHeadBytes];
   return (head & ~(kFormMask << kListShift)) | (notes & kFormMask) << kListShift | kAwaits |
