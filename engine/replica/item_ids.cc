@@ -77,13 +77,25 @@ ItemIds::Rows::Row ItemIds::Chunk::row_of(const Run& run) {
           run.inserted & ((Stamp{1} << kStampMsShift) - 1)};
 }
 
-size_t ItemIds::Chunk::last_not_after(const ItemId& id) const {
-  return last_where_not(rows.size(), id.head,
-                        [&](size_t i) { return comes_before(id, run(i).id(0)); });
+// Side and stamp nearly always decide, and then the other columns need not be read.
+[[gnu::flatten]] bool ItemIds::Chunk::is_after(size_t i, const ItemId& id) const {
+  const Run first = run(i);
+  if (first.head != id.head) return id.head;
+  if (first.stamp != id.stamp) return id.head == (first.stamp < id.stamp);
+  return comes_before(id, run(i).id(0));
+}
+
+size_t ItemIds::Chunk::last_not_after(const ItemId& id, size_t hint) const {
+  // The pushes of another rack lie close to each other, among those of this one.
+  if (hint != 0 && hint + 1 < rows.size() && !is_after(hint, id)) {
+    if (is_after(hint + 1, id)) return hint;
+    if (hint + 2 == rows.size() || is_after(hint + 2, id)) return hint + 1;
+  }
+  return last_where_not(rows.size(), id.head, [&](size_t i) { return is_after(i, id); });
 }
 
 size_t ItemIds::last_not_after(const ItemId& id) const {
-  const auto is_after = [&](size_t i) { return comes_before(id, chunks_[i].run(0).id(0)); };
+  const auto is_after = [&](size_t i) { return chunks_[i].is_after(0, id); };
   if (last_chunk_ != 0 && !is_after(last_chunk_) && is_after(last_chunk_ + 1)) return last_chunk_;
   return last_where_not(chunks_.size(), id.head, is_after);
 }
@@ -117,9 +129,10 @@ ItemIds::Place ItemIds::locate(size_t position) const {
 }
 
 ItemIds::Place ItemIds::lower_place(const ItemId& id) const {
-  if (empty() || (id.head && comes_before(id, chunks_[0].run(0).id(0)))) return {0, 0, 0};
+  if (empty() || (id.head && chunks_[0].is_after(0, id))) return {0, 0, 0};
   const size_t chunk = last_not_after(id);
-  Place place{chunk, chunks_[chunk].last_not_after(id), 0};
+  Place place{chunk, chunks_[chunk].last_not_after(id, last_run_), 0};
+  last_run_ = place.run;
   const Run run = chunks_[chunk].run(place.run);
   if (comes_before(id, run.id(0))) return place;
   place.offset = run.count_before(id);

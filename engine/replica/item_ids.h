@@ -143,8 +143,10 @@ class ItemIds {
     void set(size_t i, const Run& run) { rows.set(i, row_of(run)); }
     void insert(size_t i, const Run& run) { rows.insert(i, row_of(run)); }
     [[nodiscard]] static Rows::Row row_of(const Run& run);
-    // The last run whose first element does not come after `id`; 0 if none does.
-    [[nodiscard]] size_t last_not_after(const ItemId& id) const;
+    // Whether the first element of a run comes after `id`.
+    [[nodiscard]] bool is_after(size_t i, const ItemId& id) const;
+    // The last run of which that is not so; 0 if there is none. `hint` may be any number.
+    [[nodiscard]] size_t last_not_after(const ItemId& id, size_t hint) const;
   };
   // An element inside a run. The end is one run past the last run of the last chunk.
   struct Place {
@@ -178,6 +180,7 @@ class ItemIds {
   size_t size_ = 0;
   mutable size_t last_chunk_ = 0;   // Of the last change or search that was not at an end; 0: none.
   mutable size_t before_last_ = 0;  // Elements in earlier chunks.
+  mutable size_t last_run_ = 0;     // Of the last search, in whatever chunk.
 };
 
 // An identity for an element between two neighbours; nothing if there is no room between them.
