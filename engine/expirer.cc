@@ -5,6 +5,7 @@
 #include <array>
 #include <bit>
 #include <optional>
+#include <utility>
 
 #include "engine/evictor.h"
 #include "engine/stats.h"
@@ -32,6 +33,13 @@ int64_t patience_ms(int64_t keys_of_slot, int64_t all_keys) {
   constexpr int64_t kMsPerKeyOfSlot = 10;
   constexpr int64_t kKeysPerMs = 500;
   return std::min(keys_of_slot * kMsPerKeyOfSlot, all_keys / kKeysPerMs);
+}
+
+// The first slot from `from` on with a deadline that has passed, or else `last`. All slots are
+// looked at a hundred times a second, also by an idle node.
+uint32_t first_due(const Keyspace& keyspace, uint32_t from, uint32_t last, int64_t now_ms) {
+  while (from < last && keyspace.next_deadline(static_cast<SlotIndex>(from)) > now_ms) ++from;
+  return from;
 }
 
 // When the keys of a slot fall due, just precisely enough to time the next sweep.
@@ -113,6 +121,11 @@ bool Expirer::run(uint32_t begin, uint32_t end, int64_t now_ms, int64_t budget_u
   mine.sweep.all_keys.reset();
   int64_t end_us = monotonic_us() + budget_us;
   for (uint32_t walked = 0; walked < end - begin; ++walked) {
+    if (!mine.sweep.running) {
+      const uint32_t last = std::min(end, mine.next + (end - begin - walked)) - 1;
+      const uint32_t due = first_due(executor_.keyspace(), mine.next, last, now_ms);
+      walked += due - std::exchange(mine.next, due);
+    }
     auto index = static_cast<SlotIndex>(mine.next);
     // A rest that seems too long began before the clock was set back.
     int64_t rest_ms = rest_until_ms_[index] - now_ms;
