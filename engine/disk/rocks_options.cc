@@ -13,6 +13,7 @@
 #include <rocksdb/table.h>
 #include <sys/resource.h>
 
+#include <algorithm>
 #include <cstdarg>
 #include <deque>
 #include <functional>
@@ -35,6 +36,7 @@ constexpr size_t kScratchBlockBytes = size_t{4} << 10;
 // whole next level, so a durable store, which is written far more often than read, waits longer.
 constexpr int kFilesToCompact = 24;
 constexpr int kScratchFilesToCompact = 8;
+constexpr uint64_t kLevelBytesMin = uint64_t{32} << 20;
 // The compaction of a large collection takes seconds, in which the store of pages would stop taking
 // writes if it had to wait for the same thread. So each has one, and a third is for a compact(),
 // which may run beside the ordinary compaction of its store.
@@ -170,6 +172,9 @@ class LargeApartFactory final : public rocksdb::FlushBlockPolicyFactory {
 
 void set_up_scratch(rocksdb::Options* db, rocksdb::BlockBasedTableOptions* table) {
   db->level0_file_num_compaction_trigger = kScratchFilesToCompact;
+  // Each time, these files are merged with all of the next level, which should not dwarf them.
+  db->max_bytes_for_level_base = std::clamp<uint64_t>(
+      kScratchFilesToCompact * db->write_buffer_size, kLevelBytesMin, db->max_bytes_for_level_base);
   // Writes that are slowed down sleep on when the compaction fails, ever longer. Those that are
   // stopped get its error.
   db->level0_slowdown_writes_trigger = db->level0_stop_writes_trigger;
