@@ -8,6 +8,7 @@ addresses and a network of its own (see network.py).
 """
 
 import argparse
+import concurrent.futures
 import os
 import shutil
 import signal
@@ -20,7 +21,7 @@ import urllib.request
 
 import resp_client
 from server_process import free_port
-from tally import PATIENCE, forget_thread_errors, raise_thread_error
+from tally import PATIENCE, Tally, forget_thread_errors, raise_thread_error
 
 SERVER = []
 TOKENS = 1 << 32
@@ -315,6 +316,8 @@ def content(client, key):
 class Result(unittest.TextTestResult):
     """Fails a test in which a thread has ended with an exception."""
 
+    passed = 0
+
     def startTest(self, test):
         forget_thread_errors()
         super().startTest(test)
@@ -324,17 +327,47 @@ class Result(unittest.TextTestResult):
             raise_thread_error()
         except Exception:  # pylint: disable=broad-except
             return self.addError(test, sys.exc_info())
+        self.passed += 1
         return super().addSuccess(test)
 
 
 class Runner(unittest.TextTestRunner):
     resultclass = Result
 
+    def run(self, test):
+        """Ends with the line that scripts/count_tests reads."""
+        result = super().run(test)
+        failed = len(result.failures) + len(result.errors)
+        print("%d passed, %d failed, %d skipped" % (result.passed, failed, len(result.skipped)))
+        return result
 
-def main():
-    """Runs the tests of the calling script on the server that it was given."""
+
+def run_apart(count, at_once):
+    """Runs each test of the calling script in a process of its own, several at once."""
+    suites = unittest.defaultTestLoader.loadTestsFromModule(sys.modules["__main__"])
+    names = [test.id().partition(".")[2] for suite in suites for test in suite]
+
+    def run(name):
+        words = [sys.executable] + sys.argv + [name]
+        return subprocess.run(words, capture_output=True, text=True, check=False)
+
+    with concurrent.futures.ThreadPoolExecutor(at_once) as pool:
+        for name, done in zip(names, pool.map(run, names)):
+            if done.returncode == 0:
+                count.ok()
+            else:
+                count.fail(name, done.stdout + done.stderr)
+
+
+def main(at_once=1):
+    """Runs the tests of the calling script on the server that it was given. `at_once` is for tests
+    that mostly wait, and applies unless some are chosen."""
     parser = argparse.ArgumentParser()
     parser.add_argument("--server", default="build/dyno-server")
     given, rest = parser.parse_known_args()
+    if at_once > 1 and not rest:
+        count = Tally(os.path.basename(sys.argv[0]))
+        run_apart(count, at_once)
+        count.finish()
     SERVER.append(os.path.abspath(given.server))
     unittest.main(module="__main__", argv=[sys.argv[0]] + rest, testRunner=Runner)

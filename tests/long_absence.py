@@ -304,4 +304,4 @@ class AbsenceTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    local_ring.main()
+    local_ring.main(at_once=3)
