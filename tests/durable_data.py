@@ -310,7 +310,7 @@ def space_comes_back_when_values_shrink():
     with Node(fsync="no") as node, node.client() as client:
         client.pipeline([("SET", i, os.urandom(50000)) for i in range(600)])
         client.must("BGREWRITEAOF")
-        node.await_true("it is compacted", lambda: node.info()["aof_rewrite_in_progress"] == "0")
+        node.await_compacted()
         require(sum(map(size_of, node.files(".sst"))) > 20 * MIB, "the values are in no file")
         client.pipeline([("SET", i, "x") for i in range(600)])
         node.await_true("space comes back", lambda: sum(map(size_of, node.files(".sst"))) < MIB)
@@ -352,13 +352,8 @@ def flushes_rewrite_little():
         for start in range(0, 10000, 1000):
             client.pipeline([("SET", "k%d" % i, rng.randbytes(1000))
                              for i in range(start, start + 1000)])
-
-        def await_compacted():
-            node.await_true("the disk is tidy",
-                            lambda: node.info()["aof_rewrite_in_progress"] == "0")
-
         client.must("BGREWRITEAOF")
-        await_compacted()
+        node.await_compacted()
         before = node.files(".sst")
         full = used_bytes(node)
         require(full > 8 * MIB, "only %d bytes were written" % full)
@@ -366,7 +361,7 @@ def flushes_rewrite_little():
         client.must("SET", "k", "v")
         client.must("FLUSHDB")
         time.sleep(2.5)  # The files are looked after once a second.
-        await_compacted()
+        node.await_compacted()
         require(set(before) <= set(node.files(".sst")), "all was written anew")
         client.must("FLUSHALL")
         node.await_true("space comes back", lambda: used_bytes(node) < full / 10)

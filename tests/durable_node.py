@@ -117,6 +117,9 @@ class Node:
         """Until all data is read back."""
         self.await_true("all is read back", lambda: self.info()["async_loading"] == "0")
 
+    def await_compacted(self):
+        self.await_true("it is compacted", lambda: self.info()["aof_rewrite_in_progress"] == "0")
+
     def kill(self):
         self.process.kill()
         self.process.wait()

@@ -348,7 +348,7 @@ def a_compaction_pushes_nothing_out_of_memory():
             client.must("RPUSH", "queue", *(os.urandom(len(PAD)) for _ in range(25)))
             time.sleep(0.001)
         client.must("BGREWRITEAOF")
-        node.await_true("it is compacted", lambda: figure(node, "aof_rewrite_in_progress") == 0)
+        node.await_compacted()
         peak = int(resp_client.info(client, "memory")["used_memory_peak"])
         require(peak > 150 << 20, "the compaction took only %d bytes" % peak)
         same(figure(node, "storage_pages_written"), 0)
