@@ -4,7 +4,7 @@
 // record (brief_record.h).
 //
 //   shape    := count:4 is_wide:1 has_latest:1            low bits first; 0: nothing is encoded
-//   elements := (key distance){count}                     see stamp_code.h; with has_latest the last
+//   elements := (key distance){count}                     see stamp_code.h; if has_latest, the last
 //                                                         has the key's stamp, and no distance
 //   key      := the lowest and the highest of its seven bytes | all seven, if is_wide
 //   items    := (head:varint [distance]){count}           in the order of the list

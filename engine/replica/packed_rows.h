@@ -260,7 +260,7 @@ class PackedRows {
     for (size_t c = 1; c < kPacked; ++c) beyond |= row[c] >> block_->widths[c];
     return beyond == 0;
   }
-  // An empty block that is wide enough for these rows, and by `spare_bits` more for later distances.
+  // An empty block that is wide enough for these rows, with `spare_bits` for later distances.
   [[nodiscard]] static PackedRows make(std::span<const Row> rows, unsigned spare_bits,
                                        size_t capacity) {
     uint64_t base = (uint64_t{1} << 8 * kBaseBytes) - 1;
