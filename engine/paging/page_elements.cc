@@ -226,9 +226,7 @@ void send_away(Entry* entry, PageDirectory::Place place) {
   Pages& pages = *pages_of(entry);
   Page& page = pages.directory()[place];
   if (entry->type() == Type::kList) {
-    ListNodes& list = *entry->large<ListNodes>();
-    list.erase(index_of(pages, page), page.count);
-    list.fit_directory();
+    entry->large<ListNodes>()->erase(index_of(pages, page), page.count);
     return pages.directory().set_state(place, Page::State::kAway);
   }
   const Stretch stretch(entry, page.begin, page.end, {SIZE_MAX, SIZE_MAX});

@@ -213,7 +213,6 @@ void List::note_removed(const packed::Item& item) {
 
 void List::note_shrinkage() {
   ListNodes* list = nodes();
-  list->fit_directory();
   if (key_.is_cold()) return;
   if (list->is_quicklist) end_quicklist();
   if (!list->is_quicklist && list->size() <= kPackedItemsMax / 2 &&

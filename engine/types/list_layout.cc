@@ -67,6 +67,7 @@ void ListNodes::close_places(uint32_t n, uint32_t count) {
   }
   node_count_ -= count;
   if (behind == 0) tail_known_ = 0;
+  if (has_thin_directory()) rearrange_directory(/*toward_front=*/false);
 }
 
 // --- Nodes

@@ -190,13 +190,7 @@ void ListNodes::pop_front() {
   auto size = static_cast<size_t>(next_item(node->first()) - node->first());
   bytes_ -= size;
   --size_;
-  if (--counts()[0] == 0) {
-    memory::release(node);
-    ++first_;
-    --node_count_;
-    if (node_count_ == 0) tail_known_ = 0;
-    return;
-  }
+  if (--counts()[0] == 0) return free_node(0);
   node->begin = static_cast<uint16_t>(node->begin + size);
   if (node_count_ == 1 && tail_known_ > counts()[0])
     tail_known_ = static_cast<uint8_t>(counts()[0]);

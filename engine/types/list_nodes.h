@@ -131,11 +131,6 @@ class ListNodes {
   // are few, returns null and changes nothing.
   [[nodiscard]] ListNodes* cut(size_t first, size_t* count);
 
-  // Called after removals: gives back the room for nodes that are long gone.
-  void fit_directory() {
-    if (has_thin_directory()) rearrange_directory(/*toward_front=*/false);
-  }
-
   // Removes up to `limit` items that equal `item`, from the head or the tail on, and calls
   // on_erase(current index) for each. Returns how many.
   template <class OnErase>
@@ -189,6 +184,7 @@ class ListNodes {
   // after it.
   void open_place(uint32_t n, bool toward_front);
   void rearrange_directory(bool toward_front);
+  // All nodes leave by this, which gives back the room for those that are long gone.
   void close_places(uint32_t n, uint32_t count);
   void free_node(uint32_t n);
   // Adds a node with room for an item of `size` at its end, or at its front. The caller adds the
