@@ -12,6 +12,7 @@
 #include "engine/replica/counter_bytes.h"
 #include "engine/replica/delta_kinds.h"
 #include "engine/replica/few_stamps.h"
+#include "engine/replica/short_word.h"
 #include "engine/replica/stamp_code.h"
 
 namespace dyno {
@@ -114,11 +115,10 @@ uint8_t* put_address(uint8_t* at, const void* object) {
   return at + kAddressBytes;
 }
 
-// In two parts: reading a word of which only some bytes were just written would stall.
 template <class T>
 T* take_address(const uint8_t** at) {
-  const uintptr_t low = take<uint32_t>(at);
-  return reinterpret_cast<T*>(low | uintptr_t{take<uint16_t>(at)} << 32);
+  const uint8_t* const address = std::exchange(*at, *at + kAddressBytes);
+  return reinterpret_cast<T*>(load_short_word<kAddressBytes>(address));
 }
 
 Form stamps_form(const StampMap& stamps) {
@@ -451,9 +451,7 @@ BriefRecord* BriefRecord::leave_thin_spans(BriefRecord* brief) {
 }
 
 uint32_t BriefRecord::head() const {
-  // In two parts, as take_address() does.
-  const uint8_t* at = bytes();
-  const uint32_t head = take<uint16_t>(&at) | uint32_t{bytes()[2]} << 16;
+  const auto head = static_cast<uint32_t>(load_short_word<kBitsBytes>(bytes()));
   if ((head >> kListShift & kFormMask) != kInNotes) return head;
   const uint32_t notes = bytes()[kHeadBytes];
   return (head & ~(kFormMask << kListShift)) | (notes & kFormMask) << kListShift | kAwaits |

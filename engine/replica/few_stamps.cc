@@ -4,6 +4,7 @@
 #include <cstring>
 #include <optional>
 
+#include "engine/replica/short_word.h"
 #include "engine/replica/stamp_code.h"
 
 namespace dyno {
@@ -56,10 +57,8 @@ uint8_t* write_key(uint8_t* at, uint64_t key, bool is_wide) {
 }
 
 const uint8_t* read_key(const uint8_t* at, bool is_wide, uint64_t* key) {
-  *key = at[0] | uint64_t{at[1]} << kHighestShift;
-  if (!is_wide) return at + 2;
-  std::memcpy(key, at, kKeyBytes);
-  return at + kKeyBytes;
+  *key = is_wide ? load_short_word<kKeyBytes>(at) : at[0] | uint64_t{at[1]} << kHighestShift;
+  return at + (is_wide ? kKeyBytes : 2);
 }
 
 uint8_t* write_elements(uint8_t* at, uint8_t shape, const StampCode& code,

@@ -13,8 +13,13 @@ namespace dyno {
 namespace {
 
 // The last of `count` places for which is_after(place) is false; 0 if there is none. Lists change
-// near their ends, so the search gallops from the likelier one.
-size_t last_where_not(size_t count, bool from_front, auto is_after) {
+// near their ends, so the search gallops from the likelier one. Before that it tries `hint`, unless
+// that is 0, and the next place: the pushes of another rack lie close to each other.
+size_t last_where_not(size_t count, size_t hint, bool from_front, auto is_after) {
+  if (hint != 0 && hint + 1 < count && !is_after(hint)) {
+    if (is_after(hint + 1)) return hint;
+    if (hint + 2 == count || is_after(hint + 2)) return hint + 1;
+  }
   size_t low = 0;       // Not after, or the first.
   size_t high = count;  // After, or the end.
   auto narrow = [&](size_t place) {
@@ -86,18 +91,12 @@ ItemIds::Rows::Row ItemIds::Chunk::row_of(const Run& run) {
 }
 
 size_t ItemIds::Chunk::last_not_after(const ItemId& id, size_t hint) const {
-  // The pushes of another rack lie close to each other, among those of this one.
-  if (hint != 0 && hint + 1 < rows.size() && !is_after(hint, id)) {
-    if (is_after(hint + 1, id)) return hint;
-    if (hint + 2 == rows.size() || is_after(hint + 2, id)) return hint + 1;
-  }
-  return last_where_not(rows.size(), id.head, [&](size_t i) { return is_after(i, id); });
+  return last_where_not(rows.size(), hint, id.head, [&](size_t i) { return is_after(i, id); });
 }
 
 size_t ItemIds::last_not_after(const ItemId& id) const {
   const auto is_after = [&](size_t i) { return chunks_[i].is_after(0, id); };
-  if (last_chunk_ != 0 && !is_after(last_chunk_) && is_after(last_chunk_ + 1)) return last_chunk_;
-  return last_where_not(chunks_.size(), id.head, is_after);
+  return last_where_not(chunks_.size(), last_chunk_, id.head, is_after);
 }
 
 std::pair<size_t, uint32_t> ItemIds::Chunk::locate(size_t position) const {
