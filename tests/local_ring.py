@@ -21,7 +21,7 @@ import urllib.request
 
 import resp_client
 from server_process import free_port
-from tally import PATIENCE, Tally, forget_thread_errors, raise_thread_error
+from tally import PATIENCE, Stopwatch, Tally, forget_thread_errors, raise_thread_error
 
 SERVER = []
 TOKENS = 1 << 32
@@ -320,7 +320,12 @@ class Result(unittest.TextTestResult):
 
     def startTest(self, test):
         forget_thread_errors()
+        self.stopwatch = Stopwatch()
         super().startTest(test)
+
+    def stopTest(self, test):
+        self.stopwatch.tell_if_slow(test.id().partition(".")[2])
+        super().stopTest(test)
 
     def addSuccess(self, test):
         try:
@@ -353,10 +358,12 @@ def run_apart(count, at_once):
 
     with concurrent.futures.ThreadPoolExecutor(at_once) as pool:
         for name, done in zip(names, pool.map(run, names)):
-            if done.returncode == 0:
+            if done.returncode != 0:
+                count.fail(name, done.stdout + done.stderr)
+            elif done.stdout.endswith(" 0 skipped\n"):
                 count.ok()
             else:
-                count.fail(name, done.stdout + done.stderr)
+                count.skip(name, done.stderr)
 
 
 def main(at_once=1):

@@ -20,6 +20,8 @@ ALLOWANCE = float(os.environ.get("DYNO_TEST_ALLOWANCE", "1"))
 PATIENCE = 60 * ALLOWANCE
 # So often a case may be late before that counts as a failure.
 ATTEMPTS = 3
+# A case that takes longer is named in the output.
+SLOW_SECONDS = 8
 
 _thread_errors = []
 
@@ -59,6 +61,19 @@ def arguments(description):
     return parser
 
 
+class Stopwatch:
+    """The time of a case, and the processor time of the test and of its servers that have ended."""
+
+    def __init__(self):
+        self.started = os.times()
+
+    def tell_if_slow(self, case):
+        *cpu, seconds = (now - then for now, then in zip(os.times(), self.started))
+        if seconds > SLOW_SECONDS:
+            figures = seconds, sum(cpu[:2]), sum(cpu[2:]), case
+            print("slow: %.0f s, CPU %.0f s here, %.0f s in servers: %s" % figures, flush=True)
+
+
 class Tally:
     """Passed, failed and skipped cases of one test program."""
 
@@ -83,6 +98,7 @@ class Tally:
     def run(self, case, function, *args):
         """Run one case; an exception is a failure, with the place it came from."""
         forget_thread_errors()
+        stopwatch = Stopwatch()
         try:
             attempt(case, function, *args)
             raise_thread_error()
@@ -96,6 +112,7 @@ class Tally:
             self.fail(case, "%s%s [%s]" % (kind, text, where))
         else:
             self.ok()
+        stopwatch.tell_if_slow(case)
 
     def finish(self):
         """Print the summary line and end the process."""
