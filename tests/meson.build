@@ -23,11 +23,11 @@ engine_tests = [
   'field_search', 'flush_map', 'frame_cut', 'frame_order', 'generic', 'geo', 'gone_items', 'hash',
   'hyperloglog', 'inline_counter', 'inline_record', 'item_ids', 'key_collect', 'key_history',
   'key_parts', 'key_version', 'lcs', 'list', 'log_damage', 'memory', 'merge', 'merge_laws',
-  'merge_result', 'missing_values', 'packed', 'packed_rows', 'page_directory', 'paged_merge',
-  'pager', 'plain_string', 'rack_actor', 'recording', 'removal_cost', 'replica', 'replica_memory',
-  'rocks_store', 'scan', 'set', 'shared_counter', 'shelved_deadlines', 'slot_digest', 'slot_drop',
-  'sort', 'stamp', 'stamp_map', 'state_loader', 'string_parts', 'table', 'transaction',
-  'two_ended_vector', 'zset',
+  'merge_result', 'missing_values', 'name_table', 'packed', 'packed_rows', 'page_directory',
+  'paged_merge', 'pager', 'plain_string', 'rack_actor', 'recording', 'removal_cost', 'replica',
+  'replica_memory', 'rocks_store', 'scan', 'set', 'shared_counter', 'shelved_deadlines',
+  'slot_digest', 'slot_drop', 'sort', 'stamp', 'stamp_map', 'state_loader', 'string_parts', 'table',
+  'transaction', 'two_ended_vector', 'zset',
 ]
 bench_tests = [
   'bench_distribution', 'bench_histogram', 'bench_process_meter', 'bench_reply_parser',

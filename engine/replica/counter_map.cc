@@ -6,9 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "engine/keyspace.h"
-#include "engine/memory.h"
 #include "engine/replica/counter_bytes.h"
+#include "engine/replica/element_name.h"
 
 namespace dyno {
 namespace {
@@ -18,33 +17,12 @@ namespace {
 constexpr size_t kListedBelow = 128;
 constexpr size_t kUnlistedAbove = 32;
 
-Type type_of(std::string_view name) {
-  return static_cast<Type>(name[0]);
-}
-
 }  // namespace
 
-std::string_view CounterNode::name() const {
-  uint64_t size;
-  const uint8_t* at = read_varint(reinterpret_cast<const uint8_t*>(this), &size);
-  return {reinterpret_cast<const char*>(at), size};
-}
-
-uint32_t CounterTraits::position(const CounterNode* node) {
-  return element_position(node->name());
-}
-
-CounterMap::~CounterMap() {
-  packed_.for_each([](const uint64_t* word) {
-    memory::release(Table<CounterTraits>::node(*word));
-    return true;
-  });
-  packed_.release();
-}
-
 size_t CounterMap::size() const {
-  const size_t objects = objects_ == nullptr ? 0 : objects_->open.size() + objects_->large.size();
-  return few_.size() + packed_.size() + objects;
+  const size_t packed = few_.size() + packed_.size();
+  if (objects_ == nullptr) return packed;
+  return packed - objects_->open_rows + objects_->open.size() + objects_->large.size();
 }
 
 CounterMap::Objects& CounterMap::open() {
@@ -64,29 +42,26 @@ SharedCounter* CounterMap::find(std::string_view name) {
       return &objects_->open.insert(objects_->large.extract(large)).position->second;
     }
   }
-  if (packed_.size() == 0) {
+  if (packed_.empty()) {
     std::optional<SharedCounter> counter = few_.take(name);
     return counter ? &unpack(name, std::move(*counter)) : nullptr;
   }
-  const uint32_t position = element_position(name);
-  uint64_t* word = packed_.find(position, name);
-  if (word == nullptr) return nullptr;
-  CounterNode* node = Table<CounterTraits>::node(*word);
-  SharedCounter& counter = unpack(name, read(node));
-  packed_.erase(position, word);
-  memory::release(node);
+  Row row = packed_.find(name);
+  if (!row) return nullptr;
+  SharedCounter& counter = unpack(name, read(row));
+  row.set_flags(kOpen);
+  ++objects_->open_rows;
   return &counter;
 }
 
 SharedCounter& CounterMap::unpack(std::string_view name, SharedCounter counter) {
   if (bases_ != nullptr) bases_->sum -= bases_->term(name, counter);
-  return open().try_emplace(std::string(name), std::move(counter)).first->second;
+  return open().emplace(name, std::move(counter)).first->second;
 }
 
 std::optional<SharedCounter> CounterMap::read(std::string_view name) const {
   if (std::optional<SharedCounter> counter = few_.read(name)) return counter;
-  const uint64_t* word = packed_.find(element_position(name), name);
-  if (word != nullptr) return read(Table<CounterTraits>::node(*word));
+  if (const Row row = packed_.find(name); row && row.flags() != kOpen) return read(row);
   if (objects_ == nullptr) return std::nullopt;
   for (const Objects* objects : {&objects_->open, &objects_->large}) {
     auto at = objects->find(name);
@@ -96,12 +71,20 @@ std::optional<SharedCounter> CounterMap::read(std::string_view name) const {
 }
 
 bool CounterMap::has(std::string_view name) const {
-  if (few_.has(name) || packed_.find(element_position(name), name) != nullptr) return true;
+  if (few_.has(name) || packed_.find(name)) return true;
   return objects_ != nullptr && (objects_->open.contains(name) || objects_->large.contains(name));
 }
 
-SharedCounter& CounterMap::add(const std::string& name) {
-  return open().try_emplace(name, type_of(name)).first->second;
+SharedCounter& CounterMap::add(std::string_view name) {
+  return open().emplace(name, ElementName::type_of(name)).first->second;
+}
+
+void CounterMap::erase(const std::string& name) {
+  open().erase(name);
+  if (const Row row = packed_.find(name)) {
+    packed_.erase(row);
+    --objects_->open_rows;
+  }
 }
 
 void CounterMap::change_all(const std::function<void(std::string_view, SharedCounter&)>& change,
@@ -118,67 +101,52 @@ void CounterMap::change_all(const std::function<void(std::string_view, SharedCou
     for (auto& [name, counter] : objects_->open) change(name, counter);
     for (auto& [name, counter] : objects_->large) change_closed(name, counter);
   }
-  std::vector<CounterNode*> grown;  // Too large to stay packed.
-  Objects large;
-  auto change_packed = [&](uint64_t* word) {
-    CounterNode* node = Table<CounterTraits>::node(*word);
-    SharedCounter counter = read(node);
-    change_closed(node->name(), counter);
-    if (CounterBytes::can_tell(counter)) {
-      Table<CounterTraits>::set_node(word, write(node->name(), counter));
-      Table<CounterTraits>::set_flags(word, flags_of(counter));
-      memory::release(node);
-    } else {
-      large.emplace(node->name(), std::move(counter));
-      grown.push_back(node);
-    }
-    return true;
+  Objects grown;  // Too large to stay packed.
+  auto change_packed = [&](Row row) {
+    if (row.flags() == kOpen) return;
+    SharedCounter counter = read(row);
+    change_closed(row->name(), counter);
+    if (CounterBytes::can_tell(counter)) return write(row, row->name(), counter);
+    grown.emplace(row->name(), std::move(counter));
   };
   if (with_spent) {
     unspent_.reset();
     packed_.for_each(change_packed);
   } else {
-    for_each_unspent_word(std::ref(change_packed));
+    for_each_unspent_row(std::ref(change_packed));
   }
   if (grown.empty()) return;
-  for (CounterNode* node : grown) {
-    const uint32_t position = CounterTraits::position(node);
-    packed_.erase(position, packed_.find(position, node->name()));
-    memory::release(node);
-  }
+  for (const auto& each : grown) packed_.erase(packed_.find(each.first));
   (void)open();
-  objects_->large.merge(large);
+  objects_->large.merge(grown);
 }
 
-void CounterMap::for_each_unspent_word(const std::function<void(uint64_t*)>& visit) {
+void CounterMap::for_each_unspent_row(const std::function<void(Row)>& visit) {
   if (unspent_ != nullptr) {
     std::erase_if(*unspent_, [&](std::string_view name) {
-      uint64_t* word = packed_.find(element_position(name), name);
-      if (word == nullptr || is_spent(word)) return true;
-      visit(word);
+      const Row row = packed_.find(name);
+      if (!row || row.flags() != kUnspent) return true;
+      visit(row);
       return false;
     });
     return;
   }
   const size_t few = packed_.size() / kListedBelow;
-  std::vector<const uint64_t*> unspent;
-  packed_.for_each([&](uint64_t* word) {
-    if (is_spent(word)) return true;
-    visit(word);
-    if (unspent.size() < few) unspent.push_back(word);
-    return true;
+  std::vector<Row> unspent;
+  packed_.for_each([&](Row row) {
+    if (row.flags() != kUnspent) return;
+    visit(row);
+    if (unspent.size() < few) unspent.push_back(row);
   });
   if (unspent.size() == few) return;
   unspent_ = std::make_unique<std::set<std::string, std::less<>>>();
-  for (const uint64_t* word : unspent) unspent_->emplace(Table<CounterTraits>::node(*word)->name());
+  for (const Row row : unspent) unspent_->emplace(row->name());
 }
 
 void CounterMap::spend_below(Stamp floor) {
   if (floor <= spent_below_) return;
   spent_below_ = floor;
-  for_each_unspent_word([this](uint64_t* word) {
-    Table<CounterTraits>::set_flags(word, flags_of(read(Table<CounterTraits>::node(*word))));
-  });
+  for_each_unspent_row([this](Row row) { row.set_flags(flags_of(read(row))); });
 }
 
 void CounterMap::note_unspent(std::string_view name) {
@@ -189,26 +157,29 @@ void CounterMap::note_unspent(std::string_view name) {
 
 void CounterMap::pack() {
   if (objects_ == nullptr) return;
-  const auto insert = [this](std::string_view name, const SharedCounter& counter) {
-    packed_.insert(element_position(name), write(name, counter), flags_of(counter));
-    if (!is_spent(counter)) note_unspent(name);
-  };
   Objects& open = objects_->open;
   while (!open.empty()) {
-    auto first = open.begin();
-    const std::string& name = first->first;
-    if (bases_ != nullptr) bases_->add(name, first->second);
-    if (!CounterBytes::can_tell(first->second)) {
-      objects_->large.insert(open.extract(first));
-      continue;
-    }
-    if (packed_.size() != 0 || !few_.add(name, first->second)) {
-      if (!few_.empty()) std::exchange(few_, {}).for_each(insert);
-      insert(name, first->second);
-    }
-    open.erase(first);
+    Objects::node_type first = open.extract(open.begin());
+    if (bases_ != nullptr) bases_->add(first.key(), first.mapped());
+    if (!pack(first.key(), first.mapped())) objects_->large.insert(std::move(first));
   }
+  objects_->open_rows = 0;
   if (objects_->large.empty()) objects_.reset();
+}
+
+bool CounterMap::pack(std::string_view name, const SharedCounter& counter) {
+  if (!CounterBytes::can_tell(counter)) {
+    if (const Row row = packed_.find(name)) packed_.erase(row);
+    return false;
+  }
+  if (packed_.empty() && few_.add(name, counter)) return true;
+  const auto put = [this](std::string_view named, const SharedCounter& counted) {
+    write(packed_.find(named), named, counted);
+    if (!is_spent(counted)) note_unspent(named);
+  };
+  if (!few_.empty()) std::exchange(few_, {}).for_each(put);
+  put(name, counter);
+  return true;
 }
 
 const FewCounters* CounterMap::as_few() const {
@@ -240,32 +211,30 @@ Digest CounterMap::bases(const DigestHash& hash, Stamp floor) {
   return bases_->sum;
 }
 
-SharedCounter CounterMap::read(const CounterNode* node) {
-  const std::string_view name = node->name();
-  const auto* at = reinterpret_cast<const uint8_t*>(name.data() + name.size());
+SharedCounter CounterMap::read(Row row) {
+  const uint8_t* at = row->value();
   StampCode stamps;
   std::memcpy(&stamps.latest, at, sizeof(stamps.latest));
   uint64_t distance;
   at = read_varint(at + sizeof(stamps.latest), &distance);
   stamps.near = stamps.latest - distance;
-  SharedCounter counter(type_of(name));
+  SharedCounter counter(ElementName::type_of(row->name()));
   CounterBytes::read(at, stamps, &counter);
   return counter;
 }
 
-CounterNode* CounterMap::write(std::string_view name, const SharedCounter& counter) {
+void CounterMap::write(Row row, std::string_view name, const SharedCounter& counter) {
   const StampCode stamps = CounterBytes::references_of(counter);
   std::array<uint8_t, sizeof(Stamp) + 10 + CounterBytes::kBytesMax> bytes;
   std::memcpy(bytes.data(), &stamps.latest, sizeof(stamps.latest));
   uint8_t* end = write_varint(bytes.data() + sizeof(stamps.latest), stamps.latest - stamps.near);
   end = CounterBytes::write(end, counter, stamps);
-  const auto size = static_cast<size_t>(end - bytes.data());
-
-  void* node = memory::allocate_tight(varint_bytes(name.size()) + name.size() + size);
-  uint8_t* at = write_varint(static_cast<uint8_t*>(node), name.size());
-  std::memcpy(at, name.data(), name.size());
-  std::memcpy(at + name.size(), bytes.data(), size);
-  return static_cast<CounterNode*>(node);
+  if (row) {
+    packed_.assign(row, {bytes.data(), end});
+  } else {
+    row = packed_.insert(name, {bytes.data(), end});
+  }
+  row.set_flags(flags_of(counter));
 }
 
 }  // namespace dyno

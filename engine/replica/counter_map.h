@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The counters of a key by the names of their elements (key_record.h). A counter is an object only
+// The counters of a key by the names of their elements (element_name.h). One is an object only
 // while a command or a merge uses it, or if it has more actors than counter_bytes.h can encode;
-// otherwise it is packed: with all others if they are few (few_counters.h), else into a node.
+// otherwise it is packed: with all others if they are few (few_counters.h), else into a row.
 //
-//   node := name_size:varint name latest:u64 near:varint counter
+//   value := latest:u64 near:varint counter            of a row of name_table.h
 //
 // latest and near are the reference stamps of the counter (counter_bytes.h); near is stored as its
 // distance to latest.
 //
 // A counter is spent if it only waits for collection: all its increments are observed, and its base
 // is gone. A key that expires and is filled again has far more spent counters than others, since
-// collection takes a while. So the table marks their nodes, and removals and expiries of the key
+// collection takes a while. So the table marks their rows, and removals and expiries of the key
 // skip them. Where nearly all are spent, the names of the others are listed, too.
 #pragma once
 
@@ -27,34 +27,17 @@
 
 #include "engine/replica/few_counters.h"
 #include "engine/replica/map_round.h"
+#include "engine/replica/name_table.h"
 #include "engine/replica/shared_counter.h"
 #include "engine/replica/slot_digest.h"
-#include "engine/table.h"
 
 namespace dyno {
-
-// The object is its bytes. Only the map creates and releases it.
-struct CounterNode {
-  [[nodiscard]] std::string_view name() const;
-};
-
-struct CounterTraits {
-  using Node = CounterNode;
-  using Key = std::string_view;
-  [[nodiscard]] static bool equal(const CounterNode* node, std::string_view name) {
-    return node->name() == name;
-  }
-  [[nodiscard]] static uint32_t position(const CounterNode* node);
-};
 
 // Not thread-safe.
 class CounterMap {
  public:
   CounterMap() = default;
   explicit CounterMap(FewCounters few) : few_(std::move(few)) {}
-  ~CounterMap();
-  CounterMap(const CounterMap&) = delete;
-  CounterMap& operator=(const CounterMap&) = delete;
 
   [[nodiscard]] size_t size() const;
   [[nodiscard]] bool empty() const { return size() == 0; }
@@ -66,36 +49,32 @@ class CounterMap {
   // Whether there is a counter. Leaves it packed, so it is fit for checking all elements of a key.
   [[nodiscard]] bool has(std::string_view name) const;
   // Adds a counter that does not exist yet, of the type that its name begins with.
-  SharedCounter& add(const std::string& name);
+  SharedCounter& add(std::string_view name);
   // REQUIRES: the counter was found or added since pack().
-  void erase(const std::string& name) { open().erase(name); }
+  void erase(const std::string& name);
   // Calls visit(name, const SharedCounter&) for all, in no particular order. visit() must not
   // change the map, nor call find(), nor keep its arguments.
   template <class Visit>
   void for_each(Visit&& visit) const {
-    packed_.for_each([&](const uint64_t* word) {
-      visit_packed(word, visit);
-      return true;
-    });
+    packed_.for_each([&](Row row) { visit_packed(row, visit); });
     few_.for_each(std::ref(visit));
     visit_objects(visit);
   }
   // The same, but may leave out those that are spent.
   template <class Visit>
   void for_each_unspent(Visit&& visit) {
-    for_each_unspent_word([&](const uint64_t* word) { visit_packed(word, visit); });
+    for_each_unspent_row([&](Row row) { visit_packed(row, visit); });
     few_.for_each([&](std::string_view name, const SharedCounter& counter) {
       if (!is_spent(counter)) visit(name, counter);
     });
     visit_objects(visit);
   }
-  // Visits a stretch as Table::scan does, and after the last stretch the counters without nodes.
+  // Visits a stretch as Table::scan does, and after the last stretch the counters without rows.
   // Returns the next position, or 0 at the end.
   template <class Visit>
-  uint64_t scan(uint32_t from, uint32_t wanted, Visit&& visit) const {
-    const uint64_t next =
-        packed_.scan(from, wanted, [&](const uint64_t* word) { visit_packed(word, visit); });
-    if (next <= UINT32_MAX) return next;
+  uint32_t scan(uint32_t from, uint32_t wanted, Visit&& visit) const {
+    const uint32_t next = packed_.scan(from, wanted, [&](Row row) { visit_packed(row, visit); });
+    if (next != 0) return next;
     few_.for_each(std::ref(visit));
     visit_objects(visit);
     return 0;
@@ -116,7 +95,8 @@ class CounterMap {
     while (next_ <= UINT32_MAX) {
       if (visited >= wanted) return false;
       next_ = packed_.scan(static_cast<uint32_t>(next_), wanted - visited,
-                           [&](const uint64_t* word) { visit_packed(word, look_at); });
+                           [&](Row row) { visit_packed(row, look_at); });
+      if (next_ == 0) next_ = uint64_t{UINT32_MAX} + 1;
     }
     few_.for_each(std::ref(look_at));
     if (objects_ != nullptr) {
@@ -154,11 +134,13 @@ class CounterMap {
   [[nodiscard]] Digest bases(const DigestHash& hash, Stamp floor);
 
  private:
+  using Row = NameTable::Row;
   using Objects = std::map<std::string, SharedCounter, std::less<>>;
 
   struct Unpacked {
-    Objects open;    // Unpacked since the last pack().
-    Objects large;   // Those with too many actors to pack.
+    Objects open;   // Unpacked since the last pack().
+    Objects large;  // Those with too many actors to pack.
+    size_t open_rows = 0;
     MapRound round;  // Through `large`.
   };
 
@@ -173,20 +155,19 @@ class CounterMap {
     [[nodiscard]] Digest term(std::string_view name, const SharedCounter& counter) const;
   };
 
-  static constexpr uint64_t kSpent = 1;  // A flag of the table.
+  // Flags of rows. That of an open counter is out of date, and only keeps its place.
+  static constexpr uint64_t kUnspent = 0;
+  static constexpr uint64_t kSpent = 1;
+  static constexpr uint64_t kOpen = 2;
 
   [[nodiscard]] bool is_spent(const SharedCounter& counter) const {
     return !counter.is_alive({.base = spent_below_});
   }
   [[nodiscard]] uint64_t flags_of(const SharedCounter& counter) const {
-    return is_spent(counter) ? kSpent : 0;
+    return is_spent(counter) ? kSpent : kUnspent;
   }
-  [[nodiscard]] static bool is_spent(const uint64_t* word) {
-    return Table<CounterTraits>::flags(*word) == kSpent;
-  }
-  static void visit_packed(const uint64_t* word, auto& visit) {
-    const CounterNode* node = Table<CounterTraits>::node(*word);
-    visit(node->name(), read(node));
+  static void visit_packed(Row row, auto& visit) {
+    if (row.flags() != kOpen) visit(row->name(), read(row));
   }
   void visit_objects(auto& visit) const {
     if (objects_ == nullptr) return;
@@ -194,17 +175,20 @@ class CounterMap {
       for (const auto& [name, counter] : *objects) visit(std::string_view(name), counter);
     }
   }
-  // visit() may replace the node and the flags of the word.
-  void for_each_unspent_word(const std::function<void(uint64_t*)>& visit);
+  // visit() may assign the row and set its flags.
+  void for_each_unspent_row(const std::function<void(Row)>& visit);
   void note_unspent(std::string_view name);
-  [[nodiscard]] static SharedCounter read(const CounterNode* node);
-  [[nodiscard]] static CounterNode* write(std::string_view name, const SharedCounter& counter);
+  [[nodiscard]] static SharedCounter read(Row row);
+  // Into the row, or into a new one if that is null.
+  void write(Row row, std::string_view name, const SharedCounter& counter);
+  // False, and it has no row any longer, if it has too many actors.
+  [[nodiscard]] bool pack(std::string_view name, const SharedCounter& counter);
   [[nodiscard]] Objects& open();
   // Makes an object of a counter that was packed.
   SharedCounter& unpack(std::string_view name, SharedCounter counter);
 
   FewCounters few_;  // Empty if the table has any.
-  Table<CounterTraits> packed_;
+  NameTable packed_;
   std::unique_ptr<Unpacked> objects_;
   std::unique_ptr<Bases> bases_;  // Null until bases() is called.
   // Has the names of all packed counters that are not spent, and perhaps others. Null unless they

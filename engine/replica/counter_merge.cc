@@ -127,7 +127,7 @@ void KeyMerge::refresh(Type type, std::string_view element, const SharedCounter&
 void KeyMerge::refresh_counters() {
   if (state_->counters == nullptr) return;
   auto refresh_one = [&](std::string_view name, const SharedCounter& counter) {
-    refresh(counter.type(), KeyRecord::bare_element(name), counter);
+    refresh(counter.type(), ElementName::element_of(name), counter);
   };
   if (state_->type != Type::kHash) return state_->counters->for_each_unspent(refresh_one);
   // refresh() may shelve or restore a field's deadline, which changes its counter.

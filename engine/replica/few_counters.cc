@@ -6,6 +6,7 @@
 #include <cstring>
 
 #include "engine/replica/counter_bytes.h"
+#include "engine/replica/element_name.h"
 #include "engine/replica/stamp_code.h"
 
 namespace dyno {
@@ -56,11 +57,11 @@ FewCounters::Entry FewCounters::first_of(std::string_view entries) {
 }
 
 std::optional<FewCounters::Entry> FewCounters::find(std::string_view name) const {
-  if (static_cast<Type>(name[0]) != type_) return std::nullopt;
-  name.remove_prefix(1);
+  if (ElementName::type_of(name) != type_) return std::nullopt;
+  const std::string_view element = ElementName::element_of(name);
   for (std::string_view rest = entries_; !rest.empty();) {
     const Entry entry = first_of(rest);
-    if (entry.element == name) return entry;
+    if (entry.element == element) return entry;
     rest.remove_prefix(entry.bytes.size());
   }
   return std::nullopt;
@@ -118,7 +119,7 @@ bool FewCounters::add(std::string_view name, const SharedCounter& counter) {
     origin_ = stamps.near;
     actor_ = counter.totals().empty() ? 0 : counter.totals().front().actor;
   }
-  const std::string_view element = name.substr(1);
+  const std::string_view element = ElementName::element_of(name);
   if (counter.type() != type_ || element.size() > kEntriesBytesMax) return false;
   const uint64_t head = element.size() << kSizeShift | (is_plain(counter) ? kIsPlain : 0) |
                         (stamps.near < origin_ ? kIsEarly : 0) |
@@ -146,14 +147,11 @@ bool FewCounters::add(std::string_view name, const SharedCounter& counter) {
 
 void FewCounters::for_each(
     const std::function<void(std::string_view, const SharedCounter&)>& visit) const {
-  std::string name(1, static_cast<char>(type_));
   SharedCounter counter(type_);
   for (std::string_view rest = entries_; !rest.empty();) {
     const Entry entry = first_of(rest);
-    name.resize(1);
-    name.append(entry.element);
     read(entry, &counter);
-    visit(name, counter);
+    visit(ElementName(type_, entry.element), counter);
     rest.remove_prefix(entry.bytes.size());
   }
 }

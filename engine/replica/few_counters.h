@@ -29,7 +29,7 @@
 
 namespace dyno {
 
-// Names are those of KeyRecord::element_name(). Not thread-safe.
+// Names are those of element_name.h. Not thread-safe.
 class FewCounters {
  public:
   // Each lookup passes over half of them, and each write of the key copies them twice.

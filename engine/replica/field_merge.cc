@@ -34,8 +34,8 @@ void KeyMerge::put_field(const Fact& fact) {
     end_field_deadline(fact.element, fact.stamp);
     shelve_field_deadline(fact.element);
   }
-  const KeyRecord::FieldDeadline* shelved = state_.shelved_deadline(fact.element);
-  if (shelved != nullptr && shelved->lapsed && shelved->stamp >= fact.stamp) return;
+  const auto shelved = state_.shelved_expiry(fact.element);
+  if (shelved && shelved->lapsed && shelved->stamp >= fact.stamp) return;
   hash.set(fact.element, fact.value);
   state_.unbury(Type::kHash, fact.element);
   state_.put_element(element_hash, old, fact.stamp);
@@ -51,8 +51,7 @@ KeyRecord::FieldDeadline KeyMerge::field_deadline(std::string_view field) {
   if (stamp != 0) {
     return {stamp, Hash(key()).fields().find(field, HashFields::kBeforeAll).deadline_ms, false};
   }
-  const KeyRecord::FieldDeadline* shelved = state_.shelved_deadline(field);
-  return shelved == nullptr ? KeyRecord::FieldDeadline{} : *shelved;
+  return state_.shelved_deadline(field).value_or(KeyRecord::FieldDeadline{});
 }
 
 // Such a deadline has to be merged before the field's value, which the former one would hide. Any
@@ -120,8 +119,8 @@ void KeyMerge::expire_field(std::string_view field) {
 }
 
 void KeyMerge::mark_lapsed_deadline(std::string_view field) {
-  const KeyRecord::FieldDeadline* shelved = state_.shelved_deadline(field);
-  if (shelved == nullptr || shelved->lapsed || !is_due(shelved->at_ms)) return;
+  const auto shelved = state_.shelved_expiry(field);
+  if (!shelved || shelved->lapsed || !is_due(shelved->at_ms)) return;
   state_.shelve_deadline(field, {shelved->stamp, shelved->at_ms, true});
 }
 
@@ -153,9 +152,8 @@ void KeyMerge::shelve_field_deadlines() {
 void KeyMerge::unshelve_field_deadline(std::string_view field, Stamp value_stamp) {
   if (state_->field_deadlines == nullptr && state_->shelved_deadlines == nullptr) return;
   end_field_deadline(field, std::max(value_stamp, floor()));
-  const KeyRecord::FieldDeadline* shelved = state_.shelved_deadline(field);
-  if (shelved == nullptr || shelved->lapsed || shelved->at_ms == kNoDeadline) return;
-  place_field_deadline(field, KeyRecord::FieldDeadline(*shelved));
+  const auto shelved = state_.shelved_expiry(field);
+  if (shelved && !shelved->lapsed) place_field_deadline(field, *shelved);
 }
 
 // Drops a deadline that is older than the field's value or its removal.
@@ -167,8 +165,8 @@ void KeyMerge::end_field_deadline(std::string_view field, Stamp value_stamp) {
     state_.set_field_deadline(hash, 0);
     changed_ = true;
   }
-  const KeyRecord::FieldDeadline* shelved = state_.shelved_deadline(field);
-  if (shelved != nullptr && shelved->stamp < value_stamp) state_.drop_shelved_deadline(field);
+  const auto shelved = state_.shelved_deadline(field);
+  if (shelved && shelved->stamp < value_stamp) state_.drop_shelved_deadline(field);
 }
 
 }  // namespace dyno

@@ -99,7 +99,7 @@ bool KeyState::collect_counters(Stamp horizon, Stamp now, const Tell& tell) {
   std::vector<std::string> names;
   const bool is_all = record.counters->visit_next(
       kCollectedAtOnce, [&](std::string_view name, const SharedCounter& counter) {
-        const SharedCounter::Cut cut = this->cut(KeyRecord::bare_element(name), counter);
+        const SharedCounter::Cut cut = this->cut(ElementName::element_of(name), counter);
         const bool is_due = observes || counter.is_settling() || is_forsaken(counter) ||
                             !counter.has_unobserved({cut.base, 0});
         if (is_due) names.emplace_back(name);
@@ -109,7 +109,7 @@ bool KeyState::collect_counters(Stamp horizon, Stamp now, const Tell& tell) {
       });
   for (const std::string& name : names) {
     SharedCounter& counter = *record.counters->find(name);
-    std::string_view element = KeyRecord::bare_element(name);
+    std::string_view element = ElementName::element_of(name);
     if (is_forsaken(counter)) observe_older(element, counter, UINT64_MAX, tell);
     if (observes && counter.has_unobserved({})) {
       observe_older(element, counter, expiry_stamp(record), tell);
@@ -165,7 +165,7 @@ void KeyState::for_each_to_observe(
   replica_.counts().note_counters(record_->counters->size());
   const bool repeats = record_->counters->size() <= kRepeatedMax && record_->latest > flushed_;
   const auto visit = [&](std::string_view name, SharedCounter& counter) {
-    if (repeats || counter.has_unobserved({})) observe(KeyRecord::bare_element(name), counter);
+    if (repeats || counter.has_unobserved({})) observe(ElementName::element_of(name), counter);
   };
   record_->counters->change_all(visit, /*with_spent=*/repeats);
 }

@@ -45,7 +45,7 @@ void KeyState::drop_element(ElementHash element_hash, Stamp old) {
 
 void KeyState::bury(Type type, std::string_view element, Stamp stamp) {
   if (record_->gone == nullptr) record_->gone = std::make_unique<GoneElements>();
-  if (record_->gone->add(replica_.hash(), KeyRecord::element_name(type, element), stamp)) {
+  if (record_->gone->add(replica_.hash(), ElementName(type, element), stamp)) {
     count_tombstones(1);
   }
   note(stamp);
@@ -54,7 +54,7 @@ void KeyState::bury(Type type, std::string_view element, Stamp stamp) {
 
 void KeyState::unbury(Type type, std::string_view element) {
   if (record_->gone == nullptr) return;
-  if (!record_->gone->erase(replica_.hash(), KeyRecord::element_name(type, element))) return;
+  if (!record_->gone->erase(replica_.hash(), ElementName(type, element))) return;
   count_tombstones(-1);
   if (record_->gone->empty()) record_->gone.reset();
 }
@@ -76,17 +76,11 @@ void KeyState::set_field_deadline(ElementHash element_hash, Stamp stamp) {
   note(stamp);
 }
 
-const KeyRecord::FieldDeadline* KeyState::shelved_deadline(std::string_view field) const {
-  if (record_->shelved_deadlines == nullptr) return nullptr;
-  const ShelvedDeadlines::Map& all = record_->shelved_deadlines->all();
-  const auto at = all.find(field);
-  return at == all.end() ? nullptr : &at->second;
-}
-
 // The digest excludes what the deadline hides of a counter, so the counter's terms are renewed.
 void KeyState::shelve_deadline(std::string_view field, const KeyRecord::FieldDeadline& deadline) {
   KeyRecord& record = *record_;
-  const SharedCounter* counter = record.counter(Type::kHash, field);
+  const bool may_hide = deadline.lapsed || shelved_expiry(field);
+  const SharedCounter* counter = may_hide ? record.counter(Type::kHash, field) : nullptr;
   if (counter != nullptr) add_counter_terms(field, *counter, -1);
   if (record.shelved_deadlines == nullptr) {
     record.shelved_deadlines = std::make_unique<ShelvedDeadlines>();
@@ -99,11 +93,12 @@ void KeyState::shelve_deadline(std::string_view field, const KeyRecord::FieldDea
 
 void KeyState::drop_shelved_deadline(std::string_view field) {
   KeyRecord& record = *record_;
-  if (shelved_deadline(field) == nullptr) return;
-  const SharedCounter* counter = record.counter(Type::kHash, field);
+  const auto old = shelved_deadline(field);
+  if (!old) return;
+  const SharedCounter* counter = old->lapsed ? record.counter(Type::kHash, field) : nullptr;
   if (counter != nullptr) add_counter_terms(field, *counter, -1);
   record.shelved_deadlines->erase(field);
-  if (record.shelved_deadlines->all().empty()) record.shelved_deadlines.reset();
+  if (record.shelved_deadlines->empty()) record.shelved_deadlines.reset();
   count_tombstones(-1);
   if (counter != nullptr) add_counter_terms(field, *counter, 1);
 }
@@ -114,8 +109,8 @@ SharedCounter::Cut KeyState::cut(std::string_view element, const SharedCounter& 
   Stamp expiry = record_->lapsed ? first_stamp_of(record_->deadline_ms) : 0;
   SharedCounter::Cut cut{std::max(floor(), expiry), expiry};
   if (counter.type() != Type::kHash) return cut;
-  const KeyRecord::FieldDeadline* own = shelved_deadline(element);
-  if (own == nullptr || !own->lapsed || own->stamp < floor() || own->stamp < counter.base().stamp) {
+  const auto own = shelved_expiry(element);
+  if (!own || !own->lapsed || own->stamp < floor() || own->stamp < counter.base().stamp) {
     return cut;
   }
   return {std::max(cut.base, own->stamp + 1), std::max(cut.totals, first_stamp_of(own->at_ms))};
@@ -148,7 +143,7 @@ void KeyState::add_counter_terms(std::string_view element, const SharedCounter& 
 void KeyState::add_all_counter_terms(int sign) {
   if (record_->counters == nullptr) return;
   record_->counters->for_each_unspent([&](std::string_view name, const SharedCounter& counter) {
-    add_counter_terms(KeyRecord::bare_element(name), counter, sign);
+    add_counter_terms(ElementName::element_of(name), counter, sign);
   });
 }
 

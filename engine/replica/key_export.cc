@@ -213,7 +213,7 @@ size_t tombstones_to_visit(const KeyRecord& record) {
   constexpr size_t kPerCounter = 4;  // It is unpacked, and has several totals.
   return static_cast<size_t>(record.gone_item_count()) +
          (record.counters == nullptr ? 0 : kPerCounter * record.counters->size()) +
-         (record.shelved_deadlines == nullptr ? 0 : record.shelved_deadlines->all().size());
+         (record.shelved_deadlines == nullptr ? 0 : record.shelved_deadlines->size());
 }
 
 std::vector<NamedKey> replicated_keys(Replica& replica, SlotIndex index, int db) {

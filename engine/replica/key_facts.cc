@@ -88,11 +88,11 @@ void KeyFacts::write_steps(int64_t now_ms, size_t bytes_max, Written written, St
     *place = {.step = StatePlace::kGone};
   }
   if (place->step == StatePlace::kGone) {
-    if (!gone_from(bytes_max, place, name)) return;
+    if (!gone_from(bytes_max, place)) return;
     *place = {.step = StatePlace::kShelved};
   }
   if (place->step == StatePlace::kShelved) {
-    if (!shelved_from(bytes_max, place, name)) return;
+    if (!shelved_from(bytes_max, place)) return;
     *place = {.step = StatePlace::kCounters};
   }
   if (place->step == StatePlace::kCounters) {
@@ -312,8 +312,8 @@ void KeyFacts::element(std::string_view name) {
     const auto counted = counter_of(type, name);
     if (counted && !is_live(type, name)) counter(name, *counted);
   }
-  const KeyRecord::FieldDeadline* shelved = state_.shelved_deadline(name);
-  if (shelved != nullptr) shelved_deadline(name, *shelved);
+  const auto shelved = state_.shelved_deadline(name);
+  if (shelved) shelved_deadline(name, *shelved);
 }
 
 bool KeyFacts::is_live(Type type, std::string_view name) {
@@ -328,7 +328,7 @@ bool KeyFacts::is_live(Type type, std::string_view name) {
 std::optional<SharedCounter> KeyFacts::counter_of(Type type, std::string_view name) const {
   const KeyRecord& record = state_.record();
   if (record.counters == nullptr) return std::nullopt;
-  return record.counters->read(KeyRecord::element_name(type, name));
+  return record.counters->read(ElementName(type, name));
 }
 
 void KeyFacts::counter(std::string_view name, const SharedCounter& counter) {
@@ -372,33 +372,24 @@ void KeyFacts::gone(Type type, std::string_view name, Stamp stamp) {
   add({.kind = kind, .stamp = stamp, .element = name});
 }
 
-// place->position says whether there is a last name, since names may be empty.
 template <class Map, class Write>
-bool KeyFacts::from_place(const Map& map, size_t bytes_max, StatePlace* place, std::string* name,
-                          Write write) {
-  const bool begins = place->position == 0;
-  for (auto at = begins ? map.begin() : map.upper_bound(place->name); at != map.end(); ++at) {
-    write(*at);
-    if (frame_->byte_count() < bytes_max) continue;
-    *name = at->first;
-    place->position = 1;
-    place->name = *name;
-    return false;
-  }
-  return true;
+bool KeyFacts::from_place(const Map* map, size_t bytes_max, StatePlace* place, Write write) {
+  if (map == nullptr) return true;
+  do {
+    place->position = map->scan(static_cast<uint32_t>(place->position), kStretch, write);
+  } while (place->position != 0 && frame_->byte_count() < bytes_max);
+  return place->position == 0;
 }
 
-bool KeyFacts::gone_from(size_t bytes_max, StatePlace* place, std::string* name) {
-  if (state_->gone == nullptr) return true;
-  return from_place(state_->gone->all(), bytes_max, place, name, [&](const auto& each) {
-    gone(static_cast<Type>(each.first[0]), KeyRecord::bare_element(each.first), each.second);
+bool KeyFacts::gone_from(size_t bytes_max, StatePlace* place) {
+  return from_place(state_->gone.get(), bytes_max, place, [&](std::string_view name, Stamp stamp) {
+    gone(ElementName::type_of(name), ElementName::element_of(name), stamp);
   });
 }
 
-bool KeyFacts::shelved_from(size_t bytes_max, StatePlace* place, std::string* name) {
-  if (state_->shelved_deadlines == nullptr) return true;
-  return from_place(state_->shelved_deadlines->all(), bytes_max, place, name,
-                    [&](const auto& each) { shelved_deadline(each.first, each.second); });
+bool KeyFacts::shelved_from(size_t bytes_max, StatePlace* place) {
+  const auto write = [&](std::string_view field, const auto& due) { shelved_deadline(field, due); };
+  return from_place(state_->shelved_deadlines.get(), bytes_max, place, write);
 }
 
 // In this order, since collection may move the dead ones to the dying between two parts.
@@ -448,18 +439,13 @@ bool KeyFacts::was_never_gone(const SharedCounter& counter) const {
 }
 
 bool KeyFacts::counters_from(size_t bytes_max, StatePlace* place, Written written) {
-  if (state_->counters == nullptr) return true;
   const auto write = [&](std::string_view named, const SharedCounter& counted) {
-    const std::string_view name = KeyRecord::bare_element(named);
+    const std::string_view name = ElementName::element_of(named);
     if (written == Written::kLive && is_live(counted.type(), name)) return;
     if (written == Written::kNeverGone && was_never_gone(counted)) return;
     counter(name, counted);
   };
-  do {
-    const auto from = static_cast<uint32_t>(place->position);
-    place->position = state_->counters->scan(from, kStretch, write);
-  } while (place->position != 0 && frame_->byte_count() < bytes_max);
-  return place->position == 0;
+  return from_place(state_->counters.get(), bytes_max, place, write);
 }
 
 }  // namespace dyno

@@ -34,15 +34,15 @@ struct StatePlace {
   enum Step : uint8_t { kElements, kGone, kShelved, kCounters, kDead, kDying, kEnd };
 
   uint8_t step = kElements;
-  uint64_t position = 0;  // In the table of elements or of counters.
+  uint64_t position = 0;  // In the table of the step.
   bool is_head = false;   // These five: identity of a list's next element, or removed one.
   uint32_t index = 0;
   uint64_t stamp = 0;
   int64_t offset = 0;
   uint64_t inserted = 0;
-  std::string_view name;  // Last name written among gone or shelved ones.
   // A paged table is written in the order of its pages: up to {position, name}, or for a sorted set
   // {stamp, name}. The position of a sorted set is then 1, and is_head is set.
+  std::string_view name;
 
   bool has_gaps = false;  // The step kElements may have passed over some that were incremented.
 
@@ -111,13 +111,12 @@ class KeyFacts {
   [[nodiscard]] bool is_live(Type type, std::string_view name);
 
   void gone(Type type, std::string_view name, Stamp stamp);
-  // Calls `write` for the entries of a map that come after place->name, until the frame has
-  // `bytes_max`. Returns true at the end of the map.
+  // Scans a map, which may be null, from `*place` on with `write`, until the frame has `bytes_max`.
+  // Returns true at the end of the map.
   template <class Map, class Write>
-  [[nodiscard]] bool from_place(const Map& map, size_t bytes_max, StatePlace* place,
-                                std::string* name, Write write);
-  [[nodiscard]] bool gone_from(size_t bytes_max, StatePlace* place, std::string* name);
-  [[nodiscard]] bool shelved_from(size_t bytes_max, StatePlace* place, std::string* name);
+  [[nodiscard]] bool from_place(const Map* map, size_t bytes_max, StatePlace* place, Write write);
+  [[nodiscard]] bool gone_from(size_t bytes_max, StatePlace* place);
+  [[nodiscard]] bool shelved_from(size_t bytes_max, StatePlace* place);
   [[nodiscard]] bool gone_items_from(size_t bytes_max, StatePlace* place);
   [[nodiscard]] bool gone_items(const ItemIds& ids, Stamp stamp, size_t bytes_max,
                                 StatePlace* place);

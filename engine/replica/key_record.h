@@ -23,13 +23,13 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "engine/entry.h"
 #include "engine/replica/counter_map.h"
+#include "engine/replica/element_name.h"
 #include "engine/replica/gone_elements.h"
 #include "engine/replica/item_ids.h"
 #include "engine/replica/listed_stamps.h"
@@ -97,7 +97,7 @@ struct KeyRecord {
   std::string name;
 
   ListedStamps stamps;
-  // When fields and members were removed, by element_name(). The counters have the same keys.
+  // When fields and members were removed, by ElementName. The counters have the same keys.
   std::unique_ptr<GoneElements> gone;
   std::unique_ptr<CounterMap> counters;
   // Stamps of the deadlines of existing fields that will expire, by Replica::element_hash(). The
@@ -111,18 +111,10 @@ struct KeyRecord {
   std::unique_ptr<SketchRecord> sketch;
 
   [[nodiscard]] Stamp gone_stamp(Type element_type, std::string_view element) const {
-    return gone == nullptr ? 0 : gone->find(element_name(element_type, element));
-  }
-  // An element's name includes its type, since writes of several types may compete for a key. A
-  // string's only element has the empty name.
-  [[nodiscard]] static std::string element_name(Type of, std::string_view element) {
-    return std::string(1, static_cast<char>(of)).append(element);
-  }
-  [[nodiscard]] static std::string_view bare_element(std::string_view name) {
-    return name.substr(1);
+    return gone == nullptr ? 0 : gone->find(ElementName(element_type, element));
   }
   [[nodiscard]] SharedCounter* counter(Type of, std::string_view element) const {
-    return counters == nullptr ? nullptr : counters->find(element_name(of, element));
+    return counters == nullptr ? nullptr : counters->find(ElementName(of, element));
   }
   // The counter of a string that has no others; else null.
   [[nodiscard]] const SharedCounter* only_counter() const {
@@ -130,22 +122,28 @@ struct KeyRecord {
     return has_one ? counter(Type::kString, {}) : nullptr;
   }
   [[nodiscard]] bool has_counter(Type of, std::string_view element) const {
-    return counters != nullptr && counters->has(element_name(of, element));
+    return counters != nullptr && counters->has(ElementName(of, element));
   }
   // Creates an empty counter if there is none.
   SharedCounter& add_counter(Type of, std::string_view element) {
     if (counters == nullptr) counters = std::make_unique<CounterMap>();
-    return counters->add(element_name(of, element));
+    return counters->add(ElementName(of, element));
   }
   // The number of tombstones, as counted by Replica::Counts::tombstones.
   [[nodiscard]] int64_t tombstone_count() const {
     size_t count = gone == nullptr ? 0 : gone->size();
-    if (shelved_deadlines != nullptr) count += shelved_deadlines->all().size();
+    if (shelved_deadlines != nullptr) count += shelved_deadlines->size();
     return static_cast<int64_t>(count) + gone_item_count();
   }
   // With the counters, whose elements may be gone as well: what a whole state has besides values.
   [[nodiscard]] size_t litter_count() const {
     return static_cast<size_t>(tombstone_count()) + (counters == nullptr ? 0 : counters->size());
+  }
+  // The memory of all tombstones but those of list items.
+  [[nodiscard]] int64_t named_tombstone_bytes() const {
+    size_t bytes = gone == nullptr ? 0 : gone->memory_bytes();
+    if (shelved_deadlines != nullptr) bytes += shelved_deadlines->memory_bytes();
+    return static_cast<int64_t>(bytes);
   }
   // The tombstones of list items.
   [[nodiscard]] int64_t gone_item_count() const {

@@ -65,8 +65,7 @@ KeyState::~KeyState() {
     word = store();
   }
   BriefRecord::release(brief_);
-  replica_.counts().add_tombstone(tombstone_, -1);
-  replica_.counts().add_tombstone(ReplicaSlot::tombstone(word), 1);
+  replica_.counts().change_tombstone(tombstone_, ReplicaSlot::tombstone(word));
   if (word == found_.word && notes == found_.notes) return;
   if (is_kept) delete record_;
   auto is_counted = [](uint64_t each) {
@@ -196,9 +195,9 @@ void KeyState::end_old_deadlines() {
   if (record_->deadline_stamp != 0 && record_->deadline_stamp < floor) set_deadline(0, -1);
   if (record_->shelved_deadlines == nullptr) return;
   std::vector<std::string> fields;
-  for (const auto& [field, deadline] : record_->shelved_deadlines->all()) {
-    if (deadline.stamp < floor) fields.push_back(field);
-  }
+  record_->shelved_deadlines->for_each([&](std::string_view field, const auto& deadline) {
+    if (deadline.stamp < floor) fields.emplace_back(field);
+  });
   for (const std::string& field : fields) drop_shelved_deadline(field);
 }
 

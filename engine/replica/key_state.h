@@ -96,8 +96,17 @@ class KeyState {
   // Any other deadline of a field (key_record.h). A field has one deadline, in either place.
   void shelve_deadline(std::string_view field, const KeyRecord::FieldDeadline& deadline);
   void drop_shelved_deadline(std::string_view field);
-  // Null if there is none. Valid until a deadline is shelved or dropped.
-  [[nodiscard]] const KeyRecord::FieldDeadline* shelved_deadline(std::string_view field) const;
+  [[nodiscard]] std::optional<KeyRecord::FieldDeadline> shelved_deadline(
+      std::string_view field) const {
+    const ShelvedDeadlines* all = record_->shelved_deadlines.get();
+    return all == nullptr ? std::nullopt : all->find(field);
+  }
+  // The same, unless it says "no deadline".
+  [[nodiscard]] std::optional<KeyRecord::FieldDeadline> shelved_expiry(
+      std::string_view field) const {
+    const ShelvedDeadlines* all = record_->shelved_deadlines.get();
+    return all == nullptr ? std::nullopt : all->find_timed(field);
+  }
 
   // --- Counters. Every change of a counter goes through change_counter(), which updates the
   // digest.

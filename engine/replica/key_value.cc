@@ -65,7 +65,7 @@ Digest KeyState::recomputed_version() {
   if (record.type == Type::kString) {
     // It may have replaced a collection with a million counters.
     if (record.counters != nullptr) {
-      const auto counter = record.counters->read(KeyRecord::element_name(Type::kString, {}));
+      const auto counter = record.counters->read(ElementName(Type::kString, {}));
       if (counter) sum += counter_terms({}, *counter);
     }
     return record.base == 0 ? sum : sum + element_term(element_hash({}).shared, record.base);
@@ -78,8 +78,8 @@ Digest KeyState::recomputed_version() {
     // The field of a spent counter may still have its deadline, while the key is being removed.
     record.counters->for_each([&](std::string_view name, const SharedCounter& counter) {
       if (counter.type() != record.type) return;
-      sum += counter_terms(KeyRecord::bare_element(name), counter);
-      add_field_deadline(element_hash(KeyRecord::bare_element(name)));
+      sum += counter_terms(ElementName::element_of(name), counter);
+      add_field_deadline(element_hash(ElementName::element_of(name)));
     });
   }
   if (record.type == Type::kList) {

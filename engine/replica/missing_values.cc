@@ -60,8 +60,7 @@ bool replaces(Replica& replica, const Delta& delta, int64_t now_ms) {
 
 // Whether the field has a deadline, or has lost its value to one.
 bool may_expire(const KeyState& state, std::string_view field) {
-  const KeyRecord::FieldDeadline* shelved = state.shelved_deadline(field);
-  return state.record().field_deadlines != nullptr || (shelved != nullptr && shelved->at_ms >= 0);
+  return state.record().field_deadlines != nullptr || state.shelved_expiry(field);
 }
 
 // Adds what merging the fact looks at, except for removed items. A fact that may raise the key's

@@ -160,9 +160,9 @@ void Origin::Write::expire_field() {
 }
 
 Stamp Origin::Write::field_deadline_stamp() const {
-  const KeyRecord::FieldDeadline* shelved = state_.shelved_deadline(effect_.element);
+  const auto shelved = state_.shelved_deadline(effect_.element);
   Stamp stamp = state_.field_deadline_stamp(element_hash());
-  return shelved == nullptr ? stamp : std::max(stamp, shelved->stamp);
+  return shelved ? std::max(stamp, shelved->stamp) : stamp;
 }
 
 // A write of the field ends its deadline.
@@ -182,8 +182,8 @@ void Origin::Write::end_field_deadline(Stamp stamp) {
 
 // Like revive(), for a field: what its deadline hid is gone, and hidden increments are observed.
 void Origin::Write::revive_field() {
-  const KeyRecord::FieldDeadline* shelved = state_.shelved_deadline(effect_.element);
-  if (shelved == nullptr || !shelved->lapsed) return;
+  const auto shelved = state_.shelved_expiry(effect_.element);
+  if (!shelved || !shelved->lapsed) return;
   // Later than anything that the deadline may hide.
   state_.note(stamp_after(shelved->stamp + 2));
   state_.settle_field_expiry(effect_.element, [this](const Fact& fact) { emit(fact); });

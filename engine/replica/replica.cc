@@ -57,9 +57,10 @@ bool has_removals(uint64_t word) {
   if (!ReplicaSlot::is_record(word)) return false;
   const KeyRecord& record = *ReplicaSlot::record(word);
   if (record.gone != nullptr || record.gone_item_count() != 0) return true;
-  const auto has_lapsed = [](const auto& field) { return field.second.lapsed; };
-  return record.shelved_deadlines != nullptr &&
-         std::ranges::any_of(record.shelved_deadlines->all(), has_lapsed);
+  if (record.shelved_deadlines == nullptr) return false;
+  bool has_lapsed = false;
+  record.shelved_deadlines->for_each([&](auto, const auto& each) { has_lapsed |= each.lapsed; });
+  return has_lapsed;
 }
 
 }  // namespace

@@ -92,7 +92,7 @@ class Replica {
     std::atomic<int64_t> gone_items{0};    // Those of list elements, which are kept as runs.
     std::atomic<int64_t> gone_keys{0};     // Keys of which only a tombstone is left.
     std::atomic<int64_t> evicted_keys{0};  // Those that were evicted; each has an item tombstone.
-    std::atomic<int64_t> tombstone_bytes{0};  // Memory taken by the tombstones of gone keys.
+    std::atomic<int64_t> tombstone_bytes{0};  // Memory of tombstones, but for list items.
     std::atomic<int64_t> records{0};
     std::atomic<int64_t> applied_facts{0};
     std::atomic<int64_t> late_facts{0};     // Facts that changed nothing.
@@ -104,12 +104,15 @@ class Replica {
       constexpr size_t kMany = 5000;
       if (count >= kMany) bulk_changes.fetch_add(1, std::memory_order_relaxed);
     }
-    // Counts a key's tombstone (`sign` 1), or stops counting it (-1).
-    void add_tombstone(const ReplicaSlot::Tombstone& tombstone, int sign) {
-      if (tombstone.bytes == 0) return;
-      gone_keys.fetch_add(sign, std::memory_order_relaxed);
-      evicted_keys.fetch_add(tombstone.is_evicted ? sign : 0, std::memory_order_relaxed);
-      tombstone_bytes.fetch_add(sign * tombstone.bytes, std::memory_order_relaxed);
+    // A key's record has changed.
+    void change_tombstone(const ReplicaSlot::Tombstone& before,
+                          const ReplicaSlot::Tombstone& after) {
+      const auto change = [](std::atomic<int64_t>& count, int64_t from, int64_t to) {
+        if (from != to) count.fetch_add(to - from, std::memory_order_relaxed);
+      };
+      change(gone_keys, before.is_gone, after.is_gone);
+      change(evicted_keys, before.is_evicted, after.is_evicted);
+      change(tombstone_bytes, before.bytes, after.bytes);
     }
     // Tombstones of keys and of elements.
     [[nodiscard]] int64_t tombstones() const {
@@ -117,10 +120,8 @@ class Replica {
     }
     // The approximate memory that all tombstones take.
     [[nodiscard]] int64_t kept_bytes() const {
-      constexpr int64_t kElementBytes = 100;
       constexpr int64_t kItemBytes = 12;  // For an item pushed on its own.
-      return tombstone_bytes + (gone_items - evicted_keys) * kItemBytes +
-             (element_tombstones - gone_items) * kElementBytes;
+      return tombstone_bytes + (gone_items - evicted_keys) * kItemBytes;
     }
   };
   // Logs a write that lost to a concurrent one. Called under the slot's lock.

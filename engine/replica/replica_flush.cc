@@ -110,7 +110,7 @@ void Replica::forget_key(SlotIndex index, int db, std::string_view name) {
 void Replica::release(uint64_t word) {
   if (ReplicaSlot::is_inline(word)) return;
   counts_.records.fetch_sub(1, std::memory_order_relaxed);
-  counts_.add_tombstone(ReplicaSlot::tombstone(word), -1);
+  counts_.change_tombstone(ReplicaSlot::tombstone(word), {});
   if (ReplicaSlot::is_brief(word)) {
     BriefRecord* brief = ReplicaSlot::brief(word);
     counts_.element_tombstones.fetch_sub(brief->tombstone_count(), std::memory_order_relaxed);

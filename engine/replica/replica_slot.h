@@ -88,20 +88,27 @@ class ReplicaSlot {
     return KeyName{brief(word)->db(), brief(word)->name()};
   }
 
-  // What remains of a key that is gone, besides the tombstones of its elements.
+  // What a record keeps of a key that is gone, and of fields and members that are.
   struct Tombstone {
-    int64_t bytes = 0;  // Including its place in the map; 0: no tombstone.
+    int64_t bytes = 0;     // If the key is gone, including its place in the map.
+    bool is_gone = false;  // The key itself.
     bool is_evicted = false;
     bool is_bare = false;  // The key has no other state.
   };
   [[nodiscard]] static Tombstone tombstone(uint64_t word) {
-    // Its row, which the address widens together with its neighbours; its hash in `awaiting`; and
-    // the spare room of both. What is missing here is made up for by evicting further keys.
+    // Its row, its hash in `awaiting`, and the spare room of both. Rather too much: what is missing
+    // here is made up for by evicting further keys.
     constexpr int64_t kPlaceBytes = 32;
+    if (is_record(word)) {
+      const KeyRecord& full = *record(word);
+      const int64_t key_bytes = full.is_live ? 0 : full.estimated_bytes() + kPlaceBytes;
+      return {.bytes = key_bytes + full.named_tombstone_bytes(), .is_gone = !full.is_live};
+    }
     if (!is_gone(word)) return {};
-    if (is_record(word)) return {.bytes = record(word)->estimated_bytes() + kPlaceBytes};
-    return {static_cast<int64_t>(memory::usable_bytes(brief(word))) + kPlaceBytes,
-            brief(word)->tombstone_count() != 0, !brief(word)->has_counters()};
+    return {.bytes = static_cast<int64_t>(memory::usable_bytes(brief(word))) + kPlaceBytes,
+            .is_gone = true,
+            .is_evicted = brief(word)->tombstone_count() != 0,
+            .is_bare = !brief(word)->has_counters()};
   }
 
   [[nodiscard]] uint64_t find(uint64_t key_hash) const { return keys_.find(key_hash); }

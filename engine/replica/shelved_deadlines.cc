@@ -1,26 +1,75 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/replica/shelved_deadlines.h"
 
+#include <array>
+#include <cstring>
+
+#include "engine/replica/delta_kinds.h"
+
 namespace dyno {
+namespace {
+
+constexpr size_t kLapsedAt = sizeof(Stamp);
+constexpr size_t kTimeAt = kLapsedAt + 1;
+
+}  // namespace
+
+ShelvedDeadlines::Deadline ShelvedDeadlines::read(const NameTable::Node& node) {
+  const uint8_t* const value = node.value();
+  Stamp stamp;
+  std::memcpy(&stamp, value, sizeof(stamp));
+  uint64_t time;
+  (void)read_varint(value + kTimeAt, &time);
+  return {stamp, unzigzag(time), value[kLapsedAt] != 0};
+}
+
+std::optional<ShelvedDeadlines::Deadline> ShelvedDeadlines::find(std::string_view field) const {
+  const NameTable::Row row = all_.find(field);
+  return row ? std::optional(read(*row)) : std::nullopt;
+}
+
+std::optional<ShelvedDeadlines::Deadline> ShelvedDeadlines::find_timed(
+    std::string_view field) const {
+  if (timed_count_ == 0) return std::nullopt;
+  const std::optional<Deadline> deadline = find(field);
+  return deadline && deadline->is_timed() ? deadline : std::nullopt;
+}
 
 bool ShelvedDeadlines::put(std::string_view field, const Deadline& deadline) {
-  const auto [at, is_new] = all_.try_emplace(std::string(field));
-  if (sum_ && !is_new) sum_->digest -= sum_->term(*at);
-  at->second = deadline;
-  if (sum_) sum_->digest += sum_->term(*at);
-  return is_new;
+  std::array<uint8_t, kTimeAt + kVarintBytesMax> bytes;
+  std::memcpy(bytes.data(), &deadline.stamp, sizeof(Stamp));
+  bytes[kLapsedAt] = deadline.lapsed ? 1 : 0;
+  const NameTable::Value value(bytes.data(), write_varint(&bytes[kTimeAt], zigzag(deadline.at_ms)));
+  if (sum_ != nullptr) sum_->digest += sum_->term(field, deadline);
+  if (deadline.is_timed()) ++timed_count_;
+  const NameTable::Row row = all_.find(field);
+  if (!row) {
+    all_.insert(field, value);
+    return true;
+  }
+  discount(*row);
+  all_.assign(row, value);
+  return false;
 }
 
 void ShelvedDeadlines::erase(std::string_view field) {
-  const auto at = all_.find(field);
-  if (sum_) sum_->digest -= sum_->term(*at);
-  all_.erase(at);
+  const NameTable::Row row = all_.find(field);
+  discount(*row);
+  all_.erase(row);
+}
+
+void ShelvedDeadlines::discount(const NameTable::Node& node) {
+  const Deadline deadline = read(node);
+  if (sum_ != nullptr) sum_->digest -= sum_->term(node.name(), deadline);
+  if (deadline.is_timed()) --timed_count_;
 }
 
 Digest ShelvedDeadlines::digest(const DigestHash& hash, uint64_t key, uint64_t detail) {
-  if (!sum_) {
-    sum_.emplace(Sum{hash, key, detail, {}});
-    for (const auto& each : all_) sum_->digest += sum_->term(each);
+  if (sum_ == nullptr) {
+    sum_ = std::make_unique<Sum>(Sum{hash, key, detail, {}});
+    for_each([this](std::string_view field, const Deadline& deadline) {
+      sum_->digest += sum_->term(field, deadline);
+    });
   }
   return sum_->digest;
 }

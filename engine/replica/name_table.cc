@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "engine/replica/name_table.h"
+
+#include <algorithm>
+
+#include "engine/keyspace.h"
+#include "engine/memory.h"
+
+namespace dyno {
+namespace {
+
+constexpr size_t kRowBytes = 10;       // Of the table.
+constexpr uint32_t kStretchRows = 24;  // About as many loads as a processor has under way.
+
+size_t node_bytes(std::string_view name, NameTable::Value value) {
+  return varint_bytes(name.size()) + name.size() + value.size();
+}
+
+}  // namespace
+
+uint32_t NameTable::Traits::position(const Node* node) {
+  return element_position(node->name());
+}
+
+NameTable::~NameTable() {
+  for_each([](Row row) { memory::release(Nodes::node(*row.word_)); });
+  nodes_.release();
+}
+
+size_t NameTable::memory_bytes() const {
+  return empty() ? 0 : node_bytes_ + std::max(size() * kRowBytes, TableSegment::kGroupBytes);
+}
+
+NameTable::Row NameTable::find(std::string_view name) const {
+  return Row(empty() ? nullptr : nodes_.find(element_position(name), name));
+}
+
+NameTable::Row NameTable::insert(std::string_view name, Value value) {
+  return Row(nodes_.insert(element_position(name), make_node(name, value)));
+}
+
+void NameTable::assign(Row row, Value value) {
+  Node* const old = Nodes::node(*row.word_);
+  if (memory::usable_bytes(old) == memory::rounded_tight_bytes(node_bytes(old->name(), value))) {
+    std::ranges::copy(value, const_cast<uint8_t*>(old->value()));
+    return;
+  }
+  Nodes::set_node(row.word_, make_node(old->name(), value));
+  release(old);
+}
+
+void NameTable::erase(Row row) {
+  Node* const node = Nodes::node(*row.word_);
+  nodes_.erase(Traits::position(node), row.word_);
+  release(node);
+}
+
+NameTable::Node* NameTable::make_node(std::string_view name, Value value) {
+  void* const node = memory::allocate_tight(node_bytes(name, value));
+  node_bytes_ += memory::usable_bytes(node);
+  auto* const text =
+      reinterpret_cast<char*>(write_varint(static_cast<uint8_t*>(node), name.size()));
+  std::ranges::copy(value, reinterpret_cast<uint8_t*>(text + name.copy(text, name.size())));
+  return static_cast<Node*>(node);
+}
+
+void NameTable::release(Node* node) {
+  node_bytes_ -= memory::usable_bytes(node);
+  memory::release(node);
+}
+
+void NameTable::take_stretch(std::vector<const Node*>* stretch) {
+  stretch->clear();
+  stretch->reserve(std::min<size_t>(size(), 2 * kStretchRows));
+  next_ = scan(next_, kStretchRows, [&](Row row) {
+    __builtin_prefetch(&*row);
+    stretch->push_back(&*row);
+  });
+}
+
+}  // namespace dyno
