@@ -12,8 +12,8 @@
 #include "engine/replica/counter_bytes.h"
 #include "engine/replica/delta_kinds.h"
 #include "engine/replica/few_stamps.h"
-#include "engine/replica/short_word.h"
 #include "engine/replica/stamp_code.h"
+#include "engine/short_word.h"
 
 namespace dyno {
 namespace {

@@ -4,8 +4,8 @@
 #include <cstring>
 #include <optional>
 
-#include "engine/replica/short_word.h"
 #include "engine/replica/stamp_code.h"
+#include "engine/short_word.h"
 
 namespace dyno {
 namespace {

@@ -5,6 +5,7 @@
 #include <cmath>
 #include <iterator>
 
+#include "engine/short_word.h"
 #include "protocol/check.h"
 
 namespace dyno::packed {
@@ -34,17 +35,33 @@ constexpr std::array<uint8_t, 256> kItemBytes = [] {
   return bytes;
 }();
 
+template <class T>
+T load(const uint8_t* at) {
+  T number;
+  std::memcpy(&number, at, sizeof(number));
+  return number;
+}
+
+// A case for each size, since a copy of a variable size is a call, and reading its result stalls.
 int64_t read_integer(const uint8_t* at, uint8_t bytes) {
-  uint64_t raw = 0;
-  std::memcpy(&raw, at, bytes);
-  int unused = 64 - 8 * bytes;
-  return static_cast<int64_t>(raw << unused) >> unused;
+  switch (bytes) {
+    case 1:
+      return load<int8_t>(at);
+    case 2:
+      return load<int16_t>(at);
+    case 3:
+      return static_cast<int64_t>(load_short_word<3>(at) << 40) >> 40;
+    case 4:
+      return load<int32_t>(at);
+    case 6:
+      return static_cast<int64_t>(load_short_word<6>(at) << 16) >> 16;
+    default:
+      return load<int64_t>(at);
+  }
 }
 
 uint64_t read_size(const uint8_t* at, uint8_t bytes) {
-  uint64_t size = 0;
-  std::memcpy(&size, at, bytes);
-  return size;
+  return bytes == 2 ? load<uint16_t>(at) : load<uint32_t>(at);
 }
 
 }  // namespace
@@ -154,12 +171,6 @@ Encoded Encoded::score(double value) {
 
 namespace {
 
-uint64_t load_word(const uint8_t* at) {
-  uint64_t word;
-  std::memcpy(&word, at, sizeof(word));
-  return word;
-}
-
 // next(), optimized for runs of short texts, and for those with numbers between them.
 inline const uint8_t* step(const uint8_t* at) {
   return *at <= kTextShortMax ? at + 1 + *at : next(at);
@@ -191,11 +202,11 @@ template <uint32_t kStride>
 const uint8_t* find_word(const uint8_t* at, const uint8_t* end, const Encoded& wanted) {
   uint8_t bytes[sizeof(uint64_t)] = {};
   wanted.write(bytes);
-  uint64_t word = load_word(bytes);
+  uint64_t word = load<uint64_t>(bytes);
   uint64_t mask =
       wanted.size() == sizeof(word) ? ~uint64_t{0} : (uint64_t{1} << (8 * wanted.size())) - 1;
   for (; end - at >= static_cast<ptrdiff_t>(sizeof(word)); at = step_all<kStride>(at)) {
-    if ((load_word(at) & mask) == word) return at;
+    if ((load<uint64_t>(at) & mask) == word) return at;
   }
   return find_any<kStride>(at, end, wanted);
 }
@@ -206,9 +217,9 @@ template <uint32_t kStride>
 const uint8_t* find_tail(const uint8_t* at, const uint8_t* end, const Encoded& wanted) {
   uint8_t tag = wanted.tag();
   size_t tail_at = wanted.size() - sizeof(uint64_t);
-  uint64_t tail = load_word(wanted.tail());
+  uint64_t tail = load<uint64_t>(wanted.tail());
   for (; at < end; at = step_all<kStride>(at)) {
-    if (*at == tag && load_word(at + tail_at) == tail && wanted.equals(at)) return at;
+    if (*at == tag && load<uint64_t>(at + tail_at) == tail && wanted.equals(at)) return at;
   }
   return nullptr;
 }

@@ -7,6 +7,7 @@
 #include <cstring>
 #include <limits>
 
+#include "engine/short_word.h"
 #include "protocol/number.h"
 
 namespace dyno::sketch {
@@ -235,7 +236,7 @@ template <class Visit>
 void for_each_dense(const uint8_t* sketch, Visit&& visit) {
   const uint8_t* at = sketch + kHeaderBytes;
   for (uint32_t index = 0; index < kRegisterCount; index += 8, at += 6) {
-    uint64_t eight = load_word(at, 6);
+    uint64_t eight = load_short_word<6>(at);
     for (uint32_t i = 0; i < 8; ++i)
       visit(index + i, static_cast<uint8_t>((eight >> (6 * i)) & 63));
   }

@@ -198,7 +198,8 @@ double ZSet::write(const ZSetView::Place& place, std::string_view member, double
     if (fits && bytes <= packed::kItemsBytesMax) {
       if (score == 0) score = 0;  // Not -0.
       if (place.found) erase_packed(place.offset, 1);
-      insert_packed(member, score);
+      // Scores mostly rise, and then the members before this one stay there.
+      insert_packed(member, score, place.found && score >= place.score ? place.offset : 0);
       return score;
     }
     make_large();
@@ -242,12 +243,12 @@ void ZSet::record_added(const ZSetView::Place& before, std::string_view member, 
                .score_before = before.score});
 }
 
-void ZSet::insert_packed(std::string_view member, double score) {
+void ZSet::insert_packed(std::string_view member, double score, uint64_t offset_least) {
   Entry* entry = key_.entry();
   uint8_t* value = entry->value();
   MemberBound bound{score, member, false};
   const uint8_t* end = packed::end(value);
-  const uint8_t* at = packed::begin(value);
+  const uint8_t* at = packed::begin(value) + offset_least;
   while (at < end) {
     packed::Item other = packed::read(packed::next(at));
     int side = bound.side(other.score());

@@ -191,7 +191,7 @@ class ZSet {
   // The same as erase_range() for a large set of which little stays: moves the rest to a new set,
   // and gives the old one to the reclaimer.
   void keep_outside(uint64_t first, uint64_t count);
-  void insert_packed(std::string_view member, double score);
+  void insert_packed(std::string_view member, double score, uint64_t offset_least);
   void erase_packed(uint64_t offset, uint64_t pairs);
 
   Key& key_;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Little-endian numbers of three to seven bytes, as the compact forms of records have them.
+// Little-endian numbers of three to seven bytes, as compact encodings have them.
 #pragma once
 
 #include <bit>
