@@ -201,6 +201,47 @@ TEST_CASE(
   }
 }
 
+TEST_CASE("a few counters keep their names, however much of them they share") {
+  std::mt19937 random(5);
+  for (int round = 0; round < 2000; ++round) {
+    const std::string shared(random() % 400 >> random() % 6, 'a');
+    FewCounters few;
+    std::map<std::string, std::string> model;
+    for (int step = 1; step < 60; ++step) {
+      std::string name(1, static_cast<char>(Type::kHash));
+      name += shared.substr(random() % 10 == 0 ? random() % (shared.size() + 1) : 0);
+      // A sum of 1 is the byte 2, which is followed by the name.
+      while (random() % 3 != 0) name += "a\2"[random() % 2];
+      const std::optional<SharedCounter> taken = few.take(name);
+      REQUIRE((taken ? describe(*taken) : "") == model[name]);
+      model.erase(name);
+      SharedCounter counter(Type::kHash);
+      (void)counter.add(1 + random() % 2, make_stamp(kStampEpochMs + step, 0, 1), {.whole = 1});
+      if (random() % 4 != 0 && few.add(name, counter)) model[name] = describe(counter);
+    }
+    REQUIRE(describe(CounterMap(std::move(few))) == model);
+  }
+}
+
+TEST_CASE("a counter that gets too many actors for its row is still there once") {
+  for (const bool is_open : {true, false}) {
+    CounterMap map;
+    for (int i = 0; i < 300; ++i) (void)map.add(name_of(Type::kHash, i)).add(1, 257, {.whole = 1});
+    map.pack();
+    const std::string name = name_of(Type::kHash, 7);
+    if (is_open) (void)map.find(name);
+    map.change_all([&](std::string_view each, SharedCounter& counter) {
+      for (Actor actor = 1; each == name && actor <= 100; ++actor) {
+        (void)counter.add(actor, 513, {.whole = 1});
+      }
+    });
+    map.pack();
+    CHECK(map.size() == 300);
+    CHECK(describe(map).size() == 300);
+    CHECK(map.read(name)->text({}) == "101");
+  }
+}
+
 TEST_CASE("a round meets every counter once, some at a time, whatever comes and goes") {
   CounterMap map;
   const auto add = [&map](int number) {

@@ -134,8 +134,32 @@ TEST_CASE("a few fields and scores that were incremented take their names and so
   };
   check_cost({"HINCRBY KEY views 1"}, 36, 44);
   check_cost({"HSET KEY name x views 0", "HINCRBY KEY views 1"}, 36, 66);
-  check_cost(one_by_one("HINCRBY KEY field# 1"), 100, 185);
-  check_cost(one_by_one("ZINCRBY KEY 2 member#"), 100, 195);
+  check_cost(one_by_one("HINCRBY KEY field# 1"), 100, 145);
+  check_cost(one_by_one("ZINCRBY KEY 2 member#"), 100, 145);
+  // These names have no beginning to share.
+  check_cost(one_by_one("ZINCRBY KEY 2 #member"), 100, 195);
+}
+
+// What counts as a tombstone has a bound of its own. The rest would take the room of live keys.
+TEST_CASE("a removed element takes its name and some twenty bytes, and counts with just that") {
+  constexpr int kJobs = 5000;
+  for (const int name_bytes : {16, 1000}) {
+    CAPTURE(name_bytes);
+    ReplicaNode node(1);
+    const int64_t before = memory::used_bytes();
+    for (int i = 0; i < kJobs; ++i) {
+      std::string job = std::to_string(i);
+      job.resize(static_cast<size_t>(name_bytes), 'x');
+      REQUIRE(node.run({"ZADD", "queue", "1", job}) == ":1\r\n");
+      REQUIRE(node.run({"ZREM", "queue", job}) == ":1\r\n");
+    }
+    const int64_t counted = node.replica.counts().kept_bytes();
+    CHECK(counted / kJobs > name_bytes);
+    CHECK(counted / kJobs <= name_bytes + name_bytes / 16 + 24);
+    CHECK(counted == doctest::Approx(memory::used_bytes() - before).epsilon(0.05));
+    node.collect(node.replica.clock().last());
+    CHECK(node.replica.counts().kept_bytes() == 0);
+  }
 }
 
 TEST_CASE("elements that were written one by one take nine bytes each at most") {

@@ -5,9 +5,10 @@
 // take several times as much as the hash whose fields they count. A change of one counter leaves
 // the bytes of the others as they are.
 //
-//   few     := count:u8 size:varint actor:u32 origin entry{count}      size: of the entries
-//   entry   := head:varint element first [latest] (sum | size:varint counter)
-//   head    := is_plain:1 is_early:1 has_latest:1 size of the element    low bits first
+//   few     := count:u8 size:varint actor:u32 origin prefix_size:u8 body       size: of the body
+//   body    := prefix entry{count}                                     all elements begin alike
+//   entry   := head:varint first [latest] (sum | size:varint counter) suffix
+//   head    := is_plain:1 is_early:1 has_latest:1 size of the rest      low bits first
 //   origin  := distance before the key's latest stamp; see stamp_code.h
 //   first   := distance after the origin, or before it if is_early
 //   latest  := distance after first
@@ -33,8 +34,8 @@ namespace dyno {
 class FewCounters {
  public:
   // Each lookup passes over half of them, and each write of the key copies them twice.
-  static constexpr size_t kEntriesBytesMax = 512;
-  static constexpr size_t kBytesMax = 1 + sizeof(Actor) + 2 * kVarintBytesMax + kEntriesBytesMax;
+  static constexpr size_t kBodyBytesMax = 512;
+  static constexpr size_t kBytesMax = 2 + sizeof(Actor) + 2 * kVarintBytesMax + kBodyBytesMax;
 
   [[nodiscard]] size_t size() const { return count_; }
   [[nodiscard]] bool empty() const { return count_ == 0; }
@@ -58,20 +59,30 @@ class FewCounters {
  private:
   struct Entry {
     uint64_t head;
-    std::string_view element;
     std::string_view bytes;  // All of the entry.
+    std::string_view rest;   // What follows the head.
+
+    [[nodiscard]] std::string_view suffix() const;
   };
 
-  [[nodiscard]] static Entry first_of(std::string_view entries);
+  [[nodiscard]] std::string_view prefix() const { return {body_.data(), prefix_size_}; }
+  [[nodiscard]] std::string_view entries() const {
+    return std::string_view(body_).substr(prefix_size_);
+  }
+  // Removes the first of them.
+  [[nodiscard]] static Entry take_first(std::string_view* entries);
   [[nodiscard]] std::optional<Entry> find(std::string_view name) const;
   // The memory of `counter` is used again.
   void read(const Entry& entry, SharedCounter* counter) const;
   [[nodiscard]] bool is_plain(const SharedCounter& counter) const;
+  // Moves what `element` lacks of the prefix into the entries. False if there is no room.
+  [[nodiscard]] bool share_prefix(std::string_view element);
 
-  std::string entries_;
+  std::string body_;
   Stamp origin_ = 0;
   Actor actor_ = 0;
   uint8_t count_ = 0;
+  uint8_t prefix_size_ = 0;
   Type type_ = Type::kString;
 };
 
