@@ -41,6 +41,8 @@ class CounterMap {
 
   [[nodiscard]] size_t size() const;
   [[nodiscard]] bool empty() const { return size() == 0; }
+  // For prefetching.
+  [[nodiscard]] const NameTable& table() const { return packed_; }
 
   // The counter, for changes; null if there is none. Valid until pack().
   [[nodiscard]] SharedCounter* find(std::string_view name);

@@ -98,30 +98,29 @@ void KeyMerge::merge_counter(std::span<const CounterFact> facts) {
 void KeyMerge::refresh(Type type, std::string_view element, const SharedCounter& counter) {
   if (state_->type != type) return;
   if (type == Type::kHash) mark_lapsed_deadline(element);
-  SharedCounter::Base shown;
-  bool is_there = has_live(type, element, &shown);
   const SharedCounter::Cut cut = state_.cut(element, counter);
-  if (!counter.is_alive(cut)) {
+  const bool is_alive = counter.is_alive(cut);
+  if (is_alive && type == Type::kZSet) return refresh_score(element, counter.score(cut));
+  SharedCounter::Base shown;
+  const bool is_there = has_live(type, element, &shown);
+  if (!is_alive) {
     if (type == Type::kHash && is_there) shelve_field_deadline(element);
     if (is_there) remove_live(type, element);
     return;
   }
-  if (type == Type::kZSet) {
-    double score = counter.score(cut);
-    if (is_there && score == shown.score) return;
-    ZSet zset(key());
-    if (!is_there) zset.expect(1, element.size());
-    zset.put(zset.find(element), element, score);
-  } else {
-    std::string text = counter.text(cut);
-    if (is_there && text == shown.text) return;
-    if (type == Type::kString) return store_string(text);
-    bool timed = is_there && state_.field_deadline_stamp(state_.element_hash(element)) != 0;
-    timed ? Hash(key()).add(element, text, int64_t{0})
-          : static_cast<void>(Hash(key()).set(element, text));
-    if (!is_there) unshelve_field_deadline(element, counter.base().stamp);
-  }
+  const std::string text = counter.text(cut);
+  if (is_there && text == shown.text) return;
+  if (type == Type::kString) return store_string(text);
+  const bool timed = is_there && state_.field_deadline_stamp(element) != 0;
+  timed ? Hash(key()).add(element, text, int64_t{0})
+        : static_cast<void>(Hash(key()).set(element, text));
+  if (!is_there) unshelve_field_deadline(element, counter.base().stamp);
   changed_ = true;
+}
+
+void KeyMerge::refresh_score(std::string_view member, double score) {
+  const ZSetView::Place place = ZSet(key()).find(member);
+  if (!place.found || place.score != score) store_score(place, member, score);
 }
 
 void KeyMerge::refresh_counters() {

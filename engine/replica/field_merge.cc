@@ -28,7 +28,8 @@ void KeyMerge::put_field(const Fact& fact) {
   Stamp old = place ? state_.element_stamp(element_hash) : 0;
   packed::Item::Buffer buffer;
   bool larger = place && old == fact.stamp && fact.value > place.value().view(&buffer);
-  if (!wins(fact, old, state_->gone_stamp(Type::kHash, fact.element), larger)) return;
+  const Stamp gone = state_->gone_stamp(Type::kHash, fact.element);
+  if (!wins(fact, old, gone, larger)) return;
   if (place && state_->field_deadlines != nullptr) {
     // Shelving an older one would make the key await collection, unlike at the write's origin.
     end_field_deadline(fact.element, fact.stamp);
@@ -37,7 +38,7 @@ void KeyMerge::put_field(const Fact& fact) {
   const auto shelved = state_.shelved_expiry(fact.element);
   if (shelved && shelved->lapsed && shelved->stamp >= fact.stamp) return;
   hash.set(fact.element, fact.value);
-  state_.unbury(Type::kHash, fact.element);
+  if (gone != 0) state_.unbury(Type::kHash, fact.element);
   state_.put_element(element_hash, old, fact.stamp);
   unshelve_field_deadline(fact.element, fact.stamp);
   changed_ = true;
@@ -47,7 +48,7 @@ void KeyMerge::put_field(const Fact& fact) {
 
 // The field's latest deadline; stamp 0 if it has none.
 KeyRecord::FieldDeadline KeyMerge::field_deadline(std::string_view field) {
-  Stamp stamp = state_.field_deadline_stamp(state_.element_hash(field));
+  Stamp stamp = state_.field_deadline_stamp(field);
   if (stamp != 0) {
     return {stamp, Hash(key()).fields().find(field, HashFields::kBeforeAll).deadline_ms, false};
   }
@@ -65,8 +66,7 @@ bool KeyMerge::replaces_due_deadline(const Fact& fact) {
 void KeyMerge::place_field_deadline(std::string_view field,
                                     const KeyRecord::FieldDeadline& deadline) {
   ElementHash hash = state_.element_hash(field);
-  SharedCounter::Base unused;
-  bool is_here = has_live(Type::kHash, field, &unused);
+  bool is_here = has_live(Type::kHash, field);
   bool expires = deadline.at_ms != kNoDeadline && !deadline.lapsed;
   if (is_here) Hash(key()).set_deadline(field, expires ? deadline.at_ms : kNoDeadline);
   if (is_here && expires) {
@@ -82,11 +82,10 @@ void KeyMerge::set_field_deadline(const Fact& fact) {
   if (is_older(fact)) return;
   expire_field(fact.element);
   SharedCounter* counter = state_->counter(Type::kHash, fact.element);
-  SharedCounter::Base unused;
   Stamp value_stamp = state_->gone_stamp(Type::kHash, fact.element);
   if (counter != nullptr) {
     value_stamp = counter->base().stamp;
-  } else if (has_live(Type::kHash, fact.element, &unused)) {
+  } else if (has_live(Type::kHash, fact.element)) {
     value_stamp = state_.element_stamp(state_.element_hash(fact.element));
   }
   const KeyRecord::FieldDeadline old = field_deadline(fact.element);
@@ -127,8 +126,7 @@ void KeyMerge::mark_lapsed_deadline(std::string_view field) {
 // Called when the field is removed or gets another value: its deadline may be later than that
 // write.
 void KeyMerge::shelve_field_deadline(std::string_view field) {
-  if (state_->field_deadlines == nullptr) return;
-  if (state_.field_deadline_stamp(state_.element_hash(field)) == 0) return;
+  if (state_.field_deadline_stamp(field) == 0) return;
   KeyRecord::FieldDeadline deadline = field_deadline(field);
   deadline.lapsed = is_due(deadline.at_ms);
   Hash(key()).set_deadline(field, kNoDeadline);
@@ -158,11 +156,10 @@ void KeyMerge::unshelve_field_deadline(std::string_view field, Stamp value_stamp
 
 // Drops a deadline that is older than the field's value or its removal.
 void KeyMerge::end_field_deadline(std::string_view field, Stamp value_stamp) {
-  ElementHash hash = state_.element_hash(field);
-  Stamp stamp = state_.field_deadline_stamp(hash);
+  const Stamp stamp = state_.field_deadline_stamp(field);
   if (stamp != 0 && stamp < value_stamp) {
     Hash(key()).set_deadline(field, kNoDeadline);
-    state_.set_field_deadline(hash, 0);
+    state_.set_field_deadline(state_.element_hash(field), 0);
     changed_ = true;
   }
   const auto shelved = state_.shelved_deadline(field);

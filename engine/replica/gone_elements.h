@@ -23,6 +23,8 @@ class GoneElements {
   [[nodiscard]] size_t size() const { return stamps_.size(); }
   [[nodiscard]] bool empty() const { return stamps_.empty(); }
   [[nodiscard]] size_t memory_bytes() const { return sizeof(*this) + stamps_.memory_bytes(); }
+  // For prefetching.
+  [[nodiscard]] const NameTable& table() const { return stamps_; }
   // 0 if the element is not among them.
   [[nodiscard]] Stamp find(std::string_view name) const;
   // As NameTable::scan(), with visit(name, stamp).

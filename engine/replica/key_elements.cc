@@ -150,7 +150,6 @@ void KeyState::add_all_counter_terms(int sign) {
 SharedCounter& KeyState::make_counter(Type type, std::string_view element, bool was_there,
                                       SharedCounter::Base base) {
   KeyRecord& record = *record_;
-  if (SharedCounter* counter = record.counter(type, element)) return *counter;
   if (was_there) {
     ElementHash element_hash = this->element_hash(element);
     base.stamp = element_stamp(element_hash);
@@ -160,9 +159,10 @@ SharedCounter& KeyState::make_counter(Type type, std::string_view element, bool 
     // A removed element stays removed: the tombstone becomes the base.
     base = {};
     base.stamp = record.gone_stamp(type, element);
-    unbury(type, element);
+    if (base.stamp != 0) unbury(type, element);
   }
   SharedCounter& counter = record.add_counter(type, element);
+  if (base == counter.base()) return counter;
   change_counter(element, counter, [&] { (void)counter.set_base(std::move(base)); });
   return counter;
 }

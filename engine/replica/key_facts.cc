@@ -359,7 +359,7 @@ void KeyFacts::counter(std::string_view name, const SharedCounter& counter) {
 
 void KeyFacts::field_deadline(std::string_view name, int64_t deadline_ms) {
   Fact fact{.kind = FactKind::kFieldDeadline, .element = name, .number = deadline_ms};
-  fact.stamp = state_.field_deadline_stamp(state_.element_hash(name));
+  fact.stamp = state_.field_deadline_stamp(name);
   if (fact.stamp != 0) add(fact);
 }
 

@@ -205,31 +205,34 @@ void KeyMerge::put_member(const Fact& fact) {
   Set set(key());
   ElementHash element_hash = state_.element_hash(fact.element);
   Stamp old = set.contains(fact.element) ? state_.element_stamp(element_hash) : 0;
-  Stamp here = std::max(old, state_->gone_stamp(Type::kSet, fact.element));
+  const Stamp gone = state_->gone_stamp(Type::kSet, fact.element);
+  const Stamp here = std::max(old, gone);
   if (fact.stamp < here) return lose(fact, here);
   if (fact.stamp == old) return;
   changed_ |= set.add(fact.element);
-  state_.unbury(Type::kSet, fact.element);
+  if (gone != 0) state_.unbury(Type::kSet, fact.element);
   state_.put_element(element_hash, old, fact.stamp);
 }
 
 void KeyMerge::put_score(const Fact& fact) {
   if (!admits(fact, Type::kZSet)) return;
   if (is_of_counter(fact, Type::kZSet)) return;
-  ZSet zset(key());
   ElementHash element_hash = state_.element_hash(fact.element);
-  ZSetView::Place place = zset.find(fact.element);
+  const ZSetView::Place place = ZSet(key()).find(fact.element);
   Stamp old = place.found ? state_.element_stamp(element_hash) : 0;
   bool larger = old == fact.stamp &&
                 std::bit_cast<uint64_t>(fact.score) > std::bit_cast<uint64_t>(place.score);
-  if (!wins(fact, old, state_->gone_stamp(Type::kZSet, fact.element), larger)) return;
-  if (!place.found) {
-    zset.expect(1, fact.element.size());
-    place = zset.find(fact.element);
-  }
-  zset.put(place, fact.element, fact.score);
-  state_.unbury(Type::kZSet, fact.element);
+  const Stamp gone = state_->gone_stamp(Type::kZSet, fact.element);
+  if (!wins(fact, old, gone, larger)) return;
+  store_score(place, fact.element, fact.score);
+  if (gone != 0) state_.unbury(Type::kZSet, fact.element);
   state_.put_element(element_hash, old, fact.stamp);
+}
+
+void KeyMerge::store_score(const ZSetView::Place& place, std::string_view member, double score) {
+  ZSet zset(key());
+  if (!place.found) zset.expect(1, member.size());
+  zset.put(place, member, score);
   changed_ = true;
 }
 
@@ -239,16 +242,16 @@ bool KeyMerge::has_live(Type type, std::string_view element, SharedCounter::Base
   String::Buffer string_buffer;
   switch (type) {
     case Type::kString:
-      base->text = String(key()).view(&string_buffer);
+      if (base != nullptr) base->text = String(key()).view(&string_buffer);
       return true;
     case Type::kHash: {
       FieldPlace place = Hash(key()).fields().find(element, HashFields::kBeforeAll);
-      if (place) base->text = place.value().view(&item_buffer);
+      if (place && base != nullptr) base->text = place.value().view(&item_buffer);
       return static_cast<bool>(place);
     }
     case Type::kZSet: {
       ZSetView::Place place = ZSet(key()).find(element);
-      base->score = place.score;
+      if (base != nullptr) base->score = place.score;
       return place.found;
     }
     case Type::kSet:
@@ -281,8 +284,7 @@ void KeyMerge::erase_element(const Fact& fact, Type type) {
   if (type == Type::kHash) expire_field(fact.element);
   if (is_of_counter(fact, type)) return;
   ElementHash element_hash = state_.element_hash(fact.element);
-  SharedCounter::Base base;
-  if (state_->type == type && has_live(type, fact.element, &base)) {
+  if (state_->type == type && has_live(type, fact.element)) {
     Stamp old = state_.element_stamp(element_hash);
     // With equal stamps, an existing element wins over a removal.
     if (fact.stamp <= old) return fact.stamp < old ? lose(fact, old) : void();

@@ -18,6 +18,7 @@
 #include "engine/replica/merge.h"
 #include "engine/replica/replica_sketch.h"
 #include "engine/types/field_search.h"
+#include "engine/types/zset.h"
 
 namespace dyno {
 
@@ -74,6 +75,7 @@ class KeyMerge {
   void put_field(const Fact& fact);
   void put_member(const Fact& fact);
   void put_score(const Fact& fact);
+  void store_score(const ZSetView::Place& place, std::string_view member, double score);
   void erase_element(const Fact& fact, Type type);
 
   // Deadlines of fields (field_merge.cc).
@@ -109,8 +111,11 @@ class KeyMerge {
   bool add_to_counter(SharedCounter& counter, std::span<const CounterFact> facts);
   // Sets the element to its counter's value.
   void refresh(Type type, std::string_view element, const SharedCounter& counter);
+  void refresh_score(std::string_view member, double score);
   void refresh_counters();
-  [[nodiscard]] bool has_live(Type type, std::string_view element, SharedCounter::Base* base);
+  // Whether the value has the element. Copies its text or score to `base`, if that is given.
+  [[nodiscard]] bool has_live(Type type, std::string_view element,
+                              SharedCounter::Base* base = nullptr);
   void remove_live(Type type, std::string_view element);
 
   [[nodiscard]] bool goes_as_a_whole(Stamp floor);

@@ -63,6 +63,18 @@ FirstKey take_unchecked(std::string_view* frames) {
   return {db, name, body};
 }
 
+// Of the tombstones and counters of these elements.
+void prefetch_rows(const KeyRecord& record, std::span<const std::string_view> elements) {
+  if (record.gone == nullptr && record.counters == nullptr) return;
+  std::array<uint32_t, KeyPrefetch::kKeysMax> all;
+  const std::span positions(all.data(), elements.size());
+  std::ranges::transform(elements, positions.begin(), [&](std::string_view element) {
+    return element_position(ElementName(record.type, element));
+  });
+  if (record.gone != nullptr) record.gone->table().prefetch(positions);
+  if (record.counters != nullptr) record.counters->table().prefetch(positions);
+}
+
 }  // namespace
 
 std::string_view take_first_key(std::string_view* frames) {
@@ -124,6 +136,7 @@ void KeyPrefetch::finish_run() {
   }
   prefetch_elements(EntryTable::node(*word), elements);
   for (size_t i = 0; i < elements.size(); ++i) stamps.prefetch_block(hashes[i]);
+  prefetch_rows(state.record(), elements);
 }
 
 void KeyPrefetch::finish() {

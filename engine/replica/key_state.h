@@ -92,6 +92,9 @@ class KeyState {
     return record_->field_deadlines == nullptr ? 0
                                                : record_->field_deadlines->find(element_hash.local);
   }
+  [[nodiscard]] Stamp field_deadline_stamp(std::string_view field) const {
+    return record_->field_deadlines == nullptr ? 0 : field_deadline_stamp(element_hash(field));
+  }
   [[nodiscard]] Digest field_deadline_term(ElementHash element_hash, Stamp stamp) const;
   // Any other deadline of a field (key_record.h). A field has one deadline, in either place.
   void shelve_deadline(std::string_view field, const KeyRecord::FieldDeadline& deadline);
@@ -131,8 +134,8 @@ class KeyState {
     change();
     add(total_terms(hash, counter, cut, actor));
   }
-  // The counter of an element of that type. If there is none yet, creates one whose base is the
-  // element's present value: `base`, to which this adds the stamp.
+  // Creates a counter for an element of that type, which has none. Its base is the element's
+  // present value: `base`, to which this adds the stamp.
   SharedCounter& make_counter(Type type, std::string_view element, bool was_there,
                               SharedCounter::Base base);
   // A write of `base` on this node replaced everything that the counter held here.

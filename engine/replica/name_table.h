@@ -64,6 +64,11 @@ class NameTable {
   [[nodiscard]] size_t memory_bytes() const;
 
   [[nodiscard]] Row find(std::string_view name) const;
+  // What find() reads for the names with these values of element_position(). Inlined: see table.h.
+  [[gnu::always_inline]] void prefetch(std::span<const uint32_t> positions) const {
+    for (const uint32_t position : positions) nodes_.prefetch_group(position);
+    for (const uint32_t position : positions) nodes_.prefetch_node(position);
+  }
   // REQUIRES: the name has no row.
   Row insert(std::string_view name, Value value);
   void assign(Row row, Value value);

@@ -21,12 +21,6 @@ namespace dyno {
 
 // --- Strings ------------------------------------------------------------------------------------
 
-std::string Origin::Write::live_string() {
-  LiveKey live(replica_.executor(), effect_.db, effect_.key, INT64_MIN);
-  String::Buffer buffer;
-  return std::string(String(live.key()).view(&buffer));
-}
-
 void Origin::Write::put_value(std::string_view bytes, Stamp stamp, Stamp prev) {
   claim(Type::kString, stamp);
   if (SharedCounter* counter = state_->counter(Type::kString, {})) {
@@ -89,7 +83,9 @@ void Origin::Write::raise_registers() {
   bool was_string = was_live && state_->type != kSketchType;
   const Stamp folded = state_->sketch != nullptr ? state_->sketch->folded : 0;
   Stamp stamp = stamp_after(was_string ? state_->latest : folded);
-  std::string live = live_string();
+  LiveKey key(replica_.executor(), effect_.db, effect_.key, INT64_MIN);
+  String::Buffer buffer;
+  const std::string_view live = String(key.key()).view(&buffer);
   // A value that was set as a string becomes registers as a whole.
   std::string raised = was_string ? raised_of(live) : std::string(effect_.element);
   claim(kSketchType, stamp);
@@ -117,7 +113,7 @@ void Origin::Write::put_element(Type type, FactKind kind) {
     state_.replace_base(effect_.element, *counter,
                         {stamp, true, std::string(effect_.value), effect_.score});
   } else {
-    state_.unbury(type, effect_.element);
+    if (gone != 0) state_.unbury(type, effect_.element);
     state_.put_element(hash, old, stamp);
   }
   come_alive();
@@ -161,13 +157,13 @@ void Origin::Write::expire_field() {
 
 Stamp Origin::Write::field_deadline_stamp() const {
   const auto shelved = state_.shelved_deadline(effect_.element);
-  Stamp stamp = state_.field_deadline_stamp(element_hash());
+  Stamp stamp = state_.field_deadline_stamp(effect_.element);
   return shelved ? std::max(stamp, shelved->stamp) : stamp;
 }
 
 // A write of the field ends its deadline.
 void Origin::Write::drop_field_deadline() {
-  state_.set_field_deadline(element_hash(), 0);
+  if (state_->field_deadlines != nullptr) state_.set_field_deadline(element_hash(), 0);
   state_.drop_shelved_deadline(effect_.element);
 }
 
@@ -210,7 +206,7 @@ void Origin::Write::emit_field_deadline(Stamp stamp, int64_t deadline_ms) {
 
 // As delay_deadline(). Only increments can outlast the deadline of a field.
 void Origin::Write::delay_field_deadline() {
-  const Stamp old = state_.field_deadline_stamp(element_hash());
+  const Stamp old = state_.field_deadline_stamp(effect_.element);
   if (old == 0 || !state_->has_counter(Type::kHash, effect_.element)) return;
   LiveKey live(replica_.executor(), effect_.db, effect_.key, INT64_MIN);
   Hash hash(live.key());
@@ -227,7 +223,7 @@ void Origin::Write::increment(Type type, std::string_view element) {
   if (type == Type::kHash) revive_field();
   Stamp latest = state_->gone_stamp(type, element);
   if (type == Type::kHash) latest = std::max(latest, field_deadline_stamp());
-  const SharedCounter* known = state_->counter(type, element);
+  SharedCounter* const known = state_->counter(type, element);
   if (known != nullptr) {
     latest = std::max(latest, known->latest());
   } else if (!effect_.is_new) {
@@ -237,13 +233,7 @@ void Origin::Write::increment(Type type, std::string_view element) {
   const Actor actor = replica_.actor_for(known, stamp);
   if (known != nullptr && !known->can_add(actor, effect_.amount)) return put_sum(type, *known);
   claim(type, stamp);
-  SharedCounter::Base base{0, true, std::string(effect_.before), effect_.score_before};
-  if (effect_.before.empty() && type != Type::kZSet && !effect_.is_new) {
-    // Only an increment of a whole number leaves out `before`, so the difference restores it.
-    std::string_view sum = type == Type::kHash ? effect_.value : effect_.element;
-    base.text = std::to_string(*parse_int64(sum) - static_cast<int64_t>(effect_.amount.whole));
-  }
-  SharedCounter& counter = state_.make_counter(type, element, !effect_.is_new, std::move(base));
+  SharedCounter& counter = known != nullptr ? *known : make_counter(type, element);
   Total total;
   bool has_generations = !replica_.faults.no_generations;
   const Amount amount = rounded_amount(type, element, counter, actor);
@@ -253,6 +243,17 @@ void Origin::Write::increment(Type type, std::string_view element) {
   if (type == Type::kHash && effect_.is_new) end_field_deadline(stamp);
   emit_total(element, type, total);
   write_back(type, element, counter);
+}
+
+// With the value that the element had before the increment as its base.
+SharedCounter& Origin::Write::make_counter(Type type, std::string_view element) {
+  SharedCounter::Base base{0, true, std::string(effect_.before), effect_.score_before};
+  if (effect_.before.empty() && type != Type::kZSet && !effect_.is_new) {
+    // Only an increment of a whole number leaves out `before`, so the difference restores it.
+    std::string_view sum = type == Type::kHash ? effect_.value : effect_.element;
+    base.text = std::to_string(*parse_int64(sum) - static_cast<int64_t>(effect_.amount.whole));
+  }
+  return state_.make_counter(type, element, !effect_.is_new, std::move(base));
 }
 
 // The command has rounded its result. Adding what leads to that result, instead of what it was

@@ -97,7 +97,6 @@ class Origin::Write {
   void observe(std::string_view element, SharedCounter& counter, Stamp stamp);
   void emit_total(std::string_view element, Type type, const Total& total);
   [[nodiscard]] ElementHash element_hash() const { return state_.element_hash(effect_.element); }
-  [[nodiscard]] std::string live_string();
 
   void translate();
   void claim(Type type, Stamp stamp);
@@ -117,6 +116,7 @@ class Origin::Write {
   // The latest stamp of a deadline of the field.
   [[nodiscard]] Stamp field_deadline_stamp() const;
   void increment(Type type, std::string_view element);
+  [[nodiscard]] SharedCounter& make_counter(Type type, std::string_view element);
   [[nodiscard]] Amount rounded_amount(Type type, std::string_view element,
                                       const SharedCounter& counter, Actor actor);
   void put_field_sum();
