@@ -26,9 +26,15 @@ ROWS = [
     ("GET", "dc_quorum", 1, 28_500, 30.0),
     ("GET", "dc_quorum", 16, 152_000, 6.0),
 ]
-# Other writes have no goals of their own. The names are tests of dyno-bench.
-ROWS += [(test, "dc_one", 16, None, None) for test in ("SETEX", "INCR", "HSET_MANY", "LPUSH")]
-RATIOS = {"SET": "1:0", "GET": "0:1"}
+# Other writes have no goals of their own.
+OTHERS = "SETEX", "INCR", "HSET_MANY", "LPUSH", "HINCRBY", "ZINCRBY", "QUEUE"
+ROWS += [(test, "dc_one", 16, None, None) for test in OTHERS]
+# Those that are not tests of dyno-bench.
+WORKLOADS = {
+    "SET": ["--ratio", "1:0"],
+    "GET": ["--ratio", "0:1"],
+    "QUEUE": ["--command", "ZADD queue __int__ job:__int__", "--command", "ZPOPMIN queue"],
+}
 COPY_GOAL = 1.5  # Pipelined.
 
 
@@ -77,7 +83,7 @@ class RingRows:
 
     def row(self, row, alone, ring):
         test, level, pipeline, rate_goal, cpu_goal = row
-        workload = ["--ratio", RATIOS[test]] if test in RATIOS else ["-t", test.lower()]
+        workload = WORKLOADS.get(test, ["-t", test.lower()])
         flags = ["-P", str(pipeline)] + workload
         levels = ["--read-level", level, "--write-level", level]
         rounds = []
