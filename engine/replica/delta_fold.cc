@@ -2,18 +2,16 @@
 #include "engine/replica/delta_fold.h"
 
 #include <algorithm>
-#include <array>
 #include <atomic>
-#include <bit>
 #include <cstring>
 #include <deque>
 #include <functional>
 #include <mutex>
 #include <optional>
-#include <tuple>
 #include <vector>
 
 #include "engine/replica/delta_kinds.h"
+#include "engine/replica/fact_order.h"
 #include "engine/replica/fold_slices.h"
 #include "engine/replica/plain_string.h"
 #include "engine/replica/type_claims.h"
@@ -33,73 +31,21 @@ constexpr size_t kLargeBytes = size_t{1} << 20;
 // copies that RocksDB makes.
 constexpr int64_t kTimesTaken = 7;
 
-// Kinds of facts that compete: only the latest of an element's facts in a group stays.
-enum class Group : uint8_t {
-  kClear,
-  kOtherType,
-  kType,
-  kString,
-  kRegisters,
-  kTotal,
-  kObserved,
-  kField,
-  kMember,
-  kScore,
-  kItem,
-  kItemGone,
-  kFieldDeadline,
-  kDeadline,
-};
-
-constexpr Group kGroups[] = {
-    Group::kClear,         Group::kClear,    Group::kDeadline, Group::kString,    Group::kString,
-    Group::kRegisters,     Group::kTotal,    Group::kObserved, Group::kField,     Group::kField,
-    Group::kFieldDeadline, Group::kMember,   Group::kMember,   Group::kScore,     Group::kScore,
-    Group::kItem,          Group::kItemGone, Group::kType,     Group::kOtherType,
-};
-
-Group group_of(const Fact& fact) {
-  return kGroups[static_cast<size_t>(fact.kind)];
-}
-
 // The stamp that a clear is compared with; counters and types are not subject to it.
 Stamp cleared_by(const Fact& fact) {
   switch (group_of(fact)) {
-    case Group::kTotal:
-    case Group::kObserved:
-    case Group::kType:
-    case Group::kOtherType:
-    case Group::kClear:
+    case FactGroup::kTotal:
+    case FactGroup::kObserved:
+    case FactGroup::kType:
+    case FactGroup::kOtherType:
+    case FactGroup::kClear:
       return UINT64_MAX;
-    case Group::kItem:
-    case Group::kItemGone:
+    case FactGroup::kItem:
+    case FactGroup::kItemGone:
       return fact.item.stamp;
     default:
       return fact.stamp;
   }
-}
-
-// Keeps the items that one command pushed together, by ascending index.
-auto place_of(const ItemId& id) {
-  return std::tuple(id.head, id.stamp, id.inserted, id.offset, id.index);
-}
-
-auto identity_of(const Fact& fact) {
-  return std::tuple(group_of(fact), fact.type, fact.element, fact.total.actor, place_of(fact.item));
-}
-
-// Whether `a` wins over `b`, which has the same identity.
-bool beats(const Fact& a, const Fact& b) {
-  if (group_of(a) == Group::kTotal || group_of(a) == Group::kObserved) {
-    return is_later(a.total, b.total);
-  }
-  if (a.stamp != b.stamp) return a.stamp > b.stamp;
-  if (is_removal(a.kind) != is_removal(b.kind)) return is_removal(b.kind);
-  if (a.kind != b.kind) return a.kind < b.kind;  // A value before the patches of its stamp.
-  if (a.value != b.value) return a.value > b.value;
-  if (a.number != b.number) return a.number > b.number;
-  if (a.count != b.count) return a.count > b.count;
-  return std::bit_cast<uint64_t>(a.score) > std::bit_cast<uint64_t>(b.score);
 }
 
 // The latest stamp of each type, over all slices.
@@ -163,11 +109,7 @@ void Folding::run(Stamp horizon) {
   fold_string();
   for (const Fact& fact : facts_) claims_.note(fact, false);
   drop_cleared();
-  std::sort(facts_.begin(), facts_.end(), [](const Fact& a, const Fact& b) {
-    auto left = identity_of(a);
-    auto right = identity_of(b);
-    return left != right ? left < right : beats(a, b);
-  });
+  sort_facts(facts_);
   keep_latest();
   drop_void_deadlines();
   fold_registers(horizon);
@@ -179,20 +121,20 @@ void Folding::run(Stamp horizon) {
 
 // A field's deadline is void if the field was written or removed since.
 void Folding::drop_void_deadlines() {
-  auto first_of = [this](Group group) {
+  auto first_of = [this](FactGroup group) {
     return std::ranges::lower_bound(facts_, group, {}, group_of);
   };
-  auto end_of = [this](Group group) {
+  auto end_of = [this](FactGroup group) {
     return std::ranges::upper_bound(facts_, group, {}, group_of);
   };
-  const std::span<const Fact> fields(first_of(Group::kField), end_of(Group::kField));
+  const std::span<const Fact> fields(first_of(FactGroup::kField), end_of(FactGroup::kField));
   auto is_void = [&](const Fact& deadline) {
     const auto field = std::ranges::lower_bound(fields, deadline.element, {}, &Fact::element);
     return field != fields.end() && field->element == deadline.element &&
            field->stamp > deadline.stamp;
   };
-  const auto end = end_of(Group::kFieldDeadline);
-  facts_.erase(std::remove_if(first_of(Group::kFieldDeadline), end, is_void), end);
+  const auto end = end_of(FactGroup::kFieldDeadline);
+  facts_.erase(std::remove_if(first_of(FactGroup::kFieldDeadline), end, is_void), end);
 }
 
 void Folding::drop_cleared() {
@@ -208,8 +150,9 @@ void Folding::drop_cleared() {
 
 void Folding::keep_latest() {
   auto all_stay = [](const Fact& fact) {
-    Group group = group_of(fact);
-    return group == Group::kString || group == Group::kRegisters || group == Group::kItemGone;
+    FactGroup group = group_of(fact);
+    return group == FactGroup::kString || group == FactGroup::kRegisters ||
+           group == FactGroup::kItemGone;
   };
   auto end = std::unique(facts_.begin(), facts_.end(), [&](const Fact& kept, const Fact& next) {
     return all_stay(kept) ? kept == next : identity_of(kept) == identity_of(next);
@@ -222,7 +165,7 @@ void Folding::keep_latest() {
 // they have lost, but a later patch may build on them.
 void Folding::fold_string() {
   const auto end = std::partition(facts_.begin(), facts_.end(), [](const Fact& fact) {
-    return group_of(fact) == Group::kString;
+    return group_of(fact) == FactGroup::kString;
   });
   const std::span<const Fact> all(facts_.begin(), end);
   if (all.size() < 2) return;
@@ -392,6 +335,7 @@ class OneKey {
   [[nodiscard]] std::string refuse(const Delta& delta);
 
   std::span<const std::string_view> entries_;
+  std::vector<Delta> deltas_;  // Of the last short frame: most have one fact, and reuse its room.
   int db_ = -1;
   std::string_view name_;
   Stamp horizon_ = 0;
@@ -420,11 +364,15 @@ std::string OneKey::read(Visit&& visit) {
   horizon_ = 0;
   for (std::string_view frame : entries_) {
     const Stamp mark = take_mark(&frame);
-    if (!frame.empty()) {
-      std::string refused = read_frame_in_parts(frame, kPartFacts, std::ref(visit_part));
-      if (!refused.empty()) return refused;
-      if (!why.empty()) return why;
+    std::string refused;
+    if (frame.size() > kPartFacts * kFactBytesMin) {
+      refused = read_frame_in_parts(frame, kPartFacts, std::ref(visit_part));
+    } else if (!frame.empty()) {
+      refused = read_frame(frame, &deltas_);
+      (void)std::ranges::all_of(deltas_, visit_part);
     }
+    if (!refused.empty()) return refused;
+    if (!why.empty()) return why;
     horizon_ = std::max(horizon_, mark);
   }
   return {};
@@ -490,7 +438,7 @@ std::string fold(std::span<const std::string_view> entries, const FoldBounds& bo
   };
   for (size_t i = 0; i < slices.size(); ++i) {
     Folding slice(bounds.is_first, clear, &claims);
-    slice.expect(slices.facts_each());
+    slice.expect(std::max(slices.facts_each(), entries.size() / slices.size()));
     std::string why = key.read([&](const Fact& fact) {
       if (const std::optional<Fact> part = slices.part_of(fact, i)) slice.add(*part);
     });

@@ -8,6 +8,7 @@ engine_sources += files(
   'delta_read.cc',
   'delta_text.cc',
   'element_stamps.cc',
+  'fact_order.cc',
   'few_counters.cc',
   'few_stamps.cc',
   'field_merge.cc',
