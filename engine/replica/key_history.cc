@@ -39,11 +39,14 @@ bool HistoryRoom::has(size_t more_bytes, size_t eighths) const {
 std::string KeyHistory::key_of(const Element& element) {
   if (element.kind == Element::Kind::kNamed) return "." + element.name;
   const ItemId& item = element.item;
-  if (element.kind == Element::Kind::kPatch) return "!" + std::to_string(item.stamp);
-  return (item.head ? "<" : ">") + std::to_string(item.stamp) + "." + std::to_string(item.index) +
-         (item.is_pushed()
-              ? ""
-              : "." + std::to_string(item.offset) + "." + std::to_string(item.inserted));
+  // In binary, so that the usual one needs no allocation.
+  std::string key(1, element.kind == Element::Kind::kPatch ? '!' : item.head ? '<' : '>');
+  const auto append = [&key](const auto&... numbers) {
+    (key.append(reinterpret_cast<const char*>(&numbers), sizeof(numbers)), ...);
+  };
+  append(item.stamp, item.index);
+  if (!item.is_pushed()) append(item.offset, item.inserted);
+  return key;
 }
 
 size_t KeyHistory::Touched::bytes() const {
