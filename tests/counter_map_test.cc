@@ -242,6 +242,20 @@ TEST_CASE("a counter that gets too many actors for its row is still there once")
   }
 }
 
+TEST_CASE("the last of many counters leaves the table when it changes") {
+  CounterMap map;
+  for (int i = 0; i < 300; ++i) (void)map.add(name_of(Type::kHash, i)).add(1, 257, {.whole = 1});
+  map.pack();
+  REQUIRE(map.as_few() == nullptr);
+  for (int i = 0; i < 300; ++i) {
+    REQUIRE(map.find(name_of(Type::kHash, i)) != nullptr);
+    if (i < 299) map.erase(name_of(Type::kHash, i));
+    map.pack();
+  }
+  CHECK(map.as_few() != nullptr);
+  CHECK(map.size() == 1);
+}
+
 TEST_CASE("a round meets every counter once, some at a time, whatever comes and goes") {
   CounterMap map;
   const auto add = [&map](int number) {

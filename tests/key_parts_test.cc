@@ -41,8 +41,11 @@ TEST_CASE("a counter that comes alive between two parts is in one of them, with 
   origin("HSET h stays 1");
   origin("HINCRBY h n 5");
   origin("HDEL h n");
-  origin("HSET h gone 1");
-  origin("HDEL h gone");
+  // So many that a part ends among them, after the elements and before the counters.
+  for (int i = 0; i < 30; ++i) {
+    origin.run({"HSET", "h", "gone" + std::to_string(i), "1"});
+    origin.run({"HDEL", "h", "gone" + std::to_string(i)});
+  }
   std::string place;
   do {
     FrameWriter part;
@@ -52,6 +55,24 @@ TEST_CASE("a counter that comes alive between two parts is in one of them, with 
     origin("HINCRBY h n 1");
   } while (!place.empty());
   CHECK(other("HEXISTS h n") == ":1\r\n");
+}
+
+TEST_CASE("every removal is in a part, although others come and go between them") {
+  constexpr int kCount = 5000;
+  ReplicaNode one(1);
+  ReplicaNode other(2);
+  for (int i = 0; i < kCount; ++i) one("SADD k old" + std::to_string(i));
+  other.pull(one);
+  for (int i = 0; i < kCount; ++i) one("SREM k old" + std::to_string(i));
+  int next = 0;
+  const auto churn = [&] {
+    for (int i = 0; i < 100; ++i, ++next) {
+      one("SADD k new" + std::to_string(next) + " new" + std::to_string(next / 2));
+      one("SREM k new" + std::to_string(next));
+    }
+  };
+  CHECK(move_in_parts(one, other, "k", 2000, churn) > 20);
+  CHECK(other("SCARD k") == ":0\r\n");
 }
 
 TEST_CASE("counters are in the parts once, also if their key had expired when these began") {

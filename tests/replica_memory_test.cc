@@ -140,8 +140,7 @@ TEST_CASE("a few fields and scores that were incremented take their names and so
   check_cost(one_by_one("ZINCRBY KEY 2 #member"), 100, 195);
 }
 
-// What counts as a tombstone has a bound of its own. The rest would take the room of live keys.
-TEST_CASE("a removed element takes its name and some twenty bytes, and counts with just that") {
+TEST_CASE("a removed element takes its name and some 20 bytes; maxmemory spares up to 100") {
   constexpr int kJobs = 5000;
   for (const int name_bytes : {16, 1000}) {
     CAPTURE(name_bytes);
@@ -153,10 +152,11 @@ TEST_CASE("a removed element takes its name and some twenty bytes, and counts wi
       REQUIRE(node.run({"ZADD", "queue", "1", job}) == ":1\r\n");
       REQUIRE(node.run({"ZREM", "queue", job}) == ":1\r\n");
     }
-    const int64_t counted = node.replica.counts().kept_bytes();
-    CHECK(counted / kJobs > name_bytes);
-    CHECK(counted / kJobs <= name_bytes + name_bytes / 16 + 24);
-    CHECK(counted == doctest::Approx(memory::used_bytes() - before).epsilon(0.05));
+    const int64_t taken = (memory::used_bytes() - before) / kJobs;
+    const int64_t exempt = node.replica.counts().kept_bytes() / kJobs;
+    CHECK(taken <= name_bytes + name_bytes / 16 + 24);
+    CHECK(exempt >= std::min<int64_t>(taken, 100));
+    CHECK(exempt <= std::min<int64_t>(taken + 6, 100));
     node.collect(node.replica.clock().last());
     CHECK(node.replica.counts().kept_bytes() == 0);
   }

@@ -81,10 +81,13 @@ SharedCounter& CounterMap::add(std::string_view name) {
 
 void CounterMap::erase(const std::string& name) {
   open().erase(name);
-  if (const Row row = packed_.find(name)) {
-    packed_.erase(row);
-    --objects_->open_rows;
-  }
+  if (erase_row(name)) --objects_->open_rows;
+}
+
+bool CounterMap::erase_row(std::string_view name) {
+  const Row row = packed_.find(name);
+  if (row) packed_.erase(row);
+  return static_cast<bool>(row);
 }
 
 void CounterMap::change_all(const std::function<void(std::string_view, SharedCounter&)>& change,
@@ -116,7 +119,7 @@ void CounterMap::change_all(const std::function<void(std::string_view, SharedCou
     for_each_unspent_row(std::ref(change_packed));
   }
   if (grown.empty()) return;
-  for (const auto& each : grown) packed_.erase(packed_.find(each.first));
+  for (const auto& each : grown) erase_row(each.first);
   (void)open();
   objects_->large.merge(grown);
 }
@@ -158,18 +161,21 @@ void CounterMap::note_unspent(std::string_view name) {
 void CounterMap::pack() {
   if (objects_ == nullptr) return;
   Objects& open = objects_->open;
+  if (std::exchange(objects_->open_rows, 0) == packed_.size()) {
+    // They may be few again.
+    for (const auto& each : open) erase_row(each.first);
+  }
   while (!open.empty()) {
     Objects::node_type first = open.extract(open.begin());
     if (bases_ != nullptr) bases_->add(first.key(), first.mapped());
     if (!pack(first.key(), first.mapped())) objects_->large.insert(std::move(first));
   }
-  objects_->open_rows = 0;
   if (objects_->large.empty()) objects_.reset();
 }
 
 bool CounterMap::pack(std::string_view name, const SharedCounter& counter) {
   if (!CounterBytes::can_tell(counter)) {
-    if (const Row row = packed_.find(name)) packed_.erase(row);
+    erase_row(name);
     return false;
   }
   if (packed_.empty() && few_.add(name, counter)) return true;

@@ -183,6 +183,8 @@ class CounterMap {
   [[nodiscard]] static SharedCounter read(Row row);
   // Into the row, or into a new one if that is null.
   void write(Row row, std::string_view name, const SharedCounter& counter);
+  // Returns whether there was one.
+  bool erase_row(std::string_view name);
   // False, and it has no row any longer, if it has too many actors.
   [[nodiscard]] bool pack(std::string_view name, const SharedCounter& counter);
   [[nodiscard]] Objects& open();

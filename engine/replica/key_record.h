@@ -22,6 +22,7 @@
 //               knows of it.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -139,11 +140,14 @@ struct KeyRecord {
   [[nodiscard]] size_t litter_count() const {
     return static_cast<size_t>(tombstone_count()) + (counters == nullptr ? 0 : counters->size());
   }
-  // The memory of all tombstones but those of list items.
+  // The memory of all tombstones but those of list items, as far as it is exempt from maxmemory.
+  // Long names are not: the last seconds of a queue of large jobs could exceed any limit.
   [[nodiscard]] int64_t named_tombstone_bytes() const {
-    size_t bytes = gone == nullptr ? 0 : gone->memory_bytes();
-    if (shelved_deadlines != nullptr) bytes += shelved_deadlines->memory_bytes();
-    return static_cast<int64_t>(bytes);
+    const auto bytes_of = [](const auto& all) -> size_t {
+      constexpr size_t kBytesEachMax = 100;
+      return all == nullptr ? 0 : std::min(all->memory_bytes(), all->size() * kBytesEachMax);
+    };
+    return static_cast<int64_t>(bytes_of(gone) + bytes_of(shelved_deadlines));
   }
   // The tombstones of list items.
   [[nodiscard]] int64_t gone_item_count() const {

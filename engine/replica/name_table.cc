@@ -9,7 +9,7 @@
 namespace dyno {
 namespace {
 
-constexpr size_t kRowBytes = 10;       // Of the table.
+constexpr size_t kRowBytes = 14;       // Of the table: 10 while it grows, up to 32 as it shrinks.
 constexpr uint32_t kStretchRows = 24;  // About as many loads as a processor has under way.
 
 size_t node_bytes(std::string_view name, NameTable::Value value) {
