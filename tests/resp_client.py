@@ -9,6 +9,9 @@ the socket is never interpreted further, so that a test sees exactly what the se
 import socket
 import time
 
+# At once. From 128 KiB on, malloc() would map new pages for each call.
+RECEIVED_BYTES = 1 << 16
+
 
 class Simple(bytes):
     """A simple string (+OK)."""
@@ -71,18 +74,15 @@ class Incomplete(Exception):
     """More bytes are needed."""
 
 
-def _line(buf, pos):
-    end = buf.find(b"\r\n", pos)
-    if end < 0:
-        raise Incomplete
-    return end
+def _no_more():
+    raise Incomplete
 
 
-def parse(buf, pos=0):
-    """Parse one reply of `buf` at `pos`: (value, position after it).  Raises Incomplete."""
-    if pos >= len(buf):
-        raise Incomplete
-    end = _line(buf, pos)
+def parse(buf, pos=0, fill=_no_more):
+    """Parse one reply of `buf` at `pos`: (value, position after it).  `fill` appends more bytes
+    when they are needed; without it, that raises Incomplete."""
+    while (end := buf.find(b"\r\n", pos)) < 0:
+        fill()
     kind = buf[pos]
     text = bytes(buf[pos + 1 : end])
     pos = end + 2
@@ -90,8 +90,8 @@ def parse(buf, pos=0):
         size = int(text)
         if size < 0:
             return None, pos
-        if len(buf) < pos + size + 2:
-            raise Incomplete
+        while len(buf) < pos + size + 2:
+            fill()
         if buf[pos + size : pos + size + 2] != b"\r\n":
             raise ProtocolError("bulk string without its end")
         data = bytes(buf[pos : pos + size])
@@ -112,7 +112,7 @@ def parse(buf, pos=0):
             return NULL_ARRAY, pos
         items = []
         for _ in range(size):
-            item, pos = parse(buf, pos)
+            item, pos = parse(buf, pos, fill)
             items.append(item)
         if kind == 42:
             return items, pos
@@ -120,8 +120,8 @@ def parse(buf, pos=0):
     if kind == 37:  # %
         pairs = Map()
         for _ in range(int(text)):
-            key, pos = parse(buf, pos)
-            value, pos = parse(buf, pos)
+            key, pos = parse(buf, pos, fill)
+            value, pos = parse(buf, pos, fill)
             pairs.append((key, value))
         return pairs, pos
     if kind == 95:  # _
@@ -195,7 +195,7 @@ class Client:
 
     def fill(self):
         try:
-            data = self.sock.recv(1 << 18)
+            data = self.sock.recv(RECEIVED_BYTES)
         except ConnectionError as error:
             raise Closed(str(error)) from None
         if not data:
@@ -204,14 +204,9 @@ class Client:
 
     def read(self):
         """The next reply, push messages included."""
-        while True:
-            try:
-                value, end = parse(self.buf)
-            except Incomplete:
-                self.fill()
-                continue
-            del self.buf[:end]
-            return value
+        value, end = parse(self.buf, 0, self.fill)
+        del self.buf[:end]
+        return value
 
     def read_reply(self):
         """The next reply; push messages are put aside in `pushes`."""
@@ -246,13 +241,10 @@ class Client:
         replies = []
         pos = 0
         while len(replies) < count:
-            try:
-                value, pos = parse(self.buf, pos)
-            except Incomplete:
+            if pos > RECEIVED_BYTES or pos == len(self.buf):
                 del self.buf[:pos]
                 pos = 0
-                self.fill()
-                continue
+            value, pos = parse(self.buf, pos, self.fill)
             if isinstance(value, Push):
                 self.pushes.append(value)
             else:
