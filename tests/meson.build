@@ -177,17 +177,23 @@ foreach name : [
 ]
   process_tests += [[name, []]]
 endforeach
-# These measure the machine, and need it for themselves. The others are in the suite 'first', beside
-# which scripts/test compiles the unit tests.
+# These measure the machine, and need it for themselves. The others are in the suites 'first' and
+# 'waiting', beside which scripts/test compiles the unit tests.
 undisturbed = ['placement', 'stalls']
+# These wait for timeouts, and leave the processors to the others.
+waiting = [
+  'bench_failures', 'environment', 'long_absence', 'replace', 'ring_clock', 'ring_counters',
+  'ring_namespaces', 'ring_wait', 'ring_wide', 'tls',
+]
 priority = 100
 foreach row : process_tests
+  lane = row[0] in waiting ? 'waiting' : 'first'
   test(
     row[0] == 'durable' ? 'durable_' + row[1][1].substring(0, 1) : row[0],
     python,
     args: [files(row[0] + '.py'), '--server', dyno_server.full_path()] + row[1],
     depends: [dyno_server, dyno_bench],
-    suite: row[0] in undisturbed ? ['process'] : ['process', 'first'],
+    suite: row[0] in undisturbed ? ['process'] : ['process', lane],
     is_parallel: row[0] not in undisturbed,
     priority: priority,
     timeout: 2 * hung_s,
