@@ -5,12 +5,40 @@
 #include <mutex>
 #include <utility>
 
+#include "engine/memory.h"
 #include "engine/replica/delta_kinds.h"
 #include "engine/replica/key_state.h"
 #include "engine/types/element_prefetch.h"
 
 namespace dyno {
 namespace {
+
+// So many records are in the cache anyway.
+constexpr int64_t kCachedRecords = 1024;
+constexpr size_t kLineBytes = 64;
+
+// Always inlined, like the next: see table.h.
+[[gnu::always_inline]] inline void prefetch_bytes(const void* first, size_t size) {
+  if (first == nullptr) return;
+  const auto begin = reinterpret_cast<uintptr_t>(first);
+  for (uintptr_t at = begin / kLineBytes * kLineBytes; at < begin + size; at += kLineBytes) {
+    __builtin_prefetch(reinterpret_cast<const void*>(at));
+  }
+}
+
+// What the write of an element needs beyond the beginning of the key's record.
+[[gnu::always_inline]] inline void prefetch_parts(uint64_t word) {
+  if (ReplicaSlot::is_record(word)) {
+    const KeyRecord& record = *ReplicaSlot::record(word);
+    prefetch_bytes(record.gone.get(), sizeof(GoneElements));
+    prefetch_bytes(record.counters.get(), sizeof(CounterMap));
+    prefetch_bytes(record.shelved_deadlines.get(), sizeof(ShelvedDeadlines));
+  } else if (ReplicaSlot::is_brief(word)) {
+    const BriefRecord* brief = ReplicaSlot::brief(word);
+    if (brief->has_counters()) prefetch_bytes(brief, memory::usable_bytes(brief));
+    brief->prefetch_stamps();
+  }
+}
 
 // Takes a varint off the front; 0 if there is none.
 uint64_t take_varint(std::string_view* bytes) {
@@ -159,21 +187,15 @@ void KeyPrefetch::finish() {
     look.slot->table.prefetch_node(look.position);
     look.replica_slot->keys().prefetch_block(look.key_hash);
   });
-  // A few records are in the cache anyway.
-  if (replica_.counts().records.load(std::memory_order_relaxed) < kSlotCount) return;
+  if (replica_.counts().records.load(std::memory_order_relaxed) < kCachedRecords) return;
   step([](const Look& look) __attribute__((always_inline)) {
     const uint64_t word = look.replica_slot->find(look.key_hash);
-    if (word == 0 || ReplicaSlot::is_inline(word)) return;
-    const auto* record = ReplicaSlot::is_brief(word)
-                             ? reinterpret_cast<const char*>(ReplicaSlot::brief(word))
-                             : reinterpret_cast<const char*>(ReplicaSlot::record(word));
-    __builtin_prefetch(record);
-    __builtin_prefetch(record + 64);
+    if (ReplicaSlot::is_brief(word)) prefetch_bytes(ReplicaSlot::brief(word), kLineBytes + 1);
+    if (ReplicaSlot::is_record(word)) prefetch_bytes(ReplicaSlot::record(word), sizeof(KeyRecord));
   });
   if (!std::exchange(has_elements_, false)) return;
   step([](const Look& look) __attribute__((always_inline)) {
-    const uint64_t word = look.replica_slot->find(look.key_hash);
-    if (ReplicaSlot::is_brief(word)) ReplicaSlot::brief(word)->prefetch_stamps();
+    prefetch_parts(look.replica_slot->find(look.key_hash));
   });
 }
 
