@@ -150,7 +150,7 @@ bool Server::make_room() {
 
 int64_t Server::tombstone_bytes() {
   Replica* replica = this->replica();
-  return replica == nullptr ? 0 : replica->counts().kept_bytes();
+  return replica == nullptr ? 0 : replica->counts().tombstone_bytes.load();
 }
 
 int64_t Server::uncounted_memory_bytes() {

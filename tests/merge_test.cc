@@ -218,7 +218,7 @@ TEST_CASE("a string that is set anew keeps nothing of its eviction") {
   for (ReplicaNode* each : {&node, &other}) {
     CHECK(each->replica.counts().records == 0);
     CHECK(each->replica.counts().element_tombstones == 0);
-    CHECK(each->replica.counts().kept_bytes() == 0);
+    CHECK(each->replica.counts().tombstone_bytes == 0);
     CHECK(each->damaged_slot() == -1);
   }
 }
@@ -228,15 +228,14 @@ TEST_CASE("items that were taken from a list count for what their tombstones tak
   for (int i = 0; i < 1000; ++i) node("RPUSH queue " + std::to_string(i));
   node("LPOP queue 1000");
   CHECK(node.replica.counts().element_tombstones == 1000);
-  CHECK(node.replica.counts().kept_bytes() < 20'000);
+  CHECK(node.replica.counts().tombstone_bytes < 20'000);
   node("SET key v");
   node.evict("key");
   node.client.now_ms += 11'000;
   node.collect(first_stamp_of(node.client.now_ms - 1));
   node.collect(first_stamp_of(node.client.now_ms - 1));
   CHECK(node.replica.counts().element_tombstones == 0);
-  CHECK(node.replica.counts().gone_items == 0);
-  CHECK(node.replica.counts().kept_bytes() == 0);
+  CHECK(node.replica.counts().tombstone_bytes == 0);
 }
 
 TEST_CASE("counters that are gone count as tombstones, but never go before their time") {
@@ -263,7 +262,7 @@ TEST_CASE("counters that are gone count as tombstones, but never go before their
   }
   CHECK(counts.records == 0);
   CHECK(counts.tombstones() == 0);
-  CHECK(counts.kept_bytes() == 0);
+  CHECK(counts.tombstone_bytes == 0);
 }
 
 TEST_CASE("a node that is alone forgets a removed counter as soon as it has loaded the key") {

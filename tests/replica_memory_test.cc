@@ -153,13 +153,24 @@ TEST_CASE("a removed element takes its name and some 20 bytes; maxmemory spares 
       REQUIRE(node.run({"ZREM", "queue", job}) == ":1\r\n");
     }
     const int64_t taken = (memory::used_bytes() - before) / kJobs;
-    const int64_t exempt = node.replica.counts().kept_bytes() / kJobs;
+    const int64_t exempt = node.replica.counts().tombstone_bytes.load() / kJobs;
     CHECK(taken <= name_bytes + name_bytes / 16 + 24);
     CHECK(exempt >= std::min<int64_t>(taken, 100));
     CHECK(exempt <= std::min<int64_t>(taken + 6, 100));
     node.collect(node.replica.clock().last());
-    CHECK(node.replica.counts().kept_bytes() == 0);
+    CHECK(node.replica.counts().tombstone_bytes.load() == 0);
   }
+}
+
+// Otherwise they would lift maxmemory, and make the node drop other tombstones before their time.
+TEST_CASE("removed items that were pushed together count as little as they take") {
+  ReplicaNode node(1);
+  std::vector<std::string> push{"RPUSH", "list"};
+  push.resize(1002, "item");
+  for (int i = 0; i < 300; ++i) node.run(push);
+  REQUIRE(node("LTRIM list -1 -1") == "+OK\r\n");
+  CHECK(node.replica.counts().tombstone_bytes >= 300 * 4);
+  CHECK(node.replica.counts().tombstone_bytes <= 300 * 20);
 }
 
 TEST_CASE("elements that were written one by one take nine bytes each at most") {

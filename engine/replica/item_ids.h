@@ -40,6 +40,11 @@ class ItemIds {
 
   [[nodiscard]] size_t size() const { return size_; }
   [[nodiscard]] bool empty() const { return size_ == 0; }
+  // At least the number of runs, and at most size(). O(1).
+  [[nodiscard]] size_t runs_most() const {
+    if (empty()) return 0;
+    return std::min(size_, chunks_[0].rows.size() + (chunks_.size() - 1) * kChunkRuns);
+  }
 
   // The identity at a position less than size().
   [[nodiscard]] ItemId at(size_t position) const;

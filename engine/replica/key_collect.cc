@@ -73,8 +73,7 @@ bool has_few_bytes(const Keyspace& keyspace, int db, std::string_view name) {
 void KeyState::collect_list(Stamp horizon) {
   ListRecord& list = *record_->list;
   auto drop = [&](ItemIds& ids) {
-    const auto count = static_cast<int64_t>(ids.size());
-    count_tombstones(-count, -count);
+    count_tombstones(-std::ssize(ids));
     ids.clear();
     list.gone.reset();
   };

@@ -231,7 +231,7 @@ void KeyState::bury_items(const ItemId& first, uint32_t count, Stamp stamp) {
   if (list.dead_stamp < stamp) list.dead_stamp = stamp;
   const int64_t added = add_gone_items(replica_.hash(), list, first, count);
   if (added == 0) return;
-  count_tombstones(added, added);
+  count_tombstones(added);
   await_collection();
 }
 

@@ -140,14 +140,16 @@ struct KeyRecord {
   [[nodiscard]] size_t litter_count() const {
     return static_cast<size_t>(tombstone_count()) + (counters == nullptr ? 0 : counters->size());
   }
-  // The memory of all tombstones but those of list items, as far as it is exempt from maxmemory.
+  // The memory of the tombstones of elements, as far as it is exempt from maxmemory.
   // Long names are not: the last seconds of a queue of large jobs could exceed any limit.
-  [[nodiscard]] int64_t named_tombstone_bytes() const {
+  [[nodiscard]] int64_t tombstone_bytes() const {
     const auto bytes_of = [](const auto& all) -> size_t {
       constexpr size_t kBytesEachMax = 100;
       return all == nullptr ? 0 : std::min(all->memory_bytes(), all->size() * kBytesEachMax);
     };
-    return static_cast<int64_t>(bytes_of(gone) + bytes_of(shelved_deadlines));
+    constexpr size_t kRunBytes = 12;
+    const size_t runs = list == nullptr ? 0 : list->dead.runs_most() + list->dying.runs_most();
+    return static_cast<int64_t>(bytes_of(gone) + bytes_of(shelved_deadlines) + runs * kRunBytes);
   }
   // The tombstones of list items.
   [[nodiscard]] int64_t gone_item_count() const {

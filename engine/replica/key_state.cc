@@ -103,12 +103,11 @@ bool KeyState::is_worth_keeping() const {
 // Called when the record is dropped: its tombstones no longer count.
 void KeyState::forget_tombstones() {
   int64_t count = record_->tombstone_count();
-  if (count != 0) count_tombstones(-count, -record_->gone_item_count());
+  if (count != 0) count_tombstones(-count);
 }
 
-void KeyState::count_tombstones(int64_t change, int64_t items) {
+void KeyState::count_tombstones(int64_t change) {
   replica_.counts().element_tombstones.fetch_add(change, std::memory_order_relaxed);
-  if (items != 0) replica_.counts().gone_items.fetch_add(items, std::memory_order_relaxed);
 }
 
 void KeyState::add(Digest term) {

@@ -228,8 +228,7 @@ class KeyState {
   [[nodiscard]] Digest total_terms(uint64_t shared_hash, const SharedCounter& counter,
                                    const SharedCounter::Cut& cut, std::optional<Actor> only) const;
   void add_counter_terms(std::string_view element, const SharedCounter& counter, int sign);
-  // `items`: how many of them are list items.
-  void count_tombstones(int64_t change, int64_t items = 0);
+  void count_tombstones(int64_t change);
   // These three take one step of a round, and return whether it was the last.
   [[nodiscard]] bool forget_gone(Stamp horizon, size_t wanted);
   [[nodiscard]] bool collect_field_deadlines(Stamp horizon, Collected* collected);

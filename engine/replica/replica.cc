@@ -169,7 +169,7 @@ void Replica::adopt_locked(SlotIndex index) {
 Stamp Replica::early_horizon(int64_t share, Stamp horizon, int64_t unix_ms) const {
   constexpr int64_t kKeptMs = 10'000;
   const int64_t limit = executor_.limits().memory_bytes();
-  if (limit == 0 || counts_.kept_bytes() < limit / share) return horizon;
+  if (limit == 0 || counts_.tombstone_bytes.load() < limit / share) return horizon;
   return std::max(horizon, first_stamp_of(unix_ms - kKeptMs - lag_ms_.load()));
 }
 

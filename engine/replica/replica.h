@@ -89,10 +89,9 @@ class Replica {
     std::array<std::atomic<int64_t>, kTypeCount> conflicts{};  // By the type of the lost write.
     std::atomic<int64_t> type_conflicts{0};
     std::atomic<int64_t> element_tombstones{0};
-    std::atomic<int64_t> gone_items{0};    // Those of list elements, which are kept as runs.
     std::atomic<int64_t> gone_keys{0};     // Keys of which only a tombstone is left.
     std::atomic<int64_t> evicted_keys{0};  // Those that were evicted; each has an item tombstone.
-    std::atomic<int64_t> tombstone_bytes{0};  // Memory of tombstones, but for list items.
+    std::atomic<int64_t> tombstone_bytes{0};  // Of keys and of elements; approximate.
     std::atomic<int64_t> records{0};
     std::atomic<int64_t> applied_facts{0};
     std::atomic<int64_t> late_facts{0};     // Facts that changed nothing.
@@ -117,11 +116,6 @@ class Replica {
     // Tombstones of keys and of elements.
     [[nodiscard]] int64_t tombstones() const {
       return element_tombstones - evicted_keys + gone_keys;
-    }
-    // The approximate memory that all tombstones take.
-    [[nodiscard]] int64_t kept_bytes() const {
-      constexpr int64_t kItemBytes = 12;  // For an item pushed on its own.
-      return tombstone_bytes + (gone_items - evicted_keys) * kItemBytes;
     }
   };
   // Logs a write that lost to a concurrent one. Called under the slot's lock.

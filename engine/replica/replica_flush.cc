@@ -114,12 +114,10 @@ void Replica::release(uint64_t word) {
   if (ReplicaSlot::is_brief(word)) {
     BriefRecord* brief = ReplicaSlot::brief(word);
     counts_.element_tombstones.fetch_sub(brief->tombstone_count(), std::memory_order_relaxed);
-    counts_.gone_items.fetch_sub(brief->tombstone_count(), std::memory_order_relaxed);
     return BriefRecord::release(brief);
   }
   KeyRecord* record = ReplicaSlot::record(word);
   counts_.element_tombstones.fetch_sub(record->tombstone_count(), std::memory_order_relaxed);
-  counts_.gone_items.fetch_sub(record->gone_item_count(), std::memory_order_relaxed);
   delete record;
 }
 

@@ -88,7 +88,7 @@ class ReplicaSlot {
     return KeyName{brief(word)->db(), brief(word)->name()};
   }
 
-  // What a record keeps of a key that is gone, and of fields and members that are.
+  // What a record keeps of a key that is gone, and of elements that are.
   struct Tombstone {
     int64_t bytes = 0;     // If the key is gone, including its place in the map.
     bool is_gone = false;  // The key itself.
@@ -102,7 +102,7 @@ class ReplicaSlot {
     if (is_record(word)) {
       const KeyRecord& full = *record(word);
       const int64_t key_bytes = full.is_live ? 0 : full.estimated_bytes() + kPlaceBytes;
-      return {.bytes = key_bytes + full.named_tombstone_bytes(), .is_gone = !full.is_live};
+      return {.bytes = key_bytes + full.tombstone_bytes(), .is_gone = !full.is_live};
     }
     if (!is_gone(word)) return {};
     return {.bytes = static_cast<int64_t>(memory::usable_bytes(brief(word))) + kPlaceBytes,

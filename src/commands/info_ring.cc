@@ -124,7 +124,7 @@ void add_ring(RingNode& ring, std::string* text) {
   s.add("ring_old_data_dropped", ring.drops());
   Replica::Counts& counts = ring.replica().counts();
   s.add("ring_tombstones", counts.tombstones());
-  s.add("ring_tombstone_bytes", counts.kept_bytes());
+  s.add("ring_tombstone_bytes", counts.tombstone_bytes.load());
   s.add("ring_facts_applied", counts.applied_facts.load());
   s.add("ring_counts_as_rack", ring.replica().has_lease(ring.replica().clock().last()) ? 1 : 0);
   s.add("ring_full_counters", counts.full_counters.load());

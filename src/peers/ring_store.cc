@@ -394,7 +394,7 @@ Stamp RingStore::keep_known(Stamp known, Stamp horizon) {
 // Early enough that no tombstone has to go too soon: see Replica::collect().
 bool RingStore::is_crowded() const {
   const int64_t limit = replica_.executor().limits().memory_bytes();
-  return limit != 0 && replica_.counts().kept_bytes() > limit / 8;
+  return limit != 0 && replica_.counts().tombstone_bytes.load() > limit / 8;
 }
 
 // Restores the data of a dropped slot that is to stay. False if that must wait: a client may
