@@ -184,11 +184,12 @@ def everything(client, databases=16):
         # Nearly all are strings, which need no round trips of their own.
         values = client.pipeline([("GET", key) for key in keys], chunk=100)
         ends = client.pipeline([("PEXPIRETIME", key) for key in keys])
-        for key, value, end in zip(keys, values, ends):
+        kinds = client.pipeline([("TYPE", key) for key in keys])
+        for key, kind, value, end in zip(keys, kinds, values, ends):
             if isinstance(value, resp_client.Error):
                 require(value.startswith(b"WRONGTYPE"), "GET %r answered %r" % (key, value))
             is_string = type(value) is bytes and isinstance(end, int)
-            found[db, key] = (b"string", value, end) if is_string else content(client, key)
+            found[db, key] = (kind, value, end) if is_string else content(client, key)
     client.must("SELECT", 0)
     return found
 

@@ -33,7 +33,6 @@ class Verbatim(bytes):
     """A RESP3 verbatim string, with its three-letter format and colon."""
 
 
-
 class Map(list):
     """A RESP3 map: a list of (key, value) pairs in wire order."""
 
@@ -240,16 +239,15 @@ class Client:
         """The next `count` replies; cheap also when they are many."""
         replies = []
         pos = 0
-        while len(replies) < count:
-            if pos > RECEIVED_BYTES or pos == len(self.buf):
-                del self.buf[:pos]
-                pos = 0
-            value, pos = parse(self.buf, pos, self.fill)
-            if isinstance(value, Push):
-                self.pushes.append(value)
-            else:
-                replies.append(value)
-        del self.buf[:pos]
+        try:
+            while len(replies) < count:
+                if pos > RECEIVED_BYTES:
+                    del self.buf[:pos]
+                    pos = 0
+                value, pos = parse(self.buf, pos, self.fill)
+                (self.pushes if isinstance(value, Push) else replies).append(value)
+        finally:
+            del self.buf[:pos]
         return replies
 
     def read_until_closed(self, limit=1 << 20, timeout=5.0):

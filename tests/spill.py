@@ -648,7 +648,7 @@ def many_clients_do_not_push_out_each_others_values(clients=150, count=30, keys=
                 each.send_raw(b"".join(map(resp_client.encode, commands)))
             for each in crowd:
                 values = each.read_all(count) if is_pipelined else each.read()
-                require(values == [value] * count, "values differ: %.80r" % values)
+                require(values == [value] * count, "values differ: %.80r" % values[:1])
             reads = int(info(client)["storage_values_read"]) - before
             require(reads < 2 * clients * count, "%d values were read" % reads)
 
