@@ -467,6 +467,43 @@ TEST_CASE("a write is stamped anew when nobody can have written with it in sight
   CHECK(TwoDcs().restamped(false, "INCR k", "") == "refused");
 }
 
+TEST_CASE("a write is not stamped anew over what has built on it") {
+  const char* const kLines[][3] = {
+      {"SET k v", "DEL k", "SET k w NX"},
+      {"RPUSH k v", "DEL k", "RPUSH k w"},
+      {"SADD k v", "DEL k", "SADD k w"},
+      {"PING", "SET k v", "EXPIRE k 100"},
+      {"PING", "HSET k f v", "HEXPIRE k 100 FIELDS 1 f"},
+      {"SADD k v w", "SREM k v", "SUNIONSTORE k k"},
+  };
+  for (const auto& lines : kLines) {
+    CAPTURE(std::string(lines[2]));
+    for (const bool is_followed : {false, true}) {
+      TwoDcs dcs;
+      dcs.node(lines[0]);
+      CHECK(dcs.restamped(false, lines[1], is_followed ? lines[2] : "") ==
+            (is_followed ? "refused" : "above"));
+    }
+  }
+}
+
+TEST_CASE("a write of another data center hides no earlier one from that check") {
+  for (const bool replaces : {false, true}) {
+    TwoDcs dcs;
+    ReplicaNode& node = dcs.node;
+    node("SADD k old");
+    node("DEL k");
+    const Frame frame{node.written.back().stamp, {}, node.written.back().frame};
+    node("SADD k near");
+    ReplicaNode far(dcs.rack(false));
+    far.client.now_ms += 1;
+    far(replaces ? "SET k far" : "SADD k far");
+    REQUIRE(node.receive(far.written.back().frame).refused == "");
+    RingStore store(node.replica, dcs.topology, dcs.self, [&] { return node.client.now_ms; });
+    CHECK(store.restamp(frame, far.written.back().stamp).has_value() == replaces);
+  }
+}
+
 TEST_CASE("a write whose removal nobody remembers is not brought back to be stamped anew") {
   TwoDcs dcs;
   ReplicaNode& node = dcs.node;

@@ -337,6 +337,24 @@ bool RingStore::is_of_another_dc(Stamp stamp) const {
          topology_.rack(rack).dc_index != topology_.node(self_).dc_index;
 }
 
+// A merge tells of the later writes that beat a fact, but not of those that have built on it: what
+// was added after a clear, a deadline of a value, whatever follows in a counter.
+bool RingStore::may_undo_later(const Delta& delta, Stamp first, Stamp last) {
+  const SlotIndex slot = replica_.keyspace().hash(delta.key).slot();
+  const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
+  const KeyState state(replica_, slot, delta.db, delta.key);
+  const KeyRecord& record = state.record();
+  if (record.latest <= last) return false;
+  // Nothing is left of the writes before that one.
+  if (record.clear == record.latest) return !is_of_another_dc(record.latest);
+  const auto clears = [&](const Fact& fact) {
+    return fact.kind == FactKind::kClear && fact.stamp >= first;
+  };
+  return std::ranges::any_of(delta.facts, clears) || state.floor() > last ||
+         record.counters != nullptr || record.field_deadlines != nullptr ||
+         record.shelved_deadlines != nullptr;
+}
+
 std::optional<Frame> RingStore::restamp(const Frame& frame, Stamp stamp) {
   std::vector<Delta> deltas;
   if (!read_frame(frame.bytes, &deltas).empty()) return std::nullopt;
@@ -351,10 +369,7 @@ std::optional<Frame> RingStore::restamp(const Frame& frame, Stamp stamp) {
     }
   }
   if (old_stamps.empty()) return Frame{frame.stamp, frame.tokens, frame.bytes, frame.owner_set};
-  MergeOutcome here = merge(replica_, deltas, FrameOrigin::kKnown, unix_ms_());
-  bool is_here = here.refused.empty() && !here.lacks_values && !here.is_followed;
-  if (!is_here || !is_of_another_dc(stamp)) return std::nullopt;
-  if (here.dominated != 0 && !is_of_another_dc(here.dominated)) return std::nullopt;
+  if (!is_of_another_dc(stamp)) return std::nullopt;
   std::sort(old_stamps.begin(), old_stamps.end());
   old_stamps.erase(std::unique(old_stamps.begin(), old_stamps.end()), old_stamps.end());
   int64_t now_ms = unix_ms_();
@@ -364,10 +379,15 @@ std::optional<Frame> RingStore::restamp(const Frame& frame, Stamp stamp) {
   for (size_t i = 0; i < old_stamps.size(); ++i) {
     new_stamps.push_back(replica_.clock().draw(now_ms));
   }
-  const auto outlasts = [&](const Delta& delta) {
-    return is_due_by(replica_, delta, stamp_ms(new_stamps.back()));
+  // Only now: what another thread writes after these checks is later than the new stamps.
+  const MergeOutcome here = merge(replica_, deltas, FrameOrigin::kKnown, now_ms);
+  if (!here.refused.empty() || here.lacks_values || here.is_followed) return std::nullopt;
+  if (here.dominated != 0 && !is_of_another_dc(here.dominated)) return std::nullopt;
+  const auto changes_meaning = [&](const Delta& delta) {
+    return may_undo_later(delta, frame.stamp, old_stamps.back()) ||
+           is_due_by(replica_, delta, stamp_ms(new_stamps.back()));
   };
-  if (std::ranges::any_of(deltas, outlasts)) return std::nullopt;
+  if (std::ranges::any_of(deltas, changes_meaning)) return std::nullopt;
   FrameWriter writer;
   for (Delta& delta : deltas) {
     for (Fact& fact : delta.facts) {

@@ -143,6 +143,8 @@ class RingStore : public Store {
   [[nodiscard]] std::vector<NamedKey> find_keys(SlotIndex slot, TokenRange range, uint64_t hash);
   [[nodiscard]] std::vector<KeyDigest> flushes_of(TokenRange range) const;
   [[nodiscard]] bool is_of_another_dc(Stamp stamp) const;
+  // Whether new stamps for a write, which has those from `first` to `last`, might undo later ones.
+  [[nodiscard]] bool may_undo_later(const Delta& delta, Stamp first, Stamp last);
   [[nodiscard]] bool merge_later();
   void ask_for_slots(uint32_t first, Stamp limit);
   [[nodiscard]] Refusal read_next(std::string_view frame, RackNumber writer);
