@@ -40,7 +40,7 @@ void Coordinator::begin_quorum(Operation& op, bool only_reachable) {
                                   [node](const Owed& owed) { return owed.node == node; });
       if (is_there) continue;
       op.owed.push_back({rack.number, node});
-      if (!takes_part(node, op.request.write)) op.quorum.failed(rack.number);
+      if (!takes_part(node, op.request.write || op.is_confirming)) op.quorum.failed(rack.number);
     }
   }
 }

@@ -188,6 +188,19 @@ class WaitingTest(unittest.TestCase):
             taken = sorted(reply for reply in replies if reply is not None)
             self.assertEqual(taken, [[queue.encode(), b"job"] for queue in queues])
 
+    def test_a_node_that_takes_only_writes_confirms_pops_and_refusals(self):
+        with Ring(racks=2, options=["--ring-write-consistency=dc_quorum"]) as ring:
+            node, other = ring.nodes
+            ring.set_state(other, "writes_only")
+            ring.await_true("seen", lambda: b"WRITES_ONLY" in ring.status_line(node, other))
+            with ring.client(node) as client, ring.client(node) as worker:
+                for key in (b"q%d" % i for i in range(8)):
+                    worker.send("BLPOP", key, 0)
+                    time.sleep(0.05)
+                    client.must("RPUSH", key, "job")
+                    self.assertEqual(worker.read(), [key, b"job"])
+                    self.assertEqual([client.call("SETNX", key, 1) for _ in range(2)], [1, 0])
+
     def test_a_drained_node_runs_nothing_for_its_waiting_client(self):
         with Ring() as ring, ring.client(ring.nodes[0]) as own, ring.client(ring.nodes[1]) as other:
             worker = self.worker(ring, ring.nodes[0], "BLMOVE", "from", "to", "LEFT", "LEFT", 0)
