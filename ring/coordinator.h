@@ -217,6 +217,13 @@ class Coordinator {
   struct Owed {
     RackNumber rack = 0;
     NodeIndex node = kNoNode;
+    size_t answers = 1;  // An acknowledgement for each frame of a write.
+  };
+  // The frames of a write in the stream to a node, where they follow each other.
+  struct Sent {
+    NodeIndex node = kNoNode;
+    uint64_t first = 0;
+    uint64_t last = 0;
   };
   // A frame whose acknowledgement a request waits for.
   struct Awaited {
@@ -328,8 +335,8 @@ class Coordinator {
     std::vector<NodeIndex> tried;     // All nodes it was forwarded to.
     std::vector<NodeIndex> pending;   // Nodes that may still reply.
     std::vector<SharedFrame> frames;
-    std::vector<NodeIndex> stands_in;                   // For these nodes.
-    std::vector<std::pair<NodeIndex, uint64_t>> waits;  // Unacknowledged frames.
+    std::vector<NodeIndex> stands_in;  // For these nodes.
+    std::vector<Sent> waits;
     // Nodes to ask again, and for which key: they could not yet say what differs, or they told how
     // a value has changed that is not the one here. Or they have not reserved its slot (kNoKey).
     std::vector<std::pair<NodeIndex, size_t>> later;

@@ -34,8 +34,14 @@ void Coordinator::wait_for_acks(uint64_t id, Operation& op) {
     for (const auto& [node, number] : queued_) {
       RackNumber rack = topology_.node(node).rack_number;
       if (!op.quorum.counts(rack)) continue;
-      op.owed.push_back({rack, node});
-      op.waits.push_back({node, number});
+      if (const auto sent = std::ranges::find(op.waits, node, &Sent::node);
+          sent != op.waits.end()) {
+        sent->last = number;
+        ++std::ranges::find(op.owed, node, &Owed::node)->answers;
+      } else {
+        op.owed.push_back({rack, node});
+        op.waits.push_back({node, number, number});
+      }
       std::deque<Awaited>& awaited = awaited_[node];
       while (!awaited.empty() && !operations_.contains(awaited.front().op)) awaited.pop_front();
       awaited.push_back({number, id});
@@ -54,14 +60,13 @@ void Coordinator::handle_acknowledged(Now now, NodeIndex from,
     Operation* found = operations_.find(id);
     if (found == nullptr) continue;
     Operation& op = *found;
-    auto wait = std::find(op.waits.begin(), op.waits.end(), std::pair{from, number});
-    if (wait == op.waits.end()) continue;
-    op.waits.erase(wait);
+    const auto sent = std::ranges::find(op.waits, from, &Sent::node);
+    if (sent == op.waits.end() || number < sent->first) continue;
     if (number < acks.first && !is_planted(PlantedFault::kSkippedCounts)) {
       rack_failed(now, id, op, from);
       continue;
     }
-    if (leases_.is_near(from)) note_duration(now, op);
+    if (number == sent->last && leases_.is_near(from)) note_duration(now, op);
     if (has_rival_at(now, op, from, number, acks.rivals)) {
       op.has_rival = true;
       // Otherwise it would wait for a rack that is down until its time is up.

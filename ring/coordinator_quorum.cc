@@ -150,7 +150,8 @@ void Coordinator::rack_answered(Operation& op, NodeIndex node) {
   RackNumber rack = found->rack;
   const auto wait = std::ranges::find(op.racks, rack, &RackWait::rack);
   if (wait == op.racks.end() || !wait->asked) return;
-  op.answered.push_back(node);
+  if (std::ranges::count(op.answered, node) == 0) op.answered.push_back(node);
+  if (--found->answers != 0) return;
   op.owed.erase(found);
   bool is_last = std::none_of(op.owed.begin(), op.owed.end(),
                               [rack](const Owed& owed) { return owed.rack == rack; });

@@ -262,6 +262,21 @@ class TransactionTest(unittest.TestCase):
             self.assertEqual(client.pipeline(commands), [b"OK", b"QUEUED", [b"OK"], b"next"])
             self.assertIn(b"OOM", client.pipeline([("MULTI",), ("SET", near, 1), ("EXEC",)])[-1])
 
+    def test_its_acknowledgements_take_linear_time(self):
+        def cpu_at(level):
+            client.must("CLIENT", "CONSISTENCY", "WRITE", level)
+            before = cpu()
+            self.assertEqual(client.pipeline([("MULTI",), *sets, ("EXEC",)])[-1][-1], b"OK")
+            return cpu() - before
+
+        def cpu():
+            return sum(float(resp_client.info(each, "cpu")["used_cpu_user"]) for each in clients)
+
+        sets = [("SET", i, i) for i in range(30_000)]
+        with Ring(options=["--ring-timeout=60s"]) as ring:
+            client, *_ = clients = [self.enterContext(ring.client(node)) for node in ring.nodes]
+            self.assertLess(cpu_at("dc_safe_quorum"), 5 * cpu_at("dc_one") + 1)
+
 
 if __name__ == "__main__":
     local_ring.main()
