@@ -83,8 +83,8 @@ NodeIndex Coordinator::choose(std::span<const Token> tokens, bool write, Level l
   NodeIndex node = is_usual ? runner(by) : choose_in(own.dc_index, tokens, write, but, by);
   if (node != kNoNode || !options_.may_leave_dc) return node;
   // While any of the keys is served here, another data center would run the request without knowing
-  // of that. A quorum write that was refused here is not served there either.
-  const auto failed = has_origin ? std::span<const NodeIndex>() : but;
+  // of that. A quorum request that was refused here is not served there either.
+  const auto failed = is_quorum(level) ? std::span<const NodeIndex>() : but;
   for (size_t i = 0; i < tokens.size(); ++i) {
     if (choose_in(own.dc_index, tokens.subspan(i, 1), write, failed, by) != kNoNode) return kNoNode;
   }

@@ -225,6 +225,26 @@ class WaitingTest(unittest.TestCase):
             self.assertEqual(client.read_reply(), b"PONG")
 
 
+class LevelTest(unittest.TestCase):
+    def test_a_change_that_arrives_late_does_not_undo_a_later_one(self):
+        with Ring(racks=2) as ring, ring.client(ring.nodes[0]) as client:
+            ring.pause(ring.nodes[1])
+            for level in "dc_safe_quorum", "dc_quorum":
+                self.assertIn(b"not yet", client.call("RING", "CONSISTENCY", "WRITE", level))
+            ring.resume(ring.nodes[1])
+            ring.await_normal(ring.nodes)
+            time.sleep(0.5)
+            self.assertEqual(client.must("CONFIG", "GET", "write-consistency")[1], b"dc_quorum")
+
+    def test_a_quorum_read_stays_in_a_data_center_that_serves_its_key(self):
+        options = ["--ring-read-consistency=dc_quorum", "--ring-failover=all"]
+        with Ring(dcs=2, racks=2, options=options) as ring, ring.client(ring.nodes[0]) as client:
+            node, other = ring.nodes[:2]
+            ring.set_state(node, "standby")
+            ring.await_true("seen", lambda: b"STANDBY" in ring.status_line(other, node))
+            self.assertIsInstance(client.call("GET", "k"), resp_client.Error)
+
+
 class TasksTest(unittest.TestCase):
     def test_a_repair_is_shown_as_soon_as_it_is_ordered(self):
         with Ring(racks=2) as ring, ring.client(ring.nodes[0]) as client:

@@ -94,10 +94,19 @@ void forget(Context& c) {
   c.error("ERR no such node: give its address as RING STATUS shows it, host:port");
 }
 
-// On a ring every node gets this command (peers/ring_gate_wide.cc).
+// On a ring every node gets this command (peers/ring_gate_wide.cc). The others get it with the
+// change that it has made, so that it does not win over a later one by arriving late.
 void consistency(Context& c) {
   const bool is_read = is_word(c.args[2], "READ");
   if (!is_read && !is_word(c.args[2], "WRITE")) return c.error(errors::kSyntax);
+  if (c.args.size() > 4) {
+    RingNode* node = ring_of(c);
+    if (node == nullptr) return;
+    SharedLevels& levels = node->server().config().ring.levels;
+    const auto change = parse_uint64(c.args[4]);
+    const bool is_good = change && (is_read ? levels.read : levels.write).merge(*change);
+    return is_good ? c.reply.simple("OK") : c.error(errors::kSyntax);
+  }
   const std::array<ConfigTable::Pair, 1> pairs = {ConfigTable::Pair{
       is_read ? "read-consistency" : "write-consistency", std::string(c.args[3])}};
   set_config(c, pairs);
@@ -206,7 +215,7 @@ const CommandSpec kRows[] = {
     {"RING|FORGET", 3, kAny | kAdmin, {}, kGroup, "7.2.0", "O(N) with N the number of nodes",
      "Tells the ring that a node which is away will not come back with its data.", "host:port",
      forget},
-    {"RING|CONSISTENCY", 4, kAny | kAdmin | kDangerous | kNoMulti, {}, kGroup, "7.2.0",
+    {"RING|CONSISTENCY", -4, kAny | kAdmin | kDangerous | kNoMulti, {}, kGroup, "7.2.0",
      "O(N) with N the number of nodes", "Sets the level of reads or writes on all nodes.",
      "(READ | WRITE) level", consistency},
     {"RING|TASKS", 2, kAny | kAdmin, {}, kGroup, "7.2.0", "O(N) with N the number of nodes",

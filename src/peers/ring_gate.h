@@ -339,7 +339,9 @@ class RingGate {
   // Runs the command here, and unless that fails at all other nodes that serve reads. `join` gets
   // their replies, this node's first, and the nodes that were left out.
   using Join = std::function<std::string(std::vector<std::string>, std::vector<NodeIndex>)>;
-  void ask_ring(Client& client, Args args, const Join& join);
+  // `last_word` is asked when the command has run here, for a further argument for the others.
+  void ask_ring(Client& client, Args args, const Join& join,
+                const std::function<std::string()>& last_word = {});
   [[nodiscard]] Take take_pubsub(Client& client, Special special, Args args);
   [[nodiscard]] Take take_levels(Client& client, Args args);
   void scan(const Client& client, Nodes rack, Wide wide);

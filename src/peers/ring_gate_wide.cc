@@ -25,10 +25,12 @@
 #include <set>
 #include <utility>
 
+#include "engine/errors.h"
 #include "engine/system_clock.h"
 #include "engine/types/element_cursor.h"
 #include "engine/types/scan_cursor.h"
 #include "protocol/number.h"
+#include "protocol/words.h"
 #include "src/peers/request_text.h"
 #include "src/peers/ring_gate.h"
 #include "src/peers/ring_node.h"
@@ -344,7 +346,8 @@ void RingGate::flush_at_quorum(Client& client, Args args) {
                [=, this, id = client.id](bool) { ask_all(id, place, flushes, flushed); });
 }
 
-void RingGate::ask_ring(Client& client, Args args, const Join& join) {
+void RingGate::ask_ring(Client& client, Args args, const Join& join,
+                        const std::function<std::string()>& last_word) {
   // Not through the lane, which would refuse it while this node serves no reads.
   ByteBuffer buffer;
   Reply reply(&buffer, client.protocol);
@@ -361,8 +364,11 @@ void RingGate::ask_ring(Client& client, Args args, const Join& join) {
     (view->nodes[node].may_read() ? asked : away).push_back(node);
   }
   if (asked.empty()) return settle(client.id, place, join({own}, away));
+  std::vector<std::string_view> words(args.begin(), args.end());
+  const std::string last = last_word ? last_word() : std::string();
+  if (last_word) words.push_back(last);
   for (NodeIndex node : asked) {
-    requests.push_back(asked_of(node, client, args, false));
+    requests.push_back(asked_of(node, client, words, false));
     requests.back().has_deadline = true;
   }
   ask_all(client.id, place, std::move(requests),
@@ -393,13 +399,18 @@ RingGate::Take RingGate::take_pubsub(Client& client, Special special, Args args)
 }
 
 RingGate::Take RingGate::take_levels(Client& client, Args args) {
-  ask_ring(client, args, [this](const auto& replies, const auto& left_out) {
+  if (args.size() > 4) return refuse(client, errors::kSyntax);
+  const auto join = [this](const auto& replies, const auto& left_out) {
     std::string reply = joined(Joining::kAllOk, replies);
     if (left_out.empty() || is_error_reply(reply)) return reply;
     const std::vector<PeerAddress> addresses = node_.addresses();
     std::string text = "-CLUSTERDOWN the level was set, but not yet on the nodes that are away:";
     for (NodeIndex node : left_out) text += " " + addresses[node].text();
     return text + "\r\n";
+  };
+  ask_ring(client, args, join, [&] {
+    const SharedLevels& levels = node_.server().config().ring.levels;
+    return std::to_string((is_word(args[2], "READ") ? levels.read : levels.write).change());
   });
   return Take::kTaken;
 }
