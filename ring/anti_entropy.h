@@ -161,6 +161,8 @@ class AntiEntropy {
   static DigestsAnswer answer(Store& store, const Digests& digests, std::vector<KnownNode> known);
   // The answers' views point into `bytes`.
   static ListAnswer answer(Store& store, const ListKeys& list, std::string* bytes);
+  // For a pull that waits behind another: has its first values read. Returns for how many keys.
+  size_t ask_ahead(const Pull& pull);
   // False: not yet.
   [[nodiscard]] bool answer(Now now, NodeIndex from, const Pull& pull, PullAnswer* answer,
                             std::string* bytes);

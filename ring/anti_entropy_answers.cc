@@ -99,6 +99,17 @@ ListAnswer AntiEntropy::answer(Store& store, const ListKeys& list, std::string* 
   return answer;
 }
 
+size_t AntiEntropy::ask_ahead(const Pull& pull) {
+  // The values may be large, and the answer have room for one.
+  constexpr size_t kKeysMax = 8;
+  const PullTerms terms(pull);
+  const bool goes_on = !terms.begins.place.empty() || (terms.takes_pieces && terms.had.size != 0);
+  if (goes_on || pull.skip != 0 || pull.slot >= kSlotCount) return 0;
+  const std::span first(pull.hashes.data(), std::min(pull.hashes.size(), kKeysMax));
+  store_.ask_ahead_for_export(pull.slot, {pull.first_token, pull.last_token}, first);
+  return first.size();
+}
+
 bool AntiEntropy::answer(Now now, NodeIndex from, const Pull& pull, PullAnswer* answer,
                          std::string* bytes) {
   std::span<const uint64_t> hashes(pull.hashes);

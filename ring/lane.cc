@@ -124,7 +124,10 @@ size_t Lane::take_answers(Now now, NodeIndex node, OwnLink& link, std::string_vi
     } else {
       if (link.held.is_full()) return bytes.size() - rest.size();
       PeerDecoder::Result result = link.decoder->next(&rest, &message);
-      if (result == PeerDecoder::Result::kNeedMore) return bytes.size() - rest.size();
+      if (result == PeerDecoder::Result::kNeedMore) {
+        ask_ahead(link.held);
+        return bytes.size() - rest.size();
+      }
       if (result == PeerDecoder::Result::kBroken) {
         hang_up(now, node, link.decoder->error());
         continue;

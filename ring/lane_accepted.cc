@@ -18,6 +18,7 @@ namespace {
 constexpr size_t kExpected = 16;
 // How many frames behind one that waits for the disk have their values requested, too.
 constexpr size_t kAskedAhead = 256;
+constexpr size_t kAnswersAhead = 32;  // The same for answers to pulls, which have several.
 
 // What a relay has for its target with that index.
 Batch batch_of(const Relay& relay, size_t index) {
@@ -226,9 +227,24 @@ void Lane::ask_ahead(Inbound& inbound, std::span<const StreamReceiver::NumberedF
   }
 }
 
-// Writes that come one by one have a batch each, and would wait for the disk one after the other.
+// Writes that come one by one have a batch each, reads an answer each, and repair a message for
+// each slot. They would wait for the disk one after the other.
 void Lane::ask_ahead(HeldMessages& held) {
-  held.look_ahead(kAskedAhead, [this](const PeerMessage& message) {
+  held.look_ahead(kAskedAhead, [this](const PeerMessage& message) -> size_t {
+    if (Pull pull; message.kind == MessageKind::kPull && read_body(message.body, &pull)) {
+      return steward_ == nullptr ? 0 : steward_->ask_ahead(pull);
+    }
+    if (PullAnswer pulled;
+        message.kind == MessageKind::kPullAnswer && read_body(message.body, &pulled)) {
+      store_.ask_ahead(pulled.states);
+      return kAskedAhead / kAnswersAhead;
+    }
+    if (CompareAnswer compared;
+        message.kind == MessageKind::kCompareAnswer && read_body(message.body, &compared)) {
+      const size_t count = std::min(compared.keys.size(), kAskedAhead);
+      for (size_t i = 0; i < count; ++i) store_.ask_ahead(compared.keys[i].state);
+      return count;
+    }
     const std::vector<StreamFrame> frames = frames_of(message, identity_.self);
     const size_t count = std::min(frames.size(), kAskedAhead);
     for (size_t i = 0; i < count; ++i) store_.ask_ahead(frames[i].bytes);

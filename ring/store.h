@@ -87,6 +87,8 @@ class Store {
   virtual void expect_keys(std::span<const RequestKey> /*keys*/) {}
   // Hint: this frame waits behind one that is not yet merged. Requests its values from disk.
   virtual void ask_ahead(std::string_view /*frame*/) {}
+  // The same for keys that export_hashes() will soon begin with.
+  virtual void ask_ahead_for_export(SlotIndex, TokenRange, std::span<const uint64_t> /*hashes*/) {}
   // Hint: the frames that a stream brings now were written at this stamp, or later.
   virtual void note_written_at(Stamp /*stamp*/) {}
   // Hint: clients of another node have read these keys.

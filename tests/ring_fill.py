@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Nodes that are filled over a slow line while their donor fails: none serves without the data."""
+"""Nodes that are filled and repaired over a slow line, or from a slow disk."""
 
 import random
 import time
@@ -9,6 +9,9 @@ import unittest
 import local_ring
 from held_link import HeldLink, Line
 from local_ring import Ring
+from ring_spill import ColdRing
+from slow_disk import slow_reads
+from tally import ALLOWANCE
 
 COUNT = 30_000
 
@@ -52,6 +55,23 @@ class FillTest(unittest.TestCase):
             for node in empty:
                 with ring.client(node) as client:
                     self.assertEqual(client.must("DBSIZE"), COUNT)
+
+    def test_a_donor_reads_the_values_of_many_slots_together(self):
+        count, read_ms, more = 500, 30, ["--storage-readers=16"]
+        with slow_reads(read_ms) as switch, ColdRing("spill", more, racks=2) as ring:
+            donor, node = ring.nodes
+            with ring.client(donor) as client:
+                client.pipeline([("SET", i, random.randbytes(30_000)) for i in range(count)])
+            ring.await_settled()
+            ring.send_to_disk(donor, count)
+            ring.kill(node)
+            with open(switch, "w", encoding="utf-8"):
+                ring.start(node)
+                began = time.monotonic()
+                ring.await_normal(ring.nodes)
+            # One after the other they take twice as long.
+            self.assertLess(time.monotonic() - began, count * read_ms / 2000 * ALLOWANCE)
+            self.assertEqual(ring.figure(donor, "storage_values_read"), count)
 
 
 if __name__ == "__main__":

@@ -51,6 +51,8 @@ class RingStore : public Store {
   }
   void expect_keys(std::span<const RequestKey> keys) override;
   void ask_ahead(std::string_view frames) override;
+  void ask_ahead_for_export(SlotIndex slot, TokenRange range,
+                            std::span<const uint64_t> hashes) override;
   void note_reads(std::span<const KeyRead> keys) override;
   [[nodiscard]] Applied apply(std::string_view frames, RackNumber writer) override {
     if (!has_time() || needs_taken_slot(frames)) return {.refusal = Refusal::kNoTime};

@@ -224,6 +224,17 @@ std::vector<NamedKey> RingStore::find_keys(SlotIndex slot, TokenRange range, uin
   return keys;
 }
 
+void RingStore::ask_ahead_for_export(SlotIndex slot, TokenRange range,
+                                     std::span<const uint64_t> hashes) {
+  if (!replica_.keyspace().has_chilled() || is_taken(slot)) return;
+  const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
+  for (const uint64_t hash : hashes) {
+    for (const NamedKey& key : find_keys(slot, range, hash)) {
+      (void)lacks_part(replica_, key.db, key.name, {});
+    }
+  }
+}
+
 size_t RingStore::export_hashes(SlotIndex slot, TokenRange range, std::span<const uint64_t> hashes,
                                 size_t bytes_max, std::string* part, std::string* frames) {
   std::lock_guard lock(replica_.keyspace().slot(slot).lock);
