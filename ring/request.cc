@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "ring/request.h"
 
+#include <bitset>
+#include <set>
+#include <utility>
+
 namespace dyno {
 namespace {
 
@@ -25,6 +29,19 @@ std::optional<Level> parse_level(std::string_view name) {
     if (same) return static_cast<Level>(i);
   }
   return std::nullopt;
+}
+
+void name_once(std::vector<RequestKey>* keys) {
+  // Most keys differ in the last bits of their tokens, which spares comparing their names.
+  std::bitset<4096> seen;
+  std::bitset<4096> shared;
+  const auto bit_of = [&](const RequestKey& key) { return key.token % seen.size(); };
+  for (const RequestKey& key : *keys) (seen[bit_of(key)] ? shared : seen).set(bit_of(key));
+  if (shared.none()) return;
+  std::set<std::pair<uint8_t, std::string>> named;
+  std::erase_if(*keys, [&](const RequestKey& key) {
+    return shared[bit_of(key)] && !named.emplace(key.db, key.name).second;
+  });
 }
 
 }  // namespace dyno

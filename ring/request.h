@@ -37,6 +37,9 @@ struct RequestKey {
   Token token = 0;
 };
 
+// Drops the keys that were named before, and keeps the order of the others.
+void name_once(std::vector<RequestKey>* keys);
+
 struct Request {
   // It must run once at most.
   [[nodiscard]] bool runs_once() const { return write && !repeatable; }

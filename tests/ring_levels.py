@@ -59,6 +59,15 @@ class LaggingRackTest(unittest.TestCase):
             client.must("SADD", key, "x")
             self.assertEqual(client.must("SUNIONSTORE", self.far, key), 1)
 
+    def test_a_key_is_repaired_once_however_often_a_request_names_it(self):
+        writer = self.connect(2, "WRITE", "dc_one")
+        reader = self.connect(0, "READ", "dc_quorum")
+        before = self.ring.figure(self.ring.nodes[0], "ring_read_repairs")
+        for value in (b"%d" % i for i in range(5)):
+            writer.pipeline([("SET", self.near[-1], value), ("WAIT", 1, 0)])
+            self.assertEqual(reader.must("MGET", *[self.near[-1]] * 200), [value] * 200)
+        self.assertLess(self.ring.figure(self.ring.nodes[0], "ring_read_repairs") - before, 100)
+
     def test_reads_keep_their_quorum_after_watch(self):
         writer = self.connect(2, "WRITE", "dc_quorum")
         reader = self.connect(0, "READ", "dc_safe_quorum")
@@ -116,6 +125,24 @@ class WatchTest(unittest.TestCase):
             client.pipeline([("SET", far, "v"), ("WAIT", 1, 0), ("WATCH", near)])
             ring.pause(ring.nodes[1])
             self.assertEqual(client.call("GET", far), b"v")
+
+    def test_no_read_has_an_unknown_outcome(self):
+        with Ring(racks=1, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
+            (far,) = ring.keys_of(ring.nodes[1], 1)
+            client.must("WATCH", far)
+            with ring.client(ring.nodes[0]) as other:
+                ring.pause(ring.nodes[1])
+                other.send("WATCH", far)
+                for reply in client.call("GET", far), other.read():
+                    self.assertRegex(reply, b"^(TRYAGAIN|CLUSTERDOWN)")
+
+    def test_a_sort_does_not_read_patterns_at_a_node_that_has_half_the_keys(self):
+        options = ["--ring-write-consistency=dc_quorum"]
+        with Ring(racks=2, nodes=lambda _, rack: rack + 1, options=options) as ring:
+            with ring.client(ring.nodes[0]) as client:
+                self.assertEqual(client.must("SORT_RO", "list", "GET", "v*"), [])
+                client.must("WATCH", "other")
+                self.assertIn(b"other nodes own", client.call("SORT_RO", "list", "GET", "v*"))
 
     def test_a_read_of_all_data_centers_stays_one(self):
         def towards_second(dialer, node):

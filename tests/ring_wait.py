@@ -183,6 +183,25 @@ class WaitTest(unittest.TestCase):
             client.must("SET", key, "w")
             self.assertEqual(client.must("WAIT", 1, 0), 1)
 
+    def test_a_node_that_fails_leaves_no_doubt_about_reads_or_about_confirmed_writes(self):
+        options = ["--storage-mode=durable"]
+        with DiskRing(racks=2, nodes=lambda _, rack: 2 - rack, options=options) as ring:
+            own, sibling = ring.nodes[:2]
+            key, queue = ring.keys_of(sibling, 2)
+            pasts = [
+                [("SET", key, 1), ("WAIT", 1, 0)],
+                [("BLPOP", queue, 0.01)],
+                [("WATCH", key), ("GET", key), ("UNWATCH",)],
+            ]
+            clients = [ring.client(own) for _ in pasts]
+            for client, past in zip(clients, pasts):
+                client.pipeline(past)
+            ring.kill(sibling)
+            for client, past in zip(clients, pasts):
+                with client, self.subTest(past=past):
+                    client.must("SET", *ring.keys_of(own, 1), 1)
+                    self.assertEqual(client.must("WAIT", 1, int(3000 * ALLOWANCE)), 1)
+
     def test_quorum_writes_run_in_other_racks(self):
         with Ring() as ring:
             with ring.client(ring.nodes[0]) as client:

@@ -255,9 +255,7 @@ RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Arg
   if (may_split(spec) && (args.size() - 1) % static_cast<size_t>(spec.keys.step) != 0) {
     return Take::kHere;
   }
-  const bool is_write = (spec.flags & kWrite) != 0;
-  const auto [write, level] =
-      is_write ? Route{true, level_of(client, true)} : route_of_read(client, tokens);
+  const auto [write, level] = route_of(client, spec, tokens);
   Plan plan = plan_of(tokens, write, may_split(spec), level);
   if (client.pending.size() >= kPendingMax) return park(client, kPendingMax / 2);
   Member member{0, 0, write, level, &spec, args, indexes, tokens, bytes};
@@ -348,6 +346,7 @@ RingGate::Take RingGate::take_alone(Client& client, const CommandSpec& spec, Arg
                                     std::string_view bytes, std::span<const Token> tokens,
                                     Asked asked) {
   asked.facts = facts_of(client);
+  asked.only_reads = only_reads(spec);
   add_command(client, spec, args, bytes, &asked);
   if ((spec.flags & kBlocking) != 0) return take_blocking(client, spec, args, std::move(asked));
   Place place = add_place(client, asked.write, tokens);
@@ -377,6 +376,7 @@ void RingGate::scatter(Client& client, const CommandSpec& spec, Args args,
     asked.facts = facts_of(client);
     asked.level = level;
     asked.write = write;
+    asked.only_reads = only_reads(spec);
   }
   ask_all(client.id, place, std::move(parts),
           [this, merging, groups = plan.groups, place, id = client.id](const auto& replies) {
@@ -433,7 +433,7 @@ RingGate::Place RingGate::add_place(Client& client, bool write, std::span<const 
 uint64_t RingGate::begin(uint64_t client, const Place& place, Asked asked, Then then) {
   const uint64_t id = waiting_.add();
   Waiting& waiting = *waiting_.find(id);
-  waiting.owed.push_back({client, place});
+  waiting.owed.push_back({client, place, asked.only_reads});
   waiting.then = std::move(then);
   send(id, std::move(asked));
   return id;
@@ -445,6 +445,9 @@ void RingGate::send(uint64_t id, Asked asked) {
   waiting.since_us = asked.has_deadline && asked.waits_us == 0 ? now.mono_us : kNever;
   waiting.level = asked.level;
   waiting.write = asked.write;
+  waiting.is_pop = asked.is_withdrawable;
+  // Other racks would send the state of a key as often as it is named.
+  if (asked.keys.size() > 1 && lane_.coordinator().is_quorum(asked.level)) name_once(&asked.keys);
   Request request;
   request.id = id;
   request.write = asked.write;
@@ -470,19 +473,14 @@ void RingGate::answer(Outbox::Answer& answer, int64_t now_us) {
     const auto waited_us = static_cast<uint64_t>(now_us - waiting->since_us);
     request_times_.add(waiting->write, waiting->level, waited_us, waiting->owed.size());
   }
-  if (answer.writer != kNoNode) {
-    uint64_t last = 0;
-    for (const Owed& each : waiting->owed) {
-      if (std::exchange(last, each.client) != each.client) note_writer(last, answer.writer);
-    }
-  }
+  if (answer.writer != kNoNode) note_writer(*waiting, answer);
+  const Owed& first = waiting->owed.front();
   if (waiting->then) {
-    waiting->then(std::move(answer.bytes));
+    waiting->then(first.reply_for(std::move(answer.bytes)));
   } else if (waiting->owed.size() > 1) {
     divide(waiting->owed, answer);
   } else {
-    const Owed& owed = waiting->owed.front();
-    settle(owed.client, owed.place, std::move(answer.bytes));
+    settle(first.client, first.place, first.reply_for(std::move(answer.bytes)));
   }
   waiting_.erase(answer.request);
 }

@@ -123,8 +123,15 @@ class RingGate {
   using Then = std::function<void(std::string)>;
   // Where a reply belongs.
   struct Owed {
+    // A read may have gone as a write, or together with one, but its outcome is never unknown.
+    [[nodiscard]] std::string reply_for(std::string answer) const {
+      if (!only_reads || !answer.starts_with("-UNKNOWN write")) return answer;
+      return "-TRYAGAIN no replica answered in time\r\n";
+    }
+
     uint64_t client = 0;
     Place place;
+    bool only_reads = false;
   };
   struct Waiting {
     void reset() {
@@ -137,6 +144,7 @@ class RingGate {
     int64_t since_us = kNever;  // kNever: it may block, and is not timed.
     Level level = Level::kDcOne;
     bool write = false;
+    bool is_pop = false;  // With a null reply, it has written nothing.
   };
   // A node that has run writes of a client in WAIT.
   struct AskedWriter {
@@ -165,7 +173,8 @@ class RingGate {
     SessionFacts facts;
     Level level = Level::kDcOne;
     bool write = false;
-    bool is_repeatable = false;  // It only reads, but where a write would run.
+    bool only_reads = false;     // Even if it goes where a write would run.
+    bool is_repeatable = false;  // Such a request may then go on to another node.
     bool is_withdrawable = false;
     bool has_deadline = true;
     int64_t waits_us = 0;  // How long the command may block, which ring.timeout does not cover.
@@ -191,6 +200,10 @@ class RingGate {
     std::vector<Owed> owed;
   };
 
+  // Like a write, PUBLISH must not run twice.
+  [[nodiscard]] static bool only_reads(const CommandSpec& spec) {
+    return (spec.flags & (kWrite | kPubSub)) == 0;
+  }
   [[nodiscard]] Special special_of(const CommandSpec& spec) const;
   [[nodiscard]] Take park(Client& client, size_t until);
   [[nodiscard]] Level level_of(const Client& client, bool write) const;
@@ -240,6 +253,11 @@ class RingGate {
       return {false, level_of(client, false)};
     }
     return route_after_watch(client, tokens);
+  }
+  [[nodiscard]] Route route_of(const Client& client, const CommandSpec& spec,
+                               std::span<const Token> tokens) const {
+    return (spec.flags & kWrite) != 0 ? Route{true, level_of(client, true)}
+                                      : route_of_read(client, tokens);
   }
   [[nodiscard]] Route route_after_watch(const Client& client, std::span<const Token> tokens) const;
   [[nodiscard]] bool is_watched_without_reads(const Client& client, Token token) const;
@@ -354,6 +372,7 @@ class RingGate {
   void address(NodeIndex node, const Client& client, Asked* asked) const;
   [[nodiscard]] Asked asked_of(NodeIndex node, const Client& client, Args args, bool write) const;
   // WAIT and WAITAOF: ring_gate_wait.cc.
+  void note_writer(const Waiting& waiting, const Outbox::Answer& answer);
   void note_writer(uint64_t client, NodeIndex node);
   [[nodiscard]] Take take_wait(Client& client, Args args);
   [[nodiscard]] Take take_wait_for_disks(Client& client, Args args);

@@ -7,7 +7,6 @@
 // WATCH of a key that another node owns stores the key's version there. EXEC sends it along, and
 // the owner runs nothing if the key's version has changed.
 #include <algorithm>
-#include <tuple>
 #include <utility>
 
 #include "engine/blocking.h"
@@ -61,16 +60,6 @@ void add_watch(Client& client, int db, const std::string& name, RemoteWatch vers
   if (client.remote_watches.try_emplace({db, name}, version).second) {
     client.watched_bytes += kWatchBytes + name.size();
   }
-}
-
-// Whether racks can compare these keys. If there are too many, drops those that are repeated.
-bool fits_comparison(std::vector<RequestKey>* keys) {
-  if (keys->size() <= Coordinator::kCompareKeysMax) return true;
-  auto name_of = [](const RequestKey& key) { return std::tie(key.db, key.name); };
-  std::ranges::sort(*keys, {}, name_of);
-  auto is_same = [&](const auto& a, const auto& b) { return name_of(a) == name_of(b); };
-  keys->erase(std::unique(keys->begin(), keys->end(), is_same), keys->end());
-  return keys->size() <= Coordinator::kCompareKeysMax;
 }
 
 }  // namespace
@@ -128,8 +117,7 @@ std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) con
     if (runs_here && !may_ask(node_.self(), special == Special::kFlush)) {
       return "a node of this rack is away";
     }
-    // Like a write, PUBLISH must not run twice.
-    asked->write = asked->write || (queued.spec->flags & (kWrite | kPubSub)) != 0;
+    asked->write = asked->write || !only_reads(*queued.spec);
     if (queued.spec->name == "SELECT" && is_allowed(client, queued)) {
       *db = selected_db(client, queued).value_or(*db);
     }
@@ -140,6 +128,7 @@ std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) con
       tokens.push_back(keyspace.hash(queued.args[static_cast<size_t>(at)]).token);
     add_keys(*queued.spec, queued.args, indexes, tokens, *db, asked);
   }
+  asked->only_reads = !asked->write;
   // It runs where writes of the watched keys run.
   asked->write = asked->write || !client.watched.empty() || !client.remote_watches.empty();
   for (const WatchedKey& watched : client.watched) {
@@ -151,8 +140,10 @@ std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) con
     asked->keys.push_back({key_db, key.second, keyspace.hash(key.second).token});
     asked->facts.watched.push_back({key_db, {watched.low, watched.high}, key.second});
   }
-  const bool fits = asked->write || !needs_quorum(client, false) || fits_comparison(&asked->keys);
-  return fits ? "" : "a read at a quorum level takes at most 65536 keys";
+  const auto fits = [&] { return asked->keys.size() <= Coordinator::kCompareKeysMax; };
+  if (asked->write || !needs_quorum(client, false) || fits()) return "";
+  name_once(&asked->keys);
+  return fits() ? "" : "a read at a quorum level takes at most 65536 keys";
 }
 
 // Why no other node can run the transaction; empty if one can.
@@ -297,7 +288,7 @@ RingGate::Take RingGate::take_watch(Client& client, Args args) {
     asked.facts = facts_of(client);
     asked.level = level;
     // As a write, it goes to the node that will run the transaction.
-    asked.write = true;
+    asked.write = asked.only_reads = true;
   }
   ask_all(client.id, place, std::move(questions),
           [this, place, names, db = client.db, id = client.id](const auto& replies) {

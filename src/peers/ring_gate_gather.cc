@@ -152,6 +152,7 @@ RingGate::Take RingGate::gather(Client& client, const CommandSpec& spec, Args ar
     asked.facts = facts_of(client);
     asked.level = level;
     asked.write = as_write;
+    asked.only_reads = true;
     asked.is_repeatable = follows_writes;
     begin(client.id, work->place, std::move(asked),
           [this, work, i](std::string answer) { add_gathered(work, i, std::move(answer)); });
@@ -164,8 +165,6 @@ void RingGate::add_gathered(const std::shared_ptr<Gathering>& work, size_t index
   const auto bytes = static_cast<int64_t>(answer.size());
   work->bytes += bytes;
   work->total += bytes;
-  // It may have gone as a write, but has changed nothing.
-  if (answer.starts_with("-UNKNOWN")) answer = "-TRYAGAIN no replica answered in time\r\n";
   if (is_full()) {
     const int64_t most = node_.server().config().ring.pending_bytes_max.load();
     answer = std::string(work->bytes > most ? kTooLarge : Coordinator::kFullReply);

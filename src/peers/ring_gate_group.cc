@@ -12,7 +12,6 @@
 // its own. These take reads and writes alike, and also scripts, several keys and larger requests.
 // Reads at a safe level go only in the groups of chains: one key that changes holds up all others.
 #include <algorithm>
-#include <tuple>
 #include <utility>
 
 #include "engine/replica/key_prefetch.h"
@@ -36,14 +35,6 @@ constexpr size_t kSafeKeysMax = Coordinator::kCompareKeysMax / kFollowedMembersM
 
 constexpr std::string_view kNoAnswer =
     "-ERR a node of the ring gave an answer that cannot be understood\r\n";
-
-// Other racks would send the state of a key as often as it is named.
-void name_once(std::vector<RequestKey>& keys) {
-  const auto name_of = [](const RequestKey& key) { return std::tie(key.token, key.db, key.name); };
-  std::ranges::sort(keys, {}, name_of);
-  const auto is_same = [&](const auto& a, const auto& b) { return name_of(a) == name_of(b); };
-  keys.erase(std::unique(keys.begin(), keys.end(), is_same), keys.end());
-}
 
 }  // namespace
 
@@ -127,11 +118,10 @@ void RingGate::join(Client& client, const Member& member, bool follows) {
   add_command(client, *member.spec, member.args, member.bytes, &asked);
   Place place = add_place(client, member.write, member.tokens);
   place->group = group->number;
-  group->owed.push_back({client.id, std::move(place)});
+  group->owed.push_back({client.id, std::move(place), only_reads(*member.spec)});
 }
 
 void RingGate::begin_group(Group& group) {
-  if (is_safe(group.asked.level)) name_once(group.asked.keys);
   const uint64_t id = waiting_.add();
   waiting_.find(id)->owed.swap(group.owed);
   send(id, std::move(group.asked));
@@ -148,7 +138,7 @@ void RingGate::divide(const std::vector<Owed>& owed, const Outbox::Answer& answe
   std::string_view rest = answer.bytes;
   for (const Owed& each : owed) {
     if (answer.outcome != Outcome::kDone) {
-      settle(each.client, each.place, answer.bytes);
+      settle(each.client, each.place, each.reply_for(answer.bytes));
       continue;
     }
     const size_t size = reply_size(rest);

@@ -64,8 +64,8 @@ RingGate::Take RingGate::take_sort(Client& client, const CommandSpec& spec, Args
   }
   if (!has_pattern) return take_keyed(client, spec, args, indexes, bytes, hash);
   const Token token = node_.server().keyspace().hash(args[1]).token;
-  const bool write = (spec.flags & kWrite) != 0;
-  const Plan plan = lane_.plan({&token, 1}, write, false, level_of(client, write));
+  const auto [write, level] = route_of(client, spec, {&token, 1});
+  const Plan plan = lane_.plan({&token, 1}, write, false, level);
   if (rack_.size() > 1 || (plan.kind != Plan::Kind::kLocal && has_divided_rack())) {
     return refuse(client, "ERR BY and GET patterns of SORT need keys that other nodes own");
   }

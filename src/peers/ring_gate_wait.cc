@@ -55,11 +55,22 @@ void note_losses(const View& view, Client& client) {
     const View::NodeView& seen = view.nodes[writer.node];
     return (seen.incarnation > writer.incarnation || seen.is_given_up) && !survives(view, writer);
   };
-  if (std::erase_if(client.writers, may_be_lost) == 0) return;
-  client.wait_tells_loss = client.waitaof_tells_loss = true;
+  for (const ClientWriter& writer : client.writers) {
+    client.wait_tells_loss |= !writer.is_replicated && may_be_lost(writer);
+  }
+  client.waitaof_tells_loss |= std::erase_if(client.writers, may_be_lost) != 0;
 }
 
 }  // namespace
+
+void RingGate::note_writer(const Waiting& waiting, const Outbox::Answer& answer) {
+  if (waiting.is_pop && is_null_reply(answer.bytes)) return;
+  uint64_t last = 0;
+  for (const Owed& each : waiting.owed) {
+    if (each.only_reads || std::exchange(last, each.client) == each.client) continue;
+    note_writer(each.client, answer.writer);
+  }
+}
 
 void RingGate::note_writer(uint64_t client, NodeIndex node) {
   Client* found = thread_.find_client(client);
@@ -79,6 +90,7 @@ void RingGate::note_writer(uint64_t client, NodeIndex node) {
   // No clock that is trusted is further ahead.
   const int64_t now_ms = node_.replica().clock().now_ms(unix_time_ms());
   writer->until = first_stamp_of(now_ms + HybridClock::kLeadMaxMs + 1);
+  writer->is_replicated = false;
 }
 
 const std::vector<RackNumber>& RingGate::near_racks() const {
@@ -120,7 +132,9 @@ RingGate::Take RingGate::take_wait(Client& client, Args args) {
   // The rest of the client's pipeline waits, as on a node without a ring.
   (void)park(client, 0);
   client.waits_on_ring = true;
-  for (const ClientWriter& writer : client.writers) wait.writers.push_back({writer});
+  for (const ClientWriter& writer : client.writers) {
+    if (!writer.is_replicated) wait.writers.push_back({writer});
+  }
   begin_wait(client, std::move(wait));
   return Take::kTaken;
 }
@@ -268,9 +282,9 @@ bool RingGate::answer_wait(uint64_t id, int64_t now_us) {
   const auto complete = std::count_if(racks.begin(), racks.end(), has_all);
   const int64_t replicas = std::max<int64_t>(complete - 1, 0);
   if (replicas < wait.replicas && now_us < wait.end_us) return false;
-  // WAITAOF still needs them.
-  const bool is_over = node_.server().storage() == nullptr && complete == std::ssize(racks);
-  if (client != nullptr && is_over) client->writers.clear();
+  if (client != nullptr && complete == std::ssize(racks)) {
+    for (ClientWriter& writer : client->writers) writer.is_replicated = true;
+  }
   settle(wait.client, wait.place, ":" + std::to_string(replicas) + "\r\n");
   end_wait(id);
   return true;
