@@ -82,6 +82,7 @@ def cases(long):
     yield "loss at everysec", durable_crash.everysec_loses_little
     yield "answers while reading", durable_restart.at_once_and_right
     yield "the slot that is being read", durable_restart.slot_that_is_being_read
+    yield "many waiting keys cost little", durable_restart.many_waiting_keys_cost_little
     yield "a large tag holds up no other", durable_restart.a_large_tag_holds_up_no_other
     yield "scripts while reading", durable_restart.scripts_see_all
     yield "the disk recovers while reading", durable_restart.disk_recovers_while_reading

@@ -3,6 +3,7 @@
 wait until all data is there, pipelines keep their order, and blocking commands and transactions
 work."""
 
+import contextlib
 import os
 import random
 import threading
@@ -57,6 +58,28 @@ def a_large_tag_holds_up_no_other(count=400_000):
             require(keys_read(client) < count, "it waited for the tag, from key %d on" % before)
             same(tagged.read_reply(), b"7")
             same(client.must("DBSIZE"), count + 1)
+
+
+def many_waiting_keys_cost_little(clients=50, count=1000):
+    def cpu_of_restart(requests):
+        node.crash()
+        with contextlib.ExitStack() as stack:
+            crowd = [stack.enter_context(node.client()) for _ in requests]
+            for client, request in zip(crowd, requests):
+                client.send_raw(request)
+            for client in crowd:
+                require(None not in client.read(), "a key is missing")
+        node.await_read()
+        with node.client() as client:
+            return float(resp_client.info(client, "cpu")["used_cpu_user"])
+
+    names = ["k%d" % i for i in range(KEYS)]
+    mgets = [resp_client.encode(["MGET"] + random.sample(names, count)) for _ in range(clients)]
+    with Node(fsync="no") as node:
+        with node.client() as client:
+            load(client)
+        alone, asked = cpu_of_restart([]), cpu_of_restart(mgets)
+        require(asked < 3 * alone + 0.5, "%.1f s of CPU instead of %.1f" % (asked, alone))
 
 
 def keys_read(client):

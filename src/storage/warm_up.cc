@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
 #include <thread>
 #include <utility>
 
@@ -29,7 +30,8 @@ WarmUp::WarmUp(Replica& replica, RocksStore& store, const Log& log)
     : replica_(replica),
       store_(store),
       log_(log),
-      slots_(std::make_unique<std::atomic<bool>[]>(kSlotCount)) {}
+      slots_(std::make_unique<std::atomic<bool>[]>(kSlotCount)),
+      turns_(kSlotCount) {}
 
 WarmUp::~WarmUp() {
   stop();
@@ -54,15 +56,20 @@ std::string WarmUp::finish() {
 }
 
 bool WarmUp::want(std::span<const SlotIndex> slots) {
-  bool lacks = false;
-  for (SlotIndex slot : slots) {
+  if (std::ranges::all_of(slots, [this](SlotIndex slot) { return has(slot); })) return false;
+  const std::lock_guard lock(mutex_);
+  std::optional<SlotIndex> last;
+  for (const SlotIndex slot : slots) {
     if (has(slot)) continue;
-    std::lock_guard lock(mutex_);
-    if (has(slot)) continue;
-    lacks = true;
-    if (std::ranges::find(wanted_, slot) == wanted_.end()) wanted_.push_back(slot);
+    if (turns_[slot] == 0) {
+      turns_[slot] = ++last_turn_;
+      wanted_.push_back(slot);
+    }
+    if (!last || turns_[slot] > turns_[*last]) last = slot;
   }
-  return lacks;
+  // Every command that waits looks at all its keys again whenever it is told of progress.
+  if (last) awaited_.set(*last);
+  return last.has_value();
 }
 
 std::string WarmUp::failure() const {
@@ -74,7 +81,8 @@ bool WarmUp::note_read(SlotIndex slot) {
   std::lock_guard lock(mutex_);
   slots_[slot].store(true, std::memory_order_release);
   slots_done_.fetch_add(1, std::memory_order_relaxed);
-  return std::erase(wanted_, slot) != 0;
+  if (turns_[slot] != 0) wanted_.erase(std::ranges::find(wanted_, slot));
+  return awaited_[slot];
 }
 
 int WarmUp::next_wanted() const {

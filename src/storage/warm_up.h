@@ -40,8 +40,8 @@ class WarmUp {
   // Set before start().
   using OnRead = std::function<void(SlotIndex slot, int db, std::string_view name)>;
   void set_on_read(OnRead on_read) { on_read_ = std::move(on_read); }
-  // Starts. `order` has all slots. The reading thread calls `on_progress` when it has read slots
-  // that were asked for, and at the end.
+  // Starts. `order` has all slots. The reading thread calls `on_progress` when it has read the
+  // last slot of a want(), and at the end.
   void start(std::vector<SlotIndex> order, std::function<void()> on_progress);
   // Stops, finished or not.
   void stop();
@@ -65,7 +65,7 @@ class WarmUp {
   void run();
   // The next slot that has not been read; -1: none.
   [[nodiscard]] int next();
-  // Returns whether anybody waits for the slot.
+  // Returns whether some command may go on.
   [[nodiscard]] bool note_read(SlotIndex slot);
   void set_last_use(SlotIndex slot, int db, std::string_view name, int64_t used_ms);
   // The first slot that is asked for and not being read; -1: none.
@@ -95,6 +95,9 @@ class WarmUp {
   mutable std::mutex mutex_;
   std::condition_variable ended_;
   std::deque<SlotIndex> wanted_;  // Guarded by mutex_, as is what follows.
+  std::vector<uint32_t> turns_;   // By slot: its place among all that were wanted, from 1 on.
+  uint32_t last_turn_ = 0;
+  std::bitset<kSlotCount> awaited_;  // Each is the last that some command needs.
   bool has_ended_ = false;
   std::string failure_;
 };
