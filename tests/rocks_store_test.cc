@@ -548,6 +548,34 @@ TEST_CASE("a flush reaches what is older in its database and its tokens alone") 
   CHECK(disk.read() == wanted);
 }
 
+TEST_CASE("a key is read without what was flushed since its record was compacted") {
+  Disk disk;
+  CHECK(disk.put("k", {.kind = FactKind::kMember, .stamp = 10, .element = "older"}) == "");
+  CHECK(disk.put("k", {.kind = FactKind::kMember, .stamp = 30, .element = "newer"}) == "");
+  CHECK(disk.store.compact() == "");
+  FlushMap flush;
+  flush.raise({.db = 0, .stamp = 20});
+  disk.store.raise_flushes(flush);
+  RocksStore::KeyRead read{kSlot, 0, "k", {}, {}};
+  disk.store.read_keys({&read, 1});
+  CHECK(read.bytes.find("newer") != std::string::npos);
+  CHECK(read.bytes.find("older") == std::string::npos);
+}
+
+TEST_CASE("a record is not read when the journal replaces it") {
+  Disk disk;
+  RocksStore::Batch batch;
+  batch.merge({kSlot, 0, "k"}, std::string(1 << 20, '?'));  // Reading this fails.
+  REQUIRE(disk.store.write(batch, false) == "");
+  REQUIRE(disk.store.shorten_log() == "");
+  batch.put({kSlot, 0, "k"}, "anew");
+  REQUIRE(disk.store.write(batch, false) == "");
+  RocksStore::KeyRead read{kSlot, 0, "k", {}, {}};
+  disk.store.read_keys({&read, 1});
+  CHECK(read.failure == "");
+  CHECK(read.bytes == "anew");
+}
+
 TEST_CASE("the loss of power takes only what was not synced") {
   Disk disk;
   for (int turn = 0; turn < 5; ++turn) {

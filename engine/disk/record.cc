@@ -106,6 +106,12 @@ bool RecordFold::fold(std::string_view key, std::span<const std::string_view> en
   return false;
 }
 
+bool RecordFold::drop_flushed(std::string_view key, std::string_view frame, std::string* out) {
+  const Stamp stamp = flushed(key);
+  return stamp != 0 && has_older_facts(frame, stamp) && fold(key, {&frame, 1}, true, out) &&
+         *out != frame;
+}
+
 std::optional<Change> RecordFold::join(std::span<const Change> changes, std::string* room) {
   size_t first = changes.size() - 1;
   while (first > 0 && !changes[first].replaces) --first;

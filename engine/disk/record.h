@@ -71,6 +71,8 @@ class RecordFold {
   // Sets `out` to the folded entries. `is_first` as in FoldBounds. False if they are refused.
   [[nodiscard]] bool fold(std::string_view key, std::span<const std::string_view> entries,
                           bool is_first, std::string* out);
+  // For a record without new entries, which is not folded otherwise. False if it stays as it is.
+  [[nodiscard]] bool drop_flushed(std::string_view key, std::string_view frame, std::string* out);
   // The one change that does what those of one key do in their order; nothing if they are refused.
   // Its bytes are theirs, or in `room`. REQUIRES: there is at least one.
   [[nodiscard]] std::optional<Change> join(std::span<const Change> changes, std::string* room);

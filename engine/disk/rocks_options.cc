@@ -75,13 +75,9 @@ class FlushFilter final : public rocksdb::CompactionFilter {
                     std::string* changed, std::string*) const override {
     if (type != ValueType::kValue) return Decision::kKeep;
     if (value.empty()) return Decision::kRemove;
-    const std::string_view frame = value.ToStringView();
-    if (fold_.flushed(key.ToStringView()) == 0 ||
-        !fold_.fold(key.ToStringView(), {&frame, 1}, true, changed)) {
+    if (!fold_.drop_flushed(key.ToStringView(), value.ToStringView(), changed))
       return Decision::kKeep;
-    }
-    if (changed->empty()) return Decision::kRemove;
-    return *changed == frame ? Decision::kKeep : Decision::kChangeValue;
+    return changed->empty() ? Decision::kRemove : Decision::kChangeValue;
   }
   const char* Name() const override { return "dyno.flush.1"; }
 

@@ -402,29 +402,43 @@ void RocksStore::read_keys(std::span<KeyRead> keys) {
     return;
   }
   std::vector<std::string> names;
+  names.reserve(keys.size());
+  std::vector<KeyRead*> asked;  // Those that need their record. The next two go with them.
   std::vector<rocksdb::Slice> slices;
   std::vector<Journal::Unsettled> unsettled;
-  names.reserve(keys.size());
-  for (const KeyRead& key : keys) {
-    const std::string_view name = names.emplace_back(RecordKey{key.slot, key.db, key.name}.bytes());
-    slices.emplace_back(name);
-    if (files_->journal != nullptr) unsettled.push_back(files_->journal->find(name));
-  }
   std::optional<rocksdb::ManagedSnapshot> moment;
+  for (KeyRead& key : keys) {
+    const std::string_view name = names.emplace_back(RecordKey{key.slot, key.db, key.name}.bytes());
+    if (files_->journal != nullptr) {
+      Journal::Unsettled found = files_->journal->find(name);
+      // As a rule, a record is replaced because it takes long to read.
+      if (std::ranges::any_of(found.changes, &Change::replaces)) {
+        key.failure = apply(fold_, found.changes, &key.bytes);
+        continue;
+      }
+      unsettled.push_back(std::move(found));
+    }
+    asked.push_back(&key);
+    slices.emplace_back(name);
+  }
   auto has_changes = [](const Journal::Unsettled& each) { return !each.changes.empty(); };
   if (std::ranges::any_of(unsettled, has_changes)) moment.emplace(files_->db.get());
   const rocksdb::Snapshot* snapshot = moment ? moment->snapshot() : nullptr;
-  std::vector<rocksdb::PinnableSlice> values(keys.size());
-  std::vector<rocksdb::Status> statuses(keys.size());
-  files_->db->MultiGet(uncached(snapshot), files_->families.front().get(), keys.size(),
+  std::vector<rocksdb::PinnableSlice> values(asked.size());
+  std::vector<rocksdb::Status> statuses(asked.size());
+  files_->db->MultiGet(uncached(snapshot), files_->families.front().get(), asked.size(),
                        slices.data(), values.data(), statuses.data());
-  for (size_t i = 0; i < keys.size(); ++i) {
-    KeyRead& key = keys[i];
+  for (size_t i = 0; i < asked.size(); ++i) {
+    KeyRead& key = *asked[i];
     key.bytes.assign(statuses[i].ok() ? values[i].ToStringView() : std::string_view());
     key.failure = statuses[i].IsNotFound() ? std::string() : text(statuses[i]);
     if (!moment || !key.failure.empty()) continue;
     key.failure = files_->journal->drop_settled(snapshot, &unsettled[i]);
     if (key.failure.empty()) key.failure = apply(fold_, unsettled[i].changes, &key.bytes);
+  }
+  for (size_t i = 0; i < keys.size() && !options_.is_scratch; ++i) {
+    if (std::string rest; fold_.drop_flushed(names[i], keys[i].bytes, &rest))
+      keys[i].bytes = std::move(rest);
   }
 }
 

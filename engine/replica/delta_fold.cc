@@ -452,6 +452,18 @@ std::string fold(std::span<const std::string_view> entries, const FoldBounds& bo
   return {};
 }
 
+bool has_older_facts(std::string_view frame, Stamp stamp) {
+  const auto is_older = [&](const Fact& fact) {
+    return std::min(fact.stamp, cleared_by(fact)) < stamp;
+  };
+  bool has_older = false;
+  (void)read_frame_in_parts(frame, kPartFacts, [&](const Delta& delta) {
+    has_older = std::ranges::any_of(delta.facts, is_older);
+    return !has_older;
+  });
+  return has_older;
+}
+
 int64_t folding_bytes() {
   return main_lane.bytes.load() + side_lane.bytes.load();
 }

@@ -50,6 +50,9 @@ struct FoldBounds {
 [[nodiscard]] std::string fold(std::span<const std::string_view> entries, const FoldBounds& bounds,
                                std::string* out);
 
+// Whether the frame has facts from before the stamp. Far cheaper than a fold.
+[[nodiscard]] bool has_older_facts(std::string_view frame, Stamp stamp);
+
 // The approximate memory in use for folding large records, which will be free within seconds. Only
 // one such fold runs at a time, and perhaps a much smaller one.
 [[nodiscard]] int64_t folding_bytes();
