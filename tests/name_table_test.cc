@@ -16,6 +16,11 @@
 namespace dyno {
 namespace {
 
+void add(NameTable& table, size_t number) {
+  const std::string name = std::to_string(number);
+  table.put(table.find(name), name, {});
+}
+
 using Bytes = std::vector<uint8_t>;
 
 TEST_CASE("rows keep their values and flags, whatever their sizes, and leave no memory behind") {
@@ -31,13 +36,13 @@ TEST_CASE("rows keep their values and flags, whatever their sizes, and leave no 
       REQUIRE(static_cast<bool>(row) == model.contains(name));
       const Bytes value(random() % 40, static_cast<uint8_t>(step));
       if (!row) {
-        table.insert(name, model[name] = value).set_flags(name.size() % 4);
+        table.put(row, name, model[name] = value).set_flags(name.size() % 4);
         continue;
       }
       REQUIRE(Bytes(row->value(), row->value() + model[name].size()) == model[name]);
       REQUIRE(row.flags() == name.size() % 4);
       if (random() % 2 == 0) {
-        table.assign(row, model[name] = value);
+        table.put(row, name, model[name] = value);
       } else {
         table.erase(row);
         model.erase(name);
@@ -54,7 +59,7 @@ TEST_CASE("a round meets each row once, some at a time, while others come and go
   for (const int added : {0, 60}) {
     NameTable table;
     int next = 0;
-    while (next < kRows) table.insert(std::to_string(next++), {});
+    while (next < kRows) add(table, next++);
     std::map<std::string, int> met;
     for (bool has_ended = false; !has_ended;) {
       const size_t before = met.size();
@@ -64,7 +69,7 @@ TEST_CASE("a round meets each row once, some at a time, while others come and go
       });
       REQUIRE(met.size() - before < 250);
       REQUIRE(table.is_between_rounds() == has_ended);
-      for (int i = 0; i < added; ++i) table.insert(std::to_string(next++), {});
+      for (int i = 0; i < added; ++i) add(table, next++);
     }
     for (int i = 0; i < kRows; ++i) REQUIRE(met[std::to_string(i)] == 1);
   }
@@ -72,7 +77,7 @@ TEST_CASE("a round meets each row once, some at a time, while others come and go
 
 TEST_CASE("a step that has room for all rows meets all, even in the middle of a round") {
   NameTable table;
-  for (int i = 0; i < 3000; ++i) table.insert(std::to_string(i), {});
+  for (int i = 0; i < 3000; ++i) add(table, i);
   CHECK_FALSE(table.visit_next(1000, [](const NameTable::Node&) {}));
   size_t met = 0;
   CHECK(table.visit_next(table.size(), [&](const NameTable::Node&) { ++met; }));

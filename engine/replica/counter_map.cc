@@ -235,12 +235,7 @@ void CounterMap::write(Row row, std::string_view name, const SharedCounter& coun
   std::memcpy(bytes.data(), &stamps.latest, sizeof(stamps.latest));
   uint8_t* end = write_varint(bytes.data() + sizeof(stamps.latest), stamps.latest - stamps.near);
   end = CounterBytes::write(end, counter, stamps);
-  if (row) {
-    packed_.assign(row, {bytes.data(), end});
-  } else {
-    row = packed_.insert(name, {bytes.data(), end});
-  }
-  row.set_flags(flags_of(counter));
+  packed_.put(row, name, {bytes.data(), end}).set_flags(flags_of(counter));
 }
 
 }  // namespace dyno

@@ -177,7 +177,7 @@ class CounterMap {
       for (const auto& [name, counter] : *objects) visit(std::string_view(name), counter);
     }
   }
-  // visit() may assign the row and set its flags.
+  // visit() may write the row and set its flags.
   void for_each_unspent_row(const std::function<void(Row)>& visit);
   void note_unspent(std::string_view name);
   [[nodiscard]] static SharedCounter read(Row row);

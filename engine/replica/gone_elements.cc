@@ -30,13 +30,9 @@ bool GoneElements::add(const DigestHash& hash, std::string_view name, Stamp stam
   if (row && read(*row) >= stamp) return false;
   const auto value = std::bit_cast<std::array<uint8_t, sizeof(stamp)>>(stamp);
   digest_ += term(hash, name, stamp);
-  if (!row) {
-    stamps_.insert(name, value);
-    return true;
-  }
-  digest_ -= term(hash, name, read(*row));
-  stamps_.assign(row, value);
-  return false;
+  if (row) digest_ -= term(hash, name, read(*row));
+  stamps_.put(row, name, value);
+  return !row;
 }
 
 bool GoneElements::erase(const DigestHash& hash, std::string_view name) {

@@ -64,12 +64,13 @@ uint32_t add_gone_items(const DigestHash& hash, ListRecord& list, const ItemId& 
   if (known == count) return 0;
   ListRecord::Gone* gone = list.gone.get();
   // Merge the new items and the known ones into one run.
-  for (ItemIds* ids : {&list.dead, &list.dying}) {
-    if (known == 0) break;
-    ids->for_each_range(first, count, [&](ItemIds::Range here) {
-      if (gone != nullptr) gone->digest -= items_of(hash, *ids, here, gone->floor);
-      ids->erase(here.position, here.count);
-    });
+  if (known != 0) {
+    for (ItemIds* ids : {&list.dead, &list.dying}) {
+      ids->for_each_range(first, count, [&](ItemIds::Range here) {
+        if (gone != nullptr) gone->digest -= items_of(hash, *ids, here, gone->floor);
+        ids->erase(here.position, here.count);
+      });
+    }
   }
   (void)list.dead.insert(first, count);
   if (gone != nullptr) gone->digest += items_of(hash, first, count, gone->floor);

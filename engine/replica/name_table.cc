@@ -35,18 +35,16 @@ NameTable::Row NameTable::find(std::string_view name) const {
   return Row(empty() ? nullptr : nodes_.find(element_position(name), name));
 }
 
-NameTable::Row NameTable::insert(std::string_view name, Value value) {
-  return Row(nodes_.insert(element_position(name), make_node(name, value)));
-}
-
-void NameTable::assign(Row row, Value value) {
-  Node* const old = Nodes::node(*row.word_);
-  if (memory::usable_bytes(old) == memory::rounded_tight_bytes(node_bytes(old->name(), value))) {
+NameTable::Row NameTable::put(Row found, std::string_view name, Value value) {
+  if (!found) return Row(nodes_.insert(element_position(name), make_node(name, value)));
+  Node* const old = Nodes::node(*found.word_);
+  if (memory::usable_bytes(old) == memory::rounded_tight_bytes(node_bytes(name, value))) {
     std::ranges::copy(value, const_cast<uint8_t*>(old->value()));
-    return;
+    return found;
   }
-  Nodes::set_node(row.word_, make_node(old->name(), value));
+  Nodes::set_node(found.word_, make_node(name, value));
   release(old);
+  return found;
 }
 
 void NameTable::erase(Row row) {

@@ -25,7 +25,7 @@ class NameTable {
  public:
   using Value = std::span<const uint8_t>;
 
-  // The object is its bytes. It stays where it is until its row is assigned or erased.
+  // The object is its bytes. It stays where it is until its row is put or erased.
   struct Node {
     [[nodiscard]] std::string_view name() const {
       uint64_t size;
@@ -69,12 +69,11 @@ class NameTable {
     for (const uint32_t position : positions) nodes_.prefetch_group(position);
     for (const uint32_t position : positions) nodes_.prefetch_node(position);
   }
-  // REQUIRES: the name has no row.
-  Row insert(std::string_view name, Value value);
-  void assign(Row row, Value value);
+  // `found` is what find(name) returns.
+  Row put(Row found, std::string_view name, Value value);
   void erase(Row row);
 
-  // Calls visit(Row) for all. It must neither insert nor erase.
+  // Calls visit(Row) for all. It must neither add nor erase rows.
   template <class Visit>
   void for_each(Visit&& visit) const {
     nodes_.for_each([&](uint64_t* word) {
@@ -89,7 +88,7 @@ class NameTable {
   }
 
   // Goes round in steps, so that nobody waits for a million rows: calls visit(const Node&) for
-  // about `wanted` more, or for all if there are no more than that. visit() may assign or erase
+  // about `wanted` more, or for all if there are no more than that. visit() may put or erase
   // that row, but no other. Returns true at the end of the round.
   template <class Visit>
   bool visit_next(size_t wanted, Visit&& visit) {

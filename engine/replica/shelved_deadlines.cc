@@ -43,13 +43,9 @@ bool ShelvedDeadlines::put(std::string_view field, const Deadline& deadline) {
   if (sum_ != nullptr) sum_->digest += sum_->term(field, deadline);
   if (deadline.is_timed()) ++timed_count_;
   const NameTable::Row row = all_.find(field);
-  if (!row) {
-    all_.insert(field, value);
-    return true;
-  }
-  discount(*row);
-  all_.assign(row, value);
-  return false;
+  if (row) discount(*row);
+  all_.put(row, field, value);
+  return !row;
 }
 
 void ShelvedDeadlines::erase(std::string_view field) {
