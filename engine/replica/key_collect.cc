@@ -13,8 +13,8 @@
 
 #include "engine/replica/element_stamps.h"
 #include "engine/replica/key_state.h"
+#include "engine/replica/log_rewrites.h"
 #include "engine/replica/replica_sketch.h"
-#include "engine/value.h"
 
 namespace dyno {
 namespace {
@@ -56,16 +56,6 @@ bool is_small(KeyRecord& record) {
   constexpr size_t kElementsMax = 50;  // See ElementStamps::count().
   return record.list == nullptr &&
          ElementStamps(record).count() + collectable_count(record) <= kElementsMax;
-}
-
-// Logging a large value anew would keep its slot locked for too long.
-bool has_few_bytes(const Keyspace& keyspace, int db, std::string_view name) {
-  constexpr size_t kBytesMax = 32 << 20;
-  constexpr size_t kSamples = 64;
-  const uint64_t* word = keyspace.find_word(keyspace.hash(name), db, name);
-  if (word == nullptr) return true;
-  const Entry* entry = EntryTable::node(*word);
-  return value_ops(entry).memory_bytes(entry, kSamples) <= kBytesMax;
 }
 
 }  // namespace
@@ -321,7 +311,7 @@ void KeyState::collect(Stamp horizon, Stamp early, Stamp now, Collected* collect
   record.log_waste +=
       static_cast<uint32_t>(std::max<int64_t>(tombstones_before - record.tombstone_count(), 0));
   if (record.log_waste >= kWasteMin && is_log_mostly_waste() &&
-      has_few_bytes(replica_.keyspace(), record.db, name_)) {
+      is_quick_to_log(replica_.keyspace(), record.db, name_)) {
     collected->forgot_more = true;
     record.log_waste = 0;
   }

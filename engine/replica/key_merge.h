@@ -45,6 +45,7 @@ class KeyMerge {
     return fact.kind == FactKind::kPatch &&
            std::find(refused_.begin(), refused_.end(), fact.stamp) != refused_.end();
   }
+  [[nodiscard]] const KeyState& state() const { return state_; }
 
  private:
   void apply(const Fact& fact);

@@ -176,6 +176,10 @@ struct KeyRecord {
            counters == nullptr && sketch == nullptr && list == nullptr &&
            shelved_deadlines == nullptr;
   }
+  // A string that was written since the stamp, perhaps by patching one from before.
+  [[nodiscard]] bool may_build_on_older(Stamp stamp) const {
+    return is_live && type == Type::kString && latest >= stamp && clear < stamp;
+  }
   [[nodiscard]] bool is_collection() const { return type != Type::kString && type != kSketchType; }
 };
 

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "engine/replica/key_merge.h"
+#include "engine/replica/log_rewrites.h"
 #include "engine/replica/missing_values.h"
 #include "engine/replica/plain_counter.h"
 #include "engine/replica/plain_string.h"
@@ -65,12 +66,6 @@ void remember(Replica& replica, const Delta& delta, const KeyMerge& key) {
   replica.remember(learned);
 }
 
-void end_patches(Replica& replica, const Delta& delta, int64_t now_ms) {
-  for (const Fact& fact : delta.facts) {
-    if (fact.kind == FactKind::kPatch) replica.end_patches(delta.db, delta.key, fact.stamp, now_ms);
-  }
-}
-
 // Merges the deltas of one frame, under the locks of their slots.
 struct FrameMerge {
   // The usual frame has one key, for which no client waits and which is in memory. Returns false
@@ -92,6 +87,7 @@ struct FrameMerge {
   std::string_view logged;
   MergeOutcome& outcome;
   std::vector<const Fact*> refused;  // Patches, of `deltas`, in their order.
+  LogRewrites rewrites;
 };
 
 bool FrameMerge::try_one_key() {
@@ -157,8 +153,7 @@ void FrameMerge::log() {
   if (logged.empty() || replica.log() == nullptr) return;
   if (refused.empty()) {
     replica.log()->append({&logged, 1});
-    for (const Delta& delta : deltas) end_patches(replica, delta, now_ms);
-    return;
+    return rewrites.run(replica, now_ms);
   }
   FrameWriter taken;
   auto next = refused.begin();
@@ -186,6 +181,13 @@ void FrameMerge::merge_key(const Delta& delta, KeyHash hash) {
 bool FrameMerge::merge_facts(const Delta& delta, KeyHash hash) {
   KeyMerge key(replica, delta.db, delta.key, hash, origin, now_ms, &outcome);
   if (replica.faults.observed_by_winner) key.expect(latest_stamp({&delta, 1}));
+  if (replica.log() != nullptr && !logged.empty()) {
+    for (const Fact& fact : delta.facts) {
+      if (fact.kind == FactKind::kPatch) rewrites.note_patch(delta.db, delta.key, fact);
+      if (fact.kind == FactKind::kClear && fact.stamp > key.state().record().clear)
+        rewrites.note_clear(key.state());
+    }
+  }
   key.apply(delta.facts);
   key.finish();
   if (replica.history_count() != 0) remember(replica, delta, key);

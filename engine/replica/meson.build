@@ -32,6 +32,7 @@ engine_sources += files(
   'key_state.cc',
   'key_value.cc',
   'listed_stamps.cc',
+  'log_rewrites.cc',
   'merge.cc',
   'missing_values.cc',
   'name_table.cc',

@@ -151,7 +151,10 @@ bool flush_lacks_values(Replica& replica, const Flush& flush, int64_t now_ms,
         const bool is_timed = record.deadline_stamp >= flush.stamp;
         const Stamp floor = std::max(flush.stamp, is_timed ? state.floor(now_ms) : state.floor());
         if (record.latest < floor) continue;
-        if (record.counters == nullptr && is_whole_above(record, floor)) continue;
+        const bool is_logged_anew =
+            replica.log() != nullptr && record.may_build_on_older(flush.stamp);
+        if (!is_logged_anew && record.counters == nullptr && is_whole_above(record, floor))
+          continue;
       }
       lacks |= needs_all(replica, key.db, key.name) && ask(replica, key.db, key.name, outcome);
     }

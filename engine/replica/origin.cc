@@ -274,6 +274,7 @@ void Origin::Write::run() {
 void Origin::Write::translate() {
   switch (effect_.kind) {
     case EffectKind::kErase:
+      if (replica_.log() != nullptr) pending().rewrites.note_clear(state_);
       return clear(stamp_after(state_->latest));
     case EffectKind::kEmptied:
       return state_.set_live(false);
@@ -334,7 +335,9 @@ KeyState& Origin::open(int db, std::string_view key) {
 }
 
 void Origin::will_overwrite(int db, std::string_view key) {
-  open(db, key).keep_version();
+  KeyState& state = open(db, key);
+  if (replica_.log() != nullptr) pending().rewrites.note_clear(state);
+  state.keep_version();
 }
 
 void Origin::record(const Effect& effect) {
@@ -429,7 +432,7 @@ void Origin::seal() {
 void Origin::commit() {
   Pending& p = pending();
   p.close();
-  if (p.frame_count == 0 && p.sealed.empty()) return;
+  if (p.frame_count == 0 && p.sealed.empty()) return p.rewrites.run(replica_, p.now_ms);
   hand_on();
   if (!p.sealed.empty()) p.finished.insert(p.finished.begin(), p.sealed.begin(), p.sealed.end());
   if (replica_.log() != nullptr) replica_.log()->append(p.finished);
@@ -438,10 +441,7 @@ void Origin::commit() {
     p.sealed = std::vector<std::string>();
     p.finished = std::vector<std::string_view>();
   }
-  for (const Pending::Patch& patch : p.patches) {
-    replica_.end_patches(patch.db, patch.key, patch.stamp, p.now_ms);
-  }
-  p.patches.clear();
+  p.rewrites.run(replica_, p.now_ms);
 }
 
 // --- Flushing -----------------------------------------------------------------------------------

@@ -73,9 +73,7 @@ void Origin::Write::patch_string() {
   Fact fact{.kind = FactKind::kPatch, .stamp = stamp, .prev = prev, .value = effect_.element};
   fact.number = effect_.position;
   emit(fact);
-  if (replica_.log() != nullptr && Replica::may_end_patches(stamp)) {
-    pending().patches.push_back({effect_.db, std::string(effect_.key), stamp});
-  }
+  if (replica_.log() != nullptr) pending().rewrites.note_patch(effect_.db, effect_.key, fact);
 }
 
 void Origin::Write::raise_registers() {

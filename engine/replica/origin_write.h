@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/replica/log_rewrites.h"
 #include "engine/replica/origin.h"
 
 namespace dyno {
@@ -22,11 +23,6 @@ struct Origin::Pending {
     Stamp stamp = 0;
     bool is_overdue = false;  // It has passed up a Cut::kRatherNot.
     FrameWriter frame;
-  };
-  struct Patch {
-    int db = 0;
-    std::string key;
-    Stamp stamp = 0;
   };
   // Whether a full frame ends before a fact.
   enum class Cut : uint8_t { kYes, kRatherNot, kNo };
@@ -42,7 +38,7 @@ struct Origin::Pending {
   // Frames that a flush has handed on. They are logged with the rest: a crash leaves all or none.
   std::vector<std::string> sealed;
   std::vector<std::string_view> finished;  // Used while the frames are handed on.
-  std::vector<Patch> patches;              // For Replica::end_patches().
+  LogRewrites rewrites;
   // The key whose elements are being written: one command may write a million.
   std::string key;
   KeyHash hash{};

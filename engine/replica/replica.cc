@@ -20,9 +20,6 @@
 namespace dyno {
 namespace {
 
-// On average, a string is logged anew after a multiple of so many patches.
-constexpr size_t kPatchesMin = 1024;
-
 // Keys with one hash tag share a slot. Of those that await collection, one call visits so many, or
 // one kShare-th if that is more.
 constexpr size_t kKeysCollectedMin = 8192;
@@ -282,22 +279,6 @@ void Replica::log_anew(SlotIndex index, int db, std::string_view name, int64_t u
   FrameWriter state;
   export_key(*this, db, name, unix_ms, &state);
   log_->replace_key(index, db, name, state.empty() ? std::string_view() : state.finish());
-}
-
-// By lot, so that no string needs a count of its patches.
-bool Replica::may_end_patches(Stamp patch) {
-  return split_mix(&patch) % kPatchesMin == 0;
-}
-
-void Replica::end_patches(int db, std::string_view name, Stamp patch, int64_t unix_ms) {
-  constexpr size_t kBytesPerPatch = 64;   // Of the string: about what a patch takes in the log.
-  constexpr size_t kBytesMax = 32 << 20;  // Longer ones would keep the slot locked for too long.
-  if (!may_end_patches(patch)) return;
-  const SlotIndex index = keyspace().hash(name).slot();
-  const std::optional<size_t> bytes = KeyState(*this, index, db, name).length();
-  if (!bytes || *bytes > kBytesMax) return;
-  const size_t patches = (*bytes / kBytesPerPatch / kPatchesMin + 1) * kPatchesMin;
-  if (split_mix(&patch) % patches == 0) log_anew(index, db, name, unix_ms);
 }
 
 Digest Replica::digest(SlotIndex index) {

@@ -218,11 +218,6 @@ class Replica {
   // Replaces what the log has of a key by its state in memory, which has lost something without a
   // write that says so. The slot is locked.
   void log_anew(SlotIndex index, int db, std::string_view name, int64_t unix_ms);
-  // Called when a patch of a string is in the log. Now and then logs the string anew, since reading
-  // it back takes memory and time for each patch. The slot is locked.
-  void end_patches(int db, std::string_view name, Stamp patch, int64_t unix_ms);
-  // False if that would do nothing.
-  [[nodiscard]] static bool may_end_patches(Stamp patch);
 
   // Drops the tombstones up to `horizon`, up to which every replica has every write. When too many
   // are kept, as happens while a replica is away, tombstones go after ten seconds: those of

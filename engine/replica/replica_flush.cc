@@ -193,9 +193,15 @@ void Replica::flush(Flush flush, int64_t now_ms) {
     KeyState(*this, hash.slot(), key.db, key.name).follow_flush(before);
     counts_.applied_facts.fetch_add(1, std::memory_order_relaxed);
     MergeOutcome unused;
-    KeyMerge merge(*this, key.db, key.name, hash, FrameOrigin::kState, now_ms, &unused);
-    merge.rise();
-    merge.finish();
+    bool needs_older = false;
+    {
+      KeyMerge merge(*this, key.db, key.name, hash, FrameOrigin::kState, now_ms, &unused);
+      merge.rise();
+      merge.finish();
+      needs_older = merge.state().record().may_build_on_older(flush.stamp);
+    }
+    // A compaction that does not see the patches would drop the string that they change.
+    if (needs_older) log_anew(hash.slot(), key.db, key.name, now_ms);
   };
   const auto drop_entries = [&](SlotIndex index) {
     keyspace().flush_slot(keyspace().slot(index), flush.db, [&](const Entry& entry) {
