@@ -80,12 +80,26 @@ class Loader:
                 self.run([command.format(key="key:%012d" % i) for i in keys])
 
 
-def figures(port):
-    """The numbers of INFO that matter here."""
+def purged_info(port):
     client = Loader(port)
     client.run(["MEMORY PURGE"])
     lines = dict(line.split(":", 1) for line in client.ask("INFO").splitlines() if ":" in line)
     client.close()
+    return lines
+
+
+def await_lease(port):
+    """In its first seconds a process counts as an actor of its own, like a further rack."""
+    deadline = time.monotonic() + SETTLE_SECONDS
+    while purged_info(port)["ring_counts_as_rack"] == "0":
+        if time.monotonic() > deadline:
+            raise OSError("the node does not count as its rack")
+        time.sleep(0.2)
+
+
+def figures(port):
+    """The numbers of INFO that matter here."""
+    lines = purged_info(port)
     names = ("used_memory", "used_memory_rss", "ring_tombstones")
     keys = lines.get("db0", "keys=0").split(",")[0].split("=")[1]
     return {name: int(lines.get(name, 0)) for name in names} | {"keys": int(keys)}
@@ -120,6 +134,8 @@ class ReplicaRows:
     def growth(self, running, count, commands):
         """By how many bytes per key a node grows, accounted and resident."""
         try:
+            if len(running.ports) > 1:
+                await_lease(running.ports[0])
             before = [figures(port) for port in running.ports]
             client = Loader(running.ports[0])
             client.load(count, commands)
