@@ -83,10 +83,15 @@ Store::Exported Differences::gather(Store& store, const std::vector<RequestKey>&
   size_t bytes = 0;
   for (const size_t i : differing) {
     std::string& state = states.emplace_back();
-    const Store::Exported exported =
-        store.export_rest(keys[i], received.since, &reached.places[i], &state);
+    HistoryPlace& place = reached.places[i];
+    Store::Exported exported = store.export_rest(keys[i], received.since, &place, &state);
+    // The place that its version has shown is of no use, and the asker cannot wait for another.
+    if (place.is_postponed() && had.places[i] == HistoryPlace{}) {
+      place = {};
+      exported = store.export_rest(keys[i], received.since, &place, &state);
+    }
     if (exported != Store::Exported::kDone) return exported;
-    if (reached.places[i].is_postponed()) {
+    if (place.is_postponed()) {
       postpone(store, keys[i], i, compare.tombstones);
       continue;
     }

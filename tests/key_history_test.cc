@@ -84,6 +84,35 @@ TEST_CASE("so does what differs of a small key with many tombstones, or counters
   }
 }
 
+TEST_CASE("a removal is news if it goes further than one that began at the same item") {
+  ReplicaNode one(1);
+  ReplicaNode other(2);
+  ReplicaNode third(3);
+  one.replica.history_limits.elements_least = 2;
+  third("RPUSH k a b c d e f");
+  one.receive(third.written.back().frame);
+  (void)one.version("k");
+  HistoryPlace place;
+  one("LPOP k");
+  tell(one, other, "k", &place);
+  third("LPOP k 3");
+  one.receive(third.written.back().frame);
+  tell(one, other, "k", &place);
+  CHECK(other("LLEN k") == ":3\r\n");
+}
+
+TEST_CASE("the removal of a counter is told, where a large key has left its history") {
+  LargeKey key;
+  ReplicaNode other(2);
+  HistoryPlace place;
+  for (const char* line : {"DEL k", "INCR k", "DEL k"}) {
+    key.node.client.now_ms += 100;
+    key.node(line);
+    tell(key.node, other, "k", &place);
+    CHECK(other("GET k") == key.node("GET k"));
+  }
+}
+
 TEST_CASE("histories take room as they fill, leave some for costlier keys, and are bounded") {
   ReplicaNode one(1);
   ReplicaNode other(2);

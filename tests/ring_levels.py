@@ -252,6 +252,27 @@ class WaitingTest(unittest.TestCase):
             self.assertEqual(client.read_reply(), b"PONG")
 
 
+class LongValueTest(unittest.TestCase):
+    def test_a_quorum_read_fetches_it_when_its_writer_has_died(self):
+        def route(dialer, node):
+            return HeldLink(node.peer) if (dialer.rack, node.rack) == ("rack0", "rack2") else None
+
+        with Ring(route=route) as ring:
+            writer, _, reader = (self.enterContext(ring.client(node)) for node in ring.nodes)
+            reader.must("CLIENT", "CONSISTENCY", "READ", "dc_quorum")
+            writer.pipeline([("SET", "k", "x" * 100_000), ("WAIT", 2, 0)])
+            # The second rack is asked, and so remembers this version.
+            ring.pause(ring.nodes[0])
+            reader.must("STRLEN", "k")
+            ring.resume(ring.nodes[0])
+            ring.await_normal(ring.nodes)
+            for link in ring.links.values():
+                link.delay_seconds = 60
+            writer.pipeline([("SET", "k", "y" * 100_001), ("WAIT", 1, 0)])
+            ring.kill(ring.nodes[0])
+            self.assertEqual(reader.call("STRLEN", "k"), 100_001)
+
+
 class LevelTest(unittest.TestCase):
     def test_a_change_that_arrives_late_does_not_undo_a_later_one(self):
         with Ring(racks=2) as ring, ring.client(ring.nodes[0]) as client:

@@ -307,7 +307,7 @@ void KeyFacts::live_element(std::string_view name) {
 // Covers all types, since the key's type may have changed after the element was written.
 void KeyFacts::element(std::string_view name) {
   live_element(name);
-  for (Type type : {Type::kHash, Type::kSet, Type::kZSet}) {
+  for (Type type : {Type::kString, Type::kHash, Type::kSet, Type::kZSet}) {
     if (const Stamp stamp = state_->gone_stamp(type, name); stamp != 0) gone(type, name, stamp);
     const auto counted = counter_of(type, name);
     if (counted && !is_live(type, name)) counter(name, *counted);

@@ -113,7 +113,8 @@ void KeyHistory::add(const Fact& fact) {
   if (!is_new) {
     auto old = touched_.find(known->second);
     const std::vector<uint64_t>& facts = old->second.facts;
-    if (std::find(facts.begin(), facts.end(), identity) != facts.end()) return;
+    const bool removes_more = touched.count > old->second.count;
+    if (!removes_more && std::ranges::count(facts, identity) != 0) return;
     bytes_ -= old->second.bytes();
     const uint32_t count = std::max(touched.count, old->second.count);
     touched = std::move(old->second);

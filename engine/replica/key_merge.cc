@@ -446,6 +446,7 @@ void KeyMerge::finish() {
     replica_.end_history_by_loss(replica_.keyspace().hash(state_.name()).slot(),
                                  replica_.key_hash(state_->db, state_.name()));
   }
+  std::ranges::sort(refused_);
   if (lacks_state_) outcome_->to_pull.emplace_back(state_->db, state_.name());
 }
 

@@ -42,8 +42,7 @@ class KeyMerge {
   [[nodiscard]] bool has_lost_state() const { return has_lost_state_; }
   // Whether the fact is a patch that was refused because it changes another version of the string.
   [[nodiscard]] bool has_refused(const Fact& fact) const {
-    return fact.kind == FactKind::kPatch &&
-           std::find(refused_.begin(), refused_.end(), fact.stamp) != refused_.end();
+    return fact.kind == FactKind::kPatch && std::ranges::binary_search(refused_, fact.stamp);
   }
   [[nodiscard]] const KeyState& state() const { return state_; }
 
@@ -148,7 +147,7 @@ class KeyMerge {
   bool is_beaten_ = false;
   bool lacks_state_ = false;
   bool has_lost_state_ = false;
-  std::vector<Stamp> refused_;  // Stamps of refused patches.
+  std::vector<Stamp> refused_;  // Stamps of refused patches; finish() sorts them.
   FieldSearch search_;          // For facts of fields that follow each other.
 };
 
