@@ -57,6 +57,26 @@ TEST_CASE("a counter that comes alive between two parts is in one of them, with 
   CHECK(other("HEXISTS h n") == ":1\r\n");
 }
 
+TEST_CASE("the parts of a list end although its tail, and its removed items, grow faster") {
+  for (const bool pops : {false, true}) {
+    ReplicaNode one(1);
+    ReplicaNode other(2);
+    for (int i = 0; i < 1000; ++i) one("RPUSH k old");
+    one.written.clear();
+    int turns = 0;
+    const auto push = [&] {
+      for (int i = 0; i < 500 && turns < 100; ++i) {
+        one("RPUSH k new");
+        if (pops) one("LPOP k");
+      }
+      ++turns;
+    };
+    CHECK(move_in_parts(one, other, "k", 2000, push) < 50);
+    for (const auto& written : one.written) other.receive(written.frame);
+    CHECK(other.digest() == one.digest());
+  }
+}
+
 TEST_CASE("every removal is in a part, although others come and go between them") {
   constexpr int kCount = 5000;
   ReplicaNode one(1);

@@ -42,6 +42,14 @@ size_t position_of(const ItemIds& ids, const StatePlace& place) {
   return ids.lower_bound({place.is_head, place.index, place.stamp, place.offset, place.inserted});
 }
 
+// What was pushed after the first part is left to the streams: the tail may grow faster than parts
+// are pulled.
+bool is_end(const ItemIds& ids, size_t position, Stamp until) {
+  if (position == ids.size()) return true;
+  const ItemId next = ids.at(position);
+  return !next.head && next.stamp > until;
+}
+
 StatePlace place_at(uint8_t step, const ItemId& id) {
   return {.step = step,
           .is_head = id.head,
@@ -69,6 +77,7 @@ void KeyFacts::write_part(int64_t now_ms, size_t bytes_max, StatePlace* place, s
   header();
   // Every part repeats the name, which must not be most of it.
   bytes_max = std::max(bytes_max, 2 * state_.name().size());
+  until_ = place->latest != 0 ? place->latest : state_->latest;
   bool has_gaps = place->has_gaps;
   bool is_whole = false;
   if (place->step == StatePlace::kElements) {
@@ -79,6 +88,7 @@ void KeyFacts::write_part(int64_t now_ms, size_t bytes_max, StatePlace* place, s
   const Written earlier = has_gaps ? Written::kUnknown : Written::kNeverGone;
   write_steps(now_ms, bytes_max, is_whole ? Written::kLive : earlier, place, name);
   place->has_gaps = has_gaps;
+  place->latest = until_;
 }
 
 void KeyFacts::write_steps(int64_t now_ms, size_t bytes_max, Written written, StatePlace* place,
@@ -222,7 +232,7 @@ bool KeyFacts::items(size_t bytes_max, StatePlace* place) {
       return frame_->byte_count() < bytes_max;
     });
   } while (at < end && frame_->byte_count() < bytes_max);
-  if (at == ids.size()) return true;
+  if (is_end(ids, at, until_)) return true;
   *place = place_at(StatePlace::kElements, ids.at(at));
   return false;
 }
@@ -416,7 +426,8 @@ bool KeyFacts::gone_items(const ItemIds& ids, Stamp stamp, size_t bytes_max, Sta
       add(fact);
     });
     at += taken;
-    if (at == ids.size() || frame_->byte_count() < bytes_max) continue;
+    if (is_end(ids, at, until_)) break;
+    if (frame_->byte_count() < bytes_max) continue;
     *place = place_at(place->step, ids.at(at));
     return false;
   }

@@ -45,9 +45,10 @@ struct StatePlace {
   std::string_view name;
 
   bool has_gaps = false;  // The step kElements may have passed over some that were incremented.
+  Stamp latest = 0;       // Of the key, when its first part was written.
 
   void visit(auto& codec) {
-    codec(step, position, is_head, index, stamp, offset, inserted, name, has_gaps);
+    codec(step, position, is_head, index, stamp, offset, inserted, name, has_gaps, latest);
   }
 };
 
@@ -137,6 +138,7 @@ class KeyFacts {
   LiveKey live_;
   FrameWriter* frame_;
   Stamp since_ = 0;
+  Stamp until_ = 0;  // StatePlace::latest.
 };
 
 }  // namespace dyno
