@@ -99,6 +99,31 @@ TEST_CASE("a frame whose values do not fit into memory together is merged key by
   for (const std::string& key : keys) CHECK(f.node("HLEN " + key) == ":2\r\n");
 }
 
+TEST_CASE("a late flush whose values do not fit into memory together is merged by tokens") {
+  Fixture f;
+  ColdValues cold(f.node.client, &f.node.replica);
+  ReplicaNode writer(2);
+  const std::string keys[] = {f.key("one", true), f.key("other", true)};
+  // First, since it resets the counts of keys, which all nodes of a process share.
+  writer.client.now_ms += 10;
+  (void)writer("FLUSHALL");
+  for (const std::string& key : keys) (void)f.node("HSET " + key + " old 1");
+  f.node.client.now_ms += 20;
+  for (const std::string& key : keys) (void)f.node("HSET " + key + " new 1");
+  RingStore store = f.store();
+  size_t tries = 0;
+  for (; tries < 2 * WaitingFrames::kAsksMax; ++tries) {
+    (void)cold.chill(keys[tries % 2]);
+    if (store.apply(writer.written.back().frame, 2).refusal == Store::Refusal::kNone) break;
+    cold.bring_back_wanted();
+  }
+  CHECK(tries < 2 * WaitingFrames::kAsksMax);
+  cold.warm_all();
+  for (const std::string& key : keys) CHECK(f.node("HKEYS " + key) == "*1\r\n$3\r\nnew\r\n");
+  CHECK(f.node.replica.flushes().pieces(0, kAllTokens) ==
+        writer.replica.flushes().pieces(0, kAllTokens));
+}
+
 TEST_CASE("keys that the node does not own are passed over, and nothing else of the frame") {
   Fixture f;
   const std::string own = f.key("k", true);
@@ -487,7 +512,7 @@ TEST_CASE("a write is not stamped anew over what has built on it") {
   }
 }
 
-TEST_CASE("a write of another data center hides no earlier one from that check") {
+TEST_CASE("what has built on a write counts until another data center replaces it") {
   for (const bool replaces : {false, true}) {
     TwoDcs dcs;
     ReplicaNode& node = dcs.node;

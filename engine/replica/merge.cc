@@ -167,6 +167,7 @@ void FrameMerge::log() {
   }
   const std::string_view frame = taken.finish();
   replica.log()->append({&frame, 1});
+  rewrites.run(replica, now_ms);
 }
 
 void FrameMerge::merge_key(const Delta& delta, KeyHash hash) {

@@ -34,23 +34,46 @@ MergeOutcome WaitingFrames::merge(std::string_view frame, const std::vector<Delt
   return outcome;
 }
 
+bool WaitingFrames::write_next(const Waiting& waiting, const Delta& delta,
+                               FrameWriter* frame) const {
+  if (!is_flush(delta) || replica_.keyspace().key_count(delta.db) == 0) {
+    for (const Fact& fact : delta.facts) frame->add(delta.db, delta.key, fact);
+    return true;
+  }
+  constexpr Token kPartTokens = kAllTokens.last / kFlushParts + 1;
+  const Token first = waiting.flushed * kPartTokens;
+  Flush flush = flush_of(delta);
+  for (TokenRange& range : flush.ranges) {
+    range = {std::max(range.first, first), std::min(range.last, first + (kPartTokens - 1))};
+  }
+  std::erase_if(flush.ranges, [](TokenRange range) { return range.first > range.last; });
+  if (!flush.ranges.empty()) write_flush(flush, frame);
+  return waiting.flushed + 1 == kFlushParts;
+}
+
 MergeOutcome WaitingFrames::merge_singly(Waiting& waiting, const std::vector<Delta>& parts,
                                          FrameOrigin origin, int64_t unix_ms) {
   const std::vector<Delta> joined = join(parts);
   const std::vector<Delta>& deltas = joined.empty() ? parts : joined;
   MergeOutcome all;
-  for (; waiting.merged < deltas.size(); ++waiting.merged) {
-    const Delta& delta = deltas[waiting.merged];
-    FrameWriter logged;
-    for (const Fact& fact : delta.facts) logged.add(delta.db, delta.key, fact);
-    if (logged.empty()) continue;
-    MergeOutcome one = dyno::merge(replica_, {delta}, origin, unix_ms, logged.finish());
+  std::vector<Delta> next;
+  while (waiting.merged < deltas.size()) {
+    FrameWriter writer;
+    const bool is_last = write_next(waiting, deltas[waiting.merged], &writer);
+    MergeOutcome one;
+    if (!writer.empty()) {
+      const std::string_view frame = writer.finish();
+      one.refused = read_frame(frame, &next);
+      if (one.refused.empty()) one = dyno::merge(replica_, next, origin, unix_ms, frame);
+    }
     std::ranges::move(one.to_pull, std::back_inserter(all.to_pull));
     all.has_expired |= one.has_expired;
     all.lacks_values = one.lacks_values;
     all.refused = std::move(one.refused);
     waiting.dominated = std::max(waiting.dominated, one.dominated);
     if (all.lacks_values || !all.refused.empty()) break;
+    waiting.flushed = is_last ? 0 : waiting.flushed + 1;
+    if (is_last) ++waiting.merged;
   }
   const std::span<const Delta> rest = std::span(deltas).subspan(waiting.merged);
   ask_for_values(replica_, rest.first(std::min(rest.size(), kAskedAhead)), unix_ms);
