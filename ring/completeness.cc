@@ -110,6 +110,16 @@ void Completeness::filled_from(NodeIndex node, Supply supply) {
   limit_sound(said.sound);
 }
 
+std::pair<Stamp, Stamp> Completeness::inheritance() const {
+  // See own_end().
+  if (has_old_data_ || published_ != 0) return {0, 0};
+  const Stamp complete = std::min(complete_, sound_until());
+  // After a restart it counts as this node's own, and so concerns all peers (rule 7).
+  Stamp horizon = complete;
+  for (const auto& [node, peer] : peers_) horizon = std::min(horizon, largest(horizons_for(node)));
+  return {complete, horizon};
+}
+
 Stamp Completeness::born_of(NodeIndex node) const {
   const auto found = peers_.find(node);
   return found == peers_.end() ? 0 : found->second.said.born;

@@ -49,12 +49,15 @@
 // 13. A node that was stopped runs requests before a heartbeat tells it that it is stale. So peers
 //    that do not trust it name their horizon in each comparison, and count for no quorum of a node
 //    that is not sound up to there.
+// 14. What a fill has given a node under rule 5 goes to its disk at once, although it publishes
+//    nothing yet. Otherwise a restart would drop good data, and then trust a node with old data.
 #pragma once
 
 #include <algorithm>
 #include <limits>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/replica/stamp.h"
@@ -101,6 +104,8 @@ class Completeness {
   void pulled(NodeIndex node, Supply supply);
 
   [[nodiscard]] Stamp complete() const { return complete_; }
+  // Rule 14: up to where the data is complete and sound, and a horizon that is no later.
+  [[nodiscard]] std::pair<Stamp, Stamp> inheritance() const;
   [[nodiscard]] Stamp born() const { return born_; }
   // As the peer has last reported it.
   [[nodiscard]] Stamp born_of(NodeIndex node) const;

@@ -274,6 +274,8 @@ void Steward::publish() {
   known_ = frontier_.known_near(own);
   received_ = frontier_.published(own);
   passed_over_ = frontier_.passed_over();
+  const auto [complete, horizon] = completeness_.inheritance();
+  if (complete != 0) (void)store_.keep_known(complete, horizon);
   published_ = store_.keep_known(received_, frontier_.horizon());
   completeness_.published(published_);
   // Data that has returned under rule 11 of completeness.h has old writes that no stream brings.

@@ -261,6 +261,32 @@ class AbsenceTest(unittest.TestCase):
             with ring.client(ring.nodes[0]) as client:
                 ring.await_true("it has all", lambda: client.call("DBSIZE") == len(KEYS))
 
+    def test_a_node_that_was_filled_meanwhile_keeps_what_it_has_learnt_over_a_restart(self):
+        with DiskRing(options=["--storage-mode=durable", "--storage-fsync=no"]) as ring:
+            donor, filled, away = ring.nodes
+            with ring.client(donor) as client:
+                client.pipeline([("SET", key, "old") for key in KEYS])
+                self.await_horizon(ring, donor)
+                ring.kill(away)
+                ring.await_nodes_up(donor, 2)
+                client.pipeline([("DEL", key) for key in KEYS[100:]])
+                client.must("RING", "FORGET", "127.0.0.1:%d" % away.peer)
+            self.await_horizon(ring, donor)
+            ring.kill(filled)
+            shutil.rmtree(ring.path(filled))
+            ring.start(filled)
+            ring.await_normal([donor, filled])
+            ring.kill(donor)
+            time.sleep(2)
+            ring.kill(filled)
+            for node in filled, away:
+                ring.start(node)
+            ring.await_normal([filled, away])
+            for node in filled, away:
+                with ring.client(node) as client:
+                    self.assertEqual(client.must("DBSIZE"), 100)
+            self.assertEqual(ring.figure(filled, "ring_old_data_dropped"), 0)
+
     def test_an_operator_says_that_a_node_is_gone(self):
         with Ring(racks=2) as ring:
             left, dead = ring.nodes

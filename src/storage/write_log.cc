@@ -477,6 +477,8 @@ void WriteLog::add_flushes(const FlushMap& more, RocksStore::Batch* batch) {
 
 // A restart that misses tombstones must also find the horizon up to which they went.
 void WriteLog::add_horizon(Stamp horizon, RocksStore::Batch* batch) {
+  // A later one comes with the data that it belongs to: rules 2 and 14 of ring/completeness.h.
+  horizon = std::min(horizon, written_known_.complete);
   if (horizon <= written_known_.horizon) return;
   batch->put(kKnownName, bytes_of_known({written_known_.complete, horizon}));
 }
