@@ -97,7 +97,11 @@ void Frontier::pulled(NodeIndex node, Stamp watermark, const std::vector<KnownNo
     if (other == node && has_heard) peer.unsent_after.reset();
     if (!peer.predecessor || watermark < peer.predecessor->since) continue;
     // A node that has restarted since will never hear of a peer that is given up.
-    if (!has_heard && !peer.forgotten) continue;
+    if (!has_heard && !peer.forgotten) {
+      // It cannot hear of a peer that is down, whose watermark stands still meanwhile.
+      peer.predecessor->again = HybridClock::furthest_ahead(watermark);
+      continue;
+    }
     peer.predecessor->unpulled.erase(node);
     if (peer.predecessor->unpulled.empty()) peer.predecessor.reset();
   }
@@ -204,7 +208,8 @@ std::map<NodeIndex, Stamp> Frontier::wanted(Stamp clock) const {
   Stamp complete = watermark(clock);
   std::map<NodeIndex, Stamp> nodes;
   for (const auto& [node, peer] : peers_) {
-    if (!peer.predecessor || peer.predecessor->since > complete) continue;
+    if (!peer.predecessor || std::max(peer.predecessor->since, peer.predecessor->again) > complete)
+      continue;
     for (NodeIndex other : peer.predecessor->unpulled) {
       nodes[other] = std::max(nodes[other], peer.predecessor->since);
     }

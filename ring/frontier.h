@@ -122,6 +122,7 @@ class Frontier {
   struct Predecessor {
     Stamp reached = 0;
     Stamp since = 0;  // A pull counts only if everything up to this stamp was known.
+    Stamp again = 0;  // After a pull in vain, the next one waits for that much.
     std::set<NodeIndex> unpulled;
   };
   struct Peer {

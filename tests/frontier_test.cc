@@ -59,6 +59,20 @@ TEST_CASE("a node whose clock is far ahead waits only for what its peers can hav
   CHECK(example.frontier.wanted(own).size() == 2);
 }
 
+TEST_CASE("a peer that has not heard of a process is not asked again while that is silent") {
+  Example example;
+  const Stamp stamp = 10 * kLead;
+  example.settle(stamp);
+  example.frontier.peer_seen(1, 2, 1, stamp);
+  example.mark(1, 2 * stamp, 0, 2);
+  example.mark(2, 3 * stamp, 0);
+  REQUIRE(example.frontier.wanted(3 * stamp).contains(2));
+  example.frontier.pulled(2, 2 * stamp, {{2, 1}});
+  CHECK(example.frontier.wanted(3 * stamp).empty());
+  example.mark(1, 3 * stamp, 0, 2);
+  CHECK(example.frontier.wanted(3 * stamp).contains(2));
+}
+
 TEST_CASE("a mark of the far future does not vouch for what the peer writes later") {
   Example example;
   const Stamp clock = 10 * kLead;
