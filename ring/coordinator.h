@@ -297,17 +297,18 @@ class Coordinator {
     bool has_reserved = false;   // It runs by a reservation.
     bool was_refused = false;    // Since it asked: time has passed without it being slow.
     int64_t reserves_us = Reservations::kFirstUs;
-    Reservations::Asker rank;   // Set when it first wants reservations,
-    int64_t ranked_us = 0;      // which is at this time.
-    bool asks_whole = false;    // For states, even if versions are equal.
-    bool is_postponed = false;  // An answer was: later questions cover tombstones.
-    bool is_awaited = true;     // For a pull: its result is waited for.
-    bool catches_up = false;    // One of catching_up_.
-    bool lacks_more = false;    // Another pull must follow: more has come, or this one failed.
-    uint8_t failures = 0;       // Successive ones, of this pull and those before it.
-    bool needs_all = false;     // Whole states, since the value here is no base for changes.
-    uint32_t losses = 0;        // Store::losses() when it asked.
-    int64_t again_us = kNever;  // When to ask the nodes in `later` again.
+    Reservations::Asker rank;    // Set when it first wants reservations,
+    int64_t ranked_us = 0;       // which is at this time.
+    bool asks_whole = false;     // For states, even if versions are equal.
+    bool is_postponed = false;   // An answer was: later questions cover tombstones.
+    bool is_awaited = true;      // For a pull: its result is waited for.
+    bool catches_up = false;     // One of catching_up_.
+    bool lacks_more = false;     // Another pull must follow: more has come, or this one failed.
+    uint8_t failures = 0;        // Successive ones, of this pull and those before it.
+    bool needs_all = false;      // Whole states, since the value here is no base for changes.
+    bool has_asked_all = false;  // For those: earlier answers no longer count.
+    uint32_t losses = 0;         // Store::losses() when it asked.
+    int64_t again_us = kNever;   // When to ask the nodes in `later` again.
     // By node: the versions that it reported for its keys, to tell which racks hold what is shown.
     std::map<NodeIndex, std::vector<Version>> reported;
   };
@@ -464,6 +465,7 @@ class Coordinator {
   [[nodiscard]] bool do_streams_keep_up(int64_t lag_us) const;
   [[nodiscard]] Handled merge_states(Operation& op, NodeIndex from, const CompareAnswer& answer,
                                      Reported* reported);
+  void ask_for_all(Now now, uint64_t id, Operation& op);
   void ask_again(Now now, uint64_t id, Operation& op);
   void compared(Now now, uint64_t id, Operation& op, NodeIndex from, Reported reported);
   [[nodiscard]] bool holds(const Operation& op, NodeIndex node,

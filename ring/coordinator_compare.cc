@@ -22,6 +22,8 @@ constexpr uint64_t kAsksAgain = uint64_t{1} << 63;
 constexpr uint64_t kIsForRead = kAsksAgain >> 1;
 // Marks those by which a write is confirmed. Answers from before it ran have waited for no disk.
 constexpr uint64_t kConfirms = kIsForRead >> 1;
+// Marks those for whole states. Earlier answers may build on a value that this node has lost.
+constexpr uint64_t kAsksAll = kConfirms >> 1;
 // When to ask a node again that would have to send all of a large key. Once both nodes have the
 // same version for a moment, it can tell what changes from then on. If that takes longer than
 // kPatienceUs or a third of the request's time, the whole key is pulled. For a value on disk only
@@ -37,7 +39,8 @@ constexpr size_t kStatesBytesMax = kBodyBytesMax / 4 * 3;
 constexpr size_t kAskedAhead = 512;
 
 uint64_t round_of(const auto& op) {
-  return (op.asks_whole ? kAsksAgain : 0) | (op.is_confirming ? kConfirms : 0);
+  return (op.asks_whole ? kAsksAgain : 0) | (op.is_confirming ? kConfirms : 0) |
+         (op.has_asked_all ? kAsksAll : 0);
 }
 
 Stamp stamp_at(const Latest& latest, size_t index) {
@@ -321,7 +324,11 @@ Handled Coordinator::merge_states(Operation& op, NodeIndex from, const CompareAn
       return Handled::kNotYet;
     }
     if (refusal != Store::Refusal::kNone) return Handled::kBroken;
-    if (!applied.to_pull.empty()) {
+    // Only the first merge tells of a loss, which may be that of another answer, or of a stream.
+    const bool may_lack_base = place.is_somewhere() && !frames.empty() && !op.has_asked_all &&
+                               op.losses != store_.losses() &&
+                               !store_.had_from(from, key).is_somewhere();
+    if (!applied.to_pull.empty() || may_lack_base) {
       op.needs_all = true;
       op.later.emplace_back(from, indexes[i]);
     }
@@ -344,7 +351,7 @@ Handled Coordinator::handle_compare_answer(Now now, NodeIndex from, uint64_t id,
 
 Handled Coordinator::take_compare_answer(Now now, NodeIndex from, uint64_t id,
                                          const CompareAnswer& answer) {
-  const uint64_t round = id & (kAsksAgain | kConfirms);
+  const uint64_t round = id & (kAsksAgain | kConfirms | kAsksAll);
   id &= ~round;
   Operation* found = operations_.find(id);
   if (found == nullptr || round_of(*found) != round) return Handled::kDone;
@@ -369,6 +376,10 @@ Handled Coordinator::take_compare_answer(Now now, NodeIndex from, uint64_t id,
   Handled merged = late ? Handled::kBroken : merge_states(op, from, answer, &reported);
   if (merged == Handled::kNotYet) return merged;
   bool is_good = merged == Handled::kDone;
+  if (is_good && op.needs_all && !op.has_asked_all) {
+    ask_for_all(now, id, op);
+    return Handled::kDone;
+  }
   if (reserves && is_good) {
     if (now.mono_us - op.asked_us > op.reserves_us / 2) {
       if (!op.was_refused) {
@@ -401,6 +412,13 @@ Handled Coordinator::take_compare_answer(Now now, NodeIndex from, uint64_t id,
     rack_failed(now, id, op, from);
   }
   return Handled::kDone;
+}
+
+void Coordinator::ask_for_all(Now now, uint64_t id, Operation& op) {
+  op.has_asked_all = true;
+  if (op.phase == Phase::kComparing) return begin_comparing(now, id, op);
+  op.later.clear();
+  send_compare(now, id, op, op.pending.front());
 }
 
 bool Coordinator::do_streams_keep_up(int64_t lag_us) const {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Objects by id, for what comes and goes a hundred thousand times a second. An id is reused only
-// after 10^11 others. An object stays in its place until it is erased. Erasing resets the object
+// after 2^36 others. An object stays in its place until it is erased. Erasing resets the object
 // and keeps it as a spare, so that its buffers are reused: T::reset() restores the initial state
 // except for the buffers' capacity, which it limits. Only the latest kSparesMax are kept, so that a
 // burst does not hold its memory for good. Ids are stored apart from the objects, so that looking
@@ -23,7 +23,7 @@ class Pool {
  public:
   static constexpr size_t kSparesMax = 1024;
 
-  // Adds an object and returns its id, which is never 0 and leaves the three highest bits free.
+  // Adds an object and returns its id, which is never 0 and leaves the four highest bits free.
   uint64_t add() {
     if (free_.empty()) {
       DYNO_CHECK(ids_.size() < kPlaces);
@@ -74,7 +74,7 @@ class Pool {
 
  private:
   static constexpr uint64_t kPlaces = uint64_t{1} << 24;
-  static constexpr uint64_t kCountMax = (uint64_t{1} << 37) - 1;
+  static constexpr uint64_t kCountMax = (uint64_t{1} << 36) - 1;
 
   void forget_places() {
     (void)std::exchange(ids_, {});

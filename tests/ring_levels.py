@@ -9,6 +9,7 @@ import local_ring
 import resp_client
 from held_link import HeldLink
 from local_ring import Ring
+from tally import ALLOWANCE
 
 
 def towards_first_rack(dialer, node):
@@ -62,10 +63,11 @@ class LaggingRackTest(unittest.TestCase):
     def test_a_key_is_repaired_once_however_often_a_request_names_it(self):
         writer = self.connect(2, "WRITE", "dc_one")
         reader = self.connect(0, "READ", "dc_quorum")
+        key = "{%s}often" % self.near[0]
         before = self.ring.figure(self.ring.nodes[0], "ring_read_repairs")
         for value in (b"%d" % i for i in range(5)):
-            writer.pipeline([("SET", self.near[-1], value), ("WAIT", 1, 0)])
-            self.assertEqual(reader.must("MGET", *[self.near[-1]] * 200), [value] * 200)
+            writer.pipeline([("SET", key, value), ("WAIT", 1, 0)])
+            self.assertEqual(reader.must("MGET", *[key] * 200), [value] * 200)
         self.assertLess(self.ring.figure(self.ring.nodes[0], "ring_read_repairs") - before, 100)
 
     def test_reads_keep_their_quorum_after_watch(self):
@@ -253,6 +255,27 @@ class WaitingTest(unittest.TestCase):
 
 
 class LongValueTest(unittest.TestCase):
+    def test_all_readers_see_it_at_a_node_that_has_missed_the_extension_of_its_deadline(self):
+        with Ring(route=lambda _, node: HeldLink(node.peer)) as ring:
+            first, second, late = ring.nodes
+            writer = self.enterContext(ring.client(first))
+            readers = [self.enterContext(ring.client(late)) for _ in range(6)]
+            for reader in readers:
+                reader.must("CLIENT", "CONSISTENCY", "READ", "dc_quorum")
+            ends = time.time() + 4 * ALLOWANCE
+            writer.pipeline([("SET", "k", "x" * 5000, "PXAT", int(ends * 1000)), ("WAIT", 2, 0)])
+            for pair in (first, late), (late, first):
+                ring.links[pair].hold()
+            ring.await_nodes_up(late, 2)
+            readers[0].must("STRLEN", "k")
+            self.assertEqual(writer.pipeline([("EXPIRE", "k", 1000), ("WAIT", 1, 0)]), [1, 1])
+            time.sleep(max(ends + 0.2 - time.time(), 0))
+            ring.links[late, second].delay_seconds = 0.05
+            for reader in readers:
+                reader.send("STRLEN", "k")
+                time.sleep(0.005)
+            self.assertEqual([reader.read() for reader in readers], [5000] * len(readers))
+
     def test_a_quorum_read_fetches_it_when_its_writer_has_died(self):
         def route(dialer, node):
             return HeldLink(node.peer) if (dialer.rack, node.rack) == ("rack0", "rack2") else None
