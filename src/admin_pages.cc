@@ -168,6 +168,7 @@ AdminPage admin_page(Server& server, const AdminRequest& request) {
   if (path == "/ping") return {.body = "OK\n"};
   if (path == "/help") return help_page();
   if (path == "/healthz") return {.body = "ok\n"};
+  if (request.is_loading) return {.status = 503, .body = "LOADING\n"};
   if (path == "/readyz") return ready_page(server);
   if (path == "/info" || path == "/") return info_page(server);
   if (path == "/metrics") return metrics_page(server);

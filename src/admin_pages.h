@@ -5,7 +5,7 @@
 //
 //   /                      the console for a browser; otherwise the same as /info
 //   /ping                  OK
-//   /healthz               200 while the process serves at all
+//   /healthz               200 while the process runs
 //   /readyz                200 while clients should be sent here, else 503
 //   /info                  INFO's fields as one JSON object
 //   /metrics               INFO's numbers, in Prometheus' text format
@@ -29,6 +29,7 @@ struct AdminRequest {
   std::string_view path;
   bool from_browser = false;  // May come from another origin's web page: it must change nothing.
   bool wants_html = false;
+  bool is_loading = false;  // The server has not started its threads yet.
 };
 
 struct AdminPage {

@@ -176,7 +176,8 @@ void AdminServer::answer(Connection& connection) {
   } else {
     page = admin_page(server_, {.path = line.substr(first + 1, second - first - 1),
                                 .from_browser = is_from_browser(head),
-                                .wants_html = wants_html(head)});
+                                .wants_html = wants_html(head),
+                                .is_loading = is_loading_.load()});
   }
   connection.out = "HTTP/1.1 " + std::string(status_text(page.status)) +
                    "\r\nContent-Type: " + std::string(page.type) +

@@ -34,6 +34,8 @@ class AdminServer {
   // Binds `address`, a host name or IP address with a port, and starts to serve. Returns an error
   // if it cannot.
   [[nodiscard]] std::optional<std::string> start(const std::string& address);
+  // Until this is called, it only tells that the process runs.
+  void end_loading() { is_loading_.store(false); }
   // The port that is bound.
   [[nodiscard]] int port() const { return port_; }
 
@@ -58,6 +60,7 @@ class AdminServer {
   int wake_fd_ = -1;
   int port_ = 0;
   std::vector<Connection> connections_;
+  std::atomic<bool> is_loading_{true};
   std::atomic<bool> stopping_{false};
   std::thread thread_;
 };

@@ -185,13 +185,23 @@ int Server::run() {
   placement_ = std::make_unique<ClientPlacement>(threads_, config_.server.threads.load() == 0);
   auto error = join_ring(count);
   if (!error) error = open_storage();
+  // Other nodes will ask for digests, so a node of a ring reads all its data first.
+  const bool reads_first = ring_ != nullptr && storage_ != nullptr;
+  if (!error && reads_first) error = open_admin();
+  if (!error && reads_first) {
+    const WarmUp& data = storage_->warm_up();
+    if (!listener_->await([&] { return data.is_done() || !data.failure().empty(); })) return 0;
+    const std::string why = data.is_done() ? storage_->look_for_strangers() : data.failure();
+    if (!why.empty()) error = why;
+  }
   if (!error) error = listener_->listen(config_.client.listen.get());
   if (!error) error = open_tls();
-  if (!error) error = open_admin();
+  if (!error && !reads_first) error = open_admin();
   if (error) {
     log_.write(LogLevel::kWarning, "cannot start: " + *error);
     return 1;
   }
+  admin_->end_loading();
   LoopDrivers drivers(threads_, *placement_);
   drivers.start();
   PageKeeper page_keeper(threads_);
@@ -258,8 +268,7 @@ std::optional<std::string> Server::open_storage() {
   const Storage::Kept& kept = storage_->kept();
   if (kept.lacks_writes) ring_->await_all_donors();
   if (ring_ && kept.has_data) ring_->begin(kept.known.complete, kept.known.horizon, kept.born);
-  why = storage_->start();
-  if (!why.empty()) return why;
+  storage_->start();
   for (auto& thread : threads_) thread->join_storage(*storage_);
   return std::nullopt;
 }

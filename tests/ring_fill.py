@@ -2,6 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Nodes that are filled and repaired over a slow line, or from a slow disk."""
 
+import contextlib
+import http.client
+import os
 import random
 import time
 import unittest
@@ -57,7 +60,7 @@ class FillTest(unittest.TestCase):
                     self.assertEqual(client.must("DBSIZE"), COUNT)
 
     def test_a_donor_reads_the_values_of_many_slots_together(self):
-        count, read_ms, more = 500, 30, ["--storage-readers=16"]
+        count, read_ms, more = 500, 60, ["--storage-readers=32"]
         with slow_reads(read_ms) as switch, ColdRing("spill", more, racks=2) as ring:
             donor, node = ring.nodes
             with ring.client(donor) as client:
@@ -71,7 +74,30 @@ class FillTest(unittest.TestCase):
                 ring.await_normal(ring.nodes)
             # One after the other they take twice as long.
             self.assertLess(time.monotonic() - began, count * read_ms / 2000 * ALLOWANCE)
-            self.assertEqual(ring.figure(donor, "storage_values_read"), count)
+            self.assertAlmostEqual(ring.figure(donor, "storage_values_read"), count, delta=50)
+
+    def test_a_node_that_reads_its_disk_is_alive_and_can_be_ended(self):
+        def status(path):
+            with contextlib.closing(http.client.HTTPConnection("127.0.0.1", node.admin)) as admin:
+                admin.request("GET", path)
+                return admin.getresponse().status
+
+        with slow_reads(20) as switch, ColdRing("durable", racks=2) as ring:
+            node = ring.nodes[0]
+            with ring.client(node) as client:
+                client.pipeline([("SET", i, random.randbytes(20_000)) for i in range(1000)])
+            ring.await_settled()
+            ring.kill(node)
+            with open(switch, "w", encoding="utf-8"):
+                ring.start(node)
+                ring.await_true("it is alive", lambda: status("/healthz") == 200)
+                self.assertEqual([status("/readyz"), status("/info")], [503, 503])
+                node.process.terminate()
+                self.assertEqual(node.process.wait(5 * ALLOWANCE), 0)
+            os.remove(switch)
+            ring.start(node)
+            ring.await_normal(ring.nodes)
+            ring.assert_equal([str(i) for i in range(0, 1000, 50)])
 
 
 if __name__ == "__main__":

@@ -121,6 +121,15 @@ class Acceptor {
 struct Listener::Loop {
   explicit Loop(Server& owner) : server(owner), signals(io, SIGINT, SIGTERM), next_renewal(io) {}
 
+  void stop_on(asio::signal_set& set, asio::io_context& context) {
+    set.async_wait([this, &context](const boost::system::error_code& error, int signal) {
+      if (error) return;
+      server.log().write(LogLevel::kNotice, "signal received, shutting down",
+                         {{"signal", signal == SIGTERM ? "SIGTERM" : "SIGINT"}});
+      context.stop();
+    });
+  }
+
   // Certificates are renewed by overwriting the same files.
   void renew_certificates() {
     if (auto error = server.certificates().renew()) {
@@ -138,6 +147,8 @@ struct Listener::Loop {
   Server& server;
   asio::io_context io{1};
   asio::signal_set signals;
+  asio::io_context early{1};  // For await(). Both sets get each signal.
+  asio::signal_set early_signals{early, SIGINT, SIGTERM};
   asio::steady_timer next_renewal;
   std::vector<std::unique_ptr<Acceptor<asio::ip::tcp>>> tcp;
   std::vector<std::unique_ptr<Acceptor<asio::local::stream_protocol>>> local;
@@ -244,13 +255,16 @@ std::optional<std::string> Listener::listen_to_peers(const std::string& text) {
   return error ? "peer.listen: " + *error : error;
 }
 
+bool Listener::await(const std::function<bool()>& is_over) {
+  constexpr auto kLookEvery = std::chrono::milliseconds(5);
+  loop_->stop_on(loop_->early_signals, loop_->early);
+  while (!loop_->early.stopped() && !is_over()) loop_->early.run_for(kLookEvery);
+  return !loop_->early.stopped();
+}
+
 void Listener::run() {
-  loop_->signals.async_wait([this](const boost::system::error_code& error, int signal) {
-    if (error) return;
-    loop_->server.log().write(LogLevel::kNotice, "signal received, shutting down",
-                              {{"signal", signal == SIGTERM ? "SIGTERM" : "SIGINT"}});
-    loop_->io.stop();
-  });
+  loop_->early_signals.clear();
+  loop_->stop_on(loop_->signals, loop_->io);
   loop_->renew_certificates();
   loop_->io.run();
   // The shutdown may take as long as running commands. As in Redis, a second SIGINT ends the

@@ -4,6 +4,7 @@
 // in the main thread. If accepting fails (no descriptors left), it pauses and retries.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -24,6 +25,8 @@ class Listener {
   [[nodiscard]] std::optional<std::string> listen_tls(const std::string& addresses);
   // The same for the address to which other nodes connect.
   [[nodiscard]] std::optional<std::string> listen_to_peers(const std::string& address);
+  // Before run(): waits until `is_over` holds, and accepts nobody. False if a signal comes first.
+  [[nodiscard]] bool await(const std::function<bool()>& is_over);
   // Serves until stop() or a signal. Afterwards SIGINT ends the process at once.
   void run();
   // Any thread.

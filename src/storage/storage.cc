@@ -290,7 +290,7 @@ std::string Storage::read_clock_and_flushes() {
   return {};
 }
 
-std::string Storage::start() {
+void Storage::start() {
   auto release = [this] { server_.disk_moved(); };
   log_->start(
       release, [this](const std::string& why) { server_.refuse_writes(why); },
@@ -315,9 +315,6 @@ std::string Storage::start() {
     if (!warm_up_->failure().empty()) server_.fail("the data on disk cannot be read");
   });
   tender_ = start_thread("storage", [this] { tend(); });
-  if (server_.ring() == nullptr) return {};
-  std::string why = warm_up_->finish();
-  return why.empty() ? look_for_strangers() : why;
 }
 
 // Keys that other nodes of the rack own would be there and never be found. A copy of another node's

@@ -56,9 +56,10 @@ class Storage {
   [[nodiscard]] std::string open(Replica* replica);
   // The values that memory has no room for, which the disk has already.
   [[nodiscard]] ValueStore& values() { return *values_; }
-  // Starts to write and to read back. A node of a ring waits until all data is read, since others
-  // will ask it for digests. Returns why that failed.
-  [[nodiscard]] std::string start();
+  // Starts to write and to read back.
+  void start();
+  // Why the data does not belong to this node of a ring; empty if it does. REQUIRES: all is read.
+  [[nodiscard]] std::string look_for_strangers() const;
   // Call after the network threads have ended: stops the warm-up, background work and snapshots.
   // Only values that spill.h requests are still read, so Spill stops between this and stop().
   void quiesce();
@@ -115,7 +116,6 @@ class Storage {
   [[nodiscard]] std::string read_clock_and_flushes();
   [[nodiscard]] std::string read_known();
   void write_born();
-  [[nodiscard]] std::string look_for_strangers() const;
   [[nodiscard]] std::string read_heat();
   void note_use(std::span<const std::string_view> args);
   void write_heat();

@@ -49,12 +49,6 @@ void WarmUp::stop() {
   if (thread_.joinable()) thread_.join();
 }
 
-std::string WarmUp::finish() {
-  std::unique_lock lock(mutex_);
-  ended_.wait(lock, [this] { return has_ended_; });
-  return failure_;
-}
-
 bool WarmUp::want(std::span<const SlotIndex> slots) {
   if (std::ranges::all_of(slots, [this](SlotIndex slot) { return has(slot); })) return false;
   const std::lock_guard lock(mutex_);
@@ -123,9 +117,7 @@ void WarmUp::run() {
   {
     std::lock_guard lock(mutex_);
     failure_ = failure;
-    has_ended_ = true;
   }
-  ended_.notify_all();
   on_progress_();
 }
 

@@ -12,7 +12,6 @@
 
 #include <atomic>
 #include <bitset>
-#include <condition_variable>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -45,8 +44,6 @@ class WarmUp {
   void start(std::vector<SlotIndex> order, std::function<void()> on_progress);
   // Stops, finished or not.
   void stop();
-  // Waits until all data is read. Returns why it is not; empty if it is.
-  [[nodiscard]] std::string finish();
 
   [[nodiscard]] bool is_done() const { return done_.load(std::memory_order_acquire); }
   [[nodiscard]] bool has(SlotIndex slot) const {
@@ -93,12 +90,10 @@ class WarmUp {
   int64_t began_ms_ = 0;
 
   mutable std::mutex mutex_;
-  std::condition_variable ended_;
   std::deque<SlotIndex> wanted_;  // Guarded by mutex_, as is what follows.
   std::vector<uint32_t> turns_;   // By slot: its place among all that were wanted, from 1 on.
   uint32_t last_turn_ = 0;
   std::bitset<kSlotCount> awaited_;  // Each is the last that some command needs.
-  bool has_ended_ = false;
   std::string failure_;
 };
 
