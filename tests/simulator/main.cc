@@ -164,7 +164,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kIgnoresCallers, "ignores callers", 201, Scene::kFirewalls},
     {dyno::PlantedFault::kAnyPullFills, "any pull fills", 285, Scene::kDisturbedFills},
     {dyno::PlantedFault::kPartCovers, "part covers", 205, Scene::kDisturbedFills},
-    {dyno::PlantedFault::kCompleteAtEnd, "complete at end", 304, Scene::kDisturbedFills},
+    {dyno::PlantedFault::kCompleteAtEnd, "complete at end", 334, Scene::kDisturbedFills},
     {dyno::PlantedFault::kBlindWrites, "blind writes", 207},
     {dyno::PlantedFault::kHintCounts, "hint counts", 201},
     {dyno::PlantedFault::kSkippedCounts, "skipped counts", 223},
@@ -190,7 +190,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kNoClaims, "no claims", 213, Scene::kContention},
     {dyno::PlantedFault::kAcksBeforeSync, "acks before sync", 228, Scene::kBlackout},
     {dyno::PlantedFault::kRepliesBeforeSync, "replies before sync", 206, Scene::kBlackout},
-    {dyno::PlantedFault::kUnloggedCounts, "failed sync counts", 228, Scene::kBlackout},
+    {dyno::PlantedFault::kUnloggedCounts, "failed sync counts", 270, Scene::kBlackout},
     {dyno::PlantedFault::kFlushesAllTokens, "flushes all tokens", 311},
     {dyno::PlantedFault::kNone, "whole key wins", 201, Scene::kNone,
      &dyno::PlantedFaults::whole_key_wins},
@@ -200,7 +200,7 @@ constexpr Control kControls[] = {
      &dyno::PlantedFaults::observed_by_winner},
     {dyno::PlantedFault::kNone, "patches anything", 211, Scene::kNone,
      &dyno::PlantedFaults::patches_anything},
-    {dyno::PlantedFault::kNone, "digest without deadlines", 214, Scene::kNone,
+    {dyno::PlantedFault::kNone, "digest without deadlines", 256, Scene::kNone,
      &dyno::PlantedFaults::digest_without_deadlines},
 };
 
