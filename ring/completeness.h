@@ -49,8 +49,8 @@
 // 13. A node that was stopped runs requests before a heartbeat tells it that it is stale. So peers
 //    that do not trust it name their horizon in each comparison, and count for no quorum of a node
 //    that is not sound up to there.
-// 14. What a fill has given a node under rule 5 goes to its disk at once, although it publishes
-//    nothing yet. Otherwise a restart would drop good data, and then trust a node with old data.
+// 14. What a fill has given a node under rule 5 goes to its disk, although it publishes nothing
+//    yet. Otherwise a restart would drop good data, and then trust a node with old data.
 #pragma once
 
 #include <algorithm>

@@ -418,6 +418,7 @@ void Coordinator::ask_for_all(Now now, uint64_t id, Operation& op) {
   op.has_asked_all = true;
   if (op.phase == Phase::kComparing) return begin_comparing(now, id, op);
   op.later.clear();
+  op.losses = store_.losses();
   send_compare(now, id, op, op.pending.front());
 }
 

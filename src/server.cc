@@ -184,10 +184,10 @@ int Server::run() {
     threads_.push_back(std::make_unique<NetworkThread>(*this, i, count));
   placement_ = std::make_unique<ClientPlacement>(threads_, config_.server.threads.load() == 0);
   auto error = join_ring(count);
-  if (!error) error = open_storage();
   // Other nodes will ask for digests, so a node of a ring reads all its data first.
-  const bool reads_first = ring_ != nullptr && storage_ != nullptr;
+  const bool reads_first = ring_ != nullptr && config_.storage.mode == StorageMode::kDurable;
   if (!error && reads_first) error = open_admin();
+  if (!error) error = open_storage();
   if (!error && reads_first) {
     const WarmUp& data = storage_->warm_up();
     if (!listener_->await([&] { return data.is_done() || !data.failure().empty(); })) return 0;

@@ -277,8 +277,8 @@ class AbsenceTest(unittest.TestCase):
             ring.start(filled)
             ring.await_normal([donor, filled])
             ring.kill(donor)
-            time.sleep(2)
-            ring.kill(filled)
+            filled.process.terminate()
+            filled.process.wait()
             for node in filled, away:
                 ring.start(node)
             ring.await_normal([filled, away])

@@ -347,6 +347,7 @@ void Storage::quiesce() {
     store_.end_compacting();
     tender_.join();
     write_heat();
+    if (alone_ == nullptr) write_born();
   }
   if (snapshots_) snapshots_->finish();
   if (sync_waiters_) sync_waiters_->stop();

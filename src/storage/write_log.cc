@@ -256,7 +256,8 @@ bool WriteLog::wait(std::unique_lock<std::mutex>& lock) {
             : static_cast<void>(wake_.wait_for(lock, failing ? kAttempt : kGather, is_woken));
     is_waiting_ = is_gathering_ = false;
   }
-  return !stopping_ || !queue_.empty();
+  const bool has_untold = known_.complete > written_known_.complete && !failing_.load();
+  return !stopping_ || !queue_.empty() || has_untold;
 }
 
 void WriteLog::await_group(std::unique_lock<std::mutex>& lock) {
@@ -292,6 +293,7 @@ void WriteLog::run() {
   while (true) {
     uint64_t upto = 0;
     bool looks = false;
+    bool ends = false;
     std::string failure;
     bool had_no_room = false;
     Known known;
@@ -300,6 +302,7 @@ void WriteLog::run() {
       if (!wait(lock)) break;
       await_group(lock);
       looks = std::exchange(looks_, false);
+      ends = stopping_;
       failure.swap(reported_);
       std::swap(writing_, queue_);
       known = known_;
@@ -318,7 +321,7 @@ void WriteLog::run() {
       fail(failure, writing_);
     } else {
       int64_t untold_ms = stamp_ms(known.complete) - stamp_ms(written_known_.complete);
-      bool tells = looks && untold_ms >= kTellEveryMs;
+      bool tells = ends || (looks && untold_ms >= kTellEveryMs);
       if (!writing_.empty() || tells) write(upto, known);
     }
     sync_if_due();
