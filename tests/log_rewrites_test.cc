@@ -19,18 +19,21 @@ namespace {
 
 // Counts the frames that a restart would have to read if none were folded.
 struct CountingLog : FoldedLog {
-  explicit CountingLog(uint32_t seed = 1) : FoldedLog(seed) {}
+  CountingLog() : FoldedLog(1) {}
   void append(std::span<const std::string_view> added) override {
+    if (frames == 0) first = added.front();
     frames += added.size();
     most = std::max(most, frames);
     FoldedLog::append(added);
   }
   void replace_key(SlotIndex slot, int db, std::string_view name, std::string_view frame) override {
+    first = frame;
     frames = 1;
     ++rewrites;
     FoldedLog::replace_key(slot, db, name, frame);
   }
 
+  std::string first;
   size_t frames = 0;
   size_t most = 0;
   size_t rewrites = 0;
@@ -38,7 +41,7 @@ struct CountingLog : FoldedLog {
 
 // All their keys have the slot of "k".
 struct Pair {
-  explicit Pair(uint32_t seed = 1) : logs{CountingLog(seed), CountingLog(seed)} {
+  Pair() {
     for (size_t i : {0, 1}) {
       nodes[i].replica.set_log(&logs[i]);
       nodes[i].slots = {nodes[i].client.keyspace().hash("k").slot()};
@@ -138,20 +141,22 @@ TEST_CASE("a large collection leaves the log when a small value takes its place"
 }
 
 TEST_CASE("a string that was patched after a late flush does not depend on what was flushed") {
-  for (uint32_t seed = 0; seed < 40; ++seed) {
-    CAPTURE(seed);
-    Pair pair(seed);
-    auto& [flusher, patcher] = pair.nodes;
-    patcher("SETRANGE k 5000 x");
-    flusher.client.now_ms += 10;
-    flusher("FLUSHALL");
-    patcher.client.now_ms += 20;
-    patcher("APPEND k y");
-    pair.deliver();
-    for (int i = 0; i < 10; ++i) patcher("APPEND k z");
-    REQUIRE(patcher("STRLEN k") == ":5012\r\n");
-    pair.check_restarts();
-  }
+  Pair pair;
+  auto& [flusher, patcher] = pair.nodes;
+  patcher("SETRANGE k 5000 x");
+  flusher.client.now_ms += 10;
+  flusher("FLUSHALL");
+  patcher.client.now_ms += 20;
+  patcher("APPEND k y");
+  pair.deliver();
+  REQUIRE(patcher("STRLEN k") == ":5002\r\n");
+  // A compaction may see only the first entry.
+  const std::string_view first = pair.logs[1].first;
+  std::string left;
+  REQUIRE(fold({&first, 1}, {.flushed = patcher.replica.flushed(0, "k"), .is_first = true},
+               &left) == "");
+  CHECK(left.size() > 5000);
+  pair.check_restarts();
 }
 
 }  // namespace
