@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "ring/request.h"
 
+#include <algorithm>
 #include <bitset>
-#include <set>
+#include <tuple>
 #include <utility>
 
 namespace dyno {
@@ -38,9 +39,21 @@ void name_once(std::vector<RequestKey>* keys) {
   const auto bit_of = [&](const RequestKey& key) { return key.token % seen.size(); };
   for (const RequestKey& key : *keys) (seen[bit_of(key)] ? shared : seen).set(bit_of(key));
   if (shared.none()) return;
-  std::set<std::pair<uint8_t, std::string>> named;
+  // Keys with one hash tag always get here, so no name is copied.
+  using Name = std::tuple<uint8_t, std::string_view>;
+  std::vector<std::pair<Name, size_t>> named;
+  named.reserve(keys->size());
+  for (size_t i = 0; i < keys->size(); ++i) {
+    const RequestKey& key = (*keys)[i];
+    if (shared[bit_of(key)]) named.emplace_back(Name(key.db, key.name), i);
+  }
+  std::ranges::sort(named);
+  std::vector<bool> is_repeated(keys->size());
+  for (size_t i = 1; i < named.size(); ++i) {
+    is_repeated[named[i].second] = named[i].first == named[i - 1].first;
+  }
   std::erase_if(*keys, [&](const RequestKey& key) {
-    return shared[bit_of(key)] && !named.emplace(key.db, key.name).second;
+    return is_repeated[static_cast<size_t>(&key - keys->data())];
   });
 }
 
