@@ -57,7 +57,7 @@ class TrackingTest(unittest.TestCase):
                     client.must("GET", key)
                 client.must("PING")
                 heard = {push[1][0].decode() for push in client.pushes}
-                owned = {key for key in keys if self.is_owner(client, ring.nodes[0], key)}
+                owned = {key for key in keys if ring.nodes[0] in ring.holders(key)}
                 self.assertEqual(heard, set(keys) - owned)
                 self.assertNotEqual(owned, set())
                 client.must("MULTI")
@@ -69,11 +69,6 @@ class TrackingTest(unittest.TestCase):
                 client.pipeline([["MULTI"], ["EVAL_RO", "return 1", 1, other], ["EXEC"], ["PING"]])
                 self.assertEqual(list(client.pushes[-1]), [b"invalidate", None])
             self.assert_stay_current(ring, options=((),))
-
-    @staticmethod
-    def is_owner(client, node, key):
-        owners = client.must("RING", "OWNERS", key)
-        return ("%d" % node.peer).encode() in repr(owners).encode()
 
 
 if __name__ == "__main__":
