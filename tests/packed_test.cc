@@ -198,6 +198,28 @@ TEST_CASE("a run is walked from item to item, and searched at every stride") {
   }
 }
 
+TEST_CASE("a search finds each name among stretches of equal size, and no value") {
+  for (const std::string prefix : {"f", "a longer name:"}) {
+    for (const size_t stretch : {1U, 7U, 30U, 99U, 100U}) {
+      const auto name = [&](size_t i) { return prefix + std::to_string(100 + i); };
+      std::string bytes;
+      std::vector<size_t> offsets;
+      for (size_t i = 0; i < 100; ++i) {
+        offsets.push_back(bytes.size());
+        bytes += bytes_of(Encoded(name(i)));
+        bytes += bytes_of(Encoded(i / stretch % 2 == 0 ? name(i + 1) : ""));
+      }
+      // Of the exact size, so that a sanitizer sees reads past its end.
+      const std::vector<uint8_t> run(bytes.begin(), bytes.end());
+      const auto search = [&](size_t i) {
+        return find(run.data(), run.data() + run.size(), Encoded(name(i)), 2);
+      };
+      for (size_t i = 0; i < offsets.size(); ++i) CHECK(search(i) == &run[offsets[i]]);
+      CHECK(search(offsets.size()) == nullptr);
+    }
+  }
+}
+
 TEST_CASE("the header holds what it can hold") {
   uint8_t value[kHeaderBytes];
   set_header(value, kItemsBytesMax, 65535);

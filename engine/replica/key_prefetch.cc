@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/memory.h"
+#include "engine/prefetch.h"
 #include "engine/replica/delta_kinds.h"
 #include "engine/replica/key_state.h"
 #include "engine/types/element_prefetch.h"
@@ -15,18 +16,9 @@ namespace {
 
 // So many records are in the cache anyway.
 constexpr int64_t kCachedRecords = 1024;
-constexpr size_t kLineBytes = 64;
-
-// Always inlined, like the next: see table.h.
-[[gnu::always_inline]] inline void prefetch_bytes(const void* first, size_t size) {
-  if (first == nullptr) return;
-  const auto begin = reinterpret_cast<uintptr_t>(first);
-  for (uintptr_t at = begin / kLineBytes * kLineBytes; at < begin + size; at += kLineBytes) {
-    __builtin_prefetch(reinterpret_cast<const void*>(at));
-  }
-}
 
 // What the write of an element needs beyond the beginning of the key's record.
+// Always inlined: see table.h.
 [[gnu::always_inline]] inline void prefetch_parts(uint64_t word) {
   if (ReplicaSlot::is_record(word)) {
     const KeyRecord& record = *ReplicaSlot::record(word);
@@ -190,7 +182,7 @@ void KeyPrefetch::finish() {
   if (replica_.counts().records.load(std::memory_order_relaxed) < kCachedRecords) return;
   step([](const Look& look) __attribute__((always_inline)) {
     const uint64_t word = look.replica_slot->find(look.key_hash);
-    if (ReplicaSlot::is_brief(word)) prefetch_bytes(ReplicaSlot::brief(word), kLineBytes + 1);
+    if (ReplicaSlot::is_brief(word)) prefetch_bytes(ReplicaSlot::brief(word), kCacheLineBytes + 1);
     if (ReplicaSlot::is_record(word)) prefetch_bytes(ReplicaSlot::record(word), sizeof(KeyRecord));
   });
   if (!std::exchange(has_elements_, false)) return;

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/types/packed.h"
 
+#include <algorithm>
 #include <array>
 #include <cmath>
 #include <iterator>
 
+#include "engine/prefetch.h"
 #include "engine/short_word.h"
 #include "protocol/check.h"
 
@@ -187,6 +189,36 @@ inline const uint8_t* step_all(const uint8_t* at) {
   return at;
 }
 
+// In shorter runs, neither prefetching nor guessing pays.
+constexpr ptrdiff_t kLongRunBytes = 256;
+constexpr ptrdiff_t kPrefetchedBytesMax = 2048;
+
+// Hides from the compiler that equal sizes can replace each other.
+inline bool differ(ptrdiff_t a, ptrdiff_t b) {
+  ptrdiff_t distance = a - b;
+  asm("" : "+r"(distance));
+  return distance != 0;
+}
+
+// The first element before `end` that matches, or else the first one from `end` on.
+//
+// Each step waits for the size that the one before has loaded. But elements mostly have the size of
+// their neighbour, and a step that only checks this guess lets the processor run ahead ("value
+// speculation"). A wrong guess costs several steps, so there are few.
+template <uint32_t kStride>
+const uint8_t* walk(const uint8_t* at, const uint8_t* end, auto&& matches) {
+  constexpr int kGuessesMax = 4;
+  for (int i = 0; i < kGuessesMax && end - at > kLongRunBytes; ++i) {
+    const ptrdiff_t size = step_all<kStride>(at) - at;
+    do {
+      if (matches(at)) return at;
+      at += size;
+    } while (at < end && !differ(step_all<kStride>(at) - at, size));
+  }
+  while (at < end && !matches(at)) at = step_all<kStride>(at);
+  return at;
+}
+
 // Comparisons never read past the run: equal tags mean equal sizes, except for the longest texts,
 // whose size is compared first.
 template <uint32_t kStride>
@@ -205,8 +237,11 @@ const uint8_t* find_word(const uint8_t* at, const uint8_t* end, const Encoded& w
   uint64_t word = load<uint64_t>(bytes);
   uint64_t mask =
       wanted.size() == sizeof(word) ? ~uint64_t{0} : (uint64_t{1} << (8 * wanted.size())) - 1;
-  for (; end - at >= static_cast<ptrdiff_t>(sizeof(word)); at = step_all<kStride>(at)) {
-    if ((load<uint64_t>(at) & mask) == word) return at;
+  if (end - at >= static_cast<ptrdiff_t>(sizeof(word))) {
+    const uint8_t* const words_end = end - sizeof(word) + 1;
+    at = walk<kStride>(at, words_end,
+                       [=](const uint8_t* item) { return (load<uint64_t>(item) & mask) == word; });
+    if (at < words_end) return at;
   }
   return find_any<kStride>(at, end, wanted);
 }
@@ -218,10 +253,10 @@ const uint8_t* find_tail(const uint8_t* at, const uint8_t* end, const Encoded& w
   uint8_t tag = wanted.tag();
   size_t tail_at = wanted.size() - sizeof(uint64_t);
   uint64_t tail = load<uint64_t>(wanted.tail());
-  for (; at < end; at = step_all<kStride>(at)) {
-    if (*at == tag && load<uint64_t>(at + tail_at) == tail && wanted.equals(at)) return at;
-  }
-  return nullptr;
+  at = walk<kStride>(at, end, [&](const uint8_t* item) {
+    return *item == tag && load<uint64_t>(item + tail_at) == tail && wanted.equals(item);
+  });
+  return at < end ? at : nullptr;
 }
 
 template <uint32_t kStride>
@@ -234,6 +269,9 @@ const uint8_t* find_stride(const uint8_t* at, const uint8_t* end, const Encoded&
 }  // namespace
 
 const uint8_t* find(const uint8_t* at, const uint8_t* end, const Encoded& wanted, uint32_t stride) {
+  if (end - at > kLongRunBytes) {
+    prefetch_bytes(at, static_cast<size_t>(std::min(end - at, kPrefetchedBytesMax)));
+  }
   switch (stride) {
     case 1:
       return find_stride<1>(at, end, wanted);
