@@ -450,6 +450,7 @@ struct TwoDcs {
                                    {"dc2", "r1", {0}, "host", 3}};
     REQUIRE(Topology::make(specs, &topology).empty());
     while (topology.node(self).rack_number != 1) ++self;
+    node.replica.set_near_racks(topology.dcs()[topology.node(self).dc_index].racks);
   }
   RackNumber rack(bool near) {
     uint16_t own = topology.node(self).dc_index;
@@ -512,7 +513,7 @@ TEST_CASE("a write is not stamped anew over what has built on it") {
   }
 }
 
-TEST_CASE("what has built on a write counts until another data center replaces it") {
+TEST_CASE("what has built on a write counts even if another data center replaces it") {
   for (const bool replaces : {false, true}) {
     TwoDcs dcs;
     ReplicaNode& node = dcs.node;
@@ -525,7 +526,31 @@ TEST_CASE("what has built on a write counts until another data center replaces i
     far(replaces ? "SET k far" : "SADD k far");
     REQUIRE(node.receive(far.written.back().frame).refused == "");
     RingStore store(node.replica, dcs.topology, dcs.self, [&] { return node.client.now_ms; });
-    CHECK(store.restamp(frame, far.written.back().stamp).has_value() == replaces);
+    CHECK(!store.restamp(frame, far.written.back().stamp).has_value());
+  }
+}
+
+TEST_CASE("a write is not stamped anew over a later one that another data center has overwritten") {
+  for (const std::string write : {"SET k ", "HSET k f "}) {
+    for (const std::string later : {"none", "here", "near"}) {
+      CAPTURE(write + later);
+      TwoDcs dcs;
+      ReplicaNode& node = dcs.node;
+      const auto write_at = [&](bool is_near) {
+        ReplicaNode other(dcs.rack(is_near));
+        other.client.now_ms += is_near ? 1 : 2;
+        other(write + "other");
+        REQUIRE(node.receive(other.written.back().frame).refused == "");
+        return other.written.back().stamp;
+      };
+      node(write + "first");
+      const Frame frame{node.written.back().stamp, {}, node.written.back().frame};
+      if (later == "here") node(write + "second");
+      if (later == "near") write_at(/*is_near=*/true);
+      const Stamp winner = write_at(/*is_near=*/false);
+      RingStore store(node.replica, dcs.topology, dcs.self, [&] { return node.client.now_ms; });
+      CHECK(store.restamp(frame, winner).has_value() == (later == "none"));
+    }
   }
 }
 

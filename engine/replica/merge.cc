@@ -173,6 +173,7 @@ void FrameMerge::log() {
 void FrameMerge::merge_key(const Delta& delta, KeyHash hash) {
   if (!replica.slot(hash.slot()).is_adopted) replica.adopt_locked(hash.slot());
   replica.counts().applied_facts.fetch_add(1, std::memory_order_relaxed);
+  for (const Fact& fact : delta.facts) replica.note_write(hash.slot(), fact.stamp);
   const bool is_write = origin == FrameOrigin::kWrite;
   if (merge_plain_string(replica, delta, hash, is_write, now_ms)) return;
   if (merge_plain_counter(replica, delta, hash, is_write, now_ms)) return;

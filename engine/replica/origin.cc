@@ -348,13 +348,15 @@ void Origin::record(const Effect& effect) {
     Write(replica_, effect, p.hash, state).run();
     // As objects, a million counters would take hundreds of megabytes.
     if (state->counters != nullptr) state->counters->pack();
-    return;
+    return replica_.note_write(p.hash.slot(), p.stamp);
   }
   p.close();
   const KeyHash hash = replica_.keyspace().hash(effect.key);
-  if (record_plain(effect, hash) || record_plain_increment(effect, hash)) return;
-  KeyState state(replica_, hash.slot(), effect.db, effect.key);
-  Write(replica_, effect, hash, state).run();
+  if (!record_plain(effect, hash) && !record_plain_increment(effect, hash)) {
+    KeyState state(replica_, hash.slot(), effect.db, effect.key);
+    Write(replica_, effect, hash, state).run();
+  }
+  replica_.note_write(hash.slot(), p.stamp);
 }
 
 bool Origin::record_plain(const Effect& effect, KeyHash hash) {

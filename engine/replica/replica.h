@@ -12,6 +12,7 @@
 
 #include <array>
 #include <atomic>
+#include <bitset>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -173,6 +174,16 @@ class Replica {
   // that it owns, and are all unless set before it has any state.
   void set_ranges(std::vector<TokenRange> ranges) { ranges_ = std::move(ranges); }
   [[nodiscard]] const std::vector<TokenRange>& ranges() const { return ranges_; }
+  // The racks of this node's data center. Set before it has any state.
+  void set_near_racks(std::span<const uint8_t> racks) {
+    for (const uint8_t rack : racks) near_racks_.set(rack);
+  }
+  // A key keeps nothing of a write that another one has replaced. So its slot, which is locked,
+  // remembers the latest of these racks.
+  void note_write(SlotIndex index, Stamp stamp) {
+    if (!near_racks_[stamp_rack(stamp)]) return;
+    slots_[index].latest_near = std::max(slots_[index].latest_near, stamp);
+  }
   void set_sink(FrameSink* sink) { sink_ = sink; }
   [[nodiscard]] FrameSink* sink() { return sink_; }
   void set_log(FrameLog* log) { log_ = log; }
@@ -319,6 +330,7 @@ class Replica {
   std::atomic<Stamp> collected_{0};
   std::atomic<int64_t> lag_ms_{0};
   std::vector<TokenRange> ranges_ = {kAllTokens};
+  std::bitset<size_t{1} << kStampRackBits> near_racks_;
   FlushMap flushes_;
   SlotArray<ReplicaSlot> slots_;
   Counts counts_;

@@ -206,6 +206,7 @@ class ReplicaSlot {
   // late. That the slot's writes have arrived then no longer shows that they are here. Never reset,
   // since nothing tells when all of it is back.
   bool has_lost_writes = false;
+  Stamp latest_near = 0;  // See Replica::note_write().
 
  private:
   static constexpr uint32_t kPartBlocks = 3;  // About 60 keys.

@@ -89,6 +89,7 @@ RingNode::RingNode(Server& server, RingMembership membership, int lanes)
       held_watches_(server.executor(), identity_.claim.draw) {
   replica_.clock().advance_to(first_stamp_of(unix_time_ms()));
   replica_.set_ranges(topology().flushed_ranges(self()));
+  replica_.set_near_racks(topology().dcs()[topology().node(self()).dc_index].racks);
   replica_.set_sink(&sink_);
   static_assert(kNodesMax <= 1 << ElementCursor::kNodeBits);
   ElementCursor::sign_as(self(), identity_.claim.draw);

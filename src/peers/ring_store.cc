@@ -67,17 +67,14 @@ bool may_have_written(RackNumber writer, const Fact& fact) {
 
 // Whether the key's deadline, or one that the delta sets, has come by then. It would not hide what
 // is written later.
-bool is_due_by(Replica& replica, const Delta& delta, int64_t at_ms) {
+bool is_due_by(const KeyRecord& record, const Delta& delta, int64_t at_ms) {
   const auto is_due = [at_ms](int64_t deadline_ms) {
     return deadline_ms >= 0 && deadline_ms <= at_ms;
   };
   for (const Fact& fact : delta.facts) {
     if (fact.kind == FactKind::kDeadline && is_due(fact.number)) return true;
   }
-  const SlotIndex slot = replica.keyspace().hash(delta.key).slot();
-  const std::lock_guard lock(replica.keyspace().slot(slot).lock);
-  const KeyState state(replica, slot, delta.db, delta.key);
-  return !state.record().lapsed && is_due(state.record().deadline_ms);
+  return !record.lapsed && is_due(record.deadline_ms);
 }
 
 }  // namespace
@@ -339,10 +336,8 @@ bool RingStore::is_of_another_dc(Stamp stamp) const {
 
 // A merge tells of the later writes that beat a fact, but not of those that have built on it: what
 // was added after a clear, a deadline of a value, whatever follows in a counter.
-bool RingStore::may_undo_later(const Delta& delta, Stamp first, Stamp last) {
-  const SlotIndex slot = replica_.keyspace().hash(delta.key).slot();
-  const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
-  const KeyState state(replica_, slot, delta.db, delta.key);
+bool RingStore::may_undo_later(const KeyState& state, const Delta& delta, Stamp first,
+                               Stamp last) const {
   const KeyRecord& record = state.record();
   if (record.latest <= last) return false;
   // Nothing is left of the writes before that one.
@@ -384,8 +379,15 @@ std::optional<Frame> RingStore::restamp(const Frame& frame, Stamp stamp) {
   if (!here.refused.empty() || here.lacks_values || here.is_followed) return std::nullopt;
   if (here.dominated != 0 && !is_of_another_dc(here.dominated)) return std::nullopt;
   const auto changes_meaning = [&](const Delta& delta) {
-    return may_undo_later(delta, frame.stamp, old_stamps.back()) ||
-           is_due_by(replica_, delta, stamp_ms(new_stamps.back()));
+    const SlotIndex slot = replica_.keyspace().hash(delta.key).slot();
+    const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
+    const KeyState state(replica_, slot, delta.db, delta.key);
+    const Stamp last = old_stamps.back();
+    // What has replaced the write may have replaced a later one of this data center, too.
+    const bool is_replaced = here.dominated != 0 || state.record().clear > last;
+    return (is_replaced && replica_.slot(slot).latest_near > last) ||
+           may_undo_later(state, delta, frame.stamp, last) ||
+           is_due_by(state.record(), delta, stamp_ms(new_stamps.back()));
   };
   if (std::ranges::any_of(deltas, changes_meaning)) return std::nullopt;
   FrameWriter writer;

@@ -18,6 +18,7 @@
 
 #include "engine/replica/key_export.h"
 #include "engine/replica/key_prefetch.h"
+#include "engine/replica/key_state.h"
 #include "engine/replica/merge.h"
 #include "engine/replica/replica.h"
 #include "engine/replica/slot_drop.h"
@@ -146,7 +147,8 @@ class RingStore : public Store {
   [[nodiscard]] std::vector<KeyDigest> flushes_of(TokenRange range) const;
   [[nodiscard]] bool is_of_another_dc(Stamp stamp) const;
   // Whether new stamps for a write, which has those from `first` to `last`, might undo later ones.
-  [[nodiscard]] bool may_undo_later(const Delta& delta, Stamp first, Stamp last);
+  [[nodiscard]] bool may_undo_later(const KeyState& state, const Delta& delta, Stamp first,
+                                    Stamp last) const;
   [[nodiscard]] bool merge_later();
   void ask_for_slots(uint32_t first, Stamp limit);
   [[nodiscard]] Refusal read_next(std::string_view frame, RackNumber writer);

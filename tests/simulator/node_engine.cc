@@ -87,6 +87,7 @@ NodeEngine::NodeEngine(const Topology& topology, NodeIndex self, uint32_t incarn
   node_.replica.clock().advance_to(first_stamp_of(unix_ms));
   if (!is_planted(PlantedFault::kFlushesAllTokens)) {
     node_.replica.set_ranges(topology.flushed_ranges(self));
+    node_.replica.set_near_racks(topology.dcs()[topology.node(self).dc_index].racks);
   }
   if (topology.is_single_replica()) node_.client.executor().set_recorder(nullptr);
 }
