@@ -147,6 +147,22 @@ struct Birth {
   void visit(auto& codec) { codec(stamp); }
 };
 
+// Extension of the answer to a heartbeat: writes between two stamps that may be left only at a node
+// which is away. See ring/gaps.h.
+inline constexpr uint8_t kGapsTag = 133;
+struct Gap {
+  uint16_t node = 0;
+  uint64_t from = 0;
+  uint64_t until = 0;
+  void visit(auto& codec) { codec(node, from, until); }
+  bool operator==(const Gap&) const = default;
+};
+struct GapList {
+  std::vector<Gap> gaps;
+  void visit(auto& codec) { codec(gaps); }
+  bool operator==(const GapList&) const = default;
+};
+
 // Extension of the answer to a heartbeat: the latest changes of the consistency levels that the
 // sender knows. See ring/shared_level.h.
 inline constexpr uint8_t kLevelsTag = 130;

@@ -3,30 +3,13 @@
 
 #include <algorithm>
 #include <functional>
-#include <optional>
 #include <utility>
 #include <vector>
 
+#include "ring/coverage.h"
 #include "ring/planted_fault.h"
 
 namespace dyno {
-namespace {
-
-// The best stamp such that every key of `self` has a node with this stamp or a better one.
-template <class IsBetter>
-std::optional<Stamp> best_for_all_keys(const Topology& topology, NodeIndex self,
-                                       const std::map<NodeIndex, Stamp>& stamps) {
-  std::multimap<Stamp, NodeIndex, IsBetter> by_stamp;
-  for (const auto& [node, stamp] : stamps) by_stamp.emplace(stamp, node);
-  std::vector<NodeIndex> nodes;
-  for (const auto& [stamp, node] : by_stamp) {
-    nodes.push_back(node);
-    if (topology.is_covered(self, nodes)) return stamp;
-  }
-  return std::nullopt;
-}
-
-}  // namespace
 
 Completeness::Completeness(const Topology& topology, NodeIndex self, Stamp born)
     : topology_(topology), self_(self), born_(born) {

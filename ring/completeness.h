@@ -15,7 +15,7 @@
 //
 // That peer has everything that is alive up to its horizon. So a stale node drops its data up to
 // there and is filled again; it keeps later writes, which may exist nowhere else. Nothing is lost,
-// given these rules:
+// given these rules and those of gaps.h:
 //
 // 1. A node publishes no more than its disk would tell it after a restart. So the horizon never
 //    passes a node that returns with the data it had, unless it was given up (absence.h). A node is
@@ -104,6 +104,8 @@ class Completeness {
   void pulled(NodeIndex node, Supply supply);
 
   [[nodiscard]] Stamp complete() const { return complete_; }
+  // The same without what it has pulled since it last published.
+  [[nodiscard]] Stamp known() const { return known_; }
   // Rule 14: up to where the data is complete and sound, and a horizon that is no later.
   [[nodiscard]] std::pair<Stamp, Stamp> inheritance() const;
   [[nodiscard]] Stamp born() const { return born_; }

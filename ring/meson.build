@@ -18,6 +18,7 @@ ring_sources = files(
   'coordinator_withdraw.cc',
   'failure_detector.cc',
   'frontier.cc',
+  'gaps.cc',
   'gateways.cc',
   'hint_shelf.cc',
   'lane.cc',

@@ -42,6 +42,7 @@ enum class PlantedFault : uint8_t {
   kTrustsGivenUp,       // A node that was given up while running keeps its data.
   kDropsOnlyCopy,       // A stale node drops what its peers have never had.
   kKeepsBirth,          // Data that was dropped, or has a gap, keeps its birth.
+  kIgnoresGaps,         // A stale node drops what a peer has lost, and the others have missed.
   kForeignHorizon,      // A horizon is passed on to nodes that it did not wait for.
   kNoReservations,      // Two nodes may compare for a write of the same key at the same time.
   kNoRivals,            // A write counts although another rack has written without knowing it.

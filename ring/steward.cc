@@ -22,6 +22,7 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
       anti_entropy_(topology, self, options.anti_entropy, store, outbox_),
       bootstrap_(topology, self),
       completeness_(topology, self, store.clock()),
+      gaps_(topology, self),
       processes_(topology.nodes().size()),
       survives_(topology.nodes().size()),
       formers_(topology.nodes().size()),
@@ -36,8 +37,9 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
   make_view();
 }
 
-void Steward::begin(Stamp known, Stamp horizon, Stamp born) {
+void Steward::begin(Stamp known, Stamp horizon, Stamp born, const GapList& gaps) {
   completeness_.begin(known, born);
+  gaps_.begin(known != 0, gaps);
   bootstrap_.begin_with_data(known != 0);
   frontier_.begin(horizon);
   completeness_.set_horizon(horizon, 0);
@@ -147,7 +149,10 @@ void Steward::look_at_absent(Now now) {
   absence_.look(now, is_there, store_.is_crowded());
   missing_.clear();
   Missing missing = absence_.missing();
-  if (!missing.nodes.empty()) append_extension(kMissingTag, missing, &missing_);
+  if (!missing.nodes.empty()) {
+    append_extension(kMissingTag, missing, &missing_);
+    gaps_.misses_node();
+  }
   count_awaited();
 }
 
@@ -246,6 +251,8 @@ void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, Heart
   if (horizons.nodes.size() > 1) append_extension(kHorizonsTag, horizons, &extensions);
   Birth birth{completeness_.born()};
   append_extension(kBirthTag, birth, &extensions);
+  GapList list = view_->gaps;
+  if (!list.gaps.empty()) append_extension(kGapsTag, list, &extensions);
   if (levels_ != nullptr) {
     LevelChanges levels{levels_->read.change(), levels_->write.change()};
     if (levels.read != 0 || levels.write != 0) append_extension(kLevelsTag, levels, &extensions);
@@ -269,6 +276,7 @@ void Steward::publish() {
   published_ = received_ = known_ = 0;
   // Neither the peers nor the disk may take a node for complete that is about to drop its data.
   if (!bootstrap_.is_filled() || completeness_.stale_until() != 0) return;
+  if (completeness_.complete() != 0) gaps_.filled(store_.clock());
   // The store has every write of a lane up to the lane's watermark.
   Stamp own = *std::min_element(watermarks_.begin(), watermarks_.end());
   known_ = frontier_.known_near(own);
@@ -278,8 +286,11 @@ void Steward::publish() {
   if (complete != 0) (void)store_.keep_known(complete, horizon);
   published_ = store_.keep_known(received_, frontier_.horizon());
   completeness_.published(published_);
-  // Data that has returned under rule 11 of completeness.h has old writes that no stream brings.
-  const auto is_older = [this](NodeIndex node) { return completeness_.is_born_before(node); };
+  // Data that has returned under rule 11 of completeness.h, or fills a gap, has old writes that no
+  // stream brings.
+  const auto is_older = [this](NodeIndex node) {
+    return completeness_.is_born_before(node) || gaps_.has_gap_towards(node);
+  };
   if (std::ranges::any_of(frontier_.unpulled(), is_older)) received_ = 0;
 }
 
@@ -410,6 +421,7 @@ void Steward::make_view() {
   view->known = known_;
   view->born = completeness_.born();
   view->sound = completeness_.sound_until();
+  view->gaps = gaps_.list();
   view->addresses = book_.shared();
   view->is_superseded = is_superseded_;
   view->has_wrong_list = has_wrong_list_;
@@ -421,7 +433,7 @@ void Steward::make_view() {
 std::string Steward::describe() const {
   return "state " + std::string(node_state_name(own_state())) +
          (is_superseded_ ? ", another process has taken its place\n" : "\n") +
-         detector_.describe() + completeness_.describe() + frontier_.describe() +
+         detector_.describe() + completeness_.describe() + gaps_.describe() + frontier_.describe() +
          anti_entropy_.describe() + bootstrap_.describe();
 }
 

@@ -19,6 +19,7 @@
 #include "ring/completeness.h"
 #include "ring/failure_detector.h"
 #include "ring/frontier.h"
+#include "ring/gaps.h"
 #include "ring/held_message.h"
 #include "ring/leases.h"
 #include "ring/machine.h"
@@ -52,8 +53,8 @@ class Steward {
           const StewardOptions& options, Store& store, Leases& leases);
 
   // The node starts with data from disk, for which Store::keep_known() was last given these stamps,
-  // and View::born. Called before anything else, and not at all if there is no data.
-  void begin(Stamp known, Stamp horizon, Stamp born = 0);
+  // and View::born and View::gaps. Called before anything else, and not at all if there is no data.
+  void begin(Stamp known, Stamp horizon, Stamp born = 0, const GapList& gaps = {});
   // Likewise: see Bootstrap::await_all().
   void await_all_donors() { bootstrap_.await_all(); }
 
@@ -177,11 +178,14 @@ class Steward {
   AntiEntropy anti_entropy_;
   Bootstrap bootstrap_;
   Completeness completeness_;
+  Gaps gaps_;
   ActorLease actor_lease_;
   Stamp dropping_until_ = 0;  // 0: the node drops nothing.
   // When it does so although no peers can replace the data; kNever: no peer is up; 0: it has begun.
   int64_t drops_anyway_us_ = kNever;
-  SlotSet spared_;  // From the drop that has begun.
+  // From the drop that has begun: these slots, and what is later than this stamp.
+  SlotSet spared_;
+  Stamp spared_after_ = 0;
   uint64_t drops_ = 0;
   Stamp published_ = 0;  // As in the view; the next three, too.
   Stamp received_ = 0;

@@ -28,12 +28,14 @@ Handled Steward::take_heartbeat(Now now, NodeIndex from, const PeerMessage& mess
   Missing missing;
   Horizons horizons;
   Birth birth;
+  GapList gaps;
   LevelChanges levels;
   if (!read_body(message.body, &answer) ||
       !read_extension(answer.extensions, kLevelsTag, &levels) ||
       !read_extension(answer.extensions, kMissingTag, &missing) ||
       !read_extension(answer.extensions, kHorizonsTag, &horizons) ||
       !read_extension(answer.extensions, kBirthTag, &birth) ||
+      !read_extension(answer.extensions, kGapsTag, &gaps) || gaps.gaps.size() > kNodesMax ||
       horizons.nodes.size() > kNodesMax + 1 || missing.nodes.size() > kNodesMax ||
       missing.ordered.size() > kNodesMax) {
     return Handled::kBroken;
@@ -57,6 +59,8 @@ Handled Steward::take_heartbeat(Now now, NodeIndex from, const PeerMessage& mess
   Stamp complete = lacks_dcs_[from] ? 0 : answer.complete;
   completeness_.heard(
       from, {serves, complete, answer.sound, answer.horizon, std::move(horizons), birth.stamp});
+  gaps_.heard_complete(from, complete);
+  gaps_.heard(from, gaps, [this](NodeIndex node) { return absence_.is_given_up(node); });
   if (topology_.overlap(self_, from)) completeness_.joins(store_.clock());
   anti_entropy_.allow(from, may_pull_from(from));
   pass_on_state(from);

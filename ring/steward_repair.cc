@@ -42,7 +42,7 @@ bool Steward::drop_if_stale(Now now) {
   allow_pulls();
   // Nothing is dropped before all lanes know that no command may run here.
   if (is_first) bootstrap_.begin_anew(now);
-  if (is_first || !may_drop(now) || !store_.drop_until(limit, spared_)) return false;
+  if (is_first || !may_drop(now) || !store_.drop_until(spared_after_, spared_)) return false;
   dropping_until_ = 0;
   drops_anyway_us_ = kNever;
   ++drops_;
@@ -66,6 +66,7 @@ bool Steward::may_drop(Now now) {
   const bool can_replace = completeness_.can_replace(peers, dropping_until_);
   if (!can_replace && now.mono_us < drops_anyway_us_) return false;
   spared_ = can_replace ? SlotSet() : completeness_.best_slots();
+  spared_after_ = gaps_.droppable(dropping_until_, completeness_.known());
   drops_anyway_us_ = 0;
   return true;
 }
@@ -104,6 +105,7 @@ void Steward::demand_pulls(Now now) {
     frontier_.pulled(pulled.node, pulled.watermark, pulled.known);
     if (!bootstrap_.is_filled()) completeness_.filled_from(pulled.node, pulled.supply);
     completeness_.pulled(pulled.node, pulled.supply);
+    gaps_.pulled(pulled.node);
     bootstrap_.pulled(pulled.node, pulled.supply);
   }
   anti_entropy_.set_watermark(frontier_.watermark(store_.clock()));

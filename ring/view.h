@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "engine/replica/stamp.h"
+#include "protocol/peer_message.h"
 #include "ring/address_book.h"
 #include "ring/topology.h"
 
@@ -93,6 +94,7 @@ struct View {
   Stamp known = 0;
   Stamp born = 0;  // See completeness.h for both.
   Stamp sound = 0;
+  GapList gaps;  // See gaps.h.
   // Where the nodes are reached; null: at the configured addresses.
   SharedAddresses addresses;
   // Another process has taken this one's place, for good.

@@ -267,7 +267,9 @@ std::optional<std::string> Server::open_storage() {
   start_spill(storage_->values());
   const Storage::Kept& kept = storage_->kept();
   if (kept.lacks_writes) ring_->await_all_donors();
-  if (ring_ && kept.has_data) ring_->begin(kept.known.complete, kept.known.horizon, kept.born);
+  if (ring_ && kept.has_data) {
+    ring_->begin(kept.known.complete, kept.known.horizon, kept.born, kept.gaps);
+  }
   storage_->start();
   for (auto& thread : threads_) thread->join_storage(*storage_);
   return std::nullopt;

@@ -237,6 +237,40 @@ class AbsenceTest(unittest.TestCase):
                     ring.await_true("it has all", lambda: client.must("DBSIZE") == len(KEYS))
                     self.assertEqual(client.must("MGET", *KEYS[:2]), [b"new", b"old"])
 
+    def test_who_has_the_newest_disk_keeps_what_an_older_one_lacks(self):
+        options = ["--ring-hint-window=3", "--storage-mode=durable", "--storage-fsync=always"]
+        with DiskRing(options=options) as ring:
+            behind, emptied, newest = ring.nodes
+            with ring.client(newest) as client:
+                client.must("CLIENT", "CONSISTENCY", "WRITE", "DC_QUORUM")
+                client.must("MSET", "kept", 1, "removed", 1)
+                self.await_horizon(ring, behind)
+                ring.kill(behind)
+                ring.await_true("it writes", lambda: client.call("MSET", *KEYS) == b"OK")
+            for node in newest, emptied:
+                ring.kill(node)
+            shutil.rmtree(ring.path(emptied))
+            for node in behind, emptied:
+                ring.start(node)
+            ring.await_normal([behind, emptied])
+            with ring.client(behind) as client:
+                client.must("DEL", "removed")
+            for node in behind, emptied:
+                self.await_horizon(ring, node)
+            # They remember over a restart what they lack.
+            for node in behind, emptied:
+                ring.kill(node)
+            for node in behind, emptied:
+                ring.start(node)
+            ring.start(newest)
+            ring.await_true("it is stale", lambda: ring.figure(newest, "ring_old_data_dropped") > 0)
+            ring.await_normal(ring.nodes)
+            wanted = sorted(key.encode() for key in KEYS[::2] + ["kept"])
+            for node in ring.nodes:
+                with ring.client(node) as client:
+                    ring.await_true("it has all", lambda: client.must("DBSIZE") >= len(wanted))
+                    self.assertEqual(sorted(client.must("KEYS", "*")), wanted)
+
     def test_disks_that_were_left_out_by_mistake_return_one_by_one(self):
         durable = ["--storage-mode=durable"]
         with DiskRing(options=durable) as ring:

@@ -145,8 +145,8 @@ LaneOptions RingNode::lane_options(HintDisk& disk, LogDisk* log) const {
   return options;
 }
 
-void RingNode::begin(Stamp known, Stamp horizon, Stamp born) {
-  steward_->begin(known, horizon, born);
+void RingNode::begin(Stamp known, Stamp horizon, Stamp born, const GapList& gaps) {
+  steward_->begin(known, horizon, born, gaps);
   // Peers may already wait for a welcome, which must tell them to keep their hints.
   deliver(ViewChanged{steward_->view()});
 }

@@ -32,6 +32,8 @@ constexpr std::string_view kFunctionsName = "functions";
 constexpr std::string_view kHeatName = "heat";
 // View::born. Without this record the data counts as older than any other.
 constexpr std::string_view kBornName = "born";
+// View::gaps, as an extension of a heartbeat.
+constexpr std::string_view kGapsName = "gaps";
 // The incarnation that first had the directory in a ring: see Replica::set_directory().
 constexpr std::string_view kFounderName = "founder";
 // Where damaged logs are copied, and damaged stores moved, in storage.path.
@@ -222,6 +224,8 @@ std::string Storage::read_known() {
   log_->begin(kept_.known);
   if (std::string why = store_.get(kBornName, &bytes); !why.empty()) return why;
   kept_.born = kept_.has_data ? parse_uint64(bytes).value_or(0) : server_.ring()->view()->born;
+  if (std::string why = store_.get(kGapsName, &bytes); !why.empty()) return why;
+  if (!read_extension(bytes, kGapsTag, &kept_.gaps)) return "the record of gaps is damaged";
   if (std::string why = store_.get(kFounderName, &bytes); !why.empty()) return why;
   const uint64_t founder = parse_uint64(bytes).value_or(server_.ring()->identity().incarnation);
   server_.ring()->replica().set_directory(founder);
@@ -232,15 +236,21 @@ std::string Storage::read_known() {
   return store_.write(batch, true);
 }
 
-// The record follows the data that was pulled, or dropped.
-void Storage::write_born() {
-  const Stamp born = server_.ring()->view()->born;
-  if (born == kept_.born || log_->is_failing() || !log_->drain(kDrainMs)) return;
+// The records follow the data that was pulled, or dropped.
+void Storage::write_lineage() {
+  const SharedView view = server_.ring()->view();
+  if (view->born == kept_.born && view->gaps == kept_.gaps) return;
+  if (log_->is_failing() || !log_->drain(kDrainMs)) return;
+  GapList gaps = view->gaps;
+  std::string bytes;
+  append_extension(kGapsTag, gaps, &bytes);
   RocksStore::Batch batch;
-  batch.put(kBornName, std::to_string(born));
+  batch.put(kBornName, std::to_string(view->born));
+  batch.put(kGapsName, bytes);
   const std::string why = store_.write(batch, false);
   if (!why.empty()) return log_->report_failure(why);
-  kept_.born = born;
+  kept_.born = view->born;
+  kept_.gaps = std::move(gaps);
 }
 
 std::string Storage::check_identity() {
@@ -347,7 +357,7 @@ void Storage::quiesce() {
     store_.end_compacting();
     tender_.join();
     write_heat();
-    if (alone_ == nullptr) write_born();
+    if (alone_ == nullptr) write_lineage();
   }
   if (snapshots_) snapshots_->finish();
   if (sync_waiters_) sync_waiters_->stop();
@@ -410,7 +420,7 @@ void Storage::tend() {
     if (warm_up_->is_done() && !std::exchange(was_warm, true)) log_unreachable_keys();
     if (alone_ != nullptr && warm_up_->is_done() && !log_->is_failing()) forget(&tombstones);
     if (kept_.lacks_writes) look_at_repair();
-    if (alone_ == nullptr) write_born();
+    if (alone_ == nullptr) write_lineage();
     if (i % kTendsPerHeat == 0) write_heat();
     const bool is_idle = std::exchange(appended_before_, log_->appended()) == log_->appended();
     if (is_idle) shorten_log();

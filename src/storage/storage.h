@@ -24,6 +24,7 @@
 #include "engine/disk/rocks_store.h"
 #include "engine/replica/origin.h"
 #include "engine/replica/replica.h"
+#include "protocol/peer_message.h"
 #include "src/network/side_thread.h"
 #include "src/storage/kept_values.h"
 #include "src/storage/slot_heat.h"
@@ -99,6 +100,7 @@ class Storage {
     bool lacks_writes = false;  // Acknowledged ones, by damage; until the others have repaired it.
     WriteLog::Known known;
     Stamp born = 0;  // See ring/completeness.h.
+    GapList gaps;    // See ring/gaps.h.
   };
   [[nodiscard]] const Kept& kept() const { return kept_; }
   // Soon removes deleted data from the files, which compaction would otherwise do in time.
@@ -115,7 +117,7 @@ class Storage {
   [[nodiscard]] std::string check_identity();
   [[nodiscard]] std::string read_clock_and_flushes();
   [[nodiscard]] std::string read_known();
-  void write_born();
+  void write_lineage();
   [[nodiscard]] std::string read_heat();
   void note_use(std::span<const std::string_view> args);
   void write_heat();

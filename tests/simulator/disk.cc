@@ -36,8 +36,9 @@ void Disk::forget(SlotIndex slot, int db, std::string_view name, Stamp horizon) 
 
 void Disk::hand_over(Stamp clock) {
   constexpr int64_t kOftenMs = 50;
-  if (appended_.empty() && stamp_ms(known_) - stamp_ms(known()) < kOftenMs) return;
-  records_.push_back({std::exchange(appended_, {}), clock, known_, horizon_, born_});
+  const bool has_news = !appended_.empty() || (!is_empty() && gaps_ != gaps());
+  if (!has_news && stamp_ms(known_) - stamp_ms(known()) < kOftenMs) return;
+  records_.push_back({std::exchange(appended_, {}), clock, known_, horizon_, born_, gaps_});
   handed_ = records_.size();
 }
 

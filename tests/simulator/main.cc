@@ -47,6 +47,7 @@ constexpr std::pair<std::string_view, Scene> kScenes[] = {
     {"uneven", Scene::kUnevenRacks},   {"cut", Scene::kCutOff},
     {"fills", Scene::kDisturbedFills}, {"firewalls", Scene::kFirewalls},
     {"totals", Scene::kAbsentTotals},  {"contention", Scene::kContention},
+    {"newest", Scene::kNewestDisk},
 };
 
 Scene scene_of(std::string_view name) {
@@ -181,6 +182,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kTrustsGivenUp, "trusts given up", 281, Scene::kCutOff},
     {dyno::PlantedFault::kDropsOnlyCopy, "drops only copy", 201, Scene::kSoleSurvivor},
     {dyno::PlantedFault::kKeepsBirth, "keeps birth", 204, Scene::kLeftOutDisks},
+    {dyno::PlantedFault::kIgnoresGaps, "ignores gaps", 201, Scene::kNewestDisk},
     {dyno::PlantedFault::kForeignHorizon, "foreign horizon", 205, Scene::kUnevenRacks},
     {dyno::PlantedFault::kSameIncarnation, "same incarnation", 202},
     {dyno::PlantedFault::kLeasesAtOnce, "leases at once", 205, Scene::kAbsentTotals},

@@ -19,6 +19,7 @@ void World::set_scene() {
   c.load_us = random_.between(12, 20) * kSecond;
   c.keys = static_cast<int>(random_.between(2, 4));
   if (scene_ == Scene::kContention) return set_contention();
+  if (scene_ == Scene::kLeftOutDisks || scene_ == Scene::kNewestDisk) return set_last_copies();
   if (scene_ == Scene::kLostWithMemory) {
     c.lanes = 1;
     c.burst_us = 0;
@@ -44,14 +45,6 @@ void World::set_scene() {
     c.has_disks = c.syncs_known = random_.percent(50);
     c.sync_every_us = 100 * kMs;
     c.absence_us = random_.between(1000, 2500) * kMs;
-  } else if (scene_ == Scene::kLeftOutDisks) {
-    c.lanes = 1;
-    c.hurry = 10;
-    c.op_every_us = 20 * kMs;
-    c.load_us = 35 * kSecond;
-    c.keys = static_cast<int>(random_.between(40, 120));
-    c.has_disks = c.syncs_known = c.awaits_syncs = true;
-    c.sync_every_us = 10 * kMs;
   } else if (is_about_locks()) {
     c.hurry = 10;
     c.burst_us = 0;
@@ -109,6 +102,19 @@ void World::set_scene() {
   }
 }
 
+// A disk has all that its node has acknowledged, and may be left with the last copy of it.
+void World::set_last_copies() {
+  Conditions& c = conditions_;
+  if (scene_ == Scene::kNewestDisk) c.absence_us = 1000 * kMs;
+  c.lanes = 1;
+  c.hurry = 10;
+  c.op_every_us = 20 * kMs;
+  c.load_us = 35 * kSecond;
+  c.keys = static_cast<int>(random_.between(40, 120));
+  c.has_disks = c.syncs_known = c.awaits_syncs = true;
+  c.sync_every_us = 10 * kMs;
+}
+
 // Nothing fails, but in half of the seeds some messages take longer than a reservation lasts.
 void World::set_contention() {
   Conditions& c = conditions_;
@@ -137,6 +143,7 @@ void World::play_scene() {
   if (scene_ == Scene::kSoleSurvivor) return survive_alone(first);
   if (scene_ == Scene::kBesideAbsent) return restart_beside_absent(first, second);
   if (scene_ == Scene::kLeftOutDisks) return leave_disks_out(first);
+  if (scene_ == Scene::kNewestDisk) return hide_newest_disk(first, second);
   if (scene_ == Scene::kRestarts) return restart(first);
   if (scene_ == Scene::kHeldUpLocks) return hold_up(first, second);
   if (scene_ == Scene::kUnevenRacks) return restart_beside_laggards(first);
@@ -282,6 +289,30 @@ void World::bring_disk_back(NodeIndex node, size_t remaining) {
   }
   const auto next = static_cast<NodeIndex>((node + 1) % processes_.size());
   at(fault_random_.between(100, 3000) * kMs, [=, this] { bring_disk_back(next, remaining - 1); });
+}
+
+// Two nodes write without the third. Then one loses its disk, and the other stays away until it is
+// given up. Once.
+void World::hide_newest_disk(NodeIndex behind, NodeIndex newest) {
+  if (void_before_us_ >= 0 || !is_whole()) return;
+  const int64_t without_us = fault_random_.between(200, 2900) * kMs;
+  late_from_ = 1;
+  const int64_t behind_us = without_us + fault_random_.between(1, 4000) * kMs;
+  fault_random_.percent(70) ? restart_after(behind, behind_us) : isolate(behind, behind_us);
+  at(without_us, [=, this] {
+    if (calm_) return;
+    probe("scene: the newest disk stays away");
+    const int64_t away_us = fault_random_.between(5000, 18'000) * kMs;
+    restart_after(newest, away_us);
+    const auto emptied = static_cast<NodeIndex>(processes_.size() - behind - newest);
+    restart_after(emptied, fault_random_.between(10, 2000) * kMs);
+    processes_[emptied].disk.erase();
+    void_before_us_ = restored_before_us_ = now_us_;
+    const NodeIndex restarted = fault_random_.percent(50) ? behind : emptied;
+    at(fault_random_.between(4500, 25'000) * kMs, [=, this] {
+      if (!calm_) restart_after(restarted, 10 * kMs);
+    });
+  });
 }
 
 // A node restarts while another is away, and so publishes nothing. It may then be cut off, too.

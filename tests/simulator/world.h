@@ -101,6 +101,7 @@ enum class Scene : uint8_t {
   kSoleSurvivor,
   kBesideAbsent,
   kLeftOutDisks,
+  kNewestDisk,
   kLostAcks,
   kDisturbedFills,
   kFirewalls,
@@ -273,6 +274,7 @@ class World {
   }
   void set_scene();
   void set_contention();
+  void set_last_copies();
   void play_scene();
   void lose_with_memory(NodeIndex node, NodeIndex unaware);
   void late_answers(NodeIndex asker, NodeIndex writer);
@@ -283,6 +285,7 @@ class World {
   void survive_alone(NodeIndex node);
   void leave_disks_out(NodeIndex first);
   void bring_disk_back(NodeIndex node, size_t remaining);
+  void hide_newest_disk(NodeIndex behind, NodeIndex newest);
   void restart_beside_absent(NodeIndex node, NodeIndex absent);
   void restart_after(NodeIndex node, int64_t after_us);
   void restart(NodeIndex node);

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ring/gaps.h"
+
+#include <algorithm>
+#include <limits>
+#include <optional>
+
+#include "ring/coverage.h"
+#include "ring/planted_fault.h"
+
+namespace dyno {
+namespace {
+
+void add(const Gap& gap, std::map<NodeIndex, Gap>* gaps) {
+  Gap& joined = gaps->try_emplace(gap.node, gap).first->second;
+  joined.from = std::min(joined.from, gap.from);
+  joined.until = std::max(joined.until, gap.until);
+}
+
+}  // namespace
+
+Gaps::Gaps(const Topology& topology, NodeIndex self) : topology_(topology), self_(self) {
+  for (NodeIndex node : topology.node(self).sharers) {
+    if (topology.same_dc(node, self)) unpulled_.insert(node);
+  }
+}
+
+// The list that the number is from may be longer.
+bool Gaps::is_replica(NodeIndex node) const {
+  return std::ranges::count(topology_.node(self_).sharers, node) != 0;
+}
+
+void Gaps::begin(bool is_complete, const GapList& stored) {
+  if (is_complete) unpulled_.clear();
+  for (const Gap& gap : stored.gaps) {
+    if (is_replica(gap.node)) add(gap, &open_);
+  }
+}
+
+void Gaps::heard_complete(NodeIndex from, Stamp complete) {
+  if (unpulled_.empty() || complete == 0 || !is_replica(from)) return;
+  if (!has_missed_ || !completes_.contains(from)) completes_[from] = complete;
+}
+
+std::map<NodeIndex, Gap> Gaps::all() const {
+  std::map<NodeIndex, Gap> gaps = open_;
+  for (NodeIndex node : unpulled_) {
+    std::map<NodeIndex, Stamp> others = completes_;
+    others.erase(node);
+    const std::optional<Stamp> from = best_for_all_keys<std::greater<>>(topology_, self_, others);
+    if (from) add({node, *from, std::numeric_limits<Stamp>::max()}, &gaps);
+  }
+  return gaps;
+}
+
+void Gaps::filled(Stamp clock) {
+  open_ = all();
+  unpulled_.clear();
+  for (auto& [node, gap] : open_)
+    gap.until = std::min(gap.until, HybridClock::furthest_ahead(clock));
+}
+
+void Gaps::heard(NodeIndex from, const GapList& said,
+                 const std::function<bool(NodeIndex)>& is_given_up) {
+  reported_.erase(from);
+  for (const Gap& gap : said.gaps) {
+    if (gap.node == self_) reported_[from] = gap;
+    if (is_replica(gap.node) && is_given_up(gap.node)) add(gap, &open_);
+  }
+}
+
+void Gaps::pulled(NodeIndex node) {
+  unpulled_.erase(node);
+  open_.erase(node);
+}
+
+Stamp Gaps::droppable(Stamp limit, Stamp known) const {
+  if (is_planted(PlantedFault::kIgnoresGaps)) return limit;
+  for (const auto& [peer, gap] : reported_) {
+    if (known <= gap.until) limit = std::min(limit, std::max<Stamp>(gap.from, 1));
+  }
+  return limit;
+}
+
+GapList Gaps::list() const {
+  GapList list;
+  // Until a node is missed, those without an end move with every heartbeat, and nobody needs them.
+  for (const auto& [node, gap] : has_missed_ ? all() : open_) list.gaps.push_back(gap);
+  return list;
+}
+
+std::string Gaps::describe() const {
+  std::string text;
+  for (const Gap& gap : list().gaps) {
+    text += std::to_string(gap.node) + " alone may have the writes from " +
+            std::to_string(gap.from) + " until " + std::to_string(gap.until) + "\n";
+  }
+  return text;
+}
+
+}  // namespace dyno

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Which acknowledged writes may be left only at a node that is away. Part of the steward.
+//
+// A stale node drops its data because its peers have all of it (completeness.h). They may not: the
+// first of three racks is away while the others write, then the second goes away and the third
+// loses its data. The first returns, fills the third, and both give up the second, which has the
+// only copy of those writes. So:
+//
+// 1. A node that began empty has a *gap* towards each replica of its data center: from where the
+//    other replicas are complete, until it is filled. Once it misses a node they may give that up
+//    (absence.h), and count as complete without its data. So their later reports do not count.
+// 2. It reports and stores its gaps. A node that has given up the replica takes the gap over, since
+//    the first one may be away or empty again when the replica returns.
+// 3. A pull from the replica closes the gap.
+// 4. A stale node keeps what was written since a gap towards it began. Of that, what the others
+//    have removed and forgotten returns. If its data is complete beyond the end of the gap, it has
+//    been back since, and the report is outdated.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+
+#include "engine/replica/stamp.h"
+#include "protocol/peer_message.h"
+#include "ring/topology.h"
+
+namespace dyno {
+
+class Gaps {
+ public:
+  Gaps(const Topology& topology, NodeIndex self);
+
+  // The node starts with data, which is not complete if its fill was interrupted, and with what
+  // list() returned for it. Not called if it starts empty.
+  void begin(bool is_complete, const GapList& stored);
+  // Rule 1: what a peer reports of its data; this node misses another; it is filled.
+  void heard_complete(NodeIndex from, Stamp complete);
+  void misses_node() { has_missed_ = true; }
+  void filled(Stamp clock);
+  // Rules 2 and 3. `said` replaces the peer's earlier reports.
+  void heard(NodeIndex from, const GapList& said,
+             const std::function<bool(NodeIndex)>& is_given_up);
+  void pulled(NodeIndex node);
+
+  // Rule 4: up to where a node whose data is complete up to `known` drops it, instead of `limit`.
+  [[nodiscard]] Stamp droppable(Stamp limit, Stamp known) const;
+  [[nodiscard]] bool has_gap_towards(NodeIndex node) const { return open_.contains(node); }
+  // For heartbeats and the disk.
+  [[nodiscard]] GapList list() const;
+  [[nodiscard]] std::string describe() const;
+
+ private:
+  [[nodiscard]] bool is_replica(NodeIndex node) const;
+  // Those of rule 1 that have no end yet, and all others.
+  [[nodiscard]] std::map<NodeIndex, Gap> all() const;
+
+  const Topology& topology_;
+  const NodeIndex self_;
+  // For rule 1, until the node is filled.
+  std::set<NodeIndex> unpulled_;
+  std::map<NodeIndex, Stamp> completes_;
+  bool has_missed_ = false;
+
+  std::map<NodeIndex, Gap> open_;      // By the node that is away.
+  std::map<NodeIndex, Gap> reported_;  // Towards this node, by the peer that has it.
+};
+
+}  // namespace dyno

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a stale node keeps for peers that lack it: the rules of ring/gaps.h, one by one.
+#include "ring/gaps.h"
+
+#include <doctest/doctest.h>
+
+namespace dyno {
+namespace {
+
+// Three racks of one data center, and one of another.
+constexpr NodeIndex kEmptied = 0;
+constexpr NodeIndex kDonor = 1;
+constexpr NodeIndex kAway = 2;
+
+Topology four_racks() {
+  Topology topology;
+  REQUIRE(Topology::make({{"dc1", "r1", {0}, "h", 1},
+                          {"dc1", "r2", {0}, "h", 2},
+                          {"dc1", "r3", {0}, "h", 3},
+                          {"dc2", "r1", {0}, "h", 4}},
+                         &topology)
+              .empty());
+  return topology;
+}
+
+bool nobody(NodeIndex) {
+  return false;
+}
+
+TEST_CASE("a node that began empty has a gap towards the near replicas that did not fill it") {
+  const Topology topology = four_racks();
+  Gaps own(topology, kEmptied);
+  SUBCASE("in one process") {}
+  SUBCASE("after an interrupted fill") {
+    own.begin(/*is_complete=*/false, {});
+  }
+  own.heard_complete(kDonor, 90);
+  own.heard_complete(kDonor, 100);
+  own.heard_complete(kAway, 150);
+  own.pulled(kDonor);
+  CHECK(own.list().gaps.empty());
+  own.filled(200);
+  own.heard_complete(kDonor, 300);
+  own.filled(400);
+  CHECK(own.list() == GapList{{{kAway, 100, HybridClock::furthest_ahead(200)}}});
+  own.pulled(kAway);
+  CHECK(own.list().gaps.empty());
+}
+
+TEST_CASE("a donor that gives up a node during the fill does not close the gap") {
+  const Topology topology = four_racks();
+  Gaps own(topology, kEmptied);
+  own.misses_node();
+  own.heard_complete(kDonor, 100);
+  own.heard_complete(kDonor, 300);
+  CHECK(own.list() == GapList{{{kAway, 100, UINT64_MAX}}});
+}
+
+TEST_CASE("a node that starts with its data has the gaps that it has stored, and no others") {
+  const Topology topology = four_racks();
+  Gaps own(topology, kEmptied);
+  own.begin(/*is_complete=*/true, {{{kAway, 100, 200}, {77, 100, 200}}});
+  own.heard_complete(kAway, 300);
+  own.filled(400);
+  CHECK(own.list() == GapList{{{kAway, 100, 200}}});
+}
+
+TEST_CASE("a gap is taken over once its node is given up") {
+  const Topology topology = four_racks();
+  Gaps own(topology, kDonor);
+  own.heard(kEmptied, {{{kAway, 100, 200}}}, nobody);
+  CHECK(own.list().gaps.empty());
+  const auto everybody = [](NodeIndex) { return true; };
+  own.heard(kEmptied, {{{kAway, 100, 200}, {77, 1, 2}}}, everybody);
+  own.heard(kEmptied, {{{kAway, 300, 400}}}, everybody);
+  CHECK(own.list() == GapList{{{kAway, 100, 400}}});
+}
+
+TEST_CASE("a stale node keeps what was written since a gap began, unless it has been back") {
+  const Topology topology = four_racks();
+  Gaps own(topology, kAway);
+  own.heard(kDonor, {{{kEmptied, 50, 200}}}, nobody);
+  CHECK(own.droppable(900, 150) == 900);
+  own.heard(kEmptied, {{{kAway, 100, 200}}}, nobody);
+  CHECK(own.droppable(900, 150) == 100);
+  CHECK(own.droppable(70, 60) == 70);
+  CHECK(own.droppable(900, 201) == 900);
+  own.heard(kEmptied, {}, nobody);
+  CHECK(own.droppable(900, 150) == 900);
+}
+
+}  // namespace
+}  // namespace dyno
