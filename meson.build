@@ -26,6 +26,13 @@ add_project_link_arguments(
   cpp.get_supported_link_arguments('-Wno-stringop-overflow'),
   language: 'cpp',
 )
+# The standard library switches these off for its strings, which gcc forgets in a precompiled header.
+if get_option('b_pch') and cpp.get_id() == 'gcc'
+  add_project_arguments(
+    '-Wno-stringop-overflow', '-Wno-stringop-overread', '-Wno-array-bounds',
+    language: 'cpp',
+  )
+endif
 # gcc clears and copies small structures with `rep`, which is slower than a call of libc.
 string_args = cpp.get_supported_arguments('-mstringop-strategy=libcall')
 add_project_arguments(string_args, language: 'cpp')
@@ -36,6 +43,7 @@ server_only_args = []
 if get_option('b_lto') and cpp.get_id() == 'gcc'
   add_project_arguments('-ffat-lto-objects', language: 'cpp')
   server_only_args += '-fno-fat-lto-objects'
+  add_project_link_arguments('-flto=auto', language: 'cpp')
 endif
 # The thread sanitizer does not understand fences. Asio's is of no use here, since one thread alone
 # runs its handlers.
@@ -91,6 +99,7 @@ dyno_server = executable(
   'dyno-server',
   dyno_server_sources,
   cpp_args: allocator_args + server_only_args,
+  cpp_pch: 'scripts/precompiled/server.h',
   include_directories: root,
   implicit_include_directories: false,
   dependencies: [config_dep, engine_dep, protocol_dep, threads_dep, boost_dep] + allocator_deps,

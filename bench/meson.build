@@ -41,6 +41,7 @@ dyno_bench_deps = [threads_dep, openssl_dep]
 dyno_bench_lib = static_library(
   'dyno_bench',
   dyno_bench_common,
+  cpp_pch: '../scripts/precompiled/standard.h',
   include_directories: root,
   implicit_include_directories: false,
   # gcc 12 mistakes "literal" + std::string for an overlapping copy.

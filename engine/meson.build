@@ -40,6 +40,7 @@ engine_deps = [protocol_dep, threads_dep, xxhash_dep, rocksdb_dep] + lua_deps
 dyno_engine = static_library(
   'dyno_engine',
   engine_sources,
+  cpp_pch: '../scripts/precompiled/engine.h',
   include_directories: root,
   implicit_include_directories: false,
   dependencies: engine_deps,

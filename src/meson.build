@@ -35,6 +35,7 @@ subdir('storage')
 dyno_config = static_library(
   'dyno_config',
   dyno_config_sources,
+  cpp_pch: '../scripts/precompiled/engine.h',
   include_directories: root,
   implicit_include_directories: false,
   dependencies: [engine_dep, ring_dep, openssl_dep],

@@ -91,27 +91,39 @@ test_deps = {
   'protocol': protocol_dep, 'engine': engine_dep, 'ring': ring_dep, 'src': config_dep,
   'bench': dyno_bench_dep,
 }
-foreach folder, names : {
-  'protocol': protocol_tests,
-  'engine': engine_tests,
-  'ring': ring_tests,
-  'src': src_tests,
+unit_tests = {
+  'protocol': protocol_tests, 'engine': engine_tests, 'ring': ring_tests, 'src': src_tests,
   'bench': bench_tests,
 }
+unit_sources = []
+foreach folder, names : unit_tests
+  foreach name : names
+    unit_sources += name + '_test.cc'
+  endforeach
+endforeach
+# One target, so that they share a precompiled header. Each program takes its own object.
+unit_objects = static_library(
+  'unit_tests',
+  unit_sources,
+  cpp_pch: '../scripts/precompiled/unit_tests.h',
+  include_directories: root,
+  implicit_include_directories: false,
+  dependencies: [config_dep, dyno_bench_dep],
+  build_by_default: false,
+  # Optimising the tests would take longer than running them: what they test is optimised.
+  override_options: ['b_lto=false', 'optimization=g'],
+)
+foreach folder, names : unit_tests
   foreach name : names
     test(
       name,
       executable(
         name + '_test',
-        name + '_test.cc',
-        include_directories: root,
-        implicit_include_directories: false,
+        objects: unit_objects.extract_objects(name + '_test.cc'),
         link_with: doctest_main,
         dependencies: [test_deps[folder]] + (name.endswith('_laws') ? [rapidcheck_dep] : []),
         build_by_default: false,
-        # Linking forty programs with link-time optimisation would take longer than running them, as
-        # would optimising the tests themselves: what they test is optimised.
-        override_options: ['b_lto=false', 'optimization=g'],
+        override_options: ['b_lto=false'],
         link_args: without_lto,
       ),
       suite: ['unit', folder],

@@ -24,6 +24,7 @@ simulator = executable(
   # The ring again, built with the mistakes that can be planted.
   ring_sources,
   cpp_args: '-DDYNO_PLANTED_FAULTS',
+  cpp_pch: '../../scripts/precompiled/ring.h',
   include_directories: root,
   implicit_include_directories: false,
   dependencies: [engine_dep, protocol_dep, xxhash_dep] + allocator_deps,
