@@ -19,4 +19,12 @@ inline constexpr size_t kCacheLineBytes = 64;
   }
 }
 
+// So many lines, from that of `first` on, for an object whose size is not known before it is read.
+[[gnu::always_inline]] inline void prefetch_lines(const void* first, size_t count) {
+  const auto begin = reinterpret_cast<uintptr_t>(first);
+  for (size_t line = 0; line < count; ++line) {
+    __builtin_prefetch(reinterpret_cast<const void*>(begin + line * kCacheLineBytes));
+  }
+}
+
 }  // namespace dyno

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/name_hash.h"
+#include "engine/prefetch.h"
 
 namespace dyno {
 namespace {
@@ -15,9 +16,7 @@ uint16_t hash_of(std::string_view key) {
 }
 
 [[gnu::always_inline]] inline void prefetch_change(const char* change) {
-  for (uintptr_t line = 0; line < 3; ++line) {
-    __builtin_prefetch(reinterpret_cast<void*>(reinterpret_cast<uintptr_t>(change) + 64 * line));
-  }
+  prefetch_lines(change, 3);
 }
 
 }  // namespace

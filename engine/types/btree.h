@@ -26,6 +26,7 @@
 #include <string_view>
 
 #include "engine/entry.h"
+#include "engine/prefetch.h"
 
 namespace dyno {
 
@@ -216,10 +217,8 @@ class BTree {
   // Prefetches all lines of a leaf, or those of an inner node that a search begins with, which
   // would otherwise miss the cache one after the other.
   void prefetch_below(const void* node, int level) const {
-    constexpr int kLines = sizeof(Leaf) / 64;
-    constexpr int kInnerLines = 5;
-    int lines = level + 1 == height_ ? kLines : kInnerLines;
-    for (int i = 0; i < lines; ++i) __builtin_prefetch(static_cast<const char*>(node) + 64 * i);
+    constexpr size_t kInnerLines = 5;
+    prefetch_lines(node, level + 1 == height_ ? sizeof(Leaf) / kCacheLineBytes : kInnerLines);
   }
 
   template <class Bound>
