@@ -54,7 +54,7 @@ std::map<NodeIndex, Gap> Gaps::all() const {
 }
 
 void Gaps::filled(Stamp clock) {
-  open_ = all();
+  if (!unpulled_.empty()) open_ = all();
   unpulled_.clear();
   for (auto& [node, gap] : open_)
     gap.until = std::min(gap.until, HybridClock::furthest_ahead(clock));
