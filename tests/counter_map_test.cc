@@ -212,8 +212,8 @@ TEST_CASE("a few counters keep their names, however much of them they share") {
       name += shared.substr(random() % 10 == 0 ? random() % (shared.size() + 1) : 0);
       // A sum of 1 is the byte 2, which is followed by the name.
       while (random() % 3 != 0) name += "a\2"[random() % 2];
-      const std::optional<SharedCounter> taken = few.take(name);
-      REQUIRE((taken ? describe(*taken) : "") == model[name]);
+      SharedCounter taken(Type::kString);
+      REQUIRE((few.take(name, &taken) ? describe(taken) : "") == model[name]);
       model.erase(name);
       SharedCounter counter(Type::kHash);
       (void)counter.add(1 + random() % 2, make_stamp(kStampEpochMs + step, 0, 1), {.whole = 1});

@@ -17,6 +17,12 @@ namespace {
 constexpr size_t kListedBelow = 128;
 constexpr size_t kUnlistedAbove = 32;
 
+// Whether a thread may keep its memory. Its vectors are as short as counter_bytes.h demands.
+bool is_small(const std::string& name, const SharedCounter& counter) {
+  constexpr size_t kBytesMax = 512;
+  return name.capacity() + counter.base().text.capacity() <= kBytesMax;
+}
+
 }  // namespace
 
 size_t CounterMap::size() const {
@@ -27,8 +33,35 @@ size_t CounterMap::size() const {
 
 CounterMap::Objects& CounterMap::open() {
   is_calm_ = false;
+  if (objects_ == nullptr) objects_ = std::move(spare().objects);
   if (objects_ == nullptr) objects_ = std::make_unique<Unpacked>();
   return objects_->open;
+}
+
+CounterMap::Spare& CounterMap::spare() {
+  static thread_local Spare spare;
+  return spare;
+}
+
+SharedCounter& CounterMap::next_counter() {
+  Objects::node_type& node = spare().node;
+  if (!node) {
+    Objects one;
+    node = one.extract(one.emplace("", Type::kString).first);
+  }
+  return node.mapped();
+}
+
+SharedCounter& CounterMap::open_next(std::string_view name) {
+  Objects::node_type node = std::move(spare().node);
+  node.key() = name;
+  return open().insert(std::move(node)).position->second;
+}
+
+SharedCounter& CounterMap::unpack_next(std::string_view name) {
+  SharedCounter& counter = open_next(name);
+  if (bases_ != nullptr) bases_->sum -= bases_->term(name, counter);
+  return counter;
 }
 
 SharedCounter* CounterMap::find(std::string_view name) {
@@ -42,21 +75,14 @@ SharedCounter* CounterMap::find(std::string_view name) {
       return &objects_->open.insert(objects_->large.extract(large)).position->second;
     }
   }
-  if (packed_.empty()) {
-    std::optional<SharedCounter> counter = few_.take(name);
-    return counter ? &unpack(name, std::move(*counter)) : nullptr;
-  }
+  if (packed_.empty()) return few_.take(name, &next_counter()) ? &unpack_next(name) : nullptr;
   Row row = packed_.find(name);
   if (!row) return nullptr;
-  SharedCounter& counter = unpack(name, read(row));
+  read(row, &next_counter());
+  SharedCounter& counter = unpack_next(name);
   row.set_flags(kOpen);
   ++objects_->open_rows;
   return &counter;
-}
-
-SharedCounter& CounterMap::unpack(std::string_view name, SharedCounter counter) {
-  if (bases_ != nullptr) bases_->sum -= bases_->term(name, counter);
-  return open().emplace(name, std::move(counter)).first->second;
 }
 
 std::optional<SharedCounter> CounterMap::read(std::string_view name) const {
@@ -76,7 +102,8 @@ bool CounterMap::has(std::string_view name) const {
 }
 
 SharedCounter& CounterMap::add(std::string_view name) {
-  return open().emplace(name, ElementName::type_of(name)).first->second;
+  next_counter().clear(ElementName::type_of(name));
+  return open_next(name);
 }
 
 void CounterMap::erase(const std::string& name) {
@@ -98,8 +125,10 @@ void CounterMap::change_all(const std::function<void(std::string_view, SharedCou
     change(name, counter);
     if (bases_ != nullptr) bases_->add(name, counter);
   };
-  std::exchange(few_, {}).for_each(
-      [this](std::string_view name, const SharedCounter& counter) { (void)unpack(name, counter); });
+  std::exchange(few_, {}).for_each([this](std::string_view name, const SharedCounter& counter) {
+    next_counter() = counter;
+    (void)unpack_next(name);
+  });
   if (objects_ != nullptr) {
     for (auto& [name, counter] : objects_->open) change(name, counter);
     for (auto& [name, counter] : objects_->large) change_closed(name, counter);
@@ -168,9 +197,15 @@ void CounterMap::pack() {
   while (!open.empty()) {
     Objects::node_type first = open.extract(open.begin());
     if (bases_ != nullptr) bases_->add(first.key(), first.mapped());
-    if (!pack(first.key(), first.mapped())) objects_->large.insert(std::move(first));
+    if (!pack(first.key(), first.mapped())) {
+      objects_->large.insert(std::move(first));
+    } else if (is_small(first.key(), first.mapped())) {
+      spare().node = std::move(first);
+    }
   }
-  if (objects_->large.empty()) objects_.reset();
+  if (!objects_->large.empty()) return;
+  objects_->round = {};
+  spare().objects = std::move(objects_);
 }
 
 bool CounterMap::pack(std::string_view name, const SharedCounter& counter) {
@@ -218,15 +253,20 @@ Digest CounterMap::bases(const DigestHash& hash, Stamp floor) {
 }
 
 SharedCounter CounterMap::read(Row row) {
+  SharedCounter counter(Type::kString);
+  read(row, &counter);
+  return counter;
+}
+
+void CounterMap::read(Row row, SharedCounter* counter) {
   const uint8_t* at = row->value();
   StampCode stamps;
   std::memcpy(&stamps.latest, at, sizeof(stamps.latest));
   uint64_t distance;
   at = read_varint(at + sizeof(stamps.latest), &distance);
   stamps.near = stamps.latest - distance;
-  SharedCounter counter(ElementName::type_of(row->name()));
-  CounterBytes::read(at, stamps, &counter);
-  return counter;
+  counter->clear(ElementName::type_of(row->name()));
+  CounterBytes::read(at, stamps, counter);
 }
 
 void CounterMap::write(Row row, std::string_view name, const SharedCounter& counter) {

@@ -146,6 +146,12 @@ class CounterMap {
     MapRound round;  // Through `large`.
   };
 
+  // An increment opens one counter, and packs it again. Each thread keeps the memory for the next.
+  struct Spare {
+    std::unique_ptr<Unpacked> objects;
+    Objects::node_type node;
+  };
+
   // The digest over all counters that are not open.
   struct Bases {
     DigestHash hash;
@@ -181,6 +187,7 @@ class CounterMap {
   void for_each_unspent_row(const std::function<void(Row)>& visit);
   void note_unspent(std::string_view name);
   [[nodiscard]] static SharedCounter read(Row row);
+  static void read(Row row, SharedCounter* counter);
   // Into the row, or into a new one if that is null.
   void write(Row row, std::string_view name, const SharedCounter& counter);
   // Returns whether there was one.
@@ -188,8 +195,12 @@ class CounterMap {
   // False, and it has no row any longer, if it has too many actors.
   [[nodiscard]] bool pack(std::string_view name, const SharedCounter& counter);
   [[nodiscard]] Objects& open();
-  // Makes an object of a counter that was packed.
-  SharedCounter& unpack(std::string_view name, SharedCounter counter);
+  [[nodiscard]] static Spare& spare();
+  // The counter to be filled for open_next() or unpack_next().
+  [[nodiscard]] static SharedCounter& next_counter();
+  SharedCounter& open_next(std::string_view name);
+  // The same for one that was packed.
+  SharedCounter& unpack_next(std::string_view name);
 
   FewCounters few_;  // Empty if the table has any.
   NameTable packed_;

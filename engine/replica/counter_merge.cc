@@ -99,22 +99,28 @@ void KeyMerge::refresh(Type type, std::string_view element, const SharedCounter&
   if (state_->type != type) return;
   if (type == Type::kHash) mark_lapsed_deadline(element);
   const SharedCounter::Cut cut = state_.cut(element, counter);
-  const bool is_alive = counter.is_alive(cut);
-  if (is_alive && type == Type::kZSet) return refresh_score(element, counter.score(cut));
-  SharedCounter::Base shown;
-  const bool is_there = has_live(type, element, &shown);
-  if (!is_alive) {
-    if (type == Type::kHash && is_there) shelve_field_deadline(element);
-    if (is_there) remove_live(type, element);
-    return;
+  if (!counter.is_alive(cut)) {
+    if (!has_live(type, element)) return;
+    if (type == Type::kHash) shelve_field_deadline(element);
+    return remove_live(type, element);
   }
+  if (type == Type::kZSet) return refresh_score(element, counter.score(cut));
   const std::string text = counter.text(cut);
-  if (is_there && text == shown.text) return;
-  if (type == Type::kString) return store_string(text);
-  const bool timed = is_there && state_.field_deadline_stamp(element) != 0;
-  timed ? Hash(key()).add(element, text, int64_t{0})
-        : static_cast<void>(Hash(key()).set(element, text));
-  if (!is_there) unshelve_field_deadline(element, counter.base().stamp);
+  if (type == Type::kHash) return refresh_field(element, text, counter.base().stamp);
+  SharedCounter::Base shown;
+  if (!has_live(type, element, &shown) || text != shown.text) store_string(text);
+}
+
+void KeyMerge::refresh_field(std::string_view field, const std::string& text, Stamp base) {
+  FieldSearch search;
+  Hash hash(key(), &search);
+  const FieldPlace place =
+      key().is(Type::kHash) ? hash.fields().find(field, HashFields::kBeforeAll) : FieldPlace{};
+  packed::Item::Buffer buffer;
+  if (place && text == place.value().view(&buffer)) return;
+  const bool is_timed = place && state_.field_deadline_stamp(field) != 0;
+  is_timed ? hash.add(field, text, int64_t{0}) : static_cast<void>(hash.set(field, text));
+  if (!place) unshelve_field_deadline(field, base);
   changed_ = true;
 }
 

@@ -105,14 +105,14 @@ std::optional<SharedCounter> FewCounters::read(std::string_view name) const {
   return counter;
 }
 
-std::optional<SharedCounter> FewCounters::take(std::string_view name) {
+bool FewCounters::take(std::string_view name, SharedCounter* counter) {
   const std::optional<Entry> entry = find(name);
-  if (!entry) return std::nullopt;
-  SharedCounter counter(type_);
-  read(*entry, &counter);
+  if (!entry) return false;
+  counter->clear(type_);
+  read(*entry, counter);
   body_.erase(static_cast<size_t>(entry->bytes.data() - body_.data()), entry->bytes.size());
   --count_;
-  return counter;
+  return true;
 }
 
 bool FewCounters::is_plain(const SharedCounter& counter) const {

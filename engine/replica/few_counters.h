@@ -42,8 +42,8 @@ class FewCounters {
   [[nodiscard]] Type type() const { return type_; }
   [[nodiscard]] bool has(std::string_view name) const { return find(name).has_value(); }
   [[nodiscard]] std::optional<SharedCounter> read(std::string_view name) const;
-  // As read(), and removes the counter.
-  [[nodiscard]] std::optional<SharedCounter> take(std::string_view name);
+  // Moves it into `counter`, whose memory is used again. False if there is none.
+  [[nodiscard]] bool take(std::string_view name, SharedCounter* counter);
   // False if there is no room, or the others are of another type. REQUIRES: !has(name), and
   // CounterBytes can tell the counter.
   [[nodiscard]] bool add(std::string_view name, const SharedCounter& counter);

@@ -111,6 +111,7 @@ class KeyMerge {
   bool add_to_counter(SharedCounter& counter, std::span<const CounterFact> facts);
   // Sets the element to its counter's value.
   void refresh(Type type, std::string_view element, const SharedCounter& counter);
+  void refresh_field(std::string_view field, const std::string& text, Stamp base);
   void refresh_score(std::string_view member, double score);
   void refresh_counters();
   // Whether the value has the element. Copies its text or score to `base`, if that is given.

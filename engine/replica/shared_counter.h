@@ -85,6 +85,10 @@ class SharedCounter {
   void observe_older(Stamp stamp);
   // Drops everything, but keeps its memory.
   void clear();
+  void clear(Type type) {
+    clear();
+    type_ = type;
+  }
 
   [[nodiscard]] bool has_base(const Cut& cut) const {
     return base_.exists && base_.stamp >= cut.base;
