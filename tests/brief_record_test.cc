@@ -4,6 +4,7 @@
 #include <doctest/doctest.h>
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -140,6 +141,39 @@ TEST_CASE("a key that was made anew has the items of its evictions, beside those
         if (dying != 0) CHECK(got.dying_stamp == older(11));
       }
     }
+  }
+}
+
+TEST_CASE("a hash with counters has its few shelved deadlines, beside the item of an eviction") {
+  const Stamp latest = make_stamp(kNowMs, 3, 1);
+  for (const bool is_evicted : {false, true}) {
+    KeyRecord record = timed_string(latest, latest - 512, -1);
+    record.type = Type::kHash;
+    record.awaits_collection = true;
+    record.shelved_deadlines = std::make_unique<ShelvedDeadlines>();
+    record.shelved_deadlines->put("views", {latest});
+    record.shelved_deadlines->put("", {latest - 256});
+    if (is_evicted) {
+      (void)record.make_list().dead.insert({.stamp = latest - 768});
+      record.list->dead_stamp = latest - 768;
+    }
+    CHECK_FALSE(BriefRecord::can_tell(record, "name"));
+    (void)record.add_counter(Type::kHash, "views").add(make_actor(1, 1), latest, {.whole = 7});
+    REQUIRE(BriefRecord::can_tell(record, "name"));
+    BriefRecord* brief = BriefRecord::write(record, nullptr, "name");
+    CHECK(brief->tombstone_count() == (is_evicted ? 3 : 2));
+    CHECK(brief->has_evictions() == is_evicted);
+    CHECK(brief->shelved_bytes() == 25);
+    KeyRecord read;
+    brief->read(&read);
+    BriefRecord::release(brief);
+    CHECK((read.is_live && !read.lapsed && read.deadline_stamp == latest - 512));
+    CHECK(read.tombstone_count() == (is_evicted ? 3 : 2));
+    CHECK(read.shelved_deadlines->find("views") == KeyRecord::FieldDeadline{latest});
+    CHECK(read.shelved_deadlines->find("") == KeyRecord::FieldDeadline{latest - 256});
+    CHECK(read.counter(Type::kHash, "views")->totals().front().sum.whole == 7);
+    read.shelved_deadlines->put("timed", {latest, kNowMs});
+    CHECK_FALSE(BriefRecord::can_tell(read, "name"));
   }
 }
 

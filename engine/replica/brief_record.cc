@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "engine/memory.h"
+#include "engine/prefetch.h"
 #include "engine/replica/counter_bytes.h"
 #include "engine/replica/delta_kinds.h"
 #include "engine/replica/few_stamps.h"
@@ -35,7 +36,7 @@ constexpr uint32_t kHasCounters = 1U << 23;
 constexpr unsigned kNotesShift = 24;
 constexpr uint32_t kAwaits = 1U << kNotesShift;
 constexpr uint32_t kIsGone = 1U << 26;
-constexpr uint32_t kLapsed = 1U << 27;
+constexpr uint32_t kMore = 1U << 27;
 constexpr unsigned kDeadShift = 28;
 constexpr unsigned kDyingShift = 30;
 constexpr uint32_t kEvictionsMax = 3;  // Of each generation; also their mask.
@@ -51,7 +52,8 @@ constexpr size_t kBitsBytes = 3;
 constexpr size_t kHeadBytes = kBitsBytes + sizeof(Stamp);
 constexpr size_t kNameBytesMax = 255;
 constexpr size_t kAddressBytes = 6;  // As in table.h.
-constexpr size_t kWaitingBytesMax = 2 + kNameBytesMax + 2 * kEvictionsMax * kVarintBytesMax;
+constexpr size_t kWaitingBytesMax =
+    2 + kNameBytesMax + 2 * kEvictionsMax * kVarintBytesMax + FewDeadlines::kBytesMax;
 // Repair looks at the full record to tell whether a key has too many to compare.
 constexpr size_t kWaitingCountersMax = 64;
 constexpr size_t kBytesMax = kHeadBytes + kWaitingBytesMax + (kStampCount + 2) * kVarintBytesMax +
@@ -72,6 +74,9 @@ bool is_string(uint32_t head) {
 }
 bool is_of_gone(uint32_t head) {
   return (head & kIsGone) != 0;
+}
+bool has_few_deadlines(uint32_t head) {
+  return (head & (kIsGone | kMore)) == kMore;
 }
 uint32_t eviction_count(uint32_t head) {
   return (head >> kDeadShift & kEvictionsMax) + (head >> kDyingShift);
@@ -237,11 +242,7 @@ bool has_only_evictions(const ListRecord& list) {
 }
 
 // Takes the items of evictions out of the record, and sets the notes in the head.
-uint8_t* write_waiting(uint8_t* at, KeyRecord& record, std::string_view name, uint32_t* head) {
-  *head |= kAwaits | (record.is_live ? 0 : kIsGone) | (record.lapsed ? kLapsed : 0);
-  ++at;  // For put_head().
-  *at++ = static_cast<uint8_t>(name.size());
-  at = std::copy(name.begin(), name.end(), at);
+uint8_t* write_evictions(uint8_t* at, KeyRecord& record, uint32_t* head) {
   if (record.list == nullptr) return at;
   ListRecord& list = *record.list;
   *head |= static_cast<uint32_t>(list.dead.size() << kDeadShift | list.dying.size() << kDyingShift);
@@ -256,8 +257,17 @@ uint8_t* write_waiting(uint8_t* at, KeyRecord& record, std::string_view name, ui
   return at;
 }
 
-// Calls visit(stamp, is_dying) for the items of evictions. Returns the end of `waiting`.
-const uint8_t* read_waiting(const uint8_t* at, uint32_t head, Stamp latest, auto&& visit) {
+uint8_t* write_waiting(uint8_t* at, KeyRecord& record, std::string_view name, uint32_t* head) {
+  const std::unique_ptr<ShelvedDeadlines> shelved = std::move(record.shelved_deadlines);
+  *head |= kAwaits | (record.is_live ? 0 : kIsGone) | (record.lapsed || shelved ? kMore : 0);
+  ++at;  // For put_head().
+  *at++ = static_cast<uint8_t>(name.size());
+  at = write_evictions(std::copy(name.begin(), name.end(), at), record, head);
+  return shelved == nullptr ? at : shelved->as_few()->write(at);
+}
+
+// Calls visit(stamp, is_dying) for the items of evictions in `waiting`. Returns their end.
+const uint8_t* read_evictions(const uint8_t* at, uint32_t head, Stamp latest, auto&& visit) {
   at += 2 + at[1];
   for (uint32_t i = 0; i < eviction_count(head); ++i) {
     Stamp stamp;
@@ -267,10 +277,24 @@ const uint8_t* read_waiting(const uint8_t* at, uint32_t head, Stamp latest, auto
   return at;
 }
 
+// Only beside counters, which keep the value in memory as these deadlines must (state_loader.cc).
+bool can_tell_shelved(const KeyRecord& record) {
+  if (record.shelved_deadlines == nullptr) return true;
+  return record.shelved_deadlines->as_few() != nullptr && record.awaits_collection &&
+         record.is_live && record.type == Type::kHash && record.counters != nullptr;
+}
+
 // Whether it is a string's counter, which the record can hold itself.
 bool is_one_counter(const KeyRecord& record) {
   const SharedCounter* counter = record.only_counter();
   return counter != nullptr && CounterBytes::can_tell(*counter);
+}
+
+// A hash in which increments have made fields lately is likely to get more. Moving its record each
+// time would also change the slot's map, and leave thin spans of all sizes behind.
+size_t room_for(size_t size, uint32_t head) {
+  constexpr size_t kStepBytes = 128;
+  return has_few_deadlines(head) ? (size + kStepBytes - 1) / kStepBytes * kStepBytes : size;
 }
 
 // Moves the object whose address is at `at`.
@@ -283,7 +307,7 @@ void leave_thin_span(uint8_t* at) {
 }  // namespace
 
 bool BriefRecord::can_tell(const KeyRecord& record, std::string_view name) {
-  if (record.gone != nullptr || record.sketch != nullptr || record.shelved_deadlines != nullptr ||
+  if (record.gone != nullptr || record.sketch != nullptr || !can_tell_shelved(record) ||
       record.deadline_ms < -1) {
     return false;
   }
@@ -352,9 +376,10 @@ BriefRecord* BriefRecord::write(KeyRecord& record, const SharedCounter* counter,
   put_head(bytes.data(), head);
 
   const auto size = static_cast<size_t>(at - bytes.data());
-  if (old == nullptr || memory::usable_bytes(old) != memory::rounded_tight_bytes(size)) {
+  const size_t room = memory::rounded_tight_bytes(room_for(size, head));
+  if (old == nullptr || memory::usable_bytes(old) != room) {
     release(old);
-    old = static_cast<BriefRecord*>(memory::allocate_tight(size));
+    old = static_cast<BriefRecord*>(memory::allocate_tight(room));
   }
   std::memcpy(static_cast<void*>(old), bytes.data(), size);
   return old;
@@ -365,11 +390,12 @@ const uint8_t* BriefRecord::read_numbers(KeyRecord* record) const {
   record->db = db();
   record->type = static_cast<Type>(head >> kTypeShift & kTypeMask);
   record->is_live = !is_of_gone(head);
-  record->lapsed = (head & kLapsed) != 0;
+  record->lapsed = is_of_gone(head) && (head & kMore) != 0;
   record->awaits_collection = (head & kAwaits) != 0;
   record->latest = latest();
   const uint8_t* at = bytes() + kHeadBytes;
-  if (record->awaits_collection) at = read_waiting(at, head, record->latest, [](Stamp, bool) {});
+  if (record->awaits_collection) at = read_evictions(at, head, record->latest, [](Stamp, bool) {});
+  if (has_few_deadlines(head)) at += FewDeadlines::bytes_of(at);
   StampCode code{record->latest, 0};
   unsigned shift = kCodesShift;
   for (Stamp* stamp : stamps_of(*record)) {
@@ -401,11 +427,14 @@ void BriefRecord::read(KeyRecord* record) {
   }
   if (eviction_count(head) != 0) {
     ListRecord& list = record->make_list();
-    (void)read_waiting(bytes() + kHeadBytes, head, latest(), [&](Stamp stamp, bool is_dying) {
+    (void)read_evictions(bytes() + kHeadBytes, head, latest(), [&](Stamp stamp, bool is_dying) {
       (void)(is_dying ? list.dying : list.dead).insert({.stamp = stamp});
       list.dead_stamp = std::max(list.dead_stamp, stamp);
       if (is_dying) list.dying_stamp = std::max(list.dying_stamp, stamp);
     });
+  }
+  if (const uint8_t* few = few_deadlines()) {
+    record->shelved_deadlines = std::make_unique<ShelvedDeadlines>(FewDeadlines::read(few));
   }
   if (!is_of_gone(head)) put_head(bytes(), head & ~kParts);
 }
@@ -421,9 +450,7 @@ void BriefRecord::prefetch_stamps() const {
   if ((head() >> kStampsShift & kFormMask) != kSmall) return;
   KeyRecord unused;
   const uint8_t* at = read_numbers(&unused);
-  const char* block = take_address<char>(&at);
-  __builtin_prefetch(block);
-  __builtin_prefetch(block + 64);
+  prefetch_lines(take_address<void>(&at), 2);
 }
 
 void BriefRecord::release(BriefRecord* brief) {
@@ -485,7 +512,24 @@ std::string_view BriefRecord::name() const {
 }
 
 int64_t BriefRecord::tombstone_count() const {
-  return eviction_count(head());
+  const uint8_t* few = few_deadlines();
+  return eviction_count(head()) +
+         static_cast<int64_t>(few == nullptr ? 0 : FewDeadlines::count_of(few));
+}
+
+bool BriefRecord::has_evictions() const {
+  return eviction_count(head()) != 0;
+}
+
+int64_t BriefRecord::shelved_bytes() const {
+  const uint8_t* few = few_deadlines();
+  return static_cast<int64_t>(few == nullptr ? 0 : FewDeadlines::bytes_of(few));
+}
+
+const uint8_t* BriefRecord::few_deadlines() const {
+  const uint32_t head = this->head();
+  if (!has_few_deadlines(head)) return nullptr;
+  return read_evictions(bytes() + kHeadBytes, head, latest(), [](Stamp, bool) {});
 }
 
 }  // namespace dyno

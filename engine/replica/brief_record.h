@@ -11,8 +11,9 @@
 //   head    := db:4 type:3, the code of each optional stamp (stamp_code.h; near is the base), a bit
 //              each for whether deadline, field deadlines and counters follow, two bits each for
 //              stamps and list: none, small, object
-//   waiting := notes:u8 size:u8 name distance{dead + dying}
-//   notes   := list:2 is_gone:1 lapsed:1 dead:2 dying:2
+//   waiting := notes:u8 size:u8 name distance{dead + dying} [few deadlines]
+//   notes   := list:2 is_gone:1 more:1 dead:2 dying:2
+//              more: a key that is gone has lapsed; of another, few deadlines follow
 //   deadline := the time since deadline_stamp, modulo 2^63 ms: ms * 2, or seconds * 2 + 1
 //   contents := keeps_digest:1 shape:7 [digest:byte[16]] [elements | items]
 //              Of a collection. Stamps that fit here (few_stamps.h) need no `stamps` or `list`
@@ -24,6 +25,7 @@
 // A record that awaits collection has a fourth value in the head's bits for the list, and their
 // real one in `notes`. It has the key's name, by which it is collected, and the stamps of the items
 // that stand for evictions (origin.cc): one, unless several nodes have evicted the key at once.
+// A hash with counters may have a few shelved deadlines there (few_deadlines.h).
 // Of a key that is gone there are no parts and no digest, but a string may still have its counter.
 //
 // `Small` means a map of one block or a list whose identities fit one chunk; the address is that of
@@ -69,10 +71,16 @@ class BriefRecord {
   [[nodiscard]] std::string_view name() const;
   // As KeyRecord::tombstone_count().
   [[nodiscard]] int64_t tombstone_count() const;
+  // Whether any of these stands for an eviction.
+  [[nodiscard]] bool has_evictions() const;
+  // What the others take, which are shelved deadlines.
+  [[nodiscard]] int64_t shelved_bytes() const;
 
  private:
   // Reads everything except the parts that it owns and the counter. Returns where those begin.
   [[nodiscard]] const uint8_t* read_numbers(KeyRecord* record) const;
+  // Null if it has none.
+  [[nodiscard]] const uint8_t* few_deadlines() const;
   // With the notes, if it has any.
   [[nodiscard]] uint32_t head() const;
   [[nodiscard]] const uint8_t* bytes() const { return reinterpret_cast<const uint8_t*>(this); }

@@ -10,6 +10,7 @@ engine_sources += files(
   'element_stamps.cc',
   'fact_order.cc',
   'few_counters.cc',
+  'few_deadlines.cc',
   'few_stamps.cc',
   'field_merge.cc',
   'flush_map.cc',

@@ -50,7 +50,7 @@ void adopt_key(Replica& replica, SlotIndex index, const NamedKey& named, Stamp s
 
 bool has_removals(uint64_t word) {
   if (ReplicaSlot::is_gone(word)) return true;
-  if (ReplicaSlot::is_brief(word)) return ReplicaSlot::brief(word)->tombstone_count() != 0;
+  if (ReplicaSlot::is_brief(word)) return ReplicaSlot::brief(word)->has_evictions();
   if (!ReplicaSlot::is_record(word)) return false;
   const KeyRecord& record = *ReplicaSlot::record(word);
   if (record.gone != nullptr || record.gone_item_count() != 0) return true;

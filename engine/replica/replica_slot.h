@@ -104,10 +104,11 @@ class ReplicaSlot {
       const int64_t key_bytes = full.is_live ? 0 : full.estimated_bytes() + kPlaceBytes;
       return {.bytes = key_bytes + full.tombstone_bytes(), .is_gone = !full.is_live};
     }
-    if (!is_gone(word)) return {};
+    if (!is_brief(word)) return {};
+    if (!brief(word)->is_gone()) return {.bytes = brief(word)->shelved_bytes()};
     return {.bytes = static_cast<int64_t>(memory::usable_bytes(brief(word))) + kPlaceBytes,
             .is_gone = true,
-            .is_evicted = brief(word)->tombstone_count() != 0,
+            .is_evicted = brief(word)->has_evictions(),
             .is_bare = !brief(word)->has_counters()};
   }
 

@@ -24,7 +24,11 @@ ShelvedDeadlines::Deadline ShelvedDeadlines::read(const NameTable::Node& node) {
 }
 
 std::optional<ShelvedDeadlines::Deadline> ShelvedDeadlines::find(std::string_view field) const {
-  const NameTable::Row row = all_.find(field);
+  if (rows_.empty()) {
+    const std::optional<Stamp> stamp = few_.find(field);
+    return stamp ? std::optional(Deadline{*stamp}) : std::nullopt;
+  }
+  const NameTable::Row row = rows_.find(field);
   return row ? std::optional(read(*row)) : std::nullopt;
 }
 
@@ -36,27 +40,45 @@ std::optional<ShelvedDeadlines::Deadline> ShelvedDeadlines::find_timed(
 }
 
 bool ShelvedDeadlines::put(std::string_view field, const Deadline& deadline) {
+  if (sum_ != nullptr) sum_->digest += sum_->term(field, deadline);
+  if (deadline.is_timed()) ++timed_count_;
+  if (!rows_.empty()) {
+    const NameTable::Row row = rows_.find(field);
+    if (row) discount(field, read(*row));
+    put_row(row, field, deadline);
+    return !row;
+  }
+  const bool is_new = !take_of_few(field);
+  if (deadline == Deadline{deadline.stamp} && few_.add(field, deadline.stamp)) return is_new;
+  std::exchange(few_, {}).for_each(
+      [this](std::string_view each, Stamp stamp) { put_row(rows_.find(each), each, {stamp}); });
+  put_row(rows_.find(field), field, deadline);
+  return is_new;
+}
+
+void ShelvedDeadlines::put_row(NameTable::Row found, std::string_view field,
+                               const Deadline& deadline) {
   std::array<uint8_t, kTimeAt + kVarintBytesMax> bytes;
   std::memcpy(bytes.data(), &deadline.stamp, sizeof(Stamp));
   bytes[kLapsedAt] = deadline.lapsed ? 1 : 0;
-  const NameTable::Value value(bytes.data(), write_varint(&bytes[kTimeAt], zigzag(deadline.at_ms)));
-  if (sum_ != nullptr) sum_->digest += sum_->term(field, deadline);
-  if (deadline.is_timed()) ++timed_count_;
-  const NameTable::Row row = all_.find(field);
-  if (row) discount(*row);
-  all_.put(row, field, value);
-  return !row;
+  rows_.put(found, field, {bytes.data(), write_varint(&bytes[kTimeAt], zigzag(deadline.at_ms))});
 }
 
 void ShelvedDeadlines::erase(std::string_view field) {
-  const NameTable::Row row = all_.find(field);
-  discount(*row);
-  all_.erase(row);
+  if (take_of_few(field)) return;
+  const NameTable::Row row = rows_.find(field);
+  discount(field, read(*row));
+  rows_.erase(row);
 }
 
-void ShelvedDeadlines::discount(const NameTable::Node& node) {
-  const Deadline deadline = read(node);
-  if (sum_ != nullptr) sum_->digest -= sum_->term(node.name(), deadline);
+bool ShelvedDeadlines::take_of_few(std::string_view field) {
+  const std::optional<Stamp> stamp = few_.take(field);
+  if (stamp) discount(field, {*stamp});
+  return stamp.has_value();
+}
+
+void ShelvedDeadlines::discount(std::string_view field, const Deadline& deadline) {
+  if (sum_ != nullptr) sum_->digest -= sum_->term(field, deadline);
   if (deadline.is_timed()) --timed_count_;
 }
 
