@@ -78,7 +78,12 @@ TEST_CASE("strings take sixteen bytes more, with their deadlines or without") {
   CHECK(cost_per_key(kKeys, {"SET KEY value", "SET KEY value PX 100000"}) <= 16);
 }
 
-TEST_CASE("so do strings whose deadline was set or removed later") {
+TEST_CASE("a deadline that SET has given costs no byte of its own") {
+  CHECK(cost_per_key(kKeys, {"SET KEY value EX 1000"}) <=
+        cost_per_key(kKeys, {"SET KEY value"}) + 0.25);
+}
+
+TEST_CASE("strings whose deadline was set or removed later take sixteen bytes more, too") {
   CHECK(cost_per_key(kKeys, {"SET KEY value", "EXPIRE KEY 100000"}) <= 16);
   CHECK(cost_per_key(kKeys, {"SET KEY value EX 1000", "PERSIST KEY"}) <= 16);
 }
@@ -116,9 +121,9 @@ TEST_CASE("a key that is made anew after its eviction takes some dozen bytes mor
 TEST_CASE("counters of one writer take a few bytes more than strings") {
   CHECK(cost_per_key(kKeys, {"INCR KEY"}) <= 16);
   CHECK(cost_per_key(kKeys, {"INCR KEY", "INCRBY KEY 100"}) <= 16);
-  CHECK(cost_per_key(kKeys, {"SET KEY 100", "INCR KEY"}) <= 17);
+  CHECK(cost_per_key(kKeys, {"SET KEY 100", "INCR KEY"}) <= 16);
   CHECK(cost_per_key(kKeys, {"INCR KEY", "EXPIRE KEY 100"}) <= 16);
-  CHECK(cost_per_key(kKeys, {"INCR KEY", "EXPIRE KEY 100", "INCR KEY"}) <= 20);
+  CHECK(cost_per_key(kKeys, {"INCR KEY", "EXPIRE KEY 100", "INCR KEY"}) <= 18.5);
   CHECK(cost_per_key(kKeys, {"INCRBY KEY 1000000", "DECR KEY", "INCRBYFLOAT KEY 2"}) <= 18);
 }
 
@@ -138,6 +143,25 @@ TEST_CASE("a few fields and scores that were incremented take their names and so
   check_cost(one_by_one("ZINCRBY KEY 2 member#"), 100, 145);
   // These names have no beginning to share.
   check_cost(one_by_one("ZINCRBY KEY 2 #member"), 100, 195);
+}
+
+TEST_CASE("so do fields that increments have made lately, and their tombstones are counted") {
+  ReplicaNode node(1, kIncarnation);
+  for (const std::string& command : one_by_one("HINCRBY key field# 1")) node(command);
+  const uint64_t word = node.replica.word_of(node.client.keyspace().hash("key").slot(), 0, "key");
+  REQUIRE(ReplicaSlot::is_brief(word));
+  CHECK(memory::usable_bytes(ReplicaSlot::brief(word)) <= 384);
+  const Replica::Counts& counts = node.replica.counts();
+  CHECK(counts.tombstones() == 10);
+  CHECK(counts.tombstone_bytes.load() == 152);
+  SUBCASE("collected") {
+    node.collect(node.replica.clock().last());
+  }
+  SUBCASE("forgotten") {
+    node.replica.forget_slot(node.client.keyspace().hash("key").slot());
+  }
+  CHECK(counts.tombstones() == 0);
+  CHECK(counts.tombstone_bytes.load() == 0);
 }
 
 TEST_CASE("a removed element takes its name and some 20 bytes; maxmemory spares up to 100") {

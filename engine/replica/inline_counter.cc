@@ -15,15 +15,50 @@ namespace {
 enum Place : size_t { kFirst, kLatest, kMiddle, kNone };
 using Stamps = std::array<Stamp, kNone + 1>;
 
-// Bits of the shape.
-constexpr unsigned kTotalShift = 3;
-constexpr unsigned kGenerationShift = 5;
-constexpr unsigned kDeadlineShift = 7;
+constexpr unsigned kCodeShift = 3;
+
+// Bits of the form.
+constexpr unsigned kGenerationShift = 2;
+constexpr unsigned kDeadlineShift = 4;
 constexpr uint64_t kPlaceMask = 3;
-constexpr uint64_t kIsCleared = 1U << 9;
-constexpr uint64_t kHasBase = 1U << 10;
-constexpr uint64_t kExists = 1U << 11;
-constexpr uint64_t kIsEarly = 1U << 12;
+constexpr uint64_t kIsCleared = 1U << 6;
+constexpr uint64_t kHasBase = 1U << 7;
+constexpr uint64_t kExists = 1U << 8;
+constexpr uint64_t kIsEarly = 1U << 9;
+constexpr uint64_t kWasSet = kIsCleared | kHasBase | kExists;
+
+constexpr uint64_t places(Place total, Place generation, Place deadline) {
+  return total | generation << kGenerationShift | deadline << kDeadlineShift;
+}
+
+// By the commands that leave them. A block is as wide as the largest number that it has.
+constexpr std::array kUsualForms{
+    places(kFirst, kFirst, kFirst),                         // INCR
+    places(kLatest, kFirst, kFirst),                        // INCR ... INCR
+    places(kFirst, kFirst, kLatest),                        // INCR EXPIRE
+    places(kLatest, kLatest, kNone) | kWasSet,              // SET INCR
+    places(kLatest, kFirst, kMiddle) | kIsEarly,            // INCR EXPIRE ... INCR
+    places(kLatest, kFirst, kMiddle),                       // INCR ... EXPIRE INCR
+    places(kMiddle, kFirst, kLatest),                       // INCR ... INCR EXPIRE
+    places(kMiddle, kFirst, kLatest) | kIsEarly,            // INCR INCR ... EXPIRE
+    places(kLatest, kMiddle, kNone) | kWasSet | kIsEarly,   // SET INCR ... INCR
+    places(kLatest, kMiddle, kNone) | kWasSet,              // SET ... INCR INCR
+    places(kLatest, kLatest, kFirst) | kWasSet,             // SETEX INCR
+    places(kLatest, kMiddle, kFirst) | kWasSet | kIsEarly,  // SETEX INCR ... INCR
+    places(kLatest, kMiddle, kFirst) | kWasSet,             // SETEX ... INCR INCR
+};
+
+uint64_t shape_of(uint64_t form) {
+  const auto usual = std::ranges::find(kUsualForms, form);
+  const auto number = static_cast<uint64_t>(usual - kUsualForms.begin());
+  const uint64_t code = usual != kUsualForms.end() ? number : number + form;
+  return InlineRecord::kCounterType | code << kCodeShift;
+}
+
+uint64_t form_of(uint64_t shape) {
+  const uint64_t code = shape >> kCodeShift;
+  return code < kUsualForms.size() ? kUsualForms[code] : code - kUsualForms.size();
+}
 
 struct Distance {
   uint64_t ms;
@@ -98,51 +133,52 @@ InlineRecord InlineCounter::of(const KeyRecord& record, const SharedCounter& cou
   const std::optional<uint32_t> actor = actors.number_of(total.actor);
   if (!actor) return {};
 
-  const auto place = [&](Stamp stamp) -> uint64_t {
+  const auto place = [&](Stamp stamp) {
     if (stamp == 0) return kNone;
-    return static_cast<uint64_t>(std::ranges::find(*stamps, stamp) - stamps->begin());
+    return static_cast<Place>(std::ranges::find(*stamps, stamp) - stamps->begin());
   };
-  uint64_t shape = InlineRecord::kCounterType | place(total.stamp) << kTotalShift |
-                   place(total.generation) << kGenerationShift |
-                   place(record.deadline_stamp) << kDeadlineShift |
-                   (record.clear != 0 ? kIsCleared : 0) | (base.stamp != 0 ? kHasBase : 0) |
-                   (base.exists ? kExists : 0);
+  uint64_t form =
+      places(place(total.stamp), place(total.generation), place(record.deadline_stamp)) |
+      (record.clear != 0 ? kIsCleared : 0) | (base.stamp != 0 ? kHasBase : 0) |
+      (base.exists ? kExists : 0);
   const Distance first = distance((*stamps)[kFirst], record.latest);
   Distance middle{};
   if (const Stamp stamp = (*stamps)[kMiddle]; stamp != 0) {
     middle = distance(stamp, record.latest);
     if (middle.ms > first.ms / 2) {
-      shape |= kIsEarly;
+      form |= kIsEarly;
       middle = distance((*stamps)[kFirst], stamp);
     }
   }
   return {InlineRecord::word_of(record),
-          {shape, first.ms, first.rest, *actor, middle.ms, middle.rest, *total_note, *base_note}};
+          {shape_of(form), first.ms, first.rest, *actor, middle.ms, middle.rest, *total_note,
+           *base_note}};
 }
 
 void InlineCounter::read(const InlineRecord& row, const ActorNumbers& actors, KeyRecord* record,
                          SharedCounter* counter) {
   const auto [shape, first_ms, first_rest, actor, middle_ms, middle_rest, total, base] = row.notes;
+  const uint64_t form = form_of(shape);
   const Stamp first = stamp_at(row.latest(), -1, {first_ms, first_rest});
-  const Stamp middle = (shape & kIsEarly) != 0
+  const Stamp middle = (form & kIsEarly) != 0
                            ? stamp_at(first, 1, {middle_ms, middle_rest})
                            : stamp_at(row.latest(), -1, {middle_ms, middle_rest});
   const Stamps stamps{first, row.latest(), middle, 0};
   record->is_live = true;
   record->type = Type::kString;
   record->latest = row.latest();
-  record->type_stamp = stamps[shape >> kTotalShift & kPlaceMask];
-  record->deadline_stamp = stamps[shape >> kDeadlineShift & kPlaceMask];
-  record->clear = (shape & kIsCleared) != 0 ? first : 0;
+  record->type_stamp = stamps[form & kPlaceMask];
+  record->deadline_stamp = stamps[form >> kDeadlineShift & kPlaceMask];
+  record->clear = (form & kIsCleared) != 0 ? first : 0;
   counter->clear();
-  if ((shape & (kHasBase | kExists)) != 0) {
-    const bool exists = (shape & kExists) != 0;
-    (void)counter->set_base({.stamp = (shape & kHasBase) != 0 ? first : 0,
+  if ((form & (kHasBase | kExists)) != 0) {
+    const bool exists = (form & kExists) != 0;
+    (void)counter->set_base({.stamp = (form & kHasBase) != 0 ? first : 0,
                              .exists = exists,
                              .text = exists ? std::to_string(unzigzag(base)) : std::string()});
   }
   (void)counter->add_total({.actor = actors.actor(static_cast<uint32_t>(actor)),
-                            .generation = stamps[shape >> kGenerationShift & kPlaceMask],
+                            .generation = stamps[form >> kGenerationShift & kPlaceMask],
                             .stamp = record->type_stamp,
                             .sum = {.whole = unzigzag(total)}});
 }

@@ -5,7 +5,9 @@
 // ring. It fits if the key's stamps have at most three values: first, middle and latest.
 //
 //   notes    := shape first actor middle total base
-//   shape    := kCounterType:3 places is_cleared:1 has_base:1 exists:1 is_early:1    low bits first
+//   shape    := kCounterType:3 code                   low bits first
+//   code     := the number of a usual form | their count + form
+//   form     := places is_cleared:1 has_base:1 exists:1 is_early:1
 //   places   := total:2 generation:2 deadline:2       which of the three each stamp is, or none
 //   first    := distance                              from the latest stamp
 //   middle   := distance                              from the first if is_early, else the latest

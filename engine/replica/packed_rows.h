@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "engine/memory.h"
+#include "engine/prefetch.h"
 #include "protocol/check.h"
 
 namespace dyno {
@@ -65,11 +66,7 @@ class PackedRows {
   [[nodiscard]] bool empty() const { return block_ == nullptr; }
   [[nodiscard]] size_t memory_bytes() const { return empty() ? 0 : memory::usable_bytes(block_); }
   // Prefetches the first cache lines, which hold most of what a search reads.
-  [[gnu::always_inline]] void prefetch() const {
-    for (size_t line = 0; line < 5; ++line) {
-      __builtin_prefetch(reinterpret_cast<const char*>(block_) + 64 * line);
-    }
-  }
+  [[gnu::always_inline]] void prefetch() const { prefetch_lines(block_, 5); }
   void leave_thin_span() {
     if (memory::in_thin_span(block_)) block_ = static_cast<Block*>(memory::move(block_));
   }
@@ -168,9 +165,10 @@ class PackedRows {
   // the header.
   static_assert(sizeof(Block) >= sizeof(uint64_t));
 
-  // A full block grows by an eighth, a small one row by row.
+  // A small block grows row by row, a larger one by an eighth. Tagged ones are the blocks of maps,
+  // which hold a row for every key or element, and are never so large that copying them matters.
   [[nodiscard]] static size_t room_after(size_t rows) {
-    return rows + 1 + (rows < 12 ? 0 : rows / 8);
+    return rows + 1 + (rows < 12 ? 0 : rows / (kIsTagged ? 24 : 8));
   }
   [[nodiscard]] uint64_t base() const {
     uint64_t word;

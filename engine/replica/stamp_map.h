@@ -103,13 +103,15 @@ class WordMap {
   }
 
   // Moves `count` blocks from `first` on out of thin spans (memory.h), and replaces each of their
-  // words by move(word). Returns false if these were the last blocks.
+  // words that has neither a rack nor the highest bit by move(word). Returns false if these were
+  // the last blocks.
   template <class Move>
   bool leave_thin_spans(uint32_t first, uint32_t count, Move&& move) {
     for (uint32_t i = first; i < block_count_ && i - first < count; ++i) {
       Rows& rows = block(i);
       rows.leave_thin_span();
       for (size_t at = 0; at < rows.size(); ++at) {
+        if (rows.at(at, kRackAndTop) != 0) continue;
         const Row row = rows.at(at);
         const uint64_t word = word_of(row);
         const uint64_t moved = move(word);
@@ -123,7 +125,8 @@ class WordMap {
   // Average rows per block.
   static constexpr size_t kBlockRows = 20;
 
-  // The highest bit of a word is kept above the rack, since it is 0 in every stamp.
+  // The highest bit of a word is 0 in every stamp, and takes no room above the rack. Keys have it
+  // whenever they have a deadline (inline_record.h): below the rack it takes one bit, not eight.
   enum Column : size_t {
     kMs,
     kRest,
@@ -135,13 +138,15 @@ class WordMap {
   static constexpr unsigned kTagShift = kHashBits - 8;
   static constexpr uint64_t kTop = uint64_t{1} << 63;
   static constexpr uint64_t kRackMask = (1U << kStampRackBits) - 1;
+  static constexpr unsigned kRackShift = kNotes == 0 ? 0 : 1;
+  static constexpr unsigned kTopShift = kNotes == 0 ? kStampRackBits : 0;
   // Words without a rack are no stamps, and far smaller.
   using Rows = PackedRows<kTag + 1, RowLayout::kTagged, kNotes, kRackAndTop>;
   using Row = typename Rows::Row;
 
   [[nodiscard]] static uint64_t word_of(const Row& row) {
     return row[kMs] << kStampMsShift | row[kLogical] << kStampRackBits |
-           (row[kRackAndTop] & kRackMask) | row[kRackAndTop] >> kStampRackBits << 63;
+           (row[kRackAndTop] >> kRackShift & kRackMask) | row[kRackAndTop] >> kTopShift << 63;
   }
   [[nodiscard]] static Notes notes_of(const Row& row) {
     Notes notes;
@@ -150,7 +155,7 @@ class WordMap {
   }
   [[nodiscard]] static Row row_of(uint64_t word, const Notes& notes, uint64_t rest, uint64_t tag) {
     Row row{(word & ~kTop) >> kStampMsShift, rest, stamp_logical(word),
-            (word & kRackMask) | word >> 63 << kStampRackBits};
+            (word & kRackMask) << kRackShift | word >> 63 << kTopShift};
     std::copy_n(notes.begin(), kNotes, row.begin() + kFirstNote);
     row[kTag] = tag;
     return row;
