@@ -86,7 +86,7 @@ constexpr size_t class_bytes(size_t index) {
 // --- Shared lists -------------------------------------------------------------------------------
 
 // Spans are emptied only when that saves their class at least this many.
-constexpr size_t kThinSpansMin = 4;
+constexpr size_t kThinSpansMin = 2;
 // The most spans of one class that a choice looks at.
 constexpr size_t kSpansSortedMax = 1024;
 
