@@ -2,7 +2,7 @@
 //
 // The standard headers that most files need. Each header of this folder is compiled once, and read
 // before every file of one part of the build: parsing headers is two thirds of a file's time. No
-// file relies on that, as a build with -Db_pch=false shows.
+// file may rely on that: -Db_pch=false builds without them.
 
 #include <algorithm>
 #include <array>
