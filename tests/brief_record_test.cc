@@ -144,7 +144,7 @@ TEST_CASE("a key that was made anew has the items of its evictions, beside those
   }
 }
 
-TEST_CASE("a hash with counters has its few shelved deadlines, beside the item of an eviction") {
+TEST_CASE("a hash has its few shelved deadlines, beside the item of an eviction") {
   const Stamp latest = make_stamp(kNowMs, 3, 1);
   for (const bool is_evicted : {false, true}) {
     KeyRecord record = timed_string(latest, latest - 512, -1);
@@ -157,7 +157,7 @@ TEST_CASE("a hash with counters has its few shelved deadlines, beside the item o
       (void)record.make_list().dead.insert({.stamp = latest - 768});
       record.list->dead_stamp = latest - 768;
     }
-    CHECK_FALSE(BriefRecord::can_tell(record, "name"));
+    CHECK(BriefRecord::can_tell(record, "name"));
     (void)record.add_counter(Type::kHash, "views").add(make_actor(1, 1), latest, {.whole = 7});
     REQUIRE(BriefRecord::can_tell(record, "name"));
     BriefRecord* brief = BriefRecord::write(record, nullptr, "name");

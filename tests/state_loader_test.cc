@@ -266,6 +266,21 @@ TEST_CASE("what replaces or removes a value does not read it") {
   node.check_digests();
 }
 
+TEST_CASE("a hash stays in memory while it has a shelved deadline") {
+  KeptNode node;
+  node("HSET hash field " + kLong);
+  node("HEXPIRE hash 100 FIELDS 1 field");
+  node("HPERSIST hash FIELDS 1 field");
+  node.chill_all();
+  CHECK(node.chilled == 0);
+  node.client.now_ms += 5000;
+  node.forget_tombstones();
+  node.chill_all();
+  CHECK(node.chilled == 1);
+  CHECK(node("HTTL hash FIELDS 1 field") == "*1\r\n:-1\r\n");
+  node.check_digests();
+}
+
 TEST_CASE("a frame of another state is no value") {
   KeptNode node;
   node.expects_all = false;

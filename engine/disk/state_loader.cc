@@ -35,6 +35,7 @@ bool may_be_cold(Replica& replica, const Entry* entry) {
   const InlineRecord row = replica.row_of(index, entry->db(), entry->key());
   const uint64_t word = row.word;
   if (word == 0 || ReplicaSlot::is_gone(word) || ReplicaSlot::has_counters(row)) return false;
+  if (ReplicaSlot::is_brief(word)) return ReplicaSlot::brief(word)->shelved_bytes() == 0;
   if (!ReplicaSlot::is_record(word)) return true;
   const KeyRecord& record = *ReplicaSlot::record(word);
   return !record.lapsed && record.shelved_deadlines == nullptr && record.sketch == nullptr;

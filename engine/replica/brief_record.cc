@@ -277,11 +277,10 @@ const uint8_t* read_evictions(const uint8_t* at, uint32_t head, Stamp latest, au
   return at;
 }
 
-// Only beside counters, which keep the value in memory as these deadlines must (state_loader.cc).
 bool can_tell_shelved(const KeyRecord& record) {
   if (record.shelved_deadlines == nullptr) return true;
   return record.shelved_deadlines->as_few() != nullptr && record.awaits_collection &&
-         record.is_live && record.type == Type::kHash && record.counters != nullptr;
+         record.is_live && record.type == Type::kHash;
 }
 
 // Whether it is a string's counter, which the record can hold itself.

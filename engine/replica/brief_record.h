@@ -25,7 +25,7 @@
 // A record that awaits collection has a fourth value in the head's bits for the list, and their
 // real one in `notes`. It has the key's name, by which it is collected, and the stamps of the items
 // that stand for evictions (origin.cc): one, unless several nodes have evicted the key at once.
-// A hash with counters may have a few shelved deadlines there (few_deadlines.h).
+// A hash may have a few shelved deadlines there (few_deadlines.h).
 // Of a key that is gone there are no parts and no digest, but a string may still have its counter.
 //
 // `Small` means a map of one block or a list whose identities fit one chunk; the address is that of

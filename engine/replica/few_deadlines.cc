@@ -51,9 +51,10 @@ FewDeadlines FewDeadlines::read(const uint8_t* at) {
   // A further field seldom takes more, so it seldom needs a second allocation.
   constexpr size_t kSpareBytes = 32;
   FewDeadlines few;
-  few.count_ = at[0];
-  few.entries_.reserve(at[1] + kSpareBytes);
-  few.entries_.assign(reinterpret_cast<const char*>(at + kHeadBytes), at[1]);
+  few.count_ = static_cast<uint8_t>(count_of(at));
+  const size_t size = bytes_of(at) - kHeadBytes;
+  few.entries_.reserve(size + kSpareBytes);
+  few.entries_.assign(reinterpret_cast<const char*>(at + kHeadBytes), size);
   return few;
 }
 
