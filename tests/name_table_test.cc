@@ -84,6 +84,15 @@ TEST_CASE("a step that has room for all rows meets all, even in the middle of a 
   CHECK(met == table.size());
 }
 
+TEST_CASE("a round ends with the last row") {
+  NameTable table;
+  for (int i = 0; i < 3000; ++i) add(table, i);
+  CHECK_FALSE(table.visit_next(1000, [](const NameTable::Node&) {}));
+  for (int i = 0; i < 3000; ++i) table.erase(table.find(std::to_string(i)));
+  CHECK(table.is_between_rounds());
+  CHECK(table.scan(0, 1, [](NameTable::Row) {}) == 0);
+}
+
 TEST_CASE("the name of an element of any length has its type and its bytes") {
   for (std::string element; element.size() < 300; element += static_cast<char>(element.size())) {
     const ElementName name(Type::kZSet, element);

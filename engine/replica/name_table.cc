@@ -51,6 +51,7 @@ void NameTable::erase(Row row) {
   Node* const node = Nodes::node(*row.word_);
   nodes_.erase(Traits::position(node), row.word_);
   release(node);
+  if (empty()) next_ = 0;
 }
 
 NameTable::Node* NameTable::make_node(std::string_view name, Value value) {

@@ -84,12 +84,14 @@ class NameTable {
   // The same for a stretch, as Table::scan(). Returns the next position, or 0 at the end.
   template <class Visit>
   uint32_t scan(uint32_t from, uint32_t wanted, Visit&& visit) const {
+    if (empty()) return 0;
     return static_cast<uint32_t>(nodes_.scan(from, wanted, [&](uint64_t* at) { visit(Row(at)); }));
   }
 
   // Goes round in steps, so that nobody waits for a million rows: calls visit(const Node&) for
   // about `wanted` more, or for all if there are no more than that. visit() may put or erase
-  // that row, but no other. Returns true at the end of the round.
+  // that row, but no other. Returns true at the end of the round, which the last row that is
+  // erased ends, too.
   template <class Visit>
   bool visit_next(size_t wanted, Visit&& visit) {
     if (wanted >= size()) {

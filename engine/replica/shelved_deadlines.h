@@ -60,18 +60,14 @@ class ShelvedDeadlines {
   template <class Visit>
   uint32_t scan(uint32_t from, uint32_t wanted, Visit&& visit) const {
     visit_few(visit);
-    if (rows_.empty()) return 0;
     return rows_.scan(from, wanted, [&](NameTable::Row row) { visit(row->name(), read(*row)); });
   }
   template <class Visit>
   bool visit_next(size_t wanted, Visit&& visit) {
     visit_few(visit);
-    return rows_.empty() ||
-           rows_.visit_next(wanted, [&](const auto& node) { visit(node.name(), read(node)); });
+    return rows_.visit_next(wanted, [&](const auto& node) { visit(node.name(), read(node)); });
   }
-  [[nodiscard]] bool is_between_rounds() const {
-    return rows_.empty() || rows_.is_between_rounds();
-  }
+  [[nodiscard]] bool is_between_rounds() const { return rows_.is_between_rounds(); }
 
   // The sum of hash.term(key, field, stamp, detail). The first call goes through all fields.
   // REQUIRES: the same arguments in every call.
