@@ -43,23 +43,22 @@ CounterMap::Spare& CounterMap::spare() {
   return spare;
 }
 
-SharedCounter& CounterMap::next_counter() {
+CounterMap::Objects::node_type& CounterMap::spare_node() {
   Objects::node_type& node = spare().node;
   if (!node) {
     Objects one;
     node = one.extract(one.emplace("", Type::kString).first);
   }
-  return node.mapped();
+  return node;
 }
 
-SharedCounter& CounterMap::open_next(std::string_view name) {
-  Objects::node_type node = std::move(spare().node);
+SharedCounter& CounterMap::put_open(std::string_view name, Objects::node_type node) {
   node.key() = name;
   return open().insert(std::move(node)).position->second;
 }
 
-SharedCounter& CounterMap::unpack_next(std::string_view name) {
-  SharedCounter& counter = open_next(name);
+SharedCounter& CounterMap::put_unpacked(std::string_view name, Objects::node_type node) {
+  SharedCounter& counter = put_open(name, std::move(node));
   if (bases_ != nullptr) bases_->sum -= bases_->term(name, counter);
   return counter;
 }
@@ -75,11 +74,14 @@ SharedCounter* CounterMap::find(std::string_view name) {
       return &objects_->open.insert(objects_->large.extract(large)).position->second;
     }
   }
-  if (packed_.empty()) return few_.take(name, &next_counter()) ? &unpack_next(name) : nullptr;
+  Objects::node_type& node = spare_node();
+  if (packed_.empty()) {
+    return few_.take(name, &node.mapped()) ? &put_unpacked(name, std::move(node)) : nullptr;
+  }
   Row row = packed_.find(name);
   if (!row) return nullptr;
-  read(row, &next_counter());
-  SharedCounter& counter = unpack_next(name);
+  read(row, &node.mapped());
+  SharedCounter& counter = put_unpacked(name, std::move(node));
   row.set_flags(kOpen);
   ++objects_->open_rows;
   return &counter;
@@ -102,8 +104,10 @@ bool CounterMap::has(std::string_view name) const {
 }
 
 SharedCounter& CounterMap::add(std::string_view name) {
-  next_counter().clear(ElementName::type_of(name));
-  return open_next(name);
+  Objects::node_type& node = spare_node();
+  node.mapped().clear();
+  node.mapped().set_type(ElementName::type_of(name));
+  return put_open(name, std::move(node));
 }
 
 void CounterMap::erase(const std::string& name) {
@@ -126,8 +130,9 @@ void CounterMap::change_all(const std::function<void(std::string_view, SharedCou
     if (bases_ != nullptr) bases_->add(name, counter);
   };
   std::exchange(few_, {}).for_each([this](std::string_view name, const SharedCounter& counter) {
-    next_counter() = counter;
-    (void)unpack_next(name);
+    Objects::node_type& node = spare_node();
+    node.mapped() = counter;
+    (void)put_unpacked(name, std::move(node));
   });
   if (objects_ != nullptr) {
     for (auto& [name, counter] : objects_->open) change(name, counter);
@@ -265,7 +270,7 @@ void CounterMap::read(Row row, SharedCounter* counter) {
   uint64_t distance;
   at = read_varint(at + sizeof(stamps.latest), &distance);
   stamps.near = stamps.latest - distance;
-  counter->clear(ElementName::type_of(row->name()));
+  counter->set_type(ElementName::type_of(row->name()));
   CounterBytes::read(at, stamps, counter);
 }
 

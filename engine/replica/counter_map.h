@@ -196,11 +196,11 @@ class CounterMap {
   [[nodiscard]] bool pack(std::string_view name, const SharedCounter& counter);
   [[nodiscard]] Objects& open();
   [[nodiscard]] static Spare& spare();
-  // The counter to be filled for open_next() or unpack_next().
-  [[nodiscard]] static SharedCounter& next_counter();
-  SharedCounter& open_next(std::string_view name);
-  // The same for one that was packed.
-  SharedCounter& unpack_next(std::string_view name);
+  // The thread's spare node, made if it has none. Its counter holds anything.
+  [[nodiscard]] static Objects::node_type& spare_node();
+  SharedCounter& put_open(std::string_view name, Objects::node_type node);
+  // The same for a counter that was packed.
+  SharedCounter& put_unpacked(std::string_view name, Objects::node_type node);
 
   FewCounters few_;  // Empty if the table has any.
   NameTable packed_;

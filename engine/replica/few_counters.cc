@@ -108,7 +108,7 @@ std::optional<SharedCounter> FewCounters::read(std::string_view name) const {
 bool FewCounters::take(std::string_view name, SharedCounter* counter) {
   const std::optional<Entry> entry = find(name);
   if (!entry) return false;
-  counter->clear(type_);
+  counter->set_type(type_);
   read(*entry, counter);
   body_.erase(static_cast<size_t>(entry->bytes.data() - body_.data()), entry->bytes.size());
   --count_;

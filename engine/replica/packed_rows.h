@@ -165,8 +165,9 @@ class PackedRows {
   // the header.
   static_assert(sizeof(Block) >= sizeof(uint64_t));
 
-  // A small block grows row by row, a larger one by an eighth. Tagged ones are the blocks of maps,
-  // which hold a row for every key or element, and are never so large that copying them matters.
+  // A small block grows row by row, a larger one by an eighth. Tagged ones grow by a 24th: they
+  // are the blocks of maps, which hold a row for every key or element, and are never so large that
+  // copying them matters.
   [[nodiscard]] static size_t room_after(size_t rows) {
     return rows + 1 + (rows < 12 ? 0 : rows / (kIsTagged ? 24 : 8));
   }

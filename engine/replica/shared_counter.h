@@ -85,10 +85,8 @@ class SharedCounter {
   void observe_older(Stamp stamp);
   // Drops everything, but keeps its memory.
   void clear();
-  void clear(Type type) {
-    clear();
-    type_ = type;
-  }
+  // REQUIRES: it is clear, or all else is about to be replaced.
+  void set_type(Type type) { type_ = type; }
 
   [[nodiscard]] bool has_base(const Cut& cut) const {
     return base_.exists && base_.stamp >= cut.base;
