@@ -96,7 +96,8 @@ def check(content, number):
     if change in (1, 4):
         return require(content is None, "%d is still there" % number)
     expected = {0: value_of(number) + b"changed", 2: b"short"}.get(change, value_of(number))
-    require(content is not None and content[1] == expected, "%d: %.60r" % (number, content))
+    if content is None or content[1] != expected:
+        raise AssertionError("%d: %.60r" % (number, content))
     return require((content[2] > 0) == (change == 3), "%d ends at %r" % (number, content[2]))
 
 
