@@ -35,13 +35,6 @@ int64_t patience_ms(int64_t keys_of_slot, int64_t all_keys) {
   return std::min(keys_of_slot * kMsPerKeyOfSlot, all_keys / kKeysPerMs);
 }
 
-// The first slot from `from` on with a deadline that has passed, or else `last`. All slots are
-// looked at a hundred times a second, also by an idle node.
-uint32_t first_due(const Keyspace& keyspace, uint32_t from, uint32_t last, int64_t now_ms) {
-  while (from < last && keyspace.next_deadline(static_cast<SlotIndex>(from)) > now_ms) ++from;
-  return from;
-}
-
 // When the keys of a slot fall due, just precisely enough to time the next sweep.
 class DueTimes {
  public:
@@ -117,20 +110,20 @@ Expirer::Share& Expirer::share(uint32_t begin) {
 bool Expirer::run(uint32_t begin, uint32_t end, int64_t now_ms, int64_t budget_us) {
   if (begin >= end) return false;
   if (executor_.recorder() != nullptr) now_ms = executor_.recorder()->now_ms(now_ms);
+  SlotDeadlines& deadlines = executor_.keyspace().deadlines();
   Share& mine = share(begin);
   mine.sweep.all_keys.reset();
   int64_t end_us = monotonic_us() + budget_us;
   for (uint32_t walked = 0; walked < end - begin; ++walked) {
     if (!mine.sweep.running) {
       const uint32_t last = std::min(end, mine.next + (end - begin - walked)) - 1;
-      const uint32_t due = first_due(executor_.keyspace(), mine.next, last, now_ms);
+      const uint32_t due = deadlines.first_due(mine.next, last, now_ms);
       walked += due - std::exchange(mine.next, due);
     }
     auto index = static_cast<SlotIndex>(mine.next);
     // A rest that seems too long began before the clock was set back.
     int64_t rest_ms = rest_until_ms_[index] - now_ms;
-    bool is_due = executor_.keyspace().next_deadline(index) <= now_ms &&
-                  (rest_ms <= 0 || rest_ms > kRestMsMax);
+    bool is_due = deadlines.of(index) <= now_ms && (rest_ms <= 0 || rest_ms > kRestMsMax);
     if (mine.sweep.running || is_due) {
       if (!sweep(mine, index, now_ms, end_us)) return true;
     }
@@ -153,7 +146,7 @@ bool Expirer::sweep(Share& share, SlotIndex index, int64_t now_ms, int64_t end_u
       sweep.visited = sweep.removed = 0;
       sweep.due.start(now_ms);
       // From here on it collects the deadlines that commands set during the sweep.
-      keyspace.set_next_deadline(index, INT64_MAX);
+      keyspace.deadlines().clear(index);
     }
     sweep_piece(sweep, slot, now_ms);
     bool done = sweep.position > UINT32_MAX;
@@ -202,12 +195,11 @@ void Expirer::sweep_piece(Sweep& sweep, Slot& slot, int64_t now_ms) {
 }
 
 void Expirer::finish(Sweep& sweep, SlotIndex index, int64_t now_ms) {
-  Keyspace& keyspace = executor_.keyspace();
   int64_t effort = std::clamp<int64_t>(executor_.limits().active_expire_effort, 1, 10);
   if (!sweep.all_keys) sweep.all_keys = Evictor::count_keys(/*volatile_only=*/false);
   const int64_t patience = patience_ms(sweep.visited, *sweep.all_keys);
   int64_t next_ms = sweep.due.next_ms(effort, patience);
-  keyspace.set_next_deadline(index, std::min(next_ms, keyspace.next_deadline(index)));
+  executor_.keyspace().deadlines().bring_forward(index, next_ms);
   bool was_worth_it = sweep.removed * kWorthwhileShare * effort >= sweep.visited;
   int64_t rest_ms = was_worth_it ? 0 : patience / effort;
   rest_until_ms_[index] = std::min(now_ms + std::min(rest_ms, kRestMsMax), next_ms);

@@ -73,12 +73,11 @@ uint32_t element_position(std::string_view element) {
 
 Keyspace::Keyspace(const HashRule& hash_rule)
     : hash_rule_(hash_rule),
-      next_deadline_(std::make_unique<std::atomic<int64_t>[]>(kSlotCount)),
+      deadlines_(std::make_unique<SlotDeadlines>()),
       cold_counts_(std::make_unique<std::atomic<uint32_t>[]>(kSlotCount)),
       reclaimer_(std::make_unique<Reclaimer>()) {
   // Other threads may be reading it if this is not the process' first keyspace.
   if (process_hash_seed != hash_rule.seed) process_hash_seed = hash_rule.seed;
-  for (uint32_t i = 0; i < kSlotCount; ++i) next_deadline_[i].store(INT64_MAX);
   for (int db = 0; db < kDatabaseCount; ++db) db_map_[static_cast<size_t>(db)].store(db);
 }
 
@@ -186,7 +185,7 @@ void Keyspace::flush(int db, bool lazy) {
       entries += slot.table.size();
       tables[i].steal(slot.table);
       slot.deadline_count = 0;
-      set_next_deadline(static_cast<SlotIndex>(i), INT64_MAX);
+      deadlines_->clear(static_cast<SlotIndex>(i));
       cold_counts_[i].store(0, std::memory_order_relaxed);
     }
     if (cold_ != nullptr) cold_->forget_all();

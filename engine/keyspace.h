@@ -21,6 +21,7 @@
 #include "engine/entry.h"
 #include "engine/limits.h"
 #include "engine/slot_array.h"
+#include "engine/slot_deadlines.h"
 #include "engine/slot_lock.h"
 #include "engine/table.h"
 #include "protocol/token.h"
@@ -204,17 +205,9 @@ class Keyspace {
   void set_deadline_flag(Slot& slot, uint64_t* word, bool has_deadline);
   // Something in this slot expires at `at_ms`: the slot is swept soon after.
   void note_deadline(const Slot& slot, int64_t at_ms) {
-    std::atomic<int64_t>& next = next_deadline_[index_of(slot)];
-    if (at_ms < next.load(std::memory_order_relaxed)) next.store(at_ms, std::memory_order_relaxed);
+    deadlines_->bring_forward(index_of(slot), at_ms);
   }
-  // When the slot is next worth sweeping for expired keys, in ms of Unix time. Sweeps read it
-  // without the lock.
-  [[nodiscard]] int64_t next_deadline(SlotIndex index) const {
-    return next_deadline_[index].load(std::memory_order_relaxed);
-  }
-  void set_next_deadline(SlotIndex index, int64_t at_ms) {
-    next_deadline_[index].store(at_ms, std::memory_order_relaxed);
-  }
+  [[nodiscard]] SlotDeadlines& deadlines() { return *deadlines_; }
 
   [[nodiscard]] Reclaimer& reclaimer() { return *reclaimer_; }
 
@@ -231,7 +224,7 @@ class Keyspace {
 
   HashRule hash_rule_;
   SlotArray<Slot> slots_;
-  std::unique_ptr<std::atomic<int64_t>[]> next_deadline_;
+  std::unique_ptr<SlotDeadlines> deadlines_;
   std::unique_ptr<std::atomic<uint32_t>[]> cold_counts_;
   std::array<std::atomic<int>, 16> db_map_;
   std::unique_ptr<Reclaimer> reclaimer_;

@@ -21,6 +21,7 @@ engine_sources = files(
   'memory.cc',
   'read_sample.cc',
   'reclaimer.cc',
+  'slot_deadlines.cc',
   'slot_draw.cc',
   'slot_lock.cc',
   'span.cc',

@@ -26,8 +26,8 @@ engine_tests = [
   'merge', 'merge_laws', 'merge_result', 'missing_values', 'name_table', 'packed', 'packed_rows',
   'page_directory', 'paged_merge', 'pager', 'plain_string', 'rack_actor', 'recording',
   'removal_cost', 'replica', 'replica_memory', 'rocks_store', 'scan', 'set', 'shared_counter',
-  'shelved_deadlines', 'slot_digest', 'slot_drop', 'sort', 'stamp', 'stamp_map', 'state_loader',
-  'string_parts', 'table', 'transaction', 'two_ended_vector', 'zset',
+  'shelved_deadlines', 'slot_deadlines', 'slot_digest', 'slot_drop', 'sort', 'stamp', 'stamp_map',
+  'state_loader', 'string_parts', 'table', 'transaction', 'two_ended_vector', 'zset',
 ]
 bench_tests = [
   'bench_distribution', 'bench_histogram', 'bench_process_meter', 'bench_reply_parser',
@@ -205,6 +205,8 @@ foreach row : process_tests
     python,
     args: [files(row[0] + '.py'), '--server', dyno_server.full_path()] + row[1],
     depends: [dyno_server, dyno_bench],
+    # Otherwise meson has libc fill all memory that Python allocates or frees, for a fifth of its time.
+    env: ['MALLOC_PERTURB_=0'],
     suite: row[0] in undisturbed ? ['process'] : ['process', lane],
     is_parallel: row[0] not in undisturbed,
     priority: priority,
