@@ -186,6 +186,31 @@ TEST_CASE("a removed element takes its name and some 20 bytes; maxmemory spares 
   }
 }
 
+TEST_CASE("a hash of counters that is gone counts for about what it takes") {
+  constexpr int kHashes = 200;
+  for (const int fields : {1, 10, 60, 500}) {
+    for (const char* removal : {"PEXPIRE", "DEL"}) {
+      CAPTURE(fields);
+      CAPTURE(std::string(removal));
+      ReplicaNode node(1);
+      const int64_t before = memory::used_bytes();
+      for (int i = 0; i < kHashes; ++i) {
+        const std::string key = "{h}" + std::to_string(i);
+        for (int f = 0; f < fields; ++f) node.run({"HINCRBY", key, std::to_string(f), "1"});
+        node(removal + (" " + key) + (removal[0] == 'D' ? "" : " 1"));
+        node.client.now_ms += 2;
+        REQUIRE(node.run({"HDEL", key, "0"}) == ":0\r\n");
+        node.written.clear();
+      }
+      const int64_t counted = node.replica.counts().tombstone_bytes.load() / kHashes;
+      // The record itself, and a few counters, are not among these.
+      const int64_t taken = (memory::used_bytes() - before) / kHashes;
+      CHECK(counted > taken * 9 / 10);
+      CHECK(counted < taken * 3 / 2 + 1100);
+    }
+  }
+}
+
 // Otherwise they would lift maxmemory, and make the node drop other tombstones before their time.
 TEST_CASE("removed items that were pushed together count as little as they take") {
   ReplicaNode node(1);
@@ -193,8 +218,27 @@ TEST_CASE("removed items that were pushed together count as little as they take"
   push.resize(1002, "item");
   for (int i = 0; i < 300; ++i) node.run(push);
   REQUIRE(node("LTRIM list -1 -1") == "+OK\r\n");
-  CHECK(node.replica.counts().tombstone_bytes >= 300 * 4);
+  CHECK(node.replica.counts().tombstone_bytes >= 300);
   CHECK(node.replica.counts().tombstone_bytes <= 300 * 20);
+}
+
+TEST_CASE("so do the jobs of a queue") {
+  for (const int jobs_per_ms : {1, 100}) {
+    CAPTURE(jobs_per_ms);
+    ReplicaNode node(1);
+    node("RPUSH queue first");
+    const int64_t before = memory::used_bytes();
+    for (int i = 0; i < 50'000; ++i) {
+      if (i % jobs_per_ms == 0) ++node.client.now_ms;
+      node.run({"RPUSH", "queue", "job"});
+      node.run({"LPOP", "queue"});
+      node.written.clear();
+    }
+    const auto taken = static_cast<double>(memory::used_bytes() - before);
+    const auto counted = static_cast<double>(node.replica.counts().tombstone_bytes.load());
+    CHECK(counted > 0.8 * taken);
+    CHECK(counted < 1.3 * taken);
+  }
 }
 
 TEST_CASE("elements that were written one by one take nine bytes each at most") {

@@ -31,6 +31,11 @@ size_t CounterMap::size() const {
   return packed - objects_->open_rows + objects_->open.size() + objects_->large.size();
 }
 
+size_t CounterMap::memory_bytes() const {
+  const size_t objects = objects_ == nullptr ? 0 : objects_->open.size() + objects_->large.size();
+  return few_.memory_bytes() + packed_.memory_bytes() + objects * sizeof(Objects::value_type);
+}
+
 CounterMap::Objects& CounterMap::open() {
   is_calm_ = false;
   if (objects_ == nullptr) objects_ = std::move(spare().objects);

@@ -41,6 +41,8 @@ class CounterMap {
 
   [[nodiscard]] size_t size() const;
   [[nodiscard]] bool empty() const { return size() == 0; }
+  // Besides the object itself, and without what counters of very many actors hold. O(1).
+  [[nodiscard]] size_t memory_bytes() const;
   // For prefetching.
   [[nodiscard]] const NameTable& table() const { return packed_; }
 

@@ -39,6 +39,7 @@ class FewCounters {
 
   [[nodiscard]] size_t size() const { return count_; }
   [[nodiscard]] bool empty() const { return count_ == 0; }
+  [[nodiscard]] size_t memory_bytes() const { return body_.capacity(); }
   [[nodiscard]] Type type() const { return type_; }
   [[nodiscard]] bool has(std::string_view name) const { return find(name).has_value(); }
   [[nodiscard]] std::optional<SharedCounter> read(std::string_view name) const;

@@ -40,10 +40,12 @@ class ItemIds {
 
   [[nodiscard]] size_t size() const { return size_; }
   [[nodiscard]] bool empty() const { return size_ == 0; }
-  // At least the number of runs, and at most size(). O(1).
-  [[nodiscard]] size_t runs_most() const {
+  // About memory_bytes(), in O(1): all chunks but the first count like the middle one.
+  [[nodiscard]] size_t estimated_bytes() const {
     if (empty()) return 0;
-    return std::min(size_, chunks_[0].rows.size() + (chunks_.size() - 1) * kChunkRuns);
+    const size_t count = chunks_.size();
+    return chunks_.capacity() * sizeof(Chunk) + chunks_[0].rows.memory_bytes() +
+           (count - 1) * chunks_[count / 2].rows.memory_bytes();
   }
 
   // The identity at a position less than size().

@@ -147,9 +147,9 @@ struct KeyRecord {
       constexpr size_t kBytesEachMax = 100;
       return all == nullptr ? 0 : std::min(all->memory_bytes(), all->size() * kBytesEachMax);
     };
-    constexpr size_t kRunBytes = 12;
-    const size_t runs = list == nullptr ? 0 : list->dead.runs_most() + list->dying.runs_most();
-    return static_cast<int64_t>(bytes_of(gone) + bytes_of(shelved_deadlines) + runs * kRunBytes);
+    const size_t items =
+        list == nullptr ? 0 : list->dead.estimated_bytes() + list->dying.estimated_bytes();
+    return static_cast<int64_t>(bytes_of(gone) + bytes_of(shelved_deadlines) + items);
   }
   // The tombstones of list items.
   [[nodiscard]] int64_t gone_item_count() const {
@@ -161,7 +161,11 @@ struct KeyRecord {
     constexpr size_t kPartBytes = 96;  // Of a counter, a first chunk or table, or lost by rounding.
     size_t bytes = sizeof(KeyRecord) + name.size() + kPartBytes;
     if (list != nullptr) bytes += sizeof(ListRecord) + kPartBytes;
-    if (counters != nullptr) bytes += sizeof(CounterMap) + (counters->size() + 1) * kPartBytes;
+    if (counters != nullptr) {
+      // Long names count: see tombstone_bytes().
+      bytes += sizeof(CounterMap) + kPartBytes +
+               std::min(counters->memory_bytes() * 5 / 4, counters->size() * kPartBytes);
+    }
     return static_cast<int64_t>(bytes);
   }
   [[nodiscard]] ListRecord& make_list() {
