@@ -189,5 +189,17 @@ TEST_CASE("a key with counters that had another type does not await collection f
   CHECK(slot.keys().empty());
 }
 
+TEST_CASE("keys that are set and deleted by turns do not pile up while nothing is collected") {
+  ReplicaNode node(1);
+  for (int i = 0; i < 1000; ++i) {
+    for (const char* command : {"SET {l}a v", "DEL {l}a", "SET {l}b v", "DEL {l}b"}) node(command);
+  }
+  const ReplicaSlot& slot = node.replica.slot(node.client.keyspace().hash("l").slot());
+  CHECK(slot.awaiting.size() < 20);
+  // The first ends the round that has begun.
+  for (int round = 0; round < 2; ++round) node.collect(first_stamp_of(node.client.now_ms += 1000));
+  CHECK(slot.keys().empty());
+}
+
 }  // namespace
 }  // namespace dyno

@@ -61,7 +61,7 @@ KeyState::~KeyState() {
   if (word != 0 || !is_worth_keeping()) {
     forget_tombstones();
   } else {
-    if (record_->awaits_collection && !was_awaiting_) slot_.awaiting.push_back(hash_);
+    if (record_->awaits_collection && !was_awaiting_) slot_.await(hash_);
     word = store();
   }
   BriefRecord::release(brief_);

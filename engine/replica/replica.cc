@@ -177,11 +177,7 @@ bool Replica::collect(SlotIndex index, Stamp horizon, int64_t unix_ms) {
   const Stamp now = clock_.draw(unix_ms);
   std::vector<uint64_t>& awaiting = slot.awaiting;
   slot.unvisited = std::min(slot.unvisited, awaiting.size());
-  if (slot.unvisited == 0) {
-    std::sort(awaiting.begin(), awaiting.end());
-    awaiting.erase(std::unique(awaiting.begin(), awaiting.end()), awaiting.end());
-    slot.unvisited = awaiting.size();
-  }
+  if (slot.unvisited == 0) slot.begin_round();
   // A share, so that collection keeps up with any rate of removals.
   const size_t count =
       std::min(slot.unvisited, std::max(kKeysCollectedMin, awaiting.size() / kShare));

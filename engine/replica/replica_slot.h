@@ -139,6 +139,22 @@ class ReplicaSlot {
       return is_record(word) && record(word)->db != db;
     });
   }
+  // The key has begun to await collection. One that is written and removed by turns does so each
+  // time, and nothing is collected while a node is away.
+  void await(uint64_t key_hash) {
+    constexpr size_t kRepeatsMin = 8;
+    if (awaiting.size() >= 2 * keys_.size() + kRepeatsMin) {
+      std::erase_if(awaiting, [this](uint64_t each) { return !key_name(find(each)); });
+      begin_round();
+    }
+    awaiting.push_back(key_hash);
+  }
+  // All of `awaiting` is to be visited, each key once.
+  void begin_round() {
+    std::ranges::sort(awaiting);
+    awaiting.erase(std::unique(awaiting.begin(), awaiting.end()), awaiting.end());
+    unvisited = awaiting.size();
+  }
   // Takes all words out. Some may be set again before forget_taken().
   [[nodiscard]] KeyMap take_keys() { return std::exchange(keys_, KeyMap()); }
   // Drops what else the slot has of keys without a word.
@@ -196,7 +212,7 @@ class ReplicaSlot {
   // The next step, for a key: what the map points to.
   [[gnu::always_inline]] void prefetch(uint64_t key_hash) const { keys_.prefetch(key_hash); }
 
-  // Hashes of the keys whose records hold tombstones.
+  // Hashes of the keys whose records hold tombstones; also of some that did, and some repeatedly.
   std::vector<uint64_t> awaiting;
   size_t unvisited = 0;     // So many of the first ones are left of a round of Replica::collect().
   Stamp round_horizon = 0;  // When the last round ended.
