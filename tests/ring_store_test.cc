@@ -554,6 +554,27 @@ TEST_CASE("a write is not stamped anew over a later one that another data center
   }
 }
 
+TEST_CASE("nor is it over a flush of its own data center") {
+  for (const std::string flusher : {"here", "near", "far"}) {
+    CAPTURE(flusher);
+    TwoDcs dcs;
+    ReplicaNode& node = dcs.node;
+    const auto run_at = [&](bool is_near, int64_t later_ms, const char* command) {
+      ReplicaNode other(dcs.rack(is_near));
+      other.client.now_ms += later_ms;
+      other(command);
+      for (const auto& each : other.written) REQUIRE(node.receive(each.frame).refused == "");
+      return other.written.back().stamp;
+    };
+    node("SET k first");
+    const Frame frame{node.written.back().stamp, {}, node.written.back().frame};
+    flusher == "here" ? (void)node("FLUSHALL") : (void)run_at(flusher == "near", 1, "FLUSHALL");
+    const Stamp winner = run_at(/*is_near=*/false, 2, "SET k far");
+    RingStore store(node.replica, dcs.topology, dcs.self, [&] { return node.client.now_ms; });
+    CHECK(store.restamp(frame, winner).has_value() == (flusher == "far"));
+  }
+}
+
 TEST_CASE("a write whose removal nobody remembers is not brought back to be stamped anew") {
   TwoDcs dcs;
   ReplicaNode& node = dcs.node;

@@ -108,9 +108,14 @@ void FrameMerge::run() {
   std::vector<SlotIndex> slots;
   bool all = false;
   for (const Delta& delta : deltas) {
+    if (!is_flush(delta)) {
+      slots.push_back(keyspace.hash(delta.key).slot());
+      continue;
+    }
+    const Flush flush = flush_of(delta);
+    replica.note_flush(flush.stamp);
     // Repair repeats known flushes, for which taking all locks would be a waste.
-    all |= is_flush(delta) && !replica.has_flushed(flush_of(delta));
-    if (!is_flush(delta)) slots.push_back(keyspace.hash(delta.key).slot());
+    all |= !replica.has_flushed(flush);
   }
   auto may_run = [&](const std::vector<SlotIndex>& held) {
     return !keyspace.has_chilled() || !lacks_values(replica, deltas, held, all, now_ms, &outcome);

@@ -129,6 +129,10 @@ Actor Replica::actor_for(const SharedCounter* counter, Stamp stamp) const {
   return is_own ? actor() : rack;
 }
 
+void Replica::note_flush(Stamp stamp) {
+  if (near_racks_[stamp_rack(stamp)]) raise(latest_near_flush_, stamp);
+}
+
 void Replica::lease_actor(Stamp born, Stamp until) {
   const uint64_t name = (born * kGoldenRatio ^ directory_) * kGoldenRatio;
   rack_actor_.store(make_actor(clock_.rack(), static_cast<uint32_t>(name >> 40)));

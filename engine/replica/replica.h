@@ -184,6 +184,12 @@ class Replica {
     if (!near_racks_[stamp_rack(stamp)]) return;
     slots_[index].latest_near = std::max(slots_[index].latest_near, stamp);
   }
+  // The same for a flush, which concerns all slots. Any thread.
+  void note_flush(Stamp stamp);
+  // The slot is locked.
+  [[nodiscard]] Stamp latest_near(SlotIndex index) const {
+    return std::max(slots_[index].latest_near, latest_near_flush_.load());
+  }
   void set_sink(FrameSink* sink) { sink_ = sink; }
   [[nodiscard]] FrameSink* sink() { return sink_; }
   void set_log(FrameLog* log) { log_ = log; }
@@ -328,6 +334,7 @@ class Replica {
   std::atomic<uint32_t> last_history_{0};
   std::atomic<uint32_t> losses_{0};
   std::atomic<Stamp> collected_{0};
+  std::atomic<Stamp> latest_near_flush_{0};
   std::atomic<int64_t> lag_ms_{0};
   std::vector<TokenRange> ranges_ = {kAllTokens};
   std::bitset<size_t{1} << kStampRackBits> near_racks_;

@@ -385,7 +385,7 @@ std::optional<Frame> RingStore::restamp(const Frame& frame, Stamp stamp) {
     const Stamp last = old_stamps.back();
     // What has replaced the write may have replaced a later one of this data center, too.
     const bool is_replaced = here.dominated != 0 || state.record().clear > last;
-    return (is_replaced && replica_.slot(slot).latest_near > last) ||
+    return (is_replaced && replica_.latest_near(slot) > last) ||
            may_undo_later(state, delta, frame.stamp, last) ||
            is_due_by(state.record(), delta, stamp_ms(new_stamps.back()));
   };
