@@ -64,6 +64,7 @@ void Coordinator::Operation::reset() {
   empty(frames);
   empty(stands_in);
   empty(waits);
+  empty(outrun);
   empty(later);
   empty(postponed);
   empty(turns);

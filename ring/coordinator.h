@@ -225,6 +225,12 @@ class Coordinator {
     uint64_t first = 0;
     uint64_t last = 0;
   };
+  // A rack that got a later write of another rack before a safe write. If the writer's own answer
+  // shows that it had the safe write by then, that must not be repeated over the later one.
+  struct Outrun {
+    RackNumber rack = 0;
+    RackNumber writer = 0;
+  };
   // A frame whose acknowledgement a request waits for.
   struct Awaited {
     uint64_t number = 0;  // In the stream.
@@ -338,6 +344,7 @@ class Coordinator {
     std::vector<SharedFrame> frames;
     std::vector<NodeIndex> stands_in;  // For these nodes.
     std::vector<Sent> waits;
+    std::vector<Outrun> outrun;
     // Nodes to ask again, and for which key: they could not yet say what differs, or they told how
     // a value has changed that is not the one here. Or they have not reserved its slot (kNoKey).
     std::vector<std::pair<NodeIndex, size_t>> later;
@@ -484,7 +491,8 @@ class Coordinator {
   void write_ran(Now now, uint64_t id, Operation& op);
   void note_duration(Now now, const Operation& op);
   void wait_for_acks(uint64_t id, Operation& op);
-  void met_later_write(Now now, uint64_t id, Operation& op, Stamp stamp);
+  void met_later_write(Now now, uint64_t id, Operation& op, NodeIndex from, Stamp stamp);
+  static void fail_outrun(Operation& op);
   // Writes that change nothing: coordinator_confirm.cc.
   void find_doubted(Operation& op) const;
   void confirm(Now now, uint64_t id, Operation& op);

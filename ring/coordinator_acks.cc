@@ -27,6 +27,7 @@ void Coordinator::note_duration(Now now, const Operation& op) {
 
 void Coordinator::wait_for_acks(uint64_t id, Operation& op) {
   begin_quorum(op, false);
+  op.outrun.clear();
   for (RackWait& wait : op.racks) wait.asked = true;
   for (const SharedFrame& frame : op.frames) {
     queued_.clear();
@@ -83,10 +84,11 @@ void Coordinator::handle_acknowledged(Now now, NodeIndex from,
     if (dominated == DominatedFrame::kByExpiry) {
       op.has_expired = true;
     } else if (dominated != 0 && is_safe(op.request.level)) {
-      met_later_write(now, id, op, dominated);
+      met_later_write(now, id, op, from, dominated);
       continue;
     }
     rack_answered(op, from);
+    fail_outrun(op);
     const bool is_in_doubt = op.has_expired || !op.doubted.empty();
     if (op.quorum.reached() && is_in_doubt) {
       confirm(now, id, op);
@@ -96,7 +98,25 @@ void Coordinator::handle_acknowledged(Now now, NodeIndex from,
   }
 }
 
-void Coordinator::met_later_write(Now now, uint64_t id, Operation& op, Stamp stamp) {
+// Such a rack does not count even then: the later write may hide one that missed this write.
+void Coordinator::fail_outrun(Operation& op) {
+  for (const Outrun& each : op.outrun) {
+    if (op.quorum.is_done(each.writer)) op.quorum.failed(each.rack);
+  }
+}
+
+void Coordinator::met_later_write(Now now, uint64_t id, Operation& op, NodeIndex from,
+                                  Stamp stamp) {
+  const Outrun outrun{topology_.node(from).rack_number, stamp_rack(stamp)};
+  const bool is_far_answer_due =
+      outrun.writer != outrun.rack && topology_.has_rack(outrun.writer) &&
+      topology_.rack(outrun.writer).dc_index != topology_.node(self_).dc_index &&
+      op.quorum.counts(outrun.writer);
+  if (is_far_answer_due) {
+    op.outrun.push_back(outrun);
+    fail_outrun(op);
+    return go_on(now, id, op);
+  }
   op.waits.clear();
   std::vector<SharedFrame> later;
   for (const SharedFrame& frame : op.frames) {

@@ -36,6 +36,23 @@ class FarRacksTest(unittest.TestCase):
                     taken.append(time.monotonic() - began)
             self.assertLess(min(taken), 4.5 * round_trip, taken)
 
+    def test_a_safe_write_is_not_repeated_over_its_own_removal(self):
+        """A third data center hears of the removal first."""
+
+        def first_to_last(dialer, node):
+            return HeldLink(node.peer) if (dialer.dc, node.dc) == ("dc0", "dc2") else None
+
+        with Ring(racks=1, dcs=3, options=["--ring-timeout=20s"], route=first_to_last) as ring:
+            writer, taker, _ = (self.enterContext(ring.client(node)) for node in ring.nodes)
+            writer.must("CLIENT", "CONSISTENCY", "WRITE", "dc_each_safe_quorum")
+            ring.await_true("all take writes", lambda: writer.call("SET", "other", 1) == b"OK")
+            ring.links[ring.nodes[0], ring.nodes[2]].delay_seconds = 0.3
+            writer.send("SADD", "jobs", "job")
+            ring.await_true("it is taken", lambda: taker.must("SPOP", "jobs") == b"job")
+            self.assertIn(writer.read(), (1, b"ERR Dynomite: Failed to achieve Quorum"))
+            ring.await_settled()
+            self.assertIsNone(taker.must("SPOP", "jobs"))
+
 
 class LaggingRackTest(unittest.TestCase):
     """The client's rack gets the writes of the others 50 ms late."""
