@@ -471,9 +471,9 @@ void Coordinator::expire(Now now, uint64_t id, Operation& op) {
       return finish(id, Outcome::kNotApplied,
                     error("TRYAGAIN too many large writes wait for other nodes"));
     case Phase::kForwarded:
-      if (op.request.write) {
-        return finish(id, Outcome::kUnknown, error(kUnknownText));
-      }
+      // A pop that has arrived late may wait there for longer, and take what nobody would get.
+      withdraw(op.asker);
+      if (op.request.write) return finish(id, Outcome::kUnknown, error(kUnknownText));
       return finish(id, Outcome::kNotApplied, error("TRYAGAIN no replica answered in time"));
     case Phase::kRunning:
       // A running command is not stopped. Its time for acknowledgements begins when it has run.

@@ -318,6 +318,22 @@ class ChangeOfOwnerTest(unittest.TestCase):
             time.sleep(0.2)
             self.assertEqual(client.must("LPOP", key), b"job")
 
+    def test_a_worker_that_was_told_of_a_timeout_takes_no_job(self):
+        """Its request reaches the owner just before that."""
+        with Ring(racks=1, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
+            owner = ring.nodes[1]
+            (key,) = ring.keys_of(owner, 1)
+            ring.pause(owner)
+            client.send("BLPOP", key, 0)
+            time.sleep(2.6)
+            ring.resume(owner)
+            if not select.select([client.sock], [], [], 1)[0]:
+                self.skipTest("the owner has answered in time")
+            self.assertIsInstance(client.read(), Error)
+            ring.await_true("it is pushed", lambda: client.call("RPUSH", key, "job") == 1)
+            time.sleep(0.2)
+            self.assertEqual(client.must("LLEN", key), 1)
+
     def test_a_worker_that_goes_while_its_link_is_full_takes_no_job(self):
         def route(dialer, node):
             return HeldLink(node.peer) if dialer.token == 0 else None
