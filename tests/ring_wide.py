@@ -328,6 +328,19 @@ class QuorumTest(unittest.TestCase):
                     asked = clients[::-1] if cluster == "yes" else clients[2:]
                     self.assertEqual(sum(map(count, asked)), written, (name, cluster))
 
+    def test_reads_of_all_keys_in_every_data_center_show_what_another_has_written(self):
+        def route(dialer, node):
+            return HeldLink(node.peer) if (node.dc, node.rack) == ("dc0", "rack2") else None
+
+        options = ["--ring-%s-consistency=dc_each_safe_quorum" % kind for kind in ("read", "write")]
+        with Ring(dcs=2, options=options + ["--ring-timeout=20s"], route=route) as ring:
+            with ring.client(ring.nodes[2]) as reader, ring.client(ring.nodes[3]) as writer:
+                for link in ring.links.values():
+                    link.delay_seconds = 0.15
+                for i in range(8):
+                    writer.must("SET", i, 1)
+                    self.assertEqual(reader.must("DBSIZE"), i + 1)
+
     def test_a_node_that_stood_still_counts_all_keys_or_says_that_it_cannot(self):
         with Ring(options=QUORUM) as ring:
             first, _, third = (self.enterContext(ring.client(node)) for node in ring.nodes)

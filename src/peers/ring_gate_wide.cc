@@ -22,6 +22,7 @@
 // only by the process that gave them (element_cursor.h).
 #include <algorithm>
 #include <memory>
+#include <numeric>
 #include <set>
 #include <utility>
 
@@ -315,7 +316,12 @@ RingGate::Take RingGate::catch_up(Client& client, NodeIndex node, std::optional<
   // The place stays empty, and leaves a CLIENT REPLY SKIP to the command.
   const Place place = thread_.make_place();
   client.pending.add(place, false, {});
-  await_writes(client, place, near_nodes(), {&rack, 1}, node_.server().config().ring.timeout_ms,
+  std::vector<NodeIndex> writers = near_nodes();
+  if (level_of(client, /*write=*/false) == Level::kDcEachSafeQuorum) {
+    writers.resize(node_.topology().nodes().size());
+    std::iota(writers.begin(), writers.end(), NodeIndex{0});
+  }
+  await_writes(client, place, writers, {&rack, 1}, node_.server().config().ring.timeout_ms,
                [this, place, rack, id = client.id](bool have_arrived) {
                  if (Client* found = thread_.find_client(id))
                    found->catch_up = {rack, have_arrived};
