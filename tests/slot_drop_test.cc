@@ -179,19 +179,33 @@ TEST_CASE("a slot is dropped although only one of its values is in memory at a t
   CHECK(node("STRLEN {t}b") == ":5000\r\n");
 }
 
+TEST_CASE("a later flush keeps what it has seen of counters") {
+  ReplicaNode one(1);
+  ReplicaNode other(2);
+  for (const char* command : {"INCR c", "HINCRBY h f 5", "ZINCRBY z 5 m", "SET s v"}) one(command);
+  deliver(one, other);
+  const Stamp known = one.replica.clock().last();
+  ++one.client.now_ms;
+  one("FLUSHALL");
+  drop(one, known);
+  one.pull(other);
+  CHECK(one("DBSIZE") == ":0\r\n");
+  CHECK(one.damaged_slot() < 0);
+}
+
 TEST_CASE("of a frame what is later is kept") {
   FrameWriter writer;
   writer.add(0, "h", {.kind = FactKind::kField, .stamp = 20, .element = "new", .value = "1"});
   writer.add(0, "h", {.kind = FactKind::kField, .stamp = 10, .element = "old", .value = "2"});
   std::string later;
-  keep_later(writer.finish(), 10, &later);
+  keep_later(writer.finish(), 10, 0, &later);
   std::vector<Delta> deltas;
   REQUIRE(read_frame(later, &deltas).empty());
   REQUIRE(deltas.size() == 1);
   REQUIRE(deltas[0].facts.size() == 1);
   CHECK(deltas[0].facts[0].element == "new");
   later.clear();
-  keep_later(writer.finish(), 20, &later);
+  keep_later(writer.finish(), 20, 0, &later);
   CHECK(later.empty());
 }
 

@@ -12,14 +12,14 @@
 
 namespace dyno {
 
-void keep_later(std::string_view frame, Stamp limit, std::string* later) {
+void keep_later(std::string_view frame, Stamp limit, Stamp flushed, std::string* later) {
   FrameWriter writer;
   bool has_later = false;
   auto keep = [&](const Delta& delta) {
     for (const Fact& fact : delta.facts) {
       // An observed total has the stamp of the total, not that of the write that observed it.
       const bool is_observed = fact.kind == FactKind::kObserved;
-      has_later |= !is_observed && fact.stamp > limit;
+      has_later |= (is_observed ? flushed : fact.stamp) > limit;
       if (is_observed || fact.stamp > limit) writer.add(delta.db, delta.key, fact);
     }
     return true;
@@ -43,7 +43,9 @@ bool SlotDrop::save(Replica& replica, int64_t unix_ms) {
   bool has_all = true;
   for (const NamedKey& key : keys) {
     Saved now{.latest = replica.latest_of(index_, key.db, key.name)};
-    if (now.latest <= limit_) continue;
+    const Stamp flushed =
+        replica.has_counters(index_, key.db, key.name) ? replica.flushed(key.db, key.name) : 0;
+    if (std::max(now.latest, flushed) <= limit_) continue;
     now.version = key_version(replica, key.db, key.name);
     auto old = earlier.extract({key.db, key.name});
     if (old && old.mapped().latest == now.latest && old.mapped().version == now.version) {
@@ -53,7 +55,7 @@ bool SlotDrop::save(Replica& replica, int64_t unix_ms) {
     } else {
       FrameWriter state;
       export_key(replica, key.db, key.name, unix_ms, &state);
-      if (!state.empty()) keep_later(state.finish(), limit_, &now.frame);
+      if (!state.empty()) keep_later(state.finish(), limit_, flushed, &now.frame);
       saved_.emplace(std::pair(key.db, key.name), std::move(now));
     }
   }

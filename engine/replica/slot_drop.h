@@ -15,9 +15,10 @@
 
 namespace dyno {
 
-// Appends frames with the facts that are later than the stamp, if there are any. REQUIRES: a
-// well-formed frame of one key.
-void keep_later(std::string_view frame, Stamp limit, std::string* later);
+// Appends frames with the facts that are later than the stamp, if there are any, and the totals
+// that these may have observed. `flushed`: the key's last flush, which counts as a fact. REQUIRES:
+// a well-formed frame of one key.
+void keep_later(std::string_view frame, Stamp limit, Stamp flushed, std::string* later);
 
 // Requests the values on disk that may hold something later than the stamp. The slot is locked.
 void ask_for_later(Replica& replica, SlotIndex index, Stamp limit);
