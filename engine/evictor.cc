@@ -155,10 +155,16 @@ int64_t Evictor::estimated_bytes() const {
 bool Evictor::make_room() {
   int64_t limit = executor_.limits().maxmemory_bytes;
   if (limit <= 0 || estimated_bytes() <= limit) return true;
-  return evict_until(limit, monotonic_us() + kBudgetUs);
+  return evict_until(limit, SlotLock::kForEver);
 }
 
-bool Evictor::evict_until(int64_t limit, int64_t end_us) {
+void Evictor::go_on() {
+  const int64_t limit = executor_.limits().maxmemory_bytes;
+  if (limit > 0) (void)evict_until(limit, /*patience_us=*/0);
+}
+
+bool Evictor::evict_until(int64_t limit, int64_t patience_us) {
+  const int64_t end_us = monotonic_us() + kBudgetUs;
   Reclaimer& reclaimer = executor_.keyspace().reclaimer();
   int64_t now_ms = unix_time_ms();
   if (executor_.recorder() != nullptr) now_ms = executor_.recorder()->now_ms(now_ms);
@@ -166,7 +172,10 @@ bool Evictor::evict_until(int64_t limit, int64_t end_us) {
   bool progress = false;
   while (used_bytes() > limit) {
     // This thread may have been preempted: it tries at least once before it runs out of time.
-    if (progress && monotonic_us() >= end_us) return true;
+    if (progress && monotonic_us() >= end_us) {
+      is_unfinished_.store(true);
+      return true;
+    }
     if (reclaimer.pending() > 0) {
       static_cast<void>(reclaimer.run(kReclaimUs));
       progress = true;
@@ -174,7 +183,7 @@ bool Evictor::evict_until(int64_t limit, int64_t end_us) {
     }
     // Several at a time, since summing over all threads costs more than evicting a small key.
     for (int i = 0; i < 8; ++i) {
-      if (!can_evict || !evict_one(now_ms)) return false;
+      if (!can_evict || !evict_one(now_ms, patience_us)) return false;
       progress = true;
       // A large value is freed in slices: its memory counts until then.
       if (estimated_bytes() <= limit || reclaimer.pending() > 0) break;
@@ -288,7 +297,7 @@ bool Evictor::sample_slot(SlotIndex index, int64_t now_ms, Search* search, Pool*
   return true;
 }
 
-bool Evictor::sample(Pool* pool, int wanted, int64_t now_ms) {
+bool Evictor::sample(Pool* pool, int wanted, int64_t now_ms, int64_t patience_us) {
   static thread_local SlotDraw slots;
   const bool volatile_only = is_volatile(policy());
   // When memory is full, every command comes here, and a look at all slots takes long.
@@ -323,11 +332,11 @@ bool Evictor::sample(Pool* pool, int wanted, int64_t now_ms) {
   }
   if (search.has_found || held == nullptr) return search.has_found;
   // Values that a script does not hold must go on moving, such as pages and new ones.
-  if (!held->lock.guard_within(moves_ ? kMoverPatienceUs : SlotLock::kForEver)) return false;
-  return sample(pool, wanted, now_ms);
+  if (!held->lock.guard_within(patience_us)) return false;
+  return sample(pool, wanted, now_ms, patience_us);
 }
 
-std::optional<Evictor::Candidate> Evictor::find_worst(int64_t now_ms) {
+std::optional<Evictor::Candidate> Evictor::find_worst(int64_t now_ms, int64_t patience_us) {
   Pool& candidates = pool();
   EvictionPolicy now = policy();
   candidates.adapt(now, this);
@@ -341,8 +350,8 @@ std::optional<Evictor::Candidate> Evictor::find_worst(int64_t now_ms) {
     samples = std::clamp(samples * kTaken, 2 * kTaken, kSamplesMax);
     has_enough = candidates.size() > kTaken;
   }
-  if (!has_enough) {
-    if (!sample(&candidates, samples, now_ms) && candidates.empty()) return std::nullopt;
+  if (!has_enough && !sample(&candidates, samples, now_ms, patience_us) && candidates.empty()) {
+    return std::nullopt;
   }
   return candidates.take_worst();
 }
@@ -363,11 +372,11 @@ std::optional<Evictor::Candidate> Evictor::find_worst_near(SlotIndex index, uint
   return worst;
 }
 
-bool Evictor::evict_one(int64_t now_ms) {
+bool Evictor::evict_one(int64_t now_ms, int64_t patience_us) {
   // A candidate may have been used or removed since it was sampled, hence several tries.
   constexpr int kTries = 64;
   for (int i = 0; i < kTries; ++i) {
-    std::optional<Candidate> worst = find_worst(now_ms);
+    std::optional<Candidate> worst = find_worst(now_ms, patience_us);
     if (!worst) return false;
     if (evict(*worst, now_ms)) return true;
   }

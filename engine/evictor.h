@@ -33,6 +33,13 @@ class Evictor {
   // when used memory is within maxmemory, or at least shrinking: a call takes half a millisecond at
   // most, and later calls continue its work. The caller holds no slot's lock.
   [[nodiscard]] bool make_room();
+  // Whether a call has run out of time since this was last asked. Commands may be too rare to
+  // finish its work, or each write more than a call frees.
+  [[nodiscard]] bool take_unfinished() {
+    return is_unfinished_.load(std::memory_order_relaxed) && is_unfinished_.exchange(false);
+  }
+  // As make_room(), for a thread that must not wait for the slots of a script.
+  void go_on();
 
   // How long the thread that moves values waits for a slot, which a script may hold for ever.
   static constexpr int64_t kMoverPatienceUs = 5000;
@@ -44,7 +51,9 @@ class Evictor {
   };
   // The best known candidate for eviction, if any; it may have been used or removed since it was
   // sampled. The caller holds no slot's lock.
-  [[nodiscard]] std::optional<Candidate> find_worst(int64_t now_ms);
+  [[nodiscard]] std::optional<Candidate> find_worst(int64_t now_ms) {
+    return find_worst(now_ms, moves_ ? kMoverPatienceUs : SlotLock::kForEver);
+  }
   // The same among the few keys that lie around a position of a slot.
   [[nodiscard]] std::optional<Candidate> find_worst_near(SlotIndex slot, uint32_t position,
                                                          int64_t now_ms) const;
@@ -80,13 +89,15 @@ class Evictor {
   struct Search;
   [[nodiscard]] static Pool& pool();
 
-  [[nodiscard]] bool evict_until(int64_t limit, int64_t end_us);
+  // `patience_us`, here and below: how long to wait for a slot when no other has a candidate.
+  [[nodiscard]] bool evict_until(int64_t limit, int64_t patience_us);
   // Removes one key; false when the policy finds none.
-  [[nodiscard]] bool evict_one(int64_t now_ms);
+  [[nodiscard]] bool evict_one(int64_t now_ms, int64_t patience_us);
+  [[nodiscard]] std::optional<Candidate> find_worst(int64_t now_ms, int64_t patience_us);
   // Removes the candidate if it still is one.
   [[nodiscard]] bool evict(const Candidate& candidate, int64_t now_ms);
   // Samples some random keys; false when there are none.
-  bool sample(Pool* pool, int wanted, int64_t now_ms);
+  bool sample(Pool* pool, int wanted, int64_t now_ms, int64_t patience_us);
   // The same in one slot; false when it stays locked.
   bool sample_slot(SlotIndex index, int64_t now_ms, Search* search, Pool* pool) const;
   // Collects the next few of a slot's keys that may be evicted; the slot is locked.
@@ -101,6 +112,7 @@ class Evictor {
   int64_t (*other_bytes_)(void*) = nullptr;
   void* other_argument_ = nullptr;
   std::atomic<int64_t> leaving_bytes_{0};  // Of values that are being evicted.
+  std::atomic<bool> is_unfinished_{false};
 };
 
 }  // namespace dyno

@@ -148,6 +148,15 @@ bool Server::make_room() {
   return has_room;
 }
 
+bool Server::evict_on() {
+  if (!evictor_->take_unfinished() || pause_is_on()) return false;
+  // A lane does it in its turn, as far as a replica should, and so does the warm-up.
+  if (ring_ != nullptr) return true;
+  if (storage_ != nullptr && !storage_->warm_up().is_done()) return false;
+  if (evicts()) evictor_->go_on();
+  return true;
+}
+
 int64_t Server::tombstone_bytes() {
   Replica* replica = this->replica();
   return replica == nullptr ? 0 : replica->counts().tombstone_bytes.load();

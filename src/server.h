@@ -103,6 +103,8 @@ class Server : public CommandObserver {
   // As Evictor::make_room(), but a node of a ring evicts only while it may write, and puts
   // that off during a backlog (peers/backlog.h).
   [[nodiscard]] bool make_room();
+  // For each turn of a loop: continues an eviction that has run out of time. False if none has.
+  [[nodiscard]] bool evict_on();
   // Memory in use besides the data set, as of the last tick.
   [[nodiscard]] int64_t other_memory_bytes() const { return other_memory_bytes_.load(); }
   // Memory of hints and of tombstones of deleted keys, which maxmemory leaves out: evicting keys

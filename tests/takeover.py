@@ -186,6 +186,21 @@ def evicts_beside_a_script(server):
     require(evicted > 10000, "%d keys were evicted" % evicted)
 
 
+def evicts_between_commands(server):
+    """One call frees far less than is due, and no further command comes."""
+    with server.client() as client:
+        client.must("CONFIG", "SET", "maxmemory", 0, "maxmemory-policy", "allkeys-lru")
+        client.must("FLUSHALL", "SYNC")
+        client.must("EVAL", "for i = 1, 100000 do redis.call('SET', i, ARGV[1]) end", 0, "v" * 100)
+        client.must("CONFIG", "SET", "maxmemory", 1)
+        # Each of these evicts for half a millisecond, too: some hundred keys.
+        for _ in range(40):
+            if client.must("DBSIZE") == 0:
+                return
+            time.sleep(0.25 * tally.ALLOWANCE)
+        raise AssertionError("%d keys are left" % client.must("DBSIZE"))
+
+
 def main():
     options = tally.arguments(__doc__).parse_args()
     result = tally.Tally("takeover")
@@ -202,6 +217,7 @@ def main():
             serves_beside_a_script,
             waits_for_a_thread,
             evicts_beside_a_script,
+            evicts_between_commands,
         ):
             result.run(case.__name__, case, server)
     result.finish()

@@ -198,7 +198,8 @@ int NetworkThread::on_tick(int64_t now_ms) {
     busy |= more;
   }
   if (is_of_ring()) lane_->turn();
-  if (!scheduled_.empty() || busy) return scheduled_.empty() ? 1 : 0;
+  if (server_.evict_on() || !scheduled_.empty()) return 0;
+  if (busy) return 1;
   int64_t sleep_ms = std::min({next_visit_ms_ - now_ms, replies_due_ms_ - now_ms, int64_t{10}});
   if (!timeouts_.empty()) sleep_ms = std::min(sleep_ms, timeouts_.begin()->first + 1 - now_ms);
   if (is_of_ring()) sleep_ms = std::min(sleep_ms, lane_->sleep_ms());
