@@ -12,7 +12,7 @@ from durable_crash import Writer, crash_cycles
 from durable_data import fill_collections, fill_moves, fill_strings
 from durable_node import Node, differences, everything
 from durable_snapshot import limit_files
-from tally import ALLOWANCE, PATIENCE, require, same
+from tally import ALLOWANCE, PATIENCE, in_time, require, same
 
 MEMORY = 40 << 20
 LIMIT = ("--memory-maxmemory", str(MEMORY))
@@ -264,10 +264,18 @@ def keys_are_evicted_while_reading_if_no_value_can_move():
                 client.pipeline([("SET", "%040d" % i, "x", "EX", 100000) for i in names])
         node.shut_down()
         node.start(options=LIMIT)
+        evicted = []  # (when, how many)
         with node.client() as client:
-            while resp_client.info(client, "persistence")["async_loading"] != "0":
+            while (figures := resp_client.info(client))["async_loading"] != "0":
                 same(client.call("SET", "new", 1, "EX", 100), b"OK")
+                evicted.append((time.monotonic(), int(figures["evicted_keys"])))
                 time.sleep(0.01)
+        # Their tombstones do not wait for the end. Each takes 108 bytes.
+        long_ago = time.monotonic() - 10 * ALLOWANCE
+        earlier = max((count for when, count in evicted if when < long_ago), default=0)
+        lately = int(figures["evicted_keys"]) - earlier
+        kept = int(figures["mem_not_counted_for_evict"])
+        in_time(kept < 120 * lately + MEMORY / 8, "%d bytes for %d evictions" % (kept, lately))
 
 
 def a_cache_beside_values_on_disk_is_still_evicted():

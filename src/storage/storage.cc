@@ -418,9 +418,8 @@ void Storage::tend() {
     log_->look();
     follow_maxmemory();
     if (warm_up_->is_done() && !std::exchange(was_warm, true)) log_unreachable_keys();
-    if (alone_ != nullptr && warm_up_->is_done() && !log_->is_failing()) forget(&tombstones);
+    if (alone_ != nullptr && !log_->is_failing()) forget(&tombstones);
     if (kept_.lacks_writes) look_at_repair();
-    if (alone_ == nullptr) write_lineage();
     if (i % kTendsPerHeat == 0) write_heat();
     const bool is_idle = std::exchange(appended_before_, log_->appended()) == log_->appended();
     if (is_idle) shorten_log();
@@ -517,6 +516,8 @@ void Storage::forget(Tombstones* tombstones) {
   int64_t now_ms = replica_->clock().now_ms(unix_time_ms());
   for (uint32_t slot = 0; tombstones->horizon != 0 && slot < kSlotCount; ++slot) {
     const auto index = static_cast<SlotIndex>(slot);
+    // Keys are evicted while others are still being read back.
+    if (!warm_up_->has(index)) continue;
     for (int step = 0; step < kCollectSteps; ++step) {
       if (!replica_->collect(index, tombstones->horizon, now_ms)) break;
     }
