@@ -666,6 +666,33 @@ def short_lists_of_idle_workers_stay_in_memory():
         same(int(info(client)["storage_values_read"]), 0)
 
 
+def mover_seconds(node):
+    """The processor time of that thread."""
+    for task in glob.glob("/proc/%d/task/*" % node.process.pid):
+        with open(task + "/stat", encoding="ascii") as file:
+            name, rest = file.read().split("(", 1)[1].rsplit(")", 1)
+        if name == "mover":
+            return sum(int(ticks) for ticks in rest.split()[11:13]) / os.sysconf("SC_CLK_TCK")
+    raise AssertionError("no thread is called mover")
+
+
+def the_mover_rests_where_keys_nearly_fill_memory():
+    with Node(mode="spill") as node, node.client() as client:
+        fill(client, 2000, lambda _: "v" * 200)
+        script = "for i = 1, 400000 do redis.call('SET', ARGV[1] .. i, 1) end"
+        client.must("EVAL", script, 0, "k" * 34)
+        client.must("CONFIG", "SET", "maxmemory", 1)
+        until(lambda: int(info(client)["storage_cold_keys"]) == 2000, "all values have left")
+        used = int(info(client, "memory")["used_memory"])
+        client.must("CONFIG", "SET", "maxmemory", int(used / 0.97))
+        began, before = time.monotonic(), mover_seconds(node)
+        for i in range(1000):
+            client.must("GET", "key:%d" % i)
+            time.sleep(0.002)
+        share = (mover_seconds(node) - before) / (time.monotonic() - began)
+        require(share < 0.2 * ALLOWANCE, "the mover is busy for %.2f of the time" % share)
+
+
 CASES = [
     everything_comes_back,
     every_type_is_changed_on_disk,
@@ -687,6 +714,7 @@ CASES = [
     many_values_gather_while_others_write,
     many_clients_do_not_push_out_each_others_values,
     short_lists_of_idle_workers_stay_in_memory,
+    the_mover_rests_where_keys_nearly_fill_memory,
     a_full_memory_is_told,
     a_damaged_file_is_told,
     a_failed_read_is_not_told_later,

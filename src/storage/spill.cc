@@ -255,7 +255,7 @@ void Spill::move() {
       may_move = move_batch(is_due);
       // Commands that wait for room continue as soon as memory is within its limit.
       if (is_over() && !is_beyond(1)) let_in();
-    } while (may_move && is_due && is_beyond(kLowShare) && !is_stopping());
+    } while (may_move && is_due && is_beyond(kLowShare) && !may_rest() && !is_stopping());
     if (!is_beyond(kHighShare)) lacks_victims_.store(false);
     // A batch may have waited long for the disk.
     if (freed_ != 0) full_since_us += monotonic_us() - began_us;
@@ -273,10 +273,33 @@ void Spill::move() {
     tell_ring();
     let_in();
     if (!disk_failed && !is_beyond(1)) pager_.end_small();
-    lock.lock();
     // Searching again at once would only keep other threads from the slots.
-    if (!may_move && is_due) wake_mover_.wait_for(lock, kLookEvery, [this] { return stopping_; });
+    if (may_rest()) {
+      rest();
+      full_since_us = monotonic_us();
+    } else if (!may_move && is_due) {
+      pause(kLookEvery);
+    }
+    lock.lock();
   }
+}
+
+bool Spill::may_rest() const {
+  return vain_us_ != 0 && !is_over() && !is_beyond(1) && !awaits_room();
+}
+
+// Where keys alone nearly fill memory, a search through all slots finds a few values at most.
+void Spill::rest() {
+  constexpr int64_t kRestPerSearch = 25;
+  constexpr int64_t kRestUsMax = 500'000;
+  constexpr auto kStep = std::chrono::milliseconds(10);
+  const int64_t end_us = monotonic_us() + std::min(kRestPerSearch * vain_us_, kRestUsMax);
+  while (monotonic_us() < end_us && may_rest() && !is_stopping()) pause(kStep);
+}
+
+void Spill::pause(std::chrono::milliseconds time) {
+  std::unique_lock lock(mutex_);
+  wake_mover_.wait_for(lock, time, [this] { return stopping_; });
 }
 
 // The memory of folds will soon be free, and a large value or many pages may go again once they
@@ -312,14 +335,19 @@ bool Spill::move_batch(bool moves) {
   // A failure is logged, and the next call tries again.
   (void)pager_.erase_obsolete();
   // A value that has just become paged was found to be the next to go.
+  const int64_t began_us = monotonic_us();
   if (moves && (!pager_.has_fresh() || pages_.is_failing())) batch = gather();
+  const int64_t search_us = monotonic_us() - began_us;
   // Commands wait from now on until these values have gone, however long that takes.
   if (!batch.empty()) note_moving();
   values_.write(batch);
   const int64_t freed = chill(batch);
   freed_ += freed;
   if (!batch.empty()) free_what_went();
-  return (moves && page_out(freed)) || !batch.empty();
+  const bool has_paged = moves && page_out(freed);
+  const bool is_meagre = batch.size() < kBatchKeysMax / 16 && freed < kBatchFreedMin / 4;
+  vain_us_ = moves && is_meagre && !has_paged ? search_us : 0;
+  return has_paged || !batch.empty();
 }
 
 int64_t Spill::excess() const {

@@ -26,6 +26,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <cstdint>
 #include <deque>
@@ -140,6 +141,12 @@ class Spill final : public ColdKeys {
   [[nodiscard]] bool wait_to_move(std::unique_lock<std::mutex>& lock);
   // If it `moves`, moves one batch; false when no value may go. Also erases what is to be erased.
   [[nodiscard]] bool move_batch(bool moves);
+  // The last search found next to nothing, and nobody waits for room.
+  [[nodiscard]] bool may_rest() const;
+  // Waits while that holds, many times as long as the search took.
+  void rest();
+  // Only stop() ends it early.
+  void pause(std::chrono::milliseconds time);
   // Although no value may go, memory is above its limit only for the moment.
   [[nodiscard]] bool will_have_room() const;
   void tell_ring();
@@ -245,6 +252,7 @@ class Spill final : public ColdKeys {
   int64_t tried_us_ = 0;     // From then on, a disk that has failed counts as working.
   bool lacks_room_ = false;  // As the ring was last told.
   int64_t freed_ = 0;        // In this round, which lasts until nothing more may or must go.
+  int64_t vain_us_ = 0;      // What the last search took, if it found next to nothing; else 0.
   int64_t bar_ = 0;          // Roughly the score that the last search found.
   int looks_ = 0;            // How many places in returned_ to try until the next search.
 
