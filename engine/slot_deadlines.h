@@ -2,9 +2,9 @@
 //
 // When each slot is next worth sweeping for expired keys (expirer.h), in ms of Unix time.
 //
-// The expirer asks for due slots a hundred times a second, also on an idle node. So that it need not
-// read all times, each group of slots has a bound that none of theirs is earlier than, except for a
-// moment while it is counted anew.
+// The expirer asks for due slots a hundred times a second, also on an idle node. So that it need
+// not read all times, each group of slots has a bound that none of theirs is earlier than, except
+// for a moment while it is counted anew.
 #pragma once
 
 #include <array>
@@ -29,8 +29,8 @@ class SlotDeadlines {
     if (at_ms < of(slot)) set(slot, at_ms);
   }
   void clear(SlotIndex slot) { slots_[slot].store(kNever, std::memory_order_relaxed); }
-  // The first slot of [from, end) whose time has come, or else `end`. It may miss one for the moment
-  // while another thread is in this function.
+  // The first slot of [from, end) whose time has come, or else `end`. It may miss one while
+  // another thread is in this function.
   [[nodiscard]] uint32_t first_due(uint32_t from, uint32_t end, int64_t now_ms);
 
  private:

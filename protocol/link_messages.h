@@ -162,6 +162,12 @@ struct GapList {
   void visit(auto& codec) { codec(gaps); }
   bool operator==(const GapList&) const = default;
 };
+// Both, as a node keeps them with its data.
+struct Lineage {
+  uint64_t born = 0;
+  GapList gaps;
+  bool operator==(const Lineage&) const = default;
+};
 
 // Extension of the answer to a heartbeat: the latest changes of the consistency levels that the
 // sender knows. See ring/shared_level.h.

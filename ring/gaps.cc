@@ -23,6 +23,7 @@ Gaps::Gaps(const Topology& topology, NodeIndex self) : topology_(topology), self
   for (NodeIndex node : topology.node(self).sharers) {
     if (topology.same_dc(node, self)) unpulled_.insert(node);
   }
+  unheard_ = unpulled_;
 }
 
 // The list that the number is from may be longer.
@@ -34,6 +35,7 @@ void Gaps::begin(bool is_complete, const GapList& stored) {
   if (is_complete) unpulled_.clear();
   for (const Gap& gap : stored.gaps) {
     if (is_replica(gap.node)) add(gap, &open_);
+    is_needed_ |= gap.node == self_;
   }
 }
 
@@ -61,11 +63,12 @@ void Gaps::filled(Stamp clock) {
 }
 
 void Gaps::heard(NodeIndex from, const GapList& said,
-                 const std::function<bool(NodeIndex)>& is_given_up) {
+                 const std::function<bool(NodeIndex)>& takes_over) {
+  unheard_.erase(from);
   reported_.erase(from);
   for (const Gap& gap : said.gaps) {
     if (gap.node == self_) reported_[from] = gap;
-    if (is_replica(gap.node) && is_given_up(gap.node)) add(gap, &open_);
+    if (is_replica(gap.node) && takes_over(gap.node)) add(gap, &open_);
   }
 }
 
@@ -74,10 +77,16 @@ void Gaps::pulled(NodeIndex node) {
   open_.erase(node);
 }
 
+void Gaps::serves(Stamp known) {
+  if (is_needed_ && !unheard_.empty()) return;
+  is_needed_ =
+      std::ranges::any_of(reported_, [&](const auto& each) { return applies(each.second, known); });
+}
+
 Stamp Gaps::droppable(Stamp limit, Stamp known) const {
   if (is_planted(PlantedFault::kIgnoresGaps)) return limit;
   for (const auto& [peer, gap] : reported_) {
-    if (known <= gap.until) limit = std::min(limit, std::max<Stamp>(gap.from, 1));
+    if (applies(gap, known)) limit = std::min(limit, std::max<Stamp>(gap.from, 1));
   }
   return limit;
 }
@@ -87,6 +96,12 @@ GapList Gaps::list() const {
   // Until a node is missed, those without an end move with every heartbeat, and nobody needs them.
   for (const auto& [node, gap] : has_missed_ ? all() : open_) list.gaps.push_back(gap);
   return list;
+}
+
+GapList Gaps::to_store() const {
+  GapList stored = list();
+  if (is_needed_) stored.gaps.push_back({.node = self_});
+  return stored;
 }
 
 std::string Gaps::describe() const {

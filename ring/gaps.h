@@ -11,11 +11,14 @@
 //    other replicas are complete, until it is filled. Once it misses a node they may give that up
 //    (absence.h), and count as complete without its data. So their later reports do not count.
 // 2. It reports and stores its gaps. A node that has given up the replica takes the gap over, since
-//    the first one may be away or empty again when the replica returns.
+//    the first one may be away or empty again when the replica returns. So does one that is being
+//    filled, and has not pulled from the replica: its donors may have given that up.
 // 3. A pull from the replica closes the gap.
 // 4. A stale node keeps what was written since a gap towards it began. Of that, what the others
 //    have removed and forgotten returns. If its data is complete beyond the end of the gap, it has
 //    been back since, and the report is outdated.
+// 5. That does not hold if it has left again before the others could pull from it. So it stores
+//    that a report applies, until each replica of its data center is without one, or given up.
 #pragma once
 
 #include <functional>
@@ -34,26 +37,34 @@ class Gaps {
   Gaps(const Topology& topology, NodeIndex self);
 
   // The node starts with data, which is not complete if its fill was interrupted, and with what
-  // list() returned for it. Not called if it starts empty.
+  // to_store() returned for it. Not called if it starts empty.
   void begin(bool is_complete, const GapList& stored);
   // Rule 1: what a peer reports of its data; this node misses another; it is filled.
   void heard_complete(NodeIndex from, Stamp complete);
   void misses_node() { has_missed_ = true; }
   void filled(Stamp clock);
-  // Rules 2 and 3. `said` replaces the peer's earlier reports.
-  void heard(NodeIndex from, const GapList& said,
-             const std::function<bool(NodeIndex)>& is_given_up);
+  // Rules 2 and 3. `said` replaces the peer's earlier reports. takes_over() is asked of replicas.
+  void heard(NodeIndex from, const GapList& said, const std::function<bool(NodeIndex)>& takes_over);
   void pulled(NodeIndex node);
+  // What it has reported no longer counts.
+  void given_up(NodeIndex node) { heard(node, {}, nullptr); }
+  // Rule 5: the node is about to publish more than `known`.
+  void serves(Stamp known);
 
   // Rule 4: up to where a node whose data is complete up to `known` drops it, instead of `limit`.
   [[nodiscard]] Stamp droppable(Stamp limit, Stamp known) const;
   [[nodiscard]] bool has_gap_towards(NodeIndex node) const { return open_.contains(node); }
-  // For heartbeats and the disk.
+  // For heartbeats.
   [[nodiscard]] GapList list() const;
+  // The same, and for rule 5 an empty gap towards this node.
+  [[nodiscard]] GapList to_store() const;
   [[nodiscard]] std::string describe() const;
 
  private:
   [[nodiscard]] bool is_replica(NodeIndex node) const;
+  [[nodiscard]] bool applies(const Gap& reported, Stamp known) const {
+    return is_needed_ || known <= reported.until;
+  }
   // Those of rule 1 that have no end yet, and all others.
   [[nodiscard]] std::map<NodeIndex, Gap> all() const;
 
@@ -66,6 +77,9 @@ class Gaps {
 
   std::map<NodeIndex, Gap> open_;      // By the node that is away.
   std::map<NodeIndex, Gap> reported_;  // Towards this node, by the peer that has it.
+  // For rule 5.
+  std::set<NodeIndex> unheard_;
+  bool is_needed_ = false;
 };
 
 }  // namespace dyno

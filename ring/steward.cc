@@ -37,9 +37,9 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
   make_view();
 }
 
-void Steward::begin(Stamp known, Stamp horizon, Stamp born, const GapList& gaps) {
-  completeness_.begin(known, born);
-  gaps_.begin(known != 0, gaps);
+void Steward::begin(Stamp known, Stamp horizon, const Lineage& lineage) {
+  completeness_.begin(known, lineage.born);
+  gaps_.begin(known != 0, lineage.gaps);
   bootstrap_.begin_with_data(known != 0);
   frontier_.begin(horizon);
   completeness_.set_horizon(horizon, 0);
@@ -236,6 +236,7 @@ void Steward::look_at_peers(Now now) {
     if (absence_.is_given_up(node) && detector_.state_of(node) == NodeState::kDown) {
       // What it said of its data no longer holds, and it may answer pulls before it says more.
       completeness_.peer_seen(node);
+      gaps_.given_up(node);
     }
     pass_on_state(node);
     if (!detector_.is_due(now, node)) continue;
@@ -277,6 +278,9 @@ void Steward::publish() {
   // Neither the peers nor the disk may take a node for complete that is about to drop its data.
   if (!bootstrap_.is_filled() || completeness_.stale_until() != 0) return;
   if (completeness_.complete() != 0) gaps_.filled(store_.clock());
+  gaps_.serves(completeness_.known());
+  // A restart that found the data complete without its gaps would forget them.
+  keep_lineage();
   // The store has every write of a lane up to the lane's watermark.
   Stamp own = *std::min_element(watermarks_.begin(), watermarks_.end());
   known_ = frontier_.known_near(own);
@@ -292,6 +296,10 @@ void Steward::publish() {
     return completeness_.is_born_before(node) || gaps_.has_gap_towards(node);
   };
   if (std::ranges::any_of(frontier_.unpulled(), is_older)) received_ = 0;
+}
+
+void Steward::keep_lineage() {
+  store_.keep_lineage({completeness_.born(), gaps_.to_store()});
 }
 
 void Steward::renew_actor_lease() {
@@ -416,6 +424,7 @@ void Steward::make_view() {
   view->horizon = frontier_.droppable();
   // Lanes drop tombstones up to there. A restart that misses them must find the horizon, too.
   (void)store_.keep_known(0, frontier_.horizon());
+  keep_lineage();
   view->received = received_;
   view->passed_over = passed_over_;
   view->known = known_;

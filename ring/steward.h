@@ -52,9 +52,9 @@ class Steward {
   Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
           const StewardOptions& options, Store& store, Leases& leases);
 
-  // The node starts with data from disk, for which Store::keep_known() was last given these stamps,
-  // and View::born and View::gaps. Called before anything else, and not at all if there is no data.
-  void begin(Stamp known, Stamp horizon, Stamp born = 0, const GapList& gaps = {});
+  // The node starts with data from disk, for which Store::keep_known() and keep_lineage() were last
+  // given these. Called before anything else, and not at all if there is no data.
+  void begin(Stamp known, Stamp horizon, const Lineage& lineage = {});
   // Likewise: see Bootstrap::await_all().
   void await_all_donors() { bootstrap_.await_all(); }
 
@@ -158,6 +158,7 @@ class Steward {
   void count_awaited();
   void note_presence(Now now, NodeIndex node);
   void publish();
+  void keep_lineage();
   void renew_actor_lease();
   // Up to where some other rack of its data center has all writes.
   [[nodiscard]] Stamp complete_beside(const Topology::Rack& own) const;

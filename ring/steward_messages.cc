@@ -60,7 +60,9 @@ Handled Steward::take_heartbeat(Now now, NodeIndex from, const PeerMessage& mess
   completeness_.heard(
       from, {serves, complete, answer.sound, answer.horizon, std::move(horizons), birth.stamp});
   gaps_.heard_complete(from, complete);
-  gaps_.heard(from, gaps, [this](NodeIndex node) { return absence_.is_given_up(node); });
+  gaps_.heard(from, gaps, [this](NodeIndex node) {
+    return absence_.is_given_up(node) || (!bootstrap_.is_filled() && !bootstrap_.has_pulled(node));
+  });
   if (topology_.overlap(self_, from)) completeness_.joins(store_.clock());
   anti_entropy_.allow(from, may_pull_from(from));
   pass_on_state(from);

@@ -277,7 +277,7 @@ std::optional<std::string> Server::open_storage() {
   const Storage::Kept& kept = storage_->kept();
   if (kept.lacks_writes) ring_->await_all_donors();
   if (ring_ && kept.has_data) {
-    ring_->begin(kept.known.complete, kept.known.horizon, kept.born, kept.gaps);
+    ring_->begin(kept.known.complete, kept.known.horizon, kept.known.lineage);
   }
   storage_->start();
   for (auto& thread : threads_) thread->join_storage(*storage_);

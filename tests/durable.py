@@ -123,6 +123,7 @@ def cases(long):
     yield "WAITAOF on a ring", durable_ring.waitaof_covers_forwarded_writes
     yield "a long WAITAOF on a ring", durable_ring.waitaof_outlasts_a_look_at_waiting_clients
     yield "a ring starts with one node emptied", durable_ring.one_is_emptied_while_all_are_down
+    yield "a snapshot just after a fill", durable_ring.snapshot_just_after_a_fill
     yield "a ring starts with one node behind", durable_ring.one_is_behind_when_all_start
     yield "one disk of a ring is full", durable_ring.one_disk_is_full
     for fsync in "always", "everysec":

@@ -265,6 +265,42 @@ def one_is_emptied_while_all_are_down():
             same(client.must("DBSIZE"), 3000)
 
 
+def snapshot_just_after_a_fill():
+    """It counts as later than an earlier one of another node, and so brings nothing back."""
+    with ring("everysec", "dc_one") as three:
+        filled, earlier, _ = three.nodes
+
+        def forget(client, key):
+            client.must("DEL", key)
+            for node in three.nodes:
+                three.await_true("it arrives", lambda at=node: three.figure(at, "ring_tombstones"))
+            for node in three.nodes:
+                three.await_true("it goes", lambda at=node: not three.figure(at, "ring_tombstones"))
+
+        with three.client(earlier) as client:
+            client.must("MSET", "gone", 1, "removed", 1, "kept", 1)
+            forget(client, "gone")
+            client.must("RING", "SNAPSHOT", "s")
+            forget(client, "removed")
+        three.kill(filled)
+        shutil.rmtree(three.path(filled))
+        three.start(filled)
+        three.await_true("it listens", lambda: three.ring_info(filled))
+        with three.client(filled) as client:
+            until(lambda: client.call("RING", "SNAPSHOT", "s") == b"OK", "it is filled")
+        for node in three.nodes:
+            three.kill(node)
+        for node in filled, earlier:
+            moved = shutil.move(three.path(node) + "/snapshots/s", three.directory + "/moved")
+            shutil.rmtree(three.path(node))
+            shutil.move(moved, three.path(node))
+            three.start(node)
+        three.await_normal([filled, earlier])
+        for node in filled, earlier:
+            with three.client(node) as client:
+                same(client.must("KEYS", "*"), [b"kept"])
+
+
 def one_is_behind_when_all_start(count=30000):
     """It neither serves its old data, nor takes it for a backup."""
     names = ["k%d" % i for i in range(count)]

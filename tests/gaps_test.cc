@@ -90,5 +90,35 @@ TEST_CASE("a stale node keeps what was written since a gap began, unless it has 
   CHECK(own.droppable(900, 150) == 900);
 }
 
+TEST_CASE("a report is not outdated if the node has left again while it was open") {
+  const Topology topology = four_racks();
+  Gaps own(topology, kAway);
+  own.heard(kEmptied, {{{kAway, 100, 200}}}, nobody);
+  own.serves(150);
+  own.serves(500);
+  CHECK(own.list().gaps.empty());
+  Stamp droppable = 100;
+  SUBCASE("nobody has pulled") {}
+  SUBCASE("the peer has, but another is silent") {
+    own.heard(kEmptied, {}, nobody);
+  }
+  SUBCASE("all have") {
+    own.heard(kEmptied, {}, nobody);
+    own.heard(kDonor, {}, nobody);
+    droppable = 900;
+  }
+  SUBCASE("the peer is given up") {
+    own.given_up(kEmptied);
+    own.heard(kDonor, {}, nobody);
+    droppable = 900;
+  }
+  own.serves(600);
+  Gaps next(topology, kAway);
+  next.begin(/*is_complete=*/true, own.to_store());
+  next.serves(700);
+  next.heard(kDonor, {{{kAway, 100, 200}}}, nobody);
+  CHECK(next.droppable(900, 700) == droppable);
+}
+
 }  // namespace
 }  // namespace dyno

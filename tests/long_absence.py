@@ -237,21 +237,53 @@ class AbsenceTest(unittest.TestCase):
                     ring.await_true("it has all", lambda: client.must("DBSIZE") == len(KEYS))
                     self.assertEqual(client.must("MGET", *KEYS[:2]), [b"new", b"old"])
 
+    def leave_only_copy(self, ring):
+        """Quorum writes that the first node misses and the second loses. The third stays away."""
+        behind, emptied, newest = ring.nodes
+        with ring.client(newest) as client:
+            client.must("CLIENT", "CONSISTENCY", "WRITE", "DC_QUORUM")
+            client.must("MSET", "kept", 1, "removed", 1)
+            self.await_horizon(ring, behind)
+            ring.kill(behind)
+            ring.await_true("it writes", lambda: client.call("MSET", *KEYS) == b"OK")
+        for node in newest, emptied:
+            ring.kill(node)
+        shutil.rmtree(ring.path(emptied))
+        for node in behind, emptied:
+            ring.start(node)
+
+    def test_what_only_one_has_is_remembered_over_a_crash_and_a_fill(self):
+        options = ["--ring-hint-window=6", "--storage-mode=durable", "--storage-fsync=always"]
+        with DiskRing(options=options) as ring:
+            behind, emptied, newest = ring.nodes
+            self.leave_only_copy(ring)
+            ring.await_true("it serves", lambda: self.state(ring, emptied) == "NORMAL")
+            with ring.client(emptied) as client:
+                client.must("SET", "new", 1)
+                time.sleep(0.1)
+                client.must("SET", "new", 2)
+            ring.kill(emptied)
+            ring.start(emptied)
+            ring.await_normal([behind, emptied])
+            for node in behind, emptied:
+                self.await_horizon(ring, node)
+            ring.kill(behind)
+            shutil.rmtree(ring.path(behind))
+            ring.start(behind)
+            ring.await_normal([behind, emptied])
+            ring.kill(emptied)
+            ring.start(newest)
+            ring.await_true("it is stale", lambda: ring.figure(newest, "ring_old_data_dropped") > 0)
+            ring.await_normal([behind, newest])
+            with ring.client(behind) as client:
+                wanted = KEYS[::2]
+                ring.await_true("it has all", lambda: client.must("EXISTS", *wanted) == len(wanted))
+
     def test_who_has_the_newest_disk_keeps_what_an_older_one_lacks(self):
         options = ["--ring-hint-window=3", "--storage-mode=durable", "--storage-fsync=always"]
         with DiskRing(options=options) as ring:
             behind, emptied, newest = ring.nodes
-            with ring.client(newest) as client:
-                client.must("CLIENT", "CONSISTENCY", "WRITE", "DC_QUORUM")
-                client.must("MSET", "kept", 1, "removed", 1)
-                self.await_horizon(ring, behind)
-                ring.kill(behind)
-                ring.await_true("it writes", lambda: client.call("MSET", *KEYS) == b"OK")
-            for node in newest, emptied:
-                ring.kill(node)
-            shutil.rmtree(ring.path(emptied))
-            for node in behind, emptied:
-                ring.start(node)
+            self.leave_only_copy(ring)
             ring.await_normal([behind, emptied])
             with ring.client(behind) as client:
                 client.must("DEL", "removed")

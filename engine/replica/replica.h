@@ -33,6 +33,7 @@
 namespace dyno {
 
 struct Collected;
+struct Lineage;
 struct NamedKey;
 class SharedCounter;
 
@@ -68,6 +69,8 @@ class FrameLog {
   // Every write up to `known` has been appended, and tombstones up to `horizon` may have
   // been dropped. Returns the stamp up to which a restarted node would know every write.
   virtual Stamp keep_known(Stamp known, Stamp horizon) = 0;
+  // It is stored after the changes before it, and no later than what keep_known() is told next.
+  virtual void keep_lineage(const Lineage& /*lineage*/) {}
   // False while the backlog of writes to disk is so long that frames from replicas must wait.
   [[nodiscard]] virtual bool has_room() { return true; }
 };

@@ -145,8 +145,8 @@ LaneOptions RingNode::lane_options(HintDisk& disk, LogDisk* log) const {
   return options;
 }
 
-void RingNode::begin(Stamp known, Stamp horizon, Stamp born, const GapList& gaps) {
-  steward_->begin(known, horizon, born, gaps);
+void RingNode::begin(Stamp known, Stamp horizon, const Lineage& lineage) {
+  steward_->begin(known, horizon, lineage);
   // Peers may already wait for a welcome, which must tell them to keep their hints.
   deliver(ViewChanged{steward_->view()});
 }

@@ -46,7 +46,7 @@ class RingNode {
   std::unique_ptr<LaneDriver> make_lane(NetworkThread& thread, EventLoop& loop);
 
   // The node starts with data: see Steward::begin(). Call before the threads start.
-  void begin(Stamp known, Stamp horizon, Stamp born, const GapList& gaps);
+  void begin(Stamp known, Stamp horizon, const Lineage& lineage);
   // Likewise: see Bootstrap::await_all().
   void await_all_donors() { steward_->await_all_donors(); }
 

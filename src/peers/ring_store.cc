@@ -413,6 +413,10 @@ Stamp RingStore::keep_known(Stamp known, Stamp horizon) {
   return log == nullptr ? known : log->keep_known(known, horizon);
 }
 
+void RingStore::keep_lineage(const Lineage& lineage) {
+  if (FrameLog* log = replica_.log()) log->keep_lineage(lineage);
+}
+
 // Early enough that no tombstone has to go too soon: see Replica::collect().
 bool RingStore::is_crowded() const {
   const int64_t limit = replica_.executor().limits().memory_bytes();

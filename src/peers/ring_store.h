@@ -93,6 +93,7 @@ class RingStore : public Store {
   [[nodiscard]] Stamp watermark() override;
   [[nodiscard]] bool observe(Stamp stamp) override;
   Stamp keep_known(Stamp known, Stamp horizon) override;
+  void keep_lineage(const Lineage& lineage) override;
   void lease_actor(Stamp born, Stamp until) override { replica_.lease_actor(born, until); }
   bool drop_until(Stamp limit, const SlotSet& spared) override;
   [[nodiscard]] bool is_crowded() const override;

@@ -116,6 +116,8 @@ std::string Snapshots::run(std::string_view name) {
 
 std::string Snapshots::copy_to(std::string_view name) {
   namespace fs = std::filesystem;
+  // Otherwise the copy of a node that has just been filled would count as older than any other.
+  writes_.append_known();
   if (writes_.is_failing() || !writes_.drain(kDrainMs)) {
     return "the disk does not take what was written";
   }

@@ -30,10 +30,6 @@ namespace {
 constexpr std::string_view kIdentityName = "identity";
 constexpr std::string_view kFunctionsName = "functions";
 constexpr std::string_view kHeatName = "heat";
-// View::born. Without this record the data counts as older than any other.
-constexpr std::string_view kBornName = "born";
-// View::gaps, as an extension of a heartbeat.
-constexpr std::string_view kGapsName = "gaps";
 // The incarnation that first had the directory in a ring: see Replica::set_directory().
 constexpr std::string_view kFounderName = "founder";
 // Where damaged logs are copied, and damaged stores moved, in storage.path.
@@ -221,36 +217,20 @@ std::string Storage::read_known() {
   if (std::string why = store_.get(WriteLog::kKnownName, &bytes); !why.empty()) return why;
   kept_.has_data = !clock.empty() || !bytes.empty();
   if (!WriteLog::read_known(bytes, &kept_.known)) kept_.known = {WriteLog::stamp_of(clock), 0};
+  Lineage& lineage = kept_.known.lineage;
+  if (std::string why = store_.get(WriteLog::kBornName, &bytes); !why.empty()) return why;
+  lineage.born = kept_.has_data ? parse_uint64(bytes).value_or(0) : server_.ring()->view()->born;
+  if (std::string why = store_.get(WriteLog::kGapsName, &bytes); !why.empty()) return why;
+  if (!read_extension(bytes, kGapsTag, &lineage.gaps)) return "the record of gaps is damaged";
   log_->begin(kept_.known);
-  if (std::string why = store_.get(kBornName, &bytes); !why.empty()) return why;
-  kept_.born = kept_.has_data ? parse_uint64(bytes).value_or(0) : server_.ring()->view()->born;
-  if (std::string why = store_.get(kGapsName, &bytes); !why.empty()) return why;
-  if (!read_extension(bytes, kGapsTag, &kept_.gaps)) return "the record of gaps is damaged";
   if (std::string why = store_.get(kFounderName, &bytes); !why.empty()) return why;
   const uint64_t founder = parse_uint64(bytes).value_or(server_.ring()->identity().incarnation);
   server_.ring()->replica().set_directory(founder);
   RocksStore::Batch batch;
   batch.put(kFounderName, std::to_string(founder));
   batch.put(WriteLog::kKnownName, WriteLog::bytes_of_known(kept_.known));
-  batch.put(kBornName, std::to_string(kept_.born));
+  batch.put(WriteLog::kBornName, std::to_string(lineage.born));
   return store_.write(batch, true);
-}
-
-// The records follow the data that was pulled, or dropped.
-void Storage::write_lineage() {
-  const SharedView view = server_.ring()->view();
-  if (view->born == kept_.born && view->gaps == kept_.gaps) return;
-  if (log_->is_failing() || !log_->drain(kDrainMs)) return;
-  GapList gaps = view->gaps;
-  std::string bytes;
-  append_extension(kGapsTag, gaps, &bytes);
-  RocksStore::Batch batch;
-  batch.put(kBornName, std::to_string(view->born));
-  batch.put(kGapsName, bytes);
-  const std::string why = store_.write(batch, false);
-  if (!why.empty()) return log_->report_failure(why);
-  kept_.born = view->born;
-  kept_.gaps = std::move(gaps);
 }
 
 std::string Storage::check_identity() {
@@ -357,7 +337,6 @@ void Storage::quiesce() {
     store_.end_compacting();
     tender_.join();
     write_heat();
-    if (alone_ == nullptr) write_lineage();
   }
   if (snapshots_) snapshots_->finish();
   if (sync_waiters_) sync_waiters_->stop();

@@ -99,8 +99,6 @@ class Storage {
     bool has_data = false;
     bool lacks_writes = false;  // Acknowledged ones, by damage; until the others have repaired it.
     WriteLog::Known known;
-    Stamp born = 0;  // See ring/completeness.h.
-    GapList gaps;    // See ring/gaps.h.
   };
   [[nodiscard]] const Kept& kept() const { return kept_; }
   // Soon removes deleted data from the files, which compaction would otherwise do in time.
@@ -117,7 +115,6 @@ class Storage {
   [[nodiscard]] std::string check_identity();
   [[nodiscard]] std::string read_clock_and_flushes();
   [[nodiscard]] std::string read_known();
-  void write_lineage();
   [[nodiscard]] std::string read_heat();
   void note_use(std::span<const std::string_view> args);
   void write_heat();

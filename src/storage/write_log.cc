@@ -182,6 +182,19 @@ Stamp WriteLog::keep_known(Stamp known, Stamp horizon) {
   return std::min(known, safe_known_.load());
 }
 
+void WriteLog::keep_lineage(const Lineage& lineage) {
+  const std::lock_guard lock(mutex_);
+  known_.lineage = lineage;
+}
+
+void WriteLog::append_known() {
+  const std::lock_guard lock(mutex_);
+  if (known_.complete == 0) return;
+  ++appended_;  // It needs a position to be waited for.
+  tells_ = looks_ = true;
+  wake_.notify_one();
+}
+
 void WriteLog::begin(const Known& known) {
   known_ = written_known_ = known;
   safe_known_.store(known.complete);
@@ -256,8 +269,9 @@ bool WriteLog::wait(std::unique_lock<std::mutex>& lock) {
             : static_cast<void>(wake_.wait_for(lock, failing ? kAttempt : kGather, is_woken));
     is_waiting_ = is_gathering_ = false;
   }
-  const bool has_untold = known_.complete > written_known_.complete && !failing_.load();
-  return !stopping_ || !queue_.empty() || has_untold;
+  const bool has_untold =
+      known_.complete > written_known_.complete || known_.lineage != written_known_.lineage;
+  return !stopping_ || !queue_.empty() || tells_ || (has_untold && !failing_.load());
 }
 
 void WriteLog::await_group(std::unique_lock<std::mutex>& lock) {
@@ -293,7 +307,7 @@ void WriteLog::run() {
   while (true) {
     uint64_t upto = 0;
     bool looks = false;
-    bool ends = false;
+    bool tells = false;
     std::string failure;
     bool had_no_room = false;
     Known known;
@@ -302,7 +316,7 @@ void WriteLog::run() {
       if (!wait(lock)) break;
       await_group(lock);
       looks = std::exchange(looks_, false);
-      ends = stopping_;
+      tells = std::exchange(tells_, false) || stopping_;
       failure.swap(reported_);
       std::swap(writing_, queue_);
       known = known_;
@@ -321,8 +335,8 @@ void WriteLog::run() {
       fail(failure, writing_);
     } else {
       int64_t untold_ms = stamp_ms(known.complete) - stamp_ms(written_known_.complete);
-      bool tells = ends || (looks && untold_ms >= kTellEveryMs);
-      if (!writing_.empty() || tells) write(upto, known);
+      const bool is_due = untold_ms >= kTellEveryMs || known.lineage != written_known_.lineage;
+      if (!writing_.empty() || tells || (looks && is_due)) write(upto, known);
     }
     sync_if_due();
     note_written();
@@ -378,9 +392,7 @@ bool WriteLog::write_batches(const FrameQueue& queue, const Known& known, bool s
     }
     add(next.frames, &batch);
     add_clock(&batch);
-    if (is_last && known.complete > written_known_.complete) {
-      batch.put(kKnownName, bytes_of_known(known));
-    }
+    if (is_last) add_known(known, &batch);
     if (why.empty()) why = store_.write(batch, sync && is_last);
     if (why.empty()) continue;
     // This batch will be repeated, which costs less than writing its slots from memory.
@@ -484,6 +496,16 @@ void WriteLog::add_horizon(Stamp horizon, RocksStore::Batch* batch) {
   horizon = std::min(horizon, written_known_.complete);
   if (horizon <= written_known_.horizon) return;
   batch->put(kKnownName, bytes_of_known({written_known_.complete, horizon}));
+}
+
+void WriteLog::add_known(const Known& known, RocksStore::Batch* batch) const {
+  if (known.complete > written_known_.complete) batch->put(kKnownName, bytes_of_known(known));
+  if (known.lineage == written_known_.lineage) return;
+  GapList gaps = known.lineage.gaps;
+  std::string bytes;
+  append_extension(kGapsTag, gaps, &bytes);
+  batch->put(kGapsName, bytes);
+  batch->put(kBornName, std::to_string(known.lineage.born));
 }
 
 void WriteLog::add_clock(RocksStore::Batch* batch) {

@@ -31,6 +31,7 @@
 
 #include "engine/disk/rocks_store.h"
 #include "engine/replica/replica.h"
+#include "protocol/peer_message.h"
 #include "src/config/config.h"
 #include "src/log.h"
 #include "src/storage/frame_queue.h"
@@ -39,10 +40,14 @@ namespace dyno {
 
 class WriteLog final : public FrameLog {
  public:
-  // Names of records besides the keys': the largest stamp drawn, what keep_known() was told, and
-  // when databases were flushed.
+  // Names of records besides the keys': the largest stamp drawn, what keep_known() and
+  // keep_lineage() were told, and when databases were flushed.
   static constexpr std::string_view kClockName = "clock";
   static constexpr std::string_view kKnownName = "known";
+  // In decimal. Without this record the data counts as older than any other.
+  static constexpr std::string_view kBornName = "born";
+  // As an extension of a heartbeat.
+  static constexpr std::string_view kGapsName = "gaps";
   [[nodiscard]] static std::string flush_name(int db);
   // The content of such a record; 0: there is none.
   [[nodiscard]] static Stamp stamp_of(std::string_view bytes);
@@ -51,7 +56,9 @@ class WriteLog final : public FrameLog {
   struct Known {
     Stamp complete = 0;
     Stamp horizon = 0;
+    Lineage lineage = {};
   };
+  // These two leave the lineage out.
   [[nodiscard]] static std::string bytes_of_known(const Known& known);
   // False if the bytes are malformed.
   [[nodiscard]] static bool read_known(std::string_view bytes, Known* known);
@@ -86,7 +93,11 @@ class WriteLog final : public FrameLog {
   void forget(SlotIndex slot, int db, std::string_view name, Stamp horizon) override;
   // `known` is written with the next frames, or by itself after some seconds without any.
   [[nodiscard]] Stamp keep_known(Stamp known, Stamp horizon) override;
-  // Sets what the directory has of that. Call before start().
+  // It is written with the next frames, or at the next look().
+  void keep_lineage(const Lineage& lineage) override;
+  // The next drain() waits for both, too.
+  void append_known();
+  // Sets what the directory has of both. Call before start().
   void begin(const Known& known);
 
   void set_queue_bytes_max(size_t bytes);
@@ -165,6 +176,7 @@ class WriteLog final : public FrameLog {
   void add(std::string_view queue, RocksStore::Batch* batch);
   void add_flushes(const FlushMap& more, RocksStore::Batch* batch);
   void add_horizon(Stamp horizon, RocksStore::Batch* batch);
+  void add_known(const Known& known, RocksStore::Batch* batch) const;
   void add_clock(RocksStore::Batch* batch);
   [[nodiscard]] std::string find_failure() const;
   // The batches of `unwritten` from `first` on are not written.
@@ -197,6 +209,7 @@ class WriteLog final : public FrameLog {
   bool is_gathering_ = false;  // The thread sleeps until there is enough to write.
   bool stopping_ = false;
   bool looks_ = false;
+  bool tells_ = false;         // After append_known().
   std::string reported_;       // By report_failure().
   bool hurries_ = false;       // Someone waits for the content of the queue.
   bool is_restoring_ = false;  // What was missed is being written.

@@ -104,6 +104,7 @@ void WriteLog::recover() {
   bool forgets = false;
   const std::string failure = store_.resume(&forgets);
   if (forgets) {
+    // Without a lineage, so that the next write has it again.
     written_known_ = {safe_known_.load(), safe_horizon_};
     const std::lock_guard lock(mutex_);
     dirty_.add(unsynced_);
@@ -125,7 +126,8 @@ void WriteLog::recover() {
     horizon = known_.horizon;
     upto = appended_;
   }
-  if (!write_batches(missed, {written_known_.complete, horizon}, /*sync=*/false)) return;
+  const Known known{written_known_.complete, horizon, written_known_.lineage};
+  if (!write_batches(missed, known, /*sync=*/false)) return;
   // If those made the disk forget a tombstone that it had lost, the removed data is still there.
   slots.erased |= unsynced_.erased;
   if (std::string why = write_dirty(slots, horizon); !why.empty()) return fail(why);

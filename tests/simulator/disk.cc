@@ -36,9 +36,9 @@ void Disk::forget(SlotIndex slot, int db, std::string_view name, Stamp horizon) 
 
 void Disk::hand_over(Stamp clock) {
   constexpr int64_t kOftenMs = 50;
-  const bool has_news = !appended_.empty() || (!is_empty() && gaps_ != gaps());
+  const bool has_news = !appended_.empty() || (!is_empty() && lineage_.gaps != lineage().gaps);
   if (!has_news && stamp_ms(known_) - stamp_ms(known()) < kOftenMs) return;
-  records_.push_back({std::exchange(appended_, {}), clock, known_, horizon_, born_, gaps_});
+  records_.push_back({std::exchange(appended_, {}), clock, known_, horizon_, lineage_});
   handed_ = records_.size();
 }
 

@@ -19,8 +19,8 @@
 #include <vector>
 
 #include "engine/replica/replica.h"
+#include "protocol/peer_message.h"
 #include "ring/log_disk.h"
-#include "ring/view.h"
 
 namespace dyno::simulator {
 
@@ -33,10 +33,7 @@ class Disk final : public FrameLog, public LogDisk {
   void replace_key(SlotIndex slot, int db, std::string_view name, std::string_view frame) override;
   void forget(SlotIndex slot, int db, std::string_view name, Stamp horizon) override;
   Stamp keep_known(Stamp known, Stamp horizon) override;
-  void keep_lineage(const View& view) {
-    born_ = view.born;
-    gaps_ = view.gaps;
-  }
+  void keep_lineage(const Lineage& lineage) override { lineage_ = lineage; }
 
   // What the log's thread does when it wakes up. `clock` is the largest stamp that the node has
   // issued.
@@ -62,8 +59,7 @@ class Disk final : public FrameLog, public LogDisk {
   [[nodiscard]] Stamp clock() const;
   [[nodiscard]] Stamp known() const { return known_at(records_.size()); }
   [[nodiscard]] Stamp horizon() const { return records_.empty() ? 0 : records_.back().horizon; }
-  [[nodiscard]] Stamp born() const { return records_.back().born; }
-  [[nodiscard]] const GapList& gaps() const { return records_.back().gaps; }
+  [[nodiscard]] const Lineage& lineage() const { return records_.back().lineage; }
   // Calls visit(frame) with the folded state of each key.
   void read(const std::function<void(std::string_view frame)>& visit) const;
 
@@ -75,8 +71,7 @@ class Disk final : public FrameLog, public LogDisk {
     Stamp clock = 0;
     Stamp known = 0;
     Stamp horizon = 0;
-    Stamp born = 0;
-    GapList gaps;
+    Lineage lineage;
   };
   // What was known as of the first `count` records.
   [[nodiscard]] Stamp known_at(size_t count) const {
@@ -90,8 +85,7 @@ class Disk final : public FrameLog, public LogDisk {
   size_t synced_ = 0;
   Stamp known_ = 0;
   Stamp horizon_ = 0;
-  Stamp born_ = 0;
-  GapList gaps_;
+  Lineage lineage_;
   bool syncs_known_ = false;
   bool is_failing_ = false;
   bool is_awaited_ = false;

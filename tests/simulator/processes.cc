@@ -126,10 +126,8 @@ void World::make_machines(NodeIndex node) {
                                               *process.stores.front(), *process.leases);
   if (!process.disk.is_empty()) {
     probe("process came back with its disk");
-    process.steward->begin(process.disk.known(), process.disk.horizon(), process.disk.born(),
-                           process.disk.gaps());
+    process.steward->begin(process.disk.known(), process.disk.horizon(), process.disk.lineage());
   }
-  process.disk.keep_lineage(*process.steward->view());
   LaneOptions options;
   options.coordinator.age = age;
   options.coordinator.may_leave_dc = conditions_.fails_over;
@@ -516,7 +514,6 @@ void World::tend(NodeIndex node, const View& view) {
     process.lanes.front()->publish(process.engine->take_written());
   }
   note_given_up(view);
-  process.disk.keep_lineage(view);
   std::vector<NodeState> states;
   for (const View::NodeView& seen : view.nodes) states.push_back(seen.state);
   if (states != process.states) {
