@@ -205,7 +205,7 @@ foreach row : process_tests
     python,
     args: [files(row[0] + '.py'), '--server', dyno_server.full_path()] + row[1],
     depends: [dyno_server, dyno_bench],
-    # Otherwise meson has libc fill all memory that Python allocates or frees, for a fifth of its time.
+    # Otherwise meson has libc fill all memory that Python allocates or frees.
     env: ['MALLOC_PERTURB_=0'],
     suite: row[0] in undisturbed ? ['process'] : ['process', lane],
     is_parallel: row[0] not in undisturbed,

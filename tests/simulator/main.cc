@@ -165,7 +165,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kIgnoresCallers, "ignores callers", 201, Scene::kFirewalls},
     {dyno::PlantedFault::kAnyPullFills, "any pull fills", 285, Scene::kDisturbedFills},
     {dyno::PlantedFault::kPartCovers, "part covers", 205, Scene::kDisturbedFills},
-    {dyno::PlantedFault::kCompleteAtEnd, "complete at end", 334, Scene::kDisturbedFills},
+    {dyno::PlantedFault::kCompleteAtEnd, "complete at end", 448, Scene::kDisturbedFills},
     {dyno::PlantedFault::kBlindWrites, "blind writes", 207},
     {dyno::PlantedFault::kHintCounts, "hint counts", 201},
     {dyno::PlantedFault::kSkippedCounts, "skipped counts", 223},
@@ -202,7 +202,7 @@ constexpr Control kControls[] = {
      &dyno::PlantedFaults::observed_by_winner},
     {dyno::PlantedFault::kNone, "patches anything", 211, Scene::kNone,
      &dyno::PlantedFaults::patches_anything},
-    {dyno::PlantedFault::kNone, "digest without deadlines", 256, Scene::kNone,
+    {dyno::PlantedFault::kNone, "digest without deadlines", 319, Scene::kNone,
      &dyno::PlantedFaults::digest_without_deadlines},
 };
 
