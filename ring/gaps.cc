@@ -39,8 +39,9 @@ void Gaps::begin(bool is_complete, const GapList& stored) {
   }
 }
 
+// 0 counts too: a replica that has never published may do so first when it has given a node up.
 void Gaps::heard_complete(NodeIndex from, Stamp complete) {
-  if (unpulled_.empty() || complete == 0 || !is_replica(from)) return;
+  if (unpulled_.empty() || !is_replica(from)) return;
   if (!has_missed_ || !completes_.contains(from)) completes_[from] = complete;
 }
 

@@ -52,9 +52,14 @@ TEST_CASE("a donor that gives up a node during the fill does not close the gap")
   const Topology topology = four_racks();
   Gaps own(topology, kEmptied);
   own.misses_node();
-  own.heard_complete(kDonor, 100);
+  Stamp complete = 100;
+  SUBCASE("it has published before") {}
+  SUBCASE("it never has") {
+    complete = 0;
+  }
+  own.heard_complete(kDonor, complete);
   own.heard_complete(kDonor, 300);
-  CHECK(own.list() == GapList{{{kAway, 100, UINT64_MAX}}});
+  CHECK(own.list() == GapList{{{kAway, complete, UINT64_MAX}}});
 }
 
 TEST_CASE("a node that starts with its data has the gaps that it has stored, and no others") {

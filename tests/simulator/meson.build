@@ -44,6 +44,9 @@ test('simulator_filled_disk', simulator, args: ['--scene', 'left-out', '--seeds'
 # A node that fetched a large collection left out the old elements that had returned with a disk.
 test('simulator_old_elements', simulator, args: ['--scene', 'left-out', '--seeds', '133081'],
      suite: ['unit', 'ring'])
+# A donor that had never published left no gap, and the node with the only copy dropped it.
+test('simulator_young_donor', simulator, args: ['--scene', 'newest', '--seeds', '920370'],
+     suite: ['unit', 'ring'])
 # Writes that were refused kept the slots that they had, and older ones piled up behind them.
 test('simulator_contention', simulator, args: ['--scene', 'contention', '--seeds', '935'],
      suite: ['unit', 'ring'])
