@@ -16,19 +16,28 @@ class SlotSet {
  public:
   static constexpr size_t kBytes = kSlotCount / 8;
 
-  void insert(SlotIndex slot) { bits_.set(slot); }
-  void erase(SlotIndex slot) { bits_.reset(slot); }
-  void insert_all() { bits_.set(); }
+  void insert(SlotIndex slot) {
+    size_ += contains(slot) ? 0 : 1;
+    bits_.set(slot);
+  }
+  void erase(SlotIndex slot) {
+    size_ -= contains(slot) ? 1 : 0;
+    bits_.reset(slot);
+  }
+  void insert_all() {
+    bits_.set();
+    size_ = kSlotCount;
+  }
   // The slots of a frame's tokens (frame.h).
   void insert_tokens(std::span<const Token> tokens) {
     if (tokens.empty()) insert_all();
     for (Token token : tokens) insert(slot_of(token));
   }
-  void clear() { bits_.reset(); }
-  void merge(const SlotSet& other) { bits_ |= other.bits_; }
+  void clear() { *this = {}; }
+  void merge(const SlotSet& other) { size_ = (bits_ |= other.bits_).count(); }
   [[nodiscard]] bool contains(SlotIndex slot) const { return bits_.test(slot); }
-  [[nodiscard]] bool empty() const { return bits_.none(); }
-  [[nodiscard]] size_t size() const { return bits_.count(); }
+  [[nodiscard]] bool empty() const { return size_ == 0; }
+  [[nodiscard]] size_t size() const { return size_; }
 
   // One bit per slot, low bits first; empty if every slot is in the set.
   [[nodiscard]] std::string to_bytes() const {
@@ -42,18 +51,20 @@ class SlotSet {
   // False if the bytes do not encode a set.
   [[nodiscard]] bool from_bytes(std::string_view bytes) {
     if (bytes.empty()) {
-      bits_.set();
+      insert_all();
       return true;
     }
     if (bytes.size() != kBytes) return false;
     for (size_t slot = 0; slot < kSlotCount; ++slot) {
       bits_.set(slot, (static_cast<unsigned char>(bytes[slot / 8]) >> slot % 8 & 1) != 0);
     }
+    size_ = bits_.count();
     return true;
   }
 
  private:
   std::bitset<kSlotCount> bits_;
+  size_t size_ = 0;  // Streams ask for it in every turn.
 };
 
 }  // namespace dyno
