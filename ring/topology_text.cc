@@ -29,7 +29,10 @@ std::string Topology::describe_owners(Token token, std::span<const PeerAddress> 
   for (const Rack& rack : racks_) {
     NodeIndex index = owner(rack.number, token);
     const Node& node = nodes_[index];
-    text += "  " + node.dc + " " + node.rack + " " + addresses[index].text() + "\n";
+    text += "  " + node.dc + " " + node.rack + " " + addresses[index].text();
+    const bool is_origin = dcs_[rack.dc_index].racks.size() > 1 &&
+                           preferred_rack(rack.dc_index, slot_of(token)) == rack.number;
+    text += is_origin ? " origin\n" : "\n";
   }
   return text;
 }

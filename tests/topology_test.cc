@@ -322,7 +322,7 @@ TEST_CASE("texts") {
         "rack r1 of dc2, number 3\n"
         "  0 to 4294967295: f:8101\n");
   CHECK(topology.describe_owners(1000, topology.addresses()) ==
-        "token 1000, slot 0\n  dc1 r1 b:8101\n  dc1 r2 e:8101\n  dc2 r1 f:8101\n");
+        "token 1000, slot 0\n  dc1 r1 b:8101 origin\n  dc1 r2 e:8101\n  dc2 r1 f:8101\n");
   std::vector<PeerAddress> moved = {{"h", 8101}};
   CHECK(build({node("dc", "r", {1, 2}, "old")}).describe_json(moved) ==
         R"({"dcs":[{"name":"dc","racks":[{"name":"r","servers":[)"
