@@ -169,6 +169,14 @@ struct Lineage {
   bool operator==(const Lineage&) const = default;
 };
 
+// Extension of the answer to a heartbeat: the sender has all writes of its data center up to this
+// stamp. See ring/leases.h.
+inline constexpr uint8_t kKnownNearTag = 134;
+struct KnownNear {
+  uint64_t stamp = UINT64_MAX;  // A node that does not tell is not waited for.
+  void visit(auto& codec) { codec(stamp); }
+};
+
 // Extension of the answer to a heartbeat: the latest changes of the consistency levels that the
 // sender knows. See ring/shared_level.h.
 inline constexpr uint8_t kLevelsTag = 130;

@@ -182,10 +182,21 @@ struct Turn {
 };
 
 // Asks the acceptor to pull these keys from the sender and then answer with kHeld: a read is about
-// to show their state.
+// to show their state, or a write has built on it.
 struct Hold {
   std::vector<KeyName> keys;
-  void visit(auto& codec) { codec(keys); }
+  std::string_view extensions = {};  // See append_extension().
+
+  void visit(auto& codec) {
+    codec(keys);
+    codec.rest(extensions);
+  }
+};
+// Extension of a hold: the answer waits for the disk as an ack does.
+inline constexpr uint8_t kForWriteTag = 128;
+struct ForWrite {
+  bool is_for_write = false;
+  void visit(auto& codec) { codec(is_for_write); }
 };
 struct Held {
   bool held = false;

@@ -31,8 +31,9 @@ struct Batch {
 // An applied frame that lost to a later write the receiver already had. `stamp` is the stamp of
 // that write, or of the latest if there are several.
 struct DominatedFrame {
-  // In place of a stamp: the frame extends a deadline, at which the data was dropped already.
-  static constexpr uint64_t kByExpiry = 1;
+  // In place of a stamp: the receiver has to pull a key of the frame. That changes a part of a
+  // string which it does not have, or extends a deadline at which it has dropped the data.
+  static constexpr uint64_t kUnmerged = 1;
 
   uint64_t number = 0;
   uint64_t stamp = 0;

@@ -19,14 +19,16 @@ constexpr std::string_view kNoReplicasText = "NOREPLICAS Not enough good replica
 
 }  // namespace
 
-Coordinator::Coordinator(const Topology& topology, NodeIndex self,
+Coordinator::Coordinator(const Topology& topology, NodeIndex self, uint16_t lane,
                          const CoordinatorOptions& options, Store& store, Leases& leases,
-                         Streams& streams, LogDisk* log, Outbox& outbox)
+                         WriteBoard& board, Streams& streams, LogDisk* log, Outbox& outbox)
     : topology_(topology),
       self_(self),
+      lane_(lane),
       options_(options),
       store_(store),
       leases_(leases),
+      board_(board),
       streams_(streams),
       log_(log),
       outbox_(outbox),
@@ -72,6 +74,7 @@ void Coordinator::Operation::reset() {
   empty(doubted);
   empty(shown);
   empty(latest);
+  basis.reset();
 }
 
 Coordinator::Operation& Coordinator::add(Now now, uint64_t id, Request request, Asker asker) {
@@ -89,10 +92,13 @@ Coordinator::Operation& Coordinator::add(Now now, uint64_t id, Request request, 
   return op;
 }
 
+int64_t Coordinator::hedge_time_us(Now now, const Operation& op) const {
+  return now.mono_us + (op.request.deadline_us - now.mono_us) * options_.hedge_percent / 100;
+}
+
 void Coordinator::hedge_later(Now now, uint64_t id, Operation& op) {
   if (op.request.deadline_us == kNever) return;
-  const int64_t left = op.request.deadline_us - now.mono_us;
-  op.hedge_us = now.mono_us + left * options_.hedge_percent / 100;
+  op.hedge_us = hedge_time_us(now, op);
   hedges_.add(op.hedge_us, id);
 }
 
@@ -320,6 +326,7 @@ void Coordinator::ran(Now now, uint64_t run, std::string reply, std::vector<Fram
       op.frames.push_back(std::move(shared));
     }
   }
+  find_basis(run, op);
   // It was admitted before this node began to drop its data, and may have found only a part.
   const bool is_void = view_->nodes[self_].state == NodeState::kLoading;
   const bool has_quorum = is_quorum(op.request.level);
@@ -385,6 +392,7 @@ void Coordinator::link_up(Now now, NodeIndex node, uint32_t incarnation) {
 
 void Coordinator::link_down(Now now, NodeIndex node) {
   linked_[node] = false;
+  std::erase_if(basis_pulls_, [node](const auto& each) { return each.first.first == node; });
   comparisons_[node] = {CompareWindow(options_.slow_state_bytes)};
   std::vector<uint64_t> ids;
   operations_.each([&](uint64_t id, const Operation&) { ids.push_back(id); });
@@ -406,6 +414,8 @@ void Coordinator::node_silent(Now now, NodeIndex node) {
 }
 
 void Coordinator::lose(Now now, uint64_t id, Operation& op, NodeIndex node) {
+  // An answer to a pull is lost, or was that of a process which may have ended.
+  if (needs_basis(op) && op.basis.find(node) != nullptr) op.basis.set_behind(node);
   if (revoke(op, node)) return go_on(now, id, op);
   if (op.phase == Phase::kComparing || op.phase == Phase::kHolding) {
     return rack_failed(now, id, op, node);
@@ -433,6 +443,10 @@ void Coordinator::handle_timeout(Now now) {
       begin_queued(now);
       continue;
     }
+    if (have_bases_moved_) {
+      look_at_bases(now);
+      continue;
+    }
     TimerQueue& timers = hedges_.next_us() < deadlines_.next_us() ? hedges_ : deadlines_;
     uint64_t id = timers.take_next();
     Operation* found = operations_.find(id);
@@ -451,12 +465,15 @@ void Coordinator::handle_timeout(Now now) {
     } else if (op.hedge_us <= now.mono_us) {
       op.hedge_us = kNever;
       hedge(now, id, op);
+    } else if (needs_basis(op)) {
+      look_at_basis(now, id, op);
     }
   }
 }
 
 int64_t Coordinator::next_timeout() const {
-  return vacated_.empty() ? std::min(deadlines_.next_us(), hedges_.next_us()) : 0;
+  if (!vacated_.empty() || have_bases_moved_) return 0;
+  return std::min(deadlines_.next_us(), hedges_.next_us());
 }
 
 void Coordinator::hedge(Now now, uint64_t id, Operation& op) {

@@ -13,14 +13,14 @@
 // (leases.h), or that stands in for the usual origin, compares first, as a read does, so that the
 // write does not build on older data. Reservations (reservations.h) keep two such nodes apart.
 // If a write is held up until another rack has reserved its slot, its outcome is unknown.
+// A rack counts only once it also has what the write has built on (basis.h).
 //
 // A write that leaves a key as it is has no frame for it. Yet what it found there may be on this
 // node alone, as when a client repeats a DEL whose outcome was unknown. Unless all racks are known
 // to have that, the write is *confirmed*: it asks other racks until enough know the key's latest
 // change, or a later one. No state travels, since as a rule the streams are about to bring it. If
-// they have not after half of its time, the write goes on as a safe read does. So does at once a
-// write that extends a deadline, if a rack says that it had dropped the data already. Where writes
-// wait for the disk (log_disk.h), so do the answers to that question, and nothing replaces them.
+// they have not after half of its time, the write goes on as a safe read does. Where writes wait
+// for the disk (log_disk.h), so do the answers to that question, and nothing replaces them.
 //
 // At a safe level, a frame that met a later write of another data center is stamped anew and sent
 // again, once. A frame that met a later write of this data center is not, since that may come from
@@ -55,6 +55,7 @@
 #include <vector>
 
 #include "protocol/peer_message.h"
+#include "ring/basis.h"
 #include "ring/compare_window.h"
 #include "ring/held_message.h"
 #include "ring/leases.h"
@@ -69,6 +70,7 @@
 #include "ring/timer_queue.h"
 #include "ring/topology.h"
 #include "ring/view.h"
+#include "ring/write_board.h"
 #include "ring/write_window.h"
 
 namespace dyno {
@@ -108,6 +110,7 @@ struct CoordinatorCounts {
   uint64_t compared = 0;         // Reads that asked other racks.
   uint64_t writes_compared = 0;  // Writes that asked other racks.
   uint64_t confirmed = 0;        // Writes that asked other racks after they had run.
+  uint64_t bases_pulled = 0;     // Replicas that were told to pull what a write had built on.
   uint64_t stood_in = 0;         // Writes that ran here in place of their usual origin.
   uint64_t asked_whole = 0;      // Reads whose keys changed while they were compared.
   uint64_t states_merged = 0;    // Keys that a read found outdated here.
@@ -134,8 +137,9 @@ class Coordinator {
   static constexpr std::string_view kFullReply =
       "-TRYAGAIN too many requests wait for other nodes\r\n";
 
-  Coordinator(const Topology& topology, NodeIndex self, const CoordinatorOptions& options,
-              Store& store, Leases& leases, Streams& streams, LogDisk* log, Outbox& outbox);
+  Coordinator(const Topology& topology, NodeIndex self, uint16_t lane,
+              const CoordinatorOptions& options, Store& store, Leases& leases, WriteBoard& board,
+              Streams& streams, LogDisk* log, Outbox& outbox);
 
   // Whether and where a command on keys with these tokens can run. `may_split`: it can run key by
   // key. A command without keys runs here. Does not allocate if the answer is kLocal.
@@ -165,7 +169,9 @@ class Coordinator {
   [[nodiscard]] bool is_withdrawn(uint64_t run) const;
   void handle_hold(Now now, LinkId link, NodeIndex from, uint64_t id, const Hold& hold);
   // A write of that node says how a value changed, but the value here is another: pull the key.
-  void catch_up(Now now, NodeIndex from, RequestKey key, uint8_t failures = 0);
+  void pull_unmerged(Now now, NodeIndex from, RequestKey key);
+  // Whether any lane has yet to do that for one of these keys.
+  [[nodiscard]] bool lacks_any(std::span<const std::string_view> keys) const;
   // `waited_us`: since the question arrived.
   [[nodiscard]] Handled handle_compare(Now now, LinkId link, NodeIndex from, uint64_t id,
                                        const Compare& compare, int64_t waited_us);
@@ -174,7 +180,12 @@ class Coordinator {
   [[nodiscard]] Handled handle_compare_answer(Now now, NodeIndex from, uint64_t id,
                                               const CompareAnswer& answer);
   void handle_held(Now now, NodeIndex from, uint64_t id, const Held& held);
-  // A command that the outbox requested has run, and wrote these frames. They are sent at once, but
+  // A command that the outbox requested is about to lock its keys. It may be left out if no other
+  // command runs before ran().
+  void running(uint64_t run);
+  // It has to wait, and has written nothing so far.
+  void paused(uint64_t run);
+  // It has run, and wrote these frames. They are sent at once, but
   // kDone is answered only when the log has reached `logged`.
   void ran(Now now, uint64_t run, std::string reply, std::vector<Frame> frames, LogPosition logged);
   // Gives the replies and confirmations that the log has reached by now.
@@ -183,6 +194,10 @@ class Coordinator {
   void blocked(uint64_t run);
   // A peer has acknowledged frames (StreamSender::acknowledge()).
   void handle_acknowledged(Now now, NodeIndex from, const StreamSender::Acknowledged& acks);
+  // Lets the other lanes know what has run here, and what peers have. Called in every turn.
+  void tell_lanes();
+  // What some writes have built on may have arrived.
+  void lane_moved() { have_bases_moved_ = !watched_.empty(); }
   void link_up(Now now, NodeIndex node, uint32_t incarnation);
   void link_down(Now now, NodeIndex node);
   // The node has been down for a while, although its link is up. Requests without a deadline, such
@@ -217,7 +232,7 @@ class Coordinator {
   struct Owed {
     RackNumber rack = 0;
     NodeIndex node = kNoNode;
-    size_t answers = 1;  // An acknowledgement for each frame of a write.
+    size_t answers = 1;  // An acknowledgement for each frame of a write. 0: it lacks the basis.
   };
   // The frames of a write in the stream to a node, where they follow each other.
   struct Sent {
@@ -295,7 +310,6 @@ class Coordinator {
     size_t bytes = 0;        // Its share of bytes_.
     WindowPlace place;
     bool restamped = false;
-    bool has_expired = false;    // A rack had dropped data whose deadline the write extends.
     bool has_rival = false;      // A rack does not count because of one (reservations.h).
     bool is_confirming = false;  // It has run as a write, and goes on as a read that does not run.
     bool claims = false;         // This node has refused it its slots, so it has claims here.
@@ -308,7 +322,9 @@ class Coordinator {
     bool asks_whole = false;     // For states, even if versions are equal.
     bool is_postponed = false;   // An answer was: later questions cover tombstones.
     bool is_awaited = true;      // For a pull: its result is waited for.
+    bool is_for_write = false;   // By a write, so that it waits for the disk.
     bool catches_up = false;     // One of catching_up_.
+    bool is_lacking = false;     // It has told WriteBoard::set_lacking().
     bool lacks_more = false;     // Another pull must follow: more has come, or this one failed.
     uint8_t failures = 0;        // Successive ones, of this pull and those before it.
     bool needs_all = false;      // Whole states, since the value here is no base for changes.
@@ -318,6 +334,8 @@ class Coordinator {
     // By node: the versions that it reported for its keys, to tell which racks hold what is shown.
     std::map<NodeIndex, std::vector<Version>> reported;
   };
+  // Marks the id of a Hold that send_pull() has sent. Ids leave this bit free.
+  static constexpr uint64_t kForBasis = uint64_t{1} << 63;
   // In Operation::later: no key is to be pulled from the node.
   static constexpr size_t kNoKey = SIZE_MAX;
   // Indexes of keys, and the versions that another rack had too, so that it sent no state.
@@ -351,6 +369,7 @@ class Coordinator {
     std::vector<Postponed> postponed;                  // The first such answer for each key.
     std::vector<std::pair<NodeIndex, int64_t>> turns;  // Of the reservations that it runs by.
     EqualKeys equal;
+    Basis basis;
     std::vector<size_t> doubted;  // Indexes of the keys that must be confirmed.
     std::vector<Version> shown;   // While they are: their versions after the write,
     std::vector<Stamp> latest;    // and their latest changes, as long as it asks only for those.
@@ -408,6 +427,7 @@ class Coordinator {
   [[nodiscard]] static bool is_preparing(const Operation& op) {
     return op.phase == Phase::kWaiting || op.phase == Phase::kComparing;
   }
+  [[nodiscard]] int64_t hedge_time_us(Now now, const Operation& op) const;
   void hedge_later(Now now, uint64_t id, Operation& op);
   void start(Now now, uint64_t id, Operation& op);
   // Runs it at that node, which may be this one.
@@ -479,6 +499,8 @@ class Coordinator {
                            const std::vector<Version>& reported,
                            const std::vector<Version>& current) const;
   void rack_answered(Operation& op, NodeIndex node);
+  // The node is done if it has given all its answers, and has the basis if that is needed.
+  void count_answers(Operation& op, NodeIndex node);
   void rack_failed(Now now, uint64_t id, Operation& op, NodeIndex node);
   // The node's link has ended. Returns true if it had answered: its rack now counts as failed.
   [[nodiscard]] bool revoke(Operation& op, NodeIndex node) const;
@@ -493,9 +515,36 @@ class Coordinator {
   void wait_for_acks(uint64_t id, Operation& op);
   void met_later_write(Now now, uint64_t id, Operation& op, NodeIndex from, Stamp stamp);
   static void fail_outrun(Operation& op);
+  // What writes build on: coordinator_basis.cc.
+  [[nodiscard]] static bool needs_basis(const Operation& op) {
+    return (op.phase == Phase::kAcking && !op.request.is_flush()) || !op.latest.empty();
+  }
+  // Those that the node would get now, for its keys.
+  [[nodiscard]] std::vector<Receipt> receipts_of(std::span<const RequestKey> keys,
+                                                 NodeIndex node) const;
+  void take_receipts(Operation& op, NodeIndex node, const std::vector<Version>& reported);
+  // REQUIRES: the frames of the operation are the next to be published.
+  void find_basis(uint64_t id, Operation& op);
+  // For a write that has compared, and then run.
+  void find_behind(Operation& op);
+  [[nodiscard]] Arrival basis_at(Operation& op, NodeIndex node);
+  void watch_basis(uint64_t id, Operation& op);
+  // Sees to the nodes that have answered and lack it, if there are any.
+  void await_basis(Now now, uint64_t id, Operation& op);
+  void ask_to_pull(Now now, uint64_t id, Operation& op, NodeIndex node);
+  // Null unless the write still waits for such a pull of the node.
+  [[nodiscard]] Basis::Replica* puller(uint64_t id, NodeIndex node, Basis::Pull pull);
+  void send_pull(NodeIndex node, uint64_t number);
+  void basis_pulled(Now now, NodeIndex from, uint64_t number, bool is_held);
+  void look_at_basis(Now now, uint64_t id, Operation& op);
+  void look_at_bases(Now now);
+  void post_progress(NodeIndex node);
   // Writes that change nothing: coordinator_confirm.cc.
   void find_doubted(Operation& op) const;
   void confirm(Now now, uint64_t id, Operation& op);
+  [[nodiscard]] bool can_confirm() const;
+  // Where to write a message that is sent once the log has all that was merged so far.
+  [[nodiscard]] std::string* once_logged(LinkId link);
   void answer_latest(LinkId link, uint64_t id, const Compare& compare, const Latest& latest);
   void ask_latest_again(Now now, uint64_t id, Operation& op, NodeIndex node);
 
@@ -503,6 +552,9 @@ class Coordinator {
   // Returns the operation, which may have ended already. `catches_up`: for catch_up().
   uint64_t pull(Now now, NodeIndex from, std::vector<RequestKey> keys, LinkId link, uint64_t id,
                 bool catches_up, uint8_t failures = 0);
+  // Pulls a key, now or after the pull that runs. Returns that one; null if there are too many.
+  Operation* catch_up(Now now, NodeIndex from, RequestKey key, uint8_t failures = 0);
+  void set_lacking(Operation* op, bool is_lacking);
   void end_pull(Now now, uint64_t id, Operation& op, bool held);
   void rested(Now now, uint64_t id, const Operation& op);
   void answer_hold(uint64_t id, bool held);
@@ -510,9 +562,11 @@ class Coordinator {
 
   const Topology& topology_;
   const NodeIndex self_;
+  const uint16_t lane_;
   const CoordinatorOptions options_;
   Store& store_;
   Leases& leases_;
+  WriteBoard& board_;
   Streams& streams_;
   LogDisk* const log_;  // May be null.
   Outbox& outbox_;
@@ -545,6 +599,11 @@ class Coordinator {
   // By node, in stream order. Entries of requests that have ended leave in that order, too.
   std::vector<std::deque<Awaited>> awaited_;
   std::vector<std::pair<NodeIndex, uint64_t>> queued_;  // Scratch of wait_for_acks().
+  Receipts receipts_;
+  // By node, and the id of their Hold.
+  std::map<std::pair<NodeIndex, uint64_t>, BasisPulls> basis_pulls_;
+  std::vector<uint64_t> watched_;  // See Basis::is_watched. Some may have ended.
+  bool have_bases_moved_ = false;
   CoordinatorCounts counts_;
 };
 

@@ -10,6 +10,7 @@ namespace dyno {
 
 void Coordinator::write_ran(Now now, uint64_t id, Operation& op) {
   op.phase = Phase::kAcking;
+  if (!op.turns.empty()) find_behind(op);
   if (!is_planted(PlantedFault::kNoConfirming)) find_doubted(op);
   if (op.frames.empty()) {
     if (!op.doubted.empty()) return confirm(now, id, op);
@@ -53,6 +54,8 @@ void Coordinator::wait_for_acks(uint64_t id, Operation& op) {
 
 void Coordinator::handle_acknowledged(Now now, NodeIndex from,
                                       const StreamSender::Acknowledged& acks) {
+  for (const Token token : acks.unmerged) board_.note_unmerged(from, token);
+  post_progress(from);
   std::deque<Awaited>& awaited = awaited_[from];
   while (!awaited.empty() && awaited.front().number <= acks.through) {
     auto [number, id] = awaited.front();
@@ -79,22 +82,20 @@ void Coordinator::handle_acknowledged(Now now, NodeIndex from,
     }
     Stamp dominated = 0;
     for (const DominatedFrame& frame : acks.dominated) {
-      if (frame.number == number) dominated = frame.stamp;
+      if (frame.number != number) continue;
+      if (frame.stamp == DominatedFrame::kUnmerged) {
+        op.basis.set_behind(from);
+      } else {
+        dominated = frame.stamp;
+      }
     }
-    if (dominated == DominatedFrame::kByExpiry) {
-      op.has_expired = true;
-    } else if (dominated != 0 && is_safe(op.request.level)) {
+    if (dominated != 0 && is_safe(op.request.level)) {
       met_later_write(now, id, op, from, dominated);
       continue;
     }
     rack_answered(op, from);
     fail_outrun(op);
-    const bool is_in_doubt = op.has_expired || !op.doubted.empty();
-    if (op.quorum.reached() && is_in_doubt) {
-      confirm(now, id, op);
-    } else {
-      go_on(now, id, op);
-    }
+    go_on(now, id, op);
   }
 }
 
@@ -134,6 +135,7 @@ void Coordinator::met_later_write(Now now, uint64_t id, Operation& op, NodeIndex
   if (op.logged != 0) op.logged = std::max(op.logged, log_->end());
   op.frames = std::move(later);
   ++counts_.restamped;
+  find_basis(id, op);
   wait_for_acks(id, op);
   go_on(now, id, op);
 }

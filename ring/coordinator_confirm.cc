@@ -32,16 +32,14 @@ void Coordinator::find_doubted(Operation& op) const {
 void Coordinator::confirm(Now now, uint64_t id, Operation& op) {
   end_standing_in(op);
   unreserve(op);
-  if (!op.has_expired) {
-    std::vector<RequestKey> keys;
-    op.tokens.clear();
-    for (size_t index : op.doubted) {
-      op.tokens.push_back(op.request.keys[index].token);
-      op.latest.push_back(store_.latest(op.request.keys[index]));
-      keys.push_back(std::move(op.request.keys[index]));
-    }
-    op.request.keys = std::move(keys);
+  std::vector<RequestKey> keys;
+  op.tokens.clear();
+  for (size_t index : op.doubted) {
+    op.tokens.push_back(op.request.keys[index].token);
+    op.latest.push_back(store_.latest(op.request.keys[index]));
+    keys.push_back(std::move(op.request.keys[index]));
   }
+  op.request.keys = std::move(keys);
   op.request.write = false;
   op.is_confirming = true;
   if (log_ != nullptr && !log_->is_failing()) op.logged = std::max(op.logged, log_->end());
@@ -53,14 +51,23 @@ void Coordinator::confirm(Now now, uint64_t id, Operation& op) {
   begin_comparing(now, id, op);
 }
 
+bool Coordinator::can_confirm() const {
+  constexpr size_t kConfirmationsMax = 4096;
+  return confirmations_.size() < kConfirmationsMax && (log_ == nullptr || !log_->is_failing());
+}
+
+std::string* Coordinator::once_logged(LinkId link) {
+  const LogPosition logged = log_ == nullptr ? 0 : log_->end();
+  if (logged == 0 || log_->has(logged)) return &outbox_.to_links[link];
+  confirmations_.push_back({logged, link, {}});
+  return &confirmations_.back().message;
+}
+
 // Unlike a comparison it makes no states, so the size of the question is bound enough.
 void Coordinator::answer_latest(LinkId link, uint64_t id, const Compare& compare,
                                 const Latest& latest) {
-  constexpr size_t kConfirmationsMax = 4096;
-  const bool is_stuck =
-      confirmations_.size() == kConfirmationsMax || (log_ != nullptr && log_->is_failing());
   // An answer without keys counts for nothing.
-  const bool confirms = has_data() && !is_stuck;
+  const bool confirms = has_data() && can_confirm();
   CompareAnswer answer;
   for (size_t i = 0; confirms && i < std::min(compare.keys.size(), latest.stamps.size()); ++i) {
     const KeyVersion& asked = compare.keys[i];
@@ -71,12 +78,7 @@ void Coordinator::answer_latest(LinkId link, uint64_t id, const Compare& compare
                                 : store_.version(key, compare.tombstones);
     answer.keys.push_back({version.low, version.high, {}});
   }
-  const LogPosition logged = confirms && log_ != nullptr ? log_->end() : 0;
-  std::string* out = &outbox_.to_links[link];
-  if (logged != 0 && !log_->has(logged)) {
-    confirmations_.push_back({logged, link, {}});
-    out = &confirmations_.back().message;
-  }
+  std::string* out = confirms ? once_logged(link) : &outbox_.to_links[link];
   write_message(MessageKind::kCompareAnswer, id, answer, out);
 }
 

@@ -244,6 +244,7 @@ void Coordinator::run_reserved(Now now, uint64_t id, Operation& op) {
 
 // It takes only what another write adds here, and must not keep other racks from writing meanwhile.
 void Coordinator::blocked(uint64_t run) {
+  paused(run);
   Operation& op = *operations_.find(run);
   if (std::exchange(op.has_reserved, false)) leases_.reservations().ran(op.tokens);
   end_standing_in(op);

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The part of the coordinator for pulling the state of keys from another node: because a read there
-// has shown it, or because a write that arrived from there does not fit the value here.
+// The part of the coordinator for pulling the state of keys from another node: because a request
+// there has used it, or because a write that arrived from there does not fit the value here.
 #include <algorithm>
+#include <utility>
 
 #include "ring/coordinator.h"
 
@@ -29,7 +30,10 @@ void Coordinator::handle_hold(Now now, LinkId link, NodeIndex from, uint64_t id,
     // The asker has no data of keys that it does not own.
     if (topology_.owns(from, key.token)) keys.push_back(std::move(key));
   }
-  pull(now, from, std::move(keys), link, id, false);
+  Operation* op = operations_.find(pull(now, from, std::move(keys), link, id, false));
+  if (ForWrite marked; op != nullptr && read_extension(hold.extensions, kForWriteTag, &marked)) {
+    op->is_for_write = marked.is_for_write;
+  }
 }
 
 uint64_t Coordinator::pull(Now now, NodeIndex from, std::vector<RequestKey> keys, LinkId link,
@@ -65,17 +69,34 @@ uint64_t Coordinator::pull(Now now, NodeIndex from, std::vector<RequestKey> keys
 // written all the time is pulled only for a share of the time, however large it is. A failed pull
 // is repeated, at growing intervals, since what it has to bring was acknowledged. It is not
 // repeated if it was late or the other node is down: then repair brings the data.
-void Coordinator::catch_up(Now now, NodeIndex from, RequestKey key, uint8_t failures) {
+Coordinator::Operation* Coordinator::catch_up(Now now, NodeIndex from, RequestKey key,
+                                              uint8_t failures) {
   constexpr size_t kCatchingUpMax = 10'000;
   std::tuple what(from, key.db, key.name);
   auto known = catching_up_.find(what);
   if (known != catching_up_.end()) {
-    operations_.find(known->second)->lacks_more = true;
-    return;
+    Operation* op = operations_.find(known->second);
+    op->lacks_more = true;
+    return op;
   }
-  if (catching_up_.size() >= kCatchingUpMax) return;
+  if (catching_up_.size() >= kCatchingUpMax) return nullptr;
   const uint64_t id = pull(now, from, {std::move(key)}, 0, 0, true, failures);
   catching_up_.emplace(std::move(what), id);
+  return operations_.find(id);
+}
+
+void Coordinator::pull_unmerged(Now now, NodeIndex from, RequestKey key) {
+  set_lacking(catch_up(now, from, std::move(key)), true);
+}
+
+void Coordinator::set_lacking(Operation* op, bool is_lacking) {
+  if (op == nullptr || std::exchange(op->is_lacking, is_lacking) == is_lacking) return;
+  board_.set_lacking(op->tokens.front(), is_lacking);
+}
+
+bool Coordinator::lacks_any(std::span<const std::string_view> keys) const {
+  const auto lacks = [this](auto key) { return board_.lacks(token_of(key, options_.hash)); };
+  return board_.lacks_any() && std::ranges::any_of(keys, lacks);
 }
 
 void Coordinator::end_pull(Now now, uint64_t id, Operation& op, bool held) {
@@ -85,6 +106,7 @@ void Coordinator::end_pull(Now now, uint64_t id, Operation& op, bool held) {
   const int64_t took_us = now.mono_us - op.asked_us;
   op.free_us = now.mono_us + kRests * took_us;
   if (held) op.failures = 0;
+  if (held && !op.lacks_more) set_lacking(&op, false);
   // A pull that took too long would do so again.
   if (!held && took_us < kCatchUpUs) {
     op.lacks_more = true;
@@ -95,25 +117,24 @@ void Coordinator::end_pull(Now now, uint64_t id, Operation& op, bool held) {
 
 void Coordinator::rested(Now now, uint64_t id, const Operation& op) {
   const bool lacks_more = op.lacks_more && op.failures < kFailuresMax;
-  const uint8_t failures = op.failures;
-  const NodeIndex from = op.writer;
-  RequestKey key = op.request.keys.front();
+  const RequestKey& key = op.request.keys.front();
+  catching_up_.erase({op.writer, key.db, key.name});
+  if (lacks_more && view_->nodes[op.writer].state != NodeState::kDown) {
+    set_lacking(catch_up(now, op.writer, key, op.failures), op.is_lacking);
+  }
   answer_hold(id, true);
-  if (lacks_more && view_->nodes[from].state != NodeState::kDown)
-    catch_up(now, from, std::move(key), failures);
 }
 
 void Coordinator::answer_hold(uint64_t id, bool held) {
   Operation& op = *operations_.find(id);
   if (!op.is_awaited) --unawaited_pulls_[op.writer];
   if (op.asker.id != 0) {
-    Held body{held};
-    write_message(MessageKind::kHeld, op.asker.id, body, &outbox_.to_links[op.asker.link]);
+    Held body{held && (!op.is_for_write || can_confirm())};
+    const LinkId link = op.asker.link;
+    std::string* out = body.held && op.is_for_write ? once_logged(link) : &outbox_.to_links[link];
+    write_message(MessageKind::kHeld, op.asker.id, body, out);
   }
-  if (op.catches_up) {
-    const RequestKey& key = op.request.keys.front();
-    catching_up_.erase({op.writer, key.db, key.name});
-  }
+  set_lacking(&op, false);
   erase(id, op);
 }
 

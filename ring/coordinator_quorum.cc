@@ -93,6 +93,7 @@ void Coordinator::begin_comparing(Now now, uint64_t id, Operation& op) {
 // Takes the next step of an operation after a rack has answered or failed.
 void Coordinator::go_on(Now now, uint64_t id, Operation& op) {
   if (op.quorum.reached()) {
+    if (op.phase == Phase::kAcking && !op.doubted.empty()) return confirm(now, id, op);
     const bool has_latest_arrived = !op.latest.empty();
     if (op.phase != Phase::kComparing || has_latest_arrived)
       return finish(id, Outcome::kDone, std::move(op.reply));
@@ -100,8 +101,10 @@ void Coordinator::go_on(Now now, uint64_t id, Operation& op) {
     return op.request.write ? run_reserved(now, id, op) : run(id, op);
   }
   if (!op.quorum.possible()) return give_up(id, op);
+  if (needs_basis(op)) await_basis(now, id, op);
   // A write asks all racks: no other node can take it over while it waits for a slow one.
-  if (op.phase == Phase::kComparing) compare_more(now, id, op, op.request.write);
+  const bool asks_all = op.request.write || op.basis.is_watched;
+  if (op.phase == Phase::kComparing) compare_more(now, id, op, asks_all);
 }
 
 // Asks as many more racks as the quorum lacks, or all of them.
@@ -138,6 +141,7 @@ void Coordinator::compare_more(Now now, uint64_t id, Operation& op, bool all) {
 // A rack has reported its versions, and its states that differed are merged.
 void Coordinator::compared(Now now, uint64_t id, Operation& op, NodeIndex from, Reported reported) {
   op.equal.insert(op.equal.end(), reported.equal.begin(), reported.equal.end());
+  if (op.request.write) take_receipts(op, from, reported.versions);
   op.reported[from] = std::move(reported.versions);
   rack_answered(op, from);
   go_on(now, id, op);
@@ -147,11 +151,20 @@ void Coordinator::rack_answered(Operation& op, NodeIndex node) {
   auto found = std::find_if(op.owed.begin(), op.owed.end(),
                             [node](const Owed& owed) { return owed.node == node; });
   if (found == op.owed.end()) return;
-  RackNumber rack = found->rack;
-  const auto wait = std::ranges::find(op.racks, rack, &RackWait::rack);
+  const auto wait = std::ranges::find(op.racks, found->rack, &RackWait::rack);
   if (wait == op.racks.end() || !wait->asked) return;
   if (std::ranges::count(op.answered, node) == 0) op.answered.push_back(node);
-  if (--found->answers != 0) return;
+  if (found->answers != 0) --found->answers;
+  count_answers(op, node);
+}
+
+void Coordinator::count_answers(Operation& op, NodeIndex node) {
+  const auto found = std::ranges::find(op.owed, node, &Owed::node);
+  if (found == op.owed.end() || found->answers != 0) return;
+  const RackNumber rack = found->rack;
+  if (needs_basis(op) && (op.quorum.is_failed(rack) || basis_at(op, node) != Arrival::kArrived)) {
+    return;
+  }
   op.owed.erase(found);
   bool is_last = std::none_of(op.owed.begin(), op.owed.end(),
                               [rack](const Owed& owed) { return owed.rack == rack; });
@@ -250,6 +263,7 @@ void Coordinator::send_hold(uint64_t id, const Operation& op, NodeIndex node) {
 }
 
 void Coordinator::handle_held(Now now, NodeIndex from, uint64_t id, const Held& held) {
+  if ((id & kForBasis) != 0) return basis_pulled(now, from, id & ~kForBasis, held.held);
   Operation* found = operations_.find(id);
   if (found == nullptr || found->phase != Phase::kHolding) return;
   Operation& op = *found;

@@ -28,6 +28,7 @@ Stamp Frontier::Peer::published() const {
 
 Stamp Frontier::Peer::known() const {
   Stamp least = forgotten ? kLargest : watermark();
+  if (unsent_after && !forgotten) least = std::min(least, *unsent_after);
   return predecessor ? std::min(least, predecessor->reached) : least;
 }
 
@@ -181,10 +182,7 @@ std::pair<Stamp, Stamp> Frontier::watermark_range(Stamp clock) const {
 
 Stamp Frontier::published(Stamp clock) const {
   Stamp least = clock;
-  for (const auto& [node, peer] : peers_) {
-    least = std::min(least, peer.known());
-    if (peer.unsent_after && !peer.forgotten) least = std::min(least, *peer.unsent_after);
-  }
+  for (const auto& [node, peer] : peers_) least = std::min(least, peer.known());
   return least;
 }
 

@@ -92,8 +92,7 @@ class Frontier {
   [[nodiscard]] Stamp published(Stamp clock) const;
   // The peers that published() does not wait for.
   [[nodiscard]] std::vector<NodeIndex> passed_over() const;
-  // What published() would be without the other data centers, and without rule 7: no quorum has
-  // acknowledged such writes.
+  // What published() would be without the other data centers.
   [[nodiscard]] Stamp known_near(Stamp clock) const;
   [[nodiscard]] Stamp horizon() const { return horizon_; }
   // Up to which stamp tombstones may be dropped at present: the horizon, or 0 under rule 8.

@@ -28,7 +28,8 @@ Handled take(const PeerMessage& message, Take hand_on) {
 }  // namespace
 
 Lane::Lane(const Topology& topology, const Identity& identity, uint16_t number,
-           const LaneOptions& options, Store& store, Leases& leases, Steward* steward)
+           const LaneOptions& options, Store& store, Leases& leases, WriteBoard& board,
+           Steward* steward)
     : topology_(topology),
       identity_(identity),
       number_(number),
@@ -37,8 +38,8 @@ Lane::Lane(const Topology& topology, const Identity& identity, uint16_t number,
       leases_(leases),
       steward_(steward),
       streams_(topology, identity.self, options.stream, options.hint_disk),
-      coordinator_(topology, identity.self, options.coordinator, store, leases, streams_,
-                   options.log_disk, outbox_),
+      coordinator_(topology, identity.self, number, options.coordinator, store, leases, board,
+                   streams_, options.log_disk, outbox_),
       gateways_(topology, identity.self, number, identity.lanes, options.stream, streams_),
       budgets_(topology.dcs().size(), WanBudget(options.wan_bytes_per_second)),
       parcels_(topology.dcs().size()) {
@@ -307,6 +308,8 @@ void Lane::handle_note(Now now, const Note& note) {
         hang_up(now, node, std::string(kHasSuccessor));
       }
     }
+  } else if (std::holds_alternative<LaneMoved>(note)) {
+    coordinator_.lane_moved();
   } else if (const auto* clean = std::get_if<SlotsClean>(&note)) {
     auto found = inbound_.find({clean->node, clean->lane});
     if (found == inbound_.end() || found->second.process.incarnation != clean->incarnation ||
@@ -438,6 +441,7 @@ void Lane::pack(NodeIndex node, bool compresses, std::string* bytes) {
 Outbox& Lane::drain() {
   coordinator_.answer_logged();
   fill_streams();
+  coordinator_.tell_lanes();
   for (auto& [key, inbound] : inbound_) {
     if (inbound.link == 0) continue;
     while (auto ack = inbound.stream.take_ack(options_.log_disk)) {

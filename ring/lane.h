@@ -10,7 +10,7 @@
 //   the steward, with lane 0   node states, clocks, frontier, anti-entropy, filling an empty node
 //   shared and constant        topology; views, which the steward makes and sends to every lane
 //   shared, locked by slot     the store
-//   shared, atomic             the leases
+//   shared, atomic             the leases, the write board
 //
 // Lanes and steward communicate only by notes, which the driver carries between threads.
 //
@@ -101,7 +101,8 @@ class Lane {
  public:
   // `steward` is null except for lane 0. All references must outlive the lane.
   Lane(const Topology& topology, const Identity& identity, uint16_t number,
-       const LaneOptions& options, Store& store, Leases& leases, Steward* steward);
+       const LaneOptions& options, Store& store, Leases& leases, WriteBoard& board,
+       Steward* steward);
   ~Lane();
 
   // The lane's own link to a node. Consumes whole messages and returns their number of bytes. The
@@ -126,6 +127,8 @@ class Lane {
   }
   void begin(Now now, Request request) { coordinator_.begin(now, std::move(request)); }
   void withdraw(uint64_t request) { coordinator_.withdraw(request); }
+  void running(uint64_t run) { coordinator_.running(run); }
+  void paused(uint64_t run) { coordinator_.paused(run); }
   void ran(Now now, uint64_t run, std::string reply, std::vector<Frame> frames,
            LogPosition logged = 0) {
     coordinator_.ran(now, run, std::move(reply), std::move(frames), logged);
@@ -226,7 +229,7 @@ class Lane {
     StreamReceiver stream;
     LinkId link = 0;           // 0: none.
     uint64_t asked_ahead = 0;  // The last frame whose values were requested before its turn.
-    uint64_t expired_in = 0;   // The last frame of which a part met a value that had expired.
+    uint64_t unmerged = 0;     // The last frame of which a key has to be pulled.
   };
 
   [[nodiscard]] Hello own_hello(uint16_t lane, uint64_t next) const;

@@ -265,10 +265,10 @@ void Lane::apply_batch(Now now, NodeIndex origin, uint16_t lane, const Batch& ba
     Store::Applied applied = store_.apply(frame.bytes, topology_.node(origin).rack_number);
     for (auto& [db, name] : applied.to_pull) {
       Token token = token_of(name, identity_.hash);
-      coordinator_.catch_up(now, origin, {db, std::move(name), token});
+      coordinator_.pull_unmerged(now, origin, {db, std::move(name), token});
     }
     // The store tells this only once, even if the rest of the frame has to wait.
-    if (applied.has_expired) inbound.expired_in = number;
+    if (!applied.to_pull.empty()) inbound.unmerged = number;
     if (applied.refusal == Store::Refusal::kNotYet && !is_planted(PlantedFault::kSkipsAway)) {
       ask_ahead(inbound, std::span(fresh).subspan(i + 1));
       not_yet_ = true;
@@ -287,8 +287,9 @@ void Lane::apply_batch(Now now, NodeIndex origin, uint16_t lane, const Batch& ba
     const bool is_hint = stream.awaits_hints();
     stream.applied(number);
     if (is_hint && !stream.awaits_hints() && !stream.dirty().empty()) tell_dirty(origin, lane);
-    if (std::exchange(inbound.expired_in, 0) == number && applied.dominated == 0)
-      applied.dominated = DominatedFrame::kByExpiry;
+    if (std::exchange(inbound.unmerged, 0) == number || coordinator_.lacks_any(applied.keys)) {
+      stream.note_dominated(number, DominatedFrame::kUnmerged);
+    }
     if (applied.dominated != 0) stream.note_dominated(number, applied.dominated);
     if (leases_.is_near(origin)) note_rival(now, origin, stream, number, applied.keys);
   }

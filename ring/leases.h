@@ -18,9 +18,9 @@
 //             soon, for kPassedOverMaxUs. Transactions and scripts on keys with different origins
 //             stand in all the time
 //   settled   The node holds a lease from every replica, and every write up to `disturbed` has
-//             arrived (View::known). No write that was made while a lease was missing has a stamp
-//             above `disturbed`: the node's clock at that time, plus the largest lead of a clock
-//             that is still accepted
+//             arrived, here and at those replicas (View::known). No write that was made while a
+//             lease was missing has a stamp above `disturbed`: the node's clock at that time, plus
+//             the largest lead of a clock that is still accepted
 //
 // A node that lacks a lease compares before it writes, too. Reservations (reservations.h) keep two
 // such nodes apart. A node that was stopped finds its leases expired. A new process does not know

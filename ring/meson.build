@@ -9,6 +9,7 @@ ring_sources = files(
   'completeness.cc',
   'coordinator.cc',
   'coordinator_acks.cc',
+  'coordinator_basis.cc',
   'coordinator_compare.cc',
   'coordinator_confirm.cc',
   'coordinator_plan.cc',
@@ -39,6 +40,7 @@ ring_sources = files(
   'topology_text.cc',
   'view.cc',
   'wan_budget.cc',
+  'write_board.cc',
 )
 dyno_ring = static_library(
   'dyno_ring',

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Messages between a node's lanes and its steward. The driver carries notes between their threads,
-// in order from each sender to each receiver; none is urgent. Their kind determines the receiver.
+// in order from each sender to each receiver. Their kind determines the receiver.
 #pragma once
 
 #include <cstdint>
@@ -49,6 +49,10 @@ struct SlotsClean {
   uint16_t lane = 0;
   uint64_t epoch = 0;
 };
+// A lane that this one watches has moved (write_board.h). To `lane`.
+struct LaneMoved {
+  uint16_t lane = 0;
+};
 // The steward has a new view. To every lane.
 struct ViewChanged {
   SharedView view;
@@ -60,6 +64,7 @@ struct Superseded {
   bool for_good = true;    // The other process is younger; false: it is older, and may still end.
 };
 
-using Note = std::variant<PeerSeen, MarkSeen, SlotsDirty, SlotsClean, ViewChanged, Superseded>;
+using Note =
+    std::variant<PeerSeen, MarkSeen, SlotsDirty, SlotsClean, LaneMoved, ViewChanged, Superseded>;
 
 }  // namespace dyno

@@ -27,7 +27,7 @@ namespace dyno {
 using LinkId = uint64_t;
 
 struct Outbox {
-  // Run this command here, then call Lane::ran() with the frames that it wrote.
+  // Call Lane::running(), run this command here, then call Lane::ran() with its frames.
   struct Run {
     uint64_t run = 0;
     LinkId link = 0;  // On which it came, and its reply goes; 0: it is of this node's clients.
@@ -86,7 +86,7 @@ struct Outbox {
   std::vector<Answer> answers;
   std::vector<Publication> publications;
   std::vector<Refusal> refusals;
-  std::vector<Note> notes;  // From a lane to the steward, or from the steward to lanes.
+  std::vector<Note> notes;  // For the steward, or for lanes.
 
   [[nodiscard]] bool empty() const {
     auto is_empty = [](const auto& entry) { return entry.second.empty(); };

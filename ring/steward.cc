@@ -27,6 +27,7 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
       survives_(topology.nodes().size()),
       formers_(topology.nodes().size()),
       completes_(topology.nodes().size()),
+      knowns_(topology.nodes().size()),
       clocks_(topology.nodes().size()),
       lacks_dcs_(topology.nodes().size()),
       watermarks_(options.lanes),
@@ -62,7 +63,7 @@ void Steward::link_down(Now now, NodeIndex node) {
   --links_;
   detector_.link_down(now, node);
   anti_entropy_.link_down(node);
-  completes_[node] = 0;
+  completes_[node] = knowns_[node] = 0;
 }
 
 void Steward::dial_failed(NodeIndex node) {
@@ -252,6 +253,8 @@ void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, Heart
   if (horizons.nodes.size() > 1) append_extension(kHorizonsTag, horizons, &extensions);
   Birth birth{completeness_.born()};
   append_extension(kBirthTag, birth, &extensions);
+  KnownNear known{knowns_[self_]};
+  if (leases_.is_near(to)) append_extension(kKnownNearTag, known, &extensions);
   GapList list = view_->gaps;
   if (!list.gaps.empty()) append_extension(kGapsTag, list, &extensions);
   if (levels_ != nullptr) {
@@ -274,7 +277,7 @@ NodeState Steward::state_of(NodeIndex node) const {
 }
 
 void Steward::publish() {
-  published_ = received_ = known_ = 0;
+  published_ = received_ = knowns_[self_] = 0;
   // Neither the peers nor the disk may take a node for complete that is about to drop its data.
   if (!bootstrap_.is_filled() || completeness_.stale_until() != 0) return;
   if (completeness_.complete() != 0) gaps_.filled(store_.clock());
@@ -283,7 +286,7 @@ void Steward::publish() {
   keep_lineage();
   // The store has every write of a lane up to the lane's watermark.
   Stamp own = *std::min_element(watermarks_.begin(), watermarks_.end());
-  known_ = frontier_.known_near(own);
+  knowns_[self_] = frontier_.known_near(own);
   received_ = frontier_.published(own);
   passed_over_ = frontier_.passed_over();
   const auto [complete, horizon] = completeness_.inheritance();
@@ -427,7 +430,10 @@ void Steward::make_view() {
   keep_lineage();
   view->received = received_;
   view->passed_over = passed_over_;
-  view->known = known_;
+  view->known = knowns_[self_];
+  for (const NodeIndex node : topology_.node(self_).sharers) {
+    if (leases_.is_near(node)) view->known = std::min(view->known, knowns_[node]);
+  }
   view->born = completeness_.born();
   view->sound = completeness_.sound_until();
   view->gaps = gaps_.list();

@@ -188,21 +188,21 @@ class Steward {
   SlotSet spared_;
   Stamp spared_after_ = 0;
   uint64_t drops_ = 0;
-  Stamp published_ = 0;  // As in the view; the next three, too.
+  Stamp published_ = 0;  // As in the view; the next two, too.
   Stamp received_ = 0;
   std::vector<NodeIndex> passed_over_;
-  Stamp known_ = 0;
   std::vector<ProcessId> processes_;    // By node.
   std::vector<Stamp> survives_;         // By node: see View.
   std::vector<FormerProcess> formers_;  // By node.
   std::vector<Stamp> completes_;        // By node: what it reported, while its link is up.
-  std::vector<Stamp> clocks_;           // By node: its latest hybrid clock.
-  std::vector<bool> lacks_dcs_;         // By node: see View.
-  std::vector<Stamp> watermarks_;       // Of this node's lanes.
-  std::string missing_;                 // An extension of heartbeats; empty if no node is missing.
-  bool refuses_writes_ = false;         // The disk takes none.
-  bool is_ahead_ = false;               // The last result of is_ahead().
-  bool is_far_ahead_ = false;           // Of the ring, by either of its clocks (clock_vote.h).
+  std::vector<Stamp> knowns_;      // Likewise for Frontier::known_near(), and that of this node.
+  std::vector<Stamp> clocks_;      // By node: its latest hybrid clock.
+  std::vector<bool> lacks_dcs_;    // By node: see View.
+  std::vector<Stamp> watermarks_;  // Of this node's lanes.
+  std::string missing_;            // An extension of heartbeats; empty if no node is missing.
+  bool refuses_writes_ = false;    // The disk takes none.
+  bool is_ahead_ = false;          // The last result of is_ahead().
+  bool is_far_ahead_ = false;      // Of the ring, by either of its clocks (clock_vote.h).
   AddressBook book_;
   std::vector<uint64_t> told_;  // By node: the version of the book that it knows; 0: none.
   SharedView view_;

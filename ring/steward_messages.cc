@@ -29,11 +29,13 @@ Handled Steward::take_heartbeat(Now now, NodeIndex from, const PeerMessage& mess
   Horizons horizons;
   Birth birth;
   GapList gaps;
+  KnownNear known;
   LevelChanges levels;
   if (!read_body(message.body, &answer) ||
       !read_extension(answer.extensions, kLevelsTag, &levels) ||
       !read_extension(answer.extensions, kMissingTag, &missing) ||
       !read_extension(answer.extensions, kHorizonsTag, &horizons) ||
+      !read_extension(answer.extensions, kKnownNearTag, &known) ||
       !read_extension(answer.extensions, kBirthTag, &birth) ||
       !read_extension(answer.extensions, kGapsTag, &gaps) || gaps.gaps.size() > kNodesMax ||
       horizons.nodes.size() > kNodesMax + 1 || missing.nodes.size() > kNodesMax ||
@@ -48,6 +50,7 @@ Handled Steward::take_heartbeat(Now now, NodeIndex from, const PeerMessage& mess
   absence_.said(from, missing);
   detector_.handle_answer(now, from, answer);
   completes_[from] = answer.complete;
+  knowns_[from] = known.stamp;
   clocks_[from] = answer.stamp;
   // A clock that is too far ahead is not followed; the detector measures by how much.
   (void)store_.observe(answer.stamp);

@@ -74,7 +74,6 @@ class Store {
     std::vector<std::pair<uint8_t, std::string>> to_pull;
     size_t taken = 0;          // Bytes of the frames merged before one that is not yet.
     bool passed_over = false;  // For states: some were refused, and the others merged.
-    bool has_expired = false;  // A key of `to_pull` lost data to a deadline that is now extended.
     // For writes that were merged: their keys. Valid until the next call.
     std::span<const std::string_view> keys = {};
   };
@@ -146,6 +145,9 @@ class Store {
   [[nodiscard]] virtual bool may_await(const RequestKey& /*key*/) { return false; }
   // The stamp of the key's latest change, a removal included; 0 if none is known.
   virtual Stamp latest(const RequestKey& /*key*/) { return 0; }
+  // Changes whenever the slot learns of a write that another process of this data center has made.
+  // Takes no lock.
+  [[nodiscard]] virtual uint32_t merges(SlotIndex slot) = 0;
   // Whether all or some of the key's value is only on disk.
   [[nodiscard]] virtual bool is_cold(const RequestKey& /*key*/) { return false; }
   // The key changed so recently that the change may still be on its way to other nodes.

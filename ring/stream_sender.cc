@@ -121,8 +121,14 @@ StreamSender::Acknowledged StreamSender::acknowledge(const Ack& ack) {
   const bool counts = !unlogged.is_unlogged || is_planted(PlantedFault::kUnloggedCounts);
   result.first = counts ? first_ : ack.through + 1;
   result.through = ack.through;
+  uint64_t last_unmerged = 0;  // A false ack may name a frame a million times.
   for (const DominatedFrame& frame : ack.dominated) {
-    if (frame.number >= first_ && frame.number <= ack.through) result.dominated.push_back(frame);
+    if (frame.number < first_ || frame.number > ack.through) continue;
+    result.dominated.push_back(frame);
+    if (frame.stamp != DominatedFrame::kUnmerged || frame.number <= last_unmerged) continue;
+    last_unmerged = frame.number;
+    const std::vector<Token>& tokens = log_[frame.number - first_].frame->tokens;
+    result.unmerged.insert(result.unmerged.end(), tokens.begin(), tokens.end());
   }
   while (first_ <= ack.through) {
     // Frames after sent_ had arrived, although they were to be sent again.
@@ -236,8 +242,13 @@ bool StreamSender::may_mark() const {
 // Stamps need not increase along the log. But a frame with a stamp above a reading of the clock was
 // appended after that reading, behind all frames that were there then.
 Stamp StreamSender::applied(Stamp watermark) const {
-  if (!link_is_up_ || !dirty_.empty() || (log_.empty() && !shelf_.empty())) return 0;
+  if (!is_at_front()) return 0;
   return log_.empty() ? watermark : std::min(watermark, log_.front().frame->stamp - 1);
+}
+
+std::optional<uint64_t> StreamSender::applied_order(uint64_t last_order) const {
+  if (!is_at_front() || is_unlogged_) return std::nullopt;
+  return log_.empty() ? last_order : log_.front().order - 1;
 }
 
 void StreamSender::drop_front() {

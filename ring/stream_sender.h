@@ -63,7 +63,8 @@ class StreamSender {
     uint64_t through = 0;
     size_t window_bytes = 0;  // What it has freed of the window.
     std::vector<DominatedFrame> dominated;
-    Rivals rivals;  // In the order of the frames.
+    std::vector<Token> unmerged;  // Of those that it has reported as DominatedFrame::kUnmerged.
+    Rivals rivals;                // In the order of the frames.
   };
 
   explicit StreamSender(const StreamLimits& limits, HintDisk* disk = nullptr)
@@ -140,6 +141,9 @@ class StreamSender {
   // Once this has reached a stamp, the peer has applied all frames that were appended before the
   // node's clock reached it. `watermark` as in set_mark(). 0: the peer is away, or has dirty slots.
   [[nodiscard]] Stamp applied(Stamp watermark) const;
+  // The OrderedFrame::order up to which the peer has all its frames, if `last_order` is the lane's
+  // last. None while its acks do not tell: it is away, has to pull, or cannot write its disk.
+  [[nodiscard]] std::optional<uint64_t> applied_order(uint64_t last_order) const;
   [[nodiscard]] size_t log_bytes() const { return log_bytes_ + shelf_.memory_bytes(); }
   // The streams of a lane share frames. The sum of this over all of them is the memory that they
   // take; for one alone it may be negative.
@@ -171,6 +175,10 @@ class StreamSender {
   }
   [[nodiscard]] bool may_send() const { return sent_ < loaded() && room_bytes() != 0; }
   [[nodiscard]] bool may_mark() const;
+  // The peer is there, and lacks no frame before the first one in memory.
+  [[nodiscard]] bool is_at_front() const {
+    return link_is_up_ && dirty_.empty() && (!log_.empty() || shelf_.empty());
+  }
   [[nodiscard]] uint64_t loaded() const { return first_ + log_.size() - 1; }
   void push_back(OrderedFrame entry);
   void drop_front();

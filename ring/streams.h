@@ -26,6 +26,8 @@ class Streams {
   // Null for a node that shares no keys with this one.
   [[nodiscard]] StreamSender* to(NodeIndex node);
   [[nodiscard]] std::map<NodeIndex, StreamSender>& all() { return senders_; }
+  // The order of the last frame.
+  [[nodiscard]] uint64_t published() const { return published_; }
 
  private:
   const Topology& topology_;

@@ -90,7 +90,7 @@ struct View {
   // which are not awaited. It is 0 while older data than this node's has yet to be pulled.
   Stamp received = 0;
   std::vector<NodeIndex> passed_over;
-  // This node has every write of its data center up to this stamp to the keys that it owns.
+  // This node and its replicas in the data center have all writes of that up to this stamp.
   Stamp known = 0;
   Stamp born = 0;  // See completeness.h for both.
   Stamp sound = 0;

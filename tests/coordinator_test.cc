@@ -196,15 +196,15 @@ TEST_CASE("a write that changes nothing is answered when a majority holds what i
   }
 }
 
-TEST_CASE("a rack that had dropped a key at its deadline counts when it has the key again") {
+TEST_CASE("a rack that cannot merge a write counts when it has pulled the key") {
   SmallRing ring;
   const NodeIndex origin = origin_of(ring, "a");
   const auto near = static_cast<NodeIndex>((origin + 1) % 3);
-  ring.stores[near]->patched = ring.stores[near]->expired = {"a"};
+  ring.stores[near]->patched = {"a"};
   for (NodeIndex node = 0; node < 3; ++node) ring.hold(origin, node);
   SUBCASE("the frame is merged at once") {}
   SUBCASE("the rest of the frame waits for the disk") {
-    ring.stores[near]->waits_after_expiry = true;
+    ring.stores[near]->waits_after_patch = true;
   }
   ring.begin(origin, "a=1", Level::kDcQuorum);
   ring.deliver(origin, near);
@@ -213,6 +213,22 @@ TEST_CASE("a rack that had dropped a key at its deadline counts when it has the 
   ring.release();
   CHECK(ring.answers == std::vector<std::string>{"0 OK"});
   CHECK(ring.stores[near]->registers["a"].value == "1");
+}
+
+TEST_CASE("nor does it count for the next write of that key before") {
+  SmallRing ring;
+  ring.pass(2000);
+  const NodeIndex origin = origin_of(ring, "a");
+  const auto near = static_cast<NodeIndex>((origin + 1) % 3);
+  ring.stores[near]->patched = ring.stores[origin]->huge = {"a"};
+  CHECK(ring.ask(origin, "a=1", Level::kDcQuorum) == "0 OK");
+  ring.stores[near]->patched.clear();
+  ring.hold(origin, static_cast<NodeIndex>((origin + 2) % 3));
+  CHECK(ring.ask(origin, "a=2", Level::kDcQuorum) == "nothing");
+  ring.stores[origin]->huge.clear();
+  ring.pass(300);
+  CHECK(ring.answers == std::vector<std::string>{"0 OK"});
+  CHECK_FALSE(ring.boards[near]->lacks_any());
 }
 
 TEST_CASE("whether a quorum is there is looked at before anything runs") {
@@ -528,7 +544,9 @@ TEST_CASE("keys of unlike owners are told apart by where each runs") {
   RegisterStore store(1);
   Leases leases(topology, 0, 0);
   Steward steward(topology, 0, 1, StewardOptions{}, store, leases);
-  Lane lane(topology, Identity{"ring", 0, 0, 1, 1}, 0, LaneOptions{}, store, leases, &steward);
+  WriteBoard board(topology, 0, 1);
+  Lane lane(topology, Identity{"ring", 0, 0, 1, 1}, 0, LaneOptions{}, store, leases, board,
+            &steward);
   auto view = std::make_shared<View>();
   view->nodes.assign(2, {NodeState::kNormal, 1, 0});
   lane.handle_note({}, ViewChanged{view});

@@ -122,6 +122,8 @@ TEST_CASE("what is known of this data center does not wait for another one") {
   frontier.mark(1, 1, 0, kLead + 100, 0, kLead);
   CHECK(frontier.known_near(kLead + 200) == 0);  // Its predecessor may have written.
   frontier.pulled(2, kLead + 100, {{1, 1}});
+  CHECK(frontier.known_near(kLead + 200) == 0);  // And may have left that on its disk alone.
+  frontier.pulled(1, kLead + 100, {{1, 1}});
   CHECK(frontier.known_near(kLead + 200) == kLead + 100);
   CHECK(frontier.known_near(kLead + 50) == kLead + 50);
   CHECK(frontier.published(kLead + 200) == 0);
@@ -150,12 +152,13 @@ TEST_CASE("what a lost memory had reached stays until the others were pulled fro
   example.mark(2, later, later);
   CHECK(example.frontier.wanted(later).size() == 1);
   CHECK(example.frontier.wanted(later).contains(2));
+  example.frontier.pulled(1, later, {{1, 2}});
   // It did not know of the new incarnation, or the pull began too early: neither counts.
   example.frontier.pulled(2, later, {{1, 1}});
   example.frontier.pulled(2, stamp, {{1, 2}});
   CHECK(example.frontier.published(later) == stamp);
   example.frontier.pulled(2, later, {{1, 2}});
-  CHECK(example.frontier.known_near(later) == later);
+  CHECK(example.frontier.published(later) == later);
 }
 
 TEST_CASE("what a restarted peer had reached stays until it was pulled from itself") {

@@ -42,6 +42,7 @@ class _Flow:
         self.source, self.target, self.forth = source, target, forth
         self.chunks = collections.deque()  # (time at which it is due, bytes)
         self.ended = False
+        self.is_trapped = False
 
 
 class HeldLink:
@@ -51,6 +52,7 @@ class HeldLink:
         self.target_port = target_port
         self.delay_seconds = 0.0
         self.bytes_forth = 0
+        self.trap = None  # A connection that is to carry these bytes forth stands still for good.
         self._held = {True: False, False: False}  # By direction: forth, and back to the dialer.
         self._flows = []
         self._breaking = threading.Event()
@@ -121,6 +123,9 @@ class HeldLink:
         except OSError:
             part = b""
         flow.ended = not part
+        flow.is_trapped |= flow.forth and self.trap is not None and self.trap in part
+        if flow.is_trapped:
+            return
         self.bytes_forth += len(part) if flow.forth else 0
         crossed = self._lines[0 if flow.forth else 1].carry(len(part))
         flow.chunks.append((crossed + self.delay_seconds, part))

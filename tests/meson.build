@@ -37,7 +37,7 @@ ring_tests = [
   'absence', 'actor_lease', 'address_book', 'anti_entropy', 'bootstrap', 'clock_vote',
   'completeness', 'coordinator', 'crowded_ring', 'failure_detector', 'frontier', 'gaps', 'gateways',
   'joined_frames', 'lane', 'leases', 'pool', 'quorum', 'reservations', 'shared_level', 'stand_in',
-  'stream', 'timer_queue', 'topology', 'wan_budget', 'wan_window',
+  'stream', 'timer_queue', 'topology', 'wan_budget', 'wan_window', 'write_board',
 ]
 src_tests = [
   'backlog', 'config', 'config_file', 'config_value', 'disk_watch', 'lasting_memory',
@@ -181,8 +181,8 @@ process_tests = [
 foreach name : [
   'acl', 'atomicity', 'clients', 'commands_page', 'config_cli', 'console', 'differential',
   'environment', 'flush_race', 'golden', 'grow', 'long_absence', 'metrics', 'migrate',
-  'notifications', 'placement', 'pubsub', 'redis_cluster', 'replace', 'ring_cache', 'ring_clock',
-  'ring_counters', 'ring_faults', 'ring_fill', 'ring_gather', 'ring_levels', 'ring_locks',
+  'notifications', 'placement', 'pubsub', 'redis_cluster', 'replace', 'ring_basis', 'ring_cache',
+  'ring_clock', 'ring_counters', 'ring_faults', 'ring_fill', 'ring_gather', 'ring_levels', 'ring_locks',
   'ring_order', 'ring_process', 'ring_queues', 'ring_script', 'ring_scripts', 'ring_strangers',
   'ring_takeover', 'ring_tls', 'ring_tracking', 'ring_wait', 'ring_wan', 'ring_wide',
   'script_libraries', 'stalls', 'takeover', 'tracking', 'undeclared',

@@ -49,6 +49,7 @@ class RegisterStore : public Store {
   }
   Applied apply_state(std::string_view frames) override { return merge(frames, refused_states); }
   Stamp latest(const RequestKey& key) override { return registers[key.name].stamp; }
+  uint32_t merges(SlotIndex) override { return merges_; }
   bool was_written_lately(const RequestKey& key) override { return written_lately == key.name; }
   Applied merge(std::string_view frames, const std::set<std::string>& never) {
     Applied applied;
@@ -76,18 +77,21 @@ class RegisterStore : public Store {
       }
       if (&never == &refused && patched.contains(key)) {
         applied.to_pull.emplace_back(0, key);
-        applied.has_expired = expired.contains(key);
-        if (std::exchange(waits_after_expiry, false)) {
-          expired.clear();
+        if (std::exchange(waits_after_patch, false)) {
+          skipped_ = patched.extract(key).value();
           applied.refusal = Refusal::kNotYet;
           return applied;
         }
         at = end + 1;
         continue;
       }
+      if (&never == &refused && std::exchange(skipped_, {}) == key) return applied;
       Register& own = registers[key];
       if (own.stamp > reg.stamp) applied.dominated = own.stamp;
-      if (reg.stamp > own.stamp) own = reg;
+      if (reg.stamp > own.stamp) {
+        own = reg;
+        ++merges_;
+      }
       last_ = std::max(last_, reg.stamp);
       keys_.push_back(frames.substr(at, key.size()));
       at = end + 1;
@@ -181,8 +185,7 @@ class RegisterStore : public Store {
   std::set<std::string> huge;            // Keys that are too large for a comparison.
   std::set<std::string> needed_whole;    // Keys for which a comparison has to ask again.
   std::set<std::string> patched;         // Keys whose writes cannot be merged, only pulled.
-  std::set<std::string> expired;         // Those of them that a deadline has emptied.
-  bool waits_after_expiry = false;       // The rest of the next such frame is on disk.
+  bool waits_after_patch = false;        // The rest of the next such frame is on disk.
   std::set<std::string> unchanged;       // Keys that writes leave as they are.
   std::set<std::string> refused;         // Keys whose writes are refused,
   std::set<std::string> refused_states;  // and whose states are.
@@ -190,6 +193,8 @@ class RegisterStore : public Store {
  private:
   const uint8_t rack_;
   Stamp last_ = 0;
+  uint32_t merges_ = 0;
+  std::string skipped_;  // A key to pull is reported only once.
   std::vector<std::string_view> keys_;
 };
 
@@ -216,10 +221,11 @@ class SmallRing {
     leases[node] = std::make_unique<Leases>(topology, node, now.mono_us);
     stewards[node] = std::make_unique<Steward>(topology, node, incarnation, StewardOptions{},
                                                *stores[node], *leases[node]);
+    boards[node] = std::make_unique<WriteBoard>(topology, node, 1);
     options.log_disk = &logs[node];
-    lanes[node] =
-        std::make_unique<Lane>(topology, Identity{"ring", 0, node, incarnation, 1}, uint16_t{0},
-                               options, *stores[node], *leases[node], stewards[node].get());
+    lanes[node] = std::make_unique<Lane>(topology, Identity{"ring", 0, node, incarnation, 1},
+                                         uint16_t{0}, options, *stores[node], *leases[node],
+                                         *boards[node], stewards[node].get());
   }
 
   void pass(int64_t ms) {
@@ -314,6 +320,7 @@ class SmallRing {
   std::array<ModelLogDisk, kNodes> logs;
   std::vector<std::unique_ptr<RegisterStore>> stores;
   std::array<std::unique_ptr<Leases>, kNodes> leases;
+  std::array<std::unique_ptr<WriteBoard>, kNodes> boards;
   std::array<std::unique_ptr<Steward>, kNodes> stewards;
   std::array<std::unique_ptr<Lane>, kNodes> lanes;
   int64_t timeout_ms = 500;

@@ -39,6 +39,44 @@ TEST_CASE("who stands in for the origin knows what a quorum had acknowledged bef
   CHECK(ring.stores[other]->registers["a"].value == "1");
 }
 
+TEST_CASE("a rack that has missed writes of the former origin counts when it has pulled them") {
+  SmallRing ring;
+  const NodeIndex origin = origin_of(ring, "a");
+  const NodeIndex stands_in = origin_of(ring, "a", origin);
+  const auto other = static_cast<NodeIndex>(3 - origin - stands_in);
+  ring.cut(origin, stands_in);
+  ring.cut(origin, other);
+  ring.pass(1000);
+  RegisterStore& store = *ring.stores[stands_in];
+  const auto miss = [&](const char* value) {
+    (void)store.apply_state(RegisterStore::frame_of("b", {store.next_stamp(), value}));
+  };
+  const CoordinatorCounts& counts = ring.lanes[stands_in]->coordinator().counts();
+  ring.more_keys = {"b"};
+  SUBCASE("and need not pull again until it has missed more") {
+    for (const char* value : {"missed", "also missed"}) {
+      miss(value);
+      for (int i = 0; i < 3; ++i) CHECK(ring.ask(stands_in, "a=1", Level::kDcQuorum) == "0 OK");
+      CHECK(ring.stores[other]->registers["b"].value == value);
+    }
+    CHECK(counts.bases_pulled == 2);
+  }
+  SUBCASE("it is asked again if it cannot, and writes share its pulls") {
+    miss("missed");
+    store.huge = {"b"};
+    for (int i = 0; i < 10; ++i) CHECK(ring.ask(stands_in, "a=1", Level::kDcQuorum) == "nothing");
+    const uint64_t failed = counts.bases_pulled;
+    store.huge.clear();
+    ring.pass(60);
+    CHECK(ring.answers == std::vector<std::string>(10, "0 OK"));
+    CHECK(counts.bases_pulled == failed + 2);
+  }
+  SUBCASE("one that has missed nothing pulls nothing") {
+    CHECK(ring.ask(stands_in, "a=1", Level::kDcQuorum) == "0 OK");
+    CHECK(counts.bases_pulled == 0);
+  }
+}
+
 TEST_CASE("a node that takes writes alone counts for them, also when they ask first") {
   SmallRing ring;
   NodeIndex origin = origin_of(ring, "a");
@@ -107,6 +145,22 @@ TEST_CASE("an origin that was cut off asks until it has what was written without
   ring.pass(3000);
   CHECK(ring.ask(origin, "a=2", Level::kDcQuorum) == "0 OK");
   CHECK(writes_compared(ring, origin) == 2);
+}
+
+TEST_CASE("it also asks until the other racks have that") {
+  SmallRing ring;
+  const NodeIndex origin = origin_of(ring, "a");
+  ring.pass(2000);
+  ring.hold(static_cast<NodeIndex>((origin + 1) % 3), static_cast<NodeIndex>((origin + 2) % 3));
+  ring.skip(Leases::kHeldUs);
+  ring.pass(3000);
+  CHECK(ring.leases[origin]->is_settled(ring.now, ring.stewards[origin]->view()->received));
+  CHECK(ring.ask(origin, "a=1", Level::kDcQuorum) == "0 OK");
+  CHECK(writes_compared(ring, origin) == 1);
+  ring.release();
+  ring.pass(3000);
+  CHECK(ring.ask(origin, "a=2", Level::kDcQuorum) == "0 OK");
+  CHECK(writes_compared(ring, origin) == 1);
 }
 
 TEST_CASE("an origin that was stopped asks before it writes") {

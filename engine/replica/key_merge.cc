@@ -442,7 +442,6 @@ void KeyMerge::finish() {
   }
   if (changed_) key().changed();
   if (has_lost_state_) {
-    outcome_->has_expired = true;
     replica_.end_history_by_loss(replica_.keyspace().hash(state_.name()).slot(),
                                  replica_.key_hash(state_->db, state_.name()));
   }

@@ -176,13 +176,25 @@ void FrameMerge::log() {
 }
 
 void FrameMerge::merge_key(const Delta& delta, KeyHash hash) {
-  if (!replica.slot(hash.slot()).is_adopted) replica.adopt_locked(hash.slot());
+  ReplicaSlot& slot = replica.slot(hash.slot());
+  if (!slot.is_adopted) replica.adopt_locked(hash.slot());
   replica.counts().applied_facts.fetch_add(1, std::memory_order_relaxed);
-  for (const Fact& fact : delta.facts) replica.note_write(hash.slot(), fact.stamp);
+  bool is_near = false;
+  for (const Fact& fact : delta.facts) {
+    replica.note_write(hash.slot(), fact.stamp);
+    is_near |= replica.is_near(fact.stamp);
+  }
   const bool is_write = origin == FrameOrigin::kWrite;
-  if (merge_plain_string(replica, delta, hash, is_write, now_ms)) return;
-  if (merge_plain_counter(replica, delta, hash, is_write, now_ms)) return;
-  if (merge_facts(delta, hash)) replica.log_anew(hash.slot(), delta.db, delta.key, now_ms);
+  const Digest before = slot.digest;
+  const bool is_plain = merge_plain_string(replica, delta, hash, is_write, now_ms) ||
+                        merge_plain_counter(replica, delta, hash, is_write, now_ms);
+  if (!is_plain && merge_facts(delta, hash)) {
+    replica.log_anew(hash.slot(), delta.db, delta.key, now_ms);
+  }
+  // Most states that comparisons bring have nothing new.
+  if (is_near && (is_write || slot.digest != before)) {
+    slot.merges.store(slot.merges + 1, std::memory_order_release);
+  }
 }
 
 bool FrameMerge::merge_facts(const Delta& delta, KeyHash hash) {
@@ -332,6 +344,7 @@ std::string merge_stored(Replica& replica, int db, std::string_view name, std::s
   auto body = [&] {
     if (!replica.slot(hash.slot()).is_adopted) replica.adopt_locked(hash.slot());
     DYNO_CHECK(read_frame_in_parts(frame, part_facts, std::ref(merge_part)).empty());
+    ++replica.slot(hash.slot()).merges;
     // Not earlier: the log would replace the whole with a part.
     if (has_lost_state) replica.log_anew(hash.slot(), db, name, now_ms);
   };

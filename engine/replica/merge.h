@@ -40,8 +40,6 @@ struct MergeOutcome {
   bool is_followed = false;
   // Keys that the frame could not bring up to date: request their state from another replica.
   std::vector<std::pair<int, std::string>> to_pull;
-  // One of them had lost data to a deadline that the frame extends.
-  bool has_expired = false;
 };
 
 // Joins the deltas of each key into one, since some facts take time in proportion to the key's size

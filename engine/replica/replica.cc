@@ -130,7 +130,7 @@ Actor Replica::actor_for(const SharedCounter* counter, Stamp stamp) const {
 }
 
 void Replica::note_flush(Stamp stamp) {
-  if (near_racks_[stamp_rack(stamp)]) raise(latest_near_flush_, stamp);
+  if (is_near(stamp)) raise(latest_near_flush_, stamp);
 }
 
 void Replica::lease_actor(Stamp born, Stamp until) {

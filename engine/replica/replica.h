@@ -181,10 +181,11 @@ class Replica {
   void set_near_racks(std::span<const uint8_t> racks) {
     for (const uint8_t rack : racks) near_racks_.set(rack);
   }
+  [[nodiscard]] bool is_near(Stamp stamp) const { return near_racks_[stamp_rack(stamp)]; }
   // A key keeps nothing of a write that another one has replaced. So its slot, which is locked,
   // remembers the latest of these racks.
   void note_write(SlotIndex index, Stamp stamp) {
-    if (!near_racks_[stamp_rack(stamp)]) return;
+    if (!is_near(stamp)) return;
     slots_[index].latest_near = std::max(slots_[index].latest_near, stamp);
   }
   // The same for a flush, which concerns all slots. Any thread.

@@ -67,7 +67,6 @@ MergeOutcome WaitingFrames::merge_singly(Waiting& waiting, const std::vector<Del
       if (one.refused.empty()) one = dyno::merge(replica_, next, origin, unix_ms, frame);
     }
     std::ranges::move(one.to_pull, std::back_inserter(all.to_pull));
-    all.has_expired |= one.has_expired;
     all.lacks_values = one.lacks_values;
     all.refused = std::move(one.refused);
     waiting.dominated = std::max(waiting.dominated, one.dominated);

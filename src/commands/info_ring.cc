@@ -94,6 +94,7 @@ void add_ring(RingNode& ring, std::string* text) {
   s.add("ring_reads_compared", figures.counts.compared);
   s.add("ring_writes_compared", figures.counts.writes_compared);
   s.add("ring_writes_confirmed", figures.counts.confirmed);
+  s.add("ring_bases_pulled", figures.counts.bases_pulled);
   s.add("ring_writes_stood_in", figures.counts.stood_in);
   s.add("ring_read_repairs",
         figures.counts.states_merged + figures.counts.parts_merged + figures.counts.racks_behind);

@@ -57,7 +57,7 @@ LaneDriver::LaneDriver(RingNode& node, NetworkThread& thread, EventLoop& loop, u
                : nullptr),
       lane_(std::make_unique<Lane>(node.topology(), node.identity(), number,
                                    node.lane_options(hint_file_, log_.get()), store_, node.leases(),
-                                   steward)),
+                                   node.write_board(), steward)),
       gate_(node, thread, *lane_),
       runs_(node, thread, loop, *lane_, store_, log_.get(),
             [this](LinkId id) { return unsent_on(id); }),

@@ -262,6 +262,7 @@ void RemoteRuns::try_current(bool is_late) {
   } else {
     // Later requests could overtake it, and nobody knows which keys its scripts will use.
     attempt.keeps_loop = facts->scripts_reach_keys;
+    lane_.running(job.run.run);
     run_requests(session, *facts, job, &attempt);
   }
   made.replies = session.out.view();
@@ -305,7 +306,10 @@ bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& se
     begin_wait(job.run.run, std::move(session));
     return true;
   }
-  if (made.frames.empty()) made.before = 0;
+  if (made.frames.empty()) {
+    made.before = 0;
+    lane_.paused(job.run.run);
+  }
   job.progress = std::move(made);
   job.run.command.erase(0, attempt.ran_bytes);
   note_needs(job);

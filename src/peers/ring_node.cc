@@ -82,6 +82,7 @@ RingNode::RingNode(Server& server, RingMembership membership, int lanes)
       conflict_log_(server.log(), server.config().ring.log_conflicts),
       clock_guard_(membership_.self, server.log()),
       leases_(topology(), self(), monotonic_us()),
+      write_board_(topology(), self(), identity_.lanes),
       replica_(server.executor(), topology().node(self()).rack_number, identity_.incarnation,
                digest_secret(identity_)),
       origin_(replica_),
@@ -165,6 +166,8 @@ void RingNode::deliver(const Note& note) {
     for (LaneDriver* lane : lanes_) lane->tell(note);
   } else if (const auto* clean = std::get_if<SlotsClean>(&note)) {
     lane_of(clean->lane).tell(note);
+  } else if (const auto* moved = std::get_if<LaneMoved>(&note)) {
+    lane_of(moved->lane).tell(note);
   } else {
     if (const auto* superseded = std::get_if<Superseded>(&note)) note_superseded(*superseded);
     lanes_.front()->run_here([this, note] { steward_->handle_note(note); });
@@ -401,6 +404,7 @@ LaneFigures RingNode::figures() const {
     sum.counts.failed_over += each.counts.failed_over;
     sum.counts.queued += each.counts.queued;
     sum.counts.compared += each.counts.compared;
+    sum.counts.bases_pulled += each.counts.bases_pulled;
     sum.counts.confirmed += each.counts.confirmed;
     sum.counts.writes_compared += each.counts.writes_compared;
     sum.counts.stood_in += each.counts.stood_in;

@@ -58,6 +58,7 @@ class RingNode {
   [[nodiscard]] const LinkEncryption& encryption() const { return encryption_; }
   [[nodiscard]] Replica& replica() { return replica_; }
   [[nodiscard]] Leases& leases() { return leases_; }
+  [[nodiscard]] WriteBoard& write_board() { return write_board_; }
   [[nodiscard]] Backlog& backlog() { return backlog_; }
   // Used only if the ring has no replicas.
   [[nodiscard]] HeldWatches& held_watches() { return held_watches_; }
@@ -125,6 +126,7 @@ class RingNode {
   ConflictLog conflict_log_;
   ClockGuard clock_guard_;
   Leases leases_;
+  WriteBoard write_board_;
   Replica replica_;
   Origin origin_;
   WrittenFrames sink_;

@@ -185,7 +185,6 @@ Store::Applied RingStore::merge_all(std::string_view frames, RackNumber writer, 
     for (auto& [db, name] : outcome.to_pull) {
       applied.to_pull.emplace_back(static_cast<uint8_t>(db), std::move(name));
     }
-    applied.has_expired |= outcome.has_expired;
     if (outcome.lacks_values) {
       ask_ahead(frames);
       applied.refusal = Refusal::kNotYet;

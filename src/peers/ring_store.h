@@ -75,6 +75,7 @@ class RingStore : public Store {
   [[nodiscard]] bool may_await(const RequestKey& key) override;
   [[nodiscard]] Stamp latest(const RequestKey& key) override;
   [[nodiscard]] bool was_written_lately(const RequestKey& key) override;
+  [[nodiscard]] uint32_t merges(SlotIndex slot) override { return replica_.slot(slot).merges; }
   [[nodiscard]] bool is_cold(const RequestKey& key) override;
   [[nodiscard]] HistoryPlace had_from(NodeIndex node, const RequestKey& key) override;
   [[nodiscard]] uint32_t losses() override { return replica_.losses(); }

@@ -4,10 +4,10 @@
 //
 // With every answer: a read shows only what some client wrote; a node that runs a quorum read knows
 // all that a quorum had acknowledged, that a safe read had shown, and that a quorum write had left
-// as it was; a quorum holds what it acknowledged; a node that runs a quorum write knows the quorum
-// writes acknowledged before in its data center, unless something is amiss that it cannot see; a
-// lock has one winner per data center; while the ring is healthy, a counter returns each number
-// once, and a queue each element once.
+// as it was; a quorum holds what it acknowledged, and what that built on; a node that runs a quorum
+// write knows the quorum writes acknowledged before in its data center, unless something is amiss
+// that it cannot see; a lock has one winner per data center; while the ring is healthy, a counter
+// returns each number once, and a queue each element once.
 //
 // At any time: a node that claims to know everything up to a stamp does, and none drops its data
 // without cause. checks_end.cc has what must hold at the end.
@@ -123,7 +123,8 @@ void World::check_answer(const Op& op, const std::string& reply) {
   }
   bool is_healthy = op.healthy != 0 && op.healthy == health();
   if (is_healthy || op.saw_amiss) check_seen(op);
-  if (is_healthy && scene_ != Scene::kContention) check_once(op, reply);
+  if (scene_ == Scene::kCrossedWrites || (is_healthy && scene_ != Scene::kContention))
+    check_once(op, reply);
   check_lock(op, reply);
   check_held(op);
   make_due(op);
@@ -155,18 +156,19 @@ void World::check_shown(const Op& op, const std::string& reply) {
   }
 }
 
-// In a healthy period, one node runs all of a data center's quorum writes of a key.
+// In a healthy period, one node runs all of a data center's quorum writes of a key. Where there are
+// no others, failures make no difference.
 void World::check_once(const Op& op, const std::string& reply) {
   bool counts = op.family == Family::kCounter || (op.verb == "RPOP" && !is_null_reply(reply)) ||
                 (op.family == Family::kLock && !is_null_reply(reply));
   if (!counts) return;
-  probe("answered in a healthy time: " + op.verb);
-  std::string name =
-      std::to_string(op.healthy) + " " + std::to_string(op.dc) + " " + op.keys.front();
+  probe("answer that must be unique: " + op.verb);
+  const uint64_t period = scene_ == Scene::kCrossedWrites ? 0 : op.healthy;
+  std::string name = std::to_string(period) + " " + std::to_string(op.dc) + " " + op.keys.front();
   if (op.family != Family::kLock) name += " " + reply;
   if (seen_once_.insert(name).second) return;
   fail(op.verb + " " + op.keys.front() + " at " + std::string(level_name(op.level)) +
-           " was answered twice with " + reply + " though nothing was amiss",
+           " was answered twice with " + reply,
        op.keys.front());
 }
 
@@ -229,7 +231,25 @@ size_t World::known_dcs() const {
   return count;
 }
 
-// A quorum must hold the writes that it acknowledged.
+void World::gather_basis(NodeIndex node, Op* op) {
+  constexpr size_t kLatest = 16;
+  op->basis.clear();
+  // Looking at a key brings it into memory, and no write would have to wait for the disk.
+  if (conditions_.cold_percent != 0 && op->id % 2 == 0) return;
+  for (const std::string& key : op->keys) {
+    const auto history = ledger_.keys.find(key);
+    if (!is_judged(key) || history == ledger_.keys.end()) continue;
+    const HeldKey held = processes_[node].engine->held(key);
+    const std::span<const Write> writes = history->second.writes;
+    for (const Write& write : writes.last(std::min(writes.size(), kLatest))) {
+      const Op& writer = ledger_.ops.at(ledger_.frames[write.frame].op);
+      if (writer.level == Level::kDcOne || writer.dc != op->dc) continue;
+      if (writer.began_us > void_before_us_ && held.has(write)) op->basis[key].push_back(write);
+    }
+  }
+}
+
+// A quorum must hold the writes that it acknowledged, and in its data center also their basis.
 void World::check_held(const Op& op) {
   auto written = ledger_.by_op.find(op.id);
   if (op.level == Level::kDcOne || written == ledger_.by_op.end()) return;
@@ -249,9 +269,12 @@ void World::check_held(const Op& op) {
         const Process& process = processes_[owner(rack, key)];
         if (!process.up) return false;
         HeldKey held = process.engine->held(key);
-        return std::all_of(writes.begin(), writes.end(), [&](const Write* write) {
-          return ledger_.is_known(key, held, *write, horizon_);
-        });
+        const auto is_known = [&](const Write& write) {
+          return ledger_.is_known(key, held, write, horizon_);
+        };
+        const auto basis = dc == op.dc ? op.basis.find(key) : op.basis.end();
+        if (basis != op.basis.end() && !std::ranges::all_of(basis->second, is_known)) return false;
+        return std::ranges::all_of(writes, [&](const Write* write) { return is_known(*write); });
       };
       std::vector<RackNumber> holding;
       std::ranges::copy_if(center.racks, std::back_inserter(holding), holds);
@@ -269,7 +292,7 @@ void World::check_held(const Op& op) {
       if (holders < center.quorum()) {
         fail("request " + std::to_string(op.id) + " at " + std::string(level_name(op.level)) +
                  " was acknowledged, and " + std::to_string(holders) + " racks of " + center.name +
-                 " hold it",
+                 " hold it and its basis",
              key);
       }
     }

@@ -97,6 +97,17 @@ std::vector<std::pair<std::string, Write>> writes_of(std::string_view frame) {
   return all;
 }
 
+bool HeldKey::has(const Write& write) const {
+  if (write.kind == FactKind::kClear) return clear == write.stamp;
+  if (write.kind == FactKind::kTotal) {
+    const auto total = totals.find({write.place, write.total.actor});
+    return total != totals.end() && total->second == write.total;
+  }
+  const auto cell = cells.find(write.place);
+  return cell != cells.end() && cell->second.stamp == write.stamp &&
+         cell->second.alive == write.alive;
+}
+
 HeldKey held_of(std::string_view state) {
   HeldKey held;
   if (state.empty()) return held;

@@ -42,6 +42,9 @@ struct Write {
 
 // What a node holds of a key.
 struct HeldKey {
+  // Whether it holds this very write, and nothing that supersedes it.
+  [[nodiscard]] bool has(const Write& write) const;
+
   Stamp clear = 0;
   std::map<Place, Write> cells;
   std::map<std::pair<Place, Actor>, Total> totals;
@@ -118,6 +121,8 @@ struct Op {
   std::map<NodeIndex, std::string> unseen;  // By node: which due write it lacked in its last run.
   // By key: what the node held when it ran a safe read, or a quorum write that changed nothing.
   std::map<std::string, HeldKey> shown;
+  // By key, for a quorum write: the latest quorum writes of its data center that it has found.
+  std::map<std::string, std::vector<Write>> basis;
 };
 
 struct Ledger {

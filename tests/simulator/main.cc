@@ -47,7 +47,7 @@ constexpr std::pair<std::string_view, Scene> kScenes[] = {
     {"uneven", Scene::kUnevenRacks},   {"cut", Scene::kCutOff},
     {"fills", Scene::kDisturbedFills}, {"firewalls", Scene::kFirewalls},
     {"totals", Scene::kAbsentTotals},  {"contention", Scene::kContention},
-    {"newest", Scene::kNewestDisk},
+    {"newest", Scene::kNewestDisk},    {"crossed", Scene::kCrossedWrites},
 };
 
 Scene scene_of(std::string_view name) {
@@ -174,6 +174,8 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kAliveVersions, "alive versions", 210, Scene::kSlowRemovals},
     {dyno::PlantedFault::kNoHold, "no hold", 211},
     {dyno::PlantedFault::kNoConfirming, "no confirming", 211},
+    {dyno::PlantedFault::kLanesUnordered, "lanes unordered", 201, Scene::kCrossedWrites},
+    {dyno::PlantedFault::kBehindCounts, "behind counts", 201, Scene::kCrossedWrites},
     {dyno::PlantedFault::kStaleCompare, "stale compare", 204},
     {dyno::PlantedFault::kNothingAwaited, "nothing awaited", 218},
     {dyno::PlantedFault::kClaimsAllWrites, "claims all writes", 250},

@@ -122,6 +122,7 @@ void World::make_machines(NodeIndex node) {
   if (conditions_.hurry > 1) steward.anti_entropy.background_us = 3 * kSecond;
   const Topology& topology = *process.topology;
   process.leases = std::make_unique<Leases>(topology, node, now_of(node).mono_us);
+  process.board = std::make_unique<WriteBoard>(topology, node, steward.lanes);
   process.steward = std::make_unique<Steward>(topology, node, process.incarnation, steward,
                                               *process.stores.front(), *process.leases);
   if (!process.disk.is_empty()) {
@@ -154,7 +155,7 @@ void World::make_machines(NodeIndex node) {
     process.lanes.push_back(
         std::make_unique<Lane>(topology, identity, static_cast<uint16_t>(lane), options,
                                *process.stores[static_cast<size_t>(lane) + 1], *process.leases,
-                               lane == 0 ? process.steward.get() : nullptr));
+                               *process.board, lane == 0 ? process.steward.get() : nullptr));
   }
   process.links.assign(static_cast<size_t>(conditions_.lanes), {});
   process.timer_us.assign(static_cast<size_t>(conditions_.lanes), -1);
@@ -400,6 +401,7 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
   }
   if (!op.write || !op.must_see.empty()) op.unseen[node] = unseen(node, op);
   op.saw_amiss |= op.write && op.level != Level::kDcOne && !sees_all_well(node);
+  if (op.write && op.level != Level::kDcOne) gather_basis(node, &op);
   const HeldKey before = op.amount != 0 ? process.engine->held(op.keys.front()) : HeldKey();
   std::optional<std::string> reply = process.engine->run(command);
   *frames = process.engine->take_written(is_safe(op.level));
@@ -466,24 +468,25 @@ void World::arm(NodeIndex node, uint16_t lane) {
 void World::route(NodeIndex node, const Note& note) {
   constexpr int64_t kNoteDelayUs = 40;
   Process& process = processes_[node];
+  const auto tell = [&](uint16_t lane) {
+    on(node, kNoteDelayUs, [this, node, lane, note] {
+      processes_[node].lanes[lane]->handle_note(now_of(node), note);
+      settle(node, lane);
+    });
+  };
   if (std::holds_alternative<ViewChanged>(note)) {
     tend(node, *std::get<ViewChanged>(note).view);
-    for (uint16_t lane = 0; lane < process.lanes.size(); ++lane) {
-      on(node, kNoteDelayUs, [this, node, lane, note] {
-        processes_[node].lanes[lane]->handle_note(now_of(node), note);
-        settle(node, lane);
-      });
-    }
+    for (uint16_t lane = 0; lane < process.lanes.size(); ++lane) tell(lane);
   } else if (const auto* clean = std::get_if<SlotsClean>(&note)) {
     auto lane = static_cast<uint16_t>(clean->lane % process.lanes.size());
     probe("slots pulled that a stream had skipped");
     this->note("", "node " + std::to_string(node) + " pulled what stream " +
                        std::to_string(clean->lane) + " of node " + std::to_string(clean->node) +
                        " had skipped");
-    on(node, kNoteDelayUs, [this, node, lane, note] {
-      processes_[node].lanes[lane]->handle_note(now_of(node), note);
-      settle(node, lane);
-    });
+    tell(lane);
+  } else if (const auto* moved = std::get_if<LaneMoved>(&note)) {
+    probe("write waited for another lane");
+    tell(moved->lane);
   } else {
     if (const auto* dirty = std::get_if<SlotsDirty>(&note)) {
       if (dirty->awaits_hints) probe("hints outlived the process that they were for");
@@ -534,6 +537,7 @@ void World::collect_probes(const Process& process) {
     probe("read compared", counts.compared);
     probe("write compared first", counts.writes_compared);
     probe("write confirmed afterwards", counts.confirmed);
+    probe("basis of a write pulled", counts.bases_pulled);
     probe("write for another origin", counts.stood_in);
     probe("read merged a state", counts.states_merged);
     probe("read was overtaken", counts.asked_whole);

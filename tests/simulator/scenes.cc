@@ -20,6 +20,7 @@ void World::set_scene() {
   c.keys = static_cast<int>(random_.between(2, 4));
   if (scene_ == Scene::kContention) return set_contention();
   if (scene_ == Scene::kLeftOutDisks || scene_ == Scene::kNewestDisk) return set_last_copies();
+  if (scene_ == Scene::kCrossedWrites) return set_crossed_writes();
   if (scene_ == Scene::kLostWithMemory) {
     c.lanes = 1;
     c.burst_us = 0;
@@ -125,6 +126,13 @@ void World::set_contention() {
   if (random_.percent(50)) c.delay_us_spread = random_.between(20, 200) * kMs;
 }
 
+void World::set_crossed_writes() {
+  conditions_.hurry = 10;
+  conditions_.op_every_us = random_.between(3, 30) * kMs;
+  // So many that some are left alone until their origin has settled again.
+  if (random_.percent(40)) conditions_.keys = static_cast<int>(random_.between(100, 300));
+}
+
 void World::play_scene() {
   if (calm_ || scene_ == Scene::kNone || scene_ == Scene::kContention) return;
   at(scene_ == Scene::kSlowRemovals ? kSecond : 3 * kSecond, [this] { play_scene(); });
@@ -145,6 +153,7 @@ void World::play_scene() {
   if (scene_ == Scene::kLeftOutDisks) return leave_disks_out(first);
   if (scene_ == Scene::kNewestDisk) return hide_newest_disk(first, second);
   if (scene_ == Scene::kRestarts) return restart(first);
+  if (scene_ == Scene::kCrossedWrites) return cross_writes(first, second);
   if (scene_ == Scene::kHeldUpLocks) return hold_up(first, second);
   if (scene_ == Scene::kUnevenRacks) return restart_beside_laggards(first);
   if (scene_ == Scene::kSlowRemovals) return slow_removals(first, second);
@@ -390,6 +399,23 @@ void World::hold_up(NodeIndex node, NodeIndex unreached) {
       }
     });
   }
+}
+
+// Some streams of a node stand still, so that its writes overtake each other, and then it dies. Or
+// it stands in for the third node, which gets its leases back before `lagging` has those writes.
+void World::cross_writes(NodeIndex node, NodeIndex lagging) {
+  if (!is_whole()) return;
+  probe("scene: writes overtake each other");
+  const bool dies = fault_random_.percent(60);
+  for (const auto& [id, connection] : connections_) {
+    if (connection.from != node || !connection.there.open || connection.there.clogged) continue;
+    if (dies ? fault_random_.percent(50) : connection.to == lagging) clog(id, true, 4500 * kMs);
+  }
+  const auto third = static_cast<NodeIndex>(processes_.size() - node - lagging);
+  if (!dies) return bar(lagging, third, fault_random_.between(600, 1000) * kMs);
+  at(fault_random_.between(20, 400) * kMs, [this, node] {
+    if (!calm_) restart_after(node, fault_random_.between(10, 2000) * kMs);
+  });
 }
 
 // Two of a node's peers lose their link, which holds back the horizon of their keys only. Then the

@@ -190,6 +190,7 @@ void World::draw_keys() {
     keys_.push_back({Family::kLock, "l0"});
     return;
   }
+  if (scene_ == Scene::kCrossedWrites) keys_ = {{Family::kCounter, "c"}, {Family::kQueue, "q"}};
   for (int i = 0; i < conditions_.keys; ++i) {
     const auto& [family, head] = kFamilies[random_.below(std::ssize(kFamilies))];
     keys_.push_back({family, head + std::to_string(i)});
@@ -233,7 +234,8 @@ Op World::draw_op() {
   }
   Speaker(op_random_, &op, &newest_[name]).speak();
   op.level = static_cast<Level>(op_random_.percent(30) ? 0 : op_random_.below(4));
-  if (is_about_locks()) op.level = std::max(op.level, Level::kDcQuorum);
+  if (is_about_locks() || scene_ == Scene::kCrossedWrites)
+    op.level = std::max(op.level, Level::kDcQuorum);
   op.node = static_cast<NodeIndex>(op_random_.below(std::ssize(processes_)));
   return op;
 }
@@ -377,6 +379,7 @@ void World::answered(uint64_t id, Outcome outcome, const std::string& bytes) {
   }
   op.must_see.clear();
   op.shown.clear();
+  op.basis.clear();
 }
 
 }  // namespace dyno::simulator

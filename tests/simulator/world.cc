@@ -88,6 +88,7 @@ void World::draw_scene(Random& absences) {
   if (scene_ == Scene::kNone && Random(seed_ ^ 0x707a).percent(3)) scene_ = Scene::kAbsentTotals;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0xc047).percent(3)) scene_ = Scene::kContention;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0x9a95).percent(2)) scene_ = Scene::kNewestDisk;
+  if (scene_ == Scene::kNone && Random(seed_ ^ 0xba5e).percent(3)) scene_ = Scene::kCrossedWrites;
   if (staged != Scene::kNone) scene_ = staged;
 }
 

@@ -107,6 +107,7 @@ enum class Scene : uint8_t {
   kFirewalls,
   kAbsentTotals,
   kContention,
+  kCrossedWrites,
 };
 
 class World {
@@ -164,6 +165,7 @@ class World {
     std::unique_ptr<NodeEngine> engine;
     std::vector<std::unique_ptr<Store>> stores;  // The steward's, then those of the lanes.
     std::unique_ptr<Leases> leases;
+    std::unique_ptr<WriteBoard> board;
     std::unique_ptr<Steward> steward;
     std::vector<std::unique_ptr<Lane>> lanes;
     std::vector<NodeState> states;                     // Of all nodes, in its latest view.
@@ -274,6 +276,7 @@ class World {
   }
   void set_scene();
   void set_contention();
+  void set_crossed_writes();
   void set_last_copies();
   void play_scene();
   void lose_with_memory(NodeIndex node, NodeIndex unaware);
@@ -289,6 +292,7 @@ class World {
   void restart_beside_absent(NodeIndex node, NodeIndex absent);
   void restart_after(NodeIndex node, int64_t after_us);
   void restart(NodeIndex node);
+  void cross_writes(NodeIndex node, NodeIndex lagging);
   void hold_up(NodeIndex node, NodeIndex unreached);
   void restart_beside_laggards(NodeIndex node);
   void black_out(NodeIndex last);
@@ -366,6 +370,7 @@ class World {
   void check_lock(const Op& op, const std::string& reply);
   void check_turn(const Op& op, const std::string& reply);
   [[nodiscard]] size_t known_dcs() const;
+  void gather_basis(NodeIndex node, Op* op);
   void check_held(const Op& op);
   void check_continued(NodeIndex node, const std::string& key, const HeldKey& before,
                        std::string_view frame);

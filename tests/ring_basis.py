@@ -1,0 +1,100 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""A rack counts for a quorum write only if it has what the write has built on (ring/basis.h).
+
+Clients read at dc_one here, and so see what the rack of their node has.
+"""
+
+import contextlib
+import unittest
+
+import local_ring
+from held_link import HeldLink
+from local_ring import Ring
+
+OPTIONS = ["--ring-write-consistency=dc_quorum", "--ring-timeout=4s"]
+
+
+def held_ring():
+    return Ring(options=OPTIONS, route=lambda _, node: HeldLink(node.peer))
+
+
+def keys_of_origin(ring, node, count):
+    """Keys whose quorum writes the node runs."""
+    found = []
+    with ring.client(node) as client:
+        for key in ("k%d" % i for i in range(100 * count)):
+            lines = client.must("RING", "OWNERS", key).splitlines()
+            if any(b":%d" % node.peer in line and b"origin" in line for line in lines):
+                found.append(key)
+            if len(found) == count:
+                return found
+    raise AssertionError("the node is the origin of too few keys")
+
+
+def clients_of_two_threads(ring, node, stack):
+    """A new client goes to the thread that has the fewest."""
+    first = stack.enter_context(ring.client(node))
+    ring.await_true("the others have left", lambda: first.must("CLIENT", "LIST").count(b"\n") == 1)
+    return first, stack.enter_context(ring.client(node))
+
+
+class BasisTest(unittest.TestCase):
+    def cross(self, prepare, first, second, read):
+        """Each of two writes has its own name in it, and its stream reaches only one rack. Returns
+        what the racks have when the origin has acknowledged both, and died."""
+        with held_ring() as ring, contextlib.ExitStack() as stack:
+            origin, *others = ring.nodes
+            (key,) = keys_of_origin(ring, origin, 1)
+            one, two = clients_of_two_threads(ring, origin, stack)
+            one.must("EVAL", prepare, 1, key)
+            ring.await_settled()
+            ring.links[origin, others[0]].trap = b"first"
+            ring.links[origin, others[1]].trap = b"second"
+            for node in others:
+                ring.links[node, origin].delay_seconds = 0.05  # For what it fetches unasked.
+            one.must("EVAL", first, 1, key)
+            two.must("EVAL", second, 1, key)
+            ring.kill(origin)
+            readers = [stack.enter_context(ring.client(node)) for node in others]
+            return [reader.must("EVAL_RO", read, 1, key) for reader in readers]
+
+    def test_a_field_is_not_left_under_a_deadline_that_another_thread_has_removed(self):
+        found = self.cross(
+            "redis.call('HSET', KEYS[1], 'old', 1) redis.call('EXPIRE', KEYS[1], 100)",
+            "redis.call('HSET', KEYS[1], 'first', 1) redis.call('PERSIST', KEYS[1])",
+            "redis.call('HSET', KEYS[1], 'second', 1)",
+            "return {redis.call('HLEN', KEYS[1]), redis.call('TTL', KEYS[1])}",
+        )
+        self.assertIn([3, -1], found)
+
+    def test_a_change_of_a_long_string_that_overtakes_another_is_kept(self):
+        found = self.cross(
+            "redis.call('SET', KEYS[1], string.rep('.', 5000))",
+            "redis.call('APPEND', KEYS[1], 'first')",
+            "redis.call('APPEND', KEYS[1], 'second')",
+            "return redis.call('GETRANGE', KEYS[1], 5000, -1)",
+        )
+        self.assertIn(b"firstsecond", found)
+
+    def test_a_pop_after_a_failover_takes_the_one_before_it_along(self):
+        with held_ring() as ring:
+            origin, aware, behind = ring.nodes
+            keys = keys_of_origin(ring, origin, 12)
+            with ring.client(origin) as client:
+                for key in keys:
+                    client.must("RPUSH", key, "a", "b", "c")
+                ring.await_settled()
+                ring.links[origin, behind].hold()
+                for key in keys:
+                    self.assertEqual(client.must("LPOP", key), b"a")
+            ring.kill(origin)
+            ring.await_nodes_up(aware, 2)
+            with ring.client(aware) as client, ring.client(behind) as reader:
+                for key in keys:
+                    self.assertEqual(client.must("LPOP", key), b"b")
+                    self.assertEqual(reader.must("LRANGE", key, 0, -1), [b"c"])
+
+
+if __name__ == "__main__":
+    local_ring.main()
