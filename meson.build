@@ -11,6 +11,10 @@ project(
     'buildtype=release',
     'b_ndebug=false',
     'b_staticpic=false',
+    # Eight files at a time take half as long, since they share most of their templates. Neighbours
+    # must then not define the same names. -Dunity=off compiles each file by itself.
+    'unity=on',
+    'unity_size=8',
   ],
 )
 
@@ -61,6 +65,8 @@ if not get_option('replication')
   add_project_arguments('-DDYNO_NO_REPLICATION', language: 'cpp')
 endif
 root = include_directories('.')
+# For files that give the same names to the same parts: those of command families, types and tests.
+one_by_one = ['unity=off']
 
 # A dependency that a distribution lacks comes as a wrap in subprojects/.
 threads_dep = dependency('threads')
@@ -95,11 +101,22 @@ elif allocator == 'mimalloc'
   allocator_deps += cpp.find_library('mimalloc')
 endif
 
+dyno_server_commands = static_library(
+  'dyno_server_commands',
+  dyno_server_command_sources,
+  cpp_args: allocator_args + server_only_args,
+  cpp_pch: 'scripts/precompiled/server.h',
+  include_directories: root,
+  implicit_include_directories: false,
+  dependencies: [config_dep, boost_dep],
+  override_options: one_by_one,
+)
 dyno_server = executable(
   'dyno-server',
   dyno_server_sources,
   cpp_args: allocator_args + server_only_args,
   cpp_pch: 'scripts/precompiled/server.h',
+  link_whole: dyno_server_commands,
   include_directories: root,
   implicit_include_directories: false,
   dependencies: [config_dep, engine_dep, protocol_dep, threads_dep, boost_dep] + allocator_deps,

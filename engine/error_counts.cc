@@ -8,7 +8,7 @@
 namespace dyno {
 namespace {
 
-constexpr size_t kWordsMax = 128;
+constexpr size_t kErrorWordsMax = 128;
 constexpr size_t kWordBytesMax = 30;  // As in Redis.
 
 struct Counts {
@@ -39,7 +39,7 @@ void count_error(std::string_view text) {
   auto& by_word = counts().by_word;
   auto found = by_word.find(word);
   if (found == by_word.end()) {
-    if (by_word.size() >= kWordsMax) word = "ERRORSTATS_OVERFLOW";
+    if (by_word.size() >= kErrorWordsMax) word = "ERRORSTATS_OVERFLOW";
     found = by_word.emplace(std::move(word), 0).first;
   }
   ++found->second;

@@ -35,6 +35,8 @@ int64_t patience_ms(int64_t keys_of_slot, int64_t all_keys) {
   return std::min(keys_of_slot * kMsPerKeyOfSlot, all_keys / kKeysPerMs);
 }
 
+}  // namespace
+
 // When the keys of a slot fall due, just precisely enough to time the next sweep.
 class DueTimes {
  public:
@@ -70,8 +72,6 @@ class DueTimes {
   // By the bits of the time left: up to half a minute.
   std::array<uint32_t, 16> buckets_{};
 };
-
-}  // namespace
 
 // A walk through one slot.
 struct Expirer::Sweep {

@@ -38,9 +38,19 @@ subdir('replica')
 subdir('script')
 subdir('disk')
 engine_deps = [protocol_dep, threads_dep, xxhash_dep, rocksdb_dep] + lua_deps
+dyno_families = static_library(
+  'dyno_families',
+  engine_type_sources + engine_command_sources,
+  cpp_pch: '../scripts/precompiled/engine.h',
+  include_directories: root,
+  implicit_include_directories: false,
+  dependencies: engine_deps,
+  override_options: one_by_one,
+)
 dyno_engine = static_library(
   'dyno_engine',
   engine_sources,
+  objects: dyno_families.extract_all_objects(recursive: false),
   cpp_pch: '../scripts/precompiled/engine.h',
   include_directories: root,
   implicit_include_directories: false,

@@ -36,7 +36,7 @@ constexpr int64_t kLagUs = 1000 * kMicrosPerMs;
 // Of one answer. Leaves room for the rest of it.
 constexpr size_t kStatesBytesMax = kBodyBytesMax / 4 * 3;
 // When a state needs a value from disk, so many of the following ones have theirs read ahead.
-constexpr size_t kAskedAhead = 512;
+constexpr size_t kStatesAskedAhead = 512;
 
 uint64_t round_of(const auto& op) {
   return (op.asks_whole ? kAsksAgain : 0) | (op.is_confirming ? kConfirms : 0) |
@@ -319,7 +319,7 @@ Handled Coordinator::merge_states(Operation& op, NodeIndex from, const CompareAn
     const Store::Applied applied = store_.apply_rest(key, from, place, op.losses, frames);
     const Store::Refusal refusal = applied.refusal;
     if (refusal == Store::Refusal::kNotYet) {
-      const size_t end = std::min(indexes.size(), i + kAskedAhead);
+      const size_t end = std::min(indexes.size(), i + kStatesAskedAhead);
       for (size_t next = i + 1; next < end; ++next) store_.ask_ahead(answer.keys[next].state);
       return Handled::kNotYet;
     }

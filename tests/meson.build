@@ -111,7 +111,7 @@ unit_objects = static_library(
   dependencies: [config_dep, dyno_bench_dep],
   build_by_default: false,
   # Optimising the tests would take longer than running them: what they test is optimised.
-  override_options: ['b_lto=false', 'optimization=g'],
+  override_options: ['b_lto=false', 'optimization=g'] + one_by_one,
 )
 foreach folder, names : unit_tests
   foreach name : names

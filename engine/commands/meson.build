@@ -1,4 +1,4 @@
-engine_sources += files(
+engine_command_sources = files(
   'bitfield.cc',
   'bitmap.cc',
   'command_reach.cc',

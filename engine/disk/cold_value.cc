@@ -15,7 +15,7 @@ namespace {
 
 constexpr char kAsItLies = 0;
 constexpr char kObject = 1;
-constexpr size_t kHeadBytes = 2;
+constexpr size_t kValueHeadBytes = 2;
 // Smaller values are not worth it: the entry would shrink by only one or two steps of the
 // allocator.
 constexpr size_t kWorthBytes = 24;
@@ -25,10 +25,10 @@ constexpr size_t kCopiedElementsMax = 4096;
 constexpr size_t kElementSamples = 5;
 
 bool restore_as_it_lies(Key& key, std::string_view bytes) {
-  if (bytes.size() < kHeadBytes) return false;
+  if (bytes.size() < kValueHeadBytes) return false;
   auto encoding = static_cast<Encoding>(bytes[1]);
   if (encoding == Encoding::kLarge || encoding >= Encoding::kCold) return false;
-  std::string_view value = bytes.substr(kHeadBytes);
+  std::string_view value = bytes.substr(kValueHeadBytes);
   Entry* fresh = Entry::make_like(key.entry(), key.type(), encoding, value.size());
   std::memcpy(fresh->value(), value.data(), value.size());
   key.context().keyspace.warm(key.slot(), key.word());

@@ -56,9 +56,10 @@ constexpr size_t kWaitingBytesMax =
     2 + kNameBytesMax + 2 * kEvictionsMax * kVarintBytesMax + FewDeadlines::kBytesMax;
 // Repair looks at the full record to tell whether a key has too many to compare.
 constexpr size_t kWaitingCountersMax = 64;
-constexpr size_t kBytesMax = kHeadBytes + kWaitingBytesMax + (kStampCount + 2) * kVarintBytesMax +
-                             sizeof(Digest) + 2 + 4 * kAddressBytes + FewStamps::kBytesMax +
-                             std::max(CounterBytes::kBytesMax, FewCounters::kBytesMax);
+constexpr size_t kRecordBytesMax = kHeadBytes + kWaitingBytesMax +
+                                   (kStampCount + 2) * kVarintBytesMax + sizeof(Digest) + 2 +
+                                   4 * kAddressBytes + FewStamps::kBytesMax +
+                                   std::max(CounterBytes::kBytesMax, FewCounters::kBytesMax);
 
 std::array<Stamp*, kStampCount> stamps_of(KeyRecord& record) {
   return {&record.base, &record.type_stamp, &record.clear, &record.deadline_stamp,
@@ -343,7 +344,7 @@ BriefRecord* BriefRecord::write(KeyRecord& record, BriefRecord* old, std::string
 
 BriefRecord* BriefRecord::write(KeyRecord& record, const SharedCounter* counter, BriefRecord* old,
                                 std::string_view name) {
-  std::array<uint8_t, kBytesMax> bytes;
+  std::array<uint8_t, kRecordBytesMax> bytes;
   uint32_t head = static_cast<uint32_t>(record.db) | static_cast<uint32_t>(record.type)
                                                          << kTypeShift;
   uint8_t* at = put(bytes.data() + kBitsBytes, record.latest);

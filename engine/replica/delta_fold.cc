@@ -20,8 +20,6 @@
 namespace dyno {
 namespace {
 
-constexpr size_t kFactBytesMin = 2;
-
 // No frame begins with this byte.
 constexpr char kMarkTag = 0;
 constexpr size_t kMarkBytes = 1 + sizeof(Stamp);

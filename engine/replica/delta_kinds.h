@@ -22,6 +22,7 @@ static_assert(LDBL_MANT_DIG == 64 && sizeof(long double) == 16, "a long double i
 
 inline constexpr uint16_t kFrameMagic = 0x44f1;
 inline constexpr uint8_t kFrameVersion = 1;
+inline constexpr size_t kFactBytesMin = 2;
 inline constexpr size_t kVarintBytesMax = 10;
 
 // Bits of the side of an item.

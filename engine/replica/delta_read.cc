@@ -16,7 +16,6 @@ namespace {
 
 static_assert(sizeof(Fact) <= 176, "what a reader takes for each fact, of at least two bytes");
 
-constexpr size_t kFactBytesMin = 2;
 // Limit for keys and for patched strings.
 constexpr uint64_t kStringBytesMax = uint64_t{512} << 20;
 

@@ -15,7 +15,7 @@ namespace {
 // Bits of an entry's head.
 constexpr uint64_t kIsPlain = 1;
 constexpr uint64_t kIsEarly = 2;
-constexpr uint64_t kHasLatest = 4;
+constexpr uint64_t kEntryHasLatest = 4;
 constexpr unsigned kSizeShift = 3;
 
 constexpr size_t kEntryBytesMin = 3;
@@ -51,7 +51,7 @@ void append_head(std::string* body, uint64_t head) {
 
 std::string_view FewCounters::Entry::suffix() const {
   const uint8_t* at = StampCode::skip_distance(bytes_of(rest));
-  if ((head & kHasLatest) != 0) at = StampCode::skip_distance(at);
+  if ((head & kEntryHasLatest) != 0) at = StampCode::skip_distance(at);
   uint64_t sum_or_size;
   at = read_varint(at, &sum_or_size);
   if ((head & kIsPlain) == 0) at += sum_or_size;
@@ -86,7 +86,7 @@ void FewCounters::read(const Entry& entry, SharedCounter* counter) const {
   at = (entry.head & kIsEarly) != 0 ? StampCode{origin_}.read_distance(at, &stamps.near)
                                     : read_after(at, origin_, &stamps.near);
   stamps.latest = stamps.near;
-  if ((entry.head & kHasLatest) != 0) at = read_after(at, stamps.near, &stamps.latest);
+  if ((entry.head & kEntryHasLatest) != 0) at = read_after(at, stamps.near, &stamps.latest);
   uint64_t sum_or_size;
   at = read_varint(at, &sum_or_size);
   if ((entry.head & kIsPlain) == 0) return CounterBytes::read(at, stamps, counter);
@@ -155,12 +155,12 @@ bool FewCounters::add(std::string_view name, const SharedCounter& counter) {
   if (counter.type() != type_ || !share_prefix(element)) return false;
   const uint64_t flags = (is_plain(counter) ? kIsPlain : 0) |
                          (stamps.near < origin_ ? kIsEarly : 0) |
-                         (stamps.latest != stamps.near ? kHasLatest : 0);
+                         (stamps.latest != stamps.near ? kEntryHasLatest : 0);
   std::array<uint8_t, 3 * kVarintBytesMax + CounterBytes::kBytesMax> numbers;
   uint8_t* at = numbers.data();
   at = (flags & kIsEarly) != 0 ? StampCode{origin_}.write_distance(at, stamps.near)
                                : write_after(at, origin_, stamps.near);
-  if ((flags & kHasLatest) != 0) at = write_after(at, stamps.near, stamps.latest);
+  if ((flags & kEntryHasLatest) != 0) at = write_after(at, stamps.near, stamps.latest);
   if ((flags & kIsPlain) != 0) {
     at = write_varint(at, zigzag(static_cast<int64_t>(counter.totals().front().sum.whole)));
   } else {

@@ -16,7 +16,7 @@ namespace {
 constexpr size_t kEncodedBytesMax = size_t{16} << 20;
 // Maximum memory in Lua per byte of JSON: "[]," is a table and its place in another one.
 constexpr size_t kDecodedGrowth = 40;
-constexpr int kNestingMax = 1000;  // The library's own limit.
+constexpr int kJsonNestingMax = 1000;  // The library's own limit.
 
 // Adds the maximum encoded size of the value on top of the stack. Stops when there are too many
 // bytes.
@@ -25,7 +25,7 @@ void measure(lua_State* lua, int nesting, size_t* bytes) {
   constexpr size_t kEscapedBytes = 6;  // "\u001f"
   *bytes += kScalarBytes;
   if (lua_type(lua, -1) == LUA_TSTRING) *bytes += kEscapedBytes * lua_objlen(lua, -1);
-  if (!lua_istable(lua, -1) || nesting > kNestingMax) return;
+  if (!lua_istable(lua, -1) || nesting > kJsonNestingMax) return;
   luaL_checkstack(lua, LUA_MINSTACK, "too deep a table");
   end_if_due(lua);
   lua_pushnil(lua);

@@ -290,7 +290,7 @@ void Unpacker::push_map(size_t count) {
   }
 }
 
-int pack(lua_State* lua) {
+int pack_msgpack(lua_State* lua) {
   int count = lua_gettop(lua);
   luaL_argcheck(lua, count > 0, 0, "MessagePack pack needs input.");
   luaL_checkstack(lua, LUA_MINSTACK, "too many arguments");
@@ -304,7 +304,7 @@ int pack(lua_State* lua) {
   return 1;
 }
 
-int unpack(lua_State* lua) {
+int unpack_msgpack(lua_State* lua) {
   luaL_checkstring(lua, 1);
   lua_settop(lua, 1);
   Unpacker unpacker(lua, text_at(lua, 1));
@@ -314,7 +314,7 @@ int unpack(lua_State* lua) {
 
 // Returns the offset after the values, or -1 at the end, followed by up to `limit` values.
 int unpack_from(lua_State* lua, int limit, int offset) {
-  if (limit == 0 && offset == 0) return unpack(lua);
+  if (limit == 0 && offset == 0) return unpack_msgpack(lua);
   luaL_checkstring(lua, 1);
   lua_settop(lua, 1);
   std::string_view packed = text_at(lua, 1);
@@ -349,11 +349,8 @@ int unpack_limit(lua_State* lua) {
 
 void push_msgpack_library(lua_State* lua) {
   static constexpr luaL_Reg kFunctions[] = {
-      {"pack", pack},
-      {"unpack", unpack},
-      {"unpack_one", unpack_one},
-      {"unpack_limit", unpack_limit},
-      {nullptr, nullptr},
+      {"pack", pack_msgpack},         {"unpack", unpack_msgpack}, {"unpack_one", unpack_one},
+      {"unpack_limit", unpack_limit}, {nullptr, nullptr},
   };
   lua_newtable(lua);
   luaL_register(lua, nullptr, kFunctions);

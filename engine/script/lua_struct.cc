@@ -32,7 +32,7 @@ bool is_number(char option) {
 }
 
 // Reads the format, a function's first argument, option by option.
-class Format {
+class StructFormat {
  public:
   struct Option {
     char name;
@@ -40,7 +40,7 @@ class Format {
     size_t padding;  // Zeros before it.
   };
 
-  explicit Format(lua_State* lua) : lua_(lua), rest_(luaL_checkstring(lua, 1)) {}
+  explicit StructFormat(lua_State* lua) : lua_(lua), rest_(luaL_checkstring(lua, 1)) {}
 
   // The next option; nothing at the end. `position` is where its padding or its value begins.
   std::optional<Option> next(size_t position);
@@ -57,7 +57,7 @@ class Format {
   size_t alignment_ = 1;
 };
 
-std::optional<Format::Option> Format::next(size_t position) {
+std::optional<StructFormat::Option> StructFormat::next(size_t position) {
   if (*rest_ == '\0') return std::nullopt;
   char name = *rest_++;
   size_t size = take_size(name);
@@ -69,7 +69,7 @@ std::optional<Format::Option> Format::next(size_t position) {
 }
 
 // 0 if the size depends on the argument, and for options without a value.
-size_t Format::take_size(char name) {
+size_t StructFormat::take_size(char name) {
   for (auto [fixed, size] : kSizes) {
     if (fixed == name) return size;
   }
@@ -83,7 +83,7 @@ size_t Format::take_size(char name) {
   return 0;
 }
 
-void Format::change(char name) {
+void StructFormat::change(char name) {
   if (name == '<') {
     order_ = std::endian::little;
   } else if (name == '>') {
@@ -98,7 +98,7 @@ void Format::change(char name) {
   }
 }
 
-int Format::take_count(int otherwise) {
+int StructFormat::take_count(int otherwise) {
   if (!is_digit(*rest_)) return otherwise;
   int64_t count = 0;
   while (is_digit(*rest_)) {
@@ -128,9 +128,9 @@ double number_from(char option, uint64_t bits, size_t size) {
   return has_sign ? static_cast<double>(with_sign(bits, size)) : static_cast<double>(bits);
 }
 
-int pack(lua_State* lua) {
+int pack_struct(lua_State* lua) {
   constexpr char kZeros[kIntegerBytesMax] = {};
-  Format format(lua);
+  StructFormat format(lua);
   // Stands for a missing argument, which would otherwise be one of the buffer's values on the
   // stack.
   lua_pushnil(lua);
@@ -138,7 +138,7 @@ int pack(lua_State* lua) {
   luaL_buffinit(lua, &packed);
   size_t position = 0;
   int argument = 2;
-  while (std::optional<Format::Option> option = format.next(position)) {
+  while (std::optional<StructFormat::Option> option = format.next(position)) {
     auto [name, size, padding] = *option;
     luaL_addlstring(&packed, kZeros, padding);
     if (is_number(name)) {
@@ -163,7 +163,7 @@ int pack(lua_State* lua) {
 }
 
 // Pushes the string with which `data` begins, and returns the number of bytes read.
-size_t unpack_string(lua_State* lua, Format::Option option, std::string_view data) {
+size_t unpack_string(lua_State* lua, StructFormat::Option option, std::string_view data) {
   if (option.name == 's') {
     size_t size = data.find('\0');
     if (size == std::string_view::npos) luaL_error(lua, "unfinished string in data");
@@ -183,15 +183,15 @@ size_t unpack_string(lua_State* lua, Format::Option option, std::string_view dat
 }
 
 // unpack(format, data [, position]): returns the values and the position after them.
-int unpack(lua_State* lua) {
-  Format format(lua);
+int unpack_struct(lua_State* lua) {
+  StructFormat format(lua);
   luaL_checkstring(lua, 2);
   std::string_view data = text_at(lua, 2);
   auto position = static_cast<size_t>(luaL_optinteger(lua, 3, 1));
   luaL_argcheck(lua, position > 0, 3, "offset must be 1 or greater");
   --position;
   lua_settop(lua, 2);
-  while (std::optional<Format::Option> option = format.next(position)) {
+  while (std::optional<StructFormat::Option> option = format.next(position)) {
     auto [name, size, padding] = *option;
     position += padding;
     bool is_there = size <= data.size() && position <= data.size() - size;
@@ -210,9 +210,9 @@ int unpack(lua_State* lua) {
 }
 
 int packed_size(lua_State* lua) {
-  Format format(lua);
+  StructFormat format(lua);
   size_t position = 0;
-  while (std::optional<Format::Option> option = format.next(position)) {
+  while (std::optional<StructFormat::Option> option = format.next(position)) {
     luaL_argcheck(lua, option->name != 's', 1, "option 's' has no fixed size");
     bool is_fixed = option->name != 'c' || option->size > 0;
     luaL_argcheck(lua, is_fixed, 1, "option 'c0' has no fixed size");
@@ -226,7 +226,7 @@ int packed_size(lua_State* lua) {
 
 void push_struct_library(lua_State* lua) {
   static constexpr luaL_Reg kFunctions[] = {
-      {"pack", pack}, {"unpack", unpack}, {"size", packed_size}, {nullptr, nullptr}};
+      {"pack", pack_struct}, {"unpack", unpack_struct}, {"size", packed_size}, {nullptr, nullptr}};
   lua_newtable(lua);
   luaL_register(lua, nullptr, kFunctions);
 }

@@ -8,11 +8,11 @@
 namespace dyno {
 namespace {
 
-constexpr size_t kBlockBytes = 64;
+constexpr size_t kSha1BlockBytes = 64;
 
-using Digest = std::array<uint32_t, 5>;
+using Sha1State = std::array<uint32_t, 5>;
 
-void add_block(Digest* digest, const char* block) {
+void add_block(Sha1State* digest, const char* block) {
   std::array<uint32_t, 80> words;
   for (size_t i = 0; i < 16; ++i) {
     words[i] = 0;
@@ -41,23 +41,23 @@ void add_block(Digest* digest, const char* block) {
     b = a;
     a = next;
   }
-  const Digest added = {a, b, c, d, e};
+  const Sha1State added = {a, b, c, d, e};
   for (size_t i = 0; i < added.size(); ++i) (*digest)[i] += added[i];
 }
 
 }  // namespace
 
 std::string sha1_hex(std::string_view text) {
-  Digest digest = {0x67452301, 0xEFCDAB89, 0x98BADCFE, 0x10325476, 0xC3D2E1F0};
+  Sha1State digest = {0x67452301, 0xEFCDAB89, 0x98BADCFE, 0x10325476, 0xC3D2E1F0};
   const uint64_t bits = uint64_t{8} * text.size();
-  for (; text.size() >= kBlockBytes; text.remove_prefix(kBlockBytes)) {
+  for (; text.size() >= kSha1BlockBytes; text.remove_prefix(kSha1BlockBytes)) {
     add_block(&digest, text.data());
   }
   std::string rest(text);
   rest.push_back('\x80');
-  while (rest.size() % kBlockBytes != kBlockBytes - sizeof(bits)) rest.push_back('\0');
+  while (rest.size() % kSha1BlockBytes != kSha1BlockBytes - sizeof(bits)) rest.push_back('\0');
   for (int shift = 56; shift >= 0; shift -= 8) rest.push_back(static_cast<char>(bits >> shift));
-  for (size_t at = 0; at < rest.size(); at += kBlockBytes) add_block(&digest, rest.data() + at);
+  for (size_t at = 0; at < rest.size(); at += kSha1BlockBytes) add_block(&digest, rest.data() + at);
 
   std::string hex;
   for (uint32_t word : digest) {

@@ -1,4 +1,4 @@
-engine_sources += files(
+engine_type_sources = files(
   'btree.cc',
   'crc64.cc',
   'dump.cc',

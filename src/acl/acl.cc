@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "protocol/words.h"
 #include "src/config/config_file.h"
 
 namespace dyno {
@@ -17,18 +18,6 @@ constexpr size_t kFileBytesMax = size_t{256} << 20;
 
 bool may_be_name(std::string_view name) {
   return !name.empty() && name.find_first_of(std::string_view(" \t\r\n\0", 5)) == name.npos;
-}
-
-std::vector<std::string_view> split_words(std::string_view text) {
-  constexpr std::string_view kBlanks = " \t\r";
-  std::vector<std::string_view> words;
-  while (true) {
-    text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
-    if (text.empty()) return words;
-    const size_t end = std::min(text.find_first_of(kBlanks), text.size());
-    words.push_back(text.substr(0, end));
-    text.remove_prefix(end);
-  }
 }
 
 }  // namespace
@@ -119,7 +108,7 @@ std::optional<std::string> Acl::read(const std::string& text,
   std::string_view rest = text;
   for (size_t number = 1; !rest.empty(); ++number) {
     const size_t end = std::min(rest.find('\n'), rest.size());
-    const std::vector<std::string_view> words = split_words(rest.substr(0, end));
+    const std::vector<std::string_view> words = plain_words(rest.substr(0, end), " \t\r");
     rest.remove_prefix(std::min(end + 1, rest.size()));
     if (words.empty() || words.front().starts_with('#')) continue;
     const std::string where = config_.client.acl_file.get() + ":" + std::to_string(number) + ": ";
@@ -183,7 +172,7 @@ std::shared_ptr<const Permissions> Acl::of_scripts(std::string_view text) {
   const std::lock_guard lock(mutex_);
   const auto known = of_scripts_.find(text);
   if (known != of_scripts_.end()) return known->second;
-  const std::vector<std::string_view> words = split_words(text);
+  const std::vector<std::string_view> words = plain_words(text, " \t\r");
   AclRules rules(commands_);
   // What this node cannot read allows nothing.
   if (words.empty() || !rules.apply(std::span(words).subspan(1)).empty()) {

@@ -19,16 +19,6 @@ bool is_hash(std::string_view text) {
          text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
 }
 
-std::vector<std::string_view> split_words(std::string_view text) {
-  std::vector<std::string_view> words;
-  while (!text.empty()) {
-    const size_t end = std::min(text.find(' '), text.size());
-    if (end > 0) words.push_back(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
-  return words;
-}
-
 // What EXEC answers for a command that was allowed when it was queued.
 std::string describe_change(const AclDenial& denial) {
   const std::string_view reason =
@@ -109,7 +99,7 @@ std::string AclRules::apply_password(std::string_view rule) {
 
 std::string AclRules::add_selector(std::string_view rule) {
   AclSelector selector(*table);
-  for (std::string_view word : split_words(rule)) {
+  for (std::string_view word : plain_words(rule)) {
     // Read from a file, word by word, it would end the selector.
     if (word.ends_with(')')) return "Syntax error";
     if (std::string why = selector.apply(word); !why.empty()) return why;

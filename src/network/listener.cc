@@ -38,6 +38,8 @@ std::string text_of(const asio::ip::tcp::endpoint& endpoint) {
   return text.str();
 }
 
+}  // namespace
+
 // Who connects to an address.
 enum class Callers : uint8_t { kClients, kTlsClients, kPeers };
 
@@ -115,8 +117,6 @@ class Acceptor {
   asio::steady_timer timer_;
   const Callers callers_;
 };
-
-}  // namespace
 
 struct Listener::Loop {
   explicit Loop(Server& owner) : server(owner), signals(io, SIGINT, SIGTERM), next_renewal(io) {}

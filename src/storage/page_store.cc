@@ -9,12 +9,12 @@
 namespace dyno {
 namespace {
 
-constexpr const char* kFolder = "pages";
+constexpr const char* kPagesFolder = "pages";
 
 }  // namespace
 
 void PageStore::remove_former(Server& server) {
-  ScratchSpace::remove_former(store_options(server, kFolder).path);
+  ScratchSpace::remove_former(store_options(server, kPagesFolder).path);
 }
 
 PageStore::PageStore(Server& server) : server_(server), space_(store_, server.log()) {
@@ -24,7 +24,7 @@ PageStore::PageStore(Server& server) : server_(server), space_(store_, server.lo
 RocksStore::Options PageStore::options() const {
   // This is the node's second store, and its records come in ascending order.
   constexpr size_t kBufferShare = 4;
-  RocksStore::Options options = store_options(server_, kFolder);
+  RocksStore::Options options = store_options(server_, kPagesFolder);
   options.is_scratch = true;
   options.buffer_bytes /= kBufferShare;
   return options;

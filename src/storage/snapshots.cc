@@ -26,7 +26,7 @@ constexpr std::string_view kSavedName = "saved";
 // The suffix of a snapshot's name while it is being made.
 constexpr std::string_view kUnfinished = ".new";
 // How long a snapshot waits for earlier writes.
-constexpr int64_t kDrainMs = 10'000;
+constexpr int64_t kSnapshotDrainMs = 10'000;
 
 // Puts `fresh` in the place of `wanted`, which is complete at every instant, old or new. The old
 // one is then at `fresh`.
@@ -118,7 +118,7 @@ std::string Snapshots::copy_to(std::string_view name) {
   namespace fs = std::filesystem;
   // Otherwise the copy of a node that has just been filled would count as older than any other.
   writes_.append_known();
-  if (writes_.is_failing() || !writes_.drain(kDrainMs)) {
+  if (writes_.is_failing() || !writes_.drain(kSnapshotDrainMs)) {
     return "the disk does not take what was written";
   }
   const fs::path fresh = folder_ / ("." + std::string(name).append(kUnfinished));
