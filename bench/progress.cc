@@ -33,7 +33,7 @@ Progress::Progress(Style style) : style_(style) {
 
 void Progress::show(const ProgressView& view, uint64_t now_ns) {
   if (style_ == Style::kNone || now_ns < next_ns_) return;
-  std::string figures = show_amount(view.rate) + "/s";
+  std::string figures = view.rate ? show_amount(*view.rate) + "/s" : "...";
   if (view.p50_ns > 0) {
     figures += "  p50 " + show_duration(static_cast<double>(view.p50_ns)) + "  p99 " +
                show_duration(static_cast<double>(view.p99_ns));

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace dyno::bench {
@@ -11,7 +12,7 @@ struct ProgressView {
   std::string phase;
   double done = 0;  // share, 0 … 1
   double left_s = 0;
-  double rate = 0;  // requests per second, of the last full second
+  std::optional<double> rate;  // requests per second, of the last full second if there is one
   uint64_t p50_ns = 0;
   uint64_t p99_ns = 0;
   uint64_t errors = 0;
