@@ -95,6 +95,25 @@ class LaggingRackTest(unittest.TestCase):
             writer.must("SET", "later%d" % i, i)
             self.assertEqual(reader.must("GET", "later%d" % i), b"%d" % i)
 
+    def test_a_transaction_that_only_reads_keeps_its_quorum_after_watch(self):
+        writer = self.connect(2, "WRITE", "dc_quorum")
+        reader = self.connect(0, "READ", "dc_quorum")
+        for tag in self.near[:6] + [self.far]:
+            key, watched = "{%s}read" % tag, "{%s}watched" % tag
+            transaction = [("MULTI",), ("GET", key), ("EXEC",)]
+            reader.must("WATCH", watched)
+            writer.must("SET", key, "new")
+            self.assertEqual(reader.pipeline(transaction)[-1], [b"new"])
+            for changer in (writer, reader):
+                reader.must("WATCH", watched)
+                changer.must("INCR", watched)
+                self.assertIsNone(reader.pipeline(transaction)[-1])
+            reader.pipeline([("PEXPIRE", watched, 200), ("WATCH", watched)])
+            if reader.must("EXISTS", watched):
+                time.sleep(0.2)
+                self.assertIsNone(reader.pipeline(transaction)[-1])
+            reader.must("UNWATCH")
+
     def test_a_read_of_several_owners_after_watch_shows_the_watched_version(self):
         writer = self.connect(2, "WRITE", "dc_quorum")
         reader = self.connect(0, "WRITE", "dc_quorum")

@@ -259,6 +259,8 @@ class RingGate {
     return (spec.flags & kWrite) != 0 ? Route{true, level_of(client, true)}
                                       : route_of_read(client, tokens);
   }
+  [[nodiscard]] bool may_read_as_write(const Client& client) const;
+  [[nodiscard]] bool pass_watches(const Client& client, Asked* asked) const;
   [[nodiscard]] Route route_after_watch(const Client& client, std::span<const Token> tokens) const;
   [[nodiscard]] bool is_watched_without_reads(const Client& client, Token token) const;
   // REQUIRES: all earlier requests of the client are answered.

@@ -7,9 +7,11 @@
 // WATCH of a key that another node owns stores the key's version there. EXEC sends it along, and
 // the owner runs nothing if the key's version has changed.
 #include <algorithm>
+#include <mutex>
 #include <utility>
 
 #include "engine/blocking.h"
+#include "engine/replica/key_export.h"
 #include "protocol/number.h"
 #include "src/acl/acl.h"
 #include "src/peers/request_text.h"
@@ -129,8 +131,9 @@ std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) con
     add_keys(*queued.spec, queued.args, indexes, tokens, *db, asked);
   }
   asked->only_reads = !asked->write;
-  // It runs where writes of the watched keys run.
-  asked->write = asked->write || !client.watched.empty() || !client.remote_watches.empty();
+  // It runs where writes of the watched keys run, unless its reads would lose their quorum.
+  const bool watches = !client.watched.empty() || !client.remote_watches.empty();
+  asked->write |= watches && (asked->keys.empty() || may_read_as_write(client));
   for (const WatchedKey& watched : client.watched) {
     asked->keys.push_back(
         {static_cast<uint8_t>(watched.db), watched.key, keyspace.hash(watched.key).token});
@@ -171,6 +174,19 @@ RingGate::Then RingGate::selecting(uint64_t client, Place place, int db) {
   };
 }
 
+// A quorum read runs in another session, which gets the versions as RING WATCH gives them. False:
+// one of the keys has changed already.
+bool RingGate::pass_watches(const Client& client, Asked* asked) const {
+  Replica& replica = node_.replica();
+  Keyspace& keyspace = replica.keyspace();
+  for (const auto& [db, name] : client.watched) {
+    const std::lock_guard lock(keyspace.slot(keyspace.hash(name).slot()).lock);
+    const Version version{key_version(replica, db, name).low, replica.clock().last()};
+    asked->facts.watched.push_back({static_cast<uint8_t>(db), version, name});
+  }
+  return !client.watch->touched.load();
+}
+
 RingGate::Take RingGate::take_exec(Client& client) {
   if (!client.in_multi || client.multi_failed) {
     if (client.in_multi) client.remote_watches.clear();
@@ -194,6 +210,9 @@ RingGate::Take RingGate::take_exec(Client& client) {
   const bool has_all_keys =
       std::ranges::any_of(client.queue, [this](const auto& queued) { return is_wide(queued); });
   asked.level = level_of(client, asked.write);
+  if (asked.only_reads && may_read_as_write(client) && needs_quorum(client, true)) {
+    asked.level = std::max(asked.level, level_of(client, false));
+  }
   const bool has_script = std::ranges::any_of(client.queue, runs_script);
   if (has_script) client.script_reach = script_reach(client, asked.write);
   if (asked.keys.empty() && has_script && !has_all_keys &&
@@ -223,7 +242,7 @@ RingGate::Take RingGate::take_exec(Client& client) {
   Place place = add_place(client, asked.write, tokens);
   // The keys were watched at one owner, and the transaction would run at another: whether they have
   // changed is unknown.
-  if (is_here || !client.watched.empty()) {
+  if (is_here || (!client.watched.empty() && (asked.write || !pass_watches(client, &asked)))) {
     leave();
     settle(client.id, place, client.protocol == 3 ? "_\r\n" : "*-1\r\n");
     return Take::kTaken;
@@ -238,16 +257,21 @@ RingGate::Take RingGate::take_exec(Client& client) {
   return Take::kTaken;
 }
 
-// A read must not be older than the watched version, so it runs where the transaction will. Some
-// reads would lose their quorum as writes, and see that version anyway: a write does not ask other
-// data centers, and one at DC_ONE asks nobody.
+// Some reads would lose their quorum: a write does not ask other data centers, and one at DC_ONE
+// asks nobody.
+bool RingGate::may_read_as_write(const Client& client) const {
+  return !needs_quorum(client, false) ||
+         (needs_quorum(client, true) && level_of(client, false) != Level::kDcEachSafeQuorum);
+}
+
+// A read must not be older than the watched version, so it runs where the transaction will. Those
+// that may not, see that version anyway.
 RingGate::Route RingGate::route_after_watch(const Client& client,
                                             std::span<const Token> tokens) const {
   const Level read = level_of(client, false);
   const Level write = level_of(client, true);
-  const bool keeps_quorum = !needs_quorum(client, false) ||
-                            (needs_quorum(client, true) && read != Level::kDcEachSafeQuorum);
-  if (keeps_quorum && !client.remote_watches.empty()) return {true, std::max(read, write)};
+  if (may_read_as_write(client) && !client.remote_watches.empty())
+    return {true, std::max(read, write)};
   if (needs_quorum(client, true)) return {false, read};
   const auto is_unseen = [&](Token token) { return is_watched_without_reads(client, token); };
   return std::ranges::any_of(tokens, is_unseen) ? Route{true, write} : Route{false, read};
