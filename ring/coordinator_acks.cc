@@ -109,10 +109,9 @@ void Coordinator::fail_outrun(Operation& op) {
 void Coordinator::met_later_write(Now now, uint64_t id, Operation& op, NodeIndex from,
                                   Stamp stamp) {
   const Outrun outrun{topology_.node(from).rack_number, stamp_rack(stamp)};
-  const bool is_far_answer_due =
-      outrun.writer != outrun.rack && topology_.has_rack(outrun.writer) &&
-      topology_.rack(outrun.writer).dc_index != topology_.node(self_).dc_index &&
-      op.quorum.counts(outrun.writer);
+  const bool is_far_answer_due = outrun.writer != outrun.rack &&
+                                 topology_.is_far_rack(outrun.writer, self_) &&
+                                 op.quorum.counts(outrun.writer);
   if (is_far_answer_due) {
     op.outrun.push_back(outrun);
     fail_outrun(op);

@@ -166,6 +166,10 @@ class Topology {
   [[nodiscard]] bool same_dc(NodeIndex a, NodeIndex b) const {
     return node(a).dc_index == node(b).dc_index;
   }
+  // False also for a number that no rack has, as that of a false stamp.
+  [[nodiscard]] bool is_far_rack(RackNumber number, NodeIndex from) const {
+    return has_rack(number) && rack(number).dc_index != node(from).dc_index;
+  }
   // Whether the nodes have a key in common. A node has with itself.
   [[nodiscard]] bool overlap(NodeIndex a, NodeIndex b) const;
   // Whether each key of the node belongs to one of `others`, too.

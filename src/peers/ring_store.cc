@@ -328,9 +328,7 @@ Store::Applied RingStore::apply_rest(const RequestKey& key, NodeIndex from, Hist
 }
 
 bool RingStore::is_of_another_dc(Stamp stamp) const {
-  RackNumber rack = stamp_rack(stamp);
-  return topology_.has_rack(rack) &&
-         topology_.rack(rack).dc_index != topology_.node(self_).dc_index;
+  return topology_.is_far_rack(stamp_rack(stamp), self_);
 }
 
 // A merge tells of the later writes that beat a fact, but not of those that have built on it: what

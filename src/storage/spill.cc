@@ -334,8 +334,8 @@ bool Spill::move_batch(bool moves) {
   Batch batch;
   // A failure is logged, and the next call tries again.
   (void)pager_.erase_obsolete();
-  // A value that has just become paged was found to be the next to go.
   const int64_t began_us = monotonic_us();
+  // A value that has just become paged was found to be the next to go.
   if (moves && (!pager_.has_fresh() || pages_.is_failing())) batch = gather();
   const int64_t search_us = monotonic_us() - began_us;
   // Commands wait from now on until these values have gone, however long that takes.
