@@ -36,6 +36,7 @@ enum class PlantedFault : uint8_t {
   kNoConfirming,        // A quorum write that changes nothing is answered at once.
   kLanesUnordered,      // A quorum write does not wait for earlier ones in other streams.
   kBehindCounts,        // A rack counts although it lacks the writes of the former origin.
+  kSettlesAlone,        // An origin is settled before the others have what it has missed.
   kStaleCompare,        // A quorum read compares, but does not merge.
   kNothingAwaited,      // A postponed answer counts before the streams have brought what it had.
   kClaimsAllWrites,     // A node that pulls a large key claims to have every write so far.

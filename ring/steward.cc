@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "protocol/check.h"
+#include "ring/planted_fault.h"
 
 namespace dyno {
 
@@ -432,7 +433,8 @@ void Steward::make_view() {
   view->passed_over = passed_over_;
   view->known = knowns_[self_];
   for (const NodeIndex node : topology_.node(self_).sharers) {
-    if (leases_.is_near(node)) view->known = std::min(view->known, knowns_[node]);
+    if (!leases_.is_near(node) || is_planted(PlantedFault::kSettlesAlone)) continue;
+    view->known = std::min(view->known, knowns_[node]);
   }
   view->born = completeness_.born();
   view->sound = completeness_.sound_until();
