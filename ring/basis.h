@@ -74,7 +74,7 @@ struct Basis {
     NodeIndex node = kNoNode;
     State state = State::kLevel;
     Pull pull = Pull::kNone;
-    int64_t again_us = 0;                // When it may be asked again; 0: no pull has failed.
+    int64_t again_us = 0;                // When it may be asked again after a failure.
     std::vector<Receipt> receipts = {};  // From the comparison, for each of its keys.
   };
 
@@ -101,7 +101,8 @@ struct Basis {
   int64_t pull_us = kNever;  // From then on it no longer relies on the streams, or on other racks.
 };
 
-// Writes share the pulls of a replica, one at a time: a large value would be copied for each.
+// Writes of a token share the pulls of a replica, one at a time: a large value would be copied for
+// each. Those of other tokens do not wait for that.
 struct BasisPulls {
   std::vector<uint64_t> queued;   // Writes that wait for the next pull,
   std::vector<uint64_t> sent;     // and for this one.

@@ -387,6 +387,7 @@ void Coordinator::answer(const Asker& asker, Outcome outcome, std::string bytes,
 
 void Coordinator::link_up(Now now, NodeIndex node, uint32_t incarnation) {
   linked_[node] = true;
+  board_.note_lost_acks(node);
   if (met_[node].incarnation != incarnation) met_[node] = {incarnation, now.mono_us};
 }
 

@@ -534,8 +534,8 @@ class Coordinator {
   void ask_to_pull(Now now, uint64_t id, Operation& op, NodeIndex node);
   // Null unless the write still waits for such a pull of the node.
   [[nodiscard]] Basis::Replica* puller(uint64_t id, NodeIndex node, Basis::Pull pull);
-  void send_pull(NodeIndex node, uint64_t number);
-  void basis_pulled(Now now, NodeIndex from, uint64_t number, bool is_held);
+  void send_pull(NodeIndex node, Token token);
+  void basis_pulled(Now now, NodeIndex from, Token token, bool is_held);
   void look_at_basis(Now now, uint64_t id, Operation& op);
   void look_at_bases(Now now);
   void post_progress(NodeIndex node);
@@ -600,8 +600,8 @@ class Coordinator {
   std::vector<std::deque<Awaited>> awaited_;
   std::vector<std::pair<NodeIndex, uint64_t>> queued_;  // Scratch of wait_for_acks().
   Receipts receipts_;
-  // By node, and the id of their Hold.
-  std::map<std::pair<NodeIndex, uint64_t>, BasisPulls> basis_pulls_;
+  // By node, and the first token of their writes, which is also the id of their Hold.
+  std::map<std::pair<NodeIndex, Token>, BasisPulls> basis_pulls_;
   std::vector<uint64_t> watched_;  // See Basis::is_watched. Some may have ended.
   bool have_bases_moved_ = false;
   CoordinatorCounts counts_;

@@ -123,11 +123,10 @@ void Coordinator::ask_to_pull(Now now, uint64_t id, Operation& op, NodeIndex nod
   Basis::Replica& replica = op.basis.at(node);
   if (replica.pull != Basis::Pull::kNone || now.mono_us < replica.again_us) return;
   replica.pull = Basis::Pull::kQueued;
-  // A key that cannot be pulled must not fail the writes of others again and again.
-  const uint64_t number = replica.again_us == 0 ? 0 : uint64_t{op.tokens.front()} + 1;
-  BasisPulls& pulls = basis_pulls_[{node, number}];
+  const Token token = op.tokens.front();
+  BasisPulls& pulls = basis_pulls_[{node, token}];
   pulls.queued.push_back(id);
-  if (pulls.answers == 0) send_pull(node, number);
+  if (pulls.answers == 0) send_pull(node, token);
 }
 
 Basis::Replica* Coordinator::puller(uint64_t id, NodeIndex node, Basis::Pull pull) {
@@ -136,8 +135,8 @@ Basis::Replica* Coordinator::puller(uint64_t id, NodeIndex node, Basis::Pull pul
   return replica != nullptr && replica->pull == pull ? replica : nullptr;
 }
 
-void Coordinator::send_pull(NodeIndex node, uint64_t number) {
-  BasisPulls& pulls = basis_pulls_.at({node, number});
+void Coordinator::send_pull(NodeIndex node, Token token) {
+  BasisPulls& pulls = basis_pulls_.at({node, token});
   std::vector<RequestKey> keys;
   for (const uint64_t id : std::exchange(pulls, {}).queued) {
     Basis::Replica* replica = puller(id, node, Basis::Pull::kQueued);
@@ -147,7 +146,7 @@ void Coordinator::send_pull(NodeIndex node, uint64_t number) {
     const Operation& op = *operations_.find(id);
     for (const size_t index : keys_of(op, node)) keys.push_back(op.request.keys[index]);
   }
-  if (keys.empty()) return (void)basis_pulls_.erase({node, number});
+  if (keys.empty()) return (void)basis_pulls_.erase({node, token});
   name_once(&keys);
   ++counts_.bases_pulled;
   pulls.receipts = receipts_of(keys, node);
@@ -158,16 +157,16 @@ void Coordinator::send_pull(NodeIndex node, uint64_t number) {
   for (const RequestKey& key : keys) {
     body.keys.push_back({key.db, key.name});
     if (body.keys.size() < kCompareKeysMax && &key != &keys.back()) continue;
-    write_message(MessageKind::kHold, number | kForBasis, body, &outbox_.to_nodes[node]);
+    write_message(MessageKind::kHold, token | kForBasis, body, &outbox_.to_nodes[node]);
     ++pulls.answers;
     body.keys.clear();
   }
 }
 
-void Coordinator::basis_pulled(Now now, NodeIndex from, uint64_t number, bool is_held) {
+void Coordinator::basis_pulled(Now now, NodeIndex from, Token token, bool is_held) {
   // As a rule a pull fails because that node has not yet heard that this one is back.
   constexpr int64_t kPauseUs = 50 * kMicrosPerMs;
-  const auto found = basis_pulls_.find({from, number});
+  const auto found = basis_pulls_.find({from, token});
   if (found == basis_pulls_.end()) return;
   BasisPulls& pulls = found->second;
   pulls.has_failed |= !is_held;
@@ -189,7 +188,7 @@ void Coordinator::basis_pulled(Now now, NodeIndex from, uint64_t number, bool is
       held.push_back(id);
     }
   }
-  send_pull(from, number);
+  send_pull(from, token);
   for (const uint64_t id : held) look_at_basis(now, id, *operations_.find(id));
 }
 

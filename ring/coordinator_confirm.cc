@@ -73,7 +73,7 @@ void Coordinator::answer_latest(LinkId link, uint64_t id, const Compare& compare
     const KeyVersion& asked = compare.keys[i];
     const RequestKey key = key_of(asked.name);
     // A state that was pulled may be equal without having a stamp as late.
-    const Version version = store_.latest(key) >= latest.stamps[i]
+    const Version version = store_.latest(key) >= latest.stamps[i] && !board_.lacks(key.token)
                                 ? Version{asked.low, asked.high}
                                 : store_.version(key, compare.tombstones);
     answer.keys.push_back({version.low, version.high, {}});

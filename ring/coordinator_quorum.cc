@@ -263,7 +263,7 @@ void Coordinator::send_hold(uint64_t id, const Operation& op, NodeIndex node) {
 }
 
 void Coordinator::handle_held(Now now, NodeIndex from, uint64_t id, const Held& held) {
-  if ((id & kForBasis) != 0) return basis_pulled(now, from, id & ~kForBasis, held.held);
+  if ((id & kForBasis) != 0) return basis_pulled(now, from, static_cast<Token>(id), held.held);
   Operation* found = operations_.find(id);
   if (found == nullptr || found->phase != Phase::kHolding) return;
   Operation& op = *found;

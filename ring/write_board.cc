@@ -12,7 +12,8 @@ namespace dyno {
 
 WriteBoard::WriteBoard(const Topology& topology, NodeIndex self, uint16_t lanes)
     : lanes_(lanes),
-      cells_(topology.node(self).sharers.empty() ? 0 : size_t{lanes} << kBucketBits) {
+      cells_(topology.node(self).sharers.empty() ? 0 : size_t{lanes} << kBucketBits),
+      last_lost_acks_(topology.nodes().size()) {
   DYNO_CHECK(lanes <= std::numeric_limits<LaneSet>::digits);
   for (LaneState& lane : lanes_) {
     lane.progress = std::vector<std::atomic<uint64_t>>(topology.nodes().size());
@@ -101,7 +102,8 @@ Arrival WriteBoard::arrival(uint16_t lane, NodeIndex peer, std::span<const Token
     found = look(peer, earlier, &awaited);
   }
   const auto is_unmerged = [&](Token token) {
-    return last_unmerged_[place_of(peer, token)].load() > earlier->unmerged;
+    return std::max(last_unmerged_[place_of(peer, token)].load(), last_lost_acks_[peer].load()) >
+           earlier->unmerged;
   };
   const bool is_lost =
       unmerged_.load() > earlier->unmerged && std::ranges::any_of(tokens, is_unmerged);
@@ -119,6 +121,10 @@ void WriteBoard::set_progress(uint16_t lane, NodeIndex peer, std::optional<uint6
 
 void WriteBoard::note_unmerged(NodeIndex peer, Token token) {
   raise(last_unmerged_[place_of(peer, token)], ++unmerged_);
+}
+
+void WriteBoard::note_lost_acks(NodeIndex peer) {
+  raise(last_lost_acks_[peer], ++unmerged_);
 }
 
 WriteBoard::LaneSet WriteBoard::take_watchers(uint16_t lane) {

@@ -68,6 +68,8 @@ class WriteBoard {
   // The peer has acknowledged a frame that it could not merge, and may have lost later writes of
   // the key that arrived first. Comes before the progress that covers the frame.
   void note_unmerged(NodeIndex peer, Token token);
+  // The same for any token: acks were lost with a link, and the next one will not repeat them.
+  void note_lost_acks(NodeIndex peer);
   // The lanes that should ask arrival() again because of what this one has done since the last
   // call; it is among them if it has done anything.
   [[nodiscard]] LaneSet take_watchers(uint16_t lane);
@@ -105,6 +107,7 @@ class WriteBoard {
   std::atomic<uint64_t> unmerged_{0};
   // By place_of(): unmerged_ after the last report.
   std::array<std::atomic<uint64_t>, kUnmergedPlaces> last_unmerged_{};
+  std::vector<std::atomic<uint64_t>> last_lost_acks_;  // The same by node.
 };
 
 }  // namespace dyno

@@ -99,6 +99,9 @@ TEST_CASE_FIXTURE(ThreeLanes, "an earlier write that the peer could not merge ha
   CHECK(at(1, write) == Arrival::kStuck);
   CHECK(at(2, write) == Arrival::kArrived);
   CHECK(at(1, unrelated) == Arrival::kArrived);
+  board.note_lost_acks(2);
+  CHECK(at(2, write) == Arrival::kStuck);
+  CHECK(at(1, unrelated) == Arrival::kArrived);
 }
 
 }  // namespace
