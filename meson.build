@@ -122,7 +122,7 @@ dyno_server = executable(
   dependencies: [config_dep, engine_dep, protocol_dep, threads_dep, boost_dep] + allocator_deps,
 )
 
-# Tests are linked without it: nobody measures them.
-without_lto = cpp.get_supported_link_arguments('-fno-lto')
+# Tests are linked without it: nobody measures them. gold links them in a quarter of the time.
+without_lto = cpp.get_supported_link_arguments('-fno-lto', '-fuse-ld=gold')
 # Last, since the tests run the programs.
 subdir('tests')

@@ -18,7 +18,7 @@ namespace dyno {
 namespace {
 
 // Of the process, like standard error.
-struct Backlog {
+struct LogBacklog {
   std::mutex mutex;
   std::string text;
   uint64_t dropped = 0;  // Lines that follow the text.
@@ -66,7 +66,7 @@ std::string utc(int64_t unix_us) {
 }
 
 // In quotes, with every character escaped that could end the line or the value.
-std::string quoted(std::string_view value) {
+std::string in_quotes(std::string_view value) {
   std::string out = "\"";
   for (char c : value) {
     auto byte = static_cast<unsigned char>(c);
@@ -90,19 +90,19 @@ std::string Log::line(LogFormat format, LogLevel level, int64_t unix_us, std::st
                       std::initializer_list<LogField> fields) {
   std::string out;
   if (format == LogFormat::kJson) {
-    out = "{\"time\":" + quoted(utc(unix_us)) + ",\"level\":" + quoted(level_name(level)) +
-          ",\"message\":" + quoted(message);
-    for (const LogField& f : fields) out += "," + quoted(f.name) + ":" + quoted(f.value);
+    out = "{\"time\":" + in_quotes(utc(unix_us)) + ",\"level\":" + in_quotes(level_name(level)) +
+          ",\"message\":" + in_quotes(message);
+    for (const LogField& f : fields) out += "," + in_quotes(f.name) + ":" + in_quotes(f.value);
     return out + "}";
   }
   if (format == LogFormat::kLogfmt) {
     out = "time=" + utc(unix_us) + " level=" + std::string(level_name(level)) +
-          " message=" + quoted(message);
-    for (const LogField& f : fields) out += " " + std::string(f.name) + "=" + quoted(f.value);
+          " message=" + in_quotes(message);
+    for (const LogField& f : fields) out += " " + std::string(f.name) + "=" + in_quotes(f.value);
     return out;
   }
   out = utc(unix_us) + " " + std::string(level_name(level)) + " " + std::string(message);
-  for (const LogField& f : fields) out += " " + std::string(f.name) + "=" + quoted(f.value);
+  for (const LogField& f : fields) out += " " + std::string(f.name) + "=" + in_quotes(f.value);
   return out;
 }
 

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs clang-tidy with the repository's .clang-tidy over the C++ files, one process per core.
 
-Most of the time goes into headers, so files of a folder are looked at together, as if they were one
+Most of the time goes into headers, so files below a top folder are looked at together, as one
 file; those that define the same names are kept apart.  What is found is looked for in halves of
 them, until it is one file's.  A file that passed is not looked at again until it, a header or the
 rules change; what passed is kept in the build folder, so that a clean checkout looks at every file.
@@ -24,11 +24,11 @@ import tempfile
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 KEPT = "clang_tidy_passed.json"
-TOGETHER_MAX = 20
+TOGETHER_MAX = 70
 # What a line that is not indented defines: namespaces do not indent.
 DEFINED = re.compile(
-    r"(?!using|return|namespace|extern|friend|template|static_assert)"
-    r"\w[\w:<>,&* ]*?(?<![:\w])(\w+)\s*[(={;[]"
+    r"(?!return|namespace|extern|friend|template|static_assert)"
+    r"\w[\w:<>,&* ]*?(?<![:\w])(\w+)\s*(?:[(={;[]|: |final )"
 )
 # Of ours, not of the system.
 FILES = r"(protocol|engine|ring|src|bench|tests)/.*\.(cc|h)$"
@@ -51,15 +51,19 @@ def lua_flags():
 def defined_names(path):
     with open(os.path.join(ROOT, path), encoding="utf-8") as file:
         found = (DEFINED.match(line) for line in file)
-        return {match.group(1) for match in found if match} - {"uint8_t"}
+        return {match.group(1) for match in found if match}
 
 
 def is_constant(name):
     return re.match("k[A-Z]", name) is not None
 
 
+def top_folder(path):
+    return path.partition("/")[0]
+
+
 class Group:
-    """Files of a folder that can be looked at together."""
+    """Files below a top folder that can be looked at together."""
 
     def __init__(self, folder):
         self.folder, self.paths, self.names, self.text = folder, [], set(), ""
@@ -67,7 +71,7 @@ class Group:
     def takes(self, path, names):
         clashes = [name for name in names & self.names if not is_constant(name)]
         has_room = len(self.paths) < TOGETHER_MAX
-        return self.folder == os.path.dirname(path) and has_room and not clashes
+        return self.folder == top_folder(path) and has_room and not clashes
 
     def add(self, path, names):
         """Constants with the names of others get a number."""
@@ -85,7 +89,7 @@ def groups(paths):
         names = defined_names(path)
         group = next((group for group in found if group.takes(path, names)), None)
         if group is None:
-            group = Group(os.path.dirname(path))
+            group = Group(top_folder(path))
             found.append(group)
         group.add(path, names)
     return sorted(found, key=lambda group: len(group.paths), reverse=True)

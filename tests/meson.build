@@ -69,7 +69,7 @@ foreach name, sources : {
       link_with: doctest_main,
       dependencies: [engine_dep, protocol_dep, ring_dep, xxhash_dep],
       build_by_default: false,
-      override_options: ['b_lto=false'],
+      override_options: ['b_lto=false', 'optimization=g'],
       link_args: without_lto,
     ),
     suite: ['unit', 'src'],
@@ -105,6 +105,7 @@ endforeach
 unit_objects = static_library(
   'unit_tests',
   unit_sources,
+  cpp_args: '-DDOCTEST_CONFIG_SUPER_FAST_ASSERTS',
   cpp_pch: '../scripts/precompiled/unit_tests.h',
   include_directories: root,
   implicit_include_directories: false,

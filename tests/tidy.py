@@ -7,6 +7,7 @@ is named in RULES; tidy_self.py shows each of them a bad sample.  A finding fail
 warning is only printed.  Nothing outside the repository is read.
 """
 
+import functools
 import os
 import re
 import subprocess
@@ -92,6 +93,7 @@ def folder(path):
     return path.split("/", 1)[0]
 
 
+@functools.cache
 def code_only(text):
     """C++ with comments and literals blanked, line for line."""
     pattern = re.compile(
@@ -286,8 +288,9 @@ def rule_listed(tree):
                 yield path, 1, "is not listed in %s/meson.build" % os.path.dirname(path)
         elif path.endswith(".py") and path.startswith("tests/"):
             word = re.compile(r"\b%s\b" % re.escape(stem(path)))
+            named = ((p, t) for p, t in python.items() if stem(path) in t)
             listed = word.search(tree.get("tests/meson.build", ""))
-            if not listed and not any(p != path and word.search(t) for p, t in python.items()):
+            if not listed and not any(p != path and word.search(t) for p, t in named):
                 yield path, 1, "is neither listed in tests/meson.build nor used by another file"
         elif path.endswith(".h") and folder(path) in INCLUDES:
             if not any('"%s"' % path in t for p, t in tree.items() if p != path and is_code(p)):
@@ -321,7 +324,7 @@ def rule_settings(tree):
         if is_code(path) and folder(path) != "tests" and not path.startswith("src/config")
     ]
     for member in sorted(set(members)):
-        found = sum(len(re.findall(r"\b%s\b" % member, text)) for text in readers)
+        found = sum(len(re.findall(r"\b%s\b" % member, text)) for text in readers if member in text)
         declared = re.search(r"\bSetting %s\b" % member, tree.get("engine/limits.h", ""))
         if found <= (1 if declared else 0):
             yield "src/config/config_rows.cc", 1, "%s is set and read by nothing" % member

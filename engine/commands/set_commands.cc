@@ -246,7 +246,7 @@ void sscan(Context& context) {
 
 constexpr KeyRange kOneKey{1, 1, 1};
 constexpr KeyRange kAllKeys{1, -1, 1};
-constexpr std::string_view kTotal = "O(N), N members of all sets together";
+constexpr std::string_view kAllMembers = "O(N), N members of all sets together";
 constexpr std::string_view kSmallest = "O(N * M), N members of the smallest set, M sets";
 
 // clang-format off
@@ -281,13 +281,13 @@ const CommandSpec kRows[] = {
     {"SINTERCARD", -3, kReadonly | kMovableKeys, {0, 0, 0}, CommandGroup::kSet, "7.0.0", kSmallest,
      "Counts the members that all sets have.", "numkeys key [key ...] [LIMIT limit]", sintercard,
      keys_counted_at<1>},
-    {"SUNION", -2, kReadonly, kAllKeys, CommandGroup::kSet, "1.0.0", kTotal,
+    {"SUNION", -2, kReadonly, kAllKeys, CommandGroup::kSet, "1.0.0", kAllMembers,
      "Answers with the members that any set has.", "key [key ...]", sunion},
-    {"SUNIONSTORE", -3, kWrite | kDenyOom, kAllKeys, CommandGroup::kSet, "1.0.0", kTotal,
+    {"SUNIONSTORE", -3, kWrite | kDenyOom, kAllKeys, CommandGroup::kSet, "1.0.0", kAllMembers,
      "Stores the members that any set has.", "destination key [key ...]", sunionstore},
-    {"SDIFF", -2, kReadonly, kAllKeys, CommandGroup::kSet, "1.0.0", kTotal,
+    {"SDIFF", -2, kReadonly, kAllKeys, CommandGroup::kSet, "1.0.0", kAllMembers,
      "Answers with the members of the first set that no other has.", "key [key ...]", sdiff},
-    {"SDIFFSTORE", -3, kWrite | kDenyOom, kAllKeys, CommandGroup::kSet, "1.0.0", kTotal,
+    {"SDIFFSTORE", -3, kWrite | kDenyOom, kAllKeys, CommandGroup::kSet, "1.0.0", kAllMembers,
      "Stores the members of the first set that no other has.", "destination key [key ...]",
      sdiffstore},
 };

@@ -15,7 +15,7 @@ namespace dyno {
 namespace {
 
 constexpr DeadlineChange kKeepDeadline{DeadlineChange::Kind::kKeep};
-constexpr DeadlineChange kNoDeadline{DeadlineChange::Kind::kNone};
+constexpr DeadlineChange kWithoutDeadline{DeadlineChange::Kind::kNone};
 
 void reply_string(Context& c, Key& key) {
   if (!key.exists()) return c.reply.null();
@@ -82,7 +82,7 @@ void assign_until(Key& key, std::string_view bytes, int64_t at_ms) {
 void set(Context& c) {
   if (c.args.size() == 3) [[likely]] {
     Key key(c, c.args[1], Key::Use::kWrite);
-    String(key).assign(c.args[2], kNoDeadline);
+    String(key).assign(c.args[2], kWithoutDeadline);
     key.changed();
     return c.reply.ok();
   }
@@ -106,7 +106,7 @@ void set(Context& c) {
   if (options.unit) {
     assign_until(key, c.args[2], at_ms);
   } else {
-    String(key).assign(c.args[2], options.keep ? kKeepDeadline : kNoDeadline);
+    String(key).assign(c.args[2], options.keep ? kKeepDeadline : kWithoutDeadline);
     key.changed();
   }
   if (!options.get) c.reply.ok();
@@ -122,7 +122,7 @@ bool answers_nothing_old(Args args) {
 void setnx(Context& c) {
   Key key(c, c.args[1], Key::Use::kWrite);
   if (key.exists()) return c.reply.integer(0);
-  String(key).assign(c.args[2], kNoDeadline);
+  String(key).assign(c.args[2], kWithoutDeadline);
   key.changed();
   c.reply.integer(1);
 }
@@ -146,7 +146,7 @@ void getset(Context& c) {
   Key key(c, c.args[1], Key::Use::kRead);
   if (!key.allows(Type::kString)) return;
   reply_string(c, key);
-  String(key).assign(c.args[2], kNoDeadline);
+  String(key).assign(c.args[2], kWithoutDeadline);
   key.changed();
 }
 
@@ -207,7 +207,7 @@ void mget(Context& c) {
 void assign_pairs(Context& c) {
   for (size_t i = 1; i + 1 < c.args.size(); i += 2) {
     Key key(c, c.args[i], Key::Use::kWrite);
-    String(key).assign(c.args[i + 1], kNoDeadline);
+    String(key).assign(c.args[i + 1], kWithoutDeadline);
     key.changed();
   }
 }
@@ -238,7 +238,7 @@ void append(Context& c) {
   if (!key.allows(Type::kString)) return;
   String string(key);
   if (!key.exists()) {
-    string.assign(c.args[2], kNoDeadline);
+    string.assign(c.args[2], kWithoutDeadline);
   } else {
     size_t size = string.size();
     if (!allows_size(c, size + c.args[2].size())) return;

@@ -14,7 +14,7 @@ namespace dyno {
 namespace {
 
 constexpr char kAsItLies = 0;
-constexpr char kObject = 1;
+constexpr char kAsObject = 1;
 constexpr size_t kValueHeadBytes = 2;
 // Smaller values are not worth it: the entry would shrink by only one or two steps of the
 // allocator.
@@ -78,7 +78,7 @@ bool save_cold_value(Key& key, std::string* out) {
   size_t unused = 0;
   if (disk_form(entry, &unused) != DiskForm::kWhole) return false;
   if (entry->encoding() == Encoding::kLarge) {
-    out->push_back(kObject);
+    out->push_back(kAsObject);
     (void)save_rdb_value(key, out);
     return true;
   }
@@ -89,9 +89,9 @@ bool save_cold_value(Key& key, std::string* out) {
 }
 
 bool restore_cold_value(Key& key, std::string_view bytes) {
-  bool is_known = !bytes.empty() && (bytes[0] == kAsItLies || bytes[0] == kObject);
+  bool is_known = !bytes.empty() && (bytes[0] == kAsItLies || bytes[0] == kAsObject);
   if (!is_known) return false;
-  bool is_object = bytes[0] == kObject;
+  bool is_object = bytes[0] == kAsObject;
   if (!(is_object ? restore_object(key, bytes) : restore_as_it_lies(key, bytes))) return false;
   key.entry()->set_has_copy(true);
   return true;

@@ -21,7 +21,7 @@ constexpr unsigned kSizeShift = 3;
 constexpr size_t kEntryBytesMin = 3;
 static_assert(FewCounters::kBodyBytesMax / kEntryBytesMin <= UINT8_MAX);
 // An increment seldom adds more, so it seldom needs a second allocation.
-constexpr size_t kSpareBytes = 16;
+constexpr size_t kCountersSpareBytes = 16;
 
 // StampCode has distances before a stamp. Those after it are before its complement.
 uint8_t* write_after(uint8_t* at, Stamp from, Stamp stamp) {
@@ -208,7 +208,7 @@ const uint8_t* FewCounters::read(const uint8_t* at, Type type, Stamp latest) {
   std::memcpy(&actor_, at, sizeof(actor_));
   at = StampCode{latest}.read_distance(at + sizeof(actor_), &origin_);
   prefix_size_ = *at++;
-  body_.reserve(size + kSpareBytes);
+  body_.reserve(size + kCountersSpareBytes);
   body_.assign(text_of(at, at + size));
   return at + size;
 }
