@@ -159,6 +159,7 @@ TEST_CASE("what a lost memory had reached stays until the others were pulled fro
   CHECK(example.frontier.published(later) == stamp);
   example.frontier.pulled(2, later, {{1, 2}});
   CHECK(example.frontier.published(later) == later);
+  CHECK(example.frontier.known_near(later) == later);
 }
 
 TEST_CASE("what a restarted peer had reached stays until it was pulled from itself") {
