@@ -6,6 +6,7 @@
 
 #include <doctest/doctest.h>
 
+#include <array>
 #include <set>
 #include <string>
 #include <string_view>
@@ -242,6 +243,34 @@ TEST_CASE("an answer to an earlier question does not undo the place that a pull 
   (void)store.apply_rest(key, 2, pulled, store.losses(), {});
   CHECK_FALSE(store.has_had(key, 2, HistoryPlace{7, 6}.postponed(true), {}));
   CHECK(store.had_from(2, key) == pulled);
+}
+
+TEST_CASE("a state counts as a merge if it tells of a new removal, even of something unknown") {
+  const std::vector<std::array<std::string_view, 3>> histories = {
+      {"PING", "SET k 1", "DEL k"},
+      {"SADD k a", "SADD k b", "SREM k b"},
+      {"RPUSH k a", "RPUSH k b", "RPOP k"},
+      {"HSET k a 1", "HINCRBY k b 1", "HDEL k b"},
+  };
+  for (const auto& [known, added, removed] : histories) {
+    CAPTURE(removed);
+    ReplicaNode here(1);
+    ReplicaNode there(2);
+    here.replica.set_near_racks(std::array<uint8_t, 2>{1, 2});
+    there(known);
+    for (const auto& written : there.written) here.receive(written.frame);
+    there(added);
+    there(removed);
+    FrameWriter state;
+    there.read_key(0, "k", &state);
+    const std::string_view frame = state.finish();
+    const auto& merges = here.replica.slot(here.client.keyspace().hash("k").slot()).merges;
+    const uint32_t before = merges;
+    for (int i = 0; i < 2; ++i) {
+      here.receive(frame, FrameOrigin::kState);
+      CHECK(merges == before + 1);
+    }
+  }
 }
 
 TEST_CASE("a write is merged when its value has come back, even if that has filled memory") {

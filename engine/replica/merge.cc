@@ -88,6 +88,7 @@ struct FrameMerge {
   MergeOutcome& outcome;
   std::vector<const Fact*> refused;  // Patches, of `deltas`, in their order.
   LogRewrites rewrites;
+  bool has_new_removal = false;  // Of the last key: see KeyMerge.
 };
 
 bool FrameMerge::try_one_key() {
@@ -180,19 +181,17 @@ void FrameMerge::merge_key(const Delta& delta, KeyHash hash) {
   if (!slot.is_adopted) replica.adopt_locked(hash.slot());
   replica.counts().applied_facts.fetch_add(1, std::memory_order_relaxed);
   bool is_near = false;
-  for (const Fact& fact : delta.facts) {
-    replica.note_write(hash.slot(), fact.stamp);
-    is_near |= replica.is_near(fact.stamp);
-  }
+  for (const Fact& fact : delta.facts) is_near |= replica.note_write(hash.slot(), fact.stamp);
   const bool is_write = origin == FrameOrigin::kWrite;
   const Digest before = slot.digest;
+  has_new_removal = false;
   const bool is_plain = merge_plain_string(replica, delta, hash, is_write, now_ms) ||
                         merge_plain_counter(replica, delta, hash, is_write, now_ms);
   if (!is_plain && merge_facts(delta, hash)) {
     replica.log_anew(hash.slot(), delta.db, delta.key, now_ms);
   }
   // Most states that comparisons bring have nothing new.
-  if (is_near && (is_write || slot.digest != before)) {
+  if (is_near && (is_write || has_new_removal || slot.digest != before)) {
     slot.merges.store(slot.merges + 1, std::memory_order_release);
   }
 }
@@ -209,6 +208,7 @@ bool FrameMerge::merge_facts(const Delta& delta, KeyHash hash) {
   }
   key.apply(delta.facts);
   key.finish();
+  has_new_removal = key.has_new_removal();
   if (replica.history_count() != 0) remember(replica, delta, key);
   for (const Fact& fact : delta.facts) {
     if (key.has_refused(fact)) refused.push_back(&fact);

@@ -348,7 +348,8 @@ void Origin::record(const Effect& effect) {
     Write(replica_, effect, p.hash, state).run();
     // As objects, a million counters would take hundreds of megabytes.
     if (state->counters != nullptr) state->counters->pack();
-    return replica_.note_write(p.hash.slot(), p.stamp);
+    replica_.note_write(p.hash.slot(), p.stamp);
+    return;
   }
   p.close();
   const KeyHash hash = replica_.keyspace().hash(effect.key);

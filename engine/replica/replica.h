@@ -183,10 +183,11 @@ class Replica {
   }
   [[nodiscard]] bool is_near(Stamp stamp) const { return near_racks_[stamp_rack(stamp)]; }
   // A key keeps nothing of a write that another one has replaced. So its slot, which is locked,
-  // remembers the latest of these racks.
-  void note_write(SlotIndex index, Stamp stamp) {
-    if (!is_near(stamp)) return;
+  // remembers the latest of these racks. Returns whether the write is of one of them.
+  bool note_write(SlotIndex index, Stamp stamp) {
+    if (!is_near(stamp)) return false;
     slots_[index].latest_near = std::max(slots_[index].latest_near, stamp);
+    return true;
   }
   // The same for a flush, which concerns all slots. Any thread.
   void note_flush(Stamp stamp);
