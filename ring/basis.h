@@ -20,6 +20,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -46,18 +47,27 @@ class Receipts {
     return hash({reinterpret_cast<const char*>(words), sizeof(words)});
   }
 
-  void add(Receipt receipt) {
-    kept_.resize(kKept);
-    kept_[receipt % kKept] = receipt;
+  // `is_busy`: the key's versions differed. Such receipts are not replaced by the many others.
+  void add(Receipt receipt, bool is_busy) {
+    places_.resize(kPlaces);
+    Place& place = places_[receipt % kPlaces];
+    (is_busy ? place.busy : place.quiet) = receipt;
   }
   [[nodiscard]] bool contains(Receipt receipt) const {
-    return !kept_.empty() && kept_[receipt % kKept] == receipt;
+    if (places_.empty()) return false;
+    const Place& place = places_[receipt % kPlaces];
+    return place.busy == receipt || place.quiet == receipt;
   }
 
  private:
-  static constexpr size_t kKept = 4096;
+  static constexpr size_t kPlaces = 4096;
 
-  std::vector<Receipt> kept_;
+  struct Place {
+    Receipt busy = 0;
+    Receipt quiet = 0;
+  };
+
+  std::vector<Place> places_;
 };
 
 // What one write knows of its basis.
@@ -74,8 +84,9 @@ struct Basis {
     NodeIndex node = kNoNode;
     State state = State::kLevel;
     Pull pull = Pull::kNone;
-    int64_t again_us = 0;                // When it may be asked again after a failure.
-    std::vector<Receipt> receipts = {};  // From the comparison, for each of its keys.
+    int64_t again_us = 0;  // When it may be asked again after a failure.
+    // If the comparison found that it has all: the sum of Store::merges() over the keys back then.
+    std::optional<uint32_t> merges = {};
   };
 
   // Keeps small buffers for the next write.

@@ -416,7 +416,9 @@ void Coordinator::node_silent(Now now, NodeIndex node) {
 
 void Coordinator::lose(Now now, uint64_t id, Operation& op, NodeIndex node) {
   // An answer to a pull is lost, or was that of a process which may have ended.
-  if (needs_basis(op) && op.basis.find(node) != nullptr) op.basis.set_behind(node);
+  if (Basis::Replica* replica = op.basis.find(node)) {
+    needs_basis(op) ? op.basis.set_behind(node) : replica->merges.reset();
+  }
   if (revoke(op, node)) return go_on(now, id, op);
   if (op.phase == Phase::kComparing || op.phase == Phase::kHolding) {
     return rack_failed(now, id, op, node);

@@ -182,9 +182,9 @@ class Coordinator {
   void handle_held(Now now, NodeIndex from, uint64_t id, const Held& held);
   // A command that the outbox requested is about to lock its keys. It may be left out if no other
   // command runs before ran().
-  void running(uint64_t run);
+  void running(uint64_t run) { enter_board(*operations_.find(run)); }
   // It has to wait, and has written nothing so far.
-  void paused(uint64_t run);
+  void paused(uint64_t run) { leave_board(*operations_.find(run)); }
   // It has run, and wrote these frames. They are sent at once, but
   // kDone is answered only when the log has reached `logged`.
   void ran(Now now, uint64_t run, std::string reply, std::vector<Frame> frames, LogPosition logged);
@@ -210,6 +210,8 @@ class Coordinator {
 
   [[nodiscard]] const CoordinatorCounts& counts() const { return counts_; }
   [[nodiscard]] size_t unanswered() const { return operations_.size() + unlogged_.size(); }
+  // No client and no other node waits for any of them.
+  [[nodiscard]] bool owes_nothing() const { return unanswered() == catching_up_.size(); }
   [[nodiscard]] size_t unanswered_bytes() const { return bytes_; }
   [[nodiscard]] std::string describe() const;
 
@@ -522,7 +524,11 @@ class Coordinator {
   // Those that the node would get now, for its keys.
   [[nodiscard]] std::vector<Receipt> receipts_of(std::span<const RequestKey> keys,
                                                  NodeIndex node) const;
+  [[nodiscard]] uint32_t merges_of(const Operation& op) const;
   void take_receipts(Operation& op, NodeIndex node, const std::vector<Version>& reported);
+  // Shows the other lanes that it runs, unless it has done so. False: it has no basis.
+  bool enter_board(Operation& op);
+  void leave_board(Operation& op);
   // REQUIRES: the frames of the operation are the next to be published.
   void find_basis(uint64_t id, Operation& op);
   // For a write that has compared, and then run.
@@ -557,6 +563,8 @@ class Coordinator {
   void set_lacking(Operation* op, bool is_lacking);
   void end_pull(Now now, uint64_t id, Operation& op, bool held);
   void rested(Now now, uint64_t id, const Operation& op);
+  // The writer or, while that is away, another replica of the data center.
+  [[nodiscard]] NodeIndex source_of(Token token, NodeIndex writer) const;
   void answer_hold(uint64_t id, bool held);
   void give_up(uint64_t id, const Operation& op);
 

@@ -25,37 +25,43 @@ std::vector<Receipt> Coordinator::receipts_of(std::span<const RequestKey> keys,
   return receipts;
 }
 
+uint32_t Coordinator::merges_of(const Operation& op) const {
+  uint32_t sum = 0;
+  for (const Token token : op.tokens) sum += store_.merges(slot_of(token));
+  return sum;
+}
+
 void Coordinator::take_receipts(Operation& op, NodeIndex node,
                                 const std::vector<Version>& reported) {
+  store_.expect_keys(op.request.keys);
   // They come before the versions, so that a merge in between outdates them.
-  std::vector<Receipt> receipts = receipts_of(op.request.keys, node);
+  const uint32_t merges = merges_of(op);
+  const std::vector<Receipt> receipts = receipts_of(op.request.keys, node);
   const std::vector<size_t> indexes = keys_of(op, node);
   for (size_t i = 0; i < indexes.size(); ++i) {
-    if (receipts_.contains(receipts[i])) continue;
-    if (reported[i] != store_.version(op.request.keys[indexes[i]], compares_tombstones(op))) return;
-    receipts_.add(receipts[i]);
+    const bool is_busy =
+        reported[i] != store_.version(op.request.keys[indexes[i]], compares_tombstones(op));
+    if (is_busy && !receipts_.contains(receipts[i])) return;
+    receipts_.add(receipts[i], is_busy);
   }
-  op.basis.at(node).receipts = std::move(receipts);
+  op.basis.at(node).merges = merges;
 }
 
-void Coordinator::running(uint64_t run) {
-  Operation& op = *operations_.find(run);
-  const bool has_basis = op.request.write && is_quorum(op.request.level) && !op.request.is_flush();
-  if (!has_basis || std::exchange(op.basis.is_running, true)) return;
-  board_.begin(lane_, op.tokens, &op.basis.earlier);
+bool Coordinator::enter_board(Operation& op) {
+  if (!op.request.write || !is_quorum(op.request.level) || op.request.is_flush()) return false;
+  if (!std::exchange(op.basis.is_running, true)) board_.begin(lane_, op.tokens, &op.basis.earlier);
+  return true;
 }
 
-void Coordinator::paused(uint64_t run) {
-  Operation& op = *operations_.find(run);
+void Coordinator::leave_board(Operation& op) {
   if (!std::exchange(op.basis.is_running, false)) return;
   board_.end(lane_, op.tokens, streams_.published() + op.frames.size(), &op.basis.earlier);
 }
 
 void Coordinator::find_basis(uint64_t id, Operation& op) {
-  running(id);
-  if (!op.basis.is_running) return;
-  paused(id);
-  // It may have written further keys, as the destination of a BLMOVE that it has served.
+  if (!enter_board(op)) return;
+  leave_board(op);
+  // It may have written further keys, as when it has served a BLMOVE at DC_ONE.
   for (const SharedFrame& frame : op.frames) {
     if (frame->tokens == op.tokens) continue;
     board_.wrote(lane_, frame->tokens, streams_.published() + op.frames.size());
@@ -66,6 +72,7 @@ void Coordinator::find_basis(uint64_t id, Operation& op) {
 
 void Coordinator::find_behind(Operation& op) {
   if (is_planted(PlantedFault::kBehindCounts)) return;
+  const uint32_t merges = merges_of(op);
   const auto is_kept = [this](Receipt receipt) { return receipts_.contains(receipt); };
   for (const NodeIndex node : topology_.node(self_).sharers) {
     if (!op.quorum.counts(topology_.node(node).rack_number)) continue;
@@ -73,10 +80,10 @@ void Coordinator::find_behind(Operation& op) {
       op.basis.set_behind(node);
       continue;
     }
-    const std::vector<Receipt> needed = receipts_of(op.request.keys, node);
     const Basis::Replica* replica = op.basis.find(node);
-    if (replica != nullptr && replica->receipts == needed) continue;
-    if (!std::ranges::all_of(needed, is_kept)) op.basis.set_behind(node);
+    if (replica != nullptr && replica->merges == merges) continue;
+    if (!std::ranges::all_of(receipts_of(op.request.keys, node), is_kept))
+      op.basis.set_behind(node);
   }
 }
 
@@ -115,6 +122,8 @@ void Coordinator::await_basis(Now now, uint64_t id, Operation& op) {
   }
   if (without_pulls.possible()) return;
   for (const Owed& owed : op.owed) {
+    // It would fetch large values at once, and stall this node. Its fill brings them in parts.
+    if (view_->nodes[owed.node].is_being_filled()) continue;
     if (waits(owed) && without_pulls.is_failed(owed.rack)) ask_to_pull(now, id, op, owed.node);
   }
 }
@@ -173,7 +182,7 @@ void Coordinator::basis_pulled(Now now, NodeIndex from, Token token, bool is_hel
   if (--pulls.answers != 0) return;
   const bool has_failed = pulls.has_failed;
   if (!has_failed) {
-    for (const Receipt receipt : pulls.receipts) receipts_.add(receipt);
+    for (const Receipt receipt : pulls.receipts) receipts_.add(receipt, /*is_busy=*/true);
   }
   std::vector<uint64_t> held;
   for (const uint64_t id : pulls.sent) {

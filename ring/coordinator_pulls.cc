@@ -20,6 +20,12 @@ constexpr int64_t kCatchUpUs = 5000 * kMicrosPerMs;
 // Pulls from one node that no request waits for. More are dropped: the streams bring that data.
 constexpr int kUnawaitedPullsMax = 4;
 
+// A node that fills its memory has no data, or none that can be trusted (completeness.h). Of one
+// that was away, that is not known before its first heartbeat.
+bool is_trusted(const View::NodeView& node) {
+  return node.state != NodeState::kDown && node.state != NodeState::kLoading;
+}
+
 }  // namespace
 
 void Coordinator::handle_hold(Now now, LinkId link, NodeIndex from, uint64_t id, const Hold& hold) {
@@ -38,11 +44,8 @@ void Coordinator::handle_hold(Now now, LinkId link, NodeIndex from, uint64_t id,
 
 uint64_t Coordinator::pull(Now now, NodeIndex from, std::vector<RequestKey> keys, LinkId link,
                            uint64_t id, bool catches_up, uint8_t failures) {
-  // A node that fills its memory has no data, or none that can be trusted (completeness.h). Of one
-  // that was away, that is not known before its first heartbeat.
-  const NodeState state = view_->nodes[from].state;
-  const bool is_trusted = state != NodeState::kDown && state != NodeState::kLoading;
-  const bool can_pull = linked_[from] && is_trusted && !keys.empty() && !is_full();
+  const bool can_pull =
+      linked_[from] && is_trusted(view_->nodes[from]) && !keys.empty() && !is_full();
   Request request;
   request.deadline_us = now.mono_us + (catches_up ? kCatchUpUs : kHoldUs);
   request.keys = std::move(keys);
@@ -68,7 +71,7 @@ uint64_t Coordinator::pull(Now now, NodeIndex from, std::vector<RequestKey> keys
 // One pull serves all writes that came before it. Then the key rests, so that a value that is
 // written all the time is pulled only for a share of the time, however large it is. A failed pull
 // is repeated, at growing intervals, since what it has to bring was acknowledged. It is not
-// repeated if it was late or the other node is down: then repair brings the data.
+// repeated if it was late: then repair brings the data.
 Coordinator::Operation* Coordinator::catch_up(Now now, NodeIndex from, RequestKey key,
                                               uint8_t failures) {
   constexpr size_t kCatchingUpMax = 10'000;
@@ -110,19 +113,32 @@ void Coordinator::end_pull(Now now, uint64_t id, Operation& op, bool held) {
   // A pull that took too long would do so again.
   if (!held && took_us < kCatchUpUs) {
     op.lacks_more = true;
-    op.free_us = now.mono_us + (kFailedUs << ++op.failures);
+    if (op.failures < kFailuresMax) ++op.failures;
+    op.free_us = now.mono_us + (kFailedUs << op.failures);
   }
   hedges_.add(op.free_us, id);
 }
 
+// A key that could not be merged is asked for however often that fails: this node would otherwise
+// count for writes that build on it.
 void Coordinator::rested(Now now, uint64_t id, const Operation& op) {
-  const bool lacks_more = op.lacks_more && op.failures < kFailuresMax;
   const RequestKey& key = op.request.keys.front();
   catching_up_.erase({op.writer, key.db, key.name});
-  if (lacks_more && view_->nodes[op.writer].state != NodeState::kDown) {
-    set_lacking(catch_up(now, op.writer, key, op.failures), op.is_lacking);
+  if (op.lacks_more && op.is_lacking) {
+    const NodeIndex from = source_of(key.token, op.writer);
+    set_lacking(catch_up(now, from, key, op.failures), true);
+  } else if (op.lacks_more && op.failures < kFailuresMax &&
+             view_->nodes[op.writer].state != NodeState::kDown) {
+    catch_up(now, op.writer, key, op.failures);
   }
   answer_hold(id, true);
+}
+
+NodeIndex Coordinator::source_of(Token token, NodeIndex writer) const {
+  if (is_trusted(view_->nodes[writer])) return writer;
+  const NodeIndex other =
+      choose_in(topology_.node(self_).dc_index, {&token, 1}, /*write=*/false, {&self_, 1}, token);
+  return other == kNoNode ? writer : other;
 }
 
 void Coordinator::answer_hold(uint64_t id, bool held) {

@@ -223,12 +223,43 @@ TEST_CASE("nor does it count for the next write of that key before") {
   ring.stores[near]->patched = ring.stores[origin]->huge = {"a"};
   CHECK(ring.ask(origin, "a=1", Level::kDcQuorum) == "0 OK");
   ring.stores[near]->patched.clear();
+  SUBCASE("at once") {}
+  SUBCASE("after many pulls have failed") {
+    ring.stores[near]->refused_states = {"a"};  // Repair would bring it.
+    ring.pass(20'000);
+    ring.stores[near]->refused_states.clear();
+  }
   ring.hold(origin, static_cast<NodeIndex>((origin + 2) % 3));
   CHECK(ring.ask(origin, "a=2", Level::kDcQuorum) == "nothing");
   ring.stores[origin]->huge.clear();
   ring.pass(300);
   CHECK(ring.answers == std::vector<std::string>{"0 OK"});
+  ring.pass(7000);
   CHECK_FALSE(ring.boards[near]->lacks_any());
+}
+
+TEST_CASE("a node that is being filled is not told to pull what a write has built on") {
+  SmallRing ring;
+  ring.pass(2000);
+  const NodeIndex origin = origin_of(ring, "a");
+  auto view = std::make_shared<View>(*ring.stewards[origin]->view());
+  view->nodes[(origin + 1) % 3].state = NodeState::kLoading;
+  ring.lanes[origin]->handle_note(ring.now, ViewChanged{view});
+  for (const auto& store : ring.stores) store->patched = {"a"};
+  CHECK(ring.ask(origin, "a=1", Level::kDcQuorum) == "0 OK");
+  CHECK(ring.lanes[origin]->coordinator().counts().bases_pulled == 1);
+}
+
+TEST_CASE("a key that could not be merged comes from another rack when its writer has gone") {
+  SmallRing ring;
+  ring.stores[1]->patched = ring.stores[0]->huge = {"a"};
+  CHECK(ring.ask(0, "a=1", Level::kDcOne) == "0 OK");
+  CHECK(ring.lanes[1]->coordinator().owes_nothing());
+  ring.cut(0, 1);
+  ring.cut(0, 2);
+  for (int i = 0; i < 1000 && ring.boards[1]->lacks_any(); ++i) ring.pass(10);
+  CHECK_FALSE(ring.boards[1]->lacks_any());
+  CHECK(ring.stores[1]->registers["a"].value == "1");
 }
 
 TEST_CASE("whether a quorum is there is looked at before anything runs") {

@@ -71,6 +71,17 @@ TEST_CASE("a rack that has missed writes of the former origin counts when it has
     CHECK(ring.answers == std::vector<std::string>(10, "0 OK"));
     CHECK(counts.bases_pulled == failed + 2);
   }
+  SUBCASE("nor for a key that changes all the time, however many others are written") {
+    miss("missed");
+    CHECK(ring.ask(stands_in, "a=1", Level::kDcQuorum) == "0 OK");
+    ring.more_keys.clear();
+    for (int i = 0; i < 40'000; ++i) ring.more_keys.push_back("{a}" + std::to_string(i));
+    CHECK(ring.ask(stands_in, "a=2", Level::kDcQuorum) == "0 OK");
+    ring.more_keys.clear();
+    store.registers["a"] = {store.next_stamp(), "on its way"};
+    CHECK(ring.ask(stands_in, "a=3", Level::kDcQuorum) == "0 OK");
+    CHECK(counts.bases_pulled == 1);
+  }
   SUBCASE("one that has missed nothing pulls nothing") {
     CHECK(ring.ask(stands_in, "a=1", Level::kDcQuorum) == "0 OK");
     CHECK(counts.bases_pulled == 0);

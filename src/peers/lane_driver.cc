@@ -352,7 +352,7 @@ void LaneDriver::turn() {
     runs_.run_queued();
   }
   gate_.flush_answered();
-  if (gate_.is_closed() && lane_->coordinator().unanswered() == 0 && thread_.has_delivered()) {
+  if (gate_.is_closed() && lane_->coordinator().owes_nothing() && thread_.has_delivered()) {
     has_closed_.store(true);
   }
   int64_t now_us = monotonic_us();
