@@ -11,6 +11,7 @@ import unittest
 import local_ring
 from held_link import HeldLink
 from local_ring import Ring
+from resp_client import blocked_clients, info
 
 OPTIONS = ["--ring-write-consistency=dc_quorum", "--ring-timeout=4s"]
 
@@ -94,6 +95,18 @@ class BasisTest(unittest.TestCase):
                 for key in keys:
                     self.assertEqual(client.must("LPOP", key), b"b")
                     self.assertEqual(reader.must("LRANGE", key, 0, -1), [b"c"])
+
+    def test_a_waiting_move_is_a_write_of_its_own(self):
+        """As part of the push, it would change its destination unseen by other threads."""
+        with Ring(options=OPTIONS) as ring:
+            origin = ring.nodes[0]
+            queue, taken = keys_of_origin(ring, origin, 2)
+            with ring.client(origin) as client, ring.client(origin) as worker:
+                worker.send("BLMOVE", queue, taken, "LEFT", "LEFT", 0)
+                ring.await_true("it waits", lambda: blocked_clients(client) == 1)
+                client.must("RPUSH", queue, "job")
+                self.assertEqual(worker.read_reply(), b"job")
+                self.assertIn("cmdstat_lmove", info(client, "commandstats"))
 
 
 if __name__ == "__main__":

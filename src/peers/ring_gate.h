@@ -306,7 +306,8 @@ class RingGate {
   struct Blocking;
   using Blocked = std::shared_ptr<const Blocking>;
   [[nodiscard]] Take take_blocking(Client& client, const CommandSpec& spec, Args args, Asked asked);
-  [[nodiscard]] bool has_several_origins(const Asked& asked) const;
+  // Whether it must not take an element as part of the write that brings it.
+  [[nodiscard]] bool waits_apart(const Blocking& blocking) const;
   // Begins a slice, at the level that the client has now.
   void begin_slice(const Client& client, Blocked blocked);
   void wait_at_owner(const Blocked& blocked);

@@ -122,7 +122,7 @@ void RingGate::begin_slice(const Client& client, Blocked blocked) {
     changed.asked.level = level;
     blocked = std::make_shared<const Blocking>(std::move(changed));
   }
-  if (is_write && has_several_origins(blocked->asked)) {
+  if (is_write && waits_apart(*blocked)) {
     return try_sources(blocked, 0, blocked->sources().size());
   }
   wait_at_owner(blocked);
@@ -145,9 +145,13 @@ void RingGate::take_waiter(Client& client, const Waiter& waiter) {
   (void)refuse(client, "TRYAGAIN this node no longer runs the command that has waited");
 }
 
-bool RingGate::has_several_origins(const Asked& asked) const {
+bool RingGate::waits_apart(const Blocking& blocking) const {
   const Coordinator& coordinator = lane_.coordinator();
+  const Asked& asked = blocking.asked;
   if (!coordinator.is_quorum(asked.level)) return false;
+  // The push that serves it would write a token that it has neither reserved nor shown to the other
+  // lanes (ring/write_board.h).
+  if (is_move(*blocking.spec)) return asked.keys.front().token != asked.keys.back().token;
   const NodeIndex first = coordinator.origin(asked.keys.front().token);
   return std::ranges::any_of(
       asked.keys, [&](const RequestKey& key) { return coordinator.origin(key.token) != first; });
