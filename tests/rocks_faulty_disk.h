@@ -36,6 +36,7 @@ class FaultyDisk final : public rocksdb::FileSystemWrapper {
   size_t taken_percent = 0;  // Of the bytes of an append that fails.
   std::string ending = ".log";
   IOStatus failure = IOStatus::IOError("the disk failed");
+  IOStatus link_failure;  // Of all hard links.
 
   // Of the sectors that replaced zeros and were not synced, so many in a hundred survive.
   unsigned lucky_percent = 0;
@@ -93,6 +94,7 @@ class FaultyDisk final : public rocksdb::FileSystemWrapper {
   }
   IOStatus LinkFile(const std::string& from, const std::string& to,
                     const rocksdb::IOOptions& options, rocksdb::IODebugContext* context) override {
+    if (!link_failure.ok()) return link_failure;
     return is_off_ ? off() : target()->LinkFile(from, to, options, context);
   }
   IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,

@@ -413,9 +413,18 @@ TEST_CASE("a journal that cannot be settled refuses changes, and keeps those tha
 }
 
 TEST_CASE("the store goes on whichever sync of its list of files fails") {
+  IOStatus link_failure;
+  SUBCASE("with hard links") {}
+  SUBCASE("without") {
+    link_failure = IOStatus::NotSupported();
+  }
+  SUBCASE("without, which RocksDB takes for a failure") {
+    link_failure = IOStatus::IOError("while link file", "Operation not permitted");
+  }
   for (int spared = 0; spared < 6; ++spared) {
     CAPTURE(spared);
     Disk disk;
+    disk.faults->link_failure = link_failure;
     REQUIRE(disk.set("before", 10, "v", true) == "");
     std::ifstream(disk.options.path + "/CURRENT") >> disk.faults->ending;
     disk.faults->spared = spared;

@@ -12,7 +12,9 @@
 #include <rocksdb/write_batch.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
+#include <cstring>
 #include <filesystem>
 #include <mutex>
 #include <optional>
@@ -61,10 +63,18 @@ class KeepsData final : public rocksdb::FileSystemWrapper {
 
   rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
                                rocksdb::IODebugContext* context) override {
-    std::error_code error;
-    const bool is_kept = path.ends_with(".sst") &&
-                         (!is_open_.load() || std::filesystem::equivalent(path, settling_, error));
+    const bool is_kept = path.ends_with(".sst") && (!is_open_.load() || may_be_settling(path));
     return is_kept ? rocksdb::IOStatus() : target()->DeleteFile(path, options, context);
+  }
+  // File systems without hard links say so in more ways than RocksDB knows. It then copies.
+  rocksdb::IOStatus LinkFile(const std::string& from, const std::string& to,
+                             const rocksdb::IOOptions& options,
+                             rocksdb::IODebugContext* context) override {
+    const rocksdb::IOStatus status = target()->LinkFile(from, to, options, context);
+    const auto is_for = [&](int error) {
+      return status.ToString().ends_with(std::strerror(error));
+    };
+    return is_for(EPERM) || is_for(ENOSYS) ? rocksdb::IOStatus::NotSupported() : status;
   }
   const char* Name() const override { return "dyno.keeps_data"; }
 
@@ -76,6 +86,13 @@ class KeepsData final : public rocksdb::FileSystemWrapper {
   }
 
  private:
+  // By its size, since it is a copy where there are no hard links.
+  [[nodiscard]] bool may_be_settling(const std::string& path) const {
+    std::error_code error;
+    const uintmax_t bytes = std::filesystem::file_size(settling_, error);
+    return !error && std::filesystem::file_size(path, error) == bytes;
+  }
+
   const std::string settling_;
   std::atomic<bool> is_open_{false};
 };
