@@ -11,15 +11,15 @@
 namespace dyno {
 namespace {
 
-uint16_t hash_of(std::string_view key) {
-  return static_cast<uint16_t>(NameHash()(key));
-}
-
 [[gnu::always_inline]] inline void prefetch_change(const char* change) {
   prefetch_lines(change, 3);
 }
 
 }  // namespace
+
+size_t WriteBuffer::bucket_of(std::string_view key) {
+  return NameHash()(key) % kBuckets;
+}
 
 bool WriteBuffer::add(std::string changes) {
   changes.shrink_to_fit();
@@ -30,8 +30,9 @@ bool WriteBuffer::add(std::string changes) {
     const std::optional<Change> change = Change::take(&rest);
     if (!change) return false;
     const uint16_t index = index_of(RecordKey::read(change->key).slot);
-    links_.push_back({first, last_[index], hash_of(change->key), index});
-    last_[index] = static_cast<uint32_t>(links_.size() - 1);
+    uint32_t& in_bucket = last_in_bucket_[bucket_of(change->key)];
+    links_.push_back({reinterpret_cast<uintptr_t>(first), index, last_[index], in_bucket});
+    last_[index] = in_bucket = static_cast<uint32_t>(links_.size() - 1);
   }
   return true;
 }
@@ -43,7 +44,7 @@ bool WriteBuffer::for_each_slot(const std::function<bool(std::span<Change>)>& vi
   for (const Link& link : links_) ++ends[link.index];
   std::exclusive_scan(ends.begin(), ends.end(), ends.begin(), 0U);
   std::vector<const char*> sorted(size() + kAhead);
-  for (const Link& link : links_) sorted[ends[link.index]++] = link.change;
+  for (const Link& link : links_) sorted[ends[link.index]++] = link.change();
   std::vector<Change> changes;
   size_t at = 0;
   for (const uint32_t end : ends) {
@@ -60,22 +61,20 @@ void WriteBuffer::find(SlotIndex slot, std::vector<Change>* changes) const {
   // They lie far apart, so all are fetched before the first is read.
   size_t count = 0;
   for (uint32_t at = last_[index_of(slot)]; at != kNone; at = links_[at].before, ++count) {
-    prefetch_change(links_[at].change);
+    prefetch_change(links_[at].change());
   }
   changes->resize(changes->size() + count);
   auto place = changes->end();
   for (uint32_t at = last_[index_of(slot)]; at != kNone; at = links_[at].before) {
-    *--place = Change::at(links_[at].change);
+    *--place = Change::at(links_[at].change());
   }
 }
 
 void WriteBuffer::find(std::string_view key, std::vector<Change>* changes) const {
   const auto others = static_cast<ptrdiff_t>(changes->size());
-  const uint16_t key_hash = hash_of(key);
-  const uint32_t last = last_[index_of(RecordKey::read(key).slot)];
-  for (uint32_t at = last; at != kNone; at = links_[at].before) {
-    if (links_[at].key_hash != key_hash) continue;
-    const Change change = Change::at(links_[at].change);
+  const uint32_t last = last_in_bucket_[bucket_of(key)];
+  for (uint32_t at = last; at != kNone; at = links_[at].before_in_bucket) {
+    const Change change = Change::at(links_[at].change());
     if (change.key == key) changes->push_back(change);
   }
   std::reverse(changes->begin() + others, changes->end());

@@ -2,7 +2,8 @@
 //
 // Changes of records (record.h) in memory, until they become a file (rocks_journal.h). They stay as
 // they came, and each is linked to the one before it in its slot. So adding one compares no keys,
-// and a slot's few dozen are sorted when they are needed.
+// and a slot's few dozen are sorted when they are needed. A second link, by the hash of the key,
+// finds the changes of one key where a hash tag has put very many into a slot.
 #pragma once
 
 #include <algorithm>
@@ -38,14 +39,18 @@ class WriteBuffer {
 
  private:
   static constexpr uint32_t kNone = UINT32_MAX;
+  static constexpr size_t kBuckets = size_t{1} << 15;
 
   struct Link {
-    const char* change;
+    [[nodiscard]] const char* change() const { return reinterpret_cast<const char*>(address); }
+
+    uintptr_t address : 48;  // As in table.h.
+    uintptr_t index : 16;    // See index_of().
     uint32_t before;
-    uint16_t key_hash;
-    uint16_t index;  // See index_of().
+    uint32_t before_in_bucket;
   };
 
+  [[nodiscard]] static size_t bucket_of(std::string_view key);
   [[nodiscard]] static uint16_t index_of(SlotIndex slot) {
     return std::min<uint16_t>(slot, kSlotCount);
   }
@@ -54,6 +59,7 @@ class WriteBuffer {
   size_t text_bytes_ = 0;
   std::deque<Link> links_;
   std::vector<uint32_t> last_ = std::vector<uint32_t>(kSlotCount + 1, kNone);  // By index_of().
+  std::vector<uint32_t> last_in_bucket_ = std::vector<uint32_t>(kBuckets, kNone);
 };
 
 // Changes of one key keep their order.
