@@ -684,13 +684,19 @@ def the_mover_rests_where_keys_nearly_fill_memory():
         client.must("CONFIG", "SET", "maxmemory", 1)
         until(lambda: int(info(client)["storage_cold_keys"]) == 2000, "all values have left")
         used = int(info(client, "memory")["used_memory"])
+
+        def require_rest(work):
+            began, before = time.monotonic(), mover_seconds(node)
+            for i in range(1000):
+                work(i)
+                time.sleep(0.002)
+            share = (mover_seconds(node) - before) / (time.monotonic() - began)
+            require(share < 0.2 * ALLOWANCE, "the mover is busy for %.2f of the time" % share)
+
+        until(lambda: client.call("SET", "new", 1).startswith(b"OOM"), "writes are refused")
+        require_rest(lambda _: client.call("SET", "new", 1))
         client.must("CONFIG", "SET", "maxmemory", int(used / 0.97))
-        began, before = time.monotonic(), mover_seconds(node)
-        for i in range(1000):
-            client.must("GET", "key:%d" % i)
-            time.sleep(0.002)
-        share = (mover_seconds(node) - before) / (time.monotonic() - began)
-        require(share < 0.2 * ALLOWANCE, "the mover is busy for %.2f of the time" % share)
+        require_rest(lambda i: client.must("GET", "key:%d" % i))
 
 
 CASES = [

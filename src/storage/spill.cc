@@ -40,6 +40,8 @@ constexpr size_t kReturnedMax = size_t{1} << 17;
 constexpr int kLooksPerSearch = 64;
 // A batch frees at least this much, even if less would do.
 constexpr int64_t kBatchFreedMin = int64_t{1} << 20;
+// After a search that found next to nothing, the next one waits for so many times as long.
+constexpr int64_t kRestPerSearch = 25;
 // Values that take more memory are read one by one.
 constexpr size_t kLargeBytes = size_t{256} << 10;
 constexpr int64_t kFreeUs = 1000;
@@ -290,7 +292,6 @@ bool Spill::may_rest() const {
 
 // Where keys alone nearly fill memory, a search through all slots finds a few values at most.
 void Spill::rest() {
-  constexpr int64_t kRestPerSearch = 25;
   constexpr int64_t kRestUsMax = 500'000;
   constexpr auto kStep = std::chrono::milliseconds(10);
   const int64_t end_us = monotonic_us() + std::min(kRestPerSearch * vain_us_, kRestUsMax);
@@ -336,8 +337,14 @@ bool Spill::move_batch(bool moves) {
   (void)pager_.erase_obsolete();
   const int64_t began_us = monotonic_us();
   // A value that has just become paged was found to be the next to go.
-  if (moves && (!pager_.has_fresh() || pages_.is_failing())) batch = gather();
+  const bool searches =
+      moves && (!pager_.has_fresh() || pages_.is_failing()) && !is_search_futile(began_us);
+  if (searches) batch = gather();
   const int64_t search_us = monotonic_us() - began_us;
+  if (searches) {
+    next_search_ = {began_us + std::min(kRestPerSearch * search_us, kPatienceUs),
+                    memory::used_bytes() + kBatchFreedMin};
+  }
   // Commands wait from now on until these values have gone, however long that takes.
   if (!batch.empty()) note_moving();
   values_.write(batch);
@@ -348,6 +355,11 @@ bool Spill::move_batch(bool moves) {
   const bool is_meagre = batch.size() < kBatchKeysMax / 16 && freed < kBatchFreedMin / 4;
   vain_us_ = moves && is_meagre && !has_paged ? search_us : 0;
   return has_paged || !batch.empty();
+}
+
+bool Spill::is_search_futile(int64_t now_us) const {
+  return stuck_.load() == Stuck::kByKeys && now_us < next_search_.at_us &&
+         memory::used_bytes() < next_search_.at_bytes;
 }
 
 int64_t Spill::excess() const {

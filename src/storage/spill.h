@@ -141,6 +141,8 @@ class Spill final : public ColdKeys {
   [[nodiscard]] bool wait_to_move(std::unique_lock<std::mutex>& lock);
   // If it `moves`, moves one batch; false when no value may go. Also erases what is to be erased.
   [[nodiscard]] bool move_batch(bool moves);
+  // Keys alone fill memory, as a search has just shown, and little has been added since.
+  [[nodiscard]] bool is_search_futile(int64_t now_us) const;
   // The last search found next to nothing, and nobody waits for room.
   [[nodiscard]] bool may_rest() const;
   // Waits while that holds, many times as long as the search took.
@@ -255,6 +257,11 @@ class Spill final : public ColdKeys {
   int64_t vain_us_ = 0;      // What the last search took, if it found next to nothing; else 0.
   int64_t bar_ = 0;          // Roughly the score that the last search found.
   int looks_ = 0;            // How many places in returned_ to try until the next search.
+  // While commands are refused: at this time, or with so much data.
+  struct {
+    int64_t at_us = 0;
+    int64_t at_bytes = 0;
+  } next_search_;
 
   mutable std::mutex mutex_;
   std::condition_variable wake_mover_;
