@@ -74,6 +74,7 @@ def cases(long):
     yield "a cache beside cold values", durable_cold.a_cache_beside_values_on_disk_is_still_evicted
     yield "a full cache stays", durable_cold.reading_cold_values_leaves_a_cache_that_has_overflowed
     yield "eviction while reading", durable_cold.eviction_while_reading
+    yield "eviction from a large tag", durable_cold.eviction_while_a_large_tag_is_read
     yield "no eviction for buffers", durable_cold.nothing_is_evicted_for_buffers
     yield "rewritten values stay on disk", durable_cold.rewritten_values_stay_on_disk
     yield "idle counters", durable_cold.idle_counters_do_not_hold_up_other_values
@@ -103,6 +104,7 @@ def cases(long):
     yield "snapshots", durable_snapshot.snapshots
     yield "snapshots of an idle node", durable_snapshot.snapshot_of_an_idle_node
     yield "snapshots of a quiet node", durable_snapshot.snapshots_of_a_quiet_node
+    yield "snapshots as on NFS", durable_snapshot.snapshots_where_names_cannot_be_exchanged
     yield "WAITAOF on a full disk", durable_snapshot.waitaof_on_a_full_disk
     yield "snapshots on a full disk", durable_snapshot.snapshot_on_a_full_disk
     yield "kills at snapshots", durable_snapshot.kills_during_snapshots, 30 if long else 2

@@ -259,9 +259,12 @@ def reading_back_evicts_nothing_that_had_room():
 def keys_are_evicted_while_reading_if_no_value_can_move():
     with Node(fsync="no", options=["--memory-maxmemory-policy", "volatile-lru"]) as node:
         with node.client() as client:
+            script = (
+                "for i = ARGV[1], ARGV[1] + 4999 do "
+                "redis.call('SET', ('%040d'):format(i), 'x', 'EX', 100000) end"
+            )
             for begin in range(0, 1_000_000, 5000):
-                names = range(begin, begin + 5000)
-                client.pipeline([("SET", "%040d" % i, "x", "EX", 100000) for i in names])
+                client.must("EVAL", script, 0, begin)
         node.shut_down()
         node.start(options=LIMIT)
         evicted = []  # (when, how many)
@@ -341,6 +344,24 @@ def eviction_while_reading():
             require(peak < MEMORY * 1.5 * ALLOWANCE, "memory: up to %d of %d" % (peak, MEMORY))
             left = client.must("DBSIZE")
             require(count / 20 < left < count / 2, "%d keys are left" % left)
+
+
+def eviction_while_a_large_tag_is_read():
+    """The tombstones of its keys do not wait for the last one."""
+    with Node(fsync="no", options=["--memory-maxmemory-policy", "allkeys-lru"]) as node:
+        with node.client() as client:
+            script = "for i = 1, 5000 do redis.call('SET', KEYS[1] .. i, ('v'):rep(300)) end"
+            for part in range(40):
+                client.must("EVAL", script, 1, "{tag}%d:" % part)
+        node.shut_down()
+        node.start(options=["--memory-maxmemory", "16mb"])
+        kept = 0
+        with node.client() as client:
+            while (figures := resp_client.info(client))["async_loading"] != "0":
+                kept = max(kept, int(figures["mem_not_counted_for_evict"]))
+                time.sleep(0.02)
+        evicted = int(figures["evicted_keys"])  # Each leaves some 80 bytes.
+        in_time(0 < kept < 40 * evicted, "%d bytes for %d evictions" % (kept, evicted))
 
 
 def rewritten_values_stay_on_disk():

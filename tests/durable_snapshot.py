@@ -6,13 +6,14 @@ import os
 import random
 import re
 import resource
+import tempfile
 import threading
 import time
 import urllib.request
 
 import resp_client
 from durable_node import Node, differences, everything
-from slow_disk import slow_syncs
+from slow_disk import preloaded, slow_syncs
 from tally import PATIENCE, in_time, require, same
 
 
@@ -60,6 +61,28 @@ def snapshot_of_an_idle_node():
         time.sleep(0.3)
         client.must("RING", "SNAPSHOT", "first")
         same(client.call("RING", "SNAPSHOT", "second"), b"OK")
+
+
+def snapshots_where_names_cannot_be_exchanged():
+    """As on NFS, where only the first one succeeded."""
+    source = """
+    #include <errno.h>
+    #include <stdio.h>
+    int renameat2(int at, const char* from, int to_at, const char* to, unsigned flags) {
+      errno = EINVAL;
+      return flags ? -1 : renameat(at, from, to_at, to);
+    }
+    """
+    with tempfile.TemporaryDirectory() as folder, preloaded(source, folder), Node("no") as node:
+        with node.client() as client:
+            for _ in range(3):
+                client.must("INCR", "saves")
+                client.must("SAVE")
+        same(os.listdir(os.path.join(node.path, "snapshots")), ["saved"])
+        node.shut_down()
+        node.start(path=os.path.join(node.path, "snapshots", "saved"))
+        with node.client() as client:
+            same(client.must("GET", "saves"), b"3")
 
 
 def snapshots_of_a_quiet_node(count=80):

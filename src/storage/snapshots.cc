@@ -23,21 +23,39 @@ namespace {
 
 // When the last snapshot was made; it may have been deleted since.
 constexpr std::string_view kSavedName = "saved";
-// The suffix of a snapshot's name while it is being made.
+// The suffix of a snapshot's name while it is being made, and while it is being replaced.
 constexpr std::string_view kUnfinished = ".new";
+constexpr std::string_view kReplaced = ".old";
 // How long a snapshot waits for earlier writes.
 constexpr int64_t kSnapshotDrainMs = 10'000;
 
-// Puts `fresh` in the place of `wanted`, which is complete at every instant, old or new. The old
-// one is then at `fresh`.
+// For file systems that cannot exchange two names, such as NFS. A crash in between leaves the old
+// snapshot under a hidden name.
+std::error_code replace_in_steps(const std::filesystem::path& fresh,
+                                 const std::filesystem::path& wanted) {
+  const std::filesystem::path aside = std::filesystem::path(fresh).replace_extension(kReplaced);
+  std::error_code error;
+  std::filesystem::remove_all(aside, error);
+  if (!error) std::filesystem::rename(wanted, aside, error);
+  if (error) return error;
+  std::filesystem::rename(fresh, wanted, error);
+  std::error_code next_error;
+  std::filesystem::rename(aside, error ? wanted : fresh, next_error);
+  return error ? error : next_error;
+}
+
+// Puts `fresh` in the place of `wanted`, which is never incomplete. The old one is then at `fresh`.
 std::error_code put_in_place(const std::filesystem::path& fresh,
                              const std::filesystem::path& wanted) {
-  bool replaces = std::filesystem::exists(wanted);
+  std::error_code error;
+  const bool replaces = std::filesystem::exists(wanted, error);
+  if (error) return error;
   if (::renameat2(AT_FDCWD, fresh.c_str(), AT_FDCWD, wanted.c_str(),
                   replaces ? RENAME_EXCHANGE : 0) != 0) {
-    return {errno, std::generic_category()};
+    if (!replaces || errno != EINVAL) return {errno, std::generic_category()};
+    error = replace_in_steps(fresh, wanted);
   }
-  return sync_folder(wanted.parent_path());
+  return error ? error : sync_folder(wanted.parent_path());
 }
 
 // Removes what is left of snapshots that a process did not finish: it would keep old files on disk.

@@ -291,7 +291,7 @@ void Storage::start() {
     warm_up_->set_on_read([this, spill, horizon](SlotIndex slot, int db, std::string_view name) {
       const int64_t now_ms = replica_->clock().now_ms(unix_time_ms());
       const bool has_changed = replica_->collect_loaded(slot, db, name, horizon, now_ms);
-      if (spill->evict_while_reading()) return;
+      if (spill->evict_while_reading()) return forget_evicted(slot, now_ms);
       if (!has_changed) {
         spill->let_go(slot, db, name);
       } else if (!log_->is_failing()) {
@@ -495,13 +495,29 @@ void Storage::forget(Tombstones* tombstones) {
   int64_t now_ms = replica_->clock().now_ms(unix_time_ms());
   for (uint32_t slot = 0; tombstones->horizon != 0 && slot < kSlotCount; ++slot) {
     const auto index = static_cast<SlotIndex>(slot);
-    // Keys are evicted while others are still being read back.
-    if (!warm_up_->has(index)) continue;
-    for (int step = 0; step < kCollectSteps; ++step) {
-      if (!replica_->collect(index, tombstones->horizon, now_ms)) break;
-    }
+    if (warm_up_->has(index)) collect(index, tombstones->horizon, now_ms);
   }
-  *tombstones = {first_stamp_of(now_ms - kCommitMs), log_->appended()};
+  *tombstones = tombstones_at(now_ms);
+}
+
+// One hash tag may have many times the keys that fit, and forget() leaves its slot alone until it
+// is read.
+void Storage::forget_evicted(SlotIndex slot, int64_t now_ms) {
+  const bool is_due = now_ms - stamp_ms(evicted_.horizon) >= 2 * kCommitMs;
+  if (!is_due || alone_ == nullptr || log_->is_failing() || log_->kept() < evicted_.position)
+    return;
+  if (evicted_.horizon != 0) collect(slot, evicted_.horizon, now_ms);
+  evicted_ = tombstones_at(now_ms);
+}
+
+Storage::Tombstones Storage::tombstones_at(int64_t now_ms) const {
+  return {first_stamp_of(now_ms - kCommitMs), log_->appended()};
+}
+
+void Storage::collect(SlotIndex slot, Stamp horizon, int64_t now_ms) {
+  for (int step = 0; step < kCollectSteps; ++step) {
+    if (!replica_->collect(slot, horizon, now_ms)) break;
+  }
 }
 
 }  // namespace dyno

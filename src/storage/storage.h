@@ -134,6 +134,10 @@ class Storage {
     uint64_t position = 0;
   };
   void forget(Tombstones* tombstones);
+  // The same on the thread of the warm-up, for the slot that it reads.
+  void forget_evicted(SlotIndex slot, int64_t now_ms);
+  [[nodiscard]] Tombstones tombstones_at(int64_t now_ms) const;
+  void collect(SlotIndex slot, Stamp horizon, int64_t now_ms);
 
   Server& server_;
   RocksStore store_;
@@ -146,6 +150,7 @@ class Storage {
   std::unique_ptr<Snapshots> snapshots_;
   SlotHeat heat_;
   Kept kept_;
+  Tombstones evicted_;  // Of forget_evicted().
   std::atomic<bool> compact_soon_{false};
   std::atomic<bool> is_compacting_{false};
   // As of the last compact(), which has them to itself while is_compacting_.
