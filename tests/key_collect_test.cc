@@ -70,6 +70,21 @@ TEST_CASE("the removed members of a large set go in steps") {
   CHECK(counts.element_tombstones == 1);
 }
 
+TEST_CASE("more counters do not take more steps, so that collection keeps up with removals") {
+  ReplicaNode node(1);
+  for (int i = 0; i < 400'000; ++i) {
+    node("ZINCRBY h 1 " + std::to_string(i));
+    node.written.clear();
+  }
+  const SlotIndex slot = node.client.keyspace().hash("h").slot();
+  const Stamp horizon = first_stamp_of(node.client.now_ms - 1000);
+  node("ZREM h 0");
+  int steps = 0;
+  while (node.replica.collect(slot, horizon, node.client.now_ms)) ++steps;
+  CHECK(steps > 30);
+  CHECK(steps < 100);
+}
+
 TEST_CASE("the round of a slot ends although those of its keys began at different times") {
   ReplicaNode node(1);
   const SlotIndex slot = node.client.keyspace().hash("{t}").slot();

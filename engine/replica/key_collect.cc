@@ -21,6 +21,7 @@ namespace {
 
 // Counters and deadlines of fields go in steps: a key may have a million, which would take seconds.
 constexpr uint32_t kCollectedAtOnce = 3000;
+constexpr uint32_t kCollectedMax = 30'000;
 // Removed elements cost far less. A step takes a share of them, so that it keeps up with any queue.
 constexpr size_t kGoneAtOnceMin = 30'000;
 constexpr size_t kGoneShare = 32;
@@ -30,6 +31,12 @@ constexpr size_t kGoneShare = 32;
 constexpr uint32_t kWasteShare = 8;
 // Fewer tombstones are read back within some milliseconds.
 constexpr uint32_t kWasteMin = 4096;
+
+// A share of many, or a key could gain them faster than it loses them.
+uint32_t collected_at_once(size_t count) {
+  constexpr size_t kSteps = 64;
+  return static_cast<uint32_t>(std::clamp<size_t>(count / kSteps, kCollectedAtOnce, kCollectedMax));
+}
 
 // The removal of a field, just later than anything that its deadline may hide.
 Fact removal_after(std::string_view field, const KeyRecord::FieldDeadline& deadline) {
@@ -86,8 +93,10 @@ bool KeyState::collect_counters(Stamp horizon, Stamp now, const Tell& tell) {
   };
   const bool observes = record.counters->expiry_observed() == CounterMap::kObserving;
   std::vector<std::string> names;
-  const bool is_all = record.counters->visit_next(
-      kCollectedAtOnce, [&](std::string_view name, const SharedCounter& counter) {
+  // What it observes goes into one frame.
+  const uint32_t wanted = observes ? kCollectedAtOnce : collected_at_once(record.counters->size());
+  const bool is_all =
+      record.counters->visit_next(wanted, [&](std::string_view name, const SharedCounter& counter) {
         const SharedCounter::Cut cut = this->cut(ElementName::element_of(name), counter);
         const bool is_due = observes || counter.is_settling() || is_forsaken(counter) ||
                             !counter.has_unobserved({cut.base, 0});
@@ -223,7 +232,8 @@ bool KeyState::collect_field_deadlines(Stamp horizon, Collected* collected) {
     }
     fields.emplace_back(field);
   };
-  const bool is_all = record_->shelved_deadlines->visit_next(kCollectedAtOnce, visit);
+  const uint32_t wanted = collected_at_once(record_->shelved_deadlines->size());
+  const bool is_all = record_->shelved_deadlines->visit_next(wanted, visit);
   for (const std::string& field : fields) drop_shelved_deadline(field);
   return is_all;
 }
