@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
+#include <bit>
 #include <cstdio>
 #include <cstdlib>
 #include <functional>
@@ -109,11 +110,14 @@ void* reserve(size_t bytes) {
 }
 
 Spans* reserve_spans() {
-  constexpr size_t kRangeBytesMin = size_t{1} << 30;
+  constexpr size_t kRangeBytesMin = size_t{1} << 29;
   auto* made = new Spans;
-  for (size_t bytes = size_t{1} << 42; bytes >= kRangeBytesMin; bytes /= 2) {
-    void* at = reserve(bytes);
+  for (size_t bytes = size_t{1} << 42; bytes >= kRangeBytesMin;
+       bytes -= std::bit_floor(bytes - 1) / 8) {
+    // Under a limit such as `ulimit -v`, large values, buffers and stacks need room, too.
+    void* at = reserve(bytes + bytes / 2);
     if (at == nullptr) continue;
+    ::munmap(static_cast<char*>(at) + bytes, bytes / 2);
     uintptr_t aligned =
         (reinterpret_cast<uintptr_t>(at) + kHugePageBytes - 1) & ~uintptr_t{kHugePageBytes - 1};
     span_range.begin = reinterpret_cast<char*>(aligned);

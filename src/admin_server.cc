@@ -93,7 +93,7 @@ std::optional<std::string> AdminServer::start(const std::string& text) {
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = AI_PASSIVE;
   addrinfo* found = nullptr;
-  std::string host = address->host == "*" ? "0.0.0.0" : address->host;
+  const std::string host = address->bound_host();
   int failed = ::getaddrinfo(host.c_str(), std::to_string(address->port).c_str(), &hints, &found);
   if (failed != 0) return "cannot resolve " + address->host + ": " + ::gai_strerror(failed);
   listen_fd_ = ::socket(found->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);

@@ -7,6 +7,7 @@ import contextlib
 import os
 import pathlib
 import re
+import socket
 import subprocess
 import tempfile
 import threading
@@ -15,7 +16,7 @@ import unittest
 import local_ring
 import resp_client
 from local_ring import DiskRing, Ring
-from server_process import Started
+from server_process import Started, free_port
 from slow_disk import preloaded
 from tally import PATIENCE, until
 
@@ -237,6 +238,21 @@ class EnvironmentTest(unittest.TestCase):
             for i in range(8):
                 server.call("SETRANGE", i, 500 << 20, "x")
         self.assertIn("out of memory", server.process.communicate(timeout=PATIENCE)[0])
+
+    def test_a_limit_of_addresses_leaves_room_for_large_values(self):
+        with single(["prlimit", "--as=%d" % (4400 << 20), "--core=0"]) as (_, client):
+            for i in range(40):
+                client.must("SETRANGE", i, 10 << 20, "x")
+
+    def test_both_versions_of_ip_share_a_port(self):
+        try:
+            socket.create_server(("::1", 0), family=socket.AF_INET6).close()
+        except OSError:
+            self.skipTest("no IPv6")
+        port = free_port()
+        with single(options=["--client-listen=[::]:%d 127.0.0.1:%d" % (port, port)]):
+            with resp_client.Client(port, host="::1") as client:
+                client.must("PING")
 
     def test_clients_leave_files_to_the_threads(self):
         limited = ["prlimit", "--nofile=400:400"]

@@ -15,6 +15,11 @@ struct ListenAddress {
   std::string host;       // without brackets; "*" for every interface; empty for a unix socket
   uint16_t port = 0;      // 0: a free one
   std::string unix_path;  // empty for TCP
+
+  // What to look up and bind. "localhost" may resolve to ::1 first, which few clients try.
+  [[nodiscard]] std::string bound_host() const {
+    return host == "*" ? "0.0.0.0" : host == "localhost" ? "127.0.0.1" : host;
+  }
 };
 
 // No value when the text is not an address of one of these forms. Names are not resolved here.

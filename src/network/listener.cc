@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <boost/asio.hpp>
 #include <csignal>
 #include <cstring>
@@ -141,7 +142,10 @@ struct Listener::Loop {
     });
   }
 
-  std::optional<std::string> listen_tcp(const ListenAddress& address, Callers callers);
+  // Unless it `shares_port` with another address, [::] takes the connections of IPv4, too.
+  std::optional<std::string> listen_tcp(const ListenAddress& address, Callers callers,
+                                        bool shares_port = false);
+  std::optional<std::string> listen_all(const std::string& text, Callers callers);
   std::optional<std::string> listen_unix(const ListenAddress& address);
 
   Server& server;
@@ -156,11 +160,11 @@ struct Listener::Loop {
   std::string bound;
 };
 
-std::optional<std::string> Listener::Loop::listen_tcp(const ListenAddress& address,
-                                                      Callers callers) {
+std::optional<std::string> Listener::Loop::listen_tcp(const ListenAddress& address, Callers callers,
+                                                      bool shares_port) {
   boost::system::error_code error;
   asio::ip::tcp::resolver resolver(io);
-  std::string host = address.host == "*" ? "0.0.0.0" : address.host;
+  const std::string host = address.bound_host();
   auto found =
       resolver.resolve(host, std::to_string(address.port), asio::ip::tcp::resolver::passive, error);
   if (error) return "cannot resolve " + address.host + ": " + error.message();
@@ -168,6 +172,8 @@ std::optional<std::string> Listener::Loop::listen_tcp(const ListenAddress& addre
   asio::ip::tcp::acceptor acceptor(io);
   acceptor.open(endpoint.protocol(), error);
   if (!error) acceptor.set_option(asio::socket_base::reuse_address(true), error);
+  if (!error && endpoint.address().is_v6() && shares_port)
+    acceptor.set_option(asio::ip::v6_only(true), error);
   if (!error) acceptor.bind(endpoint, error);
   if (!error) acceptor.listen(static_cast<int>(server.config().client.tcp_backlog.load()), error);
   if (error) return "cannot listen on " + text_of(endpoint) + ": " + error.message();
@@ -208,6 +214,26 @@ std::optional<std::string> Listener::Loop::listen_unix(const ListenAddress& addr
   return std::nullopt;
 }
 
+std::optional<std::string> Listener::Loop::listen_all(const std::string& text, Callers callers) {
+  std::vector<ListenAddress> addresses;
+  std::istringstream words(text);
+  for (std::string word; words >> word;) {
+    auto address = parse_listen_address(word);
+    if (!address || (!address->unix_path.empty() && callers != Callers::kClients)) {
+      return "not an address to listen on: " + word;
+    }
+    addresses.push_back(std::move(*address));
+  }
+  for (const ListenAddress& each : addresses) {
+    const bool shares_port =
+        each.port != 0 && std::ranges::count(addresses, each.port, &ListenAddress::port) > 1;
+    auto error =
+        each.unix_path.empty() ? listen_tcp(each, callers, shares_port) : listen_unix(each);
+    if (error) return error;
+  }
+  return std::nullopt;
+}
+
 Listener::Listener(Server& server) : loop_(std::make_unique<Loop>(server)) {}
 
 Listener::~Listener() {
@@ -215,29 +241,13 @@ Listener::~Listener() {
 }
 
 std::optional<std::string> Listener::listen(const std::string& addresses) {
-  std::istringstream words(addresses);
-  std::string word;
-  while (words >> word) {
-    auto address = parse_listen_address(word);
-    if (!address) return "not an address to listen on: " + word;
-    auto error = address->unix_path.empty() ? loop_->listen_tcp(*address, Callers::kClients)
-                                            : loop_->listen_unix(*address);
-    if (error) return "client.listen: " + *error;
-  }
-  return std::nullopt;
+  auto error = loop_->listen_all(addresses, Callers::kClients);
+  return error ? "client.listen: " + *error : error;
 }
 
 std::optional<std::string> Listener::listen_tls(const std::string& addresses) {
-  std::istringstream words(addresses);
-  std::string word;
-  while (words >> word) {
-    auto address = parse_listen_address(word);
-    if (!address || !address->unix_path.empty()) return "not an address to listen on: " + word;
-    if (auto error = loop_->listen_tcp(*address, Callers::kTlsClients)) {
-      return "client.tls_listen: " + *error;
-    }
-  }
-  return std::nullopt;
+  auto error = loop_->listen_all(addresses, Callers::kTlsClients);
+  return error ? "client.tls_listen: " + *error : error;
 }
 
 std::optional<std::string> Listener::listen_to_peers(const std::string& text) {
