@@ -11,6 +11,7 @@ namespace dyno {
 namespace {
 
 constexpr std::string_view kDefaultName = "default";
+constexpr std::string_view kBlanks = " \t\r";
 // Users of other nodes whose rules are kept in the form in which they are asked.
 constexpr size_t kOfScriptsMax = 64;
 // Of the file, which may have very many users.
@@ -108,7 +109,7 @@ std::optional<std::string> Acl::read(const std::string& text,
   std::string_view rest = text;
   for (size_t number = 1; !rest.empty(); ++number) {
     const size_t end = std::min(rest.find('\n'), rest.size());
-    const std::vector<std::string_view> words = plain_words(rest.substr(0, end), " \t\r");
+    const std::vector<std::string_view> words = plain_words(rest.substr(0, end), kBlanks);
     rest.remove_prefix(std::min(end + 1, rest.size()));
     if (words.empty() || words.front().starts_with('#')) continue;
     const std::string where = config_.client.acl_file.get() + ":" + std::to_string(number) + ": ";
@@ -172,7 +173,7 @@ std::shared_ptr<const Permissions> Acl::of_scripts(std::string_view text) {
   const std::lock_guard lock(mutex_);
   const auto known = of_scripts_.find(text);
   if (known != of_scripts_.end()) return known->second;
-  const std::vector<std::string_view> words = plain_words(text, " \t\r");
+  const std::vector<std::string_view> words = plain_words(text, kBlanks);
   AclRules rules(commands_);
   // What this node cannot read allows nothing.
   if (words.empty() || !rules.apply(std::span(words).subspan(1)).empty()) {
