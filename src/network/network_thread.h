@@ -104,8 +104,9 @@ class NetworkThread {
   void resume_paused();
   // Any thread: the disk has finished a read or a write that clients may wait for.
   void disk_moved();
-  // This thread only: asks to be told when the disk has progressed.
-  void await_disk() { awaits_disk_.store(true); }
+  // This thread only: asks to be told when the disk has progressed. After a plain store, the
+  // next look at the disk might miss progress whose disk_moved() has missed the store.
+  void await_disk() { awaits_disk_.exchange(true); }
   // Before the thread starts: replies and requests may have to wait for the disk.
   void join_storage(Storage& storage) { storage_ = &storage; }
   // Before the thread starts: requests may have to wait for values on disk, or for room.

@@ -26,7 +26,7 @@ void NetworkThread::resume_ready() {
   std::vector<Client*> paused;
   paused.swap(paused_);
   // Before looking: the disk then reports anything that it finishes afterwards.
-  if (!paused.empty()) awaits_disk_.store(true);
+  if (!paused.empty()) await_disk();
   for (Client* client : paused) {
     bool waits = client->awaits_disk && spill_ != nullptr && spill_->is_reading(client->awaited);
     if (waits) {
@@ -66,7 +66,7 @@ bool NetworkThread::disk_holds_back(Client& client, Args args, size_t size) {
   }
   if (!has_to_wait(client, args)) return false;
   // Checked again, since the disk may have progressed before it knew that a client waits.
-  awaits_disk_.store(true);
+  await_disk();
   return has_to_wait(client, args);
 }
 
@@ -78,7 +78,7 @@ bool NetworkThread::has_to_wait(const Client& client, Args args) {
 void NetworkThread::end_request(Client& client, size_t size) {
   if (client.awaits_disk) [[unlikely]] {
     // The values may have been read before the disk knew that a client waits for them.
-    awaits_disk_.store(true);
+    await_disk();
     client.awaited = Spill::wanted_by_thread();
     if (client.shared_turn != client.attempts.disk_turn) {
       client.shared_turn = client.attempts.disk_turn;
@@ -107,7 +107,7 @@ void NetworkThread::hold_for_others(Client& client) {
 
 bool NetworkThread::disk_holds_reply(Client& client) {
   if (client.held_until <= storage_->safe()) return false;
-  awaits_disk_.store(true);
+  await_disk();
   if (client.held_until <= storage_->safe()) return false;
   if (!std::exchange(client.held, true)) held_.push_back(&client);
   return true;
