@@ -37,6 +37,10 @@ if get_option('b_pch') and cpp.get_id() == 'gcc'
     language: 'cpp',
   )
 endif
+# Replicas compute the same on every processor. These are the defaults of x86-64.
+if host_machine.cpu_family() != 'x86_64'
+  add_project_arguments('-fsigned-char', '-ffp-contract=off', '-Wno-psabi', language: 'cpp')
+endif
 # gcc clears and copies small structures with `rep`, which is slower than a call of libc.
 string_args = cpp.get_supported_arguments('-mstringop-strategy=libcall')
 add_project_arguments(string_args, language: 'cpp')

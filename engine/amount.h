@@ -7,11 +7,13 @@
 
 #include <cmath>
 
+#include "protocol/extended.h"
+
 namespace dyno {
 
 struct Amount {
   __int128 whole = 0;
-  long double part = 0;
+  long double part = 0;  // An extended number (extended.h).
 
   // With the digits before the point in `whole`, where adding to them loses nothing.
   [[nodiscard]] static Amount of(long double number) {
@@ -22,13 +24,13 @@ struct Amount {
   }
   // Whether `whole` alone would not restore the bits: a negative zero counts.
   [[nodiscard]] bool has_part() const { return part != 0 || std::signbit(part); }
-  [[nodiscard]] long double rounded() const { return static_cast<long double>(whole) + part; }
+  [[nodiscard]] long double rounded() const { return Extended::add(Extended::of(whole), part); }
 
   friend Amount operator+(Amount a, Amount b) {
-    return {static_cast<__int128>(Bits(a.whole) + Bits(b.whole)), a.part + b.part};
+    return {static_cast<__int128>(Bits(a.whole) + Bits(b.whole)), Extended::add(a.part, b.part)};
   }
   friend Amount operator-(Amount a, Amount b) {
-    return {static_cast<__int128>(Bits(a.whole) - Bits(b.whole)), a.part - b.part};
+    return {static_cast<__int128>(Bits(a.whole) - Bits(b.whole)), Extended::add(a.part, -b.part)};
   }
   friend bool operator==(const Amount& a, const Amount& b) = default;
 

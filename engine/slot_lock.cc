@@ -16,6 +16,8 @@ constexpr int kSpins = 100;
 void pause_processor() {
 #if defined(__x86_64__)
   __builtin_ia32_pause();
+#elif defined(__aarch64__)
+  asm volatile("isb");  // `yield` takes no time on most of them.
 #endif
 }
 

@@ -2,11 +2,14 @@
 #include "protocol/number.h"
 
 #include <cerrno>
+#include <cfenv>
 #include <charconv>
 #include <cmath>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+
+#include "protocol/extended.h"
 
 namespace dyno {
 namespace {
@@ -40,6 +43,24 @@ std::optional<T> parse_float(std::string_view text) {
   if (errno == ERANGE && (std::isinf(value) || value == 0)) return std::nullopt;
   if (std::isnan(value)) return std::nullopt;
   return value;
+}
+
+// As strtold() on x86.
+long double convert_extended(const char* text, char** end) {
+  const long double read = std::strtold(text, end);
+  long double rounded = Extended::round(read);
+  if (rounded == read) return read;
+  // It may lie halfway between two extended numbers only because strtold() has rounded it.
+  if (const long double opposite = read + (read - rounded); Extended::round(opposite) == opposite) {
+    for (const int direction : {FE_DOWNWARD, FE_UPWARD}) {
+      std::fesetround(direction);
+      const long double bound = std::strtold(text, end);
+      if (bound != read) rounded = Extended::round(bound);
+    }
+    std::fesetround(FE_TONEAREST);
+  }
+  if (std::isinf(rounded) || rounded == 0) errno = ERANGE;
+  return rounded;
 }
 
 // Writes d.ddd * 10^exponent in plain decimals if that is short, otherwise in scientific notation.
@@ -100,7 +121,7 @@ std::optional<double> parse_double(std::string_view text) {
 }
 
 std::optional<long double> parse_long_double(std::string_view text) {
-  return parse_float<long double, std::strtold>(text);
+  return parse_float<long double, convert_extended>(text);
 }
 
 size_t format_int64(int64_t value, char* out) {

@@ -24,7 +24,7 @@ inline constexpr size_t kInt64TextMax = 20;
 // without surrounding spaces, and never NaN.
 [[nodiscard]] std::optional<double> parse_double(std::string_view text);
 
-// The same in extended precision, for INCRBYFLOAT and HINCRBYFLOAT.
+// The same in extended precision (extended.h), for INCRBYFLOAT and HINCRBYFLOAT.
 [[nodiscard]] std::optional<long double> parse_long_double(std::string_view text);
 
 // Writes at most kInt64TextMax bytes without a terminator; returns their count.

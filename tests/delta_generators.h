@@ -113,7 +113,8 @@ inline rc::Gen<Amount> gen_wide_sum() {
     const auto whole = static_cast<__int128>(high << 64 | *rc::gen::arbitrary<uint64_t>());
     const double part = *rc::gen::arbitrary<double>();
     const int exponent = *rc::gen::inRange(-16000, 16000);
-    const long double scaled = std::ldexp(static_cast<long double>(part), exponent);
+    const long double scaled =
+        Extended::round(std::ldexp(static_cast<long double>(part), exponent));
     return Amount{whole, std::isfinite(scaled) ? scaled : 0};
   });
 }

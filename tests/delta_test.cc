@@ -144,13 +144,13 @@ std::vector<Fact> edge_facts() {
     facts.push_back(fact_of(FactKind::kType));
     facts.back().type = static_cast<Type>(type);
   }
-  using Extended = std::numeric_limits<long double>;
+  constexpr long double kPartMax = 0x1.fffffffffffffffep16383L;
   constexpr auto kWholeMax = static_cast<__int128>(~static_cast<unsigned __int128>(0) >> 1);
   for (const FactKind kind : {FactKind::kTotal, FactKind::kObserved}) {
     for (const Actor actor : {make_actor(1, 0), make_actor(255, kIncarnationMax)}) {
       for (const __int128 whole : {__int128{0}, __int128{-1}, kWholeMax, -kWholeMax - 1}) {
-        for (const long double part : {0.0L, -0.0L, 0.1L, Extended::max(), Extended::lowest(),
-                                       Extended::min(), Extended::denorm_min()}) {
+        for (const long double part :
+             {0.0L, -0.0L, Extended::round(0.1L), kPartMax, -kPartMax, 0x1p-16382L, 0x1p-16445L}) {
           Fact fact = fact_of(kind);
           constexpr Type kCounted[] = {Type::kString, Type::kHash, Type::kZSet};
           fact.type = kCounted[facts.size() % std::size(kCounted)];

@@ -14,7 +14,7 @@
 hung_s = 600
 
 protocol_tests = [
-  'glob', 'number', 'peer_message', 'resp_reply', 'resp_request', 'token',
+  'extended', 'glob', 'number', 'peer_message', 'resp_reply', 'resp_request', 'token',
 ]
 engine_tests = [
   'adoption', 'bitmap', 'blocking', 'brief_record', 'btree', 'clock_sweep', 'cold_gate',

@@ -10,6 +10,7 @@
 #include <limits>
 #include <random>
 
+#include "protocol/extended.h"
 #include "protocol/words.h"
 
 namespace dyno {
@@ -105,8 +106,12 @@ TEST_CASE("floats take what strtod takes as a whole") {
                                     "2",
                                     3)));
   CHECK_FALSE(parse_double(std::string(6000, '1')));
-  CHECK(parse_long_double("1e400") == 1e400L);
+  CHECK(parse_long_double("1e400") == Extended::round(1e400L));
   CHECK_FALSE(parse_long_double("1e5000"));
+  CHECK_FALSE(parse_long_double("1e-4955"));
+  CHECK(parse_long_double("18446744073709551617") == 0x1p64L);
+  CHECK(parse_long_double("18446744073709551617.00000000000000001") == 0x1p64L + 2);
+  CHECK(parse_long_double("-18446744073709551618.99999999999999999") == -0x1p64L - 2);
 }
 
 TEST_CASE("scores are written as Redis 7.2 writes them") {

@@ -125,7 +125,8 @@ TEST_CASE("what few have written is told in a few bytes and read back as it was"
   (void)counter.add(kTwo, at(3, 2),
                     {.whole = std::numeric_limits<__int128>::min(), .part = -0.25L});
   counter.observe_all();
-  (void)counter.add(make_actor(255, kIncarnationMax), at(4, 255), {.part = 1e-4000L});
+  (void)counter.add(make_actor(255, kIncarnationMax), at(4, 255),
+                    {.part = Extended::round(1e-4000L)});
   REQUIRE(CounterBytes::can_tell(counter));
   for (const StampCode& stamps :
        {StampCode{}, StampCode{counter.latest(), at(1)}, StampCode{at(1), at(3, 2)}}) {

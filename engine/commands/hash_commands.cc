@@ -13,6 +13,7 @@
 #include "engine/types/element_scan.h"
 #include "engine/types/field_search.h"
 #include "engine/types/hash.h"
+#include "protocol/extended.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
 
@@ -187,7 +188,7 @@ void hincrbyfloat(Context& context) {
     if (!old) return context.error("ERR hash value is not a float");
     value = *old;
   }
-  value += *change;
+  value = Extended::add(value, *change);
   if (std::isnan(value) || std::isinf(value)) {
     return context.error("ERR increment would produce NaN or Infinity");
   }

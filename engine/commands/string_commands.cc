@@ -9,6 +9,7 @@
 #include "engine/deadline.h"
 #include "engine/types/string.h"
 #include "engine/value.h"
+#include "protocol/extended.h"
 #include "protocol/words.h"
 
 namespace dyno {
@@ -332,7 +333,7 @@ void incrbyfloat(Context& c) {
   auto value = parse_long_double(text);
   auto by = parse_long_double(c.args[2]);
   if (!value || !by) return c.error(errors::kNotFloat);
-  long double sum = *value + *by;
+  long double sum = Extended::add(*value, *by);
   if (std::isnan(sum) || std::isinf(sum)) {
     return c.error("ERR increment would produce NaN or Infinity");
   }

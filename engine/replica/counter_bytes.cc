@@ -38,8 +38,9 @@ uint8_t* write_total(uint8_t* at, const Total& total, const StampCode& stamps) {
     at = write_varint(at, zigzag(narrow));
   }
   if ((head & kHasPart) == 0) return at;
-  std::memcpy(at, &total.sum.part, CounterBytes::kPartBytes);
-  return at + CounterBytes::kPartBytes;
+  const ExtendedBits part = Extended::bits(total.sum.part);
+  std::memcpy(at, &part, sizeof(part));
+  return at + sizeof(part);
 }
 
 const uint8_t* read_total(const uint8_t* at, const StampCode& stamps, Total* total) {
@@ -56,8 +57,10 @@ const uint8_t* read_total(const uint8_t* at, const StampCode& stamps, Total* tot
     total->sum.whole = unzigzag(number);
   }
   if ((head & kHasPart) == 0) return at;
-  std::memcpy(&total->sum.part, at, CounterBytes::kPartBytes);
-  return at + CounterBytes::kPartBytes;
+  ExtendedBits part;
+  std::memcpy(&part, at, sizeof(part));
+  total->sum.part = Extended::of(part);
+  return at + sizeof(part);
 }
 
 }  // namespace

@@ -12,25 +12,22 @@
 //   total    := head:u8 actor:u32 [stamp] [generation] whole [part]
 //   head     := stamp:2 generation:2 is_wide:1 has_part:1
 //   whole    := zigzag varint | 16 bytes if it is wide
-//   part     := byte[kPartBytes]                  as in memory
+//   part     := ExtendedBits
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <limits>
 
 #include "engine/replica/shared_counter.h"
 #include "engine/replica/stamp_code.h"
+#include "protocol/extended.h"
 
 namespace dyno {
 
 struct CounterBytes {
   static constexpr size_t kTotalsMax = 64;  // The same limit applies to observed totals.
   static constexpr size_t kTextMax = 40;
-  // A long double of x86 has ten bytes, and six of padding.
-  static constexpr size_t kPartBytes =
-      std::numeric_limits<long double>::digits == 64 ? 10 : sizeof(long double);
-  static constexpr size_t kTotalBytesMax = 1 + sizeof(Actor) + 2 * 10 + 16 + kPartBytes;
+  static constexpr size_t kTotalBytesMax = 1 + sizeof(Actor) + 2 * 10 + 16 + sizeof(ExtendedBits);
   static constexpr size_t kBytesMax =
       3 + sizeof(Stamp) + 10 + 1 + kTextMax + 2 * kTotalsMax * kTotalBytesMax;
 

@@ -8,6 +8,8 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "protocol/extended.h"
+
 namespace dyno {
 namespace {
 
@@ -44,10 +46,8 @@ uint8_t* write_sum(uint8_t* at, const Total& total) {
   at = write_fixed(at, total.actor);
   at = write_fixed(at, total.generation);
   at = write_fixed(at, total.sum.whole);
-  const auto* part = reinterpret_cast<const uint8_t*>(&total.sum.part);
-  std::memcpy(at, part + kMantissaBytes, sizeof(uint16_t));
-  std::memcpy(at + sizeof(uint16_t), part, kMantissaBytes);
-  return at + sizeof(uint16_t) + kMantissaBytes;
+  const ExtendedBits part = Extended::bits(total.sum.part);
+  return write_fixed(write_fixed(at, part.sign_and_exponent), part.mantissa);
 }
 
 // The parts of a fact that follow its age.

@@ -5,7 +5,6 @@
 #pragma once
 
 #include <bit>
-#include <cfloat>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
@@ -18,7 +17,6 @@
 namespace dyno {
 
 static_assert(std::endian::native == std::endian::little, "fixed-size numbers are copied as is");
-static_assert(LDBL_MANT_DIG == 64 && sizeof(long double) == 16, "a long double is the x87's");
 
 inline constexpr uint16_t kFrameMagic = 0x44f1;
 inline constexpr uint8_t kFrameVersion = 1;
@@ -31,10 +29,6 @@ inline constexpr uint8_t kSideInserted = 2;
 
 // A register of kRegisters: index:u16 rank:u8.
 inline constexpr size_t kRegisterBytes = 3;
-
-// A long double is mantissa:u64 sign_and_exponent:u16 in memory, and the other way round in a
-// frame.
-inline constexpr size_t kMantissaBytes = 8;
 
 // Parts of a fact in the order in which they follow its age.
 enum Part : uint16_t {

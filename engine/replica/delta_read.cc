@@ -10,6 +10,7 @@
 #include "engine/replica/delta.h"
 #include "engine/replica/delta_kinds.h"
 #include "engine/replica/flush_map.h"
+#include "protocol/extended.h"
 
 namespace dyno {
 namespace {
@@ -21,8 +22,6 @@ constexpr uint64_t kStringBytesMax = uint64_t{512} << 20;
 
 constexpr unsigned kRegisterCount = 16384;
 constexpr unsigned kRankMax = 51;
-
-constexpr uint16_t kExponentMask = 0x7fff;
 
 // Takes parts from a frame. Refuses the first that is not as expected; from then on nothing is
 // left, and everything read is zero or empty.
@@ -190,16 +189,11 @@ long double read_long_double(PartReader& in) {
   const char* start = in.at();
   const auto sign_and_exponent = in.fixed<uint16_t>(kExpected);
   const auto mantissa = in.fixed<uint64_t>(kExpected);
-  const unsigned exponent = sign_and_exponent & kExponentMask;
-  if (exponent == kExponentMask) in.refuse(start, kExpected, "one that is not finite");
+  const unsigned exponent = sign_and_exponent & ExtendedBits::kExponentMask;
+  if (exponent == ExtendedBits::kExponentMask)
+    in.refuse(start, kExpected, "one that is not finite");
   if ((exponent != 0) != (mantissa >> 63 != 0)) in.refuse(start, kExpected, "one not normalised");
-  long double value = 0;
-  if (in.ok()) {
-    std::memcpy(&value, &mantissa, sizeof(mantissa));
-    std::memcpy(reinterpret_cast<char*>(&value) + kMantissaBytes, &sign_and_exponent,
-                sizeof(sign_and_exponent));
-  }
-  return value;
+  return in.ok() ? Extended::of({mantissa, sign_and_exponent}) : 0;
 }
 
 Total read_sum(PartReader& in, Stamp stamp) {

@@ -228,7 +228,9 @@ uint64_t estimate_from(const Histogram& histogram) {
     z = (z + histogram[static_cast<size_t>(rank)]) * 0.5;
   }
   z += kCount * sigma(histogram[0] / kCount);
-  return static_cast<uint64_t>(std::llround(kAlpha * kCount * kCount / z));
+  const double estimate = kAlpha * kCount * kCount / z;
+  // Registers that no elements give may lead beyond. The result is then that of Redis on x86.
+  return estimate < 0x1p63 ? static_cast<uint64_t>(std::llround(estimate)) : uint64_t{1} << 63;
 }
 
 // Calls visit(index, value) for all registers: eight of them are six bytes.
