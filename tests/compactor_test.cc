@@ -82,7 +82,8 @@ TEST_CASE("what replicas keep moves together, too, and tells the same") {
   Compactor compactor(node.client.keyspace(), 0, kSlotCount);
   for (int round = 0; round < 3; ++round) {
     Compactor::choose();
-    for (int i = 0; i < 400; ++i) compactor.run(&node.replica);
+    // A call ends by the clock, so on a slow machine it may take only one of the steps of a slot.
+    for (uint32_t i = 0; i < 4 * kSlotCount; ++i) compactor.run(&node.replica);
     memory::purge();
   }
   const auto used = static_cast<double>(memory::small_used_bytes());
