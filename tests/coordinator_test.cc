@@ -223,18 +223,20 @@ TEST_CASE("nor does it count for the next write of that key before") {
   ring.stores[near]->patched = ring.stores[origin]->huge = {"a"};
   CHECK(ring.ask(origin, "a=1", Level::kDcQuorum) == "0 OK");
   ring.stores[near]->patched.clear();
+  int64_t until_next_pull_ms = 0;
   SUBCASE("at once") {}
   SUBCASE("after many pulls have failed") {
     ring.stores[near]->refused_states = {"a"};  // Repair would bring it.
     ring.pass(20'000);
     ring.stores[near]->refused_states.clear();
+    until_next_pull_ms = 7000;
   }
   ring.hold(origin, static_cast<NodeIndex>((origin + 2) % 3));
   CHECK(ring.ask(origin, "a=2", Level::kDcQuorum) == "nothing");
   ring.stores[origin]->huge.clear();
   ring.pass(300);
   CHECK(ring.answers == std::vector<std::string>{"0 OK"});
-  ring.pass(7000);
+  ring.pass(until_next_pull_ms);
   CHECK_FALSE(ring.boards[near]->lacks_any());
 }
 
