@@ -40,7 +40,7 @@ class SharedLevel {
   [[nodiscard]] bool merge(uint64_t change) {
     if (level_of(change) > Level::kDcEachSafeQuorum) return false;
     // Later changes need room above it.
-    if (time_of(change) != 0 && time_of(change) < kTimeMax) raise(word_, change);
+    if (time_of(change) != 0 && time_of(change) < kTimeMax) raise_to(word_, change);
     return true;
   }
 

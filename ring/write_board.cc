@@ -120,11 +120,11 @@ void WriteBoard::set_progress(uint16_t lane, NodeIndex peer, std::optional<uint6
 }
 
 void WriteBoard::note_unmerged(NodeIndex peer, Token token) {
-  raise(last_unmerged_[place_of(peer, token)], ++unmerged_);
+  raise_to(last_unmerged_[place_of(peer, token)], ++unmerged_);
 }
 
 void WriteBoard::note_lost_acks(NodeIndex peer) {
-  raise(last_lost_acks_[peer], ++unmerged_);
+  raise_to(last_lost_acks_[peer], ++unmerged_);
 }
 
 WriteBoard::LaneSet WriteBoard::take_watchers(uint16_t lane) {

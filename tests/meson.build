@@ -44,8 +44,6 @@ src_tests = [
   'pending_replies', 'read_queue', 'reply_windows', 'sparing', 'tls_stream',
 ]
 
-# Except on x86, doctest calls raise(), which that of stamp.h hides.
-doctest_args = host_machine.cpu_family() == 'x86_64' ? [] : ['-DDOCTEST_BREAK_INTO_DEBUGGER=__builtin_trap']
 doctest_main = static_library(
   'doctest_main',
   'doctest_main.cc',
@@ -66,7 +64,6 @@ foreach name, sources : {
       name + '_test',
       name + '_test.cc',
       sources,
-      cpp_args: doctest_args,
       include_directories: root,
       implicit_include_directories: false,
       link_with: doctest_main,
@@ -108,7 +105,7 @@ endforeach
 unit_objects = static_library(
   'unit_tests',
   unit_sources,
-  cpp_args: ['-DDOCTEST_CONFIG_SUPER_FAST_ASSERTS'] + doctest_args,
+  cpp_args: '-DDOCTEST_CONFIG_SUPER_FAST_ASSERTS',
   cpp_pch: '../scripts/precompiled/unit_tests.h',
   include_directories: root,
   implicit_include_directories: false,

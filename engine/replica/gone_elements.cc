@@ -32,7 +32,7 @@ bool GoneElements::add(const DigestHash& hash, std::string_view name, Stamp stam
   digest_ += term(hash, name, stamp);
   if (row) digest_ -= term(hash, name, read(*row));
   stamps_.put(row, name, value);
-  return !row;
+  return true;
 }
 
 bool GoneElements::erase(const DigestHash& hash, std::string_view name) {

@@ -36,7 +36,7 @@ class GoneElements {
   [[nodiscard]] Digest digest() const { return digest_; }
 
   // Adds an element that was removed at `stamp`, or raises its stamp. `hash` is the cluster's.
-  // Returns whether the element is new.
+  // Returns false if it had that stamp already, or a later one.
   bool add(const DigestHash& hash, std::string_view name, Stamp stamp);
   // Returns whether it was there.
   bool erase(const DigestHash& hash, std::string_view name);

@@ -43,13 +43,14 @@ void KeyState::drop_element(ElementHash element_hash, Stamp old) {
   }
 }
 
-void KeyState::bury(Type type, std::string_view element, Stamp stamp) {
+bool KeyState::bury(Type type, std::string_view element, Stamp stamp) {
   if (record_->gone == nullptr) record_->gone = std::make_unique<GoneElements>();
-  if (record_->gone->add(replica_.hash(), ElementName(type, element), stamp)) {
-    count_tombstones(1);
-  }
+  const size_t count = record_->gone->size();
+  const bool is_new = record_->gone->add(replica_.hash(), ElementName(type, element), stamp);
+  if (record_->gone->size() != count) count_tombstones(1);
   note(stamp);
   await_collection();
+  return is_new;
 }
 
 void KeyState::unbury(Type type, std::string_view element) {

@@ -293,9 +293,7 @@ void KeyMerge::erase_element(const Fact& fact, Type type) {
     state_.drop_element(element_hash, old);
   }
   if (type == Type::kHash) end_field_deadline(fact.element, fact.stamp);
-  has_new_removal_ |=
-      origin_ == FrameOrigin::kState && state_->gone_stamp(type, fact.element) < fact.stamp;
-  state_.bury(type, fact.element, fact.stamp);
+  has_new_removal_ |= state_.bury(type, fact.element, fact.stamp);
 }
 
 // --- Lists --------------------------------------------------------------------------------------

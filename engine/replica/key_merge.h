@@ -40,7 +40,7 @@ class KeyMerge {
   void finish();
   // A deadline has moved after what it hid was dropped here.
   [[nodiscard]] bool has_lost_state() const { return has_lost_state_; }
-  // For a state: it has told of a removal that was not known here, even if nothing has gone by it.
+  // A fact has told of a removal that was not known here, even if nothing has gone by it.
   [[nodiscard]] bool has_new_removal() const { return has_new_removal_; }
   // Whether the fact is a patch that was refused because it changes another version of the string.
   [[nodiscard]] bool has_refused(const Fact& fact) const {

@@ -83,7 +83,8 @@ class KeyState {
   // The element was removed.
   void drop_element(ElementHash element_hash, Stamp old);
   // Keeps a tombstone of its removal, so that an older write is not taken for a new one.
-  void bury(Type type, std::string_view element, Stamp stamp);
+  // Returns false if it had one that was as late.
+  bool bury(Type type, std::string_view element, Stamp stamp);
   void unbury(Type type, std::string_view element);
 
   // The stamp of an existing field's deadline, 0: none. The field itself is up to put_element().

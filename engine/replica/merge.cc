@@ -74,8 +74,12 @@ struct FrameMerge {
   void run();
   [[nodiscard]] bool admit();
   void merge_key(const Delta& delta, KeyHash hash);
-  // Returns true if the key has lost state (key_merge.h).
-  [[nodiscard]] bool merge_facts(const Delta& delta, KeyHash hash);
+  // As KeyMerge tells them.
+  struct Merged {
+    bool has_lost_state = false;
+    bool has_new_removal = false;
+  };
+  [[nodiscard]] Merged merge_facts(const Delta& delta, KeyHash hash);
   // Comes last: a key that has lost state is logged anew, and a crash must not find the frame on
   // top of its former state.
   void log();
@@ -88,7 +92,6 @@ struct FrameMerge {
   MergeOutcome& outcome;
   std::vector<const Fact*> refused;  // Patches, of `deltas`, in their order.
   LogRewrites rewrites;
-  bool has_new_removal = false;  // Of the last key: see KeyMerge.
 };
 
 bool FrameMerge::try_one_key() {
@@ -184,19 +187,17 @@ void FrameMerge::merge_key(const Delta& delta, KeyHash hash) {
   for (const Fact& fact : delta.facts) is_near |= replica.note_write(hash.slot(), fact.stamp);
   const bool is_write = origin == FrameOrigin::kWrite;
   const Digest before = slot.digest;
-  has_new_removal = false;
   const bool is_plain = merge_plain_string(replica, delta, hash, is_write, now_ms) ||
                         merge_plain_counter(replica, delta, hash, is_write, now_ms);
-  if (!is_plain && merge_facts(delta, hash)) {
-    replica.log_anew(hash.slot(), delta.db, delta.key, now_ms);
-  }
+  const Merged merged = is_plain ? Merged{} : merge_facts(delta, hash);
+  if (merged.has_lost_state) replica.log_anew(hash.slot(), delta.db, delta.key, now_ms);
   // Most states that comparisons bring have nothing new.
-  if (is_near && (is_write || has_new_removal || slot.digest != before)) {
+  if (is_near && (is_write || merged.has_new_removal || slot.digest != before)) {
     slot.merges.store(slot.merges + 1, std::memory_order_release);
   }
 }
 
-bool FrameMerge::merge_facts(const Delta& delta, KeyHash hash) {
+FrameMerge::Merged FrameMerge::merge_facts(const Delta& delta, KeyHash hash) {
   KeyMerge key(replica, delta.db, delta.key, hash, origin, now_ms, &outcome);
   if (replica.faults.observed_by_winner) key.expect(latest_stamp({&delta, 1}));
   if (replica.log() != nullptr && !logged.empty()) {
@@ -208,12 +209,11 @@ bool FrameMerge::merge_facts(const Delta& delta, KeyHash hash) {
   }
   key.apply(delta.facts);
   key.finish();
-  has_new_removal = key.has_new_removal();
   if (replica.history_count() != 0) remember(replica, delta, key);
   for (const Fact& fact : delta.facts) {
     if (key.has_refused(fact)) refused.push_back(&fact);
   }
-  return key.has_lost_state();
+  return {key.has_lost_state(), key.has_new_removal()};
 }
 
 // What has to be known of a key's record before it is merged in parts.
@@ -333,7 +333,7 @@ std::string merge_stored(Replica& replica, int db, std::string_view name, std::s
     std::vector<Fact>& first = found.header.facts;
     const bool is_first = !first.empty();
     if (is_first) first.insert(first.end(), part.facts.begin(), part.facts.end());
-    has_lost_state |= parts.merge_facts(is_first ? found.header : part, hash);
+    has_lost_state |= parts.merge_facts(is_first ? found.header : part, hash).has_lost_state;
     first.clear();
     return true;
   };

@@ -130,7 +130,7 @@ Actor Replica::actor_for(const SharedCounter* counter, Stamp stamp) const {
 }
 
 void Replica::note_flush(Stamp stamp) {
-  if (is_near(stamp)) raise(latest_near_flush_, stamp);
+  if (is_near(stamp)) raise_to(latest_near_flush_, stamp);
 }
 
 void Replica::lease_actor(Stamp born, Stamp until) {
@@ -231,7 +231,7 @@ Replica::KeyCollected Replica::collect_key(SlotIndex index, uint64_t key_hash, S
   const std::string name(key->name);
   const ReplicaSlot::Tombstone tombstone = ReplicaSlot::tombstone(word);
   const Stamp early = early_horizon(tombstone.is_evicted ? 4 : 2, horizon, unix_ms);
-  raise(collected_, early);
+  raise_to(collected_, early);
   Collected collected;
   KeyState(*this, index, key->db, name)
       .collect(tombstone.is_bare ? early : horizon, early, now, &collected);

@@ -42,7 +42,7 @@ inline constexpr int64_t kStampEpochMs = 1704067200000;
 }
 
 // Raises `latest` to `stamp` unless it is already later. Returns the resulting value.
-inline Stamp raise(std::atomic<Stamp>& latest, Stamp stamp) {
+inline Stamp raise_to(std::atomic<Stamp>& latest, Stamp stamp) {
   Stamp before = latest.load();
   while (before < stamp && !latest.compare_exchange_weak(before, stamp)) {
   }
@@ -96,7 +96,7 @@ class HybridClock {
   }
 
   // Makes every later stamp larger than this one, however far ahead it is.
-  void advance_to(Stamp stamp) { raise(last_, stamp); }
+  void advance_to(Stamp stamp) { raise_to(last_, stamp); }
 
   // Lets this node's time go on while the last stamp is ahead of the machine's, which may take
   // hours: otherwise it would stand still. Call at most ten times a second: then it goes slower
