@@ -7,7 +7,7 @@ file; those that define the same names are kept apart.  What is found is looked 
 them, until it is one file's.  A file that passed is not looked at again until it, a header or the
 rules change; what passed is kept in the build folder, so that a clean checkout looks at every file.
 --files names some only.  The tests' own files take as long as all others, and are looked at with
---tests only.
+--tests only.  A quick run (tally.py) skips the files that have not changed lately.
 """
 
 import argparse
@@ -22,9 +22,11 @@ import subprocess
 import sys
 import tempfile
 
-ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+from tally import IS_QUICK, ROOT
+
 KEPT = "clang_tidy_passed.json"
 TOGETHER_MAX = 70
+RECENT_COMMITS = 20
 # What a line that is not indented defines: namespaces do not indent.
 DEFINED = re.compile(
     r"(?!return|namespace|extern|friend|template|static_assert)"
@@ -120,6 +122,16 @@ def look(tool, group):
     return [found for half in halves for found in look(tool, half)]
 
 
+def unchanged(paths):
+    """Those that are as before the recent commits, with their own header; none without history."""
+    words = ["git", "diff", "--name-only", "HEAD~%d" % RECENT_COMMITS, "--"]
+    done = subprocess.run(words, cwd=ROOT, capture_output=True, text=True, check=False)
+    changed = {os.path.splitext(path)[0] for path in done.stdout.split()}
+    if done.returncode != 0 or ".clang-tidy" in changed:
+        return set()
+    return {path for path in paths if os.path.splitext(path)[0] not in changed}
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--build", default=os.path.join(ROOT, "build"), help="keeps results")
@@ -143,6 +155,8 @@ def main():
         for path in listed
         if path.endswith(".cc") and (options.tests or not path.startswith("tests/"))
     ]
+    skipped = unchanged(sources) if IS_QUICK else set()
+    sources = [path for path in sources if path not in skipped]
     rules = digest([path for path in listed if not path.endswith(".cc")])
 
     kept_path = os.path.join(options.build, KEPT)
@@ -165,7 +179,8 @@ def main():
     if os.path.isdir(options.build):
         with open(kept_path, "w", encoding="utf-8") as file:
             json.dump(kept, file)
-    print("clang_tidy: %d passed, %d failed, 0 skipped" % (len(sources) - failed, failed))
+    counts = len(sources) - failed, failed, len(skipped)
+    print("clang_tidy: %d passed, %d failed, %d skipped" % counts)
     sys.exit(1 if failed else 0)
 
 

@@ -12,7 +12,8 @@ from durable_crash import Writer, crash_cycles
 from durable_data import fill_collections, fill_moves, fill_strings
 from durable_node import Node, differences, everything
 from durable_snapshot import limit_files
-from tally import ALLOWANCE, PATIENCE, in_time, require, same
+from slow_disk import slow_syncs
+from tally import ALLOWANCE, PATIENCE, heavy, in_time, require, same
 
 MEMORY = 40 << 20
 LIMIT = ("--memory-maxmemory", str(MEMORY))
@@ -256,6 +257,7 @@ def reading_back_evicts_nothing_that_had_room():
             same(client.must("EXISTS", *[words[1] for words in sessions]), len(sessions))
 
 
+@heavy
 def keys_are_evicted_while_reading_if_no_value_can_move():
     with Node(fsync="no", options=["--memory-maxmemory-policy", "volatile-lru"]) as node:
         with node.client() as client:
@@ -293,6 +295,7 @@ def a_cache_beside_values_on_disk_is_still_evicted():
             require(0 < cached < MEMORY * 1.25 / 50000, "%d values are cached" % cached)
 
 
+@heavy
 def reading_cold_values_leaves_a_cache_that_has_overflowed():
     count = 20000
     options = [*LIMIT, "--memory-maxmemory-policy", "volatile-lru", "--storage-buffer", "1mb"]
@@ -346,6 +349,7 @@ def eviction_while_reading():
             require(count / 20 < left < count / 2, "%d keys are left" % left)
 
 
+@heavy
 def eviction_while_a_large_tag_is_read():
     """The tombstones of its keys do not wait for the last one."""
     with Node(fsync="no", options=["--memory-maxmemory-policy", "allkeys-lru"]) as node:
@@ -411,6 +415,7 @@ def idle_counters_do_not_hold_up_other_values():
             client.must("RPUSH", "list", *[b"v" * 1000] * 100)
 
 
+@heavy
 def a_script_reads_beside_tombstones():
     """These do not count towards maxmemory."""
     litter = (

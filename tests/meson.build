@@ -129,6 +129,8 @@ foreach folder, names : unit_tests
       ),
       suite: ['unit', folder],
       env: name.endswith('_laws') ? ['RC_PARAMS=seed=2024 max_success=200'] : [],
+      # It mostly waits, which it should not do alone at the end.
+      priority: name == 'rocks_store' ? 7 : 0,
       timeout: hung_s,
     )
   endforeach
@@ -163,19 +165,14 @@ process_tests = [
   ['durable', ['--part', '1/2']],
   ['durable', ['--part', '2/2']],
   ['spill', []],
-  # A part; by hand it does the rest.
-  ['ring_spill', with_bench + [
-    '-k', 'test_paged', '-k', 'test_durable', '-k', 'test_forwarded', '-k', 'test_blocked_client',
-    '-k', 'test_verified_load', '-k', 'test_one_rack', '-k', 'test_transaction',
-  ]],
+  ['ring_spill', with_bench],
   ['bench_failures', with_bench],
   ['paging', []],
   ['scripts', []],
   ['ring_large', []],
   ['bad_input', []],
   ['bench_end_to_end', with_bench],
-  # A part; by hand it does the rest, for minutes.
-  ['ring_namespaces', with_bench + ['NamespaceTest.test_cut_off', 'NamespaceTest.test_far_and_lossy']],
+  ['ring_namespaces', with_bench],
   ['tls', with_bench],
   ['ring_verify', with_bench],
 ]

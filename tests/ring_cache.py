@@ -13,6 +13,7 @@ import local_ring
 import resp_client
 from local_ring import DiskRing, Ring
 from ring_spill import ColdRing
+from tally import heavy
 
 MEMORY = 24 << 20
 LRU = ["--memory-maxmemory=%d" % MEMORY, "--memory-maxmemory-policy=allkeys-lru"]
@@ -28,6 +29,7 @@ class CacheTest(unittest.TestCase):
             calls = [("SET", key, b"v" * 1000, *options) for key in range(start, start + 200)]
             self.assertEqual(set(client.pipeline(calls)), {b"OK"})
 
+    @heavy
     def test_small_values_stay(self):
         with Ring(options=LRU) as ring:
             with ring.client(ring.nodes[0]) as client:

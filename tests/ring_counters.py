@@ -7,6 +7,7 @@ import unittest
 
 import local_ring
 from local_ring import DiskRing, Ring
+from tally import heavy
 
 COUNT = 10000  # Of each kind of counter.
 INCREMENTS = [
@@ -59,6 +60,7 @@ class CountersTest(unittest.TestCase):
         with Ring() as ring:
             self.assert_no_growth(ring)
 
+    @heavy
     def test_restarts_with_a_disk(self):
         with DiskRing(options=["--storage-mode=durable"]) as ring:
             self.assert_no_growth(ring)

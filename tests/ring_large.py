@@ -16,7 +16,7 @@ import local_ring
 from held_link import HeldLink, Line
 from local_ring import Ring
 from resp_client import encode
-from tally import require_below
+from tally import heavy, require_below
 
 QUORUM = ["--ring-read-consistency=dc_quorum", "--ring-write-consistency=dc_quorum"]
 FIELDS = 100_000
@@ -138,6 +138,7 @@ class LargeTest(unittest.TestCase):
             ends.set()
             writer.join()
 
+    @heavy
     def test_replicas_that_are_never_equal_do_not_copy_each_other(self):
         """A copy would take longer than a request has, and be outdated when it arrives."""
         with Ring() as ring:
@@ -194,6 +195,7 @@ class LargeTest(unittest.TestCase):
                 self.assertLess(longest, STILL_SECONDS + AFTERWARDS_SECONDS_MOST)
                 self.assert_equal(ring, key)
 
+    @heavy
     def test_a_node_is_filled_while_others_serve(self):
         with Ring() as ring:
             with ring.client(ring.nodes[0]) as client:
@@ -288,6 +290,7 @@ class LargeTest(unittest.TestCase):
     def test_requests_wait_for_a_link_that_takes_no_replies_and_hold_up_no_other(self):
         self.assertEqual(self.sizes_behind_stuck_link(1 << 20, count=300), {1 << 20})
 
+    @heavy
     def test_a_stuck_reply_above_the_limit_holds_up_no_other_link(self):
         options = ["--ring-pending-limit=4mb"]
         self.assertIn(20 << 20, self.sizes_behind_stuck_link(20 << 20, count=20, options=options))

@@ -28,6 +28,7 @@ import network
 import resp_client
 from local_ring import Ring
 from ring_writer import Writer, assert_nothing_lost
+from tally import heavy
 
 # What a load is told may begin so, besides what happens to connections to nodes that are away.
 ERRORS = ("LOADING", "NOREPLICAS", "CLUSTERDOWN", "TRYAGAIN", "UNKNOWN", "ERR Dynomite: Failed")
@@ -202,6 +203,7 @@ class NamespaceTest(unittest.TestCase):
             self.assertEqual(after, before)
             distance.set()
 
+    @heavy
     def test_one_way(self):
         """What one data center sends is lost, then what the other one sends."""
         distance = self.net.distance
@@ -241,6 +243,7 @@ class NamespaceTest(unittest.TestCase):
             self.hold(Given.hold_seconds, writers + [each])
             distance.set()
 
+    @heavy
     def test_killed(self):
         """A process dies with its memory, and is started again."""
         killed = self.here[1]
@@ -251,6 +254,7 @@ class NamespaceTest(unittest.TestCase):
             self.hold(Given.hold_seconds, writers + [each])
             self.ring.start(killed)
 
+    @heavy
     def test_stopped(self):
         """A process stands still for longer than others wait for it."""
         stopped = self.there[2]
@@ -263,6 +267,7 @@ class NamespaceTest(unittest.TestCase):
             self.hold(Given.hold_seconds, writers + [each])
             self.ring.resume(stopped)
 
+    @heavy
     def test_rack_lost(self):
         """A rack of each data center is off the network, for clients too.
 
@@ -281,6 +286,7 @@ class NamespaceTest(unittest.TestCase):
             for number in (2, 5):
                 self.net.set_up(number, True)
 
+    @heavy
     def test_data_center_lost(self):
         """All processes of a data center die at once: what was acknowledged by the other one, or by
         both, is there."""

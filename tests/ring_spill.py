@@ -25,7 +25,7 @@ import ring_verify
 from durable_snapshot import limit_files
 from local_ring import FEW_HINTS, DiskRing
 from slow_disk import slow_reads
-from tally import ALLOWANCE
+from tally import ALLOWANCE, heavy
 
 MEMORY = 48 << 20
 COUNT = 70000
@@ -162,9 +162,11 @@ class RingSpillTest(unittest.TestCase):
             for node in ring.nodes:
                 self.assertEqual(ring.cold_keys(node), 0)
 
+    @heavy
     def test_spill(self):
         self.several_times_memory("spill")
 
+    @heavy
     def test_durable(self):
         self.several_times_memory("durable")
 
@@ -213,6 +215,7 @@ class RingSpillTest(unittest.TestCase):
                 client.must("RPUSH", "list", i)
                 client.must("LPOP", "list")
 
+    @heavy
     def test_other_racks_write_while_a_disk_takes_no_pages(self):
         with ColdRing("spill") as ring, ring.client(ring.nodes[1]) as client:
             full = ring.nodes[0]
@@ -225,6 +228,7 @@ class RingSpillTest(unittest.TestCase):
             limit_files(full, resource.RLIM_INFINITY)
             ring.await_normal(ring.nodes)
 
+    @heavy
     def test_a_node_stays_fenced_while_its_disk_takes_no_values(self):
         """Each new attempt begins a new file, which takes something before it fails."""
         with ColdRing("spill") as ring, ring.client(ring.nodes[1]) as client:
@@ -244,6 +248,7 @@ class RingSpillTest(unittest.TestCase):
             limit_files(full, resource.RLIM_INFINITY)
             ring.await_normal(ring.nodes)
 
+    @heavy
     def test_empty_node_is_filled(self):
         """Of a data set that is on the disks of the others, into one with as little memory."""
         for mode in ("spill", "durable"):
@@ -265,6 +270,7 @@ class RingSpillTest(unittest.TestCase):
                         self.assertEqual(client.call("GET", "key:%d" % i), wanted, "key:%d" % i)
                 ring.assert_equal(["key:%d" % i for i in range(0, COUNT, 601)])
 
+    @heavy
     def test_repair(self):
         """What was missed while a node was stopped, more than the hints hold, into cold keys."""
         with ColdRing("spill", FEW_HINTS) as ring:
@@ -287,6 +293,7 @@ class RingSpillTest(unittest.TestCase):
                     self.assertEqual(client.call("GET", "key:%d" % i), wanted, "key:%d" % i)
             self.require_cold(ring, COUNT // 4)
 
+    @heavy
     def test_forwarded(self):
         """Two nodes a rack: pipelines of one client for cold keys of the other keep their order."""
         with ColdRing("spill", racks=2, nodes=2) as ring:
@@ -344,6 +351,7 @@ class RingSpillTest(unittest.TestCase):
                 ring.send_to_disk(owner, 2)
                 self.assertEqual(execute(), [-1])
 
+    @heavy
     def test_transaction_that_does_not_fit_into_memory_ends(self):
         keys = ["{a}%d" % i for i in range(150)]
         with ColdRing("spill", ["--ring-timeout=1s"]) as ring:
@@ -376,6 +384,7 @@ class RingSpillTest(unittest.TestCase):
                 ring.assert_equal(["{a}to", "{a}from"])
                 self.assertEqual(pushing.call("LRANGE", "{a}to", 0, -1), [PAD.encode(), b"moved"])
 
+    @heavy
     def test_scripts_change_values_that_they_have_not_named(self):
         """As job queues do. Others ask for the same values at the same moment."""
         script = "redis.call('INCR', KEYS[1]) return redis.call('RPUSH', ARGV[1], ARGV[2])"
@@ -439,6 +448,7 @@ class RingSpillTest(unittest.TestCase):
                 ring.await_settled()
                 self.require_cold(ring, COUNT // 8)
 
+    @heavy
     def test_the_values_for_writes_that_come_one_by_one_are_read_together(self):
         count, read_ms = 400, 20
         with slow_reads(read_ms) as switch, ColdRing("spill", racks=2) as ring:
@@ -457,6 +467,7 @@ class RingSpillTest(unittest.TestCase):
             self.assertLess(time.monotonic() - began, count * read_ms / 2000 * ALLOWANCE)
             self.assertEqual(ring.figure(replica, "storage_values_read"), count)
 
+    @heavy
     def test_a_write_that_has_timed_out_does_not_begin_when_its_value_comes(self):
         more = ["--ring-timeout=1s"]
         with slow_reads(2000) as switch, ColdRing("spill", more, racks=1, nodes=2) as ring:
@@ -474,6 +485,7 @@ class RingSpillTest(unittest.TestCase):
                 time.sleep(0.3)
                 self.assertEqual(client.must("STRLEN", late[-1]), len(PAD))
 
+    @heavy
     def test_one_rack_keeps_its_data(self):
         """Without replicas, too, what a durable node of a ring was told outlives it."""
         with ColdRing("durable", racks=1, nodes=2) as ring:

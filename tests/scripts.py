@@ -13,7 +13,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import tally
 from resp_client import Error
 from server_process import ServerProcess
-from tally import ALLOWANCE, PATIENCE, require, require_below, same, until
+from tally import ALLOWANCE, PATIENCE, heavy, require, require_below, same, until
 
 ENDLESS = "while true do end"
 
@@ -183,6 +183,7 @@ def log_lines_are_cut(server):
     require(len(server.log()) < 100_000, "the log has it all")
 
 
+@heavy
 def compiled_scripts_leave_room(server):
     with server.client() as client:
         for i in range(20):

@@ -29,7 +29,7 @@ from durable_node import Node
 from durable_snapshot import limit_files
 from resp_client import Error
 from slow_disk import slow_reads
-from tally import ALLOWANCE, require, same, until
+from tally import ALLOWANCE, heavy, require, same, until
 
 MEMORY = 24 << 20
 PAD = "x" * 900
@@ -145,6 +145,7 @@ def change(client, draw, model, name, step):
         require(count == len(members), "ZCARD z%s: %r" % (name, count))
 
 
+@heavy
 def large_collections_come_back():
     """They move in parts, while their slot is used, and so are they."""
     with spilling(["--memory-maxmemory", "32mb"]) as node:
@@ -310,6 +311,7 @@ def space_comes_back():
         same(glob.glob(node.path + "/spill/*"), [])
 
 
+@heavy
 def a_full_memory_is_told():
     """Values too small to move fill memory: writes are refused, the rest goes on."""
     with spilling() as node, node.client() as client:
@@ -418,6 +420,7 @@ def memory_that_a_failing_disk_left_full_refuses_nothing_after_it():
         fill(client, 1000)
 
 
+@heavy
 def reads_stay_within_memory_while_the_disk_fails(count=10000):
     with spilling() as node, node.client() as client:
         fill(client, count, lambda _: PAD * 20)

@@ -5,11 +5,13 @@ Also owns the arguments that all these tests share: --server, --reference, --lon
 """
 
 import argparse
+import functools
 import os
 import sys
 import threading
 import time
 import traceback
+import unittest
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 # What tests allow in memory and waiting is multiplied by this: instrumented builds take more of
@@ -22,6 +24,8 @@ PATIENCE = 60 * ALLOWANCE
 ATTEMPTS = 3
 # A case that takes longer is named in the output.
 SLOW_SECONDS = 8
+# Set by scripts/test when it has no arguments, which must end within 25 minutes on two cores.
+IS_QUICK = os.environ.get("DYNO_TEST_QUICK") == "1"
 
 _thread_errors = []
 
@@ -129,8 +133,18 @@ class Tally:
         sys.exit(1 if self.failed or not self.passed else 0)
 
 
-class Skip(Exception):
+class Skip(unittest.SkipTest):
     """The case does not apply here; the text says why."""
+
+
+def heavy(case):
+    """Marks a case that a quick run skips. A cheaper one should cover the same feature."""
+
+    @functools.wraps(case)
+    def skipped(*_):
+        raise Skip("left to scripts/test --all")
+
+    return skipped if IS_QUICK else case
 
 
 class Late(AssertionError):

@@ -173,11 +173,12 @@ def functions(code):
     while at < len(lines):
         line = lines[at]
         indent = len(line) - len(line.lstrip())
-        head = re.match(r"\s*([\w:~&*<>,\[\] ]+?[ &*])?([\w:~]+(?:operator[^\s(]+)?)\(", line)
+        pattern = r"\s*([\w:~&*<>,\[\] ]+?[ &*])?([\w:~]+(?:operator[^\s(]+)?)\("
+        head = indent <= 2 and "(" in line and re.match(pattern, line)
         words = r"\s*(if|for|while|switch|return|else|do|case|TEST_CASE|static_assert)\b"
         skip = re.match(words, line)
         macro = head and head.group(2).isupper()
-        if not head or skip or macro or indent > 2 or not line.strip():
+        if not head or skip or macro:
             at += 1
             continue
         # The body opens on the first line that ends with a brace; a declaration ends before.
