@@ -4,12 +4,11 @@
 // Reading, folding, writing and compacting large records takes much for a moment, and no key may go
 // for that.
 //
-// One thread calls look(), ten times a second; any may call bytes().
+// Not thread-safe. look() is called ten times a second.
 #pragma once
 
 #include <algorithm>
 #include <array>
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
@@ -26,7 +25,7 @@ class LastingMemory {
     int64_t bulk_changes = 0;  // So far. After one, any growth counts only if it lasts.
   };
 
-  [[nodiscard]] int64_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
+  [[nodiscard]] int64_t bytes() const { return bytes_; }
 
   void look(int64_t now_ms, const Facts& facts) {
     recent_bytes_[looks_++ % recent_bytes_.size()] = facts.bytes;
@@ -36,7 +35,7 @@ class LastingMemory {
     if (lasting > usual_bytes) lasting = std::clamp(median(), usual_bytes, lasting);
     if (facts.surges) surged_ms_ = now_ms;
     if (std::abs(now_ms - surged_ms_) < kSurgeMs) lasting = std::min(lasting, bytes());
-    bytes_.store(lasting, std::memory_order_relaxed);
+    bytes_ = lasting;
   }
 
  private:
@@ -52,7 +51,7 @@ class LastingMemory {
     return *middle;
   }
 
-  std::atomic<int64_t> bytes_{0};
+  int64_t bytes_ = 0;
   std::array<int64_t, 100> recent_bytes_{};  // Of the last ten seconds.
   size_t looks_ = 0;
   int64_t surged_ms_ = 0;

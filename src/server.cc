@@ -100,7 +100,7 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits)
   evictor_->set_other_bytes(
       [](void* argument) {
         auto* server = static_cast<Server*>(argument);
-        return server->lasting_memory_.bytes() - server->tombstone_bytes();
+        return server->lasting_bytes_.load(std::memory_order_relaxed) - server->tombstone_bytes();
       },
       this);
 }
@@ -367,19 +367,22 @@ void Server::note_other_memory(int64_t bytes, int64_t compacting_bytes, int64_t 
   const bool is_reading = storage_ != nullptr && !storage_->warm_up().is_done();
   const int64_t hint_bytes = hint_bytes_.load(std::memory_order_relaxed);
   const int64_t bulk_changes = replica() == nullptr ? 0 : replica()->counts().bulk_changes.load();
-  int64_t counted = std::max<int64_t>(bytes - passing - hint_bytes, 0);
+  // Tombstones are subtracted at once. If they were added later, each would make room for a key.
+  const int64_t exempt = replica() == nullptr ? 0 : replica()->counts().tombstone_heap_bytes.load();
+  int64_t counted = std::max<int64_t>(bytes - passing - hint_bytes - exempt, 0);
   // What a node takes while it catches up says nothing of later.
   if (!runs_writes()) counted = std::min(counted, lasting_memory_.bytes());
   lasting_memory_.look(now_ms, {.bytes = counted,
                                 .usual_bytes = usual_other_bytes(),
                                 .surges = is_reading || folding_bytes() != 0,
                                 .bulk_changes = bulk_changes});
+  const int64_t lasting = lasting_memory_.bytes() + exempt;
+  lasting_bytes_.store(lasting, std::memory_order_relaxed);
   // No value that goes to disk makes a fold or a compaction end sooner, and all writes would wait
   // for that. What a fold has made takes some ticks more to be written.
   fold_bytes_ = is_reading ? 0 : std::max(folding_bytes(), fold_bytes_ / 8 * 7);
-  other_memory_bytes_.store(
-      std::max(bytes - std::max(fold_bytes_, passing), lasting_memory_.bytes() + hint_bytes),
-      std::memory_order_relaxed);
+  other_memory_bytes_.store(std::max(bytes - std::max(fold_bytes_, passing), lasting + hint_bytes),
+                            std::memory_order_relaxed);
 }
 
 void Server::look_at_disk(uint64_t forwards) {

@@ -237,8 +237,9 @@ class Server : public CommandObserver {
   // Memory of the process besides the data set, clients' buffers included, as of the last tick.
   // Both together are INFO's used_memory, which maxmemory limits; but this leaves out folds.
   std::atomic<int64_t> other_memory_bytes_{0};
-  int64_t fold_bytes_ = 0;        // What it leaves out at most.
-  LastingMemory lasting_memory_;  // The part of it that keys are evicted for; no hints.
+  int64_t fold_bytes_ = 0;                 // What it leaves out at most.
+  std::atomic<int64_t> lasting_bytes_{0};  // Those of lasting_memory_, and tombstones on the heap.
+  LastingMemory lasting_memory_;           // The part of it that keys are evicted for; no hints.
   DiskWatch disk_watch_;
   std::atomic<int64_t> hint_bytes_{0};
   std::atomic<int64_t> warned_second_{0};

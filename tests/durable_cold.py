@@ -368,6 +368,26 @@ def eviction_while_a_large_tag_is_read():
         in_time(0 < kept < 40 * evicted, "%d bytes for %d evictions" % (kept, evicted))
 
 
+def eviction_of_long_keys_while_a_slow_disk_is_read():
+    """Their tombstones made room for further keys, and the queue of the log had no bound."""
+    limit, count, key_bytes = 16 << 20, 15_000, 2000
+    with Node(fsync="no", options=["--memory-maxmemory-policy", "allkeys-lru"]) as node:
+        with node.client() as client:
+            client.pipeline([("SET", b"%*d" % (key_bytes, i), "v") for i in range(count)])
+        node.shut_down()
+        with slow_syncs(15):
+            node.start(options=["--memory-maxmemory", str(limit)])
+        queued = 0
+        with node.client() as client:
+            while (figures := resp_client.info(client))["async_loading"] != "0":
+                queued = max(queued, int(figures["storage_queue_bytes"]))
+                time.sleep(0.02)
+            left = client.must("DBSIZE")
+        in_time(limit / 2 < left * key_bytes < limit * 1.2, "%d keys are left" % left)
+        require(queued < limit / 4, "%d bytes waited for the disk" % queued)
+        node.kill()
+
+
 def rewritten_values_stay_on_disk():
     """Keys that were changed in place do not all come into memory at a start."""
     with Node(fsync="no", options=list(LIMIT)) as node:

@@ -95,7 +95,8 @@ class Replica {
     std::atomic<int64_t> element_tombstones{0};
     std::atomic<int64_t> gone_keys{0};     // Keys of which only a tombstone is left.
     std::atomic<int64_t> evicted_keys{0};  // Those that were evicted; each has an item tombstone.
-    std::atomic<int64_t> tombstone_bytes{0};  // Of keys and of elements; approximate.
+    std::atomic<int64_t> tombstone_bytes{0};       // Of keys and of elements; approximate.
+    std::atomic<int64_t> tombstone_heap_bytes{0};  // Those that are outside of memory.h.
     std::atomic<int64_t> records{0};
     std::atomic<int64_t> applied_facts{0};
     std::atomic<int64_t> late_facts{0};     // Facts that changed nothing.
@@ -116,6 +117,7 @@ class Replica {
       change(gone_keys, before.is_gone, after.is_gone);
       change(evicted_keys, before.is_evicted, after.is_evicted);
       change(tombstone_bytes, before.bytes, after.bytes);
+      change(tombstone_heap_bytes, before.heap_bytes, after.heap_bytes);
     }
     // Tombstones of keys and of elements.
     [[nodiscard]] int64_t tombstones() const {

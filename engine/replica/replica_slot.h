@@ -90,8 +90,9 @@ class ReplicaSlot {
 
   // What a record keeps of a key that is gone, and of elements that are.
   struct Tombstone {
-    int64_t bytes = 0;     // If the key is gone, including its place in the map.
-    bool is_gone = false;  // The key itself.
+    int64_t bytes = 0;       // If the key is gone, including its place in the map.
+    int64_t heap_bytes = 0;  // At least so many of them are outside of memory.h.
+    bool is_gone = false;    // The key itself.
     bool is_evicted = false;
     bool is_bare = false;  // The key has no other state.
   };
@@ -101,8 +102,10 @@ class ReplicaSlot {
     constexpr int64_t kPlaceBytes = 32;
     if (is_record(word)) {
       const KeyRecord& full = *record(word);
-      const int64_t key_bytes = full.is_live ? 0 : full.estimated_bytes() + kPlaceBytes;
-      return {.bytes = key_bytes + full.tombstone_bytes(), .is_gone = !full.is_live};
+      if (full.is_live) return {.bytes = full.tombstone_bytes()};
+      return {.bytes = full.estimated_bytes() + kPlaceBytes + full.tombstone_bytes(),
+              .heap_bytes = static_cast<int64_t>(sizeof(KeyRecord) + full.name.size()),
+              .is_gone = true};
     }
     if (!is_brief(word)) return {};
     if (!brief(word)->is_gone()) return {.bytes = brief(word)->shelved_bytes()};

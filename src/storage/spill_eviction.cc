@@ -15,6 +15,8 @@ namespace {
 
 // How long reading waits for the pages of one value to leave.
 constexpr int64_t kPagingWaitMs = 5000;
+// And for the log, each time that it evicts.
+constexpr int64_t kLogWaitMs = 100;
 
 }  // namespace
 
@@ -32,7 +34,10 @@ void Spill::evict_down() {
   if (server_.ring() != nullptr) return;
   Evictor& evictor = server_.evictor();
   const int64_t limit = server_.limits().maxmemory_bytes;
+  WriteLog& log = server_.storage()->log();
   while (limit > 0 && evictor.estimated_bytes() > limit) {
+    // An eviction is a write, and waits for the disk as others do.
+    if (log.is_full() && !log.is_failing()) (void)log.drain(kLogWaitMs);
     if (evictor.make_room()) continue;
     lacks_victims_.store(true);
     return await_room();
