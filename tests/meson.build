@@ -25,9 +25,10 @@ engine_tests = [
   'key_history', 'key_parts', 'key_version', 'lcs', 'list', 'log_damage', 'log_rewrites', 'memory',
   'merge', 'merge_laws', 'merge_result', 'missing_values', 'name_table', 'packed', 'packed_rows',
   'page_directory', 'paged_merge', 'pager', 'plain_string', 'rack_actor', 'recording',
-  'removal_cost', 'replica', 'replica_memory', 'rocks_store', 'scan', 'set', 'shared_counter',
-  'shelved_deadlines', 'slot_deadlines', 'slot_digest', 'slot_drop', 'sort', 'stamp', 'stamp_map',
-  'state_loader', 'string_parts', 'table', 'transaction', 'two_ended_vector', 'zset',
+  'removal_cost', 'replica', 'replica_memory', 'rocks_journal', 'rocks_store', 'scan', 'set',
+  'shared_counter', 'shelved_deadlines', 'slot_deadlines', 'slot_digest', 'slot_drop', 'sort',
+  'stamp', 'stamp_map', 'state_loader', 'string_parts', 'table', 'transaction', 'two_ended_vector',
+  'zset',
 ]
 bench_tests = [
   'bench_distribution', 'bench_histogram', 'bench_process_meter', 'bench_reply_parser',

@@ -145,7 +145,8 @@ std::string Journal::read_pages(bool salvages) {
     }
     const uint64_t number = page_number(page->key().ToStringView());
     if (number != next_page_) {
-      if (salvages) break;
+      // A family that cannot be read only seems to have ended.
+      if (salvages || !page->status().ok() || !other->status().ok()) break;
       const std::string page_name = next_page_ == sealed_end_
                                         ? std::string(kFirstPage)
                                         : "page " + std::to_string(next_page_);

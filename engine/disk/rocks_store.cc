@@ -118,10 +118,9 @@ std::string while_locked(rocksdb::FileSystem& files, const std::string& path,
 // Makes the logs of the last process fit to be read.
 std::string prepare_logs(rocksdb::FileSystem& files, const std::string& path) {
   // They may be only in the system's cache, and RocksDB syncs only logs that it writes itself.
-  for (const std::filesystem::path& log : logs_in(path)) {
-    if (std::string why = text(sync_file(files, log)); !why.empty()) return why;
-  }
-  return cut_zeros_of_logs(path);
+  const std::string why =
+      for_each_log(path, [&](const std::string& log) { return text(sync_file(files, log)); });
+  return why.empty() ? cut_zeros_of_logs(path) : why;
 }
 
 // The same for damaged ones. RocksDB cannot pass over damage in a record of several blocks.
@@ -163,6 +162,10 @@ struct RocksStore::Files {
   std::vector<std::unique_ptr<rocksdb::ColumnFamilyHandle>> families;  // That of records first.
   std::unique_ptr<Journal> journal;                                    // Null in a scratch store.
 };
+
+bool RocksStore::may_pass(std::string_view reason) {
+  return reason.ends_with(kIsShut) || reason.find(text(rocksdb::Status::IOError())) != reason.npos;
+}
 
 RocksStore::RocksStore() = default;
 RocksStore::~RocksStore() {
@@ -232,6 +235,9 @@ std::string RocksStore::salvage() {
 std::string RocksStore::open_files(bool salvages) {
   auto files = std::make_unique<Files>();
   rocksdb::Options options = record_options(options_, fold_);
+  // RocksDB starts 15 more for each family, and ends the process if the system refuses one. Only
+  // the start of a node is worth that.
+  if (options_.is_scratch || std::exchange(was_opened_, true)) options.max_file_opening_threads = 1;
   if (salvages) pass_over_log_damage(&options);
   files->statistics = options.statistics;
   files->cache = options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>()->block_cache;

@@ -41,6 +41,8 @@ class RocksStore {
  public:
   // The failure of everything while resume() cannot open the files again.
   static constexpr std::string_view kIsShut = "the files are not open";
+  // Whether the same call may succeed later: the reason is no damage.
+  [[nodiscard]] static bool may_pass(std::string_view reason);
 
   struct Options {
     std::string path;
@@ -186,6 +188,7 @@ class RocksStore {
   Options options_;
   bool had_torn_write_ = false;
   bool was_replaced_ = false;
+  bool was_opened_ = false;
   std::string damage_;
   std::atomic<bool> sync_failed_{false};  // Of a log that may still be needed.
   RecordFold fold_;

@@ -4,8 +4,10 @@
 #include <algorithm>
 #include <cstdint>
 #include <cstdlib>
+#include <filesystem>
 #include <fstream>
 #include <system_error>
+#include <vector>
 
 namespace dyno {
 namespace {
@@ -45,28 +47,50 @@ std::string describe(const std::string& log, const LogDamage& damage) {
   return damage.reason.empty() ? std::string(kCorruption) + place : place + ", " + damage.reason;
 }
 
+// The files of a directory, by their numbers.
+struct Listing {
+  std::vector<std::filesystem::path> files;  // None after a failure.
+  std::string failure;
+};
+
+Listing files_in(const std::string& path) {
+  Listing found;
+  std::error_code error;
+  for (std::filesystem::directory_iterator each(path, error), end; !error && each != end;
+       each.increment(error)) {
+    found.files.push_back(each->path());
+  }
+  if (error) return {.failure = "it cannot be listed: " + error.message()};
+  std::ranges::sort(found.files, {}, number_of);
+  return found;
+}
+
+Listing logs_in(const std::string& path) {
+  Listing found = files_in(path);
+  std::erase_if(found.files, [](const auto& file) { return file.extension() != ".log"; });
+  return found;
+}
+
 }  // namespace
 
-std::vector<std::filesystem::path> logs_in(const std::string& path) {
-  std::vector<std::filesystem::path> logs;
-  std::error_code error;
-  for (const auto& each : std::filesystem::directory_iterator(path, error)) {
-    if (each.path().extension() == ".log") logs.push_back(each.path());
+std::string for_each_log(const std::string& path,
+                         const std::function<std::string(const std::string&)>& visit) {
+  const auto [logs, failure] = logs_in(path);
+  for (const std::filesystem::path& log : logs) {
+    if (std::string why = visit(log); !why.empty()) return why;
   }
-  std::ranges::sort(logs, {}, number_of);
-  return logs;
+  return failure;
 }
 
 std::string find_list_damage(const std::string& path) {
   bool has_data = false;  // Written after the list, which a first start may not have reached.
   bool has_list = false;
-  std::error_code error;
-  for (const auto& each : std::filesystem::directory_iterator(path, error)) {
-    std::string name = each.path().filename().string();
-    has_data |= name.ends_with(".log") || name.ends_with(".sst");
-    has_list |= name == "CURRENT";
+  const auto [files, failure] = files_in(path);
+  if (!failure.empty()) return failure;
+  for (const std::filesystem::path& each : files) {
+    has_data |= each.extension() == ".log" || each.extension() == ".sst";
+    has_list |= each.filename() == "CURRENT";
   }
-  if (error) return error.message();
   const Opened opened = read_opened(path);
   const auto missing = [](const std::string& file) {
     return std::string(kCorruption) + file + " is missing";
@@ -75,6 +99,7 @@ std::string find_list_damage(const std::string& path) {
   const std::string list = list_of_files(path);
   // RocksDB tells whether CURRENT is empty or cannot be read.
   if (list.empty()) return {};
+  std::error_code error;
   if (!std::filesystem::exists(list, error)) {
     return error ? error.message() : missing(list + ", which CURRENT names,");
   }
@@ -87,7 +112,8 @@ std::string find_list_damage(const std::string& path) {
 }
 
 std::string find_damaged_log(const std::string& path, LogPart part) {
-  const std::vector<std::filesystem::path> logs = logs_in(path);
+  const auto [logs, failure] = logs_in(path);
+  if (!failure.empty()) return failure;
   const Opened opened = read_opened(path);
   if (opened.exists && (logs.empty() || number_of(logs.back()) < opened.log)) {
     return std::string(kCorruption) + "the log is missing";
@@ -99,14 +125,14 @@ std::string find_damaged_log(const std::string& path, LogPart part) {
 }
 
 std::string cut_zeros_of_logs(const std::string& path) {
-  for (const std::filesystem::path& log : logs_in(path)) {
-    if (const auto damage = cut_log_zeros(log)) return describe(log, *damage);
-  }
-  return {};
+  return for_each_log(path, [](const std::string& log) {
+    const auto damage = cut_log_zeros(log);
+    return damage ? describe(log, *damage) : "";
+  });
 }
 
 bool has_torn_write(const std::string& path) {
-  const std::vector<std::filesystem::path> logs = logs_in(path);
+  const std::vector<std::filesystem::path> logs = logs_in(path).files;
   return !logs.empty() && is_log_torn(logs.back());
 }
 
@@ -115,34 +141,34 @@ bool blames_logs(const std::string& path, std::string_view refusal) {
   if (!refusal.starts_with(kCorruption) || refusal.find(kFirstPage) != refusal.npos) return false;
   const size_t at = refusal.find(kMissing);
   if (at == refusal.npos) return true;
-  const std::vector<std::filesystem::path> logs = logs_in(path);
+  const std::vector<std::filesystem::path> logs = logs_in(path).files;
   return !logs.empty() && number_of(logs.front()) < number_of(refusal.substr(at + kMissing.size()));
 }
 
 std::string cut_logs_at_damage(const std::string& path) {
-  for (const std::filesystem::path& log : logs_in(path)) {
+  return for_each_log(path, [](const std::string& log) -> std::string {
     const auto damage = find_log_damage(log, LogPart::kAll);
-    if (!damage) continue;
+    if (!damage) return {};
     if (!damage->reason.empty()) return describe(log, *damage);
     std::error_code error;
     std::filesystem::resize_file(log, damage->offset, error);
-    if (error) return log.string() + " cannot be cut: " + error.message();
-  }
-  return {};
+    return error ? log + " cannot be cut: " + error.message() : "";
+  });
 }
 
 std::string copy_logs(const std::string& path, const std::string& to) {
+  const auto [logs, failure] = logs_in(path);
   std::error_code error;
   std::filesystem::create_directories(to, error);
-  for (const std::filesystem::path& log : logs_in(path)) {
+  for (const std::filesystem::path& log : logs) {
     if (error) break;
     std::filesystem::copy(log, to, std::filesystem::copy_options::skip_existing, error);
   }
-  return error ? "its damaged logs cannot be copied to " + to + ": " + error.message() : "";
+  return error ? "its damaged logs cannot be copied to " + to + ": " + error.message() : failure;
 }
 
 void note_opened(const std::string& path) {
-  const std::vector<std::filesystem::path> logs = logs_in(path);
+  const std::vector<std::filesystem::path> logs = logs_in(path).files;
   const std::filesystem::path list = list_of_files(path);
   std::error_code error;
   const uint64_t size = std::filesystem::file_size(list, error);

@@ -4,10 +4,9 @@
 // if the list of files is missing, and ignores logs that are missing or damaged near their end.
 #pragma once
 
-#include <filesystem>
+#include <functional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "engine/disk/log_damage.h"
 
@@ -18,8 +17,10 @@ inline constexpr std::string_view kCorruption = "Corruption: ";
 // In that text: the journal (rocks_journal.h) does not go on where the files end.
 inline constexpr std::string_view kFirstPage = "the first page";
 
-// The oldest first.
-[[nodiscard]] std::vector<std::filesystem::path> logs_in(const std::string& path);
+// Calls visit(path of a log), the oldest first, until it returns a failure. Returns that, or why
+// the directory cannot be listed.
+[[nodiscard]] std::string for_each_log(const std::string& path,
+                                       const std::function<std::string(const std::string&)>& visit);
 
 // Says what is wrong with the list of files in that directory; empty: nothing is. REQUIRES, as all
 // below: no process has the store open.
