@@ -2,6 +2,7 @@
 #include "src/network/event_loop.h"
 
 #include <sys/eventfd.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -20,7 +21,7 @@ EventLoop::EventLoop()
     : epoll_fd_(::epoll_create1(EPOLL_CLOEXEC)),
       wake_fd_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
   DYNO_CHECK(epoll_fd_ >= 0 && wake_fd_ >= 0);
-  add(wake_fd_, EPOLLIN, nullptr);
+  DYNO_CHECK(add(wake_fd_, EPOLLIN, nullptr));
 }
 
 EventLoop::~EventLoop() {
@@ -28,11 +29,14 @@ EventLoop::~EventLoop() {
   ::close(epoll_fd_);
 }
 
-void EventLoop::add(int fd, uint32_t events, LoopMember* member) {
+bool EventLoop::add(int fd, uint32_t events, LoopMember* member) {
   epoll_event event{};
   event.events = events;
   event.data.ptr = member;
-  DYNO_CHECK(::epoll_ctl(epoll_fd_, EPOLL_CTL_ADD, fd, &event) == 0);
+  if (::epoll_ctl(epoll_fd_, EPOLL_CTL_ADD, fd, &event) == 0) return true;
+  DYNO_CHECK(errno == ENOSPC || errno == ENOMEM);
+  ::shutdown(fd, SHUT_RDWR);
+  return false;
 }
 
 void EventLoop::modify(int fd, uint32_t events, LoopMember* member) {

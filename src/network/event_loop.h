@@ -64,8 +64,8 @@ class EventLoop {
   // Any thread: makes run() return.
   void stop();
 
-  // The loop's thread only.
-  void add(int fd, uint32_t events, LoopMember* member);
+  // The loop's thread only. False if the system watches no further socket: it is shut down then.
+  [[nodiscard]] bool add(int fd, uint32_t events, LoopMember* member);
   void modify(int fd, uint32_t events, LoopMember* member);
   void remove(int fd);
 

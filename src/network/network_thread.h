@@ -188,6 +188,8 @@ class NetworkThread {
   [[nodiscard]] bool hand_over(Client& client, bool flush);
   // Makes this thread the client's home.
   void settle(std::unique_ptr<Client> client);
+  // If that fails, the client counts as gone.
+  void enter_loop(Client& client);
   // When this thread has more than its share of clients, moves those at rest to another.
   void give_away_surplus();
   // The client may belong to another thread afterwards: the caller must not touch it.

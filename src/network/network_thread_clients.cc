@@ -77,8 +77,17 @@ void NetworkThread::settle(std::unique_ptr<Client> client) {
   added.wake = [this, id = added.id](const std::shared_ptr<Waiter>& waiter) {
     loop_.post([this, id, waiter] { served(id, waiter); });
   };
-  loop_.add(added.facts.fd, EPOLLIN, &added);
   clients_.emplace(added.id, std::move(client));
+  enter_loop(added);
+}
+
+void NetworkThread::enter_loop(Client& client) {
+  if (loop_.add(client.facts.fd, EPOLLIN, &client)) return;
+  server_.log().write(LogLevel::kWarning,
+                      "a client is disconnected, since the system watches no further socket: see "
+                      "fs.epoll.max_user_watches");
+  client.is_gone = client.has_sent_all = true;
+  schedule(client);
 }
 
 void NetworkThread::give_away_surplus() {

@@ -61,7 +61,7 @@ void NetworkThread::take_back(Client& client, size_t size, std::vector<Frame> wr
   // The command ran on another thread. A read waits for nobody's writes: the disk may be full.
   if (is_logged) hold_for_others(client);
   written_position_ = WriteLog::position_of_thread();
-  if (!client.is_gone) loop_.add(client.facts.fd, EPOLLIN, &client);
+  if (!client.is_gone) enter_loop(client);
   end_request(client, size);
   std::vector<std::function<void(Client&)>> deferred;
   deferred.swap(client.deferred);

@@ -48,7 +48,8 @@ PeerLink::PeerLink(EventLoop& loop, PeerSocket socket, Role given_role)
       tls_(std::move(socket.tls)),
       events_(EPOLLIN) {
   limit_silence(fd_);
-  loop_.add(fd_, events_, this);
+  // If this fails, the link ends at its first write, or for want of a greeting.
+  in_loop_ = loop_.add(fd_, events_, this);
 }
 
 PeerLink::~PeerLink() {
