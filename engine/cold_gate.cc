@@ -70,6 +70,22 @@ void refuse(Context& context, std::string_view error) {
 
 }  // namespace
 
+bool ColdGate::refuses_lost(Context& context, std::string_view name) {
+  if (!cold_.lost().contains(name)) return false;
+  refuse(context, std::string(kNotRead) + "the key has yet to be copied from the other racks");
+  return true;
+}
+
+bool ColdGate::refuses_lost(Context& context) {
+  if (cold_.lost().empty()) [[likely]]
+    return false;
+  std::vector<int> indexes;
+  return CommandTable::key_indexes(*context.spec, context.args, &indexes) &&
+         std::ranges::any_of(indexes, [&](int index) {
+           return refuses_lost(context, context.args[static_cast<size_t>(index)]);
+         });
+}
+
 void ColdGate::ask(Context& context, SlotIndex slot, std::string_view name, int db) {
   Session& session = context.session;
   if (context.failed) return;
@@ -115,6 +131,7 @@ void ColdGate::ask_ahead(const CommandSpec& spec, Args args, int db, uint64_t tu
 }
 
 bool ColdGate::holds_key(Context& context, std::string_view name, int db) {
+  if (refuses_lost(context, name)) return true;
   KeyHash hash = context.hash(name);
   Entry* cold = keyspace_.find_cold(hash, db, name);
   if (cold == nullptr) return false;
@@ -127,6 +144,7 @@ bool ColdGate::holds_key(Context& context, std::string_view name, int db) {
 }
 
 bool ColdGate::holds_command(Context& context, int db, bool awaits_pages) {
+  if (refuses_lost(context)) return true;
   bool holds = false;
   for_each_key(*context.spec, context.args, [&](size_t index) {
     const std::string_view name = context.args[index];
@@ -151,6 +169,7 @@ bool ColdGate::holds_command(Context& context, int db, bool awaits_pages) {
 
 bool ColdGate::read_now(Context& context) {
   if (!keyspace_.has_chilled()) return true;
+  if (refuses_lost(context)) return false;
   for_each_key(*context.spec, context.args, [&](size_t index) {
     (void)read_key(context, context.args[index], context.db, index);
   });
@@ -158,6 +177,7 @@ bool ColdGate::read_now(Context& context) {
 }
 
 bool ColdGate::read_now(Context& context, const Waiter& waiter, std::string_view name) {
+  if (refuses_lost(context)) return false;
   // A push needs no page.
   if (waiter.has_destination && !read_value(context, waiter.destination, context.db)) return false;
   for_each_key(*context.spec, context.args, [&](size_t index) {

@@ -51,6 +51,9 @@ class ColdGate {
   [[nodiscard]] bool read_now(Context& context, const Waiter& waiter, std::string_view name);
 
  private:
+  // True after an error reply (lost_keys.h). The second is for all keys of the command.
+  [[nodiscard]] bool refuses_lost(Context& context, std::string_view name);
+  [[nodiscard]] bool refuses_lost(Context& context);
   [[nodiscard]] bool holds_pages(Context& context, const Reach& reach);
   // As read_now(), for one key. Of a paged value, the pages that the command needs for that
   // argument or, without one, all.

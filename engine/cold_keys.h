@@ -17,6 +17,7 @@
 #include <string>
 #include <string_view>
 
+#include "engine/lost_keys.h"
 #include "protocol/token.h"
 
 namespace dyno {
@@ -32,6 +33,16 @@ class ColdKeys {
   virtual bool want(SlotIndex slot, int db, std::string_view name, uint64_t* turn) = 0;
   // Why the last request for the value failed; reported once. Empty: no failure is known.
   [[nodiscard]] virtual std::string take_failure(SlotIndex slot, int db, std::string_view name) = 0;
+  // The same for replication, which waits for a disk whose failure may pass.
+  enum class Verdict : uint8_t {
+    kAsk,   // No failure is known, or it is time for another request.
+    kWait,  // As if it had been requested.
+    kLost,  // The value is damaged, or the disk has failed for longer than `patience_ms`.
+  };
+  [[nodiscard]] virtual Verdict judge_failure(SlotIndex slot, int db, std::string_view name,
+                                              int64_t /*patience_ms*/) {
+    return take_failure(slot, db, name).empty() ? Verdict::kAsk : Verdict::kLost;
+  }
   // Reads the value of a key that is all on disk, on this thread. Returns why that has failed.
   [[nodiscard]] virtual std::string read_now(SlotIndex slot, int db, std::string_view name) = 0;
   // The key is gone or has a new value in memory, so the value on disk is obsolete.
@@ -44,6 +55,11 @@ class ColdKeys {
   [[nodiscard]] virtual bool has_room() { return true; }
   // Memory is so far over its limit that nothing more may be read under locks, which keep it there.
   [[nodiscard]] virtual bool is_far_over() const { return false; }
+
+  [[nodiscard]] LostKeys& lost() { return lost_; }
+
+ private:
+  LostKeys lost_;
 };
 
 }  // namespace dyno

@@ -69,6 +69,14 @@ struct Unlogged {
   bool is_unlogged = false;
   void visit(auto& codec) { codec(is_unlogged); }
 };
+// Extension of an ack: the acceptor has yet to pull keys for frames of the dialer. See
+// ring/lacking_keys.h.
+inline constexpr uint8_t kLackingTag = 130;
+struct Lacking {
+  uint64_t oldest = UINT64_MAX;  // The first of their stamps.
+  bool operator==(const Lacking&) const = default;
+  void visit(auto& codec) { codec(oldest); }
+};
 
 // The acceptor can never apply the frame after the last acknowledged one. It accepts nothing more
 // of the stream until a reset says where the stream continues and marks the frame's slots dirty.

@@ -106,6 +106,7 @@ void AntiEntropy::start(Now now, NodeIndex node, Peer& peer, bool background) {
   round.background = background;
   round.full = background || peer.wants_all;
   round.watermark = watermark_;
+  round.last_lost = store_.last_lost();
   round.supply = peer.supply;
   if (background) note_busy(now, peer, round);
   SlotSet slots;
@@ -202,7 +203,8 @@ void AntiEntropy::end(Now now, NodeIndex node, Peer& peer) {
     outbox_.notes.push_back(SlotsClean{dirty.node, dirty.incarnation, dirty.lane, dirty.epoch});
   }
   if (round.full && !round.background && round.has_known) {
-    pulled_.push_back({node, round.watermark, std::move(round.known), round.supply});
+    pulled_.push_back(
+        {node, round.watermark, std::move(round.known), round.supply, round.last_lost});
   }
   if (!round.background) return;
   background_us_ = now.mono_us + options_.background_us;

@@ -110,6 +110,7 @@ class AntiEntropy {
     Stamp watermark = 0;  // The value of set_watermark() when it began.
     std::vector<KnownNode> known;
     Supply supply;
+    uint64_t last_lost = 0;  // Store::last_lost() when it began.
   };
 
   AntiEntropy(const Topology& topology, NodeIndex self, const AntiEntropyOptions& options,
@@ -206,6 +207,7 @@ class AntiEntropy {
     int look = 1;  // In the background: up to kLooks, and more for hot slots.
     int64_t hot_until_us = 0;
     Stamp watermark = 0;
+    uint64_t last_lost = 0;
     std::deque<Piece> ranges;              // Their sums are to be compared.
     std::deque<Piece> pieces;              // Their digests are to be compared.
     std::deque<Place> differ;              // Their keys are to be listed.

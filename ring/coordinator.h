@@ -58,6 +58,7 @@
 #include "ring/basis.h"
 #include "ring/compare_window.h"
 #include "ring/held_message.h"
+#include "ring/lacking_keys.h"
 #include "ring/leases.h"
 #include "ring/log_disk.h"
 #include "ring/machine.h"
@@ -118,6 +119,7 @@ struct CoordinatorCounts {
   uint64_t awaited = 0;          // Large keys that the streams have brought instead.
   uint64_t asked_again = 0;      // Nodes that could not yet say what differs in a large key.
   uint64_t deferred = 0;         // Comparisons that had to wait for others.
+  uint64_t left_lacking = 0;     // Keys for which LackingKeys had no room.
   uint64_t declined = 0;         // Comparisons whose states were too large to send, or to read.
   uint64_t racks_behind = 0;     // Racks that a read found behind and told to pull.
   uint64_t restamped = 0;        // Writes at a safe level that met a later one.
@@ -169,9 +171,10 @@ class Coordinator {
   [[nodiscard]] bool is_withdrawn(uint64_t run) const;
   void handle_hold(Now now, LinkId link, NodeIndex from, uint64_t id, const Hold& hold);
   // A write of that node says how a value changed, but the value here is another: pull the key.
-  void pull_unmerged(Now now, NodeIndex from, RequestKey key);
-  // Whether any lane has yet to do that for one of these keys.
-  [[nodiscard]] bool lacks_any(std::span<const std::string_view> keys) const;
+  void pull_unmerged(Now now, NodeIndex from, const RequestKey& key, Stamp stamp);
+  // Whether any lane has yet to do that for one of these keys, or the store has lost it.
+  [[nodiscard]] bool lacks_any(NodeIndex writer, std::span<const std::string_view> keys) const;
+  [[nodiscard]] const LackingKeys& lacking() const { return lacking_; }
   // `waited_us`: since the question arrived.
   [[nodiscard]] Handled handle_compare(Now now, LinkId link, NodeIndex from, uint64_t id,
                                        const Compare& compare, int64_t waited_us);
@@ -203,7 +206,7 @@ class Coordinator {
   // The node has been down for a while, although its link is up. Requests without a deadline, such
   // as KEYS, stop waiting for it.
   void node_silent(Now now, NodeIndex node);
-  void set_view(SharedView view) { view_ = std::move(view); }
+  void set_view(Now now, SharedView view);
 
   void handle_timeout(Now now);
   [[nodiscard]] int64_t next_timeout() const;
@@ -326,7 +329,6 @@ class Coordinator {
     bool is_awaited = true;      // For a pull: its result is waited for.
     bool is_for_write = false;   // By a write, so that it waits for the disk.
     bool catches_up = false;     // One of catching_up_.
-    bool is_lacking = false;     // It has told WriteBoard::set_lacking().
     bool lacks_more = false;     // Another pull must follow: more has come, or this one failed.
     uint8_t failures = 0;        // Successive ones, of this pull and those before it.
     bool needs_all = false;      // Whole states, since the value here is no base for changes.
@@ -551,16 +553,17 @@ class Coordinator {
   [[nodiscard]] bool can_confirm() const;
   // Where to write a message that is sent once the log has all that was merged so far.
   [[nodiscard]] std::string* once_logged(LinkId link);
-  void answer_latest(LinkId link, uint64_t id, const Compare& compare, const Latest& latest);
+  void answer_latest(LinkId link, NodeIndex from, uint64_t id, const Compare& compare,
+                     const Latest& latest);
   void ask_latest_again(Now now, uint64_t id, Operation& op, NodeIndex node);
 
   // Pulls these keys from a node. If `id` is not 0, the link is told when they have arrived.
   // Returns the operation, which may have ended already. `catches_up`: for catch_up().
   uint64_t pull(Now now, NodeIndex from, std::vector<RequestKey> keys, LinkId link, uint64_t id,
                 bool catches_up, uint8_t failures = 0);
-  // Pulls a key, now or after the pull that runs. Returns that one; null if there are too many.
-  Operation* catch_up(Now now, NodeIndex from, RequestKey key, uint8_t failures = 0);
-  void set_lacking(Operation* op, bool is_lacking);
+  // Pulls a key, now or after the pull that runs; not at all if there are too many.
+  void catch_up(Now now, NodeIndex from, RequestKey key, uint8_t failures = 0);
+  void pull_lacking(Now now);
   void end_pull(Now now, uint64_t id, Operation& op, bool held);
   void rested(Now now, uint64_t id, const Operation& op);
   // The writer or, while that is away, another replica of the data center.
@@ -598,6 +601,7 @@ class Coordinator {
   std::deque<WindowPlace> vacated_;
   // The pulls of catch_up() that run, or ended recently: by node, database and key name.
   std::map<std::tuple<NodeIndex, uint8_t, std::string>, uint64_t> catching_up_;
+  LackingKeys lacking_{board_, topology_.nodes().size()};
   std::vector<int> unawaited_pulls_;  // By the node pulled from.
   std::multimap<LogPosition, HeldReply> unlogged_;
   std::deque<HeldConfirmation> confirmations_;

@@ -210,7 +210,7 @@ Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64
     return Handled::kBroken;
   }
   if (!latest.stamps.empty()) {
-    answer_latest(link, id, compare, latest);
+    answer_latest(link, from, id, compare, latest);
     return Handled::kDone;
   }
   had.places.resize(compare.keys.size());
@@ -225,10 +225,13 @@ Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64
     std::vector<RequestKey> keys;
     keys.reserve(compare.keys.size());
     for (const KeyVersion& asked : compare.keys) keys.push_back(key_of(asked.name));
+    const auto is_lost = [this](const RequestKey& key) { return store_.is_lost(key.name); };
+    // Gathering may lose a key, and another thread may get one back meanwhile.
+    const bool was_lost = std::ranges::any_of(keys, is_lost);
     const Store::Exported exported = found.gather(store_, keys, compare, had);
     const bool may_wait = found.differing.size() == 1 || waited_us < kValuesUs;
     if (exported == Store::Exported::kNotYet && may_wait) return Handled::kNotYet;
-    if (exported != Store::Exported::kDone) {
+    if (exported != Store::Exported::kDone || was_lost || std::ranges::any_of(keys, is_lost)) {
       // The asker counts an answer without keys as a failure. Repair brings them, in parts.
       ++counts_.declined;
       found = {};

@@ -64,7 +64,7 @@ std::string* Coordinator::once_logged(LinkId link) {
 }
 
 // Unlike a comparison it makes no states, so the size of the question is bound enough.
-void Coordinator::answer_latest(LinkId link, uint64_t id, const Compare& compare,
+void Coordinator::answer_latest(LinkId link, NodeIndex from, uint64_t id, const Compare& compare,
                                 const Latest& latest) {
   // An answer without keys counts for nothing.
   const bool confirms = has_data() && can_confirm();
@@ -72,8 +72,9 @@ void Coordinator::answer_latest(LinkId link, uint64_t id, const Compare& compare
   for (size_t i = 0; confirms && i < std::min(compare.keys.size(), latest.stamps.size()); ++i) {
     const KeyVersion& asked = compare.keys[i];
     const RequestKey key = key_of(asked.name);
+    const bool lacks = board_.lacks(key.token, from) || store_.is_lost(key.name);
     // A state that was pulled may be equal without having a stamp as late.
-    const Version version = store_.latest(key) >= latest.stamps[i] && !board_.lacks(key.token)
+    const Version version = store_.latest(key) >= latest.stamps[i] && !lacks
                                 ? Version{asked.low, asked.high}
                                 : store_.version(key, compare.tombstones);
     answer.keys.push_back({version.low, version.high, {}});

@@ -3,6 +3,7 @@
 // The part of the coordinator for pulling the state of keys from another node: because a request
 // there has used it, or because a write that arrived from there does not fit the value here.
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "ring/coordinator.h"
@@ -17,6 +18,7 @@ constexpr int64_t kRests = 4;
 constexpr int64_t kFailedUs = 100 * kMicrosPerMs;
 constexpr uint8_t kFailuresMax = 6;
 constexpr int64_t kCatchUpUs = 5000 * kMicrosPerMs;
+constexpr size_t kCatchingUpMax = 10'000;
 // Pulls from one node that no request waits for. More are dropped: the streams bring that data.
 constexpr int kUnawaitedPullsMax = 4;
 
@@ -71,35 +73,44 @@ uint64_t Coordinator::pull(Now now, NodeIndex from, std::vector<RequestKey> keys
 // One pull serves all writes that came before it. Then the key rests, so that a value that is
 // written all the time is pulled only for a share of the time, however large it is. A failed pull
 // is repeated, at growing intervals, since what it has to bring was acknowledged. It is not
-// repeated if it was late: then repair brings the data.
-Coordinator::Operation* Coordinator::catch_up(Now now, NodeIndex from, RequestKey key,
-                                              uint8_t failures) {
-  constexpr size_t kCatchingUpMax = 10'000;
+// repeated if it was late, unless the key is lacking: repair brings the data.
+void Coordinator::catch_up(Now now, NodeIndex from, RequestKey key, uint8_t failures) {
   std::tuple what(from, key.db, key.name);
-  auto known = catching_up_.find(what);
-  if (known != catching_up_.end()) {
-    Operation* op = operations_.find(known->second);
-    op->lacks_more = true;
-    return op;
+  if (const auto known = catching_up_.find(what); known != catching_up_.end()) {
+    operations_.find(known->second)->lacks_more = true;
+    return;
   }
-  if (catching_up_.size() >= kCatchingUpMax) return nullptr;
-  const uint64_t id = pull(now, from, {std::move(key)}, 0, 0, true, failures);
-  catching_up_.emplace(std::move(what), id);
-  return operations_.find(id);
+  if (catching_up_.size() >= kCatchingUpMax) return;
+  lacking_.note_asked(from, key);
+  catching_up_.emplace(std::move(what), pull(now, from, {std::move(key)}, 0, 0, true, failures));
 }
 
-void Coordinator::pull_unmerged(Now now, NodeIndex from, RequestKey key) {
-  set_lacking(catch_up(now, from, std::move(key)), true);
+void Coordinator::pull_unmerged(Now now, NodeIndex from, const RequestKey& key, Stamp stamp) {
+  if (!lacking_.add(from, key, stamp)) ++counts_.left_lacking;
+  pull_lacking(now);
 }
 
-void Coordinator::set_lacking(Operation* op, bool is_lacking) {
-  if (op == nullptr || std::exchange(op->is_lacking, is_lacking) == is_lacking) return;
-  board_.set_lacking(op->tokens.front(), is_lacking);
+void Coordinator::pull_lacking(Now now) {
+  for (const NodeIndex node : topology_.node(self_).sharers) {
+    if (is_trusted(view_->nodes[node])) lacking_.note_returned(node);
+    while (catching_up_.size() < kCatchingUpMax) {
+      std::optional<RequestKey> key = lacking_.take_due(node);
+      if (!key) break;
+      catch_up(now, node, std::move(*key));
+    }
+  }
 }
 
-bool Coordinator::lacks_any(std::span<const std::string_view> keys) const {
-  const auto lacks = [this](auto key) { return board_.lacks(token_of(key, options_.hash)); };
-  return board_.lacks_any() && std::ranges::any_of(keys, lacks);
+void Coordinator::set_view(Now now, SharedView view) {
+  view_ = std::move(view);
+  pull_lacking(now);
+}
+
+bool Coordinator::lacks_any(NodeIndex writer, std::span<const std::string_view> keys) const {
+  const auto lacks = [&](auto key) { return board_.lacks(token_of(key, options_.hash), writer); };
+  const auto is_lost = [this](auto key) { return store_.is_lost(key); };
+  return (board_.lacks_any(writer) && std::ranges::any_of(keys, lacks)) ||
+         std::ranges::any_of(keys, is_lost);
 }
 
 void Coordinator::end_pull(Now now, uint64_t id, Operation& op, bool held) {
@@ -108,10 +119,14 @@ void Coordinator::end_pull(Now now, uint64_t id, Operation& op, bool held) {
   op.request.deadline_us = kNever;
   const int64_t took_us = now.mono_us - op.asked_us;
   op.free_us = now.mono_us + kRests * took_us;
-  if (held) op.failures = 0;
-  if (held && !op.lacks_more) set_lacking(&op, false);
-  // A pull that took too long would do so again.
-  if (!held && took_us < kCatchUpUs) {
+  if (held) {
+    op.failures = 0;
+    lacking_.note_pulled(op.writer, op.request.keys.front());
+  }
+  // A pull that took too long would do so again, unless the line stood still.
+  const bool has_second_chance =
+      op.failures == 0 && lacking_.contains(op.writer, op.request.keys.front());
+  if (!held && (took_us < kCatchUpUs || has_second_chance)) {
     op.lacks_more = true;
     if (op.failures < kFailuresMax) ++op.failures;
     op.free_us = now.mono_us + (kFailedUs << op.failures);
@@ -119,19 +134,26 @@ void Coordinator::end_pull(Now now, uint64_t id, Operation& op, bool held) {
   hedges_.add(op.free_us, id);
 }
 
-// A key that could not be merged is asked for however often that fails: this node would otherwise
-// count for writes that build on it.
+// A key that could not be merged is asked for however often that fails, and however long it takes.
 void Coordinator::rested(Now now, uint64_t id, const Operation& op) {
   const RequestKey& key = op.request.keys.front();
   catching_up_.erase({op.writer, key.db, key.name});
-  if (op.lacks_more && op.is_lacking) {
+  if (lacking_.contains(op.writer, key)) {
     const NodeIndex from = source_of(key.token, op.writer);
-    set_lacking(catch_up(now, from, key, op.failures), true);
+    // The keys of a writer that stays away must leave room for those of others.
+    const bool is_in_the_way =
+        !is_trusted(view_->nodes[op.writer]) && catching_up_.size() >= kCatchingUpMax / 2;
+    if ((from != op.writer && lacking_.add(from, key, LackingKeys::kNoWrite)) || is_in_the_way) {
+      lacking_.set_aside(op.writer, key);
+    } else {
+      catch_up(now, op.writer, key, op.failures);
+    }
   } else if (op.lacks_more && op.failures < kFailuresMax &&
              view_->nodes[op.writer].state != NodeState::kDown) {
     catch_up(now, op.writer, key, op.failures);
   }
   answer_hold(id, true);
+  pull_lacking(now);
 }
 
 NodeIndex Coordinator::source_of(Token token, NodeIndex writer) const {
@@ -150,7 +172,6 @@ void Coordinator::answer_hold(uint64_t id, bool held) {
     std::string* out = body.held && op.is_for_write ? once_logged(link) : &outbox_.to_links[link];
     write_message(MessageKind::kHeld, op.asker.id, body, out);
   }
-  set_lacking(&op, false);
   erase(id, op);
 }
 

@@ -284,7 +284,7 @@ void Lane::handle_note(Now now, const Note& note) {
   if (const auto* changed = std::get_if<ViewChanged>(&note)) {
     SharedView before = std::exchange(view_, changed->view);
     follow_addresses(now, *before);
-    coordinator_.set_view(view_);
+    coordinator_.set_view(now, view_);
     gateways_.set_view(view_);
     for (auto& [node, sender] : streams_.all()) {
       if (view_->nodes[node].is_awaited && !before->nodes[node].is_awaited) sender.begin_anew();
@@ -444,6 +444,7 @@ Outbox& Lane::drain() {
   coordinator_.tell_lanes();
   for (auto& [key, inbound] : inbound_) {
     if (inbound.link == 0) continue;
+    inbound.stream.set_lacking({coordinator_.lacking().oldest(key.first)});
     while (auto ack = inbound.stream.take_ack(options_.log_disk)) {
       write_message(MessageKind::kAck, 0, *ack, &outbox_.to_links[inbound.link]);
     }

@@ -265,7 +265,7 @@ void Lane::apply_batch(Now now, NodeIndex origin, uint16_t lane, const Batch& ba
     Store::Applied applied = store_.apply(frame.bytes, topology_.node(origin).rack_number);
     for (auto& [db, name] : applied.to_pull) {
       Token token = token_of(name, identity_.hash);
-      coordinator_.pull_unmerged(now, origin, {db, std::move(name), token});
+      coordinator_.pull_unmerged(now, origin, {db, std::move(name), token}, frame.stamp);
     }
     // The store tells this only once, even if the rest of the frame has to wait.
     if (!applied.to_pull.empty()) inbound.unmerged = number;
@@ -287,7 +287,8 @@ void Lane::apply_batch(Now now, NodeIndex origin, uint16_t lane, const Batch& ba
     const bool is_hint = stream.awaits_hints();
     stream.applied(number);
     if (is_hint && !stream.awaits_hints() && !stream.dirty().empty()) tell_dirty(origin, lane);
-    if (std::exchange(inbound.unmerged, 0) == number || coordinator_.lacks_any(applied.keys)) {
+    if (std::exchange(inbound.unmerged, 0) == number ||
+        coordinator_.lacks_any(origin, applied.keys)) {
       stream.note_dominated(number, DominatedFrame::kUnmerged);
     }
     if (applied.dominated != 0) stream.note_dominated(number, applied.dominated);

@@ -22,6 +22,7 @@ ring_sources = files(
   'gaps.cc',
   'gateways.cc',
   'hint_shelf.cc',
+  'lacking_keys.cc',
   'lane.cc',
   'lane_accepted.cc',
   'lane_greeting.cc',

@@ -35,6 +35,8 @@ struct RequestKey {
   uint8_t db = 0;
   std::string name;
   Token token = 0;
+
+  auto operator<=>(const RequestKey&) const = default;
 };
 
 // Drops the keys that were named before, and keeps the order of the others.

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -150,6 +151,7 @@ class Steward {
   [[nodiscard]] bool is_lagging() const;
   void look_at_cut_streams();
   void demand_pulls(Now now);
+  void restore_lost_keys();
   // Some node of the last data center was heard from.
   [[nodiscard]] bool has_last_dc() const;
   [[nodiscard]] bool is_of_last_dc(NodeIndex node) const;
@@ -188,6 +190,9 @@ class Steward {
   SlotSet spared_;
   Stamp spared_after_ = 0;
   uint64_t drops_ = 0;
+  // Up to which Store::last_lost() each peer was pulled from, and all that count.
+  std::map<NodeIndex, uint64_t> restored_from_;
+  uint64_t restored_ = 0;
   Stamp published_ = 0;  // As in the view; the next two, too.
   Stamp received_ = 0;
   std::vector<NodeIndex> passed_over_;

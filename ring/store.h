@@ -150,6 +150,10 @@ class Store {
   [[nodiscard]] virtual uint32_t merges(SlotIndex slot) = 0;
   // Whether all or some of the key's value is only on disk.
   [[nodiscard]] virtual bool is_cold(const RequestKey& /*key*/) { return false; }
+  // As in engine/lost_keys.h, for keys that were dropped because they could not be read.
+  [[nodiscard]] virtual bool is_lost(std::string_view /*name*/) { return false; }
+  [[nodiscard]] virtual uint64_t last_lost() { return 0; }
+  virtual void end_lost_until(uint64_t /*number*/) {}
   // The key changed so recently that the change may still be on its way to other nodes.
   virtual bool was_written_lately(const RequestKey& /*key*/) { return false; }
   // This node's place in `node`'s history of the key, or HistoryPlace::waiting().

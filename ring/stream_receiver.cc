@@ -13,6 +13,7 @@ namespace dyno {
 void StreamReceiver::link_up() {
   is_stopped_ = refusal_due_ = false;
   held_acks_.clear();
+  lacking_ = {};
 }
 
 std::vector<StreamReceiver::NumberedFrame> StreamReceiver::receive(const Batch& batch) {
@@ -87,7 +88,8 @@ std::optional<Ack> StreamReceiver::take_ack(LogDisk* log) {
     const bool waits = log != nullptr && !is_planted(PlantedFault::kAcksBeforeSync);
     held_acks_.push_back({waits ? log->end() : 0,
                           {next_ - 1, std::exchange(gap_, false), std::exchange(dominated_, {})},
-                          std::exchange(rivals_, {})});
+                          std::exchange(rivals_, {}),
+                          lacking_});
   }
   if (held_acks_.empty()) return std::nullopt;
   HeldAck& first = held_acks_.front();
@@ -100,6 +102,7 @@ std::optional<Ack> StreamReceiver::take_ack(LogDisk* log) {
   ack_extensions_.clear();
   if (!first.rivals.frames.empty()) append_extension(kRivalsTag, first.rivals, &ack_extensions_);
   if (unlogged.is_unlogged) append_extension(kUnloggedTag, unlogged, &ack_extensions_);
+  if (first.lacking != Lacking{}) append_extension(kLackingTag, first.lacking, &ack_extensions_);
   Ack ack = std::move(first.ack);
   ack.extensions = ack_extensions_;
   held_acks_.pop_front();

@@ -17,6 +17,7 @@
 #include <deque>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/replica/stamp.h"
@@ -51,6 +52,10 @@ class StreamReceiver {
   // This node already had a later write than the one in frame `number`.
   void note_dominated(uint64_t number, Stamp stamp) { dominated_.push_back({number, stamp}); }
   void note_rival(const Rival& rival) { rivals_.frames.push_back(rival); }
+  // Comes with each ack. A change is worth one of its own.
+  void set_lacking(Lacking lacking) {
+    if (std::exchange(lacking_, lacking) != lacking && is_known_) ack_due_ = true;
+  }
 
   // False if the reset is invalid: the link must be closed.
   [[nodiscard]] bool reset(const Reset& reset);
@@ -77,6 +82,7 @@ class StreamReceiver {
     LogPosition logged = 0;
     Ack ack;
     Rivals rivals;
+    Lacking lacking;
   };
 
   bool is_known_ = false;
@@ -93,6 +99,7 @@ class StreamReceiver {
   std::string refusal_;       // Why.
   std::vector<DominatedFrame> dominated_;
   Rivals rivals_;
+  Lacking lacking_;
   std::deque<HeldAck> held_acks_;
   std::string ack_extensions_;
   std::optional<Mark> mark_;

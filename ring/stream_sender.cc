@@ -71,6 +71,7 @@ bool StreamSender::link_up(uint64_t next, bool keeps_hints) {
   window_bytes_ = 0;
   stalled_at_ = 0;
   reset_due_ = is_unlogged_ = false;
+  lacking_ = {};
   mark_due_ = watermark_ != 0;
   sent_ = first_ - 1;
   // Only a reset tells the peer that there are hints to wait for.
@@ -110,7 +111,9 @@ StreamSender::Acknowledged StreamSender::acknowledge(const Ack& ack) {
   Acknowledged result;
   if (!link_is_up_ || ack.through > reached_) return result;
   Unlogged unlogged;
+  Lacking lacking;
   if (!read_extension(ack.extensions, kUnloggedTag, &unlogged) ||
+      !read_extension(ack.extensions, kLackingTag, &lacking) ||
       !read_extension(ack.extensions, kRivalsTag, &result.rivals) ||
       !std::ranges::is_sorted(result.rivals.frames, {}, &Rival::number)) {
     return result;
@@ -118,6 +121,7 @@ StreamSender::Acknowledged StreamSender::acknowledge(const Ack& ack) {
   result.valid = true;
   if (ack.through >= stalled_at_) stalled_at_ = 0;
   is_unlogged_ = unlogged.is_unlogged;
+  lacking_ = lacking;
   const bool counts = !unlogged.is_unlogged || is_planted(PlantedFault::kUnloggedCounts);
   result.first = counts ? first_ : ack.through + 1;
   result.through = ack.through;
@@ -243,6 +247,7 @@ bool StreamSender::may_mark() const {
 // appended after that reading, behind all frames that were there then.
 Stamp StreamSender::applied(Stamp watermark) const {
   if (!is_at_front()) return 0;
+  watermark = std::min(watermark, lacking_.oldest - 1);
   return log_.empty() ? watermark : std::min(watermark, log_.front().frame->stamp - 1);
 }
 

@@ -138,8 +138,9 @@ class StreamSender {
   [[nodiscard]] uint64_t sent() const { return sent_; }
   [[nodiscard]] uint64_t last() const { return loaded() + shelf_.size(); }
   [[nodiscard]] uint64_t acked() const { return first_ - 1; }
-  // Once this has reached a stamp, the peer has applied all frames that were appended before the
-  // node's clock reached it. `watermark` as in set_mark(). 0: the peer is away, or has dirty slots.
+  // Once this has reached a stamp, the peer has the writes of all frames that were appended before
+  // the node's clock reached it. `watermark` as in set_mark(). 0: the peer is away, or has dirty
+  // slots.
   [[nodiscard]] Stamp applied(Stamp watermark) const;
   // The OrderedFrame::order up to which the peer has all its frames, if `last_order` is the lane's
   // last. None while its acks do not tell: it is away, has to pull, or cannot write its disk.
@@ -203,6 +204,7 @@ class StreamSender {
   size_t paced_bytes_ = kNoLimit;
   bool link_is_up_ = false;
   bool is_unlogged_ = false;
+  Lacking lacking_;         // As of the last ack.
   bool reset_due_ = false;  // The peer must be told where the stream continues.
   SlotSet dirty_;
   uint64_t epoch_ = 0;  // Of dirty_.

@@ -13,6 +13,7 @@ namespace dyno {
 WriteBoard::WriteBoard(const Topology& topology, NodeIndex self, uint16_t lanes)
     : lanes_(lanes),
       cells_(topology.node(self).sharers.empty() ? 0 : size_t{lanes} << kBucketBits),
+      aside_(topology.nodes().size()),
       last_lost_acks_(topology.nodes().size()) {
   DYNO_CHECK(lanes <= std::numeric_limits<LaneSet>::digits);
   for (LaneState& lane : lanes_) {
@@ -133,8 +134,16 @@ WriteBoard::LaneSet WriteBoard::take_watchers(uint16_t lane) {
 }
 
 void WriteBoard::set_lacking(Token token, bool is_lacking) {
-  lacking_[bucket_of(token)] += is_lacking ? 1 : -1;
-  lacking_count_ += is_lacking ? 1 : -1;
+  for (KeyCounts* keys : {&lacking_[bucket_of(token)], &any_}) {
+    keys->all += is_lacking ? 1 : -1;
+    keys->pressing += is_lacking ? 1 : -1;
+  }
+}
+
+void WriteBoard::set_aside(Token token, NodeIndex writer, bool is_aside) {
+  if (is_aside) ++aside_[writer];
+  for (KeyCounts* keys : {&lacking_[bucket_of(token)], &any_}) keys->pressing += is_aside ? -1 : 1;
+  if (!is_aside) --aside_[writer];
 }
 
 }  // namespace dyno

@@ -74,11 +74,15 @@ class WriteBoard {
   // call; it is among them if it has done anything.
   [[nodiscard]] LaneSet take_watchers(uint16_t lane);
 
-  // At the other end: this node could not merge a write of the token, and has not pulled the key
-  // yet. Meanwhile it reports further writes of it as unmerged. Calls with true and false pair up.
+  // At the other end: this node lacks a key of the token (lacking_keys.h), and reports further
+  // writes of it as unmerged. Calls with true and false pair up, here and below.
   void set_lacking(Token token, bool is_lacking);
-  [[nodiscard]] bool lacks_any() const { return lacking_count_.load() != 0; }
-  [[nodiscard]] bool lacks(Token token) const { return lacking_[bucket_of(token)].load() != 0; }
+  // Meanwhile: that holds for the writes of `writer` only.
+  void set_aside(Token token, NodeIndex writer, bool is_aside);
+  [[nodiscard]] bool lacks_any(NodeIndex writer) const { return lacks(any_, writer); }
+  [[nodiscard]] bool lacks(Token token, NodeIndex writer) const {
+    return lacks(lacking_[bucket_of(token)], writer);
+  }
 
  private:
   static constexpr int kBucketBits = 13;
@@ -93,6 +97,15 @@ class WriteBoard {
     bool has_moved = false;
   };
 
+  struct KeyCounts {
+    std::atomic<int> all{0};
+    std::atomic<int> pressing{0};  // Those that are not aside.
+  };
+
+  // Looks twice, since another lane may move the key in either direction meanwhile.
+  [[nodiscard]] bool lacks(const KeyCounts& keys, NodeIndex writer) const {
+    return keys.all != 0 && (keys.pressing != 0 || aside_[writer] != 0 || keys.pressing != 0);
+  }
   [[nodiscard]] static size_t bucket_of(Token token);
   [[nodiscard]] static size_t place_of(NodeIndex peer, Token token) {
     return (bucket_of(token) + peer) % kUnmergedPlaces;
@@ -102,8 +115,9 @@ class WriteBoard {
 
   std::vector<LaneState> lanes_;
   std::vector<std::atomic<uint64_t>> cells_;  // By bucket, then by lane. None without replicas.
-  std::array<std::atomic<int>, size_t{1} << kBucketBits> lacking_{};
-  std::atomic<int> lacking_count_{0};
+  std::array<KeyCounts, size_t{1} << kBucketBits> lacking_;
+  KeyCounts any_;
+  std::vector<std::atomic<int>> aside_;  // By node.
   std::atomic<uint64_t> unmerged_{0};
   // By place_of(): unmerged_ after the last report.
   std::array<std::atomic<uint64_t>, kUnmergedPlaces> last_unmerged_{};

@@ -388,6 +388,7 @@ void Server::note_other_memory(int64_t bytes, int64_t compacting_bytes, int64_t 
 void Server::look_at_disk(uint64_t forwards) {
   // There is a spill in either mode of storage.
   if (spill_ == nullptr) return;
+  if (spill_->repeats_reads()) disk_moved();
   const bool was_stalled = disk_watch_.is_stalled();
   const bool needed_relief = disk_watch_.needs_relief();
   const int64_t log_us = storage_ == nullptr ? 0 : storage_->log().waited_us();

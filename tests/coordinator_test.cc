@@ -237,7 +237,7 @@ TEST_CASE("nor does it count for the next write of that key before") {
   ring.pass(300);
   CHECK(ring.answers == std::vector<std::string>{"0 OK"});
   ring.pass(until_next_pull_ms);
-  CHECK_FALSE(ring.boards[near]->lacks_any());
+  CHECK_FALSE(ring.boards[near]->lacks_any(origin));
 }
 
 TEST_CASE("a node that is being filled is not told to pull what a write has built on") {
@@ -259,9 +259,10 @@ TEST_CASE("a key that could not be merged comes from another rack when its write
   CHECK(ring.lanes[1]->coordinator().owes_nothing());
   ring.cut(0, 1);
   ring.cut(0, 2);
-  for (int i = 0; i < 1000 && ring.boards[1]->lacks_any(); ++i) ring.pass(10);
-  CHECK_FALSE(ring.boards[1]->lacks_any());
+  for (int i = 0; i < 1000 && ring.boards[1]->lacks_any(2); ++i) ring.pass(10);
+  CHECK_FALSE(ring.boards[1]->lacks_any(2));
   CHECK(ring.stores[1]->registers["a"].value == "1");
+  CHECK(ring.boards[1]->lacks_any(0));
 }
 
 TEST_CASE("whether a quorum is there is looked at before anything runs") {

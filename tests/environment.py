@@ -11,11 +11,13 @@ import socket
 import subprocess
 import tempfile
 import threading
+import time
 import unittest
 
 import local_ring
 import resp_client
 from local_ring import DiskRing, Ring
+from ring_spill import ColdRing
 from server_process import Started, free_port
 from slow_disk import preloaded
 from tally import PATIENCE, until
@@ -25,12 +27,14 @@ NOISY = "for i = 1, 3000 do redis.log(redis.LOG_WARNING, i .. ('x'):rep(500)) en
 # Each of these libraries misbehaves while the file exists that the variable SWITCH names.
 HEAD = """
 #define _GNU_SOURCE
+#include <dirent.h>
 #include <dlfcn.h>
 #include <errno.h>
 #include <netdb.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <unistd.h>
 #define REAL(name) ((__typeof__(&name))dlsym(RTLD_NEXT, #name))
 static int is_on(void) { return getenv("SWITCH") && access(getenv("SWITCH"), F_OK) == 0; }
@@ -55,6 +59,41 @@ ssize_t pread(int file, void* to, size_t size, off_t at) {
   return REAL(pread)(file, to, size, at);
 }
 ssize_t pread64(int file, void* to, size_t size, off_t at) { return pread(file, to, size, at); }
+"""
+FAILING_READS = """
+ssize_t pread(int file, void* to, size_t size, off_t at) {
+  return is_on() ? (errno = EIO, -1) : REAL(pread)(file, to, size, at);
+}
+ssize_t pread64(int file, void* to, size_t size, off_t at) { return pread(file, to, size, at); }
+"""
+GARBLED_READS = """
+ssize_t pread(int file, void* to, size_t size, off_t at) {
+  const ssize_t count = REAL(pread)(file, to, size, at);
+  if (count > 50000 && is_on()) *(char*)to ^= 1;
+  return count;
+}
+ssize_t pread64(int file, void* to, size_t size, off_t at) { return pread(file, to, size, at); }
+"""
+FAILING_FOLDERS = """
+struct dirent* readdir(DIR* folder) {
+  struct dirent* next = REAL(readdir)(folder);
+  const int error = errno;
+  errno = !next && is_on() ? EIO : error;
+  return next;
+}
+"""
+# Only those of the network threads, which are not edge-triggered.
+NO_WATCHES = """
+int epoll_ctl(int set, int what, int file, struct epoll_event* how) {
+  const int fails = what == EPOLL_CTL_ADD && how->events == EPOLLIN && is_on();
+  return fails ? (errno = ENOSPC, -1) : REAL(epoll_ctl)(set, what, file, how);
+}
+"""
+TWO_THREADS = """
+int pthread_create(pthread_t* thread, const pthread_attr_t* how, void* (*run)(void*), void* with) {
+  static int count;
+  return is_on() && ++count > 2 ? EAGAIN : REAL(pthread_create)(thread, how, run, with);
+}
 """
 NO_THREADS = """
 int pthread_create(pthread_t* thread, const pthread_attr_t* how, void* (*run)(void*), void* with) {
@@ -97,6 +136,15 @@ def is_stalled(client):
 
 def by_name(node, _):
     node.peer_host, node.listen_host = node.rack + ".test", "127.0.0.1"
+
+
+def first_runs(command):
+    """For Ring's `place`."""
+
+    def place(node, _):
+        node.command = command if node.rack == "rack0" else []
+
+    return place
 
 
 class EnvironmentTest(unittest.TestCase):
@@ -222,6 +270,90 @@ class EnvironmentTest(unittest.TestCase):
                 self.assertEqual(resp_client.info(client)["rdb_last_bgsave_status"], "err")
                 switch.unlink()
                 client.must("BGSAVE")
+
+    def test_a_flush_of_values_on_disk_needs_few_threads(self):
+        with faulty(TWO_THREADS) as (switch, heeding), tempfile.TemporaryDirectory() as path:
+            options = ["--storage-mode=spill", "--storage-path=" + path]
+            with single(heeding, options) as (_, client):
+                switch.touch()
+                for _ in range(2):
+                    client.must("CONFIG", "SET", "maxmemory", 0)
+                    client.must("FLUSHALL")
+                    client.must("SET", "k", "v" * 1000)
+                    client.must("CONFIG", "SET", "maxmemory", 1)
+                    until(lambda: resp_client.info(client)["storage_cold_keys"] == "1", "it leaves")
+
+    def test_a_socket_that_cannot_be_watched_is_closed(self):
+        with faulty(NO_WATCHES) as (switch, heeding), Ring(2, place=first_runs(heeding)) as ring:
+            node, other = ring.nodes
+            ring.kill(other)
+            with ring.client(node) as client:
+                client.must("PING")
+                switch.touch()
+                ring.start(other)
+                with self.assertRaises((OSError, resp_client.Closed)), ring.client(node) as late:
+                    late.call("PING")
+                until(lambda: resp_client.info(client)["connected_clients"] == "1", "it is closed")
+                time.sleep(0.5)  # The nodes dial each other.
+                switch.unlink()
+            ring.await_normal(ring.nodes)
+
+    def test_a_folder_that_cannot_be_listed_is_not_damaged(self):
+        with faulty(FAILING_FOLDERS) as (switch, heeding), tempfile.TemporaryDirectory() as path:
+            options = ["--storage-mode=durable", "--storage-path=" + path]
+            with single(options=options) as (_, client):
+                client.must("SET", "k", 1)
+            switch.touch()
+            words = [*heeding, *local_ring.SERVER, *LISTEN, *options]
+            done = subprocess.run(words, capture_output=True, timeout=PATIENCE, check=False)
+            self.assertEqual(done.returncode, 1)
+            self.assertIn(b"cannot be listed", done.stderr)
+
+    def test_a_donor_whose_disk_fails_for_a_moment_keeps_the_last_copy(self):
+        count = 100
+        with faulty(FAILING_READS) as (switch, heeding):
+            with ColdRing("spill", racks=2, place=first_runs(heeding)) as ring:
+                donor, empty = ring.nodes
+                with ring.client(donor) as client:
+                    client.pipeline([("SET", i, os.urandom(100_000)) for i in range(count)])
+                ring.await_settled()
+                ring.send_to_disk(donor, count)
+                ring.kill(empty)
+                switch.touch()
+                ring.start(empty)
+                until(lambda: ring.figure(donor, "storage_values_not_read") > 0, "reads fail")
+                time.sleep(2)
+                switch.unlink()
+                ring.await_normal(ring.nodes)
+                with ring.client(empty) as client:
+                    self.assertEqual(client.must("DBSIZE"), count)
+
+    def test_a_key_that_cannot_be_read_does_not_pass_for_absent(self):
+        """A write on nothing replaced the sound copies of the other racks."""
+        value = os.urandom(100_000)
+        with faulty(GARBLED_READS) as (switch, heeding):
+            with ColdRing("spill", place=first_runs(heeding)) as ring:
+                damaged, sound, empty = ring.nodes
+                with ring.client(damaged) as client:
+                    client.pipeline([("SET", i, value) for i in range(100)])
+                    ring.await_settled()
+                    ring.send_to_disk(damaged, 100)
+                    ring.pause(sound)
+                    ring.kill(empty)
+                    switch.touch()
+                    ring.start(empty)
+                    ring.await_true("filled", lambda: ring.figure(empty, "ring_nodes_normal") == 2)
+                    switch.unlink()
+                    key = min(set(range(100)) - {int(key) for key in client.must("KEYS", "*")})
+                    script = ["EVAL", "return redis.call('APPEND', ARGV[1], 'x')", 0, key]
+                    for words in ["APPEND", key, "x"], ["SET", key, "x", "NX"], script:
+                        self.assertRegex(str(client.call(*words)), "MISCONF")
+                    with ring.client(empty) as reader:
+                        reader.must("CLIENT", "CONSISTENCY", "READ", "DC_QUORUM")
+                        self.assertIsInstance(reader.call("GET", key), resp_client.Error)
+                    ring.resume(sound)
+                    until(lambda: ring.figure(damaged, "storage_keys_to_restore") == 0, "restored")
+                    self.assertEqual(client.must("GET", key), value)
 
     def test_a_start_without_threads_says_so(self):
         with faulty(NO_THREADS) as (switch, heeding):

@@ -37,12 +37,13 @@ bench_tests = [
 ring_tests = [
   'absence', 'actor_lease', 'address_book', 'anti_entropy', 'bootstrap', 'clock_vote',
   'completeness', 'coordinator', 'crowded_ring', 'failure_detector', 'frontier', 'gaps', 'gateways',
-  'joined_frames', 'lane', 'leases', 'pool', 'quorum', 'reservations', 'shared_level', 'stand_in',
-  'stream', 'timer_queue', 'topology', 'wan_budget', 'wan_window', 'write_board',
+  'joined_frames', 'lacking_keys', 'lane', 'leases', 'pool', 'quorum', 'reservations',
+  'shared_level', 'stand_in', 'stream', 'timer_queue', 'topology', 'wan_budget', 'wan_window',
+  'write_board',
 ]
 src_tests = [
   'backlog', 'config', 'config_file', 'config_value', 'disk_watch', 'lasting_memory',
-  'pending_replies', 'read_queue', 'reply_windows', 'sparing', 'tls_stream',
+  'pending_replies', 'read_failures', 'read_queue', 'reply_windows', 'sparing', 'tls_stream',
 ]
 
 doctest_main = static_library(

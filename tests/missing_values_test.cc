@@ -153,6 +153,11 @@ TEST_CASE("of a key whose value cannot be read nothing is left, and it is to be 
   CHECK_FALSE(outcome.lacks_values);
   REQUIRE(outcome.to_pull.size() == 1);
   CHECK(outcome.to_pull[0].second == "set");
+  for (const char* line : {"SCARD set", "EXISTS set", "MSETNX new 1 set 2"}) {
+    CHECK(pair.there(line).starts_with("-MISCONF"));
+  }
+  CHECK(pair.there("EXISTS other") == ":1\r\n");
+  pair.cold.lost().end_until(1);
   CHECK(pair.there("SCARD set") == ":1\r\n");
   CHECK(pair.there.damaged_slot() == -1);
   pair.there.pull_key(pair.here, 0, "set");

@@ -175,6 +175,7 @@ TEST_CASE("a node that has to drop a key with counters does not count anew in th
   REQUIRE(pair.cold.page_out().empty());
   pair.cold.pages.read_failure = "the disk is gone";
   (void)pair.pages_for("HSET hash f7 other");
+  pair.cold.lost().end_until(1);
   CHECK(pair.there("HINCRBY hash count 1") == ":1\r\n");
   for (const ReplicaNode::Written& each : pair.there.written) (void)pair.here.receive(each.frame);
   CHECK(pair.here("HGET hash count") == bulk_reply("6"));

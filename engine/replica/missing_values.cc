@@ -15,21 +15,30 @@
 namespace dyno {
 namespace {
 
+// How long a disk may fail to read. A merge comes from a node that has the key, but one that asks
+// for it may be asking for the last copy. Its other messages wait meanwhile.
+constexpr int64_t kMergePatienceMs = 1000;
+constexpr int64_t kExportPatienceMs = 30'000;
+
 bool is_cold(Replica& replica, int db, std::string_view name) {
   const Keyspace& keyspace = replica.keyspace();
   return keyspace.is_cold(keyspace.hash(name), db, name);
 }
 
 // Requests the value of a cold key, or the pages that the pager has noted. Returns false if it
-// cannot be read, and drops the key then.
+// cannot be read, and drops the key then. `outcome` is null for an export.
 bool ask(Replica& replica, int db, std::string_view name, MergeOutcome* outcome) {
   ColdKeys& cold = *replica.keyspace().cold_keys();
   SlotIndex slot = replica.keyspace().hash(name).slot();
-  if (cold.take_failure(slot, db, name).empty()) {
+  const ColdKeys::Verdict verdict =
+      cold.judge_failure(slot, db, name, outcome == nullptr ? kExportPatienceMs : kMergePatienceMs);
+  if (verdict == ColdKeys::Verdict::kWait) return true;
+  if (verdict == ColdKeys::Verdict::kAsk) {
     const bool is_new = cold.want(slot, db, name, /*turn=*/nullptr);
     if (outcome != nullptr) outcome->has_asked_anew |= is_new;
     return true;
   }
+  cold.lost().add(name);
   // Otherwise this node would count from nothing again, in place of the totals that others have.
   if (replica.has_counters(slot, db, name)) replica.become_new_actor();
   replica.forget_key(slot, db, name);

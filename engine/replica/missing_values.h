@@ -5,8 +5,8 @@
 // again later. A write that replaces a whole key does not need its value, and one to
 // elements of a paged value (paging/pager.h) needs only their pages.
 //
-// If a value cannot be read, the key is dropped as if it had never been here, to be pulled from
-// another replica.
+// If a value is damaged, or its disk keeps failing, the key is dropped, to be pulled from the other
+// replicas (lost_keys.h).
 #pragma once
 
 #include <cstdint>

@@ -99,6 +99,7 @@ void add_ring(RingNode& ring, std::string* text) {
   s.add("ring_read_repairs",
         figures.counts.states_merged + figures.counts.parts_merged + figures.counts.racks_behind);
   s.add("ring_read_repairs_awaited", figures.counts.awaited);
+  s.add("ring_fetches_dropped", figures.counts.left_lacking);
   s.add("ring_read_repairs_declined", figures.counts.declined);
   s.add("ring_read_repairs_deferred", figures.counts.deferred);
   s.add("ring_key_histories", ring.replica().history_count());

@@ -272,10 +272,16 @@ bool RingGate::answer_wait(uint64_t id, int64_t now_us) {
     return true;
   }
   const std::vector<RackNumber>& racks = near_racks();
+  // Only the writer knows whether a rack that is complete has yet to pull a key (lacking_keys.h).
+  const auto can_tell = [&](const ClientWriter& writer) {
+    const View::NodeView& seen = view->nodes[writer.node];
+    return (seen.may_read() || seen.may_write()) && lane_.is_linked(writer.node) &&
+           lane_.incarnation_of(writer.node) == writer.incarnation;
+  };
   auto has_all = [&](RackNumber rack) {
     return std::all_of(wait.writers.begin(), wait.writers.end(), [&](const AskedWriter& writer) {
       return writer.racks.contains(rack) ||
-             (survives(*view, writer.known) &&
+             (survives(*view, writer.known) && !can_tell(writer.known) &&
               is_complete(*view, node_.topology().rack(rack), writer.known.until));
     });
   };

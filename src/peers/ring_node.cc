@@ -411,6 +411,7 @@ LaneFigures RingNode::figures() const {
     sum.counts.states_merged += each.counts.states_merged;
     sum.counts.parts_merged += each.counts.parts_merged;
     sum.counts.awaited += each.counts.awaited;
+    sum.counts.left_lacking += each.counts.left_lacking;
     sum.counts.declined += each.counts.declined;
     sum.counts.deferred += each.counts.deferred;
     sum.counts.racks_behind += each.counts.racks_behind;

@@ -78,6 +78,9 @@ class RingStore : public Store {
   [[nodiscard]] uint32_t merges(SlotIndex slot) override { return replica_.slot(slot).merges; }
   [[nodiscard]] bool is_cold(const RequestKey& key) override;
   [[nodiscard]] HistoryPlace had_from(NodeIndex node, const RequestKey& key) override;
+  [[nodiscard]] bool is_lost(std::string_view name) override;
+  [[nodiscard]] uint64_t last_lost() override;
+  void end_lost_until(uint64_t number) override;
   [[nodiscard]] uint32_t losses() override { return replica_.losses(); }
   [[nodiscard]] Applied apply_rest(const RequestKey& key, NodeIndex from, HistoryPlace place,
                                    uint32_t losses, std::string_view frames) override;

@@ -16,6 +16,7 @@
 #include <mutex>
 #include <unordered_map>
 
+#include "engine/cold_keys.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/missing_values.h"
 #include "src/peers/ring_store.h"
@@ -282,6 +283,20 @@ size_t RingStore::export_hashes(SlotIndex slot, TokenRange range, std::span<cons
     ++answered;
   }
   return answered;
+}
+
+bool RingStore::is_lost(std::string_view name) {
+  ColdKeys* cold = replica_.keyspace().cold_keys();
+  return cold != nullptr && cold->lost().contains(name);
+}
+
+uint64_t RingStore::last_lost() {
+  ColdKeys* cold = replica_.keyspace().cold_keys();
+  return cold == nullptr ? 0 : cold->lost().last();
+}
+
+void RingStore::end_lost_until(uint64_t number) {
+  replica_.keyspace().cold_keys()->lost().end_until(number);
 }
 
 }  // namespace dyno

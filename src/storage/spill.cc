@@ -197,8 +197,10 @@ bool Spill::holds_back(const Client& client, Args args) const {
 
 int64_t Spill::waited_us() const {
   const int64_t over_us = over_since_us_.load();
-  return std::max(
-      {over_us == 0 ? 0 : monotonic_us() - over_us, small_reads_.waited_us(), pages_.waited_us()});
+  const int64_t now_us = monotonic_us();
+  const int64_t read_us = std::max(small_reads_.waited_us(), pages_.waited_us());
+  const std::lock_guard lock(mutex_);
+  return std::max({over_us == 0 ? 0 : now_us - over_us, read_us, read_failures_.waited_us(now_us)});
 }
 
 void Spill::forget(SlotIndex slot, int db, std::string_view name) {

@@ -48,6 +48,7 @@
 #include "engine/session.h"
 #include "src/storage/page_store.h"
 #include "src/storage/pending_reads.h"
+#include "src/storage/read_failures.h"
 #include "src/storage/read_queue.h"
 #include "src/storage/sparing.h"
 #include "src/storage/value_store.h"
@@ -78,8 +79,10 @@ class Spill final : public ColdKeys {
   // Memory is above its limit, and values are moving: disk_moved() will be called.
   [[nodiscard]] bool is_over() const { return over_since_us_.load() != 0; }
   // How long writes have now waited for room, or the longest read of small values or of a page has
-  // taken.
+  // taken, or one that is being repeated.
   [[nodiscard]] int64_t waited_us() const;
+  // Replication may be waiting to repeat a read, which needs a disk_moved() from time to time.
+  [[nodiscard]] bool repeats_reads() const;
   // True when memory is within its limit, or will be soon. Starts to move values when necessary.
   [[nodiscard]] bool make_room();
   // A key was read from disk after a restart. If the policy makes room by evicting keys, does so
@@ -110,6 +113,8 @@ class Spill final : public ColdKeys {
   // --- ColdKeys ---
   bool want(SlotIndex slot, int db, std::string_view name, uint64_t* turn) override;
   [[nodiscard]] std::string take_failure(SlotIndex slot, int db, std::string_view name) override;
+  [[nodiscard]] Verdict judge_failure(SlotIndex slot, int db, std::string_view name,
+                                      int64_t patience_ms) override;
   [[nodiscard]] std::string read_now(SlotIndex slot, int db, std::string_view name) override;
   void forget(SlotIndex slot, int db, std::string_view name) override;
   void forget_all() override;
@@ -198,7 +203,7 @@ class Spill final : public ColdKeys {
   [[nodiscard]] bool awaits_room() const;
   // Waits until memory is within its limit, or the patience is used up.
   void wait_for_room(int64_t* patience_ms);
-  void bring_back(ValueStore::Returning& value);
+  void bring_back(ValueStore::Returning& value, int64_t began_us);
   // A value that is being fetched.
   struct Want {
     uint64_t request = 0;
@@ -208,7 +213,7 @@ class Spill final : public ColdKeys {
   };
   // The value has been read.
   [[nodiscard]] Want end_want(const ColdName& name);
-  void note_failure(const ColdName& name, std::string failure);
+  void note_failure(const ColdName& name, std::string failure, int64_t began_us);
   // REQUIRES for both: mutex_ is locked.
   void note_arrival(const ColdName& name);
   void note_reads(size_t count, int64_t took_us);
@@ -276,11 +281,7 @@ class Spill final : public ColdKeys {
   size_t paged_reads_ = 0;   // Those of them whose value is paged.
   uint64_t requests_ = 0;
   bool is_turn_of_large_ = false;  // Applies when both queues have values.
-  struct ReadFailure {
-    std::string text;
-    int64_t at_us = 0;
-  };
-  std::unordered_map<ColdName, ReadFailure, ColdNameHash> read_failures_;
+  ReadFailures read_failures_;
   Arrivals arrived_;  // Those that the mover has not added to staying_ yet.
   Figures figures_;
 };

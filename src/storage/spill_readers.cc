@@ -2,12 +2,14 @@
 //
 // How values are asked for, and come back from disk (spill.h).
 #include <algorithm>
+#include <bit>
 #include <chrono>
 #include <optional>
 #include <utility>
 
 #include "engine/access_clock.h"
 #include "engine/disk/cold_value.h"
+#include "engine/disk/rocks_store.h"
 #include "engine/live_key.h"
 #include "engine/memory.h"
 #include "engine/system_clock.h"
@@ -21,8 +23,6 @@ constexpr size_t kReadKeysMax = 32;
 // A reader takes at least this many, even if others are idle: waking one costs as much as reading a
 // value that the system has cached.
 constexpr size_t kReadKeysMin = 4;
-// The maximum number of remembered failures that commands have not been told yet.
-constexpr size_t kFailuresMax = 1024;
 // For a while after writes of other nodes have found memory full, reads wait above this share of
 // it. Otherwise a crowd of readers takes all room that is freed, and the node falls behind.
 constexpr double kYieldingShare = 0.975;
@@ -77,13 +77,30 @@ bool Spill::want(SlotIndex slot, int db, std::string_view name, uint64_t* turn) 
 std::string Spill::take_failure(SlotIndex slot, int db, std::string_view name) {
   std::lock_guard lock(mutex_);
   if (read_failures_.empty()) return {};
-  auto found = read_failures_.find(ColdName{slot, db, std::string(name)});
-  if (found == read_failures_.end()) return {};
-  ReadFailure failure = std::move(found->second);
-  read_failures_.erase(found);
-  // Whoever waited for that read may have been refused for another key. The disk may work again.
-  constexpr int64_t kFreshUs = 500'000;
-  return monotonic_us() - failure.at_us < kFreshUs ? std::move(failure.text) : std::string();
+  return read_failures_.take({slot, db, std::string(name)}, monotonic_us());
+}
+
+Spill::Verdict Spill::judge_failure(SlotIndex slot, int db, std::string_view name,
+                                    int64_t patience_ms) {
+  const std::lock_guard lock(mutex_);
+  if (read_failures_.empty()) return Verdict::kAsk;
+  const ColdName key{slot, db, std::string(name)};
+  const int64_t now_us = monotonic_us();
+  const Verdict verdict = read_failures_.judge(key, now_us, patience_ms * 1000);
+  if (verdict != Verdict::kLost) return verdict;
+  const std::string why = read_failures_.take(key, now_us);
+  if (const uint64_t count = lost().last() + 1; std::has_single_bit(count)) {
+    server_.log().write(LogLevel::kWarning,
+                        "a value cannot be read: its key is dropped, and copied from a replica if "
+                        "one has it",
+                        {{"error", why}, {"keys_so_far", std::to_string(count)}});
+  }
+  return verdict;
+}
+
+bool Spill::repeats_reads() const {
+  const std::lock_guard lock(mutex_);
+  return read_failures_.is_outage(monotonic_us());
 }
 
 std::string Spill::read_now(SlotIndex slot, int db, std::string_view name) {
@@ -199,6 +216,7 @@ void Spill::wait_for_room(int64_t* patience_ms) {
 }
 
 void Spill::bring_back_pages(const ColdName& name) {
+  const int64_t began_us = monotonic_us();
   int64_t patience_ms = kRoomWaitMs;
   int64_t long_patience_ms = kLargeRoomWaitMs;
   const std::optional<std::string> failure =
@@ -207,7 +225,7 @@ void Spill::bring_back_pages(const ColdName& name) {
         wait_for_room(are_many ? &long_patience_ms : &patience_ms);
         return !is_stopping();
       });
-  if (failure && !failure->empty()) note_failure(name, *failure);
+  if (failure && !failure->empty()) note_failure(name, *failure, began_us);
   (void)end_want(name);
 }
 
@@ -219,17 +237,18 @@ void Spill::read_records(std::span<ValueStore::Returning> values, bool is_large)
 }
 
 void Spill::bring_back(Returning& values, bool is_large, int64_t* patience_ms) {
+  const int64_t began_us = monotonic_us();
   read_records(values, is_large);
   for (ValueStore::Returning& each : values) {
     if (each.failure.empty()) values_.make(each, [&] { wait_for_room(patience_ms); });
-    bring_back(each);
+    bring_back(each, began_us);
     // Frees what was not used, without holding a lock.
     each.value.entry.reset();
     std::string().swap(each.bytes);
   }
 }
 
-void Spill::bring_back(ValueStore::Returning& value) {
+void Spill::bring_back(ValueStore::Returning& value, int64_t began_us) {
   std::lock_guard slot_lock(server_.keyspace().slot(value.name.slot).lock);
   const Want want = end_want(value.name);
   if (!want.is_current) return;
@@ -239,16 +258,16 @@ void Spill::bring_back(ValueStore::Returning& value) {
   if (!key.exists() || key.entry()->encoding() != Encoding::kCold) return;
   std::string failure = value.failure.empty() ? restore(key, value) : std::move(value.failure);
   if (failure.empty()) return;
-  note_failure(value.name, std::move(failure));
+  note_failure(value.name, std::move(failure), began_us);
   std::lock_guard lock(mutex_);
   if (want.is_large) large_.insert(value.name);
 }
 
-void Spill::note_failure(const ColdName& name, std::string failure) {
+void Spill::note_failure(const ColdName& name, std::string failure, int64_t began_us) {
   std::lock_guard lock(mutex_);
   ++figures_.read_failures;
-  if (read_failures_.size() >= kFailuresMax) read_failures_.clear();
-  read_failures_[name] = {std::move(failure), monotonic_us()};
+  const bool may_pass = RocksStore::may_pass(failure);
+  read_failures_.add(name, {std::move(failure), may_pass, began_us, monotonic_us()});
 }
 
 Spill::Want Spill::end_want(const ColdName& name) {
