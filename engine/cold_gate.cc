@@ -229,7 +229,8 @@ bool ColdGate::holds_waiters(Context& context, const std::vector<SlotIndex>& slo
     return false;
   bool holds = false;
   const auto ask_for = [&](const std::string& name, int db) {
-    holds |= holds_key(context, name, db);
+    // Only the waiter is refused for a lost key.
+    if (!cold_.lost().contains(name)) holds |= holds_key(context, name, db);
   };
   for (SlotIndex index : slots) {
     const auto& side = keyspace_.slot(index).side;

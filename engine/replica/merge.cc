@@ -122,7 +122,8 @@ void FrameMerge::run() {
     all |= !replica.has_flushed(flush);
   }
   auto may_run = [&](const std::vector<SlotIndex>& held) {
-    return !keyspace.has_chilled() || !lacks_values(replica, deltas, held, all, now_ms, &outcome);
+    return !keyspace.has_chilled() ||
+           !lacks_values(replica, deltas, origin, held, all, now_ms, &outcome);
   };
   auto merge_all = [&] {
     if (all && flushes_all(deltas)) {

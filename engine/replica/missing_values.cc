@@ -15,10 +15,10 @@
 namespace dyno {
 namespace {
 
-// How long a disk may fail to read. A merge comes from a node that has the key, but one that asks
-// for it may be asking for the last copy. Its other messages wait meanwhile.
-constexpr int64_t kMergePatienceMs = 1000;
-constexpr int64_t kExportPatienceMs = 30'000;
+// How long a disk may fail to read, while the other node's further messages wait. One that writes a
+// key has it. One that asks for it, or brings a state that may be older, may need the last copy.
+constexpr int64_t kWritePatienceMs = 1000;
+constexpr int64_t kPatienceMs = 30'000;
 
 bool is_cold(Replica& replica, int db, std::string_view name) {
   const Keyspace& keyspace = replica.keyspace();
@@ -26,12 +26,12 @@ bool is_cold(Replica& replica, int db, std::string_view name) {
 }
 
 // Requests the value of a cold key, or the pages that the pager has noted. Returns false if it
-// cannot be read, and drops the key then. `outcome` is null for an export.
-bool ask(Replica& replica, int db, std::string_view name, MergeOutcome* outcome) {
+// cannot be read, and drops the key then.
+bool ask(Replica& replica, int db, std::string_view name, MergeOutcome* outcome,
+         int64_t patience_ms = kPatienceMs) {
   ColdKeys& cold = *replica.keyspace().cold_keys();
   SlotIndex slot = replica.keyspace().hash(name).slot();
-  const ColdKeys::Verdict verdict =
-      cold.judge_failure(slot, db, name, outcome == nullptr ? kExportPatienceMs : kMergePatienceMs);
+  const ColdKeys::Verdict verdict = cold.judge_failure(slot, db, name, patience_ms);
   if (verdict == ColdKeys::Verdict::kWait) return true;
   if (verdict == ColdKeys::Verdict::kAsk) {
     const bool is_new = cold.want(slot, db, name, /*turn=*/nullptr);
@@ -233,13 +233,15 @@ bool prepare_paging(Replica& replica, int db, std::string_view name) {
   return true;
 }
 
-bool lacks_values(Replica& replica, const std::vector<Delta>& deltas,
+bool lacks_values(Replica& replica, const std::vector<Delta>& deltas, FrameOrigin origin,
                   const std::vector<SlotIndex>& held, bool locks_all, int64_t now_ms,
                   MergeOutcome* outcome) {
+  const int64_t patience_ms = origin == FrameOrigin::kWrite ? kWritePatienceMs : kPatienceMs;
   bool lacks = waiters_lack_values(replica, held, outcome);
   for (const Delta& delta : deltas) {
     if (!is_flush(delta)) {
-      lacks |= needs_value(replica, delta, now_ms) && ask(replica, delta.db, delta.key, outcome);
+      lacks |= needs_value(replica, delta, now_ms) &&
+               ask(replica, delta.db, delta.key, outcome, patience_ms);
       continue;
     }
     if (locks_all) lacks |= flush_lacks_values(replica, flush_of(delta), now_ms, outcome);

@@ -36,8 +36,8 @@ namespace dyno {
 // The slots of the deltas' keys are locked; with `locks_all`, all slots. Without it, flushes among
 // the deltas are already known here.
 [[nodiscard]] bool lacks_values(Replica& replica, const std::vector<Delta>& deltas,
-                                const std::vector<SlotIndex>& held, bool locks_all, int64_t now_ms,
-                                MergeOutcome* outcome);
+                                FrameOrigin origin, const std::vector<SlotIndex>& held,
+                                bool locks_all, int64_t now_ms, MergeOutcome* outcome);
 
 // Requests the values that merging the frame would need now, for a frame that is queued behind
 // another one. Locks slots.

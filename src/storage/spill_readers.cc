@@ -82,13 +82,14 @@ std::string Spill::take_failure(SlotIndex slot, int db, std::string_view name) {
 
 Spill::Verdict Spill::judge_failure(SlotIndex slot, int db, std::string_view name,
                                     int64_t patience_ms) {
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   if (read_failures_.empty()) return Verdict::kAsk;
   const ColdName key{slot, db, std::string(name)};
   const int64_t now_us = monotonic_us();
   const Verdict verdict = read_failures_.judge(key, now_us, patience_ms * 1000);
   if (verdict != Verdict::kLost) return verdict;
   const std::string why = read_failures_.take(key, now_us);
+  lock.unlock();
   if (const uint64_t count = lost().last() + 1; std::has_single_bit(count)) {
     server_.log().write(LogLevel::kWarning,
                         "a value cannot be read: its key is dropped, and copied from a replica if "
