@@ -160,6 +160,13 @@ class ColdValues final : public ColdKeys {
     wanted_.push_back(std::move(wanted));
     return true;
   }
+  // Values that cannot be read have been so for this long.
+  void set_failing_ms(int64_t ms) { failing_ms_ = ms; }
+  [[nodiscard]] Verdict judge_failure(SlotIndex slot, int db, std::string_view name,
+                                      int64_t patience_ms) override {
+    const Verdict verdict = ColdKeys::judge_failure(slot, db, name, patience_ms);
+    return verdict == Verdict::kLost && failing_ms_ < patience_ms ? Verdict::kWait : verdict;
+  }
   [[nodiscard]] std::string take_failure(SlotIndex slot, int db, std::string_view name) override {
     return damaged_.erase({slot, db, std::string(name)}) == 0 ? "" : "damaged";
   }
@@ -193,6 +200,7 @@ class ColdValues final : public ColdKeys {
   std::set<Name> asked_;  // Asked for and not back yet.
   std::vector<Name> wanted_;
   std::set<Name> damaged_;
+  int64_t failing_ms_ = INT64_MAX;
   bool is_full_ = false;
 };
 

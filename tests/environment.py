@@ -16,7 +16,7 @@ import unittest
 
 import local_ring
 import resp_client
-from local_ring import FEW_HINTS, DiskRing, Ring
+from local_ring import DiskRing, Ring
 from ring_spill import ColdRing
 from server_process import Started, free_port
 from slow_disk import preloaded
@@ -327,23 +327,6 @@ class EnvironmentTest(unittest.TestCase):
                 ring.await_normal(ring.nodes)
                 with ring.client(empty) as client:
                     self.assertEqual(client.must("DBSIZE"), count)
-
-    def test_nor_does_it_take_older_values_in_their_place(self):
-        with faulty(FAILING_READS) as (switch, heeding):
-            with ColdRing("durable", FEW_HINTS, racks=2, place=first_runs(heeding)) as ring:
-                node, stale = ring.nodes
-                with ring.client(node) as client:
-                    client.pipeline([("SET", i, "old") for i in range(100)])
-                    time.sleep(3)  # Until both have noted that they are complete.
-                    ring.kill(stale)
-                    client.pipeline([("SET", i, os.urandom(100_000)) for i in range(100)])
-                    ring.send_to_disk(node, 100)
-                    switch.touch()
-                    ring.start(stale)
-                    time.sleep(5)
-                    switch.unlink()
-                    ring.await_normal(ring.nodes)
-                    self.assertEqual(ring.figure(node, "storage_values_lost"), 0)
 
     def test_a_key_that_cannot_be_read_does_not_pass_for_absent(self):
         """A write on nothing replaced the sound copies of the other racks."""

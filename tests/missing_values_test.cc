@@ -177,6 +177,25 @@ TEST_CASE("that is a change for whoever watches the key, even if no state of it 
   CHECK(pair.there("EXEC") == "*-1\r\n");
 }
 
+TEST_CASE("a state may be older than a value that cannot be read, and waits longer than a write") {
+  Pair pair;
+  pair.here("SADD set one two");
+  CHECK(pair.tell() == 0);
+  CHECK(pair.cold.chill("set"));
+  pair.cold.set_failing_ms(5000);
+  pair.here("SADD set three");
+  const std::string frame = pair.take_written().at(0);
+  std::vector<Delta> deltas;
+  REQUIRE(read_frame(frame, &deltas).empty());
+  for (const FrameOrigin origin : {FrameOrigin::kState, FrameOrigin::kWrite}) {
+    pair.cold.damage("set");
+    const MergeOutcome outcome =
+        merge(pair.there.replica, deltas, origin, pair.there.client.now_ms);
+    CHECK(outcome.lacks_values == (origin == FrameOrigin::kState));
+    CHECK(pair.cold.lost().contains("set") == (origin == FrameOrigin::kWrite));
+  }
+}
+
 TEST_CASE("a flush takes values that are on disk, whole or in part") {
   Pair pair;
   ReplicaNode third{3};
