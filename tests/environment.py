@@ -314,10 +314,7 @@ class EnvironmentTest(unittest.TestCase):
         with faulty(FAILING_READS) as (switch, heeding):
             with ColdRing("spill", racks=2, place=first_runs(heeding)) as ring:
                 donor, empty = ring.nodes
-                with ring.client(donor) as client:
-                    client.pipeline([("SET", i, os.urandom(100_000)) for i in range(count)])
-                ring.await_settled()
-                ring.send_to_disk(donor, count)
+                ring.write_cold(donor, [os.urandom(100_000) for _ in range(count)])
                 ring.kill(empty)
                 switch.touch()
                 ring.start(empty)
@@ -334,10 +331,8 @@ class EnvironmentTest(unittest.TestCase):
         with faulty(GARBLED_READS) as (switch, heeding):
             with ColdRing("spill", place=first_runs(heeding)) as ring:
                 damaged, sound, empty = ring.nodes
+                ring.write_cold(damaged, [value] * 100)
                 with ring.client(damaged) as client:
-                    client.pipeline([("SET", i, value) for i in range(100)])
-                    ring.await_settled()
-                    ring.send_to_disk(damaged, 100)
                     ring.pause(sound)
                     ring.kill(empty)
                     switch.touch()

@@ -63,10 +63,7 @@ class FillTest(unittest.TestCase):
         count, read_ms, more = 500, 60, ["--storage-readers=32"]
         with slow_reads(read_ms) as switch, ColdRing("spill", more, racks=2) as ring:
             donor, node = ring.nodes
-            with ring.client(donor) as client:
-                client.pipeline([("SET", i, random.randbytes(30_000)) for i in range(count)])
-            ring.await_settled()
-            ring.send_to_disk(donor, count)
+            ring.write_cold(donor, [random.randbytes(30_000) for _ in range(count)])
             ring.kill(node)
             with open(switch, "w", encoding="utf-8"):
                 ring.start(node)

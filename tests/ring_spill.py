@@ -62,6 +62,13 @@ class ColdRing(DiskRing):
             self.await_true("the values have left", lambda: self.cold_keys(node) == count)
             client.must("CONFIG", "SET", "maxmemory", MEMORY)
 
+    def write_cold(self, node, values):
+        """Sets the keys 0, 1, ... of an empty ring, and moves this node's copies to disk."""
+        with self.client(node) as client:
+            client.pipeline([("SET", i, value) for i, value in enumerate(values)])
+        self.await_settled()
+        self.send_to_disk(node, len(values))
+
     def used(self, node):
         return self.figure(node, "used_memory")
 

@@ -47,7 +47,7 @@ std::string describe(const std::string& log, const LogDamage& damage) {
   return damage.reason.empty() ? std::string(kCorruption) + place : place + ", " + damage.reason;
 }
 
-// The files of a directory, by their numbers.
+// The files of a directory.
 struct Listing {
   std::vector<std::filesystem::path> files;  // None after a failure.
   std::string failure;
@@ -61,13 +61,14 @@ Listing files_in(const std::string& path) {
     found.files.push_back(each->path());
   }
   if (error) return {.failure = "it cannot be listed: " + error.message()};
-  std::ranges::sort(found.files, {}, number_of);
   return found;
 }
 
+// The oldest first.
 Listing logs_in(const std::string& path) {
   Listing found = files_in(path);
   std::erase_if(found.files, [](const auto& file) { return file.extension() != ".log"; });
+  std::ranges::sort(found.files, {}, number_of);
   return found;
 }
 
