@@ -198,6 +198,21 @@ TEST_CASE("a long name is not repeated for each element, nor a removed counter f
   CHECK(trio.b("EXISTS k") == ":0\r\n");
 }
 
+TEST_CASE("fractions that one rack adds and another takes leave nothing, however often") {
+  Trio trio;
+  for (int i = 0; i < 2000; ++i) {
+    for (const char* line : {"INCRBYFLOAT k 0.3", "INCRBYFLOAT k 0.4"}) trio.a(line);
+    const std::string score = trio.a("ZINCRBY z 0.01 m");
+    REQUIRE(trio.a("ZSCORE z m") == score);
+    trio.share(trio.a);
+    trio.b("ZINCRBY z -0.01 m");
+    REQUIRE(trio.b("INCRBYFLOAT k -0.7") == bulk_reply("0"));
+    trio.share(trio.b);
+  }
+  trio.check_equal();
+  CHECK(trio.c("INCR k") == ":1\r\n");
+}
+
 TEST_CASE("a score of -0 is 0 in every encoding") {
   Trio trio;
   trio.a("ZADD k -1 " + std::string(70, 'm') + " -0 a");

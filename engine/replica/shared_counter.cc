@@ -126,6 +126,9 @@ Total SharedCounter::add(Actor actor, Stamp stamp, Amount amount, bool has_gener
   if (own != nullptr && (!is_observed(actor) || !has_generations)) {
     next.generation = own->generation;
     next.sum = own->sum + amount;
+    // Where one actor adds what another takes, their fractions would pile up, and lose digits.
+    if (std::fabs(next.sum.part) >= 2)
+      next.sum = Amount{next.sum.whole} + Amount::of(next.sum.part);
   }
   add_total(next);
   return next;
