@@ -183,7 +183,7 @@ bool Bootstrap::has_pulled_all() const {
       std::ranges::any_of(peers_, [](const auto& entry) { return entry.second.near; });
   const bool has_donor =
       std::ranges::any_of(peers_, [](const auto& entry) { return entry.second.donor; });
-  return (has_donor || !began_empty_) && std::ranges::all_of(peers_, [&](const auto& entry) {
+  return (has_donor || began_complete_) && std::ranges::all_of(peers_, [&](const auto& entry) {
            return entry.second.pulled || (has_near && !entry.second.near);
          });
 }

@@ -122,17 +122,19 @@ TEST_CASE("A node that has lost writes waits for all racks, even for one that fi
 }
 
 TEST_CASE("Nodes that have all lost their data do not take each other's word that there is none") {
-  for (const bool has_data : {true, false}) {
+  // At their second start they find what they have stored of themselves.
+  for (const auto& [has_data, is_complete] :
+       {std::pair(true, true), {true, false}, {false, false}}) {
     Example example;
     Bootstrap machine(example.topology, 0);
-    if (has_data) machine.begin_with_data(/*is_complete=*/true);
+    if (has_data) machine.begin_with_data(is_complete);
     machine.await_all();
     for (NodeIndex node = 1; node <= 2; ++node) {
       machine.heard(node, kLoadingPeer);
       machine.pulled(node, kAll);
     }
     for (int i = 0; i < 2; ++i) example.pass(machine, 2 * Bootstrap::kLongPatienceUs);
-    CHECK(machine.is_filled() == has_data);
+    CHECK(machine.is_filled() == is_complete);
   }
 }
 

@@ -38,11 +38,21 @@ constexpr const char* kPageFamilies[] = {"journal_a", "journal_b"};
 constexpr size_t kPageFilesMax = 8;
 // An empty file: see RocksStore::lacks_writes().
 constexpr const char* kSalvagedName = "/salvaged";
+// Stands for it beside the folder while that is replaced, which would pass for a new one meanwhile.
+constexpr const char* kReplacedSuffix = ".replaced";
 
 std::string make_folder(const std::string& path) {
   std::error_code error;
   std::filesystem::create_directories(path, error);
   return error ? "it cannot be made: " + error.message() : std::string();
+}
+
+std::string end_replacing(const std::string& path) {
+  std::error_code error;
+  if (std::filesystem::exists(path + kReplacedSuffix, error)) {
+    std::filesystem::rename(path + kReplacedSuffix, path + kSalvagedName, error);
+  }
+  return error ? "it cannot be marked as replaced: " + error.message() : std::string();
 }
 
 // What opening the files again makes: a log, lists of files, and options under two names.
@@ -177,6 +187,7 @@ std::string RocksStore::open(const Options& options) {
   fold_.set_hash_rule(options.hash_rule);
   if (options.is_scratch) return open_empty();
   if (std::string why = make_folder(options.path); !why.empty()) return why;
+  if (std::string why = end_replacing(options.path); !why.empty()) return why;
   std::string why = open_or_salvage();
   if (!options.replaces_damaged) return why;
   if (why.empty()) why = text(files_->db->VerifyChecksum());
@@ -194,12 +205,17 @@ std::string RocksStore::replace() {
   const fs::path aside = options_.salvage_path / fs::path(options_.path).filename();
   KeepsData files(options_);
   return while_locked(files, options_.path, [&] {
+    std::string why = text(sync_file(files, options_.path + kReplacedSuffix));
+    std::unique_ptr<rocksdb::FSDirectory> parent;
+    if (why.empty()) why = text(files.NewDirectory(options_.path + "/..", {}, &parent, nullptr));
+    if (why.empty()) why = text(parent->Fsync({}, nullptr));
+    if (!why.empty()) return why;
     std::error_code error;
     fs::create_directories(options_.salvage_path, error);
     if (!error) fs::rename(options_.path, aside, error);
     if (!error) fs::create_directory(options_.path, error);
     if (error) return "it cannot be moved to " + aside.string() + ": " + error.message();
-    return text(sync_file(files, options_.path + kSalvagedName));
+    return end_replacing(options_.path);
   });
 }
 
