@@ -12,7 +12,7 @@ import time
 import urllib.request
 
 import resp_client
-from durable_node import Node, differences, everything
+from durable_node import Node, differences, everything, flip_value
 from slow_disk import preloaded, slow_syncs
 from tally import PATIENCE, in_time, require, same
 
@@ -50,6 +50,23 @@ def snapshots():
         node.start()
         with node.client() as client:
             same(client.must("LASTSAVE"), saved, "LASTSAVE after a restart")
+
+
+def damaged_snapshot():
+    """It replaced the sound one that the node was to be restored from."""
+    with Node(fsync="no") as node, node.client() as client:
+        client.must("SET", "k", "saved")
+        client.must("SAVE")
+        value = os.urandom(10_000)
+        client.must("SET", "k", value)
+        client.must("RING", "SNAPSHOT", "other")
+        require(flip_value(os.path.join(node.path, "db"), value), "the value is in no file")
+        reply = client.call("SAVE")
+        require(b"Corruption" in reply, reply)
+        node.kill()
+        node.start(path=os.path.join(node.path, "snapshots", "saved"))
+        with node.client() as restored:
+            same(restored.must("GET", "k"), b"saved")
 
 
 def snapshot_of_an_idle_node():
@@ -187,6 +204,7 @@ def full_disk(fsync):
                     "refused with %r" % refusal)
             with node.client() as client:
                 same(client.must("GET", "k7"), b"v")
+                same(client.call("SHUTDOWN", "SAVE"), b"ERR Errors trying to SHUTDOWN. Check logs.")
                 same(client.must("PING"), b"PONG")
                 require(client.must("DBSIZE") >= len(acked), "keys are missing")
             same(node.info()["aof_last_write_status"], "err")

@@ -2,6 +2,7 @@
 #include "engine/disk/rocks_store.h"
 
 #include <rocksdb/cache.h>
+#include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
@@ -541,6 +542,10 @@ std::string RocksStore::snapshot(const std::string& path) {
   // If the failure has stopped the database, this shows it in log_failure().
   if (!why.empty()) (void)journal.sync();
   return why;
+}
+
+std::string RocksStore::verify_file(const std::string& path) {
+  return path.ends_with(".sst") ? text(rocksdb::VerifySstFileChecksum({}, {}, path)) : "";
 }
 
 std::string RocksStore::compact() {

@@ -157,6 +157,8 @@ class RocksStore {
 
   // Copies everything that was written before, with hard links if the file system supports them.
   [[nodiscard]] std::string snapshot(const std::string& path);
+  // Reads a file of a snapshot, if it is a data file, and says what is wrong with it.
+  [[nodiscard]] static std::string verify_file(const std::string& path);
   // Rewrites all files, to drop deleted data from them.
   [[nodiscard]] std::string compact();
   // Makes a running compact() return soon and later ones do nothing. Callable from any thread.

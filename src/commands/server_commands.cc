@@ -11,6 +11,7 @@
 #include "protocol/words.h"
 #include "src/process_memory.h"
 #include "src/server.h"
+#include "src/storage/storage.h"
 
 namespace dyno {
 namespace {
@@ -48,8 +49,9 @@ void shutdown(Context& c) {
   }
   if (aborts) return c.error("ERR No shutdown in progress.");
   Client& client = client_of(c);
-  // With a disk everything is saved anyway; without one nothing can be: refuse to pretend.
-  if (has("SAVE") && client.server.storage() == nullptr) {
+  // With a working disk everything is saved anyway; without one, refuse to pretend.
+  Storage* storage = client.server.storage();
+  if (has("SAVE") && !has("FORCE") && (storage == nullptr || storage->log().is_failing())) {
     return c.error("ERR Errors trying to SHUTDOWN. Check logs.");
   }
   client.server.log().write(LogLevel::kNotice, "shutdown asked for",

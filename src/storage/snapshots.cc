@@ -86,6 +86,8 @@ std::string Snapshots::open(int64_t started_ms) {
 }
 
 void Snapshots::finish() {
+  constexpr int64_t kPatienceUs = 3'000'000;
+  gives_up_us_.store(monotonic_us() + kPatienceUs);
   if (thread_.joinable()) thread_.join();
 }
 
@@ -101,7 +103,7 @@ std::string Snapshots::begin(std::string_view name) {
   const std::lock_guard lock(mutex_);
   if (state_.is_running) return "Background save already in progress";
   // The last snapshot's thread does not take the lock again.
-  finish();
+  if (thread_.joinable()) thread_.join();
   thread_ = try_thread("snapshot", [this, wanted = std::string(name)] {
     if (std::string why = run(wanted); !why.empty()) {
       log_.write(LogLevel::kWarning, "a snapshot failed", {{"error", why}});
@@ -145,9 +147,25 @@ std::string Snapshots::copy_to(std::string_view name) {
   if (!error) error = remove_unfinished(folder_);
   if (!error) fs::create_directory(fresh, error);
   std::string why = error ? error.message() : store_.snapshot((fresh / "db").string());
+  if (why.empty()) why = verify(fresh / "db", folder_ / name / "db");
   if (why.empty() && (error = put_in_place(fresh, folder_ / name))) why = error.message();
   fs::remove_all(fresh, error);
   return why;
+}
+
+std::string Snapshots::verify(const std::filesystem::path& fresh,
+                              const std::filesystem::path& old) const {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  if (!fs::exists(old, error) && !error) return {};
+  for (fs::directory_iterator each(fresh, error), end; !error && each != end;
+       each.increment(error)) {
+    if (monotonic_us() > gives_up_us_.load()) return "the node shuts down";
+    std::error_code missing;
+    if (fs::equivalent(each->path(), old / each->path().filename(), missing)) continue;
+    if (std::string why = RocksStore::verify_file(each->path()); !why.empty()) return why;
+  }
+  return error ? error.message() : "";
 }
 
 std::string Snapshots::write_saved(int64_t saved_ms) {

@@ -5,10 +5,12 @@
 //
 // A snapshot has all writes that were acknowledged before it began. It gets its name only when it
 // is complete, so an older one of that name stays whole until then. One is made at a time.
+// Before it replaces another, its files are read: the old one may be the only sound copy.
 //
 // Thread-safe between open() and finish().
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <filesystem>
 #include <mutex>
@@ -54,12 +56,16 @@ class Snapshots {
   // REQUIRES: the caller has set is_running.
   [[nodiscard]] std::string run(std::string_view name);
   [[nodiscard]] std::string copy_to(std::string_view name);
+  // Says what is wrong with the files of `fresh` that `old` does not share, if that exists.
+  [[nodiscard]] std::string verify(const std::filesystem::path& fresh,
+                                   const std::filesystem::path& old) const;
   [[nodiscard]] std::string write_saved(int64_t saved_ms);
 
   const std::filesystem::path folder_;
   RocksStore& store_;
   WriteLog& writes_;
   const Log& log_;
+  std::atomic<int64_t> gives_up_us_{INT64_MAX};  // Set by finish().
   std::thread thread_;
 
   mutable std::mutex mutex_;
