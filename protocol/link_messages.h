@@ -166,6 +166,9 @@ struct GapList {
 struct Lineage {
   uint64_t born = 0;
   GapList gaps;
+  // The data was complete up to this stamp at most when the node last began to drop it. Not 0
+  // either if the node has ever been short of data that it knew of.
+  uint64_t dropped = 0;
   bool operator==(const Lineage&) const = default;
 };
 

@@ -104,6 +104,7 @@ class Bootstrap {
   void handle_timeout(Now now);
   [[nodiscard]] int64_t next_timeout() const;
   [[nodiscard]] bool is_filled() const { return filled_; }
+  [[nodiscard]] bool is_short() const { return is_short_; }
   // The node began to serve without a donor, and has stopped because there is one.
   [[nodiscard]] bool is_refilling() const { return alone_ && !filled_; }
   // Once true, it stays so.

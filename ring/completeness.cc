@@ -179,7 +179,8 @@ bool Completeness::has_best_copy(Token token) const {
       has_silent = true;
     } else if (lacks_own_data(peer)) {
       is_only_copy |= has_forgotten;
-    } else if (published_ != 0 || has_forgotten || peer.said.complete > complete_) {
+    } else if (published_ != 0 || has_forgotten ||
+               peer.said.complete > std::max(complete_, known_)) {
       // A node that was given up while it ran is behind all others.
       return false;
     }

@@ -51,6 +51,9 @@
 //    that is not sound up to there.
 // 14. What a fill has given a node under rule 5 goes to its disk, although it publishes nothing
 //    yet. Otherwise a restart would drop good data, and then trust a node with old data.
+// 15. From when it begins to drop until it is filled, a node is not complete, also after a restart:
+//    peers with older data would drop theirs for what is left. That is stored before any erasure.
+//    Like a node that began empty, it has gaps (gaps.h).
 #pragma once
 
 #include <algorithm>
@@ -77,6 +80,8 @@ class Completeness {
 
   // The node starts with data that is complete up to this stamp. Not called if it starts empty.
   void begin(Stamp complete, Stamp born = 0);
+  // Rule 15: the node begins to drop its data, or its predecessor has.
+  void disclaim() { complete_ = 0; }
   // Rule 10. From this stamp on, the node may get data from peers, and may run writes. Only the
   // first call counts; after dropped(), joins() counts again.
   void joins(Stamp clock);
@@ -151,7 +156,9 @@ class Completeness {
     return is_born_after(peer, own_end());
   }
   // Up to where the node's own data is complete. What it has just pulled does not close a gap.
-  [[nodiscard]] Stamp own_end() const { return has_old_data_ ? known_ : complete_; }
+  [[nodiscard]] Stamp own_end() const {
+    return has_old_data_ ? known_ : std::max(complete_, known_);
+  }
   [[nodiscard]] bool has_best_copy(Token token) const;
   void admit_gap(Stamp from);
   void limit_sound(Stamp sound);

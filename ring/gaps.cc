@@ -20,10 +20,19 @@ void add(const Gap& gap, std::map<NodeIndex, Gap>* gaps) {
 }  // namespace
 
 Gaps::Gaps(const Topology& topology, NodeIndex self) : topology_(topology), self_(self) {
-  for (NodeIndex node : topology.node(self).sharers) {
-    if (topology.same_dc(node, self)) unpulled_.insert(node);
-  }
+  begin_anew();
   unheard_ = unpulled_;
+}
+
+void Gaps::begin_anew() {
+  // Otherwise the first fill has not ended, and its gaps begin earlier.
+  if (unpulled_.empty()) {
+    completes_.clear();
+    has_missed_ = false;
+  }
+  for (NodeIndex node : topology_.node(self_).sharers) {
+    if (topology_.same_dc(node, self_)) unpulled_.insert(node);
+  }
 }
 
 // The list that the number is from may be longer.

@@ -39,6 +39,8 @@ class Gaps {
   // The node starts with data, which is not complete if its fill was interrupted, and with what
   // to_store() returned for it. Not called if it starts empty.
   void begin(bool is_complete, const GapList& stored);
+  // The node has dropped its data, and counts as one that began empty.
+  void begin_anew();
   // Rule 1: what a peer reports of its data; this node misses another; it is filled.
   void heard_complete(NodeIndex from, Stamp complete);
   void misses_node() { has_missed_ = true; }

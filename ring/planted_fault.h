@@ -57,6 +57,9 @@ enum class PlantedFault : uint8_t {
   kRepliesBeforeSync,   // An origin answers before its own disk has the write.
   kUnloggedCounts,      // A replica whose sync has failed counts towards a quorum.
   kFlushesAllTokens,    // A flush covers the keys of the other nodes of its rack, too.
+  kRestoresAtOnce,      // A lost key is pulled from peers that have yet to get its last writes.
+  kTrustsDamaged,       // A pull counts although the peer could not read some keys.
+  kForgetsDrop,         // A node that ended while it dropped its data restarts as complete.
 };
 
 #ifdef DYNO_PLANTED_FAULTS

@@ -41,6 +41,12 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
 
 void Steward::begin(Stamp known, Stamp horizon, const Lineage& lineage) {
   completeness_.begin(known, lineage.born);
+  stored_known_ = known;
+  dropped_known_ = lineage.dropped;
+  if (known != 0 && known <= lineage.dropped && !is_planted(PlantedFault::kForgetsDrop)) {
+    completeness_.disclaim();
+    known = horizon = 0;
+  }
   gaps_.begin(known != 0, lineage.gaps);
   bootstrap_.begin_with_data(known != 0);
   frontier_.begin(horizon);
@@ -249,7 +255,8 @@ void Steward::look_at_peers(Now now) {
 
 void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, Heartbeat heartbeat,
                               std::string* out) const {
-  Horizons horizons = completeness_.horizons_for(to);
+  // A horizon says that its node has everything that is alive up to there.
+  Horizons horizons = has_begun_drop() ? Horizons{{{self_, 0}}} : completeness_.horizons_for(to);
   std::string extensions = missing_;
   if (horizons.nodes.size() > 1) append_extension(kHorizonsTag, horizons, &extensions);
   Birth birth{completeness_.born()};
@@ -293,6 +300,7 @@ void Steward::publish() {
   const auto [complete, horizon] = completeness_.inheritance();
   if (complete != 0) (void)store_.keep_known(complete, horizon);
   published_ = store_.keep_known(received_, frontier_.horizon());
+  stored_known_ = std::max({stored_known_, complete, received_});
   completeness_.published(published_);
   // Data that has returned under rule 11 of completeness.h, or fills a gap, has old writes that no
   // stream brings.
@@ -303,7 +311,8 @@ void Steward::publish() {
 }
 
 void Steward::keep_lineage() {
-  store_.keep_lineage({completeness_.born(), gaps_.to_store()});
+  if (bootstrap_.is_short()) dropped_known_ = std::max<Stamp>(dropped_known_, 1);
+  store_.keep_lineage({completeness_.born(), gaps_.to_store(), dropped_known_});
 }
 
 void Steward::renew_actor_lease() {
@@ -440,6 +449,8 @@ void Steward::make_view() {
   view->sound = completeness_.sound_until();
   view->gaps = gaps_.list();
   view->addresses = book_.shared();
+  view->lacks_data =
+      !bootstrap_.is_filled() || (dropped_known_ != 0 && completeness_.complete() == 0);
   view->is_superseded = is_superseded_;
   view->has_wrong_list = has_wrong_list_;
   view->takes_hints = anti_entropy_.takes_hints();

@@ -147,6 +147,7 @@ class Steward {
   // Drops the data of a stale node; false until that is done.
   [[nodiscard]] bool drop_if_stale(Now now);
   [[nodiscard]] bool may_drop(Now now);
+  [[nodiscard]] bool has_begun_drop() const { return drops_anyway_us_ == 0; }
   // The writes of a peer that is up arrive, but seconds late.
   [[nodiscard]] bool is_lagging() const;
   void look_at_cut_streams();
@@ -193,7 +194,9 @@ class Steward {
   // Up to which Store::last_lost() each peer was pulled from, and all that count.
   std::map<NodeIndex, uint64_t> restored_from_;
   uint64_t restored_ = 0;
-  Stamp published_ = 0;  // As in the view; the next two, too.
+  Stamp stored_known_ = 0;   // The most that Store::keep_known() was told, by any process.
+  Stamp dropped_known_ = 0;  // Lineage::dropped.
+  Stamp published_ = 0;      // As in the view; the next two, too.
   Stamp received_ = 0;
   std::vector<NodeIndex> passed_over_;
   std::vector<ProcessId> processes_;    // By node.

@@ -49,6 +49,7 @@ bool Steward::drop_if_stale(Now now) {
   completeness_.begin_again(store_.clock(), !spared_.empty());
   completeness_.dropped(limit);
   frontier_.dropped();
+  gaps_.begin_anew();
   bootstrap_.begin_anew(now);
   // This has dropped what was pulled before, too.
   (void)anti_entropy_.take_pulled();
@@ -57,7 +58,7 @@ bool Steward::drop_if_stale(Now now) {
 
 // Rule 8 of completeness.h.
 bool Steward::may_drop(Now now) {
-  if (drops_anyway_us_ == 0) return true;
+  if (has_begun_drop()) return true;
   std::vector<NodeIndex> peers = topology_.node(self_).sharers;
   std::erase_if(peers, [this](NodeIndex node) { return state_of(node) == NodeState::kDown; });
   const int64_t late_us = now.mono_us + Bootstrap::kPatienceUs;
@@ -68,6 +69,10 @@ bool Steward::may_drop(Now now) {
   spared_ = can_replace ? SlotSet() : completeness_.best_slots();
   spared_after_ = gaps_.droppable(dropping_until_, completeness_.known());
   drops_anyway_us_ = 0;
+  // Rule 15.
+  completeness_.disclaim();
+  dropped_known_ = stored_known_;
+  keep_lineage();
   return true;
 }
 

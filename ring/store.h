@@ -199,7 +199,8 @@ class Store {
   // up to `horizon`, which is not larger, may be dropped. Returns up to which stamp the node would
   // know every write after a restart; `known`, if no data outlives the process.
   virtual Stamp keep_known(Stamp known, Stamp /*horizon*/) { return known; }
-  // Saves that, too. A restart that finds what keep_known() is told next also finds this.
+  // Saves that, too. A restart that finds what keep_known() is told next also finds this, and
+  // one that misses what drop_until() drops next finds `dropped`.
   virtual void keep_lineage(const Lineage& /*lineage*/) {}
   // Increments up to `until` may count as those of the rack's actor for data of this birth.
   virtual void lease_actor(Stamp /*born*/, Stamp /*until*/) {}

@@ -97,6 +97,8 @@ struct View {
   GapList gaps;  // See gaps.h.
   // Where the nodes are reached; null: at the configured addresses.
   SharedAddresses addresses;
+  // It is being filled, or serves although it has not got all the data that it knows of.
+  bool lacks_data = false;
   // Another process has taken this one's place, for good.
   bool is_superseded = false;
   // This process has never served, and cannot with its list of nodes: it should end.

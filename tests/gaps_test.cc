@@ -35,6 +35,10 @@ TEST_CASE("a node that began empty has a gap towards the near replicas that did 
   SUBCASE("after an interrupted fill") {
     own.begin(/*is_complete=*/false, {});
   }
+  SUBCASE("after it has dropped its old data") {
+    own.begin(/*is_complete=*/true, {});
+    own.begin_anew();
+  }
   own.heard_complete(kDonor, 90);
   own.heard_complete(kDonor, 100);
   own.heard_complete(kAway, 150);

@@ -10,8 +10,10 @@ import time
 import unittest
 
 import local_ring
+import resp_client
 from held_link import HeldLink
 from local_ring import DiskRing, Ring
+from tally import until
 
 KEYS = ["k%d" % i for i in range(500)]
 
@@ -372,6 +374,29 @@ class AbsenceTest(unittest.TestCase):
             ring.assert_equal(KEYS[:20])
             with ring.client(dead) as client:
                 self.assertEqual(client.must("DBSIZE"), 2)
+
+    def test_who_was_killed_while_it_dropped_its_data_does_not_pass_for_complete(self):
+        """Nodes with older data dropped that for what was left."""
+        options = ["--ring-hint-window=3", "--storage-mode=durable", "--storage-fsync=always"]
+        with DiskRing(options=options) as ring:
+            *others, stale = ring.nodes
+            with ring.client(stale) as client:
+                client.pipeline([("SET", key, "v") for key in KEYS])
+                time.sleep(2)  # Until all know that all know of it.
+                ring.pause(stale)
+                self.await_horizon(ring, others[0])
+                ring.resume(stale)
+                keys = lambda: resp_client.info(client, "keyspace").get("db0", "keys=0")
+                until(lambda: int(keys().split(",")[0][5:]) < len(KEYS) / 2, "it drops them")
+            for node in ring.nodes:
+                ring.kill(node)
+            ring.start(stale)
+            ring.await_true("it serves", lambda: self.state(ring, stale) == "NORMAL")
+            with ring.client(stale) as client:
+                # On a busy machine, the kill may have come too late.
+                if client.must("DBSIZE") < len(KEYS):
+                    self.assertRegex(client.must("RING", "TASKS"), b"complete 0 .* horizon 0 ")
+                    self.assertRegex(client.call("SAVE"), b"^LOADING")
 
     def test_nodes_that_were_forgotten_do_not_undo_what_was_written_without_them(self):
         with DiskRing(options=["--ring-hint-window=3", "--storage-mode=durable"]) as ring:

@@ -31,7 +31,7 @@ Storage* storage_to_save(Context& c) {
   Storage* storage = storage_of(c);
   const RingNode* ring = client_of(c).server.ring();
   if (storage == nullptr || ring == nullptr) return storage;
-  if (!ring->view()->nodes[ring->self()].is_being_filled()) return storage;
+  if (!ring->view()->lacks_data) return storage;
   c.error("LOADING Dyno is filling its memory from its replicas: a snapshot would lack data");
   return nullptr;
 }

@@ -222,6 +222,8 @@ std::string Storage::read_known() {
   lineage.born = kept_.has_data ? parse_uint64(bytes).value_or(0) : server_.ring()->view()->born;
   if (std::string why = store_.get(WriteLog::kGapsName, &bytes); !why.empty()) return why;
   if (!read_extension(bytes, kGapsTag, &lineage.gaps)) return "the record of gaps is damaged";
+  if (std::string why = store_.get(WriteLog::kDroppedName, &bytes); !why.empty()) return why;
+  lineage.dropped = WriteLog::stamp_of(bytes);
   log_->begin(kept_.known);
   if (std::string why = store_.get(kFounderName, &bytes); !why.empty()) return why;
   const uint64_t founder = parse_uint64(bytes).value_or(server_.ring()->identity().incarnation);

@@ -185,6 +185,7 @@ Stamp WriteLog::keep_known(Stamp known, Stamp horizon) {
 void WriteLog::keep_lineage(const Lineage& lineage) {
   const std::lock_guard lock(mutex_);
   known_.lineage = lineage;
+  dropped_.store(lineage.dropped);
 }
 
 void WriteLog::append_known() {
@@ -378,6 +379,7 @@ void WriteLog::note_written() {
 bool WriteLog::write_batches(const FrameQueue& queue, const Known& known, bool sync) {
   RocksStore::Batch batch;
   add_horizon(known.horizon, &batch);
+  add_dropped(&batch);
   const size_t count = std::max<size_t>(queue.batch_count(), 1);
   for (size_t i = 0; i < count; ++i) {
     const FrameQueue::Batch next = queue.empty() ? FrameQueue::Batch{} : queue.batch(i);
@@ -496,6 +498,12 @@ void WriteLog::add_horizon(Stamp horizon, RocksStore::Batch* batch) {
   horizon = std::min(horizon, written_known_.complete);
   if (horizon <= written_known_.horizon) return;
   batch->put(kKnownName, bytes_of_known({written_known_.complete, horizon}));
+}
+
+// With every write for as long as it applies, so that no failure of the disk can leave it behind.
+void WriteLog::add_dropped(RocksStore::Batch* batch) const {
+  const Stamp dropped = dropped_.load();
+  if (dropped != 0 && dropped >= safe_known_.load()) batch->put(kDroppedName, bytes_of(dropped));
 }
 
 void WriteLog::add_known(const Known& known, RocksStore::Batch* batch) const {

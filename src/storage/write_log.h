@@ -46,6 +46,7 @@ class WriteLog final : public FrameLog {
   static constexpr std::string_view kKnownName = "known";
   // In decimal. Without this record the data counts as older than any other.
   static constexpr std::string_view kBornName = "born";
+  static constexpr std::string_view kDroppedName = "dropped";  // Lineage::dropped.
   // As an extension of a heartbeat.
   static constexpr std::string_view kGapsName = "gaps";
   [[nodiscard]] static std::string flush_name(int db);
@@ -176,6 +177,7 @@ class WriteLog final : public FrameLog {
   void add(std::string_view queue, RocksStore::Batch* batch);
   void add_flushes(const FlushMap& more, RocksStore::Batch* batch);
   void add_horizon(Stamp horizon, RocksStore::Batch* batch);
+  void add_dropped(RocksStore::Batch* batch) const;
   void add_known(const Known& known, RocksStore::Batch* batch) const;
   void add_clock(RocksStore::Batch* batch);
   [[nodiscard]] std::string find_failure() const;
@@ -235,6 +237,7 @@ class WriteLog final : public FrameLog {
   std::atomic<uint64_t> syncs_{0};
   std::atomic<uint64_t> failures_{0};
   std::atomic<Stamp> safe_known_{0};
+  std::atomic<Stamp> dropped_{0};  // Of the lineage.
   std::atomic<uint64_t> kept_{0};
   // Used by the writing thread only.
   FrameQueue writing_;

@@ -194,6 +194,7 @@ std::string WriteLog::write_dirty(const Slots& slots, Stamp horizon) {
   for (size_t i = 0; i < kSlotCount; ++i) {
     if (!slots.changed[i]) continue;
     std::string why = add_anew(static_cast<SlotIndex>(i), slots.erased[i], &batch);
+    add_dropped(&batch);
     if (why.empty() && batch.byte_count() >= kBatchBytes) why = store_.write(batch, false);
     if (!why.empty()) return why;
   }
