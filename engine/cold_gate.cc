@@ -70,8 +70,12 @@ void refuse(Context& context, std::string_view error) {
 
 }  // namespace
 
+bool ColdGate::is_lost(std::string_view name) const {
+  return !cold_.lost().empty() && cold_.lost().contains(keyspace_.hash(name).slot(), name);
+}
+
 bool ColdGate::refuses_lost(Context& context, std::string_view name) {
-  if (!cold_.lost().contains(name)) return false;
+  if (!is_lost(name)) return false;
   refuse(context, std::string(kNotRead) + "the key has yet to be copied from the other racks");
   return true;
 }
@@ -230,7 +234,7 @@ bool ColdGate::holds_waiters(Context& context, const std::vector<SlotIndex>& slo
   bool holds = false;
   const auto ask_for = [&](const std::string& name, int db) {
     // Only the waiter is refused for a lost key.
-    if (!cold_.lost().contains(name)) holds |= holds_key(context, name, db);
+    if (!is_lost(name)) holds |= holds_key(context, name, db);
   };
   for (SlotIndex index : slots) {
     const auto& side = keyspace_.slot(index).side;

@@ -51,6 +51,7 @@ class ColdGate {
   [[nodiscard]] bool read_now(Context& context, const Waiter& waiter, std::string_view name);
 
  private:
+  [[nodiscard]] bool is_lost(std::string_view name) const;
   // True after an error reply (lost_keys.h). The second is for all keys of the command.
   [[nodiscard]] bool refuses_lost(Context& context, std::string_view name);
   [[nodiscard]] bool refuses_lost(Context& context);

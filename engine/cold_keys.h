@@ -18,6 +18,7 @@
 #include <string_view>
 
 #include "engine/lost_keys.h"
+#include "engine/unreadable_keys.h"
 #include "protocol/token.h"
 
 namespace dyno {
@@ -33,15 +34,15 @@ class ColdKeys {
   virtual bool want(SlotIndex slot, int db, std::string_view name, uint64_t* turn) = 0;
   // Why the last request for the value failed; reported once. Empty: no failure is known.
   [[nodiscard]] virtual std::string take_failure(SlotIndex slot, int db, std::string_view name) = 0;
-  // The same for replication, which waits for a disk whose failure may pass.
+  // For replication, which waits for a disk whose failure may pass. kLost is told more than once.
   enum class Verdict : uint8_t {
     kAsk,   // No failure is known, or it is time for another request.
     kWait,  // As if it had been requested.
     kLost,  // The value is damaged, or the disk has failed for longer than `patience_ms`.
   };
-  [[nodiscard]] virtual Verdict judge_failure(SlotIndex slot, int db, std::string_view name,
-                                              int64_t /*patience_ms*/) {
-    return take_failure(slot, db, name).empty() ? Verdict::kAsk : Verdict::kLost;
+  [[nodiscard]] virtual Verdict judge_failure(SlotIndex /*slot*/, int /*db*/,
+                                              std::string_view /*name*/, int64_t /*patience_ms*/) {
+    return Verdict::kAsk;
   }
   // Reads the value of a key that is all on disk, on this thread. Returns why that has failed.
   [[nodiscard]] virtual std::string read_now(SlotIndex slot, int db, std::string_view name) = 0;
@@ -57,9 +58,11 @@ class ColdKeys {
   [[nodiscard]] virtual bool is_far_over() const { return false; }
 
   [[nodiscard]] LostKeys& lost() { return lost_; }
+  [[nodiscard]] UnreadableKeys& unreadable() { return unreadable_; }
 
  private:
   LostKeys lost_;
+  UnreadableKeys unreadable_;
 };
 
 }  // namespace dyno

@@ -18,6 +18,7 @@ engine_sources = files(
   'expirer.cc',
   'key_events.cc',
   'keyspace.cc',
+  'lost_keys.cc',
   'memory.cc',
   'read_sample.cc',
   'reclaimer.cc',
@@ -29,6 +30,7 @@ engine_sources = files(
   'subcommands.cc',
   'system_clock.cc',
   'table.cc',
+  'unreadable_keys.cc',
   'value.cc',
 )
 subdir('types')

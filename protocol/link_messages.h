@@ -23,6 +23,7 @@ enum Feature : uint64_t {
   kTellsAddresses = 8,  // Only older versions look at it.
   kDropsOld = 16,       // Drops its data when that is older than what other nodes have forgotten.
   kTakesHints = 32,     // Has started with data, and does not serve yet.
+  kTellsDamage = 64,    // Keeps a key that it cannot send, and says so (kDamagedTag).
 };
 
 // The dialer's first message on a link. The acceptor answers with the same struct as a kWelcome, or

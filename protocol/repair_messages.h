@@ -151,4 +151,13 @@ struct Recent {
   void visit(auto& codec) { codec(is_recent); }
 };
 
+// Extension of the answers to a list and to a pull: they may leave out keys of the slot, or parts
+// of them, which the acceptor cannot read from its disk.
+inline constexpr uint8_t kDamagedTag = 132;
+struct Damaged {
+  bool is_damaged = false;
+  bool has_omitted = false;  // This answer does, and the acceptor still keeps such a key.
+  void visit(auto& codec) { codec(is_damaged, has_omitted); }
+};
+
 }  // namespace dyno

@@ -26,11 +26,11 @@ AntiEntropy::AntiEntropy(const Topology& topology, NodeIndex self,
   for (NodeIndex node : topology.node(self).sharers) peers_[node];
 }
 
-void AntiEntropy::link_up(Now now, NodeIndex node, bool sums_ranges) {
+void AntiEntropy::link_up(Now now, NodeIndex node, uint64_t features) {
   auto found = peers_.find(node);
   if (found == peers_.end()) return;
   found->second.linked = true;
-  found->second.sums_ranges = sums_ranges;
+  found->second.features = features;
   found->second.window = PullWindow(/*is_far=*/!topology_.same_dc(node, self_));
   abort(now, found->second);
   found->second.not_before_us = now.mono_us;
@@ -77,6 +77,14 @@ void AntiEntropy::demand_dirty(const SlotsDirty& dirty) {
   found->second.wants_dirty[dirty.lane] = dirty;
 }
 
+uint64_t AntiEntropy::fetch(NodeIndex node, const SlotSet& slots) {
+  Peer& peer = peers_.at(node);
+  // That may take seconds, and clients get errors meanwhile.
+  if (peer.round && peer.round->background) abort({}, peer);
+  peer.wants_fetched.merge(slots);
+  return ++peer.last_ticket;
+}
+
 void AntiEntropy::peer_seen(NodeIndex node, uint32_t incarnation) {
   auto found = peers_.find(node);
   if (found == peers_.end() || incarnation <= found->second.incarnation) return;
@@ -96,6 +104,7 @@ void AntiEntropy::abort(Now now, Peer& peer) {
   for (const SlotsDirty& dirty : peer.round->dirty) {
     peer.wants_dirty.try_emplace(dirty.lane, dirty);
   }
+  peer.wants_fetched.merge(peer.round->fetched);
   peer.round.reset();
   peer.not_before_us = now.mono_us + kAgainUs;
   ++counts_.aborted;
@@ -106,7 +115,6 @@ void AntiEntropy::start(Now now, NodeIndex node, Peer& peer, bool background) {
   round.background = background;
   round.full = background || peer.wants_all;
   round.watermark = watermark_;
-  round.last_lost = store_.last_lost();
   round.supply = peer.supply;
   if (background) note_busy(now, peer, round);
   SlotSet slots;
@@ -119,9 +127,16 @@ void AntiEntropy::start(Now now, NodeIndex node, Peer& peer, bool background) {
   std::deque<Piece> pieces = pieces_of(node, round.full ? nullptr : &slots);
   stagger(node, &pieces);
   for (Piece& piece : pieces) {
-    bool may_sum =
-        peer.sums_ranges && piece.slots.size() > 1 && is_whole(piece.range, piece.slots.size());
+    bool may_sum = (peer.features & kSumsRanges) != 0 && piece.slots.size() > 1 &&
+                   is_whole(piece.range, piece.slots.size());
     (may_sum ? round.ranges : round.pieces).push_back(std::move(piece));
+  }
+  round.fetched = std::exchange(peer.wants_fetched, {});
+  round.ticket = peer.last_ticket;
+  if (!round.fetched.empty()) {
+    for (const Piece& piece : pieces_of(node, &round.fetched)) {
+      for (const SlotIndex slot : piece.slots) round.differ.push_back({piece.range, slot, {}, 0});
+    }
   }
   peer.round = std::move(round);
   ask_next(now, node, peer);
@@ -199,12 +214,12 @@ void AntiEntropy::end(Now now, NodeIndex node, Peer& peer) {
   Round round = std::move(*peer.round);
   peer.round.reset();
   ++counts_.pulls;
+  peer.ended_ticket = round.ticket;
   for (const SlotsDirty& dirty : round.dirty) {
     outbox_.notes.push_back(SlotsClean{dirty.node, dirty.incarnation, dirty.lane, dirty.epoch});
   }
   if (round.full && !round.background && round.has_known) {
-    pulled_.push_back(
-        {node, round.watermark, std::move(round.known), round.supply, round.last_lost});
+    pulled_.push_back({node, round.watermark, std::move(round.known), round.supply});
   }
   if (!round.background) return;
   background_us_ = now.mono_us + options_.background_us;
@@ -326,6 +341,7 @@ std::string AntiEntropy::describe() const {
     if (!peer.allowed) text += ", not trusted";
     if (peer.wants_all) text += " to pull all";
     if (!peer.wants_dirty.empty()) text += " to pull dirty slots";
+    if (!peer.wants_fetched.empty()) text += " to pull damaged slots";
     if (peer.round) {
       text += peer.round->background ? " background pull, " : " pull, ";
       text +=

@@ -110,7 +110,6 @@ class AntiEntropy {
     Stamp watermark = 0;  // The value of set_watermark() when it began.
     std::vector<KnownNode> known;
     Supply supply;
-    uint64_t last_lost = 0;  // Store::last_lost() when it began.
   };
 
   AntiEntropy(const Topology& topology, NodeIndex self, const AntiEntropyOptions& options,
@@ -125,8 +124,7 @@ class AntiEntropy {
   void put_off(Now now);
   // Called again and again while the peer gets writes that no stream brings to this node.
   void lacks_stream(NodeIndex node) { peers_.at(node).busy_until_us = 0; }
-  // `sums_ranges`: the peer has Feature::kSumsRanges.
-  void link_up(Now now, NodeIndex node, bool sums_ranges);
+  void link_up(Now now, NodeIndex node, uint64_t features);
   void link_down(NodeIndex node);
   // Whether anything may be pulled from the peer; initially true.
   void allow(NodeIndex node, bool allowed);
@@ -137,6 +135,22 @@ class AntiEntropy {
   // The same, unless such a pull is under way that began when set_watermark() was at least `since`.
   void demand_since(NodeIndex node, Stamp since);
   void demand_dirty(const SlotsDirty& dirty);
+  // For restoration.h: lists these slots even if their digests are equal, and pulls what differs.
+  // Returns a ticket, which is not 0.
+  [[nodiscard]] uint64_t fetch(NodeIndex node, const SlotSet& slots);
+  [[nodiscard]] bool has_fetched(NodeIndex node, uint64_t ticket) const {
+    return peers_.at(node).ended_ticket >= ticket;
+  }
+  [[nodiscard]] bool shares_any(NodeIndex node, const SlotSet& slots) const {
+    return !pieces_of(node, &slots).empty();
+  }
+  // The slots of which peers have said that they cannot read some keys. The caller clears them.
+  struct Damage {
+    SlotSet reported;
+    SlotSet omitted;  // See Damaged::has_omitted.
+    SlotSet doubted;  // In a demanded pull that was more than a fetch.
+  };
+  [[nodiscard]] Damage& damage() { return damage_; }
   // The peer has a new incarnation: what was demanded of the old one can no longer be had from it.
   void peer_seen(NodeIndex node, uint32_t incarnation);
   void set_watermark(Stamp watermark) { watermark_ = watermark; }
@@ -207,7 +221,8 @@ class AntiEntropy {
     int look = 1;  // In the background: up to kLooks, and more for hot slots.
     int64_t hot_until_us = 0;
     Stamp watermark = 0;
-    uint64_t last_lost = 0;
+    SlotSet fetched;
+    uint64_t ticket = 0;                   // The last that was given out when it began.
     std::deque<Piece> ranges;              // Their sums are to be compared.
     std::deque<Piece> pieces;              // Their digests are to be compared.
     std::deque<Place> differ;              // Their keys are to be listed.
@@ -237,7 +252,7 @@ class AntiEntropy {
     Supply supply;  // When it last spoke.
     bool allowed = true;
     bool allows_background = true;
-    bool sums_ranges = false;
+    uint64_t features = 0;
     uint32_t incarnation = 0;
     int64_t round_trip_us = 0;
     PullWindow window;
@@ -245,13 +260,18 @@ class AntiEntropy {
     // What the next pull must cover.
     bool wants_all = false;
     std::map<uint16_t, SlotsDirty> wants_dirty;  // By lane; the latest.
+    SlotSet wants_fetched;
+    uint64_t last_ticket = 0;
+    uint64_t ended_ticket = 0;
     int64_t not_before_us = 0;
     // The slots that differed in the last background pull, if it was complete.
     std::vector<SlotIndex> busy;
     int64_t busy_until_us = 0;
 
     [[nodiscard]] bool can_be_asked() const { return linked && allowed; }
-    [[nodiscard]] bool wants() const { return wants_all || !wants_dirty.empty(); }
+    [[nodiscard]] bool wants() const {
+      return wants_all || !wants_dirty.empty() || !wants_fetched.empty();
+    }
   };
 
   // How many of the pieces to ask about at once.
@@ -280,6 +300,8 @@ class AntiEntropy {
   [[nodiscard]] Round* find_awaited(Now now, NodeIndex from, uint64_t id, Step step);
   [[nodiscard]] Round* awaited(Now now, NodeIndex from, uint64_t id, Step step);
   void pulled(Now now, NodeIndex from, Round& round, const PullAnswer& answer);
+  // Returns whether the extensions tell of any.
+  bool note_damage(const Round& round, SlotIndex slot, std::string_view extensions);
   // In bytes per second.
   [[nodiscard]] int64_t rate_from(NodeIndex node) const;
   [[nodiscard]] size_t flight_bytes(NodeIndex node) const;
@@ -308,6 +330,7 @@ class AntiEntropy {
   int64_t background_us_ = 0;
   int64_t put_off_us_ = kNever;  // The first put_off() since a background pull has ended.
   std::vector<Pulled> pulled_;
+  Damage damage_;
   std::map<NodeIndex, Kept> kept_;
   AntiEntropyCounts counts_;
 };

@@ -36,6 +36,11 @@ struct PullTerms {
   Recent recent;
 };
 
+void append_damage(Store& store, SlotIndex slot, bool has_omitted, std::string* extensions) {
+  Damaged damaged{has_omitted || store.is_damaged(slot), has_omitted};
+  if (damaged.is_damaged) append_extension(kDamagedTag, damaged, extensions);
+}
+
 }  // namespace
 
 SlotDigest AntiEntropy::digest_of(Store& store, TokenRange range, bool live_only) {
@@ -89,10 +94,9 @@ ListAnswer AntiEntropy::answer(Store& store, const ListKeys& list, std::string* 
   ListPage page;
   if (!read_extension(list.extensions, kListPageTag, &page)) page = {};
   NextPage next{store.list(list.slot, {list.first_token, list.last_token}, page, &keys)};
-  if (next.first_hash != 0) {
-    append_extension(kNextPageTag, next, bytes);
-    answer.extensions = *bytes;
-  }
+  if (next.first_hash != 0) append_extension(kNextPageTag, next, bytes);
+  append_damage(store, list.slot, /*has_omitted=*/false, bytes);
+  answer.extensions = *bytes;
   for (const KeyDigest& key : keys) {
     answer.keys.push_back({key.hash, key.version.low, key.version.high});
   }
@@ -120,6 +124,7 @@ bool AntiEntropy::answer(Now now, NodeIndex from, const Pull& pull, PullAnswer* 
   std::string part(terms.begins.place);
   StatePiece piece;
   size_t count = 0;
+  const uint64_t omissions = store_.omissions();
   const size_t room_bytes = std::clamp<size_t>(terms.room.bytes, kFlightBytesMin, kFlightBytes);
   const size_t pull_bytes = room_bytes / kPullsInFlight;
   const size_t piece_bytes = std::min(room_bytes, options_.piece_bytes);
@@ -169,6 +174,7 @@ bool AntiEntropy::answer(Now now, NodeIndex from, const Pull& pull, PullAnswer* 
     append_extension(kPartTag, rest, bytes);
   }
   if (piece.size != 0) append_extension(kPieceTag, piece, bytes);
+  append_damage(store_, pull.slot, store_.omissions() != omissions, bytes);
   answer->states = std::string_view(*bytes).substr(0, size);
   answer->extensions = std::string_view(*bytes).substr(size);
   return true;

@@ -222,11 +222,24 @@ void AntiEntropy::handle_digests(Now now, NodeIndex from, uint64_t id,
   if (round->questions.empty()) ask_next(now, from, peers_[from]);
 }
 
+bool AntiEntropy::note_damage(const Round& round, SlotIndex slot, std::string_view extensions) {
+  Damaged damaged;
+  if (!read_extension(extensions, kDamagedTag, &damaged) || !damaged.is_damaged) return false;
+  if (is_planted(PlantedFault::kTrustsDamaged)) return false;
+  damage_.reported.insert(slot);
+  if (damaged.has_omitted) damage_.omitted.insert(slot);
+  // Nothing relies on a background pull, and a fetch goes to all replicas anyway.
+  if (!round.background && (round.full || !round.dirty.empty())) damage_.doubted.insert(slot);
+  return true;
+}
+
 void AntiEntropy::handle_list(Now now, NodeIndex from, uint64_t id, const ListAnswer& answer) {
   Round* round = awaited(now, from, id, Step::kList);
   if (round == nullptr) return;
   Place place = std::move(round->differ.front());
   round->differ.pop_front();
+  const bool is_sound = !note_damage(*round, place.slot, answer.extensions) &&
+                        (peers_[from].features & kTellsDamage) != 0;
   NextPage next;
   const bool is_good = read_extension(answer.extensions, kNextPageTag, &next) &&
                        (next.first_hash == 0 || next.first_hash > place.first_hash);
@@ -235,7 +248,10 @@ void AntiEntropy::handle_list(Now now, NodeIndex from, uint64_t id, const ListAn
   std::vector<KeyDigest> own;
   store_.list_same(place.slot, place.range, place.first_hash == 0, answer.keys, &own);
   std::unordered_map<uint64_t, Version> versions;
-  for (const KeyDigest& key : own) versions[key.hash] = key.version;
+  for (const KeyDigest& key : own) {
+    // Two nodes that can each read a part of a key would both give up theirs.
+    if (!key.is_to_replace || !is_sound) versions[key.hash] = key.version;
+  }
   for (const ListedKey& key : answer.keys) {
     auto found = versions.find(key.hash);
     if (found == versions.end() || found->second != Version{key.low, key.high}) {
@@ -311,6 +327,7 @@ Handled AntiEntropy::handle_pull(Now now, NodeIndex from, uint64_t id, const Pul
 void AntiEntropy::pulled(Now now, NodeIndex from, Round& round, const PullAnswer& answer) {
   Place place = std::move(round.listed.front());
   round.listed.pop_front();
+  note_damage(round, place.slot, answer.extensions);
   size_t asked = keys_at_once(from, place);
   StatePart part;
   const bool is_piece = place.piece.size != 0;

@@ -226,12 +226,13 @@ Handled Coordinator::handle_compare(Now now, LinkId link, NodeIndex from, uint64
     keys.reserve(compare.keys.size());
     for (const KeyVersion& asked : compare.keys) keys.push_back(key_of(asked.name));
     const auto is_lost = [this](const RequestKey& key) { return store_.is_lost(key.name); };
-    // Gathering may lose a key, and another thread may get one back meanwhile.
-    const bool was_lost = std::ranges::any_of(keys, is_lost);
-    const Store::Exported exported = found.gather(store_, keys, compare, had);
+    // Looks twice, since another thread may lose a key or get one back meanwhile.
+    const Store::Exported exported = std::ranges::any_of(keys, is_lost)
+                                         ? Store::Exported::kUnreadable
+                                         : found.gather(store_, keys, compare, had);
     const bool may_wait = found.differing.size() == 1 || waited_us < kValuesUs;
     if (exported == Store::Exported::kNotYet && may_wait) return Handled::kNotYet;
-    if (exported != Store::Exported::kDone || was_lost || std::ranges::any_of(keys, is_lost)) {
+    if (exported != Store::Exported::kDone || std::ranges::any_of(keys, is_lost)) {
       // The asker counts an answer without keys as a failure. Repair brings them, in parts.
       ++counts_.declined;
       found = {};

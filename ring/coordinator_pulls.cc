@@ -108,9 +108,7 @@ void Coordinator::set_view(Now now, SharedView view) {
 
 bool Coordinator::lacks_any(NodeIndex writer, std::span<const std::string_view> keys) const {
   const auto lacks = [&](auto key) { return board_.lacks(token_of(key, options_.hash), writer); };
-  const auto is_lost = [this](auto key) { return store_.is_lost(key); };
-  return (board_.lacks_any(writer) && std::ranges::any_of(keys, lacks)) ||
-         std::ranges::any_of(keys, is_lost);
+  return (board_.lacks_any(writer) && std::ranges::any_of(keys, lacks)) || store_.is_any_lost(keys);
 }
 
 void Coordinator::end_pull(Now now, uint64_t id, Operation& op, bool held) {

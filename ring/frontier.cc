@@ -89,6 +89,7 @@ void Frontier::mark(NodeIndex node, uint32_t incarnation, uint16_t lane, Stamp w
       std::max(entry.watermark, std::min(watermark, HybridClock::furthest_ahead(clock)));
   entry.published =
       std::max(entry.published, std::min(published, HybridClock::furthest_ahead(clock)));
+  if (published == 0) entry.published = 0;
 }
 
 void Frontier::pulled(NodeIndex node, Stamp watermark, const std::vector<KnownNode>& known) {

@@ -65,6 +65,7 @@ class Frontier {
   // A peer was heard from, as this incarnation and with this many lanes. `clock` is this node's.
   void peer_seen(NodeIndex node, uint32_t incarnation, uint16_t lanes, Stamp clock);
   // A mark counts only as far as any clock may be ahead of `clock`, so a false one does not last.
+  // With `published` 0 the peer takes back what it has published (restoration.h).
   void mark(NodeIndex node, uint32_t incarnation, uint16_t lane, Stamp watermark, Stamp published,
             Stamp clock);
   // Everything that the peer knew when it was asked is pulled. `watermark` is what watermark()

@@ -101,7 +101,7 @@ Hello Lane::own_hello(uint16_t lane, uint64_t next) const {
   hello.lane = lane;
   hello.lanes = identity_.lanes;
   hello.topology = topology_.fingerprint();
-  hello.features = kRelays | kSumsRanges | kRestores | kTellsAddresses | kDropsOld;
+  hello.features = kRelays | kSumsRanges | kRestores | kTellsAddresses | kDropsOld | kTellsDamage;
   if (view_->takes_hints) hello.features |= kTakesHints;
   hello.next = next;
   hello.extensions = extensions_;

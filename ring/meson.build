@@ -30,6 +30,7 @@ ring_sources = files(
   'quorum.cc',
   'request.cc',
   'reservations.cc',
+  'restoration.cc',
   'steward.cc',
   'steward_clocks.cc',
   'steward_messages.cc',

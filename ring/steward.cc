@@ -21,6 +21,8 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
       absence_(topology, self, options.absence),
       frontier_(topology, self, options.anti_entropy.age),
       anti_entropy_(topology, self, options.anti_entropy, store, outbox_),
+      restoration_(topology.node(self), store, anti_entropy_,
+                   [this](NodeIndex node) { return as_restorer(node); }),
       bootstrap_(topology, self),
       completeness_(topology, self, store.clock()),
       gaps_(topology, self),
@@ -61,7 +63,7 @@ void Steward::link_up(Now now, NodeIndex node, uint64_t features) {
   contradicts_[node] = false;
   detector_.link_up(now, node);
   anti_entropy_.allow(node, may_pull_from(node));
-  anti_entropy_.link_up(now, node, (features & kSumsRanges) != 0);
+  anti_entropy_.link_up(now, node, features);
   bootstrap_.greeted(node, (features & kTakesHints) != 0);
   absence_.greeted(node, (features & kDropsOld) != 0);
 }
@@ -285,6 +287,7 @@ NodeState Steward::state_of(NodeIndex node) const {
 }
 
 void Steward::publish() {
+  const Stamp claims_max = restoration_.limit_claims(received_);
   published_ = received_ = knowns_[self_] = 0;
   // Neither the peers nor the disk may take a node for complete that is about to drop its data.
   if (!bootstrap_.is_filled() || completeness_.stale_until() != 0) return;
@@ -293,7 +296,7 @@ void Steward::publish() {
   // A restart that found the data complete without its gaps would forget them.
   keep_lineage();
   // The store has every write of a lane up to the lane's watermark.
-  Stamp own = *std::min_element(watermarks_.begin(), watermarks_.end());
+  const Stamp own = std::min(std::ranges::min(watermarks_), claims_max);
   knowns_[self_] = frontier_.known_near(own);
   received_ = frontier_.published(own);
   passed_over_ = frontier_.passed_over();
@@ -433,7 +436,7 @@ void Steward::make_view() {
     }
     view->nodes.push_back(seen);
   }
-  view->published = published_;
+  view->published = restoration_.needs_tombstones() ? 0 : published_;
   view->horizon = frontier_.droppable();
   // Lanes drop tombstones up to there. A restart that misses them must find the horizon, too.
   (void)store_.keep_known(0, frontier_.horizon());

@@ -26,6 +26,7 @@
 #include "ring/machine.h"
 #include "ring/note.h"
 #include "ring/outbox.h"
+#include "ring/restoration.h"
 #include "ring/shared_level.h"
 #include "ring/slot_set.h"
 #include "ring/store.h"
@@ -89,7 +90,9 @@ class Steward {
 
   // RING REPAIR: pull from every peer.
   void repair();
-  [[nodiscard]] bool is_repaired() const { return anti_entropy_.is_quiet(); }
+  [[nodiscard]] bool is_repaired() const {
+    return anti_entropy_.is_quiet() && restoration_.is_quiet();
+  }
   // RING FORGET: see Absence::forget().
   void forget(NodeIndex node) { absence_.forget(node); }
   // The state that an operator wants for this node, until the next call: kNormal, kStandby,
@@ -152,7 +155,7 @@ class Steward {
   [[nodiscard]] bool is_lagging() const;
   void look_at_cut_streams();
   void demand_pulls(Now now);
-  void restore_lost_keys();
+  [[nodiscard]] Restoration::Peer as_restorer(NodeIndex node) const;
   // Some node of the last data center was heard from.
   [[nodiscard]] bool has_last_dc() const;
   [[nodiscard]] bool is_of_last_dc(NodeIndex node) const;
@@ -180,6 +183,7 @@ class Steward {
   Absence absence_;
   Frontier frontier_;
   AntiEntropy anti_entropy_;
+  Restoration restoration_;
   Bootstrap bootstrap_;
   Completeness completeness_;
   Gaps gaps_;
@@ -191,9 +195,6 @@ class Steward {
   SlotSet spared_;
   Stamp spared_after_ = 0;
   uint64_t drops_ = 0;
-  // Up to which Store::last_lost() each peer was pulled from, and all that count.
-  std::map<NodeIndex, uint64_t> restored_from_;
-  uint64_t restored_ = 0;
   Stamp stored_known_ = 0;   // The most that Store::keep_known() was told, by any process.
   Stamp dropped_known_ = 0;  // Lineage::dropped.
   Stamp published_ = 0;      // As in the view; the next two, too.

@@ -112,9 +112,8 @@ void Steward::demand_pulls(Now now) {
     completeness_.pulled(pulled.node, pulled.supply);
     gaps_.pulled(pulled.node);
     bootstrap_.pulled(pulled.node, pulled.supply);
-    restored_from_[pulled.node] = pulled.last_lost;
   }
-  restore_lost_keys();
+  restoration_.advance(now);
   anti_entropy_.set_watermark(frontier_.watermark(store_.clock()));
   // A pull that is under way suffices.
   for (NodeIndex node : bootstrap_.wanted()) anti_entropy_.demand_since(node, 0);
@@ -129,22 +128,12 @@ void Steward::demand_pulls(Now now) {
   }
 }
 
-// An acknowledged write may survive at just one peer, so absent ones are waited for. Those of other
-// data centers only if this one has no further rack.
-void Steward::restore_lost_keys() {
-  const uint64_t last = store_.last_lost();
-  if (last <= restored_) return;
+// Other data centers are waited for only if this one has no further rack.
+Restoration::Peer Steward::as_restorer(NodeIndex node) const {
   const bool has_near = topology_.dcs()[topology_.node(self_).dc_index].racks.size() > 1;
-  uint64_t restored = last;
-  for (const NodeIndex node : topology_.node(self_).sharers) {
-    const bool is_needed = is_awaited(node) && (topology_.same_dc(node, self_) || !has_near);
-    if (!is_needed && state_of(node) == NodeState::kDown) continue;
-    restored = std::min(restored, restored_from_[node]);
-    if (restored_from_[node] < last) anti_entropy_.demand_since(node, 0);
-  }
-  if (restored <= restored_) return;
-  restored_ = restored;
-  store_.end_lost_until(restored);
+  return {.state = state_of(node),
+          .is_needed = is_awaited(node) && (topology_.same_dc(node, self_) || !has_near),
+          .known = std::max(knowns_[node], completes_[node])};
 }
 
 void Steward::repair() {

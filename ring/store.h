@@ -54,6 +54,7 @@ struct SlotDigest {
 struct KeyDigest {
   uint64_t hash = 0;  // Of database and name: the same on all nodes.
   Version version;
+  bool is_to_replace = false;  // Only from list_same(): see begin_replacing().
 };
 
 class Store {
@@ -107,7 +108,8 @@ class Store {
   // Appends the key's whole state as frames, including tombstones. False: not yet.
   [[nodiscard]] virtual bool export_key(const RequestKey& key, std::string* frames) = 0;
   // kTooLarge: nothing was appended, since writing all of the key at once would stall the node.
-  enum class Exported : uint8_t { kDone, kNotYet, kTooLarge };
+  // kUnreadable: nor here, since the disk does not give its value back.
+  enum class Exported : uint8_t { kDone, kNotYet, kTooLarge, kUnreadable };
   // Like export_key(), for a node that has this node's state of the key up to `*place`. It may
   // leave that part out, so that a large key costs only what has changed. `*place` becomes the
   // place that the other node reaches by merging the result. If the given place is not empty, it
@@ -150,10 +152,6 @@ class Store {
   [[nodiscard]] virtual uint32_t merges(SlotIndex slot) = 0;
   // Whether all or some of the key's value is only on disk.
   [[nodiscard]] virtual bool is_cold(const RequestKey& /*key*/) { return false; }
-  // As in engine/lost_keys.h, for keys that were dropped because they could not be read.
-  [[nodiscard]] virtual bool is_lost(std::string_view /*name*/) { return false; }
-  [[nodiscard]] virtual uint64_t last_lost() { return 0; }
-  virtual void end_lost_until(uint64_t /*number*/) {}
   // The key changed so recently that the change may still be on its way to other nodes.
   virtual bool was_written_lately(const RequestKey& /*key*/) { return false; }
   // This node's place in `node`'s history of the key, or HistoryPlace::waiting().
@@ -187,6 +185,31 @@ class Store {
   // then says where that one continues.
   virtual size_t export_hashes(SlotIndex slot, TokenRange range, std::span<const uint64_t> hashes,
                                size_t bytes_max, std::string* part, std::string* frames) = 0;
+
+  // For restoration.h. Whether lists and states of the slot may leave out keys that cannot be read.
+  [[nodiscard]] virtual bool is_damaged(SlotIndex /*slot*/) { return false; }
+  // How often export_hashes() has left out a key that this node keeps, but cannot read.
+  [[nodiscard]] virtual uint64_t omissions() const { return 0; }
+  // As in engine/unreadable_keys.h.
+  [[nodiscard]] virtual SlotSet begin_replacing() { return {}; }
+  virtual void end_replacing() {}
+  // As in engine/lost_keys.h. What has come back of these keys is not passed on.
+  struct Lost {
+    uint64_t last = 0;
+    Stamp latest = 0;
+    SlotSet slots;
+  };
+  [[nodiscard]] virtual Lost lost() { return {}; }
+  [[nodiscard]] virtual bool is_any_lost(std::span<const std::string_view> /*names*/) {
+    return false;
+  }
+  [[nodiscard]] bool is_lost(std::string_view name) { return is_any_lost({&name, 1}); }
+  // Ends some of the slot's losses up to this number; they count against `*keys_left`. False if
+  // more remain. `are_whole`: what is in memory may replace their records on disk.
+  [[nodiscard]] virtual bool end_losses(SlotIndex, uint64_t /*number*/, bool /*are_whole*/,
+                                        size_t* /*keys_left*/) {
+    return true;
+  }
 
   // Gives the facts of one of this node's frames a new stamp above `stamp`, that of a write that
   // won over the frame elsewhere, merges them here, and returns them as a frame. None if the new

@@ -115,7 +115,9 @@ class ColdValues final : public ColdKeys {
       return;
     }
     std::lock_guard lock(client_.keyspace().slot(slot).lock);
-    restore(name);
+    if (!rotten_.contains(name)) return restore(name);
+    damaged_.insert(name);
+    unreadable().note_failure(slot, db, key, /*may_pass=*/false, client_.now_ms);
   }
   void bring_back_wanted() {
     for (const Name& name : take_wanted()) bring_back(name);
@@ -147,8 +149,16 @@ class ColdValues final : public ColdKeys {
     for (const auto& [db, key] : names) warm(key, db);
   }
   // The next command that needs the value is told that it cannot be read.
-  void damage(const std::string& key) {
-    damaged_.insert({client_.keyspace().hash(key).slot(), 0, key});
+  void damage(const std::string& key) { damaged_.insert(name_of(key)); }
+  // No read of the value succeeds from now on. REQUIRES: chill() has taken it.
+  void rot(const std::string& key) { rotten_.insert(name_of(key)); }
+  [[nodiscard]] bool is_rotten(const std::string& key) const {
+    return rotten_.contains(name_of(key));
+  }
+  // False if it was not rotten.
+  bool cure(const std::string& key) { return rotten_.erase(name_of(key)) != 0; }
+  void end_loss(const std::string& key) {
+    DYNO_CHECK(lost().remove({client_.keyspace().hash(key).slot(), key, 0}, lost().last()));
   }
   // While memory is full, writes of other nodes must wait.
   void set_full(bool is_full) { is_full_ = is_full; }
@@ -164,8 +174,9 @@ class ColdValues final : public ColdKeys {
   void set_failing_ms(int64_t ms) { failing_ms_ = ms; }
   [[nodiscard]] Verdict judge_failure(SlotIndex slot, int db, std::string_view name,
                                       int64_t patience_ms) override {
-    const Verdict verdict = ColdKeys::judge_failure(slot, db, name, patience_ms);
-    return verdict == Verdict::kLost && failing_ms_ < patience_ms ? Verdict::kWait : verdict;
+    const Name key{slot, db, std::string(name)};
+    if (!damaged_.contains(key)) return Verdict::kAsk;
+    return failing_ms_ < patience_ms ? Verdict::kWait : Verdict::kLost;
   }
   [[nodiscard]] std::string take_failure(SlotIndex slot, int db, std::string_view name) override {
     return damaged_.erase({slot, db, std::string(name)}) == 0 ? "" : "damaged";
@@ -176,7 +187,11 @@ class ColdValues final : public ColdKeys {
     return failure;
   }
   void forget(SlotIndex slot, int db, std::string_view name) override {
-    disk_.erase({slot, db, std::string(name)});
+    const Name key{slot, db, std::string(name)};
+    disk_.erase(key);
+    if (rotten_.erase(key) == 0) return;
+    damaged_.erase(key);
+    unreadable().remove(slot, db, name);
   }
   void forget_all() override { disk_.clear(); }
   [[nodiscard]] bool has_room() override { return !is_full_; }
@@ -187,6 +202,9 @@ class ColdValues final : public ColdKeys {
  private:
   static constexpr char kObject = 1;  // See cold_value.h.
 
+  [[nodiscard]] Name name_of(const std::string& key) const {
+    return {client_.keyspace().hash(key).slot(), 0, key};
+  }
   void restore(const Name& name) {
     LiveKey live(client_.executor(), std::get<1>(name), std::get<2>(name), INT64_MIN);
     if (!live.key().exists() || !live.key().is_cold()) return;
@@ -199,7 +217,8 @@ class ColdValues final : public ColdKeys {
   std::map<Name, std::string> disk_;
   std::set<Name> asked_;  // Asked for and not back yet.
   std::vector<Name> wanted_;
-  std::set<Name> damaged_;
+  std::set<Name> damaged_;  // Their last read has failed.
+  std::set<Name> rotten_;
   int64_t failing_ms_ = INT64_MAX;
   bool is_full_ = false;
 };

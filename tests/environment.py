@@ -66,14 +66,6 @@ ssize_t pread(int file, void* to, size_t size, off_t at) {
 }
 ssize_t pread64(int file, void* to, size_t size, off_t at) { return pread(file, to, size, at); }
 """
-GARBLED_READS = """
-ssize_t pread(int file, void* to, size_t size, off_t at) {
-  const ssize_t count = REAL(pread)(file, to, size, at);
-  if (count > 50000 && is_on()) *(char*)to ^= 1;
-  return count;
-}
-ssize_t pread64(int file, void* to, size_t size, off_t at) { return pread(file, to, size, at); }
-"""
 FAILING_FOLDERS = """
 struct dirent* readdir(DIR* folder) {
   struct dirent* next = REAL(readdir)(folder);
@@ -87,6 +79,13 @@ NO_WATCHES = """
 int epoll_ctl(int set, int what, int file, struct epoll_event* how) {
   const int fails = what == EPOLL_CTL_ADD && how->events == EPOLLIN && is_on();
   return fails ? (errno = ENOSPC, -1) : REAL(epoll_ctl)(set, what, file, how);
+}
+"""
+# The folder of data that was set aside cannot be made again.
+NO_NEW_FOLDER = """
+int mkdir(const char* path, unsigned mode) {
+  const int fails = is_on() && !strcmp(strrchr(path, '/'), "/db") && access(path, F_OK) != 0;
+  return fails ? (errno = ENOSPC, -1) : REAL(mkdir)(path, mode);
 }
 """
 TEN_THREADS = """
@@ -325,30 +324,19 @@ class EnvironmentTest(unittest.TestCase):
                 with ring.client(empty) as client:
                     self.assertEqual(client.must("DBSIZE"), count)
 
-    def test_a_key_that_cannot_be_read_does_not_pass_for_absent(self):
-        """A write on nothing replaced the sound copies of the other racks."""
-        value = os.urandom(100_000)
-        with faulty(GARBLED_READS) as (switch, heeding):
-            with ColdRing("spill", place=first_runs(heeding)) as ring:
-                damaged, sound, empty = ring.nodes
-                ring.write_cold(damaged, [value] * 100)
-                with ring.client(damaged) as client:
-                    ring.pause(sound)
-                    ring.kill(empty)
-                    switch.touch()
-                    ring.start(empty)
-                    ring.await_true("filled", lambda: ring.figure(empty, "ring_nodes_normal") == 2)
-                    switch.unlink()
-                    key = min(set(range(100)) - {int(key) for key in client.must("KEYS", "*")})
-                    script = ["EVAL", "return redis.call('APPEND', ARGV[1], 'x')", 0, key]
-                    for words in ["APPEND", key, "x"], ["SET", key, "x", "NX"], script:
-                        self.assertRegex(str(client.call(*words)), "MISCONF")
-                    with ring.client(empty) as reader:
-                        reader.must("CLIENT", "CONSISTENCY", "READ", "DC_QUORUM")
-                        self.assertIsInstance(reader.call("GET", key), resp_client.Error)
-                    ring.resume(sound)
-                    until(lambda: ring.figure(damaged, "storage_keys_to_restore") == 0, "restored")
-                    self.assertEqual(client.must("GET", key), value)
+    def test_a_node_that_ends_while_it_sets_its_data_aside_is_no_new_one(self):
+        with faulty(NO_NEW_FOLDER) as (switch, heeding):
+            with ColdRing("durable", racks=2, place=first_runs(heeding)) as ring:
+                node = ring.nodes[0]
+                ring.kill(node)
+                os.remove(ring.path(node) + "/db/CURRENT")
+                switch.touch()
+                ring.start(node)
+                self.assertEqual(node.process.wait(PATIENCE), 1)
+                switch.unlink()
+                ring.start(node)
+                ring.await_normal(ring.nodes)
+                self.assertIn("this node has lost writes", ring.log(node))
 
     def test_a_start_without_threads_says_so(self):
         with faulty(NO_THREADS) as (switch, heeding):

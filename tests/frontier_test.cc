@@ -81,9 +81,20 @@ TEST_CASE("a mark of the far future does not vouch for what the peer writes late
   example.frontier.mark(1, 1, 0, UINT64_MAX, UINT64_MAX, clock);
   example.mark(2, later, later);
   CHECK(example.frontier.watermark(later) == clock + kLead);
-  example.mark(1, later, 0);
+  example.mark(1, later, clock);
   example.pass(StateAge().kept_us, later);
   CHECK(example.frontier.horizon() == clock + kLead);
+}
+
+TEST_CASE("a peer that has lost a key takes back what it has published") {
+  Example example;
+  const Stamp stamp = kLead + 100;
+  example.settle(stamp);
+  for (const Stamp published : {Stamp{0}, stamp}) {
+    example.mark(1, stamp, published);
+    example.pass(2 * StateAge().kept_us, stamp);
+    CHECK(example.frontier.horizon() == published);
+  }
 }
 
 TEST_CASE("the horizon is the least of all published stamps, long enough ago") {

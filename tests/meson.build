@@ -183,8 +183,8 @@ foreach name : [
   'environment', 'flush_race', 'golden', 'grow', 'long_absence', 'metrics', 'migrate',
   'notifications', 'placement', 'pubsub', 'redis_cluster', 'replace', 'ring_basis', 'ring_cache',
   'ring_clock', 'ring_counters', 'ring_faults', 'ring_fill', 'ring_gather', 'ring_levels', 'ring_locks',
-  'ring_order', 'ring_process', 'ring_queues', 'ring_script', 'ring_scripts', 'ring_strangers',
-  'ring_takeover', 'ring_tls', 'ring_tracking', 'ring_wait', 'ring_wan', 'ring_wide',
+  'ring_order', 'ring_process', 'ring_queues', 'ring_rot', 'ring_script', 'ring_scripts',
+  'ring_strangers', 'ring_takeover', 'ring_tls', 'ring_tracking', 'ring_wait', 'ring_wan', 'ring_wide',
   'script_libraries', 'stalls', 'takeover', 'tracking', 'undeclared',
 ]
   process_tests += [[name, []]]
@@ -195,7 +195,7 @@ undisturbed = ['placement', 'stalls']
 # These wait for timeouts, and leave the processors to the others.
 waiting = [
   'bench_failures', 'environment', 'long_absence', 'replace', 'ring_clock', 'ring_counters',
-  'ring_namespaces', 'ring_wait', 'ring_wide', 'tls',
+  'ring_namespaces', 'ring_rot', 'ring_wait', 'ring_wide', 'tls',
 ]
 priority = 100
 foreach row : process_tests

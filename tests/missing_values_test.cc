@@ -157,7 +157,7 @@ TEST_CASE("of a key whose value cannot be read nothing is left, and it is to be 
     CHECK(pair.there(line).starts_with("-MISCONF"));
   }
   CHECK(pair.there("EXISTS other") == ":1\r\n");
-  pair.cold.lost().end_until(1);
+  pair.cold.end_loss("set");
   CHECK(pair.there("SCARD set") == ":1\r\n");
   CHECK(pair.there.damaged_slot() == -1);
   pair.there.pull_key(pair.here, 0, "set");
@@ -192,8 +192,35 @@ TEST_CASE("a state may be older than a value that cannot be read, and waits long
     const MergeOutcome outcome =
         merge(pair.there.replica, deltas, origin, pair.there.client.now_ms);
     CHECK(outcome.lacks_values == (origin == FrameOrigin::kState));
-    CHECK(pair.cold.lost().contains("set") == (origin == FrameOrigin::kWrite));
+    CHECK(pair.cold.lost().empty() != (origin == FrameOrigin::kWrite));
   }
+}
+
+TEST_CASE("a value is replaced when it is damaged or has failed for long, and not all the time") {
+  UnreadableKeys keys;
+  int64_t now_ms = 0;
+  const auto is_due_after = [&](int64_t ms, bool may_pass) {
+    keys.expire(now_ms += ms);
+    keys.note_failure(7, 0, "k", may_pass, now_ms);
+    const bool is_due = keys.begin_replacing() == std::vector<SlotIndex>{7};
+    keys.end_replacing();
+    return is_due;
+  };
+  CHECK_FALSE(is_due_after(0, true));
+  CHECK_FALSE(is_due_after(UnreadableKeys::kKeptMs + 1, true));
+  keys.note_progress(7, 0, "k");
+  CHECK_FALSE(is_due_after(UnreadableKeys::kPatienceMs, true));
+  CHECK_FALSE(keys.has_broken(7));
+  SUBCASE("damaged") {
+    CHECK(is_due_after(1, false));
+  }
+  SUBCASE("for long") {
+    CHECK(is_due_after(UnreadableKeys::kPatienceMs, true));
+  }
+  keys.note_progress(7, 0, "k");
+  CHECK((keys.has_broken(7) && !keys.has_broken(6) && !keys.has_broken(8)));
+  CHECK_FALSE(is_due_after(UnreadableKeys::kRestMs - 1, false));
+  CHECK(is_due_after(1, false));
 }
 
 TEST_CASE("a flush takes values that are on disk, whole or in part") {

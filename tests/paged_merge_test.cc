@@ -44,7 +44,8 @@ struct Pair {
   }
   // Brings back the pages that the next part of the key needs.
   void prepare_part(const std::string& key, const std::string& place) {
-    while (there.locked(key, [&] { return lacks_part(there.replica, 0, key, place); })) {
+    while (there.locked(
+        key, [&] { return ask_for_part(there.replica, 0, key, place) == Presence::kComing; })) {
       cold.bring_back_wanted();
     }
   }
@@ -175,7 +176,7 @@ TEST_CASE("a node that has to drop a key with counters does not count anew in th
   REQUIRE(pair.cold.page_out().empty());
   pair.cold.pages.read_failure = "the disk is gone";
   (void)pair.pages_for("HSET hash f7 other");
-  pair.cold.lost().end_until(1);
+  pair.cold.end_loss("hash");
   CHECK(pair.there("HINCRBY hash count 1") == ":1\r\n");
   for (const ReplicaNode::Written& each : pair.there.written) (void)pair.here.receive(each.frame);
   CHECK(pair.here("HGET hash count") == bulk_reply("6"));
@@ -237,7 +238,8 @@ TEST_CASE("a replica that lags is sent the latest changes from their pages") {
     const uint64_t before = pair.cold.pager.figures().read;
     const int64_t now_ms = pair.there.client.now_ms;
     const std::string name = key;
-    while (pair.there.locked(name, [&] { return lacks_rest(replica, 0, name, now_ms, place); })) {
+    while (pair.there.locked(
+        name, [&] { return ask_for_rest(replica, 0, name, now_ms, place) == Presence::kComing; })) {
       pair.cold.bring_back_wanted();
     }
     CHECK(pair.cold.pager.figures().read - before == 1);
@@ -259,11 +261,12 @@ TEST_CASE("a collection that is too large to be told whole is not read from disk
     pair.there.locked(name, [&] {
       HistoryPlace place;
       FrameWriter frame;
-      REQUIRE(!lacks_rest(replica, 0, name, now_ms, place));
+      REQUIRE(ask_for_rest(replica, 0, name, now_ms, place) == Presence::kThere);
       CHECK(!export_rest(replica, 0, name, now_ms, &place, &frame));
     });
     replica.history_limits.whole_bytes_max = 1'000'000;
-    CHECK(pair.there.locked(name, [&] { return lacks_rest(replica, 0, name, now_ms, {}); }));
+    CHECK(pair.there.locked(
+        name, [&] { return ask_for_rest(replica, 0, name, now_ms, {}) == Presence::kComing; }));
   }
 }
 

@@ -18,27 +18,47 @@ namespace {
 // How long a disk may fail to read, while the other node's further messages wait. One that writes a
 // key has it. One that asks for it, or brings a state that may be older, may need the last copy.
 constexpr int64_t kWritePatienceMs = 1000;
-constexpr int64_t kPatienceMs = 30'000;
+constexpr int64_t kPatienceMs = UnreadableKeys::kPatienceMs;
 
 bool is_cold(Replica& replica, int db, std::string_view name) {
   const Keyspace& keyspace = replica.keyspace();
   return keyspace.is_cold(keyspace.hash(name), db, name);
 }
 
-// Requests the value of a cold key, or the pages that the pager has noted. Returns false if it
-// cannot be read, and drops the key then.
-bool ask(Replica& replica, int db, std::string_view name, MergeOutcome* outcome,
-         int64_t patience_ms = kPatienceMs) {
-  ColdKeys& cold = *replica.keyspace().cold_keys();
-  SlotIndex slot = replica.keyspace().hash(name).slot();
+// Requests the value of a cold key, or the pages that the pager has noted. False if it cannot be
+// read.
+bool request(ColdKeys& cold, SlotIndex slot, int db, std::string_view name, int64_t patience_ms,
+             MergeOutcome* outcome) {
   const ColdKeys::Verdict verdict = cold.judge_failure(slot, db, name, patience_ms);
-  if (verdict == ColdKeys::Verdict::kWait) return true;
   if (verdict == ColdKeys::Verdict::kAsk) {
     const bool is_new = cold.want(slot, db, name, /*turn=*/nullptr);
     if (outcome != nullptr) outcome->has_asked_anew |= is_new;
-    return true;
   }
-  cold.lost().add(name);
+  return verdict != ColdKeys::Verdict::kLost;
+}
+
+Presence ask_to_send(Replica& replica, int db, std::string_view name) {
+  ColdKeys& cold = *replica.keyspace().cold_keys();
+  const SlotIndex slot = replica.keyspace().hash(name).slot();
+  // Every repair asks again for a value that no other node has.
+  const bool is_broken =
+      cold.unreadable().state_of(slot, db, name) >= UnreadableKeys::State::kBroken;
+  return request(cold, slot, db, name, is_broken ? 0 : kPatienceMs, nullptr)
+             ? Presence::kComing
+             : Presence::kUnreadable;
+}
+
+// As request(), but drops the key if that fails.
+bool ask(Replica& replica, int db, std::string_view name, MergeOutcome* outcome,
+         int64_t patience_ms = kPatienceMs) {
+  ColdKeys& cold = *replica.keyspace().cold_keys();
+  const SlotIndex slot = replica.keyspace().hash(name).slot();
+  const bool is_replaced =
+      cold.unreadable().state_of(slot, db, name) == UnreadableKeys::State::kReplacing;
+  if (request(cold, slot, db, name, is_replaced ? 0 : patience_ms, outcome)) return true;
+  cold.lost().add({slot, std::string(name), db}, replica.latest_of(slot, db, name));
+  cold.unreadable().remove(slot, db, name);
+  (void)cold.take_failure(slot, db, name);
   // Otherwise this node would count from nothing again, in place of the totals that others have.
   if (replica.has_counters(slot, db, name)) replica.become_new_actor();
   replica.forget_key(slot, db, name);
@@ -212,17 +232,17 @@ bool lacks_value(Replica& replica, int db, std::string_view name) {
   return needs_all(replica, db, name) && ask(replica, db, name, nullptr);
 }
 
-bool lacks_part(Replica& replica, int db, std::string_view name, std::string_view place) {
-  if (!replica.keyspace().has_chilled()) return false;
+Presence ask_for_part(Replica& replica, int db, std::string_view name, std::string_view place) {
+  if (!replica.keyspace().has_chilled()) return Presence::kThere;
   auto add = [&](Reach* reach) { add_part(replica, place, reach); };
-  return needs(replica, db, name, add) && ask(replica, db, name, nullptr);
+  return needs(replica, db, name, add) ? ask_to_send(replica, db, name) : Presence::kThere;
 }
 
-bool lacks_rest(Replica& replica, int db, std::string_view name, int64_t unix_ms,
-                HistoryPlace place) {
-  if (!replica.keyspace().has_chilled()) return false;
+Presence ask_for_rest(Replica& replica, int db, std::string_view name, int64_t unix_ms,
+                      HistoryPlace place) {
+  if (!replica.keyspace().has_chilled()) return Presence::kThere;
   auto add = [&](Reach* reach) { add_rest(replica, unix_ms, place, reach); };
-  return needs(replica, db, name, add) && ask(replica, db, name, nullptr);
+  return needs(replica, db, name, add) ? ask_to_send(replica, db, name) : Presence::kThere;
 }
 
 bool prepare_paging(Replica& replica, int db, std::string_view name) {

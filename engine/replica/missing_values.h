@@ -5,8 +5,8 @@
 // again later. A write that replaces a whole key does not need its value, and one to
 // elements of a paged value (paging/pager.h) needs only their pages.
 //
-// If a value is damaged, or its disk keeps failing, the key is dropped, to be pulled from the other
-// replicas (lost_keys.h).
+// If a value is damaged, or its disk keeps failing, what has to change it drops the key, to be
+// pulled from the other replicas (lost_keys.h). What only sends it keeps it: it may be the last.
 #pragma once
 
 #include <cstdint>
@@ -20,13 +20,15 @@
 
 namespace dyno {
 
-// Whether the key's value is on disk; requests it if so. The slot is locked.
+// Whether the key's value is on disk; requests it if so, or drops the key. The slot is locked.
 [[nodiscard]] bool lacks_value(Replica& replica, int db, std::string_view name);
-// The same for what export_part() and export_rest() (key_export.h) need at these places.
-[[nodiscard]] bool lacks_part(Replica& replica, int db, std::string_view name,
-                              std::string_view place);
-[[nodiscard]] bool lacks_rest(Replica& replica, int db, std::string_view name, int64_t unix_ms,
-                              HistoryPlace place);
+
+enum class Presence : uint8_t { kThere, kComing, kUnreadable };
+// Request what export_part() and export_rest() (key_export.h) need at these places. The slot is
+// locked.
+Presence ask_for_part(Replica& replica, int db, std::string_view name, std::string_view place);
+Presence ask_for_rest(Replica& replica, int db, std::string_view name, int64_t unix_ms,
+                      HistoryPlace place);
 
 // To be called before the key's value becomes paged; false if it must not. The slot is locked.
 [[nodiscard]] bool prepare_paging(Replica& replica, int db, std::string_view name);

@@ -48,6 +48,7 @@ void add_spill(Spill& spill, Section& s) {
   s.add("storage_read_usec_max", figures.read_us_max);
   s.add("storage_values_wanted", figures.wanted);
   s.add("storage_values_not_read", figures.read_failures);
+  s.add("storage_keys_unreadable", spill.unreadable().size());
   s.add("storage_values_lost", spill.lost().last());
   s.add("storage_keys_to_restore", spill.lost().size());
   s.add("storage_is_stuck", figures.is_stuck ? 1 : 0);

@@ -224,7 +224,9 @@ Store::Exported RingStore::export_rest(const RequestKey& key, Stamp since, Histo
   FrameWriter frame;
   std::lock_guard lock(replica_.keyspace().slot(slot_of(key.token)).lock);
   const int64_t unix_ms = unix_ms_();
-  if (dyno::lacks_rest(replica_, key.db, key.name, unix_ms, *place)) return Exported::kNotYet;
+  const Presence presence = ask_for_rest(replica_, key.db, key.name, unix_ms, *place);
+  if (presence == Presence::kComing) return Exported::kNotYet;
+  if (presence == Presence::kUnreadable) return Exported::kUnreadable;
   if (!dyno::export_rest(replica_, key.db, key.name, unix_ms, place, &frame, since)) {
     return Exported::kTooLarge;
   }
@@ -247,7 +249,7 @@ std::string RingStore::flush_frame(const RequestKey& key, Stamp stamp) {
 bool RingStore::lacks_rest(const RequestKey& key, HistoryPlace place) {
   if (!replica_.keyspace().has_chilled()) return false;
   std::lock_guard lock(replica_.keyspace().slot(slot_of(key.token)).lock);
-  return dyno::lacks_rest(replica_, key.db, key.name, unix_ms_(), place);
+  return ask_for_rest(replica_, key.db, key.name, unix_ms_(), place) == Presence::kComing;
 }
 
 KeyHistory* RingStore::history_of(const RequestKey& key) {

@@ -78,9 +78,14 @@ class RingStore : public Store {
   [[nodiscard]] uint32_t merges(SlotIndex slot) override { return replica_.slot(slot).merges; }
   [[nodiscard]] bool is_cold(const RequestKey& key) override;
   [[nodiscard]] HistoryPlace had_from(NodeIndex node, const RequestKey& key) override;
-  [[nodiscard]] bool is_lost(std::string_view name) override;
-  [[nodiscard]] uint64_t last_lost() override;
-  void end_lost_until(uint64_t number) override;
+  [[nodiscard]] bool is_damaged(SlotIndex slot) override;
+  [[nodiscard]] uint64_t omissions() const override { return omissions_; }
+  [[nodiscard]] SlotSet begin_replacing() override;
+  void end_replacing() override;
+  [[nodiscard]] Lost lost() override;
+  [[nodiscard]] bool is_any_lost(std::span<const std::string_view> names) override;
+  [[nodiscard]] bool end_losses(SlotIndex slot, uint64_t number, bool are_whole,
+                                size_t* keys_left) override;
   [[nodiscard]] uint32_t losses() override { return replica_.losses(); }
   [[nodiscard]] Applied apply_rest(const RequestKey& key, NodeIndex from, HistoryPlace place,
                                    uint32_t losses, std::string_view frames) override;
@@ -183,6 +188,7 @@ class RingStore : public Store {
   std::optional<SlotDrop> slot_drop_;      // Of that slot, while it waits for values.
   std::map<SlotIndex, KeyIndex> indexes_;  // Of slots that are being listed or pulled.
   int64_t indexed_ms_ = 0;                 // When they were last used.
+  uint64_t omissions_ = 0;
   int64_t unique_versions_ = 0;
   std::string later_;  // Of a dropped slot: data that stays, but is not stored again yet.
 };

@@ -18,6 +18,7 @@
 
 #include "engine/cold_keys.h"
 #include "engine/replica/key_state.h"
+#include "engine/replica/log_rewrites.h"
 #include "engine/replica/missing_values.h"
 #include "src/peers/ring_store.h"
 
@@ -56,6 +57,12 @@ Version facts_version(Replica& replica, int db, std::string_view name, int64_t u
     }
   }
   return sum;
+}
+
+SlotSet set_of(const std::vector<SlotIndex>& slots) {
+  SlotSet set;
+  for (const SlotIndex slot : slots) set.insert(slot);
+  return set;
 }
 
 }  // namespace
@@ -131,6 +138,8 @@ SlotDigest RingStore::digest(SlotIndex slot, TokenRange range, bool live_only) {
     });
   }
   if (live_only) return sum;
+  // A peer that lacks the same key must get a list, which tells it of the damage.
+  if (is_damaged(slot)) return {sum.live, unique_version()};
   // The first slot stands for the flushes of the range: they are passed on even if no key differs.
   if (slot == slot_of(range.first)) {
     for (const KeyDigest& flush : flushes_of(range)) sum.dead += flush.version;
@@ -171,9 +180,16 @@ void RingStore::list_same(SlotIndex slot, TokenRange range, bool is_first_page,
   if (is_first_page) indexes_.erase(slot);
   const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
   *keys = flushes_of(range);
+  ColdKeys* cold = replica_.keyspace().cold_keys();
+  const auto is_wanted = [&](const NamedKey& key) {
+    return cold != nullptr &&
+           cold->unreadable().state_of(slot, key.db, key.name) == UnreadableKeys::State::kReplacing;
+  };
   for (const ListedKey& other : others) {
     const std::vector<NamedKey> found = find_keys(slot, range, other.hash);
-    if (!found.empty()) keys->push_back({other.hash, listed_version(slot, found)});
+    if (found.empty()) continue;
+    keys->push_back(
+        {other.hash, listed_version(slot, found), std::ranges::any_of(found, is_wanted)});
   }
 }
 
@@ -231,7 +247,7 @@ void RingStore::ask_ahead_for_export(SlotIndex slot, TokenRange range,
   const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
   for (const uint64_t hash : hashes) {
     for (const NamedKey& key : find_keys(slot, range, hash)) {
-      (void)lacks_part(replica_, key.db, key.name, {});
+      ask_for_part(replica_, key.db, key.name, {});
     }
   }
 }
@@ -244,22 +260,27 @@ size_t RingStore::export_hashes(SlotIndex slot, TokenRange range, std::span<cons
   auto is_in_parts = [&](std::span<const NamedKey> keys) {
     return part != nullptr && keys.size() == 1;
   };
-  // Asks for all that is lacking.
-  auto lacks = [&](std::span<const NamedKey> keys, std::string_view place) {
-    if (is_in_parts(keys)) return lacks_part(replica_, keys[0].db, keys[0].name, place);
-    return std::ranges::count_if(keys, [&](const NamedKey& key) {
-             return lacks_value(replica_, key.db, key.name);
-           }) != 0;
+  auto ask_for = [&](std::span<const NamedKey> keys, std::string_view place) {
+    if (is_in_parts(keys)) return ask_for_part(replica_, keys[0].db, keys[0].name, place);
+    const auto lacks = [&](const NamedKey& key) { return lacks_value(replica_, key.db, key.name); };
+    // Asks for all that are lacking.
+    return std::ranges::count_if(keys, lacks) == 0 ? Presence::kThere : Presence::kComing;
   };
   FrameWriter frame;
   size_t answered = 0;
   for (uint64_t hash : hashes) {
     if (answered > 0 && frames->size() >= bytes_max) break;
-    const std::vector<NamedKey> keys = find_keys(slot, range, hash);
-    if (lacks(keys, part == nullptr ? std::string_view() : *part)) {
+    std::vector<NamedKey> keys = find_keys(slot, range, hash);
+    // A fragment would make a peer that cannot read its own copy drop that.
+    std::erase_if(keys, [this](const NamedKey& key) { return is_lost(key.name); });
+    const Presence presence = ask_for(keys, part == nullptr ? std::string_view() : *part);
+    if (presence == Presence::kUnreadable) {
+      ++omissions_;
+      keys.clear();
+    } else if (presence == Presence::kComing) {
       for (uint64_t next :
            hashes.subspan(answered + 1, std::min(hashes.size() - answered - 1, kAskedAhead))) {
-        (void)lacks(find_keys(slot, range, next), {});
+        ask_for(find_keys(slot, range, next), {});
       }
       break;
     }
@@ -285,18 +306,50 @@ size_t RingStore::export_hashes(SlotIndex slot, TokenRange range, std::span<cons
   return answered;
 }
 
-bool RingStore::is_lost(std::string_view name) {
+bool RingStore::is_damaged(SlotIndex slot) {
   ColdKeys* cold = replica_.keyspace().cold_keys();
-  return cold != nullptr && cold->lost().contains(name);
+  // In the order in which another thread moves a key from one to the other.
+  return cold != nullptr && (cold->unreadable().has_broken(slot) || cold->lost().has_any(slot));
 }
 
-uint64_t RingStore::last_lost() {
+SlotSet RingStore::begin_replacing() {
   ColdKeys* cold = replica_.keyspace().cold_keys();
-  return cold == nullptr ? 0 : cold->lost().last();
+  return cold == nullptr ? SlotSet() : set_of(cold->unreadable().begin_replacing());
 }
 
-void RingStore::end_lost_until(uint64_t number) {
-  replica_.keyspace().cold_keys()->lost().end_until(number);
+void RingStore::end_replacing() {
+  replica_.keyspace().cold_keys()->unreadable().end_replacing();
+}
+
+Store::Lost RingStore::lost() {
+  ColdKeys* cold = replica_.keyspace().cold_keys();
+  if (cold == nullptr) return {};
+  const LostKeys::Summary summary = cold->lost().summary();
+  return {summary.last, summary.latest, set_of(summary.slots)};
+}
+
+bool RingStore::is_any_lost(std::span<const std::string_view> names) {
+  ColdKeys* cold = replica_.keyspace().cold_keys();
+  if (cold == nullptr || cold->lost().empty()) return false;
+  return std::ranges::any_of(names, [&](std::string_view name) {
+    return cold->lost().contains(replica_.keyspace().hash(name).slot(), name);
+  });
+}
+
+bool RingStore::end_losses(SlotIndex slot, uint64_t number, bool are_whole, size_t* keys_left) {
+  Keyspace& keyspace = replica_.keyspace();
+  LostKeys& lost = keyspace.cold_keys()->lost();
+  for (const LostKeys::Name& each : lost.names_until(slot, number, *keys_left)) {
+    if (is_taken(slot) || (replica_.log() != nullptr && !replica_.log()->has_room())) return false;
+    --*keys_left;
+    const auto& [_, name, db] = each;
+    const std::lock_guard lock(keyspace.slot(slot).lock);
+    // What was pulled has only been added to the damaged record, which would be read again.
+    if (lost.remove(each, number) && are_whole && is_quick_to_log(keyspace, db, name)) {
+      replica_.log_anew(slot, db, name, unix_ms_());
+    }
+  }
+  return *keys_left != 0;
 }
 
 }  // namespace dyno

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Values that could not be read from disk (spill.h), until whoever has asked for them is told. A
-// client is told at once. Replication drops such a key, so it is kept waiting while the failure may
+// client is told at once. Replication would give the key up, so it waits while the failure may
 // pass. All keys share that patience: a disk that is dead would otherwise cost it for each.
 //
 // Not thread-safe. Times are monotonic.
@@ -40,7 +40,7 @@ class ReadFailures {
     return found && is_fresh(found.mapped(), now_us) ? std::move(found.mapped().text) : "";
   }
 
-  // As ColdKeys::judge_failure(). With kLost, take() has the reason.
+  // As ColdKeys::judge_failure().
   [[nodiscard]] ColdKeys::Verdict judge(const ColdName& name, int64_t now_us, int64_t patience_us) {
     const auto found = failures_.find(name);
     if (found == failures_.end()) return ColdKeys::Verdict::kAsk;

@@ -209,7 +209,9 @@ void Spill::forget(SlotIndex slot, int db, std::string_view name) {
     std::lock_guard lock(mutex_);
     if (auto found = wanted_.find(gone); found != wanted_.end()) found->second.is_current = false;
     large_.erase(gone);
+    if (!read_failures_.empty()) (void)read_failures_.take(gone, monotonic_us());
   }
+  unreadable().remove(slot, db, name);
   values_.forget(gone);
 }
 
@@ -220,6 +222,7 @@ void Spill::forget_all() {
     read_failures_.clear();
     large_.clear();
   }
+  unreadable().clear();
   values_.forget_all();
 }
 
@@ -243,6 +246,7 @@ void Spill::move() {
     is_due_.store(false);
     lock.unlock();
     memory::return_idle();
+    unreadable().expire(monotonic_us() / 1000);
     const bool disk_failed = server_.executor().refuses_writes();
     const bool was_stuck = is_stuck();
     if (!was_stuck && stuck_.exchange(Stuck::kNo) != Stuck::kNo) full_since_us = monotonic_us();

@@ -213,6 +213,8 @@ class Spill final : public ColdKeys {
   };
   // The value has been read.
   [[nodiscard]] Want end_want(const ColdName& name);
+  void count_failure(const ColdName& name, const std::string& failure);
+  // The same, and keeps it for whoever has asked for the value.
   void note_failure(const ColdName& name, std::string failure, int64_t began_us);
   // REQUIRES for both: mutex_ is locked.
   void note_arrival(const ColdName& name);

@@ -82,21 +82,9 @@ std::string Spill::take_failure(SlotIndex slot, int db, std::string_view name) {
 
 Spill::Verdict Spill::judge_failure(SlotIndex slot, int db, std::string_view name,
                                     int64_t patience_ms) {
-  std::unique_lock lock(mutex_);
+  const std::lock_guard lock(mutex_);
   if (read_failures_.empty()) return Verdict::kAsk;
-  const ColdName key{slot, db, std::string(name)};
-  const int64_t now_us = monotonic_us();
-  const Verdict verdict = read_failures_.judge(key, now_us, patience_ms * 1000);
-  if (verdict != Verdict::kLost) return verdict;
-  const std::string why = read_failures_.take(key, now_us);
-  lock.unlock();
-  if (const uint64_t count = lost().last() + 1; std::has_single_bit(count)) {
-    server_.log().write(LogLevel::kWarning,
-                        "a value cannot be read: its key is dropped, and copied from a replica if "
-                        "one has it",
-                        {{"error", why}, {"keys_so_far", std::to_string(count)}});
-  }
-  return verdict;
+  return read_failures_.judge({slot, db, std::string(name)}, monotonic_us(), patience_ms * 1000);
 }
 
 bool Spill::repeats_reads() const {
@@ -114,6 +102,7 @@ std::string Spill::read_now(SlotIndex slot, int db, std::string_view name) {
   if (value.failure.empty()) values_.make_at_once(value);
   LiveKey live(server_.executor(), db, name, INT64_MIN);
   std::string failure = value.failure.empty() ? restore(live.key(), value) : value.failure;
+  if (!failure.empty()) count_failure(value.name, failure);
   lock.lock();
   // A reader may have the value too. When it gets the slot, that may have changed and left again.
   if (auto found = wanted_.find(value.name); found != wanted_.end())
@@ -123,8 +112,6 @@ std::string Spill::read_now(SlotIndex slot, int db, std::string_view name) {
   if (failure.empty()) {
     large_.erase(value.name);
     note_arrival(value.name);
-  } else {
-    ++figures_.read_failures;
   }
   return failure;
 }
@@ -227,6 +214,7 @@ void Spill::bring_back_pages(const ColdName& name) {
         return !is_stopping();
       });
   if (failure && !failure->empty()) note_failure(name, *failure, began_us);
+  if (failure && failure->empty()) unreadable().note_progress(name.slot, name.db, name.text);
   (void)end_want(name);
 }
 
@@ -264,9 +252,20 @@ void Spill::bring_back(ValueStore::Returning& value, int64_t began_us) {
   if (want.is_large) large_.insert(value.name);
 }
 
+void Spill::count_failure(const ColdName& name, const std::string& failure) {
+  unreadable().note_failure(name.slot, name.db, name.text, RocksStore::may_pass(failure),
+                            monotonic_us() / 1000);
+  std::unique_lock lock(mutex_);
+  const uint64_t count = ++figures_.read_failures;
+  lock.unlock();
+  if (!std::has_single_bit(count)) return;
+  server_.log().write(LogLevel::kWarning, "a value cannot be read from disk",
+                      {{"error", failure}, {"failures_so_far", std::to_string(count)}});
+}
+
 void Spill::note_failure(const ColdName& name, std::string failure, int64_t began_us) {
+  count_failure(name, failure);
   std::lock_guard lock(mutex_);
-  ++figures_.read_failures;
   const bool may_pass = RocksStore::may_pass(failure);
   read_failures_.add(name, {std::move(failure), may_pass, began_us, monotonic_us()});
 }
@@ -283,6 +282,7 @@ Spill::Want Spill::end_want(const ColdName& name) {
 std::string Spill::restore(Key& key, ValueStore::Returning& value) {
   if (value.bytes.empty() && value.value.entry == nullptr) return "the value is missing";
   if (!values_.restore(key, value)) return "the value is damaged";
+  unreadable().remove(value.name.slot, value.name.db, value.name.text);
   if (sparing_.is_in_vain() && !key.entry()->has_deadline()) {
     size_t bytes = 0;
     (void)disk_form(key.entry(), &bytes);

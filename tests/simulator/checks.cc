@@ -268,6 +268,8 @@ void World::check_held(const Op& op) {
       auto holds = [&](RackNumber rack) {
         const Process& process = processes_[owner(rack, key)];
         if (!process.up) return false;
+        // It may have had them when it acknowledged them.
+        if (process.engine->is_lost(key)) return true;
         HeldKey held = process.engine->held(key);
         const auto is_known = [&](const Write& write) {
           return ledger_.is_known(key, held, write, horizon_);
@@ -336,17 +338,22 @@ void World::look() {
   at(kLookUs, [this] { look(); });
 }
 
-// A node must know all writes up to the stamp that it publishes, except those whose origin died.
 void World::check_frontier(NodeIndex node) {
+  if (processes_[node].up) check_claim(node, processes_[node].steward->view()->published);
+}
+
+// A node must know all writes up to the stamp that it publishes, except those whose origin died.
+void World::check_claim(NodeIndex node, Stamp published) {
   constexpr int kKeys = 3;
   Process& process = processes_[node];
-  if (!process.up || ledger_.keys.empty()) return;
-  Stamp published = process.steward->view()->published;
+  if (ledger_.keys.empty()) return;
   for (int i = 0; i < kKeys; ++i) {
     auto found = ledger_.keys.begin();
     std::advance(found, random_.below(std::ssize(ledger_.keys)));
     const auto& [key, history] = *found;
     if (!is_judged(key) || !topology_.owns(node, token_of(key, NodeEngine::kHashSeed))) continue;
+    // It takes up to a heartbeat to withdraw the claim.
+    if (process.engine->is_lost(key)) continue;
     HeldKey held = process.engine->held(key);
     for (const Write& write : history.writes) {
       const WrittenFrame& frame = ledger_.frames[write.frame];

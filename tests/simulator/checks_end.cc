@@ -99,7 +99,7 @@ bool World::is_settled(std::string* why) const {
       return false;
     }
   }
-  *why = difference();
+  *why = has_rotten() ? "a damaged value has not been replaced" : difference();
   return why->empty();
 }
 

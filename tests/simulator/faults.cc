@@ -405,6 +405,7 @@ void World::heal() {
   calm_ = true;
   trace(9, 0);
   barred_.clear();
+  read_rotten();
   std::vector<std::pair<NodeIndex, NodeIndex>> pairs(blocked_.begin(), blocked_.end());
   for (auto [a, b] : pairs) set_blocked(a, b, false);
   for (NodeIndex node = 0; node < joined_; ++node) {

@@ -12,6 +12,7 @@ simulator_sources = files(
   'network.cc',
   'node_engine.cc',
   'processes.cc',
+  'rot.cc',
   'scenes.cc',
   'workload.cc',
   'world.cc',
@@ -49,6 +50,9 @@ test('simulator_young_donor', simulator, args: ['--scene', 'newest', '--seeds', 
      suite: ['unit', 'ring'])
 # Writes that were refused kept the slots that they had, and older ones piled up behind them.
 test('simulator_contention', simulator, args: ['--scene', 'contention', '--seeds', '935'],
+     suite: ['unit', 'ring'])
+# A node lost a key's tombstones, got an old state, and asked the others only when theirs had gone.
+test('simulator_lost_tombstones', simulator, args: ['--scene', 'rot', '--seeds', '292'],
      suite: ['unit', 'ring'])
 # Checks that the simulator finds planted mistakes. About one seed in a hundred finds the rarest. If
 # a change of the ring makes these seeds miss it, others find it (--control NAME --seeds 601..1000).

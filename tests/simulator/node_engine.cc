@@ -156,8 +156,11 @@ void NodeEngine::expire(std::span<const SlotIndex> slots) {
 
 std::string NodeEngine::state_of(const std::string& key) {
   std::string state;
+  // The checks can read what the node cannot.
+  const bool is_rotten = cold_ && cold_->cure(key);
   if (cold_) cold_->warm(key);
   DYNO_CHECK(store_.export_key(key_of(key), &state));
+  if (is_rotten && cold_->chill(key)) cold_->rot(key);
   return state;
 }
 

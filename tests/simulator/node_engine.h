@@ -63,6 +63,7 @@ class NodeEngine {
   void spill() { cold_ = std::make_unique<ColdValues>(node_.client, &node_.replica); }
   // Null before spill().
   [[nodiscard]] ColdValues* cold() { return cold_.get(); }
+  [[nodiscard]] bool is_lost(const std::string& key) { return store_.is_lost(key); }
   // The frames written since the last call, joined as in a real process unless `apart`.
   [[nodiscard]] std::vector<Frame> take_written(bool apart = false);
   // Removes expired keys.

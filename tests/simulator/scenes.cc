@@ -21,6 +21,7 @@ void World::set_scene() {
   if (scene_ == Scene::kContention) return set_contention();
   if (scene_ == Scene::kLeftOutDisks || scene_ == Scene::kNewestDisk) return set_last_copies();
   if (scene_ == Scene::kCrossedWrites) return set_crossed_writes();
+  if (scene_ == Scene::kRot) return set_rot();
   if (scene_ == Scene::kLostWithMemory) {
     c.lanes = 1;
     c.burst_us = 0;
@@ -140,6 +141,7 @@ void World::play_scene() {
   auto step = static_cast<NodeIndex>(1 + fault_random_.below(std::ssize(processes_) - 1));
   auto second = static_cast<NodeIndex>((first + step) % processes_.size());
   if (scene_ == Scene::kLostWithMemory) return lose_with_memory(first, second);
+  if (scene_ == Scene::kRot) return play_rot(step);
   if (scene_ == Scene::kOldDisk) return start_on_old_disk(first);
   if (scene_ == Scene::kBlackout) return black_out(first);
   if (scene_ == Scene::kLateRelays) return is_whole() ? restart_twice(first) : void();
@@ -235,7 +237,21 @@ void World::start_on_old_disk(NodeIndex node) {
     processes_[node].disk = processes_[node].copy;
     may_be_stale_.insert(node);
     start(node);
+    if (disk_random_.percent(50)) return;
+    on(node, disk_random_.between(100, 1000) * kMs, [this, node] { interrupt_refill(node); });
   });
+}
+
+// It may have dropped some of its old data, or all.
+void World::interrupt_refill(NodeIndex node) {
+  Process& process = processes_[node];
+  if (calm_ || process.steward->bootstrap().is_filled()) return;
+  probe("scene: ended while it replaced its old data");
+  crash(node);
+  last_disturbed_us_ = now_us_;
+  process.disk.end_process();
+  start(node);
+  check_claim(node, process.steward->view()->nodes[node].complete);
 }
 
 // Cuts a node off until it is given up and others have forgotten what was removed since.

@@ -369,6 +369,9 @@ void World::answered(uint64_t id, Outcome outcome, const std::string& bytes) {
   if (scene_ == Scene::kContention) check_turn(op, bytes);
   if (!op.done) {
     probe("answer " + bytes.substr(0, bytes.find(' ')));
+  } else if (scene_ == Scene::kRot && bytes.starts_with("-MISCONF")) {
+    probe("command met a damaged value");
+    op.refused = true;
   } else if (is_error_reply(bytes)) {
     fail(op.verb + " " + op.keys.front() + " was answered " + bytes, op.keys.front());
   } else {

@@ -89,6 +89,7 @@ void World::draw_scene(Random& absences) {
   if (scene_ == Scene::kNone && Random(seed_ ^ 0xc047).percent(3)) scene_ = Scene::kContention;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0x9a95).percent(2)) scene_ = Scene::kNewestDisk;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0xba5e).percent(3)) scene_ = Scene::kCrossedWrites;
+  if (scene_ == Scene::kNone && Random(seed_ ^ 0x2077).percent(4)) scene_ = Scene::kRot;
   if (staged != Scene::kNone) scene_ = staged;
 }
 
@@ -163,7 +164,8 @@ void World::build_topology() {
   const bool is_large = shapes.percent(4);
   int64_t dcs = churn_ || random_.percent(40) ? 1 : random_.percent(75) ? 2 : random_.between(3, 4);
   if (scene_ == Scene::kLateRelays || scene_ == Scene::kLostAcks) dcs = 2;
-  const bool may_be_wide = scene_ == Scene::kDisturbedFills || scene_ == Scene::kAbsentTotals;
+  const bool may_be_wide =
+      scene_ == Scene::kDisturbedFills || scene_ == Scene::kAbsentTotals || scene_ == Scene::kRot;
   if (may_be_wide && shapes.percent(25)) dcs = 2;
   const int64_t usual_racks = scene_ == Scene::kContention ? shapes.between(2, 5) : 3;
   for (int64_t dc = 0; dc < dcs; ++dc) {
@@ -177,7 +179,8 @@ void World::build_topology() {
       const int64_t nodes_max = dcs == 1 || is_large ? 4 : 2;
       int64_t nodes = churn_ || random_.percent(50) ? 1 : random_.between(1, nodes_max);
       if (scene_ == Scene::kUnevenRacks) nodes = random_.between(rack == 0 ? 1 : 2, 3);
-      if (scene_ == Scene::kDisturbedFills && dcs == 1) nodes = random_.between(1, 2);
+      if ((scene_ == Scene::kDisturbedFills || scene_ == Scene::kRot) && dcs == 1)
+        nodes = random_.between(1, 2);
       for (int64_t node = 0; node < nodes; ++node) {
         auto port = static_cast<uint16_t>(1000 + specs.size());
         std::vector<Token> tokens{static_cast<Token>(random_.next())};

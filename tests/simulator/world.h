@@ -14,6 +14,7 @@
 //   workload.cc  clients
 //   flushes.cc   flushes, with keys and checks of their own
 //   fills.cc     one rack fills all others, with checks of its own
+//   rot.cc       values that a disk does not give back
 //   checks.cc, checks_end.cc    what must hold, always and at the end
 #pragma once
 
@@ -108,6 +109,7 @@ enum class Scene : uint8_t {
   kAbsentTotals,
   kContention,
   kCrossedWrites,
+  kRot,
 };
 
 class World {
@@ -282,6 +284,7 @@ class World {
   void lose_with_memory(NodeIndex node, NodeIndex unaware);
   void late_answers(NodeIndex asker, NodeIndex writer);
   void start_on_old_disk(NodeIndex node);
+  void interrupt_refill(NodeIndex node);
   void slow_removals(NodeIndex remover, NodeIndex writer);
   void cut_off(NodeIndex node);
   void isolate(NodeIndex node, int64_t for_us);
@@ -355,6 +358,13 @@ class World {
   [[nodiscard]] bool is_long_whole() const;
   void check_filled();
 
+  // Rot.
+  void set_rot();
+  void play_rot(NodeIndex other);
+  void rot_values();
+  void read_rotten();
+  [[nodiscard]] bool has_rotten() const;
+
   // Checks.
   void look();
   [[nodiscard]] bool was_written_meanwhile(const std::string& key, const HeldKey& held,
@@ -376,6 +386,7 @@ class World {
                        std::string_view frame);
   void make_due(const Op& op);
   void check_frontier(NodeIndex node);
+  void check_claim(NodeIndex node, Stamp published);
   void check_drop(NodeIndex node);
   void check_end();
   void check_key(const std::string& key, const KeyHistory& history);
