@@ -145,6 +145,7 @@ class BasisTest(unittest.TestCase):
     def test_wait_counts_no_rack_that_has_yet_to_fetch_the_key(self):
         with held_ring() as ring:
             writer, *others = ring.nodes
+            time.sleep(3)  # The repairs after the start would bring the change in time.
             with ring.client(writer) as client:
                 with late_extension(ring, client, "key"):
                     for node in others:
