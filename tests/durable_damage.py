@@ -5,6 +5,7 @@ import contextlib
 import ctypes
 import glob
 import os
+import pathlib
 import random
 import re
 import shutil
@@ -47,6 +48,15 @@ def flipped(path, at, bit):
         byte = file.read(1)[0]
         file.seek(at)
         file.write(bytes([byte ^ 1 << bit]))
+
+
+def flip_value(folder, value):
+    """Damages a long, random value in the data files. Returns whether they had it."""
+    files = pathlib.Path(folder).rglob("*.sst")
+    places = [(path, at) for path in files if (at := path.read_bytes().find(value[500:532])) >= 0]
+    for path, at in places:
+        flipped(path, at, 0)
+    return bool(places)
 
 
 def killed_node(count):

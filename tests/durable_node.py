@@ -6,7 +6,6 @@ block is left.
 """
 
 import os
-import pathlib
 import shutil
 import signal
 import subprocess
@@ -202,15 +201,3 @@ def differences(before, after):
         if before.get(key) != after.get(key):
             wrong.append("%r: %.200r -> %.200r" % (key, before.get(key), after.get(key)))
     return "; ".join(wrong[:5])
-
-
-def flip_value(folder, value):
-    """Damages a long, random value in the data files. Returns whether they had it."""
-    files = pathlib.Path(folder).rglob("*.sst")
-    places = [(path, path.read_bytes().find(value[500:532])) for path in files]
-    for path, at in places:
-        if at >= 0:
-            with path.open("r+b") as file:
-                file.seek(at)
-                file.write(bytes([value[500] ^ 1]))
-    return any(at >= 0 for _, at in places)

@@ -12,7 +12,8 @@ import time
 import urllib.request
 
 import resp_client
-from durable_node import Node, differences, everything, flip_value
+from durable_damage import flip_value
+from durable_node import Node, differences, everything
 from slow_disk import preloaded, slow_syncs
 from tally import PATIENCE, in_time, require, same
 

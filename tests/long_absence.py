@@ -393,10 +393,10 @@ class AbsenceTest(unittest.TestCase):
             ring.start(stale)
             ring.await_true("it serves", lambda: self.state(ring, stale) == "NORMAL")
             with ring.client(stale) as client:
-                # On a busy machine, the kill may have come too late.
-                if client.must("DBSIZE") < len(KEYS):
-                    self.assertRegex(client.must("RING", "TASKS"), b"complete 0 .* horizon 0 ")
-                    self.assertRegex(client.call("SAVE"), b"^LOADING")
+                if client.must("DBSIZE") == len(KEYS):
+                    self.skipTest("the kill came after the node was filled again")
+                self.assertRegex(client.must("RING", "TASKS"), b"complete 0 .* horizon 0 ")
+                self.assertRegex(client.call("SAVE"), b"^LOADING")
 
     def test_nodes_that_were_forgotten_do_not_undo_what_was_written_without_them(self):
         with DiskRing(options=["--ring-hint-window=3", "--storage-mode=durable"]) as ring:

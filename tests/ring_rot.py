@@ -8,7 +8,7 @@ import unittest
 
 import local_ring
 import resp_client
-from durable_node import flip_value
+from durable_damage import flip_value
 from environment import FAILING_READS, faulty, first_runs
 from held_link import HeldLink
 from ring_spill import ColdRing, set_level
@@ -72,6 +72,10 @@ class RotTest(unittest.TestCase):
                 ring.await_normal(ring.nodes)
                 with ring.client(empty) as client:
                     self.assertLess(client.must("DBSIZE"), 100)
+                    key = min(set(range(100)) - {int(key) for key in client.must("KEYS", "*")})
+                    with ring.client(empty) as reader:
+                        set_level(reader, "DC_QUORUM")
+                        self.assertIsInstance(reader.call("GET", key), resp_client.Error)
                     switch.unlink()
                     repair = [("RING", "REPAIR"), ("DBSIZE",)]
                     until(lambda: client.pipeline(repair)[1] == 100, "repair has brought them")
