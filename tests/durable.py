@@ -74,6 +74,7 @@ def cases(long):
     yield "a cache beside cold values", durable_cold.a_cache_beside_values_on_disk_is_still_evicted
     yield "a full cache stays", durable_cold.reading_cold_values_leaves_a_cache_that_has_overflowed
     yield "eviction while reading", durable_cold.eviction_while_reading
+    yield "maxmemory is raised while reading", durable_cold.maxmemory_is_raised_while_reading
     yield "eviction from a large tag", durable_cold.eviction_while_a_large_tag_is_read
     yield "eviction of long keys", durable_cold.eviction_of_long_keys_while_a_slow_disk_is_read
     yield "no eviction for buffers", durable_cold.nothing_is_evicted_for_buffers

@@ -349,6 +349,19 @@ def eviction_while_reading():
             require(count / 20 < left < count / 2, "%d keys are left" % left)
 
 
+def maxmemory_is_raised_while_reading():
+    """The reader went on trying to get below the former limit, for ever."""
+    with Node(fsync="no", options=["--memory-maxmemory-policy", "allkeys-lru"]) as node:
+        with node.client() as client:
+            client.must("EVAL", "for i = 1, 100000 do redis.call('SET', i, ('v'):rep(200)) end", 0)
+        node.crash()
+        with node.client() as client:
+            for limit in ["1gb", "1gb", "1gb", "1mb", "1gb"] * 20:
+                client.must("CONFIG", "SET", "maxmemory", limit)
+                time.sleep(0.003)
+        node.await_read()
+
+
 @heavy
 def eviction_while_a_large_tag_is_read():
     """The tombstones of its keys do not wait for the last one."""
