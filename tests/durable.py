@@ -87,6 +87,8 @@ def cases(long):
     yield "the slot that is being read", durable_restart.slot_that_is_being_read
     yield "many waiting keys cost little", durable_restart.many_waiting_keys_cost_little
     yield "a large tag holds up no other", durable_restart.a_large_tag_holds_up_no_other
+    yield "a tag of few large values", durable_restart.nor_does_a_tag_of_few_large_values
+    yield "who has left stops waiting", durable_restart.who_has_left_stops_waiting
     yield "scripts while reading", durable_restart.scripts_see_all
     yield "the disk recovers while reading", durable_restart.disk_recovers_while_reading
     yield "changes while reading", durable_restart.changes_while_reading

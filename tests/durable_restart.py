@@ -5,13 +5,15 @@ work."""
 
 import contextlib
 import os
+import pathlib
 import random
 import threading
 import time
 
 import resp_client
 from durable_node import Node
-from tally import ALLOWANCE, in_time, require, same
+from slow_disk import slow_reads
+from tally import ALLOWANCE, heavy, in_time, require, same
 
 KEYS = 60000
 
@@ -58,6 +60,41 @@ def a_large_tag_holds_up_no_other(count=400_000):
             require(keys_read(client) < count, "it waited for the tag, from key %d on" % before)
             same(tagged.read_reply(), b"7")
             same(client.must("DBSIZE"), count + 1)
+
+
+@contextlib.contextmanager
+def reading_large_values(read_ms, count=1000):
+    """A node that slowly reads back a hash tag, and has the key "other", too."""
+    with slow_reads(read_ms) as switch, Node("no", ["--ring-redis-cluster", "yes"]) as node:
+        with node.client() as client:
+            client.pipeline([("SET", "{06S}%d" % i, "v" * 40_000) for i in range(count)], chunk=50)
+            client.must("SET", "other", "text")
+            client.must("BGREWRITEAOF")
+        node.await_compacted()
+        pathlib.Path(switch).touch()
+        node.crash()
+        with node.client() as client:
+            yield node, client
+        os.remove(switch)
+
+
+def nor_does_a_tag_of_few_large_values():
+    with reading_large_values(10) as (_, client):
+        same(client.must("GET", "other"), b"text")
+        require(keys_read(client) < 1000, "it waited for the tag")
+
+
+@heavy
+def who_has_left_stops_waiting():
+    """Each write of another client made it count as active, so its script ran much later."""
+    with reading_large_values(50) as (node, client):
+        with node.client() as leaving:
+            leaving.send("EVAL", "redis.call('SET', KEYS[1], 'stale')", 1, "other")
+        time.sleep(0.3)
+        while resp_client.info(client, "clients")["connected_clients"] != "1":
+            client.must("SET", "other", "new")
+            same(node.info()["async_loading"], "1")
+            time.sleep(0.3)
 
 
 def many_waiting_keys_cost_little(clients=50, count=1000):

@@ -204,6 +204,7 @@ class Client : public LoopMember, public Session {
   bool scheduled = false;             // Is in its thread's list of clients with input.
   bool paused = false;                // Held back by CLIENT PAUSE, or until the disk is ready.
   bool postponed = false;             // Held back by CLIENT PAUSE: INFO counts it as blocked.
+  bool awaits_warm_up = false;        // Is paused until all data is read back.
   AwaitedValue awaited;               // If awaits_disk: continues when this value is read.
   // The turn at the disk of the last request that has waited. So many bytes of requests that had
   // come with it share the turn.

@@ -210,7 +210,7 @@ class NetworkThread {
   [[nodiscard]] bool ring_takes(const Request& request, Args args);
   // True when the request has to wait for the disk.
   [[nodiscard]] bool disk_holds_back(Client& client, Args args, size_t size);
-  [[nodiscard]] bool has_to_wait(const Client& client, Args args);
+  [[nodiscard]] bool has_to_wait(Client& client, Args args);
   // True when the client's replies have to wait for the disk.
   [[nodiscard]] bool disk_holds_reply(Client& client);
   // After a command of the client: if it wrote, its reply waits for the disk.

@@ -29,6 +29,7 @@ void NetworkThread::resume_ready() {
   if (!paused.empty()) await_disk();
   for (Client* client : paused) {
     bool waits = client->awaits_disk && spill_ != nullptr && spill_->is_reading(client->awaited);
+    waits |= client->awaits_warm_up && !storage_->warm_up().is_done();
     if (waits) {
       paused_.push_back(client);
     } else {
@@ -70,7 +71,7 @@ bool NetworkThread::disk_holds_back(Client& client, Args args, size_t size) {
   return has_to_wait(client, args);
 }
 
-bool NetworkThread::has_to_wait(const Client& client, Args args) {
+bool NetworkThread::has_to_wait(Client& client, Args args) {
   if (spill_ != nullptr && spill_->holds_back(client, args)) return true;
   return is_durable() && storage_->holds_back(client, args);
 }

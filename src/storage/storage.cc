@@ -361,7 +361,7 @@ void Storage::note_use(Args args) {
   for (SlotIndex slot : key_slots(server_.keyspace(), *spec, args)) heat_.add(slot);
 }
 
-bool Storage::holds_back(const Client& client, Args args) {
+bool Storage::holds_back(Client& client, Args args) {
   // A node of a ring reads all slots before it serves.
   if (SlotHeat::is_sampled() && alone_ != nullptr) [[unlikely]]
     note_use(args);
@@ -372,8 +372,8 @@ bool Storage::holds_back(const Client& client, Args args) {
   if (spec == nullptr || !spec->has_arity(args)) return false;
   if (is_full && is_writing(client, *spec) && server_.runs_writes()) return true;
   if (warm_up_->is_done()) return false;
-  if (needs_all_slots(*spec, args)) return true;
-  return warm_up_->want(key_slots(server_.keyspace(), *spec, args));
+  client.awaits_warm_up = needs_all_slots(*spec, args);
+  return client.awaits_warm_up || warm_up_->want(key_slots(server_.keyspace(), *spec, args));
 }
 
 void Storage::let_clock_run() {

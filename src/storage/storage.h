@@ -71,7 +71,7 @@ class Storage {
 
   // True when the request has to wait: for its slot to be read, or for the disk to catch up. The
   // threads' disk_moved() is called when it can be tried again.
-  [[nodiscard]] bool holds_back(const Client& client, std::span<const std::string_view> args);
+  [[nodiscard]] bool holds_back(Client& client, std::span<const std::string_view> args);
   // Whether replies to writes wait for the disk, and up to which position it has written.
   [[nodiscard]] bool replies_wait() const { return log_->replies_wait(); }
   [[nodiscard]] uint64_t safe() const { return log_->safe(); }

@@ -21,6 +21,8 @@ constexpr int64_t kOlderPerSlotMs = 10;
 constexpr auto kShutWait = std::chrono::milliseconds(100);
 // A slot with more keys than this takes turns with others, so many keys at a time.
 constexpr uint64_t kTurnKeys = 1024;
+// So many bytes count as one more key.
+constexpr uint64_t kKeyBytes = 1024;
 // Each slot that is begun holds an iterator, and the changes that are not in the files yet.
 constexpr size_t kBegunMax = 8;
 
@@ -135,14 +137,17 @@ std::string WarmUp::read(SlotIndex slot) {
   // What is read first is the hottest, and must not be the first to leave memory for being old.
   const bool has_limit = replica_.executor().limits().maxmemory_bytes != 0;
   const int64_t used_ms = began_ms_ - static_cast<int64_t>(slots_done()) * kOlderPerSlotMs;
-  uint64_t keys = 0;
+  uint64_t turn_end = work_ + kTurnKeys;
   auto read_key = [&](int db, std::string_view name, std::string_view frame) {
     std::string why = merge_stored(replica_, db, name, frame, now_ms);
     if (!why.empty()) refused = std::move(why);
     if (has_limit) set_last_use(slot, db, name, used_ms);
     if (on_read_) on_read_(slot, db, name);
     keys_read_.fetch_add(1, std::memory_order_relaxed);
-    if (++keys % kTurnKeys == 0 && refused.empty()) refused = read_wanted();
+    work_ += 1 + frame.size() / kKeyBytes;
+    if (work_ < turn_end || !refused.empty()) return;
+    refused = read_wanted();
+    turn_end = work_ + kTurnKeys;
   };
   uint64_t gone = 0;
   begun_.push_back(slot);
@@ -156,9 +161,9 @@ std::string WarmUp::read(SlotIndex slot) {
 }
 
 std::string WarmUp::read_wanted() {
-  const uint64_t end = keys_read() + kTurnKeys;
+  const uint64_t end = work_ + kTurnKeys;
   std::string failure;
-  while (failure.empty() && keys_read() < end && begun_.size() < kBegunMax && !stopping_) {
+  while (failure.empty() && work_ < end && begun_.size() < kBegunMax && !stopping_) {
     const int slot = next_wanted();
     if (slot < 0) break;
     failure = read(static_cast<SlotIndex>(slot));

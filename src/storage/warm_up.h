@@ -87,6 +87,7 @@ class WarmUp {
   std::vector<SlotIndex> order_;  // Used by the reading thread only, as is what follows.
   std::vector<SlotIndex> begun_;  // The slot that is being read, after those that it interrupts.
   size_t next_ = 0;
+  uint64_t work_ = 0;  // Keys read so far; large ones count as several.
   int64_t began_ms_ = 0;
 
   mutable std::mutex mutex_;
