@@ -181,6 +181,14 @@ struct KnownNear {
   void visit(auto& codec) { codec(stamp); }
 };
 
+// Extension of the answer to a heartbeat: a later horizon would make the sender stale. See rule 16
+// of ring/completeness.h.
+inline constexpr uint8_t kSoundUntilTag = 135;
+struct SoundUntil {
+  uint64_t stamp = UINT64_MAX;
+  void visit(auto& codec) { codec(stamp); }
+};
+
 // Extension of the answer to a heartbeat: the latest changes of the consistency levels that the
 // sender knows. See ring/shared_level.h.
 inline constexpr uint8_t kLevelsTag = 130;

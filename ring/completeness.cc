@@ -13,7 +13,12 @@ namespace dyno {
 
 Completeness::Completeness(const Topology& topology, NodeIndex self, Stamp born)
     : topology_(topology), self_(self), born_(born) {
-  for (NodeIndex node : topology.node(self).sharers) peers_[node];
+  const std::vector<NodeIndex>& sharers = topology.node(self).sharers;
+  for (NodeIndex node : sharers) {
+    peers_[node];
+    const auto awaits = [&](NodeIndex other) { return topology.overlap(other, node); };
+    if (std::ranges::all_of(sharers, awaits)) awaited_by_all_.insert(node);
+  }
 }
 
 void Completeness::begin(Stamp complete, Stamp born) {
@@ -40,8 +45,8 @@ void Completeness::joins(Stamp clock) {
 
 void Completeness::raise_horizon(Stamp horizon) {
   horizon_ = std::max(horizon_, horizon);
-  const bool is_given_up = horizon_ > joined_ && !takes_part();
-  if (is_given_up && !is_planted(PlantedFault::kTrustsGivenUp)) limit_sound(joined_);
+  const bool is_given_up = horizon_ > fresh_until() && !takes_part();
+  if (is_given_up && !is_planted(PlantedFault::kTrustsGivenUp)) limit_sound(fresh_until());
 }
 
 void Completeness::set_horizon(Stamp horizon, Stamp known_by_all) {
@@ -56,8 +61,11 @@ void Completeness::heard(NodeIndex node, Said said) {
   if (found == peers_.end()) return;
   if (said.sources.nodes.empty()) said.sources.nodes.push_back({node, said.horizon});
   raise_horizon(said.horizon);
+  if (!awaited_by_all_.contains(node) || is_planted(PlantedFault::kBelievesGivenUp))
+    said.sound_until = kAll;
   Peer& peer = found->second = {true, std::move(said)};
   if (peer.said.serves && trusts(node)) limit_sound(peer.said.sound);
+  borrow_from(node);
   // Data that returns before a horizon has passed it is not stale, but has the same gap. It may
   // have been filled from one peer before another has spoken, so complete_ does not tell.
   const auto has_begun_anew = [this](const auto& entry) {
@@ -66,6 +74,13 @@ void Completeness::heard(NodeIndex node, Said said) {
   if (has_old_data_ && std::ranges::all_of(peers_, has_begun_anew)) {
     admit_gap(known_);
   }
+}
+
+void Completeness::borrow_from(NodeIndex node) {
+  const Said& said = peers_.at(node).said;
+  // As in rule 4, old data of a peer that does not serve counts only when it has been pulled.
+  if (takes_part() || !trusts(node) || (!said.serves && said.sound != kAll)) return;
+  borrowed_ = std::min(borrowed_, said.sound_until);
 }
 
 void Completeness::heard_horizon(NodeIndex node, Stamp horizon) {
@@ -143,7 +158,8 @@ void Completeness::limit_sound(Stamp sound) {
 bool Completeness::trusts(NodeIndex node) const {
   auto found = peers_.find(node);
   if (found == peers_.end() || is_planted(PlantedFault::kTrustsOldData)) return true;
-  return found->second.has_spoken && found->second.said.sound >= horizon_;
+  const auto& [has_spoken, said] = found->second;
+  return has_spoken && said.sound >= horizon_ && (takes_part() || said.sound_until >= horizon_);
 }
 
 bool Completeness::can_fill(NodeIndex node) const {
@@ -223,7 +239,8 @@ void Completeness::dropped(Stamp limit) {
   inherited_.clear();
   const bool was_given_up = std::exchange(published_, 0) != 0;
   if (was_given_up) serves_since_ = limit;
-  joined_ = kAll;
+  joined_ = borrowed_ = kAll;
+  for (const NodeIndex node : awaited_by_all_) borrow_from(node);
   // A peer may have reported a later horizon in the meantime.
   if (std::min(horizon_, serves_since_) <= limit) sound_ = kAll;
 }

@@ -54,11 +54,16 @@
 // 15. From when it begins to drop until it is filled, a node is not complete, also after a restart:
 //    peers with older data would drop theirs for what is left. That is stored before any erasure.
 //    Like a node that began empty, it has gaps (gaps.h).
+// 16. A peer that was given up calls itself sound until it hears a later horizon, and a node that
+//    has yet to publish has none to tell. So the peer also reports which would make it stale. The
+//    node does not trust it when it knows of such a one, and is stale itself if it learns of one
+//    too late. By rule 7, this holds only for peers that all horizons of other peers wait for.
 #pragma once
 
 #include <algorithm>
 #include <limits>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -98,6 +103,7 @@ class Completeness {
     Stamp horizon = 0;
     Horizons sources = {};  // Of `horizon`; none: it is the peer's own.
     Stamp born = 0;
+    Stamp sound_until = kAll;
   };
   void heard(NodeIndex node, Said said);
   // Only the horizon, from a heartbeat of the peer.
@@ -127,8 +133,10 @@ class Completeness {
   }
   // What this node reports: kAll as long as no known horizon has passed what it published.
   [[nodiscard]] Stamp sound() const { return takes_part() ? kAll : sound_; }
-  // Rules 13 and 10: a later horizon would make this node stale.
-  [[nodiscard]] Stamp sound_until() const { return std::min(sound_, std::max(joined_, known_)); }
+  // Rules 13, 10 and 16: a later horizon would make this node stale.
+  [[nodiscard]] Stamp sound_until() const {
+    return std::min(sound_, std::max(fresh_until(), known_));
+  }
   // Rule 3. Always true for nodes that share no keys, since nothing is pulled from them.
   [[nodiscard]] bool trusts(NodeIndex node) const;
   // Rule 5.
@@ -160,6 +168,9 @@ class Completeness {
     return has_old_data_ ? known_ : std::max(complete_, known_);
   }
   [[nodiscard]] bool has_best_copy(Token token) const;
+  // Rules 10 and 16: what the node has pulled has nothing that was made void up to here.
+  [[nodiscard]] Stamp fresh_until() const { return std::min(joined_, borrowed_); }
+  void borrow_from(NodeIndex node);
   void admit_gap(Stamp from);
   void limit_sound(Stamp sound);
   void raise_horizon(Stamp horizon);
@@ -171,6 +182,7 @@ class Completeness {
   std::map<NodeIndex, Stamp> donors_;     // How complete each was when it filled this node.
   std::map<NodeIndex, Stamp> inherited_;  // The horizons of rule 5, by the node that reached them.
   std::map<NodeIndex, Stamp> births_;     // Of the data that was pulled, by peer.
+  std::set<NodeIndex> awaited_by_all_;    // Peers that share keys with all others.
   Stamp born_;
   Stamp complete_ = 0;
   Stamp sound_ = kAll;
@@ -181,6 +193,7 @@ class Completeness {
   Stamp known_by_all_ = 0;
   Stamp dropped_ = 0;
   Stamp joined_ = kAll;
+  Stamp borrowed_ = kAll;
   Stamp serves_since_ = kAll;  // Later writes may exist only here.
   // The data is from the disk, and this process has published nothing yet. known_ does not tell:
   // the earlier process may have ended before it published.

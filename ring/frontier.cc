@@ -110,7 +110,8 @@ void Frontier::pulled(NodeIndex node, Stamp watermark, const std::vector<KnownNo
 }
 
 void Frontier::dropped() {
-  for (auto& [node, peer] : peers_) peer.await_own_pull();
+  // Their watermarks tell nothing: the donors may lack what one that was given up had sent here.
+  for (auto& [node, peer] : peers_) peer.unsent_after = 0;
 }
 
 void Frontier::peers_are_at(Stamp clock) {

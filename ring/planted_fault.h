@@ -60,6 +60,7 @@ enum class PlantedFault : uint8_t {
   kRestoresAtOnce,      // A lost key is pulled from peers that have yet to get its last writes.
   kTrustsDamaged,       // A pull counts although the peer could not read some keys.
   kForgetsDrop,         // A node that ended while it dropped its data restarts as complete.
+  kBelievesGivenUp,     // An empty node is filled by one that does not know that it was given up.
 };
 
 #ifdef DYNO_PLANTED_FAULTS

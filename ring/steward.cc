@@ -263,6 +263,8 @@ void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, Heart
   if (horizons.nodes.size() > 1) append_extension(kHorizonsTag, horizons, &extensions);
   Birth birth{completeness_.born()};
   append_extension(kBirthTag, birth, &extensions);
+  SoundUntil until{completeness_.sound_until()};
+  if (kind == MessageKind::kHeartbeatAnswer) append_extension(kSoundUntilTag, until, &extensions);
   KnownNear known{knowns_[self_]};
   if (leases_.is_near(to)) append_extension(kKnownNearTag, known, &extensions);
   GapList list = view_->gaps;

@@ -30,12 +30,14 @@ Handled Steward::take_heartbeat(Now now, NodeIndex from, const PeerMessage& mess
   Birth birth;
   GapList gaps;
   KnownNear known;
+  SoundUntil until;
   LevelChanges levels;
   if (!read_body(message.body, &answer) ||
       !read_extension(answer.extensions, kLevelsTag, &levels) ||
       !read_extension(answer.extensions, kMissingTag, &missing) ||
       !read_extension(answer.extensions, kHorizonsTag, &horizons) ||
       !read_extension(answer.extensions, kKnownNearTag, &known) ||
+      !read_extension(answer.extensions, kSoundUntilTag, &until) ||
       !read_extension(answer.extensions, kBirthTag, &birth) ||
       !read_extension(answer.extensions, kGapsTag, &gaps) || gaps.gaps.size() > kNodesMax ||
       horizons.nodes.size() > kNodesMax + 1 || missing.nodes.size() > kNodesMax ||
@@ -60,8 +62,8 @@ Handled Steward::take_heartbeat(Now now, NodeIndex from, const PeerMessage& mess
   }
   bool serves = detector_.state_of(from) > NodeState::kLoading;
   Stamp complete = lacks_dcs_[from] ? 0 : answer.complete;
-  completeness_.heard(
-      from, {serves, complete, answer.sound, answer.horizon, std::move(horizons), birth.stamp});
+  completeness_.heard(from, {serves, complete, answer.sound, answer.horizon, std::move(horizons),
+                             birth.stamp, until.stamp});
   gaps_.heard_complete(from, complete);
   gaps_.heard(from, gaps, [this](NodeIndex node) {
     return absence_.is_given_up(node) || (!bootstrap_.is_filled() && !bootstrap_.has_pulled(node));

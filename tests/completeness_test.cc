@@ -388,5 +388,40 @@ TEST_CASE("data can be replaced by peers that have all keys, and all writes that
   CHECK(!own.can_replace({1, 2}, 301));
 }
 
+TEST_CASE("an empty node does not keep what a peer has that was given up without knowing it") {
+  const Example example;
+  Completeness own(example.topology, 0);
+  const Completeness::Said cut_off{
+      .serves = true, .complete = 100, .sound = kAll, .sound_until = 100};
+  const Completeness::Said current{
+      .serves = true, .complete = 900, .sound = kAll, .horizon = 800, .sound_until = 900};
+  own.joins(1000);
+  SUBCASE("it hears the horizon in time") {
+    own.heard(1, current);
+    own.heard(2, cut_off);
+  }
+  SUBCASE("too late") {
+    own.heard(2, cut_off);
+    CHECK(own.trusts(2));
+    CHECK(own.sound_until() == 100);
+    own.heard(1, current);
+    CHECK(own.stale_until() == 800);
+    own.dropped(800);
+  }
+  own.heard(1, current);
+  CHECK(own.stale_until() == 0);
+  CHECK(own.trusts(1));
+  CHECK_FALSE(own.trusts(2));
+}
+
+TEST_CASE("a peer is not taken for given up by a horizon that need not wait for it") {
+  const Topology topology = uneven_racks();
+  Completeness own(topology, 0);
+  own.heard(2, {.serves = true, .complete = 100, .sound = kAll, .sound_until = 100});
+  own.heard(1, {.serves = true, .complete = 900, .sound = kAll, .horizon = 800});
+  CHECK(own.trusts(2));
+  CHECK(own.stale_until() == 0);
+}
+
 }  // namespace
 }  // namespace dyno

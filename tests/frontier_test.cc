@@ -264,7 +264,7 @@ TEST_CASE("a node that has dropped its data pulls from a peer before it counts i
   example.frontier.pulled(1, later, {{1, 1}, {2, 1}});
   example.mark(1, later, later);
   example.mark(2, later, later);
-  CHECK(example.frontier.published(later) == 2 * kLead);
+  CHECK(example.frontier.published(later) == 0);
   CHECK(example.frontier.unpulled() == std::vector<NodeIndex>{2});
   example.frontier.pulled(2, later, {{1, 1}, {2, 1}});
   CHECK(example.frontier.published(later) == later);

@@ -59,6 +59,7 @@ constexpr std::pair<std::string_view, Scene> kScenes[] = {
     {"newest", Scene::kNewestDisk},
     {"crossed", Scene::kCrossedWrites},
     {"rot", Scene::kRot},
+    {"donor", Scene::kStaleDonor},
 };
 
 Scene scene_of(std::string_view name) {
@@ -211,6 +212,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kRestoresAtOnce, "restores at once", 271, Scene::kRot},
     {dyno::PlantedFault::kTrustsDamaged, "trusts damaged", 223, Scene::kRot},
     {dyno::PlantedFault::kForgetsDrop, "forgets drop", 213, Scene::kOldDisk},
+    {dyno::PlantedFault::kBelievesGivenUp, "believes given up", 207, Scene::kStaleDonor},
     {dyno::PlantedFault::kNone, "whole key wins", 201, Scene::kNone,
      &dyno::PlantedFaults::whole_key_wins},
     {dyno::PlantedFault::kNone, "no generations", 202, Scene::kNone,

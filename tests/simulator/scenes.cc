@@ -19,6 +19,7 @@ void World::set_scene() {
   c.load_us = random_.between(12, 20) * kSecond;
   c.keys = static_cast<int>(random_.between(2, 4));
   if (scene_ == Scene::kContention) return set_contention();
+  if (scene_ == Scene::kStaleDonor) return set_stale_donor();
   if (scene_ == Scene::kLeftOutDisks || scene_ == Scene::kNewestDisk) return set_last_copies();
   if (scene_ == Scene::kCrossedWrites) return set_crossed_writes();
   if (scene_ == Scene::kRot) return set_rot();
@@ -117,6 +118,13 @@ void World::set_last_copies() {
   c.sync_every_us = 10 * kMs;
 }
 
+void World::set_stale_donor() {
+  set_last_copies();
+  conditions_.absence_us = 1000 * kMs;
+  conditions_.op_every_us = 5 * kMs;
+  conditions_.load_us = 15 * kSecond;
+}
+
 // Nothing fails, but in half of the seeds some messages take longer than a reservation lasts.
 void World::set_contention() {
   Conditions& c = conditions_;
@@ -147,6 +155,7 @@ void World::play_scene() {
   if (scene_ == Scene::kLateRelays) return is_whole() ? restart_twice(first) : void();
   if (scene_ == Scene::kLostAcks) return lose_acks(first);
   if (scene_ == Scene::kDisturbedFills) return lose_all_but(topology_.node(first).rack_number);
+  if (scene_ == Scene::kStaleDonor) return replace_beside_cut_off(first, second);
   if (scene_ == Scene::kCutOff) return cut_off(first);
   if (scene_ == Scene::kFirewalls) return raise_firewalls(first);
   if (scene_ == Scene::kAbsentTotals) return hide_last_totals(first, second);
@@ -259,6 +268,22 @@ void World::cut_off(NodeIndex node) {
   if (!is_whole()) return;
   probe("scene: cut off for long");
   isolate(node, fault_random_.between(2000, 5000) * kMs);
+}
+
+// Then another is replaced by an empty one, which is the first to reach it.
+void World::replace_beside_cut_off(NodeIndex node, NodeIndex replaced) {
+  if (!is_whole()) return;
+  const int64_t cut_us = fault_random_.between(2000, 5000) * kMs;
+  isolate(node, cut_us + fault_random_.between(500, 3000) * kMs);
+  at(cut_us, [=, this] {
+    if (calm_) return;
+    probe("scene: an empty node meets one that was given up");
+    restart_after(replaced, 10 * kMs);
+    processes_[replaced].disk.erase();
+    if (fault_random_.percent(50)) isolate(replaced, fault_random_.between(10, 900) * kMs);
+    set_blocked(node, replaced, false);
+    set_blocked(replaced, node, false);
+  });
 }
 
 // While a node is cut off, all others lose their data. They begin anew, and give it up.

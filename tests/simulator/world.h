@@ -110,6 +110,7 @@ enum class Scene : uint8_t {
   kContention,
   kCrossedWrites,
   kRot,
+  kStaleDonor,
 };
 
 class World {
@@ -280,6 +281,7 @@ class World {
   void set_contention();
   void set_crossed_writes();
   void set_last_copies();
+  void set_stale_donor();
   void play_scene();
   void lose_with_memory(NodeIndex node, NodeIndex unaware);
   void late_answers(NodeIndex asker, NodeIndex writer);
@@ -288,6 +290,7 @@ class World {
   void slow_removals(NodeIndex remover, NodeIndex writer);
   void cut_off(NodeIndex node);
   void isolate(NodeIndex node, int64_t for_us);
+  void replace_beside_cut_off(NodeIndex node, NodeIndex replaced);
   void survive_alone(NodeIndex node);
   void leave_disks_out(NodeIndex first);
   void bring_disk_back(NodeIndex node, size_t remaining);
