@@ -152,6 +152,9 @@ struct Birth {
 // which is away. See ring/gaps.h.
 inline constexpr uint8_t kGapsTag = 133;
 struct Gap {
+  // As `until`: no report of it is outdated. The largest value is an end that is yet to come.
+  static constexpr uint64_t kEndless = UINT64_MAX - 1;
+
   uint16_t node = 0;
   uint64_t from = 0;
   uint64_t until = 0;

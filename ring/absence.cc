@@ -2,6 +2,7 @@
 #include "ring/absence.h"
 
 #include <algorithm>
+#include <set>
 
 namespace dyno {
 namespace {
@@ -74,6 +75,16 @@ bool Absence::awaits_majority() const {
   std::vector<bool> is_awaited;
   for (const Peer& peer : peers_) is_awaited.push_back(!peer.is_given_up);
   return has_majority(is_awaited);
+}
+
+bool Absence::may_go_on_apart(NodeIndex node) const {
+  if (!is_given_up(node) || awaits_majority()) return false;
+  std::set<RackNumber> racks;
+  for (const NodeIndex other : topology_.node(self_).sharers) {
+    if (is_given_up(other) && topology_.same_dc(other, node))
+      racks.insert(topology_.node(other).rack_number);
+  }
+  return racks.size() >= topology_.dcs()[topology_.node(node).dc_index].quorum();
 }
 
 bool Absence::has_majority(const std::vector<bool>& is_there) const {

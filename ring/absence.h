@@ -77,6 +77,8 @@ class Absence {
   [[nodiscard]] bool is_given_up(NodeIndex node) const { return peers_[node].is_given_up; }
   // More than half of the racks have no node that is given up. Only an operator can change that.
   [[nodiscard]] bool awaits_majority() const;
+  // Without that, the node is given up with enough others for a quorum of their data center.
+  [[nodiscard]] bool may_go_on_apart(NodeIndex node) const;
   // What to report to the other nodes.
   [[nodiscard]] const Missing& missing() const { return missing_; }
 

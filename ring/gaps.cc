@@ -14,7 +14,8 @@ namespace {
 void add(const Gap& gap, std::map<NodeIndex, Gap>* gaps) {
   Gap& joined = gaps->try_emplace(gap.node, gap).first->second;
   joined.from = std::min(joined.from, gap.from);
-  joined.until = std::max(joined.until, gap.until);
+  const bool is_endless = joined.until == Gap::kEndless || gap.until == Gap::kEndless;
+  joined.until = is_endless ? Gap::kEndless : std::max(joined.until, gap.until);
 }
 
 }  // namespace
@@ -68,8 +69,15 @@ std::map<NodeIndex, Gap> Gaps::all() const {
 void Gaps::filled(Stamp clock) {
   if (!unpulled_.empty()) open_ = all();
   unpulled_.clear();
-  for (auto& [node, gap] : open_)
+  for (auto& [node, gap] : open_) {
+    if (gap.until == Gap::kEndless) continue;
     gap.until = std::min(gap.until, HybridClock::furthest_ahead(clock));
+  }
+}
+
+void Gaps::parted(NodeIndex node, Stamp known) {
+  const bool is_open = open_.contains(node) && open_.at(node).until == Gap::kEndless;
+  if (!is_open && is_replica(node)) add({node, known, Gap::kEndless}, &open_);
 }
 
 void Gaps::heard(NodeIndex from, const GapList& said,

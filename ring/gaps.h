@@ -19,6 +19,9 @@
 //    been back since, and the report is outdated.
 // 5. That does not hold if it has left again before the others could pull from it. So it stores
 //    that a report applies, until each replica of its data center is without one, or given up.
+// 6. An operator can make a node go on without replicas that have a quorum of their own: by giving
+//    them up without a majority, or by taking them off its list (former_replicas.h). It has a gap
+//    towards each, from where it was complete, and without an end, since they may go on, too.
 #pragma once
 
 #include <functional>
@@ -50,6 +53,8 @@ class Gaps {
   void pulled(NodeIndex node);
   // What it has reported no longer counts.
   void given_up(NodeIndex node) { heard(node, {}, nullptr); }
+  // Rule 6. Only the first call counts, until the next pull.
+  void parted(NodeIndex node, Stamp known);
   // Rule 5: the node is about to publish more than `known`.
   void serves(Stamp known);
 

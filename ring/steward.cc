@@ -294,6 +294,9 @@ void Steward::publish() {
   // Neither the peers nor the disk may take a node for complete that is about to drop its data.
   if (!bootstrap_.is_filled() || completeness_.stale_until() != 0) return;
   if (completeness_.complete() != 0) gaps_.filled(store_.clock());
+  for (const NodeIndex node : absence_.missing().nodes) {
+    if (absence_.may_go_on_apart(node)) gaps_.parted(node, completeness_.complete());
+  }
   gaps_.serves(completeness_.known());
   // A restart that found the data complete without its gaps would forget them.
   keep_lineage();

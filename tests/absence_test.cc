@@ -170,5 +170,18 @@ TEST_CASE("who does not drop what is too old is waited for") {
   CHECK(ring.absence.missing().nodes == std::vector<uint16_t>{2});
 }
 
+TEST_CASE("forgotten nodes may go on apart if they have a quorum") {
+  for (const size_t racks : {2U, 3U}) {
+    Example ring(racks);
+    for (NodeIndex node = 1; node < racks; ++node) {
+      ring.there[node] = false;
+      ring.absence.forget(node);
+    }
+    ring.pass(11);
+    CHECK(ring.absence.is_given_up(1));
+    CHECK(ring.absence.may_go_on_apart(1) == (racks == 3));
+  }
+}
+
 }  // namespace
 }  // namespace dyno

@@ -129,5 +129,22 @@ TEST_CASE("a report is not outdated if the node has left again while it was open
   CHECK(next.droppable(900, 700) == droppable);
 }
 
+TEST_CASE("a replica that went on apart keeps all that it has written since, however long") {
+  const Topology topology = four_racks();
+  Gaps own(topology, kDonor);
+  own.begin(/*is_complete=*/true, {});
+  own.parted(kAway, 100);
+  own.parted(kAway, 0);
+  own.begin_anew();
+  own.heard_complete(kEmptied, 150);
+  own.filled(200);
+  Gaps away(topology, kAway);
+  away.heard(kDonor, own.list(), nobody);
+  const Stamp late = first_stamp_of(1'800'000'000'000);
+  CHECK(away.droppable(late, late) == 100);
+  own.pulled(kAway);
+  CHECK_FALSE(own.has_gap_towards(kAway));
+}
+
 }  // namespace
 }  // namespace dyno

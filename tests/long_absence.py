@@ -13,7 +13,7 @@ import local_ring
 import resp_client
 from held_link import HeldLink
 from local_ring import DiskRing, Ring
-from tally import until
+from tally import heavy, until
 
 KEYS = ["k%d" % i for i in range(500)]
 
@@ -417,6 +417,25 @@ class AbsenceTest(unittest.TestCase):
                 self.await_horizon(ring, others[0])
                 ring.resume(left)
             with ring.client(others[0]) as client:
+                ring.await_true("it has all", lambda: client.call("DBSIZE") == len(KEYS))
+
+    @heavy
+    def test_nor_does_who_has_forgotten_them_undo_what_they_have_written(self):
+        with DiskRing(options=["--storage-mode=durable", "--storage-fsync=no"]) as ring:
+            left, *others = ring.nodes
+            self.await_horizon(ring, left)
+            ring.kill(left)
+            with ring.client(others[0]) as client:
+                client.pipeline([("SET", key, "v") for key in KEYS])
+            for node in others:
+                ring.kill(node)
+            ring.start(left)
+            ring.await_true("it serves", lambda: self.state(ring, left) == "NORMAL")
+            with ring.client(left) as client:
+                for node in others:
+                    client.must("RING", "FORGET", "127.0.0.1:%d" % node.peer)
+                self.await_horizon(ring, left)
+                ring.start(others[0])
                 ring.await_true("it has all", lambda: client.call("DBSIZE") == len(KEYS))
 
 
