@@ -18,6 +18,7 @@ ring_sources = files(
   'coordinator_quorum.cc',
   'coordinator_withdraw.cc',
   'failure_detector.cc',
+  'former_replicas.cc',
   'frontier.cc',
   'gaps.cc',
   'gateways.cc',

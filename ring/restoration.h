@@ -37,8 +37,8 @@ class Restoration {
   // For a peer that is up to get the last writes. Its claims also stand still while a node is away
   // that does not own the key.
   static constexpr int64_t kPatienceUs = 10'000 * kMicrosPerMs;
-  static constexpr int64_t kRestUs =
-      10'000 * kMicrosPerMs;  // Before keys that stay lost are fetched again.
+  // Before keys that stay lost are fetched again.
+  static constexpr int64_t kRestUs = 10'000 * kMicrosPerMs;
 
   struct Peer {
     NodeState state = NodeState::kDown;

@@ -461,6 +461,7 @@ void Steward::make_view() {
       !bootstrap_.is_filled() || (dropped_known_ != 0 && completeness_.complete() == 0);
   view->is_superseded = is_superseded_;
   view->has_wrong_list = has_wrong_list_;
+  view->would_flush_others = would_flush_others_;
   view->takes_hints = anti_entropy_.takes_hints();
   view_ = std::move(view);
   outbox_.notes.emplace_back(ViewChanged{view_});

@@ -59,6 +59,9 @@ class Steward {
   void begin(Stamp known, Stamp horizon, const Lineage& lineage = {});
   // Likewise: see Bootstrap::await_all().
   void await_all_donors() { bootstrap_.await_all(); }
+  // The data has never been in a ring, and was last flushed then; 0: not so. That must not reach
+  // peers with other data from before, so the process gives up when it meets one.
+  void note_early_flush(Stamp stamp) { early_flush_ = stamp; }
 
   // Called by lane 0, for its own links.
   void link_up(Now now, NodeIndex node, uint64_t features);
@@ -230,6 +233,8 @@ class Steward {
   int64_t outvoted_since_us_ = kNever;
   bool has_joined_ = false;  // It has served, or a serving node has accepted it.
   bool has_wrong_list_ = false;
+  Stamp early_flush_ = 0;
+  bool would_flush_others_ = false;
 };
 
 }  // namespace dyno

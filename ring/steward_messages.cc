@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "ring/prehistory.h"
 #include "ring/steward.h"
 
 namespace dyno {
@@ -48,7 +49,8 @@ Handled Steward::take_heartbeat(Now now, NodeIndex from, const PeerMessage& mess
       !(levels_->read.merge(levels.read) && levels_->write.merge(levels.write))) {
     return Handled::kBroken;
   }
-  if (absence_.is_outdated(now, from, answer.sent_us)) return Handled::kDone;
+  would_flush_others_ |= in_ring_since_ms(birth.stamp) < stamp_ms(early_flush_);
+  if (would_flush_others_ || absence_.is_outdated(now, from, answer.sent_us)) return Handled::kDone;
   absence_.said(from, missing);
   detector_.handle_answer(now, from, answer);
   completes_[from] = answer.complete;

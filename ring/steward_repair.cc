@@ -59,6 +59,7 @@ bool Steward::drop_if_stale(Now now) {
 // Rule 8 of completeness.h.
 bool Steward::may_drop(Now now) {
   if (has_begun_drop()) return true;
+  if (would_flush_others_) return false;
   std::vector<NodeIndex> peers = topology_.node(self_).sharers;
   std::erase_if(peers, [this](NodeIndex node) { return state_of(node) == NodeState::kDown; });
   const int64_t late_us = now.mono_us + Bootstrap::kPatienceUs;

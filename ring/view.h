@@ -103,7 +103,8 @@ struct View {
   bool is_superseded = false;
   // This process has never served, and cannot with its list of nodes: it should end.
   bool has_wrong_list = false;
-  bool takes_hints = false;  // See Feature::kTakesHints.
+  bool would_flush_others = false;  // Likewise: see Steward::note_early_flush().
+  bool takes_hints = false;         // See Feature::kTakesHints.
 };
 using SharedView = std::shared_ptr<const View>;
 

@@ -17,6 +17,7 @@
 #include "engine/types/element_cursor.h"
 #include "protocol/check.h"
 #include "src/server.h"
+#include "src/storage/storage.h"
 
 namespace dyno {
 namespace {
@@ -224,6 +225,9 @@ void RingNode::note_changes(const SharedView& changed) {
         "ring.rack or ring.tokens, and restart no other node with this list: data would be lost. "
         "A ring grows only by whole data centers",
         kExitBadConfig);
+  }
+  if (now.would_flush_others && !before->would_flush_others) {
+    server_.fail(Storage::kWouldFlush);
   }
   if (redraws) draw_cluster_map(now);
   // The steward's own view may be newer: several notes may arrive at once, and each must be

@@ -11,6 +11,7 @@ dyno_server_sources += files(
   'spill_eviction.cc',
   'spill_readers.cc',
   'storage.cc',
+  'storage_ring.cc',
   'sync_waiters.cc',
   'value_store.cc',
   'warm_up.cc',

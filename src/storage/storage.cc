@@ -15,7 +15,6 @@
 #include "engine/commands/function_dump.h"
 #include "engine/memory.h"
 #include "engine/system_clock.h"
-#include "protocol/number.h"
 #include "src/key_slots.h"
 #include "src/named_thread.h"
 #include "src/network/client.h"
@@ -30,8 +29,6 @@ namespace {
 constexpr std::string_view kIdentityName = "identity";
 constexpr std::string_view kFunctionsName = "functions";
 constexpr std::string_view kHeatName = "heat";
-// The incarnation that first had the directory in a ring: see Replica::set_directory().
-constexpr std::string_view kFounderName = "founder";
 // Where damaged logs are copied, and damaged stores moved, in storage.path.
 constexpr std::string_view kDamagedFolder = "damaged";
 constexpr int kFormatVersion = 1;
@@ -45,8 +42,6 @@ constexpr int64_t kCommitMs = 100;
 constexpr int kCollectSteps = 10;
 // A clock that is so far ahead is worth a warning.
 constexpr int64_t kAheadMs = 1000;
-// How long a record that describes earlier writes waits for them.
-constexpr int64_t kDrainMs = 10'000;
 // Memory of RocksDB and of the queue of writes, as shares of maxmemory.
 constexpr int64_t kCacheShare = 8;
 constexpr int64_t kBufferShare = 16;
@@ -164,7 +159,7 @@ std::string Storage::open(Replica* replica) {
   snapshots_ = std::make_unique<Snapshots>(server_.config().storage.path.get(), store_, *log_,
                                            server_.log());
   why = snapshots_->open(server_.started_ms());
-  if (why.empty() && alone_ == nullptr) why = read_known();
+  if (why.empty()) why = open_ring_records();
   if (why.empty()) why = keep_functions(store_, *log_);
   return why.empty() ? why : "storage: " + options.path + ": " + why;
 }
@@ -197,42 +192,6 @@ void Storage::log_unreachable_keys() {
                       "there are keys in databases that clients cannot select: raise "
                       "client.databases to reach them",
                       {{"keys", std::to_string(keys)}});
-}
-
-// What the node has pulled must be on disk before a successor may trust it.
-void Storage::look_at_repair() {
-  const RingNode& ring = *server_.ring();
-  if (!ring.view()->nodes[ring.self()].may_read()) return;
-  if (!log_->drain(kDrainMs) || !store_.sync().empty()) return;
-  store_.note_repaired();
-  kept_.lacks_writes = false;
-}
-
-// A node that had no ring knew all its writes. One that starts with an empty directory knows
-// nothing, even if it ends before it has stored what it knows.
-std::string Storage::read_known() {
-  std::string clock;
-  std::string bytes;
-  if (std::string why = store_.get(WriteLog::kClockName, &clock); !why.empty()) return why;
-  if (std::string why = store_.get(WriteLog::kKnownName, &bytes); !why.empty()) return why;
-  kept_.has_data = !clock.empty() || !bytes.empty();
-  if (!WriteLog::read_known(bytes, &kept_.known)) kept_.known = {WriteLog::stamp_of(clock), 0};
-  Lineage& lineage = kept_.known.lineage;
-  if (std::string why = store_.get(WriteLog::kBornName, &bytes); !why.empty()) return why;
-  lineage.born = kept_.has_data ? parse_uint64(bytes).value_or(0) : server_.ring()->view()->born;
-  if (std::string why = store_.get(WriteLog::kGapsName, &bytes); !why.empty()) return why;
-  if (!read_extension(bytes, kGapsTag, &lineage.gaps)) return "the record of gaps is damaged";
-  if (std::string why = store_.get(WriteLog::kDroppedName, &bytes); !why.empty()) return why;
-  lineage.dropped = WriteLog::stamp_of(bytes);
-  log_->begin(kept_.known);
-  if (std::string why = store_.get(kFounderName, &bytes); !why.empty()) return why;
-  const uint64_t founder = parse_uint64(bytes).value_or(server_.ring()->identity().incarnation);
-  server_.ring()->replica().set_directory(founder);
-  RocksStore::Batch batch;
-  batch.put(kFounderName, std::to_string(founder));
-  batch.put(WriteLog::kKnownName, WriteLog::bytes_of_known(kept_.known));
-  batch.put(WriteLog::kBornName, std::to_string(lineage.born));
-  return store_.write(batch, true);
 }
 
 std::string Storage::check_identity() {
@@ -307,26 +266,6 @@ void Storage::start() {
     if (!warm_up_->failure().empty()) server_.fail("the data on disk cannot be read");
   });
   tender_ = start_thread("storage", [this] { tend(); });
-}
-
-// Keys that other nodes of the rack own would be there and never be found. A copy of another node's
-// data has them, and that of a node that was alone when its ring divides the keys.
-std::string Storage::look_for_strangers() const {
-  const RingNode& ring = *server_.ring();
-  const Topology& topology = ring.topology();
-  const RackNumber rack = topology.node(ring.self()).rack_number;
-  uint64_t count = 0;
-  for (uint32_t index = 0; index < kSlotCount; ++index) {
-    const auto slot = static_cast<SlotIndex>(index);
-    const Token first = first_token_of(slot);
-    if (!topology.is_whole(rack, slot) || topology.owns(ring.self(), first)) continue;
-    Slot& strange = server_.keyspace().slot(slot);
-    const std::lock_guard lock(strange.lock);
-    count += strange.table.size();
-  }
-  if (count == 0) return {};
-  return "storage: " + server_.config().storage.path.get() + ": it has " + std::to_string(count) +
-         " keys that other nodes own, by the tokens of this rack";
 }
 
 void Storage::quiesce() {

@@ -48,6 +48,11 @@ class Server;
 
 class Storage {
  public:
+  static constexpr std::string_view kWouldFlush =
+      "the data on disk was flushed while it had no replicas, and would now flush them, too. If "
+      "this node has the data that matters, start it once with storage.salvage. If they have, move "
+      "its storage.path aside";
+
   explicit Storage(Server& server);
   ~Storage();
 
@@ -98,6 +103,7 @@ class Storage {
   struct Kept {
     bool has_data = false;
     bool lacks_writes = false;  // Acknowledged ones, by damage; until the others have repaired it.
+    Stamp early_flush = 0;      // See Steward::note_early_flush().
     WriteLog::Known known;
   };
   [[nodiscard]] const Kept& kept() const { return kept_; }
@@ -114,7 +120,9 @@ class Storage {
 
   [[nodiscard]] std::string check_identity();
   [[nodiscard]] std::string read_clock_and_flushes();
+  [[nodiscard]] std::string open_ring_records();
   [[nodiscard]] std::string read_known();
+  [[nodiscard]] std::string follow_list(RocksStore::Batch* batch);
   [[nodiscard]] std::string read_heat();
   void note_use(std::span<const std::string_view> args);
   void write_heat();

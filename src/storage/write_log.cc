@@ -508,12 +508,15 @@ void WriteLog::add_dropped(RocksStore::Batch* batch) const {
 
 void WriteLog::add_known(const Known& known, RocksStore::Batch* batch) const {
   if (known.complete > written_known_.complete) batch->put(kKnownName, bytes_of_known(known));
-  if (known.lineage == written_known_.lineage) return;
-  GapList gaps = known.lineage.gaps;
+  if (known.lineage != written_known_.lineage) add_lineage(known.lineage, batch);
+}
+
+void WriteLog::add_lineage(const Lineage& lineage, RocksStore::Batch* batch) {
+  GapList gaps = lineage.gaps;
   std::string bytes;
   append_extension(kGapsTag, gaps, &bytes);
   batch->put(kGapsName, bytes);
-  batch->put(kBornName, std::to_string(known.lineage.born));
+  batch->put(kBornName, std::to_string(lineage.born));
 }
 
 void WriteLog::add_clock(RocksStore::Batch* batch) {

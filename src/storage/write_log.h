@@ -63,6 +63,8 @@ class WriteLog final : public FrameLog {
   [[nodiscard]] static std::string bytes_of_known(const Known& known);
   // False if the bytes are malformed.
   [[nodiscard]] static bool read_known(std::string_view bytes, Known* known);
+  // Without `dropped`.
+  static void add_lineage(const Lineage& lineage, RocksStore::Batch* batch);
 
   struct Figures {
     uint64_t queue_bytes = 0;
