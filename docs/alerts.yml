@@ -53,3 +53,7 @@ groups:
         expr: dyno_storage_failing_since > 0
         labels: {severity: critical}
         annotations: {summary: "The disk of {{ $labels.instance }} takes no writes."}
+      - alert: DynoFileDamaged
+        expr: dyno_storage_is_damaged == 1 or increase(dyno_storage_rewrites[1h]) > 0
+        labels: {severity: critical}
+        annotations: {summary: "The disk of {{ $labels.instance }} has damaged a file."}

@@ -135,6 +135,11 @@ bool Server::runs_writes() const {
 
 bool Server::make_room() {
   const int64_t limit = limits_.maxmemory_bytes;
+  if (limit != 0 && storage_ != nullptr && storage_->is_mending()) [[unlikely]] {
+    // No key goes for the buffers that this takes.
+    constexpr int64_t kMendingBytes = int64_t{128} << 20;
+    if (evicts() && evictor_->estimated_bytes() - limit < kMendingBytes) return true;
+  }
   if (ring_ == nullptr || limit == 0 || !evicts()) return evictor_->make_room();
   const int64_t over = evictor_->estimated_bytes() - limit;
   // An eviction goes to the other nodes, which may have more of the key than a loading one.

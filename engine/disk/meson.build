@@ -2,6 +2,7 @@ engine_sources += files(
   'cold_value.cc',
   'log_damage.cc',
   'record.cc',
+  'rocks_data_file.cc',
   'rocks_disk_trial.cc',
   'rocks_journal.cc',
   'rocks_log_file.cc',
@@ -9,6 +10,7 @@ engine_sources += files(
   'rocks_store.cc',
   'state_loader.cc',
   'store_damage.cc',
+  'store_folder.cc',
   'string_parts.cc',
   'write_buffer.cc',
 )

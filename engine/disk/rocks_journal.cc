@@ -322,23 +322,30 @@ std::string Journal::add_file(const WriteBuffer& buffer, uint64_t end) {
                               /*invalidate_page_cache=*/false);
   status = file.Open(path);
   if (status.ok()) status = fill_file(buffer, end, &file);
-  if (status.ok()) status = file.Finish();
+  rocksdb::ExternalSstFileInfo finished;
+  if (status.ok()) status = file.Finish(&finished);
   std::string why = status.ok() ? sync() : text(status);
-  if (why.empty()) why = ingest(path);
+  if (why.empty()) why = ingest(finished);
   if (!why.empty()) options.env->DeleteFile(path).PermitUncheckedError();
   return why;
 }
 
 // RocksDB 7 does not note that its list of files fails here. It aborts when it resumes afterwards,
 // unless files may not be deleted; and only opening it again makes it write a new list.
-std::string Journal::ingest(const std::string& path) {
+std::string Journal::ingest(const rocksdb::ExternalSstFileInfo& file) {
   rocksdb::IngestExternalFileOptions options;
   options.move_files = true;
   options.write_global_seqno = false;
+  options.verify_file_checksum = false;  // It would only read the system's cache.
+  const rocksdb::IngestExternalFileArg order{db_->DefaultColumnFamily(),
+                                             {file.file_path},
+                                             options,
+                                             {file.file_checksum},
+                                             {file.file_checksum_func_name}};
   // Without a snapshot, the store's first file would also show in those taken while it is added.
   const rocksdb::ManagedSnapshot before(db_);
   rocksdb::Status status = db_->DisableFileDeletions();
-  if (status.ok()) status = db_->IngestExternalFile({path}, options);
+  if (status.ok()) status = db_->IngestExternalFiles({order});
   if (status.ok()) status = db_->EnableFileDeletions(/*force=*/false);
   return status.ok() ? std::string() : use_log([&] { return status; });
 }

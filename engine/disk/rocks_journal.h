@@ -41,6 +41,7 @@ namespace rocksdb {
 class ColumnFamilyHandle;
 struct ColumnFamilyOptions;
 class DB;
+struct ExternalSstFileInfo;
 class Snapshot;
 class SstFileWriter;
 class Status;
@@ -131,7 +132,7 @@ class Journal {
   [[nodiscard]] std::string add_file(const WriteBuffer& buffer, uint64_t end);
   [[nodiscard]] rocksdb::Status fill_file(const WriteBuffer& buffer, uint64_t end,
                                           rocksdb::SstFileWriter* file);
-  [[nodiscard]] std::string ingest(const std::string& path);
+  [[nodiscard]] std::string ingest(const rocksdb::ExternalSstFileInfo& file);
   [[nodiscard]] std::string drop_pages(size_t family);
 
   rocksdb::DB* db_ = nullptr;

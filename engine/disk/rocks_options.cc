@@ -196,6 +196,7 @@ void set_up_durable(RecordFold& fold, rocksdb::Options* db,
   db->level0_slowdown_writes_trigger = 2 * kFilesToCompact;
   db->level0_stop_writes_trigger = 3 * kFilesToCompact;
   db->env->IncBackgroundThreadsIfNeeded(kCompactingThreads, rocksdb::Env::LOW);
+  db->file_checksum_gen_factory = DataFile::checksum_factory();
   db->create_missing_column_families = true;
   // The default would silently stop at the first damaged record, wherever it is.
   db->wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;

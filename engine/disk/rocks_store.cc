@@ -37,24 +37,8 @@ namespace {
 
 constexpr const char* kPageFamilies[] = {"journal_a", "journal_b"};
 constexpr size_t kPageFilesMax = 8;
-// An empty file: see RocksStore::lacks_writes().
-constexpr const char* kSalvagedName = "/salvaged";
-// Stands for it beside the folder while that is replaced, which would pass for a new one meanwhile.
-constexpr const char* kReplacedSuffix = ".replaced";
-
-std::string make_folder(const std::string& path) {
-  std::error_code error;
-  std::filesystem::create_directories(path, error);
-  return error ? "it cannot be made: " + error.message() : std::string();
-}
-
-std::string end_replacing(const std::string& path) {
-  std::error_code error;
-  if (std::filesystem::exists(path + kReplacedSuffix, error)) {
-    std::filesystem::rename(path + kReplacedSuffix, path + kSalvagedName, error);
-  }
-  return error ? "it cannot be marked as replaced: " + error.message() : std::string();
-}
+// Its buffers come on top of the store's.
+constexpr size_t kSuccessorBufferBytes = size_t{4} << 20;
 
 // What opening the files again makes: a log, lists of files, and options under two names.
 constexpr int kOpeningFiles = 8;
@@ -109,7 +93,7 @@ class KeepsData final : public rocksdb::FileSystemWrapper {
 };
 
 // Why a directory cannot be used.
-std::string refusal(const rocksdb::Status& status) {
+std::string refusal_of(const rocksdb::Status& status) {
   const std::string why = text(status);
   const bool is_taken = why.find("While lock") != why.npos || why.find("lock hold") != why.npos;
   return is_taken ? "another process has it (" + why + ")" : why;
@@ -120,7 +104,7 @@ std::string while_locked(rocksdb::FileSystem& files, const std::string& path,
                          const std::function<std::string()>& change) {
   rocksdb::FileLock* lock = nullptr;
   const rocksdb::IOStatus status = files.LockFile(path + "/LOCK", {}, &lock, nullptr);
-  if (!status.ok()) return refusal(status);
+  if (!status.ok()) return refusal_of(status);
   std::string why = change();
   files.UnlockFile(lock, {}, nullptr).PermitUncheckedError();
   return why;
@@ -135,9 +119,9 @@ std::string prepare_logs(rocksdb::FileSystem& files, const std::string& path) {
 }
 
 // The same for damaged ones. RocksDB cannot pass over damage in a record of several blocks.
-std::string cut_damaged_logs(rocksdb::FileSystem& files, const RocksStore::Options& options) {
+std::string cut_damaged_logs(const RocksStore::Options& options) {
   std::string why = copy_logs(options.path, options.salvage_path);
-  if (why.empty()) why = text(sync_file(files, options.path + kSalvagedName));
+  if (why.empty()) why = StoreFolder(options.path).note_lack();
   return why.empty() ? cut_logs_at_damage(options.path) : why;
 }
 
@@ -187,37 +171,22 @@ std::string RocksStore::open(const Options& options) {
   options_ = options;
   fold_.set_hash_rule(options.hash_rule);
   if (options.is_scratch) return open_empty();
-  if (std::string why = make_folder(options.path); !why.empty()) return why;
-  if (std::string why = end_replacing(options.path); !why.empty()) return why;
+  if (std::string why = folder().prepare(); !why.empty()) return why;
   std::string why = open_or_salvage();
+  // What this leaves only takes space.
+  if (why.empty()) (void)folder().tidy_up();
   if (!options.replaces_damaged) return why;
   if (why.empty()) why = text(files_->db->VerifyChecksum());
   // RocksDB calls the files of its later versions corrupt, too.
   if (!why.starts_with(kCorruption) || why.find("format_version") != why.npos) return why;
   files_.reset();
-  if (std::string failure = replace(); !failure.empty()) return why + "; " + failure;
+  KeepsData files(options);
+  const std::string failure =
+      while_locked(files, options.path, [&] { return folder().set_aside(options.salvage_path); });
+  if (!failure.empty()) return why + "; " + failure;
   damage_ = std::move(why);
   was_replaced_ = true;
   return open_intact();
-}
-
-std::string RocksStore::replace() {
-  namespace fs = std::filesystem;
-  const fs::path aside = options_.salvage_path / fs::path(options_.path).filename();
-  KeepsData files(options_);
-  return while_locked(files, options_.path, [&] {
-    std::string why = text(sync_file(files, options_.path + kReplacedSuffix));
-    std::unique_ptr<rocksdb::FSDirectory> parent;
-    if (why.empty()) why = text(files.NewDirectory(options_.path + "/..", {}, &parent, nullptr));
-    if (why.empty()) why = text(parent->Fsync({}, nullptr));
-    if (!why.empty()) return why;
-    std::error_code error;
-    fs::create_directories(options_.salvage_path, error);
-    if (!error) fs::rename(options_.path, aside, error);
-    if (!error) fs::create_directory(options_.path, error);
-    if (error) return "it cannot be moved to " + aside.string() + ": " + error.message();
-    return end_replacing(options_.path);
-  });
 }
 
 std::string RocksStore::open_or_salvage() {
@@ -270,7 +239,7 @@ std::string RocksStore::open_files(bool salvages) {
     }
     rocksdb::FileSystem& system = *options.env->GetFileSystem();
     std::string why = while_locked(system, options_.path, [&] {
-      return salvages ? cut_damaged_logs(system, options_) : prepare_logs(system, options_.path);
+      return salvages ? cut_damaged_logs(options_) : prepare_logs(system, options_.path);
     });
     if (!why.empty()) return why;
   }
@@ -280,7 +249,7 @@ std::string RocksStore::open_files(bool salvages) {
   if (!status.ok()) {
     std::string damage;
     if (status.IsCorruption() && !salvages) damage = find_damaged_log(options_.path, LogPart::kAll);
-    return damage.empty() ? refusal(status) : damage;
+    return damage.empty() ? refusal_of(status) : damage;
   }
   files->db.reset(db);
   for (rocksdb::ColumnFamilyHandle* handle : handles) files->families.emplace_back(handle);
@@ -291,16 +260,6 @@ std::string RocksStore::open_files(bool salvages) {
   if (std::string why = keeps_data->note_open(*db); !why.empty()) return why;
   files_ = std::move(files);
   return {};
-}
-
-bool RocksStore::lacks_writes() const {
-  std::error_code error;
-  return std::filesystem::exists(options_.path + kSalvagedName, error);
-}
-
-void RocksStore::note_repaired() const {
-  std::error_code error;
-  std::filesystem::remove(options_.path + kSalvagedName, error);
 }
 
 void RocksStore::shrink_to(const Options& options) {
@@ -323,9 +282,10 @@ void RocksStore::close() {
 
 std::string RocksStore::write(Batch& batch, bool sync) {
   std::string changes = std::exchange(batch.changes_, {});
+  const std::vector<size_t> others_at = std::exchange(batch.others_at_, {});
   std::shared_lock lock(mutex_);
   if (files_ == nullptr) return std::string(kIsShut);
-  if (!options_.is_scratch) return files_->journal->write(std::move(changes), sync);
+  if (!options_.is_scratch) return write_durable(std::move(changes), others_at, sync);
   rocksdb::WriteBatch records(changes.size());
   std::string_view rest = changes;
   while (const std::optional<Change> change = Change::take(&rest)) {
@@ -348,6 +308,19 @@ std::string RocksStore::write(Batch& batch, bool sync) {
   }
 }
 
+std::string RocksStore::write_durable(std::string changes, std::span<const size_t> others_at,
+                                      bool sync) {
+  std::vector<std::pair<std::string, std::string>> others;
+  for (const size_t at : others_at) {
+    const Change change = Change::at(&changes[at]);
+    others.emplace_back(RecordKey::read(change.key).name, change.bytes);
+  }
+  if (std::string why = files_->journal->write(std::move(changes), sync); !why.empty()) return why;
+  const std::lock_guard lock(others_mutex_);
+  for (auto& [name, bytes] : others) others_[name] = std::move(bytes);
+  return {};
+}
+
 // Starts with new files: if all records were just deleted, the old files would keep holding them.
 std::string RocksStore::erase_all() {
   std::unique_lock lock(mutex_);
@@ -357,10 +330,10 @@ std::string RocksStore::erase_all() {
 
 std::string RocksStore::open_empty() {
   // An attempt that fails may have removed the folder.
-  std::string why = make_folder(options_.path);
+  std::string why = folder().make();
   // With its default options RocksDB writes a log, and aborts if the disk refuses that.
   if (why.empty())
-    why = refusal(rocksdb::DestroyDB(options_.path, record_options(options_, fold_)));
+    why = refusal_of(rocksdb::DestroyDB(options_.path, record_options(options_, fold_)));
   return why.empty() ? open_files() : why;
 }
 
@@ -379,6 +352,8 @@ std::string RocksStore::shorten_log() {
 }
 
 std::string RocksStore::resume(bool* forgets) {
+  *forgets = false;
+  if (is_suspect() && log_failure().starts_with(kCorruption)) return log_failure();
   if (std::string why = resume_files(forgets); !why.empty()) return why;
   // After a failed sync, Linux shows bytes of the log that it will never write.
   if (options_.is_scratch || !sync_failed_.exchange(false)) return {};
@@ -389,7 +364,6 @@ std::string RocksStore::resume(bool* forgets) {
 }
 
 std::string RocksStore::resume_files(bool* forgets) {
-  *forgets = false;
   {
     std::shared_lock lock(mutex_);
     if (options_.is_scratch) {
@@ -413,14 +387,23 @@ std::string RocksStore::resume_files(bool* forgets) {
   // RocksDB recovers from some failures only by being reopened.
   *forgets = true;
   std::unique_lock lock(mutex_);
+  return reopen();
+}
+
+std::string RocksStore::reopen() {
   files_.reset();
-  return open_files();
+  refusal_ = folder().prepare();
+  if (refusal_.empty()) refusal_ = open_files();
+  return refusal_;
+}
+
+std::string RocksStore::refusal() const {
+  const std::shared_lock lock(mutex_);
+  return refusal_;
 }
 
 std::string RocksStore::look() const {
-  std::error_code error;
-  if (std::filesystem::exists(options_.path + "/CURRENT", error)) return {};
-  return options_.path + " is gone";
+  return folder().has_store() ? "" : options_.path + " is gone";
 }
 
 std::string RocksStore::log_failure() const {
@@ -432,11 +415,16 @@ std::string RocksStore::get(std::string_view name, std::string* bytes) {
   KeyRead read{RecordKey::kOther, 0, name, {}, {}};
   read_keys({&read, 1});
   *bytes = std::move(read.bytes);
-  return read.failure;
+  if (options_.is_scratch || !read.failure.empty()) return read.failure;
+  const std::lock_guard lock(others_mutex_);
+  others_.try_emplace(std::string(name), *bytes);
+  return {};
 }
 
 void RocksStore::read_keys(std::span<KeyRead> keys) {
+  std::unique_lock turn(turnstile_);
   std::shared_lock lock(mutex_);
+  turn.unlock();
   if (files_ == nullptr) {
     for (KeyRead& key : keys) key.failure = kIsShut;
     return;
@@ -477,6 +465,7 @@ void RocksStore::read_keys(std::span<KeyRead> keys) {
     if (key.failure.empty()) key.failure = apply(fold_, unsettled[i].changes, &key.bytes);
   }
   for (size_t i = 0; i < keys.size() && !options_.is_scratch; ++i) {
+    if (!keys[i].failure.empty() && options_.note_failure) options_.note_failure(keys[i].failure);
     if (std::string rest; fold_.drop_flushed(names[i], keys[i].bytes, &rest))
       keys[i].bytes = std::move(rest);
   }
@@ -544,8 +533,78 @@ std::string RocksStore::snapshot(const std::string& path) {
   return why;
 }
 
-std::string RocksStore::verify_file(const std::string& path) {
-  return path.ends_with(".sst") ? text(rocksdb::VerifySstFileChecksum({}, {}, path)) : "";
+std::vector<DataFile> RocksStore::data_files() const {
+  const std::shared_lock lock(mutex_);
+  std::vector<rocksdb::LiveFileMetaData> files;
+  if (files_ != nullptr) files_->db->GetLiveFilesMetaData(&files);
+  std::vector<DataFile> found;
+  found.reserve(files.size());
+  for (const auto& file : files) {
+    found.push_back({options_.path + "/" + file.relative_filename, file.file_checksum});
+  }
+  return found;
+}
+
+std::string RocksStore::try_rewrite() const {
+  return folder().try_successor(kBuffersMax * kSuccessorBufferBytes);
+}
+
+std::string RocksStore::rewrite(const std::function<std::string(RocksStore&)>& fill) {
+  if (std::string why = folder().prepare(); !why.empty()) return why;
+  std::string why = folder().tidy_up();
+  RocksStore successor;
+  successor.was_opened_ = true;
+  if (why.empty()) {
+    why = successor.open({.path = folder().successor_path(),
+                          .cache_bytes = 0,
+                          .buffer_bytes = std::min(options_.buffer_bytes, kSuccessorBufferBytes),
+                          .hash_rule = options_.hash_rule,
+                          .note_compaction = options_.note_compaction,
+                          .files = options_.files});
+  }
+  if (why.empty()) why = fill(successor);
+  if (why.empty()) why = successor.finish_successor();
+  const bool is_handing_over = why.empty();
+  if (is_handing_over) why = yield_to(successor);
+  successor.close();
+  // The old files stay unless the new ones are open.
+  if (!is_handing_over || refusal().empty()) (void)folder().tidy_up();
+  return why;
+}
+
+std::string RocksStore::finish_successor() {
+  std::string why = files_->journal->settle();
+  if (why.empty()) why = text(files_->db->PauseBackgroundWork());
+  for (const DataFile& file : data_files()) {
+    if (why.empty()) why = file.verify();
+  }
+  return why;
+}
+
+std::string RocksStore::yield_to(RocksStore& successor) {
+  end_compacting();
+  const std::lock_guard turn(turnstile_);
+  const std::unique_lock lock(mutex_);
+  Batch others;
+  {
+    const std::lock_guard others_lock(others_mutex_);
+    for (const auto& [name, bytes] : others_) {
+      if (!successor.others_.contains(name)) others.put(name, bytes);
+    }
+  }
+  std::string why = successor.write(others, /*sync=*/true);
+  if (!why.empty()) {
+    if (files_ != nullptr) files_->db->EnableManualCompaction();
+    return why;
+  }
+  successor.close();
+  files_.reset();
+  why = folder().yield_to_successor();
+  if (!why.empty()) return refusal_ = why;
+  const std::lock_guard others_lock(others_mutex_);
+  others_ = std::move(successor.others_);
+  (void)reopen();  // Otherwise resume() will.
+  return {};
 }
 
 std::string RocksStore::compact() {

@@ -12,7 +12,7 @@
 // The write-ahead log is RocksDB's own. A torn end, which a crash leaves behind, is cut off; damage
 // anywhere else is reported, and the store is not opened. A damaged log can be *salvaged*: the
 // store then has all changes up to some moment before the damage, and no later one. A store with
-// other damage can be *replaced* by an empty one.
+// other damage can be *replaced* by an empty one, or *rewritten* while it is open.
 //
 // Functions that return a string return the reason for a failure, empty on success. Thread-safe,
 // except for open(). Nothing outside this folder knows RocksDB.
@@ -21,13 +21,18 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <shared_mutex>
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/disk/record.h"
+#include "engine/disk/rocks_data_file.h"
+#include "engine/disk/store_folder.h"
 #include "engine/replica/stamp.h"
 #include "protocol/token.h"
 
@@ -59,6 +64,8 @@ class RocksStore {
     bool replaces_damaged = false;
     // Unless empty, a thread calls it when it begins a compaction, and when it ends that.
     std::function<void(bool begins)> note_compaction;
+    // Unless empty, it is told why a key could not be read.
+    std::function<void(const std::string& why)> note_failure;
     // Null: the machine's file system. Tests of failing disks set their own.
     std::shared_ptr<rocksdb::FileSystem> files;
   };
@@ -74,15 +81,21 @@ class RocksStore {
     void put(const RecordKey& key, std::string_view bytes) {
       Change::append(key, bytes, true, &changes_);
     }
-    void put(std::string_view name, std::string_view bytes) { put(RecordKey::other(name), bytes); }
+    void put(std::string_view name, std::string_view bytes) {
+      others_at_.push_back(changes_.size());
+      put(RecordKey::other(name), bytes);
+    }
     void erase(const RecordKey& key) { put(key, {}); }
     void erase(std::string_view name) { put(name, {}); }
     void reserve(size_t bytes) { changes_.reserve(bytes); }
     [[nodiscard]] size_t byte_count() const { return changes_.size(); }
+    // Whoever may split it should write it now.
+    [[nodiscard]] bool is_large() const { return byte_count() >= size_t{4} << 20; }
 
    private:
     friend class RocksStore;
     std::string changes_;
+    std::vector<size_t> others_at_;  // Where those begin that are not of keys.
   };
 
   struct Figures {
@@ -103,14 +116,15 @@ class RocksStore {
   // Opens the directory, and creates it if it does not exist.
   [[nodiscard]] std::string open(const Options& options);
   void close();
+  [[nodiscard]] StoreFolder folder() const { return StoreFolder(options_.path); }
   // Whether open() has dropped a write that the last process did not finish.
   [[nodiscard]] bool had_torn_write() const { return had_torn_write_; }
   // What was wrong with the store that open() has salvaged or replaced; empty if it has not.
   [[nodiscard]] const std::string& damage() const { return damage_; }
   [[nodiscard]] bool was_replaced() const { return was_replaced_; }
   // Whether this or an earlier process has done either, and not called note_repaired() since.
-  [[nodiscard]] bool lacks_writes() const;
-  void note_repaired() const;
+  [[nodiscard]] bool lacks_writes() const { return folder().lacks_writes(); }
+  void note_repaired() const { folder().note_repaired(); }
 
   // Returns when the whole batch is in the log: handed to the operating system, which survives the
   // end of this process, or with `sync` on the disk, which survives a power failure. Empties the
@@ -128,6 +142,8 @@ class RocksStore {
   // If this sets `forgets`, even when it fails, they may be lost, since the files were reopened as
   // after a crash. A scratch store is not reopened here, since it would be empty.
   [[nodiscard]] std::string resume(bool* forgets);
+  // Why the files could not be opened again; empty while they are open.
+  [[nodiscard]] std::string refusal() const;
   // Checks that the directory still exists: open files remain usable without it.
   [[nodiscard]] std::string look() const;
   // Why a write, a sync or a snapshot has broken the log, if so: all of them fail until resume().
@@ -157,8 +173,18 @@ class RocksStore {
 
   // Copies everything that was written before, with hard links if the file system supports them.
   [[nodiscard]] std::string snapshot(const std::string& path);
-  // Reads a file of a snapshot, if it is a data file, and says what is wrong with it.
-  [[nodiscard]] static std::string verify_file(const std::string& path);
+  // Compaction may delete any at any time.
+  [[nodiscard]] std::vector<DataFile> data_files() const;
+  // Whether one may be damaged. If compaction has met that, resume() fails meanwhile: it would have
+  // to close files that can still be read, and that may never open again.
+  void set_suspect(bool is_suspect) { is_suspect_.store(is_suspect); }
+  [[nodiscard]] bool is_suspect() const { return is_suspect_.load(); }
+  // Replaces all files with those of an empty store that `fill` has written the keys to. Of the
+  // other records, those are kept that this object has read or written. Reads go on meanwhile.
+  // After a failure the store is the old one. Either may need resume().
+  [[nodiscard]] std::string rewrite(const std::function<std::string(RocksStore&)>& fill);
+  // Why that is bound to fail, as for lack of room.
+  [[nodiscard]] std::string try_rewrite() const;
   // Rewrites all files, to drop deleted data from them.
   [[nodiscard]] std::string compact();
   // Makes a running compact() return soon and later ones do nothing. Callable from any thread.
@@ -182,10 +208,16 @@ class RocksStore {
   [[nodiscard]] std::string open_empty();
   [[nodiscard]] std::string open_or_salvage();
   [[nodiscard]] std::string open_intact();
-  [[nodiscard]] std::string replace();
   [[nodiscard]] std::string salvage();
   [[nodiscard]] std::string open_files(bool salvages = false);
+  [[nodiscard]] std::string write_durable(std::string changes, std::span<const size_t> others_at,
+                                          bool sync);
   [[nodiscard]] std::string resume_files(bool* forgets);
+  // REQUIRES: mutex_ is held exclusively.
+  [[nodiscard]] std::string reopen();
+  // Ends compaction, and checks the data files.
+  [[nodiscard]] std::string finish_successor();
+  [[nodiscard]] std::string yield_to(RocksStore& successor);
 
   Options options_;
   bool had_torn_write_ = false;
@@ -193,9 +225,16 @@ class RocksStore {
   bool was_opened_ = false;
   std::string damage_;
   std::atomic<bool> sync_failed_{false};  // Of a log that may still be needed.
+  std::atomic<bool> is_suspect_{false};
   RecordFold fold_;
+  std::mutex turnstile_;  // Before mutex_, which would let new readers pass a rewrite for ever.
   mutable std::shared_mutex mutex_;  // Held exclusively while files_ changes.
-  std::unique_ptr<Files> files_;     // Null if they could not be reopened.
+  std::unique_ptr<Files> files_;     // Null if they could not be reopened,
+  std::string refusal_;              // and why.
+
+  std::mutex others_mutex_;
+  // For rewrite(), since damage may hit them, too. Not in a scratch store.
+  std::map<std::string, std::string> others_;
 };
 
 }  // namespace dyno

@@ -9,6 +9,8 @@
 #include <system_error>
 #include <vector>
 
+#include "engine/disk/folder.h"
+
 namespace dyno {
 namespace {
 
@@ -45,23 +47,6 @@ uint64_t number_of(const std::filesystem::path& log) {
 std::string describe(const std::string& log, const LogDamage& damage) {
   const std::string place = log + " at byte " + std::to_string(damage.offset);
   return damage.reason.empty() ? std::string(kCorruption) + place : place + ", " + damage.reason;
-}
-
-// The files of a directory.
-struct Listing {
-  std::vector<std::filesystem::path> files;  // None after a failure.
-  std::string failure;
-};
-
-Listing files_in(const std::string& path) {
-  Listing found;
-  std::error_code error;
-  for (std::filesystem::directory_iterator each(path, error), end; !error && each != end;
-       each.increment(error)) {
-    found.files.push_back(each->path());
-  }
-  if (error) return {.failure = "it cannot be listed: " + error.message()};
-  return found;
 }
 
 // The oldest first.

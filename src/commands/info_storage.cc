@@ -28,6 +28,11 @@ void add_storage(Storage& storage, const WriteLog::Figures& log, Section& s) {
   s.add("storage_batches", log.batches);
   s.add("storage_syncs", log.syncs);
   s.add("storage_failures", log.failures);
+  const Scrubber::Figures scrubbed = storage.scrubber().figures();
+  s.add("storage_scrubs", scrubbed.scrubs);
+  s.add("storage_rewrites", scrubbed.rewrites);
+  s.add("storage_is_damaged", scrubbed.damage.empty() ? 0 : 1);
+  s.add("storage_damage_obstacle", scrubbed.obstacle);
   s.add("storage_dirty_slots", log.dirty_slots);
   s.add("storage_failing_since", log.failing_since_ms / 1000);
   s.add("storage_last_error", log.reason);

@@ -148,6 +148,7 @@ struct Config {
     ConfigText path;
     std::atomic<StorageFsync> fsync{StorageFsync::kEverysec};
     std::atomic<bool> salvage{false};
+    std::atomic<int64_t> scrub_interval_s{0};  // 0: never
     std::atomic<int64_t> queue_bytes_max{0};
     std::atomic<int64_t> cache_bytes{0};
     std::atomic<int64_t> buffer_bytes{0};

@@ -19,7 +19,7 @@
 #include <toml.hpp>
 #include <utility>
 
-#include "src/folder_sync.h"
+#include "engine/disk/folder.h"
 
 namespace dyno {
 namespace {

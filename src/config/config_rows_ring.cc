@@ -232,11 +232,20 @@ void add_storage_rows(std::vector<ConfigRow>& rows, Config& config) {
        {.name = "storage.salvage",
         .shape = flag(),
         .fallback = "no",
+        .change = ConfigChange::kLive,
         .number = bind(storage.salvage),
+        .doc = "Accepts a loss of data, as docs/STORAGE.md describes. At a start: of the writes "
+               "behind damage in the log, of those that only absent racks have, or of what a flush "
+               "apart from the ring removes there. Later: of values that were only in a damaged "
+               "file."},
+       {.name = "storage.scrub_interval",
+        .shape = duration(ConfigUnit::kSeconds, 0, kInt32Max),
+        .fallback = "86400",
+        .change = ConfigChange::kLive,
+        .number = bind(storage.scrub_interval_s),
         .doc =
-            "Start although the log on disk is damaged, without the writes from the damage on. "
-            "A node that has replicas always does, and gets these writes from them: without this "
-            "setting it serves only when all other racks have been there."},
+            "With durable, how often all data files are read, so that damage is found and mended "
+            "while memory still has the data. 0: only a file is read of which a failure is known."},
        {.name = "storage.queue_limit",
         .shape = bytes(1 << 20, int64_t{1} << 36),
         .fallback = "64mb",

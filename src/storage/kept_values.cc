@@ -58,6 +58,13 @@ void KeptValues::write(std::vector<Leaving>& values) {
   if (!values.empty() && !sync()) {
     std::erase_if(values, [&](const Leaving& each) { return !is_unchanged(each); });
   }
+  if (store_.is_suspect()) {
+    std::erase_if(values, [&](const Leaving& each) {
+      RocksStore::KeyRead read{each.name.slot, each.name.db, each.name.text, {}, {}};
+      store_.read_keys({&read, 1});
+      return !read.failure.empty();
+    });
+  }
   const std::lock_guard lock(mutex_);
   if (!returned_.empty() && !log_.has_failed()) returned_ = {};
 }

@@ -5,17 +5,19 @@
 #include <stdio.h>
 
 #include <cerrno>
+#include <map>
 #include <optional>
 #include <system_error>
 #include <utility>
-#include <vector>
 
+#include "engine/disk/folder.h"
+#include "engine/disk/rocks_data_file.h"
 #include "engine/disk/rocks_store.h"
 #include "engine/system_clock.h"
 #include "protocol/number.h"
-#include "src/folder_sync.h"
 #include "src/log.h"
 #include "src/named_thread.h"
+#include "src/storage/scrubber.h"
 #include "src/storage/write_log.h"
 
 namespace dyno {
@@ -60,18 +62,16 @@ std::error_code put_in_place(const std::filesystem::path& fresh,
 
 // Removes what is left of snapshots that a process did not finish: it would keep old files on disk.
 // No finished snapshot has such a name.
-std::error_code remove_unfinished(const std::filesystem::path& folder) {
-  std::error_code error;
-  std::vector<std::filesystem::path> unfinished;
-  for (std::filesystem::directory_iterator each(folder, error), end; !error && each != end;
-       each.increment(error)) {
-    const std::string name = each->path().filename().string();
-    if (name.starts_with('.') && name.ends_with(kUnfinished)) unfinished.push_back(each->path());
+std::string remove_unfinished(const std::filesystem::path& folder) {
+  const auto [paths, failure] = files_in(folder);
+  for (const std::filesystem::path& path : paths) {
+    const std::string name = path.filename();
+    std::error_code error;
+    if (name.starts_with('.') && name.ends_with(kUnfinished))
+      std::filesystem::remove_all(path, error);
+    if (error) return error.message();
   }
-  for (const std::filesystem::path& path : unfinished) {
-    if (!error) std::filesystem::remove_all(path, error);
-  }
-  return error;
+  return failure;
 }
 
 }  // namespace
@@ -121,6 +121,7 @@ Snapshots::State Snapshots::state() const {
 std::string Snapshots::run(std::string_view name) {
   const int64_t began_us = monotonic_us();
   std::string why = copy_to(name);
+  scrubber_.note_failure(why);
   const int64_t now_ms = unix_time_ms();
   // The snapshot exists even if the disk does not take this record.
   if (why.empty()) (void)write_saved(now_ms);
@@ -136,6 +137,7 @@ std::string Snapshots::run(std::string_view name) {
 
 std::string Snapshots::copy_to(std::string_view name) {
   namespace fs = std::filesystem;
+  if (std::string why = scrubber_.figures().damage; !why.empty()) return why;
   // Otherwise the copy of a node that has just been filled would count as older than any other.
   writes_.append_known();
   if (writes_.is_failing() || !writes_.drain(kSnapshotDrainMs)) {
@@ -144,8 +146,9 @@ std::string Snapshots::copy_to(std::string_view name) {
   const fs::path fresh = folder_ / ("." + std::string(name).append(kUnfinished));
   std::error_code error;
   fs::create_directories(folder_, error);
-  if (!error) error = remove_unfinished(folder_);
-  if (!error) fs::create_directory(fresh, error);
+  if (error) return error.message();
+  if (std::string why = remove_unfinished(folder_); !why.empty()) return why;
+  fs::create_directory(fresh, error);
   std::string why = error ? error.message() : store_.snapshot((fresh / "db").string());
   if (why.empty()) why = verify(fresh / "db", folder_ / name / "db");
   if (why.empty() && (error = put_in_place(fresh, folder_ / name))) why = error.message();
@@ -158,14 +161,16 @@ std::string Snapshots::verify(const std::filesystem::path& fresh,
   namespace fs = std::filesystem;
   std::error_code error;
   if (!fs::exists(old, error) && !error) return {};
-  for (fs::directory_iterator each(fresh, error), end; !error && each != end;
-       each.increment(error)) {
+  const auto [files, failure] = files_in(fresh);
+  std::map<fs::path, std::string> checksums;
+  for (const auto& [path, sum] : store_.data_files()) checksums[fs::path(path).filename()] = sum;
+  for (const fs::path& file : files) {
     if (monotonic_us() > gives_up_us_.load()) return "the node shuts down";
-    std::error_code missing;
-    if (fs::equivalent(each->path(), old / each->path().filename(), missing)) continue;
-    if (std::string why = RocksStore::verify_file(each->path()); !why.empty()) return why;
+    if (file.extension() != ".sst" || fs::equivalent(file, old / file.filename(), error)) continue;
+    const DataFile data{file, checksums[file.filename()]};
+    if (std::string why = data.verify(); !why.empty()) return why;
   }
-  return error ? error.message() : "";
+  return failure;
 }
 
 std::string Snapshots::write_saved(int64_t saved_ms) {

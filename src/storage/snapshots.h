@@ -22,6 +22,7 @@ namespace dyno {
 
 class Log;
 class RocksStore;
+class Scrubber;
 class WriteLog;
 
 class Snapshots {
@@ -37,8 +38,12 @@ class Snapshots {
   };
 
   Snapshots(const std::filesystem::path& storage_path, RocksStore& store, WriteLog& writes,
-            const Log& log)
-      : folder_(storage_path / "snapshots"), store_(store), writes_(writes), log_(log) {}
+            Scrubber& scrubber, const Log& log)
+      : folder_(storage_path / "snapshots"),
+        store_(store),
+        writes_(writes),
+        scrubber_(scrubber),
+        log_(log) {}
   ~Snapshots() { finish(); }
 
   // Reads when the last one was made. Returns why that failed.
@@ -64,6 +69,7 @@ class Snapshots {
   const std::filesystem::path folder_;
   RocksStore& store_;
   WriteLog& writes_;
+  Scrubber& scrubber_;
   const Log& log_;
   std::atomic<int64_t> gives_up_us_{INT64_MAX};  // Set by finish().
   std::thread thread_;

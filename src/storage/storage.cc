@@ -136,11 +136,14 @@ std::string Storage::open(Replica* replica) {
   replica_ = replica;
   RocksStore::Options options = store_options(server_, "db");
   const bool has_replicas = alone_ == nullptr && !server_.ring()->topology().is_single_replica();
-  if (has_replicas || server_.config().storage.salvage) {
-    options.salvage_path = server_.config().storage.path.get() + "/" + std::string(kDamagedFolder);
-  }
+  const std::string damaged =
+      server_.config().storage.path.get() + "/" + std::string(kDamagedFolder);
+  if (has_replicas || server_.config().storage.salvage) options.salvage_path = damaged;
   options.replaces_damaged = has_replicas;
   options.note_compaction = note_passing_work;
+  options.note_failure = [this](const std::string& why) {
+    if (scrubber_) scrubber_->note_failure(why);
+  };
   std::string why = store_.open(options);
   if (why.empty()) {
     if (!has_replicas || server_.config().storage.salvage) store_.note_repaired();
@@ -156,8 +159,10 @@ std::string Storage::open(Replica* replica) {
   values_ = std::make_unique<KeptValues>(*replica_, store_, *log_);
   sync_waiters_ = std::make_unique<SyncWaiters>(*log_, store_);
   warm_up_ = std::make_unique<WarmUp>(*replica_, store_, server_.log());
+  scrubber_ = std::make_unique<Scrubber>(*replica_, store_, *log_, server_.config().storage,
+                                         has_replicas ? "" : damaged, server_.log());
   snapshots_ = std::make_unique<Snapshots>(server_.config().storage.path.get(), store_, *log_,
-                                           server_.log());
+                                           *scrubber_, server_.log());
   why = snapshots_->open(server_.started_ms());
   if (why.empty()) why = open_ring_records();
   if (why.empty()) why = keep_functions(store_, *log_);
@@ -244,7 +249,11 @@ std::string Storage::read_clock_and_flushes() {
 void Storage::start() {
   auto release = [this] { server_.disk_moved(); };
   log_->start(
-      release, [this](const std::string& why) { server_.refuse_writes(why); },
+      release,
+      [this](const std::string& why) {
+        server_.refuse_writes(why);
+        scrubber_->note_failure(why);
+      },
       [this](SlotIndex slot) { return warm_up_->has(slot); });
   replica_->set_log(log_.get());
   if (Spill* spill = server_.spill()) {
@@ -265,6 +274,7 @@ void Storage::start() {
     if (warm_up_->is_done()) store_.empty_cache();
     if (!warm_up_->failure().empty()) server_.fail("the data on disk cannot be read");
   });
+  scrubber_->start([this] { return warm_up_->is_done(); });
   tender_ = start_thread("storage", [this] { tend(); });
 }
 
@@ -274,6 +284,7 @@ void Storage::quiesce() {
     stopping_ = true;
   }
   wake_.notify_all();
+  if (scrubber_) scrubber_->stop();
   if (tender_.joinable()) {
     store_.end_compacting();
     tender_.join();
@@ -412,6 +423,7 @@ void Storage::compact() {
   compacted_.disk_bytes = store_.figures().disk_bytes;
   is_compacting_.store(false);
   if (why.empty() || ends()) return;
+  scrubber_->note_failure(why);
   server_.log().write(LogLevel::kWarning, "compacting the data on disk failed", {{"error", why}});
 }
 

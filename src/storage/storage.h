@@ -27,6 +27,7 @@
 #include "protocol/peer_message.h"
 #include "src/network/side_thread.h"
 #include "src/storage/kept_values.h"
+#include "src/storage/scrubber.h"
 #include "src/storage/slot_heat.h"
 #include "src/storage/snapshots.h"
 #include "src/storage/sync_waiters.h"
@@ -92,9 +93,15 @@ class Storage {
 
   // Serves the waiter when all earlier writes are on disk.
   void await_sync(std::shared_ptr<Waiter> waiter) { sync_waiters_->add(std::move(waiter)); }
+  // Whether the next start would find all data, as far as is known.
+  [[nodiscard]] bool is_sound() const {
+    return !log_->is_failing() && scrubber_->figures().damage.empty();
+  }
+  [[nodiscard]] bool is_mending() const { return store_.is_suspect() && log_->has_failed(); }
   [[nodiscard]] Snapshots& snapshots() { return *snapshots_; }
 
   [[nodiscard]] const WarmUp& warm_up() const { return *warm_up_; }
+  [[nodiscard]] const Scrubber& scrubber() const { return *scrubber_; }
   [[nodiscard]] WriteLog::Figures log_figures() const { return log_->figures(); }
   [[nodiscard]] RocksStore::Figures store_figures() const { return store_.figures(); }
   [[nodiscard]] uint64_t refused_records() const { return store_.refused_records(); }
@@ -155,6 +162,7 @@ class Storage {
   std::unique_ptr<KeptValues> values_;
   std::unique_ptr<SyncWaiters> sync_waiters_;
   std::unique_ptr<WarmUp> warm_up_;
+  std::unique_ptr<Scrubber> scrubber_;
   std::unique_ptr<Snapshots> snapshots_;
   SlotHeat heat_;
   Kept kept_;

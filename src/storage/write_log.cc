@@ -312,6 +312,7 @@ void WriteLog::run() {
     std::string failure;
     bool had_no_room = false;
     Known known;
+    const Rewrite* rewrite = nullptr;
     {
       std::unique_lock lock(mutex_);
       if (!wait(lock)) break;
@@ -321,6 +322,7 @@ void WriteLog::run() {
       failure.swap(reported_);
       std::swap(writing_, queue_);
       known = known_;
+      rewrite = rewrite_;
       hurries_ = false;
       writing_appends_ = std::exchange(appends_, 0);
       upto = appended_;
@@ -342,6 +344,7 @@ void WriteLog::run() {
     sync_if_due();
     note_written();
     writing_.clear(queue_bytes_max_);
+    if (rewrite != nullptr) run_rewrite(*rewrite);
   }
   if (failing_.load()) recover();
   if (is_unsynced_ && !failing_.load()) {

@@ -133,6 +133,14 @@ class WriteLog final : public FrameLog {
   void look();
   // For others who write to the store: after a failure it takes nothing until the log recovers.
   void report_failure(const std::string& reason);
+  struct Rewrite {
+    std::string reason;  // For clients.
+    // For a value that is only on disk, and cannot be read: why not to go on without it.
+    std::function<std::string(const RecordKey& key, const std::string& why)> give_up;
+  };
+  // Replaces the store with one that is written from memory, and returns why that has failed. The
+  // disk counts as failing meanwhile. REQUIRES: all slots are read; one at a time, before stop().
+  [[nodiscard]] std::string rewrite(const Rewrite& order);
   // Whether a database has been flushed since the last call.
   [[nodiscard]] bool take_flushed() { return flushed_.exchange(false); }
   [[nodiscard]] Figures figures() const;
@@ -191,7 +199,9 @@ class WriteLog final : public FrameLog {
   void recover();
   [[nodiscard]] bool are_dirty_slots_read();
   [[nodiscard]] std::string write_dirty(const Slots& slots, Stamp horizon);
-  [[nodiscard]] std::string add_anew(SlotIndex slot, bool erases, RocksStore::Batch* batch);
+  void add_flushes_and_clock(RocksStore::Batch* batch);
+  void run_rewrite(const Rewrite& order);
+  [[nodiscard]] std::string fill(RocksStore& successor, const Rewrite& order);
   void advance(uint64_t position);
 
   Replica& replica_;
@@ -227,6 +237,8 @@ class WriteLog final : public FrameLog {
   Slots dirty_;
   Known known_;
   std::string reason_;
+  const Rewrite* rewrite_ = nullptr;  // Its caller waits.
+  std::string rewrite_failure_;
 
   std::atomic<int64_t> failing_since_ms_{0};  // Changes under mutex_.
   std::atomic<uint64_t> queued_{0};

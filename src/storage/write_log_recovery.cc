@@ -4,45 +4,17 @@
 #include <mutex>
 #include <string>
 #include <utility>
-#include <vector>
 
-#include "engine/paging/pager.h"
-#include "engine/replica/delta.h"
-#include "engine/replica/key_export.h"
 #include "engine/system_clock.h"
+#include "src/storage/slot_records.h"
 #include "src/storage/write_log.h"
 
 namespace dyno {
 namespace {
 
-// Slots that are written again from memory go out in batches of about this size.
-constexpr size_t kBatchBytes = size_t{4} << 20;
 // Kept of what comes after a failure: enough for commands that were running. All that other nodes
 // write meanwhile could need far more room on a full disk than the state that results from it.
 constexpr size_t kLaterBytesMax = size_t{1} << 20;
-
-// A paged value may have changed since the disk failed. Its slot is locked for one part at a time;
-// writes in between are in the queue. Returns why a page cannot be read.
-std::string add_paged(Replica& replica, SlotIndex slot, const NamedKey& key,
-                      RocksStore::Batch* batch) {
-  constexpr size_t kPartBytes = size_t{256} << 10;
-  Keyspace& keyspace = replica.keyspace();
-  const KeyHash hash = keyspace.hash(key.name);
-  std::string place;
-  do {
-    const std::lock_guard lock(keyspace.slot(slot).lock);
-    if (keyspace.is_all_cold(hash, key.db, key.name)) return "a value has left memory meanwhile";
-    if (Entry* paged = keyspace.find_paged(hash, key.db, key.name)) {
-      Reach reach(paged);
-      add_part(replica, place, &reach);
-      if (std::string why = keyspace.pager()->read_now(reach); !why.empty()) return why;
-    }
-    FrameWriter part;
-    export_part(replica, key.db, key.name, unix_time_ms(), kPartBytes, &place, &part);
-    if (!part.empty()) batch->merge({slot, key.db, key.name}, part.finish());
-  } while (!place.empty());
-  return {};
-}
 
 }  // namespace
 
@@ -151,59 +123,71 @@ void WriteLog::recover() {
   kept_.store(upto, std::memory_order_release);
 }
 
-// The state of a value that has left memory as a whole was on disk before, and stays.
-std::string WriteLog::add_anew(SlotIndex slot, bool erases, RocksStore::Batch* batch) {
-  std::vector<NamedKey> stored;
-  if (erases) {
-    std::string why = store_.read_slot(slot, [&](int db, std::string_view name, std::string_view) {
-      stored.push_back({db, std::string(name)});
-    });
-    if (!why.empty()) return why;
-  }
-  Keyspace& keyspace = replica_.keyspace();
-  std::unique_lock lock(keyspace.slot(slot).lock);
-  auto is_cold = [&](const NamedKey& key) {
-    return keyspace.is_cold(keyspace.hash(key.name), key.db, key.name);
-  };
-  for (const NamedKey& key : stored) {
-    if (!is_cold(key)) batch->erase({slot, key.db, key.name});
-  }
-  std::vector<NamedKey> paged;
-  for (const NamedKey& key : replicated_keys(replica_, slot, -1)) {
-    const Entry* entry = keyspace.find_paged(keyspace.hash(key.name), key.db, key.name);
-    if (entry != nullptr) paged.push_back(key);
-    if (is_cold(key)) continue;
-    FrameWriter state;
-    export_key(replica_, key.db, key.name, unix_time_ms(), &state);
-    if (!state.empty()) batch->merge({slot, key.db, key.name}, state.finish());
-  }
-  lock.unlock();
-  for (const NamedKey& key : paged) {
-    // One at a time, since each may be as large as memory.
-    std::string why = store_.write(*batch, false);
-    if (erases) batch->erase({slot, key.db, key.name});
-    if (why.empty()) why = add_paged(replica_, slot, key, batch);
-    if (!why.empty()) return why;
-  }
-  return {};
-}
-
 std::string WriteLog::write_dirty(const Slots& slots, Stamp horizon) {
   RocksStore::Batch batch;
   add_horizon(horizon, &batch);
-  for (size_t i = 0; i < kSlotCount; ++i) {
-    if (!slots.changed[i]) continue;
-    std::string why = add_anew(static_cast<SlotIndex>(i), slots.erased[i], &batch);
+  for (SlotIndex slot = 0; slot < kSlotCount; ++slot) {
+    if (!slots.changed[slot]) continue;
+    std::string why =
+        SlotRecords(replica_, slot).add_from_memory(store_, slots.erased[slot], &batch);
+    // A drop may begin at any time.
     add_dropped(&batch);
-    if (why.empty() && batch.byte_count() >= kBatchBytes) why = store_.write(batch, false);
+    if (why.empty() && batch.is_large()) why = store_.write(batch, false);
     if (!why.empty()) return why;
   }
-  {
-    const std::lock_guard lock(replica_.keyspace().slot(0).lock);
-    add_flushes(replica_.flushes(), &batch);
-  }
-  add_clock(&batch);
+  add_flushes_and_clock(&batch);
   return store_.write(batch, true);
+}
+
+void WriteLog::add_flushes_and_clock(RocksStore::Batch* batch) {
+  const std::lock_guard lock(replica_.keyspace().slot(0).lock);
+  add_flushes(replica_.flushes(), batch);
+  add_clock(batch);
+}
+
+// --- Damage -------------------------------------------------------------------------------------
+
+std::string WriteLog::rewrite(const Rewrite& order) {
+  std::unique_lock lock(mutex_);
+  rewrite_ = &order;
+  looks_ = true;
+  wake_.notify_one();
+  written_.wait(lock, [this] { return rewrite_ == nullptr; });
+  return rewrite_failure_;
+}
+
+void WriteLog::run_rewrite(const Rewrite& order) {
+  fail(order.reason);
+  note_written();
+  std::string why = store_.rewrite([&](RocksStore& successor) { return fill(successor, order); });
+  if (why.empty()) unsynced_ = {};
+  recover();
+  const std::lock_guard lock(mutex_);
+  rewrite_failure_ = std::move(why);
+  rewrite_ = nullptr;
+  written_.notify_all();
+}
+
+std::string WriteLog::fill(RocksStore& successor, const Rewrite& order) {
+  RocksStore::Batch batch;
+  std::string unread;
+  const auto note_unreadable = [&](const RecordKey& key, const std::string& why) {
+    if (unread.empty()) unread = order.give_up(key, why);
+  };
+  for (SlotIndex slot = 0; slot < kSlotCount; ++slot) {
+    std::string why = SlotRecords(replica_, slot).copy(store_, successor, &batch, note_unreadable);
+    if (!why.empty() || !unread.empty()) return why.empty() ? unread : why;
+  }
+  std::unique_lock lock(mutex_);
+  // The successor has some of the missed frames, and none may be applied twice.
+  for (size_t i = 0; i < missed_.batch_count(); ++i) mark_dirty(missed_.batch(i));
+  missed_ = {};
+  has_gap_ = true;
+  add_horizon(known_.horizon, &batch);
+  lock.unlock();
+  add_dropped(&batch);
+  add_flushes_and_clock(&batch);
+  return successor.write(batch, false);
 }
 
 }  // namespace dyno

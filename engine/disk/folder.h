@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A file's new name outlives a loss of power only when its folder is synced.
+// Lists and syncs a folder. A file's new name outlives a loss of power only after the latter.
 #pragma once
 
 #include <fcntl.h>
@@ -8,9 +8,27 @@
 
 #include <cerrno>
 #include <filesystem>
+#include <string>
 #include <system_error>
+#include <vector>
 
 namespace dyno {
+
+struct Listing {
+  std::vector<std::filesystem::path> files;  // None after a failure.
+  std::string failure;
+};
+
+[[nodiscard]] inline Listing files_in(const std::string& path) {
+  Listing found;
+  std::error_code error;
+  for (std::filesystem::directory_iterator each(path, error), end; !error && each != end;
+       each.increment(error)) {
+    found.files.push_back(each->path());
+  }
+  if (error) return {.failure = "it cannot be listed: " + error.message()};
+  return found;
+}
 
 // Waits for the disk. Without an error, the folder's names are on it.
 [[nodiscard]] inline std::error_code sync_folder(const std::filesystem::path& folder) {

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A data file (.sst) of a store or of a snapshot. It never changes, so it can be checked while the
+// store is open. The store's list of files has a checksum of all its bytes, XXH3 in decimal: to
+// find those of its blocks RocksDB parses what none covers, and may end the process on damage.
+#pragma once
+
+#include <memory>
+#include <string>
+
+namespace rocksdb {
+class FileChecksumGenFactory;
+}
+
+namespace dyno {
+
+struct DataFile {
+  [[nodiscard]] static std::shared_ptr<rocksdb::FileChecksumGenFactory> checksum_factory();
+
+  // Says what is wrong with it; empty: nothing is. It reads past the system's cache where it can,
+  // since that may have a sound copy of what the disk has lost.
+  [[nodiscard]] std::string verify() const;
+
+  bool operator==(const DataFile&) const = default;
+
+  std::string path;
+  std::string checksum;  // Empty, as from earlier builds: only its blocks are checked.
+};
+
+}  // namespace dyno

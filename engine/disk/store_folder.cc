@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "engine/disk/store_folder.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+#include <system_error>
+
+#include "engine/disk/folder.h"
+
+namespace dyno {
+namespace {
+
+std::error_code sync_name(const std::filesystem::path& path) {
+  return sync_folder(path.has_parent_path() ? path.parent_path() : ".");
+}
+
+std::error_code make_mark(const std::string& path) {
+  return std::ofstream(path) ? sync_name(path) : std::error_code(errno, std::generic_category());
+}
+
+std::string cannot_be(const std::string& done, std::error_code error) {
+  return error ? "it cannot be " + done + ": " + error.message() : std::string();
+}
+
+}  // namespace
+
+std::string StoreFolder::make() const {
+  std::error_code error;
+  std::filesystem::create_directories(path_, error);
+  return cannot_be("made", error);
+}
+
+std::string StoreFolder::prepare() const {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  if (fs::exists(old_path(), error)) {
+    error = sync_name(path_);
+    if (!error && fs::exists(successor_path(), error)) fs::rename(successor_path(), path_, error);
+    // Somebody has removed the successor.
+    if (!error && !fs::exists(path_, error) && !error) fs::rename(old_path(), path_, error);
+    if (!error) error = sync_name(path_);
+  }
+  if (!error) fs::create_directories(path_, error);
+  if (error) return cannot_be("made", error);
+  if (fs::exists(replaced_path(), error)) fs::rename(replaced_path(), lack_path(), error);
+  return cannot_be("marked as replaced", error);
+}
+
+bool StoreFolder::has_store() const {
+  std::error_code error;
+  return std::filesystem::exists(path_ + "/CURRENT", error) ||
+         (std::filesystem::exists(old_path(), error) &&
+          std::filesystem::exists(successor_path(), error));
+}
+
+bool StoreFolder::lacks_writes() const {
+  std::error_code error;
+  return std::filesystem::exists(lack_path(), error);
+}
+
+std::string StoreFolder::note_lack() const {
+  return cannot_be("marked as salvaged", make_mark(lack_path()));
+}
+
+void StoreFolder::note_repaired() const {
+  std::error_code error;
+  std::filesystem::remove(lack_path(), error);
+}
+
+std::string StoreFolder::set_aside(const std::string& folder) const {
+  namespace fs = std::filesystem;
+  const fs::path aside = folder / fs::path(path_).filename();
+  std::error_code error = make_mark(replaced_path());
+  if (!error) fs::create_directories(folder, error);
+  if (!error) fs::rename(path_, aside, error);
+  return error ? cannot_be("moved to " + aside.string(), error) : prepare();
+}
+
+std::string StoreFolder::try_successor(uint64_t spare_bytes) const {
+  namespace fs = std::filesystem;
+  struct stat own {};
+  struct stat parent {};
+  if (::lstat(path_.c_str(), &own) != 0 || ::stat((path_ + "/..").c_str(), &parent) != 0 ||
+      !S_ISDIR(own.st_mode) || own.st_dev != parent.st_dev) {
+    return path_ + " is no plain folder that could be replaced";
+  }
+  uint64_t bytes = spare_bytes;
+  std::error_code error;
+  for (const fs::path& file : files_in(path_).files) {
+    if (const uint64_t size = fs::file_size(file, error); !error) bytes += size;
+  }
+  // For its compactions.
+  bytes += std::min(bytes, uint64_t{256} << 20);
+  return fs::space(path_, error).available < bytes ? "the disk has no room for a copy of " + path_
+                                                   : "";
+}
+
+std::string StoreFolder::yield_to_successor() const {
+  std::error_code error;
+  if (lacks_writes()) error = make_mark(StoreFolder(successor_path()).lack_path());
+  if (!error) error = sync_name(successor_path());
+  if (!error) std::filesystem::rename(path_, old_path(), error);
+  return cannot_be("moved to " + old_path(), error);
+}
+
+std::string StoreFolder::tidy_up() const {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  if (fs::exists(successor_path(), error)) fs::remove_all(successor_path(), error);
+  if (error || !fs::exists(old_path(), error)) return cannot_be("tidied up", error);
+  fs::remove_all(old_path(), error);
+  // It must be gone before the next successor is begun.
+  return cannot_be("tidied up", error ? error : sync_name(path_));
+}
+
+std::string StoreFolder::link_into(const std::string& folder) const {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  fs::create_directories(folder, error);
+  if (!error)
+    fs::copy(path_, folder, fs::copy_options::recursive | fs::copy_options::create_hard_links,
+             error);
+  return cannot_be("kept in " + folder, error ? error : sync_folder(folder));
+}
+
+}  // namespace dyno

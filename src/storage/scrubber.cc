@@ -1,0 +1,264 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/storage/scrubber.h"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <chrono>
+#include <cstring>
+#include <filesystem>
+#include <utility>
+#include <vector>
+
+#include "engine/cold_keys.h"
+#include "engine/disk/rocks_data_file.h"
+#include "engine/disk/store_damage.h"
+#include "engine/system_clock.h"
+#include "src/named_thread.h"
+#include "src/storage/slot_records.h"
+#include "src/storage/value_store.h"
+
+namespace dyno {
+namespace {
+
+constexpr int64_t kSecondUs = 1'000'000;
+constexpr int64_t kLookEveryUs = kSecondUs / 2;
+// Reading files, and refusing writes, take a tenth of the time at most.
+constexpr int64_t kRestPerWork = 9;
+constexpr int64_t kBackoffMinUs = 5 * kSecondUs;
+constexpr int64_t kBackoffMaxUs = 3600 * kSecondUs;
+// The ring is asked for a sixteenth of the values on disk at most, within these bounds: while the
+// disk fails, all that it sends stays in memory.
+constexpr size_t kReplacedShare = 16;
+constexpr size_t kReplacedMin = 16;
+constexpr size_t kReplacedMax = 16'384;
+constexpr size_t kToldNameBytes = 128;
+constexpr uint64_t kToldKeysMax = 1000;
+
+bool is_bad_sector(const std::string& why) {
+  return std::ranges::any_of(std::array{EIO, EBADMSG, EUCLEAN},
+                             [&](int error) { return why.ends_with(std::strerror(error)); });
+}
+
+// As opposed to a lack of space, of memory or of descriptors.
+bool is_damage(const std::string& why) {
+  return why.starts_with(kCorruption) || is_bad_sector(why) || why.ends_with(std::strerror(ENOENT));
+}
+
+// Fit for a line of INFO.
+std::string describe(int db, std::string_view key) {
+  std::string name(key.substr(0, kToldNameBytes));
+  std::ranges::replace_if(
+      name, [](char each) { return each < ' ' || each > '~'; }, '?');
+  return "'" + name + "' in database " + std::to_string(db);
+}
+
+}  // namespace
+
+Scrubber::Scrubber(Replica& replica, RocksStore& store, WriteLog& writes, Config::Storage& config,
+                   std::string salvage_path, const Log& log)
+    : replica_(replica),
+      store_(store),
+      writes_(writes),
+      config_(config),
+      salvage_path_(std::move(salvage_path)),
+      log_(log) {}
+
+void Scrubber::start(std::function<bool()> is_all_read) {
+  thread_ = start_thread("scrubber", [this, is_read = std::move(is_all_read)] { run(is_read); });
+}
+
+void Scrubber::stop() {
+  {
+    const std::lock_guard lock(mutex_);
+    stopping_ = true;
+  }
+  wake_.notify_all();
+  if (thread_.joinable()) thread_.join();
+}
+
+void Scrubber::note_failure(const std::string& why) {
+  if (!is_damage(why)) return;
+  const std::lock_guard lock(mutex_);
+  suspicion_ = why;
+  // A disk that fails as a whole is not to be read more than it must.
+  if (why.starts_with(kCorruption) && !stopping_) store_.set_suspect(true);
+}
+
+Scrubber::Figures Scrubber::figures() const {
+  const std::lock_guard lock(mutex_);
+  return figures_;
+}
+
+void Scrubber::tell(std::string* figure, const std::string& text, std::string_view message) {
+  std::unique_lock lock(mutex_);
+  if (std::exchange(*figure, text) == text || text.empty()) return;
+  lock.unlock();
+  log_.write(LogLevel::kWarning, message, {{"error", text}});
+}
+
+bool Scrubber::is_stopping() const {
+  const std::lock_guard lock(mutex_);
+  return stopping_;
+}
+
+bool Scrubber::rest(int64_t duration_us) {
+  std::unique_lock lock(mutex_);
+  return !wake_.wait_for(lock, std::chrono::microseconds(duration_us), [&] { return stopping_; });
+}
+
+// --- Finding ------------------------------------------------------------------------------------
+
+void Scrubber::run(const std::function<bool()>& is_all_read) {
+  int64_t scrubbed_us = monotonic_us();  // The start has read all files.
+  while (rest(kLookEveryUs)) {
+    if (!is_all_read()) {
+      store_.set_suspect(false);  // Nothing could be done about it.
+      continue;
+    }
+    follow_suspicion();
+    const int64_t interval_us = config_.scrub_interval_s * kSecondUs;
+    if (interval_us == 0 || monotonic_us() - scrubbed_us < interval_us) continue;
+    scrubbed_us = monotonic_us();
+    scrub();
+  }
+  if (is_alone() && is_all_read() && figures().damage.empty()) follow_suspicion();
+  store_.set_suspect(false);
+  if (figures().damage.empty()) return;
+  log_.write(LogLevel::kWarning, "the node ends with a damaged file: it cannot read its data back");
+}
+
+void Scrubber::scrub() {
+  for (const DataFile& file : store_.data_files()) {
+    if (is_stopping()) return;
+    examine(file);
+    if (!is_stopping()) follow_suspicion();
+  }
+  const std::lock_guard lock(mutex_);
+  ++figures_.scrubs;
+}
+
+void Scrubber::follow_suspicion() {
+  std::unique_lock lock(mutex_);
+  const std::string why = suspicion_;
+  lock.unlock();
+  if (!why.empty()) {
+    const std::vector<DataFile> files = store_.data_files();
+    const auto named = std::ranges::find_if(files, [&](const DataFile& file) {
+      return why.find(std::filesystem::path(file.path).filename()) != why.npos;
+    });
+    // Damage to any other file may keep the store shut.
+    examine(named == files.end() ? DataFile() : *named);
+  }
+  lock.lock();
+  if (suspicion_ != why) return;
+  suspicion_.clear();
+  store_.set_suspect(false);
+}
+
+std::string Scrubber::check(const DataFile& file) const {
+  // A volume that has gone may come back.
+  if (std::string why = store_.look(); !why.empty()) return why;
+  if (std::string why = store_.refusal(); !why.empty() || file.path.empty()) return why;
+  std::string why = file.verify();
+  if (why.empty() || std::ranges::count(store_.data_files(), file) != 0) return why;
+  return store_.refusal();
+}
+
+void Scrubber::examine(const DataFile& file) {
+  const int64_t doubted_until_us = monotonic_us() + UnreadableKeys::kPatienceMs * 1000;
+  readable_.reset();
+  for (bool is_first = true;; is_first = false) {
+    const bool is_last = !is_first && is_stopping();
+    const int64_t began_us = monotonic_us();
+    const std::string why = check(file);
+    (void)rest(kRestPerWork * (monotonic_us() - began_us));
+    if (why.empty()) break;
+    // What one read has garbled is no damage yet.
+    const bool is_sure =
+        !is_first && (!is_bad_sector(why) || began_us >= doubted_until_us || is_last);
+    const std::string obstacle = !is_damage(why) ? why : is_sure ? mend(why) : "";
+    if (is_sure && obstacle.empty()) break;
+    tell(&figures_.obstacle, obstacle, "a file on disk cannot be checked or mended yet");
+    if (is_last) return;
+    (void)rest(kLookEveryUs);
+  }
+  const std::lock_guard lock(mutex_);
+  figures_.damage.clear();
+  figures_.obstacle.clear();
+}
+
+// --- Mending ------------------------------------------------------------------------------------
+
+std::string Scrubber::mend(const std::string& damage) {
+  store_.set_suspect(true);
+  // Nobody can have agreed to this loss yet.
+  if (figures().damage.empty()) config_.salvage = false;
+  tell(&figures_.damage, damage, "a file on disk is damaged");
+  if (is_stopping() && !is_alone()) return "the node shuts down";
+  // Waiting spares the clients nothing if their writes are refused anyway.
+  const int64_t wait_us = is_stopping() ? 0 : writes_.has_failed() ? kBackoffMinUs : backoff_us_;
+  if (monotonic_us() < rewritten_us_ + wait_us) {
+    return "the last attempt was not long ago" + (failure_.empty() ? "" : ": " + failure_);
+  }
+  if (std::string why = salvages() ? "" : find_unreadable(); !why.empty()) {
+    return is_alone() ? why + "; storage.salvage gives up such values" : why;
+  }
+  const std::string why = store_.try_rewrite();
+  return why.empty() ? rewrite(damage) : why;
+}
+
+std::string Scrubber::find_unreadable() {
+  ColdKeys* cold = replica_.keyspace().cold_keys();
+  if (cold == nullptr || !replica_.keyspace().has_chilled()) return {};
+  const size_t count_max = std::clamp(static_cast<size_t>(Keyspace::cold_count()) / kReplacedShare,
+                                      kReplacedMin, kReplacedMax);
+  std::vector<ColdName> names;
+  bool may_pass = false;
+  for (SlotIndex slot = 0; slot < kSlotCount; ++slot) {
+    if (readable_[slot]) continue;
+    if (!is_alone() && is_stopping()) return "the node shuts down";
+    readable_[slot] = !cold->lost().has_any(slot);
+    SlotRecords(replica_, slot).try_cold(store_, [&](const RecordKey& key, const std::string& why) {
+      readable_.reset(slot);
+      may_pass |= !is_damage(why);
+      names.push_back({slot, key.db, std::string(key.name)});
+    });
+    if (names.size() > count_max) return "many values cannot be read";
+  }
+  for (const auto& [slot, db, name] : names) {
+    cold->unreadable().note_failure(slot, db, name, may_pass, monotonic_us() / 1000);
+  }
+  if (names.empty()) return cold->lost().empty() ? "" : "keys are being restored";
+  return "the value of " + describe(names.front().db, names.front().text) + " cannot be read";
+}
+
+std::string Scrubber::rewrite(const std::string& damage) {
+  const int64_t began_us = monotonic_us();
+  uint64_t given_up = 0;
+  const auto give_up = [&](const RecordKey& key, const std::string& why) -> std::string {
+    if (!salvages() || !is_damage(why == RocksStore::kIsShut ? store_.refusal() : why)) return why;
+    if (++given_up <= kToldKeysMax) {
+      log_.write(LogLevel::kWarning, "a value is given up", {{"key", describe(key.db, key.name)}});
+    }
+    if (given_up > 1) return {};
+    return store_.folder().link_into(salvage_path_ + "/db-" + std::to_string(unix_time_ms()));
+  };
+  failure_ = writes_.rewrite({"all data is being written anew, for " + damage, give_up});
+  readable_.reset();
+  const bool is_repeated = began_us - rewritten_us_ < 2 * backoff_us_ + kBackoffMaxUs;
+  rewritten_us_ = monotonic_us();
+  backoff_us_ =
+      std::max(kRestPerWork * (rewritten_us_ - began_us),
+               std::clamp(is_repeated ? 2 * backoff_us_ : 0, kBackoffMinUs, kBackoffMaxUs));
+  if (!failure_.empty()) return failure_;
+  log_.write(LogLevel::kWarning,
+             "the damage on disk is mended: earlier snapshots may still have it",
+             {{"ms", std::to_string((rewritten_us_ - began_us) / 1000)},
+              {"values_given_up", std::to_string(given_up)}});
+  const std::lock_guard lock(mutex_);
+  ++figures_.rewrites;
+  return {};
+}
+
+}  // namespace dyno

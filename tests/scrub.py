@@ -1,0 +1,219 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""A durable node finds damage in its files, and mends it while memory still has the data."""
+
+import contextlib
+import os
+import resource
+import threading
+import time
+import unittest
+
+import durable_node
+import local_ring
+import resp_client
+from durable_damage import flip_value, flipped, truncated
+from durable_data import fill_collections, fill_moves, fill_strings
+from durable_node import Node, differences, everything
+from environment import faulty
+from ring_spill import ColdRing
+from tally import heavy, until
+
+LIBRARY = "#!lua name=kept\nredis.register_function('one', function() return 1 end)"
+VALUES = [os.urandom(20_000) for _ in range(100)]
+# While the switch is on, the process ends when it has renamed something to a name that ends so.
+ENDS_AFTER_RENAME = """
+int rename(const char* from, const char* to) {
+  const int result = REAL(rename)(from, to);
+  if (is_on() && !strcmp(strrchr(to, '/'), getenv("LAST_NAME"))) _exit(9);
+  return result;
+}
+"""
+NO_ROOM = """
+#include <sys/statvfs.h>
+int statvfs(const char* path, struct statvfs* found) {
+  const int result = REAL(statvfs)(path, found);
+  if (is_on()) found->f_bavail = 1;
+  return result;
+}
+"""
+
+
+@contextlib.contextmanager
+def filled(prefix=()):
+    """A node whose data files have the keys 0, 1, ... with VALUES, and a client."""
+    durable_node.SERVER[:] = [*prefix, *local_ring.SERVER]
+    with Node(fsync="no") as node, node.client() as client:
+        client.pipeline([("SET", key, value) for key, value in enumerate(VALUES)])
+        client.must("FUNCTION", "LOAD", LIBRARY)
+        compact(node, client)
+        yield node, client
+
+
+def compact(node, client):
+    client.must("BGREWRITEAOF")
+    node.await_compacted()
+
+
+def scrub(client):
+    client.must("CONFIG", "SET", "storage.scrub_interval", 1)
+
+
+def await_info(node, name, part):
+    node.await_true("%s has %s" % (name, part), lambda: part in node.info()[name])
+
+
+def send_to_disk(node, client, count=len(VALUES)):
+    client.must("CONFIG", "SET", "maxmemory", 1)
+    await_info(node, "storage_cold_keys", str(count))
+    client.must("CONFIG", "SET", "maxmemory", "100mb")
+
+
+class ScrubTest(unittest.TestCase):
+    def damage(self, node, key=7):
+        self.assertTrue(flip_value(node.path, VALUES[key]))
+
+    def check_restart(self, node, gone=()):
+        node.crash()
+        with node.client() as client:
+            wanted = [None if key in gone else value for key, value in enumerate(VALUES)]
+            self.assertTrue(client.must("MGET", *range(len(VALUES))) == wanted)
+            self.assertEqual(client.must("FCALL", "one", 0), 1)
+
+    def test_memory_replaces_files_of_which_nothing_is_left(self):
+        """The node served on, and lost all data with its next restart."""
+        for ruin in os.remove, lambda file: truncated(file, 0):
+            with filled() as (node, client):
+                for fill in fill_strings, fill_collections, fill_moves:
+                    fill(client)
+                before = everything(client)
+                for file in node.files(".sst"):
+                    ruin(file)
+                scrub(client)
+                await_info(node, "storage_rewrites", "1")
+                self.assertEqual([name for name in os.listdir(node.path) if "db." in name], [])
+                node.kill()
+                node.start_refused("another node", options=["--ring-rack=other"])
+                self.check_restart(node)
+                with node.client() as again:
+                    self.assertEqual(differences(before, everything(again)), "")
+
+    def test_compaction_that_meets_damage_has_it_mended_and_no_write_is_lost(self):
+        with filled() as (node, client), node.client() as writer:
+            counts, enough = [], threading.Event()
+
+            def count():
+                while not enough.wait(0.001):
+                    counts.append(writer.call("INCR", "n"))
+
+            thread = threading.Thread(target=count, daemon=True)
+            thread.start()
+            self.damage(node)
+            compact(node, client)
+            await_info(node, "storage_rewrites", "1")
+            enough.set()
+            thread.join()
+            total = sum(isinstance(reply, int) for reply in counts) + 1
+            self.assertEqual(client.must("INCR", "n"), total)
+            self.check_restart(node)
+            with node.client() as again:
+                self.assertEqual(int(again.must("GET", "n")), total)
+
+    def test_a_value_that_is_nowhere_else_goes_only_when_somebody_says_so(self):
+        for consent in ("DEL", 7), ("CONFIG", "SET", "storage.salvage", "yes"):
+            with self.subTest(consent[0]), filled() as (node, client):
+                send_to_disk(node, client)
+                client.must("CONFIG", "SET", "storage.salvage", "yes")  # Too early to count.
+                self.damage(node)
+                self.assertRegex(str(client.call("GET", 7)), "MISCONF")
+                await_info(node, "storage_damage_obstacle", "'7' in database 0")
+                self.assertEqual(node.info()["storage_failures"], "0")
+                client.must(*consent)
+                await_info(node, "storage_rewrites", "1")
+                self.assertEqual(os.path.exists(node.path + "/damaged"), consent[0] == "CONFIG")
+                self.check_restart(node, gone=[7])
+
+    def test_without_room_it_takes_writes_but_does_not_pretend_to_save(self):
+        with faulty(NO_ROOM) as (switch, heeding), filled(heeding) as (node, client):
+            switch.touch()
+            self.damage(node)
+            scrub(client)
+            await_info(node, "storage_damage_obstacle", "no room")
+            client.must("DEL", 3)
+            self.assertRegex(str(client.call("SAVE")), "Corruption")
+            self.assertRegex(str(client.call("SHUTDOWN", "SAVE")), "Errors trying")
+            switch.unlink()
+            await_info(node, "storage_is_damaged", "0")
+            self.check_restart(node, gone=[3])
+
+    @heavy
+    def test_meanwhile_it_forgets_neither_the_damage_nor_the_last_sound_copy(self):
+        with faulty(NO_ROOM) as (switch, heeding), filled(heeding) as (node, client):
+            switch.touch()
+            self.damage(node)
+            scrub(client)
+            await_info(node, "storage_damage_obstacle", "no room")
+            client.must("CONFIG", "SET", "storage.scrub_interval", 0)
+            send_to_disk(node, client, len(VALUES) - 1)
+            limits = resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE)
+            resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
+            time.sleep(1.5)
+            resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, limits)
+            switch.unlink()
+            await_info(node, "storage_rewrites", "1")
+            self.check_restart(node)
+
+    def test_damage_that_no_block_covers_is_mended_at_the_latest_by_a_shutdown(self):
+        """RocksDB's own check ended the process on such bits."""
+        with filled() as (node, client):
+            scrub(client)
+            for figure in ("storage_rewrites", "1"), ("storage_damage_obstacle", "not long ago"):
+                file = max(node.files(".sst"), key=os.path.getsize)
+                flipped(file, os.path.getsize(file) - 147, 7)
+                await_info(node, *figure)
+            node.shut_down()
+            self.check_restart(node)
+
+    @heavy
+    def test_no_key_is_evicted_for_it(self):
+        with filled() as (node, client):
+            client.pipeline([("SET", "k%d" % i, os.urandom(2000)) for i in range(20_000)])
+            compact(node, client)
+            time.sleep(2)
+            limit = int(resp_client.info(client, "memory")["used_memory"]) + (4 << 20)
+            client.must("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", limit)
+            self.damage(node)
+            scrub(client)
+            until(lambda: client.call("SET", "k0", 1) and "is mended" in node.log(), "it is mended")
+            self.assertEqual(client.must("DBSIZE"), 20_000 + len(VALUES))
+
+    def test_a_crash_while_the_folders_change_places_leaves_the_new_one(self):
+        with faulty(ENDS_AFTER_RENAME) as (switch, heeding):
+            for name in "/db.succeeded", "/db":
+                command = ["env", "LAST_NAME=" + name, *heeding]
+                with self.subTest(name), filled(command) as (node, client):
+                    switch.touch()
+                    self.damage(node)
+                    scrub(client)
+                    until(lambda: node.process.poll() == 9, "it ends")
+                    switch.unlink()
+                    self.check_restart(node)
+                    self.assertEqual([name for name in os.listdir(node.path) if "db." in name], [])
+
+    def test_a_ring_replaces_what_nobody_reads(self):
+        with ColdRing("durable", racks=2) as ring, ring.client(ring.nodes[0]) as client:
+            node, other = ring.nodes
+            ring.write_cold(node, VALUES)
+            until(lambda: flip_value(ring.path(node), VALUES[7]), "it is in a file")
+            scrub(client)
+            until(lambda: ring.figure(node, "storage_rewrites") == 1, "it is mended")
+            ring.kill(other)
+            ring.kill(node)
+            ring.start(node)
+            ring.await_normal([node])
+            with ring.client(node) as again:
+                until(lambda: again.call("MGET", *range(len(VALUES))) == VALUES, "it has them all")
+
+
+if __name__ == "__main__":
+    local_ring.main(at_once=3)
