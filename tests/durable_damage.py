@@ -52,11 +52,13 @@ def flipped(path, at, bit):
 
 def flip_value(folder, value):
     """Damages a long, random value in the data files. Returns whether they had it."""
-    files = pathlib.Path(folder).rglob("*.sst")
-    places = [(path, at) for path in files if (at := path.read_bytes().find(value[500:532])) >= 0]
-    for path, at in places:
-        flipped(path, at, 0)
-    return bool(places)
+    had_it = False
+    for path in pathlib.Path(folder).rglob("*.sst"):
+        with contextlib.suppress(FileNotFoundError):  # The node may have just removed it.
+            if (at := path.read_bytes().find(value[500:532])) >= 0:
+                flipped(path, at, 0)
+                had_it = True
+    return had_it
 
 
 def killed_node(count):

@@ -167,10 +167,10 @@ class ScrubTest(unittest.TestCase):
         """RocksDB's own check ended the process on such bits."""
         with filled() as (node, client):
             scrub(client)
-            for figure in ("storage_rewrites", "1"), ("storage_damage_obstacle", "not long ago"):
+            for words, count in ("is mended", 1), ("is damaged", 2):
                 file = max(node.files(".sst"), key=os.path.getsize)
                 flipped(file, os.path.getsize(file) - 147, 7)
-                await_info(node, *figure)
+                node.await_true(words, lambda: node.log().count(words) == count)
             node.shut_down()
             self.check_restart(node)
 
