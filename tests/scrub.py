@@ -17,7 +17,7 @@ from durable_data import fill_collections, fill_moves, fill_strings
 from durable_node import Node, differences, everything
 from environment import faulty
 from ring_spill import ColdRing
-from tally import heavy, until
+from tally import ALLOWANCE, heavy, until
 
 LIBRARY = "#!lua name=kept\nredis.register_function('one', function() return 1 end)"
 VALUES = [os.urandom(20_000) for _ in range(100)]
@@ -176,6 +176,8 @@ class ScrubTest(unittest.TestCase):
 
     @heavy
     def test_no_key_is_evicted_for_it(self):
+        if ALLOWANCE > 1:
+            self.skipTest("the allocator of a sanitizer does not tell used_memory")
         with filled() as (node, client):
             client.pipeline([("SET", "k%d" % i, os.urandom(2000)) for i in range(20_000)])
             compact(node, client)
