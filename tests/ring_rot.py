@@ -43,8 +43,12 @@ class RotTest(unittest.TestCase):
                 node = ring.nodes[0]
                 ring.write_cold(node, values)
                 with ring.client(node) as client:
-                    key = damage_one(ring, node, values)
-                    self.assertRegex(str(client.call("GET", key)), "MISCONF.*Corruption")
+                    # The files may have a copy that is no longer the one which is read.
+                    for key, value in enumerate(values):
+                        flip_value(ring.path(node), value)
+                        if (reply := client.call("GET", key)) != value:
+                            break
+                    self.assertRegex(str(reply), "MISCONF.*Corruption")
                     until(lambda: client.call("GET", key) == values[key], "it is replaced")
                     ring.send_to_disk(node, len(values))
                     self.assertEqual(client.must("GET", key), values[key])
