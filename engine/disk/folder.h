@@ -30,14 +30,19 @@ struct Listing {
   return found;
 }
 
-// Waits for the disk. Without an error, the folder's names are on it.
-[[nodiscard]] inline std::error_code sync_folder(const std::filesystem::path& folder) {
-  const int fd = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+// Opens it with these flags, and waits for the disk.
+[[nodiscard]] inline std::error_code sync_path(const std::filesystem::path& path, int flags) {
+  const int fd = ::open(path.c_str(), flags | O_CLOEXEC, 0644);
   if (fd < 0) return {errno, std::generic_category()};
   std::error_code error;
   if (::fsync(fd) != 0) error.assign(errno, std::generic_category());
   ::close(fd);
   return error;
+}
+
+// Without an error, the folder's names are on the disk.
+[[nodiscard]] inline std::error_code sync_folder(const std::filesystem::path& folder) {
+  return sync_path(folder, O_RDONLY | O_DIRECTORY);
 }
 
 }  // namespace dyno

@@ -4,9 +4,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <filesystem>
-#include <fstream>
 #include <system_error>
 
 #include "engine/disk/folder.h"
@@ -19,7 +17,8 @@ std::error_code sync_name(const std::filesystem::path& path) {
 }
 
 std::error_code make_mark(const std::string& path) {
-  return std::ofstream(path) ? sync_name(path) : std::error_code(errno, std::generic_category());
+  const std::error_code error = sync_path(path, O_WRONLY | O_CREAT);
+  return error ? error : sync_name(path);
 }
 
 std::string cannot_be(const std::string& done, std::error_code error) {
@@ -93,8 +92,8 @@ std::string StoreFolder::try_successor(uint64_t spare_bytes) const {
   for (const fs::path& file : files_in(path_).files) {
     if (const uint64_t size = fs::file_size(file, error); !error) bytes += size;
   }
-  // For its compactions.
-  bytes += std::min(bytes, uint64_t{256} << 20);
+  constexpr uint64_t kCompactionBytesMax = uint64_t{256} << 20;
+  bytes += std::min(bytes, kCompactionBytesMax);
   return fs::space(path_, error).available < bytes ? "the disk has no room for a copy of " + path_
                                                    : "";
 }

@@ -69,7 +69,7 @@ std::string SlotRecords::add_from_memory(RocksStore& store, bool erases, RocksSt
       if (!state.empty()) batch->merge({slot_, db, name}, state.finish());
     } else if (keyspace.find_paged(hash, db, name) != nullptr) {
       paged.push_back({db, std::move(name)});
-    } else {
+    } else if (is_copy_) {
       cold_.emplace(db, std::move(name));
     }
   }

@@ -33,12 +33,12 @@ void Spill::evict_down() {
   // reads here.
   if (server_.ring() != nullptr) return;
   Evictor& evictor = server_.evictor();
-  const auto is_over = [&] {
+  const auto exceeds_maxmemory = [&] {
     const int64_t limit = server_.limits().maxmemory_bytes;  // CONFIG SET may change it.
     return limit > 0 && evictor.estimated_bytes() > limit;
   };
   WriteLog& log = server_.storage()->log();
-  while (is_over()) {
+  while (exceeds_maxmemory()) {
     // An eviction is a write, and waits for the disk as others do.
     if (log.is_full() && !log.is_failing()) (void)log.drain(kLogWaitMs);
     if (evictor.make_room()) continue;
