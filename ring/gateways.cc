@@ -20,7 +20,8 @@ Gateways::Gateways(const Topology& topology, NodeIndex self, uint16_t lane, uint
       lanes_(lanes),
       limits_(limits),
       streams_(streams),
-      far_(topology.dcs().size()) {
+      far_(topology.dcs().size()),
+      owes_turn_(far_.size()) {
   for (NodeIndex node : topology.node(self).sharers) {
     uint16_t dc_index = topology.node(node).dc_index;
     if (dc_index == topology.node(self).dc_index) continue;
@@ -160,19 +161,21 @@ void Gateways::fill(std::map<NodeIndex, std::string>* to_nodes, std::span<int64_
     }
     if (targets.size() < 2) targets.clear();
     // Streams that are sent directly come afterwards, and must not starve.
-    int64_t spared = 0;
+    bool shares = false;
     for (NodeIndex node : nodes) {
       bool goes = std::find(targets.begin(), targets.end(), node) != targets.end();
       set_way(node, goes ? gateway : kNoNode);
-      if (!goes && streams_.to(node)->has_work()) spared = room / 2;
+      shares |= !goes && streams_.to(node)->has_work();
     }
     if (targets.empty()) continue;
+    const int64_t spared = !shares ? 0 : owes_turn_[dc] ? room : room / 2;
     std::string& out = (*to_nodes)[gateway];
     for (bool goes_on = true; goes_on && room > spared;) {
       size_t before = out.size();
       goes_on = write_relay(targets, static_cast<size_t>(room - spared), &out);
       room -= static_cast<int64_t>(out.size() - before);
     }
+    owes_turn_[dc] = shares && room <= 0;
   }
 }
 

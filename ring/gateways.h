@@ -70,7 +70,8 @@ class Gateways {
 
   // Chooses the route of every stream, and appends what can be sent through gateways. `rooms`: how
   // many bytes each data center may get, plus at most one frame; what was appended is subtracted.
-  // Half is left if a direct stream needs it. Empty: no limit.
+  // Half is left if a direct stream needs it, and all after a frame that has left nothing. Empty:
+  // no limit.
   void fill(std::map<NodeIndex, std::string>* to_nodes, std::span<int64_t> rooms = {});
   // The last fill() chose a gateway for the stream to this node: do not send it directly.
   [[nodiscard]] bool carries(NodeIndex node) const;
@@ -110,6 +111,7 @@ class Gateways {
   SharedView view_;
   std::vector<std::vector<NodeIndex>> far_;  // By data center, except this one: nodes with streams.
   std::map<NodeIndex, Peer> peers_;          // Those of far_.
+  std::vector<bool> owes_turn_;              // By data center: to its direct streams.
   int64_t now_us_ = 0;
   GatewayCounts counts_;
 };

@@ -129,10 +129,15 @@ TEST_CASE("a gateway leaves room for a stream that is sent directly") {
   near.link_up(5, 2);
   for (Stamp stamp = 1; stamp < 1000; ++stamp) near.publish(stamp);
   std::map<NodeIndex, std::string> out;
-  std::vector<int64_t> rooms = {0, 1000};
-  near.gateways->fill(&out, rooms);
+  const auto leaves_some_of = [&](int64_t room) {
+    std::vector<int64_t> rooms = {0, room};
+    near.gateways->fill(&out, rooms);
+    return rooms[1] > 0;
+  };
+  CHECK(leaves_some_of(1000));
   CHECK(!out[kFirst].empty());
-  CHECK(rooms[1] > 0);
+  // They take turns where one frame needs all of it.
+  for (int turn = 0; turn < 6; ++turn) CHECK(leaves_some_of(4) == (turn % 2 == 1));
 }
 
 TEST_CASE("the memory of a frame counts once, for as long as any stream has it") {
