@@ -98,7 +98,7 @@ int64_t Coordinator::hedge_time_us(Now now, const Operation& op) const {
 
 void Coordinator::hedge_later(Now now, uint64_t id, Operation& op) {
   if (op.request.deadline_us == kNever) return;
-  op.hedge_us = hedge_time_us(now, op);
+  op.hedge_us = std::min(hedge_time_us(now, op), now.mono_us + patience_max_us());
   hedges_.add(op.hedge_us, id);
 }
 

@@ -432,6 +432,9 @@ class Coordinator {
     return op.phase == Phase::kWaiting || op.phase == Phase::kComparing;
   }
   [[nodiscard]] int64_t hedge_time_us(Now now, const Operation& op) const;
+  // An answer is as old as the first question of its comparison. So whatever the timeout is,
+  // further questions must be asked early enough for their answers to count.
+  [[nodiscard]] int64_t patience_max_us() const { return options_.age.answer_max_us / 2; }
   void hedge_later(Now now, uint64_t id, Operation& op);
   void start(Now now, uint64_t id, Operation& op);
   // Runs it at that node, which may be this one.

@@ -442,7 +442,8 @@ void Coordinator::ask_again(Now now, uint64_t id, Operation& op) {
   if (is_reserving(op) && leases_.reservations().is_lost(op.tokens)) return give_way(now, id, op);
   if (is_reserving(op) && is_shut_out(op)) return begin_comparing(now, id, op);
   const int64_t waited_us = now.mono_us - op.asked_us;
-  const int64_t patience_us = (op.request.deadline_us - op.asked_us) / kPatienceShare;
+  const int64_t patience_us =
+      std::min((op.request.deadline_us - op.asked_us) / kPatienceShare, patience_max_us());
   const bool is_late = waited_us > patience_us;
   const bool awaits = !op.postponed.empty() && do_streams_keep_up(std::min(patience_us, kLagUs));
   std::vector<std::pair<NodeIndex, RequestKey>> pulled;

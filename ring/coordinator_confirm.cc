@@ -89,7 +89,7 @@ void Coordinator::ask_latest_again(Now now, uint64_t id, Operation& op, NodeInde
   constexpr int64_t kPauseMaxUs = 50 * kMicrosPerMs;
   const int64_t waited_us = now.mono_us - op.asked_us;
   // Answers that come much later than the first question count as outdated.
-  if (waited_us > std::min(op.request.deadline_us - now.mono_us, options_.age.answer_max_us / 2)) {
+  if (waited_us > std::min(op.request.deadline_us - now.mono_us, patience_max_us())) {
     op.logged == 0 ? op.latest.clear() : send_hold(0, op, node);
     op.again_us = kNever;
     return begin_comparing(now, id, op);

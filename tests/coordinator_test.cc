@@ -305,6 +305,16 @@ TEST_CASE("a quorum read asks a fenced node only if it has to") {
   }
 }
 
+TEST_CASE("however long the timeout is, a quorum read asks another rack while its answer counts") {
+  SmallRing ring;
+  ring.timeout_ms = 60'000;
+  ring.hold(static_cast<NodeIndex>(1 + slot_of(token_of("a", 0)) % 2), 0);
+  ring.begin(0, "a?", Level::kDcQuorum);
+  REQUIRE(ring.answers.empty());
+  ring.pass(3000);
+  CHECK(ring.answers == std::vector<std::string>{"0 "});
+}
+
 TEST_CASE("a rack whose key is too large to send fails a quorum read at once") {
   SmallRing ring;
   for (NodeIndex node = 1; node < 3; ++node) {
