@@ -5,6 +5,7 @@
 #include <array>
 #include <bit>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "engine/evictor.h"
@@ -26,6 +27,9 @@ constexpr int64_t kHashesUs = 500;
 constexpr uint32_t kWorthwhileShare = 20;
 constexpr int64_t kWaitMs = 5000;
 constexpr int64_t kRestMsMax = 60'000;
+// A sweep also passes the keys without a deadline. If it removes few of all, no deadline ends a
+// rest of a millisecond for so many.
+constexpr int64_t kWalkedPerRestMs = 10'000;
 
 // So long that sweeps in vain of all slots together take a few percent of a processor. A slot that
 // has most of all keys, since they share a hash tag, may use that share alone.
@@ -83,6 +87,15 @@ struct Expirer::Sweep {
   std::optional<int64_t> all_keys;
   DueTimes due;
   std::vector<Entry*> batch;  // The keys of one piece that expire.
+  // Its hashes that still have fields which were due when the sweep began. They come before the
+  // next piece: as one due key each, they would seldom be worth another sweep.
+  struct Unfinished {
+    uint32_t position;
+    int db;
+    std::string name;
+  };
+  std::vector<Unfinished> unfinished;
+  int64_t began_ms = 0;
 };
 
 // Where a thread is in its range of slots.
@@ -144,12 +157,13 @@ bool Expirer::sweep(Share& share, SlotIndex index, int64_t now_ms, int64_t end_u
       sweep.running = true;
       sweep.position = 0;
       sweep.visited = sweep.removed = 0;
+      sweep.began_ms = now_ms;
       sweep.due.start(now_ms);
       // From here on it collects the deadlines that commands set during the sweep.
       keyspace.deadlines().clear(index);
     }
     sweep_piece(sweep, slot, now_ms);
-    bool done = sweep.position > UINT32_MAX;
+    bool done = sweep.position > UINT32_MAX && sweep.unfinished.empty();
     if (done) finish(sweep, index, now_ms);
     if (executor_.recorder() != nullptr) executor_.recorder()->commit();
     slot.lock.unlock();
@@ -158,12 +172,20 @@ bool Expirer::sweep(Share& share, SlotIndex index, int64_t now_ms, int64_t end_u
   }
 }
 
-void Expirer::sweep_piece(Sweep& sweep, Slot& slot, int64_t now_ms) {
+void Expirer::gather_piece(Sweep& sweep, Slot& slot) {
+  sweep.batch.clear();
+  if (!sweep.unfinished.empty()) {
+    for (const auto& [position, db, name] : std::exchange(sweep.unfinished, {})) {
+      const uint64_t* word = slot.table.find(position, {name, db});
+      if (word != nullptr && (EntryTable::flags(*word) & kWordHasDeadline))
+        sweep.batch.push_back(EntryTable::node(*word));
+    }
+    return;
+  }
   if (slot.deadline_count == 0) {
     sweep.position = uint64_t{1} << 32;
     return;
   }
-  sweep.batch.clear();
   auto from = static_cast<uint32_t>(sweep.position);
   sweep.position = slot.table.scan(from, kPieceKeys, [&](const uint64_t* word) {
     if (!(EntryTable::flags(*word) & kWordHasDeadline)) return;
@@ -172,6 +194,10 @@ void Expirer::sweep_piece(Sweep& sweep, Slot& slot, int64_t now_ms) {
     sweep.batch.push_back(entry);
   });
   sweep.visited += static_cast<uint32_t>(sweep.batch.size());
+}
+
+void Expirer::sweep_piece(Sweep& sweep, Slot& slot, int64_t now_ms) {
+  gather_piece(sweep, slot);
   int64_t hashes_end_us = 0;
   for (Entry* entry : sweep.batch) {
     if (entry->has_deadline() && entry->deadline() <= now_ms) {
@@ -185,10 +211,18 @@ void Expirer::sweep_piece(Sweep& sweep, Slot& slot, int64_t now_ms) {
     if (next == kNoDeadline || next > now_ms) {
       // No deadline is left, so expire_hash() clears the flag that makes sweeps visit the hash.
       if (next == kNoDeadline && !entry->has_deadline()) next = expire_hash(entry, now_ms);
-    } else if (int64_t at_us = monotonic_us(); hashes_end_us == 0 || at_us < hashes_end_us) {
-      if (hashes_end_us == 0) hashes_end_us = at_us + kHashesUs;
-      next = expire_hash(entry, now_ms);
-      ++sweep.removed;
+    } else {
+      // The entry may move.
+      Sweep::Unfinished hash{EntryTraits::position(entry), entry->db(), std::string(entry->key())};
+      if (const int64_t at_us = monotonic_us(); hashes_end_us == 0 || at_us < hashes_end_us) {
+        if (hashes_end_us == 0) hashes_end_us = at_us + kHashesUs;
+        next = expire_hash(entry, now_ms);
+        ++sweep.removed;
+      }
+      if (next != kNoDeadline && next <= sweep.began_ms) {
+        sweep.unfinished.push_back(std::move(hash));
+        continue;
+      }
     }
     if (next != kNoDeadline) sweep.due.add(next);
   }
@@ -203,6 +237,11 @@ void Expirer::finish(Sweep& sweep, SlotIndex index, int64_t now_ms) {
   bool was_worth_it = sweep.removed * kWorthwhileShare * effort >= sweep.visited;
   int64_t rest_ms = was_worth_it ? 0 : patience / effort;
   rest_until_ms_[index] = std::min(now_ms + std::min(rest_ms, kRestMsMax), next_ms);
+  const uint32_t walked = executor_.keyspace().slot(index).table.size();
+  if (sweep.removed * kWorthwhileShare * effort < walked) {
+    rest_until_ms_[index] =
+        std::max(rest_until_ms_[index], now_ms + walked / kWalkedPerRestMs / effort);
+  }
   sweep.running = false;
 }
 

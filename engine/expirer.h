@@ -35,6 +35,7 @@ class Expirer {
   [[nodiscard]] Share& share(uint32_t begin);
   // Continues the sweep of one slot; false when the budget ran out before the slot was done.
   bool sweep(Share& share, SlotIndex index, int64_t now_ms, int64_t end_us);
+  static void gather_piece(Sweep& sweep, Slot& slot);
   void sweep_piece(Sweep& sweep, Slot& slot, int64_t now_ms);
   void finish(Sweep& sweep, SlotIndex index, int64_t now_ms);
   void remove(Slot& slot, Entry* entry, int64_t now_ms);

@@ -182,12 +182,40 @@ TEST_CASE_FIXTURE(Expiring, "few deadlines of many keys do not make sweeps of al
   CHECK(keys() == kKeys);
 }
 
+TEST_CASE_FIXTURE(Expiring, "nor is it walked for each of a few locks among keys that stay") {
+  constexpr int kKeys = 100'000;
+  for (int i = 0; i < kKeys; ++i) client.run({"SET", "{t}" + std::to_string(i), "v"});
+  int sweeps = 0;
+  for (int i = 0; i < 100; ++i) {
+    client.run({"SET", "{t}lock" + std::to_string(i), "v", "PX", "1"});
+    pass(2);
+    sweeps += keys() == kKeys;
+  }
+  CHECK(sweeps == doctest::Approx(20).epsilon(0.25));
+}
+
 TEST_CASE_FIXTURE(Expiring, "keys of one tag go soon, although the first sweep found few") {
   for (int i = 0; i < 20'000; ++i) {
     client.run({"SET", "{t}" + std::to_string(i), "v", "PX", std::to_string(3000 + i / 10)});
   }
   pass(5500);
   CHECK(keys() == 0);
+}
+
+TEST_CASE_FIXTURE(Expiring, "all due fields of a hash go in one sweep, among many keys that stay") {
+  for (int i = 0; i < 100; ++i) client.run({"SET", "{t}" + std::to_string(i), "v", "EX", "9999"});
+  for (int i = 0; i < 20'000; ++i) {
+    client.run({"HSET", "{t}hash", std::to_string(i), "v"});
+    client.run({"HPEXPIRE", "{t}hash", "1000", "FIELDS", "1", std::to_string(i)});
+  }
+  client.now_ms += 1000;
+  REQUIRE(expirer.run(0, kSlotCount, client.now_ms, 0));
+  SUBCASE("it is left alone") {}
+  SUBCASE("it is deleted meanwhile") {
+    client("DEL {t}hash");
+  }
+  sweep();
+  CHECK(keys() == 100);
 }
 
 TEST_CASE_FIXTURE(Expiring, "removals are recorded as effects") {
