@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/reclaimer.h"
 
+#include <algorithm>
+
 #include "engine/system_clock.h"
 #include "engine/value.h"
 
@@ -11,6 +13,8 @@ namespace {
 constexpr size_t kFreedAtOnceElements = 64;
 // Elements freed between two looks at the clock.
 constexpr size_t kStepElements = 256;
+constexpr int64_t kLongQueueEntries = 64;
+constexpr int64_t kTurnUsMax = 50'000;
 
 }  // namespace
 
@@ -88,6 +92,15 @@ bool Reclaimer::run(int64_t budget_us) {
     }
   } while (monotonic_us() < end_us);
   return true;
+}
+
+bool Reclaimer::keep_up(int64_t budget_us, Turn* last) {
+  if (last->pending >= kLongQueueEntries && pending() > last->pending) {
+    budget_us = std::max(budget_us, std::min(monotonic_us() - last->ended_us, kTurnUsMax));
+  }
+  const bool has_more = run(budget_us);
+  *last = has_more ? Turn{monotonic_us(), pending()} : Turn();
+  return has_more;
 }
 
 void Reclaimer::finish() {

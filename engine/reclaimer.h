@@ -25,6 +25,14 @@ class Reclaimer {
 
   // Frees for about `budget_us` microseconds; true when something is left.
   bool run(int64_t budget_us);
+  // The same for a thread that calls it between requests. While these add to a long queue, it takes
+  // as much time as they did: that bounds the queue, since a value is freed faster than it is
+  // built.
+  struct Turn {
+    int64_t ended_us = 0;
+    int64_t pending = 0;
+  };
+  bool keep_up(int64_t budget_us, Turn* last);
   // Frees everything.
   void finish();
 

@@ -9,6 +9,7 @@ another thread.
 """
 
 import os
+import re
 import select
 import socket
 import sys
@@ -201,6 +202,17 @@ def evicts_between_commands(server):
         raise AssertionError("%d keys are left" % client.must("DBSIZE"))
 
 
+def frees_between_commands(server):
+    """Commands that are too short for a takeover replaced values faster than these were freed."""
+    with server.client() as client:
+        client.must("CONFIG", "SET", "maxmemory", 0)
+        client.must("ZADD", "source", *[each for i in range(2000) for each in (i, "m%d" % i)])
+        commands = [("ZUNIONSTORE", "copy", 1, "source")] * 3000 + [("INFO", "memory")]
+        pending = re.search(rb"lazyfree_pending_objects:(\d+)", client.pipeline(commands)[-1])
+        client.must("DEL", "source", "copy")
+    require(int(pending[1]) < 300, pending[0])
+
+
 def main():
     options = tally.arguments(__doc__).parse_args()
     result = tally.Tally("takeover")
@@ -218,6 +230,7 @@ def main():
             waits_for_a_thread,
             evicts_beside_a_script,
             evicts_between_commands,
+            frees_between_commands,
         ):
             result.run(case.__name__, case, server)
     result.finish()

@@ -190,7 +190,7 @@ int NetworkThread::on_tick(int64_t now_ms) {
     const size_t idle = server_.threads().size() - server_.placement().threads_in_use();
     next_compaction_ms_ = now_ms + kCompactionPeriodMs * static_cast<int64_t>(1 + idle);
   }
-  bool busy = server_.keyspace().reclaimer().run(kReclaimBudgetUs);
+  bool busy = server_.keyspace().reclaimer().keep_up(kReclaimBudgetUs, &reclaimed_);
   if (now_ms >= next_expiry_ms_) {
     bool more = server_.expire(begin_slot_, end_slot_, now_ms, kExpireBudgetUs);
     next_expiry_ms_ = now_ms + (more ? 1 : 10);

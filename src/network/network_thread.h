@@ -27,6 +27,7 @@
 #include "engine/clock_sweep.h"
 #include "engine/compactor.h"
 #include "engine/executor.h"
+#include "engine/reclaimer.h"
 #include "engine/replication.h"
 #include "ring/frame.h"
 #include "src/channels.h"
@@ -309,6 +310,7 @@ class NetworkThread {
   std::vector<std::string_view> batch_args_;
   int64_t now_ms_ = 0;
   int64_t next_visit_ms_ = 0;
+  Reclaimer::Turn reclaimed_;
   int64_t next_expiry_ms_ = 0;
   int64_t next_compaction_ms_ = 0;
   int64_t next_choice_ms_ = 0;
