@@ -209,7 +209,7 @@ EvictionPolicy Evictor::policy() const {
 
 bool Evictor::may_move(const Entry* entry) const {
   size_t bytes = 0;
-  const DiskForm form = disk_form(entry, &bytes);
+  const DiskForm form = disk_form(entry, &bytes, Scrutiny::kGlance);
   if (form == DiskForm::kNone) return false;
   return form == DiskForm::kPages || !is_needed_ || !is_needed_(entry);
 }

@@ -281,6 +281,15 @@ TEST_CASE("a value with replicated state does not grow beyond memory") {
   CHECK(pair.there("LINDEX list -1") == bulk_reply("new"));
 }
 
+TEST_CASE("one long element does not make a value seem to be beyond that limit") {
+  Pair pair;
+  pair.there("ZADD skewed -1 " + std::string(1 << 20, 'x'));
+  for (int i = 0; i < 5000; ++i) pair.there("ZADD skewed 1 " + std::to_string(i));
+  REQUIRE(pair.cold.page("skewed"));
+  pair.there.client.limits().maxmemory_bytes = 40 << 20;
+  CHECK(pair.there("ZADD skewed 2 new") == ":1\r\n");
+}
+
 TEST_CASE("that limit stops no script or transaction half way") {
   Pair pair;
   REQUIRE(pair.cold.page_out().empty());

@@ -73,6 +73,16 @@ class PartsEngine final : public EngineFixture, public ColdKeys {
 
 }  // namespace
 
+TEST_CASE("a collection is paged for a few long elements, wherever they lie") {
+  PartsEngine engine;
+  for (const std::string name : {"a", "b", "c"}) {
+    for (int i = 0; i < 2000; ++i) engine("HSET " + name + " " + std::to_string(i) + " v");
+    CHECK(engine.form_of(name) == DiskForm::kWhole);
+    engine("HSET " + name + " " + name + " " + std::string(2 << 20, name.front()));
+    CHECK(engine.form_of(name) == DiskForm::kPages);
+  }
+}
+
 TEST_CASE("a long string goes in parts and comes back as it was") {
   PartsEngine engine;
   engine("SETRANGE string 3000000 end");

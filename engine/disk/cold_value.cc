@@ -54,7 +54,7 @@ bool restore_object(Key& key, std::string_view bytes) {
 
 }  // namespace
 
-DiskForm disk_form(const Entry* entry, size_t* memory_bytes) {
+DiskForm disk_form(const Entry* entry, size_t* memory_bytes, Scrutiny scrutiny) {
   if (next_field_deadline(entry) != kNoDeadline) return DiskForm::kNone;
   const ValueOps& ops = value_ops(entry);
   if (entry->encoding() != Encoding::kLarge) {
@@ -69,7 +69,9 @@ DiskForm disk_form(const Entry* entry, size_t* memory_bytes) {
   *memory_bytes = ops.memory_bytes(entry, kElementSamples);
   if (length > kCopiedElementsMax) return DiskForm::kPages;
   // One long element may mislead the estimate, and the pager would bring a small value back.
-  if (*memory_bytes > kCopiedBytesMax) *memory_bytes = ops.memory_bytes(entry, /*samples=*/0);
+  if (scrutiny == Scrutiny::kExact || *memory_bytes > kCopiedBytesMax) {
+    *memory_bytes = ops.memory_bytes(entry, /*samples=*/0);
+  }
   return *memory_bytes <= kCopiedBytesMax ? DiskForm::kWhole : DiskForm::kPages;
 }
 

@@ -35,8 +35,12 @@ enum class DiskForm : uint8_t {
   kParts,  // A long string, in many steps.
   kPages,  // A large collection.
 };
+// A glance is for the many candidates of a search. It may miss a few long elements among short
+// ones, and say kWhole instead of kPages.
+enum class Scrutiny : uint8_t { kExact, kGlance };
 // Sets `memory_bytes` to the approximate size in memory, unless the result is kNone.
-[[nodiscard]] DiskForm disk_form(const Entry* entry, size_t* memory_bytes);
+[[nodiscard]] DiskForm disk_form(const Entry* entry, size_t* memory_bytes,
+                                 Scrutiny scrutiny = Scrutiny::kExact);
 
 // Appends the value of a key that exists and is not cold. Returns false if its form is not kWhole.
 [[nodiscard]] bool save_cold_value(Key& key, std::string* out);

@@ -216,9 +216,15 @@ std::string_view Pager::refusal(const Reach& reach, bool is_inner) const {
   const uint64_t away = value.away_bytes(paged->type());
   // The first estimate is cheap, but knows nothing of elements that were removed.
   const ValueOps& ops = value_ops(paged);
-  const bool is_too_large = away + value.bytes_of(ops.length(paged)) > limit &&
-                            away + ops.memory_bytes(paged, kElementSamples) > limit;
-  return is_too_large ? kTooLarge : "";
+  const uint64_t length = ops.length(paged);
+  const auto seems_to_fit = [&] { return away + value.bytes_of(length) <= limit; };
+  if (seems_to_fit() || away + ops.memory_bytes(paged, kElementSamples) <= limit) return {};
+  // One long element misleads both, unless most have been measured.
+  if (value.measured_count < length / 2) {
+    value.measured_bytes = ops.memory_bytes(paged, /*samples=*/0);
+    value.measured_count = length;
+  }
+  return seems_to_fit() ? "" : kTooLarge;
 }
 
 bool Pager::admit(const Reach& reach) {
