@@ -426,8 +426,17 @@ void Lane::send_far() {
                    static_cast<double>(parcel.whole);
     auto streams = static_cast<size_t>(static_cast<double>(parcel.packed) * share);
     budgets_[dc].spend(streams);
-    budgets_[dc].take(parcel.packed - streams);
+    if (!is_pulling(dc)) budgets_[dc].take(parcel.packed - streams);
   }
+}
+
+// If streams paid for the pull of their dirty slots, they could overflow again before its end, and
+// so cause the next one. Whoever pulls keeps to the rate by itself.
+bool Lane::is_pulling(size_t dc) {
+  return std::ranges::any_of(streams_.all(), [&](const auto& each) {
+    const auto& [node, sender] = each;
+    return topology_.node(node).dc_index == dc && !sender.dirty().empty() && is_linked(node);
+  });
 }
 
 void Lane::pack(NodeIndex node, bool compresses, std::string* bytes) {

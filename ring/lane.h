@@ -272,6 +272,7 @@ class Lane {
   void fill_streams();
   void fill_far();
   void send_far();
+  [[nodiscard]] bool is_pulling(size_t dc);
   void pack(NodeIndex node, bool compresses, std::string* bytes);
   [[nodiscard]] bool is_of_other_rack(const AcceptedLink& link) const;
   [[nodiscard]] Inbound* inbound_of(const AcceptedLink& link);

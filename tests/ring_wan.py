@@ -9,7 +9,8 @@ import unittest
 
 import local_ring
 from held_link import HeldLink, Line
-from local_ring import Ring
+from local_ring import DiskRing, Ring
+from tally import heavy, until
 
 VALUE_BYTES = 10_000
 
@@ -52,6 +53,43 @@ class TwoCenters(Ring):
 
 
 class WanTest(unittest.TestCase):
+    @heavy
+    def test_hints_tell_of_a_peer_that_lacks_what_the_last_process_left_on_disk(self):
+        options = ["--storage-mode=durable", "--server-threads=1", "--ring-wan-rate=1mb"]
+        with DiskRing(dcs=2, racks=1, options=options) as ring:
+            near, far = ring.nodes
+            with ring.client(near) as client:
+                client.pipeline([("SET", i, random.randbytes(1000)) for i in range(10_000)])
+                client.must("WAITAOF", 1, 0, 0)
+            ring.kill(near)
+            ring.start(near)
+            ring.await_normal(ring.nodes)
+            with ring.client(near) as client, ring.client(far) as other:
+                client.must("RING", "DRAIN")
+                done = b"writes 0 bytes 0 slots 0 linked"
+                until(lambda: done in client.must("RING", "HINTS"), "it may go")
+                self.assertEqual(other.must("DBSIZE"), 10_000)
+
+    @heavy
+    def test_the_repair_after_an_overflow_does_not_cause_the_next_one(self):
+        """With a load of more than half of the rate, the data was copied again and again."""
+        options = ["--server-threads=1", "--ring-wan-rate=1000000", "--ring-hint-limit=1mb"]
+        with Ring(dcs=2, racks=1, options=options) as ring, ring.client(ring.nodes[0]) as client:
+
+            def write(keys, field):
+                client.pipeline([("HSET", key, field, random.randbytes(1000)) for key in keys])
+
+            for field in range(10):
+                write(range(1000), field)
+            until(lambda: ring.figure(ring.nodes[0], "ring_hint_slots") != 0, "it overflows")
+            began = time.monotonic()
+            for tenth in range(600):
+                write(random.sample(range(1000), 75), 0)
+                time.sleep(max(0, began + tenth / 10 - time.monotonic()))
+                if ring.figure(ring.nodes[0], "ring_hint_slots") == 0:
+                    return
+            self.fail("the repair does not end")
+
     def test_a_burst_crosses_a_slow_line_once(self):
         with TwoCenters() as ring:
             line = ring.lines["dc0"]

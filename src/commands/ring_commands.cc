@@ -13,6 +13,7 @@
 #include "src/commands/config_commands.h"
 #include "src/peers/ring_node.h"
 #include "src/server.h"
+#include "src/storage/storage.h"
 
 namespace dyno {
 namespace {
@@ -41,6 +42,14 @@ void status(Context& c) {
   c.reply.verbatim(node->topology().describe_status(node->statuses(), node->addresses()));
 }
 
+// No stream has what an earlier process has left on disk. A peer claims nothing beyond this one's
+// start before it has pulled that: see rule 7 of ring/frontier.h.
+const char* link_state(Server& server, const View::NodeView& peer) {
+  if (peer.is_being_filled()) return " loading\n";
+  const bool had_data = server.storage() != nullptr && server.storage()->kept().has_data;
+  return had_data && stamp_ms(peer.complete) < server.started_ms() ? " comparing\n" : " linked\n";
+}
+
 void hints(Context& c) {
   RingNode* node = ring_of(c);
   if (node == nullptr) return;
@@ -51,7 +60,7 @@ void hints(Context& c) {
   for (NodeIndex index : node->topology().node(node->self()).sharers) {
     const Topology::Node& peer = node->topology().node(index);
     const LaneFigures::Peer& hint = figures.peers[index];
-    const char* linked = view->nodes[index].is_being_filled() ? " loading\n" : " linked\n";
+    const char* linked = link_state(client_of(c).server, view->nodes[index]);
     text += peer.dc + " " + peer.rack + " " + addresses[index].text() + " writes " +
             std::to_string(hint.unacked_frames) + " bytes " +
             std::to_string(hint.unacked_bytes + hint.disk_bytes) + " slots " +

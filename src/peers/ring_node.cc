@@ -349,10 +349,12 @@ void RingNode::hand_over_writes() {
                         {{"node", name_of(topology().node(node), addresses()[node])}});
   }
   for (NodeIndex node = 0; node < sum.peers.size(); ++node) {
-    if (sum.peers[node].unacked_frames == 0) continue;
+    const LaneFigures::Peer& peer = sum.peers[node];
+    if (peer.unacked_frames == 0 && peer.dirty_slots == 0) continue;
     server_.log().write(LogLevel::kWarning, "a node has not acknowledged all writes of this one",
                         {{"node", name_of(topology().node(node), addresses()[node])},
-                         {"writes", std::to_string(sum.peers[node].unacked_frames)}});
+                         {"writes", std::to_string(peer.unacked_frames)},
+                         {"slots", std::to_string(peer.dirty_slots)}});
   }
 }
 
