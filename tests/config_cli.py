@@ -256,6 +256,7 @@ class Cases:
         self.write('# mine\n[client]\nlisten = "127.0.0.1:0"  # free\nmaxclients = 50\n')
         with Started(self.server + ["--config", self.path]) as server:
             same(server.call("CONFIG", "SET", "maxclients", "60", "maxmemory", "1gb"), b"OK")
+            same(server.call("CONFIG", "SET", "storage.salvage", "yes"), b"OK")  # Not for good.
             same(server.call("CONFIG", "REWRITE"), b"OK")
         same(
             self.read(),

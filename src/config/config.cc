@@ -146,7 +146,7 @@ std::optional<std::string> ConfigTable::rewrite() {
 
   std::vector<ConfigEdit> edits;
   for (const ConfigRow& row : rows_) {
-    if (row.change == ConfigChange::kFixed) continue;
+    if (row.change == ConfigChange::kFixed || row.is_temporary) continue;
     const ConfigValue now = read(row);
     const auto in_file = std::find_if(document.settings.begin(), document.settings.end(),
                                       [&](const FileSetting& s) { return s.name == row.name; });

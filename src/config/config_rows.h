@@ -49,6 +49,8 @@ struct ConfigRow {
   bool sensitive = false;
   // CONFIG SET to the same value applies it again: a file may have changed, or other nodes differ.
   bool is_reapplied = false;
+  // It is meant for this process only, so CONFIG REWRITE leaves it out.
+  bool is_temporary = false;
   // Of a fixed row: other values are accepted too, and change nothing.
   bool is_ignored = false;
   // Likewise: where its value comes from, when it is not always the default.

@@ -144,8 +144,9 @@ void add_request_rows(std::vector<ConfigRow>& rows, Config& config) {
         .shape = bytes(1 << 20, int64_t{1} << 40),
         .fallback = "64mb",
         .number = bind(ring.hint_bytes_max),
-        .doc = "What each thread keeps in memory for a peer that is away; beyond it, and "
-               "ring.hint_disk_limit, only the slots to be compared are kept."},
+        .doc = "What each thread keeps in memory of the writes that a peer has not "
+               "acknowledged, as while it is away. Beyond it, and ring.hint_disk_limit, only the "
+               "slots to be compared are kept, and the peer counts for no quorum of those writes."},
        {.name = "ring.hint_disk_limit",
         .alias = "ring-hint-disk-limit",
         .shape = bytes(0, int64_t{1} << 40),
@@ -234,10 +235,11 @@ void add_storage_rows(std::vector<ConfigRow>& rows, Config& config) {
         .fallback = "no",
         .change = ConfigChange::kLive,
         .number = bind(storage.salvage),
-        .doc = "Accepts a loss of data, as docs/STORAGE.md describes. At a start: of the writes "
-               "behind damage in the log, of those that only absent racks have, or of what a flush "
-               "apart from the ring removes there. Later: of values that were only in a damaged "
-               "file."},
+        .is_temporary = true,
+        .doc = "Accepts a loss of data, as docs/STORAGE.md describes: of values that a damaged "
+               "file makes unreadable. At a start also of the writes behind damage in the log, of "
+               "those that only absent racks have, or of what a flush apart from the ring removes "
+               "there. CONFIG REWRITE does not store it."},
        {.name = "storage.scrub_interval",
         .shape = duration(ConfigUnit::kSeconds, 0, kInt32Max),
         .fallback = "86400",
