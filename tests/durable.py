@@ -39,6 +39,7 @@ def cases(long):
     yield "expired keys", durable_data.expired_keys
     yield "an idle log", durable_data.idle_log
     yield "space", durable_data.space_comes_back
+    yield "space under a trickle", durable_data.space_comes_back_under_a_trickle
     yield "space of values that shrank", durable_data.space_comes_back_when_values_shrink
     yield "space of what expired while down", durable_data.space_comes_back_after_a_restart
     yield "space of a flush", durable_data.space_of_a_flush_comes_back_after_a_restart

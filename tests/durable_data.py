@@ -317,6 +317,21 @@ def space_comes_back_when_values_shrink():
         same(client.must("MGET", *range(600)), [b"x"] * 600)
 
 
+def space_comes_back_under_a_trickle():
+    """One key that was set now and then kept the node from ever counting as idle."""
+    with Node(fsync="no") as node, node.client() as client:
+        client.pipeline([("SET", i, os.urandom(MIB if i < 30 else 10)) for i in range(1000)])
+        client.must("BGREWRITEAOF")
+        node.await_compacted()
+        client.must("DEL", *range(30))
+
+        def is_free():
+            client.pipeline([("SET", "lock", 1), ("DEL", "lock")])
+            return sum(map(size_of, node.files(".sst"))) < MIB
+
+        node.await_true("space comes back", is_free)
+
+
 def space_comes_back_after_a_restart():
     with Node(fsync="no") as node:
         with node.client() as client:

@@ -311,6 +311,16 @@ def space_comes_back():
         same(glob.glob(node.path + "/spill/*"), [])
 
 
+def the_space_of_a_few_large_values_comes_back():
+    with spilling() as node, node.client() as client:
+        fill(client, 5000, value=lambda _: os.urandom(100))
+        for i in range(100):
+            client.must("SET", i, os.urandom(1_000_000))
+        before = int(info(client)["storage_disk_bytes"])
+        client.must("DEL", *range(100))
+        until(lambda: int(info(client)["storage_disk_bytes"]) < before / 4, "the space is free")
+
+
 @heavy
 def a_full_memory_is_told():
     """Values too small to move fill memory: writes are refused, the rest goes on."""
@@ -711,6 +721,7 @@ CASES = [
     a_slow_disk_holds_up_only_its_values,
     nothing_outlives_the_process,
     space_comes_back,
+    the_space_of_a_few_large_values_comes_back,
     scripts_find_values,
     a_script_walks_over_many_values,
     a_script_cannot_read_far_more_than_fits,

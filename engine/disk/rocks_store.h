@@ -89,6 +89,7 @@ class RocksStore {
     void erase(std::string_view name) { put(name, {}); }
     void reserve(size_t bytes) { changes_.reserve(bytes); }
     [[nodiscard]] size_t byte_count() const { return changes_.size(); }
+    [[nodiscard]] std::string_view changes() const { return changes_; }
     // Whoever may split it should write it now.
     [[nodiscard]] bool is_large() const { return byte_count() >= size_t{4} << 20; }
 

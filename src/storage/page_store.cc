@@ -62,7 +62,7 @@ std::string PageStore::write(RocksStore::Batch& batch) {
     bool forgets = false;
     (void)store_.resume(&forgets);
   }
-  return failure.empty() ? store_.write(batch, false) : failure;
+  return failure.empty() ? space_.write(batch) : failure;
 }
 
 std::string PageStore::erase_all() {

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 namespace dyno {
 
@@ -14,9 +15,29 @@ void ScratchSpace::remove_former(const std::string& path) {
   if (is_store) std::filesystem::remove_all(path, ignored);
 }
 
+std::string ScratchSpace::write(RocksStore::Batch& batch) {
+  constexpr size_t kLargeBytes = size_t{32} << 10;
+  std::vector<std::pair<size_t, size_t>> sizes;
+  std::string_view rest = batch.changes();
+  while (const std::optional<Change> change = Change::take(&rest)) {
+    if (large_bytes_.empty() && change->bytes.size() < kLargeBytes) continue;
+    sizes.emplace_back(std::hash<std::string_view>()(change->key), change->bytes.size());
+  }
+  if (std::string why = store_.write(batch, /*sync=*/false); !why.empty()) return why;
+  for (const auto& [hash, bytes] : sizes) {
+    if (const auto former = large_bytes_.extract(hash)) erased_bytes_ += former.mapped();
+    if (bytes >= kLargeBytes) large_bytes_.emplace(hash, bytes);
+  }
+  return {};
+}
+
 void ScratchSpace::reclaim() {
   constexpr uint64_t kWorthBytes = uint64_t{16} << 20;
-  if (erased_ * 2 <= records_ || store_.figures().disk_bytes < kWorthBytes) return;
+  const bool are_many = erased_ * 2 > records_;
+  if (!are_many && erased_bytes_ * 2 < kWorthBytes) return;
+  const uint64_t disk_bytes = store_.figures().disk_bytes;
+  if (disk_bytes < kWorthBytes || (!are_many && erased_bytes_ * 2 <= disk_bytes)) return;
+  erased_bytes_ = 0;
   records_ -= std::min(records_, std::exchange(erased_, 0));
   // One that has not begun yet will see these erasures, too.
   if (is_due_.exchange(true)) return;
@@ -31,7 +52,8 @@ void ScratchSpace::reclaim() {
 std::string ScratchSpace::erase_all() {
   // The store that is opened instead compacts again.
   store_.end_compacting();
-  records_ = erased_ = 0;
+  records_ = erased_ = erased_bytes_ = 0;
+  large_bytes_.clear();
   return store_.erase_all();
 }
 

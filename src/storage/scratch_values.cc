@@ -148,7 +148,7 @@ std::string ScratchValues::write(const Forgotten& forgotten, const std::vector<L
   }
   std::string failure;
   if (forgotten.has_all) failure = space_.erase_all();
-  if (failure.empty()) failure = store_.write(records, false);
+  if (failure.empty()) failure = space_.write(records);
   if (!failure.empty()) return failure;
   space_.note_erased(erased);
   space_.note_written(written);
@@ -197,7 +197,7 @@ std::string ScratchValues::save_parts(const ColdName& name, Parts* parts, bool* 
     records.put(part_name(parts->number, parts->count++), part);
     if (records.byte_count() < kWriteBytes && !saver.is_done()) continue;
     const size_t bytes = records.byte_count();
-    std::string failure = store_.write(records, false);
+    std::string failure = space_.write(records);
     if (!failure.empty()) return failure;
     std::lock_guard lock(mutex_);
     figures_.written_bytes += bytes;

@@ -34,6 +34,10 @@ constexpr std::string_view kDamagedFolder = "damaged";
 constexpr int kFormatVersion = 1;
 // How often tombstones are collected.
 constexpr auto kTendEvery = std::chrono::milliseconds(1000);
+// A node that writes no more in that time counts as idle when space is to be reclaimed: compaction
+// would begin only after hours. So many tombstones are then no reason to wait for their collection.
+constexpr uint64_t kTrickleBytes = uint64_t{16} << 10;
+constexpr int64_t kTrickleTombstones = 1000;
 // The heat of slots is stored every so many times.
 constexpr uint64_t kTendsPerHeat = 60;
 // Writes this old have been appended to the log.
@@ -352,9 +356,9 @@ void Storage::tend() {
     if (alone_ != nullptr && !log_->is_failing()) forget(&tombstones);
     if (kept_.lacks_writes) look_at_repair();
     if (i % kTendsPerHeat == 0) write_heat();
-    const bool is_idle = std::exchange(appended_before_, log_->appended()) == log_->appended();
-    if (is_idle) shorten_log();
-    if (has_much_to_reclaim(is_idle)) compact_soon_.store(true);
+    const uint64_t before = std::exchange(appended_before_, log_->appended());
+    if (before == appended_before_) shorten_log();
+    if (has_much_to_reclaim(appended_before_ - before <= kTrickleBytes)) compact_soon_.store(true);
     if (warm_up_->is_done() && !is_compacting_.load() && compact_soon_.load()) {
       is_compacting_.store(true);
       compact_soon_.store(false);
@@ -385,9 +389,10 @@ bool Storage::has_much_to_reclaim(bool is_idle) {
     keys_max_ = std::max(keys_max_, in_files);
   }
   const bool was_flushed = log_->take_flushed();
-  const bool has_tombstones = replica_->counts().tombstones() != 0;
+  const int64_t tombstones = replica_->counts().tombstones();
+  const bool has_tombstones = tombstones != 0;
   if (is_idle && !has_tombstones && std::exchange(has_flushed_counters_, false)) return true;
-  const bool has_shrunk = is_idle && !has_tombstones && files_dwarf_data();
+  const bool has_shrunk = is_idle && tombstones <= kTrickleTombstones && files_dwarf_data();
   if (keys > keys_max_ / 2 && !has_shrunk) return false;
   if (!was_flushed && !has_shrunk) {
     if (!is_idle || keys == keys_max_ || has_tombstones) return false;
