@@ -17,7 +17,7 @@ groups:
         annotations:
           summary: "{{ $value }} nodes do not see {{ $labels.dc }}/{{ $labels.rack }} as NORMAL."
       - alert: DynoPeerBehind
-        expr: dyno_peer_behind_bytes > 16 * 1024 * 1024 and dyno_peer_up == 1
+        expr: (dyno_peer_behind_bytes > 2^24 or dyno_peer_behind_slots > 0) and dyno_peer_up == 1
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.peer }} does not keep up with {{ $labels.instance }}."}
@@ -57,3 +57,11 @@ groups:
         expr: dyno_storage_is_damaged == 1 or increase(dyno_storage_rewrites[1h]) > 0
         labels: {severity: critical}
         annotations: {summary: "The disk of {{ $labels.instance }} has damaged a file."}
+      - alert: DynoDamagedFilesKept
+        expr: dyno_storage_keeps_damaged == 1
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has set damaged files aside."}
+      - alert: DynoValuesUnreadable
+        expr: increase(dyno_storage_values_not_read[10m]) > 0 or dyno_storage_keys_to_restore > 0
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} cannot read some values from its disk."}

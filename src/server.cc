@@ -41,6 +41,9 @@
 namespace dyno {
 namespace {
 
+// The node was told to end while its disk lacked writes, or had a damaged file.
+constexpr int kExitNotSaved = 3;
+
 // The seed determines where keys lie, so an attacker who knows it can choose thousands of keys that
 // collide and are slow to find. A node that neither shares its data nor stores it for a later
 // process uses a secret seed.
@@ -241,7 +244,8 @@ int Server::run() {
   stop_disk();
   for (auto& thread : threads_) thread->end();
   log_.write(LogLevel::kNotice, "bye");
-  return exit_code_.load();
+  const bool is_saved = storage_ == nullptr || storage_->is_sound();
+  return exit_code_.load() != 0 || is_saved ? exit_code_.load() : kExitNotSaved;
 }
 
 std::optional<std::string> Server::open_admin() {

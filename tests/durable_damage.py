@@ -235,7 +235,8 @@ def damaged_files():
             try:
                 files = copy.files(".sst")
                 copy.start_refused(copy.path, *words)
-                copy.start_refused(copy.path, *words, options=["--storage-salvage", "yes"])
+                if what != "a bit in a file":  # See salvage.py.
+                    copy.start_refused(copy.path, *words, options=["--storage-salvage", "yes"])
                 require("MANIFEST" not in what or copy.files(".sst") == files, "files are gone")
             except AssertionError as error:
                 raise AssertionError("%s: %s" % (what, error)) from None

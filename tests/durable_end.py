@@ -10,7 +10,7 @@ import time
 
 import resp_client
 from durable_cold import LIMIT, fill
-from durable_node import Node
+from durable_node import NOT_SAVED, Node
 from durable_snapshot import limit_files
 from tally import PATIENCE, require, same
 
@@ -75,7 +75,7 @@ def ends_while_others_wait():
         waiting.send("WAITAOF", 1, 0, 0)
         same(client.must("PING"), b"PONG")
         node.process.send_signal(signal.SIGTERM)
-        same(node.process.wait(PATIENCE), 0)
+        same(node.process.wait(PATIENCE), NOT_SAVED)
 
 
 def waiting_blocks_nobody(count=20):

@@ -17,6 +17,13 @@ from server_process import free_port
 from tally import PATIENCE, require, until
 
 SERVER = []  # The command line of the server under test.
+NOT_SAVED = 3  # The exit code of a node whose disk fails.
+
+
+def is_orderly_end(code, log):
+    """A test that breaks a disk need not wait until the node has recovered."""
+    has_reason = "the disk still fails" in log or "ends with a damaged file" in log
+    return code == (NOT_SAVED if has_reason else 0)
 
 
 class Node:
@@ -42,7 +49,7 @@ class Node:
             code = self.process.wait(PATIENCE)
             text = self.log()
             shutil.rmtree(self.root, ignore_errors=True)
-            require(code == 0, "the node ended with %s:\n%s" % (code, text[-3000:]))
+            require(is_orderly_end(code, text), "it ended with %s:\n%s" % (code, text[-3000:]))
         if alive:
             self.kill()
         if kind is not None:
@@ -129,12 +136,12 @@ class Node:
         self.kill()
         self.start()
 
-    def shut_down(self):
+    def shut_down(self, code=0):
         with self.client() as client:
             client.send("SHUTDOWN")
             client.read_until_closed(timeout=PATIENCE)
-        code = self.process.wait(PATIENCE)
-        require(code == 0, "SHUTDOWN ended with %d:\n%s" % (code, self.log()))
+        found = self.process.wait(PATIENCE)
+        require(found == code, "SHUTDOWN ended with %d:\n%s" % (found, self.log()))
 
     def files(self, ending):
         """The data's files of a kind, by full path, the oldest first."""

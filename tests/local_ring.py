@@ -20,6 +20,7 @@ import unittest
 import urllib.request
 
 import resp_client
+from durable_node import is_orderly_end
 from server_process import free_port
 from tally import PATIENCE, Stopwatch, Tally, forget_thread_errors, raise_thread_error
 
@@ -93,8 +94,9 @@ class Ring:
                 node.process.send_signal(signal.SIGCONT)
                 node.process.send_signal(signal.SIGTERM)
         for node in self.nodes:
-            if node.process:
-                codes.append(ended(node.process))
+            if node.process and (code := ended(node.process)) not in (0, -signal.SIGKILL):
+                if not is_orderly_end(code, self.log(node)):
+                    codes.append(code)
         for link in self.links.values():
             link.close()
         if kind is not None:
@@ -102,7 +104,7 @@ class Ring:
                 print("---- %s %s %d" % (node.dc, node.rack, node.token))
                 print(self.log(node)[-3000:])
         shutil.rmtree(self.directory, ignore_errors=True)
-        if kind is None and any(code not in (0, -signal.SIGKILL) for code in codes):
+        if kind is None and codes:
             raise AssertionError("nodes ended with %r" % codes)
 
     def log_path(self, node):

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How the journal of a store is read back from a disk that fails.
+// The files that the journal of a store makes, and how they are read back after failures.
 #include <doctest/doctest.h>
 #include <rocksdb/file_system.h>
 #include <unistd.h>
@@ -14,6 +14,10 @@ namespace dyno {
 namespace {
 
 using rocksdb::IOStatus;
+
+std::string new_folder() {
+  return std::filesystem::temp_directory_path() / ("dyno-journal-" + std::to_string(::getpid()));
+}
 
 // Fails one read of a data file.
 class FlakyDisk final : public rocksdb::FileSystemWrapper {
@@ -45,9 +49,35 @@ class FlakyDisk final : public rocksdb::FileSystemWrapper {
   };
 };
 
+TEST_CASE("the index of a file takes little memory, even with long keys") {
+  constexpr size_t kKeys = 2000;
+  constexpr size_t kKeyBytes = 8000;
+  RocksStore store;
+  const std::string folder = new_folder();
+  REQUIRE(store.open({.path = folder + "/db", .cache_bytes = 0}) == "");
+  RocksStore::Batch batch;
+  for (size_t i = 0; i < kKeys; ++i) {
+    batch.put({0, 0, std::to_string(i) + std::string(kKeyBytes, 'k')}, "value");
+  }
+  REQUIRE(store.write(batch, /*sync=*/false) == "");
+  REQUIRE(store.shorten_log() == "");
+  CHECK(store.figures().memory_bytes < kKeys * kKeyBytes / 8);
+  store.close();
+  std::filesystem::remove_all(folder);
+}
+
+TEST_CASE("a store that is set aside is not replaced by the one that it has succeeded") {
+  const std::string path = new_folder();
+  std::filesystem::create_directories(path + "/db");
+  std::filesystem::create_directories(path + "/db.succeeded/CURRENT");
+  const StoreFolder folder(path + "/db");
+  CHECK(folder.set_aside(path + "/damaged", 1) == "");
+  CHECK_FALSE(folder.has_store());
+  std::filesystem::remove_all(path);
+}
+
 TEST_CASE("a page that cannot be read is not taken for a gap") {
-  const std::string folder =
-      std::filesystem::temp_directory_path() / ("dyno-journal-" + std::to_string(::getpid()));
+  const std::string folder = new_folder();
   const auto disk = std::make_shared<FlakyDisk>();
   RocksStore::Options options;
   options.path = folder + "/db";
@@ -70,7 +100,7 @@ TEST_CASE("a page that cannot be read is not taken for a gap") {
     store.close();
     disk->reads_left = reads;
     const std::string why = store.open(options);
-    CHECK_MESSAGE((why.empty() || RocksStore::may_pass(why)), why);
+    CHECK_MESSAGE((why.empty() || is_transient(why)), why);
   }
   store.close();
   std::filesystem::remove_all(folder);

@@ -3,8 +3,10 @@
 """A durable node finds damage in its files, and mends it while memory still has the data."""
 
 import contextlib
+import glob
 import os
 import resource
+import shutil
 import threading
 import time
 import unittest
@@ -28,6 +30,23 @@ int rename(const char* from, const char* to) {
   if (is_on() && !strcmp(strrchr(to, '/'), getenv("LAST_NAME"))) _exit(9);
   return result;
 }
+"""
+# The switch is a second name of the file that cannot be read.
+BAD_LIST = """
+#include <sys/stat.h>
+ssize_t read(int file, void* to, size_t size) {
+  struct stat own, bad;
+  const int is_bad = is_on() && !fstat(file, &own) && !stat(getenv("SWITCH"), &bad) &&
+                     own.st_dev == bad.st_dev && own.st_ino == bad.st_ino;
+  return is_bad ? (errno = EIO, -1) : REAL(read)(file, to, size);
+}
+"""
+LATE_RENAME = """
+redis.call('SET', KEYS[1], 1)
+if not ARGV[1] then return end
+local began = os.clock()
+while os.clock() - began < 4 do end
+redis.call('RENAME', ARGV[1], ARGV[2])
 """
 NO_ROOM = """
 #include <sys/statvfs.h>
@@ -97,6 +116,59 @@ class ScrubTest(unittest.TestCase):
                 self.check_restart(node)
                 with node.client() as again:
                     self.assertEqual(differences(before, everything(again)), "")
+
+    def test_a_damaged_list_of_files_gets_into_no_snapshot(self):
+        """It spoilt each backup, and the next start."""
+        with filled() as (node, client):
+            flipped(glob.glob(node.path + "/db/MANIFEST-*")[0], 20, 0)
+            self.assertRegex(str(client.call("SAVE")), "Corruption.*MANIFEST")
+            await_info(node, "storage_rewrites", "1")
+            self.assertNotEqual(node.info()["rdb_changes_since_last_save"], "0")
+            client.must("SAVE")
+            client.must("CONFIG", "RESETSTAT")
+            self.assertEqual(node.info()["rdb_changes_since_last_save"], "0")
+            self.check_restart(node)
+
+    def test_the_log_of_a_quiet_node_is_scrubbed(self):
+        with filled() as (node, client):
+            for key in range(3):
+                client.must("DEL", key)
+            flipped(node.files(".log")[-1], 20, 0)
+            scrub(client)
+            await_info(node, "storage_rewrites", "1")
+            self.check_restart(node, gone=range(3))
+
+    @heavy
+    def test_a_list_of_files_that_cannot_be_read_is_replaced(self):
+        with faulty(BAD_LIST) as (switch, heeding), filled(heeding) as (node, client):
+            os.link(glob.glob(node.path + "/db/MANIFEST-*")[0], switch)
+            scrub(client)
+            until(lambda: node.info()["storage_rewrites"] == "1", "it is mended", 90)
+            self.check_restart(node)
+
+    def test_a_damaged_log_is_not_forgotten_when_it_grows(self):
+        with faulty(NO_ROOM) as (switch, heeding), filled(heeding) as (node, client):
+            switch.touch()
+            for key in range(3):
+                client.must("DEL", key)
+            flipped(node.files(".log")[-1], 20, 0)
+            scrub(client)
+            await_info(node, "storage_is_damaged", "1")
+            client.must("SET", "long", os.urandom(3 << 20))
+            for _ in range(100):  # An idle node would begin a new log.
+                client.must("INCR", "n")
+                time.sleep(0.02)
+            self.assertEqual(resp_client.info(client)["storage_is_damaged"], "1")
+            node.kill()
+
+    def test_an_end_with_damage_is_no_success(self):
+        with faulty(NO_ROOM) as (switch, heeding), filled(heeding) as (node, client):
+            switch.touch()
+            self.damage(node)
+            compact(node, client)
+            self.assertEqual(node.info()["aof_last_bgrewrite_status"], "err")
+            await_info(node, "storage_is_damaged", "1")
+            node.shut_down(code=durable_node.NOT_SAVED)
 
     def test_compaction_that_meets_damage_has_it_mended_and_no_write_is_lost(self):
         with filled() as (node, client), node.client() as writer:
@@ -201,6 +273,36 @@ class ScrubTest(unittest.TestCase):
                     switch.unlink()
                     self.check_restart(node)
                     self.assertEqual([name for name in os.listdir(node.path) if "db." in name], [])
+
+    def test_a_start_that_fails_keeps_the_copy_of_an_interrupted_rewrite(self):
+        with filled() as (node, _):
+            node.shut_down()
+            folder = node.path + "/db"
+            shutil.copytree(folder, folder + ".successor")
+            self.assertTrue(flip_value(folder, VALUES[7]))
+            node.start_refused("Corruption")
+            self.assertTrue(os.path.exists(folder + ".successor"))
+            shutil.rmtree(folder)
+            shutil.copytree(folder + ".successor", folder)
+            node.start()
+            until(lambda: not os.path.exists(folder + ".successor"), "a sound store needs none")
+
+    @heavy
+    def test_a_script_that_writes_behind_the_copy_is_not_torn_by_a_crash(self):
+        with faulty(ENDS_AFTER_RENAME) as (switch, heeding):
+            with filled(["env", "LAST_NAME=/db", *heeding]) as (node, client):
+                first, *between, last = client.must("KEYS", "*")  # By their slots.
+                for _ in range(3):  # Then it is trusted to lock only its key.
+                    client.must("EVAL", LATE_RENAME, 1, between[50])
+                switch.touch()
+                self.damage(node)
+                scrub(client)
+                client.send("EVAL", LATE_RENAME, 1, between[50], last, first)
+                until(lambda: node.process.poll() == 9, "it ends")
+                switch.unlink()
+                node.start()
+                with node.client() as again:
+                    self.assertTrue(VALUES[int(last)] in again.must("MGET", first, last))
 
     def test_a_ring_replaces_what_nobody_reads(self):
         with ColdRing("durable", racks=2) as ring, ring.client(ring.nodes[0]) as client:

@@ -402,6 +402,7 @@ def a_failing_disk_is_told():
                     break
                 written += 1
         require(refusal.startswith(b"MISCONF Errors writing to disk: "), refusal)
+        require(node.info()["storage_failing_since"] != "0", "no alert would fire")
         for i in range(0, written, 7):
             reply = client.call("GET", "key:%d" % i)
             require(reply == ("%d:%s" % (i, PAD)).encode(), "key:%d: %.60r" % (i, reply))

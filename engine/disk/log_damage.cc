@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <cstdint>
 #include <cstring>
 #include <filesystem>
@@ -160,8 +161,13 @@ std::optional<LogDamage> cut_log_zeros(const std::string& path) {
 }
 
 std::optional<LogDamage> find_log_damage(const std::string& path, LogPart part) {
+  errno = 0;  // It stays so if the file is only cut meanwhile.
+  const auto unread_at = [](size_t offset) {
+    const std::string cause = errno == 0 ? "it is too short" : std::strerror(errno);
+    return LogDamage{offset, "it cannot be read: " + cause};
+  };
   std::ifstream file(path, std::ios::binary | std::ios::ate);
-  if (!file) return LogDamage{0, "it cannot be read"};
+  if (!file) return unread_at(0);
   auto size = static_cast<size_t>(file.tellg());
   size_t first = part == LogPart::kAll || size == 0 ? 0 : (size - 1) / kBlockBytes * kBlockBytes;
   file.seekg(static_cast<std::streamoff>(first));
@@ -170,7 +176,7 @@ std::optional<LogDamage> find_log_damage(const std::string& path, LogPart part) 
   for (size_t offset = first; offset < size; offset += kBlockBytes) {
     bytes.resize(std::min(kBlockBytes, size - offset));
     file.read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
-    if (!file) return LogDamage{offset, "it cannot be read"};
+    if (!file) return unread_at(offset);
     std::string_view block = bytes;
     size_t end = end_of_records(block);
     if (suspect && end != 0) return suspect;

@@ -58,6 +58,12 @@ std::string numbered_name(uint64_t number) {
   return name;
 }
 
+uint64_t number_of_name(std::string_view name) {
+  uint64_t number = 0;
+  for (const char byte : name) number = number << 8 | static_cast<uint8_t>(byte);
+  return number;
+}
+
 void Change::append(const RecordKey& key, std::string_view bytes, bool replaces,
                     std::string* changes) {
   DYNO_CHECK(bytes.size() <= UINT32_MAX);

@@ -44,6 +44,7 @@ struct RecordKey {
 
 // A name for the record with that number: its eight bytes, big-endian, so that names sort alike.
 [[nodiscard]] std::string numbered_name(uint64_t number);
+[[nodiscard]] uint64_t number_of_name(std::string_view name);
 
 struct Change {
   static void append(const RecordKey& key, std::string_view bytes, bool replaces,

@@ -13,7 +13,7 @@
 #include <xxhash.h>
 
 #include "engine/disk/rocks_status.h"
-#include "engine/disk/store_damage.h"
+#include "engine/disk/store_failure.h"
 
 namespace dyno {
 namespace {
@@ -68,10 +68,10 @@ std::shared_ptr<rocksdb::FileChecksumGenFactory> DataFile::checksum_factory() {
   return std::make_shared<ChecksumFactory>();
 }
 
-std::string DataFile::verify() const {
+std::string DataFile::verify(Cache cache) const {
   if (checksum.empty()) return text(rocksdb::VerifySstFileChecksum({}, {}, path));
   std::string found;
-  int error = read_checksum(path, O_DIRECT, &found);
+  int error = read_checksum(path, cache == Cache::kAvoided ? O_DIRECT : 0, &found);
   if (error == EINVAL) error = read_checksum(path, 0, &found);
   if (error != 0) return text(rocksdb::Status::IOError(path, std::strerror(error)));
   return found == checksum ? "" : std::string(kCorruption) + path + " is not as it was written";

@@ -17,9 +17,10 @@ namespace dyno {
 struct DataFile {
   [[nodiscard]] static std::shared_ptr<rocksdb::FileChecksumGenFactory> checksum_factory();
 
-  // Says what is wrong with it; empty: nothing is. It reads past the system's cache where it can,
-  // since that may have a sound copy of what the disk has lost.
-  [[nodiscard]] std::string verify() const;
+  // The system's cache may have a sound copy of what the disk has lost.
+  enum class Cache { kAvoided, kUsed };
+  // Says what is wrong with it; empty: nothing is.
+  [[nodiscard]] std::string verify(Cache cache = Cache::kAvoided) const;
 
   bool operator==(const DataFile&) const = default;
 

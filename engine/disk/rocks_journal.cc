@@ -13,6 +13,7 @@
 #include <span>
 #include <utility>
 
+#include "engine/disk/rocks_options.h"
 #include "engine/disk/rocks_status.h"
 #include "engine/disk/store_damage.h"
 #include "protocol/check.h"
@@ -22,12 +23,8 @@ namespace {
 
 // The record with the key of the first page that is not settled.
 constexpr std::string_view kSettledName = "settled";
-
-uint64_t page_number(std::string_view key) {
-  uint64_t number = 0;
-  for (const char byte : key) number = number << 8 | static_cast<uint8_t>(byte);
-  return number;
-}
+// A file with more has many blocks, as a rule.
+constexpr size_t kSparseChangesMax = 32'768;
 
 // Unlike DB::SyncWAL(), a write of nothing is refused while the database has an error.
 rocksdb::Status sync_log(rocksdb::DB& db) {
@@ -106,7 +103,7 @@ std::string Journal::read_settled(const rocksdb::Snapshot* snapshot, uint64_t* e
   options.snapshot = snapshot;
   std::string first;
   const rocksdb::Status status = db_->Get(options, RecordKey::other(kSettledName).bytes(), &first);
-  *end = page_number(first);
+  *end = number_of_name(first);
   return status.IsNotFound() ? std::string() : text(status);
 }
 
@@ -123,18 +120,18 @@ rocksdb::ColumnFamilyOptions Journal::family_options() const {
   return options;
 }
 
-std::string Journal::open(rocksdb::DB& db, Families families, bool salvages) {
+std::string Journal::open(rocksdb::DB& db, Families families, Salvage salvage) {
   db_ = &db;
   families_ = families;
   if (std::string why = read_settled(nullptr, &sealed_end_); !why.empty()) return why;
   *first_kept_ = next_page_ = sealed_end_;
-  std::string why = read_pages(salvages);
-  if (why.empty() && salvages) why = delete_pages_from(next_page_);
+  std::string why = read_pages(salvage);
+  if (why.empty() && salvage == Salvage::kGap) why = delete_pages_from(next_page_);
   if (why.empty()) thread_ = std::thread([this] { run(); });
   return why;
 }
 
-std::string Journal::read_pages(bool salvages) {
+std::string Journal::read_pages(Salvage salvage) {
   std::unique_ptr<rocksdb::Iterator> page(db_->NewIterator({}, families_[0]));
   std::unique_ptr<rocksdb::Iterator> other(db_->NewIterator({}, families_[1]));
   page->Seek(numbered_name(sealed_end_));
@@ -143,10 +140,10 @@ std::string Journal::read_pages(bool salvages) {
     if (!page->Valid() || (other->Valid() && other->key().compare(page->key()) < 0)) {
       page.swap(other);
     }
-    const uint64_t number = page_number(page->key().ToStringView());
+    const uint64_t number = number_of_name(page->key().ToStringView());
     if (number != next_page_) {
       // A family that cannot be read only seems to have ended.
-      if (salvages || !page->status().ok() || !other->status().ok()) break;
+      if (salvage == Salvage::kGap || !page->status().ok() || !other->status().ok()) break;
       const std::string page_name = next_page_ == sealed_end_
                                         ? std::string(kFirstPage)
                                         : "page " + std::to_string(next_page_);
@@ -158,7 +155,9 @@ std::string Journal::read_pages(bool salvages) {
     }
     ++next_page_;
   }
-  return text(page->status().ok() ? other->status() : page->status());
+  std::string why = text(page->status().ok() ? other->status() : page->status());
+  if (salvage == Salvage::kDamage && is_damage(why)) why.swap(damage_);
+  return why;
 }
 
 std::string Journal::delete_pages_from(uint64_t first) {
@@ -313,7 +312,8 @@ void Journal::run() {
 
 std::string Journal::add_file(const WriteBuffer& buffer, uint64_t end) {
   const std::string path = db_->GetName() + "/" + std::string(kFileName);
-  const rocksdb::Options options = db_->GetOptions();
+  rocksdb::Options options = db_->GetOptions();
+  if (buffer.size() <= kSparseChangesMax) sharpen_filter(&options);
   // After a crash this may be a second name of a file that RocksDB has taken over.
   rocksdb::Status status = options.env->FileExists(path);
   if (status.ok()) status = options.env->DeleteFile(path);

@@ -67,9 +67,16 @@ class Journal {
   void set_memory_bytes(size_t memory_bytes);
   // What the families must be opened with.
   [[nodiscard]] rocksdb::ColumnFamilyOptions family_options() const;
-  // The database must outlive this. `salvages`: a gap is no failure, but the end; the pages behind
-  // it are deleted.
-  [[nodiscard]] std::string open(rocksdb::DB& db, Families families, bool salvages);
+  // What is no failure of open(), but the end of the journal.
+  enum class Salvage {
+    kNothing,
+    kGap,     // The pages behind it are deleted.
+    kDamage,  // In a file, as a snapshot has its pages. The store must then be rewritten.
+  };
+  // The database must outlive this.
+  [[nodiscard]] std::string open(rocksdb::DB& db, Families families, Salvage salvage);
+  // The damage at which that has ended it, if any.
+  [[nodiscard]] const std::string& damage() const { return damage_; }
 
   // As RocksStore::write(). Waits while both buffers are full. Once settling has failed, it fails
   // too, until resume() succeeds.
@@ -125,7 +132,7 @@ class Journal {
   // Reads the number of the first page that is not settled.
   [[nodiscard]] std::string read_settled(const rocksdb::Snapshot* snapshot, uint64_t* end) const;
 
-  [[nodiscard]] std::string read_pages(bool salvages);
+  [[nodiscard]] std::string read_pages(Salvage salvage);
   [[nodiscard]] std::string delete_pages_from(uint64_t first);
 
   void run();
@@ -138,6 +145,7 @@ class Journal {
   rocksdb::DB* db_ = nullptr;
   Families families_{};
   RecordFold& fold_;
+  std::string damage_;
   std::atomic<size_t> buffer_bytes_{0};
   // RocksDB leaves the pages before this one out of the files that it writes.
   const std::shared_ptr<std::atomic<uint64_t>> first_kept_;

@@ -27,11 +27,16 @@ namespace dyno {
 namespace {
 
 constexpr double kFilterBitsPerKey = 10;
+constexpr double kSharpFilterBitsPerKey = 24;
 constexpr double kGatheredFilterShare = 0.02;
 // Size of a block, which is read, checked and unpacked as a whole for a single value. A scratch
 // store has smaller ones, since its values are read one by one.
 constexpr size_t kBlockBytes = size_t{16} << 10;
 constexpr size_t kScratchBlockBytes = size_t{4} << 10;
+// The index has two keys of each block, in memory. So blocks with long keys are larger: otherwise
+// the record of an eviction would take more memory than the key did.
+constexpr size_t kBlockPerKey = 64;
+constexpr size_t kBlockBytesMax = size_t{4} << 20;
 // Number of files from gathered writes that triggers a compaction. Each compaction rewrites the
 // whole next level, so a durable store, which is written far more often than read, waits longer.
 constexpr int kFilesToCompact = 24;
@@ -144,18 +149,26 @@ class Resumable final : public rocksdb::EventListener {
   }
 };
 
-// Gives a large record a block of its own, so that reading its neighbours does not read it.
+// Gives a large record a block of its own, so that reading its neighbours does not read it. The
+// records that are not of keys begin a block, too: a store cannot be salvaged without them.
 class LargeApart final : public rocksdb::FlushBlockPolicy {
  public:
   bool Update(const rocksdb::Slice& key, const rocksdb::Slice& value) override {
     const size_t bytes = key.size() + value.size();
-    const bool cuts = bytes_ >= kBlockBytes || (bytes_ != 0 && bytes >= kBlockBytes);
+    const bool is_other = RecordKey::read(key.ToStringView()).slot == RecordKey::kOther;
+    const bool begins_others = is_other && !std::exchange(has_others_, true);
+    const size_t full_bytes = std::clamp(kBlockPerKey * key.size(), kBlockBytes, kBlockBytesMax);
+    full_bytes_ = std::max(full_bytes_, full_bytes);
+    const bool cuts = bytes_ != 0 && (std::max(bytes_, bytes) >= full_bytes_ || begins_others);
     bytes_ = cuts ? bytes : bytes_ + bytes;
+    if (cuts) full_bytes_ = full_bytes;
     return cuts;
   }
 
  private:
-  size_t bytes_ = 0;  // Size of the block being written.
+  size_t bytes_ = 0;       // Size of the block being written,
+  size_t full_bytes_ = 0;  // and that at which it ends.
+  bool has_others_ = false;
 };
 class LargeApartFactory final : public rocksdb::FlushBlockPolicyFactory {
  public:
@@ -222,6 +235,7 @@ rocksdb::Options record_options(const RocksStore::Options& options, RecordFold& 
   db.write_buffer_size = options.buffer_bytes;
   db.max_write_buffer_number = kBuffersMax;
   db.max_background_jobs = 2;
+  db.disable_auto_compactions = options.awaits_salvage;
   db.max_manifest_file_size = options.list_bytes_max;
   db.allow_concurrent_memtable_write = false;
   db.bytes_per_sync = size_t{1} << 20;
@@ -242,6 +256,12 @@ rocksdb::Options record_options(const RocksStore::Options& options, RecordFold& 
   options.is_scratch ? set_up_scratch(&db, &table) : set_up_durable(fold, &db, &table);
   db.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return db;
+}
+
+void sharpen_filter(rocksdb::Options* db) {
+  auto table = *db->table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
+  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(kSharpFilterBitsPerKey));
+  db->table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
 }
 
 void pass_over_log_damage(rocksdb::Options* db) {

@@ -14,8 +14,8 @@
 // store then has all changes up to some moment before the damage, and no later one. A store with
 // other damage can be *replaced* by an empty one, or *rewritten* while it is open.
 //
-// Functions that return a string return the reason for a failure, empty on success. Thread-safe,
-// except for open(). Nothing outside this folder knows RocksDB.
+// Functions that return a string return the reason for a failure (store_failure.h), empty on
+// success. Thread-safe, except for open(). Nothing outside this folder knows RocksDB.
 #pragma once
 
 #include <atomic>
@@ -32,6 +32,7 @@
 
 #include "engine/disk/record.h"
 #include "engine/disk/rocks_data_file.h"
+#include "engine/disk/store_failure.h"
 #include "engine/disk/store_folder.h"
 #include "engine/replica/stamp.h"
 #include "protocol/token.h"
@@ -42,13 +43,10 @@ class FileSystem;
 
 namespace dyno {
 
+class KeyCensus;
+
 class RocksStore {
  public:
-  // The failure of everything while resume() cannot open the files again.
-  static constexpr std::string_view kIsShut = "the files are not open";
-  // Whether the same call may succeed later: the reason is no damage.
-  [[nodiscard]] static bool may_pass(std::string_view reason);
-
   struct Options {
     std::string path;
     size_t cache_bytes = size_t{64} << 20;   // For blocks that were read.
@@ -62,6 +60,8 @@ class RocksStore {
     // open() checks all files, and replaces a store that is beyond salvage. It moves that into
     // `salvage_path`, unless an earlier one is still there.
     bool replaces_damaged = false;
+    // No compaction begins before salvage_files(): one that meets damage stops the store.
+    bool awaits_salvage = false;
     // Unless empty, a thread calls it when it begins a compaction, and when it ends that.
     std::function<void(bool begins)> note_compaction;
     // Unless empty, it is told why a key could not be read.
@@ -176,8 +176,12 @@ class RocksStore {
   [[nodiscard]] std::string snapshot(const std::string& path);
   // Compaction may delete any at any time.
   [[nodiscard]] std::vector<DataFile> data_files() const;
-  // Whether one may be damaged. If compaction has met that, resume() fails meanwhile: it would have
-  // to close files that can still be read, and that may never open again.
+  [[nodiscard]] bool has_file(const DataFile& file) const;
+  // Says what is wrong with the list of files, or with logs so short that they may stay for long.
+  // What changes meanwhile may seem damaged once.
+  [[nodiscard]] std::string verify_logs();
+  // Whether a file may be damaged. If compaction has met that, resume() fails meanwhile: it would
+  // have to close files that can still be read, and that may never open again.
   void set_suspect(bool is_suspect) { is_suspect_.store(is_suspect); }
   [[nodiscard]] bool is_suspect() const { return is_suspect_.load(); }
   // Replaces all files with those of an empty store that `fill` has written the keys to. Of the
@@ -186,6 +190,18 @@ class RocksStore {
   [[nodiscard]] std::string rewrite(const std::function<std::string(RocksStore&)>& fill);
   // Why that is bound to fail, as for lack of room.
   [[nodiscard]] std::string try_rewrite() const;
+  // Checks the data files. If any is damaged, it links all files into `keep_path`, and rewrites the
+  // store from itself: each key is then as it was last written, or gone. `give_up` is told of those
+  // whose names can still be read. REQUIRES: Options::awaits_salvage; no other thread uses the
+  // store.
+  struct Salvage {
+    std::string damage;         // Empty: there was none.
+    uint64_t slots = 0;         // That may have lost keys.
+    bool drops_writes = false;  // It was in the journal, which is salvaged like a log.
+  };
+  using GiveUp = std::function<void(const RecordKey& key)>;
+  [[nodiscard]] std::string salvage_files(const std::string& keep_path, const GiveUp& give_up,
+                                          Salvage* found);
   // Rewrites all files, to drop deleted data from them.
   [[nodiscard]] std::string compact();
   // Makes a running compact() return soon and later ones do nothing. Callable from any thread.
@@ -209,7 +225,8 @@ class RocksStore {
   [[nodiscard]] std::string open_empty();
   [[nodiscard]] std::string open_or_salvage();
   [[nodiscard]] std::string open_intact();
-  [[nodiscard]] std::string salvage();
+  [[nodiscard]] std::string salvage_logs();
+  [[nodiscard]] std::string verify_files() const;
   [[nodiscard]] std::string open_files(bool salvages = false);
   [[nodiscard]] std::string write_durable(std::string changes, std::span<const size_t> others_at,
                                           bool sync);
@@ -219,6 +236,10 @@ class RocksStore {
   // Ends compaction, and checks the data files.
   [[nodiscard]] std::string finish_successor();
   [[nodiscard]] std::string yield_to(RocksStore& successor);
+  [[nodiscard]] std::string copy_readable(const KeyCensus& census, RocksStore& to,
+                                          const GiveUp& give_up, Salvage* found);
+  [[nodiscard]] std::string read_key_by_key(const KeyCensus& census, SlotIndex slot,
+                                            const Visit& visit, const GiveUp& give_up);
 
   Options options_;
   bool had_torn_write_ = false;
@@ -227,6 +248,7 @@ class RocksStore {
   std::string damage_;
   std::atomic<bool> sync_failed_{false};  // Of a log that may still be needed.
   std::atomic<bool> is_suspect_{false};
+  bool has_bad_log_ = false;  // As verify_logs() has found last. Used between writes.
   RecordFold fold_;
   std::mutex turnstile_;  // Before mutex_, which would let new readers pass a rewrite for ever.
   mutable std::shared_mutex mutex_;  // Held exclusively while files_ changes.

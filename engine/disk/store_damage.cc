@@ -2,6 +2,7 @@
 #include "engine/disk/store_damage.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <cstdlib>
 #include <filesystem>
@@ -57,6 +58,23 @@ Listing logs_in(const std::string& path) {
   return found;
 }
 
+// Never replaces an earlier copy, since the log may have been cut since. Nor does it rely on that
+// one: a new store uses the same names again.
+std::error_code copy_log(const std::filesystem::path& log, const std::filesystem::path& folder) {
+  namespace fs = std::filesystem;
+  const fs::path unfinished = folder / ".unfinished";
+  fs::path copy = folder / log.filename();
+  std::error_code error;
+  if (fs::exists(copy, error)) {
+    const auto written = std::chrono::file_clock::to_sys(fs::last_write_time(log, error));
+    copy += "." + std::to_string(written.time_since_epoch().count());
+  }
+  if (!error) fs::copy_file(log, unfinished, fs::copy_options::overwrite_existing, error);
+  if (!error) error = sync_path(unfinished, O_RDONLY);
+  if (!error) fs::rename(unfinished, copy, error);
+  return error ? error : sync_name(copy);
+}
+
 }  // namespace
 
 std::string for_each_log(const std::string& path,
@@ -66,6 +84,10 @@ std::string for_each_log(const std::string& path,
     if (std::string why = visit(log); !why.empty()) return why;
   }
   return failure;
+}
+
+uint64_t bytes_of_logs(const std::string& path) {
+  return logs_in(path).bytes();
 }
 
 std::string find_list_damage(const std::string& path) {
@@ -83,9 +105,11 @@ std::string find_list_damage(const std::string& path) {
   };
   if (!has_list) return has_data || opened.exists ? missing(path + "/CURRENT") : "";
   const std::string list = list_of_files(path);
-  // RocksDB tells whether CURRENT is empty or cannot be read.
-  if (list.empty()) return {};
   std::error_code error;
+  if (std::filesystem::is_empty(path + "/CURRENT", error))
+    return missing("the text of " + path + "/CURRENT");
+  // RocksDB tells why it cannot be read.
+  if (list.empty()) return {};
   if (!std::filesystem::exists(list, error)) {
     return error ? error.message() : missing(list + ", which CURRENT names,");
   }
@@ -144,11 +168,9 @@ std::string cut_logs_at_damage(const std::string& path) {
 
 std::string copy_logs(const std::string& path, const std::string& to) {
   const auto [logs, failure] = logs_in(path);
-  std::error_code error;
-  std::filesystem::create_directories(to, error);
+  std::error_code error = make_folder(to);
   for (const std::filesystem::path& log : logs) {
-    if (error) break;
-    std::filesystem::copy(log, to, std::filesystem::copy_options::skip_existing, error);
+    if (!error) error = copy_log(log, to);
   }
   return error ? "its damaged logs cannot be copied to " + to + ": " + error.message() : failure;
 }

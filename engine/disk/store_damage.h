@@ -9,12 +9,11 @@
 #include <string_view>
 
 #include "engine/disk/log_damage.h"
+#include "engine/disk/store_failure.h"
 
 namespace dyno {
 
-// Begins the text of all damage, as in RocksDB. A file that cannot be read is not damaged.
-inline constexpr std::string_view kCorruption = "Corruption: ";
-// In that text: the journal (rocks_journal.h) does not go on where the files end.
+// In the text of damage: the journal (rocks_journal.h) does not go on where the files end.
 inline constexpr std::string_view kFirstPage = "the first page";
 
 // Calls visit(path of a log), the oldest first, until it returns a failure. Returns that, or why
@@ -22,8 +21,10 @@ inline constexpr std::string_view kFirstPage = "the first page";
 [[nodiscard]] std::string for_each_log(const std::string& path,
                                        const std::function<std::string(const std::string&)>& visit);
 
-// Says what is wrong with the list of files in that directory; empty: nothing is. REQUIRES, as all
-// below: no process has the store open.
+[[nodiscard]] uint64_t bytes_of_logs(const std::string& path);
+
+// Says what is wrong with the list of files in that directory; empty: nothing is. This and all
+// below are reliable only while nobody changes the store.
 [[nodiscard]] std::string find_list_damage(const std::string& path);
 
 // The same for its logs. `part` is how much of each to look at.

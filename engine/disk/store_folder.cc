@@ -4,17 +4,15 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <chrono>
 #include <filesystem>
+#include <fstream>
 #include <system_error>
 
 #include "engine/disk/folder.h"
 
 namespace dyno {
 namespace {
-
-std::error_code sync_name(const std::filesystem::path& path) {
-  return sync_folder(path.has_parent_path() ? path.parent_path() : ".");
-}
 
 std::error_code make_mark(const std::string& path) {
   const std::error_code error = sync_path(path, O_WRONLY | O_CREAT);
@@ -43,7 +41,7 @@ std::string StoreFolder::prepare() const {
     if (!error && !fs::exists(path_, error) && !error) fs::rename(old_path(), path_, error);
     if (!error) error = sync_name(path_);
   }
-  if (!error) fs::create_directories(path_, error);
+  if (!error) error = make_folder(path_);
   if (error) return cannot_be("made", error);
   if (fs::exists(replaced_path(), error)) fs::rename(replaced_path(), lack_path(), error);
   return cannot_be("marked as replaced", error);
@@ -70,13 +68,44 @@ void StoreFolder::note_repaired() const {
   std::filesystem::remove(lack_path(), error);
 }
 
-std::string StoreFolder::set_aside(const std::string& folder) const {
+std::string StoreFolder::set_aside(const std::string& folder, int64_t ended_ms) const {
   namespace fs = std::filesystem;
   const fs::path aside = folder / fs::path(path_).filename();
-  std::error_code error = make_mark(replaced_path());
-  if (!error) fs::create_directories(folder, error);
+  std::ofstream(ended_path()) << ended_ms << "\n";
+  std::error_code error = sync_path(ended_path(), O_RDONLY);
+  if (!error) error = make_folder(folder);
+  if (!error && has_successor())
+    fs::rename(successor_path(), StoreFolder(aside).successor_path(), error);
+  // Otherwise what it has succeeded would take its place.
+  if (std::string why = error ? "" : tidy_up(); !why.empty()) return why;
+  if (!error) error = make_mark(replaced_path());
   if (!error) fs::rename(path_, aside, error);
   return error ? cannot_be("moved to " + aside.string(), error) : prepare();
+}
+
+int64_t StoreFolder::written_ms() const {
+  using std::chrono::file_clock;
+  using std::chrono::milliseconds;
+  milliseconds latest{0};
+  for (const std::filesystem::path& file : files_in(path_).files) {
+    std::error_code error;
+    const auto time = std::filesystem::last_write_time(file, error);
+    if (!error)
+      latest = std::max(
+          latest, std::chrono::ceil<milliseconds>(file_clock::to_sys(time).time_since_epoch()));
+  }
+  return latest.count();
+}
+
+int64_t StoreFolder::ended_ms() const {
+  int64_t ms = 0;
+  std::ifstream(ended_path()) >> ms;
+  return ms;
+}
+
+bool StoreFolder::has_successor() const {
+  std::error_code error;
+  return std::filesystem::exists(successor_path(), error);
 }
 
 std::string StoreFolder::try_successor(uint64_t spare_bytes) const {
@@ -87,11 +116,8 @@ std::string StoreFolder::try_successor(uint64_t spare_bytes) const {
       !S_ISDIR(own.st_mode) || own.st_dev != parent.st_dev) {
     return path_ + " is no plain folder that could be replaced";
   }
-  uint64_t bytes = spare_bytes;
+  uint64_t bytes = spare_bytes + files_in(path_).bytes();
   std::error_code error;
-  for (const fs::path& file : files_in(path_).files) {
-    if (const uint64_t size = fs::file_size(file, error); !error) bytes += size;
-  }
   constexpr uint64_t kCompactionBytesMax = uint64_t{256} << 20;
   bytes += std::min(bytes, kCompactionBytesMax);
   return fs::space(path_, error).available < bytes ? "the disk has no room for a copy of " + path_
@@ -118,8 +144,7 @@ std::string StoreFolder::tidy_up() const {
 
 std::string StoreFolder::link_into(const std::string& folder) const {
   namespace fs = std::filesystem;
-  std::error_code error;
-  fs::create_directories(folder, error);
+  std::error_code error = make_folder(folder);
   if (!error)
     fs::copy(path_, folder, fs::copy_options::recursive | fs::copy_options::create_hard_links,
              error);

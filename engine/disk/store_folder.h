@@ -5,7 +5,8 @@
 //
 //   db/salvaged   An empty file: the store lacks writes.
 //   db.replaced   Stands for that while `db` is set aside: it would pass for a new store meanwhile.
-//   db.successor  A copy. It is complete if there is the next, and otherwise worthless.
+//   db/ended      In one that was set aside: the Unix time of its last write in ms, in decimal.
+//   db.successor  A copy. It is complete if there is the next, and otherwise may lack keys.
 //   db.succeeded  What the successor replaces.
 //
 // Functions return the reason for a failure, empty on success. Whoever moves a folder has closed
@@ -32,9 +33,14 @@ class StoreFolder {
   void note_repaired() const;
 
   // Moves it into `folder`, unless that has an earlier one. An empty one that lacks writes remains.
-  [[nodiscard]] std::string set_aside(const std::string& folder) const;
+  [[nodiscard]] std::string set_aside(const std::string& folder, int64_t ended_ms) const;
+  // By the times of its files, which opening it changes. Both are 0 if they are not known.
+  [[nodiscard]] int64_t written_ms() const;
+  // As set_aside() was told.
+  [[nodiscard]] int64_t ended_ms() const;
 
   [[nodiscard]] std::string successor_path() const { return path_ + ".successor"; }
+  [[nodiscard]] bool has_successor() const;
   // Whether there can be one, which may be larger by `spare_bytes`.
   [[nodiscard]] std::string try_successor(uint64_t spare_bytes) const;
   // REQUIRES: the successor is synced. The next prepare() puts it in place.
@@ -47,6 +53,7 @@ class StoreFolder {
  private:
   [[nodiscard]] std::string lack_path() const { return path_ + "/salvaged"; }
   [[nodiscard]] std::string replaced_path() const { return path_ + ".replaced"; }
+  [[nodiscard]] std::string ended_path() const { return path_ + "/ended"; }
   [[nodiscard]] std::string old_path() const { return path_ + ".succeeded"; }
 
   const std::string path_;

@@ -3,7 +3,6 @@
 // INFO persistence: the data on disk, with Redis' field names where they exist, and otherwise our
 // own.
 #include "engine/keyspace.h"
-#include "engine/stats.h"
 #include "src/commands/info_section.h"
 #include "src/server.h"
 #include "src/storage/scratch_values.h"
@@ -33,6 +32,7 @@ void add_storage(Storage& storage, const WriteLog::Figures& log, Section& s) {
   s.add("storage_rewrites", scrubbed.rewrites);
   s.add("storage_is_damaged", scrubbed.damage.empty() ? 0 : 1);
   s.add("storage_damage_obstacle", scrubbed.obstacle);
+  s.add("storage_keeps_damaged", storage.keeps_damaged() ? 1 : 0);
   s.add("storage_dirty_slots", log.dirty_slots);
   s.add("storage_failing_since", log.failing_since_ms / 1000);
   s.add("storage_last_error", log.reason);
@@ -72,6 +72,7 @@ void add_scratch_values(const ScratchValues& values, Section& s) {
   s.add("storage_written_bytes", figures.written_bytes);
   s.add("storage_failures", figures.failures);
   s.add("storage_records_not_erased", figures.forgotten_lost);
+  s.add("storage_failing_since", figures.failing_since_ms / 1000);
   s.add("storage_last_error", figures.write_failure);
   add_store(figures.store, s);
 }
@@ -92,7 +93,7 @@ void add_persistence(Server& server, std::string* text) {
   s.add("async_loading", storage != nullptr && !storage->warm_up().is_done() ? 1 : 0);
   s.add("current_cow_peak", int64_t{0});
   s.add("current_cow_size", int64_t{0});
-  s.add("rdb_changes_since_last_save", sum_stats([](ThreadStats& t) { return t.changes.get(); }));
+  s.add("rdb_changes_since_last_save", Snapshots::change_count() - saved.changes);
   s.add("rdb_bgsave_in_progress", saved.is_running ? 1 : 0);
   s.add("rdb_last_save_time", saved.saved_ms / 1000);
   s.add("rdb_last_bgsave_status", saved.failure.empty() ? "ok" : "err");
@@ -105,7 +106,8 @@ void add_persistence(Server& server, std::string* text) {
   s.add("aof_rewrite_scheduled", int64_t{0});
   s.add("aof_last_rewrite_time_sec", int64_t{-1});
   s.add("aof_current_rewrite_time_sec", int64_t{-1});
-  s.add("aof_last_bgrewrite_status", "ok");
+  s.add("aof_last_bgrewrite_status",
+        storage != nullptr && storage->has_compaction_failed() ? "err" : "ok");
   s.add("aof_rewrites", int64_t{0});
   s.add("aof_last_write_status", log.failing_since_ms != 0 ? "err" : "ok");
   s.add("aof_last_cow_size", int64_t{0});

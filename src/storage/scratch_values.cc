@@ -237,6 +237,7 @@ void ScratchValues::note_write(const std::string& failure) {
     std::lock_guard lock(mutex_);
     if (!failure.empty()) ++figures_.failures;
     if (std::exchange(figures_.write_failure, failure).empty() == failure.empty()) return;
+    figures_.failing_since_ms = failure.empty() ? 0 : unix_time_ms();
   }
   server_.refuse_writes(failure);
   server_.log().write(

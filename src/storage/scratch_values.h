@@ -50,6 +50,7 @@ class ScratchValues final : public ValueStore {
     uint64_t failures = 0;
     uint64_t forgotten_lost = 0;  // Records that were not erased because there were too many.
     std::string write_failure;    // Why the disk takes no values at the moment.
+    int64_t failing_since_ms = 0;
     RocksStore::Figures store;
   };
   [[nodiscard]] Figures figures() const;

@@ -2,17 +2,14 @@
 #include "src/storage/scrubber.h"
 
 #include <algorithm>
-#include <array>
-#include <cerrno>
 #include <chrono>
-#include <cstring>
 #include <filesystem>
 #include <utility>
 #include <vector>
 
 #include "engine/cold_keys.h"
 #include "engine/disk/rocks_data_file.h"
-#include "engine/disk/store_damage.h"
+#include "engine/disk/store_failure.h"
 #include "engine/system_clock.h"
 #include "src/named_thread.h"
 #include "src/storage/slot_records.h"
@@ -34,16 +31,6 @@ constexpr size_t kReplacedMin = 16;
 constexpr size_t kReplacedMax = 16'384;
 constexpr size_t kToldNameBytes = 128;
 constexpr uint64_t kToldKeysMax = 1000;
-
-bool is_bad_sector(const std::string& why) {
-  return std::ranges::any_of(std::array{EIO, EBADMSG, EUCLEAN},
-                             [&](int error) { return why.ends_with(std::strerror(error)); });
-}
-
-// As opposed to a lack of space, of memory or of descriptors.
-bool is_damage(const std::string& why) {
-  return why.starts_with(kCorruption) || is_bad_sector(why) || why.ends_with(std::strerror(ENOENT));
-}
 
 // Fit for a line of INFO.
 std::string describe(int db, std::string_view key) {
@@ -111,11 +98,10 @@ bool Scrubber::rest(int64_t duration_us) {
 
 void Scrubber::run(const std::function<bool()>& is_all_read) {
   int64_t scrubbed_us = monotonic_us();  // The start has read all files.
+  // Nothing could be done about a suspicion yet.
+  while (!is_all_read() && rest(kLookEveryUs)) store_.set_suspect(false);
+  if (is_all_read()) (void)store_.folder().tidy_up();
   while (rest(kLookEveryUs)) {
-    if (!is_all_read()) {
-      store_.set_suspect(false);  // Nothing could be done about it.
-      continue;
-    }
     follow_suspicion();
     const int64_t interval_us = config_.scrub_interval_s * kSecondUs;
     if (interval_us == 0 || monotonic_us() - scrubbed_us < interval_us) continue;
@@ -125,10 +111,12 @@ void Scrubber::run(const std::function<bool()>& is_all_read) {
   if (is_alone() && is_all_read() && figures().damage.empty()) follow_suspicion();
   store_.set_suspect(false);
   if (figures().damage.empty()) return;
-  log_.write(LogLevel::kWarning, "the node ends with a damaged file: it cannot read its data back");
+  log_.write(LogLevel::kWarning,
+             "the node ends with a damaged file: it cannot read all its data back");
 }
 
 void Scrubber::scrub() {
+  examine({});
   for (const DataFile& file : store_.data_files()) {
     if (is_stopping()) return;
     examine(file);
@@ -147,7 +135,6 @@ void Scrubber::follow_suspicion() {
     const auto named = std::ranges::find_if(files, [&](const DataFile& file) {
       return why.find(std::filesystem::path(file.path).filename()) != why.npos;
     });
-    // Damage to any other file may keep the store shut.
     examine(named == files.end() ? DataFile() : *named);
   }
   lock.lock();
@@ -159,9 +146,10 @@ void Scrubber::follow_suspicion() {
 std::string Scrubber::check(const DataFile& file) const {
   // A volume that has gone may come back.
   if (std::string why = store_.look(); !why.empty()) return why;
-  if (std::string why = store_.refusal(); !why.empty() || file.path.empty()) return why;
+  if (std::string why = store_.refusal(); !why.empty()) return why;
+  if (file.path.empty()) return store_.verify_logs();
   std::string why = file.verify();
-  if (why.empty() || std::ranges::count(store_.data_files(), file) != 0) return why;
+  if (why.empty() || store_.has_file(file)) return why;
   return store_.refusal();
 }
 
@@ -189,6 +177,36 @@ void Scrubber::examine(const DataFile& file) {
 }
 
 // --- Mending ------------------------------------------------------------------------------------
+
+std::string Scrubber::salvage_files() {
+  const std::string keep_path = new_keep_path();
+  uint64_t given_up = 0;
+  RocksStore::Salvage found;
+  std::string why = store_.salvage_files(
+      keep_path, [&](const RecordKey& key) { note_given_up(key, &given_up); }, &found);
+  if (!why.empty() || found.damage.empty()) return why;
+  if (found.drops_writes) log_.write(LogLevel::kWarning, kLogSalvaged);
+  log_.write(LogLevel::kWarning,
+             "a data file was damaged: the keys of its damaged blocks are lost, named here or not",
+             {{"error", found.damage},
+              {"slots", std::to_string(found.slots)},
+              {"values_given_up", std::to_string(given_up)},
+              {"copy", keep_path}});
+  const std::lock_guard lock(mutex_);
+  ++figures_.rewrites;
+  suspicion_.clear();
+  store_.set_suspect(false);
+  return {};
+}
+
+std::string Scrubber::new_keep_path() const {
+  return salvage_path_ + "/db-" + std::to_string(unix_time_ms());
+}
+
+void Scrubber::note_given_up(const RecordKey& key, uint64_t* count) const {
+  if (++*count > kToldKeysMax) return;
+  log_.write(LogLevel::kWarning, "a value is given up", {{"key", describe(key.db, key.name)}});
+}
 
 std::string Scrubber::mend(const std::string& damage) {
   store_.set_suspect(true);
@@ -237,14 +255,12 @@ std::string Scrubber::rewrite(const std::string& damage) {
   const int64_t began_us = monotonic_us();
   uint64_t given_up = 0;
   const auto give_up = [&](const RecordKey& key, const std::string& why) -> std::string {
-    if (!salvages() || !is_damage(why == RocksStore::kIsShut ? store_.refusal() : why)) return why;
-    if (++given_up <= kToldKeysMax) {
-      log_.write(LogLevel::kWarning, "a value is given up", {{"key", describe(key.db, key.name)}});
-    }
-    if (given_up > 1) return {};
-    return store_.folder().link_into(salvage_path_ + "/db-" + std::to_string(unix_time_ms()));
+    if (!salvages() || !is_damage(why == kIsShut ? store_.refusal() : why)) return why;
+    note_given_up(key, &given_up);
+    return given_up > 1 ? "" : store_.folder().link_into(new_keep_path());
   };
-  failure_ = writes_.rewrite({"all data is being written anew, for " + damage, give_up});
+  failure_ =
+      writes_.rewrite({"all data is being written anew, for " + damage, give_up, is_alone()});
   readable_.reset();
   const bool is_repeated = began_us - rewritten_us_ < 2 * backoff_us_ + kBackoffMaxUs;
   rewritten_us_ = monotonic_us();

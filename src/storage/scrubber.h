@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finds damage in the data files of a durable node, and mends it while memory still has the data:
-// a restart would lose all of it, and compaction cannot get past it.
+// Finds damage in the files of a durable node, and mends it while memory still has the data:
+// a restart would lose some or all of it, and compaction cannot get past it.
 //
 //   find     Each file is read once in storage.scrub_interval, and at once when a failure names it.
 //   prepare  Until the disk has room for a copy, and all values that are not in memory can be read.
@@ -34,6 +34,9 @@ namespace dyno {
 
 class Scrubber {
  public:
+  static constexpr std::string_view kLogSalvaged =
+      "the log was damaged: the writes from the damage on are dropped";
+
   struct Figures {
     uint64_t scrubs = 0;  // Times that all files were read.
     uint64_t rewrites = 0;
@@ -47,6 +50,9 @@ class Scrubber {
            std::string salvage_path, const Log& log);
   ~Scrubber() { stop(); }
 
+  // For damage that a start finds, when memory has nothing: gives up the keys that it has hit.
+  // REQUIRES: as RocksStore::salvage_files(); the records that are not of keys have been read.
+  [[nodiscard]] std::string salvage_files();
   // It does nothing until all data is read back.
   void start(std::function<bool()> is_all_read);
   // Waits for a rewrite that has begun. Without replicas, known damage gets a last attempt.
@@ -63,7 +69,8 @@ class Scrubber {
   [[nodiscard]] bool is_stopping() const;
   void scrub();
   void follow_suspicion();
-  // Returns when the file is sound, or no longer part of the store.
+  // Returns when the file is sound, or no longer part of the store. None: all that are no data
+  // files.
   void examine(const DataFile& file);
   // Says what is wrong with it, or why that cannot be told.
   [[nodiscard]] std::string check(const DataFile& file) const;
@@ -71,6 +78,8 @@ class Scrubber {
   [[nodiscard]] std::string mend(const std::string& damage);
   [[nodiscard]] std::string find_unreadable();
   [[nodiscard]] std::string rewrite(const std::string& damage);
+  [[nodiscard]] std::string new_keep_path() const;
+  void note_given_up(const RecordKey& key, uint64_t* count) const;
   [[nodiscard]] bool is_alone() const { return !salvage_path_.empty(); }
   [[nodiscard]] bool salvages() const { return is_alone() && config_.salvage; }
   // Sets one of the texts in figures_, and logs a change.

@@ -13,6 +13,8 @@
 #include "engine/disk/folder.h"
 #include "engine/disk/rocks_data_file.h"
 #include "engine/disk/rocks_store.h"
+#include "engine/disk/store_damage.h"
+#include "engine/stats.h"
 #include "engine/system_clock.h"
 #include "protocol/number.h"
 #include "src/log.h"
@@ -76,6 +78,10 @@ std::string remove_unfinished(const std::filesystem::path& folder) {
 
 }  // namespace
 
+int64_t Snapshots::change_count() {
+  return sum_stats([](ThreadStats& each) { return each.changes.get(); });
+}
+
 std::string Snapshots::open(int64_t started_ms) {
   std::string text;
   if (std::string why = store_.get(kSavedName, &text); !why.empty()) return why;
@@ -120,6 +126,7 @@ Snapshots::State Snapshots::state() const {
 
 std::string Snapshots::run(std::string_view name) {
   const int64_t began_us = monotonic_us();
+  const int64_t changes = change_count();
   std::string why = copy_to(name);
   scrubber_.note_failure(why);
   const int64_t now_ms = unix_time_ms();
@@ -131,25 +138,28 @@ std::string Snapshots::run(std::string_view name) {
   if (!why.empty()) return why;
   state_.saved_ms = now_ms;
   state_.took_ms = (monotonic_us() - began_us) / 1000;
+  state_.changes = changes;
   ++state_.count;
   return {};
 }
 
 std::string Snapshots::copy_to(std::string_view name) {
   namespace fs = std::filesystem;
-  if (std::string why = scrubber_.figures().damage; !why.empty()) return why;
+  if (std::string why = refusal_(); !why.empty()) return why;
   // Otherwise the copy of a node that has just been filled would count as older than any other.
   writes_.append_known();
   if (writes_.is_failing() || !writes_.drain(kSnapshotDrainMs)) {
     return "the disk does not take what was written";
   }
   const fs::path fresh = folder_ / ("." + std::string(name).append(kUnfinished));
-  std::error_code error;
-  fs::create_directories(folder_, error);
+  std::error_code error = make_folder(folder_);
   if (error) return error.message();
   if (std::string why = remove_unfinished(folder_); !why.empty()) return why;
   fs::create_directory(fresh, error);
   std::string why = error ? error.message() : store_.snapshot((fresh / "db").string());
+  // RocksDB renames its copy, and does not sync the new name.
+  if (why.empty() && (error = sync_folder(fresh))) why = error.message();
+  if (why.empty()) why = find_list_damage(fresh / "db");
   if (why.empty()) why = verify(fresh / "db", folder_ / name / "db");
   if (why.empty() && (error = put_in_place(fresh, folder_ / name))) why = error.message();
   fs::remove_all(fresh, error);

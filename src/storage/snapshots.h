@@ -13,10 +13,12 @@
 #include <atomic>
 #include <cstdint>
 #include <filesystem>
+#include <functional>
 #include <mutex>
 #include <string>
 #include <string_view>
 #include <thread>
+#include <utility>
 
 namespace dyno {
 
@@ -35,16 +37,22 @@ class Snapshots {
     int64_t took_ms = -1;
     std::string failure;  // Of the last one.
     uint64_t count = 0;
+    int64_t changes = 0;  // change_count() when the last successful one began.
   };
 
+  // `refusal` says why a snapshot would be worse than the one that it replaces, if so.
   Snapshots(const std::filesystem::path& storage_path, RocksStore& store, WriteLog& writes,
-            Scrubber& scrubber, const Log& log)
+            Scrubber& scrubber, std::function<std::string()> refusal, const Log& log)
       : folder_(storage_path / "snapshots"),
         store_(store),
         writes_(writes),
         scrubber_(scrubber),
+        refusal_(std::move(refusal)),
         log_(log) {}
   ~Snapshots() { finish(); }
+
+  // Of the data, by this process.
+  [[nodiscard]] static int64_t change_count();
 
   // Reads when the last one was made. Returns why that failed.
   [[nodiscard]] std::string open(int64_t started_ms);
@@ -70,6 +78,7 @@ class Snapshots {
   RocksStore& store_;
   WriteLog& writes_;
   Scrubber& scrubber_;
+  const std::function<std::string()> refusal_;
   const Log& log_;
   std::atomic<int64_t> gives_up_us_{INT64_MAX};  // Set by finish().
   std::thread thread_;

@@ -253,7 +253,7 @@ void Spill::bring_back(ValueStore::Returning& value, int64_t began_us) {
 }
 
 void Spill::count_failure(const ColdName& name, const std::string& failure) {
-  unreadable().note_failure(name.slot, name.db, name.text, RocksStore::may_pass(failure),
+  unreadable().note_failure(name.slot, name.db, name.text, is_transient(failure),
                             monotonic_us() / 1000);
   std::unique_lock lock(mutex_);
   const uint64_t count = ++figures_.read_failures;
@@ -266,7 +266,7 @@ void Spill::count_failure(const ColdName& name, const std::string& failure) {
 void Spill::note_failure(const ColdName& name, std::string failure, int64_t began_us) {
   count_failure(name, failure);
   std::lock_guard lock(mutex_);
-  const bool may_pass = RocksStore::may_pass(failure);
+  const bool may_pass = is_transient(failure);
   read_failures_.add(name, {std::move(failure), may_pass, began_us, monotonic_us()});
 }
 

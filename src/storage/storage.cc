@@ -8,11 +8,10 @@
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
-#include <filesystem>
-#include <system_error>
 #include <utility>
 
 #include "engine/commands/function_dump.h"
+#include "engine/disk/folder.h"
 #include "engine/memory.h"
 #include "engine/system_clock.h"
 #include "src/key_slots.h"
@@ -29,8 +28,9 @@ namespace {
 constexpr std::string_view kIdentityName = "identity";
 constexpr std::string_view kFunctionsName = "functions";
 constexpr std::string_view kHeatName = "heat";
-// Where damaged logs are copied, and damaged stores moved, in storage.path.
-constexpr std::string_view kDamagedFolder = "damaged";
+constexpr std::string_view kOnlyCopy =
+    "no replica had the data that was set aside in damaged/db: salvage it, or move that folder "
+    "away";
 constexpr int kFormatVersion = 1;
 // How often tombstones are collected.
 constexpr auto kTendEvery = std::chrono::milliseconds(1000);
@@ -99,8 +99,7 @@ size_t share_of_memory(Server& server, int64_t configured, int64_t part) {
 }
 
 bool claim_folder(const std::string& path) {
-  std::error_code ignored;
-  std::filesystem::create_directories(path, ignored);
+  (void)make_folder(path);  // The store says what is wrong.
   const int fd = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   return fd < 0 || ::flock(fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK;
 }
@@ -140,10 +139,10 @@ std::string Storage::open(Replica* replica) {
   replica_ = replica;
   RocksStore::Options options = store_options(server_, "db");
   const bool has_replicas = alone_ == nullptr && !server_.ring()->topology().is_single_replica();
-  const std::string damaged =
-      server_.config().storage.path.get() + "/" + std::string(kDamagedFolder);
+  const std::string damaged = damaged_path();
   if (has_replicas || server_.config().storage.salvage) options.salvage_path = damaged;
   options.replaces_damaged = has_replicas;
+  options.awaits_salvage = !has_replicas && server_.config().storage.salvage;
   options.note_compaction = note_passing_work;
   options.note_failure = [this](const std::string& why) {
     if (scrubber_) scrubber_->note_failure(why);
@@ -165,12 +164,20 @@ std::string Storage::open(Replica* replica) {
   warm_up_ = std::make_unique<WarmUp>(*replica_, store_, server_.log());
   scrubber_ = std::make_unique<Scrubber>(*replica_, store_, *log_, server_.config().storage,
                                          has_replicas ? "" : damaged, server_.log());
+  const auto refusal = [this] {
+    return is_only_copy_aside() ? std::string(kOnlyCopy) : scrubber_->figures().damage;
+  };
   snapshots_ = std::make_unique<Snapshots>(server_.config().storage.path.get(), store_, *log_,
-                                           *scrubber_, server_.log());
+                                           *scrubber_, refusal, server_.log());
   why = snapshots_->open(server_.started_ms());
   if (why.empty()) why = open_ring_records();
   if (why.empty()) why = keep_functions(store_, *log_);
+  if (why.empty() && options.awaits_salvage) why = scrubber_->salvage_files();
   return why.empty() ? why : "storage: " + options.path + ": " + why;
+}
+
+std::string Storage::damaged_path() const {
+  return server_.config().storage.path.get() + "/damaged";
 }
 
 void Storage::log_repairs(const RocksStore::Options& options) {
@@ -179,7 +186,7 @@ void Storage::log_repairs(const RocksStore::Options& options) {
         LogLevel::kWarning,
         store_.was_replaced()
             ? "the data on disk was damaged: it is set aside, and copied from the replicas"
-            : "the log was damaged: the writes from the damage on are dropped",
+            : Scrubber::kLogSalvaged,
         {{"error", store_.damage()}, {"copy", options.salvage_path}});
   } else if (store_.had_torn_write()) {
     server_.log().write(LogLevel::kNotice, "the log ended with an unfinished write: it is dropped",
@@ -352,6 +359,7 @@ void Storage::tend() {
     lock.unlock();
     log_->look();
     follow_maxmemory();
+    look_at_damaged();
     if (warm_up_->is_done() && !std::exchange(was_warm, true)) log_unreachable_keys();
     if (alone_ != nullptr && !log_->is_failing()) forget(&tombstones);
     if (kept_.lacks_writes) look_at_repair();
@@ -365,6 +373,13 @@ void Storage::tend() {
       compacting_.post([this] { compact(); });
     }
     lock.lock();
+  }
+}
+
+void Storage::look_at_damaged() {
+  keeps_damaged_.store(!files_in(damaged_path()).files.empty());
+  if (keeps_damaged_.load() && is_only_copy_aside() && !std::exchange(has_told_only_copy_, true)) {
+    server_.log().write(LogLevel::kWarning, kOnlyCopy);
   }
 }
 
@@ -426,6 +441,7 @@ void Storage::compact() {
       Keyspace::cold_count() != 0 ? UINT64_MAX : static_cast<uint64_t>(memory::used_bytes());
   const std::string why = store_.compact();
   compacted_.disk_bytes = store_.figures().disk_bytes;
+  has_compaction_failed_.store(!why.empty());
   is_compacting_.store(false);
   if (why.empty() || ends()) return;
   scrubber_->note_failure(why);

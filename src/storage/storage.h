@@ -117,6 +117,10 @@ class Storage {
   // Soon removes deleted data from the files, which compaction would otherwise do in time.
   void compact_soon() { compact_soon_.store(true); }
   [[nodiscard]] bool is_compacting() const { return compact_soon_.load() || is_compacting_.load(); }
+  // The last of those.
+  [[nodiscard]] bool has_compaction_failed() const { return has_compaction_failed_.load(); }
+  // Whether damaged files were set aside, and nobody has deleted them yet.
+  [[nodiscard]] bool keeps_damaged() const { return keeps_damaged_.load(); }
 
  private:
   struct Alone {
@@ -134,6 +138,11 @@ class Storage {
   void note_use(std::span<const std::string_view> args);
   void write_heat();
   void log_repairs(const RocksStore::Options& options);
+  // Where damaged logs are copied, and damaged stores moved.
+  [[nodiscard]] std::string damaged_path() const;
+  // Whether the node has set its store aside, and serves although nobody could replace that.
+  [[nodiscard]] bool is_only_copy_aside() const;
+  void look_at_damaged();
   void look_at_repair();
   void tend();
   void follow_maxmemory();
@@ -169,6 +178,8 @@ class Storage {
   Tombstones evicted_;  // Of forget_evicted().
   std::atomic<bool> compact_soon_{false};
   std::atomic<bool> is_compacting_{false};
+  std::atomic<bool> has_compaction_failed_{false};
+  std::atomic<bool> keeps_damaged_{false};
   // As of the last compact(), which has them to itself while is_compacting_.
   struct {
     uint64_t disk_bytes = 0;
@@ -178,6 +189,7 @@ class Storage {
   uint64_t appended_before_ = 0;      // As of tend()'s last look.
   int64_t keys_max_ = 0;              // Since has_much_to_reclaim() was last true,
   uint64_t appended_at_reclaim_ = 0;  // and the position of the log then.
+  bool has_told_only_copy_ = false;
   bool has_counted_files_ = false;
   // Counters outlast a flush until they are collected; then the files are rewritten once more.
   bool has_flushed_counters_ = false;

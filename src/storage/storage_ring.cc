@@ -99,6 +99,15 @@ std::string Storage::follow_list(RocksStore::Batch* batch) {
   return {};
 }
 
+// Data is as old as the oldest that it was filled from: see ring/completeness.h.
+bool Storage::is_only_copy_aside() const {
+  if (alone_ != nullptr) return false;
+  const RingNode& ring = *server_.ring();
+  const SharedView view = ring.view();
+  const int64_t ended_ms = StoreFolder(damaged_path() + "/db").ended_ms();
+  return ended_ms != 0 && view->nodes[ring.self()].may_read() && stamp_ms(view->born) > ended_ms;
+}
+
 // What the node has pulled must be on disk before a successor may trust it.
 void Storage::look_at_repair() {
   const RingNode& ring = *server_.ring();

@@ -99,7 +99,7 @@ void WarmUp::run() {
   std::string failure;
   for (int slot = next(); slot >= 0 && !stopping_; slot = next()) {
     failure = read(static_cast<SlotIndex>(slot));
-    if (failure == RocksStore::kIsShut) {
+    if (failure == kIsShut) {
       // The log opens them as soon as the disk lets it.
       std::this_thread::sleep_for(kShutWait);
       failure.clear();

@@ -137,6 +137,7 @@ class WriteLog final : public FrameLog {
     std::string reason;  // For clients.
     // For a value that is only on disk, and cannot be read: why not to go on without it.
     std::function<std::string(const RecordKey& key, const std::string& why)> give_up;
+    bool is_only_copy = false;  // No replica would complete a command that a crash tears.
   };
   // Replaces the store with one that is written from memory, and returns why that has failed. The
   // disk counts as failing meanwhile. REQUIRES: all slots are read; one at a time, before stop().
@@ -198,10 +199,11 @@ class WriteLog final : public FrameLog {
   void mark_dirty(const FrameQueue::Batch& batch);
   void recover();
   [[nodiscard]] bool are_dirty_slots_read();
-  [[nodiscard]] std::string write_dirty(const Slots& slots, Stamp horizon);
+  [[nodiscard]] std::string write_dirty(RocksStore& store, const Slots& slots, Stamp horizon);
   void add_flushes_and_clock(RocksStore::Batch* batch);
   void run_rewrite(const Rewrite& order);
   [[nodiscard]] std::string fill(RocksStore& successor, const Rewrite& order);
+  [[nodiscard]] std::string catch_up(RocksStore& successor, uint64_t position, Stamp horizon);
   void advance(uint64_t position);
 
   Replica& replica_;

@@ -15,6 +15,8 @@ namespace {
 // Kept of what comes after a failure: enough for commands that were running. All that other nodes
 // write meanwhile could need far more room on a full disk than the state that results from it.
 constexpr size_t kLaterBytesMax = size_t{1} << 20;
+// No new command writes meanwhile, so the first one is the last as a rule.
+constexpr int kCatchUpsMax = 3;
 
 }  // namespace
 
@@ -102,7 +104,7 @@ void WriteLog::recover() {
   if (!write_batches(missed, known, /*sync=*/false)) return;
   // If those made the disk forget a tombstone that it had lost, the removed data is still there.
   slots.erased |= unsynced_.erased;
-  if (std::string why = write_dirty(slots, horizon); !why.empty()) return fail(why);
+  if (std::string why = write_dirty(store_, slots, horizon); !why.empty()) return fail(why);
   // Clients may write as soon as they hear that the disk works again.
   on_state_({});
   int64_t since_ms = 0;
@@ -123,20 +125,20 @@ void WriteLog::recover() {
   kept_.store(upto, std::memory_order_release);
 }
 
-std::string WriteLog::write_dirty(const Slots& slots, Stamp horizon) {
+std::string WriteLog::write_dirty(RocksStore& store, const Slots& slots, Stamp horizon) {
   RocksStore::Batch batch;
   add_horizon(horizon, &batch);
   for (SlotIndex slot = 0; slot < kSlotCount; ++slot) {
     if (!slots.changed[slot]) continue;
     std::string why =
-        SlotRecords(replica_, slot).add_from_memory(store_, slots.erased[slot], &batch);
+        SlotRecords(replica_, slot).add_from_memory(store, slots.erased[slot], &batch);
     // A drop may begin at any time.
     add_dropped(&batch);
-    if (why.empty() && batch.is_large()) why = store_.write(batch, false);
+    if (why.empty() && batch.is_large()) why = store.write(batch, false);
     if (!why.empty()) return why;
   }
   add_flushes_and_clock(&batch);
-  return store_.write(batch, true);
+  return store.write(batch, true);
 }
 
 void WriteLog::add_flushes_and_clock(RocksStore::Batch* batch) {
@@ -170,6 +172,9 @@ void WriteLog::run_rewrite(const Rewrite& order) {
 
 std::string WriteLog::fill(RocksStore& successor, const Rewrite& order) {
   RocksStore::Batch batch;
+  // These come first as well, so that an unfinished copy shows nothing that was flushed.
+  add_flushes_and_clock(&batch);
+  const uint64_t position = appended();
   std::string unread;
   const auto note_unreadable = [&](const RecordKey& key, const std::string& why) {
     if (unread.empty()) unread = order.give_up(key, why);
@@ -183,11 +188,26 @@ std::string WriteLog::fill(RocksStore& successor, const Rewrite& order) {
   for (size_t i = 0; i < missed_.batch_count(); ++i) mark_dirty(missed_.batch(i));
   missed_ = {};
   has_gap_ = true;
-  add_horizon(known_.horizon, &batch);
+  const Stamp horizon = known_.horizon;
   lock.unlock();
+  add_horizon(horizon, &batch);
   add_dropped(&batch);
   add_flushes_and_clock(&batch);
-  return successor.write(batch, false);
+  const std::string why = successor.write(batch, false);
+  return why.empty() && order.is_only_copy ? catch_up(successor, position, horizon) : why;
+}
+
+// A command that was running may have changed one slot after it was copied, and another before.
+// recover() mends that, too, but only after the old store has gone.
+std::string WriteLog::catch_up(RocksStore& successor, uint64_t position, Stamp horizon) {
+  for (int i = 0; i < kCatchUpsMax; ++i) {
+    std::unique_lock lock(mutex_);
+    if (std::exchange(position, appended_) == appended_) break;
+    const Slots slots = dirty_;
+    lock.unlock();
+    if (std::string why = write_dirty(successor, slots, horizon); !why.empty()) return why;
+  }
+  return {};
 }
 
 }  // namespace dyno

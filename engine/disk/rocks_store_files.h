@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The open files of a store (rocks_store.h), for its own source files.
+#pragma once
+
+#include <rocksdb/cache.h>
+#include <rocksdb/db.h>
+#include <rocksdb/env.h>
+#include <rocksdb/statistics.h>
+
+#include <memory>
+#include <vector>
+
+#include "engine/disk/rocks_journal.h"
+#include "engine/disk/rocks_store.h"
+
+namespace dyno {
+
+// The members end in reverse order, as they must.
+struct RocksStore::Files {
+  std::unique_ptr<rocksdb::Env> env;
+  std::shared_ptr<rocksdb::Statistics> statistics;
+  std::shared_ptr<rocksdb::Cache> cache;
+  std::unique_ptr<rocksdb::DB> db;
+  std::vector<std::unique_ptr<rocksdb::ColumnFamilyHandle>> families;  // That of records first.
+  std::unique_ptr<Journal> journal;                                    // Null in a scratch store.
+};
+
+}  // namespace dyno

@@ -1,0 +1,231 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How a store (rocks_store.h) opens its files, whatever the last process has left of them.
+#include <rocksdb/file_system.h>
+#include <rocksdb/table.h>
+
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <system_error>
+#include <utility>
+
+#include "engine/disk/rocks_log_file.h"
+#include "engine/disk/rocks_options.h"
+#include "engine/disk/rocks_status.h"
+#include "engine/disk/rocks_store_files.h"
+#include "engine/disk/store_damage.h"
+
+namespace dyno {
+namespace {
+
+constexpr const char* kPageFamilies[] = {"journal_a", "journal_b"};
+
+// Keeps the data files that RocksDB would wrongly delete:
+//
+// - While the store is opened, all that its list of files lacks. The list may have lost its end,
+//   which only the journal can tell afterwards.
+// - When it fails to take over the journal's file, its own name for that, although its list may
+//   already have the name: the directory could never be opened again. If the list lacks it, RocksDB
+//   deletes it later, like any file that it does not know.
+class KeepsData final : public rocksdb::FileSystemWrapper {
+ public:
+  explicit KeepsData(const RocksStore::Options& options)
+      : FileSystemWrapper(options.files != nullptr ? options.files : Default()),
+        settling_(options.path + "/" + std::string(Journal::kFileName)) {}
+
+  rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
+                               rocksdb::IODebugContext* context) override {
+    const bool is_kept = path.ends_with(".sst") && (!is_open_.load() || may_be_settling(path));
+    return is_kept ? rocksdb::IOStatus() : target()->DeleteFile(path, options, context);
+  }
+  // File systems without hard links say so in more ways than RocksDB knows. It then copies.
+  rocksdb::IOStatus LinkFile(const std::string& from, const std::string& to,
+                             const rocksdb::IOOptions& options,
+                             rocksdb::IODebugContext* context) override {
+    const rocksdb::IOStatus status = target()->LinkFile(from, to, options, context);
+    const auto is_for = [&](int error) {
+      return status.ToString().ends_with(std::strerror(error));
+    };
+    return is_for(EPERM) || is_for(ENOSYS) ? rocksdb::IOStatus::NotSupported() : status;
+  }
+  const char* Name() const override { return "dyno.keeps_data"; }
+
+  // The list is sound. Switching deletions on makes RocksDB look for obsolete files at once.
+  std::string note_open(rocksdb::DB& db) {
+    is_open_.store(true);
+    const rocksdb::Status status = db.DisableFileDeletions();
+    return text(status.ok() ? db.EnableFileDeletions(/*force=*/false) : status);
+  }
+
+ private:
+  // By its size, since it is a copy where there are no hard links.
+  [[nodiscard]] bool may_be_settling(const std::string& path) const {
+    std::error_code error;
+    const uintmax_t bytes = std::filesystem::file_size(settling_, error);
+    return !error && std::filesystem::file_size(path, error) == bytes;
+  }
+
+  const std::string settling_;
+  std::atomic<bool> is_open_{false};
+};
+
+// Why a directory cannot be used.
+std::string refusal_of(const rocksdb::Status& status) {
+  const std::string why = text(status);
+  const bool is_taken = why.find("While lock") != why.npos || why.find("lock hold") != why.npos;
+  return is_taken ? "another process has it (" + why + ")" : why;
+}
+
+// Another process may still be writing the files.
+std::string while_locked(rocksdb::FileSystem& files, const std::string& path,
+                         const std::function<std::string()>& change) {
+  rocksdb::FileLock* lock = nullptr;
+  const rocksdb::IOStatus status = files.LockFile(path + "/LOCK", {}, &lock, nullptr);
+  if (!status.ok()) return refusal_of(status);
+  std::string why = change();
+  files.UnlockFile(lock, {}, nullptr).PermitUncheckedError();
+  return why;
+}
+
+// Makes the logs of the last process fit to be read.
+std::string prepare_logs(rocksdb::FileSystem& files, const std::string& path) {
+  // They may be only in the system's cache, and RocksDB syncs only logs that it writes itself.
+  const std::string why =
+      for_each_log(path, [&](const std::string& log) { return text(sync_file(files, log)); });
+  return why.empty() ? cut_zeros_of_logs(path) : why;
+}
+
+// The same for damaged ones. RocksDB cannot pass over damage in a record of several blocks.
+std::string cut_damaged_logs(const RocksStore::Options& options) {
+  std::string why = copy_logs(options.path, options.salvage_path);
+  if (why.empty()) why = StoreFolder(options.path).note_lack();
+  return why.empty() ? cut_logs_at_damage(options.path) : why;
+}
+
+}  // namespace
+
+std::string RocksStore::open(const Options& options) {
+  options_ = options;
+  fold_.set_hash_rule(options.hash_rule);
+  if (options.is_scratch) return open_empty();
+  if (std::string why = folder().prepare(); !why.empty()) return why;
+  const int64_t written_ms = folder().written_ms();
+  std::string why = open_or_salvage();
+  // An unfinished successor may have the only sound copy of some keys. The rest only takes space.
+  if (why.empty() && !folder().has_successor()) (void)folder().tidy_up();
+  if (!options.replaces_damaged) return why;
+  if (why.empty()) why = verify_files();
+  // RocksDB calls the files of its later versions corrupt, too.
+  if (!why.starts_with(kCorruption) || why.find("format_version") != why.npos) return why;
+  files_.reset();
+  KeepsData files(options);
+  const std::string failure = while_locked(
+      files, options.path, [&] { return folder().set_aside(options.salvage_path, written_ms); });
+  if (!failure.empty()) return why + "; " + failure;
+  damage_ = std::move(why);
+  was_replaced_ = true;
+  return open_intact();
+}
+
+// By way of the system's cache, since all of them are read again right afterwards.
+std::string RocksStore::verify_files() const {
+  for (const DataFile& file : data_files()) {
+    std::string why = file.verify(DataFile::Cache::kUsed);
+    if (!why.empty() && has_file(file)) return why;
+  }
+  return {};
+}
+
+std::string RocksStore::open_or_salvage() {
+  // RocksDB would take a damaged list for a shorter one, and delete the files that it lacks.
+  if (std::string why = find_list_damage(options_.path); !why.empty()) return why;
+  std::string damage = open_intact();
+  if (damage.empty() || options_.salvage_path.empty()) return damage;
+  // The last process may have ended while it salvaged.
+  if (!blames_logs(options_.path, damage) && !lacks_writes()) return damage;
+  if (std::string why = salvage_logs(); !why.empty()) return why;
+  damage_ = std::move(damage);
+  return open_intact();
+}
+
+std::string RocksStore::open_intact() {
+  std::string why = find_damaged_log(options_.path, LogPart::kLastBlock);
+  had_torn_write_ = why.empty() && has_torn_write(options_.path);
+  if (why.empty()) why = open_files();
+  if (why.empty()) note_opened(options_.path);
+  return why;
+}
+
+// RocksDB moves all that it can read from the logs to files, and the journal drops the pages behind
+// the first gap. If the process ends in between, the gap is still there.
+std::string RocksStore::salvage_logs() {
+  std::string why = open_files(/*salvages=*/true);
+  files_.reset();
+  if (why.empty()) note_opened(options_.path);
+  return why;
+}
+
+std::string RocksStore::open_files(bool salvages) {
+  auto files = std::make_unique<Files>();
+  rocksdb::Options options = record_options(options_, fold_);
+  // RocksDB starts 15 more for each family, and ends the process if the system refuses one. Only
+  // the start of a node is worth that.
+  if (options_.is_scratch || std::exchange(was_opened_, true)) options.max_file_opening_threads = 1;
+  if (salvages) pass_over_log_damage(&options);
+  files->statistics = options.statistics;
+  files->cache = options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>()->block_cache;
+  const auto keeps_data = std::make_shared<KeepsData>(options_);
+  files->env = rocksdb::NewCompositeEnv(with_log_files(keeps_data, options_.path, &sync_failed_));
+  options.env = files->env.get();
+  std::vector<rocksdb::ColumnFamilyDescriptor> families{
+      {rocksdb::kDefaultColumnFamilyName, options}};
+  if (!options_.is_scratch) {
+    files->journal = std::make_unique<Journal>(fold_, kBuffersMax * options_.buffer_bytes);
+    for (const char* name : kPageFamilies) {
+      families.emplace_back(name, files->journal->family_options());
+    }
+    rocksdb::FileSystem& system = *options.env->GetFileSystem();
+    std::string why = while_locked(system, options_.path, [&] {
+      return salvages ? cut_damaged_logs(options_) : prepare_logs(system, options_.path);
+    });
+    if (!why.empty()) return why;
+  }
+  rocksdb::DB* db = nullptr;
+  std::vector<rocksdb::ColumnFamilyHandle*> handles;
+  const rocksdb::Status status = rocksdb::DB::Open(options, options_.path, families, &handles, &db);
+  if (!status.ok()) {
+    std::string damage;
+    if (status.IsCorruption() && !salvages) damage = find_damaged_log(options_.path, LogPart::kAll);
+    return damage.empty() ? refusal_of(status) : damage;
+  }
+  files->db.reset(db);
+  for (rocksdb::ColumnFamilyHandle* handle : handles) files->families.emplace_back(handle);
+  if (!options_.is_scratch) {
+    using enum Journal::Salvage;
+    const auto salvage = salvages ? kGap : options_.awaits_salvage ? kDamage : kNothing;
+    std::string why = files->journal->open(*db, {handles[1], handles[2]}, salvage);
+    if (!why.empty()) return why;
+  }
+  if (std::string why = keeps_data->note_open(*db); !why.empty()) return why;
+  files_ = std::move(files);
+  return {};
+}
+
+std::string RocksStore::open_empty() {
+  // An attempt that fails may have removed the folder.
+  std::string why = folder().make();
+  // With its default options RocksDB writes a log, and aborts if the disk refuses that.
+  if (why.empty())
+    why = refusal_of(rocksdb::DestroyDB(options_.path, record_options(options_, fold_)));
+  return why.empty() ? open_files() : why;
+}
+
+std::string RocksStore::reopen() {
+  files_.reset();
+  refusal_ = folder().prepare();
+  if (refusal_.empty()) refusal_ = open_files();
+  return refusal_;
+}
+
+}  // namespace dyno

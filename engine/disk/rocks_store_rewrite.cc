@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How a store (rocks_store.h) finds damage, and gets rid of it: it writes a successor.
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "engine/disk/rocks_key_census.h"
+#include "engine/disk/rocks_options.h"
+#include "engine/disk/rocks_status.h"
+#include "engine/disk/rocks_store_files.h"
+#include "engine/disk/store_damage.h"
+
+namespace dyno {
+namespace {
+
+// Its buffers come on top of the store's.
+constexpr size_t kSuccessorBufferBytes = size_t{4} << 20;
+// Writes wait while logs are read. Longer ones go as soon as the node is idle, or they are full.
+constexpr uint64_t kVerifiedLogBytesMax = uint64_t{2} << 20;
+
+}  // namespace
+
+std::vector<DataFile> RocksStore::data_files() const {
+  const std::shared_lock lock(mutex_);
+  std::vector<rocksdb::LiveFileMetaData> files;
+  if (files_ != nullptr) files_->db->GetLiveFilesMetaData(&files);
+  std::vector<DataFile> found;
+  found.reserve(files.size());
+  for (const auto& file : files) {
+    found.push_back({options_.path + "/" + file.relative_filename, file.file_checksum});
+  }
+  return found;
+}
+
+bool RocksStore::has_file(const DataFile& file) const {
+  return std::ranges::count(data_files(), file) != 0;
+}
+
+std::string RocksStore::verify_logs() {
+  const std::shared_lock lock(mutex_);
+  if (files_ == nullptr) return refusal_;
+  std::string why = find_list_damage(options_.path);
+  if (!why.empty()) return why;
+  // A log that has failed is about to be replaced.
+  (void)files_->journal->between_writes([&] {
+    if (has_bad_log_ || bytes_of_logs(options_.path) <= kVerifiedLogBytesMax) {
+      why = find_damaged_log(options_.path, LogPart::kAll);
+    }
+    has_bad_log_ = !why.empty();
+    return why;
+  });
+  return why;
+}
+
+std::string RocksStore::try_rewrite() const {
+  return folder().try_successor(kBuffersMax * kSuccessorBufferBytes);
+}
+
+std::string RocksStore::rewrite(const std::function<std::string(RocksStore&)>& fill) {
+  if (std::string why = folder().prepare(); !why.empty()) return why;
+  std::string why = folder().tidy_up();
+  RocksStore successor;
+  successor.was_opened_ = true;
+  if (why.empty()) {
+    why = successor.open({.path = folder().successor_path(),
+                          .cache_bytes = 0,
+                          .buffer_bytes = std::min(options_.buffer_bytes, kSuccessorBufferBytes),
+                          .hash_rule = options_.hash_rule,
+                          .note_compaction = options_.note_compaction,
+                          .files = options_.files});
+  }
+  if (why.empty()) why = fill(successor);
+  if (why.empty()) why = successor.finish_successor();
+  const bool is_handing_over = why.empty();
+  if (is_handing_over) why = yield_to(successor);
+  successor.close();
+  // The old files stay unless the new ones are open.
+  if (!is_handing_over || refusal().empty()) (void)folder().tidy_up();
+  return why;
+}
+
+std::string RocksStore::finish_successor() {
+  std::string why = files_->journal->settle();
+  if (why.empty()) why = text(files_->db->PauseBackgroundWork());
+  for (const DataFile& file : data_files()) {
+    if (why.empty()) why = file.verify();
+  }
+  return why;
+}
+
+std::string RocksStore::yield_to(RocksStore& successor) {
+  end_compacting();
+  const std::lock_guard turn(turnstile_);
+  const std::unique_lock lock(mutex_);
+  Batch others;
+  {
+    const std::lock_guard others_lock(others_mutex_);
+    for (const auto& [name, bytes] : others_) {
+      if (!successor.others_.contains(name)) others.put(name, bytes);
+    }
+  }
+  std::string why = successor.write(others, /*sync=*/true);
+  if (!why.empty()) {
+    if (files_ != nullptr) files_->db->EnableManualCompaction();
+    return why;
+  }
+  successor.close();
+  files_.reset();
+  why = folder().yield_to_successor();
+  if (!why.empty()) return refusal_ = why;
+  const std::lock_guard others_lock(others_mutex_);
+  others_ = std::move(successor.others_);
+  (void)reopen();  // Otherwise resume() will.
+  return {};
+}
+
+// --- Salvage ------------------------------------------------------------------------------------
+
+std::string RocksStore::salvage_files(const std::string& keep_path, const GiveUp& give_up,
+                                      Salvage* found) {
+  std::vector<DataFile> damaged;
+  for (const DataFile& file : data_files()) {
+    std::string why = file.verify();
+    if (why.empty() || !has_file(file)) continue;
+    if (!is_damage(why)) return why;
+    found->damage = std::move(why);
+    damaged.push_back(file);
+  }
+  options_.awaits_salvage = false;
+  found->drops_writes = !files_->journal->damage().empty();
+  if (damaged.empty() && found->drops_writes) return files_->journal->damage();
+  if (damaged.empty()) return text(files_->db->EnableAutoCompaction({files_->families[0].get()}));
+  KeyCensus census(*files_->db);
+  std::string why = census.open(damaged);
+  if (why.empty()) why = try_rewrite();
+  if (why.empty()) why = folder().link_into(keep_path);
+  if (why.empty() && folder().has_successor()) {
+    why = StoreFolder(folder().successor_path()).link_into(StoreFolder(keep_path).successor_path());
+  }
+  if (why.empty()) {
+    why = rewrite([&](RocksStore& to) { return copy_readable(census, to, give_up, found); });
+  }
+  return why.empty() ? refusal() : found->damage + "; " + why;
+}
+
+std::string RocksStore::copy_readable(const KeyCensus& census, RocksStore& to,
+                                      const GiveUp& give_up, Salvage* found) {
+  Batch batch;
+  std::string failure;
+  for (SlotIndex slot = 0; slot < kSlotCount && failure.empty(); ++slot) {
+    const Visit copy = [&](int db, std::string_view name, std::string_view frame) {
+      if (!failure.empty()) return;
+      batch.put({slot, db, name}, frame);
+      if (batch.is_large()) failure = to.write(batch, /*sync=*/false);
+    };
+    std::string why = read_slot(slot, copy);
+    if (is_damage(why)) {
+      ++found->slots;
+      why = read_key_by_key(census, slot, copy, give_up);
+    }
+    if (!why.empty()) return why;
+  }
+  return failure.empty() ? to.write(batch, /*sync=*/false) : failure;
+}
+
+// Reading a key fails if a damaged block may have a change of it, so nothing outdated is visited.
+// The filter of the file spares nearly all other keys in the range of that block.
+std::string RocksStore::read_key_by_key(const KeyCensus& census, SlotIndex slot, const Visit& visit,
+                                        const GiveUp& give_up) {
+  std::set<std::string> keys;
+  // The journal comes first, since its changes may move to a file meanwhile.
+  const Journal::Unsettled unsettled = files_->journal->find(slot);
+  for (const Change& change : unsettled.changes) keys.emplace(change.key);
+  if (std::string why = census.add_keys(slot, &keys); !why.empty()) return why;
+  for (const std::string& bytes : keys) {
+    const RecordKey key = RecordKey::read(bytes);
+    KeyRead read{key.slot, key.db, key.name, {}, {}};
+    read_keys({&read, 1});  // Keys that are read together fail together.
+    if (is_damage(read.failure)) {
+      give_up(key);
+    } else if (!read.failure.empty()) {
+      return read.failure;
+    } else if (!read.bytes.empty()) {
+      visit(key.db, key.name, read.bytes);
+    }
+  }
+  return {};
+}
+
+}  // namespace dyno
