@@ -20,6 +20,8 @@ namespace {
 constexpr uint32_t kPieceKeys = 256;
 // The time that hashes with many due fields may take under one hold.
 constexpr int64_t kHashesUs = 500;
+// A sweep returns to unfinished hashes so often. Then the other slots have their turn first.
+constexpr uint32_t kReturnsMax = 32;
 // At an effort of 1: a sweep is worth it when one in kWorthwhileShare of the keys with a deadline
 // is due. Otherwise a due key may wait for kWaitMs, or for the slot's patience if that is longer.
 // After a sweep that was not worth it, the slot rests for that patience, at most kRestMsMax: new
@@ -95,6 +97,7 @@ struct Expirer::Sweep {
     std::string name;
   };
   std::vector<Unfinished> unfinished;
+  uint32_t returns = 0;
   int64_t began_ms = 0;
 };
 
@@ -156,7 +159,7 @@ bool Expirer::sweep(Share& share, SlotIndex index, int64_t now_ms, int64_t end_u
     if (!sweep.running) {
       sweep.running = true;
       sweep.position = 0;
-      sweep.visited = sweep.removed = 0;
+      sweep.visited = sweep.removed = sweep.returns = 0;
       sweep.began_ms = now_ms;
       sweep.due.start(now_ms);
       // From here on it collects the deadlines that commands set during the sweep.
@@ -175,6 +178,7 @@ bool Expirer::sweep(Share& share, SlotIndex index, int64_t now_ms, int64_t end_u
 void Expirer::gather_piece(Sweep& sweep, Slot& slot) {
   sweep.batch.clear();
   if (!sweep.unfinished.empty()) {
+    ++sweep.returns;
     for (const auto& [position, db, name] : std::exchange(sweep.unfinished, {})) {
       const uint64_t* word = slot.table.find(position, {name, db});
       if (word != nullptr && (EntryTable::flags(*word) & kWordHasDeadline))
@@ -219,7 +223,7 @@ void Expirer::sweep_piece(Sweep& sweep, Slot& slot, int64_t now_ms) {
         next = expire_hash(entry, now_ms);
         ++sweep.removed;
       }
-      if (next != kNoDeadline && next <= sweep.began_ms) {
+      if (next != kNoDeadline && next <= sweep.began_ms && sweep.returns < kReturnsMax) {
         sweep.unfinished.push_back(std::move(hash));
         continue;
       }
@@ -232,13 +236,14 @@ void Expirer::finish(Sweep& sweep, SlotIndex index, int64_t now_ms) {
   int64_t effort = std::clamp<int64_t>(executor_.limits().active_expire_effort, 1, 10);
   if (!sweep.all_keys) sweep.all_keys = Evictor::count_keys(/*volatile_only=*/false);
   const int64_t patience = patience_ms(sweep.visited, *sweep.all_keys);
-  int64_t next_ms = sweep.due.next_ms(effort, patience);
+  const bool has_yielded = sweep.returns == kReturnsMax;
+  int64_t next_ms = has_yielded ? now_ms : sweep.due.next_ms(effort, patience);
   executor_.keyspace().deadlines().bring_forward(index, next_ms);
   bool was_worth_it = sweep.removed * kWorthwhileShare * effort >= sweep.visited;
   int64_t rest_ms = was_worth_it ? 0 : patience / effort;
   rest_until_ms_[index] = std::min(now_ms + std::min(rest_ms, kRestMsMax), next_ms);
   const uint32_t walked = executor_.keyspace().slot(index).table.size();
-  if (sweep.removed * kWorthwhileShare * effort < walked) {
+  if (!has_yielded && sweep.removed * kWorthwhileShare * effort < walked) {
     rest_until_ms_[index] =
         std::max(rest_until_ms_[index], now_ms + walked / kWalkedPerRestMs / effort);
   }

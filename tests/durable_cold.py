@@ -160,6 +160,7 @@ def fields_expire_while_down(count=1000):
             client.must("DBSIZE")
             client.must("CONFIG", "SET", "maxmemory", 0)
             same(set(client.pipeline([("HLEN", name) for name in names])), {1})
+        limit_files(node, resource.RLIM_INFINITY)
 
 
 def ends_while_reading(times=12):

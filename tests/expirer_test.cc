@@ -202,15 +202,19 @@ TEST_CASE_FIXTURE(Expiring, "keys of one tag go soon, although the first sweep f
   CHECK(keys() == 0);
 }
 
-TEST_CASE_FIXTURE(Expiring, "all due fields of a hash go in one sweep, among many keys that stay") {
+TEST_CASE_FIXTURE(Expiring,
+                  "all due fields of a hash go without a rest, among many keys that stay") {
   for (int i = 0; i < 100; ++i) client.run({"SET", "{t}" + std::to_string(i), "v", "EX", "9999"});
-  for (int i = 0; i < 20'000; ++i) {
+  for (int i = 0; i < 50'000; ++i) {
     client.run({"HSET", "{t}hash", std::to_string(i), "v"});
     client.run({"HPEXPIRE", "{t}hash", "1000", "FIELDS", "1", std::to_string(i)});
   }
   client.now_ms += 1000;
   REQUIRE(expirer.run(0, kSlotCount, client.now_ms, 0));
-  SUBCASE("it is left alone") {}
+  SUBCASE("other slots have a turn in between") {
+    sweep();
+    CHECK(keys() == 101);
+  }
   SUBCASE("it is deleted meanwhile") {
     client("DEL {t}hash");
   }

@@ -76,6 +76,20 @@ TEST_CASE("a store that is set aside is not replaced by the one that it has succ
   std::filesystem::remove_all(path);
 }
 
+TEST_CASE("a failed attempt to set a store aside loses neither its end nor its successor") {
+  const std::string path = new_folder();
+  for (const char* each : {"/db", "/db.successor", "/damaged/db/earlier"}) {
+    std::filesystem::create_directories(path + each);
+  }
+  const StoreFolder folder(path + "/db");
+  CHECK(folder.set_aside(path + "/damaged", 7) != "");
+  std::filesystem::remove_all(path + "/damaged");
+  CHECK(folder.set_aside(path + "/damaged", 8) == "");
+  CHECK(StoreFolder(path + "/damaged/db").ended_ms() == 7);
+  CHECK(std::filesystem::exists(path + "/damaged/db/successor"));
+  std::filesystem::remove_all(path);
+}
+
 TEST_CASE("a page that cannot be read is not taken for a gap") {
   const std::string folder = new_folder();
   const auto disk = std::make_shared<FlakyDisk>();

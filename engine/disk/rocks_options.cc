@@ -33,8 +33,8 @@ constexpr double kGatheredFilterShare = 0.02;
 // store has smaller ones, since its values are read one by one.
 constexpr size_t kBlockBytes = size_t{16} << 10;
 constexpr size_t kScratchBlockBytes = size_t{4} << 10;
-// The index has two keys of each block, in memory. So blocks with long keys are larger: otherwise
-// the record of an eviction would take more memory than the key did.
+// The index has the keys on both sides of each cut, in memory. So only a larger block ends at a
+// long key: otherwise the record of an eviction would take more memory than the key did.
 constexpr size_t kBlockPerKey = 64;
 constexpr size_t kBlockBytesMax = size_t{4} << 20;
 // Number of files from gathered writes that triggers a compaction. Each compaction rewrites the
@@ -157,17 +157,16 @@ class LargeApart final : public rocksdb::FlushBlockPolicy {
     const size_t bytes = key.size() + value.size();
     const bool is_other = RecordKey::read(key.ToStringView()).slot == RecordKey::kOther;
     const bool begins_others = is_other && !std::exchange(has_others_, true);
-    const size_t full_bytes = std::clamp(kBlockPerKey * key.size(), kBlockBytes, kBlockBytesMax);
-    full_bytes_ = std::max(full_bytes_, full_bytes);
-    const bool cuts = bytes_ != 0 && (std::max(bytes_, bytes) >= full_bytes_ || begins_others);
+    const size_t key_bytes = std::max(std::exchange(last_key_bytes_, key.size()), key.size());
+    const size_t full_bytes = std::clamp(kBlockPerKey * key_bytes, kBlockBytes, kBlockBytesMax);
+    const bool cuts = bytes_ != 0 && (std::max(bytes_, bytes) >= full_bytes || begins_others);
     bytes_ = cuts ? bytes : bytes_ + bytes;
-    if (cuts) full_bytes_ = full_bytes;
     return cuts;
   }
 
  private:
-  size_t bytes_ = 0;       // Size of the block being written,
-  size_t full_bytes_ = 0;  // and that at which it ends.
+  size_t bytes_ = 0;  // Size of the block being written.
+  size_t last_key_bytes_ = 0;
   bool has_others_ = false;
 };
 class LargeApartFactory final : public rocksdb::FlushBlockPolicyFactory {

@@ -116,6 +116,7 @@ std::string RocksStore::open(const Options& options) {
   if (why.empty() && !folder().has_successor()) (void)folder().tidy_up();
   if (!options.replaces_damaged) return why;
   if (why.empty()) why = verify_files();
+  if (why.empty()) folder().forget_end();
   // RocksDB calls the files of its later versions corrupt, too.
   if (!why.starts_with(kCorruption) || why.find("format_version") != why.npos) return why;
   files_.reset();

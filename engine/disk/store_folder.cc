@@ -68,14 +68,16 @@ void StoreFolder::note_repaired() const {
   std::filesystem::remove(lack_path(), error);
 }
 
-std::string StoreFolder::set_aside(const std::string& folder, int64_t ended_ms) const {
+std::string StoreFolder::set_aside(const std::string& folder, int64_t last_write_ms) const {
   namespace fs = std::filesystem;
   const fs::path aside = folder / fs::path(path_).filename();
-  std::ofstream(ended_path()) << ended_ms << "\n";
+  // An attempt that fails changes the times of the files, so the first one counts.
+  if (ended_ms() == 0 && !(std::ofstream(ended_path()) << last_write_ms << std::flush)) {
+    return ended_path() + " cannot be written";
+  }
   std::error_code error = sync_path(ended_path(), O_RDONLY);
   if (!error) error = make_folder(folder);
-  if (!error && has_successor())
-    fs::rename(successor_path(), StoreFolder(aside).successor_path(), error);
+  if (!error && has_successor()) fs::rename(successor_path(), path_ + "/successor", error);
   // Otherwise what it has succeeded would take its place.
   if (std::string why = error ? "" : tidy_up(); !why.empty()) return why;
   if (!error) error = make_mark(replaced_path());
@@ -101,6 +103,11 @@ int64_t StoreFolder::ended_ms() const {
   int64_t ms = 0;
   std::ifstream(ended_path()) >> ms;
   return ms;
+}
+
+void StoreFolder::forget_end() const {
+  std::error_code error;
+  std::filesystem::remove(ended_path(), error);
 }
 
 bool StoreFolder::has_successor() const {

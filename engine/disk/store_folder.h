@@ -6,6 +6,7 @@
 //   db/salvaged   An empty file: the store lacks writes.
 //   db.replaced   Stands for that while `db` is set aside: it would pass for a new store meanwhile.
 //   db/ended      In one that was set aside: the Unix time of its last write in ms, in decimal.
+//   db/successor  Likewise: the next, if it had one.
 //   db.successor  A copy. It is complete if there is the next, and otherwise may lack keys.
 //   db.succeeded  What the successor replaces.
 //
@@ -33,11 +34,13 @@ class StoreFolder {
   void note_repaired() const;
 
   // Moves it into `folder`, unless that has an earlier one. An empty one that lacks writes remains.
-  [[nodiscard]] std::string set_aside(const std::string& folder, int64_t ended_ms) const;
+  [[nodiscard]] std::string set_aside(const std::string& folder, int64_t last_write_ms) const;
   // By the times of its files, which opening it changes. Both are 0 if they are not known.
   [[nodiscard]] int64_t written_ms() const;
-  // As set_aside() was told.
+  // As set_aside() was told first.
   [[nodiscard]] int64_t ended_ms() const;
+  // For one that is used after all.
+  void forget_end() const;
 
   [[nodiscard]] std::string successor_path() const { return path_ + ".successor"; }
   [[nodiscard]] bool has_successor() const;

@@ -25,8 +25,11 @@ std::string ScratchSpace::write(RocksStore::Batch& batch) {
   }
   if (std::string why = store_.write(batch, /*sync=*/false); !why.empty()) return why;
   for (const auto& [hash, bytes] : sizes) {
-    if (const auto former = large_bytes_.extract(hash)) erased_bytes_ += former.mapped();
-    if (bytes >= kLargeBytes) large_bytes_.emplace(hash, bytes);
+    if (const auto former = large_bytes_.extract(hash)) {
+      live_bytes_ -= former.mapped();
+      erased_bytes_ += former.mapped();
+    }
+    if (bytes >= kLargeBytes) live_bytes_ += large_bytes_[hash] = bytes;
   }
   return {};
 }
@@ -34,7 +37,7 @@ std::string ScratchSpace::write(RocksStore::Batch& batch) {
 void ScratchSpace::reclaim() {
   constexpr uint64_t kWorthBytes = uint64_t{16} << 20;
   const bool are_many = erased_ * 2 > records_;
-  if (!are_many && erased_bytes_ * 2 < kWorthBytes) return;
+  if (!are_many && erased_bytes_ <= std::max(live_bytes_, kWorthBytes / 2)) return;
   const uint64_t disk_bytes = store_.figures().disk_bytes;
   if (disk_bytes < kWorthBytes || (!are_many && erased_bytes_ * 2 <= disk_bytes)) return;
   erased_bytes_ = 0;
@@ -52,7 +55,7 @@ void ScratchSpace::reclaim() {
 std::string ScratchSpace::erase_all() {
   // The store that is opened instead compacts again.
   store_.end_compacting();
-  records_ = erased_ = erased_bytes_ = 0;
+  records_ = erased_ = live_bytes_ = erased_bytes_ = 0;
   large_bytes_.clear();
   return store_.erase_all();
 }

@@ -44,7 +44,8 @@ class ScratchSpace {
   uint64_t records_ = 0;                            // In the files, whether erased or not.
   uint64_t erased_ = 0;                             // Those of them that are.
   std::unordered_map<size_t, size_t> large_bytes_;  // By the hash of the key: some 40 bytes each.
-  uint64_t erased_bytes_ = 0;                       // Of such records.
+  uint64_t live_bytes_ = 0;  // Of such records before compression, as is the next.
+  uint64_t erased_bytes_ = 0;
   std::atomic<bool> is_due_{false};
   SideThread rewriting_{"rewrite"};  // Ends first.
 };
