@@ -29,10 +29,20 @@ ssize_t sendfile(int to, int from, off_t* at, size_t size) {
 """
 
 
+def record_files(node):
+    """Without those that hold pages of the journal for a moment, and name no merge operator."""
+    found = []
+    for file in node.files(".sst"):
+        with contextlib.suppress(FileNotFoundError):
+            if b"dyno.fold" in pathlib.Path(file).read_bytes():
+                found.append(file)
+    return found
+
+
 def settle(node):
     """An idle node writes its journal to a file of its own."""
-    files = set(node.files(".sst"))
-    until(lambda: set(node.files(".sst")) - files, "there is another file")
+    files = set(record_files(node))
+    until(lambda: set(record_files(node)) - files, "there is another file")
 
 
 @contextlib.contextmanager
@@ -56,7 +66,7 @@ def layered(tag):
                 compact(node, client)
             elif layer < 3:
                 settle(node)
-        node.kill()
+        node.shut_down()  # After a kill, the last file might not be part of the store yet.
         yield node, hashes
 
 
@@ -128,9 +138,9 @@ class SalvageTest(unittest.TestCase):
     def test_each_key_is_as_it_was_last_written_or_gone(self):
         for tag in b"", b"{one slot}":
             with layered(tag) as (node, hashes):
-                for index in range(3):  # A further one may have pages of the journal.
+                for index in range(3):
                     copy = node.copy()
-                    file = sorted(copy.files(".sst"), key=os.path.getsize, reverse=True)[index]
+                    file = record_files(copy)[index]
                     flipped(file, os.path.getsize(file) // 2, 0)
                     copy.options = node.options + SALVAGE
                     with copy:
@@ -145,7 +155,7 @@ class SalvageTest(unittest.TestCase):
             client.pipeline([("SET", "hot%d" % (i % 200), os.urandom(20)) for i in range(10_000)])
             settle(node)
             node.shut_down()
-            flipped(node.files(".sst")[-1], 500, 0)
+            flipped(record_files(node)[-1], 500, 0)
             node.start(options=SALVAGE)
             with node.client() as again:
                 self.assertLess(len(again.must("KEYS", "hot*")), 200)
