@@ -16,7 +16,7 @@ from durable_damage import flip_value, flipped
 from durable_node import Node
 from environment import faulty
 from local_ring import DiskRing
-from scrub import ENDS_AFTER_RENAME, NO_ROOM, VALUES, await_info, compact, filled
+from scrub import ENDS_AFTER_RENAME, NO_ROOM, VALUES, await_info, check_values, compact, filled
 from tally import heavy, until
 
 SALVAGE = ["--storage-salvage", "yes"]
@@ -78,12 +78,6 @@ def read_hashes(node):
 
 
 class SalvageTest(unittest.TestCase):
-    def check_values(self, node, gone):
-        with node.client() as client:
-            wanted = [None if key == gone else value for key, value in enumerate(VALUES)]
-            self.assertTrue(client.must("MGET", *range(len(VALUES))) == wanted)
-            self.assertEqual(client.must("FCALL", "one", 0), 1)
-
     def test_a_backup_with_a_rotten_bit_loses_one_value_and_only_with_consent(self):
         """It lost all of them."""
         with filled() as (node, client):
@@ -96,9 +90,9 @@ class SalvageTest(unittest.TestCase):
             self.assertIn("a data file was damaged", node.log())
             self.assertTrue(glob.glob(node.path + "/damaged/db-*/*.sst"))
             await_info(node, "storage_keeps_damaged", "1")
-            self.check_values(node, gone=7)
+            check_values(self, node, gone=[7])
             node.crash()
-            self.check_values(node, gone=7)
+            check_values(self, node, gone=[7])
 
     def test_the_last_writes_of_a_backup_are_salvaged_like_a_log(self):
         values = [os.urandom(5000) for _ in range(10)]
@@ -113,7 +107,7 @@ class SalvageTest(unittest.TestCase):
             node.start(options=SALVAGE)
             self.assertIn("the writes from the damage on are dropped", node.log())
             node.crash()
-            self.check_values(node, gone=None)
+            check_values(self, node)
             with node.client() as again:
                 self.assertTrue(again.must("LRANGE", "late", 0, -1) == values[:6])
 
@@ -171,7 +165,7 @@ class SalvageTest(unittest.TestCase):
                     node.start_refused(options=SALVAGE)
                     switch.unlink()
                     node.start(options=SALVAGE)
-                    self.check_values(node, gone=7)
+                    check_values(self, node, gone=[7])
 
     def test_an_interrupted_copy_of_a_damaged_log_does_not_count(self):
         with faulty(ENDS_IN_COPY) as (switch, heeding), filled(heeding) as (node, client):
@@ -238,7 +232,7 @@ class SalvageTest(unittest.TestCase):
         with filled() as (node, _):
             node.shut_down()
             node.start(options=[*SALVAGE, "--storage-buffer", "1mb"])
-            self.check_values(node, gone=None)
+            check_values(self, node)
             self.assertFalse(os.path.exists(node.path + "/damaged"))
             with node.client() as client:
                 for i in range(3000):

@@ -88,16 +88,20 @@ def send_to_disk(node, client, count=len(VALUES)):
     client.must("CONFIG", "SET", "maxmemory", "100mb")
 
 
+def check_values(test, node, gone=()):
+    with node.client() as client:
+        wanted = [None if key in gone else value for key, value in enumerate(VALUES)]
+        test.assertTrue(client.must("MGET", *range(len(VALUES))) == wanted)
+        test.assertEqual(client.must("FCALL", "one", 0), 1)
+
+
 class ScrubTest(unittest.TestCase):
     def damage(self, node, key=7):
         self.assertTrue(flip_value(node.path, VALUES[key]))
 
     def check_restart(self, node, gone=()):
         node.crash()
-        with node.client() as client:
-            wanted = [None if key in gone else value for key, value in enumerate(VALUES)]
-            self.assertTrue(client.must("MGET", *range(len(VALUES))) == wanted)
-            self.assertEqual(client.must("FCALL", "one", 0), 1)
+        check_values(self, node, gone)
 
     def test_memory_replaces_files_of_which_nothing_is_left(self):
         """The node served on, and lost all data with its next restart."""

@@ -110,7 +110,7 @@ std::string RocksStore::open(const Options& options) {
   fold_.set_hash_rule(options.hash_rule);
   if (options.is_scratch) return open_empty();
   if (std::string why = folder().prepare(); !why.empty()) return why;
-  const int64_t written_ms = folder().written_ms();
+  const int64_t written_ms = options.replaces_damaged ? folder().written_ms() : 0;
   std::string why = open_or_salvage();
   // An unfinished successor may have the only sound copy of some keys. The rest only takes space.
   if (why.empty() && !folder().has_successor()) (void)folder().tidy_up();

@@ -50,8 +50,7 @@ std::string StoreFolder::prepare() const {
 bool StoreFolder::has_store() const {
   std::error_code error;
   return std::filesystem::exists(path_ + "/CURRENT", error) ||
-         (std::filesystem::exists(old_path(), error) &&
-          std::filesystem::exists(successor_path(), error));
+         (std::filesystem::exists(old_path(), error) && has_successor());
 }
 
 bool StoreFolder::lacks_writes() const {

@@ -59,7 +59,7 @@ std::error_code put_in_place(const std::filesystem::path& fresh,
     if (!replaces || errno != EINVAL) return {errno, std::generic_category()};
     error = replace_in_steps(fresh, wanted);
   }
-  return error ? error : sync_folder(wanted.parent_path());
+  return error ? error : sync_name(wanted);
 }
 
 // Removes what is left of snapshots that a process did not finish: it would keep old files on disk.
