@@ -19,6 +19,19 @@ uint64_t next_order() {
   return ++order;
 }
 
+// For a map by SlotSide::name().
+template <class Map>
+void swap_names(int a, int b, Map* map) {
+  Map swapped;
+  while (!map->empty()) {
+    auto entry = map->extract(map->begin());
+    char& db = entry.key()[0];
+    if (db == a || db == b) db = static_cast<char>(a + b - db);
+    swapped.insert(std::move(entry));
+  }
+  *map = std::move(swapped);
+}
+
 }  // namespace
 
 std::string SlotSide::name(int db, std::string_view key) {
@@ -35,10 +48,14 @@ bool SlotSide::watch(int db, std::string_view key, std::shared_ptr<WatchState> w
 }
 
 void SlotSide::unwatch(int db, std::string_view key, const WatchState* watcher) {
-  auto found = watchers_.find(name(db, key));
-  if (found == watchers_.end()) return;
-  std::erase_if(found->second, [&](const auto& each) { return each.get() == watcher; });
-  if (found->second.empty()) watchers_.erase(found);
+  const auto is_it = [&](const auto& each) { return each.get() == watcher; };
+  // SWAPDB may have moved it.
+  for (int i = 0; i < kDatabaseCount; ++i) {
+    const auto found = watchers_.find(name((db + i) % kDatabaseCount, key));
+    if (found == watchers_.end() || std::erase_if(found->second, is_it) == 0) continue;
+    if (found->second.empty()) watchers_.erase(found);
+    return;
+  }
 }
 
 void SlotSide::touch(int db, std::string_view key) {
@@ -61,19 +78,15 @@ void SlotSide::swap_dbs(int a, int b,
   touch_if([&](int db, std::string_view key) {
     return (db == a || db == b) && (exists(a, key) || exists(b, key));
   });
-  decltype(queues_) swapped;
-  for (auto& [full, queue] : queues_) {
-    int db = full[0];
-    std::string_view key = std::string_view(full).substr(1);
-    if (db == a || db == b) {
-      db = db == a ? b : a;
-      dbs_.set(static_cast<size_t>(db));
-      for (const auto& waiter : queue) waiters->push_back(waiter.get());
-      changed_.push_back({next_order(), db, std::string(key)});
-    }
-    swapped[name(db, key)] = std::move(queue);
+  swap_names(a, b, &watchers_);
+  swap_names(a, b, &queues_);
+  for (const auto& [full, queue] : queues_) {
+    const int db = full[0];
+    if (db != a && db != b) continue;
+    dbs_.set(static_cast<size_t>(db));
+    for (const auto& waiter : queue) waiters->push_back(waiter.get());
+    changed_.push_back({next_order(), db, full.substr(1)});
   }
-  queues_ = std::move(swapped);
 }
 
 bool SlotSide::wait(const std::shared_ptr<Waiter>& waiter, std::string_view key) {

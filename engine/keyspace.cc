@@ -100,6 +100,10 @@ int Keyspace::client_db(int physical_db) const {
 }
 
 void Keyspace::swap_dbs(int a, int b) {
+  ++swaps_;
+  for (int db = 0; db < kDatabaseCount; ++db) {
+    if (flushing_[static_cast<size_t>(physical_db(db))].exchange(0) != 0) flush(db, /*lazy=*/true);
+  }
   int physical_a = physical_db(a);
   db_map_[static_cast<size_t>(a)].store(physical_db(b), std::memory_order_relaxed);
   db_map_[static_cast<size_t>(b)].store(physical_a, std::memory_order_relaxed);
@@ -195,6 +199,21 @@ void Keyspace::flush(int db, bool lazy) {
     reclaimer_->give(std::move(tables), entries);
   }
   if (!lazy) reclaimer_->finish();
+}
+
+void Keyspace::flush_in_steps(int db) {
+  uint64_t swaps = 0;
+  for (uint32_t i = 0; i < kSlotCount; ++i) {
+    const SlotLock::Guard lock(slots_[i].lock);
+    std::atomic<int>& flushing = flushing_[static_cast<size_t>(physical_db(db))];
+    if (i == 0) {
+      swaps = swaps_;
+      ++flushing;
+    }
+    if (swaps != swaps_) return;
+    flush_slot(slots_[i], physical_db(db));
+    if (i == kSlotCount - 1) --flushing;
+  }
 }
 
 void Keyspace::touch(const Slot& slot, int physical_db, std::string_view key, uint64_t by) const {

@@ -130,6 +130,9 @@ class Keyspace {
   // Empties the client's database `db`, or all with -1. All slots are locked by the caller. With
   // `lazy` the memory is freed in slices afterwards, else before flush() returns.
   void flush(int db, bool lazy);
+  // Empties it slot by slot, so that no command waits for all of it. Concurrent writes may survive,
+  // as if they had come afterwards. No slot is locked by the caller.
+  void flush_in_steps(int db);
   // Only the client's database `db` has keys, so that flush() costs the same for any size.
   [[nodiscard]] bool is_alone(int db) const;
   // Removes the keys of one physical database, or of all with -1, from one locked slot; except
@@ -227,6 +230,10 @@ class Keyspace {
   std::unique_ptr<SlotDeadlines> deadlines_;
   std::unique_ptr<std::atomic<uint32_t>[]> cold_counts_;
   std::array<std::atomic<int>, 16> db_map_;
+  // Calls of flush_in_steps() by physical database. A swap does the rest of their work: they would
+  // go on in what has become another database. Changed under some lock, and under all.
+  std::array<std::atomic<int>, kDatabaseCount> flushing_{};
+  uint64_t swaps_ = 0;
   std::unique_ptr<Reclaimer> reclaimer_;
   Pager* pager_ = nullptr;
   ColdKeys* cold_ = nullptr;

@@ -221,6 +221,19 @@ TEST_CASE_FIXTURE(Waiters, "keys become ready by RENAME, COPY, MOVE and SWAPDB t
   CHECK(answer(waiter) == pair_reply("m", "there"));
 }
 
+TEST_CASE("a watch stays with the number of its database when that is swapped") {
+  for (const int written : {0, 1}) {
+    EngineClient run{kStringCommands, kTransactionCommands, kScanCommands};
+    run("WATCH lock");
+    run("SWAPDB 0 1");
+    run.session().db = written;
+    run("SET lock taken");
+    run("MULTI");
+    CHECK(run("EXEC") == (written == 0 ? "*-1\r\n" : "*0\r\n"));
+    CHECK(run.keyspace().slot(run.keyspace().hash("lock").slot()).side == nullptr);
+  }
+}
+
 TEST_CASE_FIXTURE(Waiters, "types: a sorted set serves no list's waiter") {
   Waiters& run = *this;
   size_t list = by_new("BLPOP k 0");

@@ -311,16 +311,6 @@ bool read_flush_mode(Context& c, FlushMode* mode) {
   return true;
 }
 
-// Removes one database from tables that it shares with others, slot by slot, so that no command
-// waits for all of it. Concurrent writes may survive, as if they had come afterwards.
-void flush_shared(Context& c, int physical_db) {
-  for (uint32_t i = 0; i < kSlotCount; ++i) {
-    const auto index = static_cast<SlotIndex>(i);
-    const auto lock = c.lock_slot(index);
-    c.keyspace.flush_slot(c.keyspace.slot(index), physical_db);
-  }
-}
-
 // Detaches whole tables under all locks, and frees them later.
 void flush_whole(Context& c, int db) {
   if (!c.holds_all) c.keyspace.lock_all();
@@ -343,7 +333,7 @@ void flush(Context& c, int db) {
   if (!read_flush_mode(c, &mode)) return;
   // Flush at once if effects are recorded, since an effect has a single stamp.
   bool at_once = db < 0 || c.holds_all || c.records() || c.keyspace.is_alone(db);
-  at_once ? flush_whole(c, db) : flush_shared(c, c.keyspace.physical_db(db));
+  at_once ? flush_whole(c, db) : c.keyspace.flush_in_steps(db);
   stats().changes.add();
   if (!c.holds_all) {
     if (mode == FlushMode::kSync) c.keyspace.reclaimer().finish();
