@@ -203,8 +203,8 @@ void block(Context& context, const BlockRequest& request) {
   waiter->takes_only_local = context.session.takes_only_local;
   if (request.timeout_s > 0) {
     // Rounded up: a timeout is never shorter than asked for.
-    waiter->deadline_ms =
-        context.now_ms + static_cast<int64_t>(std::ceil(request.timeout_s * 1000));
+    waiter->deadline_ms = context.executor.wall_ms(context) +
+                          static_cast<int64_t>(std::ceil(request.timeout_s * 1000));
   }
   for (std::string_view key : request.keys) {
     Slot& slot = context.keyspace.slot(context.hash(key).slot());

@@ -51,7 +51,7 @@ struct Waiter {
   int db = 0;                     // Physical.
   int protocol = 2;
   std::shared_ptr<const Permissions> permissions;  // The session's, until it is claimed.
-  int64_t deadline_ms = 0;                         // 0: none.
+  int64_t deadline_ms = 0;                         // By Executor::wall_ms(); 0: none.
   // A second key whose slot must be locked too when the waiter is served (BLMOVE's destination).
   std::string destination;
   KeyHash destination_hash{};

@@ -158,6 +158,8 @@ class Executor {
   // Tells the Unix time in ms when a command had to wait for its locks. Without a clock, a command
   // keeps the time at which it came.
   void set_clock(int64_t (*clock)()) { clock_ = clock; }
+  // The time by that clock. A command's own follows the stamps, which may be far ahead.
+  [[nodiscard]] int64_t wall_ms(const Context& context) const;
   // Called before every command while maxmemory is set; false when memory is over it and nothing
   // can be evicted.
   void set_make_room(bool (*evict)(void*), void* argument) {

@@ -63,6 +63,10 @@ void Executor::look_at_clock(Context& context) const {
   context.now_ms = recorder() == nullptr ? clock_() : recorder()->now_ms(clock_());
 }
 
+int64_t Executor::wall_ms(const Context& context) const {
+  return clock_ == nullptr ? context.now_ms : std::min(context.now_ms, clock_());
+}
+
 bool Executor::lock_also(Context& context, std::optional<SlotIndex> index) {
   // Of two commands that wait for each other, one gives up soon.
   constexpr int64_t kPatienceUs = 5'000'000;

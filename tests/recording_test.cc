@@ -332,6 +332,19 @@ struct Ahead : RecordedEffects {
   [[nodiscard]] bool refuses_swap() const override { return true; }
 };
 
+TEST_CASE_FIXTURE(Recording, "a timeout does not grow by what the recorder's time is ahead") {
+  Ahead ahead;
+  client.executor().set_recorder(&ahead);
+  client.executor().set_clock([] { return int64_t{5000}; });
+  client.now_ms = 5000;
+  client.session().wake = [](const std::shared_ptr<Waiter>&) {};
+  client("BLPOP queue 2");
+  const std::shared_ptr<Waiter> waiter = std::move(client.session().waiter);
+  CHECK(waiter->deadline_ms == 7000);
+  client("RPUSH queue job");
+  CHECK(waiter->state.load() == Waiter::kServed);
+}
+
 TEST_CASE_FIXTURE(Recording, "the recorder says what time it is, once for a request") {
   Ahead ahead;
   client.executor().set_recorder(&ahead);

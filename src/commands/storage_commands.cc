@@ -116,7 +116,7 @@ void waitaof(Context& c) {
   waiter->protocol = c.session.protocol;
   waiter->wake = c.session.wake;
   waiter->give_up = [](Reply& reply) { SyncWaiters::answer(reply, false); };
-  if (timeout_ms > 0) waiter->deadline_ms = c.now_ms + timeout_ms;
+  if (timeout_ms > 0) waiter->deadline_ms = c.executor.wall_ms(c) + timeout_ms;
   c.session.waiter = waiter;
   storage->await_sync(std::move(waiter));
 }
