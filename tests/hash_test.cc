@@ -186,6 +186,21 @@ TEST_CASE_FIXTURE(Hashes, "a packed hash turns large before its size overflows")
   CHECK(client.run({"HLEN", "full"}) == ":16000\r\n");
 }
 
+TEST_CASE_FIXTURE(Hashes, "HRANDFIELD draws no field that is due") {
+  for (int i = 0; i < 1000; ++i) {
+    const std::string field = (i % 3 == 0 ? "due" : "live") + std::to_string(i);
+    client.run({"HSET", "h", field, "v"});
+    if (i % 3 == 0) client.run({"HPEXPIRE", "h", "10", "FIELDS", "1", field});
+  }
+  client.now_ms += 10;
+  for (const char* line : {"HRANDFIELD h", "HRANDFIELD h 5", "HRANDFIELD h -5"}) {
+    std::string drawn;
+    for (int i = 0; i < 50; ++i) drawn += client(line);
+    CHECK(drawn.find("live") != drawn.npos);
+    CHECK(drawn.find("due") == drawn.npos);
+  }
+}
+
 TEST_CASE_FIXTURE(Hashes, "HRANDFIELD draws as told and from everywhere") {
   Hashes& run = *this;
   for (int size : {5, 100, 1000}) {

@@ -223,17 +223,29 @@ std::vector<FieldView> live_fields(const HashFields& fields, int64_t now_ms) {
   return live;
 }
 
+// Whether draw_live() is quick, with so many fields that are not due.
+bool can_draw(const HashFields& fields, size_t live_count) {
+  return fields.is_large() && live_count * 2 >= fields.count();
+}
+
+FieldView draw_live(Context& context, const HashFields& fields) {
+  for (;;) {
+    const FieldView view = fields.draw([&] { return context.random(); });
+    if (view.deadline_ms == kNoDeadline || view.deadline_ms > context.now_ms) return view;
+  }
+}
+
 // Replies with `count` independent draws, so fields may repeat.
 void reply_repeated(Context& context, const HashFields& fields, uint64_t count,
                     const RandomFieldReply& out) {
   size_t begun = context.reply.begin();
   out.begin(count);
-  bool draws_words = fields.is_large() && fields.count_due(context.now_ms) == 0;
+  bool draws_words = can_draw(fields, fields.count_live(context.now_ms));
   std::vector<FieldView> live;
   if (!draws_words) live = live_fields(fields, context.now_ms);
   for (uint64_t i = 0; i < count; ++i) {
     if (draws_words) {
-      out.write(fields.draw([&] { return context.random(); }));
+      out.write(draw_live(context, fields));
     } else {
       out.write(live[context.random() % live.size()]);
     }
@@ -252,11 +264,11 @@ void reply_distinct(Context& context, const HashFields& fields, size_t count,
   // A few of many fields are drawn one by one; otherwise, each field is selected or skipped in turn
   // (selection sampling, Knuth 3.4.2 S).
   constexpr size_t kDrawsPerPass = 3;
-  if (fields.is_large() && size == fields.count() && count * kDrawsPerPass < size) {
+  if (can_draw(fields, size) && count * kDrawsPerPass < size) {
     std::unordered_set<const char*> drawn;
     drawn.reserve(count);
     while (drawn.size() < count) {
-      FieldView view = fields.draw([&] { return context.random(); });
+      FieldView view = draw_live(context, fields);
       if (drawn.insert(view.field.text.data()).second) out.write(view);
     }
     return;
@@ -299,8 +311,8 @@ void hrandfield(Context& context) {
   size_t size = Hash(key).size();
   if (size == 0) return context.reply.null();
   HashFields fields = Hash(key).fields();
-  if (fields.is_large() && size == fields.count()) {
-    return reply_item(context.reply, fields.draw([&] { return context.random(); }).field);
+  if (can_draw(fields, size)) {
+    return reply_item(context.reply, draw_live(context, fields).field);
   }
   uint64_t left = context.random() % size;
   fields.for_each(context.now_ms, [&](const FieldView& view) {
