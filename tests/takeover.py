@@ -213,6 +213,30 @@ def frees_between_commands(server):
     require(int(pending[1]) < 300, pending[0])
 
 
+def expires_between_commands(server):
+    """Scripts created keys far faster than these were removed when they had expired."""
+    script = "for i = 1, 1000 do redis.call('SET', KEYS[1] .. i, 'v', 'PX', 1) end"
+    with server.client() as client:
+        commands = [("EVAL", script, 1, "{%d}" % i) for i in range(500)]
+        left = client.pipeline([("FLUSHALL",), *commands, ("DBSIZE",)])[-1]
+    require(left < 250_000, "%d of 500,000 keys are left" % left)
+
+
+def swaps_beside_a_flush(server):
+    """The flush went on in what had become another database."""
+    keys = ["new%d" % i for i in range(200)]
+    with server.client() as flusher, server.client() as client:
+        client.must("SET", "other", 1)
+        flusher.must("SELECT", 1)
+        flusher.must("EVAL", "for i = 1, 400000 do redis.call('SET', i, i) end", 0)
+        flusher.send("FLUSHDB")
+        time.sleep(0.003)
+        client.pipeline([("SWAPDB", 0, 1), *[("SET", key, 1) for key in keys]])
+        flusher.read_reply()
+        require(client.must("EXISTS", *keys) == len(keys), "writes were flushed")
+        require(client.must("DBSIZE") % 400_000 == len(keys), "only some keys were flushed")
+
+
 def main():
     options = tally.arguments(__doc__).parse_args()
     result = tally.Tally("takeover")
@@ -231,6 +255,8 @@ def main():
             evicts_beside_a_script,
             evicts_between_commands,
             frees_between_commands,
+            expires_between_commands,
+            swaps_beside_a_flush,
         ):
             result.run(case.__name__, case, server)
     result.finish()

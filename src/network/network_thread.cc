@@ -191,12 +191,7 @@ int NetworkThread::on_tick(int64_t now_ms) {
     next_compaction_ms_ = now_ms + kCompactionPeriodMs * static_cast<int64_t>(1 + idle);
   }
   bool busy = server_.keyspace().reclaimer().keep_up(kReclaimBudgetUs, &reclaimed_);
-  if (now_ms >= next_expiry_ms_) {
-    bool more = server_.expire(begin_slot_, end_slot_, now_ms, kExpireBudgetUs);
-    next_expiry_ms_ = now_ms + (more ? 1 : 10);
-    if (more) add_to(stats_.hurried_expiries, 1);
-    busy |= more;
-  }
+  if (now_ms >= next_expiry_ms_) busy |= expire(now_ms);
   if (is_of_ring()) lane_->turn();
   if (server_.evict_on() || !scheduled_.empty()) return 0;
   if (busy) return 1;
@@ -204,6 +199,19 @@ int NetworkThread::on_tick(int64_t now_ms) {
   if (!timeouts_.empty()) sleep_ms = std::min(sleep_ms, timeouts_.begin()->first + 1 - now_ms);
   if (is_of_ring()) sleep_ms = std::min(sleep_ms, lane_->sleep_ms());
   return static_cast<int>(std::max<int64_t>(sleep_ms, 0));
+}
+
+// A long turn may create more keys than the usual budget removes. So while work is left, it gets a
+// third of the time.
+bool NetworkThread::expire(int64_t now_ms) {
+  constexpr int64_t kBudgetUsMax = 25'000;
+  const int64_t earned_us = expiry_left_us_ == 0 ? 0 : (monotonic_us() - expiry_left_us_) / 2;
+  const int64_t budget_us = std::clamp(earned_us, kExpireBudgetUs, kBudgetUsMax);
+  const bool has_more = server_.expire(begin_slot_, end_slot_, now_ms, budget_us);
+  expiry_left_us_ = has_more ? monotonic_us() : 0;
+  next_expiry_ms_ = now_ms + (has_more ? 1 : 10);
+  if (has_more) add_to(stats_.hurried_expiries, 1);
+  return has_more;
 }
 
 bool NetworkThread::may_run(const Client& client) const {

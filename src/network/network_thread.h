@@ -251,6 +251,8 @@ class NetworkThread {
   void fail_protocol(Client& client, const std::string& error);
   // The last step for a client in a turn: it may have moved to another thread afterwards.
   void after_requests(Client& client);
+  // True when work is left.
+  [[nodiscard]] bool expire(int64_t now_ms);
   [[nodiscard]] bool may_run(const Client& client) const;
   [[nodiscard]] bool over_query_limit(const Client& client);
   [[nodiscard]] const OutputLimit& output_limit(const Client& client) const;
@@ -312,6 +314,7 @@ class NetworkThread {
   int64_t next_visit_ms_ = 0;
   Reclaimer::Turn reclaimed_;
   int64_t next_expiry_ms_ = 0;
+  int64_t expiry_left_us_ = 0;  // When expire() left work undone; 0: it did not.
   int64_t next_compaction_ms_ = 0;
   int64_t next_choice_ms_ = 0;
   int64_t replies_due_ms_ = INT64_MAX;  // When deferred replies are sent at the latest.
