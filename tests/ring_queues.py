@@ -18,7 +18,7 @@ import local_ring
 from held_link import HeldLink
 from local_ring import Ring
 from resp_client import Closed, Error, blocked_clients, encode
-from tally import ALLOWANCE, require_below
+from tally import ALLOWANCE, heavy, require_below
 
 QUORUM = ["--ring-read-consistency=dc_quorum", "--ring-write-consistency=dc_quorum"]
 QUEUES = ["q%d" % i for i in range(6)]
@@ -393,6 +393,54 @@ class ChangeOfOwnerTest(unittest.TestCase):
             client.pipeline([("RPUSH", queue, "job") for queue in QUEUES])
             time.sleep(1)
             self.assertEqual(client.must("EXISTS", *QUEUES), len(QUEUES))
+
+
+class DepartedWorkerTest(unittest.TestCase):
+    """A pop that was held up took a job that was pushed long after its worker had gone."""
+
+    def check_job_stays(self, worker, producer, queue, release):
+        worker.close()
+        time.sleep(0.3)
+        producer.must("LPUSH", queue, "job")
+        release()
+        time.sleep(0.3)
+        self.assertEqual(producer.must("RPOP", queue), b"job")
+
+    @heavy
+    def test_by_a_slow_origin_of_another_key(self):
+        def route(dialer, node):
+            return HeldLink(node.peer) if (dialer.rack, node.rack) == ("rack2", "rack0") else None
+
+        with Ring(options=QUORUM, route=route) as ring, ring.client(ring.nodes[1]) as producer:
+            def queue_of(rack):
+                return next(queue for queue in QUEUES if re.search(
+                    rack + b".*origin", producer.must("RING", "OWNERS", queue)))
+
+            time.sleep(1)
+            (link,), slow, queue = ring.links.values(), queue_of(b"rack0"), queue_of(b"rack1")
+            with self.subTest("another queue"), ring.client(ring.nodes[2]) as worker:
+                worker.send("BRPOP", slow, queue, 0)
+                time.sleep(0.95)  # It asks all queues once a second.
+                link.hold()
+                time.sleep(0.1)
+                self.check_job_stays(worker, producer, queue, link.release)
+            with self.subTest("an earlier write"), ring.client(ring.nodes[2]) as worker:
+                link.hold()
+                worker.send_raw(encode(("SET", slow, 1)) + encode(("BRPOP", queue, 0)))
+                self.check_job_stays(worker, producer, queue, link.release)
+
+    @heavy
+    def test_by_a_script_at_the_owner(self):
+        script = "local ends = os.clock() + 0.8 while os.clock() < ends do end"
+        with Ring(racks=1, nodes=2, options=["--server-threads=1"]) as ring:
+            own, owner = ring.nodes
+            locked, queue = ring.keys_of(owner, 2)
+            slow, worker, producer = map(self.enterContext, map(ring.client, (own, own, owner)))
+            slow.send("EVAL", script, 1, locked)
+            time.sleep(0.1)
+            worker.send("BLPOP", locked, queue, 0)
+            time.sleep(0.05)
+            self.check_job_stays(worker, producer, queue, slow.read_reply)
 
 
 if __name__ == "__main__":

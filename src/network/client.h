@@ -164,6 +164,9 @@ class Client : public LoopMember, public Session {
   [[nodiscard]] bool is_owed_replies() const {
     return (!waits_on_ring || pops_on_ring) && !postponed && (!pending.empty() || held || paused);
   }
+  // A client that has only finished sending looks like one that has gone, and an element that is
+  // popped for that one is lost. So its blocking pops take what is there only for so long.
+  static constexpr int64_t kLastPopsUs = 250'000;
   // The client sends no more, and has received all its replies.
   [[nodiscard]] bool is_done() const {
     return has_sent_all && !scheduled && !is_owed_replies() && out.empty();
@@ -199,6 +202,7 @@ class Client : public LoopMember, public Session {
   bool wait_tells_loss = false;       // Writes may be lost with one: the next WAIT answers 0,
   bool waitaof_tells_loss = false;    // and so does the next WAITAOF.
   bool waits_for_write = false;       // The socket took no more; EPOLLOUT is armed.
+  int64_t sent_all_us = 0;            // Monotonic: when the next was set.
   bool has_sent_all = false;          // The client has closed its sending side, but may still read.
   bool is_gone = false;               // It reads no more, but what it has sent is still to run.
   bool scheduled = false;             // Is in its thread's list of clients with input.

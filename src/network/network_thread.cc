@@ -235,6 +235,7 @@ void NetworkThread::run_request(Request request) {
       [[unlikely]]
     return;
   if (has_disk_or_ring_ && !args.empty()) [[unlikely]] {
+    if (client.has_sent_all && refuses_late_pop(client, args)) return;
     // There is a spill in either mode of storage.
     if (spill_ != nullptr && disk_holds_back(client, args, request.size)) return pause(client);
     if (is_of_ring() && ring_takes(request, args)) return;
@@ -463,8 +464,20 @@ void NetworkThread::flush(Client& client) {
 // A client that has only finished sending still gets its replies, but waits for no element.
 void NetworkThread::end_input(Client& client) {
   if (!client.is_owed_replies()) return close(client, CloseReason::kPeerClosed);
+  client.sent_all_us = monotonic_us();
   if (client.pops_on_ring) lane_->gate().end_waiting(client);
   watch_socket(client);
+}
+
+bool NetworkThread::refuses_late_pop(Client& client, Args args) {
+  constexpr uint32_t kPop = kBlocking | kWrite;
+  const CommandSpec* spec = server_.commands().find(args);
+  if (spec == nullptr || (spec->flags & kPop) != kPop) return false;
+  if (client.in_multi || !client.pending.empty()) return false;
+  if (!client.is_gone && monotonic_us() - client.sent_all_us <= Client::kLastPopsUs) return false;
+  client.reply.error("TRYAGAIN nothing is popped for a client that has closed its connection");
+  client.close_after_reply = true;
+  return true;
 }
 
 // The requests that have been read still run, as they would have if none had had to wait, but not

@@ -149,7 +149,8 @@ void RemoteRuns::start(Outbox::Run& run) {
 void RemoteRuns::retry(std::unique_ptr<Job> job) {
   if (job->away) return park(std::move(job));
   // It could take an element that was pushed after its client had gone.
-  if (job->progress.has_awaited_link && lane_.coordinator().is_withdrawn(job->run.run)) {
+  if (ring_now().mono_us >= job->progress.overtaken_us &&
+      lane_.coordinator().is_withdrawn(job->run.run)) {
     lane_.publish(std::move(job->progress.frames));
     return lane_.ran(ring_now(), job->run.run, std::string(Coordinator::kWithdrawnReply), {});
   }
@@ -211,7 +212,7 @@ bool RemoteRuns::awaits_link(const Job& job) {
 }
 
 void RemoteRuns::park_for_link(std::unique_ptr<Job> job) {
-  job->progress.has_awaited_link = true;
+  job->progress.overtaken_us = 0;
   parked_.push_back(std::move(job));
 }
 
@@ -228,6 +229,9 @@ bool RemoteRuns::has_to_wait(const Job& job) const {
 }
 
 void RemoteRuns::park(std::unique_ptr<Job> job) {
+  if (!job->away && job->progress.overtaken_us == kNever) {
+    job->progress.overtaken_us = ring_now().mono_us + Client::kLastPopsUs;
+  }
   for (SlotIndex slot : job->slots) ++parked_slots_[slot];
   const Job& parked = *parked_.emplace_back(std::move(job));
   if (parked.away) return;
@@ -288,6 +292,7 @@ bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& se
   reply_bytes_ += made.replies.size();
   if (job.run.link != 0) windows_.note_reply(job.run.link, made.replies.size());
   Progress earlier = std::exchange(job.progress, {});
+  made.overtaken_us = earlier.overtaken_us;
   if (!earlier.replies.empty() || !earlier.frames.empty()) {
     made.replies = std::move(earlier.replies.append(made.replies));
     made.frames.insert(made.frames.begin(), std::make_move_iterator(earlier.frames.begin()),

@@ -91,7 +91,8 @@ class RemoteRuns {
     Stamp before = 0;        // All their writes have later stamps; 0: they have no frames.
     Attempts attempts;       // Of the command that waits.
     AwaitedValue awaited;
-    bool has_awaited_link = false;  // So runs of other links may have overtaken it.
+    // From then on it does not begin if it is withdrawn, since pushes may have overtaken it.
+    int64_t overtaken_us = kNever;
   };
   // One go at a run. It belongs to the thread that runs the commands.
   struct Attempt {

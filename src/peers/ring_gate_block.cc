@@ -87,6 +87,7 @@ struct RingGate::Blocking {
   std::vector<std::string> args;
   Asked asked;  // Without a command.
   int64_t end_us = kNever;
+  int64_t began_us = monotonic_us();
 };
 
 RingGate::Take RingGate::take_blocking(Client& client, const CommandSpec& spec, Args args,
@@ -199,7 +200,10 @@ void RingGate::try_sources(const Blocked& blocked, size_t first, size_t end) {
       return settle(blocked->client, blocked->place, std::move(reply));
     }
     // A client that has only finished sending gets what any source has.
-    const bool goes_on = first + 1 < end && thread_.find_client(blocked->client) != nullptr;
+    const Client* client = thread_.find_client(blocked->client);
+    const bool is_late = monotonic_us() - blocked->began_us > Client::kLastPopsUs;
+    const bool goes_on =
+        first + 1 < end && client != nullptr && !(is_late && (client->has_sent_all || is_closed_));
     if (goes_on || waits_on(*blocked)) try_sources(blocked, first + 1, end);
   };
   begin_taking(blocked, blocked->attempt(blocked->sources()[first]), std::move(then));
