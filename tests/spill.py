@@ -311,14 +311,32 @@ def space_comes_back():
         same(glob.glob(node.path + "/spill/*"), [])
 
 
-def the_space_of_a_few_large_values_comes_back():
+def the_space_of_a_few_large_values_comes_back(count=100):
     with spilling() as node, node.client() as client:
-        fill(client, 5000, value=lambda _: os.urandom(100))
-        for i in range(100):
-            client.must("SET", i, os.urandom(1_000_000))
+        fill(client, 20_000, value=lambda _: os.urandom(100))
+        for i in range(count):
+            client.must("SET", i, os.urandom(100_000_000 // count))
         before = int(info(client)["storage_disk_bytes"])
-        client.must("DEL", *range(100))
+        client.must("DEL", *range(count))
         until(lambda: int(info(client)["storage_disk_bytes"]) < before / 4, "the space is free")
+
+
+@heavy
+def the_space_of_some_medium_values_comes_back():
+    the_space_of_a_few_large_values_comes_back(5000)
+
+
+def a_worker_that_leaves_while_its_queue_is_read_takes_no_job():
+    with slow_reads(700) as switch, spilling() as node, node.client() as client:
+        client.must("RPUSH", "queue", PAD, PAD)
+        chill(client)
+        with open(switch, "w", encoding="utf-8"), node.client() as worker:
+            worker.send("BLPOP", "queue", 0)
+            time.sleep(0.05)
+        client.must("LINDEX", "queue", 0)
+        os.remove(switch)
+        time.sleep(0.05)
+        same(client.must("LLEN", "queue"), 2)
 
 
 @heavy
@@ -723,6 +741,8 @@ CASES = [
     nothing_outlives_the_process,
     space_comes_back,
     the_space_of_a_few_large_values_comes_back,
+    the_space_of_some_medium_values_comes_back,
+    a_worker_that_leaves_while_its_queue_is_read_takes_no_job,
     scripts_find_values,
     a_script_walks_over_many_values,
     a_script_cannot_read_far_more_than_fits,

@@ -16,20 +16,21 @@ void ScratchSpace::remove_former(const std::string& path) {
 }
 
 std::string ScratchSpace::write(RocksStore::Batch& batch) {
-  constexpr size_t kLargeBytes = size_t{32} << 10;
+  constexpr size_t kSampleBytes = size_t{32} << 10;
   std::vector<std::pair<size_t, size_t>> sizes;
   std::string_view rest = batch.changes();
   while (const std::optional<Change> change = Change::take(&rest)) {
-    if (large_bytes_.empty() && change->bytes.size() < kLargeBytes) continue;
     sizes.emplace_back(std::hash<std::string_view>()(change->key), change->bytes.size());
   }
   if (std::string why = store_.write(batch, /*sync=*/false); !why.empty()) return why;
   for (const auto& [hash, bytes] : sizes) {
-    if (const auto former = large_bytes_.extract(hash)) {
+    if (const auto former = sampled_bytes_.extract(hash)) {
       live_bytes_ -= former.mapped();
       erased_bytes_ += former.mapped();
     }
-    if (bytes >= kLargeBytes) live_bytes_ += large_bytes_[hash] = bytes;
+    // A smaller record is drawn with a chance by its size, and stands for the others.
+    if (hash % kSampleBytes < bytes)
+      live_bytes_ += sampled_bytes_[hash] = std::max(bytes, kSampleBytes);
   }
   return {};
 }
@@ -56,7 +57,7 @@ std::string ScratchSpace::erase_all() {
   // The store that is opened instead compacts again.
   store_.end_compacting();
   records_ = erased_ = live_bytes_ = erased_bytes_ = 0;
-  large_bytes_.clear();
+  sampled_bytes_.clear();
   return store_.erase_all();
 }
 

@@ -2,7 +2,7 @@
 //
 // Returns the disk space of a scratch store. RocksDB keeps erased records until enough others are
 // written, which may be never. So the files are rewritten once half of their records are erased, or
-// large ones that took half of their space.
+// ones that took half of their space.
 #pragma once
 
 #include <atomic>
@@ -29,7 +29,7 @@ class ScratchSpace {
   // does opening another in its place. REQUIRES: no process uses it.
   static void remove_former(const std::string& path);
 
-  // As RocksStore::write(). It keeps track of the large records; the caller counts all of them.
+  // As RocksStore::write(). It estimates the bytes of records; the caller counts them.
   [[nodiscard]] std::string write(RocksStore::Batch& batch);
   void note_written(uint64_t records) { records_ += records; }
   void note_erased(uint64_t records) { erased_ += records; }
@@ -41,10 +41,10 @@ class ScratchSpace {
  private:
   RocksStore& store_;
   const Log& log_;
-  uint64_t records_ = 0;                            // In the files, whether erased or not.
-  uint64_t erased_ = 0;                             // Those of them that are.
-  std::unordered_map<size_t, size_t> large_bytes_;  // By the hash of the key: some 40 bytes each.
-  uint64_t live_bytes_ = 0;  // Of such records before compression, as is the next.
+  uint64_t records_ = 0;                              // In the files, whether erased or not.
+  uint64_t erased_ = 0;                               // Those of them that are.
+  std::unordered_map<size_t, size_t> sampled_bytes_;  // By the key's hash; some 40 bytes each.
+  uint64_t live_bytes_ = 0;                           // Before compression, as is the next.
   uint64_t erased_bytes_ = 0;
   std::atomic<bool> is_due_{false};
   SideThread rewriting_{"rewrite"};  // Ends first.
