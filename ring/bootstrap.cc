@@ -34,6 +34,7 @@ void Bootstrap::heard(NodeIndex node, Report report) {
   Peer& peer = found->second;
   peer.there = report.state != NodeState::kDown;
   peer.can_fill = report.can_fill;
+  peer.is_stale = report.is_stale;
   if (!peer.there) return;
   peer.unreachable = false;
   peer.silent_us = -1;
@@ -183,8 +184,9 @@ bool Bootstrap::has_pulled_all() const {
       std::ranges::any_of(peers_, [](const auto& entry) { return entry.second.near; });
   const bool has_donor =
       std::ranges::any_of(peers_, [](const auto& entry) { return entry.second.donor; });
-  return (has_donor || began_complete_) && std::ranges::all_of(peers_, [&](const auto& entry) {
-           return entry.second.pulled || (has_near && !entry.second.near);
+  return (has_donor || has_most()) && std::ranges::all_of(peers_, [&](const auto& entry) {
+           const Peer& peer = entry.second;
+           return peer.pulled || (has_near && !peer.near) || (has_holes_ && peer.is_stale);
          });
 }
 

@@ -78,6 +78,7 @@ class Bootstrap {
     bool is_complete = false;            // Up to any stamp.
     bool is_trusted = false;             // This node may pull from it.
     bool can_fill = false;               // It has all that this node has dropped.
+    bool is_stale = false;               // By this node's horizon.
   };
   void heard(NodeIndex node, Report report);
   // The peer could not be reached.
@@ -94,6 +95,8 @@ class Bootstrap {
   // them. It serves only when it has pulled from all of its data center, or from all if it has
   // none there, however long they are away. If it has lost everything, one of them must serve.
   void await_all() { awaits_all_ = true; }
+  // It has lost only some keys, and tells no peer that it is stale: so it waits for no such peer.
+  void note_holes() { has_holes_ = true; }
 
   // No peer that is up accepts this node: it counts as not started yet.
   void postpone(Now now) { started_us_ = now.mono_us; }
@@ -136,6 +139,7 @@ class Bootstrap {
     bool is_loading = false;
     bool is_trusted = false;
     bool can_fill = true;
+    bool is_stale = false;
 
     // What it is to this node.
     bool settled = false;  // Its initial state is known.
@@ -159,9 +163,11 @@ class Bootstrap {
   // Decides from what the peer has just said whether it is a donor, a fellow, or expected.
   void cast(Peer& peer, bool is_complete);
   [[nodiscard]] bool is_to_pull(const Peer& peer) const {
-    return peer.is_owing() ||
-           (!peer.pulled && awaits_fellows_ && peer.is_fellow && peer.is_trusted);
+    // A peer that does not serve may be waiting for the data of this node.
+    const bool cannot_wait = (awaits_fellows_ && peer.is_fellow) || (awaits_all_ && has_most());
+    return peer.is_owing() || (cannot_wait && !peer.pulled && peer.is_trusted);
   }
+  [[nodiscard]] bool has_most() const { return began_complete_ || has_holes_; }
   // Donors that have given so much have all keys of this node.
   [[nodiscard]] bool is_covered(Share least) const;
   [[nodiscard]] bool lacks(Now now) const;
@@ -177,6 +183,7 @@ class Bootstrap {
   bool filled_ = false;
   bool began_empty_ = true;
   bool began_complete_ = false;
+  bool has_holes_ = false;
   bool is_short_ = false;
   bool awaits_all_ = false;
   bool needs_donor_ = false;  // Since anew_us_.

@@ -108,6 +108,15 @@ void Completeness::filled_from(NodeIndex node, Supply supply) {
   limit_sound(said.sound);
 }
 
+bool Completeness::close_holes() {
+  has_holes_ = false;
+  std::vector<NodeIndex> donors;
+  for (const auto& [node, complete] : donors_) {
+    if (complete != 0 && !lacks_own_data(peers_.at(node))) donors.push_back(node);
+  }
+  return topology_.is_covered(self_, donors);
+}
+
 std::pair<Stamp, Stamp> Completeness::inheritance() const {
   // See own_end().
   if (has_old_data_ || published_ != 0) return {0, 0};
@@ -140,6 +149,7 @@ bool Completeness::is_born_after(const Peer& peer, Stamp end) const {
 }
 
 Horizons Completeness::horizons_for(NodeIndex peer) const {
+  if (has_holes_) return {{{self_, 0}}};
   Horizons horizons{{{self_, own_horizon_}}};
   for (const auto& [source, horizon] : inherited_) {
     const bool concerns =

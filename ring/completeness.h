@@ -58,6 +58,9 @@
 //    has yet to publish has none to tell. So the peer also reports which would make it stale. The
 //    node does not trust it when it knows of such a one, and is stale itself if it learns of one
 //    too late. By rule 7, this holds only for peers that all horizons of other peers wait for.
+// 17. Data that was salvaged has *holes*: keys of any age may be missing. Until the node is filled
+//    it reports neither that it is complete nor its horizon, or a peer would drop the last copy of
+//    such a key. It still distrusts peers by that horizon, and so stays as sound as it was.
 #pragma once
 
 #include <algorithm>
@@ -87,6 +90,11 @@ class Completeness {
   void begin(Stamp complete, Stamp born = 0);
   // Rule 15: the node begins to drop its data, or its predecessor has.
   void disclaim() { complete_ = 0; }
+  // Rule 17.
+  void note_holes() { has_holes_ = true; }
+  [[nodiscard]] bool has_holes() const { return has_holes_; }
+  // The node is filled. False if no donor was complete and had its data: keys may still be missing.
+  [[nodiscard]] bool close_holes();
   // Rule 10. From this stamp on, the node may get data from peers, and may run writes. Only the
   // first call counts; after dropped(), joins() counts again.
   void joins(Stamp clock);
@@ -139,6 +147,10 @@ class Completeness {
   }
   // Rule 3. Always true for nodes that share no keys, since nothing is pulled from them.
   [[nodiscard]] bool trusts(NodeIndex node) const;
+  // It is not trusted, and not just because it has yet to speak.
+  [[nodiscard]] bool is_stale(NodeIndex node) const {
+    return !trusts(node) && peers_.at(node).has_spoken;
+  }
   // Rule 5.
   [[nodiscard]] bool can_fill(NodeIndex node) const;
   // If the node is stale, the stamp up to which its data must be dropped; otherwise 0.
@@ -198,6 +210,7 @@ class Completeness {
   // The data is from the disk, and this process has published nothing yet. known_ does not tell:
   // the earlier process may have ended before it published.
   bool has_old_data_ = false;
+  bool has_holes_ = false;
 };
 
 }  // namespace dyno

@@ -80,6 +80,10 @@ void Gaps::parted(NodeIndex node, Stamp known) {
   if (!is_open && is_replica(node)) add({node, known, Gap::kEndless}, &open_);
 }
 
+void Gaps::left_holes(NodeIndex node) {
+  add({node, 0, Gap::kEndless}, &open_);
+}
+
 void Gaps::heard(NodeIndex from, const GapList& said,
                  const std::function<bool(NodeIndex)>& takes_over) {
   unheard_.erase(from);

@@ -22,6 +22,8 @@
 // 6. An operator can make a node go on without replicas that have a quorum of their own: by giving
 //    them up without a majority, or by taking them off its list (former_replicas.h). It has a gap
 //    towards each, from where it was complete, and without an end, since they may go on, too.
+// 7. A node whose holes (completeness.h) no complete donor has filled has such a gap, from the
+//    beginning of time, towards each replica that it has not pulled from, in any data center.
 #pragma once
 
 #include <functional>
@@ -55,6 +57,8 @@ class Gaps {
   void given_up(NodeIndex node) { heard(node, {}, nullptr); }
   // Rule 6. Only the first call counts, until the next pull.
   void parted(NodeIndex node, Stamp known);
+  // Rule 7.
+  void left_holes(NodeIndex node);
   // Rule 5: the node is about to publish more than `known`.
   void serves(Stamp known);
 

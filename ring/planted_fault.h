@@ -61,6 +61,7 @@ enum class PlantedFault : uint8_t {
   kTrustsDamaged,       // A pull counts although the peer could not read some keys.
   kForgetsDrop,         // A node that ended while it dropped its data restarts as complete.
   kBelievesGivenUp,     // An empty node is filled by one that does not know that it was given up.
+  kHolesComplete,       // Salvaged data claims what it did before.
 };
 
 #ifdef DYNO_PLANTED_FAULTS

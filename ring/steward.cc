@@ -41,6 +41,12 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
   make_view();
 }
 
+void Steward::note_holes() {
+  if (is_planted(PlantedFault::kHolesComplete)) return;
+  completeness_.note_holes();
+  bootstrap_.note_holes();
+}
+
 void Steward::begin(Stamp known, Stamp horizon, const Lineage& lineage) {
   completeness_.begin(known, lineage.born);
   stored_known_ = known;
@@ -49,7 +55,8 @@ void Steward::begin(Stamp known, Stamp horizon, const Lineage& lineage) {
     completeness_.disclaim();
     known = horizon = 0;
   }
-  gaps_.begin(known != 0, lineage.gaps);
+  if (completeness_.has_holes()) completeness_.disclaim();
+  gaps_.begin(completeness_.complete() != 0, lineage.gaps);
   bootstrap_.begin_with_data(known != 0);
   frontier_.begin(horizon);
   completeness_.set_horizon(horizon, 0);
@@ -233,7 +240,8 @@ void Steward::pass_on_state(NodeIndex node) {
   bootstrap_.heard(node, {.state = state,
                           .is_complete = completes_[node] != 0,
                           .is_trusted = completeness_.trusts(node),
-                          .can_fill = completeness_.can_fill(node)});
+                          .can_fill = completeness_.can_fill(node),
+                          .is_stale = completeness_.is_stale(node)});
   const Supply supply{state != NodeState::kLoading, completes_[node], completeness_.born_of(node)};
   anti_entropy_.heard(node, state == NodeState::kDown ? std::nullopt : std::optional(supply),
                       detector_.least_round_trip_us(node));
@@ -293,6 +301,11 @@ void Steward::publish() {
   published_ = received_ = knowns_[self_] = 0;
   // Neither the peers nor the disk may take a node for complete that is about to drop its data.
   if (!bootstrap_.is_filled() || completeness_.stale_until() != 0) return;
+  if (completeness_.has_holes() && !completeness_.close_holes()) {
+    for (const NodeIndex node : topology_.node(self_).sharers) {
+      if (!bootstrap_.has_pulled(node)) gaps_.left_holes(node);
+    }
+  }
   if (completeness_.complete() != 0) gaps_.filled(store_.clock());
   for (const NodeIndex node : absence_.missing().nodes) {
     if (absence_.may_go_on_apart(node)) gaps_.parted(node, completeness_.complete());

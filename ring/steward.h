@@ -59,6 +59,8 @@ class Steward {
   void begin(Stamp known, Stamp horizon, const Lineage& lineage = {});
   // Likewise: see Bootstrap::await_all().
   void await_all_donors() { bootstrap_.await_all(); }
+  // Before begin(): damage has cost the data some keys. See rule 17 of completeness.h.
+  void note_holes();
   // The data has never been in a ring, and was last flushed then; 0: not so. That must not reach
   // peers with other data from before, so the process gives up when it meets one.
   void note_early_flush(Stamp stamp) { early_flush_ = stamp; }

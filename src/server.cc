@@ -286,6 +286,7 @@ std::optional<std::string> Server::open_storage() {
   const Storage::Kept& kept = storage_->kept();
   if (kept.lacks_writes) ring_->await_all_donors();
   if (ring_ && kept.has_data) {
+    if (kept.has_holes) ring_->note_holes();
     ring_->note_early_flush(kept.early_flush);
     ring_->begin(kept.known.complete, kept.known.horizon, kept.known.lineage);
   }

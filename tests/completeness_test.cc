@@ -61,6 +61,32 @@ TEST_CASE("a stale node keeps the slots of which no other owner has a better cop
   CHECK(own.best_slots().empty());
 }
 
+TEST_CASE_FIXTURE(Example, "data with holes keeps its horizon to itself, but goes by it") {
+  Completeness own(topology, 0);
+  own.note_holes();
+  own.begin(500, /*born=*/10);
+  own.set_horizon(400, 0);
+  CHECK_FALSE(own.is_stale(1));
+  own.heard(1, {false, 200, 200, 100});
+  CHECK(own.is_stale(1));
+  CHECK(reported(own, 1) == 0);
+  const auto is_mended_by = [&](Stamp complete, Stamp born) {
+    own.heard(2, {.serves = true, .complete = complete, .sound = kAll, .born = born});
+    own.filled_from(2, kSteady);
+    return own.close_holes();
+  };
+  SUBCASE("by a complete donor") {
+    CHECK(is_mended_by(900, 10));
+  }
+  SUBCASE("not by one that has holes, too") {
+    CHECK_FALSE(is_mended_by(0, 10));
+  }
+  SUBCASE("nor by one that began empty") {
+    CHECK_FALSE(is_mended_by(900, 800));
+  }
+  CHECK(reported(own, 1) == 400);
+}
+
 TEST_CASE("data is as old as what was pulled for all of its keys") {
   const Topology topology = uneven_racks();
   Completeness own(topology, 0, 900);

@@ -39,7 +39,8 @@ def cases(long):
     yield "expired keys", durable_data.expired_keys
     yield "an idle log", durable_data.idle_log
     yield "space", durable_data.space_comes_back
-    yield "space under a trickle", durable_data.space_comes_back_under_a_trickle
+    yield "space under a trickle", durable_data.space_comes_back_under_a_trickle, 1 << 20, 30
+    yield "space of most keys, trickle", durable_data.space_comes_back_under_a_trickle, 9000, 900
     yield "space of values that shrank", durable_data.space_comes_back_when_values_shrink
     yield "space of what expired while down", durable_data.space_comes_back_after_a_restart
     yield "space of a flush", durable_data.space_of_a_flush_comes_back_after_a_restart
@@ -112,6 +113,7 @@ def cases(long):
     yield "snapshots of a quiet node", durable_snapshot.snapshots_of_a_quiet_node
     yield "snapshots as on NFS", durable_snapshot.snapshots_where_names_cannot_be_exchanged
     yield "WAITAOF on a full disk", durable_snapshot.waitaof_on_a_full_disk
+    yield "SHUTDOWN SAVE on a full disk", durable_snapshot.shutdown_on_a_full_disk
     yield "snapshots on a full disk", durable_snapshot.snapshot_on_a_full_disk
     yield "kills at snapshots", durable_snapshot.kills_during_snapshots, 30 if long else 2
     yield "full disk at always", durable_snapshot.full_disk, "always"

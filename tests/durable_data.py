@@ -317,13 +317,14 @@ def space_comes_back_when_values_shrink():
         same(client.must("MGET", *range(600)), [b"x"] * 600)
 
 
-def space_comes_back_under_a_trickle():
+def space_comes_back_under_a_trickle(size, deleted):
     """One key that was set now and then kept the node from ever counting as idle."""
     with Node(fsync="no") as node, node.client() as client:
-        client.pipeline([("SET", i, os.urandom(MIB if i < 30 else 10)) for i in range(1000)])
+        client.pipeline([("SET", i, os.urandom(size if i < deleted else 10)) for i in range(1000)])
         client.must("BGREWRITEAOF")
         node.await_compacted()
-        client.must("DEL", *range(30))
+        same(node.info()["aof_rewrites"], "1")
+        client.must("DEL", *range(deleted))
 
         def is_free():
             client.pipeline([("SET", "lock", 1), ("DEL", "lock")])

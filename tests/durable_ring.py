@@ -155,7 +155,7 @@ def one_log_is_damaged():
 
 
 def one_has_damaged_files(every):
-    """It sets them aside and is filled again, but does not pile up damaged data."""
+    """It salvages them, or sets them aside and is filled again, but does not pile up damaged data."""
     with ring("no", "dc_one", ["--storage-buffer=1mb"]) as three:
         node = three.nodes[2]
         path = three.path(node)
@@ -181,9 +181,10 @@ def one_has_damaged_files(every):
             three.await_normal(three.nodes)
             with three.client(node) as client:
                 require(client.must("MGET", *values) == list(values.values()), what)
-            require(glob.glob(path + "/damaged/db/*.sst"), what + ": nothing was set aside")
+            kept = "db-*" if what == "a bit in a file" else "db"
+            require(glob.glob("%s/damaged/%s/*.sst" % (path, kept)), what + ": nothing was kept")
             three.kill(node)
-        start_damaged(0)
+        start_damaged(1)
         same(node.process.wait(PATIENCE), 1)
         require("cannot be moved to " + path + "/damaged/db" in three.log(node), three.log(node))
         node.process = None

@@ -124,6 +124,16 @@ def snapshot_on_a_full_disk():
         node.await_true("it saves", lambda: client.call("SAVE") == b"OK", seconds=30)
 
 
+def shutdown_on_a_full_disk():
+    """It was accepted unless an earlier write had already failed."""
+    with Node(fsync="everysec") as node, node.client() as client:
+        limit_files(node, 100)
+        replies = client.pipeline([("SET", "k", "v"), ("SHUTDOWN", "SAVE")])
+        same(replies[1], b"ERR Errors trying to SHUTDOWN. Check logs.")
+        limit_files(node, resource.RLIM_INFINITY)
+        node.await_true("it recovers", lambda: node.info()["aof_last_write_status"] == "ok")
+
+
 def waitaof_on_a_full_disk():
     """Its sync is the first to fail, and the node recovers although nobody writes."""
     with Node(fsync="no") as node, node.client() as client:

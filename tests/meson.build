@@ -186,8 +186,8 @@ foreach name : [
   'ring_clock', 'ring_counters', 'ring_faults', 'ring_fill', 'ring_gather', 'ring_levels', 'ring_locks',
   'ring_order', 'ring_process', 'ring_queues', 'ring_rot', 'ring_script', 'ring_scripts',
   'ring_strangers', 'ring_takeover', 'ring_tls', 'ring_tracking', 'ring_wait', 'ring_wan', 'ring_wide',
-  'salvage', 'script_libraries', 'scrub', 'stalls', 'takeover', 'tracking', 'undeclared',
-  'wrong_list',
+  'ring_salvage', 'salvage', 'script_libraries', 'scrub', 'stalls', 'takeover', 'tracking',
+  'undeclared', 'wrong_list',
 ]
   process_tests += [[name, []]]
 endforeach
@@ -197,8 +197,8 @@ undisturbed = ['placement', 'stalls']
 # These wait for timeouts, and leave the processors to the others.
 waiting = [
   'bench_failures', 'environment', 'long_absence', 'replace', 'ring_clock', 'ring_counters',
-  'ring_namespaces', 'ring_rot', 'ring_wait', 'ring_wide', 'salvage', 'scrub', 'tls',
-  'wrong_list',
+  'ring_namespaces', 'ring_rot', 'ring_salvage', 'ring_wait', 'ring_wide', 'salvage', 'scrub',
+  'tls', 'wrong_list',
 ]
 priority = 100
 foreach row : process_tests

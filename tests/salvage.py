@@ -7,7 +7,6 @@ import glob
 import os
 import pathlib
 import random
-import shutil
 import unittest
 
 import durable_node
@@ -15,7 +14,6 @@ import local_ring
 from durable_damage import flip_value, flipped
 from durable_node import Node
 from environment import faulty
-from local_ring import DiskRing
 from scrub import ENDS_AFTER_RENAME, NO_ROOM, VALUES, await_info, check_values, compact, filled
 from tally import heavy, until
 
@@ -180,52 +178,6 @@ class SalvageTest(unittest.TestCase):
             switch.unlink()
             node.start(options=SALVAGE)
             self.assertTrue(pathlib.Path(node.path, "damaged", log.name).read_bytes() == damaged)
-
-    @heavy
-    def test_a_node_whose_replicas_had_nothing_says_so_and_its_data_can_return(self):
-        """Its next snapshot replaced a sound one with an empty one."""
-        with DiskRing(racks=2, options=["--storage-mode=durable"]) as ring:
-            node, other = ring.nodes
-            path = ring.path(node)
-
-            def call(at, *words):
-                with ring.client(at) as client:
-                    return client.call(*words)
-
-            def start(nodes):
-                for each in nodes:
-                    ring.start(each)
-                ring.await_normal(ring.nodes)
-
-            def end_damaged():
-                call(node, "BGREWRITEAOF")
-                until(lambda: ring.figure(node, "aof_rewrite_in_progress") == 0, "it has files")
-                ring.kill(node)
-                self.assertTrue(flip_value(path + "/db", VALUES[7]))
-
-            call(node, "MSET", *[each for pair in enumerate(VALUES) for each in pair])
-            ring.await_settled()
-            end_damaged()
-            start([node])
-            self.assertEqual(call(node, "SAVE"), b"OK")
-
-            shutil.rmtree(path + "/damaged")
-            end_damaged()
-            ring.kill(other)
-            shutil.rmtree(ring.path(other))
-            start(ring.nodes)
-            self.assertRegex(str(call(node, "SAVE")), "no replica had")
-            until(lambda: "no replica had" in ring.log(node), "the log says so")
-
-            ring.kill(node)
-            shutil.rmtree(path + "/db")
-            os.rename(path + "/damaged/db", path + "/db")
-            durable_node.SERVER[:] = local_ring.SERVER
-            names = ["--ring-dc", node.dc, "--ring-rack", node.rack]
-            with Node(options=SALVAGE + names, path=path) as alone:
-                alone.await_read()
-            start([node])
-            until(lambda: call(other, "DBSIZE") == len(VALUES) - 1, "the ring has the data", 60)
 
     @heavy
     def test_sound_files_are_left_alone_and_compacted_as_ever(self):

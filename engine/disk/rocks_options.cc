@@ -234,7 +234,7 @@ rocksdb::Options record_options(const RocksStore::Options& options, RecordFold& 
   db.write_buffer_size = options.buffer_bytes;
   db.max_write_buffer_number = kBuffersMax;
   db.max_background_jobs = 2;
-  db.disable_auto_compactions = options.awaits_salvage;
+  db.disable_auto_compactions = options.salvages_files;
   db.max_manifest_file_size = options.list_bytes_max;
   db.allow_concurrent_memtable_write = false;
   db.bytes_per_sync = size_t{1} << 20;

@@ -189,13 +189,18 @@ std::string RocksStore::log_failure() const {
 }
 
 std::string RocksStore::get(std::string_view name, std::string* bytes) {
-  KeyRead read{RecordKey::kOther, 0, name, {}, {}};
-  read_keys({&read, 1});
+  KeyRead read = read_key(RecordKey::other(name));
   *bytes = std::move(read.bytes);
   if (options_.is_scratch || !read.failure.empty()) return read.failure;
   const std::lock_guard lock(others_mutex_);
   others_.try_emplace(std::string(name), *bytes);
   return {};
+}
+
+RocksStore::KeyRead RocksStore::read_key(const RecordKey& key) {
+  KeyRead read{key.slot, key.db, key.name, {}, {}};
+  read_keys({&read, 1});
+  return read;
 }
 
 void RocksStore::read_keys(std::span<KeyRead> keys) {

@@ -11,8 +11,9 @@
 //
 // The write-ahead log is RocksDB's own. A torn end, which a crash leaves behind, is cut off; damage
 // anywhere else is reported, and the store is not opened. A damaged log can be *salvaged*: the
-// store then has all changes up to some moment before the damage, and no later one. A store with
-// other damage can be *replaced* by an empty one, or *rewritten* while it is open.
+// store then has all changes up to some moment before the damage, and no later one. So can
+// damaged data files: each key is then as it was last written, or gone. A store with other damage
+// can be *replaced* by an empty one, or *rewritten* while it is open.
 //
 // Functions that return a string return the reason for a failure (store_failure.h), empty on
 // success. Thread-safe, except for open(). Nothing outside this folder knows RocksDB.
@@ -57,11 +58,12 @@ class RocksStore {
     bool is_scratch = false;
     // If not empty, open() salvages damaged logs, after it has copied them to this directory.
     std::string salvage_path;
-    // open() checks all files, and replaces a store that is beyond salvage. It moves that into
-    // `salvage_path`, unless an earlier one is still there.
+    // open() checks all files, salvages those that are corrupt, and replaces a store that is beyond
+    // that. It moves that into `salvage_path`, unless an earlier one is still there.
     bool replaces_damaged = false;
-    // No compaction begins before salvage_files(): one that meets damage stops the store.
-    bool awaits_salvage = false;
+    // open() checks all files, and salvages even those that have bad sectors. No compaction begins
+    // before: one that meets damage stops the store.
+    bool salvages_files = false;
     // Unless empty, a thread calls it when it begins a compaction, and when it ends that.
     std::function<void(bool begins)> note_compaction;
     // Unless empty, it is told why a key could not be read.
@@ -109,21 +111,36 @@ class RocksStore {
     uint64_t cache_misses = 0;
   };
 
+  // For a salvage of data files.
+  struct Salvager {
+    // Comes first. It reads the other records that are to be kept, and may add new ones.
+    std::function<std::string(Batch* added)> begin;
+    // Is told of the lost keys whose names can still be read.
+    std::function<void(const RecordKey& key)> give_up;
+    std::string keep_path;  // Unless empty, the old files are linked into it.
+  };
+  // The damage that open() has got past; empty: there was none.
+  struct Repairs {
+    std::string log;
+    std::string data_file;
+    uint64_t slots = 0;  // That may have lost keys by that.
+    std::string store;   // It was replaced.
+  };
+
   RocksStore();
   ~RocksStore();
   RocksStore(const RocksStore&) = delete;
   RocksStore& operator=(const RocksStore&) = delete;
 
-  // Opens the directory, and creates it if it does not exist.
-  [[nodiscard]] std::string open(const Options& options);
+  // Opens the directory, and creates it if it does not exist. Without a salvager, damaged data files
+  // are beyond salvage.
+  [[nodiscard]] std::string open(const Options& options, const Salvager* salvager = nullptr);
   void close();
   [[nodiscard]] StoreFolder folder() const { return StoreFolder(options_.path); }
   // Whether open() has dropped a write that the last process did not finish.
   [[nodiscard]] bool had_torn_write() const { return had_torn_write_; }
-  // What was wrong with the store that open() has salvaged or replaced; empty if it has not.
-  [[nodiscard]] const std::string& damage() const { return damage_; }
-  [[nodiscard]] bool was_replaced() const { return was_replaced_; }
-  // Whether this or an earlier process has done either, and not called note_repaired() since.
+  [[nodiscard]] const Repairs& repairs() const { return repairs_; }
+  // Whether this or an earlier process has made any, and not called note_repaired() since.
   [[nodiscard]] bool lacks_writes() const { return folder().lacks_writes(); }
   void note_repaired() const { folder().note_repaired(); }
 
@@ -163,6 +180,8 @@ class RocksStore {
     std::string failure;
   };
   void read_keys(std::span<KeyRead> keys);
+  // Keys that are read together may fail together; this one does not fail for another.
+  [[nodiscard]] KeyRead read_key(const RecordKey& key);
   // Calls visit(db, name, frame) for each key of the slot.
   using Visit = std::function<void(int db, std::string_view name, std::string_view frame)>;
   // Adds to `gone` the records of which nothing is left, and that still take space.
@@ -190,18 +209,6 @@ class RocksStore {
   [[nodiscard]] std::string rewrite(const std::function<std::string(RocksStore&)>& fill);
   // Why that is bound to fail, as for lack of room.
   [[nodiscard]] std::string try_rewrite() const;
-  // Checks the data files. If any is damaged, it links all files into `keep_path`, and rewrites the
-  // store from itself: each key is then as it was last written, or gone. `give_up` is told of those
-  // whose names can still be read. REQUIRES: Options::awaits_salvage; no other thread uses the
-  // store.
-  struct Salvage {
-    std::string damage;         // Empty: there was none.
-    uint64_t slots = 0;         // That may have lost keys.
-    bool drops_writes = false;  // It was in the journal, which is salvaged like a log.
-  };
-  using GiveUp = std::function<void(const RecordKey& key)>;
-  [[nodiscard]] std::string salvage_files(const std::string& keep_path, const GiveUp& give_up,
-                                          Salvage* found);
   // Rewrites all files, to drop deleted data from them.
   [[nodiscard]] std::string compact();
   // Makes a running compact() return soon and later ones do nothing. Callable from any thread.
@@ -223,6 +230,7 @@ class RocksStore {
  private:
   struct Files;
   [[nodiscard]] std::string open_empty();
+  [[nodiscard]] std::string open_checked(const Salvager* salvager);
   [[nodiscard]] std::string open_or_salvage();
   [[nodiscard]] std::string open_intact();
   [[nodiscard]] std::string salvage_logs();
@@ -236,16 +244,16 @@ class RocksStore {
   // Ends compaction, and checks the data files.
   [[nodiscard]] std::string finish_successor();
   [[nodiscard]] std::string yield_to(RocksStore& successor);
+  [[nodiscard]] std::string salvage_files(const Salvager& salvager);
   [[nodiscard]] std::string copy_readable(const KeyCensus& census, RocksStore& to,
-                                          const GiveUp& give_up, Salvage* found);
+                                          const Salvager& salvager, Batch batch);
   [[nodiscard]] std::string read_key_by_key(const KeyCensus& census, SlotIndex slot,
-                                            const Visit& visit, const GiveUp& give_up);
+                                            const Visit& visit, const Salvager& salvager);
 
   Options options_;
   bool had_torn_write_ = false;
-  bool was_replaced_ = false;
   bool was_opened_ = false;
-  std::string damage_;
+  Repairs repairs_;
   std::atomic<bool> sync_failed_{false};  // Of a log that may still be needed.
   std::atomic<bool> is_suspect_{false};
   bool has_bad_log_ = false;  // As verify_logs() has found last. Used between writes.

@@ -15,6 +15,7 @@
 #include "engine/disk/rocks_status.h"
 #include "engine/disk/rocks_store_files.h"
 #include "engine/disk/store_damage.h"
+#include "protocol/check.h"
 
 namespace dyno {
 namespace {
@@ -77,6 +78,11 @@ std::string refusal_of(const rocksdb::Status& status) {
   return is_taken ? "another process has it (" + why + ")" : why;
 }
 
+// RocksDB calls the files of its later versions corrupt, too.
+bool is_corrupt(std::string_view why) {
+  return why.starts_with(kCorruption) && why.find("format_version") == why.npos;
+}
+
 // Another process may still be writing the files.
 std::string while_locked(rocksdb::FileSystem& files, const std::string& path,
                          const std::function<std::string()>& change) {
@@ -105,28 +111,40 @@ std::string cut_damaged_logs(const RocksStore::Options& options) {
 
 }  // namespace
 
-std::string RocksStore::open(const Options& options) {
+std::string RocksStore::open(const Options& options, const Salvager* salvager) {
+  DYNO_CHECK(salvager != nullptr || !options.salvages_files);
   options_ = options;
   fold_.set_hash_rule(options.hash_rule);
   if (options.is_scratch) return open_empty();
   if (std::string why = folder().prepare(); !why.empty()) return why;
   const int64_t written_ms = options.replaces_damaged ? folder().written_ms() : 0;
-  std::string why = open_or_salvage();
-  // An unfinished successor may have the only sound copy of some keys. The rest only takes space.
-  if (why.empty() && !folder().has_successor()) (void)folder().tidy_up();
+  std::string why = open_checked(salvager);
   if (!options.replaces_damaged) return why;
-  if (why.empty()) why = verify_files();
+  if (is_corrupt(why) && salvager != nullptr && !options.salvages_files) {
+    files_.reset();
+    options_.salvages_files = true;
+    why = open_checked(salvager);
+  }
   if (why.empty()) folder().forget_end();
-  // RocksDB calls the files of its later versions corrupt, too.
-  if (!why.starts_with(kCorruption) || why.find("format_version") != why.npos) return why;
+  if (!is_corrupt(why)) return why;
   files_.reset();
+  options_.salvages_files = false;
+  others_.clear();
   KeepsData files(options);
   const std::string failure = while_locked(
       files, options.path, [&] { return folder().set_aside(options.salvage_path, written_ms); });
   if (!failure.empty()) return why + "; " + failure;
-  damage_ = std::move(why);
-  was_replaced_ = true;
+  repairs_ = {};
+  repairs_.store = std::move(why);
   return open_intact();
+}
+
+std::string RocksStore::open_checked(const Salvager* salvager) {
+  if (std::string why = open_or_salvage(); !why.empty()) return why;
+  // An unfinished successor may have the only sound copy of some keys. The rest only takes space.
+  if (!folder().has_successor()) (void)folder().tidy_up();
+  if (std::exchange(options_.salvages_files, false)) return salvage_files(*salvager);
+  return options_.replaces_damaged ? verify_files() : "";
 }
 
 // By way of the system's cache, since all of them are read again right afterwards.
@@ -146,7 +164,7 @@ std::string RocksStore::open_or_salvage() {
   // The last process may have ended while it salvaged.
   if (!blames_logs(options_.path, damage) && !lacks_writes()) return damage;
   if (std::string why = salvage_logs(); !why.empty()) return why;
-  damage_ = std::move(damage);
+  repairs_.log = std::move(damage);
   return open_intact();
 }
 
@@ -204,7 +222,7 @@ std::string RocksStore::open_files(bool salvages) {
   for (rocksdb::ColumnFamilyHandle* handle : handles) files->families.emplace_back(handle);
   if (!options_.is_scratch) {
     using enum Journal::Salvage;
-    const auto salvage = salvages ? kGap : options_.awaits_salvage ? kDamage : kNothing;
+    const auto salvage = salvages ? kGap : options_.salvages_files ? kDamage : kNothing;
     std::string why = files->journal->open(*db, {handles[1], handles[2]}, salvage);
     if (!why.empty()) return why;
   }

@@ -117,36 +117,37 @@ std::string RocksStore::yield_to(RocksStore& successor) {
 
 // --- Salvage ------------------------------------------------------------------------------------
 
-std::string RocksStore::salvage_files(const std::string& keep_path, const GiveUp& give_up,
-                                      Salvage* found) {
+std::string RocksStore::salvage_files(const Salvager& salvager) {
   std::vector<DataFile> damaged;
   for (const DataFile& file : data_files()) {
     std::string why = file.verify();
     if (why.empty() || !has_file(file)) continue;
     if (!is_damage(why)) return why;
-    found->damage = std::move(why);
+    repairs_.data_file = std::move(why);
     damaged.push_back(file);
   }
-  options_.awaits_salvage = false;
-  found->drops_writes = !files_->journal->damage().empty();
-  if (damaged.empty() && found->drops_writes) return files_->journal->damage();
+  if (const std::string& why = files_->journal->damage(); !why.empty()) {
+    if (damaged.empty()) return why;
+    repairs_.log = why;
+  }
   if (damaged.empty()) return text(files_->db->EnableAutoCompaction({files_->families[0].get()}));
+  Batch added;
+  if (std::string why = salvager.begin(&added); !why.empty()) return why;
   KeyCensus census(*files_->db);
   std::string why = census.open(damaged);
   if (why.empty()) why = try_rewrite();
-  if (why.empty()) why = folder().link_into(keep_path);
-  if (why.empty() && folder().has_successor()) {
-    why = StoreFolder(folder().successor_path()).link_into(StoreFolder(keep_path).successor_path());
-  }
+  if (why.empty() && !salvager.keep_path.empty()) why = folder().keep_in(salvager.keep_path);
   if (why.empty()) {
-    why = rewrite([&](RocksStore& to) { return copy_readable(census, to, give_up, found); });
+    why = rewrite([&](RocksStore& to) {
+      const std::string failure = to.folder().note_lack();
+      return failure.empty() ? copy_readable(census, to, salvager, std::move(added)) : failure;
+    });
   }
-  return why.empty() ? refusal() : found->damage + "; " + why;
+  return why.empty() ? refusal() : repairs_.data_file + "; " + why;
 }
 
 std::string RocksStore::copy_readable(const KeyCensus& census, RocksStore& to,
-                                      const GiveUp& give_up, Salvage* found) {
-  Batch batch;
+                                      const Salvager& salvager, Batch batch) {
   std::string failure;
   for (SlotIndex slot = 0; slot < kSlotCount && failure.empty(); ++slot) {
     const Visit copy = [&](int db, std::string_view name, std::string_view frame) {
@@ -156,8 +157,8 @@ std::string RocksStore::copy_readable(const KeyCensus& census, RocksStore& to,
     };
     std::string why = read_slot(slot, copy);
     if (is_damage(why)) {
-      ++found->slots;
-      why = read_key_by_key(census, slot, copy, give_up);
+      ++repairs_.slots;
+      why = read_key_by_key(census, slot, copy, salvager);
     }
     if (!why.empty()) return why;
   }
@@ -167,7 +168,7 @@ std::string RocksStore::copy_readable(const KeyCensus& census, RocksStore& to,
 // Reading a key fails if a damaged block may have a change of it, so nothing outdated is visited.
 // The filter of the file spares nearly all other keys in the range of that block.
 std::string RocksStore::read_key_by_key(const KeyCensus& census, SlotIndex slot, const Visit& visit,
-                                        const GiveUp& give_up) {
+                                        const Salvager& salvager) {
   std::set<std::string> keys;
   // The journal comes first, since its changes may move to a file meanwhile.
   const Journal::Unsettled unsettled = files_->journal->find(slot);
@@ -175,10 +176,9 @@ std::string RocksStore::read_key_by_key(const KeyCensus& census, SlotIndex slot,
   if (std::string why = census.add_keys(slot, &keys); !why.empty()) return why;
   for (const std::string& bytes : keys) {
     const RecordKey key = RecordKey::read(bytes);
-    KeyRead read{key.slot, key.db, key.name, {}, {}};
-    read_keys({&read, 1});  // Keys that are read together fail together.
+    const KeyRead read = read_key(key);
     if (is_damage(read.failure)) {
-      give_up(key);
+      salvager.give_up(key);
     } else if (!read.failure.empty()) {
       return read.failure;
     } else if (!read.bytes.empty()) {

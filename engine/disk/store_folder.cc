@@ -14,6 +14,8 @@
 namespace dyno {
 namespace {
 
+constexpr char kKeptSuccessor[] = "/successor";
+
 std::error_code make_mark(const std::string& path) {
   const std::error_code error = sync_path(path, O_WRONLY | O_CREAT);
   return error ? error : sync_name(path);
@@ -76,7 +78,7 @@ std::string StoreFolder::set_aside(const std::string& folder, int64_t last_write
   }
   std::error_code error = sync_path(ended_path(), O_RDONLY);
   if (!error) error = make_folder(folder);
-  if (!error && has_successor()) fs::rename(successor_path(), path_ + "/successor", error);
+  if (!error && has_successor()) fs::rename(successor_path(), path_ + kKeptSuccessor, error);
   // Otherwise what it has succeeded would take its place.
   if (std::string why = error ? "" : tidy_up(); !why.empty()) return why;
   if (!error) error = make_mark(replaced_path());
@@ -155,6 +157,12 @@ std::string StoreFolder::link_into(const std::string& folder) const {
     fs::copy(path_, folder, fs::copy_options::recursive | fs::copy_options::create_hard_links,
              error);
   return cannot_be("kept in " + folder, error ? error : sync_folder(folder));
+}
+
+std::string StoreFolder::keep_in(const std::string& folder) const {
+  std::string why = link_into(folder);
+  if (!why.empty() || !has_successor()) return why;
+  return StoreFolder(successor_path()).link_into(folder + kKeptSuccessor);
 }
 
 }  // namespace dyno

@@ -52,6 +52,8 @@ class StoreFolder {
   [[nodiscard]] std::string tidy_up() const;
   // Gives the files further names in a new folder, so that they outlast this one.
   [[nodiscard]] std::string link_into(const std::string& folder) const;
+  // The same with an unfinished successor, which goes where set_aside() puts it.
+  [[nodiscard]] std::string keep_in(const std::string& folder) const;
 
  private:
   [[nodiscard]] std::string lack_path() const { return path_ + "/salvaged"; }

@@ -3,6 +3,7 @@
 // INFO persistence: the data on disk, with Redis' field names where they exist, and otherwise our
 // own.
 #include "engine/keyspace.h"
+#include "engine/system_clock.h"
 #include "src/commands/info_section.h"
 #include "src/server.h"
 #include "src/storage/scratch_values.h"
@@ -11,6 +12,10 @@
 
 namespace dyno {
 namespace {
+
+int64_t seconds_since(int64_t began_us) {
+  return (monotonic_us() - began_us) / 1'000'000;
+}
 
 void add_store(const RocksStore::Figures& store, Section& s) {
   s.add("storage_disk_bytes", store.disk_bytes);
@@ -98,17 +103,18 @@ void add_persistence(Server& server, std::string* text) {
   s.add("rdb_last_save_time", saved.saved_ms / 1000);
   s.add("rdb_last_bgsave_status", saved.failure.empty() ? "ok" : "err");
   s.add("rdb_last_bgsave_time_sec", saved.took_ms < 0 ? -1 : saved.took_ms / 1000);
-  s.add("rdb_current_bgsave_time_sec", int64_t{-1});
+  s.add("rdb_current_bgsave_time_sec", saved.is_running ? seconds_since(saved.began_us) : -1);
   s.add("rdb_saves", saved.count);
   s.add("rdb_last_cow_size", int64_t{0});
   s.add("aof_enabled", storage != nullptr ? 1 : 0);
   s.add("aof_rewrite_in_progress", storage != nullptr && storage->is_compacting() ? 1 : 0);
   s.add("aof_rewrite_scheduled", int64_t{0});
-  s.add("aof_last_rewrite_time_sec", int64_t{-1});
-  s.add("aof_current_rewrite_time_sec", int64_t{-1});
-  s.add("aof_last_bgrewrite_status",
-        storage != nullptr && storage->has_compaction_failed() ? "err" : "ok");
-  s.add("aof_rewrites", int64_t{0});
+  const auto rewrites = storage != nullptr ? storage->compactions() : Storage::Compactions();
+  s.add("aof_last_rewrite_time_sec", rewrites.took_ms < 0 ? -1 : rewrites.took_ms / 1000);
+  s.add("aof_current_rewrite_time_sec",
+        rewrites.began_us != 0 ? seconds_since(rewrites.began_us) : -1);
+  s.add("aof_last_bgrewrite_status", rewrites.has_failed ? "err" : "ok");
+  s.add("aof_rewrites", rewrites.count);
   s.add("aof_last_write_status", log.failing_since_ms != 0 ? "err" : "ok");
   s.add("aof_last_cow_size", int64_t{0});
   if (storage != nullptr) add_storage(*storage, log, s);

@@ -49,6 +49,7 @@ class RingNode {
   void begin(Stamp known, Stamp horizon, const Lineage& lineage);
   // Likewise: see Bootstrap::await_all().
   void await_all_donors() { steward_->await_all_donors(); }
+  void note_holes() { steward_->note_holes(); }
   void note_early_flush(Stamp stamp) { steward_->note_early_flush(stamp); }
 
   [[nodiscard]] Server& server() { return server_; }

@@ -60,9 +60,7 @@ void KeptValues::write(std::vector<Leaving>& values) {
   }
   if (store_.is_suspect()) {
     std::erase_if(values, [&](const Leaving& each) {
-      RocksStore::KeyRead read{each.name.slot, each.name.db, each.name.text, {}, {}};
-      store_.read_keys({&read, 1});
-      return !read.failure.empty();
+      return !store_.read_key({each.name.slot, each.name.db, each.name.text}).failure.empty();
     });
   }
   const std::lock_guard lock(mutex_);

@@ -13,6 +13,7 @@ dyno_server_sources += files(
   'spill_eviction.cc',
   'spill_readers.cc',
   'storage.cc',
+  'storage_damage.cc',
   'storage_ring.cc',
   'sync_waiters.cc',
   'value_store.cc',

@@ -12,6 +12,7 @@
 #include "engine/disk/store_failure.h"
 #include "engine/system_clock.h"
 #include "src/named_thread.h"
+#include "src/storage/given_up_keys.h"
 #include "src/storage/slot_records.h"
 #include "src/storage/value_store.h"
 
@@ -29,16 +30,6 @@ constexpr int64_t kBackoffMaxUs = 3600 * kSecondUs;
 constexpr size_t kReplacedShare = 16;
 constexpr size_t kReplacedMin = 16;
 constexpr size_t kReplacedMax = 16'384;
-constexpr size_t kToldNameBytes = 128;
-constexpr uint64_t kToldKeysMax = 1000;
-
-// Fit for a line of INFO.
-std::string describe(int db, std::string_view key) {
-  std::string name(key.substr(0, kToldNameBytes));
-  std::ranges::replace_if(
-      name, [](char each) { return each < ' ' || each > '~'; }, '?');
-  return "'" + name + "' in database " + std::to_string(db);
-}
 
 }  // namespace
 
@@ -49,7 +40,9 @@ Scrubber::Scrubber(Replica& replica, RocksStore& store, WriteLog& writes, Config
       writes_(writes),
       config_(config),
       salvage_path_(std::move(salvage_path)),
-      log_(log) {}
+      log_(log) {
+  if (!store.repairs().data_file.empty()) figures_.rewrites = 1;
+}
 
 void Scrubber::start(std::function<bool()> is_all_read) {
   thread_ = start_thread("scrubber", [this, is_read = std::move(is_all_read)] { run(is_read); });
@@ -178,34 +171,8 @@ void Scrubber::examine(const DataFile& file) {
 
 // --- Mending ------------------------------------------------------------------------------------
 
-std::string Scrubber::salvage_files() {
-  const std::string keep_path = new_keep_path();
-  uint64_t given_up = 0;
-  RocksStore::Salvage found;
-  std::string why = store_.salvage_files(
-      keep_path, [&](const RecordKey& key) { note_given_up(key, &given_up); }, &found);
-  if (!why.empty() || found.damage.empty()) return why;
-  if (found.drops_writes) log_.write(LogLevel::kWarning, kLogSalvaged);
-  log_.write(LogLevel::kWarning,
-             "a data file was damaged: the keys of its damaged blocks are lost, named here or not",
-             {{"error", found.damage},
-              {"slots", std::to_string(found.slots)},
-              {"values_given_up", std::to_string(given_up)},
-              {"copy", keep_path}});
-  const std::lock_guard lock(mutex_);
-  ++figures_.rewrites;
-  suspicion_.clear();
-  store_.set_suspect(false);
-  return {};
-}
-
-std::string Scrubber::new_keep_path() const {
-  return salvage_path_ + "/db-" + std::to_string(unix_time_ms());
-}
-
-void Scrubber::note_given_up(const RecordKey& key, uint64_t* count) const {
-  if (++*count > kToldKeysMax) return;
-  log_.write(LogLevel::kWarning, "a value is given up", {{"key", describe(key.db, key.name)}});
+std::string Scrubber::new_keep_path(const std::string& salvage_path) {
+  return salvage_path + "/" + kKeptPrefix + std::to_string(unix_time_ms());
 }
 
 std::string Scrubber::mend(const std::string& damage) {
@@ -248,16 +215,17 @@ std::string Scrubber::find_unreadable() {
     cold->unreadable().note_failure(slot, db, name, may_pass, monotonic_us() / 1000);
   }
   if (names.empty()) return cold->lost().empty() ? "" : "keys are being restored";
-  return "the value of " + describe(names.front().db, names.front().text) + " cannot be read";
+  return "the value of " + GivenUpKeys::describe(names.front().db, names.front().text) +
+         " cannot be read";
 }
 
 std::string Scrubber::rewrite(const std::string& damage) {
   const int64_t began_us = monotonic_us();
-  uint64_t given_up = 0;
+  GivenUpKeys given_up(log_);
   const auto give_up = [&](const RecordKey& key, const std::string& why) -> std::string {
     if (!salvages() || !is_damage(why == kIsShut ? store_.refusal() : why)) return why;
-    note_given_up(key, &given_up);
-    return given_up > 1 ? "" : store_.folder().link_into(new_keep_path());
+    given_up.add(key);
+    return given_up.count() > 1 ? "" : store_.folder().link_into(new_keep_path(salvage_path_));
   };
   failure_ =
       writes_.rewrite({"all data is being written anew, for " + damage, give_up, is_alone()});
@@ -271,7 +239,7 @@ std::string Scrubber::rewrite(const std::string& damage) {
   log_.write(LogLevel::kWarning,
              "the damage on disk is mended: earlier snapshots may still have it",
              {{"ms", std::to_string((rewritten_us_ - began_us) / 1000)},
-              {"values_given_up", std::to_string(given_up)}});
+              {"values_given_up", std::to_string(given_up.count())}});
   const std::lock_guard lock(mutex_);
   ++figures_.rewrites;
   return {};

@@ -34,8 +34,7 @@ namespace dyno {
 
 class Scrubber {
  public:
-  static constexpr std::string_view kLogSalvaged =
-      "the log was damaged: the writes from the damage on are dropped";
+  static constexpr char kKeptPrefix[] = "db-";  // Of the name in new_keep_path().
 
   struct Figures {
     uint64_t scrubs = 0;  // Times that all files were read.
@@ -50,9 +49,9 @@ class Scrubber {
            std::string salvage_path, const Log& log);
   ~Scrubber() { stop(); }
 
-  // For damage that a start finds, when memory has nothing: gives up the keys that it has hit.
-  // REQUIRES: as RocksStore::salvage_files(); the records that are not of keys have been read.
-  [[nodiscard]] std::string salvage_files();
+  // Where in that the files are kept that are replaced now.
+  [[nodiscard]] static std::string new_keep_path(const std::string& salvage_path);
+
   // It does nothing until all data is read back.
   void start(std::function<bool()> is_all_read);
   // Waits for a rewrite that has begun. Without replicas, known damage gets a last attempt.
@@ -78,8 +77,6 @@ class Scrubber {
   [[nodiscard]] std::string mend(const std::string& damage);
   [[nodiscard]] std::string find_unreadable();
   [[nodiscard]] std::string rewrite(const std::string& damage);
-  [[nodiscard]] std::string new_keep_path() const;
-  void note_given_up(const RecordKey& key, uint64_t* count) const;
   [[nodiscard]] bool is_alone() const { return !salvage_path_.empty(); }
   [[nodiscard]] bool salvages() const { return is_alone() && config_.salvage; }
   // Sets one of the texts in figures_, and logs a change.

@@ -116,8 +116,7 @@ void SlotRecords::read_cold(RocksStore& store, const RocksStore::Visit& visit,
     if (cold_.erase({db, std::string(name)}) != 0) visit(db, name, frame);
   });
   for (const auto& [db, name] : std::exchange(cold_, {})) {
-    RocksStore::KeyRead read{slot_, db, name, {}, {}};
-    store.read_keys({&read, 1});
+    const RocksStore::KeyRead read = store.read_key({slot_, db, name});
     read.failure.empty() ? visit(db, name, read.bytes)
                          : unreadable({slot_, db, name}, read.failure);
   }

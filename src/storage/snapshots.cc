@@ -19,14 +19,13 @@
 #include "protocol/number.h"
 #include "src/log.h"
 #include "src/named_thread.h"
+#include "src/storage/record_names.h"
 #include "src/storage/scrubber.h"
 #include "src/storage/write_log.h"
 
 namespace dyno {
 namespace {
 
-// When the last snapshot was made; it may have been deleted since.
-constexpr std::string_view kSavedName = "saved";
 // The suffix of a snapshot's name while it is being made, and while it is being replaced.
 constexpr std::string_view kUnfinished = ".new";
 constexpr std::string_view kReplaced = ".old";
@@ -84,7 +83,7 @@ int64_t Snapshots::change_count() {
 
 std::string Snapshots::open(int64_t started_ms) {
   std::string text;
-  if (std::string why = store_.get(kSavedName, &text); !why.empty()) return why;
+  if (std::string why = store_.get(record_names::kSaved, &text); !why.empty()) return why;
   const std::optional<int64_t> saved_ms = parse_int64(text);
   const std::lock_guard lock(mutex_);
   state_.saved_ms = saved_ms.value_or(started_ms);
@@ -101,6 +100,7 @@ std::string Snapshots::make(std::string_view name) {
   {
     const std::lock_guard lock(mutex_);
     if (std::exchange(state_.is_running, true)) return "a snapshot is under way";
+    state_.began_us = monotonic_us();
   }
   return run(name);
 }
@@ -115,6 +115,7 @@ std::string Snapshots::begin(std::string_view name) {
       log_.write(LogLevel::kWarning, "a snapshot failed", {{"error", why}});
     }
   });
+  state_.began_us = monotonic_us();
   state_.is_running = thread_.joinable();
   return state_.is_running ? "" : state_.failure = "the system refuses a thread for the snapshot";
 }
@@ -125,7 +126,6 @@ Snapshots::State Snapshots::state() const {
 }
 
 std::string Snapshots::run(std::string_view name) {
-  const int64_t began_us = monotonic_us();
   const int64_t changes = change_count();
   std::string why = copy_to(name);
   scrubber_.note_failure(why);
@@ -137,7 +137,7 @@ std::string Snapshots::run(std::string_view name) {
   state_.failure = why;
   if (!why.empty()) return why;
   state_.saved_ms = now_ms;
-  state_.took_ms = (monotonic_us() - began_us) / 1000;
+  state_.took_ms = (monotonic_us() - state_.began_us) / 1000;
   state_.changes = changes;
   ++state_.count;
   return {};
@@ -185,7 +185,7 @@ std::string Snapshots::verify(const std::filesystem::path& fresh,
 
 std::string Snapshots::write_saved(int64_t saved_ms) {
   RocksStore::Batch batch;
-  batch.put(kSavedName, std::to_string(saved_ms));
+  batch.put(record_names::kSaved, std::to_string(saved_ms));
   return store_.write(batch, false);
 }
 

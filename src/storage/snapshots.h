@@ -34,6 +34,7 @@ class Snapshots {
     // Unix time of the last successful snapshot, also by an earlier process; without one, of the
     // first start with this directory.
     int64_t saved_ms = 0;
+    int64_t began_us = 0;  // Monotonic: the running one, or the last.
     int64_t took_ms = -1;
     std::string failure;  // Of the last one.
     uint64_t count = 0;

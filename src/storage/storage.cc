@@ -20,17 +20,12 @@
 #include "src/peers/ring_node.h"
 #include "src/process_memory.h"
 #include "src/server.h"
+#include "src/storage/record_names.h"
 #include "src/storage/spill.h"
 
 namespace dyno {
 namespace {
 
-constexpr std::string_view kIdentityName = "identity";
-constexpr std::string_view kFunctionsName = "functions";
-constexpr std::string_view kHeatName = "heat";
-constexpr std::string_view kOnlyCopy =
-    "no replica had the data that was set aside in damaged/db: salvage it, or move that folder "
-    "away";
 constexpr int kFormatVersion = 1;
 // How often tombstones are collected.
 constexpr auto kTendEvery = std::chrono::milliseconds(1000);
@@ -72,12 +67,12 @@ bool needs_all_slots(const CommandSpec& spec, Args args) {
 // Loads the stored libraries of functions, and stores every later change of them.
 std::string keep_functions(RocksStore& store, WriteLog& log) {
   std::string payload;
-  std::string why = store.get(kFunctionsName, &payload);
+  std::string why = store.get(record_names::kFunctions, &payload);
   if (why.empty() && !payload.empty()) why = restore_functions(payload, RestorePolicy::kFlush, {});
   if (!why.empty()) return "its functions cannot be loaded: " + why;
   function_registry().set_save([&store, &log](const FunctionSet& set) {
     RocksStore::Batch batch;
-    batch.put(kFunctionsName, dump_functions(set));
+    batch.put(record_names::kFunctions, dump_functions(set));
     const std::string failure = store.write(batch, true);
     if (failure.empty()) return std::string();
     log.report_failure(failure);
@@ -137,22 +132,9 @@ std::string Storage::open(Replica* replica) {
     server_.executor().set_recorder(&alone_->origin);
   }
   replica_ = replica;
-  RocksStore::Options options = store_options(server_, "db");
+  const RocksStore::Options options = store_options(server_, "db");
   const bool has_replicas = alone_ == nullptr && !server_.ring()->topology().is_single_replica();
-  const std::string damaged = damaged_path();
-  if (has_replicas || server_.config().storage.salvage) options.salvage_path = damaged;
-  options.replaces_damaged = has_replicas;
-  options.awaits_salvage = !has_replicas && server_.config().storage.salvage;
-  options.note_compaction = note_passing_work;
-  options.note_failure = [this](const std::string& why) {
-    if (scrubber_) scrubber_->note_failure(why);
-  };
-  std::string why = store_.open(options);
-  if (why.empty()) {
-    if (!has_replicas || server_.config().storage.salvage) store_.note_repaired();
-    kept_.lacks_writes = store_.lacks_writes();
-    log_repairs(options);
-  }
+  std::string why = open_store(options, has_replicas);
   if (why.empty()) why = check_identity();
   if (why.empty()) why = read_clock_and_flushes();
   if (why.empty() && alone_ != nullptr) why = read_heat();
@@ -163,39 +145,14 @@ std::string Storage::open(Replica* replica) {
   sync_waiters_ = std::make_unique<SyncWaiters>(*log_, store_);
   warm_up_ = std::make_unique<WarmUp>(*replica_, store_, server_.log());
   scrubber_ = std::make_unique<Scrubber>(*replica_, store_, *log_, server_.config().storage,
-                                         has_replicas ? "" : damaged, server_.log());
-  const auto refusal = [this] {
-    return is_only_copy_aside() ? std::string(kOnlyCopy) : scrubber_->figures().damage;
-  };
+                                         has_replicas ? "" : damaged_path(), server_.log());
+  const auto refusal = [this] { return snapshot_refusal(); };
   snapshots_ = std::make_unique<Snapshots>(server_.config().storage.path.get(), store_, *log_,
                                            *scrubber_, refusal, server_.log());
   why = snapshots_->open(server_.started_ms());
   if (why.empty()) why = open_ring_records();
   if (why.empty()) why = keep_functions(store_, *log_);
-  if (why.empty() && options.awaits_salvage) why = scrubber_->salvage_files();
   return why.empty() ? why : "storage: " + options.path + ": " + why;
-}
-
-std::string Storage::damaged_path() const {
-  return server_.config().storage.path.get() + "/damaged";
-}
-
-void Storage::log_repairs(const RocksStore::Options& options) {
-  if (!store_.damage().empty()) {
-    server_.log().write(
-        LogLevel::kWarning,
-        store_.was_replaced()
-            ? "the data on disk was damaged: it is set aside, and copied from the replicas"
-            : Scrubber::kLogSalvaged,
-        {{"error", store_.damage()}, {"copy", options.salvage_path}});
-  } else if (store_.had_torn_write()) {
-    server_.log().write(LogLevel::kNotice, "the log ended with an unfinished write: it is dropped",
-                        {{"path", options.path}});
-  }
-  if (!kept_.lacks_writes) return;
-  server_.log().write(LogLevel::kWarning,
-                      "this node has lost writes, and serves when it has compared its data with "
-                      "all other racks; with storage.salvage it does not wait for absent ones");
 }
 
 void Storage::log_unreachable_keys() {
@@ -212,18 +169,18 @@ void Storage::log_unreachable_keys() {
 
 std::string Storage::check_identity() {
   std::string found;
-  if (std::string why = store_.get(kIdentityName, &found); !why.empty()) return why;
+  if (std::string why = store_.get(record_names::kIdentity, &found); !why.empty()) return why;
   std::string wanted = identity_of(server_.config());
   if (found == wanted) return {};
   if (!found.empty()) return "it is of another node (" + found + "), this one is " + wanted;
   RocksStore::Batch batch;
-  batch.put(kIdentityName, wanted);
+  batch.put(record_names::kIdentity, wanted);
   return store_.write(batch, true);
 }
 
 std::string Storage::read_heat() {
   std::string bytes;
-  std::string why = store_.get(kHeatName, &bytes);
+  std::string why = store_.get(record_names::kHeat, &bytes);
   heat_.restore(bytes);
   return why;
 }
@@ -232,13 +189,13 @@ void Storage::write_heat() {
   const std::optional<std::string> bytes = log_->is_failing() ? std::nullopt : heat_.take();
   if (!bytes) return;
   RocksStore::Batch batch;
-  batch.put(kHeatName, *bytes);
+  batch.put(record_names::kHeat, *bytes);
   if (const std::string why = store_.write(batch, false); !why.empty()) log_->report_failure(why);
 }
 
 std::string Storage::read_clock_and_flushes() {
   std::string bytes;
-  if (std::string why = store_.get(WriteLog::kClockName, &bytes); !why.empty()) return why;
+  if (std::string why = store_.get(record_names::kClock, &bytes); !why.empty()) return why;
   const Stamp clock = WriteLog::stamp_of(bytes);
   replica_->clock().advance_to(clock);
   if (const int64_t ahead_ms = stamp_ms(clock) - unix_time_ms();
@@ -250,7 +207,8 @@ std::string Storage::read_clock_and_flushes() {
   }
   FlushMap flushes;
   for (int db = 0; db < kDatabaseCount; ++db) {
-    if (std::string why = store_.get(WriteLog::flush_name(db), &bytes); !why.empty()) return why;
+    if (std::string why = store_.get(record_names::flushes_of(db), &bytes); !why.empty())
+      return why;
     if (!flushes.read(db, bytes)) return "the record of its flushes is damaged";
   }
   replica_->restore_flushes(store_.raise_flushes(flushes));
@@ -314,6 +272,10 @@ void Storage::stop() {
   store_.close();
 }
 
+bool Storage::sync() {
+  return !log_->is_failing() && log_->drain(kDrainMs) && store_.sync().empty();
+}
+
 // --- Network threads ----------------------------------------------------------------------------
 
 void Storage::note_use(Args args) {
@@ -362,7 +324,7 @@ void Storage::tend() {
     look_at_damaged();
     if (warm_up_->is_done() && !std::exchange(was_warm, true)) log_unreachable_keys();
     if (alone_ != nullptr && !log_->is_failing()) forget(&tombstones);
-    if (kept_.lacks_writes) look_at_repair();
+    if (kept_.lacks_writes || kept_.has_holes) look_at_repair();
     if (i % kTendsPerHeat == 0) write_heat();
     const uint64_t before = std::exchange(appended_before_, log_->appended());
     if (before == appended_before_) shorten_log();
@@ -373,13 +335,6 @@ void Storage::tend() {
       compacting_.post([this] { compact(); });
     }
     lock.lock();
-  }
-}
-
-void Storage::look_at_damaged() {
-  keeps_damaged_.store(!files_in(damaged_path()).files.empty());
-  if (keeps_damaged_.load() && is_only_copy_aside() && !std::exchange(has_told_only_copy_, true)) {
-    server_.log().write(LogLevel::kWarning, kOnlyCopy);
   }
 }
 
@@ -405,18 +360,18 @@ bool Storage::has_much_to_reclaim(bool is_idle) {
   }
   const bool was_flushed = log_->take_flushed();
   const int64_t tombstones = replica_->counts().tombstones();
-  const bool has_tombstones = tombstones != 0;
-  if (is_idle && !has_tombstones && std::exchange(has_flushed_counters_, false)) return true;
-  const bool has_shrunk = is_idle && tombstones <= kTrickleTombstones && files_dwarf_data();
+  is_idle &= tombstones <= kTrickleTombstones;
+  if (is_idle && std::exchange(has_flushed_counters_, false)) return true;
+  const bool has_shrunk = is_idle && files_dwarf_data();
   if (keys > keys_max_ / 2 && !has_shrunk) return false;
   if (!was_flushed && !has_shrunk) {
-    if (!is_idle || keys == keys_max_ || has_tombstones) return false;
+    if (!is_idle || keys == keys_max_) return false;
     const uint64_t disk_bytes = store_.figures().disk_bytes;
     const uint64_t written = appended_before_ - appended_at_reclaim_;
     const bool is_paid = appended_at_reclaim_ == 0 || written >= disk_bytes / kRewrittenPerWritten;
     if (!is_paid || disk_bytes < kWorthBytes) return false;
   }
-  has_flushed_counters_ = was_flushed && has_tombstones;
+  has_flushed_counters_ = was_flushed && tombstones != 0;
   keys_max_ = keys;
   appended_at_reclaim_ = appended_before_;
   return true;
@@ -435,13 +390,25 @@ bool Storage::files_dwarf_data() const {
          (disk_bytes >= 2 * compacted_.disk_bytes || 2 * data_bytes <= compacted_.data_bytes);
 }
 
+Storage::Compactions Storage::compactions() const {
+  const std::lock_guard lock(mutex_);
+  return compactions_;
+}
+
 void Storage::compact() {
+  std::unique_lock lock(mutex_);
+  compactions_.began_us = monotonic_us();
+  ++compactions_.count;
+  lock.unlock();
   // The size of values on disk is not known.
   compacted_.data_bytes =
       Keyspace::cold_count() != 0 ? UINT64_MAX : static_cast<uint64_t>(memory::used_bytes());
   const std::string why = store_.compact();
   compacted_.disk_bytes = store_.figures().disk_bytes;
-  has_compaction_failed_.store(!why.empty());
+  lock.lock();
+  compactions_.took_ms = (monotonic_us() - std::exchange(compactions_.began_us, 0)) / 1000;
+  compactions_.has_failed = !why.empty();
+  lock.unlock();
   is_compacting_.store(false);
   if (why.empty() || ends()) return;
   scrubber_->note_failure(why);

@@ -93,6 +93,8 @@ class Storage {
 
   // Serves the waiter when all earlier writes are on disk.
   void await_sync(std::shared_ptr<Waiter> waiter) { sync_waiters_->add(std::move(waiter)); }
+  // Waits for that. False if the disk fails, or is far behind.
+  [[nodiscard]] bool sync();
   // Whether the next start would find all data, as far as is known.
   [[nodiscard]] bool is_sound() const {
     return !log_->is_failing() && scrubber_->figures().damage.empty();
@@ -110,6 +112,7 @@ class Storage {
   struct Kept {
     bool has_data = false;
     bool lacks_writes = false;  // Acknowledged ones, by damage; until the others have repaired it.
+    bool has_holes = false;     // See Steward::note_holes().
     Stamp early_flush = 0;      // See Steward::note_early_flush().
     WriteLog::Known known;
   };
@@ -117,12 +120,20 @@ class Storage {
   // Soon removes deleted data from the files, which compaction would otherwise do in time.
   void compact_soon() { compact_soon_.store(true); }
   [[nodiscard]] bool is_compacting() const { return compact_soon_.load() || is_compacting_.load(); }
-  // The last of those.
-  [[nodiscard]] bool has_compaction_failed() const { return has_compaction_failed_.load(); }
+  struct Compactions {
+    uint64_t count = 0;
+    int64_t began_us = 0;  // Monotonic; 0: none is running.
+    int64_t took_ms = -1;  // The last one, as is the next.
+    bool has_failed = false;
+  };
+  [[nodiscard]] Compactions compactions() const;
   // Whether damaged files were set aside, and nobody has deleted them yet.
   [[nodiscard]] bool keeps_damaged() const { return keeps_damaged_.load(); }
 
  private:
+  // How long the log may take to write what it has been given.
+  static constexpr int64_t kDrainMs = 10'000;
+
   struct Alone {
     explicit Alone(Server& server);
     Replica replica;
@@ -137,11 +148,14 @@ class Storage {
   [[nodiscard]] std::string read_heat();
   void note_use(std::span<const std::string_view> args);
   void write_heat();
-  void log_repairs(const RocksStore::Options& options);
+  [[nodiscard]] std::string open_store(RocksStore::Options options, bool has_replicas);
+  [[nodiscard]] std::string begin_salvage(RocksStore::Batch* added);
+  void log_repairs(const std::string& path, const std::string& keep_path, uint64_t given_up) const;
   // Where damaged logs are copied, and damaged stores moved.
   [[nodiscard]] std::string damaged_path() const;
   // Whether the node has set its store aside, and serves although nobody could replace that.
   [[nodiscard]] bool is_only_copy_aside() const;
+  [[nodiscard]] std::string snapshot_refusal() const;
   void look_at_damaged();
   void look_at_repair();
   void tend();
@@ -178,7 +192,6 @@ class Storage {
   Tombstones evicted_;  // Of forget_evicted().
   std::atomic<bool> compact_soon_{false};
   std::atomic<bool> is_compacting_{false};
-  std::atomic<bool> has_compaction_failed_{false};
   std::atomic<bool> keeps_damaged_{false};
   // As of the last compact(), which has them to itself while is_compacting_.
   struct {
@@ -197,7 +210,8 @@ class Storage {
 
   mutable std::mutex mutex_;
   std::condition_variable wake_;
-  bool stopping_ = false;  // Guarded by mutex_.
+  bool stopping_ = false;  // Guarded by mutex_, as is the next.
+  Compactions compactions_;
 
   // Takes minutes when there is much data. Ends first.
   SideThread compacting_{"compact"};

@@ -10,16 +10,11 @@
 #include "ring/prehistory.h"
 #include "src/peers/ring_node.h"
 #include "src/server.h"
+#include "src/storage/record_names.h"
 #include "src/storage/storage.h"
 
 namespace dyno {
 namespace {
-
-// The incarnation that first had the directory in a ring: see Replica::set_directory().
-constexpr std::string_view kFounderName = "founder";
-constexpr std::string_view kReplicasName = "replicas";
-// How long a record that describes earlier writes waits for them.
-constexpr int64_t kDrainMs = 10'000;
 
 Stamp last_flush(const FlushMap& flushes) {
   Stamp last = 0;
@@ -35,19 +30,25 @@ Stamp last_flush(const FlushMap& flushes) {
 std::string Storage::open_ring_records() {
   RocksStore::Batch batch;
   std::string founded;
-  if (std::string why = store_.get(kFounderName, &founded); !why.empty()) return why;
+  if (std::string why = store_.get(record_names::kFounder, &founded); !why.empty()) return why;
   if (alone_ != nullptr && founded.empty()) return {};
   if (std::string why = read_known(); !why.empty()) return why;
   if (std::string why = follow_list(&batch); !why.empty()) return why;
+  std::string holes;
+  if (std::string why = store_.get(record_names::kHoles, &holes); !why.empty()) return why;
   if (alone_ == nullptr) {
     RingNode& ring = *server_.ring();
     if (!kept_.has_data) kept_.known.lineage.born = ring.view()->born;
+    kept_.has_holes = !holes.empty() && kept_.known.complete != kBeforeAnyRing;
+    if (!holes.empty() && !kept_.has_holes) batch.erase(record_names::kHoles);
+    // The totals of its counters may be among what is lost.
+    if (kept_.has_holes) founded.clear();
     const uint64_t founder = parse_uint64(founded).value_or(ring.identity().incarnation);
     ring.replica().set_directory(founder);
     log_->begin(kept_.known);
-    batch.put(kFounderName, std::to_string(founder));
+    batch.put(record_names::kFounder, std::to_string(founder));
     // An empty directory knows nothing, even if the node ends before it has stored more.
-    batch.put(WriteLog::kKnownName, WriteLog::bytes_of_known(kept_.known));
+    batch.put(record_names::kKnown, WriteLog::bytes_of_known(kept_.known));
     WriteLog::add_lineage(kept_.known.lineage, &batch);
   }
   return store_.write(batch, true);
@@ -56,20 +57,20 @@ std::string Storage::open_ring_records() {
 std::string Storage::read_known() {
   std::string clock;
   std::string bytes;
-  if (std::string why = store_.get(WriteLog::kClockName, &clock); !why.empty()) return why;
-  if (std::string why = store_.get(WriteLog::kKnownName, &bytes); !why.empty()) return why;
+  if (std::string why = store_.get(record_names::kClock, &clock); !why.empty()) return why;
+  if (std::string why = store_.get(record_names::kKnown, &bytes); !why.empty()) return why;
   kept_.has_data = !clock.empty() || !bytes.empty();
   const bool is_newcomer = !WriteLog::read_known(bytes, &kept_.known) && !clock.empty();
   Lineage& lineage = kept_.known.lineage;
-  if (std::string why = store_.get(WriteLog::kBornName, &bytes); !why.empty()) return why;
+  if (std::string why = store_.get(record_names::kBorn, &bytes); !why.empty()) return why;
   lineage.born = parse_uint64(bytes).value_or(0);
   if (is_newcomer) {
     kept_.known.complete = kBeforeAnyRing;
     lineage.born = birth_before_any_ring(WriteLog::stamp_of(clock));
   }
-  if (std::string why = store_.get(WriteLog::kGapsName, &bytes); !why.empty()) return why;
+  if (std::string why = store_.get(record_names::kGaps, &bytes); !why.empty()) return why;
   if (!read_extension(bytes, kGapsTag, &lineage.gaps)) return "the record of gaps is damaged";
-  if (std::string why = store_.get(WriteLog::kDroppedName, &bytes); !why.empty()) return why;
+  if (std::string why = store_.get(record_names::kDropped, &bytes); !why.empty()) return why;
   lineage.dropped = WriteLog::stamp_of(bytes);
   return {};
 }
@@ -77,7 +78,7 @@ std::string Storage::read_known() {
 std::string Storage::follow_list(RocksStore::Batch* batch) {
   std::string text;
   FormerReplicas replicas;
-  if (std::string why = store_.get(kReplicasName, &text); !why.empty()) return why;
+  if (std::string why = store_.get(record_names::kReplicas, &text); !why.empty()) return why;
   if (!replicas.read(text)) return "the record of its replicas is damaged";
   const FormerReplicas::Moment now{kept_.known.complete, replica_->clock().last()};
   if (alone_ != nullptr) {
@@ -95,26 +96,8 @@ std::string Storage::follow_list(RocksStore::Batch* batch) {
     }
     replicas.start(ring.topology(), ring.self(), now, &kept_.known.lineage.gaps);
   }
-  batch->put(kReplicasName, replicas.text());
+  batch->put(record_names::kReplicas, replicas.text());
   return {};
-}
-
-// Data is as old as the oldest that it was filled from: see ring/completeness.h.
-bool Storage::is_only_copy_aside() const {
-  if (alone_ != nullptr) return false;
-  const RingNode& ring = *server_.ring();
-  const SharedView view = ring.view();
-  const int64_t ended_ms = StoreFolder(damaged_path() + "/db").ended_ms();
-  return ended_ms != 0 && view->nodes[ring.self()].may_read() && stamp_ms(view->born) > ended_ms;
-}
-
-// What the node has pulled must be on disk before a successor may trust it.
-void Storage::look_at_repair() {
-  const RingNode& ring = *server_.ring();
-  if (!ring.view()->nodes[ring.self()].may_read()) return;
-  if (!log_->drain(kDrainMs) || !store_.sync().empty()) return;
-  store_.note_repaired();
-  kept_.lacks_writes = false;
 }
 
 // Keys that other nodes of the rack own would be there and never be found. A copy of another node's

@@ -18,6 +18,7 @@
 #include "engine/system_clock.h"
 #include "protocol/check.h"
 #include "src/named_thread.h"
+#include "src/storage/record_names.h"
 
 namespace dyno {
 namespace {
@@ -66,10 +67,6 @@ void for_each_queued(std::string_view queue, VisitDelta&& visit_delta, VisitChan
 }
 
 }  // namespace
-
-std::string WriteLog::flush_name(int db) {
-  return "flush:" + std::to_string(db);
-}
 
 Stamp WriteLog::stamp_of(std::string_view bytes) {
   Stamp stamp = 0;
@@ -490,7 +487,7 @@ void WriteLog::add_flushes(const FlushMap& more, RocksStore::Batch* batch) {
   const FlushMap all = store_.raise_flushes(more);
   for (int db = 0; db < kDatabaseCount; ++db) {
     if (!more.was_flushed(db)) continue;
-    batch->put(flush_name(db), all.bytes(db));
+    batch->put(record_names::flushes_of(db), all.bytes(db));
     flushed_.store(true);
   }
 }
@@ -500,17 +497,19 @@ void WriteLog::add_horizon(Stamp horizon, RocksStore::Batch* batch) {
   // A later one comes with the data that it belongs to: rules 2 and 14 of ring/completeness.h.
   horizon = std::min(horizon, written_known_.complete);
   if (horizon <= written_known_.horizon) return;
-  batch->put(kKnownName, bytes_of_known({written_known_.complete, horizon}));
+  batch->put(record_names::kKnown, bytes_of_known({written_known_.complete, horizon}));
 }
 
 // With every write for as long as it applies, so that no failure of the disk can leave it behind.
 void WriteLog::add_dropped(RocksStore::Batch* batch) const {
   const Stamp dropped = dropped_.load();
-  if (dropped != 0 && dropped >= safe_known_.load()) batch->put(kDroppedName, bytes_of(dropped));
+  if (dropped != 0 && dropped >= safe_known_.load())
+    batch->put(record_names::kDropped, bytes_of(dropped));
 }
 
 void WriteLog::add_known(const Known& known, RocksStore::Batch* batch) const {
-  if (known.complete > written_known_.complete) batch->put(kKnownName, bytes_of_known(known));
+  if (known.complete > written_known_.complete)
+    batch->put(record_names::kKnown, bytes_of_known(known));
   if (known.lineage != written_known_.lineage) add_lineage(known.lineage, batch);
 }
 
@@ -518,12 +517,12 @@ void WriteLog::add_lineage(const Lineage& lineage, RocksStore::Batch* batch) {
   GapList gaps = lineage.gaps;
   std::string bytes;
   append_extension(kGapsTag, gaps, &bytes);
-  batch->put(kGapsName, bytes);
-  batch->put(kBornName, std::to_string(lineage.born));
+  batch->put(record_names::kGaps, bytes);
+  batch->put(record_names::kBorn, std::to_string(lineage.born));
 }
 
 void WriteLog::add_clock(RocksStore::Batch* batch) {
-  batch->put(kClockName, bytes_of(replica_.clock().last()));
+  batch->put(record_names::kClock, bytes_of(replica_.clock().last()));
 }
 
 void WriteLog::mark_dirty(const FrameQueue::Batch& batch) {

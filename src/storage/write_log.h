@@ -40,17 +40,7 @@ namespace dyno {
 
 class WriteLog final : public FrameLog {
  public:
-  // Names of records besides the keys': the largest stamp drawn, what keep_known() and
-  // keep_lineage() were told, and when databases were flushed.
-  static constexpr std::string_view kClockName = "clock";
-  static constexpr std::string_view kKnownName = "known";
-  // In decimal. Without this record the data counts as older than any other.
-  static constexpr std::string_view kBornName = "born";
-  static constexpr std::string_view kDroppedName = "dropped";  // Lineage::dropped.
-  // As an extension of a heartbeat.
-  static constexpr std::string_view kGapsName = "gaps";
-  [[nodiscard]] static std::string flush_name(int db);
-  // The content of such a record; 0: there is none.
+  // The content of a record (record_names.h) that is a stamp; 0: there is none.
   [[nodiscard]] static Stamp stamp_of(std::string_view bytes);
 
   // What is known of all of the data: see ring/completeness.h.

@@ -61,6 +61,13 @@ void Disk::cut(size_t count) {
   horizon_ = horizon();
 }
 
+void Disk::lose_keys(std::span<const std::string> keys) {
+  for (const std::string& key : keys) replace_key(0, 0, key, {});
+  lineage_ = lineage();
+  hand_over(clock());
+  has_holes_ = true;
+}
+
 Stamp Disk::keep_known(Stamp known, Stamp horizon) {
   known_ = std::max(known_, known);
   horizon_ = std::max(horizon_, horizon);

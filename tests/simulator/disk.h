@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <functional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -54,6 +55,10 @@ class Disk final : public FrameLog, public LogDisk {
   [[nodiscard]] size_t unsynced() const { return handed_ - synced_; }
   void lose_power(size_t kept) { cut(synced_ + kept); }
   void erase() { cut(0); }
+  // What a salvage does, and then src/storage when the node serves.
+  void lose_keys(std::span<const std::string> keys);
+  void note_repaired() { has_holes_ = false; }
+  [[nodiscard]] bool has_holes() const { return has_holes_; }
 
   [[nodiscard]] bool is_empty() const { return records_.empty(); }
   [[nodiscard]] Stamp clock() const;
@@ -87,6 +92,7 @@ class Disk final : public FrameLog, public LogDisk {
   Stamp horizon_ = 0;
   Lineage lineage_;
   bool syncs_known_ = false;
+  bool has_holes_ = false;
   bool is_failing_ = false;
   bool is_awaited_ = false;
 };

@@ -60,6 +60,7 @@ constexpr std::pair<std::string_view, Scene> kScenes[] = {
     {"crossed", Scene::kCrossedWrites},
     {"rot", Scene::kRot},
     {"donor", Scene::kStaleDonor},
+    {"holes", Scene::kHoles},
 };
 
 Scene scene_of(std::string_view name) {
@@ -213,6 +214,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kTrustsDamaged, "trusts damaged", 223, Scene::kRot},
     {dyno::PlantedFault::kForgetsDrop, "forgets drop", 213, Scene::kOldDisk},
     {dyno::PlantedFault::kBelievesGivenUp, "believes given up", 207, Scene::kStaleDonor},
+    {dyno::PlantedFault::kHolesComplete, "holes complete", 25, Scene::kHoles},
     {dyno::PlantedFault::kNone, "whole key wins", 201, Scene::kNone,
      &dyno::PlantedFaults::whole_key_wins},
     {dyno::PlantedFault::kNone, "no generations", 202, Scene::kNone,

@@ -7,6 +7,7 @@ simulator_sources = files(
   'faults.cc',
   'fills.cc',
   'flushes.cc',
+  'holes.cc',
   'ledger.cc',
   'main.cc',
   'network.cc',

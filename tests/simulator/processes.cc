@@ -127,6 +127,10 @@ void World::make_machines(NodeIndex node) {
                                               *process.stores.front(), *process.leases);
   if (!process.disk.is_empty()) {
     probe("process came back with its disk");
+    if (process.disk.has_holes()) {
+      process.steward->await_all_donors();
+      process.steward->note_holes();
+    }
     process.steward->begin(process.disk.known(), process.disk.horizon(), process.disk.lineage());
   }
   LaneOptions options;
@@ -212,6 +216,7 @@ void World::write_disk(NodeIndex node) {
   constexpr int64_t kGatherUs = 5 * kMs;
   Process& process = processes_[node];
   process.disk.hand_over(process.engine->clock());
+  if (process.steward && process.steward->bootstrap().is_filled()) process.disk.note_repaired();
   int64_t every_us = conditions_.sync_every_us;
   on(node, kGatherUs, [this, node] { write_disk(node); });
   // Disks that wait for each other must not sync in step.

@@ -23,6 +23,7 @@ void World::set_scene() {
   if (scene_ == Scene::kLeftOutDisks || scene_ == Scene::kNewestDisk) return set_last_copies();
   if (scene_ == Scene::kCrossedWrites) return set_crossed_writes();
   if (scene_ == Scene::kRot) return set_rot();
+  if (scene_ == Scene::kHoles) return set_holes();
   if (scene_ == Scene::kLostWithMemory) {
     c.lanes = 1;
     c.burst_us = 0;
@@ -150,6 +151,7 @@ void World::play_scene() {
   auto second = static_cast<NodeIndex>((first + step) % processes_.size());
   if (scene_ == Scene::kLostWithMemory) return lose_with_memory(first, second);
   if (scene_ == Scene::kRot) return play_rot(step);
+  if (scene_ == Scene::kHoles) return play_holes(first);
   if (scene_ == Scene::kOldDisk) return start_on_old_disk(first);
   if (scene_ == Scene::kBlackout) return black_out(first);
   if (scene_ == Scene::kLateRelays) return is_whole() ? restart_twice(first) : void();

@@ -91,6 +91,7 @@ void World::draw_scene(Random& absences) {
   if (scene_ == Scene::kNone && Random(seed_ ^ 0xba5e).percent(3)) scene_ = Scene::kCrossedWrites;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0x2077).percent(4)) scene_ = Scene::kRot;
   if (scene_ == Scene::kNone && Random(seed_ ^ 0xd0e0).percent(2)) scene_ = Scene::kStaleDonor;
+  if (scene_ == Scene::kNone && Random(seed_ ^ 0x401e).percent(2)) scene_ = Scene::kHoles;
   if (staged != Scene::kNone) scene_ = staged;
 }
 

@@ -15,6 +15,7 @@
 //   flushes.cc   flushes, with keys and checks of their own
 //   fills.cc     one rack fills all others, with checks of its own
 //   rot.cc       values that a disk does not give back
+//   holes.cc     disks that were salvaged
 //   checks.cc, checks_end.cc    what must hold, always and at the end
 #pragma once
 
@@ -111,6 +112,7 @@ enum class Scene : uint8_t {
   kCrossedWrites,
   kRot,
   kStaleDonor,
+  kHoles,
 };
 
 class World {
@@ -367,6 +369,11 @@ class World {
   void rot_values();
   void read_rotten();
   [[nodiscard]] bool has_rotten() const;
+
+  // Holes.
+  void set_holes();
+  void play_holes(NodeIndex behind);
+  void salvage_disks();
 
   // Checks.
   void look();

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The names of the records that a durable store has besides those of keys. A missing one reads as
+// empty. Each must be in all(): damage may hide a name, so a salvage cannot ask the store for them.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "protocol/token.h"
+
+namespace dyno::record_names {
+
+// The settings that the directory is bound to.
+inline constexpr std::string_view kIdentity = "identity";
+// The libraries, as FUNCTION DUMP gives them.
+inline constexpr std::string_view kFunctions = "functions";
+// See slot_heat.h.
+inline constexpr std::string_view kHeat = "heat";
+// When the last snapshot was made; it may have been deleted since.
+inline constexpr std::string_view kSaved = "saved";
+// The largest stamp drawn.
+inline constexpr std::string_view kClock = "clock";
+// What WriteLog::keep_known() was told.
+inline constexpr std::string_view kKnown = "known";
+// Lineage::born, in decimal. Without it the data counts as older than any other.
+inline constexpr std::string_view kBorn = "born";
+// Lineage::dropped.
+inline constexpr std::string_view kDropped = "dropped";
+// Lineage::gaps, as an extension of a heartbeat.
+inline constexpr std::string_view kGaps = "gaps";
+// The incarnation that first had the directory in a ring: see Replica::set_directory().
+inline constexpr std::string_view kFounder = "founder";
+// See ring/former_replicas.h.
+inline constexpr std::string_view kReplicas = "replicas";
+// Not empty from a salvage of data files until a ring has repaired what that has lost.
+inline constexpr std::string_view kHoles = "holes";
+
+// When the database was flushed.
+[[nodiscard]] inline std::string flushes_of(int db) {
+  return "flush:" + std::to_string(db);
+}
+
+[[nodiscard]] inline std::vector<std::string> all() {
+  const auto fixed = {kIdentity, kFunctions, kHeat, kSaved,   kClock,    kKnown,
+                      kBorn,     kDropped,   kGaps, kFounder, kReplicas, kHoles};
+  std::vector<std::string> names(fixed.begin(), fixed.end());
+  for (int db = 0; db < kDatabaseCount; ++db) names.push_back(flushes_of(db));
+  return names;
+}
+
+}  // namespace dyno::record_names

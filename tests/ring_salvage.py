@@ -1,0 +1,156 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Nodes of a ring that start on damaged data files keep what is sound, and get the rest from each
+other.  They used to set all of it aside, even if no other node had it."""
+
+import glob
+import os
+import shutil
+import time
+import unittest
+
+import local_ring
+from durable_damage import flip_value
+from local_ring import DiskRing
+from scrub import VALUES
+from tally import heavy, until
+
+LIBRARY = "#!lua name=l\nredis.register_function('f', function() return 1 end)"
+
+
+class DamagedRing(DiskRing):
+    def __init__(self, racks=3):
+        super().__init__(racks=racks, options=["--storage-mode=durable", "--storage-fsync=no"])
+
+    def call(self, node, *words):
+        with self.client(node) as client:
+            return client.call(*words)
+
+    def fill(self):
+        self.call(self.nodes[0], "MSET", *[each for pair in enumerate(VALUES) for each in pair])
+        self.await_settled()
+
+    def end_in_files(self, node):
+        self.call(node, "BGREWRITEAOF")
+        until(lambda: self.figure(node, "aof_rewrite_in_progress") == 0, "it has files")
+        self.kill(node)
+
+    def end_damaged(self, node, key):
+        self.end_in_files(node)
+        assert flip_value(self.path(node) + "/db", VALUES[key])
+
+    def wipe(self, node):
+        self.kill(node)
+        shutil.rmtree(self.path(node))
+
+    def start_again(self, nodes):
+        for node in nodes:
+            self.start(node)
+        self.await_normal(self.nodes)
+
+    def wrong_keys(self, node):
+        found = self.call(node, "MGET", *range(len(VALUES)))
+        return [key for key, value in enumerate(VALUES) if found[key] != value]
+
+
+class RingSalvageTest(unittest.TestCase):
+    def test_racks_that_are_all_damaged_mend_each_other(self):
+        with DamagedRing() as ring:
+            ring.fill()
+            for number, node in enumerate(ring.nodes):
+                ring.end_damaged(node, 7 + number)
+            ring.start_again(ring.nodes)
+            self.assertEqual([ring.wrong_keys(node) for node in ring.nodes], [[], [], []])
+
+    @heavy
+    def test_a_node_keeps_its_data_and_libraries_and_one_copy_of_damaged_files(self):
+        with DamagedRing() as ring:
+            node = ring.nodes[0]
+            ring.call(node, "FUNCTION", "LOAD", LIBRARY)
+            ring.fill()
+            for key in 7, 8:
+                ring.call(node, "SET", "removed", 1, "PX", 1)
+                time.sleep(0.5)
+                until(lambda: ring.figure(node, "ring_tombstones") == 0, "there is a horizon", 60)
+                ring.end_damaged(node, key)
+                ring.start_again([node])
+                self.assertEqual(ring.wrong_keys(node), [])
+                self.assertEqual(ring.figure(node, "ring_old_data_dropped"), 0)
+            self.assertEqual(ring.call(node, "FCALL", "f", 0), 1)
+            self.assertEqual(len(os.listdir(ring.path(node) + "/damaged")), 1)
+
+    @heavy
+    def test_the_only_rack_with_data_loses_one_value(self):
+        with DamagedRing(racks=2) as ring:
+            node, other = ring.nodes
+            ring.fill()
+            ring.end_damaged(node, 7)
+            ring.wipe(other)
+            ring.start(node)
+            time.sleep(4)
+            self.assertEqual(ring.ring_info(node)["ring_state"], "LOADING")
+            ring.kill(node)
+            ring.start_again(ring.nodes)
+            self.assertEqual([ring.wrong_keys(each) for each in ring.nodes], [[7], [7]])
+
+    @heavy
+    def test_a_rack_that_was_forgotten_brings_the_lost_value_and_takes_none(self):
+        for options in [], ["--storage-salvage=yes"]:
+            with self.subTest(options), DamagedRing(racks=2) as ring:
+                node, other = ring.nodes
+
+                def forget(ring=ring, node=node, name="127.0.0.1:%d" % other.peer):
+                    until(lambda: b"ERR" not in ring.call(node, "RING", "FORGET", name), "it may")
+                    until(lambda: ring.call(node, "MSET", "new", 1, "gone", 1) == b"OK", "writes")
+                    ring.call(node, "DEL", "gone")
+                    until(lambda: ring.figure(node, "ring_tombstones") == 0, "it goes on", 60)
+
+                ring.fill()
+                time.sleep(6)  # Until both disks say that they have it.
+                ring.kill(other)
+                forget()
+                ring.end_damaged(node, 7)
+                ring.options += options
+                ring.start(node)
+                if options:
+                    time.sleep(1)
+                    forget()
+                ring.start_again([other])
+                until(lambda r=ring: not any(map(r.wrong_keys, r.nodes)), "all is there", 60)
+                self.assertEqual([ring.call(each, "GET", "new") for each in ring.nodes], [b"1"] * 2)
+
+    @heavy
+    def test_a_node_that_has_set_the_only_copy_aside_says_so_and_its_data_can_return(self):
+        """Its next snapshot replaced a sound one with an empty one."""
+        with DamagedRing(racks=2) as ring:
+            node, other = ring.nodes
+            path = ring.path(node)
+
+            def end_without_a_file():
+                ring.end_in_files(node)
+                file = max(glob.glob(path + "/db/*.sst"), key=os.path.getsize)
+                os.rename(file, path + "/missing")
+                return file
+
+            ring.fill()
+            end_without_a_file()
+            ring.start_again([node])
+            self.assertEqual(ring.call(node, "SAVE"), b"OK")
+
+            shutil.rmtree(path + "/damaged")
+            file = end_without_a_file()
+            ring.wipe(other)
+            ring.start_again(ring.nodes)
+            self.assertRegex(str(ring.call(node, "SAVE")), "no replica had")
+            until(lambda: "no replica had" in ring.log(node), "the log says so")
+
+            ring.kill(node)
+            shutil.rmtree(path + "/db")
+            os.rename(path + "/damaged/db", path + "/db")
+            os.rename(path + "/missing", file)
+            ring.start_again([node])
+            until(lambda: ring.call(other, "DBSIZE") == len(VALUES), "the ring has the data", 60)
+
+
+if __name__ == "__main__":
+    local_ring.main(at_once=3)
