@@ -9,13 +9,6 @@
 
 namespace dyno::simulator {
 
-void World::set_holes() {
-  set_last_copies();
-  conditions_.op_every_us = 5 * kMs;
-  conditions_.load_us = 20 * kSecond;
-  if (random_.percent(50)) conditions_.absence_us = 1000 * kMs;
-}
-
 // `behind` may miss writes before that, even until it is given up.
 void World::play_holes(NodeIndex behind) {
   const auto has_holes = [](const Process& each) { return each.disk.has_holes(); };

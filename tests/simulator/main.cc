@@ -26,6 +26,7 @@ namespace {
 
 using dyno::simulator::Conditions;
 using dyno::simulator::Scene;
+using dyno::simulator::scene_settings;
 using dyno::simulator::World;
 
 struct Arguments {
@@ -37,35 +38,9 @@ struct Arguments {
   std::string control;  // The only control to run; empty: all.
 };
 
-constexpr std::pair<std::string_view, Scene> kScenes[] = {
-    {"late", Scene::kLateAnswers},
-    {"lost", Scene::kLostWithMemory},
-    {"old", Scene::kOldDisk},
-    {"removals", Scene::kSlowRemovals},
-    {"restarts", Scene::kRestarts},
-    {"held", Scene::kHeldUpLocks},
-    {"blackout", Scene::kBlackout},
-    {"relays", Scene::kLateRelays},
-    {"acks", Scene::kLostAcks},
-    {"survivor", Scene::kSoleSurvivor},
-    {"absent", Scene::kBesideAbsent},
-    {"left-out", Scene::kLeftOutDisks},
-    {"uneven", Scene::kUnevenRacks},
-    {"cut", Scene::kCutOff},
-    {"fills", Scene::kDisturbedFills},
-    {"firewalls", Scene::kFirewalls},
-    {"totals", Scene::kAbsentTotals},
-    {"contention", Scene::kContention},
-    {"newest", Scene::kNewestDisk},
-    {"crossed", Scene::kCrossedWrites},
-    {"rot", Scene::kRot},
-    {"donor", Scene::kStaleDonor},
-    {"holes", Scene::kHoles},
-};
-
 Scene scene_of(std::string_view name) {
-  for (const auto& [each, scene] : kScenes) {
-    if (each == name) return scene;
+  for (const auto& each : scene_settings()) {
+    if (each.name == name) return each.scene;
   }
   return Scene::kNone;
 }
@@ -214,7 +189,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kTrustsDamaged, "trusts damaged", 223, Scene::kRot},
     {dyno::PlantedFault::kForgetsDrop, "forgets drop", 213, Scene::kOldDisk},
     {dyno::PlantedFault::kBelievesGivenUp, "believes given up", 207, Scene::kStaleDonor},
-    {dyno::PlantedFault::kHolesComplete, "holes complete", 25, Scene::kHoles},
+    {dyno::PlantedFault::kHolesComplete, "holes complete", 60, Scene::kHoles},
     {dyno::PlantedFault::kNone, "whole key wins", 201, Scene::kNone,
      &dyno::PlantedFaults::whole_key_wins},
     {dyno::PlantedFault::kNone, "no generations", 202, Scene::kNone,
@@ -271,7 +246,7 @@ int main(int count, char** words) {
     std::string usage =
         "usage: simulator [--controls|--control NAME|--scene NAME] [--seeds A..B] [--seconds S] "
         "[--verbose]\nscenes:";
-    for (const auto& [name, scene] : kScenes) usage += " " + std::string(name);
+    for (const auto& each : scene_settings()) usage += " " + std::string(each.name);
     std::fprintf(stderr, "%s\n", usage.c_str());
     return 2;
   }

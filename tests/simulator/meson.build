@@ -3,6 +3,7 @@
 simulator_sources = files(
   'checks.cc',
   'checks_end.cc',
+  'conditions.cc',
   'disk.cc',
   'faults.cc',
   'fills.cc',

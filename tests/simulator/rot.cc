@@ -16,18 +16,6 @@ constexpr NodeIndex kRotting = 0;
 
 }  // namespace
 
-void World::set_rot() {
-  Conditions& c = conditions_;
-  c.hurry = 10;
-  c.op_every_us = random_.between(3, 10) * kMs;
-  c.keys = static_cast<int>(random_.between(20, 200));
-  c.cold_percent = 1;
-  c.has_disks = c.syncs_known = random_.percent(50);
-  c.sync_every_us = 100 * kMs;
-  // Streams then skip writes, which have to be pulled from the damaged node.
-  if (random_.percent(50)) c.log_bytes_max = 1000;
-}
-
 void World::play_rot(NodeIndex other) {
   const int64_t for_us = fault_random_.between(300, 2500) * kMs;
   const int64_t dice = fault_random_.below(100);

@@ -15,35 +15,6 @@ constexpr int64_t kStartUnixMs = 1767225600000;
 
 }  // namespace
 
-std::string Conditions::describe() const {
-  auto number = [](int64_t value) { return std::to_string(value); };
-  return "delay " + number(delay_us_min) + "+" + number(delay_us_spread) + " us, wan " +
-         number(wan_delay_us) + " us, resets " + number(reset_per_million) + "/M, partitions " +
-         number(partition_percent) + " pauses " + number(pause_percent) + " crashes " +
-         number(crash_percent) + (unsafe_crashes ? " (any time)" : "") + " clocks " +
-         number(clock_percent) + " slow " + number(clog_percent) + ", a fault every " +
-         number(fault_every_us / kMs) + " ms, a request every " + number(op_every_us) + " us for " +
-         number(load_us / kSecond) + " s, " + number(lanes) + " lanes, " + number(keys) +
-         " keys, hurry " + number(hurry) + ", log " + number(static_cast<int64_t>(log_bytes_max)) +
-         " bytes, wan rate " + number(wan_rate) + (compresses ? " compressed" : "") +
-         (history_bytes > 0 ? ", histories of " + std::to_string(history_bytes) + " bytes" : "") +
-         (has_disks ? ", disks synced every " + number(sync_every_us / kMs) + " ms" : "") +
-         (awaits_syncs ? ", which writes wait for" : "") +
-         (syncs_known ? ", what is known too" : "") +
-         (cold_percent > 0 ? ", values on disk " + number(cold_percent) + " %" : "") +
-         (has_pages ? ", in pages" : "") + (queues_writes ? ", writes queue" : "") +
-         (wish_percent > 0 ? ", operator " + number(wish_percent) + " %" : "") +
-         (move_percent > 0 ? ", moves " + number(move_percent) + " %" : "") +
-         (hint_disk_bytes > 0 ? ", hints on disk " + std::to_string(hint_disk_bytes) : "") +
-         (flush_every_us > 0 ? ", flushes" : "") + (grows ? ", grows" : "") +
-         (fails_over ? ", fails over to other data centers" : "") +
-         (absence_us > 0 ? ", gives up after " + number(absence_us / kMs) + " ms" : "") +
-         (refused_per_thousand > 0
-              ? ", frames refused " + std::to_string(refused_per_thousand) + "/K"
-              : "") +
-         (short_turns_percent > 0 ? ", short turns " + number(short_turns_percent) + " %" : "");
-}
-
 World::World(uint64_t seed, bool verbose, std::span<const Simplify> simplify)
     : seed_(seed),
       verbose_(verbose),
@@ -74,24 +45,10 @@ void World::draw_scene(Random& absences) {
     scene_ = disk_random_.percent(50) ? Scene::kOldDisk : Scene::kSlowRemovals;
   }
   if (scene_ == Scene::kNone && absences.percent(5)) scene_ = Scene::kCutOff;
-  if (scene_ == Scene::kNone && Random(seed_ ^ 0x4e57).percent(5)) scene_ = Scene::kRestarts;
-  if (scene_ == Scene::kNone && Random(seed_ ^ 0x0dd5).percent(5)) scene_ = Scene::kUnevenRacks;
-  if (scene_ == Scene::kNone && Random(seed_ ^ 0x10c5).percent(3)) scene_ = Scene::kHeldUpLocks;
-  if (scene_ == Scene::kNone && Random(seed_ ^ 0xb1ac).percent(5)) scene_ = Scene::kBlackout;
-  if (scene_ == Scene::kNone && Random(seed_ ^ 0x4e1a).percent(2)) scene_ = Scene::kLateRelays;
-  if (scene_ == Scene::kNone && Random(seed_ ^ 0x501e).percent(2)) scene_ = Scene::kSoleSurvivor;
-  if (scene_ == Scene::kNone && Random(seed_ ^ 0xab52).percent(3)) scene_ = Scene::kBesideAbsent;
-  if (scene_ == Scene::kNone && Random(seed_ ^ 0x1ef7).percent(2)) scene_ = Scene::kLeftOutDisks;
-  if (scene_ == Scene::kNone && Random(seed_ ^ 0xac55).percent(2)) scene_ = Scene::kLostAcks;
-  if (scene_ == Scene::kNone && Random(seed_ ^ 0xf111).percent(3)) scene_ = Scene::kDisturbedFills;
-  if (scene_ == Scene::kNone && Random(seed_ ^ 0xf14e).percent(3)) scene_ = Scene::kFirewalls;
-  if (scene_ == Scene::kNone && Random(seed_ ^ 0x707a).percent(3)) scene_ = Scene::kAbsentTotals;
-  if (scene_ == Scene::kNone && Random(seed_ ^ 0xc047).percent(3)) scene_ = Scene::kContention;
-  if (scene_ == Scene::kNone && Random(seed_ ^ 0x9a95).percent(2)) scene_ = Scene::kNewestDisk;
-  if (scene_ == Scene::kNone && Random(seed_ ^ 0xba5e).percent(3)) scene_ = Scene::kCrossedWrites;
-  if (scene_ == Scene::kNone && Random(seed_ ^ 0x2077).percent(4)) scene_ = Scene::kRot;
-  if (scene_ == Scene::kNone && Random(seed_ ^ 0xd0e0).percent(2)) scene_ = Scene::kStaleDonor;
-  if (scene_ == Scene::kNone && Random(seed_ ^ 0x401e).percent(2)) scene_ = Scene::kHoles;
+  for (const SceneSetting& each : scene_settings()) {
+    const bool is_drawn = Random(seed_ ^ each.salt).percent(each.percent);
+    if (scene_ == Scene::kNone && is_drawn) scene_ = each.scene;
+  }
   if (staged != Scene::kNone) scene_ = staged;
 }
 
@@ -126,7 +83,8 @@ void World::draw_conditions() {
   Random histories(seed_ ^ 0x4157);
   c.piece_bytes = static_cast<size_t>(histories.fork().between(100, 2000));
   c.history_bytes = histories.percent(60) ? static_cast<size_t>(histories.between(300, 20'000)) : 0;
-  if (scene_ != Scene::kNone) return set_scene();
+  churn_ = scene_ != Scene::kNone;
+  if (churn_) return set_scene(scene_, c, random_);
   c.cold_percent = cold_random_.percent(40) ? cold_random_.between(10, 100) : 0;
   c.has_pages = c.cold_percent % 2 == 1;
   Random refusals(seed_ ^ 0x4ef5);
@@ -166,8 +124,9 @@ void World::build_topology() {
   const bool is_large = shapes.percent(4);
   int64_t dcs = churn_ || random_.percent(40) ? 1 : random_.percent(75) ? 2 : random_.between(3, 4);
   if (scene_ == Scene::kLateRelays || scene_ == Scene::kLostAcks) dcs = 2;
-  const bool may_be_wide =
-      scene_ == Scene::kDisturbedFills || scene_ == Scene::kAbsentTotals || scene_ == Scene::kRot;
+  const bool may_be_uneven =
+      scene_ == Scene::kDisturbedFills || scene_ == Scene::kRot || scene_ == Scene::kHoles;
+  const bool may_be_wide = may_be_uneven || scene_ == Scene::kAbsentTotals;
   if (may_be_wide && shapes.percent(25)) dcs = 2;
   const int64_t usual_racks = scene_ == Scene::kContention ? shapes.between(2, 5) : 3;
   for (int64_t dc = 0; dc < dcs; ++dc) {
@@ -181,8 +140,7 @@ void World::build_topology() {
       const int64_t nodes_max = dcs == 1 || is_large ? 4 : 2;
       int64_t nodes = churn_ || random_.percent(50) ? 1 : random_.between(1, nodes_max);
       if (scene_ == Scene::kUnevenRacks) nodes = random_.between(rack == 0 ? 1 : 2, 3);
-      if ((scene_ == Scene::kDisturbedFills || scene_ == Scene::kRot) && dcs == 1)
-        nodes = random_.between(1, 2);
+      if (may_be_uneven && dcs == 1) nodes = random_.between(1, 2);
       for (int64_t node = 0; node < nodes; ++node) {
         auto port = static_cast<uint16_t>(1000 + specs.size());
         std::vector<Token> tokens{static_cast<Token>(random_.next())};

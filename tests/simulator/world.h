@@ -32,88 +32,13 @@
 #include "ring/steward.h"
 #include "ring/topology.h"
 #include "tests/model_hint_disk.h"
+#include "tests/simulator/conditions.h"
 #include "tests/simulator/disk.h"
 #include "tests/simulator/ledger.h"
 #include "tests/simulator/node_engine.h"
 #include "tests/simulator/random.h"
 
 namespace dyno::simulator {
-
-inline constexpr int64_t kMs = 1000;  // Virtual time is in microseconds.
-inline constexpr int64_t kSecond = 1000 * kMs;
-
-// Drawn from the seed. A class of faults with chance 0 is off.
-struct Conditions {
-  int64_t delay_us_min = 0;
-  int64_t delay_us_spread = 0;
-  int64_t wan_delay_us = 0;
-  int64_t reset_per_million = 0;  // Sends that break their link.
-  int64_t partition_percent = 0;  // Share of the faults; so are the next four.
-  int64_t pause_percent = 0;
-  int64_t crash_percent = 0;
-  int64_t clock_percent = 0;
-  int64_t clog_percent = 0;
-  bool unsafe_crashes = false;  // Nodes crash even while the ring is not whole.
-  int64_t fault_every_us = 0;   // 0: none.
-  int64_t op_every_us = 0;
-  int64_t load_us = 0;
-  int64_t burst_us = 0;      // Clients work in the first third of each such period; 0: always.
-  size_t piece_bytes = 0;    // The size of the pieces in which states are pulled.
-  size_t history_bytes = 0;  // For histories of all compared collections; 0: only of large ones.
-  int lanes = 1;
-  int keys = 0;
-  size_t log_bytes_max = 0;
-  int64_t patience_us = 100 * kMs;  // The shortest time that a client waits for its answer.
-  int64_t wan_rate = 0;             // Bytes per second of each lane; 0: no limit.
-  bool compresses = true;
-  bool queues_writes = false;  // All count as large, and few fit into a window.
-  bool has_disks = false;
-  int64_t sync_every_us = 0;          // Between syncs of a disk; 0: with every write.
-  bool syncs_known = false;           // Nodes publish only what is synced.
-  bool awaits_syncs = false;          // Replies and acks do: storage.fsync is `always`.
-  int64_t cold_percent = 0;           // Keys whose values leave memory, whenever some do.
-  bool has_pages = false;             // Collections among them leave page by page.
-  uint64_t refused_per_thousand = 0;  // Frames that a replica never applies.
-  int64_t short_turns_percent = 0;    // Frames that must wait for the next turn.
-  int64_t absence_us = 0;             // After which a node is given up; 0: never.
-  int64_t wish_percent = 0;           // Faults in which an operator takes a node out of service.
-  int64_t move_percent = 0;           // Restarted processes that get another address.
-  size_t hint_disk_bytes = 0;         // Of each stream.
-  bool grows = false;                 // The last data center is added while clients are at work.
-  bool fails_over = false;            // Requests may run in other data centers.
-  int64_t flush_every_us = 0;         // A flush, or a write for one to remove; 0: none.
-  int64_t hurry = 1;                  // Divides waits of seconds, so that more happens in a run.
-
-  [[nodiscard]] std::string describe() const;
-};
-
-// See scenes.cc.
-enum class Scene : uint8_t {
-  kNone,
-  kLostWithMemory,
-  kLateAnswers,
-  kOldDisk,
-  kSlowRemovals,
-  kCutOff,
-  kRestarts,
-  kUnevenRacks,
-  kHeldUpLocks,
-  kBlackout,
-  kLateRelays,
-  kSoleSurvivor,
-  kBesideAbsent,
-  kLeftOutDisks,
-  kNewestDisk,
-  kLostAcks,
-  kDisturbedFills,
-  kFirewalls,
-  kAbsentTotals,
-  kContention,
-  kCrossedWrites,
-  kRot,
-  kStaleDonor,
-  kHoles,
-};
 
 class World {
  public:
@@ -279,11 +204,6 @@ class World {
   [[nodiscard]] bool is_about_locks() const {
     return scene_ == Scene::kRestarts || scene_ == Scene::kHeldUpLocks;
   }
-  void set_scene();
-  void set_contention();
-  void set_crossed_writes();
-  void set_last_copies();
-  void set_stale_donor();
   void play_scene();
   void lose_with_memory(NodeIndex node, NodeIndex unaware);
   void late_answers(NodeIndex asker, NodeIndex writer);
@@ -364,14 +284,12 @@ class World {
   void check_filled();
 
   // Rot.
-  void set_rot();
   void play_rot(NodeIndex other);
   void rot_values();
   void read_rotten();
   [[nodiscard]] bool has_rotten() const;
 
   // Holes.
-  void set_holes();
   void play_holes(NodeIndex behind);
   void salvage_disks();
 

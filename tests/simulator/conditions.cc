@@ -1,0 +1,252 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tests/simulator/conditions.h"
+
+#include <algorithm>
+
+namespace dyno::simulator {
+namespace {
+
+void set_lost(Conditions& c, Random& random) {
+  c.lanes = 1;
+  c.burst_us = 0;
+  c.hurry = 10;
+  // So many that lost data is not written or read again at once.
+  c.keys = static_cast<int>(random.between(40, 120));
+}
+
+void set_removals(Conditions& c, Random&) {
+  c.lanes = 3;
+  c.burst_us = 0;
+  c.hurry = 10;
+  c.op_every_us = 20 * kMs;
+}
+
+void set_cut(Conditions& c, Random& random) {
+  c.hurry = 10;
+  c.keys = static_cast<int>(random.between(10, 40));
+  c.absence_us = 1000 * kMs;
+  c.sync_every_us = 100 * kMs;
+}
+
+void set_absent(Conditions& c, Random& random) {
+  c.lanes = 1;
+  c.hurry = 10;
+  c.op_every_us = 5 * kMs;
+  c.keys = static_cast<int>(random.between(10, 40));
+  c.has_disks = c.syncs_known = random.percent(50);
+  c.sync_every_us = 100 * kMs;
+  c.absence_us = random.between(1000, 2500) * kMs;
+}
+
+void set_locks(Conditions& c, Random&) {
+  c.hurry = 10;
+  c.burst_us = 0;
+  c.op_every_us = 5 * kMs;
+  c.keys = 1;
+}
+
+void set_uneven(Conditions& c, Random& random) {
+  c.hurry = 10;
+  c.op_every_us = 10 * kMs;
+  c.keys = static_cast<int>(random.between(10, 40));
+  c.has_disks = c.syncs_known = random.percent(50);
+  c.sync_every_us = 100 * kMs;
+  c.absence_us = random.percent(50) ? 1000 * kMs : 0;
+}
+
+void set_blackout(Conditions& c, Random& random) {
+  c.hurry = 10;
+  c.op_every_us = 5 * kMs;
+  c.keys = static_cast<int>(random.between(40, 120));
+  c.has_disks = c.syncs_known = c.awaits_syncs = true;
+  c.sync_every_us = random.between(10, 50) * kMs;
+}
+
+void set_far(Conditions& c, Random& random) {
+  c.lanes = 1;
+  c.hurry = 10;
+  c.op_every_us = 5 * kMs;
+  c.keys = static_cast<int>(random.between(40, 120));
+}
+
+void set_fills(Conditions& c, Random& random) {
+  c.lanes = 1;
+  c.hurry = 10;
+  c.op_every_us = 20 * kMs;
+  c.load_us = 35 * kSecond;
+  c.keys = static_cast<int>(random.between(40, 120));
+  c.has_disks = c.syncs_known = random.percent(70);
+  c.sync_every_us = 100 * kMs;
+}
+
+void set_firewalls(Conditions& c, Random& random) {
+  c.hurry = 10;
+  c.op_every_us = 10 * kMs;
+  c.keys = static_cast<int>(random.between(40, 120));
+}
+
+void set_totals(Conditions& c, Random& random) {
+  c.hurry = 10;
+  c.op_every_us = 10 * kMs;
+  c.load_us = 35 * kSecond;
+  c.has_disks = c.syncs_known = random.percent(50);
+  c.sync_every_us = 100 * kMs;
+  c.absence_us = random.percent(50) ? 1000 * kMs : 0;
+}
+
+void set_old(Conditions& c, Random& random) {
+  c.lanes = 1;
+  c.hurry = 10;
+  c.keys = static_cast<int>(random.between(10, 40));
+  c.has_disks = true;
+  c.syncs_known = true;
+  c.sync_every_us = 100 * kMs;
+}
+
+void set_late(Conditions& c, Random& random) {
+  c.lanes = 3;
+  c.burst_us = 3 * kSecond;
+  c.hurry = random.percent(80) ? 10 : 1;
+  c.patience_us = 1800 * kMs;
+}
+
+// A disk has all that its node has acknowledged, and may be left with the last copy of it.
+void set_last_copies(Conditions& c, Random& random) {
+  c.lanes = 1;
+  c.hurry = 10;
+  c.op_every_us = 20 * kMs;
+  c.load_us = 35 * kSecond;
+  c.keys = static_cast<int>(random.between(40, 120));
+  c.has_disks = c.syncs_known = c.awaits_syncs = true;
+  c.sync_every_us = 10 * kMs;
+}
+
+void set_stale_donor(Conditions& c, Random& random) {
+  set_last_copies(c, random);
+  c.absence_us = 1000 * kMs;
+  c.op_every_us = 5 * kMs;
+  c.load_us = 15 * kSecond;
+}
+
+// Nothing fails, but in half of the seeds some messages take longer than a reservation lasts.
+void set_contention(Conditions& c, Random& random) {
+  c.hurry = 10;
+  c.op_every_us = random.between(2, 20) * kMs;
+  c.keys = static_cast<int>(random.between(2, 8));
+  c.patience_us = 2 * kSecond;
+  if (random.percent(50)) c.delay_us_spread = random.between(20, 200) * kMs;
+}
+
+void set_crossed_writes(Conditions& c, Random& random) {
+  c.hurry = 10;
+  c.op_every_us = random.between(3, 30) * kMs;
+  // So many that some are left alone until their origin has settled again.
+  if (random.percent(40)) c.keys = static_cast<int>(random.between(100, 300));
+}
+
+void set_rot(Conditions& c, Random& random) {
+  c.hurry = 10;
+  c.op_every_us = random.between(3, 10) * kMs;
+  c.keys = static_cast<int>(random.between(20, 200));
+  c.cold_percent = 1;
+  c.has_disks = c.syncs_known = random.percent(50);
+  c.sync_every_us = 100 * kMs;
+  // Streams then skip writes, which have to be pulled from the damaged node.
+  if (random.percent(50)) c.log_bytes_max = 1000;
+}
+
+void set_holes(Conditions& c, Random& random) {
+  set_last_copies(c, random);
+  c.op_every_us = 5 * kMs;
+  c.load_us = 20 * kSecond;
+  if (random.percent(50)) c.absence_us = 1000 * kMs;
+}
+
+void set_survivor(Conditions& c, Random& random) {
+  set_cut(c, random);
+  c.has_disks = c.syncs_known = random.percent(50);
+}
+
+void set_restarts(Conditions& c, Random& random) {
+  set_locks(c, random);
+  c.op_every_us = 500;
+}
+
+void set_newest(Conditions& c, Random& random) {
+  set_last_copies(c, random);
+  c.absence_us = 1000 * kMs;
+}
+
+constexpr SceneSetting kSettings[] = {
+    {Scene::kLateAnswers, "late", set_late},
+    {Scene::kLostWithMemory, "lost", set_lost},
+    {Scene::kOldDisk, "old", set_old},
+    {Scene::kSlowRemovals, "removals", set_removals},
+    {Scene::kCutOff, "cut", set_cut},
+    {Scene::kRestarts, "restarts", set_restarts, 5, 0x4e57},
+    {Scene::kUnevenRacks, "uneven", set_uneven, 5, 0x0dd5},
+    {Scene::kHeldUpLocks, "held", set_locks, 3, 0x10c5},
+    {Scene::kBlackout, "blackout", set_blackout, 5, 0xb1ac},
+    {Scene::kLateRelays, "relays", set_far, 2, 0x4e1a},
+    {Scene::kSoleSurvivor, "survivor", set_survivor, 2, 0x501e},
+    {Scene::kBesideAbsent, "absent", set_absent, 3, 0xab52},
+    {Scene::kLeftOutDisks, "left-out", set_last_copies, 2, 0x1ef7},
+    {Scene::kLostAcks, "acks", set_far, 2, 0xac55},
+    {Scene::kDisturbedFills, "fills", set_fills, 3, 0xf111},
+    {Scene::kFirewalls, "firewalls", set_firewalls, 3, 0xf14e},
+    {Scene::kAbsentTotals, "totals", set_totals, 3, 0x707a},
+    {Scene::kContention, "contention", set_contention, 3, 0xc047},
+    {Scene::kNewestDisk, "newest", set_newest, 2, 0x9a95},
+    {Scene::kCrossedWrites, "crossed", set_crossed_writes, 3, 0xba5e},
+    {Scene::kRot, "rot", set_rot, 4, 0x2077},
+    {Scene::kStaleDonor, "donor", set_stale_donor, 2, 0xd0e0},
+    {Scene::kHoles, "holes", set_holes, 2, 0x401e},
+};
+
+}  // namespace
+
+std::span<const SceneSetting> scene_settings() {
+  return kSettings;
+}
+
+void set_scene(Scene scene, Conditions& c, Random& random) {
+  c.fault_every_us = c.reset_per_million = c.clog_percent = c.crash_percent = 0;
+  c.unsafe_crashes = false;
+  c.delay_us_spread = 500;
+  c.log_bytes_max = size_t{1} << 20;
+  c.op_every_us = random.between(2, 3) * kMs;
+  c.load_us = random.between(12, 20) * kSecond;
+  c.keys = static_cast<int>(random.between(2, 4));
+  std::ranges::find(kSettings, scene, &SceneSetting::scene)->set(c, random);
+}
+
+std::string Conditions::describe() const {
+  auto number = [](int64_t value) { return std::to_string(value); };
+  return "delay " + number(delay_us_min) + "+" + number(delay_us_spread) + " us, wan " +
+         number(wan_delay_us) + " us, resets " + number(reset_per_million) + "/M, partitions " +
+         number(partition_percent) + " pauses " + number(pause_percent) + " crashes " +
+         number(crash_percent) + (unsafe_crashes ? " (any time)" : "") + " clocks " +
+         number(clock_percent) + " slow " + number(clog_percent) + ", a fault every " +
+         number(fault_every_us / kMs) + " ms, a request every " + number(op_every_us) + " us for " +
+         number(load_us / kSecond) + " s, " + number(lanes) + " lanes, " + number(keys) +
+         " keys, hurry " + number(hurry) + ", log " + number(static_cast<int64_t>(log_bytes_max)) +
+         " bytes, wan rate " + number(wan_rate) + (compresses ? " compressed" : "") +
+         (history_bytes > 0 ? ", histories of " + std::to_string(history_bytes) + " bytes" : "") +
+         (has_disks ? ", disks synced every " + number(sync_every_us / kMs) + " ms" : "") +
+         (awaits_syncs ? ", which writes wait for" : "") +
+         (syncs_known ? ", what is known too" : "") +
+         (cold_percent > 0 ? ", values on disk " + number(cold_percent) + " %" : "") +
+         (has_pages ? ", in pages" : "") + (queues_writes ? ", writes queue" : "") +
+         (wish_percent > 0 ? ", operator " + number(wish_percent) + " %" : "") +
+         (move_percent > 0 ? ", moves " + number(move_percent) + " %" : "") +
+         (hint_disk_bytes > 0 ? ", hints on disk " + std::to_string(hint_disk_bytes) : "") +
+         (flush_every_us > 0 ? ", flushes" : "") + (grows ? ", grows" : "") +
+         (fails_over ? ", fails over to other data centers" : "") +
+         (absence_us > 0 ? ", gives up after " + number(absence_us / kMs) + " ms" : "") +
+         (refused_per_thousand > 0
+              ? ", frames refused " + std::to_string(refused_per_thousand) + "/K"
+              : "") +
+         (short_turns_percent > 0 ? ", short turns " + number(short_turns_percent) + " %" : "");
+}
+
+}  // namespace dyno::simulator
