@@ -203,7 +203,9 @@ void Keyspace::flush(int db, bool lazy) {
 
 void Keyspace::flush_in_steps(int db) {
   uint64_t swaps = 0;
-  for (uint32_t i = 0; i < kSlotCount; ++i) {
+  for (SlotIndex i = 0; i < kSlotCount; ++i) {
+    const bool is_last = i == kSlotCount - 1;
+    if (i != 0 && !is_last && !databases_->may_have(i, physical_db(db))) continue;
     const SlotLock::Guard lock(slots_[i].lock);
     std::atomic<int>& flushing = flushing_[static_cast<size_t>(physical_db(db))];
     if (i == 0) {
@@ -212,7 +214,8 @@ void Keyspace::flush_in_steps(int db) {
     }
     if (swaps != swaps_) return;
     flush_slot(slots_[i], physical_db(db));
-    if (i == kSlotCount - 1) --flushing;
+    databases_->note_none(i, physical_db(db));
+    if (is_last) --flushing;
   }
 }
 
@@ -224,6 +227,7 @@ void Keyspace::touch(const Slot& slot, int physical_db, std::string_view key, ui
 void Keyspace::flush_slot(Slot& slot, int physical_db,
                           const std::function<bool(const Entry&)>& spares) {
   DYNO_CHECK(slot.lock.is_locked());
+  if (physical_db >= 0 && !databases_->may_have(index_of(slot), physical_db)) return;
   std::vector<Entry*> going;
   slot.table.for_each([&](uint64_t* word) {
     Entry* entry = EntryTable::node(*word);
@@ -244,6 +248,7 @@ uint64_t* Keyspace::insert(Slot& slot, uint32_t position, Entry* entry) {
   uint64_t* word = slot.table.insert(position, entry, has_deadline ? kWordHasDeadline : 0);
   auto db = static_cast<size_t>(entry->db());
   stats().keys[db].add();
+  databases_->note_key(index_of(slot), entry->db());
   if (has_deadline) {
     ++slot.deadline_count;
     stats().deadlines[db].add();

@@ -21,6 +21,7 @@
 #include "engine/entry.h"
 #include "engine/limits.h"
 #include "engine/slot_array.h"
+#include "engine/slot_databases.h"
 #include "engine/slot_deadlines.h"
 #include "engine/slot_lock.h"
 #include "engine/table.h"
@@ -90,6 +91,7 @@ class Keyspace {
   // The number by which clients know a physical database.
   [[nodiscard]] int client_db(int physical_db) const;
   void swap_dbs(int a, int b);
+  [[nodiscard]] SlotDatabases& databases() { return *databases_; }
 
   // Keys of a client's database, including those past their deadline but not yet removed.
   [[nodiscard]] int64_t key_count(int db) const;
@@ -228,6 +230,7 @@ class Keyspace {
   HashRule hash_rule_;
   SlotArray<Slot> slots_;
   std::unique_ptr<SlotDeadlines> deadlines_;
+  std::unique_ptr<SlotDatabases> databases_ = std::make_unique<SlotDatabases>();
   std::unique_ptr<std::atomic<uint32_t>[]> cold_counts_;
   std::array<std::atomic<int>, 16> db_map_;
   // Calls of flush_in_steps() by physical database. A swap does the rest of their work: they would

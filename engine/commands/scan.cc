@@ -57,15 +57,19 @@ struct KeyFilter {
   }
 };
 
+// Without a lock: the slot has no key that the client may see.
+bool shows_none(const Context& c, SlotIndex index) {
+  return !c.keyspace.databases().may_have(index, c.db) || c.keyspace.is_hidden(index);
+}
+
 // Calls visit(const Entry*) for about `wanted` keys of all databases from `position` on; returns
 // the next position, or kTableEnd at the end.
 template <class Visit>
 uint64_t visit_piece(Context& c, SlotIndex index, uint32_t position, uint32_t wanted,
                      Visit&& visit) {
-  if (c.keyspace.is_hidden(index)) return kTableEnd;
+  if (shows_none(c, index)) return kTableEnd;
   Slot& slot = c.keyspace.slot(index);
   const auto lock = c.lock_slot(index);
-  if (slot.table.empty()) return kTableEnd;
   static thread_local std::vector<const Entry*> batch;
   batch.clear();
   uint64_t next = slot.table.scan(position, wanted, [](uint64_t* word) {
@@ -74,7 +78,11 @@ uint64_t visit_piece(Context& c, SlotIndex index, uint32_t position, uint32_t wa
     batch.push_back(entry);
   });
   for (const Entry* entry : batch) visit(entry);
-  return next;
+  const bool is_all = batch.size() == slot.table.size();
+  if (is_all && !c.holds_all && std::ranges::find(batch, c.db, &Entry::db) == batch.end()) {
+    c.keyspace.databases().note_none(index, c.db);
+  }
+  return is_all ? kTableEnd : next;
 }
 
 // The literal text with which all matches of a pattern begin; the whole pattern if it has no
@@ -151,8 +159,8 @@ uint64_t scan_some(Context& c, const ScanOptions& options, uint64_t cursor, Repl
   while (slot <= last_slot && (whole || visited < options.count) && empty_slots > 0 &&
          other_keys > 0) {
     int64_t before = visited;
-    auto wanted =
-        static_cast<uint32_t>(std::clamp<int64_t>(options.count - visited, 1, kPieceKeys));
+    auto wanted = static_cast<uint32_t>(
+        std::clamp<int64_t>(whole ? kPieceKeys : options.count - visited, 1, kPieceKeys));
     uint64_t next =
         visit_piece(c, static_cast<SlotIndex>(slot), position, wanted, [&](const Entry* entry) {
           entry->db() == options.filter.db ? ++visited : --other_keys;
@@ -257,7 +265,7 @@ bool reply_random(Context& c, SlotIndex index, const KeyFilter& filter, SlotDraw
 
 // Replies with the first live key of the database in the slot.
 bool reply_first(Context& c, SlotIndex index, const KeyFilter& filter) {
-  if (c.keyspace.is_hidden(index)) return false;
+  if (shows_none(c, index)) return false;
   Slot& slot = c.keyspace.slot(index);
   const auto lock = c.lock_slot(index);
   return !slot.table.for_each([&](const uint64_t* word) {
