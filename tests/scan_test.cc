@@ -84,6 +84,28 @@ TEST_CASE_FIXTURE(Scans, "every key comes exactly once, whatever COUNT") {
   }
 }
 
+TEST_CASE_FIXTURE(Scans, "a database that has shrunk passes over the keys of others") {
+  for (int i = 0; i < 50'000; ++i) client.run({"SET", std::to_string(i), "v"});
+  client.session().db = 1;
+  for (const char* verb : {"SADD", "SREM"}) {
+    for (int i = 0; i < 50'000; ++i) client.run({verb, std::to_string(i), "v"});
+  }
+  CHECK(scan_all("").empty());
+  client("SET 7 v");
+  CHECK(texts_of(client("SCAN 0")) == std::vector<std::string>{"0", "7"});
+  CHECK(client("RANDOMKEY") == "$1\r\n7\r\n");
+  client("FLUSHDB");
+  CHECK(client("EXISTS 7") == ":0\r\n");
+  client("SWAPDB 0 1");
+  CHECK(texts_of(client("KEYS *")).size() == 50'000);
+}
+
+TEST_CASE_FIXTURE(Scans, "a set that has shrunk comes in one call") {
+  for (int i = 0; i < 50'000; ++i) client.run({"SADD", "s", "m" + std::to_string(i)});
+  for (int i = 1; i < 50'000; ++i) client.run({"SREM", "s", "m" + std::to_string(i)});
+  CHECK(texts_of(client("SSCAN s 0")) == std::vector<std::string>{"0", "m0"});
+}
+
 TEST_CASE_FIXTURE(Scans, "a small database beside a large one takes few calls") {
   client.session().db = 1;
   for (int i = 0; i < 50'000; ++i) client.run({"SET", "other" + std::to_string(i), "v"});

@@ -28,6 +28,7 @@ struct ElementScan {
   bool no_values = false;
   // Of a value that is paged (pages.h), a call visits exactly the positions before this one.
   std::optional<uint64_t> window_end;
+  size_t tested = 0;  // Calls of matches().
 
   // Sets the window, for a paged value of `size` elements.
   void set_window(uint64_t size) {
@@ -74,7 +75,8 @@ struct ElementScan {
   }
   // Whether matches() may be false.
   [[nodiscard]] bool filters() const { return has_pattern || window_end; }
-  [[nodiscard]] bool matches(std::string_view element) const {
+  [[nodiscard]] bool matches(std::string_view element) {
+    ++tested;
     if (window_end) [[unlikely]] {
       const uint32_t position = element_position(element);
       if (position < cursor || position >= *window_end) return false;
@@ -88,18 +90,21 @@ struct ElementScan {
   // &written): it writes the elements of one stretch, adds to `written` how many replies that were,
   // and returns the next position, or 0 at the end.
   template <class Step>
-  void reply_to(Reply& reply, Step&& step) const {
+  void reply_to(Reply& reply, Step&& step) {
     constexpr int64_t kStepElementsMax = 4096;
     reply.array(2);
     size_t begun = reply.begin();
     uint64_t next = cursor;
     size_t written = 0;
-    // A stretch holds about as many elements as were asked for, so this takes few steps.
+    // A stretch ends with its segment, and a table that has shrunk keeps many empty ones.
+    int spare_steps = 1024;
     const uint64_t end = window_end.value_or(kEnd);
     for (int64_t left = count; next < end && (left > 0 || window_end);) {
       auto wanted = static_cast<uint32_t>(std::clamp<int64_t>(left, 1, kStepElementsMax));
-      left -= wanted;
+      const size_t before = std::max(written, tested);
       next = step(static_cast<uint32_t>(next), wanted, &written);
+      const size_t seen = std::max(written, tested) - before;
+      left -= seen < wanted && spare_steps-- > 0 ? static_cast<int64_t>(seen) : wanted;
       next = next == 0 ? end : std::min(next, end);
     }
     reply.finish_array(begun, written);
