@@ -153,6 +153,7 @@ void Executor::run(Session& session, Args args, Reply& reply, int64_t now_ms,
     session.attempts = {};
     if (session.in_multi) session.multi_failed = true;
     if (spec != nullptr && spec->name == "EXEC") end_multi(session);
+    if (session.tracks_keys) keyspace_.tracker()->note_refused(session);
     return;
   }
   if (session.in_multi && !(spec->flags & kControlsMulti)) [[unlikely]] {

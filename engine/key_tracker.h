@@ -23,6 +23,8 @@ class KeyTracker {
                             bool is_inner) = 0;
   // That command has not run, since it awaits the disk, and will be noted again.
   virtual void note_postponed(Session& session) = 0;
+  // A request of such a session was refused instead.
+  virtual void note_refused(Session& session) = 0;
   // The key has a new value, or is gone. `by`: the session that changed it, 0 if none did. The
   // key's slot is locked.
   virtual void note_change(std::string_view key, uint64_t by) = 0;

@@ -140,12 +140,12 @@ Tracking::Figures Tracking::figures() const {
 namespace {
 
 // CLIENT CACHING speaks of the next command, or of the next transaction as a whole.
-void advance(Tracker& tracker, const CommandSpec& spec) {
+void advance(Tracker& tracker, const CommandSpec& spec, bool in_multi) {
   using Caching = Tracker::Caching;
   if (tracker.caching == Caching::kUnsaid || spec.name.starts_with("CLIENT|")) return;
   if (tracker.caching == Caching::kSaid) {
     tracker.caching = Caching::kUnsaid;
-  } else if ((spec.flags & kControlsMulti) == 0 || spec.name == "EXEC") {
+  } else if (spec.name != "MULTI" && !(in_multi && spec.name == "WATCH")) {
     tracker.caching = Caching::kSaid;
   }
 }
@@ -164,7 +164,7 @@ void for_each_read(const CommandSpec& spec, Args args, const Visit& visit) {
 
 void Tracking::note_command(Session& session, const CommandSpec& spec, Args args, bool is_inner) {
   const std::shared_ptr<Tracker>& tracker = static_cast<Client&>(session).tracker;
-  if (!is_inner) advance(*tracker, spec);
+  if (!is_inner) advance(*tracker, spec, session.in_multi);
   if (!tracker->keeps_copies()) return;
   for_each_read(spec, args, [&](std::string_view key) { remember(tracker, key); });
 }
@@ -172,6 +172,10 @@ void Tracking::note_command(Session& session, const CommandSpec& spec, Args args
 void Tracking::note_postponed(Session& session) {
   Tracker& tracker = *static_cast<Client&>(session).tracker;
   if (tracker.caching == Tracker::Caching::kSaid) tracker.caching = Tracker::Caching::kSaidForNext;
+}
+
+void Tracking::note_refused(Session& session) {
+  if (!session.in_multi) static_cast<Client&>(session).tracker->caching = Tracker::Caching::kUnsaid;
 }
 
 Tracking::ExecKeys Tracking::keys_of_exec(const Client& client, Args args) {
@@ -191,7 +195,7 @@ void Tracking::note_read_elsewhere(Client& client, Args args, const ExecKeys& qu
   const std::shared_ptr<Tracker>& tracker = client.tracker;
   const CommandSpec* spec = server_.commands().find(args);
   if (spec == nullptr) return;
-  advance(*tracker, *spec);
+  advance(*tracker, *spec, client.in_multi);
   const bool is_broadcast = tracker->mode == Tracker::Mode::kBroadcast;
   if (is_broadcast ? serves_reads : !tracker->keeps_copies()) return;
   if (!queued || (spec->flags & kRunsScript) != 0) return tell_all(tracker);

@@ -103,6 +103,7 @@ class Tracking final : public KeyTracker {
   // --- KeyTracker ---
   void note_command(Session& session, const CommandSpec& spec, Args args, bool is_inner) override;
   void note_postponed(Session& session) override;
+  void note_refused(Session& session) override;
   void note_change(std::string_view key, uint64_t by) override;
   void note_change_of_all() override;
 

@@ -94,6 +94,28 @@ SCENES = {
         T1 GET b
         T1 GET c
         W MSET a 2 b 3 c 4""",
+    "opt_in_within_a_transaction": """
+        T1 CLIENT TRACKING ON OPTIN
+        T1 MULTI
+        T1 GET a
+        T1 CLIENT CACHING YES
+        T1 GET b
+        T1 EXEC
+        T1 GET c
+        W MSET a 2 b 3 c 4""",
+    "opt_out_of_what_reads_nothing": """
+        T1 CLIENT TRACKING ON OPTOUT
+        T1 CLIENT CACHING NO
+        T1 WATCH x
+        T1 GET a
+        T1 CLIENT CACHING NO
+        T1 MULTI
+        T1 DISCARD
+        T1 GET b
+        T1 CLIENT CACHING NO
+        T1 GET
+        T1 GET c
+        W MSET a 2 b 3 c 4""",
     "own_changes": """
         T1 CLIENT TRACKING ON NOLOOP
         T1 SET a 1
@@ -140,21 +162,23 @@ class Player:
         self.ids = {name: str(each.must("CLIENT", "ID")) for name, each in self.clients.items()}
         self.clients["W"].must("FLUSHALL")
         self.in_multi = set()  # Names of clients.
+        self.caching = None  # Who has sent CLIENT CACHING, of which a PING would take the place.
 
     def call(self, line):
         name, *words = line.split()
         client = self.clients[name]
         if words[0] == "MULTI":
             self.in_multi.add(name)
-        if words[0] == "EXEC":
+        if words[0] in ("EXEC", "DISCARD"):
             self.in_multi.remove(name)
+        self.caching = name if "CACHING" in words or self.caching == name else None
         return client.call(*[self.ids.get(word, word) for word in words])
 
     def heard(self):
         """What all clients have heard since the last call."""
         heard = []
         for name, client in self.clients.items():
-            if name in self.in_multi:
+            if name in self.in_multi or name == self.caching:
                 continue
             client.send("PING")
             while True:

@@ -124,7 +124,7 @@ void client_caching(Context& c) {
   if (!yes && tracker->mode != Mode::kOptOut) {
     return c.error("ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode.");
   }
-  tracker->caching = Tracker::Caching::kSaidForNext;
+  tracker->caching = c.in_exec ? Tracker::Caching::kSaid : Tracker::Caching::kSaidForNext;
   c.reply.ok();
 }
 
