@@ -181,13 +181,13 @@ process_tests = [
 ]
 foreach name : [
   'acl', 'atomicity', 'clients', 'commands_page', 'config_cli', 'console', 'differential',
-  'environment', 'flush_race', 'golden', 'grow', 'long_absence', 'metrics', 'migrate',
-  'notifications', 'placement', 'pubsub', 'redis_cluster', 'replace', 'ring_basis', 'ring_cache',
-  'ring_clock', 'ring_counters', 'ring_faults', 'ring_fill', 'ring_gather', 'ring_levels', 'ring_locks',
-  'ring_order', 'ring_process', 'ring_queues', 'ring_rot', 'ring_script', 'ring_scripts',
-  'ring_strangers', 'ring_takeover', 'ring_tls', 'ring_tracking', 'ring_wait', 'ring_wan', 'ring_wide',
-  'ring_salvage', 'salvage', 'script_libraries', 'scrub', 'stalls', 'takeover', 'tracking',
-  'undeclared', 'wrong_list',
+  'environment', 'flush_race', 'golden', 'grow', 'interleavings', 'long_absence', 'metrics',
+  'migrate', 'notifications', 'placement', 'pubsub', 'redis_cluster', 'replace', 'ring_basis',
+  'ring_cache', 'ring_clock', 'ring_counters', 'ring_faults', 'ring_fill', 'ring_gather',
+  'ring_levels', 'ring_locks', 'ring_order', 'ring_process', 'ring_queues', 'ring_rot',
+  'ring_salvage', 'ring_script', 'ring_scripts', 'ring_strangers', 'ring_takeover', 'ring_tls',
+  'ring_tracking', 'ring_wait', 'ring_wan', 'ring_wide', 'salvage', 'script_libraries', 'scrub',
+  'stalls', 'takeover', 'tracking', 'undeclared', 'wrong_list',
 ]
   process_tests += [[name, []]]
 endforeach

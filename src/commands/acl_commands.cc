@@ -34,7 +34,7 @@ void close_clients(Context& c, const std::vector<std::string>& names) {
     if (facts.id == own.id) {
       own.close_after_reply = true;
     } else {
-      thread.close_client(facts.id, CloseReason::kAsked);
+      thread.kill(facts);
     }
   });
 }

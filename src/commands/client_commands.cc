@@ -178,7 +178,7 @@ void client_kill(Context& c) {
       if (filter.skip_me) return;
       client.close_after_reply = true;
     } else {
-      thread.close_client(facts.id, CloseReason::kAsked);
+      thread.kill(facts);
     }
     ++killed;
   });
@@ -237,8 +237,7 @@ void client_unblock(Context& c) {
   bool blocked = false;
   client_of(c).server.clients().with(static_cast<uint64_t>(*id),
                                      [&](const ClientFacts& facts, NetworkThread& thread) {
-                                       blocked = facts.blocked.load();
-                                       if (blocked) thread.unblock(facts.id, how);
+                                       blocked = thread.unblock(facts, how);
                                      });
   c.reply.integer(blocked ? 1 : 0);
 }

@@ -169,7 +169,7 @@ void reset(Context& c) {
   client.db = 0;
   client.name.clear();
   client.protocol = 2;
-  client.reply_mode = ReplyMode::kOn;
+  if (client.reply_mode != ReplyMode::kSkipThis) client.reply_mode = ReplyMode::kOn;
   client.no_touch = false;
   client.no_evict = false;
   client.read_level.reset();

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "engine/blocking.h"
 #include "engine/system_clock.h"
 #include "src/acl/acl_user.h"
 #include "src/server.h"
@@ -91,6 +92,16 @@ int64_t Client::memory_bytes() const {
   return static_cast<int64_t>(sizeof(Client) + tls_bytes + in.capacity() + out.capacity() +
                               parser.memory_bytes() + queue_bytes + watched_bytes +
                               subscription_bytes);
+}
+
+void ClientFacts::set_waiter(std::shared_ptr<Waiter> blocked_in) {
+  const std::lock_guard lock(mutex);
+  waiter = std::move(blocked_in);
+}
+
+bool ClientFacts::claim_waiter() const {
+  const std::lock_guard lock(mutex);
+  return waiter != nullptr && waiter->claim();
 }
 
 void Client::publish() {

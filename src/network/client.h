@@ -52,11 +52,12 @@ struct ClientFacts {
   bool unix_socket = false;
   int64_t created_ms = 0;
 
-  mutable std::mutex mutex;  // Guards the texts that follow.
+  mutable std::mutex mutex;  // Guards what follows, up to the atomics.
   std::string name;
   std::string library_name;
   std::string library_version;
   std::string user = "default";
+  std::shared_ptr<Waiter> waiter;  // Of the client, while it is blocked on this node.
 
   std::atomic<int64_t> used_ms{0};  // As Client::last_use_ms.
   std::atomic<int> db{0};
@@ -69,6 +70,7 @@ struct ClientFacts {
   std::atomic<int64_t> output_bytes{0};
   std::atomic<int64_t> memory_bytes{0};
   std::atomic<bool> blocked{false};
+  std::atomic<bool> pops_on_ring{false};
   std::atomic<bool> postponed{false};
   std::atomic<bool> monitor{false};
   std::atomic<bool> no_evict{false};
@@ -82,6 +84,9 @@ struct ClientFacts {
     const std::lock_guard lock(mutex);
     return user;
   }
+  void set_waiter(std::shared_ptr<Waiter> blocked_in);
+  // No element goes to the client from now on. False if it waits for none here, or has got one.
+  [[nodiscard]] bool claim_waiter() const;
   [[nodiscard]] bool subscribed() const {
     return std::any_of(subscriptions.begin(), subscriptions.end(),
                        [](const auto& count) { return count.load() != 0; });

@@ -353,6 +353,7 @@ void NetworkThread::after_command(Client& client) {
     if (client.reply_mode == ReplyMode::kSkipNext) client.reply_mode = ReplyMode::kSkipThis;
   }
   if (client.waiter != nullptr) [[unlikely]] {
+    client.facts.set_waiter(client.waiter);
     stats_.blocked_clients.fetch_add(1, std::memory_order_relaxed);
     if (client.waiter->deadline_ms != 0) timeouts_.insert({client.waiter->deadline_ms, client.id});
   }

@@ -97,8 +97,10 @@ class NetworkThread {
   [[nodiscard]] bool is_late() const;
   // Any thread of a ring: sends a message to listeners on other nodes.
   void broadcast(ChannelKind kind, std::string_view channel, std::string_view message);
-  // Any thread: CLIENT UNBLOCK.
-  void unblock(uint64_t id, Unblocking how);
+  // Any thread: CLIENT KILL, and CLIENT UNBLOCK, which is false if the client does not wait. One that
+  // waits on this node takes no element after they have returned.
+  void kill(const ClientFacts& facts);
+  [[nodiscard]] bool unblock(const ClientFacts& facts, Unblocking how);
   // The client's blocking command waits by way of the ring, until its reply is handed over.
   void begin_ring_pop(Client& client);
   // Any thread: clients that CLIENT PAUSE held back may go on.
@@ -267,7 +269,8 @@ class NetworkThread {
   void limit_unread(Client& client);
   void close(Client& client, CloseReason reason);
   void schedule(Client& client);
-  void unblock_now(Client& client, Unblocking how);
+  // REQUIRES: its waiter is claimed.
+  void answer_unblocked(Client& client, Unblocking how);
   void end_ring_pop(Client& client);
   void finish_waiter(Client& client, const std::shared_ptr<Waiter>& waiter);
   // If its command may no longer run on this node.

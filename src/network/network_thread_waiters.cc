@@ -12,18 +12,26 @@
 
 namespace dyno {
 
-void NetworkThread::unblock(uint64_t id, Unblocking how) {
-  reach(id, [how](NetworkThread& home, Client& client) { home.unblock_now(client, how); });
+void NetworkThread::kill(const ClientFacts& facts) {
+  (void)facts.claim_waiter();
+  close_client(facts.id, CloseReason::kAsked);
 }
 
-void NetworkThread::unblock_now(Client& client, Unblocking how) {
-  if (client.pops_on_ring) {
+bool NetworkThread::unblock(const ClientFacts& facts, Unblocking how) {
+  const bool is_claimed = facts.claim_waiter();
+  if (!is_claimed && !facts.pops_on_ring.load()) return false;
+  reach(facts.id, [how, is_claimed](NetworkThread& home, Client& client) {
+    if (is_claimed) return home.answer_unblocked(client, how);
+    if (!client.pops_on_ring) return;
     client.unblocking = how;
-    return lane_->gate().end_waiting(client);
-  }
-  if (client.waiter == nullptr) return;
-  std::shared_ptr<Waiter> waiter = client.waiter;
-  if (!waiter->claim()) return;
+    home.lane_->gate().end_waiting(client);
+  });
+  return true;
+}
+
+void NetworkThread::answer_unblocked(Client& client, Unblocking how) {
+  const std::shared_ptr<Waiter> waiter = client.waiter;
+  if (waiter == nullptr) return;
   server_.executor().leave_queues(waiter);
   if (how == Unblocking::kError) {
     count_error(kUnblocked);
@@ -35,12 +43,13 @@ void NetworkThread::unblock_now(Client& client, Unblocking how) {
 }
 
 void NetworkThread::begin_ring_pop(Client& client) {
-  client.pops_on_ring = true;
+  client.facts.pops_on_ring = client.pops_on_ring = true;
   stats_.blocked_clients.fetch_add(1, std::memory_order_relaxed);
 }
 
 void NetworkThread::end_ring_pop(Client& client) {
   if (!std::exchange(client.pops_on_ring, false)) return;
+  client.facts.pops_on_ring = false;
   client.unblocking.reset();
   stats_.blocked_clients.fetch_sub(1, std::memory_order_relaxed);
 }
@@ -113,6 +122,7 @@ void NetworkThread::finish_waiter(Client& client, const std::shared_ptr<Waiter>&
 void NetworkThread::forget_waiter(Client& client) {
   timeouts_.erase({client.waiter->deadline_ms, client.id});
   client.waiter.reset();
+  client.facts.set_waiter(nullptr);
   stats_.blocked_clients.fetch_sub(1, std::memory_order_relaxed);
 }
 

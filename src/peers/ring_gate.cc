@@ -169,7 +169,7 @@ RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
   };
   if (!spec->has_arity(args)) return refuse_here();
   if (is_limited(client) && !spec->is_container()) {
-    if (client.in_multi) {
+    if (client.in_multi || special_of(*spec) == Special::kExec) {
       if (!client.permissions->allows(*spec, args)) return refuse_here();
     } else if (const std::string refusal =
                    permission_error(client, *spec, args, Permissions::When::kComes);
