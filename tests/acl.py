@@ -157,7 +157,7 @@ class AclTest(unittest.TestCase):
         self.assertIn(b"resetkeys", root.call("ACL", "SETUSER", "u", "allkeys", "~x"))
         self.assertIn(b"can't contain spaces", root.call("ACL", "SETUSER", "a b", "on"))
         self.assertIn(b"cannot be removed", root.call("ACL", "DELUSER", "default"))
-        self.assertTrue(isinstance(root.call("ACL", "SETUSER", "u", "~" * 100000), bytes))
+        self.assertEqual(root.call("ACL", "SETUSER", "u", "~" * 100000), b"OK")
 
     def test_what_a_user_may_do(self):
         server = self.serve()
@@ -399,7 +399,9 @@ class AclTest(unittest.TestCase):
         root = self.client(self.serve({"latency-slowlog-log-slower-than": "0us"}))
         root.call("ACL", "DRYRUN", "default", "AUTH", "secret")
         root.call("CONFIG", "SET", "tls-key-file-pass", "secret")
-        self.assertNotIn("secret", str(root.must("SLOWLOG", "GET")))
+        logged = str(root.must("SLOWLOG", "GET"))
+        self.assertIn("redacted", logged)
+        self.assertNotIn("secret", logged)
 
     def test_what_is_saved_can_be_loaded(self):
         root = self.client(self.serve_users("user default on nopass ~* &* +@all\n")[0])

@@ -150,7 +150,7 @@ def lcs_of_long_strings(scene):
     size = 8 * MIB
     client.must("SET", "a", b"a" * size)
     client.must("SET", "b", b"b" * size)
-    before = scene.server.peak_rss()
+    before = scene.server.reset_peak_rss()
     expect(client, ["LCS", "a", "b"], b"-memory", b"-too long")
     grown = scene.server.peak_rss() - before
     require(grown < 64 * MIB * ALLOWANCE, "%d MiB were taken before refusing" % (grown // MIB))
@@ -297,9 +297,10 @@ def a_dump_that_repeats_a_field(scene):
     head = size.to_bytes(4, "little") + b"\xff\xff" + b"\x01\x01"
     packed = b"\x07" + head + b"\xe0\xff\x01" * copies + b"\x00\xff"
     body = b"\x10\xc3" + rdb_length(len(packed)) + rdb_length(size) + packed + b"\x0a\x00"
-    before = scene.server.peak_rss()
+    before = scene.server.reset_peak_rss()
     expect(client, ["RESTORE", "bad", "0", signed(body)], b"-Bad data format")
-    in_time(scene.server.peak_rss() - before < 100 * MIB, "it took too much memory")
+    grown = scene.server.peak_rss() - before
+    require(grown < 100 * MIB * ALLOWANCE, "it took %d MiB" % (grown // MIB))
 
 
 def colliding_names(count):
@@ -335,12 +336,12 @@ def names_that_collide(scene):
 @rows("C32")
 def transactions(scene):
     client, other = scene.client(), scene.client()
-    client.must("SET", "k", "v", "PX", "20")
-    client.must("WATCH", "k")
+    replies = client.pipeline([["SET", "k", "v", "PX", "20"], ["WATCH", "k"], ["EXISTS", "k"]])
+    in_time(replies[-1] == 1, "the key may have expired before WATCH")
     time.sleep(0.05)
     client.must("MULTI")
     client.must("PING")
-    expect(client, ["EXEC"], None, [b"PONG"])
+    same(client.call("EXEC"), None)
     client.must("SET", "k", "v")
     client.must("WATCH", "k")
     other.must("FLUSHALL")
@@ -495,11 +496,8 @@ BLOCKING = {b"blpop", b"brpop", b"blmove", b"brpoplpush", b"blmpop", b"bzpopmin"
 @rows("C41", kept_mib=8)
 def every_command(scene):
     client = scene.client()
-    client.must("SET", "string", "v")
-    client.must("RPUSH", "list", "a")
-    client.must("SADD", "set", "a")
-    client.must("ZADD", "zset", "1", "a")
-    client.must("HSET", "hash", "f", "v")
+    fills = [["SET", "string", "1"], ["RPUSH", "list", "x"], ["SADD", "set", "x"]]
+    fills += [["ZADD", "zset", "1", "x"], ["HSET", "hash", "x", "1"], ["DEL", "none"]]
     table = client.must("COMMAND")
     require(len(table) > 100, "COMMAND lists %d commands" % len(table))
     wrong = b"wrong number of arguments for '"
@@ -521,12 +519,14 @@ def every_command(scene):
         least = abs(arity)
         if name in BLOCKING or len(entry) < 4 or entry[3] != 1:
             continue
-        for key in (b"string", b"list", b"set", b"zset", b"hash", b"none"):
+        for fill in fills:
+            key, commands = fill[1], []
             for value in (b"x", b"1", b"", LOW.encode(), HIGH.encode()):
                 if value == HIGH.encode() and name in (b"setbit", b"setrange"):
                     continue
                 words = [name, key] + [value] * max(0, least - 2)
-                client.call(*words)
+                commands += [["DEL", key], fill, words]
+            client.pipeline(commands)
     same(client.call("ECHO", "still here"), b"still here")
 
 

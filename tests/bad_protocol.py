@@ -407,7 +407,7 @@ def hello(scene):
     client.must("HGETALL", "h")
     client.call("HELLO", "3")
     client.must("HGETALL", "h")
-    client.call("EXEC")
+    same([type(reply) for reply in client.must("EXEC")], [list, Map, Map])
     same(client.call("PING"), b"PONG")
 
 
@@ -512,7 +512,8 @@ def killing_clients(scene):
     client.must("CLIENT", "KILL", "ID", str(own), "SKIPME", "no")
     client.must("PING")
     client.send("EXEC")
-    client.read_until_closed(timeout=2)
+    rest = b"" if scene.is_redis else b"+PONG\r\n"
+    same(client.read_until_closed(timeout=PATIENCE), (b"*2\r\n:1\r\n" + rest, True))
     admin = scene.client()
     waiting = scene.client()
     number = waiting.must("CLIENT", "ID")
@@ -546,7 +547,7 @@ def silent_replies(scene):
     words = ["CLIENT", "TRACKING", "ON", "BCAST"]
     for number in range(1000):
         words += ["PREFIX", "p%d:" % number]
-    tracked.call(*words)
+    tracked.must(*words)
     same(tracked.call("PING"), b"PONG")
 
 
@@ -592,8 +593,9 @@ def passwords(scene):
         require(lines < 500, "%d lines for 1000 wrong passwords" % lines)
         expect(client, ["AUTH", "default", "secret"], b"OK")
         long = resp_client.Client(server.port)
-        outcome = send_until_stuck(long, encode(["AUTH", b"x" * MIB]), 1)
-        data = b"" if outcome == "closed" else long.read_until_closed(timeout=3)[0]
+        send_until_stuck(long, encode(["AUTH", b"x" * MIB]), 1)
+        data, closed = long.read_until_closed(timeout=PATIENCE)
+        require(closed, "the connection stayed open")
         require(b"unauthenticated bulk length" in data or not data, repr(data[:100]))
         other = resp_client.Client(server.port)
         passwords_are_hidden(client, other)

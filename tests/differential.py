@@ -31,7 +31,8 @@ from server_process import ServerProcess
 SEQUENCE = 2500
 CHUNK = 250
 SHOWN = 60
-ALL = [name for name in command_families.FAMILIES if name != "field_expiry"] + ["transaction"]
+ALL = [name for name in command_families.FAMILIES if name != "field_expiry"]
+ALL += ["transaction", "scenes"]
 
 
 class Run:

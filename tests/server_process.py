@@ -213,6 +213,12 @@ class ServerProcess:
         """Resident bytes of the process."""
         return self._status("VmRSS:") * 1024
 
+    def reset_peak_rss(self):
+        """An earlier peak would hide all lower ones. Returns the new peak."""
+        with open("/proc/%d/clear_refs" % self.process.pid, "w", encoding="ascii") as file:
+            file.write("5")
+        return self.peak_rss()
+
     def peak_rss(self):
         return self._status("VmHWM:") * 1024
 

@@ -107,9 +107,11 @@ class WrongListTest(unittest.TestCase):
             elsewhere.restart(single, [])
             joining = ring.nodes[1]
             if on_copy:
-                elsewhere.await_true("it writes", lambda: elsewhere.call(single, "FLUSHALL"))
-                elsewhere.call(single, "SET", 0, "v")
-                elsewhere.call(single, "SAVE")
+                elsewhere.await_true(
+                    "it writes", lambda: elsewhere.call(single, "FLUSHALL") == b"OK"
+                )
+                self.assertEqual(elsewhere.call(single, "SET", 0, "v"), b"OK")
+                self.assertEqual(elsewhere.call(single, "SAVE"), b"OK")
                 for node in ring.nodes:
                     ring.empty(node)
                 shutil.copytree(elsewhere.path(single) + "/snapshots/saved", ring.path(joining))

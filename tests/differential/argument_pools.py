@@ -127,6 +127,7 @@ POOLS = {
     "lat": [b"%.6f" % (n * 2.1 - 40) for n in range(40)] + [b"85.06", b"-90", b"nan", b"x"],
     "radius": [b"0", b"1", b"100", b"1000", b"5000", b"20000"] * 3 + [b"-1", b"nan", b"1e308",
         b"x", b""],
+    "far": [b"500", b"3000", b"8000", b"15000", b"40000"],
     "unit": [b"m", b"km", b"mi", b"ft", b"KM"] * 4 + [b"", b"cm"],
     "sortby": [b"nosort", b"w_*", b"h0->f1", b"h*->f1", b"*", b"s*", b"x", b"*->", b"*->f"],
     "sortget": [b"#", b"s*", b"h*->f1", b"*", b"nokey", b"h*->", b"w_*"],
@@ -140,7 +141,7 @@ POOLS = {
 }  # fmt: skip
 
 # name -> (prefix, how many)
-NUMBERED = {"field": (b"f", 12), "member": (b"m", 40), "num": (b"", 600)}
+NUMBERED = {"field": (b"f", 12), "member": (b"m", 40), "num": (b"", 600), "few": (b"", 5)}
 
 FIELD_COUNTS = (127, 128, 129)
 
@@ -150,6 +151,10 @@ def _pairs(count, prefix=b"f", size=3):
     for i in range(count):
         out += [b"%s%d" % (prefix, i), b"v%d" % i + b"x" * (size - 3)]
     return out
+
+
+def _place(n):
+    return [b"%.5f" % (n**1.5 * 37 % 360 - 180), b"%.5f" % (n**1.3 * 23 % 170 - 85)]
 
 
 def _scored(count):
@@ -163,6 +168,10 @@ def _scored(count):
 MANY = {
     "fields": [[b"%d" % n] + [b"f%d" % ((first + i) % 12) for i in range(n)] for n in (1, 2, 5, 13)
         for first in range(12)],
+    "place": [_place(n) for n in range(1000, 1200)],
+    # No two members share a place: the order of those at one distance is not defined.
+    "places": [[word for i in range(10) for word in _place(first + i) + [b"%d" % i]]
+        for first in range(0, 1000, 10)],
     "pairs": [_pairs(n) for n in (127, 128, 129, 511, 512, 513)],
     "longpair": [[b"long", c * n] for n in (63, 64, 65) for c in (b"q", b"1")]
     + [[c * n, b"long"] for n in (63, 64, 65) for c in (b"q",)],

@@ -74,12 +74,15 @@ class Grammar:
         self.sources = []
 
     def add_family(self, name, text):
-        """Compile the templates of one family; the list it returns is the family's source."""
+        """Compile the templates of one family."""
         # Strings that were HyperLogLogs and got other bytes are corrupt: what PFADD makes of them
         # then is not defined, so that family and the others leave each other's keys alone.
         others = [key for key in self.all_keys if not raw(key).startswith(b"hyperloglog")]
         key_pool = self.keys[name] * 40 + ([] if name == "hyperloglog" else others)
-        local = {"k": key_pool, "K": others or self.all_keys}
+        self.sources.append(self.compile(text, {"k": key_pool, "K": others or self.all_keys}))
+
+    def compile(self, text, local):
+        """The templates as (what emits the arguments, mode); `local` has further pools."""
         table = []
         for line in text.replace("\\\n", " ").strip().splitlines():
             line = line.strip()
@@ -95,7 +98,6 @@ class Grammar:
             emit, rest = self._sequence(tokens, 0, local)
             assert rest == len(tokens), line
             table.extend([(emit, mode.strip() or "exact")] * weight)
-        self.sources.append(table)
         return table
 
     def _sequence(self, tokens, pos, local):

@@ -8,6 +8,7 @@ a transaction, or a random reply with the full reading that it is checked agains
 import argument_pools
 import command_families
 import command_grammar
+import command_scenes
 import reply_comparison
 from command_grammar import Command, of
 
@@ -48,15 +49,21 @@ class CommandStream:
 
     def __init__(self, seed, families):
         self.transactions = "transaction" in families
-        families = [name for name in families if name != "transaction"]
+        scenes = command_scenes.SCENES.values() if "scenes" in families else []
+        families = [name for name in families if name not in ("transaction", "scenes")]
         self.grammar = command_grammar.Grammar(seed, families)
         for name in families:
             self.grammar.add_family(name, command_families.FAMILIES[name])
+        self.scenes = [
+            [self.grammar.compile(part, {}) for part in text.split("\n\n")] for text in scenes
+        ]
         self.rand = self.grammar.rand
         self.keys = [command_grammar.raw(key) for key in self.grammar.all_keys]
 
     def unit(self):
         chance = self.rand()
+        if self.scenes and (0.01 <= chance < 0.016 or not self.grammar.sources):
+            return self.scene()
         if self.transactions and chance < 0.01:
             return self.transaction()
         if chance > 0.995:
@@ -79,6 +86,15 @@ class CommandStream:
             return self.same_score(command, int(mode[4:]))
         command.mode = "subset"
         return [command, FULL_READ[mode.partition(":")[2]](key)]
+
+    def scene(self):
+        first, choices, last = self.grammar.random.choice(self.scenes)
+        unit = [CLEAR_ERRNO]
+        for emit, mode in first + self.grammar.random.choices(choices, k=10) + last:
+            parts = []
+            emit(parts)
+            unit.append(Command(parts, mode))
+        return unit
 
     def same_score(self, command, where):
         """The command after its source key became a sorted set of one score."""

@@ -200,6 +200,18 @@ def subset(mine, reference, following):
     return all(leaf is None or double_or_self(leaf) in held for leaf in flat(mine))
 
 
+def is_sample(command, mine, held):
+    """Each element comes with its own value, and only once unless the count is negative."""
+    if not isinstance(mine, list):
+        return True
+    count, *with_values = command.args()[2:]
+    if with_values:
+        mine = as_pairs(mine)
+        if not set(mine) <= set(as_pairs(held)):
+            return False
+    return int(count) < 0 or len(set(mine)) == len(mine)
+
+
 def shape(mine, reference):
     if isinstance(mine, Error) or isinstance(reference, Error):
         return exact(mine, reference, b"")
@@ -270,7 +282,7 @@ def equal(command, mine, reference, neighbour=None, mode=None):
     elif mode == "pttl":
         same = close(mine, reference, TOLERANCE_MS)
     elif mode in ("subset", "popped"):
-        same = subset(mine, reference, neighbour)
+        same = subset(mine, reference, neighbour) and is_sample(command, mine, neighbour)
     elif mode == "shape":
         same = shape(mine, reference)
     elif mode == "encoding":
