@@ -34,7 +34,8 @@ void Bootstrap::heard(NodeIndex node, Report report) {
   Peer& peer = found->second;
   peer.there = report.state != NodeState::kDown;
   peer.can_fill = report.can_fill;
-  peer.is_stale = report.is_stale;
+  peer.is_excused = has_holes_ && report.is_stale;
+  peer.donor &= !peer.is_excused;
   if (!peer.there) return;
   peer.unreachable = false;
   peer.silent_us = -1;
@@ -170,7 +171,7 @@ void Bootstrap::handle_timeout(Now now) {
   if (needs_donor_ && !may_begin_again(now)) return;
   if (awaits_all_ && !has_pulled_all()) return;
   filled_ = true;
-  needs_donor_ = awaits_all_ = awaits_fellows_ = false;
+  needs_donor_ = awaits_all_ = awaits_fellows_ = has_holes_ = false;
   // A donor that fell silent before it could be pulled from may come back, or one may yet serve.
   bool was_missed = std::any_of(peers_.begin(), peers_.end(), [](const auto& entry) {
     return entry.second.is_owing() || entry.second.expected || entry.second.has_restarted;
@@ -180,13 +181,13 @@ void Bootstrap::handle_timeout(Now now) {
 }
 
 bool Bootstrap::has_pulled_all() const {
-  const bool has_near =
-      std::ranges::any_of(peers_, [](const auto& entry) { return entry.second.near; });
+  const bool has_near = std::ranges::any_of(
+      peers_, [](const auto& entry) { return entry.second.near && !entry.second.is_excused; });
   const bool has_donor =
       std::ranges::any_of(peers_, [](const auto& entry) { return entry.second.donor; });
   return (has_donor || has_most()) && std::ranges::all_of(peers_, [&](const auto& entry) {
            const Peer& peer = entry.second;
-           return peer.pulled || (has_near && !peer.near) || (has_holes_ && peer.is_stale);
+           return peer.pulled || (has_near && !peer.near) || peer.is_excused;
          });
 }
 

@@ -139,11 +139,11 @@ class Bootstrap {
     bool is_loading = false;
     bool is_trusted = false;
     bool can_fill = true;
-    bool is_stale = false;
 
     // What it is to this node.
     bool settled = false;  // Its initial state is known.
     bool donor = false;
+    bool is_excused = false;     // See note_holes().
     bool has_restarted = false;  // It was a donor, has not filled this node, and is loading.
     bool expected = false;       // It is to be a donor, but cannot yet.
     int64_t expected_us = -1;    // Since when; -1: not known yet.

@@ -108,13 +108,14 @@ void Completeness::filled_from(NodeIndex node, Supply supply) {
   limit_sound(said.sound);
 }
 
-bool Completeness::close_holes() {
+Stamp Completeness::close_holes() {
   has_holes_ = false;
-  std::vector<NodeIndex> donors;
-  for (const auto& [node, complete] : donors_) {
-    if (complete != 0 && !lacks_own_data(peers_.at(node))) donors.push_back(node);
-  }
-  return topology_.is_covered(self_, donors);
+  std::map<NodeIndex, Stamp> donors = donors_;
+  std::erase_if(donors, [this](const auto& donor) {
+    const Peer& peer = peers_.at(donor.first);
+    return !peer.has_spoken || lacks_own_data(peer);
+  });
+  return best_for_all_keys<std::greater<>>(topology_, self_, donors).value_or(0);
 }
 
 std::pair<Stamp, Stamp> Completeness::inheritance() const {

@@ -93,8 +93,8 @@ class Completeness {
   // Rule 17.
   void note_holes() { has_holes_ = true; }
   [[nodiscard]] bool has_holes() const { return has_holes_; }
-  // The node is filled. False if no donor was complete and had its data: keys may still be missing.
-  [[nodiscard]] bool close_holes();
+  // The node is filled. Returns up to where its donors had what it has lost.
+  [[nodiscard]] Stamp close_holes();
   // Rule 10. From this stamp on, the node may get data from peers, and may run writes. Only the
   // first call counts; after dropped(), joins() counts again.
   void joins(Stamp clock);

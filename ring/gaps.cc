@@ -80,8 +80,8 @@ void Gaps::parted(NodeIndex node, Stamp known) {
   if (!is_open && is_replica(node)) add({node, known, Gap::kEndless}, &open_);
 }
 
-void Gaps::left_holes(NodeIndex node) {
-  add({node, 0, Gap::kEndless}, &open_);
+void Gaps::left_holes(NodeIndex node, Stamp from) {
+  add({node, from, Gap::kEndless}, &open_);
 }
 
 void Gaps::heard(NodeIndex from, const GapList& said,

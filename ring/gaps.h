@@ -22,8 +22,8 @@
 // 6. An operator can make a node go on without replicas that have a quorum of their own: by giving
 //    them up without a majority, or by taking them off its list (former_replicas.h). It has a gap
 //    towards each, from where it was complete, and without an end, since they may go on, too.
-// 7. A node whose holes (completeness.h) no complete donor has filled has such a gap, from the
-//    beginning of time, towards each replica that it has not pulled from, in any data center.
+// 7. A node that had holes (completeness.h) has such a gap towards each replica, in any data
+//    center, that has not filled it: from where the others were complete.
 #pragma once
 
 #include <functional>
@@ -58,7 +58,7 @@ class Gaps {
   // Rule 6. Only the first call counts, until the next pull.
   void parted(NodeIndex node, Stamp known);
   // Rule 7.
-  void left_holes(NodeIndex node);
+  void left_holes(NodeIndex node, Stamp from);
   // Rule 5: the node is about to publish more than `known`.
   void serves(Stamp known);
 

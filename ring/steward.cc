@@ -301,11 +301,7 @@ void Steward::publish() {
   published_ = received_ = knowns_[self_] = 0;
   // Neither the peers nor the disk may take a node for complete that is about to drop its data.
   if (!bootstrap_.is_filled() || completeness_.stale_until() != 0) return;
-  if (completeness_.has_holes() && !completeness_.close_holes()) {
-    for (const NodeIndex node : topology_.node(self_).sharers) {
-      if (!bootstrap_.has_pulled(node)) gaps_.left_holes(node);
-    }
-  }
+  if (completeness_.has_holes()) close_holes();
   if (completeness_.complete() != 0) gaps_.filled(store_.clock());
   for (const NodeIndex node : absence_.missing().nodes) {
     if (absence_.may_go_on_apart(node)) gaps_.parted(node, completeness_.complete());

@@ -169,6 +169,7 @@ class Steward {
   void count_awaited();
   void note_presence(Now now, NodeIndex node);
   void publish();
+  void close_holes();
   void keep_lineage();
   void renew_actor_lease();
   // Up to where some other rack of its data center has all writes.

@@ -77,6 +77,16 @@ bool Steward::may_drop(Now now) {
   return true;
 }
 
+// Rule 7 of gaps.h.
+void Steward::close_holes() {
+  const Stamp mended = completeness_.close_holes();
+  for (const NodeIndex node : topology_.node(self_).sharers) {
+    if (!bootstrap_.has_pulled(node)) gaps_.left_holes(node, mended);
+  }
+  // As after a drop, the data is no backup until the node has published again.
+  if (mended == 0) dropped_known_ = std::max<Stamp>(stored_known_, 1);
+}
+
 bool Steward::is_lagging() const {
   constexpr int64_t kLagMs = 2000;
   return std::ranges::any_of(topology_.node(self_).sharers, [this](NodeIndex node) {

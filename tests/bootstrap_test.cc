@@ -121,6 +121,23 @@ TEST_CASE("A node that has lost writes waits for all racks, even for one that fi
   CHECK(machine.is_filled());
 }
 
+TEST_CASE("A node with holes does not wait for a donor that turns out to be stale") {
+  Example example;
+  Bootstrap machine(example.topology, 0);
+  machine.await_all();
+  machine.note_holes();
+  machine.begin_with_data(/*is_complete=*/true);
+  machine.heard(1, kServingPeer);
+  machine.heard(1, {.state = NodeState::kNormal, .is_stale = true});
+  machine.heard(2, kLoadingPeer);
+  example.pass(machine, 1);
+  CHECK(machine.wanted() == std::vector<NodeIndex>{2});
+  CHECK(!machine.is_filled());
+  machine.pulled(2, {});
+  example.pass(machine, 1);
+  CHECK(machine.is_filled());
+}
+
 TEST_CASE("Nodes that have all lost their data do not take each other's word that there is none") {
   // At their second start they find what they have stored of themselves.
   for (const auto& [has_data, is_complete] :

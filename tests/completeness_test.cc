@@ -70,19 +70,19 @@ TEST_CASE_FIXTURE(Example, "data with holes keeps its horizon to itself, but goe
   own.heard(1, {false, 200, 200, 100});
   CHECK(own.is_stale(1));
   CHECK(reported(own, 1) == 0);
-  const auto is_mended_by = [&](Stamp complete, Stamp born) {
+  const auto mended_by = [&](Stamp complete, Stamp born) {
     own.heard(2, {.serves = true, .complete = complete, .sound = kAll, .born = born});
     own.filled_from(2, kSteady);
     return own.close_holes();
   };
-  SUBCASE("by a complete donor") {
-    CHECK(is_mended_by(900, 10));
+  SUBCASE("they are mended as far as a donor is complete") {
+    CHECK(mended_by(450, 10) == 450);
   }
   SUBCASE("not by one that has holes, too") {
-    CHECK_FALSE(is_mended_by(0, 10));
+    CHECK(mended_by(0, 10) == 0);
   }
   SUBCASE("nor by one that began empty") {
-    CHECK_FALSE(is_mended_by(900, 800));
+    CHECK(mended_by(900, 800) == 0);
   }
   CHECK(reported(own, 1) == 400);
 }

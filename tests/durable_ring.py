@@ -155,7 +155,7 @@ def one_log_is_damaged():
 
 
 def one_has_damaged_files(every):
-    """It salvages them, or sets them aside and is filled again, but does not pile up damaged data."""
+    """It salvages them or sets them aside, but does not pile up damaged data."""
     with ring("no", "dc_one", ["--storage-buffer=1mb"]) as three:
         node = three.nodes[2]
         path = three.path(node)

@@ -19,8 +19,8 @@ LIBRARY = "#!lua name=l\nredis.register_function('f', function() return 1 end)"
 
 
 class DamagedRing(DiskRing):
-    def __init__(self, racks=3):
-        super().__init__(racks=racks, options=["--storage-mode=durable", "--storage-fsync=no"])
+    def __init__(self, **shape):
+        super().__init__(options=["--storage-mode=durable", "--storage-fsync=no"], **shape)
 
     def call(self, node, *words):
         with self.client(node) as client:
@@ -38,6 +38,19 @@ class DamagedRing(DiskRing):
     def end_damaged(self, node, key):
         self.end_in_files(node)
         assert flip_value(self.path(node) + "/db", VALUES[key])
+
+    def forget(self, gone):
+        """Returns when the first node has dropped a tombstone without them."""
+        node = self.nodes[0]
+        for each in gone:
+            words = "RING", "FORGET", "127.0.0.1:%d" % each.peer
+            until(lambda words=words: b"ERR" not in self.call(node, *words), "it may")
+        until(lambda: self.call(node, "MSET", "new", 1, "gone", 1) == b"OK", "it writes")
+        self.call(node, "DEL", "gone")
+        until(lambda: self.figure(node, "ring_tombstones") == 0, "it goes on", 60)
+
+    def await_keys(self, but=()):
+        until(lambda: all(self.wrong_keys(node) == list(but) for node in self.nodes), "keys", 60)
 
     def wipe(self, node):
         self.kill(node)
@@ -98,26 +111,45 @@ class RingSalvageTest(unittest.TestCase):
         for options in [], ["--storage-salvage=yes"]:
             with self.subTest(options), DamagedRing(racks=2) as ring:
                 node, other = ring.nodes
-
-                def forget(ring=ring, node=node, name="127.0.0.1:%d" % other.peer):
-                    until(lambda: b"ERR" not in ring.call(node, "RING", "FORGET", name), "it may")
-                    until(lambda: ring.call(node, "MSET", "new", 1, "gone", 1) == b"OK", "writes")
-                    ring.call(node, "DEL", "gone")
-                    until(lambda: ring.figure(node, "ring_tombstones") == 0, "it goes on", 60)
-
                 ring.fill()
                 time.sleep(6)  # Until both disks say that they have it.
                 ring.kill(other)
-                forget()
+                ring.forget([other])
                 ring.end_damaged(node, 7)
                 ring.options += options
                 ring.start(node)
                 if options:
                     time.sleep(1)
-                    forget()
+                    ring.forget([other])
                 ring.start_again([other])
-                until(lambda r=ring: not any(map(r.wrong_keys, r.nodes)), "all is there", 60)
+                ring.await_keys()
                 self.assertEqual([ring.call(each, "GET", "new") for each in ring.nodes], [b"1"] * 2)
+
+    @heavy
+    def test_what_a_forgotten_data_center_keeps_depends_on_the_rack_that_has_mended(self):
+        """It brings back what that one has missed, but nothing that was deleted."""
+        for has_missed in False, True:
+            with self.subTest(has_missed), DamagedRing(dcs=2, racks=2) as ring:
+                node, near, *far = ring.nodes
+                ring.fill()
+                time.sleep(8)  # Until all disks say that all have it.
+                if has_missed:
+                    ring.kill(near)
+                late = os.urandom(len(VALUES[7]))
+                ring.call(node, "SET", "late", late)
+                time.sleep(1)
+                for each in far:
+                    ring.kill(each)
+                ring.call(node, "DEL", 3)
+                ring.end_in_files(node)
+                self.assertTrue(flip_value(ring.path(node) + "/db", late))
+                for each in [node, near][: 1 + has_missed]:
+                    ring.start(each)
+                ring.await_normal([node, near])
+                ring.forget(far)
+                ring.start_again(far)
+                until(lambda r=ring, v=late: r.call(r.nodes[0], "GET", "late") == v, "it is back")
+                ring.await_keys(but=[3])
 
     @heavy
     def test_a_node_that_has_set_the_only_copy_aside_says_so_and_its_data_can_return(self):

@@ -132,8 +132,8 @@ class RocksStore {
   RocksStore(const RocksStore&) = delete;
   RocksStore& operator=(const RocksStore&) = delete;
 
-  // Opens the directory, and creates it if it does not exist. Without a salvager, damaged data files
-  // are beyond salvage.
+  // Opens the directory, and creates it if it does not exist. Without a salvager, damaged data
+  // files are beyond salvage.
   [[nodiscard]] std::string open(const Options& options, const Salvager* salvager = nullptr);
   void close();
   [[nodiscard]] StoreFolder folder() const { return StoreFolder(options_.path); }

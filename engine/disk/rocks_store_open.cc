@@ -142,7 +142,7 @@ std::string RocksStore::open(const Options& options, const Salvager* salvager) {
 std::string RocksStore::open_checked(const Salvager* salvager) {
   if (std::string why = open_or_salvage(); !why.empty()) return why;
   // An unfinished successor may have the only sound copy of some keys. The rest only takes space.
-  if (!folder().has_successor()) (void)folder().tidy_up();
+  if (!folder().has_better_successor()) (void)folder().tidy_up();
   if (std::exchange(options_.salvages_files, false)) return salvage_files(*salvager);
   return options_.replaces_damaged ? verify_files() : "";
 }

@@ -161,7 +161,7 @@ std::string StoreFolder::link_into(const std::string& folder) const {
 
 std::string StoreFolder::keep_in(const std::string& folder) const {
   std::string why = link_into(folder);
-  if (!why.empty() || !has_successor()) return why;
+  if (!why.empty() || !has_better_successor()) return why;
   return StoreFolder(successor_path()).link_into(folder + kKeptSuccessor);
 }
 

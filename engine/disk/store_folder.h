@@ -44,6 +44,10 @@ class StoreFolder {
 
   [[nodiscard]] std::string successor_path() const { return path_ + ".successor"; }
   [[nodiscard]] bool has_successor() const;
+  // One from memory, which may have keys that this store has lost. That of a salvage lacks writes.
+  [[nodiscard]] bool has_better_successor() const {
+    return has_successor() && !StoreFolder(successor_path()).lacks_writes();
+  }
   // Whether there can be one, which may be larger by `spare_bytes`.
   [[nodiscard]] std::string try_successor(uint64_t spare_bytes) const;
   // REQUIRES: the successor is synced. The next prepare() puts it in place.
@@ -52,7 +56,7 @@ class StoreFolder {
   [[nodiscard]] std::string tidy_up() const;
   // Gives the files further names in a new folder, so that they outlast this one.
   [[nodiscard]] std::string link_into(const std::string& folder) const;
-  // The same with an unfinished successor, which goes where set_aside() puts it.
+  // The same with a better successor, which goes where set_aside() puts it.
   [[nodiscard]] std::string keep_in(const std::string& folder) const;
 
  private:

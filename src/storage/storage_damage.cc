@@ -46,8 +46,8 @@ std::string Storage::open_store(RocksStore::Options options, bool has_replicas) 
   };
   GivenUpKeys given_up(server_.log());
   // Copies must not pile up while nobody looks.
-  const bool keeps =
-      is_asked || StoreFolder(options.path).has_successor() || !has_kept_store(damaged_path());
+  const bool keeps = is_asked || StoreFolder(options.path).has_better_successor() ||
+                     !has_kept_store(damaged_path());
   const RocksStore::Salvager salvager{
       .begin = [this](RocksStore::Batch* added) { return begin_salvage(added); },
       .give_up = [&](const RecordKey& key) { given_up.add(key); },

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The load and the faults that a world (world.h) runs under, and how each scene sets them. The order
-// of draws is part of what a seed means, and tests name seeds.
+// The load and the faults that a world (world.h) runs under, and how each scene sets them. The
+// order of draws is part of what a seed means, and tests name seeds.
 #pragma once
 
 #include <cstdint>
