@@ -49,7 +49,7 @@ bool SlotSide::watch(int db, std::string_view key, std::shared_ptr<WatchState> w
 
 void SlotSide::unwatch(int db, std::string_view key, const WatchState* watcher) {
   const auto is_it = [&](const auto& each) { return each.get() == watcher; };
-  // SWAPDB may have moved it.
+  // SWAPDB may have moved it while the slot was locked by another.
   for (int i = 0; i < kDatabaseCount; ++i) {
     const auto found = watchers_.find(name((db + i) % kDatabaseCount, key));
     if (found == watchers_.end() || std::erase_if(found->second, is_it) == 0) continue;

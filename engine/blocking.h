@@ -104,8 +104,8 @@ class SlotSide {
   // The same for every key for which exists(db, key) is true.
   void touch_if(const std::function<bool(int db, std::string_view key)>& exists);
   // Swaps two physical databases: touches the watchers of each key that exists(db, key) in either,
-  // moves watchers and queues, reports the keys of these as changed, and adds their waiters to `waiters`. All slots
-  // are locked; the caller updates each waiter's own `db`.
+  // moves watchers and queues, reports the keys of these as changed, and adds their waiters to
+  // `waiters`. All slots are locked; the caller updates each waiter's own `db`.
   void swap_dbs(int a, int b, const std::function<bool(int db, std::string_view key)>& exists,
                 std::vector<Waiter*>* waiters);
 

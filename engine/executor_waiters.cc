@@ -157,9 +157,8 @@ void Executor::serve(Context& context, const std::vector<SlotIndex>& slots, int 
 
 bool Executor::watched_key_expired(Context& exec) {
   for (const WatchedKey& watched : exec.session.watched) {
-    Slot& slot = keyspace_.slot(keyspace_.hash(watched.key).slot());
-    uint32_t position = position_in_slot(keyspace_.hash(watched.key).inner, watched.db);
-    uint64_t* word = slot.table.find(position, {watched.key, watched.db});
+    const int db = keyspace_.physical_db(watched.db);
+    const uint64_t* word = keyspace_.find_word(keyspace_.hash(watched.key), db, watched.key);
     if (word == nullptr) continue;
     Entry* entry = EntryTable::node(*word);
     if (entry->has_deadline() && entry->deadline() <= exec.now_ms) return true;
@@ -173,13 +172,13 @@ void Executor::watch(Context& context, std::string_view name) {
   Slot& slot = keyspace_.slot(context.hash(name).slot());
   if (slot.side == nullptr) slot.side.reset(new SlotSide);
   if (!slot.side->watch(context.db, name, session.watch)) return;
-  session.watched.push_back({context.db, std::string(name)});
+  session.watched.push_back({keyspace_.client_db(context.db), std::string(name)});
   session.watched_bytes += kWatchBytes + 2 * name.size();
 }
 
 void Executor::unwatch(Session& session) {
   for (WatchedKey& watched : session.watched) {
-    depart({std::move(watched.key), watched.db, nullptr, session.watch});
+    depart({std::move(watched.key), keyspace_.physical_db(watched.db), nullptr, session.watch});
   }
   constexpr size_t kKeptMax = 64;
   session.watched.clear();

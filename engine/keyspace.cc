@@ -100,9 +100,10 @@ int Keyspace::client_db(int physical_db) const {
 }
 
 void Keyspace::swap_dbs(int a, int b) {
-  ++swaps_;
-  for (int db = 0; db < kDatabaseCount; ++db) {
-    if (flushing_[static_cast<size_t>(physical_db(db))].exchange(0) != 0) flush(db, /*lazy=*/true);
+  const std::lock_guard lock(flushes_mutex_);
+  for (SteppedFlush* each : flushes_) {
+    if (each->db != a && each->db != b) continue;
+    while (each->next < kSlotCount) flush_slot(slots_[each->next++], physical_db(each->db));
   }
   int physical_a = physical_db(a);
   db_map_[static_cast<size_t>(a)].store(physical_db(b), std::memory_order_relaxed);
@@ -202,21 +203,17 @@ void Keyspace::flush(int db, bool lazy) {
 }
 
 void Keyspace::flush_in_steps(int db) {
-  uint64_t swaps = 0;
+  SteppedFlush own{db};
+  std::unique_lock listed(flushes_mutex_);
+  flushes_.push_back(&own);
+  listed.unlock();
   for (SlotIndex i = 0; i < kSlotCount; ++i) {
-    const bool is_last = i == kSlotCount - 1;
-    if (i != 0 && !is_last && !databases_->may_have(i, physical_db(db))) continue;
     const SlotLock::Guard lock(slots_[i].lock);
-    std::atomic<int>& flushing = flushing_[static_cast<size_t>(physical_db(db))];
-    if (i == 0) {
-      swaps = swaps_;
-      ++flushing;
-    }
-    if (swaps != swaps_) return;
-    flush_slot(slots_[i], physical_db(db));
-    databases_->note_none(i, physical_db(db));
-    if (is_last) --flushing;
+    if (own.next != i) break;
+    flush_slot(slots_[own.next++], physical_db(db));
   }
+  listed.lock();
+  std::erase(flushes_, &own);
 }
 
 void Keyspace::touch(const Slot& slot, int physical_db, std::string_view key, uint64_t by) const {
@@ -228,6 +225,7 @@ void Keyspace::flush_slot(Slot& slot, int physical_db,
                           const std::function<bool(const Entry&)>& spares) {
   DYNO_CHECK(slot.lock.is_locked());
   if (physical_db >= 0 && !databases_->may_have(index_of(slot), physical_db)) return;
+  if (physical_db >= 0 && spares == nullptr) databases_->note_none(index_of(slot), physical_db);
   std::vector<Entry*> going;
   slot.table.for_each([&](uint64_t* word) {
     Entry* entry = EntryTable::node(*word);

@@ -15,8 +15,10 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include "engine/entry.h"
 #include "engine/limits.h"
@@ -233,10 +235,13 @@ class Keyspace {
   std::unique_ptr<SlotDatabases> databases_ = std::make_unique<SlotDatabases>();
   std::unique_ptr<std::atomic<uint32_t>[]> cold_counts_;
   std::array<std::atomic<int>, 16> db_map_;
-  // Calls of flush_in_steps() by physical database. A swap does the rest of their work: they would
-  // go on in what has become another database. Changed under some lock, and under all.
-  std::array<std::atomic<int>, kDatabaseCount> flushing_{};
-  uint64_t swaps_ = 0;
+  // Calls of flush_in_steps(). A swap of their database does the rest of their work.
+  struct SteppedFlush {
+    int db;
+    SlotIndex next = 0;  // Changed under the lock of that slot.
+  };
+  std::mutex flushes_mutex_;  // After the locks of slots.
+  std::vector<SteppedFlush*> flushes_;
   std::unique_ptr<Reclaimer> reclaimer_;
   Pager* pager_ = nullptr;
   ColdKeys* cold_ = nullptr;

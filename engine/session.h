@@ -28,7 +28,7 @@ struct WatchState {
 };
 
 struct WatchedKey {
-  int db;
+  int db;  // As clients know it.
   std::string key;
 };
 

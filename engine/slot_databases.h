@@ -2,13 +2,11 @@
 //
 // In which slots each database may have keys, so that a walk over a small one passes over the rest.
 //
-// A bit changes under the lock of its slot, and is read without. It is set when a key is inserted,
-// and cleared only by a walk that finds none, so that removals cost nothing. That walk is no part of
-// a transaction: others would miss a key that it has removed and is about to bring back.
+// A bit is guarded by the lock of its slot. It is set when a key is inserted, and cleared by a walk
+// that finds none, so that removals cost nothing.
 #pragma once
 
 #include <array>
-#include <atomic>
 #include <cstdint>
 
 #include "protocol/token.h"
@@ -19,22 +17,17 @@ namespace dyno {
 class SlotDatabases {
  public:
   [[nodiscard]] bool may_have(SlotIndex slot, int db) const {
-    return (words_[word_of(slot, db)].load(std::memory_order_relaxed) & bit_of(slot)) != 0;
+    return (masks_[slot] >> db & 1) != 0;
   }
+  // Neighbours share a cache line, so it is written only for a change.
   void note_key(SlotIndex slot, int db) {
-    if (!may_have(slot, db)) words_[word_of(slot, db)].fetch_or(bit_of(slot));
+    if (!may_have(slot, db)) masks_[slot] |= static_cast<uint16_t>(1 << db);
   }
-  void note_none(SlotIndex slot, int db) { words_[word_of(slot, db)].fetch_and(~bit_of(slot)); }
+  void note_none(SlotIndex slot, int db) { masks_[slot] &= static_cast<uint16_t>(~(1 << db)); }
 
  private:
-  static constexpr size_t kWordBits = 64;
-
-  [[nodiscard]] static size_t word_of(SlotIndex slot, int db) {
-    return (static_cast<size_t>(db) * kSlotCount + slot) / kWordBits;
-  }
-  [[nodiscard]] static uint64_t bit_of(SlotIndex slot) { return uint64_t{1} << slot % kWordBits; }
-
-  std::array<std::atomic<uint64_t>, size_t{kDatabaseCount} * kSlotCount / kWordBits> words_{};
+  static_assert(kDatabaseCount <= 16);
+  std::array<uint16_t, kSlotCount> masks_{};
 };
 
 }  // namespace dyno

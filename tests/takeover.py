@@ -215,11 +215,11 @@ def frees_between_commands(server):
 
 def expires_between_commands(server):
     """Scripts created keys far faster than these were removed when they had expired."""
-    script = "for i = 1, 1000 do redis.call('SET', KEYS[1] .. i, 'v', 'PX', 1) end"
+    script = "for i = 1, 250 do redis.call('SET', KEYS[1] .. i, 'v', 'PX', 1) end"
     with server.client() as client:
-        commands = [("EVAL", script, 1, "{%d}" % i) for i in range(500)]
+        commands = [("EVAL", script, 1, "{%d}" % i) for i in range(2000)]
         left = client.pipeline([("FLUSHALL",), *commands, ("DBSIZE",)])[-1]
-    require(left < 250_000, "%d of 500,000 keys are left" % left)
+    require(left < 150_000, "%d of 500,000 keys are left" % left)
 
 
 def swaps_beside_a_flush(server):

@@ -231,7 +231,7 @@ bool can_draw(const HashFields& fields, size_t live_count) {
 FieldView draw_live(Context& context, const HashFields& fields) {
   for (;;) {
     const FieldView view = fields.draw([&] { return context.random(); });
-    if (view.deadline_ms == kNoDeadline || view.deadline_ms > context.now_ms) return view;
+    if (!view.is_due(context.now_ms)) return view;
   }
 }
 
@@ -337,7 +337,8 @@ void hscan(Context& context) {
   if (key.is_cold()) scan.set_window(Hash(key).size());
   HashFields fields = Hash(key).fields();
   scan.reply_to(context.reply, [&](uint32_t from, uint32_t wanted, size_t* written) {
-    return fields.scan(from, wanted, context.now_ms, [&](const FieldView& view) {
+    return fields.scan(from, wanted, [&](const FieldView& view) {
+      if (view.is_due(context.now_ms)) return scan.pass_over();
       packed::Item::Buffer buffer;
       if (scan.filters() && !scan.matches(view.field.view(&buffer))) return;
       reply_item(context.reply, view.field);

@@ -57,19 +57,15 @@ struct KeyFilter {
   }
 };
 
-// Without a lock: the slot has no key that the client may see.
-bool shows_none(const Context& c, SlotIndex index) {
-  return !c.keyspace.databases().may_have(index, c.db) || c.keyspace.is_hidden(index);
-}
-
 // Calls visit(const Entry*) for about `wanted` keys of all databases from `position` on; returns
 // the next position, or kTableEnd at the end.
 template <class Visit>
 uint64_t visit_piece(Context& c, SlotIndex index, uint32_t position, uint32_t wanted,
                      Visit&& visit) {
-  if (shows_none(c, index)) return kTableEnd;
+  if (c.keyspace.is_hidden(index)) return kTableEnd;
   Slot& slot = c.keyspace.slot(index);
   const auto lock = c.lock_slot(index);
+  if (!c.keyspace.databases().may_have(index, c.db)) return kTableEnd;
   static thread_local std::vector<const Entry*> batch;
   batch.clear();
   uint64_t next = slot.table.scan(position, wanted, [](uint64_t* word) {
@@ -79,7 +75,7 @@ uint64_t visit_piece(Context& c, SlotIndex index, uint32_t position, uint32_t wa
   });
   for (const Entry* entry : batch) visit(entry);
   const bool is_all = batch.size() == slot.table.size();
-  if (is_all && !c.holds_all && std::ranges::find(batch, c.db, &Entry::db) == batch.end()) {
+  if (is_all && std::ranges::find(batch, c.db, &Entry::db) == batch.end()) {
     c.keyspace.databases().note_none(index, c.db);
   }
   return is_all ? kTableEnd : next;
@@ -265,9 +261,10 @@ bool reply_random(Context& c, SlotIndex index, const KeyFilter& filter, SlotDraw
 
 // Replies with the first live key of the database in the slot.
 bool reply_first(Context& c, SlotIndex index, const KeyFilter& filter) {
-  if (shows_none(c, index)) return false;
+  if (c.keyspace.is_hidden(index)) return false;
   Slot& slot = c.keyspace.slot(index);
   const auto lock = c.lock_slot(index);
+  if (!c.keyspace.databases().may_have(index, c.db)) return false;
   return !slot.table.for_each([&](const uint64_t* word) {
     const Entry* entry = EntryTable::node(*word);
     if (!filter.is_live(entry)) return true;

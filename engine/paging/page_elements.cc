@@ -106,7 +106,7 @@ class Stretch {
       const auto position = static_cast<uint32_t>(at);
       at = entry->type() == Type::kHash
                ? HashFields(entry).scan(
-                     position, kStepElements, HashFields::kBeforeAll,
+                     position, kStepElements,
                      [&](const FieldView& each) { consider(each.field.text, each.value.text); })
                : SetMembers(entry).scan(position, kStepElements,
                                         [&](const packed::Item& each) { consider(each.text, {}); });

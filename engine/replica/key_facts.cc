@@ -157,8 +157,7 @@ bool KeyFacts::elements(size_t bytes_max, StatePlace* place, std::string* name) 
   auto scan = [&](uint32_t from) -> uint64_t {
     packed::Item::Buffer buffer;
     if (key().is(Type::kHash)) {
-      return Hash(key()).fields().scan(from, kStretch, HashFields::kBeforeAll,
-                                       [&](const FieldView& view) { field(view); });
+      return Hash(key()).fields().scan(from, kStretch, [&](const FieldView& view) { field(view); });
     }
     if (key().is(Type::kSet)) {
       return Set(key()).members().scan(

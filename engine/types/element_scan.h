@@ -28,7 +28,7 @@ struct ElementScan {
   bool no_values = false;
   // Of a value that is paged (pages.h), a call visits exactly the positions before this one.
   std::optional<uint64_t> window_end;
-  size_t tested = 0;  // Calls of matches().
+  size_t tested = 0;  // Calls of matches() and pass_over().
 
   // Sets the window, for a paged value of `size` elements.
   void set_window(uint64_t size) {
@@ -73,6 +73,8 @@ struct ElementScan {
     if (!error.empty()) context.error(error);
     return error.empty();
   }
+  // For an element that is not shown, whatever the pattern.
+  void pass_over() { ++tested; }
   // Whether matches() may be false.
   [[nodiscard]] bool filters() const { return has_pattern || window_end; }
   [[nodiscard]] bool matches(std::string_view element) {

@@ -106,6 +106,10 @@ struct FieldView {
   packed::Item field;
   packed::Item value;
   int64_t deadline_ms = kNoDeadline;
+
+  [[nodiscard]] bool is_due(int64_t now_ms) const {
+    return deadline_ms != kNoDeadline && deadline_ms <= now_ms;
+  }
 };
 
 // Where a field's value lies; false when there is no such field. Kept small, because hot commands
@@ -168,10 +172,10 @@ class HashFields {
   // Calls visit(const FieldView&) for each field that is not due, until it returns false.
   template <class Visit>
   void for_each(int64_t now_ms, Visit&& visit) const;
-  // Visits a stretch as Table::scan does; a packed hash is visited whole. Returns the next
-  // position, or 0 at the end.
+  // Visits a stretch as Table::scan does, due fields too; a packed hash is visited whole. Returns
+  // the next position, or 0 at the end.
   template <class Visit>
-  uint64_t scan(uint32_t from, uint32_t wanted, int64_t now_ms, Visit&& visit) const;
+  uint64_t scan(uint32_t from, uint32_t wanted, Visit&& visit) const;
   // A random field of a large hash, perhaps a due one.
   template <class Draw>
   [[nodiscard]] FieldView draw(Draw&& draw) const {
@@ -215,7 +219,7 @@ void HashFields::for_each(int64_t now_ms, Visit&& visit) const {
   if (is_large()) {
     large().fields.for_each([&](uint64_t* word) {
       FieldView view = view_node(Table<FieldTraits>::node(*word));
-      if (view.deadline_ms != kNoDeadline && view.deadline_ms <= now_ms) return true;
+      if (view.is_due(now_ms)) return true;
       return static_cast<bool>(visit(static_cast<const FieldView&>(view)));
     });
     return;
@@ -224,26 +228,22 @@ void HashFields::for_each(int64_t now_ms, Visit&& visit) const {
   bool is_timed = is_packed_timed();
   for (const uint8_t* at = packed::begin(value); at < packed::end(value);) {
     FieldView view = view_packed(at, is_timed, &at);
-    if (view.deadline_ms != kNoDeadline && view.deadline_ms <= now_ms) continue;
+    if (view.is_due(now_ms)) continue;
     if (!visit(static_cast<const FieldView&>(view))) return;
   }
 }
 
 template <class Visit>
-uint64_t HashFields::scan(uint32_t from, uint32_t wanted, int64_t now_ms, Visit&& visit) const {
+uint64_t HashFields::scan(uint32_t from, uint32_t wanted, Visit&& visit) const {
   if (!is_large()) {
-    for_each(now_ms, [&](const FieldView& view) {
+    for_each(kBeforeAll, [&](const FieldView& view) {
       visit(view);
       return true;
     });
     return 0;
   }
-  uint64_t next = large().fields.scan(from, wanted, [&](uint64_t* word) {
-    FieldView view = view_node(Table<FieldTraits>::node(*word));
-    if (view.deadline_ms == kNoDeadline || view.deadline_ms > now_ms) {
-      visit(static_cast<const FieldView&>(view));
-    }
-  });
+  uint64_t next = large().fields.scan(
+      from, wanted, [&](uint64_t* word) { visit(view_node(Table<FieldTraits>::node(*word))); });
   return next > UINT32_MAX ? 0 : next;
 }
 

@@ -476,7 +476,9 @@ bool NetworkThread::refuses_late_pop(Client& client, Args args) {
   if (spec == nullptr || (spec->flags & kPop) != kPop) return false;
   if (client.in_multi || !client.pending.empty()) return false;
   if (!client.is_gone && monotonic_us() - client.sent_all_us <= Client::kLastPopsUs) return false;
-  client.reply.error("TRYAGAIN nothing is popped for a client that has closed its connection");
+  if (client.reply_mode == ReplyMode::kOn) {
+    client.reply.error("TRYAGAIN nothing is popped for a client that has closed its connection");
+  }
   client.close_after_reply = true;
   return true;
 }

@@ -97,8 +97,8 @@ class NetworkThread {
   [[nodiscard]] bool is_late() const;
   // Any thread of a ring: sends a message to listeners on other nodes.
   void broadcast(ChannelKind kind, std::string_view channel, std::string_view message);
-  // Any thread: CLIENT KILL, and CLIENT UNBLOCK, which is false if the client does not wait. One that
-  // waits on this node takes no element after they have returned.
+  // Any thread: CLIENT KILL, and CLIENT UNBLOCK, which is false if the client does not wait. One
+  // that waits on this node takes no element after they have returned.
   void kill(const ClientFacts& facts);
   [[nodiscard]] bool unblock(const ClientFacts& facts, Unblocking how);
   // The client's blocking command waits by way of the ring, until its reply is handed over.
