@@ -100,6 +100,7 @@ class RingSalvageTest(unittest.TestCase):
             ring.end_damaged(node, 7)
             ring.wipe(other)
             ring.start(node)
+            until(lambda: "was damaged" in ring.log(node), "it has salvaged")
             time.sleep(4)
             self.assertEqual(ring.ring_info(node)["ring_state"], "LOADING")
             ring.kill(node)
@@ -119,7 +120,7 @@ class RingSalvageTest(unittest.TestCase):
                 ring.options += options
                 ring.start(node)
                 if options:
-                    time.sleep(1)
+                    ring.await_normal([node])
                     ring.forget([other])
                 ring.start_again([other])
                 ring.await_keys()
