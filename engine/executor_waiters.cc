@@ -101,6 +101,7 @@ void Executor::serve_key(Context& context, const std::vector<SlotIndex>& slots, 
   auto* queue = slot.side->waiters(db, key);
   if (queue == nullptr) return;
   const bool is_merge = context.spec == nullptr;
+  const int64_t now_ms = wall_ms(context);
   bool has_asker = false;  // One is enough: what it takes is a change, which wakes the next.
   for (auto at = queue->begin(); at != queue->end();) {
     // Usually the first waiter takes everything, and the others go on waiting.
@@ -113,8 +114,7 @@ void Executor::serve_key(Context& context, const std::vector<SlotIndex>& slots, 
     }
     // After a pause of the process, another node may have given up a wait that is long overdue.
     constexpr int64_t kOverdueMs = 1000;
-    const bool is_overdue =
-        waiter->deadline_ms != 0 && wall_ms(context) - kOverdueMs > waiter->deadline_ms;
+    const bool is_overdue = waiter->deadline_ms != 0 && now_ms - kOverdueMs > waiter->deadline_ms;
     if (is_merge && waiter->takes_only_local) waiter->has_to_ask_again.store(true);
     const bool asks_again = waiter->has_to_ask_again.load();
     const bool takes_later = asks_again || (waiter->spec->flags & kWrite) == 0;

@@ -242,6 +242,10 @@ class Ring:
         with self.client(node) as client:
             return int(resp_client.info(client)[name])
 
+    def call(self, node, *words):
+        with self.client(node) as client:
+            return client.call(*words)
+
     def keys_of(self, node, count):
         """The first of the keys k0, k1, ... that the node owns."""
         names = ("k%d" % i for i in range(10 * count + 50))
@@ -275,6 +279,10 @@ class DiskRing(Ring):
         self.options = shared + ["--storage-path=" + self.path(node)]
         super().start(node)
         self.options = shared
+
+    def empty(self, node):
+        self.kill(node)
+        shutil.rmtree(self.path(node))
 
 
 def ended(process):

@@ -22,10 +22,6 @@ class DamagedRing(DiskRing):
     def __init__(self, **shape):
         super().__init__(options=["--storage-mode=durable", "--storage-fsync=no"], **shape)
 
-    def call(self, node, *words):
-        with self.client(node) as client:
-            return client.call(*words)
-
     def fill(self):
         self.call(self.nodes[0], "MSET", *[each for pair in enumerate(VALUES) for each in pair])
         self.await_settled()
@@ -51,10 +47,6 @@ class DamagedRing(DiskRing):
 
     def await_keys(self, but=()):
         until(lambda: all(self.wrong_keys(node) == list(but) for node in self.nodes), "keys", 60)
-
-    def wipe(self, node):
-        self.kill(node)
-        shutil.rmtree(self.path(node))
 
     def start_again(self, nodes):
         for node in nodes:
@@ -98,7 +90,7 @@ class RingSalvageTest(unittest.TestCase):
             node, other = ring.nodes
             ring.fill()
             ring.end_damaged(node, 7)
-            ring.wipe(other)
+            ring.empty(other)
             ring.start(node)
             until(lambda: "was damaged" in ring.log(node), "it has salvaged")
             time.sleep(4)
@@ -172,7 +164,7 @@ class RingSalvageTest(unittest.TestCase):
 
             shutil.rmtree(path + "/damaged")
             file = end_without_a_file()
-            ring.wipe(other)
+            ring.empty(other)
             ring.start_again(ring.nodes)
             self.assertRegex(str(ring.call(node, "SAVE")), "no replica had")
             until(lambda: "no replica had" in ring.log(node), "the log says so")

@@ -28,14 +28,6 @@ class ListedRing(DiskRing):
         self.lists[node] = listed
         self.start(node)
 
-    def empty(self, node):
-        self.kill(node)
-        shutil.rmtree(self.path(node))
-
-    def call(self, node, *words):
-        with self.client(node) as client:
-            return client.call(*words)
-
     def write(self, node):
         pairs = [word for key in range(COUNT) for word in (key, "v")]
         self.await_true("it writes", lambda: self.call(node, "MSET", *pairs) == b"OK")

@@ -137,7 +137,7 @@ std::optional<FieldView> HashFields::find_due(int64_t now_ms) const {
   std::optional<FieldView> due;
   if (!is_packed_timed()) return due;
   for_each(kBeforeAll, [&](const FieldView& view) {
-    if (view.deadline_ms != kNoDeadline && view.deadline_ms <= now_ms) due = view;
+    if (view.is_due(now_ms)) due = view;
     return !due.has_value();
   });
   return due;
