@@ -2,8 +2,17 @@
 #include "engine/table.h"
 
 #include <algorithm>
+#include <span>
 
 namespace dyno {
+namespace {
+
+// So many nodes fill three quarters of them.
+uint32_t groups_for(uint32_t count) {
+  return count * 4 / (TableSegment::kGroupWords * 3) + 1;
+}
+
+}  // namespace
 
 uint64_t* TableSegment::place(uint64_t word) {
   uint32_t index = home(tag(word));
@@ -81,8 +90,25 @@ void TableSegment::shrink() {
   if (count == 0) {
     release_words();
   } else if (groups > 2 && count < groups * kGroupWords / 4) {
-    resize(std::max<uint32_t>(1, count * 4 / (kGroupWords * 3) + 1));
+    resize(groups_for(count));
   }
+}
+
+void TableSegment::merge(TableSegment& upper) {
+  TableSegment merged;
+  merged.depth = depth - 1;
+  merged.count = count + upper.count;
+  if (merged.count != 0) merged.resize(groups_for(merged.count));
+  for (TableSegment* half : {this, &upper}) {
+    // The last bit of the prefix becomes the first of the tag.
+    const uint64_t bit = half == this ? 0 : 0x8000;
+    for (const uint64_t word : std::span(half->words, half->groups * kGroupWords)) {
+      if (word == 0) continue;
+      merged.place((bit | tag(word) >> 1) << 48 | (word & (kPointerMask | kFlagsMask)));
+    }
+    half->release_words();
+  }
+  *this = merged;
 }
 
 void TableSegment::release_words() {

@@ -17,6 +17,7 @@
 //    microseconds;
 //  - a segment of 128 groups splits in two (extendible hashing, Fagin 1979), touching its 900
 //    nodes; no insertion ever costs more than that, whatever the size of the table;
+//  - the two halves merge again when few nodes are left, without touching one;
 //  - a scan's cursor is a position: however the table changes in between, the scan sees every node
 //    that stays, and none twice.
 //
@@ -24,6 +25,7 @@
 //   Node, Key; static bool equal(const Node*, const Key&); static uint32_t position(const Node*)
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <cstring>
 #include <new>
@@ -88,6 +90,8 @@ class TableSegment {
   void grow();
   // Gives memory back when less than a quarter full.
   void shrink();
+  // Becomes the segment that has split into this one and `upper`, which is left without words.
+  void merge(TableSegment& upper);
   void release_words();
 };
 
@@ -180,8 +184,10 @@ class Table {
     TableSegment& segment = segment_for(position);
     segment.remove(word);
     --segment.count;
-    if (is_directory()) --root_.count;
     segment.shrink();
+    if (!is_directory()) return;
+    --root_.count;
+    if (segment.count <= kMergedNodesMax) merge(position);
   }
 
   [[nodiscard]] static Node* node(uint64_t word) {
@@ -221,6 +227,8 @@ class Table {
     uint64_t end = base + (uint64_t{1} << (32 - segment.depth));
     if (segment.groups == 0) return end;
     uint32_t first_tag = segment.tag_of(from);
+    // A cursor from before a merge may lie between nodes that have the same tag now.
+    const bool parts_tag = static_cast<uint16_t>(from << segment.depth) != 0;
     uint32_t first = segment.home(first_tag);
     uint32_t stretch = wanted < 7 ? 1 : wanted / 7 + 1;
     uint32_t last = stretch > segment.groups - first ? segment.groups : first + stretch;
@@ -231,7 +239,9 @@ class Table {
       for (uint32_t i = 0; i < 8 && group[i] != 0; ++i) {
         uint32_t tag = TableSegment::tag(group[i]);
         uint32_t home = segment.home(tag);
-        if (tag >= first_tag && home >= first && home < last) visit(group + i);
+        if (tag < first_tag || home < first || home >= last) continue;
+        if (parts_tag && tag == first_tag && Traits::position(node(group[i])) < from) continue;
+        visit(group + i);
       }
       if (first + walked + 1 >= last && !TableSegment::is_full(group)) break;
       index = segment.next_group(index);
@@ -250,8 +260,10 @@ class Table {
       uint64_t bits = draw();
       const TableSegment& segment = segment_for(static_cast<uint32_t>(bits));
       if (segment.count == 0) continue;
-      uint64_t index = ((bits >> 32) * segment.groups * 8) >> 32;
-      if (segment.words[index] != 0) return segment.words + index;
+      // A few nodes in a wide segment must not get all the draws that fall there.
+      const uint32_t words = segment.groups * TableSegment::kGroupWords;
+      const uint64_t index = ((bits >> 32) * std::max(words, size() >> segment.depth)) >> 32;
+      if (index < words && segment.words[index] != 0) return segment.words + index;
     }
   }
 
@@ -301,6 +313,7 @@ class Table {
 
  private:
   static constexpr uint8_t kDepthMax = 16;
+  static constexpr uint32_t kMergedNodesMax = 230;  // A quarter of those at which a segment splits.
   static constexpr size_t kPrefetchedBytes = 48;
   static constexpr uint8_t kDirectoryMark = 255;
 
@@ -387,6 +400,24 @@ class Table {
     for (uint32_t i = 0; i < span; ++i) d->segments[first + i] = halves[i >= span / 2];
     old->release_words();
     memory::release(old);
+  }
+
+  // The directory keeps its width until one segment is left.
+  [[gnu::noinline]] void merge(uint32_t position) {
+    Directory* d = directory();
+    for (uint32_t depth = segment_for(position).depth; depth > 0; --depth) {
+      const uint32_t half = 1u << (d->depth - depth);
+      TableSegment** places = d->segments + ((position >> (32 - d->depth)) & ~(2 * half - 1));
+      TableSegment* lower = places[0];
+      TableSegment* upper = places[half];
+      if (lower->depth != upper->depth || lower->count + upper->count > kMergedNodesMax) return;
+      lower->merge(*upper);
+      memory::release(upper);
+      std::fill_n(places + half, half, lower);
+    }
+    root_ = *d->segments[0];
+    memory::release(d->segments[0]);
+    memory::release(d);
   }
 
   // A directory is kept as a root whose words point to it and whose count is the sum of all.

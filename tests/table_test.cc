@@ -7,6 +7,7 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <bit>
 #include <random>
 #include <unordered_map>
 #include <unordered_set>
@@ -131,8 +132,50 @@ TEST_CASE("insertions and erasures agree with a map") {
     pair.check();
     for (uint64_t key = 0; key < shape.keys; ++key) pair.erase(key);
     pair.check();
-    CHECK(pair.table.memory_bytes() < 64 * 1024);
+    CHECK(pair.table.memory_bytes() == 0);
   }
+}
+
+TEST_CASE("a table that has shrunk is as small as one that never grew") {
+  constexpr uint64_t kKeys = 100'000;
+  Pair pair(mixed);
+  for (uint64_t key = 0; key < kKeys; ++key) pair.insert(key, key % 4);
+  for (uint64_t key = kKeys - 1; key > 0; --key) {
+    pair.erase(key);
+    if (std::has_single_bit(key)) pair.check();
+  }
+  CHECK(pair.table.memory_bytes() <= 2 * TableSegment::kGroupBytes);
+}
+
+TEST_CASE("a scan sees no node twice when segments merge under its cursor") {
+  constexpr uint64_t kKeys = 20'000;
+  // Once all segments have merged, a thousand keys have the same tag.
+  Pair pair([](uint64_t key) { return static_cast<uint32_t>(key << 6); });
+  for (uint64_t key = 0; key < kKeys; ++key) pair.insert(key);
+  std::unordered_set<uint64_t> seen;
+  const auto see = [&](uint64_t* word) {
+    REQUIRE(seen.insert(pair.table.node(*word)->key).second);
+  };
+  uint64_t next = pair.table.scan(0, 500, see);
+  for (uint64_t key = 0; key < kKeys; ++key) {
+    if (key % 100 != 0) pair.erase(key);
+  }
+  while (next <= UINT32_MAX) next = pair.table.scan(static_cast<uint32_t>(next), 10, see);
+  for (const auto& [key, node] : pair.nodes) REQUIRE(seen.contains(key));
+}
+
+TEST_CASE("a node that is alone in half of the positions is not drawn half of the time") {
+  constexpr uint64_t kKeys = 20'000;
+  Pair pair(mixed);
+  for (uint64_t key = 0; key < kKeys; ++key) pair.insert(key);
+  for (uint64_t key = 1; key < kKeys; ++key) {
+    if (mixed(key) >> 31 == mixed(0) >> 31) pair.erase(key);
+  }
+  std::mt19937_64 random(1);
+  int drawn = 0;
+  for (int i = 0; i < 100'000; ++i) drawn += pair.table.node(*pair.table.random(random))->key == 0;
+  CHECK(drawn > 0);
+  CHECK(drawn < 50);  // Ten would be fair.
 }
 
 TEST_CASE("a table of many splits") {

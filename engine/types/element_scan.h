@@ -98,7 +98,7 @@ struct ElementScan {
     size_t begun = reply.begin();
     uint64_t next = cursor;
     size_t written = 0;
-    // A stretch ends with its segment, and a table that has shrunk keeps many empty ones.
+    // A stretch ends with its segment, which may have far fewer elements than were asked for.
     int spare_steps = 1024;
     const uint64_t end = window_end.value_or(kEnd);
     for (int64_t left = count; next < end && (left > 0 || window_end);) {
