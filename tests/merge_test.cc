@@ -4,6 +4,7 @@
 // the writes that lead to it.
 #include <doctest/doctest.h>
 
+#include <random>
 #include <string>
 #include <utility>
 #include <vector>
@@ -511,6 +512,41 @@ TEST_CASE("a sketch keeps no stamps for a copy's registers, and no room for coll
   trio.b.pull(trio.a);
   CHECK(room_of(trio.b) == 0);
   CHECK(trio.b("PFCOUNT k") == trio.a("PFCOUNT k"));
+  // Now they have folded at different stamps.
+  for (int i = 3000; i < 3010; ++i) trio.a("PFADD k " + std::to_string(i));
+  trio.advance(10);
+  trio.a.collect(first_stamp_of(trio.a.client.now_ms));
+  trio.a.pull(trio.b);
+  trio.b.pull(trio.a);
+  CHECK(room_of(trio.a) + room_of(trio.b) == 0);
+  CHECK(trio.a.digest() == trio.b.digest());
+}
+
+TEST_CASE("a late deletion leaves the same of a sketch, whether it came by writes or by states") {
+  std::mt19937 random(1);
+  Trio trio;
+  ReplicaNode plain(4);
+  const std::array nodes{&trio.a, &trio.b, &trio.c};
+  for (int round = 0; round < 1000; ++round) {
+    const std::string key = std::to_string(round);
+    const auto late = random() % 10;
+    FrameWriter deletion;
+    for (unsigned step = 0; step < 10; ++step) {
+      trio.advance(1);
+      const Stamp now = first_stamp_of(trio.a.client.now_ms);
+      if (step == late) deletion.add(0, key, {.kind = FactKind::kClear, .stamp = now + 5});
+      trio.advance(1);
+      ReplicaNode& node = *nodes[random() % 3];
+      if (random() % 3 == 0) node.pull_key(*nodes[random() % 3], 0, key);
+      node.run({"PFADD", key, std::to_string(random() % 4), std::to_string(random() % 4)});
+      plain.client.now_ms = node.client.now_ms;
+      Trio::tell(plain, Trio::take(node));
+    }
+    for (ReplicaNode* node : nodes) trio.a.pull_key(*node, 0, key);
+    const std::string_view frame = deletion.finish();
+    for (ReplicaNode* node : {&trio.a, &plain}) REQUIRE(node->receive(frame).refused == "");
+    REQUIRE(trio.a.version(key) == plain.version(key));
+  }
 }
 
 TEST_CASE("a deletion between two additions to a sketch spares the later, in whatever order") {

@@ -169,6 +169,10 @@ void KeyMerge::raise_registers() {
   if (raised_.empty()) return;
   String::Buffer buffer;
   std::string bytes = key().exists() ? std::string(String(key()).view(&buffer)) : sketch::empty();
+  if (origin_ == FrameOrigin::kState && state_->sketch != nullptr) {
+    align_fold(*state_->sketch, bytes, &raised_);
+    if (raised_.empty()) return;
+  }
   auto sparse_max =
       static_cast<size_t>(std::max<int64_t>(live_.context().limits.hyperloglog_sparse_bytes, 0));
   const Stamp oldest = std::ranges::min(raised_, {}, &RaisedAt::stamp).stamp;

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/replica/replica_sketch.h"
 
+#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #include <algorithm>
+#include <array>
+#include <cstring>
+#include <functional>
 #include <memory>
 #include <tuple>
 #include <utility>
@@ -20,16 +24,56 @@ SketchRecord::Raised read_raised(std::string_view raised, size_t at) {
   return {0, static_cast<uint16_t>(byte(0) | byte(1) << 8), byte(2)};
 }
 
-void append_raised(std::string& out, uint32_t index, uint8_t rank) {
-  out.push_back(static_cast<char>(index & 0xff));
-  out.push_back(static_cast<char>(index >> 8));
-  out.push_back(static_cast<char>(rank));
+std::array<char, kRaisedBytes> bytes_of(uint32_t index, uint8_t rank) {
+  return {static_cast<char>(index & 0xff), static_cast<char>(index >> 8), static_cast<char>(rank)};
 }
 
 bool raise_one(std::string* sketch, const SketchRecord::Raised& raised, size_t sparse_bytes_max,
                sketch::Cursor* cursor) {
   return sketch::raise(sketch, {raised.index, raised.rank}, sparse_bytes_max, cursor) !=
          sketch::Raised::kDamaged;
+}
+
+// All 0 if it is not a sketch.
+sketch::Registers registers_of(std::string_view sketch) {
+  sketch::Registers registers{};
+  if (sketch::is_sketch(sketch)) (void)sketch::merge_into(&registers, sketch);
+  return registers;
+}
+
+// Returns whether any has risen.
+bool raise_registers(sketch::Registers* registers, std::string_view raised) {
+  bool has_risen = false;
+  for (size_t at = 0; at + kRaisedBytes <= raised.size(); at += kRaisedBytes) {
+    const auto [_, index, rank] = read_raised(raised, at);
+    has_risen |= (*registers)[index] < rank;
+    (*registers)[index] = std::max((*registers)[index], rank);
+  }
+  return has_risen;
+}
+
+void fold_up_to(Stamp oldest, SketchRecord& record, std::string_view sketch,
+                std::span<const RaisedAt> state) {
+  sketch::Registers later{};
+  for (const RaisedAt& each : state) (void)raise_registers(&later, each.raised);
+  for (auto at = record.recent.rbegin(); at != record.recent.rend() && at->stamp >= oldest; ++at) {
+    later[at->index] = std::max(later[at->index], at->rank);
+  }
+  if (!std::ranges::equal(registers_of(sketch), later, std::less_equal())) return;
+  record.folded = oldest;
+  forget_raised(record, oldest + 1);
+}
+
+void drop_before(Stamp folded, std::string_view sketch, std::vector<RaisedAt>* state) {
+  const auto is_older = [folded](const RaisedAt& each) { return each.stamp < folded; };
+  sketch::Registers later = registers_of(sketch);
+  for (const RaisedAt& each : *state) {
+    if (!is_older(each)) (void)raise_registers(&later, each.raised);
+  }
+  for (const RaisedAt& each : *state) {
+    if (is_older(each) && raise_registers(&later, each.raised)) return;
+  }
+  std::erase_if(*state, is_older);
 }
 
 }  // namespace
@@ -78,6 +122,12 @@ void unfold(KeyState& state, std::string_view sketch) {
   note_raised(state, {&all, 1});
 }
 
+void align_fold(SketchRecord& record, std::string_view sketch, std::vector<RaisedAt>* state) {
+  const Stamp oldest = std::ranges::min(*state, {}, &RaisedAt::stamp).stamp;
+  if (oldest > record.folded) fold_up_to(oldest, record, sketch, *state);
+  if (oldest < record.folded) drop_before(record.folded, sketch, state);
+}
+
 void forget_raised(SketchRecord& sketch, Stamp floor) {
   std::erase_if(sketch.recent, [&](const auto& raised) { return raised.stamp < floor; });
   if (sketch.recent.size() <= sketch.recent.capacity() / 4) sketch.recent.shrink_to_fit();
@@ -102,13 +152,16 @@ bool raise_all(std::string* sketch, const SketchRecord& recent, size_t sparse_by
 }
 
 std::string raised_of(std::string_view sketch) {
-  std::string raised;
-  if (!sketch::is_sketch(sketch)) return raised;
-  auto registers = std::make_unique<sketch::Registers>();
-  if (!sketch::merge_into(registers.get(), sketch)) return raised;
+  sketch::Registers registers{};
+  if (!sketch::is_sketch(sketch) || !sketch::merge_into(&registers, sketch)) return {};
+  std::string raised(sketch::kRegisterCount * kRaisedBytes, '\0');
+  char* end = raised.data();
   for (uint32_t index = 0; index < sketch::kRegisterCount; ++index) {
-    if ((*registers)[index] != 0) append_raised(raised, index, (*registers)[index]);
+    // No processor could predict which registers are 0, so the next one overwrites them.
+    std::memcpy(end, bytes_of(index, registers[index]).data(), kRaisedBytes);
+    end += registers[index] != 0 ? kRaisedBytes : 0;
   }
+  raised.resize(static_cast<size_t>(end - raised.data()));
   return raised;
 }
 
@@ -117,15 +170,14 @@ std::string raised_of(const SketchRecord& recent, size_t begin, size_t* end) {
   Stamp stamp = recent.recent[begin].stamp;
   for (*end = begin; *end < recent.recent.size() && recent.recent[*end].stamp == stamp; ++*end) {
     const SketchRecord::Raised& each = recent.recent[*end];
-    if (each.rank != 0) append_raised(raised, each.index, each.rank);
+    if (each.rank != 0) raised.append(bytes_of(each.index, each.rank).data(), kRaisedBytes);
   }
   return raised;
 }
 
 uint64_t hash_of_registers(std::string_view sketch) {
-  auto registers = std::make_unique<sketch::Registers>();
-  if (sketch::is_sketch(sketch)) (void)sketch::merge_into(registers.get(), sketch);
-  return XXH3_64bits(registers->data(), registers->size()) | 1;
+  const sketch::Registers registers = registers_of(sketch);
+  return XXH3_64bits(registers.data(), registers.size()) | 1;
 }
 
 }  // namespace dyno

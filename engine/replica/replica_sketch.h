@@ -9,6 +9,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/replica/key_state.h"
 
@@ -25,6 +26,12 @@ void note_raised(KeyState& state, std::span<const RaisedAt> all);
 
 // Lists the folded registers again, before an older write is merged into `sketch`.
 void unfold(KeyState& state, std::string_view sketch);
+
+// Two replicas fold at different moments, so the state of one has all registers under another stamp
+// than the other's. Listing them would take twenty times the size of `sketch`. This folds up to the
+// state's oldest stamp, or takes what is older than the fold out of `state`, if no clear could tell
+// the difference: if later writes have raised the same registers as far.
+void align_fold(SketchRecord& record, std::string_view sketch, std::vector<RaisedAt>* state);
 
 // Forgets registers that were raised before `floor`.
 void forget_raised(SketchRecord& sketch, Stamp floor);
