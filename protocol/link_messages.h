@@ -148,8 +148,8 @@ struct Birth {
   void visit(auto& codec) { codec(stamp); }
 };
 
-// Extension of the answer to a heartbeat: writes between two stamps that may be left only at a node
-// which is away. See ring/gaps.h.
+// Extension of a heartbeat and its answer: writes between two stamps that may be left only at a
+// node which is away. See ring/gaps.h.
 inline constexpr uint8_t kGapsTag = 133;
 struct Gap {
   // As `until`: no report of it is outdated. The largest value is an end that is yet to come.

@@ -78,7 +78,7 @@ bool Absence::awaits_majority() const {
 }
 
 bool Absence::may_go_on_apart(NodeIndex node) const {
-  if (!is_given_up(node) || awaits_majority()) return false;
+  if (!is_given_up(node)) return false;
   std::set<RackNumber> racks;
   for (const NodeIndex other : topology_.node(self_).sharers) {
     if (is_given_up(other) && topology_.same_dc(other, node))

@@ -19,8 +19,9 @@
 // If both halves meet rule 3, some rack has a node that hears both and is heard by both. Its
 // reports contradict one half or the other under rule 2.
 //
-// While tombstones take up much of the memory, a minute of silence is enough to miss a peer. Nodes
-// that hear of this do the same, and pass it on: the peer is missed until it returns.
+// While tombstones take up much of the memory, a minute of silence is enough to miss a peer, even
+// with all of its data center. Nodes that hear of this do the same, and pass it on: the peer is
+// missed until it returns.
 //
 // An operator who knows that a node will not return can say so. Then rule 1 requires only seconds
 // of silence, and rule 3 does not apply. Nodes that hear of it from a node that is up follow.
@@ -77,7 +78,7 @@ class Absence {
   [[nodiscard]] bool is_given_up(NodeIndex node) const { return peers_[node].is_given_up; }
   // More than half of the racks have no node that is given up. Only an operator can change that.
   [[nodiscard]] bool awaits_majority() const;
-  // Without that, the node is given up with enough others for a quorum of their data center.
+  // The node is given up with enough others for a quorum of their data center.
   [[nodiscard]] bool may_go_on_apart(NodeIndex node) const;
   // What to report to the other nodes.
   [[nodiscard]] const Missing& missing() const { return missing_; }

@@ -88,9 +88,15 @@ void Gaps::heard(NodeIndex from, const GapList& said,
                  const std::function<bool(NodeIndex)>& takes_over) {
   unheard_.erase(from);
   reported_.erase(from);
+  called(from, said);
+  for (const Gap& gap : said.gaps) {
+    if (is_replica(gap.node) && takes_over(gap.node)) add(gap, &open_);
+  }
+}
+
+void Gaps::called(NodeIndex from, const GapList& said) {
   for (const Gap& gap : said.gaps) {
     if (gap.node == self_) reported_[from] = gap;
-    if (is_replica(gap.node) && takes_over(gap.node)) add(gap, &open_);
   }
 }
 

@@ -19,9 +19,9 @@
 //    been back since, and the report is outdated.
 // 5. That does not hold if it has left again before the others could pull from it. So it stores
 //    that a report applies, until each replica of its data center is without one, or given up.
-// 6. An operator can make a node go on without replicas that have a quorum of their own: by giving
-//    them up without a majority, or by taking them off its list (former_replicas.h). It has a gap
-//    towards each, from where it was complete, and without an end, since they may go on, too.
+// 6. A node may go on without replicas that have a quorum of their data center: it has given them
+//    up, or they were taken off its list (former_replicas.h). It has a gap towards each, from where
+//    it was complete, and without an end, since they may go on, too.
 // 7. A node that had holes (completeness.h) has such a gap towards each replica, in any data
 //    center, that has not filled it: from where the others were complete.
 #pragma once
@@ -52,6 +52,8 @@ class Gaps {
   void filled(Stamp clock);
   // Rules 2 and 3. `said` replaces the peer's earlier reports. takes_over() is asked of replicas.
   void heard(NodeIndex from, const GapList& said, const std::function<bool(NodeIndex)>& takes_over);
+  // From the peer's own heartbeat, whose horizon may make this node stale although no answer comes.
+  void called(NodeIndex from, const GapList& said);
   void pulled(NodeIndex node);
   // What it has reported no longer counts.
   void given_up(NodeIndex node) { heard(node, {}, nullptr); }

@@ -130,6 +130,9 @@ class Steward {
   // Messages: steward_messages.cc.
   [[nodiscard]] bool is_in_future(Now now, Stamp horizon) const;
   [[nodiscard]] Handled take_heartbeat(Now now, NodeIndex from, const PeerMessage& message);
+  // A heartbeat of the peer's own.
+  [[nodiscard]] Handled take_call(Now now, NodeIndex from, const PeerMessage& message,
+                                  std::string* out);
   [[nodiscard]] Handled take_addresses(const PeerMessage& message);
   void answer_heartbeat(Now now, NodeIndex from, uint64_t id, Heartbeat heartbeat,
                         std::string* out);

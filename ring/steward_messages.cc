@@ -180,23 +180,31 @@ void Steward::tell_addresses(NodeIndex to, std::string* out) {
   write_message(MessageKind::kAddresses, 0, addresses, out, kSkip);
 }
 
+Handled Steward::take_call(Now now, NodeIndex from, const PeerMessage& message, std::string* out) {
+  Heartbeat heartbeat;
+  GapList gaps;
+  if (!read_body(message.body, &heartbeat) ||
+      !read_extension(heartbeat.extensions, kGapsTag, &gaps)) {
+    return Handled::kBroken;
+  }
+  note_presence(now, from);
+  detector_.asked(now, from);
+  const bool serves = static_cast<NodeState>(heartbeat.state) > NodeState::kLoading;
+  if (serves && heartbeat.complete != 0) bootstrap_.called(now, from);
+  if (!is_in_future(now, heartbeat.horizon)) {
+    gaps_.called(from, gaps);
+    completeness_.heard_horizon(from, heartbeat.horizon);
+  }
+  answer_heartbeat(now, from, message.id, heartbeat, out);
+  return Handled::kDone;
+}
+
 Handled Steward::handle_question(Now now, LinkId link, NodeIndex from, const PeerMessage& message) {
   constexpr size_t kDigestsSlotsMax = 1024;
   std::string* out = &outbox_.to_links[link];
   switch (message.kind) {
-    case MessageKind::kHeartbeat: {
-      Heartbeat heartbeat;
-      if (!read_body(message.body, &heartbeat)) return Handled::kBroken;
-      note_presence(now, from);
-      detector_.asked(now, from);
-      const bool serves = static_cast<NodeState>(heartbeat.state) > NodeState::kLoading;
-      if (serves && heartbeat.complete != 0) bootstrap_.called(now, from);
-      if (!is_in_future(now, heartbeat.horizon)) {
-        completeness_.heard_horizon(from, heartbeat.horizon);
-      }
-      answer_heartbeat(now, from, message.id, heartbeat, out);
-      return Handled::kDone;
-    }
+    case MessageKind::kHeartbeat:
+      return take_call(now, from, message, out);
     case MessageKind::kRanges: {
       Ranges ranges;
       if (!read_body(message.body, &ranges) || !AntiEntropy::may_be_asked(ranges))

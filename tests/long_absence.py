@@ -92,6 +92,58 @@ class AbsenceTest(unittest.TestCase):
                     self.assertEqual(client.must("SMEMBERS", "set"), [b"kept"])
                     self.assertEqual(client.must("GET", "new"), b"v")
 
+    def check_far_write_survives(self, is_one_way, **shape):
+        """The second data center is given up and restarted."""
+
+        def route(dialer, node):
+            return HeldLink(node.peer) if (dialer.dc == "dc1") != (node.dc == "dc1") else None
+
+        def await_far(what, holds):
+            ring.await_true(what, lambda: all(map(holds, far)))
+
+        with DiskRing(options=["--storage-mode=durable"], route=route, **shape) as ring:
+            first, far = ring.nodes[0], [node for node in ring.nodes if node.dc == "dc1"]
+            ring.call(first, "SET", "old", 1)
+            self.await_horizon(ring, first)
+            for link in ring.links.values():
+                link.hold()
+            ring.call(first, "DEL", "old")
+            ring.call(far[0], "SET", "far", 1)
+            ring.call(far[0], "SAVE")
+            for node in far:
+                ring.kill(node)
+                words = "RING", "FORGET", ring.status_line(first, node).split()[3]
+                until(lambda words=words: b"ERR" not in ring.call(first, *words), "it may")
+            self.await_horizon(ring, first)
+            near = [node for node in ring.nodes if node not in far]
+            ring.pause(*near)
+            for node in far:
+                ring.start(node)
+            await_far("they serve", lambda node: self.state(ring, node) == "NORMAL")
+            for (dialer, _), link in ring.links.items():
+                if dialer in near or not is_one_way:
+                    link.sever()
+                    link.release()
+            ring.resume(*near)
+            if is_one_way:
+                await_far("they are stale", lambda node: self.state(ring, node) != "NORMAL")
+                ring.pause(*near)  # Before they are reached at addresses that they have told.
+            await_far("they drop", lambda node: ring.figure(node, "ring_old_data_dropped"))
+            ring.resume(*near)
+            for link in ring.links.values():
+                link.release()
+            ring.await_normal(ring.nodes)
+            for node in ring.nodes:
+                until(lambda n=node: ring.call(n, "KEYS", "*") == [b"far"], "the write", 30)
+
+    @heavy
+    def test_a_data_center_keeps_its_writes_when_a_majority_has_given_it_up(self):
+        self.check_far_write_survives(is_one_way=False, dcs=3, racks=1)
+
+    @heavy
+    def test_a_data_center_keeps_its_writes_when_the_line_returns_one_way(self):
+        self.check_far_write_survives(is_one_way=True, dcs=2, racks=2)
+
     def test_who_was_stopped_for_long_gets_no_quorum_for_old_data(self):
         """Its clients' requests are there before any heartbeat can tell it that it is stale."""
         keys = KEYS[:40]
