@@ -34,4 +34,10 @@ class Compression {
   std::unique_ptr<Contexts> contexts_;  // Created on first use.
 };
 
+// `bytes` compressed with `base` as the dictionary, as by `zstd --patch-from`: small if the two are
+// alike. Each has at most a GiB.
+[[nodiscard]] std::string difference_from(std::string_view base, std::string_view bytes);
+// Turns `base` into those bytes. Returns false and changes nothing unless they are exactly `size`.
+[[nodiscard]] bool apply_difference(std::string_view difference, size_t size, std::string* base);
+
 }  // namespace dyno

@@ -127,7 +127,7 @@ struct StatePart {
 // Extension of a pull whose sender accepts states in pieces: how much it has of the first state;
 // size 0: nothing. Extension of the answer: `states` is not whole frames but a piece of their
 // bytes. The last piece confirms that the whole is still the key's state. If it is not, the
-// acceptor sends the current state from its beginning instead.
+// acceptor sends the current state instead: whole, or as a Difference.
 inline constexpr uint8_t kPieceTag = 129;
 struct StatePiece {
   uint64_t state = 0;   // Identifies the state.
@@ -158,6 +158,15 @@ struct Damaged {
   bool is_damaged = false;
   bool has_omitted = false;  // This answer does, and the acceptor still keeps such a key.
   void visit(auto& codec) { codec(is_damaged, has_omitted); }
+};
+
+// Extension of a pull that has some pieces: the answer may be a difference that gives up to `size`
+// bytes. Extension of the answer: `states` is the difference from these pieces (compression.h) to
+// frames of that size.
+inline constexpr uint8_t kDifferenceTag = 133;
+struct Difference {
+  uint64_t size = 0;
+  void visit(auto& codec) { codec(size); }
 };
 
 }  // namespace dyno

@@ -31,7 +31,9 @@
 // parts, each read when it is requested, so that none is too large to arrive in time. A value that
 // cannot be divided, such as a long string, is kept by the peer and sent in pieces. It is merged if
 // they all came within the time of one answer, or if it was still the key's state when the last
-// piece was sent. Over a slow line all of these are smaller: no more is requested at once than the
+// piece was sent. If it has changed, the difference comes in place of that piece.
+//
+// Over a slow line all of these are smaller: no more is requested at once than the
 // rate allows in a second, or than the line has shown to carry (pull_window.h), so that long lists
 // come in pages.
 #pragma once
@@ -202,8 +204,17 @@ class AntiEntropy {
     bool is_recent = false;        // The last question said so: see Recent.
     uint64_t first_hash = 0;       // Before it is listed: where the next page begins.
 
+    // Takes a piece or a difference, or drops the pieces if the answer has neither. False: it does
+    // not fit. The same answer may be passed in again.
+    [[nodiscard]] bool take(const PullAnswer& answer, int64_t asked_us);
     // Adds a piece if it is the next one of that state, or the first of another.
-    [[nodiscard]] bool take(const StatePiece& next, std::string_view bytes);
+    [[nodiscard]] bool take_piece(const StatePiece& next, std::string_view bytes);
+    void drop_pieces();
+    // What a difference may give: a peer must have sent a good part of what it has this node
+    // allocate.
+    [[nodiscard]] size_t changed_bytes_max() const {
+      return std::min<size_t>(4 * pieces.size(), kBodyBytesMax);
+    }
     [[nodiscard]] bool has_all() const { return pieces.size() == piece.size; }
   };
   // A state that another node pulls in pieces.

@@ -3,6 +3,7 @@
 // Anti-entropy's answering side: what a node tells a peer that pulls from it. See anti_entropy.h.
 #include <algorithm>
 
+#include "protocol/compression.h"
 #include "ring/anti_entropy.h"
 #include "ring/planted_fault.h"
 
@@ -26,6 +27,7 @@ struct PullTerms {
     if (!read_extension(pull.extensions, kPartTag, &begins)) begins = {};
     if (!read_extension(pull.extensions, kRoomTag, &room)) room = {};
     if (!read_extension(pull.extensions, kRecentTag, &recent)) recent = {};
+    if (!read_extension(pull.extensions, kDifferenceTag, &accepted)) accepted = {};
   }
 
   bool takes_parts;
@@ -34,6 +36,7 @@ struct PullTerms {
   StatePart begins;
   Room room;
   Recent recent;
+  Difference accepted;
 };
 
 void append_damage(Store& store, SlotIndex slot, bool has_omitted, std::string* extensions) {
@@ -123,6 +126,7 @@ bool AntiEntropy::answer(Now now, NodeIndex from, const Pull& pull, PullAnswer* 
   const StatePiece& had = terms.had;
   std::string part(terms.begins.place);
   StatePiece piece;
+  Difference difference;
   size_t count = 0;
   const uint64_t omissions = store_.omissions();
   const size_t room_bytes = std::clamp<size_t>(terms.room.bytes, kFlightBytesMin, kFlightBytes);
@@ -164,6 +168,10 @@ bool AntiEntropy::answer(Now now, NodeIndex from, const Pull& pull, PullAnswer* 
       Kept& anew = kept_[from] = {next_question_++, std::move(*bytes), count, part, now.mono_us};
       give_piece(anew, 0);
       count = 0;
+    } else if (is_large && bytes->size() <= terms.accepted.size) {
+      difference.size = bytes->size();
+      *bytes = difference_from(std::string_view(kept->bytes).substr(0, had.offset), *bytes);
+      kept_.erase(from);
     }
   }
   answer->next_skip = static_cast<uint32_t>(pull.skip + count);
@@ -174,6 +182,7 @@ bool AntiEntropy::answer(Now now, NodeIndex from, const Pull& pull, PullAnswer* 
     append_extension(kPartTag, rest, bytes);
   }
   if (piece.size != 0) append_extension(kPieceTag, piece, bytes);
+  if (difference.size != 0) append_extension(kDifferenceTag, difference, bytes);
   append_damage(store_, pull.slot, store_.omissions() != omissions, bytes);
   answer->states = std::string_view(*bytes).substr(0, size);
   answer->extensions = std::string_view(*bytes).substr(size);

@@ -6,6 +6,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "protocol/compression.h"
 #include "ring/anti_entropy.h"
 #include "ring/planted_fault.h"
 
@@ -91,6 +92,8 @@ void AntiEntropy::ask_pulls(Now now, NodeIndex node, Round& round) {
         place.piece.size != 0 && now.mono_us - place.begun_us < options_.age.answer_max_us / 2;
     Recent recent{place.is_recent};
     if (place.is_recent) append_extension(kRecentTag, recent, &extensions);
+    Difference accepted{place.changed_bytes_max()};
+    if (accepted.size != 0) append_extension(kDifferenceTag, accepted, &extensions);
     Room room{
         static_cast<uint32_t>(flight_bytes(node) * kPullsAtOnce / std::max(count, kPullsAtOnce))};
     if (room.bytes < kFlightBytes) append_extension(kRoomTag, room, &extensions);
@@ -268,7 +271,7 @@ void AntiEntropy::handle_list(Now now, NodeIndex from, uint64_t id, const ListAn
   pace(now, from, *round, kNever);
 }
 
-bool AntiEntropy::Place::take(const StatePiece& next, std::string_view bytes) {
+bool AntiEntropy::Place::take_piece(const StatePiece& next, std::string_view bytes) {
   if (next.size > kBodyBytesMax || bytes.empty() || next.offset + bytes.size() > next.size) {
     return false;
   }
@@ -284,27 +287,46 @@ bool AntiEntropy::Place::take(const StatePiece& next, std::string_view bytes) {
   return true;
 }
 
+bool AntiEntropy::Place::take(const PullAnswer& answer, int64_t asked_us) {
+  StatePiece next;
+  Difference difference;
+  if (!read_extension(answer.extensions, kPieceTag, &next) ||
+      !read_extension(answer.extensions, kDifferenceTag, &difference)) {
+    return false;
+  }
+  if (difference.size != 0) {
+    if (difference.size > changed_bytes_max()) return false;
+    if (has_all()) return true;
+    piece.size = difference.size;
+    return apply_difference(answer.states, difference.size, &pieces);
+  }
+  if (next.size == 0) {
+    drop_pieces();
+    return true;
+  }
+  if (next.offset == 0) begun_us = asked_us;
+  return take_piece(next, answer.states);
+}
+
+void AntiEntropy::Place::drop_pieces() {
+  piece = {};
+  std::string().swap(pieces);
+}
+
 Handled AntiEntropy::handle_pull(Now now, NodeIndex from, uint64_t id, const PullAnswer& answer) {
   Round* round = find_awaited(now, from, id, Step::kPull);
   if (round == nullptr) return Handled::kDone;
   std::string_view states = answer.states;
-  StatePiece piece;
   Place& place = round->listed.front();
-  bool is_good = read_extension(answer.extensions, kPieceTag, &piece);
-  if (is_good && piece.size != 0) is_good = place.take(piece, answer.states);
-  if (!is_good) {
+  if (!place.take(answer, round->asked_us)) {
     abort(now, peers_[from]);
     return Handled::kDone;
   }
-  if (piece.size != 0) {
-    if (piece.offset == 0) place.begun_us = round->asked_us;
+  if (place.piece.size != 0) {
     if (place.has_all() && place.is_recent && abort_if_late(now, peers_[from], place.begun_us)) {
       return Handled::kDone;
     }
     states = place.has_all() ? std::string_view(place.pieces) : "";
-  } else {
-    place.piece = {};
-    std::string().swap(place.pieces);
   }
   Store::Applied applied = store_.apply_state(states.substr(round->merged_bytes));
   const bool is_refused =
@@ -339,8 +361,7 @@ void AntiEntropy::pulled(Now now, NodeIndex from, Round& round, const PullAnswer
   place.pulled += answer.next_skip;
   if (!awaits_piece) {
     place.part = part.place;
-    place.piece = {};
-    std::string().swap(place.pieces);
+    place.drop_pieces();
   }
   counts_.keys_pulled += answer.next_skip;
   counts_.bytes_pulled += answer.states.size();

@@ -252,6 +252,25 @@ TEST_CASE("A long string arrives over a slow line, in pieces that the line can c
   CHECK(example.now.mono_us >= 60'000 * kMicrosPerMs);
 }
 
+TEST_CASE("A long string that changes all the time needs no larger answers than its pieces") {
+  constexpr size_t kRate = 500'000;
+  FarExample example(kRate);
+  auto& large = example.peer.registers["large"];
+  std::mt19937 random(1);
+  std::generate_n(std::back_inserter(large.value), 20'000'000, [&] { return 'a' + random() % 26; });
+  example.machine.link_up(example.now, 1, kSumsRanges);
+  example.machine.demand(1);
+  example.machine.handle_timeout(example.now);
+  while (example.store.registers.empty() && example.exchanges < 1000) {
+    large.stamp += 256;
+    large.value.insert(random() % large.value.size(), "changed");
+    const uint64_t before = example.machine.counts().bytes_pulled;
+    example.exchange();
+    REQUIRE(example.machine.counts().bytes_pulled - before <= kRate * 11 / 10);
+  }
+  CHECK((example.store.registers["large"].value == large.value));
+}
+
 TEST_CASE("The many keys of one slot are listed in pages that a slow line can carry") {
   constexpr size_t kRate = 4800;
   FarExample example(kRate);
