@@ -61,6 +61,9 @@ void StreamSender::load() {
 
 void StreamSender::set_mark(Stamp watermark, Stamp published) {
   if (watermark == watermark_ && published == published_) return;
+  const bool is_queued = mark_due_ && link_is_up_ && sent_ < marked_;
+  if (is_queued && published >= published_) return;
+  marked_ = last();
   watermark_ = watermark;
   published_ = published;
   mark_due_ = true;
@@ -70,7 +73,7 @@ bool StreamSender::link_up(uint64_t next, bool keeps_hints) {
   link_is_up_ = true;
   window_bytes_ = 0;
   stalled_at_ = 0;
-  reset_due_ = is_unlogged_ = false;
+  reset_due_ = is_unlogged_ = has_probed_ = false;
   lacking_ = {};
   mark_due_ = watermark_ != 0;
   sent_ = first_ - 1;
@@ -120,6 +123,7 @@ StreamSender::Acknowledged StreamSender::acknowledge(const Ack& ack) {
   }
   result.valid = true;
   if (ack.through >= stalled_at_) stalled_at_ = 0;
+  has_probed_ = false;
   is_unlogged_ = unlogged.is_unlogged;
   lacking_ = lacking;
   const bool counts = !unlogged.is_unlogged || is_planted(PlantedFault::kUnloggedCounts);
@@ -165,6 +169,7 @@ StreamSender::Acknowledged StreamSender::refused(uint64_t number) {
 }
 
 void StreamSender::clean(uint64_t epoch) {
+  has_probed_ = false;
   if (epoch != epoch_ || reset_due_) return;
   dirty_.clear();
   refused_ = 0;
@@ -186,7 +191,7 @@ void StreamSender::take_next() {
 }
 
 std::optional<StreamSender::Mark> StreamSender::take_mark() {
-  if (!mark_due_ || !may_mark() || sent_ != last()) return std::nullopt;
+  if (!may_mark()) return std::nullopt;
   mark_due_ = false;
   return Mark{watermark_, published_};
 }
@@ -212,7 +217,7 @@ bool StreamSender::fill(std::string* out, size_t bytes_max) {
   }
   auto left = [&] { return bytes_max - std::min(bytes_max, out->size() - before); };
   while (may_send() && left() > 0) write_batch(out, std::min(left(), room_bytes()));
-  if (mark_due_ && may_mark() && sent_ == last()) write_batch(out, 0);
+  if (may_mark()) write_batch(out, 0);
   return out->size() != before;
 }
 
@@ -221,7 +226,7 @@ void StreamSender::write_batch(std::string* out, size_t bytes_max) {
   batch.first = sent_ + 1;
   size_t bytes = 0;
   bytes_max = std::min(bytes_max, limits_.batch_bytes_max);
-  while (sent_ < loaded() && (bytes == 0 || bytes < bytes_max)) {
+  while (sent_ < loaded() && bytes < bytes_max) {
     const Frame& frame = *log_[sent_ + 1 - first_].frame;
     if (bytes != 0 && bytes + cost_of(frame) > bytes_max) break;
     batch.frames.push_back({frame.stamp, frame.bytes});
@@ -240,7 +245,8 @@ void StreamSender::write_batch(std::string* out, size_t bytes_max) {
 }
 
 bool StreamSender::may_mark() const {
-  return dirty_.empty() || is_planted(PlantedFault::kMarksWhileDirty);
+  return mark_due_ && sent_ >= marked_ &&
+         (dirty_.empty() || is_planted(PlantedFault::kMarksWhileDirty));
 }
 
 // Stamps need not increase along the log. But a frame with a stamp above a reading of the clock was
@@ -274,6 +280,7 @@ void StreamSender::push_back(OrderedFrame entry) {
 }
 
 void StreamSender::collapse() {
+  has_probed_ |= stalled_at_ != 0 && window_bytes_ != 0;
   if (stalled_at_ == 0 && window_bytes_ != 0) stalled_at_ = sent_;
   for (; !log_.empty(); drop_front()) dirty_.insert_tokens(log_.front().frame->tokens);
   if (!is_planted(PlantedFault::kShelfForgotten)) dirty_.merge(shelf_.slots());

@@ -9,7 +9,7 @@
 // after them. The peer is told, pulls the dirty slots, and confirms that. The same happens to a
 // single frame that the peer refuses. While the link is up, one frame that alone exceeds the limit
 // of memory does not count towards it. Frames that were on their way at a collapse still fill the
-// link, so the window is one frame until the peer has read them.
+// link, so one frame is sent for each answer until the peer has read them.
 //
 //   numbers   1 .. acked | first .. sent | .. loaded | .. last
 //   always    first <= sent + 1 <= loaded + 1; memory holds first to loaded, the shelf the rest
@@ -73,7 +73,8 @@ class StreamSender {
   // Queues a frame and returns its number. `order`: see OrderedFrame.
   uint64_t append(SharedFrame frame, uint64_t order = 0);
   // Everything that this lane originated up to `watermark` was appended, and this node is complete
-  // up to `published` (frontier.h). Replaces the previous mark.
+  // up to `published` (frontier.h). Replaces the previous mark, unless that only waits for its
+  // frames: behind a queue that never empties, none would be sent.
   void set_mark(Stamp watermark, Stamp published);
 
   // The link is up and the peer expects frame `next` (Hello::next). False if that is impossible,
@@ -99,8 +100,7 @@ class StreamSender {
   void load();
   // True if fill() would send something.
   [[nodiscard]] bool has_work() const {
-    return link_is_up_ &&
-           (reset_due_ || may_send() || (mark_due_ && may_mark() && sent_ == last()));
+    return link_is_up_ && (reset_due_ || may_send() || may_mark());
   }
   // Appends the messages that may be sent at present, about `bytes_max` bytes and at least one
   // message. False if there are none.
@@ -130,7 +130,7 @@ class StreamSender {
   [[nodiscard]] bool holds(uint64_t order) const {
     return std::ranges::binary_search(log_, order, {}, &OrderedFrame::order);
   }
-  // The mark, if it is due and all frames are sent.
+  // The mark, if it is due and all its frames are sent.
   [[nodiscard]] std::optional<Mark> take_mark();
   // Everything that was sent and not acknowledged must be sent again.
   void rewind();
@@ -168,7 +168,8 @@ class StreamSender {
   [[nodiscard]] static size_t cost_of(const Frame& frame) { return frame.bytes.size() + 64; }
   [[nodiscard]] static size_t memory_of(const Frame& frame);
   [[nodiscard]] size_t window_bytes_max() const {
-    return stalled_at_ == 0 ? limits_.window_bytes_max : 1;
+    if (stalled_at_ == 0) return limits_.window_bytes_max;
+    return has_probed_ ? 0 : 1;
   }
   [[nodiscard]] size_t room_bytes() const {
     const size_t window = std::min(window_bytes_max(), paced_bytes_);
@@ -203,6 +204,8 @@ class StreamSender {
   size_t window_bytes_ = 0;     // Of frames first to sent.
   size_t paced_bytes_ = kNoLimit;
   bool link_is_up_ = false;
+  bool has_probed_ =
+      false;  // The one frame has collapsed too, and the peer has not answered since.
   bool is_unlogged_ = false;
   Lacking lacking_;         // As of the last ack.
   bool reset_due_ = false;  // The peer must be told where the stream continues.
@@ -210,6 +213,7 @@ class StreamSender {
   uint64_t epoch_ = 0;  // Of dirty_.
   Stamp watermark_ = 0;
   Stamp published_ = 0;
+  uint64_t marked_ = 0;  // The last frame that the mark covers.
   bool mark_due_ = false;
   uint64_t collapses_ = 0;
   int refused_ = 0;  // Refused frames since the slots were last clean.

@@ -63,16 +63,34 @@ TEST_CASE("a log that collapses again and again sends little to a peer that read
   std::string out;
   Stamp stamp = 0;
   while (sender.collapses() < 100) {
-    sender.append(frame(++stamp, 0, 1000));
+    sender.append(frame(++stamp, 0, 20'000));
     (void)sender.fill(&out);
   }
-  // One log, and for each collapse a frame and the dirty slots.
+  // One log and one frame, and for each collapse the dirty slots.
   CHECK(out.size() < 100'000 + 100 * 4000);
   REQUIRE(paused.take(std::exchange(out, {})));
   REQUIRE(sender.acknowledge(*paused.stream.take_ack()).valid);
   for (int i = 0; i < 10; ++i) sender.append(frame(++stamp, 0, 1000));
   CHECK((sender.fill(&out) && paused.take(out)));
   CHECK(paused.applied.back() == stamp);
+}
+
+TEST_CASE("marks go on while the queue never empties, and each comes behind its frames") {
+  StreamSender sender({.window_bytes_max = 1});
+  Receiver slow;
+  REQUIRE(sender.link_up(0));
+  for (Stamp stamp = 1; stamp <= 100; ++stamp) {
+    sender.append(frame(stamp, 0));
+    if (stamp < 5) continue;
+    sender.set_mark(stamp, 0);
+    std::string out;
+    REQUIRE((sender.fill(&out) && slow.take(out)));
+    REQUIRE(sender.acknowledge(*slow.stream.take_ack()).valid);
+    REQUIRE(slow.applied.back() == stamp - 4);
+    const Stamp watermark = slow.mark ? slow.mark->watermark : 0;
+    REQUIRE(watermark <= slow.applied.back());
+    REQUIRE(watermark + 10 > stamp);
+  }
 }
 
 TEST_CASE("a peer's next process gets the frames that were never sent, and no others") {
