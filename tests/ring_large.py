@@ -16,7 +16,7 @@ import local_ring
 from held_link import HeldLink, Line
 from local_ring import Ring
 from resp_client import encode
-from tally import heavy, require_below
+from tally import heavy, require_below, until
 
 QUORUM = ["--ring-read-consistency=dc_quorum", "--ring-write-consistency=dc_quorum"]
 FIELDS = 100_000
@@ -388,6 +388,18 @@ class LargeTest(unittest.TestCase):
                 list(pool.map(write, keys))
             late = sum(end - seconds < at < end for at in done)
             self.assertGreater(late, per_second * seconds / 3)
+
+    def test_links_that_have_carried_a_large_value_give_the_memory_back(self):
+        """Only those of the first thread have heartbeats: the others may be silent for ever."""
+        size = 10_000_000
+        with Ring(racks=1, nodes=2, options=["--server-threads=4"]) as ring:
+            (key,) = ring.keys_of(ring.nodes[1], 1)
+            before = [ring.figure(node, "used_memory") for node in ring.nodes]
+            for client in [self.enterContext(ring.client(ring.nodes[0])) for _ in range(4)]:
+                client.must("SET", key, bytes(size))
+                self.assertEqual(len(client.must("GETDEL", key)), size)
+            for node, used in zip(ring.nodes, before):
+                until(lambda n=node, u=used: ring.figure(n, "used_memory") < u + size / 2, "freed")
 
     def test_forwarded_writes_go_on_when_there_are_more_than_the_line_carries(self):
         self.check_writes_beyond_the_line([], racks=1, nodes=2)

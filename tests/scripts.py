@@ -333,6 +333,13 @@ def deadlines_begin_with_their_command(server):
         require(left >= 100, "the lock had %d ms left when the key was free" % left)
 
 
+def a_long_concatenation_leaves_no_buffer(program):
+    with ServerProcess(program) as server, server.client() as client:
+        client.must("EVAL", "return #(ARGV[1] .. 'x')", 0, bytes(20_000_000))
+        used = int(client.must("INFO", "memory").split(b"used_memory_lua:")[1].split()[0])
+        require(used < 1_000_000, "Lua keeps %d bytes" % used)
+
+
 def main():
     options = tally.arguments(__doc__).parse_args()
     result = tally.Tally("scripts")
@@ -355,6 +362,7 @@ def main():
         ):
             result.run(case.__name__, case, server)
     result.run("deep recursion", deep_recursion_has_its_stack, options.server)
+    result.run("concatenation", a_long_concatenation_leaves_no_buffer, options.server)
     result.finish()
 
 

@@ -215,7 +215,8 @@ void LuaInterpreter::forget_stale() {
   by_name_.clear();
   compiled_.clear();
   edition_ = edition;
-  if (is_crowded) lua_gc(lua_, LUA_GCCOLLECT, 0);
+  collect_all();
+  publish_bytes();
 }
 
 const LuaInterpreter::Compiled* LuaInterpreter::keep(std::shared_ptr<const Script> script,
@@ -291,17 +292,22 @@ bool LuaInterpreter::run(const Request& request, ScriptCommands& commands, Reply
   return !is_broken_off;
 }
 
-void LuaInterpreter::collect_garbage() {
-  if (bytes_ > garbage_from_) {
+void LuaInterpreter::collect_all() {
+  // A cycle only halves Lua's buffer for concatenations, and its table of strings.
+  for (size_t before = SIZE_MAX; bytes_ < before - before / 8;) {
+    before = bytes_;
     lua_gc(lua_, LUA_GCCOLLECT, 0);
-    // The variables of libraries must not use up the memory of all later scripts.
-    if (bytes_ > kLuaBytesMax / 2) {
-      forget_libraries();
-      lua_gc(lua_, LUA_GCCOLLECT, 0);
-    }
-    // Compiled scripts may stay for long, so the limit must leave enough memory for running
-    // scripts.
-    garbage_from_ = std::min(2 * bytes_ + kGarbageBytesMax, kLuaBytesMax / 2);
+  }
+  // Compiled scripts may stay for long, so the limit must leave enough memory for running scripts.
+  garbage_from_ = std::min(2 * bytes_ + kGarbageBytesMax, kLuaBytesMax / 2);
+}
+
+void LuaInterpreter::collect_garbage() {
+  if (bytes_ > garbage_from_) collect_all();
+  // The variables of libraries must not use up the memory of all later scripts.
+  if (bytes_ > kLuaBytesMax / 2) {
+    forget_libraries();
+    collect_all();
   }
   publish_bytes();
 }

@@ -116,6 +116,7 @@ class LuaInterpreter {
 
   void publish_bytes();
   void collect_garbage();
+  void collect_all();
   // Pushes the part of `redis` that scripts and loading libraries have in common.
   static void push_basic_api(lua_State* lua);
   static void* allocate(void* interpreter, void* block, size_t old_size, size_t size);

@@ -134,6 +134,8 @@ void NetworkThread::run_batch() {
   }
   batch_.clear();
   batch_args_.clear();
+  constexpr size_t kKeptArgsMax = 65'536;
+  if (batch_args_.capacity() > kKeptArgsMax) batch_args_.shrink_to_fit();
 }
 
 void NetworkThread::prefetch_batch() {

@@ -393,7 +393,9 @@ void LaneDriver::look_around(int64_t now_us) {
   std::vector<PeerLink*> late;
   for (auto& [node, link] : own_links_) {
     if (link->connecting && now_us - link->since_us > kConnectUs) late.push_back(link.get());
+    link->shrink_buffers();
   }
+  for (auto& [id, link] : accepted_) link->shrink_buffers();
   for (auto& link : greeting_) {
     if (now_us - link->since_us > kGreetingUs) late.push_back(link.get());
   }

@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <string_view>
@@ -121,6 +122,7 @@ bool PeerLink::receive() {
     }
     if (got == 0) return false;
     in.commit(static_cast<size_t>(got));
+    recently_in_ += static_cast<size_t>(got);
     total += static_cast<size_t>(got);
     // An encrypted link returns one record at a time, even if there is more.
     if (tls_ == nullptr && static_cast<size_t>(got) < room) return true;
@@ -152,13 +154,23 @@ bool PeerLink::flush() {
     if (sent < 0 && errno != EAGAIN) return false;
     if (sent < 0) break;
     sent_ += static_cast<size_t>(sent);
+    recently_out_ += static_cast<size_t>(sent);
   }
-  if (unsent() == 0 && out_.capacity() > kKeptBytes) {
-    std::string().swap(out_);  // Assigning an empty string would keep the memory.
-    sent_ = 0;
-  }
+  shrink_output(kKeptBytes);
   watch();
   return true;
+}
+
+void PeerLink::shrink_output(size_t kept_bytes) {
+  if (unsent() != 0 || out_.capacity() <= kept_bytes) return;
+  std::string().swap(out_);  // Assigning an empty string would keep the memory.
+  sent_ = 0;
+}
+
+void PeerLink::shrink_buffers() {
+  constexpr size_t kFarMore = 4;
+  in.shrink(std::clamp(kFarMore * std::exchange(recently_in_, 0), kReadBytes, kKeptBytes));
+  shrink_output(std::max(kFarMore * std::exchange(recently_out_, 0), kReadBytes));
 }
 
 int PeerLink::finish_connecting() {

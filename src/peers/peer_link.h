@@ -46,6 +46,8 @@ class PeerLink : public LoopMember {
   [[nodiscard]] bool flush();
   [[nodiscard]] size_t unsent() const { return out_.size() - sent_; }
   [[nodiscard]] size_t output_memory_bytes() const { return out_.capacity(); }
+  // Frees empty buffers that are far larger than what has passed since the last call.
+  void shrink_buffers();
   // There is output that the socket may take.
   [[nodiscard]] bool is_due() const { return unsent() != 0 && (events_ & EPOLLOUT) == 0; }
   // While `held`, the lane cannot take what has arrived: above a limit, no more is read.
@@ -78,6 +80,7 @@ class PeerLink : public LoopMember {
  private:
   // Makes the loop watch for the events that the link waits for.
   void watch();
+  void shrink_output(size_t kept_bytes);
 
   EventLoop& loop_;
   int fd_;
@@ -87,6 +90,8 @@ class PeerLink : public LoopMember {
   uint32_t events_ = 0;
   std::string out_;
   size_t sent_ = 0;  // Of out_.
+  size_t recently_in_ = 0;
+  size_t recently_out_ = 0;
 };
 
 }  // namespace dyno
