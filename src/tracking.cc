@@ -319,35 +319,36 @@ void send_invalidation(NetworkThread& home, Client& client, const std::string* k
 
 }  // namespace
 
-NetworkThread* Tracking::home_of(const Tracker& tracker) {
+NetworkThread* Tracking::home_of(uint64_t client) {
   NetworkThread* home = nullptr;
   const auto find = [&](const ClientFacts&, NetworkThread& thread) { home = &thread; };
-  server_.clients().with(tracker.target(), find);
+  server_.clients().with(client, find);
   return home;
 }
 
 void Tracking::tell(const std::shared_ptr<Tracker>& tracker, const std::string& key) {
-  if (tracker->is_over.load() || tracker->forgets_all.load()) return;
-  NetworkThread* home = home_of(*tracker);
+  if (tracker->is_over.load()) return;
+  const uint64_t target = tracker->target();
+  NetworkThread* home = home_of(target);
   if (home == nullptr) return end_redirect(*tracker);
+  if (tracker->forgetting.load() == target) return;
   const bool is_redirected = tracker->redirect.load() != 0;
   const auto send = [key, is_redirected](NetworkThread& thread, Client& client) {
     send_invalidation(thread, client, &key, is_redirected);
   };
   // A client that is too far behind hears later that all its copies are invalid.
-  if (!home->try_reach(tracker->target(), key.size(), send)) tell_all(tracker);
+  if (!home->try_reach(target, key.size(), send)) tell_all(tracker);
 }
 
 void Tracking::tell_all(const std::shared_ptr<Tracker>& tracker) {
-  if (tracker->is_over.load() || tracker->forgets_all.exchange(true)) return;
-  NetworkThread* home = home_of(*tracker);
-  if (home == nullptr) {
-    tracker->forgets_all.store(false);
-    return end_redirect(*tracker);
-  }
+  if (tracker->is_over.load()) return;
+  const uint64_t target = tracker->target();
+  NetworkThread* home = home_of(target);
+  if (home == nullptr) return end_redirect(*tracker);
+  if (tracker->forgetting.exchange(target) == target) return;
   const bool is_redirected = tracker->redirect.load() != 0;
-  home->reach(tracker->target(), [tracker, is_redirected](NetworkThread& thread, Client& client) {
-    tracker->forgets_all.store(false);
+  home->reach(target, [tracker, is_redirected](NetworkThread& thread, Client& client) {
+    tracker->forgetting.store(0);
     send_invalidation(thread, client, nullptr, is_redirected);
   });
 }

@@ -49,9 +49,10 @@ struct Tracker {
   std::set<std::string, std::less<>> prefixes;  // None begins with another.
   std::atomic<uint64_t> redirect{0};            // The client that gets the messages; 0: itself.
   std::atomic<bool> is_redirect_gone{false};
-  std::atomic<bool> no_loop{false};      // Does not want to hear of its own changes.
-  std::atomic<bool> is_over{false};      // The client has left, or tracks no longer.
-  std::atomic<bool> forgets_all{false};  // A message that no copy is valid is on its way.
+  std::atomic<bool> no_loop{false};  // Does not want to hear of its own changes.
+  std::atomic<bool> is_over{false};  // The client has left, or tracks no longer.
+  // The client to which a message is on its way that no copy is valid. It stays if that one leaves.
+  std::atomic<uint64_t> forgetting{0};
 
   [[nodiscard]] uint64_t target() const {
     const uint64_t other = redirect.load();
@@ -129,7 +130,7 @@ class Tracking final : public KeyTracker {
   void tell(const std::shared_ptr<Tracker>& tracker, const std::string& key);
   void tell_all(const std::shared_ptr<Tracker>& tracker);
   // Where the client lives that gets the messages; null if it has left.
-  [[nodiscard]] NetworkThread* home_of(const Tracker& tracker);
+  [[nodiscard]] NetworkThread* home_of(uint64_t client);
   void end_redirect(Tracker& tracker);
 
   Server& server_;

@@ -292,6 +292,18 @@ def a_lost_listener_is_told(server):
         require(b"broken_redirect" in dict(client.must("CLIENT", "TRACKINGINFO"))[b"flags"], "flag")
 
 
+def a_listener_that_misses_a_flush_can_be_replaced(server):
+    with server.client(resp=3) as client:
+        # One on the client's own thread is still there when the flush runs.
+        for listener in [server.client(resp=3) for _ in range(10)]:
+            with listener:
+                target = listener.must("CLIENT", "ID")
+                client.must("CLIENT", "TRACKING", "ON", "REDIRECT", target)
+                client.pipeline([("GET", "a"), ("SET", "a", 1)])
+                until(lambda c=listener: c.must("PING") and c.pushes, "the new one hears")
+                client.pipeline([("CLIENT", "KILL", "ID", target), ("FLUSHALL",)])
+
+
 def main():
     options = tally.arguments(__doc__).parse_args()
     result = tally.Tally("tracking")
@@ -306,6 +318,7 @@ def main():
                 scripts_read_undeclared_keys,
                 it_ends_with_the_client,
                 a_lost_listener_is_told,
+                a_listener_that_misses_a_flush_can_be_replaced,
             ):
                 result.run(case.__name__, case, server)
     result.finish()
