@@ -145,7 +145,8 @@ class QueueTest(unittest.TestCase):
                     worker.send("BLPOP", queue, 0)
                     ring.await_true("it is counted", lambda: blocked_clients(client) == 1)
                     self.assertIn(b"flags=b", client.must("CLIENT", "LIST", "ID", number))
-                    self.assertEqual(client.must("CLIENT", "UNBLOCK", number, how), 1)
+                    twice = [("CLIENT", "UNBLOCK", number, each) for each in (how, "ERROR")]
+                    self.assertEqual(client.pipeline(twice), [1, 0])
                     self.assertEqual(worker.read_reply(), reply)
                     ring.await_true("it is not", lambda: blocked_clients(client) == 0)
                 client.must("RPUSH", queue, "job")

@@ -70,7 +70,8 @@ struct ClientFacts {
   std::atomic<int64_t> output_bytes{0};
   std::atomic<int64_t> memory_bytes{0};
   std::atomic<bool> blocked{false};
-  std::atomic<bool> pops_on_ring{false};
+  // The client pops on the ring. The first CLIENT UNBLOCK clears it.
+  mutable std::atomic<bool> has_unclaimed_pop{false};
   std::atomic<bool> postponed{false};
   std::atomic<bool> monitor{false};
   std::atomic<bool> no_evict{false};

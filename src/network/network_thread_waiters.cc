@@ -19,7 +19,7 @@ void NetworkThread::kill(const ClientFacts& facts) {
 
 bool NetworkThread::unblock(const ClientFacts& facts, Unblocking how) {
   const bool is_claimed = facts.claim_waiter();
-  if (!is_claimed && !facts.pops_on_ring.load()) return false;
+  if (!is_claimed && !facts.has_unclaimed_pop.exchange(false)) return false;
   reach(facts.id, [how, is_claimed](NetworkThread& home, Client& client) {
     if (is_claimed) return home.answer_unblocked(client, how);
     if (!client.pops_on_ring) return;
@@ -43,13 +43,13 @@ void NetworkThread::answer_unblocked(Client& client, Unblocking how) {
 }
 
 void NetworkThread::begin_ring_pop(Client& client) {
-  client.facts.pops_on_ring = client.pops_on_ring = true;
+  client.facts.has_unclaimed_pop = client.pops_on_ring = true;
   stats_.blocked_clients.fetch_add(1, std::memory_order_relaxed);
 }
 
 void NetworkThread::end_ring_pop(Client& client) {
   if (!std::exchange(client.pops_on_ring, false)) return;
-  client.facts.pops_on_ring = false;
+  client.facts.has_unclaimed_pop = false;
   client.unblocking.reset();
   stats_.blocked_clients.fetch_sub(1, std::memory_order_relaxed);
 }
