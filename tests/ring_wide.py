@@ -13,6 +13,7 @@ import local_ring
 from held_link import HeldLink
 from local_ring import DiskRing, Ring
 from resp_client import Error, encode
+from tally import until
 
 QUORUM = ["--ring-read-consistency=dc_quorum", "--ring-write-consistency=dc_quorum"]
 MULTI, EXEC = ("MULTI",), ("EXEC",)
@@ -461,6 +462,23 @@ class QuorumTest(unittest.TestCase):
                 one.must("SET", "k", "lock", "PX", 2)
                 time.sleep(0.006)
                 self.assertEqual(one.pipeline([("WATCH", "k"), *write])[-1], [b"OK"])
+
+    def test_no_transaction_runs_without_the_guard_that_it_has_asked_for(self):
+        with Ring(racks=1, nodes=2) as ring:
+            own, other = ring.nodes
+            (key,) = ring.keys_of(other, 1)
+            write = [MULTI, ("INCR", key), EXEC]
+            careless, retrying, pooled = (self.enterContext(ring.client(own)) for _ in range(3))
+            ring.kill(other)
+            for client in careless, retrying, pooled:
+                self.assertNotEqual(client.call("WATCH", key), b"OK")
+            ring.start(other)
+            ring.await_normal(ring.nodes)
+            until(lambda: retrying.call("WATCH", key) == b"OK", "the owner answers")
+            self.assertIn(b"WATCH of one of its keys has failed", careless.pipeline(write)[-1])
+            self.assertEqual(retrying.pipeline(write)[-1], [1])
+            until(lambda: careless.pipeline(write)[-1] == [2], "the next one runs")
+            self.assertEqual(pooled.pipeline([MULTI, ("INCR", "unwatched"), EXEC])[-1], [1])
 
     def test_a_transaction_that_reads_many_keys(self):
         with Ring(options=QUORUM) as ring, ring.client(ring.nodes[0]) as client:

@@ -240,6 +240,11 @@ class Client : public LoopMember, public Session {
   std::optional<Level> write_level;
   // Keys under WATCH that other nodes own, by database and name; they count in `watched_bytes`.
   std::map<std::pair<int, std::string>, RemoteWatch> remote_watches;
+  std::set<std::pair<int, std::string>> failed_watches;  // Their owners have told no version.
+  void forget_remote_watches() {
+    remote_watches.clear();
+    failed_watches.clear();
+  }
   // Its subscriptions, by ChannelKind; only Channels changes them.
   std::array<std::set<std::string, std::less<>>, kChannelKinds> subscriptions;
   size_t subscription_bytes = 0;            // Their approximate memory.

@@ -164,7 +164,7 @@ RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
   if (spec == nullptr || !client.authenticated) return Take::kHere;
   // An EXEC that is refused ends the transaction, too.
   const auto refuse_here = [&] {
-    if (special_of(*spec) == Special::kExec) client.remote_watches.clear();
+    if (special_of(*spec) == Special::kExec) client.forget_remote_watches();
     return Take::kHere;
   };
   if (!spec->has_arity(args)) return refuse_here();
@@ -220,7 +220,7 @@ RingGate::Take RingGate::take_special(Client& client, const CommandSpec& spec, S
     case Special::kWatch:
       return client.in_multi ? Take::kHere : take_watch(client, args);
     case Special::kForgetsWatches:
-      if (client.in_multi || spec.name != "DISCARD") client.remote_watches.clear();
+      if (client.in_multi || spec.name != "DISCARD") client.forget_remote_watches();
       return Take::kHere;
     case Special::kElementScan:
       return take_element_scan(client, args);

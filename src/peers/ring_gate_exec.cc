@@ -6,6 +6,10 @@
 //
 // WATCH of a key that another node owns stores the key's version there. EXEC sends it along, and
 // the owner runs nothing if the key's version has changed.
+//
+// Unlike in Redis, a WATCH may fail for a moment, and some clients do not look at its reply. So
+// EXEC then refuses a transaction on that key. Others run: a pool may have passed the connection
+// on.
 #include <algorithm>
 #include <mutex>
 #include <utility>
@@ -62,6 +66,22 @@ void add_watch(Client& client, int db, const std::string& name, RemoteWatch vers
   if (client.remote_watches.try_emplace({db, name}, version).second) {
     client.watched_bytes += kWatchBytes + name.size();
   }
+}
+
+void add_failed_watch(Client& client, int db, const std::string& name) {
+  if (client.failed_watches.emplace(db, name).second)
+    client.watched_bytes += kWatchBytes + name.size();
+}
+
+void forget_failed_watch(Client& client, std::string_view name) {
+  if (client.failed_watches.erase({client.db, std::string(name)}) == 0) return;
+  client.watched_bytes -= std::min(client.watched_bytes, kWatchBytes + name.size());
+}
+
+bool lacks_watch(const Client& client, std::span<const RequestKey> keys) {
+  return !client.failed_watches.empty() && std::ranges::any_of(keys, [&](const RequestKey& key) {
+    return client.failed_watches.contains({key.db, key.name});
+  });
 }
 
 }  // namespace
@@ -130,6 +150,7 @@ std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) con
       tokens.push_back(keyspace.hash(queued.args[static_cast<size_t>(at)]).token);
     add_keys(*queued.spec, queued.args, indexes, tokens, *db, asked);
   }
+  if (lacks_watch(client, asked->keys)) return "the WATCH of one of its keys has failed";
   asked->only_reads = !asked->write;
   // It runs where writes of the watched keys run, unless its reads would lose their quorum.
   const bool watches = !client.watched.empty() || !client.remote_watches.empty();
@@ -189,13 +210,13 @@ bool RingGate::pass_watches(const Client& client, Asked* asked) const {
 
 RingGate::Take RingGate::take_exec(Client& client) {
   if (!client.in_multi || client.multi_failed) {
-    if (client.in_multi) client.remote_watches.clear();
+    if (client.in_multi) client.forget_remote_watches();
     return Take::kHere;
   }
   Executor& executor = node_.server().executor();
   auto leave = [&] {
     executor.end_multi(client);
-    client.remote_watches.clear();
+    client.forget_remote_watches();
   };
   auto discard = [&](const std::string& why) {
     leave();
@@ -294,6 +315,7 @@ RingGate::Take RingGate::take_watch(Client& client, Args args) {
   std::vector<Token> tokens;
   for (std::string_view name : args.subspan(1)) {
     tokens.push_back(node_.server().keyspace().hash(name).token);
+    forget_failed_watch(client, name);
   }
   Level level = level_of(client, true);
   if (lane_.plan(tokens, true, false, level).kind == Plan::Kind::kLocal) return Take::kHere;
@@ -323,6 +345,7 @@ RingGate::Take RingGate::take_watch(Client& client, Args args) {
               const size_t space = bulk ? bulk->find(' ') : std::string_view::npos;
               if (watcher == nullptr || space == std::string_view::npos) {
                 reply = replies[i];
+                if (watcher != nullptr) add_failed_watch(*watcher, db, names[i]);
                 continue;
               }
               const auto low = parse_uint64(bulk->substr(0, space));
