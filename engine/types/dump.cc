@@ -107,7 +107,7 @@ void build_hash(Key& key, const RdbValue& value) {
   for (size_t i = 0; i < value.elements.size(); i += 2) {
     std::string_view field = value.elements[i];
     int64_t deadline_ms = value.deadlines_ms.empty() ? kNoDeadline : value.deadlines_ms[i / 2];
-    if (deadline_ms != kNoDeadline && deadline_ms <= key.context().now_ms) continue;
+    if (has_passed(deadline_ms, key.context().now_ms)) continue;
     hash.set(field, value.elements[i + 1]);
     if (deadline_ms != kNoDeadline) hash.set_deadline(field, deadline_ms);
   }

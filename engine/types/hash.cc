@@ -205,7 +205,7 @@ void Hash::record_added(std::string_view field, std::string_view value, bool is_
 void Hash::record_due(std::string_view field) {
   if (!key_.exists() || key_.entry()->encoding() == Encoding::kPacked) return;
   FieldPlace found = fields().find(field, HashFields::kBeforeAll);
-  bool is_due = found && found.deadline_ms != kNoDeadline && found.deadline_ms <= now_ms();
+  bool is_due = found && has_passed(found.deadline_ms, now_ms());
   if (is_due) key_.record(EffectKind::kFieldExpired, field);
 }
 

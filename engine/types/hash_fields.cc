@@ -173,7 +173,7 @@ FieldPlace HashFields::find(std::string_view field, int64_t now_ms) const {
     place.item = found.value;
     place.deadline_ms = found.deadline_ms();
   }
-  bool is_due = place.deadline_ms != kNoDeadline && place.deadline_ms <= now_ms;
+  bool is_due = has_passed(place.deadline_ms, now_ms);
   return is_due ? FieldPlace{} : place;
 }
 
@@ -213,7 +213,7 @@ bool HashFields::set_packed(std::string_view field, std::string_view value, cons
     return true;
   }
   int64_t old_deadline_ms = found.deadline_ms();
-  bool was_due = old_deadline_ms != kNoDeadline && old_deadline_ms <= now_ms;
+  bool was_due = has_passed(old_deadline_ms, now_ms);
   bool keeps = deadline == Deadline::kKept && !was_due && old_deadline_ms != kNoDeadline;
   packed::Encoded deadline_item(keeps ? old_deadline_ms : kPackedNoDeadline);
   auto removed = static_cast<size_t>(found.end - found.value);
@@ -280,7 +280,7 @@ HashFields::Erased HashFields::erase(std::string_view field, int64_t now_ms) {
     auto offset = static_cast<size_t>(found.field - packed::begin(entry_->value()));
     auto removed = static_cast<size_t>(found.end - found.field);
     entry_ = packed::splice(entry_, offset, removed, 0, -static_cast<int>(stride()));
-    return deadline_ms != kNoDeadline && deadline_ms <= now_ms ? Erased::kDue : Erased::kLive;
+    return has_passed(deadline_ms, now_ms) ? Erased::kDue : Erased::kLive;
   }
   LargeHash& hash = large();
   uint32_t position = element_position(field);

@@ -36,6 +36,9 @@ class FieldSearch;
 class Pages;
 
 inline constexpr int64_t kNoDeadline = -1;
+[[nodiscard]] inline bool has_passed(int64_t deadline_ms, int64_t now_ms) {
+  return deadline_ms != kNoDeadline && deadline_ms <= now_ms;
+}
 
 // One field with its value, in one allocation; see the grammar above.
 class FieldNode {
@@ -107,9 +110,7 @@ struct FieldView {
   packed::Item value;
   int64_t deadline_ms = kNoDeadline;
 
-  [[nodiscard]] bool is_due(int64_t now_ms) const {
-    return deadline_ms != kNoDeadline && deadline_ms <= now_ms;
-  }
+  [[nodiscard]] bool is_due(int64_t now_ms) const { return has_passed(deadline_ms, now_ms); }
 };
 
 // Where a field's value lies; false when there is no such field. Kept small, because hot commands
