@@ -84,6 +84,15 @@ TEST_CASE("so does what differs of a small key with many tombstones, or counters
   }
 }
 
+TEST_CASE_FIXTURE(LargeKey, "a reader waits instead of copying a small key's many tombstones") {
+  for (size_t i = 0; i < node.replica.history_limits.elements_at_once; ++i) {
+    for (const char* verb : {"SADD", "SREM"}) node.run({verb, "k", std::to_string(i)});
+  }
+  HistoryPlace unknown = answer_to({});
+  unknown.next += 1000;
+  CHECK(answer_to(unknown).is_postponed());
+}
+
 TEST_CASE("a removal is news if it goes further than one that began at the same item") {
   ReplicaNode one(1);
   ReplicaNode other(2);

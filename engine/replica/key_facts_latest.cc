@@ -34,7 +34,8 @@ bool KeyFacts::is_long(const HistoryLimits& limits) {
   if (!key().exists()) return false;
   Entry* entry = key().entry();
   const size_t length = key().is_cold() ? Reach(entry).size() : value_ops(entry).length(entry);
-  return length > (key().is(Type::kString) ? limits.string_bytes_at_once : limits.elements_at_once);
+  if (key().is(Type::kString)) return length > limits.string_bytes_at_once;
+  return length + state_.record().litter_count() > limits.elements_at_once;
 }
 
 bool KeyFacts::is_slow_to_copy(const HistoryLimits& limits) {
