@@ -34,7 +34,8 @@
 //    tokens. Its horizon does not wait for nodes that share no keys with it, and so must not reach
 //    them under rule 5. And a node is only as complete as the least complete part of its keys.
 // 8. A stale node stops serving at once, but keeps its data until it reaches peers that have all
-//    that it drops: they may fail first. It waits only so long for peers that have less.
+//    that it drops: they may fail first. It waits only so long for peers that have less, but
+//    without end while some are away and all others are stale, too.
 // 9. Even then it keeps the slots of which it has the best copy. Where racks have different tokens,
 //    the peer that makes it stale may own none of these.
 // 10. A process publishes nothing while it is filled, or until it has heard of every peer, which

@@ -26,10 +26,14 @@ Stamp Frontier::Peer::published() const {
   return least;
 }
 
-Stamp Frontier::Peer::known() const {
-  Stamp least = forgotten ? kLargest : watermark();
-  if (unsent_after && !forgotten) least = std::min(least, *unsent_after);
+Stamp Frontier::Peer::arrived() const {
+  const Stamp least = std::min(watermark(), unsent_after.value_or(kLargest));
   return predecessor ? std::min(least, predecessor->reached) : least;
+}
+
+Stamp Frontier::Peer::known() const {
+  if (!forgotten) return arrived();
+  return predecessor ? predecessor->reached : kLargest;
 }
 
 void Frontier::Peer::await_own_pull() {

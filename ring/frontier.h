@@ -90,6 +90,8 @@ class Frontier {
   [[nodiscard]] Stamp watermark_of(NodeIndex node) const { return peers_.at(node).watermark(); }
   // The smallest and the largest of them, or `clock`. That of a peer that does not count is 0.
   [[nodiscard]] std::pair<Stamp, Stamp> watermark_range(Stamp clock) const;
+  // Up to where the writes of such a peer are here, even if it is given up.
+  [[nodiscard]] Stamp arrived_from(NodeIndex node) const { return peers_.at(node).arrived(); }
   [[nodiscard]] Stamp published(Stamp clock) const;
   // The peers that published() does not wait for.
   [[nodiscard]] std::vector<NodeIndex> passed_over() const;
@@ -137,6 +139,8 @@ class Frontier {
     [[nodiscard]] Stamp published() const;
     void await_own_pull();  // Rule 7.
     // Everything that the peer and its predecessors originated up to this stamp has arrived here.
+    [[nodiscard]] Stamp arrived() const;
+    // The same, as far as it is waited for.
     [[nodiscard]] Stamp known() const;
   };
 

@@ -45,7 +45,9 @@ void Gaps::begin(bool is_complete, const GapList& stored) {
   if (is_complete) unpulled_.clear();
   for (const Gap& gap : stored.gaps) {
     if (is_replica(gap.node)) add(gap, &open_);
-    is_needed_ |= gap.node == self_;
+    if (gap.node != self_) continue;
+    is_needed_ |= gap.from == 0;
+    if (gap.from != 0) kept_from_ = gap.from;
   }
 }
 
@@ -67,6 +69,7 @@ std::map<NodeIndex, Gap> Gaps::all() const {
 }
 
 void Gaps::filled(Stamp clock) {
+  if (reported_.empty()) kept_from_ = kNothing;
   if (!unpulled_.empty()) open_ = all();
   unpulled_.clear();
   for (auto& [node, gap] : open_) {
@@ -116,7 +119,7 @@ Stamp Gaps::droppable(Stamp limit, Stamp known) const {
   for (const auto& [peer, gap] : reported_) {
     if (applies(gap, known)) limit = std::min(limit, std::max<Stamp>(gap.from, 1));
   }
-  return limit;
+  return std::min(limit, kept_from_);
 }
 
 GapList Gaps::list() const {
@@ -129,6 +132,7 @@ GapList Gaps::list() const {
 GapList Gaps::to_store() const {
   GapList stored = list();
   if (is_needed_) stored.gaps.push_back({.node = self_});
+  if (kept_from_ != kNothing) stored.gaps.push_back({.node = self_, .from = kept_from_});
   return stored;
 }
 

@@ -21,9 +21,11 @@
 //    that a report applies, until each replica of its data center is without one, or given up.
 // 6. A node may go on without replicas that have a quorum of their data center: it has given them
 //    up, or they were taken off its list (former_replicas.h). It has a gap towards each, from where
-//    it was complete, and without an end, since they may go on, too.
+//    it had their writes, and without an end, since they may go on, too.
 // 7. A node that had holes (completeness.h) has such a gap towards each replica, in any data
 //    center, that has not filled it: from where the others were complete.
+// 8. A node stays stale when the peer that made it so is gone, and may drop again after a restart.
+//    So it stores from where it has to keep its data, until it is filled and no peer reports a gap.
 #pragma once
 
 #include <functional>
@@ -64,16 +66,21 @@ class Gaps {
   // Rule 5: the node is about to publish more than `known`.
   void serves(Stamp known);
 
+  // Rule 8.
+  void note_stale(Stamp known) { kept_from_ = droppable(kept_from_, known); }
+
   // Rule 4: up to where a node whose data is complete up to `known` drops it, instead of `limit`.
   [[nodiscard]] Stamp droppable(Stamp limit, Stamp known) const;
   [[nodiscard]] bool has_gap_towards(NodeIndex node) const { return open_.contains(node); }
   // For heartbeats.
   [[nodiscard]] GapList list() const;
-  // The same, and for rule 5 an empty gap towards this node.
+  // The same, and towards this node an empty gap for rule 5, and one with only `from` for rule 8.
   [[nodiscard]] GapList to_store() const;
   [[nodiscard]] std::string describe() const;
 
  private:
+  static constexpr Stamp kNothing = UINT64_MAX;
+
   [[nodiscard]] bool is_replica(NodeIndex node) const;
   [[nodiscard]] bool applies(const Gap& reported, Stamp known) const {
     return is_needed_ || known <= reported.until;
@@ -93,6 +100,7 @@ class Gaps {
   // For rule 5.
   std::set<NodeIndex> unheard_;
   bool is_needed_ = false;
+  Stamp kept_from_ = kNothing;  // For rule 8.
 };
 
 }  // namespace dyno

@@ -304,7 +304,7 @@ void Steward::publish() {
   if (completeness_.has_holes()) close_holes();
   if (completeness_.complete() != 0) gaps_.filled(store_.clock());
   for (const NodeIndex node : absence_.missing().nodes) {
-    if (absence_.may_go_on_apart(node)) gaps_.parted(node, completeness_.complete());
+    if (absence_.may_go_on_apart(node)) gaps_.parted(node, parted_at(node));
   }
   gaps_.serves(completeness_.known());
   // A restart that found the data complete without its gaps would forget them.

@@ -173,6 +173,7 @@ class Steward {
   void note_presence(Now now, NodeIndex node);
   void publish();
   void close_holes();
+  [[nodiscard]] Stamp parted_at(NodeIndex node) const;
   void keep_lineage();
   void renew_actor_lease();
   // Up to where some other rack of its data center has all writes.

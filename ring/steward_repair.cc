@@ -39,6 +39,7 @@ bool Steward::drop_if_stale(Now now) {
   Stamp limit = dropping_until_ != 0 ? dropping_until_ : completeness_.stale_until();
   if (limit == 0) return true;
   const bool is_first = std::exchange(dropping_until_, limit) == 0;
+  gaps_.note_stale(completeness_.known());
   allow_pulls();
   // Nothing is dropped before all lanes know that no command may run here.
   if (is_first) bootstrap_.begin_anew(now);
@@ -61,9 +62,12 @@ bool Steward::may_drop(Now now) {
   if (has_begun_drop()) return true;
   if (would_flush_others_) return false;
   std::vector<NodeIndex> peers = topology_.node(self_).sharers;
-  std::erase_if(peers, [this](NodeIndex node) { return state_of(node) == NodeState::kDown; });
+  const size_t away =
+      std::erase_if(peers, [this](NodeIndex node) { return state_of(node) == NodeState::kDown; });
+  const auto is_stale = [this](NodeIndex node) { return completeness_.is_stale(node); };
+  const bool is_cut_off = peers.empty() || (away != 0 && std::ranges::all_of(peers, is_stale));
   const int64_t late_us = now.mono_us + Bootstrap::kPatienceUs;
-  drops_anyway_us_ = peers.empty() ? kNever : std::min(drops_anyway_us_, late_us);
+  drops_anyway_us_ = is_cut_off ? kNever : std::min(drops_anyway_us_, late_us);
   std::erase_if(peers, [this](NodeIndex node) { return state_of(node) == NodeState::kLoading; });
   const bool can_replace = completeness_.can_replace(peers, dropping_until_);
   if (!can_replace && now.mono_us < drops_anyway_us_) return false;
@@ -75,6 +79,17 @@ bool Steward::may_drop(Now now) {
   dropped_known_ = stored_known_;
   keep_lineage();
   return true;
+}
+
+// Rule 6 of gaps.h. A node of a third data center may have been away for much longer, and all that
+// was written since would return.
+Stamp Steward::parted_at(NodeIndex node) const {
+  if (!absence_.awaits_majority()) return completeness_.complete();
+  Stamp arrived = Completeness::kAll;
+  for (const NodeIndex other : topology_.node(self_).sharers) {
+    if (topology_.same_dc(other, node)) arrived = std::min(arrived, frontier_.arrived_from(other));
+  }
+  return std::max(arrived, completeness_.complete());
 }
 
 // Rule 7 of gaps.h.

@@ -146,5 +146,21 @@ TEST_CASE("a replica that went on apart keeps all that it has written since, how
   CHECK_FALSE(own.has_gap_towards(kAway));
 }
 
+TEST_CASE("a stale node keeps what a peer has lacked, when that peer has forgotten it or is gone") {
+  const Topology topology = four_racks();
+  Gaps own(topology, kAway);
+  own.begin(/*is_complete=*/true, {});
+  own.called(kDonor, {{{kAway, 100, Gap::kEndless}}});
+  own.note_stale(150);
+  own.heard(kDonor, {}, nobody);
+  own.note_stale(150);
+  CHECK(own.droppable(900, 150) == 100);
+  Gaps next(topology, kAway);
+  next.begin(/*is_complete=*/false, own.to_store());
+  CHECK(next.droppable(900, 150) == 100);
+  next.filled(800);
+  CHECK(next.droppable(900, 800) == 900);
+}
+
 }  // namespace
 }  // namespace dyno

@@ -34,6 +34,12 @@ class AbsenceTest(unittest.TestCase):
             client.pipeline([("SET", "gone", 1), ("DEL", "gone")])
         ring.await_true("it is forgotten", lambda: self.tombstones(ring, node) == 0)
 
+    def forget(self, ring, observer, gone):
+        for node in gone:
+            words = "RING", "FORGET", ring.status_line(observer, node).split()[3]
+            until(lambda words=words: b"ERR" not in ring.call(observer, *words), "it may")
+        self.await_horizon(ring, observer)
+
     def remove_while_cut_off(self, ring, away):
         """Holds all links, until the first node has given up the one that has removed the keys."""
         with ring.client(ring.nodes[0]) as client, ring.client(away) as away_client:
@@ -98,6 +104,9 @@ class AbsenceTest(unittest.TestCase):
         def route(dialer, node):
             return HeldLink(node.peer) if (dialer.dc == "dc1") != (node.dc == "dc1") else None
 
+        def has_dropped(node):
+            return ring.figure(node, "ring_old_data_dropped") != 0
+
         def await_far(what, holds):
             ring.await_true(what, lambda: all(map(holds, far)))
 
@@ -112,9 +121,7 @@ class AbsenceTest(unittest.TestCase):
             ring.call(far[0], "SAVE")
             for node in far:
                 ring.kill(node)
-                words = "RING", "FORGET", ring.status_line(first, node).split()[3]
-                until(lambda words=words: b"ERR" not in ring.call(first, *words), "it may")
-            self.await_horizon(ring, first)
+            self.forget(ring, first, far)
             near = [node for node in ring.nodes if node not in far]
             ring.pause(*near)
             for node in far:
@@ -128,10 +135,12 @@ class AbsenceTest(unittest.TestCase):
             if is_one_way:
                 await_far("they are stale", lambda node: self.state(ring, node) != "NORMAL")
                 ring.pause(*near)  # Before they are reached at addresses that they have told.
-            await_far("they drop", lambda node: ring.figure(node, "ring_old_data_dropped"))
-            ring.resume(*near)
+                time.sleep(7)  # More than they wait for peers that have less.
+                self.assertFalse(any(map(has_dropped, far)))
+                ring.resume(*near)
             for link in ring.links.values():
                 link.release()
+            await_far("they drop", has_dropped)
             ring.await_normal(ring.nodes)
             for node in ring.nodes:
                 until(lambda n=node: ring.call(n, "KEYS", "*") == [b"far"], "the write", 30)
@@ -143,6 +152,22 @@ class AbsenceTest(unittest.TestCase):
     @heavy
     def test_a_data_center_keeps_its_writes_when_the_line_returns_one_way(self):
         self.check_far_write_survives(is_one_way=True, dcs=2, racks=2)
+
+    @heavy
+    def test_a_data_center_brings_nothing_back_because_another_had_left_before(self):
+        with DiskRing(dcs=5, racks=1, options=["--storage-mode=durable"]) as ring:
+            first, *_, dead, far = ring.nodes
+            self.await_horizon(ring, first)
+            ring.kill(dead)
+            ring.call(first, "SET", "old", 1)
+            time.sleep(3)
+            ring.kill(far)
+            ring.call(first, "DEL", "old")
+            self.forget(ring, first, [dead, far])
+            ring.start(far)
+            ring.await_true("it drops", lambda: ring.figure(far, "ring_old_data_dropped"))
+            ring.await_true("it serves", lambda: self.state(ring, far) == "NORMAL")
+            self.assertIsNone(ring.call(far, "GET", "old"))
 
     def test_who_was_stopped_for_long_gets_no_quorum_for_old_data(self):
         """Its clients' requests are there before any heartbeat can tell it that it is stale."""
