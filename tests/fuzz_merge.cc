@@ -16,6 +16,7 @@
 
 #include "engine/replica/delta_kinds.h"
 #include "engine/replica/flush_map.h"
+#include "engine/types/raised_registers.h"
 #include "protocol/check.h"
 #include "tests/replica_node.h"
 
@@ -74,9 +75,9 @@ Fact draw_fact(Draws& draws) {
   static constexpr std::string_view kElements[] = {"a", "b", "c"};
   static constexpr std::string_view kValues[] = {"", "1", "22", "x", "yyyyyyyyyy"};
   static constexpr std::string_view kRaised[] = {{},
-                                                 {"\0\0\1", kRegisterBytes},
-                                                 {"\1\0\3", kRegisterBytes},
-                                                 {"\0\0\2\2\0\1", 2 * kRegisterBytes}};
+                                                 {"\0\0\1", sketch::kRaisedBytes},
+                                                 {"\1\0\3", sketch::kRaisedBytes},
+                                                 {"\0\0\2\2\0\1", 2 * sketch::kRaisedBytes}};
   static constexpr int64_t kDeadlines[] = {-1, kStampEpochMs + 3, kStampEpochMs + 1000,
                                            kNowMs + 10'000};
   static constexpr double kScores[] = {-1, 0, 0.5, 2};

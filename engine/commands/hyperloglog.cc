@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "engine/command.h"
+#include "engine/types/raised_registers.h"
 #include "engine/types/sketch.h"
 #include "engine/types/string.h"
 #include "protocol/words.h"
@@ -53,9 +54,7 @@ class Growth {
     for (size_t i = 0; i < places_.size(); ++i) {
       sketch::Place place = places_[i];
       if (i > 0 && place.index == places_[i - 1].index) continue;
-      packed.push_back(static_cast<char>(place.index));
-      packed.push_back(static_cast<char>(place.index >> 8));
-      packed.push_back(static_cast<char>(place.rank));
+      sketch::append_raised(place, &packed);
     }
     key.record({.kind = EffectKind::kRegisters, .element = packed, .is_new = is_new});
   }

@@ -15,7 +15,7 @@
 #include "engine/replica/fold_slices.h"
 #include "engine/replica/plain_string.h"
 #include "engine/replica/type_claims.h"
-#include "engine/types/sketch.h"
+#include "engine/types/raised_registers.h"
 
 namespace dyno {
 namespace {
@@ -218,26 +218,15 @@ void Folding::fold_registers(Stamp horizon) {
     return fact.kind == FactKind::kRegisters && fact.stamp <= horizon;
   };
   if (std::count_if(facts_.begin(), facts_.end(), is_old) < 2) return;
-  std::vector<uint8_t> ranks(sketch::kRegisterCount);
+  sketch::Registers registers{};
   Fact folded{.kind = FactKind::kRegisters};
   for (const Fact& fact : facts_) {
     if (!is_old(fact)) continue;
     folded.stamp = std::max(folded.stamp, fact.stamp);
     folded.prev = std::max(folded.prev, fact.prev);
-    for (size_t at = 0; at + kRegisterBytes <= fact.value.size(); at += kRegisterBytes) {
-      auto byte = [&](size_t i) { return static_cast<uint8_t>(fact.value[at + i]); };
-      size_t index = byte(0) | static_cast<size_t>(byte(1)) << 8;
-      ranks[index] = std::max(ranks[index], byte(2));
-    }
+    sketch::merge_raised(&registers, fact.value);
   }
-  std::string bytes;
-  for (size_t i = 0; i < ranks.size(); ++i) {
-    if (ranks[i] == 0) continue;
-    bytes.push_back(static_cast<char>(i & 0xff));
-    bytes.push_back(static_cast<char>(i >> 8));
-    bytes.push_back(static_cast<char>(ranks[i]));
-  }
-  folded.value = bytes_.emplace_back(std::move(bytes));
+  folded.value = bytes_.emplace_back(sketch::list_raised(registers));
   std::erase_if(facts_, is_old);
   facts_.push_back(folded);
 }

@@ -27,9 +27,6 @@ inline constexpr size_t kVarintBytesMax = 10;
 inline constexpr uint8_t kSideHead = 1;
 inline constexpr uint8_t kSideInserted = 2;
 
-// A register of kRegisters: index:u16 rank:u8.
-inline constexpr size_t kRegisterBytes = 3;
-
 // Parts of a fact in the order in which they follow its age.
 enum Part : uint16_t {
   kPartType = 1,

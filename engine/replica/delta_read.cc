@@ -10,6 +10,7 @@
 #include "engine/replica/delta.h"
 #include "engine/replica/delta_kinds.h"
 #include "engine/replica/flush_map.h"
+#include "engine/types/raised_registers.h"
 #include "protocol/extended.h"
 
 namespace dyno {
@@ -20,7 +21,6 @@ static_assert(sizeof(Fact) <= 176, "what a reader takes for each fact, of at lea
 // Limit for keys and for patched strings.
 constexpr uint64_t kStringBytesMax = uint64_t{512} << 20;
 
-constexpr unsigned kRegisterCount = 16384;
 constexpr unsigned kRankMax = 51;
 
 // Takes parts from a frame. Refuses the first that is not as expected; from then on nothing is
@@ -160,15 +160,13 @@ FrameHead read_head(PartReader& in) {
 void read_registers(PartReader& in, std::string_view registers) {
   static constexpr std::string_view kExpected =
       "registers of three bytes, by ascending index below 16384, of ranks from 1 to 51";
-  if (registers.size() % kRegisterBytes != 0)
+  if (registers.size() % sketch::kRaisedBytes != 0)
     in.refuse(registers.data(), kExpected, registers.size());
   unsigned next = 0;
-  for (size_t i = 0; in.ok() && i < registers.size(); i += kRegisterBytes) {
+  for (size_t i = 0; in.ok() && i < registers.size(); i += sketch::kRaisedBytes) {
     const char* at = registers.data() + i;
-    uint16_t index;
-    std::memcpy(&index, at, sizeof(index));
-    const auto rank = static_cast<uint8_t>(at[2]);
-    if (index < next || index >= kRegisterCount) in.refuse(at, kExpected, index);
+    const auto [index, rank] = sketch::read_raised(registers, i);
+    if (index < next || index >= sketch::kRegisterCount) in.refuse(at, kExpected, index);
     if (rank == 0 || rank > kRankMax) in.refuse(at + 2, kExpected, rank);
     next = index + 1u;
   }

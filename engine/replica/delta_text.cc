@@ -4,11 +4,11 @@
 // pairs.
 #include <algorithm>
 #include <cstdio>
-#include <cstring>
 
 #include "engine/replica/delta.h"
 #include "engine/replica/delta_kinds.h"
 #include "engine/replica/flush_map.h"
+#include "engine/types/raised_registers.h"
 #include "protocol/number.h"
 #include "protocol/quote.h"
 
@@ -49,11 +49,9 @@ std::string shown(const Amount& sum) {
 
 std::string shown_registers(std::string_view registers) {
   std::string out;
-  const size_t total = registers.size() / kRegisterBytes;
+  const size_t total = registers.size() / sketch::kRaisedBytes;
   for (size_t i = 0; i < std::min(total, kShownRegistersMax); ++i) {
-    uint16_t index;
-    std::memcpy(&index, registers.data() + i * kRegisterBytes, sizeof(index));
-    const auto rank = static_cast<uint8_t>(registers[i * kRegisterBytes + 2]);
+    const auto [index, rank] = sketch::read_raised(registers, i * sketch::kRaisedBytes);
     out += (i == 0 ? "" : ",") + std::to_string(index) + ":" + std::to_string(rank);
   }
   if (total > kShownRegistersMax) out += ",...(" + std::to_string(total) + " registers)";

@@ -5,33 +5,22 @@
 #include <xxhash.h>
 
 #include <algorithm>
-#include <array>
-#include <cstring>
 #include <functional>
 #include <memory>
 #include <tuple>
 #include <utility>
 
+#include "engine/types/raised_registers.h"
 #include "engine/types/sketch.h"
 
 namespace dyno {
 namespace {
 
-constexpr size_t kRaisedBytes = 3;
+using sketch::kRaisedBytes;
 
-SketchRecord::Raised read_raised(std::string_view raised, size_t at) {
-  auto byte = [&](size_t i) { return static_cast<uint8_t>(raised[at + i]); };
-  return {0, static_cast<uint16_t>(byte(0) | byte(1) << 8), byte(2)};
-}
-
-std::array<char, kRaisedBytes> bytes_of(uint32_t index, uint8_t rank) {
-  return {static_cast<char>(index & 0xff), static_cast<char>(index >> 8), static_cast<char>(rank)};
-}
-
-bool raise_one(std::string* sketch, const SketchRecord::Raised& raised, size_t sparse_bytes_max,
+bool raise_one(std::string* sketch, sketch::Place place, size_t sparse_bytes_max,
                sketch::Cursor* cursor) {
-  return sketch::raise(sketch, {raised.index, raised.rank}, sparse_bytes_max, cursor) !=
-         sketch::Raised::kDamaged;
+  return sketch::raise(sketch, place, sparse_bytes_max, cursor) != sketch::Raised::kDamaged;
 }
 
 // All 0 if it is not a sketch.
@@ -41,21 +30,10 @@ sketch::Registers registers_of(std::string_view sketch) {
   return registers;
 }
 
-// Returns whether any has risen.
-bool raise_registers(sketch::Registers* registers, std::string_view raised) {
-  bool has_risen = false;
-  for (size_t at = 0; at + kRaisedBytes <= raised.size(); at += kRaisedBytes) {
-    const auto [_, index, rank] = read_raised(raised, at);
-    has_risen |= (*registers)[index] < rank;
-    (*registers)[index] = std::max((*registers)[index], rank);
-  }
-  return has_risen;
-}
-
 void fold_up_to(Stamp oldest, SketchRecord& record, std::string_view sketch,
                 std::span<const RaisedAt> state) {
   sketch::Registers later{};
-  for (const RaisedAt& each : state) (void)raise_registers(&later, each.raised);
+  for (const RaisedAt& each : state) sketch::merge_raised(&later, each.raised);
   for (auto at = record.recent.rbegin(); at != record.recent.rend() && at->stamp >= oldest; ++at) {
     later[at->index] = std::max(later[at->index], at->rank);
   }
@@ -68,10 +46,10 @@ void drop_before(Stamp folded, std::string_view sketch, std::vector<RaisedAt>* s
   const auto is_older = [folded](const RaisedAt& each) { return each.stamp < folded; };
   sketch::Registers later = registers_of(sketch);
   for (const RaisedAt& each : *state) {
-    if (!is_older(each)) (void)raise_registers(&later, each.raised);
+    if (!is_older(each)) sketch::merge_raised(&later, each.raised);
   }
   for (const RaisedAt& each : *state) {
-    if (is_older(each) && raise_registers(&later, each.raised)) return;
+    if (is_older(each) && sketch::merge_raised(&later, each.raised)) return;
   }
   std::erase_if(*state, is_older);
 }
@@ -93,8 +71,8 @@ void note_raised(KeyState& state, std::span<const RaisedAt> all) {
     state.note(stamp);
     if (stamp == state->sketch->folded) continue;
     for (size_t at = 0; at + kRaisedBytes <= raised.size(); at += kRaisedBytes) {
-      recent.push_back(read_raised(raised, at));
-      recent.back().stamp = stamp;
+      const auto [index, rank] = sketch::read_raised(raised, at);
+      recent.push_back({stamp, static_cast<uint16_t>(index), rank});
     }
     // A sketch without registers needs a stamp, too.
     if (raised.empty()) recent.push_back({stamp, 0, 0});
@@ -137,7 +115,8 @@ bool raise_all(std::string* sketch, std::string_view raised, size_t sparse_bytes
   if (!sketch::is_sketch(*sketch)) return false;
   sketch::Cursor cursor;
   for (size_t at = 0; at + kRaisedBytes <= raised.size(); at += kRaisedBytes) {
-    if (!raise_one(sketch, read_raised(raised, at), sparse_bytes_max, &cursor)) return false;
+    if (!raise_one(sketch, sketch::read_raised(raised, at), sparse_bytes_max, &cursor))
+      return false;
   }
   return true;
 }
@@ -145,8 +124,8 @@ bool raise_all(std::string* sketch, std::string_view raised, size_t sparse_bytes
 bool raise_all(std::string* sketch, const SketchRecord& recent, size_t sparse_bytes_max) {
   if (!sketch::is_sketch(*sketch)) return false;
   sketch::Cursor cursor;
-  for (const SketchRecord::Raised& raised : recent.recent) {
-    if (raised.rank != 0 && !raise_one(sketch, raised, sparse_bytes_max, &cursor)) return false;
+  for (const auto& [stamp, index, rank] : recent.recent) {
+    if (rank != 0 && !raise_one(sketch, {index, rank}, sparse_bytes_max, &cursor)) return false;
   }
   return true;
 }
@@ -154,15 +133,7 @@ bool raise_all(std::string* sketch, const SketchRecord& recent, size_t sparse_by
 std::string raised_of(std::string_view sketch) {
   sketch::Registers registers{};
   if (!sketch::is_sketch(sketch) || !sketch::merge_into(&registers, sketch)) return {};
-  std::string raised(sketch::kRegisterCount * kRaisedBytes, '\0');
-  char* end = raised.data();
-  for (uint32_t index = 0; index < sketch::kRegisterCount; ++index) {
-    // No processor could predict which registers are 0, so the next one overwrites them.
-    std::memcpy(end, bytes_of(index, registers[index]).data(), kRaisedBytes);
-    end += registers[index] != 0 ? kRaisedBytes : 0;
-  }
-  raised.resize(static_cast<size_t>(end - raised.data()));
-  return raised;
+  return sketch::list_raised(registers);
 }
 
 std::string raised_of(const SketchRecord& recent, size_t begin, size_t* end) {
@@ -170,7 +141,7 @@ std::string raised_of(const SketchRecord& recent, size_t begin, size_t* end) {
   Stamp stamp = recent.recent[begin].stamp;
   for (*end = begin; *end < recent.recent.size() && recent.recent[*end].stamp == stamp; ++*end) {
     const SketchRecord::Raised& each = recent.recent[*end];
-    if (each.rank != 0) raised.append(bytes_of(each.index, each.rank).data(), kRaisedBytes);
+    if (each.rank != 0) sketch::append_raised({each.index, each.rank}, &raised);
   }
   return raised;
 }

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Replicated HyperLogLogs: registers only grow, so concurrent additions merge exactly.
-//
-//   raised := (index:u16 little-endian rank:u8)*      as effects and deltas carry them
+// `raised` has the format of engine/types/raised_registers.h.
 #pragma once
 
 #include <cstdint>
