@@ -16,6 +16,17 @@ size_t checked(size_t result) {
   return result;
 }
 
+// Appends exactly `size` bytes, or nothing.
+bool decompress(ZSTD_DCtx* context, std::string_view compressed, size_t size, std::string* out) {
+  const size_t start = out->size();
+  out->resize(start + size);
+  const size_t got =
+      ZSTD_decompressDCtx(context, out->data() + start, size, compressed.data(), compressed.size());
+  const bool is_whole = ZSTD_isError(got) == 0 && got == size;
+  if (!is_whole) out->resize(start);
+  return is_whole;
+}
+
 }  // namespace
 
 struct Compression::Contexts {
@@ -48,14 +59,7 @@ bool Compression::restore(std::string_view compressed, size_t size, std::string*
   ZSTD_DCtx*& context = contexts_->decompress;
   if (context == nullptr) context = ZSTD_createDCtx();
   DYNO_CHECK(context != nullptr);
-  if (size == 0 || size > kPieceBytesMax) return false;
-  size_t start = out->size();
-  out->resize(start + size);
-  size_t got =
-      ZSTD_decompressDCtx(context, out->data() + start, size, compressed.data(), compressed.size());
-  bool is_whole = ZSTD_isError(got) == 0 && got == size;
-  if (!is_whole) out->resize(start);
-  return is_whole;
+  return size != 0 && size <= kPieceBytesMax && decompress(context, compressed, size, out);
 }
 
 std::string difference_from(std::string_view base, std::string_view bytes) {
@@ -79,10 +83,8 @@ bool apply_difference(std::string_view difference, size_t size, std::string* bas
                                                                      ZSTD_freeDCtx);
   DYNO_CHECK(context != nullptr);
   checked(ZSTD_DCtx_refPrefix(context.get(), base->data(), base->size()));
-  std::string bytes(size, '\0');
-  const size_t got =
-      ZSTD_decompressDCtx(context.get(), bytes.data(), size, difference.data(), difference.size());
-  if (ZSTD_isError(got) != 0 || got != size) return false;
+  std::string bytes;
+  if (!decompress(context.get(), difference, size, &bytes)) return false;
   base->swap(bytes);
   return true;
 }

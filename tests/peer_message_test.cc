@@ -202,6 +202,24 @@ TEST_CASE("a compressed piece is as large as it says, and bounded") {
   CHECK(read_ids(bytes) == " a broken compressed piece");
 }
 
+TEST_CASE("a difference that is cut off or has another size leaves its base as it is") {
+  const std::string old = many_messages();
+  const std::string changed = "before" + old + "behind";
+  const std::string difference = difference_from(old, changed);
+  std::string base = old;
+  for (size_t size = 0; size < difference.size(); ++size) {
+    CHECK(!apply_difference(difference.substr(0, size), changed.size(), &base));
+  }
+  CHECK(!apply_difference(difference, changed.size() - 1, &base));
+  CHECK(!apply_difference(difference, changed.size() + 1, &base));
+  CHECK(!apply_difference("no difference at all", changed.size(), &base));
+  CHECK(base == old);
+  std::string shorter = "x";
+  CHECK(!apply_difference(difference, changed.size(), &shorter));
+  CHECK(apply_difference(difference, changed.size(), &base));
+  CHECK(base == changed);
+}
+
 TEST_CASE("nothing is compressed twice, or comes between the pieces of a message") {
   std::string whole = many_messages();
   std::string once = piece_of(std::string_view(whole).substr(0, 200), 200);
