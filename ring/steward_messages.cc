@@ -11,6 +11,32 @@
 #include "ring/steward.h"
 
 namespace dyno {
+namespace {
+
+// A heartbeat or its answer, with its extensions.
+struct FullHeartbeat : Heartbeat {
+  Missing missing;
+  Horizons horizons;
+  Birth birth;
+  GapList gaps;
+  KnownNear known;
+  SoundUntil until;
+  LevelChanges levels;
+
+  [[nodiscard]] bool read(std::string_view body) {
+    return read_body<Heartbeat>(body, this) && read_extension(extensions, kLevelsTag, &levels) &&
+           read_extension(extensions, kMissingTag, &missing) &&
+           read_extension(extensions, kHorizonsTag, &horizons) &&
+           read_extension(extensions, kKnownNearTag, &known) &&
+           read_extension(extensions, kSoundUntilTag, &until) &&
+           read_extension(extensions, kBirthTag, &birth) &&
+           read_extension(extensions, kGapsTag, &gaps) && gaps.gaps.size() <= kNodesMax &&
+           horizons.nodes.size() <= kNodesMax + 1 && missing.nodes.size() <= kNodesMax &&
+           missing.ordered.size() <= kNodesMax;
+  }
+};
+
+}  // namespace
 
 bool Steward::is_answer(MessageKind kind) {
   return kind == MessageKind::kHeartbeatAnswer || kind == MessageKind::kRangesAnswer ||
@@ -25,49 +51,31 @@ bool Steward::is_in_future(Now now, Stamp horizon) const {
 }
 
 Handled Steward::take_heartbeat(Now now, NodeIndex from, const PeerMessage& message) {
-  Heartbeat answer;
-  Missing missing;
-  Horizons horizons;
-  Birth birth;
-  GapList gaps;
-  KnownNear known;
-  SoundUntil until;
-  LevelChanges levels;
-  if (!read_body(message.body, &answer) ||
-      !read_extension(answer.extensions, kLevelsTag, &levels) ||
-      !read_extension(answer.extensions, kMissingTag, &missing) ||
-      !read_extension(answer.extensions, kHorizonsTag, &horizons) ||
-      !read_extension(answer.extensions, kKnownNearTag, &known) ||
-      !read_extension(answer.extensions, kSoundUntilTag, &until) ||
-      !read_extension(answer.extensions, kBirthTag, &birth) ||
-      !read_extension(answer.extensions, kGapsTag, &gaps) || gaps.gaps.size() > kNodesMax ||
-      horizons.nodes.size() > kNodesMax + 1 || missing.nodes.size() > kNodesMax ||
-      missing.ordered.size() > kNodesMax) {
-    return Handled::kBroken;
-  }
+  FullHeartbeat answer;
+  if (!answer.read(message.body)) return Handled::kBroken;
   if (levels_ != nullptr &&
-      !(levels_->read.merge(levels.read) && levels_->write.merge(levels.write))) {
+      !(levels_->read.merge(answer.levels.read) && levels_->write.merge(answer.levels.write))) {
     return Handled::kBroken;
   }
-  would_flush_others_ |= in_ring_since_ms(birth.stamp) < stamp_ms(early_flush_);
+  would_flush_others_ |= in_ring_since_ms(answer.birth.stamp) < stamp_ms(early_flush_);
   if (would_flush_others_ || absence_.is_outdated(now, from, answer.sent_us)) return Handled::kDone;
-  absence_.said(from, missing);
+  absence_.said(from, answer.missing);
   detector_.handle_answer(now, from, answer);
   completes_[from] = answer.complete;
-  knowns_[from] = known.stamp;
+  knowns_[from] = answer.known.stamp;
   clocks_[from] = answer.stamp;
   // A clock that is too far ahead is not followed; the detector measures by how much.
   (void)store_.observe(answer.stamp);
   auto is_early = [&](const NodeHorizon& each) { return is_in_future(now, each.horizon); };
-  if (is_in_future(now, answer.horizon) || std::ranges::any_of(horizons.nodes, is_early)) {
+  if (is_in_future(now, answer.horizon) || std::ranges::any_of(answer.horizons.nodes, is_early)) {
     return Handled::kDone;
   }
   bool serves = detector_.state_of(from) > NodeState::kLoading;
   Stamp complete = lacks_dcs_[from] ? 0 : answer.complete;
-  completeness_.heard(from, {serves, complete, answer.sound, answer.horizon, std::move(horizons),
-                             birth.stamp, until.stamp});
+  completeness_.heard(from, {serves, complete, answer.sound, answer.horizon,
+                             std::move(answer.horizons), answer.birth.stamp, answer.until.stamp});
   gaps_.heard_complete(from, complete);
-  gaps_.heard(from, gaps, [this](NodeIndex node) {
+  gaps_.heard(from, answer.gaps, [this](NodeIndex node) {
     return absence_.is_given_up(node) || (!bootstrap_.is_filled() && !bootstrap_.has_pulled(node));
   });
   if (topology_.overlap(self_, from)) completeness_.joins(store_.clock());
@@ -181,18 +189,14 @@ void Steward::tell_addresses(NodeIndex to, std::string* out) {
 }
 
 Handled Steward::take_call(Now now, NodeIndex from, const PeerMessage& message, std::string* out) {
-  Heartbeat heartbeat;
-  GapList gaps;
-  if (!read_body(message.body, &heartbeat) ||
-      !read_extension(heartbeat.extensions, kGapsTag, &gaps)) {
-    return Handled::kBroken;
-  }
+  FullHeartbeat heartbeat;
+  if (!heartbeat.read(message.body)) return Handled::kBroken;
   note_presence(now, from);
   detector_.asked(now, from);
   const bool serves = static_cast<NodeState>(heartbeat.state) > NodeState::kLoading;
   if (serves && heartbeat.complete != 0) bootstrap_.called(now, from);
   if (!is_in_future(now, heartbeat.horizon)) {
-    gaps_.called(from, gaps);
+    gaps_.called(from, heartbeat.gaps);
     completeness_.heard_horizon(from, heartbeat.horizon);
   }
   answer_heartbeat(now, from, message.id, heartbeat, out);

@@ -204,8 +204,8 @@ class StreamSender {
   size_t window_bytes_ = 0;     // Of frames first to sent.
   size_t paced_bytes_ = kNoLimit;
   bool link_is_up_ = false;
-  bool has_probed_ =
-      false;  // The one frame has collapsed too, and the peer has not answered since.
+  // The one frame has collapsed too, and the peer has not answered since.
+  bool has_probed_ = false;
   bool is_unlogged_ = false;
   Lacking lacking_;         // As of the last ack.
   bool reset_due_ = false;  // The peer must be told where the stream continues.
