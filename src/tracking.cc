@@ -319,17 +319,10 @@ void send_invalidation(NetworkThread& home, Client& client, const std::string* k
 
 }  // namespace
 
-NetworkThread* Tracking::home_of(uint64_t client) {
-  NetworkThread* home = nullptr;
-  const auto find = [&](const ClientFacts&, NetworkThread& thread) { home = &thread; };
-  server_.clients().with(client, find);
-  return home;
-}
-
 void Tracking::tell(const std::shared_ptr<Tracker>& tracker, const std::string& key) {
   if (tracker->is_over.load()) return;
   const uint64_t target = tracker->target();
-  NetworkThread* home = home_of(target);
+  NetworkThread* home = server_.clients().home_of(target);
   if (home == nullptr) return end_redirect(*tracker);
   if (tracker->forgetting.load() == target) return;
   const bool is_redirected = tracker->redirect.load() != 0;
@@ -343,7 +336,7 @@ void Tracking::tell(const std::shared_ptr<Tracker>& tracker, const std::string& 
 void Tracking::tell_all(const std::shared_ptr<Tracker>& tracker) {
   if (tracker->is_over.load()) return;
   const uint64_t target = tracker->target();
-  NetworkThread* home = home_of(target);
+  NetworkThread* home = server_.clients().home_of(target);
   if (home == nullptr) return end_redirect(*tracker);
   if (tracker->forgetting.exchange(target) == target) return;
   const bool is_redirected = tracker->redirect.load() != 0;

@@ -129,8 +129,6 @@ class Tracking final : public KeyTracker {
   // Tells the client that its copies of the key are invalid; tell_all(): all its copies.
   void tell(const std::shared_ptr<Tracker>& tracker, const std::string& key);
   void tell_all(const std::shared_ptr<Tracker>& tracker);
-  // Where the client lives that gets the messages; null if it has left.
-  [[nodiscard]] NetworkThread* home_of(uint64_t client);
   void end_redirect(Tracker& tracker);
 
   Server& server_;

@@ -37,6 +37,12 @@ bool ClientRegistry::with(
   return true;
 }
 
+NetworkThread* ClientRegistry::home_of(uint64_t id) const {
+  std::lock_guard lock(mutex_);
+  auto found = places_.find(id);
+  return found == places_.end() ? nullptr : found->second.thread;
+}
+
 size_t ClientRegistry::count() const {
   std::lock_guard lock(mutex_);
   return places_.size();

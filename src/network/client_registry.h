@@ -27,6 +27,8 @@ class ClientRegistry {
   // The same for one client; false when it is gone.
   bool with(uint64_t id,
             const std::function<void(const ClientFacts&, NetworkThread&)>& visit) const;
+  // The thread that serves it at present; null when it is gone.
+  [[nodiscard]] NetworkThread* home_of(uint64_t id) const;
 
   [[nodiscard]] size_t count() const;
 

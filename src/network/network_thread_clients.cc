@@ -126,8 +126,7 @@ void NetworkThread::act_at_home(uint64_t id, const Act& act) {
   if (Client* found = find_client(id)) {
     return when_back(*found, [this, act](Client& client) { act(*this, client); });
   }
-  NetworkThread* home = nullptr;
-  server_.clients().with(id, [&](const ClientFacts&, NetworkThread& thread) { home = &thread; });
+  NetworkThread* home = server_.clients().home_of(id);
   if (home != nullptr && home != this) home->reach(id, act);
 }
 

@@ -74,6 +74,7 @@ void add_failed_watch(Client& client, int db, const std::string& name) {
 }
 
 void forget_failed_watch(Client& client, std::string_view name) {
+  if (client.failed_watches.empty()) return;
   if (client.failed_watches.erase({client.db, std::string(name)}) == 0) return;
   client.watched_bytes -= std::min(client.watched_bytes, kWatchBytes + name.size());
 }
