@@ -174,6 +174,12 @@ class Ring:
         urllib.request.urlopen("http://127.0.0.1:%d/state/%s" % (node.admin, state)).close()
         self.await_true(state, lambda: self.ring_info(node)["ring_state"] == state.upper())
 
+    def give_up(self, observer, gone):
+        """RING FORGET for each, as soon as the observer has noticed that it is away."""
+        for node in gone:
+            words = "RING", "FORGET", self.status_line(observer, node).split()[3]
+            self.await_true("it may", lambda words=words: b"ERR" not in self.call(observer, *words))
+
     def status_line(self, observer, node):
         """What one node says of another in RING STATUS."""
         with self.client(observer) as client:

@@ -35,9 +35,7 @@ class AbsenceTest(unittest.TestCase):
         ring.await_true("it is forgotten", lambda: self.tombstones(ring, node) == 0)
 
     def forget(self, ring, observer, gone):
-        for node in gone:
-            words = "RING", "FORGET", ring.status_line(observer, node).split()[3]
-            until(lambda words=words: b"ERR" not in ring.call(observer, *words), "it may")
+        ring.give_up(observer, gone)
         self.await_horizon(ring, observer)
 
     def remove_while_cut_off(self, ring, away):

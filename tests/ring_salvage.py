@@ -38,9 +38,7 @@ class DamagedRing(DiskRing):
     def forget(self, gone):
         """Returns when the first node has dropped a tombstone without them."""
         node = self.nodes[0]
-        for each in gone:
-            words = "RING", "FORGET", "127.0.0.1:%d" % each.peer
-            until(lambda words=words: b"ERR" not in self.call(node, *words), "it may")
+        self.give_up(node, gone)
         until(lambda: self.call(node, "MSET", "new", 1, "gone", 1) == b"OK", "it writes")
         self.call(node, "DEL", "gone")
         until(lambda: self.figure(node, "ring_tombstones") == 0, "it goes on", 60)
