@@ -29,6 +29,7 @@ void set_cut(Conditions& c, Random& random) {
 }
 
 void set_absent(Conditions& c, Random& random) {
+  c.racks = {5};  // Two may be away, and the rest still give them up.
   c.lanes = 1;
   c.hurry = 10;
   c.op_every_us = 5 * kMs;
@@ -63,6 +64,7 @@ void set_blackout(Conditions& c, Random& random) {
 }
 
 void set_far(Conditions& c, Random& random) {
+  c.racks = {3, 3};
   c.lanes = 1;
   c.hurry = 10;
   c.op_every_us = 5 * kMs;
@@ -177,6 +179,15 @@ void set_newest(Conditions& c, Random& random) {
   c.absence_us = 1000 * kMs;
 }
 
+// The first data center is never cut off, and has a majority of the racks with the rest.
+void set_partings(Conditions& c, Random& random) {
+  set_newest(c, random);
+  c.is_crowded = true;
+  c.wan_rate = 0;
+  c.racks = {3, 2};
+  if (random.percent(40)) c.racks = {3, random.between(2, 3), random.between(1, 2)};
+}
+
 constexpr SceneSetting kSettings[] = {
     {Scene::kLateAnswers, "late", set_late},
     {Scene::kLostWithMemory, "lost", set_lost},
@@ -201,6 +212,7 @@ constexpr SceneSetting kSettings[] = {
     {Scene::kRot, "rot", set_rot, 4, 0x2077},
     {Scene::kStaleDonor, "donor", set_stale_donor, 2, 0xd0e0},
     {Scene::kHoles, "holes", set_holes, 2, 0x401e},
+    {Scene::kPartings, "partings", set_partings, 2, 0x9a27},
 };
 
 }  // namespace

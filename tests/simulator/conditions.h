@@ -8,6 +8,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "tests/simulator/random.h"
 
@@ -50,6 +51,7 @@ struct Conditions {
   uint64_t refused_per_thousand = 0;  // Frames that a replica never applies.
   int64_t short_turns_percent = 0;    // Frames that must wait for the next turn.
   int64_t absence_us = 0;             // After which a node is given up; 0: never.
+  bool is_crowded = false;            // With tombstones: so is a whole data center.
   int64_t wish_percent = 0;           // Faults in which an operator takes a node out of service.
   int64_t move_percent = 0;           // Restarted processes that get another address.
   size_t hint_disk_bytes = 0;         // Of each stream.
@@ -57,6 +59,7 @@ struct Conditions {
   bool fails_over = false;            // Requests may run in other data centers.
   int64_t flush_every_us = 0;         // A flush, or a write for one to remove; 0: none.
   int64_t hurry = 1;                  // Divides waits of seconds, so that more happens in a run.
+  std::vector<int64_t> racks;         // Of each data center; empty: any.
 
   [[nodiscard]] std::string describe() const;
 };
@@ -87,6 +90,7 @@ enum class Scene : uint8_t {
   kRot,
   kStaleDonor,
   kHoles,
+  kPartings,
 };
 
 struct SceneSetting {

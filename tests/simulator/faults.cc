@@ -395,10 +395,13 @@ void World::note_given_up(const View& view) {
     const bool lives = processes_[node].up && incarnation == current;
     probe(lives ? "node given up that is there" : "node given up that is dead");
     note("", "node " + std::to_string(node) + " is given up");
-    if (!lives) continue;
-    const Stamp from = processes_[node].steward->frontier().known_by_all() + 1;
-    late_from_ = late_from_ == 0 ? from : std::min(late_from_, from);
+    if (lives) note_late(processes_[node].steward->frontier().known_by_all());
   }
+}
+
+void World::note_late(Stamp known_by_all) {
+  const Stamp from = known_by_all + 1;
+  late_from_ = late_from_ == 0 ? from : std::min(late_from_, from);
 }
 
 void World::heal() {

@@ -38,6 +38,8 @@ class ToldStore final : public RingStore {
     return used_.contains(slot) ? RingStore::digest(slot, range, live_only) : SlotDigest{};
   }
 
+  [[nodiscard]] bool is_crowded() const override { return listener_.is_crowded; }
+
   size_t tombstone_keys(SlotIndex slot) override {
     return used_.contains(slot) ? RingStore::tombstone_keys(slot) : 0;
   }

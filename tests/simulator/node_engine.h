@@ -38,6 +38,7 @@ class NodeEngine {
     // Asked about each write; may be empty.
     std::function<bool(std::string_view frame)> refuses;
     std::function<bool()> has_no_time;
+    bool is_crowded = false;
   };
 
   // `used`, which must outlive this, has the slots of all keys that commands have named. Digests of

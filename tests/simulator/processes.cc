@@ -60,7 +60,7 @@ void World::make_engine(NodeIndex node) {
     if (conditions_.has_pages) process.engine->cold()->pack_less();
     cool(node);
   }
-  NodeEngine::Listener listener;
+  NodeEngine::Listener listener{.is_crowded = conditions_.is_crowded};
   listener.restamped = [this, node](const Frame& old, const Frame& anew) {
     note_restamped(node, old, anew);
   };

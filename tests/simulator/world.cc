@@ -123,19 +123,18 @@ void World::build_topology() {
   // Large rings take most of the time.
   const bool is_large = shapes.percent(4);
   int64_t dcs = churn_ || random_.percent(40) ? 1 : random_.percent(75) ? 2 : random_.between(3, 4);
-  if (scene_ == Scene::kLateRelays || scene_ == Scene::kLostAcks) dcs = 2;
   const bool may_be_uneven =
       scene_ == Scene::kDisturbedFills || scene_ == Scene::kRot || scene_ == Scene::kHoles;
   const bool may_be_wide = may_be_uneven || scene_ == Scene::kAbsentTotals;
   if (may_be_wide && shapes.percent(25)) dcs = 2;
+  if (!conditions_.racks.empty()) dcs = std::ssize(conditions_.racks);
   const int64_t usual_racks = scene_ == Scene::kContention ? shapes.between(2, 5) : 3;
   for (int64_t dc = 0; dc < dcs; ++dc) {
     // A ring with one rack has no replicas, and nothing to agree on.
     int64_t racks = (random_.percent(70) && dcs < 3) || scene_ != Scene::kNone
                         ? usual_racks
                         : random_.between(dcs == 1 ? 2 : 1, 3);
-    // Two of five may be away, and the rest still give them up.
-    if (scene_ == Scene::kBesideAbsent) racks = 5;
+    if (!conditions_.racks.empty()) racks = conditions_.racks[static_cast<size_t>(dc)];
     for (int64_t rack = 0; rack < racks; ++rack) {
       const int64_t nodes_max = dcs == 1 || is_large ? 4 : 2;
       int64_t nodes = churn_ || random_.percent(50) ? 1 : random_.between(1, nodes_max);

@@ -16,6 +16,7 @@
 //   fills.cc     one rack fills all others, with checks of its own
 //   rot.cc       values that a disk does not give back
 //   holes.cc     disks that were salvaged
+//   partings.cc  a data center that is given up
 //   checks.cc, checks_end.cc    what must hold, always and at the end
 #pragma once
 
@@ -164,6 +165,7 @@ class World {
   void route(NodeIndex node, const Note& note);
   void tend(NodeIndex node, const View& view);
   void note_given_up(const View& view);
+  void note_late(Stamp known_by_all);
   void run_command(NodeIndex node, uint16_t lane, const Outbox::Run& run);
   // Returns nothing when values are on disk.
   [[nodiscard]] std::optional<std::string> run_op(NodeIndex node, uint64_t id,
@@ -293,6 +295,11 @@ class World {
   void play_holes(NodeIndex behind);
   void salvage_disks();
 
+  // Partings.
+  void play_parting(NodeIndex node);
+  void part(NodeIndex a, NodeIndex b, int64_t cut_us, int64_t return_us);
+  void disturb_parting(uint16_t dc);
+
   // Checks.
   void look();
   [[nodiscard]] bool was_written_meanwhile(const std::string& key, const HeldKey& held,
@@ -385,6 +392,7 @@ class World {
   std::vector<Flushing> flushes_;
   std::vector<Flushing> flushable_;
   Fill fill_;
+  int64_t parted_until_us_ = 0;
   uint64_t next_op_ = 1;
   std::map<std::string, uint64_t> probes_;
   std::vector<std::string> failures_;
