@@ -185,6 +185,13 @@ Stamp Completeness::stale_until() const {
   return published_ == 0 ? std::min(horizon_, serves_since_) : std::max<Stamp>(known_by_all_, 1);
 }
 
+Stamp Completeness::reported_horizon() const {
+  Stamp latest = own_horizon_;
+  for (const auto& [source, horizon] : inherited_) latest = std::max(latest, horizon);
+  for (const auto& [node, peer] : peers_) latest = std::max(latest, peer.said.horizon);
+  return latest;
+}
+
 bool Completeness::can_replace(std::vector<NodeIndex> nodes, Stamp limit) const {
   std::erase_if(nodes, [&](NodeIndex node) {
     const Peer& peer = peers_.at(node);
@@ -201,12 +208,11 @@ bool Completeness::has_best_copy(Token token) const {
   bool is_only_copy = false;
   for (const auto& [node, peer] : peers_) {
     if (!topology_.owns(node, token)) continue;
-    const bool has_forgotten = peer.said.horizon > sound_;
     if (!peer.has_spoken) {
       has_silent = true;
     } else if (lacks_own_data(peer)) {
-      is_only_copy |= has_forgotten;
-    } else if (published_ != 0 || has_forgotten ||
+      is_only_copy |= has_forgotten(node);
+    } else if (published_ != 0 || has_forgotten(node) ||
                peer.said.complete > std::max(complete_, known_)) {
       // A node that was given up while it ran is behind all others.
       return false;

@@ -35,7 +35,7 @@
 //    them under rule 5. And a node is only as complete as the least complete part of its keys.
 // 8. A stale node stops serving at once, but keeps its data until it reaches peers that have all
 //    that it drops: they may fail first. It waits only so long for peers that have less, but
-//    without end while some are away and all others are stale, too.
+//    without end while some are away, and all others are stale too, or would not make it stale.
 // 9. Even then it keeps the slots of which it has the best copy. Where racks have different tokens,
 //    the peer that makes it stale may own none of these.
 // 10. A process publishes nothing while it is filled, or until it has heard of every peer, which
@@ -62,6 +62,8 @@
 // 17. Data that was salvaged has *holes*: keys of any age may be missing. Until the node is filled
 //    it reports neither that it is complete nor its horizon, or a peer would drop the last copy of
 //    such a key. It still distrusts peers by that horizon, and so stays as sound as it was.
+// 18. The peers that made a node stale may lose their data before it has dropped its own. When all
+//    peers have spoken or are given up, it goes by the horizons that are left, as after a restart.
 #pragma once
 
 #include <algorithm>
@@ -152,6 +154,14 @@ class Completeness {
   [[nodiscard]] bool is_stale(NodeIndex node) const {
     return !trusts(node) && peers_.at(node).has_spoken;
   }
+  // The present process of the peer has reported something; a horizon that makes this node stale.
+  [[nodiscard]] bool has_spoken(NodeIndex node) const { return peers_.at(node).has_spoken; }
+  [[nodiscard]] bool has_forgotten(NodeIndex node) const {
+    return peers_.at(node).said.horizon > sound_;
+  }
+  // Rule 18: no node reports the latest horizon any more; this one stops heeding it.
+  [[nodiscard]] bool is_horizon_lost() const { return reported_horizon() < horizon_; }
+  void lower_horizon() { horizon_ = reported_horizon(); }
   // Rule 5.
   [[nodiscard]] bool can_fill(NodeIndex node) const;
   // If the node is stale, the stamp up to which its data must be dropped; otherwise 0.
@@ -180,6 +190,7 @@ class Completeness {
   [[nodiscard]] Stamp own_end() const {
     return has_old_data_ ? known_ : std::max(complete_, known_);
   }
+  [[nodiscard]] Stamp reported_horizon() const;
   [[nodiscard]] bool has_best_copy(Token token) const;
   // Rules 10 and 16: what the node has pulled has nothing that was made void up to here.
   [[nodiscard]] Stamp fresh_until() const { return std::min(joined_, borrowed_); }

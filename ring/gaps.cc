@@ -79,6 +79,7 @@ void Gaps::filled(Stamp clock) {
 }
 
 void Gaps::parted(NodeIndex node, Stamp known) {
+  if (is_planted(PlantedFault::kNoParting)) return;
   const bool is_open = open_.contains(node) && open_.at(node).until == Gap::kEndless;
   if (!is_open && is_replica(node)) add({node, known, Gap::kEndless}, &open_);
 }

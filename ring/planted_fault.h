@@ -62,6 +62,9 @@ enum class PlantedFault : uint8_t {
   kForgetsDrop,         // A node that ended while it dropped its data restarts as complete.
   kBelievesGivenUp,     // An empty node is filled by one that does not know that it was given up.
   kHolesComplete,       // Salvaged data claims what it did before.
+  kNoParting,           // A data center that is given up leaves no gap.
+  kDropsBesideEmpty,    // A stale node stops waiting for silent peers when an empty one is up.
+  kStaysStale,          // A horizon counts although all that had reached it are lost.
 };
 
 #ifdef DYNO_PLANTED_FAULTS

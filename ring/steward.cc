@@ -477,8 +477,10 @@ void Steward::make_view() {
 }
 
 std::string Steward::describe() const {
+  const bool waits = is_dropping() && !has_begun_drop() && is_cut_off();
   return "state " + std::string(node_state_name(own_state())) +
          (is_superseded_ ? ", another process has taken its place\n" : "\n") +
+         (waits ? "stale, keeps its data until absent nodes are back or forgotten\n" : "") +
          detector_.describe() + completeness_.describe() + gaps_.describe() + frontier_.describe() +
          anti_entropy_.describe() + bootstrap_.describe();
 }

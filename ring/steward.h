@@ -158,6 +158,10 @@ class Steward {
   // Drops the data of a stale node; false until that is done.
   [[nodiscard]] bool drop_if_stale(Now now);
   [[nodiscard]] bool may_drop(Now now);
+  // Each peer that shares keys is up and has reported its horizon, or is given up.
+  [[nodiscard]] bool has_heard_all() const;
+  [[nodiscard]] bool is_cut_off() const;
+  void lower_horizon();
   [[nodiscard]] bool has_begun_drop() const { return drops_anyway_us_ == 0; }
   // The writes of a peer that is up arrive, but seconds late.
   [[nodiscard]] bool is_lagging() const;

@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "ring/planted_fault.h"
 #include "ring/steward.h"
 
 namespace dyno {
@@ -57,20 +58,49 @@ bool Steward::drop_if_stale(Now now) {
   return true;
 }
 
+bool Steward::has_heard_all() const {
+  return std::ranges::all_of(topology_.node(self_).sharers, [this](NodeIndex node) {
+    return state_of(node) == NodeState::kDown ? absence_.is_given_up(node)
+                                              : completeness_.has_spoken(node);
+  });
+}
+
+// Whatever has made this node stale is only at peers that are away.
+bool Steward::is_cut_off() const {
+  std::vector<NodeIndex> peers = topology_.node(self_).sharers;
+  const size_t away =
+      std::erase_if(peers, [this](NodeIndex node) { return state_of(node) == NodeState::kDown; });
+  const bool expects_more = !has_heard_all() && !is_planted(PlantedFault::kDropsBesideEmpty);
+  return away != 0 && std::ranges::all_of(peers, [&](NodeIndex node) {
+           return completeness_.is_stale(node) ||
+                  (expects_more && !completeness_.has_forgotten(node));
+         });
+}
+
+// Rule 18 of completeness.h. The node may still be stale, up to an earlier stamp.
+void Steward::lower_horizon() {
+  completeness_.lower_horizon();
+  dropping_until_ = completeness_.stale_until();
+  drops_anyway_us_ = kNever;
+  if (dropping_until_ == 0 && completeness_.complete() != 0) bootstrap_.resume();
+}
+
 // Rule 8 of completeness.h.
 bool Steward::may_drop(Now now) {
   if (has_begun_drop()) return true;
   if (would_flush_others_) return false;
-  std::vector<NodeIndex> peers = topology_.node(self_).sharers;
-  const size_t away =
-      std::erase_if(peers, [this](NodeIndex node) { return state_of(node) == NodeState::kDown; });
-  const auto is_stale = [this](NodeIndex node) { return completeness_.is_stale(node); };
-  const bool is_cut_off = peers.empty() || (away != 0 && std::ranges::all_of(peers, is_stale));
+  const bool is_orphan =
+      completeness_.is_horizon_lost() && has_heard_all() && !is_planted(PlantedFault::kStaysStale);
   const int64_t late_us = now.mono_us + Bootstrap::kPatienceUs;
-  drops_anyway_us_ = is_cut_off ? kNever : std::min(drops_anyway_us_, late_us);
-  std::erase_if(peers, [this](NodeIndex node) { return state_of(node) == NodeState::kLoading; });
+  drops_anyway_us_ = is_cut_off() && !is_orphan ? kNever : std::min(drops_anyway_us_, late_us);
+  std::vector<NodeIndex> peers = topology_.node(self_).sharers;
+  std::erase_if(peers, [this](NodeIndex node) { return state_of(node) <= NodeState::kLoading; });
   const bool can_replace = completeness_.can_replace(peers, dropping_until_);
   if (!can_replace && now.mono_us < drops_anyway_us_) return false;
+  if (!can_replace && is_orphan) {
+    lower_horizon();
+    return false;
+  }
   spared_ = can_replace ? SlotSet() : completeness_.best_slots();
   spared_after_ = gaps_.droppable(dropping_until_, completeness_.known());
   drops_anyway_us_ = 0;

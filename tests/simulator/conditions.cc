@@ -188,6 +188,13 @@ void set_partings(Conditions& c, Random& random) {
   if (random.percent(40)) c.racks = {3, random.between(2, 3), random.between(1, 2)};
 }
 
+void set_orphans(Conditions& c, Random& random) {
+  set_newest(c, random);
+  c.has_disks = c.syncs_known = c.awaits_syncs = random.percent(50);
+  c.is_crowded = random.percent(50);
+  if (c.is_crowded) c.racks = {3, 2};
+}
+
 constexpr SceneSetting kSettings[] = {
     {Scene::kLateAnswers, "late", set_late},
     {Scene::kLostWithMemory, "lost", set_lost},
@@ -213,6 +220,7 @@ constexpr SceneSetting kSettings[] = {
     {Scene::kStaleDonor, "donor", set_stale_donor, 2, 0xd0e0},
     {Scene::kHoles, "holes", set_holes, 2, 0x401e},
     {Scene::kPartings, "partings", set_partings, 2, 0x9a27},
+    {Scene::kOrphans, "orphans", set_orphans, 1, 0x0294},
 };
 
 }  // namespace

@@ -91,6 +91,7 @@ enum class Scene : uint8_t {
   kStaleDonor,
   kHoles,
   kPartings,
+  kOrphans,
 };
 
 struct SceneSetting {

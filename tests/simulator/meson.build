@@ -13,6 +13,7 @@ simulator_sources = files(
   'main.cc',
   'network.cc',
   'node_engine.cc',
+  'orphans.cc',
   'partings.cc',
   'processes.cc',
   'rot.cc',

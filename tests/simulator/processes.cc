@@ -115,6 +115,7 @@ void World::make_machines(NodeIndex node) {
   steward.lanes = static_cast<uint16_t>(conditions_.lanes);
   steward.claim = {1, process.address, topology_.node(node).address};
   if (conditions_.absence_us > 0) steward.absence.window_us = conditions_.absence_us;
+  steward.absence.ordered_us /= conditions_.hurry;
   steward.anti_entropy.age = age;
   steward.anti_entropy.wan_bytes_per_second = conditions_.wan_rate;
   steward.anti_entropy.piece_bytes = conditions_.piece_bytes;

@@ -17,6 +17,7 @@
 //   rot.cc       values that a disk does not give back
 //   holes.cc     disks that were salvaged
 //   partings.cc  a data center that is given up
+//   orphans.cc   stale nodes that are left alone
 //   checks.cc, checks_end.cc    what must hold, always and at the end
 #pragma once
 
@@ -299,6 +300,12 @@ class World {
   void play_parting(NodeIndex node);
   void part(NodeIndex a, NodeIndex b, int64_t cut_us, int64_t return_us);
   void disturb_parting(uint16_t dc);
+
+  // Orphans.
+  [[nodiscard]] bool is_orphan(NodeIndex node) const;
+  void play_orphans();
+  void lose_all_but_orphans();
+  void forget_lost(NodeIndex orphan);
 
   // Checks.
   void look();
