@@ -71,6 +71,10 @@ bool Absence::is_missed(Now now, NodeIndex node, const std::vector<bool>& is_the
   return silent_us >= options_.window_us && has_neighbour;
 }
 
+bool Absence::is_forgotten(NodeIndex node) const {
+  return is_given_up(node) && has(missing_.ordered, node);
+}
+
 bool Absence::awaits_majority() const {
   std::vector<bool> is_awaited;
   for (const Peer& peer : peers_) is_awaited.push_back(!peer.is_given_up);

@@ -76,6 +76,8 @@ class Absence {
   void look(Now now, const std::vector<bool>& is_there, bool is_crowded);
 
   [[nodiscard]] bool is_given_up(NodeIndex node) const { return peers_[node].is_given_up; }
+  // It is given up on an operator's order.
+  [[nodiscard]] bool is_forgotten(NodeIndex node) const;
   // More than half of the racks have no node that is given up. Only an operator can change that.
   [[nodiscard]] bool awaits_majority() const;
   // The node is given up with enough others for a quorum of their data center.

@@ -103,6 +103,12 @@ void Bootstrap::begin_anew(Now now) {
   }
 }
 
+void Bootstrap::resume() {
+  begin_with_data(true);
+  needs_donor_ = is_short_ = false;
+  for (auto& [node, peer] : peers_) peer.settled = false;
+}
+
 void Bootstrap::keep_out(Now now) {
   const bool has_donor = std::any_of(peers_.begin(), peers_.end(), [](const auto& entry) {
     return entry.second.given != Share::kNone || (entry.second.donor && entry.second.there);

@@ -90,8 +90,8 @@ class Bootstrap {
   // is up. Every serving peer is then a donor; after a while, those that cannot fill it suffice.
   // If only some of its keys have a donor, it waits for kLongPatienceUs.
   void begin_anew(Now now);
-  // It has kept its complete data after all.
-  void resume() { needs_donor_ = is_short_ = false; }
+  // It has kept its complete data after all: the peers that serve now are its donors.
+  void resume();
 
   // The node has lost writes that it had acknowledged, and any one peer may be alone in having
   // them. It serves only when it has pulled from all of its data center, or from all if it has

@@ -63,7 +63,8 @@
 //    it reports neither that it is complete nor its horizon, or a peer would drop the last copy of
 //    such a key. It still distrusts peers by that horizon, and so stays as sound as it was.
 // 18. The peers that made a node stale may lose their data before it has dropped its own. When all
-//    peers have spoken or are given up, it goes by the horizons that are left, as after a restart.
+//    peers have spoken, or an operator has given them up, it goes by the horizons that are left, as
+//    after a restart. Silence is not enough: a peer that returned would get old data.
 #pragma once
 
 #include <algorithm>

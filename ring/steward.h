@@ -158,7 +158,7 @@ class Steward {
   // Drops the data of a stale node; false until that is done.
   [[nodiscard]] bool drop_if_stale(Now now);
   [[nodiscard]] bool may_drop(Now now);
-  // Each peer that shares keys is up and has reported its horizon, or is given up.
+  // Each peer that shares keys is up and has reported its horizon, or is forgotten.
   [[nodiscard]] bool has_heard_all() const;
   [[nodiscard]] bool is_cut_off() const;
   void lower_horizon();

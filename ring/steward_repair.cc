@@ -60,7 +60,7 @@ bool Steward::drop_if_stale(Now now) {
 
 bool Steward::has_heard_all() const {
   return std::ranges::all_of(topology_.node(self_).sharers, [this](NodeIndex node) {
-    return state_of(node) == NodeState::kDown ? absence_.is_given_up(node)
+    return state_of(node) == NodeState::kDown ? absence_.is_forgotten(node)
                                               : completeness_.has_spoken(node);
   });
 }
@@ -79,6 +79,10 @@ bool Steward::is_cut_off() const {
 
 // Rule 18 of completeness.h. The node may still be stale, up to an earlier stamp.
 void Steward::lower_horizon() {
+  // One that returns after all has writes that no other node has.
+  for (const NodeIndex node : topology_.node(self_).sharers) {
+    if (absence_.is_given_up(node)) gaps_.parted(node, completeness_.known());
+  }
   completeness_.lower_horizon();
   dropping_until_ = completeness_.stale_until();
   drops_anyway_us_ = kNever;

@@ -282,6 +282,33 @@ class AbsenceTest(unittest.TestCase):
                 with ring.client(node) as client:
                     self.assertEqual(client.must("EXISTS", *KEYS), 0)
 
+    @heavy
+    def test_who_is_stale_keeps_its_data_when_the_others_are_lost(self):
+        with Ring(options=["--ring-hint-window=3"], route=links_of_last_rack) as ring:
+            replaced, lost, stale = ring.nodes
+            ring.call(stale, "MSET", *[word for key in KEYS for word in (key, "v")])
+            self.await_horizon(ring, stale)
+            for link in ring.links.values():
+                link.hold()
+            self.await_horizon(ring, replaced)
+            ring.links[replaced, stale].sever()
+            ring.links[replaced, stale].release()
+            ring.await_true("it is stale", lambda: self.state(ring, stale) == "LOADING")
+            ring.kill(replaced)
+            ring.kill(lost)
+            for link in ring.links.values():
+                link.sever()
+                link.release()
+            ring.options = []  # With the usual window, only the operator gives up the third.
+            ring.start(replaced)
+            time.sleep(9)  # More than it waits for peers that have less.
+            self.assertEqual(ring.figure(stale, "ring_old_data_dropped"), 0)
+            self.assertIn(b"keeps its data until", ring.call(stale, "RING", "TASKS"))
+            ring.give_up(stale, [lost])
+            ring.await_true("it serves", lambda: self.state(ring, stale) == "NORMAL")
+            for node in (stale, replaced):
+                until(lambda n=node: ring.call(n, "EXISTS", *KEYS) == len(KEYS), "it has all")
+
     def test_who_has_the_only_copy_keeps_it(self):
         with DiskRing(options=["--ring-hint-window=3", "--storage-mode=durable"]) as ring:
             first, second, away = ring.nodes
