@@ -102,6 +102,7 @@ def check(content, number):
     return require((content[2] > 0) == (change == 3), "%d ends at %r" % (number, content[2]))
 
 
+@heavy
 def large_collections_leave_and_return():
     """Their records are on disk anyway: what moves is what memory has of them."""
     with Node(fsync="no", options=list(LIMIT)) as node:

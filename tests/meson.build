@@ -47,11 +47,14 @@ src_tests = [
   'pending_replies', 'read_failures', 'read_queue', 'reply_windows', 'sparing', 'tls_stream',
 ]
 
+# Optimising the tests would take longer than running them: what they test is optimised.
+unoptimised = ['b_lto=false', 'optimization=g']
 doctest_main = static_library(
   'doctest_main',
   'doctest_main.cc',
   include_directories: root,
   implicit_include_directories: false,
+  override_options: unoptimised,
 )
 # Files of the process that stand for themselves.
 ring_store_sources = files('../src/peers/ring_store.cc', '../src/peers/ring_store_repair.cc')
@@ -72,7 +75,7 @@ foreach name, sources : {
       link_with: doctest_main,
       dependencies: [engine_dep, protocol_dep, ring_dep, xxhash_dep],
       build_by_default: false,
-      override_options: ['b_lto=false', 'optimization=g'],
+      override_options: unoptimised,
       link_args: without_lto,
     ),
     suite: ['unit', 'src'],
@@ -114,8 +117,7 @@ unit_objects = static_library(
   implicit_include_directories: false,
   dependencies: [config_dep, dyno_bench_dep],
   build_by_default: false,
-  # Optimising the tests would take longer than running them: what they test is optimised.
-  override_options: ['b_lto=false', 'optimization=g'] + one_by_one,
+  override_options: unoptimised + one_by_one,
 )
 foreach folder, names : unit_tests
   foreach name : names
@@ -234,7 +236,7 @@ foreach name, dep : {
     implicit_include_directories: false,
     dependencies: dep,
     link_args: fuzz ? ['-fsanitize=fuzzer'] : without_lto,
-    override_options: ['b_lto=false'],
+    override_options: fuzz ? ['b_lto=false'] : unoptimised,
     build_by_default: false,
   )
   fuzz_targets += fuzz_target

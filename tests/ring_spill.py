@@ -411,49 +411,55 @@ class RingSpillTest(unittest.TestCase):
                 ring.await_settled()
                 ring.assert_equal(names)
 
-    def test_verified_load(self):
+    def check_verified_load(self, mode):
         """Keys of a verified load leave memory and come back while nodes are killed and stopped."""
-        for mode in ("durable", "spill"):
-            with ColdRing(mode, FEW_HINTS) as ring:
-                stop = threading.Event()
+        with ColdRing(mode, FEW_HINTS) as ring:
+            stop = threading.Event()
 
-                def crowd_out():
-                    with ring.client(ring.nodes[0]) as client:
-                        for turn in range(1, 1000):
-                            for begin in range(0, COUNT, 100):
-                                if stop.is_set():
-                                    return
-                                names = range(begin, begin + 100)
-                                client.pipeline(
-                                    [("SET", "key:%d" % i, value_of(i, turn)) for i in names]
-                                )
-                                time.sleep(0.02)
-
+            def crowd_out():
                 with ring.client(ring.nodes[0]) as client:
-                    fill(client, COUNT)
-                crowd = threading.Thread(target=crowd_out)
-                crowd.start()
-                load = ring_verify.start_load(ring, ["-d", "100"])
-                try:
-                    time.sleep(3)
-                    ring.kill(ring.nodes[1])
-                    ring.await_nodes_up(ring.nodes[0], 2)
-                    ring.start(ring.nodes[1])
-                    ring.await_normal(ring.nodes)
-                    ring.pause(ring.nodes[2])
-                    ring.await_nodes_up(ring.nodes[0], 2)
-                    ring.resume(ring.nodes[2])
-                    ring.await_normal(ring.nodes)
-                    time.sleep(3)
-                    stop.set()
-                    run = ring_verify.end_load(load)
-                finally:
-                    stop.set()
-                    crowd.join()
-                    load.kill()
-                self.assertGreater(run["requests"], 500 / ALLOWANCE)
-                ring.await_settled()
-                self.require_cold(ring, COUNT // 8)
+                    for turn in range(1, 1000):
+                        for begin in range(0, COUNT, 100):
+                            if stop.is_set():
+                                return
+                            names = range(begin, begin + 100)
+                            client.pipeline(
+                                [("SET", "key:%d" % i, value_of(i, turn)) for i in names]
+                            )
+                            time.sleep(0.02)
+
+            with ring.client(ring.nodes[0]) as client:
+                fill(client, COUNT)
+            crowd = threading.Thread(target=crowd_out)
+            crowd.start()
+            load = ring_verify.start_load(ring, ["-d", "100"])
+            try:
+                time.sleep(3)
+                ring.kill(ring.nodes[1])
+                ring.await_nodes_up(ring.nodes[0], 2)
+                ring.start(ring.nodes[1])
+                ring.await_normal(ring.nodes)
+                ring.pause(ring.nodes[2])
+                ring.await_nodes_up(ring.nodes[0], 2)
+                ring.resume(ring.nodes[2])
+                ring.await_normal(ring.nodes)
+                time.sleep(3)
+                stop.set()
+                run = ring_verify.end_load(load)
+            finally:
+                stop.set()
+                crowd.join()
+                load.kill()
+            self.assertGreater(run["requests"], 500 / ALLOWANCE)
+            ring.await_settled()
+            self.require_cold(ring, COUNT // 8)
+
+    def test_verified_load_with_spill(self):
+        self.check_verified_load("spill")
+
+    @heavy
+    def test_verified_load_with_durable(self):
+        self.check_verified_load("durable")
 
     @heavy
     def test_the_values_for_writes_that_come_one_by_one_are_read_together(self):
