@@ -199,8 +199,11 @@ bool Bootstrap::has_pulled_all() const {
 
 bool Bootstrap::may_begin_again(Now now) const {
   const int64_t waited_us = now.mono_us - anew_us_;
+  const bool misses_data = std::ranges::any_of(
+      peers_, [](const auto& entry) { return !entry.second.there && entry.second.can_fill; });
   std::vector<NodeIndex> donors;
   for (const auto& [node, peer] : peers_) {
+    if (misses_data && !peer.can_fill && peer.given == Share::kNone) continue;
     if (peer.pulled && (peer.can_fill || waited_us > kPatienceUs)) donors.push_back(node);
   }
   return topology_.is_covered(self_, donors) || (!donors.empty() && waited_us > kLongPatienceUs);

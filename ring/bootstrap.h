@@ -88,7 +88,8 @@ class Bootstrap {
   void pulled(NodeIndex node, Supply supply);
   // The node has dropped its data: it stops serving until it is filled again, however long no donor
   // is up. Every serving peer is then a donor; after a while, those that cannot fill it suffice.
-  // If only some of its keys have a donor, it waits for kLongPatienceUs.
+  // If only some of its keys have a donor, it waits for kLongPatienceUs. Nodes that have dropped
+  // together do not suffice for each other while a peer that could fill them is away.
   void begin_anew(Now now);
   // It has kept its complete data after all: the peers that serve now are its donors.
   void resume();

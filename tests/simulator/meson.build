@@ -58,6 +58,9 @@ test('simulator_contention', simulator, args: ['--scene', 'contention', '--seeds
 # A node lost a key's tombstones, got an old state, and asked the others only when theirs had gone.
 test('simulator_lost_tombstones', simulator, args: ['--scene', 'rot', '--seeds', '292'],
      suite: ['unit', 'ring'])
+# Two nodes dropped their data, were cut off again, filled each other with nothing, and served.
+test('simulator_empty_equals', simulator, args: ['--scene', 'partings', '--seeds', '37'],
+     suite: ['unit', 'ring'])
 # Checks that the simulator finds planted mistakes. About one seed in a hundred finds the rarest. If
 # a change of the ring makes these seeds miss it, others find it (--control NAME --seeds 601..1000).
 test('simulator_controls', simulator, args: ['--controls', '--seeds', '201..600'], suite: ['unit', 'ring'],
