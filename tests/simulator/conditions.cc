@@ -219,7 +219,7 @@ constexpr SceneSetting kSettings[] = {
     {Scene::kRot, "rot", set_rot, 4, 0x2077},
     {Scene::kStaleDonor, "donor", set_stale_donor, 2, 0xd0e0},
     {Scene::kHoles, "holes", set_holes, 2, 0x401e},
-    {Scene::kPartings, "partings", set_partings, 2, 0x9a27},
+    {Scene::kPartings, "partings", set_partings, 2, 0x9a28},
     {Scene::kOrphans, "orphans", set_orphans, 1, 0x0294},
 };
 

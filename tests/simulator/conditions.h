@@ -98,8 +98,8 @@ struct SceneSetting {
   Scene scene;
   std::string_view name;  // For --scene.
   void (*set)(Conditions& c, Random& random);
-  int percent = 0;  // Of the seeds that earlier ones have left; 0: see World::draw_scene().
-  uint64_t salt = 0;
+  int percent = 0;    // Of the seeds that earlier ones have left; 0: see World::draw_scene().
+  uint64_t salt = 0;  // Such that the scene takes no seed which a test names.
 };
 [[nodiscard]] std::span<const SceneSetting> scene_settings();
 // REQUIRES: not kNone.

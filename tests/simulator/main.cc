@@ -191,7 +191,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kBelievesGivenUp, "believes given up", 207, Scene::kStaleDonor},
     {dyno::PlantedFault::kHolesComplete, "holes complete", 202, Scene::kHoles},
     {dyno::PlantedFault::kNoParting, "no parting", 201, Scene::kPartings},
-    {dyno::PlantedFault::kDropsBesideEmpty, "drops beside empty", 201, Scene::kOrphans},
+    {dyno::PlantedFault::kDropsBesideEmpty, "drops beside empty", 203, Scene::kOrphans},
     {dyno::PlantedFault::kStaysStale, "stays stale", 201, Scene::kOrphans},
     {dyno::PlantedFault::kNone, "whole key wins", 201, Scene::kNone,
      &dyno::PlantedFaults::whole_key_wins},
