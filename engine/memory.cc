@@ -370,7 +370,7 @@ void* allocate_tight(size_t size) {
 void release(void* object) {
   if (object == nullptr) return;
   ThreadCache& own = cache();
-  if (in_spans(object)) [[likely]] {
+  if (DYNO_SPANS && in_spans(object)) [[likely]] {
     size_t index = class_in_spans(object);
     own.count(-static_cast<int64_t>(class_bytes(index)));
     ThreadCache::List& list = own.lists[index];
@@ -386,7 +386,7 @@ void release(void* object) {
 }
 
 size_t usable_bytes(const void* object) {
-  if (in_spans(object)) return class_bytes(class_in_spans(object));
+  if (DYNO_SPANS && in_spans(object)) return class_bytes(class_in_spans(object));
   return ::malloc_usable_size(const_cast<void*>(object));
 }
 
@@ -448,7 +448,7 @@ size_t choose_thin_spans(bool strays) {
 }
 
 bool in_thin_span(const void* object) {
-  return in_spans(object) &&
+  return DYNO_SPANS && in_spans(object) &&
          std::atomic_ref(span_of(object)->fate).load(std::memory_order_relaxed) != Span::kStays;
 }
 
