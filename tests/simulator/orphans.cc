@@ -3,8 +3,6 @@
 // The scene in which nodes hear that they were given up, just before all others are lost for good:
 // rules 8 and 18 of ring/completeness.h. These *orphans* are the last node, or the last data center
 // if there are several. They must keep their data, and serve once the others are forgotten.
-#include <algorithm>
-
 #include "tests/simulator/world.h"
 
 namespace dyno::simulator {
@@ -16,10 +14,11 @@ bool World::is_orphan(NodeIndex node) const {
 
 // The others can dial first, so that the orphans hear of the horizon and cannot be filled. Once.
 void World::play_orphans() {
-  if (late_from_ != 0 || !is_long_whole()) return;
+  if (parted_until_us_ != 0 || !is_long_whole()) return;
   late_from_ = 1;
   const int64_t cut_us = fault_random_.between(4000, 8000) * kMs;
   const int64_t lost_us = cut_us + 3 * kSecond;
+  parted_until_us_ = now_us_ + lost_us;
   for (NodeIndex orphan = 0; orphan < processes_.size(); ++orphan) {
     for (NodeIndex other = 0; other < processes_.size(); ++other) {
       if (!is_orphan(orphan) || is_orphan(other)) continue;

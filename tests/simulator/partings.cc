@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The scene in which a data center is cut off until the others give it up, and goes on by itself:
-// rules 6 and 8 of ring/gaps.h. The line returns link by link, while nodes on both sides restart or
+// rule 6 of ring/gaps.h. The line returns link by link, while nodes on both sides restart or
 // stay away. No disk loses anything, so every write of a quorum must survive.
-#include <algorithm>
+#include <utility>
 
 #include "tests/simulator/world.h"
 
