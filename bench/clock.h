@@ -11,6 +11,10 @@ namespace dyno::bench {
 inline constexpr uint64_t kSecond_ns = 1'000'000'000;
 inline constexpr uint64_t kMillisecond_ns = 1'000'000;
 
+inline uint64_t ns_of(double seconds) {
+  return static_cast<uint64_t>(seconds * static_cast<double>(kSecond_ns));
+}
+
 inline uint64_t now_ns() {
   timespec at;
   clock_gettime(CLOCK_MONOTONIC, &at);

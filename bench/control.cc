@@ -17,7 +17,7 @@ namespace dyno::bench {
 
 namespace {
 
-constexpr size_t kBufferBytes = 64 * 1024;
+constexpr size_t kControlBufferBytes = 64 * 1024;
 constexpr size_t kCaptureMax = 8u << 20;
 
 template <typename Words>
@@ -68,7 +68,7 @@ bool Control::connect(const ServerAccess& access, size_t endpoint, unsigned time
   begin_ = end_ = 0;
   parser_.reset();
   parser_.capture(kCaptureMax);
-  buffer_.resize(kBufferBytes);
+  buffer_.resize(kControlBufferBytes);
   fd_ = ::socket(target.address.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (fd_ < 0) {
     error_ = std::strerror(errno);

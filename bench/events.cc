@@ -22,9 +22,9 @@ namespace dyno::bench {
 
 namespace {
 
-constexpr unsigned kTimeout_ms = 10'000;
+constexpr unsigned kEventTimeout_ms = 10'000;
 
-void nap() {
+void nap_briefly() {
   std::this_thread::sleep_for(std::chrono::milliseconds(2));
 }
 
@@ -64,9 +64,9 @@ void Events::run_one(const EventSpec& spec, uint64_t origin_ns) {
       origin_ns + static_cast<uint64_t>(spec.at_s * static_cast<double>(kSecond_ns));
   while (now_ns() < due) {
     if (!spec.shell && !connected && now_ns() + kSecond_ns > due) {
-      connected = control.connect(access_, 0, kTimeout_ms);
+      connected = control.connect(access_, 0, kEventTimeout_ms);
     }
-    nap();
+    nap_briefly();
     const std::lock_guard guard(lock_);
     if (cancelled_) return;
   }
@@ -77,7 +77,7 @@ void Events::run_one(const EventSpec& spec, uint64_t origin_ns) {
   const uint64_t begin = now_ns();
   const double at_s = static_cast<double>(begin - origin_ns) / static_cast<double>(kSecond_ns);
   Reply reply;
-  if ((connected || control.connect(access_, 0, kTimeout_ms)) && control.call(*words, reply)) {
+  if ((connected || control.connect(access_, 0, kEventTimeout_ms)) && control.call(*words, reply)) {
     const std::string outcome = reply.kind == ReplyKind::kError ? ": " + printable(reply.text) : "";
     mark(at_s, spec.command + outcome, static_cast<double>(now_ns() - begin) / 1e6);
   } else {
@@ -117,7 +117,7 @@ void Events::finish() {
         waitpid(child, nullptr, 0);
         break;
       }
-      nap();
+      nap_briefly();
     }
   }
   children_.clear();

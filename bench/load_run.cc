@@ -26,10 +26,6 @@ constexpr auto kLook = std::chrono::milliseconds(20);
 double seconds_of(uint64_t ns) {
   return static_cast<double>(ns) / static_cast<double>(kSecond_ns);
 }
-uint64_t ns_of(double seconds) {
-  return static_cast<uint64_t>(seconds * static_cast<double>(kSecond_ns));
-}
-
 Histogram collect(const RunResult& run, int operation, int endpoint, Histogram Cell::*which) {
   Histogram all;
   for (size_t e = 0; e < run.endpoints.size(); ++e) {

@@ -41,7 +41,7 @@ void add_latency(JsonWriter& json, const RunResult& run, int operation, int endp
   if (run.open_loop) add_histogram(json, "intended_us", run.intended(operation, endpoint), buckets);
 }
 
-void add_series(JsonWriter& json, const RunResult& run) {
+void write_series(JsonWriter& json, const RunResult& run) {
   json.key("series").open_array();
   for (const SeriesPoint& point : run.series) {
     json.open_object();
@@ -61,7 +61,7 @@ void add_series(JsonWriter& json, const RunResult& run) {
   json.close_array();
 }
 
-void add_verify(JsonWriter& json, const VerifyFindings& findings) {
+void write_verify(JsonWriter& json, const VerifyFindings& findings) {
   json.key("verify").open_object();
   json.field("failed", findings.failed());
   json.field("reads_checked", findings.reads_checked);
@@ -81,7 +81,7 @@ void add_verify(JsonWriter& json, const VerifyFindings& findings) {
   json.close_array().close_object();
 }
 
-void add_errors(JsonWriter& json, const RunResult& run) {
+void write_errors(JsonWriter& json, const RunResult& run) {
   json.field("failed", run.total.failed);
   json.field("error_replies", run.total.error_replies);
   json.field("unanswered", run.total.unanswered);
@@ -138,7 +138,7 @@ void add_run(JsonWriter& json, const RunResult& run, bool buckets) {
     json.close_object();
   }
   json.close_array();
-  add_errors(json, run);
+  write_errors(json, run);
   json.key("events").open_array();
   for (const EventMark& event : run.events) {
     json.open_object().field("at_s", event.at_s).field("text", event.text);
@@ -161,8 +161,8 @@ void add_run(JsonWriter& json, const RunResult& run, bool buckets) {
     json.close_object();
   }
   json.close_object();
-  if (run.verify) add_verify(json, *run.verify);
-  add_series(json, run);
+  if (run.verify) write_verify(json, *run.verify);
+  write_series(json, run);
   json.close_object();
 }
 

@@ -22,10 +22,6 @@ constexpr unsigned kLoadClients = 8;
 constexpr unsigned kLoadBatchBytes = 1u << 20;
 constexpr double kDrainMax_s = 2;
 
-uint64_t ns_of(double seconds) {
-  return static_cast<uint64_t>(seconds * static_cast<double>(kSecond_ns));
-}
-
 std::string text_of(double number) {
   char text[40];
   std::snprintf(text, sizeof text, "%.6g", number);

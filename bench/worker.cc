@@ -18,7 +18,6 @@ namespace {
 
 constexpr size_t kBufferBytes = 128 * 1024;
 constexpr int kEventsMax = 256;
-constexpr uint64_t kCheck_ns = 50'000'000;
 
 uint64_t share(uint64_t total, unsigned lane, unsigned lanes) {
   return total / lanes + (lane < total % lanes ? 1 : 0);

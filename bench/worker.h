@@ -40,6 +40,8 @@ class Worker {
   static constexpr uint64_t kTick_ns = 250'000'000;
 
  private:
+  static constexpr uint64_t kCheck_ns = 50'000'000;
+
   // Requests that share everything a latency depends on are recorded as one entry.
   struct Streak {
     Cell* cell = nullptr;

@@ -13,7 +13,6 @@ namespace dyno::bench {
 
 namespace {
 
-constexpr uint64_t kCheck_ns = 50'000'000;
 constexpr uint64_t kBackoff_ns = 50'000'000;
 
 }  // namespace

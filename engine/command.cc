@@ -13,7 +13,7 @@ namespace dyno {
 namespace {
 
 // Longest name of a command or of "PARENT|SUB".
-constexpr size_t kNameBytesMax = 64;
+constexpr size_t kCommandNameBytesMax = 64;
 
 // The first eight bytes, with letters in upper case. Other bytes change too, but never into
 // letters, so that for names of only letters comparing prefixes is as good as comparing texts.
@@ -73,7 +73,7 @@ bool keys_counted_with_destination(Args args, std::vector<int>* indexes) {
 
 void CommandTable::add(std::span<const CommandSpec> rows) {
   for (const CommandSpec& row : rows) {
-    DYNO_CHECK(row.name.size() <= kNameBytesMax && row.arity != 0);
+    DYNO_CHECK(row.name.size() <= kCommandNameBytesMax && row.arity != 0);
     all_.push_back(row);
     if (row.is_container()) add_help(row);
   }
@@ -115,7 +115,7 @@ void CommandTable::rebuild() {
 }
 
 const CommandTable::Bucket* CommandTable::find_bucket(std::string_view name) const {
-  if (name.empty() || name.size() > kNameBytesMax) return nullptr;
+  if (name.empty() || name.size() > kCommandNameBytesMax) return nullptr;
   uint64_t prefix = prefix_of(name);
   size_t at = mix(prefix, name.size()) & (buckets_.size() - 1);
   for (; buckets_[at].spec != nullptr; at = (at + 1) & (buckets_.size() - 1)) {

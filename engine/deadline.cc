@@ -11,7 +11,7 @@
 namespace dyno {
 namespace {
 
-void refuse(Context& context) {
+void refuse_deadline(Context& context) {
   context.error("ERR invalid expire time in '" + to_lower(context.spec->name) + "' command");
 }
 
@@ -25,12 +25,14 @@ std::optional<int64_t> read_deadline(Context& context, std::string_view text, Ti
     return std::nullopt;
   }
   int64_t value = *parsed;
-  if (positive && value <= 0) return refuse(context), std::nullopt;
+  if (positive && value <= 0) return refuse_deadline(context), std::nullopt;
   if (unit.seconds) {
-    if (value > LLONG_MAX / 1000 || value < LLONG_MIN / 1000) return refuse(context), std::nullopt;
+    if (value > LLONG_MAX / 1000 || value < LLONG_MIN / 1000)
+      return refuse_deadline(context), std::nullopt;
     value *= 1000;
   }
-  if (!unit.absolute && value > LLONG_MAX - context.now_ms) return refuse(context), std::nullopt;
+  if (!unit.absolute && value > LLONG_MAX - context.now_ms)
+    return refuse_deadline(context), std::nullopt;
   if (!unit.absolute) value += context.now_ms;
   return value;
 }

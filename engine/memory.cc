@@ -68,7 +68,7 @@ constexpr size_t kClassCount = class_index(kSmallBytesMax) + 1;
 static_assert(class_bytes_of(kClassCount - 1) == kSmallBytesMax);
 static_assert(kClassCount <= 256);
 // Most smaller objects are entries or elements; most tables are larger.
-constexpr SpanArea area_of(size_t index) {
+constexpr SpanArea area_of_class(size_t index) {
   return class_bytes_of(index) < 128 ? SpanArea::kEntries : SpanArea::kTables;
 }
 // A free object holds a pointer.
@@ -101,7 +101,7 @@ class SizeClass {
     if (spans_ == nullptr && thin_ != nullptr && thin_->fate == Span::kThin) {
       set_fate(thin_, Span::kStays);
     }
-    if (spans_ == nullptr) link(take_span(area_of(index), static_cast<uint8_t>(index)));
+    if (spans_ == nullptr) link(take_span(area_of_class(index), static_cast<uint8_t>(index)));
     Span* span = spans_;
     size_t bytes = class_bytes(index);
     size_t taken = 0;

@@ -12,7 +12,7 @@ namespace {
 // Values with fewer elements are freed where they are deleted: queueing would cost as much.
 constexpr size_t kFreedAtOnceElements = 64;
 // Elements freed between two looks at the clock.
-constexpr size_t kStepElements = 256;
+constexpr size_t kReclaimStepElements = 256;
 constexpr int64_t kLongQueueEntries = 64;
 constexpr int64_t kTurnUsMax = 50'000;
 
@@ -39,7 +39,7 @@ void Reclaimer::give(std::unique_ptr<EntryTable[]> tables, int64_t entry_count) 
 
 bool Reclaimer::step(Flushed& flushed) {
   EntryTable& table = flushed.tables[flushed.table];
-  uint64_t next = table.scan(flushed.position, kStepElements, [&](uint64_t* word) {
+  uint64_t next = table.scan(flushed.position, kReclaimStepElements, [&](uint64_t* word) {
     // A scan reads only the words, so an entry may be freed as soon as it has been visited.
     Entry* entry = EntryTable::node(*word);
     pending_.fetch_sub(1, std::memory_order_relaxed);
@@ -78,8 +78,8 @@ bool Reclaimer::run(int64_t budget_us) {
     }
     bool done = false;
     do {
-      done =
-          entry != nullptr ? value_ops(entry).destroy_some(entry, kStepElements) : step(*flushed);
+      done = entry != nullptr ? value_ops(entry).destroy_some(entry, kReclaimStepElements)
+                              : step(*flushed);
     } while (!done && monotonic_us() < end_us);
     if (done && entry != nullptr) {
       memory::release(entry);

@@ -8,7 +8,7 @@ namespace dyno {
 namespace {
 
 // Nodes report ascending lists. If a peer's list is not ascending, this node only waits longer.
-bool has(const std::vector<uint16_t>& nodes, NodeIndex node) {
+bool is_among_sorted(const std::vector<uint16_t>& nodes, NodeIndex node) {
   return std::binary_search(nodes.begin(), nodes.end(), node);
 }
 
@@ -29,10 +29,10 @@ void Absence::look(Now now, const std::vector<bool>& is_there, bool is_crowded) 
   const bool has_majority = this->has_majority(is_there);
   for (Peer& peer : peers_) peer.is_given_up = false;
   for (uint16_t node : missing_.nodes) {
-    if (!has_majority && !has(missing_.ordered, node)) continue;
+    if (!has_majority && !is_among_sorted(missing_.ordered, node)) continue;
     const std::vector<NodeIndex>& sharers = topology_.node(self_).sharers;
     peers_[node].is_given_up = std::all_of(sharers.begin(), sharers.end(), [&](NodeIndex other) {
-      return !is_there[other] || has(peers_[other].said.nodes, node);
+      return !is_there[other] || is_among_sorted(peers_[other].said.nodes, node);
     });
   }
 }
@@ -47,7 +47,7 @@ void Absence::look_for(Now now, const std::vector<bool>& is_there, bool is_crowd
     }
     bool is_ordered = peer.is_ordered;
     for (NodeIndex other = 0; other < peers_.size(); ++other) {
-      is_ordered |= is_there[other] && has(peers_[other].said.ordered, node);
+      is_ordered |= is_there[other] && is_among_sorted(peers_[other].said.ordered, node);
     }
     is_ordered &= now.mono_us - peer.heard_us >= options_.ordered_us;
     if (is_ordered) missing_.ordered.push_back(node);
@@ -65,14 +65,14 @@ bool Absence::is_missed(Now now, NodeIndex node, const std::vector<bool>& is_the
   for (NodeIndex other = 0; other < peers_.size(); ++other) {
     if (!is_there[other]) continue;
     has_neighbour |= topology_.same_dc(other, node);
-    is_missed_by_others |= has(peers_[other].said.nodes, node);
+    is_missed_by_others |= is_among_sorted(peers_[other].said.nodes, node);
   }
   if (is_crowded || is_missed_by_others) return true;
   return silent_us >= options_.window_us && has_neighbour;
 }
 
 bool Absence::is_forgotten(NodeIndex node) const {
-  return is_given_up(node) && has(missing_.ordered, node);
+  return is_given_up(node) && is_among_sorted(missing_.ordered, node);
 }
 
 bool Absence::awaits_majority() const {

@@ -7,7 +7,7 @@
 namespace dyno {
 namespace {
 
-void add(std::vector<PeerAddress>* addresses, const PeerAddress& address) {
+void add_address(std::vector<PeerAddress>* addresses, const PeerAddress& address) {
   if (address.host.empty() || address.port == 0) return;
   if (std::find(addresses->begin(), addresses->end(), address) == addresses->end()) {
     addresses->push_back(address);
@@ -90,7 +90,7 @@ std::vector<AddressBook::Reached> AddressBook::reached_since(uint64_t version) c
 void AddressBook::hear(Entry* entry, const PeerAddress& address) {
   if (!entry->has_moved) return;
   std::vector<PeerAddress>& heard = entry->heard;
-  add(&heard, address);
+  add_address(&heard, address);
   if (heard.size() > kAddressesMax) heard.erase(heard.begin());
 }
 
@@ -109,10 +109,10 @@ const SharedAddresses& AddressBook::shared() {
 NodeAddresses AddressBook::addresses_of(NodeIndex node) const {
   const Entry& entry = entries_[node];
   NodeAddresses addresses{{}, entry.listens, entry.clients, entry.reached_by_others};
-  add(&addresses.dialed, entry.reached);
+  add_address(&addresses.dialed, entry.reached);
   const PeerAddress& listed = topology_.node(node).address;
-  if (entry.has_moved || is_host_name(listed.host)) add(&addresses.dialed, listed);
-  for (const PeerAddress& address : entry.heard) add(&addresses.dialed, address);
+  if (entry.has_moved || is_host_name(listed.host)) add_address(&addresses.dialed, listed);
+  for (const PeerAddress& address : entry.heard) add_address(&addresses.dialed, address);
   return addresses;
 }
 

@@ -9,7 +9,7 @@
 namespace dyno {
 namespace {
 
-constexpr int64_t kAgainUs = 500 * kMicrosPerMs;  // After an aborted pull.
+constexpr int64_t kPullAgainUs = 500 * kMicrosPerMs;  // After an aborted pull.
 // After a pull with refused states, which may only become valid with time.
 constexpr int64_t kRefusedAgainUs = 2000 * kMicrosPerMs;
 
@@ -106,7 +106,7 @@ void AntiEntropy::abort(Now now, Peer& peer) {
   }
   peer.wants_fetched.merge(peer.round->fetched);
   peer.round.reset();
-  peer.not_before_us = now.mono_us + kAgainUs;
+  peer.not_before_us = now.mono_us + kPullAgainUs;
   ++counts_.aborted;
 }
 

@@ -11,7 +11,7 @@
 namespace dyno {
 namespace {
 
-void add(const Gap& gap, std::map<NodeIndex, Gap>* gaps) {
+void add_gap(const Gap& gap, std::map<NodeIndex, Gap>* gaps) {
   Gap& joined = gaps->try_emplace(gap.node, gap).first->second;
   joined.from = std::min(joined.from, gap.from);
   const bool is_endless = joined.until == Gap::kEndless || gap.until == Gap::kEndless;
@@ -44,7 +44,7 @@ bool Gaps::is_replica(NodeIndex node) const {
 void Gaps::begin(bool is_complete, const GapList& stored) {
   if (is_complete) unpulled_.clear();
   for (const Gap& gap : stored.gaps) {
-    if (is_replica(gap.node)) add(gap, &open_);
+    if (is_replica(gap.node)) add_gap(gap, &open_);
     if (gap.node != self_) continue;
     is_needed_ |= gap.from == 0;
     if (gap.from != 0) kept_from_ = gap.from;
@@ -63,7 +63,7 @@ std::map<NodeIndex, Gap> Gaps::all() const {
     std::map<NodeIndex, Stamp> others = completes_;
     others.erase(node);
     const std::optional<Stamp> from = best_for_all_keys<std::greater<>>(topology_, self_, others);
-    if (from) add({node, *from, std::numeric_limits<Stamp>::max()}, &gaps);
+    if (from) add_gap({node, *from, std::numeric_limits<Stamp>::max()}, &gaps);
   }
   return gaps;
 }
@@ -81,11 +81,11 @@ void Gaps::filled(Stamp clock) {
 void Gaps::parted(NodeIndex node, Stamp known) {
   if (is_planted(PlantedFault::kNoParting)) return;
   const bool is_open = open_.contains(node) && open_.at(node).until == Gap::kEndless;
-  if (!is_open && is_replica(node)) add({node, known, Gap::kEndless}, &open_);
+  if (!is_open && is_replica(node)) add_gap({node, known, Gap::kEndless}, &open_);
 }
 
 void Gaps::left_holes(NodeIndex node, Stamp from) {
-  add({node, from, Gap::kEndless}, &open_);
+  add_gap({node, from, Gap::kEndless}, &open_);
 }
 
 void Gaps::heard(NodeIndex from, const GapList& said,
@@ -94,7 +94,7 @@ void Gaps::heard(NodeIndex from, const GapList& said,
   reported_.erase(from);
   called(from, said);
   for (const Gap& gap : said.gaps) {
-    if (is_replica(gap.node) && takes_over(gap.node)) add(gap, &open_);
+    if (is_replica(gap.node) && takes_over(gap.node)) add_gap(gap, &open_);
   }
 }
 

@@ -26,7 +26,7 @@ namespace {
 constexpr int kPollMs = 500;
 // Without free descriptors, accept() fails while poll() keeps reporting the connection as ready:
 // this pause avoids a busy loop.
-constexpr auto kAcceptPause = std::chrono::milliseconds(50);
+constexpr auto kAdminAcceptPause = std::chrono::milliseconds(50);
 
 std::string_view status_text(int status) {
   switch (status) {
@@ -146,7 +146,7 @@ void AdminServer::accept_one() {
   if (fd >= 0) {
     connections_.push_back({fd, monotonic_us() / 1000 + kDeadlineMs, {}, {}, false});
   } else if (errno != EAGAIN && errno != EINTR && errno != ECONNABORTED) {
-    std::this_thread::sleep_for(kAcceptPause);
+    std::this_thread::sleep_for(kAdminAcceptPause);
   }
 }
 

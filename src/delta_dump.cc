@@ -37,7 +37,7 @@ std::string why_unread() {
   return std::string("cannot read deltas: ") + std::strerror(errno);
 }
 
-bool refuse(const char* path, unsigned long long at, const std::string& why) {
+bool refuse_file(const char* path, unsigned long long at, const std::string& why) {
   std::fflush(stdout);
   std::fprintf(stderr, "%s: at byte %llu: %s\n", path, at, why.c_str());
   return false;
@@ -54,14 +54,15 @@ bool dump_deltas(const char* path) {
   std::string bytes;  // The file from `at` on; may reach into later frames by a head's length.
   std::vector<Delta> deltas;
   for (unsigned long long at = 0;;) {
-    if (!read_up_to(file.get(), kFrameHeadBytesMax, &bytes)) return refuse(path, at, why_unread());
+    if (!read_up_to(file.get(), kFrameHeadBytesMax, &bytes))
+      return refuse_file(path, at, why_unread());
     if (bytes.empty()) return true;
     size_t size = frame_bytes(bytes);
-    if (!read_up_to(file.get(), size, &bytes)) return refuse(path, at, why_unread());
+    if (!read_up_to(file.get(), size, &bytes)) return refuse_file(path, at, why_unread());
     // read_frame() refuses both a head without a valid size and a frame that is cut short.
     if (size == 0 || size > bytes.size()) size = bytes.size();
     const std::string refusal = read_frame(std::string_view(bytes).substr(0, size), &deltas);
-    if (!refusal.empty()) return refuse(path, at, "no frame of deltas: " + refusal);
+    if (!refusal.empty()) return refuse_file(path, at, "no frame of deltas: " + refusal);
     std::printf("frame at byte %llu, %zu bytes\n", at, size);
     for (const Delta& delta : deltas) std::fputs(describe(delta).c_str(), stdout);
     bytes.erase(0, size);

@@ -15,7 +15,7 @@ namespace {
 // The period while the data set grows, and for how many more looks it applies afterwards.
 constexpr auto kGrowingPeriod = std::chrono::milliseconds(2);
 constexpr int kGrowingLooks = 50;
-constexpr auto kPeriod = std::chrono::milliseconds(20);
+constexpr auto kPagePeriod = std::chrono::milliseconds(20);
 constexpr int64_t kReturnPeriodUs = 100'000;
 // Idle loops are busy for at most this long between two looks, all together.
 constexpr int64_t kRestingBusyUsMax = 500;
@@ -41,7 +41,7 @@ void PageKeeper::run(const std::stop_token& stop) {
       memory::return_spare_pages();
       next_return_us = monotonic_us() + kReturnPeriodUs;
     }
-    wake_.wait_for(lock, stop, is_growing ? kGrowingPeriod : kPeriod, [] { return false; });
+    wake_.wait_for(lock, stop, is_growing ? kGrowingPeriod : kPagePeriod, [] { return false; });
   }
 }
 

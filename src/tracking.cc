@@ -18,7 +18,7 @@ constexpr int64_t kPrefixesMax = 1'000'000;
 // A key with this many clients is searched for clients that have left, whenever the number doubles.
 constexpr size_t kManyTrackers = 8;
 
-std::string quoted(std::string_view text) {
+std::string shown_prefix(std::string_view text) {
   return "'" + std::string(text.substr(0, 128)) + "'";
 }
 
@@ -35,7 +35,7 @@ std::optional<std::string_view> overlapping(const Set& set, std::string_view pre
 }
 
 // What CLIENT LIST shows.
-void publish(ClientFacts& facts, const Tracker& tracker) {
+void show_in_facts(ClientFacts& facts, const Tracker& tracker) {
   facts.tracking_redirect.store(static_cast<int64_t>(tracker.redirect.load()));
   facts.tracks_prefixes.store(tracker.mode == Tracker::Mode::kBroadcast);
 }
@@ -49,12 +49,12 @@ std::string Tracking::overlap(const Tracker& tracker, const Options& options) {
     const auto existing = overlapping(tracker.prefixes, prefix);
     const auto other = overlapping(provided, prefix);
     if (existing) {
-      return "ERR Prefix " + quoted(prefix) + " overlaps with an existing prefix " +
-             quoted(*existing) + std::string(kEnd);
+      return "ERR Prefix " + shown_prefix(prefix) + " overlaps with an existing prefix " +
+             shown_prefix(*existing) + std::string(kEnd);
     }
     if (other) {
-      return "ERR Prefix " + quoted(*other) + " overlaps with another provided prefix " +
-             quoted(prefix) + std::string(kEnd);
+      return "ERR Prefix " + shown_prefix(*other) + " overlaps with another provided prefix " +
+             shown_prefix(prefix) + std::string(kEnd);
     }
     provided.insert(prefix);
   }
@@ -82,7 +82,7 @@ std::string Tracking::start(Client& client, const Options& options) {
     if (options.prefixes.empty()) add_prefix(tracker, {});
   }
   trackers_.emplace(client.id, tracker);
-  publish(client.facts, *tracker);
+  show_in_facts(client.facts, *tracker);
   server_.keyspace().set_tracker(this);
   client.tracker = std::move(tracker);
   client.tracks_keys = true;

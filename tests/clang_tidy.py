@@ -23,15 +23,11 @@ import sys
 import tempfile
 
 from tally import IS_QUICK, ROOT
+from tidy import DEFINED
 
 KEPT = "clang_tidy_passed.json"
 TOGETHER_MAX = 70
 RECENT_COMMITS = 20
-# What a line that is not indented defines: namespaces do not indent.
-DEFINED = re.compile(
-    r"(?!return|namespace|extern|friend|template|static_assert)"
-    r"\w[\w:<>,&* ]*?(?<![:\w])(\w+)\s*(?:[(={;[]|: |final )"
-)
 # Of ours, not of the system.
 FILES = r"(protocol|engine|ring|src|bench|tests)/.*\.(cc|h)$"
 

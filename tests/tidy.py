@@ -21,6 +21,13 @@ FUNCTION_LINES_SOFT, FUNCTION_LINES_MAX = 70, 100
 SPDX = "SPDX-License-Identifier: Apache-2.0"
 CODE = (".cc", ".h")
 TEXT = CODE + (".py", ".build", ".md", ".toml", ".txt", ".sh", ".js", ".yml", "")
+# What a line that is not indented defines: namespaces do not indent.
+DEFINED = re.compile(
+    r"(?!return|namespace|extern|friend|template|static_assert)"
+    r"\w[\w:<>,&* ]*?(?<![:\w])(\w+)\s*(?:[(={;[]|: |final )"
+)
+# Folders whose files are compiled one by one.
+APART = ("engine/commands", "engine/types", "tests")
 
 # Which folders a folder may include. Tests may include all, and nothing includes them.
 INCLUDES = {
@@ -277,6 +284,23 @@ def rule_marks(tree):
             yield path, text.count("\n") + 1, "the last line must end"
 
 
+def rule_twins(tree):
+    """Files that may be compiled as one define different names: else a call in one of them may
+    choose the other's overload, without any warning."""
+    first = {}
+    for path, text in sorted(tree.items()):
+        if not path.endswith(".cc") or os.path.dirname(path) in APART:
+            continue
+        scope = None
+        for number, line in enumerate(text.split("\n"), 1):
+            if opened := re.match(r"namespace ([\w:]+) \{", line):
+                scope = opened.group(1)
+            elif (defined := DEFINED.match(line)) and defined.group(1) != "main":
+                other = first.setdefault((path.split("/")[0], scope, defined.group(1)), path)
+                if other != path:
+                    yield path, number, "%s defines %s, too" % (other, defined.group(1))
+
+
 def rule_listed(tree):
     """Every source is built: it stands in its folder's meson.build; every Python file is used."""
     python = {path: text for path, text in tree.items() if path.endswith(".py") or "/" in path}
@@ -339,6 +363,7 @@ RULES = [
     rule_calls,
     rule_includes,
     rule_marks,
+    rule_twins,
     rule_listed,
     rule_readme,
     rule_settings,

@@ -22,7 +22,7 @@ constexpr size_t kWorthBytes = 24;
 // What can be copied or rebuilt in about a millisecond.
 constexpr size_t kCopiedBytesMax = size_t{1} << 20;
 constexpr size_t kCopiedElementsMax = 4096;
-constexpr size_t kElementSamples = 5;
+constexpr size_t kColdSamples = 5;
 
 bool restore_as_it_lies(Key& key, std::string_view bytes) {
   if (bytes.size() < kValueHeadBytes) return false;
@@ -66,7 +66,7 @@ DiskForm disk_form(const Entry* entry, size_t* memory_bytes, Scrutiny scrutiny) 
     return has_parts ? DiskForm::kParts : DiskForm::kNone;
   }
   const size_t length = ops.length(entry);
-  *memory_bytes = ops.memory_bytes(entry, kElementSamples);
+  *memory_bytes = ops.memory_bytes(entry, kColdSamples);
   if (length > kCopiedElementsMax) return DiskForm::kPages;
   // One long element may mislead the estimate, and the pager would bring a small value back.
   if (scrutiny == Scrutiny::kExact || *memory_bytes > kCopiedBytesMax) {

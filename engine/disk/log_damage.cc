@@ -14,8 +14,8 @@
 namespace dyno {
 namespace {
 
-constexpr size_t kBlockBytes = size_t{32} << 10;
-constexpr size_t kHeadBytes = 7;
+constexpr size_t kLogBlockBytes = size_t{32} << 10;
+constexpr size_t kLogHeadBytes = 7;
 enum RecordType : uint8_t { kWhole = 1, kFirst, kMiddle, kLast };
 
 constexpr std::array<uint32_t, 256> kCrcTable = [] {
@@ -39,23 +39,23 @@ uint32_t masked(uint32_t crc) {
   return ((crc >> 15) | (crc << 17)) + 0xa282ead8;
 }
 
-// The size that the record claims, and its type. REQUIRES: at least kHeadBytes.
-size_t size_of(std::string_view record) {
-  return kHeadBytes +
+// The size that the record claims, and its type. REQUIRES: at least kLogHeadBytes.
+size_t stated_size(std::string_view record) {
+  return kLogHeadBytes +
          (static_cast<uint8_t>(record[4]) | size_t{static_cast<uint8_t>(record[5])} << 8);
 }
 uint8_t type_of(std::string_view record) {
-  return static_cast<uint8_t>(record[kHeadBytes - 1]);
+  return static_cast<uint8_t>(record[kLogHeadBytes - 1]);
 }
 
 // The size of the intact record with which `bytes` begins; 0 if there is none.
 size_t whole_record(std::string_view bytes) {
-  if (bytes.size() < kHeadBytes) return 0;
-  const size_t size = size_of(bytes);
+  if (bytes.size() < kLogHeadBytes) return 0;
+  const size_t size = stated_size(bytes);
   if (type_of(bytes) < kWhole || type_of(bytes) > kLast || size > bytes.size()) return 0;
   uint32_t crc;
   std::memcpy(&crc, bytes.data(), sizeof(crc));
-  return crc == masked(crc32c(bytes.substr(0, size).substr(kHeadBytes - 1))) ? size : 0;
+  return crc == masked(crc32c(bytes.substr(0, size).substr(kLogHeadBytes - 1))) ? size : 0;
 }
 
 // Where the intact records of a block end, because no more follow or the next one is broken.
@@ -66,7 +66,7 @@ size_t end_of_records(std::string_view block) {
 }
 
 bool has_record_behind(std::string_view block, size_t at) {
-  for (++at; at + kHeadBytes <= block.size(); ++at) {
+  for (++at; at + kLogHeadBytes <= block.size(); ++at) {
     if (whole_record(block.substr(at)) != 0) return true;
   }
   return false;
@@ -84,7 +84,7 @@ std::optional<Tail> read_tail(const std::string& path) {
   std::ifstream file(path, std::ios::binary | std::ios::ate);
   if (!file) return std::nullopt;
   const auto size = static_cast<size_t>(file.tellg());
-  const size_t offset = (size - std::min(size, kTailBytes)) / kBlockBytes * kBlockBytes;
+  const size_t offset = (size - std::min(size, kTailBytes)) / kLogBlockBytes * kLogBlockBytes;
   Tail tail{offset, std::string(size - offset, '\0')};
   file.seekg(static_cast<std::streamoff>(offset));
   if (!file.read(tail.bytes.data(), std::ssize(tail.bytes))) return std::nullopt;
@@ -92,7 +92,7 @@ std::optional<Tail> read_tail(const std::string& path) {
 }
 
 std::string_view rest_of_block(std::string_view tail, size_t at) {
-  return tail.substr(at, kBlockBytes - at % kBlockBytes);
+  return tail.substr(at, kLogBlockBytes - at % kLogBlockBytes);
 }
 
 struct Intact {
@@ -105,7 +105,7 @@ Intact intact_part(std::string_view tail) {
   for (size_t& at = intact.records_end; at < tail.size();) {
     const std::string_view rest = rest_of_block(tail, at);
     const size_t size = whole_record(rest);
-    if (size == 0 && rest.size() >= kHeadBytes) break;
+    if (size == 0 && rest.size() >= kLogHeadBytes) break;
     at += size == 0 ? rest.size() : size;
     if (size != 0 && (type_of(rest) == kWhole || type_of(rest) == kLast)) intact.writes_end = at;
   }
@@ -115,7 +115,7 @@ Intact intact_part(std::string_view tail) {
 // Whether the part of the record at `at` that lies in some sector has not been written.
 bool lacks_sector(std::string_view tail, size_t at) {
   if (at == tail.size()) return true;
-  const size_t end = std::min(at + size_of(tail.substr(at)), tail.size());
+  const size_t end = std::min(at + stated_size(tail.substr(at)), tail.size());
   while (at < end) {
     const std::string_view part = tail.substr(at, kSectorBytes - at % kSectorBytes);
     if (part.find_first_not_of('\0') == std::string_view::npos) return true;
@@ -125,9 +125,9 @@ bool lacks_sector(std::string_view tail, size_t at) {
 }
 
 bool has_write_behind(std::string_view tail, size_t at) {
-  for (++at; at + kHeadBytes <= tail.size(); ++at) {
+  for (++at; at + kLogHeadBytes <= tail.size(); ++at) {
     const std::string_view rest = rest_of_block(tail, at);
-    if (rest.size() >= kHeadBytes && type_of(rest) <= kFirst && whole_record(rest) != 0)
+    if (rest.size() >= kLogHeadBytes && type_of(rest) <= kFirst && whole_record(rest) != 0)
       return true;
   }
   return false;
@@ -169,18 +169,19 @@ std::optional<LogDamage> find_log_damage(const std::string& path, LogPart part) 
   std::ifstream file(path, std::ios::binary | std::ios::ate);
   if (!file) return unread_at(0);
   auto size = static_cast<size_t>(file.tellg());
-  size_t first = part == LogPart::kAll || size == 0 ? 0 : (size - 1) / kBlockBytes * kBlockBytes;
+  size_t first =
+      part == LogPart::kAll || size == 0 ? 0 : (size - 1) / kLogBlockBytes * kLogBlockBytes;
   file.seekg(static_cast<std::streamoff>(first));
   std::optional<LogDamage> suspect;
   std::string bytes;
-  for (size_t offset = first; offset < size; offset += kBlockBytes) {
-    bytes.resize(std::min(kBlockBytes, size - offset));
+  for (size_t offset = first; offset < size; offset += kLogBlockBytes) {
+    bytes.resize(std::min(kLogBlockBytes, size - offset));
     file.read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
     if (!file) return unread_at(offset);
     std::string_view block = bytes;
     size_t end = end_of_records(block);
     if (suspect && end != 0) return suspect;
-    if (suspect || kBlockBytes - end < kHeadBytes) continue;
+    if (suspect || kLogBlockBytes - end < kLogHeadBytes) continue;
     suspect = LogDamage{offset + end, {}};
     if (has_record_behind(block, end)) return suspect;
   }

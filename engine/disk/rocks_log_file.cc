@@ -21,7 +21,7 @@ using rocksdb::IOStatus;
 // Zeros double the bytes that are written. That pays after so many syncs in a row of one write of
 // at most this size.
 constexpr size_t kSmallSyncsLeast = 16;
-constexpr size_t kSmallBytes = size_t{16} << 10;
+constexpr size_t kSmallWriteBytes = size_t{16} << 10;
 
 // RocksDB hands over each record by itself, in one piece unless it is of about a megabyte.
 class LogFile final : public rocksdb::FSWritableFileOwnerWrapper {
@@ -40,7 +40,7 @@ class LogFile final : public rocksdb::FSWritableFileOwnerWrapper {
     if (zeros_end_ != 0 && !may_replace) {
       if (IOStatus status = cut_zeros(options); !status.ok()) return status;
     }
-    if (++writes_ > 1 || bytes.size() > kSmallBytes) small_syncs_ = 0;
+    if (++writes_ > 1 || bytes.size() > kSmallWriteBytes) small_syncs_ = 0;
     IOStatus status = target()->Append(bytes, options, context);
     if (status.ok()) size_ += bytes.size();
     // A part of a record before zeros would look damaged.

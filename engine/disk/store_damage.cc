@@ -45,7 +45,7 @@ uint64_t number_of(const std::filesystem::path& log) {
   return std::strtoull(log.filename().c_str(), nullptr, 10);
 }
 
-std::string describe(const std::string& log, const LogDamage& damage) {
+std::string describe_damage(const std::string& log, const LogDamage& damage) {
   const std::string place = log + " at byte " + std::to_string(damage.offset);
   return damage.reason.empty() ? std::string(kCorruption) + place : place + ", " + damage.reason;
 }
@@ -115,10 +115,10 @@ std::string find_list_damage(const std::string& path) {
   }
   const uint64_t size = std::filesystem::file_size(list, error);
   if (list == path + "/" + opened.list && size < opened.list_bytes) {
-    return describe(list, {size, {}}) + ", it is cut short";
+    return describe_damage(list, {size, {}}) + ", it is cut short";
   }
   const auto damage = find_log_damage(list, LogPart::kAll);
-  return damage ? describe(list, *damage) : std::string();
+  return damage ? describe_damage(list, *damage) : std::string();
 }
 
 std::string find_damaged_log(const std::string& path, LogPart part) {
@@ -129,7 +129,7 @@ std::string find_damaged_log(const std::string& path, LogPart part) {
     return std::string(kCorruption) + "the log is missing";
   }
   for (const std::filesystem::path& log : logs) {
-    if (const auto damage = find_log_damage(log, part)) return describe(log, *damage);
+    if (const auto damage = find_log_damage(log, part)) return describe_damage(log, *damage);
   }
   return {};
 }
@@ -137,7 +137,7 @@ std::string find_damaged_log(const std::string& path, LogPart part) {
 std::string cut_zeros_of_logs(const std::string& path) {
   return for_each_log(path, [](const std::string& log) {
     const auto damage = cut_log_zeros(log);
-    return damage ? describe(log, *damage) : "";
+    return damage ? describe_damage(log, *damage) : "";
   });
 }
 
@@ -159,7 +159,7 @@ std::string cut_logs_at_damage(const std::string& path) {
   return for_each_log(path, [](const std::string& log) -> std::string {
     const auto damage = find_log_damage(log, LogPart::kAll);
     if (!damage) return {};
-    if (!damage->reason.empty()) return describe(log, *damage);
+    if (!damage->reason.empty()) return describe_damage(log, *damage);
     std::error_code error;
     std::filesystem::resize_file(log, damage->offset, error);
     return error ? log + " cannot be cut: " + error.message() : "";

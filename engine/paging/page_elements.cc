@@ -131,7 +131,7 @@ void append_bytes(std::string_view bytes, std::string* record) {
   record->append(bytes);
 }
 
-std::optional<std::string_view> take_bytes(std::string_view* record) {
+std::optional<std::string_view> take_element_bytes(std::string_view* record) {
   constexpr unsigned kSizeBitsMax = 35;
   uint64_t size = 0;
   for (unsigned shift = 0; !record->empty() && shift < kSizeBitsMax; shift += 7) {
@@ -157,8 +157,8 @@ double score_of(const Element& element) {
 std::vector<Element> read_record(std::string_view record, Type type) {
   std::vector<Element> elements;
   while (!record.empty()) {
-    const std::optional<std::string_view> name = take_bytes(&record);
-    const std::optional<std::string_view> value = name ? take_bytes(&record) : std::nullopt;
+    const std::optional<std::string_view> name = take_element_bytes(&record);
+    const std::optional<std::string_view> value = name ? take_element_bytes(&record) : std::nullopt;
     if (!value) return {};
     const Element& element = elements.emplace_back(Element{0, *name, *value});
     if (type != Type::kZSet) continue;

@@ -61,7 +61,7 @@ constexpr size_t kRecordBytesMax = kHeadBytes + kWaitingBytesMax +
                                    4 * kAddressBytes + FewStamps::kBytesMax +
                                    std::max(CounterBytes::kBytesMax, FewCounters::kBytesMax);
 
-std::array<Stamp*, kStampCount> stamps_of(KeyRecord& record) {
+std::array<Stamp*, kStampCount> stamp_fields(KeyRecord& record) {
   return {&record.base, &record.type_stamp, &record.clear, &record.deadline_stamp,
           &record.other_stamp};
 }
@@ -351,7 +351,7 @@ BriefRecord* BriefRecord::write(KeyRecord& record, const SharedCounter* counter,
   if (record.awaits_collection) at = write_waiting(at, record, name, &head);
   StampCode code{record.latest, 0};
   unsigned shift = kCodesShift;
-  for (const Stamp* stamp : stamps_of(record)) {
+  for (const Stamp* stamp : stamp_fields(record)) {
     head |= code.of(*stamp) << shift;
     shift += StampCode::kBits;
     at = code.write(at, *stamp);
@@ -398,7 +398,7 @@ const uint8_t* BriefRecord::read_numbers(KeyRecord* record) const {
   if (has_few_deadlines(head)) at += FewDeadlines::bytes_of(at);
   StampCode code{record->latest, 0};
   unsigned shift = kCodesShift;
-  for (Stamp* stamp : stamps_of(*record)) {
+  for (Stamp* stamp : stamp_fields(*record)) {
     at = code.read(at, head >> shift, stamp);
     shift += StampCode::kBits;
     code.near = record->base;

@@ -14,8 +14,8 @@ constexpr unsigned kCountBits = 2;
 constexpr uint32_t kCountMask = (1U << kCountBits) - 1;
 constexpr unsigned kBaseShift = 2 * kCountBits;
 constexpr uint32_t kExists = 1U << (kBaseShift + StampCode::kBits);
-constexpr uint32_t kMany = kExists << 1;
-static_assert(kMany == 1U << 7);
+constexpr uint32_t kHasMany = kExists << 1;
+static_assert(kHasMany == 1U << 7);
 constexpr uint32_t kIsSettling = 1U << 7;
 static_assert(CounterBytes::kTotalsMax < kIsSettling);
 constexpr unsigned kGenerationShift = StampCode::kBits;
@@ -84,7 +84,7 @@ uint8_t* CounterBytes::write(uint8_t* at, const SharedCounter& counter, const St
   const size_t observed = counter.observed().size();
   const bool is_many = std::max(totals, observed) > kCountMask || counter.is_settling();
   uint32_t head = stamps.of(base.stamp) << kBaseShift | (base.exists ? kExists : 0);
-  head |= is_many ? kMany : static_cast<uint32_t>(totals | observed << kCountBits);
+  head |= is_many ? kHasMany : static_cast<uint32_t>(totals | observed << kCountBits);
   *at++ = static_cast<uint8_t>(head);
   if (is_many) {
     *at++ = static_cast<uint8_t>(totals | (counter.is_settling() ? kIsSettling : 0));
@@ -112,7 +112,7 @@ void CounterBytes::read(const uint8_t* at, const StampCode& stamps, SharedCounte
   const uint32_t head = *at++;
   uint32_t totals = head & kCountMask;
   uint32_t observed = head >> kCountBits & kCountMask;
-  if ((head & kMany) != 0) {
+  if ((head & kHasMany) != 0) {
     totals = *at++;
     observed = *at++;
   }

@@ -18,7 +18,7 @@ constexpr size_t kListedBelow = 128;
 constexpr size_t kUnlistedAbove = 32;
 
 // Whether a thread may keep its memory. Its vectors are as short as counter_bytes.h demands.
-bool is_small(const std::string& name, const SharedCounter& counter) {
+bool is_small_counter(const std::string& name, const SharedCounter& counter) {
   constexpr size_t kBytesMax = 512;
   return name.capacity() + counter.base().text.capacity() <= kBytesMax;
 }
@@ -209,7 +209,7 @@ void CounterMap::pack() {
     if (bases_ != nullptr) bases_->add(first.key(), first.mapped());
     if (!pack(first.key(), first.mapped())) {
       objects_->large.insert(std::move(first));
-    } else if (is_small(first.key(), first.mapped())) {
+    } else if (is_small_counter(first.key(), first.mapped())) {
       spare().node = std::move(first);
     }
   }

@@ -172,7 +172,7 @@ void read_registers(PartReader& in, std::string_view registers) {
   }
 }
 
-int64_t read_deadline(PartReader& in) {
+int64_t read_deadline_ms(PartReader& in) {
   static constexpr std::string_view kExpected = "a deadline in ms of Unix time, or -1";
   const char* start = in.at();
   const int64_t at_ms = unzigzag(in.varint(kExpected, UINT64_MAX));
@@ -256,7 +256,7 @@ void read_fact(PartReader& in, const Delta& delta, Fact& fact) {
   }
   if (parts & kPartItem) fact.item = read_item(in, delta, fact.stamp);
   if (parts & kPartElement) fact.element = in.bytes("an element", kFrameBytesMax);
-  if (parts & kPartDeadline) fact.number = read_deadline(in);
+  if (parts & kPartDeadline) fact.number = read_deadline_ms(in);
   const char* start = in.at();
   if (parts & kPartOffset) {
     fact.number = static_cast<int64_t>(in.varint("an offset of at most 512 MB", kStringBytesMax));

@@ -10,9 +10,9 @@
 namespace dyno {
 namespace {
 
-constexpr uint8_t kCountMask = 15;
-static_assert(FewStamps::kItemsMax <= kCountMask);
-constexpr uint8_t kIsWide = 16;
+constexpr uint8_t kStampCountMask = 15;
+static_assert(FewStamps::kItemsMax <= kStampCountMask);
+constexpr uint8_t kHasWideStamps = 16;
 constexpr uint8_t kHasLatest = 32;
 
 constexpr size_t kKeyBytes = StampMap::kHashBits / 8;
@@ -40,7 +40,7 @@ uint8_t* write_items(uint8_t* at, const ItemIds& ids, const StampCode& code) {
   return at;
 }
 
-const uint8_t* read_item(const uint8_t* at, const StampCode& code, ItemIds* ids) {
+const uint8_t* read_item_ids(const uint8_t* at, const StampCode& code, ItemIds* ids) {
   uint64_t head;
   at = read_varint(at, &head);
   ItemId id{(head & kIsAtHead) != 0, static_cast<uint32_t>(head >> kIndexShift)};
@@ -63,7 +63,7 @@ const uint8_t* read_key(const uint8_t* at, bool is_wide, uint64_t* key) {
 
 uint8_t* write_elements(uint8_t* at, uint8_t shape, const StampCode& code,
                         const ListedStamps& stamps) {
-  const bool is_wide = (shape & kIsWide) != 0;
+  const bool is_wide = (shape & kHasWideStamps) != 0;
   std::optional<uint64_t> last;
   stamps.for_each([&](uint64_t key, Stamp stamp) {
     if (stamp == code.latest && !last) {
@@ -77,10 +77,10 @@ uint8_t* write_elements(uint8_t* at, uint8_t shape, const StampCode& code,
 
 const uint8_t* read_elements(const uint8_t* at, uint8_t shape, const StampCode& code,
                              ListedStamps* stamps) {
-  for (int left = shape & kCountMask; left > 0; --left) {
+  for (int left = shape & kStampCountMask; left > 0; --left) {
     uint64_t key;
     Stamp stamp = code.latest;
-    at = read_key(at, (shape & kIsWide) != 0, &key);
+    at = read_key(at, (shape & kHasWideStamps) != 0, &key);
     if (left > 1 || (shape & kHasLatest) == 0) at = code.read_distance(at, &stamp);
     stamps->set(key, stamp);
   }
@@ -94,7 +94,7 @@ uint8_t FewStamps::shape_of(const KeyRecord& record) {
   if (record.stamps.size() > ListedStamps::kFewMax) return 0;
   auto shape = static_cast<uint8_t>(record.stamps.size());
   record.stamps.for_each([&](uint64_t key, Stamp stamp) {
-    if ((key & kMiddleBits) != 0) shape |= kIsWide;
+    if ((key & kMiddleBits) != 0) shape |= kHasWideStamps;
     if (stamp == record.latest) shape |= kHasLatest;
   });
   return shape;
@@ -116,8 +116,8 @@ uint8_t* FewStamps::write(uint8_t* at, uint8_t shape, KeyRecord& record) {
 const uint8_t* FewStamps::read(const uint8_t* at, uint8_t shape, KeyRecord* record) {
   const StampCode code{record->latest, record->deadline_stamp};
   if (record->type != Type::kList) return read_elements(at, shape, code, &record->stamps);
-  for (int left = shape & kCountMask; left > 0; --left) {
-    at = read_item(at, code, &record->make_list().ids);
+  for (int left = shape & kStampCountMask; left > 0; --left) {
+    at = read_item_ids(at, code, &record->make_list().ids);
   }
   return at;
 }

@@ -17,7 +17,7 @@ void append(Number number, std::string* bytes) {
 
 // REQUIRES: there are enough bytes.
 template <class Number>
-Number take(std::string_view* bytes) {
+Number take_number(std::string_view* bytes) {
   Number number = 0;
   std::memcpy(&number, bytes->data(), sizeof number);
   bytes->remove_prefix(sizeof number);
@@ -31,7 +31,7 @@ std::optional<std::vector<TokenRange>> read_flush_key(std::string_view key) {
   if (key.size() % (2 * sizeof(Token)) != 0) return std::nullopt;
   std::vector<TokenRange> ranges;
   while (!key.empty()) {
-    const TokenRange range{take<Token>(&key), take<Token>(&key)};
+    const TokenRange range{take_number<Token>(&key), take_number<Token>(&key)};
     if (range.first > range.last || (!ranges.empty() && range.first <= ranges.back().last)) {
       return std::nullopt;
     }
@@ -144,9 +144,9 @@ bool FlushMap::read(int db, std::string_view bytes) {
   }
   Steps steps;
   while (!bytes.empty()) {
-    const Token first = steps.empty() ? 0 : take<Token>(&bytes);
+    const Token first = steps.empty() ? 0 : take_number<Token>(&bytes);
     if (!steps.empty() && first <= steps.back().first) return false;
-    steps.push_back({first, take<Stamp>(&bytes)});
+    steps.push_back({first, take_number<Stamp>(&bytes)});
   }
   steps_[static_cast<size_t>(db)] = later_of(steps, {});
   return true;

@@ -18,34 +18,34 @@ using Stamps = std::array<Stamp, kNone + 1>;
 constexpr unsigned kCodeShift = 3;
 
 // Bits of the form.
-constexpr unsigned kGenerationShift = 2;
+constexpr unsigned kInlineGenerationShift = 2;
 constexpr unsigned kDeadlineShift = 4;
 constexpr uint64_t kPlaceMask = 3;
 constexpr uint64_t kIsCleared = 1U << 6;
 constexpr uint64_t kHasBase = 1U << 7;
-constexpr uint64_t kExists = 1U << 8;
-constexpr uint64_t kIsEarly = 1U << 9;
-constexpr uint64_t kWasSet = kIsCleared | kHasBase | kExists;
+constexpr uint64_t kInlineExists = 1U << 8;
+constexpr uint64_t kInlineIsEarly = 1U << 9;
+constexpr uint64_t kWasSet = kIsCleared | kHasBase | kInlineExists;
 
 constexpr uint64_t places(Place total, Place generation, Place deadline) {
-  return total | generation << kGenerationShift | deadline << kDeadlineShift;
+  return total | generation << kInlineGenerationShift | deadline << kDeadlineShift;
 }
 
 // By the commands that leave them. A block is as wide as the largest number that it has.
 constexpr std::array kUsualForms{
-    places(kFirst, kFirst, kFirst),                         // INCR
-    places(kLatest, kFirst, kFirst),                        // INCR ... INCR
-    places(kFirst, kFirst, kLatest),                        // INCR EXPIRE
-    places(kLatest, kLatest, kNone) | kWasSet,              // SET INCR
-    places(kLatest, kFirst, kMiddle) | kIsEarly,            // INCR EXPIRE ... INCR
-    places(kLatest, kFirst, kMiddle),                       // INCR ... EXPIRE INCR
-    places(kMiddle, kFirst, kLatest),                       // INCR ... INCR EXPIRE
-    places(kMiddle, kFirst, kLatest) | kIsEarly,            // INCR INCR ... EXPIRE
-    places(kLatest, kMiddle, kNone) | kWasSet | kIsEarly,   // SET INCR ... INCR
-    places(kLatest, kMiddle, kNone) | kWasSet,              // SET ... INCR INCR
-    places(kLatest, kLatest, kFirst) | kWasSet,             // SETEX INCR
-    places(kLatest, kMiddle, kFirst) | kWasSet | kIsEarly,  // SETEX INCR ... INCR
-    places(kLatest, kMiddle, kFirst) | kWasSet,             // SETEX ... INCR INCR
+    places(kFirst, kFirst, kFirst),                               // INCR
+    places(kLatest, kFirst, kFirst),                              // INCR ... INCR
+    places(kFirst, kFirst, kLatest),                              // INCR EXPIRE
+    places(kLatest, kLatest, kNone) | kWasSet,                    // SET INCR
+    places(kLatest, kFirst, kMiddle) | kInlineIsEarly,            // INCR EXPIRE ... INCR
+    places(kLatest, kFirst, kMiddle),                             // INCR ... EXPIRE INCR
+    places(kMiddle, kFirst, kLatest),                             // INCR ... INCR EXPIRE
+    places(kMiddle, kFirst, kLatest) | kInlineIsEarly,            // INCR INCR ... EXPIRE
+    places(kLatest, kMiddle, kNone) | kWasSet | kInlineIsEarly,   // SET INCR ... INCR
+    places(kLatest, kMiddle, kNone) | kWasSet,                    // SET ... INCR INCR
+    places(kLatest, kLatest, kFirst) | kWasSet,                   // SETEX INCR
+    places(kLatest, kMiddle, kFirst) | kWasSet | kInlineIsEarly,  // SETEX INCR ... INCR
+    places(kLatest, kMiddle, kFirst) | kWasSet,                   // SETEX ... INCR INCR
 };
 
 uint64_t shape_of(uint64_t form) {
@@ -140,13 +140,13 @@ InlineRecord InlineCounter::of(const KeyRecord& record, const SharedCounter& cou
   uint64_t form =
       places(place(total.stamp), place(total.generation), place(record.deadline_stamp)) |
       (record.clear != 0 ? kIsCleared : 0) | (base.stamp != 0 ? kHasBase : 0) |
-      (base.exists ? kExists : 0);
+      (base.exists ? kInlineExists : 0);
   const Distance first = distance((*stamps)[kFirst], record.latest);
   Distance middle{};
   if (const Stamp stamp = (*stamps)[kMiddle]; stamp != 0) {
     middle = distance(stamp, record.latest);
     if (middle.ms > first.ms / 2) {
-      form |= kIsEarly;
+      form |= kInlineIsEarly;
       middle = distance((*stamps)[kFirst], stamp);
     }
   }
@@ -160,7 +160,7 @@ void InlineCounter::read(const InlineRecord& row, const ActorNumbers& actors, Ke
   const auto [shape, first_ms, first_rest, actor, middle_ms, middle_rest, total, base] = row.notes;
   const uint64_t form = form_of(shape);
   const Stamp first = stamp_at(row.latest(), -1, {first_ms, first_rest});
-  const Stamp middle = (form & kIsEarly) != 0
+  const Stamp middle = (form & kInlineIsEarly) != 0
                            ? stamp_at(first, 1, {middle_ms, middle_rest})
                            : stamp_at(row.latest(), -1, {middle_ms, middle_rest});
   const Stamps stamps{first, row.latest(), middle, 0};
@@ -171,14 +171,14 @@ void InlineCounter::read(const InlineRecord& row, const ActorNumbers& actors, Ke
   record->deadline_stamp = stamps[form >> kDeadlineShift & kPlaceMask];
   record->clear = (form & kIsCleared) != 0 ? first : 0;
   counter->clear();
-  if ((form & (kHasBase | kExists)) != 0) {
-    const bool exists = (form & kExists) != 0;
+  if ((form & (kHasBase | kInlineExists)) != 0) {
+    const bool exists = (form & kInlineExists) != 0;
     (void)counter->set_base({.stamp = (form & kHasBase) != 0 ? first : 0,
                              .exists = exists,
                              .text = exists ? std::to_string(unzigzag(base)) : std::string()});
   }
   (void)counter->add_total({.actor = actors.actor(static_cast<uint32_t>(actor)),
-                            .generation = stamps[form >> kGenerationShift & kPlaceMask],
+                            .generation = stamps[form >> kInlineGenerationShift & kPlaceMask],
                             .stamp = record->type_stamp,
                             .sum = {.whole = unzigzag(total)}});
 }

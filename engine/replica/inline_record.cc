@@ -23,7 +23,7 @@ Stamp before_rewrite(const KeyRecord& record) {
 }
 
 // Nothing unless the items are all those that one command pushed at `made`.
-std::optional<uint64_t> items_of(const ListRecord& list, Stamp made) {
+std::optional<uint64_t> inline_items(const ListRecord& list, Stamp made) {
   if (list.ids.empty() || !list.changed.empty() || !list.dead.empty() || !list.dying.empty()) {
     return std::nullopt;
   }
@@ -37,7 +37,7 @@ std::optional<uint64_t> items_of(const ListRecord& list, Stamp made) {
 
 std::optional<uint64_t> elements_of(const KeyRecord& record) {
   if (record.type == Type::kList) {
-    return record.list == nullptr ? std::nullopt : items_of(*record.list, record.type_stamp);
+    return record.list == nullptr ? std::nullopt : inline_items(*record.list, record.type_stamp);
   }
   if (record.list != nullptr || record.base != record.type_stamp) return std::nullopt;
   return record.type == Type::kString ? 0 : record.unlisted;

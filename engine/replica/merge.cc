@@ -282,8 +282,8 @@ std::vector<Delta> join(const std::vector<Delta>& deltas) {
 bool has_too_many_actors(const Delta& delta) {
   constexpr size_t kMost = SharedCounter::kActorsMax;
   if (delta.facts.size() <= kMost) return false;
-  using Counter = std::pair<Type, std::string_view>;
-  std::vector<std::pair<Counter, Actor>> actors;
+  using CounterName = std::pair<Type, std::string_view>;
+  std::vector<std::pair<CounterName, Actor>> actors;
   for (const Fact& fact : delta.facts) {
     if (fact.kind != FactKind::kTotal) continue;
     actors.push_back({{fact.type, fact.element}, fact.total.actor});

@@ -17,7 +17,7 @@ namespace dyno {
 namespace {
 
 constexpr int kInstructionsPerCheck = 1000;
-constexpr std::string_view kTooLarge = "ERR Library is too large";
+constexpr std::string_view kLibraryTooLarge = "ERR Library is too large";
 
 // The arguments of redis.register_function, except for the callback: that is left on the stack.
 struct Registration {
@@ -85,7 +85,7 @@ Registration read_positional(lua_State* lua) {
 
 LuaInterpreter::Loaded LuaInterpreter::load_library(std::string_view code,
                                                     const LoadOptions& options) {
-  if (code.size() > FunctionLibrary::kBytesMax) return {.error = std::string(kTooLarge)};
+  if (code.size() > FunctionLibrary::kBytesMax) return {.error = std::string(kLibraryTooLarge)};
   const Shebang shebang = read_library_shebang(code);
   if (!shebang.error.empty()) return {.error = shebang.error};
   forget_stale();
@@ -110,7 +110,7 @@ LuaInterpreter::Loaded LuaInterpreter::load_library(std::string_view code,
   if (loading.error.empty() && bytes_ > kLuaBytesMax / 2) {
     luaL_unref(lua_, LUA_REGISTRYINDEX, loading.callbacks);
     collect_garbage();
-    loading.error = kTooLarge;
+    loading.error = kLibraryTooLarge;
   }
   if (!loading.error.empty()) return {.error = loading.error};
   library_bytes_ += library->bytes;
@@ -199,7 +199,7 @@ int LuaInterpreter::redis_register_function(lua_State* lua) {
   library.bytes += name.size() + (given.description ? given.description->size() : 0);
   if (library.bytes > FunctionLibrary::kBytesMax ||
       library.functions.size() >= FunctionLibrary::kFunctionsMax) {
-    return raise_error(lua, kTooLarge);
+    return raise_error(lua, kLibraryTooLarge);
   }
   library.functions[to_lower(name)] = {std::make_shared<Script>("", name, given.flags),
                                        given.description};

@@ -15,7 +15,7 @@ namespace {
 constexpr int kNestingMax = 200;
 constexpr size_t kReplyBytesMax = size_t{256} << 20;
 
-std::string_view take(std::string_view* bytes, size_t size) {
+std::string_view take_front(std::string_view* bytes, size_t size) {
   std::string_view taken = bytes->substr(0, size);
   bytes->remove_prefix(size + 2);
   return taken;
@@ -251,7 +251,7 @@ void push_reply(lua_State* lua, std::string_view* bytes) {
   luaL_checkstack(lua, LUA_MINSTACK, "too deep a reply");
   const char type = bytes->front();
   bytes->remove_prefix(1);
-  std::string_view line = take(bytes, bytes->find('\r'));
+  std::string_view line = take_front(bytes, bytes->find('\r'));
   switch (type) {
     case '+':
       return push_field(lua, "ok", line);
@@ -274,11 +274,11 @@ void push_reply(lua_State* lua, std::string_view* bytes) {
     case '~':
       return push_pairs(lua, "set", count_in(line), bytes);
     case '=':
-      return push_verbatim(lua, take(bytes, count_in(line)));
+      return push_verbatim(lua, take_front(bytes, count_in(line)));
     default:
       // Arrays and bulk strings, which may be null in RESP2.
       if (line == "-1") return lua_pushboolean(lua, 0);
-      if (type == '$') return push_text(lua, take(bytes, count_in(line)));
+      if (type == '$') return push_text(lua, take_front(bytes, count_in(line)));
       return push_array(lua, count_in(line), bytes);
   }
 }

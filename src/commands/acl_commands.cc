@@ -227,13 +227,15 @@ void load(Context& c) {
   c.reply.ok();
 }
 
-void save(Context& c) {
+void save_users(Context& c) {
   if (client_of(c).server.config().client.acl_file.empty()) return c.error(kNoFile);
   if (auto error = acl_of(c).save()) {
     return c.error("ERR There was an error trying to save the ACLs: " + *error);
   }
   c.reply.ok();
 }
+
+namespace acl_table {
 
 constexpr auto kGroup = CommandGroup::kServer;
 constexpr uint32_t kAny = kNoScript | kLoading | kStale;
@@ -261,7 +263,7 @@ const CommandSpec kRows[] = {
     {"ACL|LOG", -2, kOperators, {}, kGroup, "6.0.0", "O(N) with N the entries shown",
      "Shows what users were refused lately, or forgets it.", "[count | RESET]", show_log},
     {"ACL|SAVE", 2, kOperators, {}, kGroup, "6.0.0", "O(N) with N the number of users",
-     "Writes the users to the file of client.acl_file.", "", save},
+     "Writes the users to the file of client.acl_file.", "", save_users},
     {"ACL|SETUSER", -3, kOperators, {}, kGroup, "6.0.0",
      "O(N) with N the number of rules", "Makes or changes a user.", "username [rule [rule ...]]",
      set_user},
@@ -272,8 +274,9 @@ const CommandSpec kRows[] = {
 };
 // clang-format on
 
+}  // namespace acl_table
 }  // namespace
 
-const std::span<const CommandSpec> kAclCommands{kRows};
+const std::span<const CommandSpec> kAclCommands{acl_table::kRows};
 
 }  // namespace dyno

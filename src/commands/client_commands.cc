@@ -286,6 +286,8 @@ void monitor(Context& c) {
   c.reply.ok();
 }
 
+namespace client_table {
+
 constexpr auto kGroup = CommandGroup::kConnection;
 constexpr uint32_t kPlain = kNoScript | kLoading | kStale | kConnection;
 constexpr uint32_t kPower = kAdmin | kPlain | kDangerous;
@@ -333,8 +335,9 @@ const CommandSpec kRows[] = {
 };
 // clang-format on
 
+}  // namespace client_table
 }  // namespace
 
-const std::span<const CommandSpec> kClientCommands{kRows};
+const std::span<const CommandSpec> kClientCommands{client_table::kRows};
 
 }  // namespace dyno

@@ -128,7 +128,7 @@ void nodes(Context& c) {
   c.reply.verbatim(text);
 }
 
-void info(Context& c) {
+void cluster_info(Context& c) {
   const SharedMap map = map_of(c);
   if (map == nullptr) return;
   const size_t served = map->served();
@@ -206,6 +206,8 @@ void get_keys_in_slot(Context& c) {
   c.reply.finish_array(begun, static_cast<size_t>(found));
 }
 
+namespace cluster_table {
+
 constexpr auto kGroup = CommandGroup::kServer;
 constexpr uint32_t kAny = kNoScript | kLoading | kStale;
 
@@ -220,7 +222,7 @@ const CommandSpec kRows[] = {
     {"CLUSTER|NODES", 2, kAny, {}, kGroup, "3.0.0", "O(N) with N the number of nodes",
      "Returns every node with its slots as text.", "", nodes},
     {"CLUSTER|INFO", 2, kAny, {}, kGroup, "3.0.0", "O(N) with N the number of nodes",
-     "Returns whether all slots are served.", "", info},
+     "Returns whether all slots are served.", "", cluster_info},
     {"CLUSTER|MYID", 2, kAny, {}, kGroup, "3.0.0", "O(1)", "Returns the id of this node.", "",
      myid},
     {"CLUSTER|MYSHARDID", 2, kAny, {}, kGroup, "7.2.0", "O(1)",
@@ -239,8 +241,9 @@ const CommandSpec kRows[] = {
 };
 // clang-format on
 
+}  // namespace cluster_table
 }  // namespace
 
-const std::span<const CommandSpec> kClusterCommands{kRows};
+const std::span<const CommandSpec> kClusterCommands{cluster_table::kRows};
 
 }  // namespace dyno

@@ -332,6 +332,8 @@ void command_getkeysandflags(Context& c) {
   }
 }
 
+namespace command_table {
+
 constexpr auto kGroup = CommandGroup::kServer;
 constexpr uint32_t kPlain = kLoading | kStale | kConnection;
 
@@ -356,8 +358,9 @@ const CommandSpec kRows[] = {
 };
 // clang-format on
 
+}  // namespace command_table
 }  // namespace
 
-const std::span<const CommandSpec> kCommandCommands{kRows};
+const std::span<const CommandSpec> kCommandCommands{command_table::kRows};
 
 }  // namespace dyno

@@ -33,7 +33,7 @@ std::string type_of(std::string_view name) {
   return "string";
 }
 
-std::vector<std::string> words_of(std::string_view syntax) {
+std::vector<std::string> syntax_words(std::string_view syntax) {
   std::vector<std::string> words;
   std::string word;
   for (size_t i = 0; i <= syntax.size(); ++i) {
@@ -52,7 +52,7 @@ std::vector<std::string> words_of(std::string_view syntax) {
 
 class SyntaxParser {
  public:
-  explicit SyntaxParser(std::string_view syntax) : words_(words_of(syntax)) {}
+  explicit SyntaxParser(std::string_view syntax) : words_(syntax_words(syntax)) {}
 
   // Parses the whole syntax; a bar outside all groups turns it into one choice.
   std::vector<ArgumentDoc> all() {

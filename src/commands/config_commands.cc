@@ -42,6 +42,8 @@ void config_resetstat(Context& c) {
   c.reply.ok();
 }
 
+namespace config_table {
+
 constexpr auto kGroup = CommandGroup::kServer;
 constexpr uint32_t kPower = kAdmin | kNoScript | kLoading | kStale | kDangerous;
 
@@ -61,6 +63,7 @@ const CommandSpec kRows[] = {
 };
 // clang-format on
 
+}  // namespace config_table
 }  // namespace
 
 void set_config(Context& c, std::span<const ConfigTable::Pair> pairs) {
@@ -81,6 +84,6 @@ void set_config(Context& c, std::span<const ConfigTable::Pair> pairs) {
   c.reply.ok();
 }
 
-const std::span<const CommandSpec> kConfigCommands{kRows};
+const std::span<const CommandSpec> kConfigCommands{config_table::kRows};
 
 }  // namespace dyno

@@ -181,6 +181,8 @@ void reset(Context& c) {
   c.reply.simple("RESET");
 }
 
+namespace connection_table {
+
 constexpr auto kGroup = CommandGroup::kConnection;
 constexpr uint32_t kAnytime = kNoScript | kLoading | kStale | kFast | kConnection;
 
@@ -204,8 +206,9 @@ const CommandSpec kRows[] = {
 };
 // clang-format on
 
+}  // namespace connection_table
 }  // namespace
 
-const std::span<const CommandSpec> kConnectionCommands{kRows};
+const std::span<const CommandSpec> kConnectionCommands{connection_table::kRows};
 
 }  // namespace dyno

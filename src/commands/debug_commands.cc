@@ -88,6 +88,8 @@ void debug_jmap(Context& c) {
   if (allowed(c)) c.reply.ok();
 }
 
+namespace debug_table {
+
 constexpr auto kGroup = CommandGroup::kServer;
 constexpr uint32_t kPower = kAdmin | kNoScript | kLoading | kStale | kDangerous;
 
@@ -106,8 +108,9 @@ const CommandSpec kRows[] = {
 };
 // clang-format on
 
+}  // namespace debug_table
 }  // namespace
 
-const std::span<const CommandSpec> kDebugCommands{kRows};
+const std::span<const CommandSpec> kDebugCommands{debug_table::kRows};
 
 }  // namespace dyno

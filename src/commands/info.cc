@@ -420,7 +420,7 @@ void info(Context& c) {
 }
 
 // clang-format off
-const CommandSpec kRows[] = {
+const CommandSpec kInfoRows[] = {
     {"INFO", -1, kLoading | kStale | kDangerous, {}, CommandGroup::kServer, "1.0.0", "O(1)",
      "Returns the state of the server as text.", "[section [section ...]]", info},
 };
@@ -428,6 +428,6 @@ const CommandSpec kRows[] = {
 
 }  // namespace
 
-const std::span<const CommandSpec> kInfoCommands{kRows};
+const std::span<const CommandSpec> kInfoCommands{kInfoRows};
 
 }  // namespace dyno

@@ -182,6 +182,8 @@ void latency_histogram(Context& c) {
   c.reply.finish_map(begun, pairs);
 }
 
+namespace latency_table {
+
 constexpr auto kGroup = CommandGroup::kServer;
 constexpr uint32_t kPower = kAdmin | kLoading | kStale | kDangerous;
 
@@ -271,9 +273,10 @@ const CommandSpec kLatencyRows[] = {
      latency_histogram},
 };
 
+}  // namespace latency_table
 }  // namespace
 
-const std::span<const CommandSpec> kSlowLogCommands{kSlowLogRows};
-const std::span<const CommandSpec> kLatencyCommands{kLatencyRows};
+const std::span<const CommandSpec> kSlowLogCommands{latency_table::kSlowLogRows};
+const std::span<const CommandSpec> kLatencyCommands{latency_table::kLatencyRows};
 
 }  // namespace dyno

@@ -29,6 +29,7 @@
 #include "protocol/words.h"
 #include "src/commands/migration_target.h"
 #include "src/network/loop_drivers.h"
+#include "src/peers/request_text.h"
 #include "src/peers/ring_node.h"
 #include "src/server.h"
 
@@ -90,14 +91,6 @@ bool find_keys(Args args, std::vector<int>* indexes) {
   auto first = static_cast<int>(options.keys.data() - args.data());
   for (size_t i = 0; i < options.keys.size(); ++i) indexes->push_back(first + static_cast<int>(i));
   return true;
-}
-
-void append_request(std::string* out, std::span<const std::string_view> words) {
-  out->append("*").append(std::to_string(words.size())).append("\r\n");
-  for (std::string_view word : words) {
-    out->append("$").append(std::to_string(word.size())).append("\r\n");
-    out->append(word).append("\r\n");
-  }
 }
 
 // One run of the command.
@@ -195,8 +188,9 @@ void Migration::pack(std::string_view name) {
   if (!payload) return;
   found_ = true;
   std::string ttl = std::to_string(ttl_ms);
-  const std::string_view words[] = {"RESTORE", name, ttl, *payload, "REPLACE"};
-  append_request(&requests_, std::span(words).first(options_.replaces ? 5 : 4));
+  std::vector<std::string_view> words = {"RESTORE", name, ttl, *payload};
+  if (options_.replaces) words.emplace_back("REPLACE");
+  append_request(&requests_, words);
   window_.push_back(std::move(sent));
 }
 
@@ -214,9 +208,7 @@ bool Migration::greet() {
     ++replies;
   }
   if (options_.db != 0) {
-    std::string db = std::to_string(options_.db);
-    const std::string_view words[] = {"SELECT", db};
-    append_request(&hello, words);
+    append_request(&hello, {"SELECT", std::to_string(options_.db)});
     ++replies;
   }
   if (!target_.write(hello)) {
@@ -239,9 +231,8 @@ bool Migration::is_target_here() {
   const RingNode* ring = client_of(c_).server.ring();
   if (ring == nullptr || options_.copies || options_.db != c_.session.db) return false;
   const std::string draw = std::to_string(ring->identity().claim.draw);
-  const std::string_view words[] = {"RING", "KNOWS", draw};
   std::string question;
-  append_request(&question, words);
+  append_request(&question, {"RING", "KNOWS", draw});
   const auto reply = target_.write(question) ? target_.read_status() : std::nullopt;
   if (!reply) fail_io("reading to target instance");
   // Other servers do not know the command.
@@ -328,7 +319,7 @@ void migrate(Context& c) {
 }
 
 // clang-format off
-const CommandSpec kRows[] = {
+const CommandSpec kMigrateRows[] = {
     {"MIGRATE", -6,
      kWrite | kDangerous | kMovableKeys | kLocksItself | kNoMulti | kNoMonitor | kNoSlowlog,
      {kKey, kKey, 1}, CommandGroup::kGeneric, "2.6.0",
@@ -342,6 +333,6 @@ const CommandSpec kRows[] = {
 
 }  // namespace
 
-const std::span<const CommandSpec> kMigrateCommands{kRows};
+const std::span<const CommandSpec> kMigrateCommands{kMigrateRows};
 
 }  // namespace dyno

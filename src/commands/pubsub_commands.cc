@@ -116,6 +116,8 @@ void pattern_count(Context& c) {
 constexpr auto kChannel = ChannelKind::kChannel;
 constexpr auto kPattern = ChannelKind::kPattern;
 constexpr auto kShard = ChannelKind::kShardChannel;
+namespace pubsub_table {
+
 constexpr auto kGroup = CommandGroup::kPubSub;
 constexpr uint32_t kAsks = kPubSub | kLoading | kStale;
 constexpr uint32_t kListens = kAsks | kNoScript | kWhileSubscribed;
@@ -163,8 +165,9 @@ const CommandSpec kRows[] = {
 };
 // clang-format on
 
+}  // namespace pubsub_table
 }  // namespace
 
-const std::span<const CommandSpec> kPubSubCommands{kRows};
+const std::span<const CommandSpec> kPubSubCommands{pubsub_table::kRows};
 
 }  // namespace dyno

@@ -25,7 +25,7 @@ RingNode* ring_of(Context& c) {
   return node;
 }
 
-void describe(Context& c) {
+void describe_ring(Context& c) {
   if (RingNode* node = ring_of(c)) c.reply.verbatim(node->topology().describe(node->addresses()));
 }
 
@@ -201,6 +201,8 @@ void knows(Context& c) {
   c.reply.simple(is_known ? "YES" : "NO");
 }
 
+namespace ring_table {
+
 constexpr auto kGroup = CommandGroup::kServer;
 constexpr uint32_t kAny = kNoScript | kLoading | kStale;
 
@@ -209,7 +211,7 @@ const CommandSpec kRows[] = {
     {"RING", -2, 0, {}, kGroup, "7.2.0", "Depends on the subcommand",
      "A container for commands about the ring that this node belongs to.", "", nullptr},
     {"RING|DESCRIBE", 2, kAny, {}, kGroup, "7.2.0", "O(N) with N the number of nodes",
-     "Shows every range of tokens with its owner in each rack.", "", describe},
+     "Shows every range of tokens with its owner in each rack.", "", describe_ring},
     {"RING|OWNERS", 3, kAny, {}, kGroup, "7.2.0", "O(N) with N the number of racks",
      "Shows the nodes that own a key.", "key", owners},
     {"RING|STATUS", 2, kAny, {}, kGroup, "7.2.0", "O(N) with N the number of nodes",
@@ -246,8 +248,9 @@ const CommandSpec kRows[] = {
 };
 // clang-format on
 
+}  // namespace ring_table
 }  // namespace
 
-const std::span<const CommandSpec> kRingCommands{kRows};
+const std::span<const CommandSpec> kRingCommands{ring_table::kRows};
 
 }  // namespace dyno

@@ -195,6 +195,8 @@ void memory_malloc_stats(Context& c) {
                    "\nspans: " + std::to_string(memory::span_bytes()) + "\n");
 }
 
+namespace server_table {
+
 constexpr auto kGroup = CommandGroup::kServer;
 constexpr uint32_t kPlain = kLoading | kStale;
 constexpr uint32_t kPower = kAdmin | kNoScript | kDangerous;
@@ -292,9 +294,10 @@ const CommandSpec kMemoryRows[] = {
      memory_malloc_stats},
 };
 
+}  // namespace server_table
 }  // namespace
 
-const std::span<const CommandSpec> kServerCommands{kRows};
-const std::span<const CommandSpec> kMemoryCommands{kMemoryRows};
+const std::span<const CommandSpec> kServerCommands{server_table::kRows};
+const std::span<const CommandSpec> kMemoryCommands{server_table::kMemoryRows};
 
 }  // namespace dyno

@@ -121,6 +121,8 @@ void waitaof(Context& c) {
   storage->await_sync(std::move(waiter));
 }
 
+namespace storage_table {
+
 constexpr auto kGroup = CommandGroup::kServer;
 constexpr uint32_t kPower = kAdmin | kNoScript | kDangerous;
 
@@ -146,8 +148,9 @@ const CommandSpec kRows[] = {
 };
 // clang-format on
 
+}  // namespace storage_table
 }  // namespace
 
-const std::span<const CommandSpec> kStorageCommands{kRows};
+const std::span<const CommandSpec> kStorageCommands{storage_table::kRows};
 
 }  // namespace dyno

@@ -162,6 +162,8 @@ void client_trackinginfo(Context& c) {
   for (const std::string& prefix : tracker->prefixes) c.reply.bulk(prefix);
 }
 
+namespace tracking_table {
+
 constexpr auto kGroup = CommandGroup::kConnection;
 constexpr uint32_t kPlain = kNoScript | kLoading | kStale | kConnection;
 
@@ -182,8 +184,9 @@ const CommandSpec kRows[] = {
 };
 // clang-format on
 
+}  // namespace tracking_table
 }  // namespace
 
-const std::span<const CommandSpec> kTrackingCommands{kRows};
+const std::span<const CommandSpec> kTrackingCommands{tracking_table::kRows};
 
 }  // namespace dyno

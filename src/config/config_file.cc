@@ -24,7 +24,7 @@
 namespace dyno {
 namespace {
 
-constexpr size_t kLineBytesMax = 16 << 10;
+constexpr size_t kFileLineBytesMax = 16 << 10;
 constexpr size_t kDepthMax = 8;
 constexpr size_t kDotsMax = 64;  // on one line
 constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
@@ -78,7 +78,7 @@ std::optional<FileError> check_encoding(const std::string& source, const LineInd
   size_t line_start = 0;
   for (size_t i = 0; i < source.size();) {
     const auto byte = static_cast<unsigned char>(source[i]);
-    if (i - line_start > kLineBytesMax) return error(i, "expected a line shorter than 16 kb");
+    if (i - line_start > kFileLineBytesMax) return error(i, "expected a line shorter than 16 kb");
     if (byte == '\n') line_start = i + 1;
     if (byte == 0x7f || (byte < 0x20 && byte != '\n' && byte != '\t' && byte != '\r')) {
       return error(i, "expected text, found a control character");

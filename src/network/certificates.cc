@@ -8,7 +8,7 @@
 namespace dyno {
 namespace {
 
-std::string name_of(const char* section, TlsFile file) {
+std::string setting_name(const char* section, TlsFile file) {
   static constexpr const char* kKeys[] = {".tls_cert_file", ".tls_key_file", ".tls_ca_file"};
   return std::string(section) + kKeys[static_cast<size_t>(file)];
 }
@@ -25,13 +25,13 @@ std::optional<std::string> Certificates::read(const char* section, const TlsFile
   for (TlsFile file : {TlsFile::kCertificate, TlsFile::kKey, TlsFile::kAuthority}) {
     if (!path_of(files, file).empty()) continue;
     if (file == TlsFile::kAuthority && demand == TlsDemand::kNone) continue;
-    return name_of(section, file) + ": expected a file, since " +
+    return setting_name(section, file) + ": expected a file, since " +
            (file == TlsFile::kAuthority ? "certificates are asked for" : "TLS is configured");
   }
   TlsContext::Refusal refusal;
   Context made = TlsContext::read(files, demand, &refusal);
   if (made == nullptr) {
-    return name_of(section, refusal.file) + ": " + path_of(files, refusal.file) + ": " +
+    return setting_name(section, refusal.file) + ": " + path_of(files, refusal.file) + ": " +
            refusal.why;
   }
   const std::lock_guard lock(mutex_);

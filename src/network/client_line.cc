@@ -19,7 +19,7 @@ void add(std::string* line, std::string_view name, int64_t value) {
   add(line, name, std::to_string(value));
 }
 
-std::string flags_of(const ClientFacts& facts) {
+std::string flag_letters(const ClientFacts& facts) {
   std::string flags;
   if (facts.monitor.load()) flags += 'O';
   if (facts.subscribed()) flags += 'P';
@@ -62,7 +62,7 @@ std::string client_line(const ClientFacts& facts, int64_t now_ms, const CommandS
   }
   add(&line, "age", (now_ms - facts.created_ms) / 1000);
   add(&line, "idle", std::max<int64_t>(now_ms - facts.used_ms.load(), 0) / 1000);
-  add(&line, "flags", flags_of(facts));
+  add(&line, "flags", flag_letters(facts));
   add(&line, "db", facts.db.load());
   add(&line, "sub", facts.subscriptions[index_of(ChannelKind::kChannel)].load());
   add(&line, "psub", facts.subscriptions[index_of(ChannelKind::kPattern)].load());

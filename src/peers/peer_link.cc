@@ -17,7 +17,7 @@
 namespace dyno {
 namespace {
 
-constexpr size_t kReadBytes = size_t{64} << 10;
+constexpr size_t kPeerReadBytes = size_t{64} << 10;
 // Empty buffers keep at most this much memory. They grow during repair, or when a peer does not
 // read.
 constexpr size_t kKeptBytes = size_t{1} << 20;
@@ -110,7 +110,7 @@ void PeerLink::hold(bool held) {
 bool PeerLink::receive() {
   in.shrink(kKeptBytes);
   for (size_t total = 0; total < kTurnBytes;) {
-    char* at = in.reserve(kReadBytes);
+    char* at = in.reserve(kPeerReadBytes);
     size_t room = in.room();
     const ssize_t got =
         tls_ == nullptr ? ::recv(fd_, at, room, MSG_DONTWAIT) : tls_->receive(at, room);
@@ -169,8 +169,8 @@ void PeerLink::shrink_output(size_t kept_bytes) {
 
 void PeerLink::shrink_buffers() {
   constexpr size_t kFarMore = 4;
-  in.shrink(std::clamp(kFarMore * std::exchange(recently_in_, 0), kReadBytes, kKeptBytes));
-  shrink_output(std::max(kFarMore * std::exchange(recently_out_, 0), kReadBytes));
+  in.shrink(std::clamp(kFarMore * std::exchange(recently_in_, 0), kPeerReadBytes, kKeptBytes));
+  shrink_output(std::max(kFarMore * std::exchange(recently_out_, 0), kPeerReadBytes));
 }
 
 int PeerLink::finish_connecting() {

@@ -29,7 +29,7 @@ constexpr int64_t kGatherUs = 20'000;
 constexpr auto kLookEvery = std::chrono::milliseconds(100);
 // How long memory may be full with nothing to move before commands are refused: values on their way
 // to disk take memory, too.
-constexpr int64_t kPatienceUs = 1'000'000;
+constexpr int64_t kSpillPatienceUs = 1'000'000;
 // By then, pages that a command has needed may leave again.
 constexpr int64_t kPagesStayUs = 2 * Pager::Options().stay_us;
 // How long values stay after they came back.
@@ -251,7 +251,7 @@ void Spill::move() {
     const bool was_stuck = is_stuck();
     if (!was_stuck && stuck_.exchange(Stuck::kNo) != Stuck::kNo) full_since_us = monotonic_us();
     // The values that a script holds may go when it ends, so they are no reason to refuse commands.
-    const bool may_be_stuck = was_stuck || (monotonic_us() - full_since_us > kPatienceUs &&
+    const bool may_be_stuck = was_stuck || (monotonic_us() - full_since_us > kSpillPatienceUs &&
                                             !has_busy_slot(server_.keyspace()));
     bool may_move = true;
     if (is_beyond(kHighShare)) free_what_went();
@@ -275,7 +275,8 @@ void Spill::move() {
     const bool gains =
         !was_stuck && freed_ >= std::min(coldest_.used_bytes() - limit(), kBatchFreedMin);
     if (!is_full || gains) full_since_us = monotonic_us();
-    const bool sticks = is_full && may_be_stuck && monotonic_us() - full_since_us > kPatienceUs;
+    const bool sticks =
+        is_full && may_be_stuck && monotonic_us() - full_since_us > kSpillPatienceUs;
     stuck_.store(!sticks ? Stuck::kNo : disk_failed ? Stuck::kByDisk : Stuck::kByKeys);
     look_at_sparing();
     tell_ring();
@@ -348,7 +349,7 @@ bool Spill::move_batch(bool moves) {
   if (searches) batch = gather();
   const int64_t search_us = monotonic_us() - began_us;
   if (searches) {
-    next_search_ = {began_us + std::min(kRestPerSearch * search_us, kPatienceUs),
+    next_search_ = {began_us + std::min(kRestPerSearch * search_us, kSpillPatienceUs),
                     memory::used_bytes() + kBatchFreedMin};
   }
   // Commands wait from now on until these values have gone, however long that takes.
