@@ -11,10 +11,10 @@ project(
     'buildtype=release',
     'b_ndebug=false',
     'b_staticpic=false',
-    # Eight files at a time take half as long, since they share most of their templates. Neighbours
-    # must then not define the same names. -Dunity=off compiles each file by itself.
+    # Many files at a time take a third as long, since they share most of their templates. They must
+    # then not define the same names (tests/tidy.py). -Dunity=off compiles each file by itself.
     'unity=on',
-    'unity_size=8',
+    'unity_size=24',
   ],
 )
 
@@ -46,11 +46,11 @@ string_args = cpp.get_supported_arguments('-mstringop-strategy=libcall')
 add_project_arguments(string_args, language: 'cpp')
 add_project_link_arguments(string_args, language: 'cpp')
 # Objects that can be linked with and without link-time optimisation: the server with, tests without.
-# What only the server has is spared the half that tests would need.
-server_only_args = []
+# What no test links is spared the half that tests would need.
+only_lto_args = []
 if get_option('b_lto') and cpp.get_id() == 'gcc'
   add_project_arguments('-ffat-lto-objects', language: 'cpp')
-  server_only_args += '-fno-fat-lto-objects'
+  only_lto_args += '-fno-fat-lto-objects'
   add_project_link_arguments('-flto=auto', language: 'cpp')
 endif
 # The thread sanitizer does not understand fences. Asio's is of no use here, since one thread alone
@@ -69,7 +69,7 @@ if not get_option('replication')
   add_project_arguments('-DDYNO_NO_REPLICATION', language: 'cpp')
 endif
 root = include_directories('.')
-# For files that give the same names to the same parts: those of command families, types and tests.
+# For files that give the same names to the same parts: those of command families and types.
 one_by_one = ['unity=off']
 
 # A dependency that a distribution lacks comes as a wrap in subprojects/.
@@ -89,10 +89,11 @@ subdir('bench')
 dyno_bench = executable(
   'dyno-bench',
   dyno_bench_sources,
-  link_with: dyno_bench_lib,
+  cpp_args: only_lto_args,
+  cpp_pch: 'scripts/precompiled/standard.h',
   include_directories: root,
   implicit_include_directories: false,
-  dependencies: dyno_bench_deps,
+  dependencies: [threads_dep, openssl_dep],
 )
 
 allocator = get_option('allocator')
@@ -105,22 +106,11 @@ elif allocator == 'mimalloc'
   allocator_deps += cpp.find_library('mimalloc')
 endif
 
-dyno_server_commands = static_library(
-  'dyno_server_commands',
-  dyno_server_command_sources,
-  cpp_args: allocator_args + server_only_args,
-  cpp_pch: 'scripts/precompiled/server.h',
-  include_directories: root,
-  implicit_include_directories: false,
-  dependencies: [config_dep, boost_dep],
-  override_options: one_by_one,
-)
 dyno_server = executable(
   'dyno-server',
   dyno_server_sources,
-  cpp_args: allocator_args + server_only_args,
+  cpp_args: allocator_args + only_lto_args,
   cpp_pch: 'scripts/precompiled/server.h',
-  link_whole: dyno_server_commands,
   include_directories: root,
   implicit_include_directories: false,
   dependencies: [config_dep, engine_dep, protocol_dep, threads_dep, boost_dep] + allocator_deps,

@@ -48,7 +48,6 @@ ring_sources = files(
 dyno_ring = static_library(
   'dyno_ring',
   ring_sources,
-  cpp_pch: '../scripts/precompiled/ring.h',
   include_directories: root,
   implicit_include_directories: false,
   dependencies: [protocol_dep, xxhash_dep],

@@ -35,7 +35,6 @@ subdir('storage')
 dyno_config = static_library(
   'dyno_config',
   dyno_config_sources,
-  cpp_pch: '../scripts/precompiled/engine.h',
   include_directories: root,
   implicit_include_directories: false,
   dependencies: [engine_dep, ring_dep, openssl_dep],
@@ -43,5 +42,6 @@ dyno_config = static_library(
 config_dep = declare_dependency(
   link_with: dyno_config,
   include_directories: root,
-  dependencies: [engine_dep, ring_dep, openssl_dep],
+  # Last: of the templates that several objects have, the linker takes the first.
+  dependencies: [engine_dep, ring_dep, openssl_dep, declare_dependency(link_with: dyno_config_file)],
 )

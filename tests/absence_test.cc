@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-namespace dyno {
+namespace dyno::absence_test {
 namespace {
 
 constexpr int64_t kSecond = 1000 * kMicrosPerMs;
@@ -184,4 +184,4 @@ TEST_CASE("forgotten nodes may go on apart if they have a quorum") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::absence_test

@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-namespace dyno {
+namespace dyno::actor_lease_test {
 namespace {
 
 constexpr int64_t kTermMs = ActorLease::kTermMs;
@@ -97,4 +97,4 @@ TEST_CASE("data of another birth needs another lease") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::actor_lease_test

@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-namespace dyno {
+namespace dyno::address_book_test {
 namespace {
 
 using Dialed = std::vector<PeerAddress>;
@@ -112,4 +112,4 @@ TEST_CASE("addresses as text") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::address_book_test

@@ -14,7 +14,7 @@
 
 #include "tests/replica_node.h"
 
-namespace dyno {
+namespace dyno::adoption_test {
 namespace {
 
 // Frames of several threads, in the order in which their slots were locked.
@@ -169,4 +169,4 @@ TEST_CASE("what is merged into a slot before its turn meets stamps") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::adoption_test

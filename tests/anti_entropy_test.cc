@@ -12,7 +12,7 @@
 #include "ring/restoration.h"
 #include "tests/small_ring.h"
 
-namespace dyno {
+namespace dyno::anti_entropy_test {
 namespace {
 
 Topology two_racks(const std::string& other_dc) {
@@ -446,4 +446,4 @@ TEST_CASE(
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::anti_entropy_test

@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-namespace dyno {
+namespace dyno::backlog_test {
 namespace {
 
 constexpr int64_t kStartUs = 5'000'000;
@@ -54,4 +54,4 @@ TEST_CASE("the lag is that of the slowest stream, until it has caught up") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::backlog_test

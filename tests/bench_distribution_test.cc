@@ -13,6 +13,8 @@
 
 #include "bench/value_size.h"
 
+namespace dyno::bench_distribution_test {
+
 namespace {
 
 using dyno::bench::Distribution;
@@ -185,3 +187,5 @@ TEST_CASE("value sizes: fixed, range and weights") {
     CHECK(!ValueSize::parse(text, why).has_value());
   }
 }
+
+}  // namespace dyno::bench_distribution_test

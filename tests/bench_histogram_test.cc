@@ -13,6 +13,8 @@
 
 #include "bench/random.h"
 
+namespace dyno::bench_histogram_test {
+
 namespace {
 
 using dyno::bench::Histogram;
@@ -168,3 +170,5 @@ TEST_CASE("the .hgrm text rises to the maximum and names the totals") {
   CHECK(value_before == doctest::Approx(static_cast<double>(histogram.max()) / 1e6));
   CHECK(tail.find("Total count    =       100000") != std::string::npos);
 }
+
+}  // namespace dyno::bench_histogram_test

@@ -7,6 +7,8 @@
 
 #include <thread>
 
+namespace dyno::bench_process_meter_test {
+
 using dyno::bench::own_cpu_ns;
 using dyno::bench::process_cpu_ns;
 
@@ -26,3 +28,5 @@ TEST_CASE("the time of threads that have ended still counts") {
 TEST_CASE("a process that is not there has used nothing that could be told") {
   CHECK(!process_cpu_ns(1 << 22));  // One more than Linux gives out.
 }
+
+}  // namespace dyno::bench_process_meter_test

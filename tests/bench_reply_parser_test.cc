@@ -9,6 +9,8 @@
 
 #include "bench/random.h"
 
+namespace dyno::bench_reply_parser_test {
+
 namespace {
 
 using dyno::bench::Random;
@@ -161,3 +163,5 @@ TEST_CASE("random bytes never do harm") {
   }
   CHECK(replies > 0);
 }
+
+}  // namespace dyno::bench_reply_parser_test

@@ -10,6 +10,8 @@
 
 #include "bench/clock.h"
 
+namespace dyno::bench_schedule_test {
+
 namespace {
 
 using dyno::bench::Arrivals;
@@ -126,3 +128,5 @@ TEST_CASE("a step holds when chance makes fewer requests due, and all are answer
   stairs.report(1970, 1900, 300'000);
   CHECK(stairs.knee() == 1000);
 }
+
+}  // namespace dyno::bench_schedule_test

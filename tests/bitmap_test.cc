@@ -10,7 +10,7 @@
 
 #include "tests/engine_client.h"
 
-namespace dyno {
+namespace dyno::bitmap_test {
 namespace {
 
 constexpr std::string_view kOffsetError = "-ERR bit offset is not an integer or out of range\r\n";
@@ -327,4 +327,4 @@ TEST_CASE_FIXTURE(Bits, "BITFIELD agrees with a string of bits") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::bitmap_test

@@ -16,7 +16,7 @@
 #include "engine/types/list.h"
 #include "tests/engine_client.h"
 
-namespace dyno {
+namespace dyno::blocking_test {
 namespace {
 
 // A client that may block: what it was answered, at once or later.
@@ -379,4 +379,4 @@ TEST_CASE_FIXTURE(Waiters, "many destinations of one tag make no other command s
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::blocking_test

@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-namespace dyno {
+namespace dyno::bootstrap_test {
 namespace {
 
 // State, is_complete, is_trusted, can_fill.
@@ -552,4 +552,4 @@ TEST_CASE("a ring that starts for the first time does not wait for ever") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::bootstrap_test

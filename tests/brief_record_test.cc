@@ -10,7 +10,7 @@
 
 #include "engine/replica/brief_record.h"
 
-namespace dyno {
+namespace dyno::brief_record_test {
 namespace {
 
 constexpr int64_t kNowMs = kStampEpochMs + 90'000'000'000;
@@ -240,4 +240,4 @@ TEST_CASE("a string's counter lies in the record, those of a hash are owned by i
   }
 }
 
-}  // namespace dyno
+}  // namespace dyno::brief_record_test

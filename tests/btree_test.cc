@@ -14,7 +14,7 @@
 
 #include "engine/memory.h"
 
-namespace dyno {
+namespace dyno::btree_test {
 namespace {
 
 struct Before {
@@ -177,4 +177,4 @@ TEST_CASE("btree: in order it stays full, at random within 14 bytes a member") {
   }
 }
 
-}  // namespace dyno
+}  // namespace dyno::btree_test

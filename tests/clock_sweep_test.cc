@@ -13,7 +13,7 @@
 #include "tests/engine_client.h"
 #include "tests/engine_families.h"
 
-namespace dyno {
+namespace dyno::clock_sweep_test {
 namespace {
 
 constexpr int64_t kHourMs = 3600 * 1000;
@@ -68,4 +68,4 @@ TEST_CASE_FIXTURE(Example, "a frequency decays to nothing, however slowly") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::clock_sweep_test

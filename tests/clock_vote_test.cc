@@ -7,7 +7,7 @@
 
 #include <utility>
 
-namespace dyno {
+namespace dyno::clock_vote_test {
 namespace {
 
 using enum NodeState;
@@ -69,4 +69,4 @@ TEST_CASE("a node that a majority has found far ahead stays so until others say 
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::clock_vote_test

@@ -26,7 +26,7 @@
 #include "tests/engine_families.h"
 #include "tests/random_command.h"
 
-namespace dyno {
+namespace dyno::cold_gate_test {
 namespace {
 
 // An engine with a map for a disk.
@@ -405,4 +405,4 @@ TEST_CASE("bytes that are no value are refused") {
   }
 }
 
-}  // namespace dyno
+}  // namespace dyno::cold_gate_test

@@ -10,7 +10,7 @@
 
 #include "tests/replica_node.h"
 
-namespace dyno {
+namespace dyno::collector_test {
 namespace {
 
 Topology one_node() {
@@ -63,4 +63,4 @@ TEST_CASE_FIXTURE(Collecting,
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::collector_test

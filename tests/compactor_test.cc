@@ -16,7 +16,7 @@
 #include "tests/engine_families.h"
 #include "tests/replica_node.h"
 
-namespace dyno {
+namespace dyno::compactor_test {
 namespace {
 
 constexpr int kKeys = 100000;
@@ -116,4 +116,4 @@ TEST_CASE("when all lies together, nothing is moved any more") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::compactor_test

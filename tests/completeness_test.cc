@@ -7,7 +7,7 @@
 
 #include <algorithm>
 
-namespace dyno {
+namespace dyno::completeness_test {
 namespace {
 
 constexpr Stamp kAll = Completeness::kAll;
@@ -450,4 +450,4 @@ TEST_CASE("a peer is not taken for given up by a horizon that need not wait for 
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::completeness_test

@@ -8,7 +8,7 @@
 
 #include <string>
 
-namespace dyno {
+namespace dyno::config_file_test {
 namespace {
 
 const std::string kSample =
@@ -112,4 +112,4 @@ TEST_CASE("a missing key joins its section, a missing section the end") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::config_file_test

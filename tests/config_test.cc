@@ -20,7 +20,7 @@
 #include "src/config/config_file.h"
 #include "src/config/config_rows.h"
 
-namespace dyno {
+namespace dyno::config_test {
 namespace {
 
 struct Fixture {
@@ -481,4 +481,4 @@ TEST_CASE("CONFIG REWRITE says why it cannot") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::config_test

@@ -8,7 +8,7 @@
 #include <array>
 #include <limits>
 
-namespace dyno {
+namespace dyno::config_value_test {
 namespace {
 
 constexpr int64_t kInt64Max = std::numeric_limits<int64_t>::max();
@@ -131,4 +131,4 @@ TEST_CASE("the nearest name is found, and no name when none is near") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::config_value_test

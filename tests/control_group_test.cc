@@ -10,7 +10,7 @@
 #include <map>
 #include <string>
 
-namespace dyno {
+namespace dyno::control_group_test {
 namespace {
 
 // `files` are below /sys/fs/cgroup.
@@ -64,4 +64,4 @@ TEST_CASE("files that name no limit set none") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::control_group_test

@@ -6,7 +6,7 @@
 
 #include "tests/small_ring.h"
 
-namespace dyno {
+namespace dyno::coordinator_test {
 namespace {
 
 TEST_CASE("at DC_ONE a request runs here") {
@@ -615,4 +615,4 @@ TEST_CASE("keys of unlike owners are told apart by where each runs") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::coordinator_test

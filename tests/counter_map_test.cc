@@ -14,7 +14,7 @@
 
 #include "engine/memory.h"
 
-namespace dyno {
+namespace dyno::counter_map_test {
 namespace {
 
 std::string describe(const SharedCounter& counter) {
@@ -305,4 +305,4 @@ TEST_CASE("a counter of one writer takes a name and some forty bytes") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::counter_map_test

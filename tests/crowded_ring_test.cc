@@ -6,7 +6,7 @@
 
 #include "tests/small_ring.h"
 
-namespace dyno {
+namespace dyno::crowded_ring_test {
 namespace {
 
 TEST_CASE("nodes that may have dropped tombstones early pull nothing from one that is loading") {
@@ -66,4 +66,4 @@ TEST_CASE("nodes that may have dropped tombstones early send no old hints to an 
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::crowded_ring_test

@@ -22,7 +22,7 @@
 #include "tests/replica_node.h"
 #include "tests/replica_storm.h"
 
-namespace dyno {
+namespace dyno::delta_fold_test {
 namespace {
 
 struct LoggedNode {
@@ -439,4 +439,4 @@ TEST_CASE("frames that do not belong together are refused") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::delta_fold_test

@@ -6,7 +6,7 @@
 
 #include "tests/delta_generators.h"
 
-namespace dyno {
+namespace dyno::delta_laws_test {
 namespace {
 
 // A fact with the key and the database it belongs to, since successive deltas of one key are one.
@@ -113,4 +113,4 @@ TEST_CASE("facts of the narrow domain meet, and those of one stamp say the same"
   CHECK(met > 0);
 }
 
-}  // namespace dyno
+}  // namespace dyno::delta_laws_test

@@ -12,7 +12,7 @@
 #include "engine/replica/delta.h"
 #include "tests/delta_bytes.h"
 
-namespace dyno {
+namespace dyno::delta_refusal_test {
 namespace {
 
 using namespace std::string_view_literals;
@@ -386,4 +386,4 @@ TEST_CASE("random bytes behind a right head") {
   }
 }
 
-}  // namespace dyno
+}  // namespace dyno::delta_refusal_test

@@ -13,7 +13,7 @@
 
 #include "tests/delta_bytes.h"
 
-namespace dyno {
+namespace dyno::delta_test {
 namespace {
 
 using namespace std::string_view_literals;
@@ -447,4 +447,4 @@ TEST_CASE("the whole part of a sum as text") {
   }
 }
 
-}  // namespace dyno
+}  // namespace dyno::delta_test

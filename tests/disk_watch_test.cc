@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-namespace dyno {
+namespace dyno::disk_watch_test {
 namespace {
 
 constexpr int64_t kLookUs = 100'000;
@@ -65,4 +65,4 @@ TEST_CASE_FIXTURE(Disk, "they always take over from one that hangs") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::disk_watch_test

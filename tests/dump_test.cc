@@ -14,7 +14,7 @@
 #include "engine/types/rdb_blob.h"
 #include "tests/engine_client.h"
 
-namespace dyno {
+namespace dyno::dump_test {
 namespace {
 
 constexpr std::string_view kOk = "+OK\r\n";
@@ -409,4 +409,4 @@ TEST_CASE_FIXTURE(Dumps, "any damage is refused or gives a value that can be rea
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::dump_test

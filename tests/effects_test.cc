@@ -9,7 +9,7 @@
 #include "tests/command_storm.h"
 #include "tests/engine_families.h"
 
-namespace dyno {
+namespace dyno::effects_test {
 namespace {
 
 const CommandStorm::Families kAll(std::begin(kEngineFamilies), std::end(kEngineFamilies));
@@ -45,4 +45,4 @@ TEST_CASE("one family at a time, with the others in between") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::effects_test

@@ -8,7 +8,7 @@
 #include <map>
 #include <random>
 
-namespace dyno {
+namespace dyno::element_stamps_test {
 namespace {
 
 Stamp stamp_at(uint64_t ms) {
@@ -69,4 +69,4 @@ TEST_CASE("elements that are all written again together take nothing") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::element_stamps_test

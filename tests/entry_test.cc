@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace dyno {
+namespace dyno::entry_test {
 namespace {
 
 void fill(Entry* entry, std::string_view bytes) {
@@ -198,4 +198,4 @@ TEST_CASE("a large value needs no other memory when its deadline goes") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::entry_test

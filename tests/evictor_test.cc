@@ -19,7 +19,7 @@
 #include "tests/engine_client.h"
 #include "tests/recorded_effects.h"
 
-namespace dyno {
+namespace dyno::evictor_test {
 namespace {
 
 constexpr std::string_view kFull = "-OOM command not allowed when used memory > 'maxmemory'.\r\n";
@@ -403,4 +403,4 @@ TEST_CASE_FIXTURE(Evicting, "many threads stay below the limit together") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::evictor_test

@@ -15,7 +15,7 @@
 #include "engine/stats.h"
 #include "tests/engine_client.h"
 
-namespace dyno {
+namespace dyno::executor_test {
 namespace {
 
 struct Commands {
@@ -184,4 +184,4 @@ TEST_CASE_FIXTURE(Commands, "many threads with several keys each") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::executor_test

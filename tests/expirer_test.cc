@@ -13,7 +13,7 @@
 #include "tests/engine_client.h"
 #include "tests/recorded_effects.h"
 
-namespace dyno {
+namespace dyno::expirer_test {
 namespace {
 
 struct Expiring {
@@ -232,4 +232,4 @@ TEST_CASE_FIXTURE(Expiring, "removals are recorded as effects") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::expirer_test

@@ -11,7 +11,7 @@
 #include "tests/engine_client.h"
 #include "tests/recorded_effects.h"
 
-namespace dyno {
+namespace dyno::expiry_test {
 namespace {
 
 constexpr int64_t kNow = 1'700'000'000'000;
@@ -160,4 +160,4 @@ TEST_CASE_FIXTURE(Deadlines, "effects are absolute") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::expiry_test

@@ -10,7 +10,7 @@
 #include <random>
 #include <utility>
 
-namespace dyno {
+namespace dyno::extended_test {
 namespace {
 
 using Fields = std::pair<uint16_t, uint64_t>;
@@ -64,4 +64,4 @@ TEST_CASE("the emulation gives what the x87 gives") {
 #endif
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::extended_test

@@ -13,7 +13,7 @@
 
 #include "engine/replica/delta_kinds.h"
 
-namespace dyno {
+namespace dyno::fact_order_test {
 namespace {
 
 TEST_CASE("facts of all kinds, whose elements differ early, late, or only in their length") {
@@ -45,4 +45,4 @@ TEST_CASE("facts of all kinds, whose elements differ early, late, or only in the
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::fact_order_test

@@ -8,7 +8,7 @@
 #include <limits>
 #include <utility>
 
-namespace dyno {
+namespace dyno::failure_detector_test {
 namespace {
 
 Topology racks(int count) {
@@ -162,4 +162,4 @@ TEST_CASE("peers vote on the time with their offsets, as long as they are up") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::failure_detector_test

@@ -10,7 +10,7 @@
 #include "engine/expirer.h"
 #include "tests/replica_node.h"
 
-namespace dyno {
+namespace dyno::field_merge_test {
 namespace {
 
 using Frames = std::vector<std::string>;
@@ -271,4 +271,4 @@ TEST_CASE("whoever is told the state of a key is told what its deadlines hide") 
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::field_merge_test

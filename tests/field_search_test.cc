@@ -12,7 +12,7 @@
 #include "tests/cpu_time.h"
 #include "tests/replica_trio.h"
 
-namespace dyno {
+namespace dyno::field_search_test {
 namespace {
 
 using Words = std::vector<std::string>;
@@ -101,4 +101,4 @@ TEST_CASE("500 fields cost no more than twice as much in a packed hash as in a t
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::field_search_test

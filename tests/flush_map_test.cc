@@ -13,7 +13,7 @@
 
 #include "tests/replica_trio.h"
 
-namespace dyno {
+namespace dyno::flush_map_test {
 namespace {
 
 // The ends of the token space, and neighbours in between.
@@ -153,4 +153,4 @@ TEST_CASE("a node keeps one stamp for a flush of its own tokens, and passes on o
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::flush_map_test

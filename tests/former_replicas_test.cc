@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-namespace dyno {
+namespace dyno::former_replicas_test {
 namespace {
 
 // One rack for each letter. The node is the one of "z", so that its number changes.
@@ -69,4 +69,4 @@ TEST_CASE("a malformed text is refused") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::former_replicas_test

@@ -11,7 +11,7 @@
 #include "engine/expirer.h"
 #include "tests/replica_node.h"
 
-namespace dyno {
+namespace dyno::frame_cut_test {
 namespace {
 
 TEST_CASE("the parts of a state add up to it, and none shows half of a counter") {
@@ -69,4 +69,4 @@ TEST_CASE("the expiry of very many counters is told in several frames") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::frame_cut_test

@@ -10,7 +10,7 @@
 
 #include "tests/replica_node.h"
 
-namespace dyno {
+namespace dyno::frame_order_test {
 namespace {
 
 struct Pair {
@@ -120,4 +120,4 @@ TEST_CASE_FIXTURE(Pair, "deadlines alone do not make a frame of any size") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::frame_order_test

@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-namespace dyno {
+namespace dyno::frontier_test {
 namespace {
 
 // Nodes 0, 1, 2, each a rack that owns everything. The frontier is node 0's.
@@ -278,4 +278,4 @@ TEST_CASE("a node without replicas is complete") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::frontier_test

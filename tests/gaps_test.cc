@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-namespace dyno {
+namespace dyno::gaps_test {
 namespace {
 
 // Three racks of one data center, and one of another.
@@ -163,4 +163,4 @@ TEST_CASE("a stale node keeps what a peer has lacked, when that peer has forgott
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::gaps_test

@@ -7,7 +7,7 @@
 
 #include "tests/small_ring.h"
 
-namespace dyno {
+namespace dyno::gateways_test {
 namespace {
 
 constexpr NodeIndex kFar = 3;  // 3, 4 and 5 are the other data center's.
@@ -343,4 +343,4 @@ TEST_CASE("relays that nobody may send") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::gateways_test

@@ -14,7 +14,7 @@
 #include "tests/engine_client.h"
 #include "tests/recorded_effects.h"
 
-namespace dyno {
+namespace dyno::generic_test {
 namespace {
 
 using Texts = std::vector<std::string>;
@@ -255,4 +255,4 @@ TEST_CASE_FIXTURE(Keys, "OBJECT FREQ grows with use and decays with time") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::generic_test

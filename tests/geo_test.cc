@@ -16,7 +16,7 @@
 #include "engine/types/zset.h"
 #include "tests/engine_client.h"
 
-namespace dyno {
+namespace dyno::geo_test {
 namespace {
 
 struct Places {
@@ -146,4 +146,4 @@ TEST_CASE("geo: a partial sort agrees with a full one") {
   }
 }
 
-}  // namespace dyno
+}  // namespace dyno::geo_test

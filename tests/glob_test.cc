@@ -9,7 +9,7 @@
 #include <random>
 #include <string>
 
-namespace dyno {
+namespace dyno::glob_test {
 namespace {
 
 // A matcher of ? * and single bytes by definition.
@@ -112,4 +112,4 @@ TEST_CASE("patterns of many stars take no exponential time") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::glob_test

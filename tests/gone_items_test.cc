@@ -9,7 +9,7 @@
 
 #include "tests/replica_node.h"
 
-namespace dyno {
+namespace dyno::gone_items_test {
 namespace {
 
 TEST_CASE("ranges that overlap, at both ends, with inserted items and a floor") {
@@ -44,4 +44,4 @@ TEST_CASE("ranges that overlap, at both ends, with inserted items and a floor") 
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::gone_items_test

@@ -18,7 +18,7 @@
 #include "tests/engine_client.h"
 #include "tests/recorded_effects.h"
 
-namespace dyno {
+namespace dyno::hash_test {
 namespace {
 
 constexpr std::string_view kIntegerError = "-ERR value is not an integer or out of range\r\n";
@@ -497,4 +497,4 @@ TEST_CASE_FIXTURE(Hashes, "a large hash is freed in slices, copied and measured"
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::hash_test

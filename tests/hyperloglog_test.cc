@@ -13,7 +13,7 @@
 #include "engine/types/sketch.h"
 #include "tests/engine_client.h"
 
-namespace dyno {
+namespace dyno::hyperloglog_test {
 namespace {
 
 constexpr std::string_view kDamagedError = "-INVALIDOBJ Corrupted HLL object detected\r\n";
@@ -304,4 +304,4 @@ TEST_CASE("sparse and dense sketches hold the same registers as a plain array") 
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::hyperloglog_test

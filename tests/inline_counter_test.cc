@@ -14,7 +14,7 @@
 
 #include "tests/replica_node.h"
 
-namespace dyno {
+namespace dyno::inline_counter_test {
 namespace {
 
 constexpr int64_t kNowMs = kStampEpochMs + 90'000'000'000;
@@ -159,4 +159,4 @@ TEST_CASE("increments that a flush has not seen survive it") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::inline_counter_test

@@ -7,7 +7,7 @@
 
 #include <tuple>
 
-namespace dyno {
+namespace dyno::inline_record_test {
 namespace {
 
 constexpr int64_t kNowMs = kStampEpochMs + 90'000'000'000;
@@ -88,4 +88,4 @@ TEST_CASE("a record that has more to tell is declined") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::inline_record_test

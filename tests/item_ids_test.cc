@@ -9,7 +9,7 @@
 #include <random>
 #include <vector>
 
-namespace dyno {
+namespace dyno::item_ids_test {
 namespace {
 
 void check_equal(const ItemIds& ids, const std::vector<ItemId>& model) {
@@ -145,4 +145,4 @@ TEST_CASE("what one command pushed is one run") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::item_ids_test

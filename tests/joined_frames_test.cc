@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-namespace dyno {
+namespace dyno::joined_frames_test {
 namespace {
 
 TEST_CASE("frames for the same owners are joined, in their order") {
@@ -58,4 +58,4 @@ TEST_CASE("joined frames are small") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::joined_frames_test

@@ -9,7 +9,7 @@
 
 #include "tests/replica_node.h"
 
-namespace dyno {
+namespace dyno::key_collect_test {
 namespace {
 
 TEST_CASE("the expired fields of a large hash go in steps") {
@@ -217,4 +217,4 @@ TEST_CASE("keys that are set and deleted by turns do not pile up while nothing i
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::key_collect_test

@@ -11,7 +11,7 @@
 #include "engine/replica/key_export.h"
 #include "tests/replica_node.h"
 
-namespace dyno {
+namespace dyno::key_history_test {
 namespace {
 
 // What one node tells the other of the key; returns how many bytes that took.
@@ -461,4 +461,4 @@ TEST_CASE_FIXTURE(LargeKey, "a node that has removed a deadline is not taken to 
   CHECK(node.version("k") == untimed);
 }
 
-}  // namespace dyno
+}  // namespace dyno::key_history_test

@@ -10,7 +10,7 @@
 #include "engine/replica/key_export.h"
 #include "tests/replica_node.h"
 
-namespace dyno {
+namespace dyno::key_parts_test {
 namespace {
 
 // Returns how many parts it took. `between` runs after each.
@@ -254,4 +254,4 @@ TEST_CASE("what is no place is the beginning") {
   }
 }
 
-}  // namespace dyno
+}  // namespace dyno::key_parts_test

@@ -10,7 +10,7 @@
 #include "engine/replica/key_export.h"
 #include "tests/replica_node.h"
 
-namespace dyno {
+namespace dyno::key_version_test {
 namespace {
 
 std::vector<std::string> frames_of(ReplicaNode& node) {
@@ -199,4 +199,4 @@ TEST_CASE("similar names in different databases have different hashes") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::key_version_test

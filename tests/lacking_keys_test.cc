@@ -7,7 +7,7 @@
 
 #include "tests/small_ring.h"
 
-namespace dyno {
+namespace dyno::lacking_keys_test {
 namespace {
 
 constexpr NodeIndex kWriter = 1;
@@ -86,4 +86,4 @@ TEST_CASE_FIXTURE(SmallRing, "keys wait their turn when there are too many to pu
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::lacking_keys_test

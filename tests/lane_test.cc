@@ -5,7 +5,7 @@
 
 #include "tests/small_ring.h"
 
-namespace dyno {
+namespace dyno::lane_test {
 namespace {
 
 Hello hello_of(const SmallRing& ring, NodeIndex node) {
@@ -781,4 +781,4 @@ TEST_CASE("what a client publishes reaches every other node once") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::lane_test

@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-namespace dyno {
+namespace dyno::lasting_memory_test {
 namespace {
 
 struct Process {
@@ -41,4 +41,4 @@ TEST_CASE_FIXTURE(Process, "nothing is added during a surge, however long it tak
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::lasting_memory_test

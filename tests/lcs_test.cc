@@ -9,7 +9,7 @@
 
 #include "tests/engine_client.h"
 
-namespace dyno {
+namespace dyno::lcs_test {
 namespace {
 
 struct Lcs {
@@ -87,4 +87,4 @@ TEST_CASE_FIXTURE(Lcs, "random strings") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::lcs_test

@@ -7,7 +7,7 @@
 
 #include <thread>
 
-namespace dyno {
+namespace dyno::leases_test {
 namespace {
 
 constexpr int64_t kMs = kMicrosPerMs;
@@ -152,4 +152,4 @@ TEST_CASE("no lease is granted beside a write that runs at once") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::leases_test

@@ -15,7 +15,7 @@
 #include "engine/value.h"
 #include "tests/engine_client.h"
 
-namespace dyno {
+namespace dyno::list_test {
 namespace {
 
 constexpr std::string_view kOk = "+OK\r\n";
@@ -573,4 +573,4 @@ TEST_CASE_FIXTURE(Lists, "deleting a large list gives all memory back") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::list_test

@@ -14,7 +14,7 @@
 
 #include "engine/disk/rocks_store.h"
 
-namespace dyno {
+namespace dyno::log_damage_test {
 namespace {
 
 // The bytes of a log of `count` records, each of about `size` bytes.
@@ -130,4 +130,4 @@ TEST_CASE("a log that cannot be read says so") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::log_damage_test

@@ -14,7 +14,7 @@
 #include "tests/folded_log.h"
 #include "tests/replica_node.h"
 
-namespace dyno {
+namespace dyno::log_rewrites_test {
 namespace {
 
 // Counts the frames that a restart would have to read if none were folded.
@@ -160,4 +160,4 @@ TEST_CASE("a string that was patched after a late flush does not depend on what 
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::log_rewrites_test

@@ -19,7 +19,7 @@
 #include <thread>
 #include <vector>
 
-namespace dyno {
+namespace dyno::memory_test {
 namespace {
 
 struct Block {
@@ -356,4 +356,4 @@ TEST_CASE("large blocks are counted too") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::memory_test

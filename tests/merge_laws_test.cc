@@ -15,7 +15,7 @@
 #include "tests/delta_generators.h"
 #include "tests/replica_node.h"
 
-namespace dyno {
+namespace dyno::merge_laws_test {
 namespace {
 
 constexpr int64_t kNowMs = kStampEpochMs + 10'000;
@@ -169,4 +169,4 @@ TEST_CASE("what is too far ahead is refused and changes nothing") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::merge_laws_test

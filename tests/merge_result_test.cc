@@ -8,7 +8,7 @@
 
 #include "tests/replica_trio.h"
 
-namespace dyno {
+namespace dyno::merge_result_test {
 namespace {
 
 // The elements of the list k, one after the other.
@@ -226,4 +226,4 @@ TEST_CASE("a score of -0 is 0 in every encoding") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::merge_result_test

@@ -12,7 +12,7 @@
 #include "tests/delta_bytes.h"
 #include "tests/replica_trio.h"
 
-namespace dyno {
+namespace dyno::merge_test {
 namespace {
 
 TEST_CASE("a key that was another type for a while begins with nothing, where it is written too") {
@@ -769,4 +769,4 @@ TEST_CASE("a key whose value does not fit many patches is asked for once") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::merge_test

@@ -1,10 +1,11 @@
 # Every test of the project, registered once; scripts/test and the sanitizer builds run this list.
 #
-# A unit test is a file NAME_test.cc that includes <doctest/doctest.h> and has no main(); its NAME
-# stands in one of the lists below, by the folder it tests. `meson test NAME` runs one,
-# `ninja tests/NAME_test` builds one. Those called NAME_laws_test.cc check laws with rapidcheck, here
-# always from one seed; RC_PARAMS="seed=7 max_success=10000" in the environment of the program itself
-# looks further.
+# A unit test is a file NAME_test.cc that includes <doctest/doctest.h>, has no main(), and keeps all
+# in the namespace dyno::NAME_test; its NAME stands in one of the lists below, by the folder it tests.
+# All are compiled into one program: `meson test NAME` runs `tests/unit_tests NAME`. Who works on one
+# builds it alone with `ninja tests/NAME_test`. Those called NAME_laws_test.cc check laws with
+# rapidcheck, here always from one seed; RC_PARAMS="seed=7 max_success=10000" in the environment of
+# the program itself looks further.
 #
 # A process-level test is a Python program that starts the servers itself and ends with the line
 # "N passed, N failed, N skipped". They wait for about half of their time, so several run at once.
@@ -43,95 +44,73 @@ ring_tests = [
   'write_board',
 ]
 src_tests = [
-  'backlog', 'config', 'config_file', 'config_value', 'disk_watch', 'lasting_memory',
-  'pending_replies', 'read_failures', 'read_queue', 'reply_windows', 'sparing', 'tls_stream',
+  'backlog', 'collector', 'config', 'config_file', 'config_value', 'control_group', 'disk_watch',
+  'lasting_memory', 'pending_replies', 'read_failures', 'read_queue', 'reply_windows',
+  'request_text', 'ring_store', 'sparing', 'tls_stream',
 ]
-
-# Optimising the tests would take longer than running them: what they test is optimised.
-unoptimised = ['b_lto=false', 'optimization=g']
-doctest_main = static_library(
-  'doctest_main',
-  'doctest_main.cc',
-  include_directories: root,
-  implicit_include_directories: false,
-  override_options: unoptimised,
-)
-# Files of the process that stand for themselves.
-ring_store_sources = files('../src/peers/ring_store.cc', '../src/peers/ring_store_repair.cc')
-foreach name, sources : {
-  'control_group': files('../src/control_group.cc'),
-  'request_text': files('../src/peers/request_text.cc'),
-  'ring_store': ring_store_sources,
-  'collector': ring_store_sources + files('../src/peers/collector.cc'),
-}
-  test(
-    name,
-    executable(
-      name + '_test',
-      name + '_test.cc',
-      sources,
-      include_directories: root,
-      implicit_include_directories: false,
-      link_with: doctest_main,
-      dependencies: [engine_dep, protocol_dep, ring_dep, xxhash_dep],
-      build_by_default: false,
-      override_options: unoptimised,
-      link_args: without_lto,
-    ),
-    suite: ['unit', 'src'],
-    timeout: hung_s,
-  )
-endforeach
-# Compiled alone, so that a build with -Dreplication=false stays possible.
-static_library(
-  'without_replication',
-  files('../engine/executor.cc', '../src/config/config_load.cc'),
-  cpp_args: '-DDYNO_NO_REPLICATION',
-  include_directories: root,
-  implicit_include_directories: false,
-  dependencies: [engine_dep, protocol_dep, ring_dep],
-)
-# Not looked for until a test needs it, like doctest: programs are built without.
-rapidcheck_dep = declare_dependency(link_args: '-lrapidcheck')
-test_deps = {
-  'protocol': protocol_dep, 'engine': engine_dep, 'ring': ring_dep, 'src': config_dep,
-  'bench': dyno_bench_dep,
-}
-unit_tests = {
+unit_names = {
   'protocol': protocol_tests, 'engine': engine_tests, 'ring': ring_tests, 'src': src_tests,
   'bench': bench_tests,
 }
+
+# Optimising the tests would take longer than running them: what they test is optimised.
+unoptimised = ['b_lto=false', 'optimization=g']
+long_running = ['b_lto=false', 'optimization=2']
+
+ring_store_sources = files('../src/peers/ring_store.cc', '../src/peers/ring_store_repair.cc')
+# Files of the two programs that stand for themselves.
+program_parts = static_library(
+  'program_parts',
+  files('../src/control_group.cc', '../src/peers/collector.cc', '../src/peers/request_text.cc'),
+  ring_store_sources,
+  dyno_bench_tested_sources,
+  implicit_include_directories: false,
+  dependencies: config_dep,
+  build_by_default: false,
+  override_options: unoptimised,
+)
+doctest_main = static_library(
+  'doctest_main',
+  'doctest_main.cc',
+  build_by_default: false,
+  override_options: unoptimised,
+)
+# Only compiled, so that a build with -Dreplication=false stays possible.
+without_replication = static_library(
+  'without_replication',
+  files('../engine/executor.cc', '../src/config/config_load.cc'),
+  cpp_args: '-DDYNO_NO_REPLICATION',
+  implicit_include_directories: false,
+  dependencies: config_dep,
+  build_by_default: false,
+  override_options: unoptimised,
+)
+
+unit_program = {
+  'cpp_args': '-DDOCTEST_CONFIG_SUPER_FAST_ASSERTS',
+  'implicit_include_directories': false,
+  'link_with': [doctest_main, program_parts],
+  # Not looked for until a test needs it, like doctest: programs are built without.
+  'dependencies': [config_dep, declare_dependency(link_args: '-lrapidcheck')],
+  'link_args': without_lto,
+  'build_by_default': false,
+  'override_options': unoptimised,
+}
 unit_sources = []
-foreach folder, names : unit_tests
+foreach folder, names : unit_names
   foreach name : names
     unit_sources += name + '_test.cc'
+    executable(name + '_test', name + '_test.cc', kwargs: unit_program)
   endforeach
 endforeach
-# One target, so that they share a precompiled header. Each program takes its own object.
-unit_objects = static_library(
-  'unit_tests',
-  unit_sources,
-  cpp_args: '-DDOCTEST_CONFIG_SUPER_FAST_ASSERTS',
-  cpp_pch: '../scripts/precompiled/unit_tests.h',
-  include_directories: root,
-  implicit_include_directories: false,
-  dependencies: [config_dep, dyno_bench_dep],
-  build_by_default: false,
-  override_options: unoptimised + one_by_one,
-)
-foreach folder, names : unit_tests
+unit_tests = executable('unit_tests', unit_sources, kwargs: unit_program)
+foreach folder, names : unit_names
   foreach name : names
     test(
       name,
-      executable(
-        name + '_test',
-        objects: unit_objects.extract_objects(name + '_test.cc'),
-        link_with: doctest_main,
-        dependencies: [test_deps[folder]] + (name.endswith('_laws') ? [rapidcheck_dep] : []),
-        build_by_default: false,
-        override_options: ['b_lto=false'],
-        link_args: without_lto,
-      ),
+      unit_tests,
+      args: name,
+      depends: without_replication,
       suite: ['unit', folder],
       env: name.endswith('_laws') ? ['RC_PARAMS=seed=2024 max_success=200'] : [],
       # It mostly waits, which it should not do alone at the end.

@@ -14,7 +14,7 @@
 #include "tests/random_command.h"
 #include "tests/replica_node.h"
 
-namespace dyno {
+namespace dyno::missing_values_test {
 namespace {
 
 struct Pair {
@@ -295,4 +295,4 @@ TEST_CASE("any write is merged into values on disk") {
   CHECK(waits > 200);
 }
 
-}  // namespace dyno
+}  // namespace dyno::missing_values_test

@@ -13,7 +13,7 @@
 #include "engine/memory.h"
 #include "engine/replica/element_name.h"
 
-namespace dyno {
+namespace dyno::name_table_test {
 namespace {
 
 void add(NameTable& table, size_t number) {
@@ -102,4 +102,4 @@ TEST_CASE("the name of an element of any length has its type and its bytes") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::name_table_test

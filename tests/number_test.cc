@@ -13,7 +13,7 @@
 #include "protocol/extended.h"
 #include "protocol/words.h"
 
-namespace dyno {
+namespace dyno::number_test {
 namespace {
 
 TEST_CASE("integers are canonical or nothing") {
@@ -200,4 +200,4 @@ TEST_CASE("words without regard to case") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::number_test

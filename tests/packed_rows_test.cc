@@ -9,7 +9,7 @@
 #include <random>
 #include <vector>
 
-namespace dyno {
+namespace dyno::packed_rows_test {
 namespace {
 
 using Rows = PackedRows<3, RowLayout::kOrdered>;
@@ -86,4 +86,4 @@ TEST_CASE("tagged rows take as many bits as their numbers") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::packed_rows_test

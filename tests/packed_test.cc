@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-namespace dyno::packed {
+namespace dyno::packed::packed_test {
 namespace {
 
 std::string bytes_of(const Encoded& encoded) {
@@ -229,4 +229,4 @@ TEST_CASE("the header holds what it can hold") {
 }
 
 }  // namespace
-}  // namespace dyno::packed
+}  // namespace dyno::packed::packed_test

@@ -13,7 +13,7 @@
 
 #include "engine/types/member_index.h"
 
-namespace dyno {
+namespace dyno::page_directory_test {
 namespace {
 
 // Page n covers the orders from 10 n up to 10 n + 7.
@@ -109,4 +109,4 @@ TEST_CASE("the index finds the pages of members by their positions") {
   CHECK(pages.empty());
 }
 
-}  // namespace dyno
+}  // namespace dyno::page_directory_test

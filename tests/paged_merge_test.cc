@@ -10,7 +10,7 @@
 #include "tests/replica_node.h"
 #include "tests/replica_storm.h"
 
-namespace dyno {
+namespace dyno::paged_merge_test {
 namespace {
 
 struct Pair {
@@ -323,4 +323,4 @@ TEST_CASE("replicas converge while their collections are paged") {
   CHECK(pages > 200);
 }
 
-}  // namespace dyno
+}  // namespace dyno::paged_merge_test

@@ -21,7 +21,7 @@
 #include "tests/cold_values.h"
 #include "tests/random_command.h"
 
-namespace dyno {
+namespace dyno::pager_test {
 namespace {
 
 using Words = std::vector<std::string>;
@@ -426,4 +426,4 @@ TEST_CASE("a page that cannot be read fails its command, and nothing is lost") {
   both.check_equal();
 }
 
-}  // namespace dyno
+}  // namespace dyno::pager_test

@@ -6,7 +6,7 @@
 
 #include <doctest/doctest.h>
 
-namespace dyno {
+namespace dyno::peer_message_test {
 namespace {
 
 using Result = PeerDecoder::Result;
@@ -264,4 +264,4 @@ TEST_CASE("counts that the bytes cannot hold are refused") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::peer_message_test

@@ -11,6 +11,8 @@
 #include <span>
 #include <string>
 
+namespace dyno::pending_replies_test {
+
 using dyno::ByteBuffer;
 using dyno::PendingReplies;
 using dyno::PendingReply;
@@ -108,3 +110,5 @@ TEST_CASE("a chain lasts from a request that was held up until nothing is pendin
   client.hand_over();
   CHECK_FALSE(client.pending.is_chained());
 }
+
+}  // namespace dyno::pending_replies_test

@@ -11,7 +11,7 @@
 
 #include "tests/replica_node.h"
 
-namespace dyno {
+namespace dyno::plain_string_test {
 namespace {
 
 constexpr std::array kKeys = {"{t}a", "{t}b", "{t}c"};
@@ -133,4 +133,4 @@ TEST_CASE("a write of another replica is a use of its key, which eviction respec
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::plain_string_test

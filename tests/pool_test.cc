@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <vector>
 
-namespace dyno {
+namespace dyno::pool_test {
 namespace {
 
 struct Counted {
@@ -41,4 +41,4 @@ TEST_CASE("a burst leaves only some spares, and its ids find nothing") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::pool_test

@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-namespace dyno {
+namespace dyno::quorum_test {
 namespace {
 
 // Racks 1 to 3 in dc1, 4 to 6 in dc2.
@@ -70,4 +70,4 @@ TEST_CASE("names of levels") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::quorum_test

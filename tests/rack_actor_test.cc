@@ -8,7 +8,7 @@
 
 #include "tests/replica_node.h"
 
-namespace dyno {
+namespace dyno::rack_actor_test {
 namespace {
 
 struct Example {
@@ -66,4 +66,4 @@ TEST_CASE_FIXTURE(Example, "it counts for itself") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::rack_actor_test

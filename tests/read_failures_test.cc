@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-namespace dyno {
+namespace dyno::read_failures_test {
 namespace {
 
 using enum ColdKeys::Verdict;
@@ -57,4 +57,4 @@ TEST_CASE_FIXTURE(Disk, "all keys of an outage share its patience, however slow 
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::read_failures_test

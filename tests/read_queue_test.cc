@@ -7,7 +7,7 @@
 
 #include <string>
 
-namespace dyno {
+namespace dyno::read_queue_test {
 namespace {
 
 std::string take_all(ReadQueue& queue) {
@@ -40,4 +40,4 @@ TEST_CASE("an old turn comes first, but leaves every fourth read to others") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::read_queue_test

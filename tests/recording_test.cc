@@ -17,7 +17,7 @@
 #include "tests/engine_families.h"
 #include "tests/recorded_effects.h"
 
-namespace dyno {
+namespace dyno::recording_test {
 namespace {
 
 using Texts = std::vector<std::string>;
@@ -375,4 +375,4 @@ TEST_CASE_FIXTURE(Recording, "SWAPDB records nothing, so replicas refuse it") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::recording_test

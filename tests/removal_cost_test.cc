@@ -10,7 +10,7 @@
 #include "tests/cpu_time.h"
 #include "tests/replica_trio.h"
 
-namespace dyno {
+namespace dyno::removal_cost_test {
 namespace {
 
 TEST_CASE("a flush that meets a later write looks one by one at the keys beside that only") {
@@ -125,4 +125,4 @@ TEST_CASE("a key that had many counters is cheap to replace again before they ar
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::removal_cost_test

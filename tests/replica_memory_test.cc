@@ -15,7 +15,7 @@
 #include "protocol/check.h"
 #include "tests/replica_node.h"
 
-namespace dyno {
+namespace dyno::replica_memory_test {
 namespace {
 
 // A hundredth of two million keys, in a hundredth of the slots, written as slowly as all would be.
@@ -274,4 +274,4 @@ TEST_CASE("so do those of a large collection whose first command wrote several")
   }
 }
 
-}  // namespace dyno
+}  // namespace dyno::replica_memory_test

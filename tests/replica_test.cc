@@ -11,7 +11,7 @@
 
 #include "tests/replica_storm.h"
 
-namespace dyno {
+namespace dyno::replica_test {
 namespace {
 
 TEST_CASE("replicas under random writes") {
@@ -66,4 +66,4 @@ TEST_CASE("a transaction that writes much makes several frames") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::replica_test

@@ -7,7 +7,7 @@
 
 #include <map>
 
-namespace dyno {
+namespace dyno::reply_windows_test {
 namespace {
 
 struct Links {
@@ -47,4 +47,4 @@ TEST_CASE_FIXTURE(Links, "the runs of a closed link do not wait") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::reply_windows_test

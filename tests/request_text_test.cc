@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-namespace dyno {
+namespace dyno::request_text_test {
 namespace {
 
 TEST_CASE("the first of several replies") {
@@ -62,4 +62,4 @@ TEST_CASE("passwords are not shown") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::request_text_test

@@ -7,7 +7,7 @@
 
 #include <array>
 
-namespace dyno {
+namespace dyno::reservations_test {
 namespace {
 
 constexpr int64_t kMs = kMicrosPerMs;
@@ -174,4 +174,4 @@ TEST_CASE_FIXTURE(Fixture,
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::reservations_test

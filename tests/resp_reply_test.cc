@@ -9,7 +9,7 @@
 #include <random>
 #include <string>
 
-namespace dyno {
+namespace dyno::resp_reply_test {
 namespace {
 
 template <class Write>
@@ -183,4 +183,4 @@ TEST_CASE("a buffer is the bytes that were put in and not yet taken out") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::resp_reply_test

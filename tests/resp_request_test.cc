@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace dyno {
+namespace dyno::resp_request_test {
 namespace {
 
 using Status = RequestParser::Status;
@@ -283,4 +283,4 @@ TEST_CASE("random bytes are parsed to the same end however they arrive") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::resp_request_test

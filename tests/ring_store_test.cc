@@ -16,7 +16,7 @@
 #include "tests/delta_bytes.h"
 #include "tests/replica_node.h"
 
-namespace dyno {
+namespace dyno::ring_store_test {
 namespace {
 
 constexpr Token kMiddle = Token{1} << 31;
@@ -670,4 +670,4 @@ TEST_CASE("ring store: holds that overlap do not stop the watermark") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::ring_store_test

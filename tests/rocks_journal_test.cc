@@ -10,7 +10,7 @@
 
 #include "engine/disk/rocks_store.h"
 
-namespace dyno {
+namespace dyno::rocks_journal_test {
 namespace {
 
 using rocksdb::IOStatus;
@@ -121,4 +121,4 @@ TEST_CASE("a page that cannot be read is not taken for a gap") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::rocks_journal_test

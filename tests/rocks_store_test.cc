@@ -27,7 +27,7 @@
 #include "engine/replica/delta_fold.h"
 #include "tests/rocks_faulty_disk.h"
 
-namespace dyno {
+namespace dyno::rocks_store_test {
 namespace {
 
 using rocksdb::IOStatus;
@@ -787,4 +787,4 @@ TEST_CASE("a directory that goes is noticed") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::rocks_store_test

@@ -15,7 +15,7 @@
 #include "tests/engine_client.h"
 #include "tests/recorded_effects.h"
 
-namespace dyno {
+namespace dyno::scan_test {
 namespace {
 
 // The bulk strings of a reply, in order.
@@ -292,4 +292,4 @@ TEST_CASE_FIXTURE(Scans, "SWAPDB exchanges databases for everybody") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::scan_test

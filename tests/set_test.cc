@@ -19,7 +19,7 @@
 #include "tests/engine_client.h"
 #include "tests/recorded_effects.h"
 
-namespace dyno {
+namespace dyno::set_test {
 namespace {
 
 constexpr std::string_view kIntegerError = "-ERR value is not an integer or out of range\r\n";
@@ -444,4 +444,4 @@ TEST_CASE_FIXTURE(Sets, "a large set is freed in slices, copied and measured") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::set_test

@@ -11,7 +11,7 @@
 
 #include "engine/replica/counter_bytes.h"
 
-namespace dyno {
+namespace dyno::shared_counter_test {
 namespace {
 
 constexpr Actor kOne = make_actor(1, 1);
@@ -195,4 +195,4 @@ TEST_CASE("of more actors than are kept the latest stay, whatever came first") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::shared_counter_test

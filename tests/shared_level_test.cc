@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-namespace dyno {
+namespace dyno::shared_level_test {
 
 TEST_CASE("a configured level is not passed on, and yields to any change") {
   SharedLevel configured;
@@ -39,4 +39,4 @@ TEST_CASE("no peer brings a level that does not exist, or one that nothing could
   CHECK(level.get() == Level::kDcOne);
 }
 
-}  // namespace dyno
+}  // namespace dyno::shared_level_test

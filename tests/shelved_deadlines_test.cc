@@ -9,7 +9,7 @@
 #include <random>
 #include <string>
 
-namespace dyno {
+namespace dyno::shelved_deadlines_test {
 namespace {
 
 // Returns in how many steps the deadlines were few.
@@ -74,4 +74,4 @@ TEST_CASE("a few move into the table when there is no room for another") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::shelved_deadlines_test

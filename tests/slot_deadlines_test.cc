@@ -12,7 +12,7 @@
 #include <thread>
 #include <vector>
 
-namespace dyno {
+namespace dyno::slot_deadlines_test {
 namespace {
 
 TEST_CASE("the first due slot of any range is that of a plain search") {
@@ -62,4 +62,4 @@ TEST_CASE("a time that is set while its group is counted anew is not lost") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::slot_deadlines_test

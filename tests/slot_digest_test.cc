@@ -13,7 +13,7 @@
 
 #include "tests/replica_node.h"
 
-namespace dyno {
+namespace dyno::slot_digest_test {
 namespace {
 
 // K and L stand for the keys, F for a field, T for a time to live.
@@ -131,4 +131,4 @@ TEST_CASE("a slot's digest is that of its keys after each step") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::slot_digest_test

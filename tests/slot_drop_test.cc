@@ -13,7 +13,7 @@
 #include "tests/cold_values.h"
 #include "tests/replica_node.h"
 
-namespace dyno {
+namespace dyno::slot_drop_test {
 namespace {
 
 void write_some(ReplicaNode& node, std::mt19937& random, int count) {
@@ -210,4 +210,4 @@ TEST_CASE("of a frame what is later is kept") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::slot_drop_test

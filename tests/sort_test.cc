@@ -8,7 +8,7 @@
 
 #include "tests/engine_client.h"
 
-namespace dyno {
+namespace dyno::sort_test {
 namespace {
 
 std::string elements(const std::vector<std::string>& texts) {
@@ -122,4 +122,4 @@ TEST_CASE_FIXTURE(Sorting, "what a short request asks for many times is bounded"
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::sort_test

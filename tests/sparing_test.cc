@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-namespace dyno {
+namespace dyno::sparing_test {
 namespace {
 
 constexpr int64_t kMemoryBytes = 1000;
@@ -46,4 +46,4 @@ TEST_CASE("after an attempt in vain, the next waits for values that can move") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::sparing_test

@@ -10,7 +10,7 @@
 #include <random>
 #include <utility>
 
-namespace dyno {
+namespace dyno::stamp_map_test {
 namespace {
 
 void check_equal(const StampMap& map, const std::map<uint64_t, uint64_t>& model) {
@@ -112,4 +112,4 @@ TEST_CASE("a map that was moved from is empty") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::stamp_map_test

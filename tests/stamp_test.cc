@@ -10,7 +10,7 @@
 #include <thread>
 #include <vector>
 
-namespace dyno {
+namespace dyno::stamp_test {
 namespace {
 
 constexpr int64_t kNow = kStampEpochMs + 1'000'000'000;
@@ -197,4 +197,4 @@ TEST_CASE("threads draw different stamps, each thread growing ones") {
   CHECK(clock.last() >= all.back());
 }
 
-}  // namespace dyno
+}  // namespace dyno::stamp_test

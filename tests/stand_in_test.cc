@@ -5,7 +5,7 @@
 #include "ring/coordinator.h"
 #include "tests/small_ring.h"
 
-namespace dyno {
+namespace dyno::stand_in_test {
 namespace {
 
 uint64_t writes_compared(const SmallRing& ring, NodeIndex node) {
@@ -361,4 +361,4 @@ TEST_CASE("a node whose clock was ahead leaves writes to others until time has c
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::stand_in_test

@@ -31,7 +31,7 @@
 #include "tests/random_command.h"
 #include "tests/replica_node.h"
 
-namespace dyno {
+namespace dyno::state_loader_test {
 namespace {
 
 constexpr uint64_t kSecret = 0x5ec2e7;
@@ -415,4 +415,4 @@ TEST_CASE("a value with tombstones comes back the same, before they are collecte
   CHECK(node("SCARD set") == ":2\r\n");
 }
 
-}  // namespace dyno
+}  // namespace dyno::state_loader_test

@@ -14,7 +14,7 @@
 #include "tests/model_hint_disk.h"
 #include "tests/model_log_disk.h"
 
-namespace dyno {
+namespace dyno::stream_test {
 namespace {
 
 constexpr StreamLimits kSmall{2100, 300, 200};
@@ -595,4 +595,4 @@ TEST_CASE("frames that memory has no room for wait on disk") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::stream_test

@@ -13,7 +13,7 @@
 #include "tests/engine_client.h"
 #include "tests/engine_families.h"
 
-namespace dyno {
+namespace dyno::string_parts_test {
 namespace {
 
 // An engine whose long strings the test saves and restores. It runs no command on a cold key.
@@ -130,4 +130,4 @@ TEST_CASE("only what goes in parts is saved so") {
   }
 }
 
-}  // namespace dyno
+}  // namespace dyno::string_parts_test

@@ -13,7 +13,7 @@
 #include <unordered_set>
 #include <vector>
 
-namespace dyno {
+namespace dyno::table_test {
 namespace {
 
 struct Node {
@@ -22,7 +22,7 @@ struct Node {
 };
 
 struct NodeTraits {
-  using Node = dyno::Node;
+  using Node = table_test::Node;
   using Key = uint64_t;
   static bool equal(const Node* node, const Key& key) { return node->key == key; }
   static uint32_t position(const Node* node) { return node->position; }
@@ -316,4 +316,4 @@ TEST_CASE("a scan while the table changes misses nothing that stays and repeats 
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::table_test

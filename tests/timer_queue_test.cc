@@ -10,6 +10,8 @@
 #include <set>
 #include <vector>
 
+namespace dyno::timer_queue_test {
+
 using dyno::kNever;
 using dyno::TimerQueue;
 
@@ -56,3 +58,5 @@ TEST_CASE("what has ended leaves the front at once, and the rest when it is most
   CHECK(timers.take_next() == 2999);
   CHECK(timers.empty());
 }
+
+}  // namespace dyno::timer_queue_test

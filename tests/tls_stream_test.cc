@@ -19,7 +19,7 @@
 #include <string>
 #include <string_view>
 
-namespace dyno {
+namespace dyno::tls_stream_test {
 namespace {
 
 // A key, and a certificate for it that it has signed itself, both in PEM form.
@@ -200,4 +200,4 @@ TEST_CASE("an end that speaks something else is told from one that hangs up") {
   CHECK(left.error() == "the other end hung up during the handshake");
 }
 
-}  // namespace dyno
+}  // namespace dyno::tls_stream_test

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace dyno {
+namespace dyno::token_test {
 namespace {
 
 TEST_CASE("the tag is what the first pair of braces holds, unless that is nothing") {
@@ -130,4 +130,4 @@ TEST_CASE("keys spread over the slots") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::token_test

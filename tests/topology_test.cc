@@ -9,7 +9,7 @@
 #include <algorithm>
 #include <random>
 
-namespace dyno {
+namespace dyno::topology_test {
 namespace {
 
 NodeSpec node(std::string dc, std::string rack, std::vector<Token> tokens, std::string host) {
@@ -337,4 +337,4 @@ TEST_CASE("texts") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::topology_test

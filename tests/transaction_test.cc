@@ -12,7 +12,7 @@
 #include "engine/expirer.h"
 #include "tests/engine_client.h"
 
-namespace dyno {
+namespace dyno::transaction_test {
 namespace {
 
 struct Transactions {
@@ -289,4 +289,4 @@ TEST_CASE_FIXTURE(Transactions, "transactions of many threads are atomic") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::transaction_test

@@ -9,7 +9,7 @@
 #include <deque>
 #include <random>
 
-namespace dyno {
+namespace dyno::two_ended_vector_test {
 namespace {
 
 TEST_CASE("it holds what a deque does") {
@@ -42,4 +42,4 @@ TEST_CASE("a queue does not grow, in either direction") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::two_ended_vector_test

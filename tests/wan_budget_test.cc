@@ -8,7 +8,7 @@
 
 #include <algorithm>
 
-namespace dyno {
+namespace dyno::wan_budget_test {
 namespace {
 
 TEST_CASE("without a rate there is no limit") {
@@ -90,4 +90,4 @@ TEST_CASE("what is owed is paid, and then there is room") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::wan_budget_test

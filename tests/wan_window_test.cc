@@ -11,7 +11,7 @@
 #include "ring/compare_window.h"
 #include "ring/round_trip.h"
 
-namespace dyno {
+namespace dyno::wan_window_test {
 namespace {
 
 constexpr size_t kLimitBytes = size_t{4} << 20;
@@ -92,4 +92,4 @@ TEST_CASE("comparisons are held back by lasting slowness, not by one pause") {
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::wan_window_test

@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-namespace dyno {
+namespace dyno::write_board_test {
 namespace {
 
 struct ThreeLanes {
@@ -105,4 +105,4 @@ TEST_CASE_FIXTURE(ThreeLanes, "an earlier write that the peer could not merge ha
 }
 
 }  // namespace
-}  // namespace dyno
+}  // namespace dyno::write_board_test

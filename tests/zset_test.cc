@@ -21,7 +21,7 @@
 #include "tests/engine_client.h"
 #include "tests/recorded_effects.h"
 
-namespace dyno {
+namespace dyno::zset_test {
 namespace {
 
 const std::string kWrongTypeError =
@@ -513,4 +513,4 @@ TEST_CASE_FIXTURE(ZSets, "zset: long random histories agree with a model") {
   }
 }
 
-}  // namespace dyno
+}  // namespace dyno::zset_test

@@ -19,7 +19,7 @@ constexpr size_t kVersionsMin = 64;
 constexpr size_t kVersionsMax = 8192;  // A comparison may look through all of them.
 
 // Equal for a write and for the state that results from it.
-uint64_t identity_of(const Fact& fact) {
+uint64_t hash_of_fact(const Fact& fact) {
   // Replicas may have different stamps for the removal of an item.
   const Stamp stamp = fact.kind == FactKind::kItemGone ? 0 : fact.stamp;
   const uint64_t words[] = {static_cast<uint64_t>(fact.kind), stamp, fact.total.actor,
@@ -108,7 +108,7 @@ void KeyHistory::add(const Fact& fact) {
   } else {
     return;
   }
-  const uint64_t identity = identity_of(fact);
+  const uint64_t identity = hash_of_fact(fact);
   auto [known, is_new] = places_.try_emplace(key_of(touched), next_);
   if (!is_new) {
     auto old = touched_.find(known->second);

@@ -1,5 +1,5 @@
 # Sources of src/commands/.
-dyno_server_command_sources = files(
+dyno_server_sources += files(
   'acl_commands.cc',
   'client_commands.cc',
   'cluster_commands.cc',

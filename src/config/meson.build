@@ -2,7 +2,6 @@
 dyno_config_sources += files(
   'config.cc',
   'config_checks.cc',
-  'config_file.cc',
   'config_load.cc',
   'config_rows.cc',
   'config_rows_redis.cc',
@@ -11,4 +10,12 @@ dyno_config_sources += files(
   'config_value.cc',
   'listen_address.cc',
   'ring_membership.cc',
+)
+# toml11 takes a minute to optimise, and reads one small file.
+dyno_config_file = static_library(
+  'dyno_config_file',
+  'config_file.cc',
+  include_directories: root,
+  implicit_include_directories: false,
+  override_options: ['b_lto=false', 'optimization=g'],
 )

@@ -29,12 +29,11 @@ simulator = executable(
   # The ring again, built with the mistakes that can be planted.
   ring_sources,
   cpp_args: '-DDYNO_PLANTED_FAULTS',
-  cpp_pch: '../../scripts/precompiled/ring.h',
   include_directories: root,
   implicit_include_directories: false,
   dependencies: [engine_dep, protocol_dep, xxhash_dep] + allocator_deps,
   build_by_default: false,
-  override_options: ['b_lto=false'],
+  override_options: long_running,
   link_args: without_lto,
 )
 test('simulator', simulator, args: ['--seeds', '1..1000', '--seconds', '60'], suite: ['unit', 'ring'],

@@ -8,7 +8,7 @@ small_world = executable(
   implicit_include_directories: false,
   dependencies: engine_dep,
   build_by_default: false,
-  override_options: ['b_lto=false'],
+  override_options: long_running,
   link_args: without_lto,
 )
 test('small_world', small_world, args: ['--seeds', '1..800'], suite: ['unit', 'world'], timeout: hung_s)
