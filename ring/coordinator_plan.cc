@@ -236,6 +236,7 @@ void Coordinator::wait_for_turn(uint64_t id, Operation& op, int64_t free_us) {
 
 // Enough racks have answered and reserved the slots, unless this node has yielded meanwhile.
 void Coordinator::run_reserved(Now now, uint64_t id, Operation& op) {
+  if (op.is_withdrawn && now.mono_us - op.ranked_us > kLastPopsUs) return end_withdrawn(id);
   if (is_planted(PlantedFault::kNoReservations)) return run(id, op);
   op.has_reserved =
       leases_.reservations().run(op.tokens, turn_at(op, self_), op.asked_us + op.reserves_us);

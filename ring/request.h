@@ -15,6 +15,10 @@
 
 namespace dyno {
 
+// A client that has only finished sending looks like one that has gone, and an element that is
+// popped for that one is lost. So its blocking pops take what is there only for so long.
+inline constexpr int64_t kLastPopsUs = 250'000;
+
 // How many racks must confirm before a read is answered, or after a write has run. If a data center
 // has one rack, that rack is its quorum.
 enum class Level : uint8_t {

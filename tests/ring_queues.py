@@ -65,7 +65,8 @@ class QueueTest(unittest.TestCase):
             return count
 
         request = ("BRPOP", *OWN, SHARED, 0)
-        clients = [self.enterContext(self.ring.client(node)) for node in self.ring.nodes * 50]
+        nodes = self.ring.nodes * int(50 / ALLOWANCE)
+        clients = [self.enterContext(self.ring.client(node)) for node in nodes]
         workers = {each.sock: each for each in clients}
         for worker in clients:
             worker.send(*request)
@@ -211,7 +212,8 @@ class QueueTest(unittest.TestCase):
 
     def test_a_node_that_ends_delivers_what_it_has_popped(self):
         node, count = self.ring.nodes[2], 30_000
-        self.client.must("RPUSH", "q0", *range(count))
+        for first in range(0, count, 1000):
+            self.client.must("RPUSH", "q0", *range(first, first + 1000))
         popped = []
 
         def work(*command):
@@ -394,6 +396,25 @@ class ChangeOfOwnerTest(unittest.TestCase):
             client.pipeline([("RPUSH", queue, "job") for queue in QUEUES])
             time.sleep(1)
             self.assertEqual(client.must("EXISTS", *QUEUES), len(QUEUES))
+
+    def test_a_worker_that_goes_while_a_replica_is_slow_takes_no_job(self):
+        """Its pop ran when the replica had answered the comparison, however late."""
+        queues = ["q0", "q1", "q2", "q4", "q6", "q8"]  # The slow node runs none of their writes.
+        with Ring(options=QUORUM) as ring, ring.client(ring.nodes[0]) as client:
+            own, slow, dead = ring.nodes
+            ring.kill(dead)
+            ring.await_nodes_up(own, 2)
+            client.pipeline([("LPOP", queue) for queue in queues])
+            client.must("CLIENT", "CONSISTENCY", "WRITE", "dc_one")
+            ring.pause(slow)
+            for queue in queues:
+                with ring.client(own) as worker:
+                    worker.send("BLPOP", queue, 0)
+            time.sleep(0.35)
+            client.pipeline([("RPUSH", queue, "job") for queue in queues])
+            ring.resume(slow)
+            time.sleep(1)
+            self.assertEqual(client.must("EXISTS", *queues), len(queues))
 
 
 class DepartedWorkerTest(unittest.TestCase):

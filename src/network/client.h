@@ -170,9 +170,6 @@ class Client : public LoopMember, public Session {
   [[nodiscard]] bool is_owed_replies() const {
     return (!waits_on_ring || pops_on_ring) && !postponed && (!pending.empty() || held || paused);
   }
-  // A client that has only finished sending looks like one that has gone, and an element that is
-  // popped for that one is lost. So its blocking pops take what is there only for so long.
-  static constexpr int64_t kLastPopsUs = 250'000;
   // The client sends no more, and has received all its replies.
   [[nodiscard]] bool is_done() const {
     return has_sent_all && !scheduled && !is_owed_replies() && out.empty();

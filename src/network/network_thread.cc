@@ -475,7 +475,7 @@ bool NetworkThread::refuses_late_pop(Client& client, Args args) {
   const CommandSpec* spec = server_.commands().find(args);
   if (spec == nullptr || (spec->flags & kPop) != kPop) return false;
   if (client.in_multi || !client.pending.empty()) return false;
-  if (!client.is_gone && monotonic_us() - client.sent_all_us <= Client::kLastPopsUs) return false;
+  if (!client.is_gone && monotonic_us() - client.sent_all_us <= kLastPopsUs) return false;
   if (client.reply_mode == ReplyMode::kOn) {
     client.reply.error("TRYAGAIN nothing is popped for a client that has closed its connection");
   }

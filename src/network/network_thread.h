@@ -261,7 +261,7 @@ class NetworkThread {
   [[nodiscard]] bool over_limits(Client& client, int64_t now_ms);
   void flush(Client& client);
   void end_input(Client& client);
-  // See Client::kLastPopsUs. The rest of its pipeline does not run then.
+  // See kLastPopsUs. The rest of its pipeline does not run then.
   [[nodiscard]] bool refuses_late_pop(Client& client, Args args);
   void lose(Client& client);
   // Makes the loop watch for the events that the client waits for.

@@ -230,7 +230,7 @@ bool RemoteRuns::has_to_wait(const Job& job) const {
 
 void RemoteRuns::park(std::unique_ptr<Job> job) {
   if (!job->away && job->progress.overtaken_us == kNever) {
-    job->progress.overtaken_us = ring_now().mono_us + Client::kLastPopsUs;
+    job->progress.overtaken_us = ring_now().mono_us + kLastPopsUs;
   }
   for (SlotIndex slot : job->slots) ++parked_slots_[slot];
   const Job& parked = *parked_.emplace_back(std::move(job));

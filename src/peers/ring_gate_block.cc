@@ -201,7 +201,7 @@ void RingGate::try_sources(const Blocked& blocked, size_t first, size_t end) {
     }
     // A client that has only finished sending gets what any source has.
     const Client* client = thread_.find_client(blocked->client);
-    const bool is_late = monotonic_us() - blocked->began_us > Client::kLastPopsUs;
+    const bool is_late = monotonic_us() - blocked->began_us > kLastPopsUs;
     const bool goes_on =
         first + 1 < end && client != nullptr && !(is_late && (client->has_sent_all || is_closed_));
     if (goes_on || waits_on(*blocked)) try_sources(blocked, first + 1, end);
