@@ -202,6 +202,14 @@ class WaitTest(unittest.TestCase):
                     client.must("SET", *ring.keys_of(own, 1), 1)
                     self.assertEqual(client.must("WAIT", 1, int(3000 * ALLOWANCE)), 1)
 
+    def test_a_pop_that_found_no_member_is_no_write(self):
+        with Ring(options=["--ring-write-consistency=dc_quorum"]) as ring:
+            with ring.client(ring.nodes[0]) as client:
+                self.assertIsNone(client.must("BZPOPMIN", *KEYS, 0.02))
+                ring.kill(ring.nodes[2])
+                ring.await_nodes_up(ring.nodes[0], 2)
+                self.assertEqual(client.must("WAIT", 1, int(3000 * ALLOWANCE)), 1)
+
     def test_quorum_writes_run_in_other_racks(self):
         with Ring() as ring:
             with ring.client(ring.nodes[0]) as client:

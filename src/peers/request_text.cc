@@ -66,6 +66,10 @@ bool is_error_reply(std::string_view reply) {
   return reply.starts_with('-') || reply.starts_with('!');
 }
 
+bool is_empty_pop(std::string_view reply) {
+  return is_null_reply(reply) || reply == "*0\r\n";
+}
+
 bool is_null_reply(std::string_view reply) {
   return reply == "$-1\r\n" || reply == "*-1\r\n" || reply == "_\r\n";
 }

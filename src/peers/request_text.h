@@ -23,6 +23,8 @@ void append_request(std::string* out, const std::vector<std::string_view>& args)
 [[nodiscard]] bool is_error_reply(std::string_view reply);
 // "$-1", "*-1" or "_".
 [[nodiscard]] bool is_null_reply(std::string_view reply);
+// Of a pop, blocking or not, that has found nothing.
+[[nodiscard]] bool is_empty_pop(std::string_view reply);
 // The elements of an array of bulk strings, nulls and integers, each with its header and line ends;
 // nothing if the reply is something else.
 [[nodiscard]] std::optional<std::vector<std::string_view>> elements_of_reply(

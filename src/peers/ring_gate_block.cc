@@ -195,7 +195,7 @@ void RingGate::close() {
 void RingGate::try_sources(const Blocked& blocked, size_t first, size_t end) {
   if (first == end) return wait_for_source(blocked);
   Then then = [this, blocked, first, end](std::string reply) {
-    if (!is_null_reply(reply) && reply != "*0\r\n") {
+    if (!is_empty_pop(reply)) {
       reply = blocking_reply(*blocked->spec, blocked->sources()[first].name, std::move(reply));
       return settle(blocked->client, blocked->place, std::move(reply));
     }

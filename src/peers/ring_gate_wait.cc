@@ -64,7 +64,7 @@ void note_losses(const View& view, Client& client) {
 }  // namespace
 
 void RingGate::note_writer(const Waiting& waiting, const Outbox::Answer& answer) {
-  if (waiting.is_pop && is_null_reply(answer.bytes)) return;
+  if (waiting.is_pop && is_empty_pop(answer.bytes)) return;
   uint64_t last = 0;
   for (const Owed& each : waiting.owed) {
     if (each.only_reads || std::exchange(last, each.client) == each.client) continue;
