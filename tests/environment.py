@@ -14,6 +14,7 @@ import threading
 import time
 import unittest
 
+import durable_node
 import local_ring
 import resp_client
 from local_ring import DiskRing, Ring
@@ -35,9 +36,13 @@ HEAD = """
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 #define REAL(name) ((__typeof__(&name))dlsym(RTLD_NEXT, #name))
 static int is_on(void) { return getenv("SWITCH") && access(getenv("SWITCH"), F_OK) == 0; }
+static int is_on_once(void) { return is_on() && unlink(getenv("SWITCH")) == 0; }
+/* Not by _exit(), where the thread sanitizer looks for threads that were not joined. */
+static void crash(void) { syscall(SYS_exit_group, 9); }
 """
 HANGING_DISK = """
 int fdatasync(int file) { while (is_on()) usleep(10000); return 0; }
@@ -65,6 +70,19 @@ ssize_t pread(int file, void* to, size_t size, off_t at) {
   return is_on() ? (errno = EIO, -1) : REAL(pread)(file, to, size, at);
 }
 ssize_t pread64(int file, void* to, size_t size, off_t at) { return pread(file, to, size, at); }
+"""
+ONE_FAILING_READ = """
+ssize_t pread(int file, void* to, size_t size, off_t at) {
+  static int count;
+  char thread[16];
+  pthread_getname_np(pthread_self(), thread, sizeof thread);
+  const int fails = !strcmp(thread, "warm_up") && ++count == 5 && is_on_once();
+  return fails ? (errno = EIO, -1) : REAL(pread)(file, to, size, at);
+}
+ssize_t pread64(int file, void* to, size_t size, off_t at) { return pread(file, to, size, at); }
+"""
+ONE_FAILING_SYNC = """
+int fdatasync(int file) { return is_on_once() ? (errno = EIO, -1) : REAL(fdatasync)(file); }
 """
 FAILING_FOLDERS = """
 struct dirent* readdir(DIR* folder) {
@@ -129,6 +147,15 @@ def paged_list(command=()):
             yield server, client
 
 
+@contextlib.contextmanager
+def durable(source, fsync):
+    """Gives the switch of faulty(), and a node that can be restarted."""
+    with faulty(source) as (switch, heeding):
+        durable_node.SERVER[:] = [*heeding, *local_ring.SERVER]
+        with durable_node.Node(fsync) as node:
+            yield switch, node
+
+
 def is_stalled(client):
     return resp_client.info(client)["storage_is_stalled"] == "1"
 
@@ -181,6 +208,33 @@ class EnvironmentTest(unittest.TestCase):
                 threading.Timer(11, switch.unlink).start()
                 client.must("SET", "k", 1)
                 self.assertTrue(is_stalled(client))
+
+    def test_a_shutdown_syncs_and_survives_one_failure(self):
+        for fsync in "everysec", "no":
+            with self.subTest(fsync), durable(ONE_FAILING_SYNC, fsync) as (switch, node):
+                with node.client() as client:
+                    client.must("SET", "k", 1)
+                    time.sleep(0.1)  # The first write is synced at once, the next a while later.
+                    client.must("SET", "k", 2)
+                switch.touch()
+                node.shut_down()
+                self.assertIn("the disk takes writes again", node.log())
+                node.start()
+                with node.client() as client:
+                    self.assertEqual(client.must("GET", "k"), b"2")
+
+    def test_one_failed_read_does_not_end_a_node_that_starts(self):
+        values = {"{one}%d" % i: os.urandom(2000) for i in range(1000)}
+        with durable(ONE_FAILING_READ, "no") as (switch, node):
+            with node.client() as client:
+                client.pipeline([("SET", *each) for each in values.items()] + [("BGREWRITEAOF",)])
+            node.await_compacted()
+            switch.touch()
+            node.crash()
+            with node.client() as client:
+                self.assertTrue(client.must("MGET", *values) == list(values.values()))
+            node.await_true("it says so", lambda: "all data is read" in node.log())
+            self.assertRegex(node.log(), "(?s)is tried again.* keys=1000 ")
 
     def test_a_page_that_hangs_stalls_the_disk(self):
         with faulty(HANGING_READS) as (switch, heeding), paged_list(heeding) as (server, client):

@@ -21,7 +21,7 @@ SALVAGE = ["--storage-salvage", "yes"]
 KEYS = 3000
 ENDS_IN_COPY = """
 ssize_t sendfile(int to, int from, off_t* at, size_t size) {
-  if (is_on()) _exit(9);
+  if (is_on()) crash();
   return REAL(sendfile)(to, from, at, size);
 }
 """

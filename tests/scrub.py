@@ -27,7 +27,7 @@ VALUES = [os.urandom(20_000) for _ in range(100)]
 ENDS_AFTER_RENAME = """
 int rename(const char* from, const char* to) {
   const int result = REAL(rename)(from, to);
-  if (is_on() && !strcmp(strrchr(to, '/'), getenv("LAST_NAME"))) _exit(9);
+  if (is_on() && !strcmp(strrchr(to, '/'), getenv("LAST_NAME"))) crash();
   return result;
 }
 """

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <optional>
 #include <thread>
+#include <tuple>
 #include <utility>
 
 #include "engine/access_clock.h"
@@ -18,7 +19,9 @@ namespace {
 
 // The clocks of keys have seconds.
 constexpr int64_t kOlderPerSlotMs = 10;
-constexpr auto kShutWait = std::chrono::milliseconds(100);
+constexpr auto kRereadPause = std::chrono::milliseconds(100);
+// Few, since a slot that interrupts another keeps the log from opening the files anew.
+constexpr int kRereadsMax = 10;
 // A slot with more keys than this takes turns with others, so many keys at a time.
 constexpr uint64_t kTurnKeys = 1024;
 // So many bytes count as one more key.
@@ -99,14 +102,9 @@ void WarmUp::run() {
   std::string failure;
   for (int slot = next(); slot >= 0 && !stopping_; slot = next()) {
     failure = read(static_cast<SlotIndex>(slot));
-    if (failure == kIsShut) {
-      // The log opens them as soon as the disk lets it.
-      std::this_thread::sleep_for(kShutWait);
-      failure.clear();
-      continue;
-    }
     if (!failure.empty()) break;
   }
+  if (stopping_ && is_transient(failure)) failure.clear();
   bool is_whole = slots_done_.load() == kSlotCount;
   done_.store(is_whole, std::memory_order_release);
   if (is_whole) {
@@ -149,15 +147,35 @@ std::string WarmUp::read(SlotIndex slot) {
     refused = read_wanted();
     turn_end = work_ + kTurnKeys;
   };
-  uint64_t gone = 0;
   begun_.push_back(slot);
-  const std::string failed = begun_.size() == 1 ? store_.read_slot(slot, read_key, &gone)
-                                                : store_.read_slot_within(slot, read_key, &gone);
+  const std::string failed = visit_once(slot, read_key);
   begun_.pop_back();
-  keys_gone_.fetch_add(gone, std::memory_order_relaxed);
   if (!failed.empty() || !refused.empty()) return failed.empty() ? refused : failed;
   if (note_read(slot)) on_progress_();
   return {};
+}
+
+std::string WarmUp::visit_once(SlotIndex slot, const RocksStore::Visit& visit) {
+  // Keys come in order. One that was visited may have left memory since, and must not come again.
+  int last_db = -1;
+  std::string last_name;
+  const auto visit_new = [&](int db, std::string_view name, std::string_view frame) {
+    if (std::tie(db, name) <= std::tie(last_db, last_name)) return;
+    last_db = db;
+    last_name = name;
+    visit(db, name, frame);
+  };
+  for (int rereads = 0;; std::this_thread::sleep_for(kRereadPause)) {
+    uint64_t gone = 0;
+    std::string why = begun_.size() == 1 ? store_.read_slot(slot, visit_new, &gone)
+                                         : store_.read_slot_within(slot, visit_new, &gone);
+    if (why.empty()) keys_gone_.fetch_add(gone, std::memory_order_relaxed);
+    if (!is_transient(why) || stopping_) return why;
+    // The log opens the files as soon as the disk lets it.
+    if (why == kIsShut) continue;
+    if (rereads++ == kRereadsMax) return why;
+    log_.write(LogLevel::kWarning, "a read from disk is tried again", {{"error", why}});
+  }
 }
 
 std::string WarmUp::read_wanted() {

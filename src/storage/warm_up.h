@@ -69,6 +69,8 @@ class WarmUp {
   [[nodiscard]] int next_wanted() const;
   // Reads the slot, and lets commands use it.
   [[nodiscard]] std::string read(SlotIndex slot);
+  // Each key of the slot once, although reads may fail and be tried again.
+  [[nodiscard]] std::string visit_once(SlotIndex slot, const RocksStore::Visit& visit);
   // Interrupts a large slot for a turn of others.
   [[nodiscard]] std::string read_wanted();
 

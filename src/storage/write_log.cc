@@ -343,10 +343,15 @@ void WriteLog::run() {
     writing_.clear(queue_bytes_max_);
     if (rewrite != nullptr) run_rewrite(*rewrite);
   }
-  if (failing_.load()) recover();
-  if (is_unsynced_ && !failing_.load()) {
+  finish();
+}
+
+// Syncs at any storage.fsync: the machine may be switched off next.
+void WriteLog::finish() {
+  if (!failing_.load()) {
     if (std::string why = store_.sync(); !why.empty()) fail(why);
   }
+  if (failing_.load()) recover();
   if (failing_.load()) {
     const Figures left = figures();
     log_.write(

@@ -145,6 +145,7 @@ class WriteLog final : public FrameLog {
   void note_written();
 
   void run();
+  void finish();
   // Waits until there may be something to do; false when everything is done and stop() was called.
   [[nodiscard]] bool wait(std::unique_lock<std::mutex>& lock);
   // With `always`: clients whose replies the last sync released tend to write again together. Waits
