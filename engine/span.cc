@@ -219,6 +219,10 @@ size_t next_to_prepare(Area& area, size_t spans_per_area) {
 
 SpanRange span_range;
 
+void reserve_span_range() {
+  (void)all_spans();
+}
+
 uint64_t offset_of(const void* object) {
   // The range begins elsewhere once it is reserved.
   (void)all_spans();

@@ -54,6 +54,9 @@ struct SpanRange {
   Span* spans = nullptr;
 };
 extern SpanRange span_range;
+// Otherwise the first use does. A server calls it before it starts threads: under `ulimit -v` it
+// takes nearly all addresses for a moment, in which they would get no stacks.
+void reserve_span_range();
 
 [[nodiscard]] inline bool in_spans(const void* object) {
   return static_cast<size_t>(static_cast<const char*>(object) - span_range.begin) <

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "engine/limits.h"
+#include "engine/span.h"
 #include "protocol/check.h"
 #include "src/acl/acl.h"
 #include "src/commands/command_page.h"
@@ -112,6 +113,7 @@ int main(int argc, char** argv) {
   }
   bound_clients_by_files(config, table);
   set_stack_of_threads();
+  dyno::memory::reserve_span_range();
   std::set_terminate(explain_exception);
   // Writing to a closed connection then makes the write fail, instead of ending the process.
   std::signal(SIGPIPE, SIG_IGN);
