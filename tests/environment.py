@@ -234,7 +234,7 @@ class EnvironmentTest(unittest.TestCase):
             with node.client() as client:
                 self.assertTrue(client.must("MGET", *values) == list(values.values()))
             node.await_true("it says so", lambda: "all data is read" in node.log())
-            self.assertRegex(node.log(), "(?s)is tried again.* keys=1000 ")
+            self.assertRegex(node.log(), '(?s)is tried again.* keys="1000"')
 
     def test_a_page_that_hangs_stalls_the_disk(self):
         with faulty(HANGING_READS) as (switch, heeding), paged_list(heeding) as (server, client):
