@@ -5,7 +5,6 @@
 #include <chrono>
 #include <optional>
 #include <thread>
-#include <tuple>
 #include <utility>
 
 #include "engine/access_clock.h"
@@ -160,7 +159,7 @@ std::string WarmUp::visit_once(SlotIndex slot, const RocksStore::Visit& visit) {
   int last_db = -1;
   std::string last_name;
   const auto visit_new = [&](int db, std::string_view name, std::string_view frame) {
-    if (std::tie(db, name) <= std::tie(last_db, last_name)) return;
+    if (db < last_db || (db == last_db && name.compare(last_name) <= 0)) return;
     last_db = db;
     last_name = name;
     visit(db, name, frame);
