@@ -173,6 +173,7 @@ struct Lineage {
   // The data was complete up to this stamp at most when the node last began to drop it. Not 0
   // either if the node has ever been short of data that it knew of.
   uint64_t dropped = 0;
+  bool was_stale = false;  // It has really dropped data, and not just been short of some.
   bool operator==(const Lineage&) const = default;
 };
 

@@ -33,6 +33,7 @@ void Bootstrap::heard(NodeIndex node, Report report) {
   if (found == peers_.end()) return;
   Peer& peer = found->second;
   peer.there = report.state != NodeState::kDown;
+  peer.is_forgotten = report.is_forgotten;
   peer.can_fill = report.can_fill;
   peer.is_excused = has_holes_ && report.is_stale;
   peer.donor &= !peer.is_excused;
@@ -59,7 +60,7 @@ void Bootstrap::cast(Peer& peer, bool is_complete) {
   peer.owed = makes_up ? Share::kComplete : Share::kPartial;
   peer.is_fellow |= is_new && peer.has_data && !began_empty_ && awaits_fellows_;
   if (peer.can_give()) {
-    peer.donor |= is_wanted || makes_up || needs_donor_ || awaits_all_;
+    peer.donor |= is_wanted || makes_up || has_dropped_ || awaits_all_;
     peer.expected = false;
   } else {
     const bool is_needed = began_empty_ && is_new;
@@ -95,7 +96,7 @@ void Bootstrap::pulled(NodeIndex node, Supply supply) {
 
 void Bootstrap::begin_anew(Now now) {
   filled_ = alone_ = false;
-  needs_donor_ = is_short_ = true;
+  note_dropped();
   anew_us_ = now.mono_us;
   for (auto& [node, peer] : peers_) {
     peer.pulled = peer.donor = peer.is_fellow = false;
@@ -105,7 +106,7 @@ void Bootstrap::begin_anew(Now now) {
 
 void Bootstrap::resume() {
   begin_with_data(true);
-  needs_donor_ = is_short_ = false;
+  has_dropped_ = is_short_ = false;
   for (auto& [node, peer] : peers_) peer.settled = false;
 }
 
@@ -152,7 +153,7 @@ bool Bootstrap::lacks(Now now) const {
     awaits_far |= is_awaited;
     if (peer.near && peer.given == Share::kComplete) near.push_back(node);
   }
-  return awaits_far && (needs_donor_ || !topology_.is_covered(self_, near));
+  return awaits_far && (has_dropped_ || !topology_.is_covered(self_, near));
 }
 
 void Bootstrap::handle_timeout(Now now) {
@@ -174,10 +175,10 @@ void Bootstrap::handle_timeout(Now now) {
   }
   if (filled_) return;
   if ((!all_settled || !unheard_.empty()) && !is_grace_over) return;
-  if (needs_donor_ && !may_begin_again(now)) return;
+  if (has_dropped_ && !may_begin_again(now)) return;
   if (awaits_all_ && !has_pulled_all()) return;
   filled_ = true;
-  needs_donor_ = awaits_all_ = awaits_fellows_ = has_holes_ = false;
+  has_dropped_ = awaits_all_ = awaits_fellows_ = has_holes_ = false;
   // A donor that fell silent before it could be pulled from may come back, or one may yet serve.
   bool was_missed = std::any_of(peers_.begin(), peers_.end(), [](const auto& entry) {
     return entry.second.is_owing() || entry.second.expected || entry.second.has_restarted;
@@ -197,16 +198,27 @@ bool Bootstrap::has_pulled_all() const {
          });
 }
 
+bool Bootstrap::is_stranded() const {
+  return has_dropped_ && std::ranges::none_of(peers_, [](const auto& entry) {
+           const Peer& peer = entry.second;
+           return peer.may_return() || (peer.there && !peer.is_loading);
+         });
+}
+
 bool Bootstrap::may_begin_again(Now now) const {
-  const int64_t waited_us = now.mono_us - anew_us_;
-  const bool misses_data = std::ranges::any_of(
-      peers_, [](const auto& entry) { return !entry.second.there && entry.second.can_fill; });
+  const int64_t waited_us = now.mono_us - std::max(anew_us_, started_us_);
+  const bool misses_peer =
+      std::ranges::any_of(peers_, [](const auto& entry) { return entry.second.may_return(); }) &&
+      !is_planted(PlantedFault::kEqualsFill);
+  bool is_last = !misses_peer;
   std::vector<NodeIndex> donors;
   for (const auto& [node, peer] : peers_) {
-    if (misses_data && !peer.can_fill && peer.given == Share::kNone) continue;
-    if (peer.pulled && (peer.can_fill || waited_us > kPatienceUs)) donors.push_back(node);
+    is_last &= !peer.there;
+    const bool has_given = misses_peer ? peer.given == Share::kComplete : peer.pulled;
+    if (has_given && (peer.can_fill || waited_us > kPatienceUs)) donors.push_back(node);
   }
-  return topology_.is_covered(self_, donors) || (!donors.empty() && waited_us > kLongPatienceUs);
+  return is_last || topology_.is_covered(self_, donors) ||
+         (!donors.empty() && waited_us > kLongPatienceUs);
 }
 
 int64_t Bootstrap::next_timeout() const {
@@ -238,6 +250,7 @@ std::string Bootstrap::describe() const {
     if (peer.donor || is_to_pull(peer))
       text += " " + std::to_string(node) + (is_to_pull(peer) ? " to pull" : " pulled");
     if (peer.expected && !filled_) text += " " + std::to_string(node) + " expected";
+    if (has_dropped_ && peer.may_return()) text += " " + std::to_string(node) + " absent";
   }
   return text + "\n";
 }

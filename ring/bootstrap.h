@@ -32,6 +32,10 @@
 // of them may have been away before all were stopped, and nothing tells which. The whole ring may
 // be waiting, so this takes kFellowsUs at most. A fellow does not stand in for a donor.
 //
+// A node that has dropped its data, before a restart too, has acknowledged writes that it lacks.
+// While a peer is away, only complete donors fill it: with peers that are empty or have dropped
+// too, it would form a quorum of nothing. An operator ends that by forgetting the peer.
+//
 // When a ring starts for the first time, no node serves. So a node whose peers are all away, or
 // filling their memory too, begins to serve, at the latest kGraceUs after it started. If a donor
 // appears later, the node had only been cut off: it stops serving and pulls. What it wrote in the
@@ -79,6 +83,7 @@ class Bootstrap {
     bool is_trusted = false;             // This node may pull from it.
     bool can_fill = false;               // It has all that this node has dropped.
     bool is_stale = false;               // By this node's horizon.
+    bool is_forgotten = false;           // An operator has given it up, or it was never started.
   };
   void heard(NodeIndex node, Report report);
   // The peer could not be reached.
@@ -88,9 +93,10 @@ class Bootstrap {
   void pulled(NodeIndex node, Supply supply);
   // The node has dropped its data: it stops serving until it is filled again, however long no donor
   // is up. Every serving peer is then a donor; after a while, those that cannot fill it suffice.
-  // If only some of its keys have a donor, it waits for kLongPatienceUs. Nodes that have dropped
-  // together do not suffice for each other while a peer that could fill them is away.
+  // If only some of its keys have a donor, it waits for kLongPatienceUs.
   void begin_anew(Now now);
+  // An earlier process has dropped the data, and was not filled again.
+  void note_dropped() { has_dropped_ = is_short_ = true; }
   // It has kept its complete data after all: the peers that serve now are its donors.
   void resume();
 
@@ -134,6 +140,7 @@ class Bootstrap {
     // Whether it is there.
     bool there = false;
     bool unreachable = false;
+    bool is_forgotten = false;
     int64_t silent_us = -1;      // Since when it is away; -1: it is up.
     int64_t calls_until_us = 0;  // So long it counts as serving, after called().
 
@@ -157,6 +164,7 @@ class Bootstrap {
     Share given = Share::kNone;    // The best pull from it as a donor.
     Share owed = Share::kPartial;  // kComplete while it can make up for what a short node lacks.
 
+    [[nodiscard]] bool may_return() const { return !there && !is_forgotten; }
     [[nodiscard]] bool can_give() const { return !is_loading && is_trusted; }
     [[nodiscard]] bool is_distrusted() const { return !is_loading && !is_trusted; }
     [[nodiscard]] bool is_owing() const { return donor && given < owed; }
@@ -167,7 +175,8 @@ class Bootstrap {
   void cast(Peer& peer, bool is_complete);
   [[nodiscard]] bool is_to_pull(const Peer& peer) const {
     // A peer that does not serve may be waiting for the data of this node.
-    const bool cannot_wait = (awaits_fellows_ && peer.is_fellow) || (awaits_all_ && has_most());
+    const bool cannot_wait = (awaits_fellows_ && peer.is_fellow) || (awaits_all_ && has_most()) ||
+                             (peer.there && is_stranded());
     return peer.is_owing() || (cannot_wait && !peer.pulled && peer.is_trusted);
   }
   [[nodiscard]] bool has_most() const { return began_complete_ || has_holes_; }
@@ -176,6 +185,8 @@ class Bootstrap {
   [[nodiscard]] bool lacks(Now now) const;
   [[nodiscard]] bool expects_donor(Now now) const;
   [[nodiscard]] bool has_pulled_all() const;
+  // The node has dropped its data, and no peer serves or may return.
+  [[nodiscard]] bool is_stranded() const;
   [[nodiscard]] bool may_begin_again(Now now) const;
 
   const Topology& topology_;
@@ -189,7 +200,7 @@ class Bootstrap {
   bool has_holes_ = false;
   bool is_short_ = false;
   bool awaits_all_ = false;
-  bool needs_donor_ = false;  // Since anew_us_.
+  bool has_dropped_ = false;  // At anew_us_, or before the process started.
   int64_t anew_us_ = 0;
   bool awaits_fellows_ = true;
   bool alone_ = false;  // Began to serve without a donor.

@@ -211,8 +211,8 @@ bool Completeness::has_best_copy(Token token) const {
     if (!peer.has_spoken) {
       has_silent = true;
     } else if (lacks_own_data(peer)) {
-      is_only_copy |= has_forgotten(node);
-    } else if (published_ != 0 || has_forgotten(node) ||
+      is_only_copy |= makes_stale(node);
+    } else if (published_ != 0 || makes_stale(node) ||
                peer.said.complete > std::max(complete_, known_)) {
       // A node that was given up while it ran is behind all others.
       return false;

@@ -152,12 +152,10 @@ class Completeness {
   // Rule 3. Always true for nodes that share no keys, since nothing is pulled from them.
   [[nodiscard]] bool trusts(NodeIndex node) const;
   // It is not trusted, and not just because it has yet to speak.
-  [[nodiscard]] bool is_stale(NodeIndex node) const {
-    return !trusts(node) && peers_.at(node).has_spoken;
-  }
+  [[nodiscard]] bool is_stale(NodeIndex node) const { return !trusts(node) && has_spoken(node); }
   // The present process of the peer has reported something; a horizon that makes this node stale.
   [[nodiscard]] bool has_spoken(NodeIndex node) const { return peers_.at(node).has_spoken; }
-  [[nodiscard]] bool has_forgotten(NodeIndex node) const {
+  [[nodiscard]] bool makes_stale(NodeIndex node) const {
     return peers_.at(node).said.horizon > sound_;
   }
   // Rule 18: no node reports the latest horizon any more; this one stops heeding it.

@@ -65,6 +65,7 @@ enum class PlantedFault : uint8_t {
   kNoParting,           // A data center that is given up leaves no gap.
   kDropsBesideEmpty,    // A stale node stops waiting for silent peers when an empty one is up.
   kStaysStale,          // A horizon counts although all that had reached it are lost.
+  kEqualsFill,          // Nodes that have dropped their data serve while their donors are away.
 };
 
 #ifdef DYNO_PLANTED_FAULTS

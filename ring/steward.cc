@@ -51,6 +51,8 @@ void Steward::begin(Stamp known, Stamp horizon, const Lineage& lineage) {
   completeness_.begin(known, lineage.born);
   stored_known_ = known;
   dropped_known_ = lineage.dropped;
+  was_stale_ = lineage.was_stale && known <= lineage.dropped;
+  if (was_stale_ && !is_planted(PlantedFault::kForgetsDrop)) bootstrap_.note_dropped();
   if (known != 0 && known <= lineage.dropped && !is_planted(PlantedFault::kForgetsDrop)) {
     completeness_.disclaim();
     known = horizon = 0;
@@ -237,11 +239,13 @@ void Steward::look_at_list(Now now) {
 
 void Steward::pass_on_state(NodeIndex node) {
   const NodeState state = detector_.state_of(node);
+  const bool is_unborn = !is_awaited(node) && !absence_.is_given_up(node);
   bootstrap_.heard(node, {.state = state,
                           .is_complete = completes_[node] != 0,
                           .is_trusted = completeness_.trusts(node),
                           .can_fill = completeness_.can_fill(node),
-                          .is_stale = completeness_.is_stale(node)});
+                          .is_stale = completeness_.is_stale(node),
+                          .is_forgotten = absence_.is_forgotten(node) || is_unborn});
   const Supply supply{state != NodeState::kLoading, completes_[node], completeness_.born_of(node)};
   anti_entropy_.heard(node, state == NodeState::kDown ? std::nullopt : std::optional(supply),
                       detector_.least_round_trip_us(node));
@@ -329,7 +333,7 @@ void Steward::publish() {
 
 void Steward::keep_lineage() {
   if (bootstrap_.is_short()) dropped_known_ = std::max<Stamp>(dropped_known_, 1);
-  store_.keep_lineage({completeness_.born(), gaps_.to_store(), dropped_known_});
+  store_.keep_lineage({completeness_.born(), gaps_.to_store(), dropped_known_, was_stale_});
 }
 
 void Steward::renew_actor_lease() {

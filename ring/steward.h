@@ -211,6 +211,7 @@ class Steward {
   uint64_t drops_ = 0;
   Stamp stored_known_ = 0;   // The most that Store::keep_known() was told, by any process.
   Stamp dropped_known_ = 0;  // Lineage::dropped.
+  bool was_stale_ = false;   // Lineage::was_stale.
   Stamp published_ = 0;      // As in the view; the next two, too.
   Stamp received_ = 0;
   std::vector<NodeIndex> passed_over_;

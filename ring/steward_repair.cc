@@ -73,7 +73,7 @@ bool Steward::is_cut_off() const {
   const bool expects_more = !has_heard_all() && !is_planted(PlantedFault::kDropsBesideEmpty);
   return away != 0 && std::ranges::all_of(peers, [&](NodeIndex node) {
            return completeness_.is_stale(node) ||
-                  (expects_more && !completeness_.has_forgotten(node));
+                  (expects_more && !completeness_.makes_stale(node));
          });
 }
 
@@ -111,6 +111,7 @@ bool Steward::may_drop(Now now) {
   // Rule 15.
   completeness_.disclaim();
   dropped_known_ = stored_known_;
+  was_stale_ = true;
   keep_lineage();
   return true;
 }

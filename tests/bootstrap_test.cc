@@ -298,7 +298,7 @@ TEST_CASE("A node that is short of data pulls from a complete peer that begins t
     machine.begin_anew(example.now);
     machine.heard(1, kEmptyPeer);
     machine.heard(2, kEmptyPeer);
-    machine.pulled(2, kNothing);
+    for (const NodeIndex node : machine.wanted()) machine.pulled(node, kNothing);
   }
   SUBCASE("its donor has lost all, and has filled it with nothing") {
     machine.heard(1, kEmptyPeer);
@@ -316,6 +316,70 @@ TEST_CASE("A node that is short of data pulls from a complete peer that begins t
   example.pass(machine, 1);
   CHECK(machine.is_filled());
   machine.heard(2, kServingPeer);
+  example.pass(machine, 1);
+  CHECK(machine.is_filled());
+}
+
+TEST_CASE("Nodes that have dropped their data wait for an absent peer, after a restart too") {
+  const Bootstrap::Report forgotten{.is_forgotten = true};
+  // Node 1 has dropped its data too, and nothing is known of node 2.
+  const auto check_wait_ends = [](const auto& event) {
+    for (const bool has_restarted : {false, true}) {
+      CAPTURE(has_restarted);
+      Example example;
+      Bootstrap machine(example.topology, 0);
+      machine.begin_with_data(/*is_complete=*/!has_restarted);
+      has_restarted ? machine.note_dropped() : machine.begin_anew(example.now);
+      machine.heard(1, kEmptyPeer);
+      machine.heard(2, {});
+      machine.pulled(1, kNothing);
+      for (int i = 0; i < 3; ++i) example.pass(machine, Bootstrap::kLongPatienceUs);
+      CHECK(machine.describe() == "filling 2 absent\n");
+      event(machine);
+      example.pass(machine, 1);
+      CHECK(machine.is_filled());
+    }
+  };
+  check_wait_ends([](Bootstrap& machine) {
+    machine.heard(2, kEmptyPeer);
+    machine.pulled(2, kNothing);
+  });
+  check_wait_ends([&](Bootstrap& machine) { machine.heard(2, forgotten); });
+  check_wait_ends([](Bootstrap& machine) {
+    machine.heard(1, kServingPeer);
+    machine.pulled(1, kAll);
+  });
+}
+
+TEST_CASE("A peer that serves without data does not stand in for an absent one after a drop") {
+  Example example;
+  Bootstrap machine(example.topology, 0);
+  machine.begin_anew(example.now);
+  machine.heard(1, {.state = NodeState::kNormal, .is_trusted = true});
+  machine.pulled(1, {.serves = true});
+  for (int i = 0; i < 3; ++i) example.pass(machine, Bootstrap::kLongPatienceUs);
+  CHECK(machine.describe() == "filling 1 pulled 2 absent\n");
+}
+
+TEST_CASE("Nodes that have dropped their data pull from each other once no donor may return") {
+  Example example;
+  Bootstrap machine(example.topology, 0);
+  machine.begin_anew(example.now);
+  machine.heard(1, kEmptyPeer);
+  CHECK(machine.wanted().empty());
+  machine.heard(2, {.is_forgotten = true});
+  CHECK(machine.wanted() == std::vector<NodeIndex>{1});
+}
+
+TEST_CASE("A node that has dropped its data serves when all its peers are forgotten") {
+  Example example;
+  Bootstrap machine(example.topology, 0);
+  machine.begin_anew(example.now);
+  for (const NodeIndex node : {1, 2}) {
+    example.pass(machine, Bootstrap::kLongPatienceUs);
+    CHECK(!machine.is_filled());
+    machine.heard(node, {.is_forgotten = true});
+  }
   example.pass(machine, 1);
   CHECK(machine.is_filled());
 }

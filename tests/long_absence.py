@@ -493,12 +493,16 @@ class AbsenceTest(unittest.TestCase):
             for node in ring.nodes:
                 ring.kill(node)
             ring.start(stale)
-            ring.await_true("it serves", lambda: self.state(ring, stale) == "NORMAL")
+            time.sleep(5)  # Other nodes serve alone after three seconds.
             with ring.client(stale) as client:
-                if client.must("DBSIZE") == len(KEYS):
+                if client.call("DBSIZE") == len(KEYS):
                     self.skipTest("the kill came after the node was filled again")
+                self.assertEqual(self.state(ring, stale), "LOADING")
                 self.assertRegex(client.must("RING", "TASKS"), b"complete 0 .* horizon 0 ")
+                self.assertIn(b"0 absent 1 absent", client.must("RING", "TASKS"))
                 self.assertRegex(client.call("SAVE"), b"^LOADING")
+            ring.give_up(stale, others)
+            ring.await_true("it serves", lambda: self.state(ring, stale) == "NORMAL")
 
     def test_nodes_that_were_forgotten_do_not_undo_what_was_written_without_them(self):
         with DiskRing(options=["--ring-hint-window=3", "--storage-mode=durable"]) as ring:

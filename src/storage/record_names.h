@@ -28,6 +28,8 @@ inline constexpr std::string_view kKnown = "known";
 inline constexpr std::string_view kBorn = "born";
 // Lineage::dropped.
 inline constexpr std::string_view kDropped = "dropped";
+// Lineage::was_stale, if not empty.
+inline constexpr std::string_view kWasStale = "was_stale";
 // Lineage::gaps, as an extension of a heartbeat.
 inline constexpr std::string_view kGaps = "gaps";
 // The incarnation that first had the directory in a ring: see Replica::set_directory().
@@ -43,8 +45,8 @@ inline constexpr std::string_view kHoles = "holes";
 }
 
 [[nodiscard]] inline std::vector<std::string> all() {
-  const auto fixed = {kIdentity, kFunctions, kHeat, kSaved,   kClock,    kKnown,
-                      kBorn,     kDropped,   kGaps, kFounder, kReplicas, kHoles};
+  const auto fixed = {kIdentity, kFunctions, kHeat, kSaved,   kClock,    kKnown, kBorn,
+                      kDropped,  kWasStale,  kGaps, kFounder, kReplicas, kHoles};
   std::vector<std::string> names(fixed.begin(), fixed.end());
   for (int db = 0; db < kDatabaseCount; ++db) names.push_back(flushes_of(db));
   return names;

@@ -72,6 +72,8 @@ std::string Storage::read_known() {
   if (!read_extension(bytes, kGapsTag, &lineage.gaps)) return "the record of gaps is damaged";
   if (std::string why = store_.get(record_names::kDropped, &bytes); !why.empty()) return why;
   lineage.dropped = WriteLog::stamp_of(bytes);
+  if (std::string why = store_.get(record_names::kWasStale, &bytes); !why.empty()) return why;
+  lineage.was_stale = !bytes.empty();
   return {};
 }
 

@@ -182,6 +182,7 @@ Stamp WriteLog::keep_known(Stamp known, Stamp horizon) {
 void WriteLog::keep_lineage(const Lineage& lineage) {
   const std::lock_guard lock(mutex_);
   known_.lineage = lineage;
+  was_stale_.store(lineage.was_stale);
   dropped_.store(lineage.dropped);
 }
 
@@ -508,8 +509,9 @@ void WriteLog::add_horizon(Stamp horizon, RocksStore::Batch* batch) {
 // With every write for as long as it applies, so that no failure of the disk can leave it behind.
 void WriteLog::add_dropped(RocksStore::Batch* batch) const {
   const Stamp dropped = dropped_.load();
-  if (dropped != 0 && dropped >= safe_known_.load())
-    batch->put(record_names::kDropped, bytes_of(dropped));
+  if (dropped == 0 || dropped < safe_known_.load()) return;
+  batch->put(record_names::kDropped, bytes_of(dropped));
+  batch->put(record_names::kWasStale, was_stale_.load() ? "1" : "");
 }
 
 void WriteLog::add_known(const Known& known, RocksStore::Batch* batch) const {

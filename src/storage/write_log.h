@@ -244,7 +244,8 @@ class WriteLog final : public FrameLog {
   std::atomic<uint64_t> syncs_{0};
   std::atomic<uint64_t> failures_{0};
   std::atomic<Stamp> safe_known_{0};
-  std::atomic<Stamp> dropped_{0};  // Of the lineage.
+  std::atomic<Stamp> dropped_{0};  // These two are of the lineage.
+  std::atomic<bool> was_stale_{false};
   std::atomic<uint64_t> kept_{0};
   // Used by the writing thread only.
   FrameQueue writing_;

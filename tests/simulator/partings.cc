@@ -54,12 +54,4 @@ void World::disturb_parting(uint16_t dc) {
   }
 }
 
-// A process that starts with incomplete data, as after a drop, serves if it reaches no donor.
-// Quorums may then miss writes, which must still be there in the end.
-void World::note_unfilled(NodeIndex node, const View& view) {
-  const bool serves = view.nodes[node].state == NodeState::kNormal;
-  if (!serves || !view.lacks_data || processes_[node].steward->drops() != 0) return;
-  void_before_us_ = restored_before_us_ = now_us_;
-}
-
 }  // namespace dyno::simulator

@@ -523,7 +523,6 @@ void World::tend(NodeIndex node, const View& view) {
     process.lanes.front()->publish(process.engine->take_written());
   }
   note_given_up(view);
-  if (scene_ == Scene::kPartings) note_unfilled(node, view);
   std::vector<NodeState> states;
   for (const View::NodeView& seen : view.nodes) states.push_back(seen.state);
   if (states != process.states) {

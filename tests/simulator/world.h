@@ -300,7 +300,6 @@ class World {
   void play_parting(NodeIndex node);
   void part(NodeIndex a, NodeIndex b, int64_t cut_us, int64_t return_us);
   void disturb_parting(uint16_t dc);
-  void note_unfilled(NodeIndex node, const View& view);
 
   // Orphans.
   [[nodiscard]] bool is_orphan(NodeIndex node) const;
