@@ -210,6 +210,20 @@ class WaitTest(unittest.TestCase):
                 ring.await_nodes_up(ring.nodes[0], 2)
                 self.assertEqual(client.must("WAIT", 1, int(3000 * ALLOWANCE)), 1)
 
+    def test_waitaof_ends_although_a_writer_hangs(self):
+        with DiskRing(racks=1, nodes=2, options=["--storage-mode=durable"]) as ring:
+            own, other = ring.nodes
+            with ring.client(own) as client:
+                client.must("SET", *ring.keys_of(other, 1), 1)
+                ring.pause(other)
+                began = time.monotonic()
+                reply = client.call("WAITAOF", 1, 0, 50)
+                ring.resume(other)
+                self.assertEqual(reply, [0, 0])
+                self.assertLess(time.monotonic() - began, 6)  # The link is cut after ten seconds.
+                ring.await_normal(ring.nodes)
+                self.assertEqual(client.must("WAITAOF", 1, 0, 0), [1, 0])
+
     def test_quorum_writes_run_in_other_racks(self):
         with Ring() as ring:
             with ring.client(ring.nodes[0]) as client:

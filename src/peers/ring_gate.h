@@ -37,9 +37,9 @@
 #include "engine/command.h"
 #include "ring/lane.h"
 #include "ring/pool.h"
-#include "ring/timer_queue.h"
 #include "src/network/client.h"
 #include "src/network/side_thread.h"
+#include "src/peers/alarms.h"
 #include "src/peers/request_times.h"
 #include "src/peers/session_facts.h"
 
@@ -81,10 +81,10 @@ class RingGate {
   void flush_answered();
   // Some replies are held back, and must be sent soon in any case.
   [[nodiscard]] bool holds_replies() const { return !held_back_.empty(); }
-  // Continues with clients in WAIT whose next look or deadline has come.
+  // Continues with waiting clients whose next look or deadline has come.
   void look_at_waits();
   // When look_at_waits() must be called next.
-  [[nodiscard]] int64_t next_look_us() const { return wait_looks_.next_us(); }
+  [[nodiscard]] int64_t next_look_us() const { return alarms_.next_us(); }
 
   using Place = std::shared_ptr<PendingReply>;
   // Whether the client's reads, or its writes, wait for other racks.
@@ -404,7 +404,7 @@ class RingGate {
   std::vector<Group> groups_;           // Not yet started.
   std::unique_ptr<CopiedKeys> copies_;  // Made when first needed, and used by side_ only.
   Pool<ReplicaWait> waits_;
-  TimerQueue wait_looks_;                          // One for each of them; may outlive it.
+  Alarms alarms_;  // One for each waiting command at most; may outlive it.
   std::unordered_map<uint64_t, uint64_t> taking_;  // The requests of begin_taking(), by client.
   RequestTimes request_times_;
   bool is_closed_ = false;

@@ -37,6 +37,13 @@ constexpr int64_t kGlanceUs = 10 * kMicrosPerMs;
 constexpr Stamp kNoStamp = std::numeric_limits<Stamp>::max();
 // A longer timeout counts as none.
 constexpr int64_t kTimeoutMsMax = int64_t{1} << 40;
+// A node that runs WAITAOF has so long to tell that the time is up. One that hangs never does.
+constexpr int64_t kLateReplyUs = 250 * kMicrosPerMs;
+
+int64_t end_of_timeout_us(int64_t from_us, int64_t timeout_ms) {
+  return timeout_ms > 0 && timeout_ms < kTimeoutMsMax ? from_us + timeout_ms * kMicrosPerMs
+                                                      : kNever;
+}
 
 bool is_complete(const View& view, const Topology::Rack& rack, Stamp until) {
   return std::all_of(rack.nodes.begin(), rack.nodes.end(),
@@ -123,8 +130,7 @@ RingGate::Take RingGate::take_wait(Client& client, Args args) {
   ReplicaWait wait;
   wait.place = add_place(client, false, {});
   wait.replicas = *replicas;
-  const bool ends = *timeout_ms > 0 && *timeout_ms < kTimeoutMsMax;
-  wait.end_us = ends ? now_us + *timeout_ms * kMicrosPerMs : kNever;
+  wait.end_us = end_of_timeout_us(now_us, *timeout_ms);
   if (*replicas <= 0) {
     wait.replicas = static_cast<int64_t>(racks) - 1;
     wait.end_us = std::min(wait.end_us, now_us + kGlanceUs);
@@ -158,13 +164,17 @@ RingGate::Take RingGate::take_wait_for_disks(Client& client, Args args) {
       return Take::kTaken;
     }
   }
-  ask_all(
-      client.id, place, std::move(requests), [this, place, id = client.id](const auto& replies) {
-        // A node whose time is up answers with a null.
-        const bool agree = std::ranges::count(replies, replies.front()) == std::ssize(replies) &&
-                           !is_null_reply(replies.front());
-        settle(id, place, agree ? replies.front() : std::string(kUnsynced));
-      });
+  const uint64_t id = client.id;
+  const Alarms::Id alarm = alarms_.set(
+      end_of_timeout_us(monotonic_us() + kLateReplyUs, parse_int64(args[3]).value_or(0)),
+      [this, id, place] { settle(id, place, std::string(kUnsynced)); });
+  ask_all(id, place, std::move(requests), [this, id, place, alarm](const auto& replies) {
+    if (!alarms_.cancel(alarm)) return;
+    // A node whose time is up answers with a null.
+    const bool agree = std::ranges::count(replies, replies.front()) == std::ssize(replies) &&
+                       !is_null_reply(replies.front());
+    settle(id, place, agree ? replies.front() : std::string(kUnsynced));
+  });
   (void)park(client, 0);
   return Take::kTaken;
 }
@@ -193,9 +203,7 @@ void RingGate::begin_wait(const Client& client, ReplicaWait wait) {
 }
 
 void RingGate::look_at_waits() {
-  if (wait_looks_.empty()) return;
-  const int64_t now_us = monotonic_us();
-  while (wait_looks_.next_us() <= now_us) look_at(wait_looks_.take_next(), now_us);
+  if (alarms_.next_us() != kNever) alarms_.call_due(monotonic_us());
 }
 
 void RingGate::look_at(uint64_t id, int64_t now_us) {
@@ -209,7 +217,8 @@ void RingGate::look_at(uint64_t id, int64_t now_us) {
   for (size_t i = 1; i < wait->writers.size(); ++i) ask_writer(id, i);
   const int64_t pause_us =
       std::clamp((now_us - wait->since_us) / 4, kAskAgainFirstUs, kAskAgainLastUs);
-  wait_looks_.add(std::min(now_us + pause_us, wait->end_us), id);
+  alarms_.set(std::min(now_us + pause_us, wait->end_us),
+              [this, id] { look_at(id, monotonic_us()); });
 }
 
 void RingGate::ask_writer(uint64_t id, size_t index) {
