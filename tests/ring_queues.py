@@ -210,6 +210,25 @@ class QueueTest(unittest.TestCase):
             self.client.must("LPUSH", queue, "job")
             self.assertEqual(worker.read_reply(), [queue.encode(), b"job"])
 
+    def test_workers_sit_out_a_short_loss_of_the_quorum_but_not_a_long_one(self):
+        with Ring(options=QUORUM) as ring:
+            own, *others = ring.nodes
+            ring.pause(*others)
+            ring.await_nodes_up(own, 1)
+            ring.call(own, "CONFIG", "SET", "ring.timeout", "300ms")
+            self.assertRegex(ring.call(own, "BLPOP", SHARED, 0), b"^NOREPLICAS")
+            ring.call(own, "CONFIG", "SET", "ring.timeout", "30s")
+            self.assertRegex(ring.call(own, "BLPOP", SHARED, 0.3), b"^NOREPLICAS")
+            with ring.client(own) as of_one, ring.client(own) as of_two:
+                of_one.send("BLPOP", SHARED, 0)
+                of_two.send("BLPOP", *OWN, 0)
+                time.sleep(0.2)
+                ring.resume(*others)
+                ring.await_normal(ring.nodes)
+                for worker, queue in (of_one, SHARED), (of_two, OWN[1]):
+                    ring.call(own, "RPUSH", queue, "job")
+                    self.assertEqual(worker.read_reply(), [queue.encode(), b"job"])
+
     def test_a_node_that_ends_delivers_what_it_has_popped(self):
         node, count = self.ring.nodes[2], 30_000
         for first in range(0, count, 1000):

@@ -304,12 +304,15 @@ class RingGate {
   [[nodiscard]] bool has_divided_rack() const;
   // Blocking commands: ring_gate_block.cc.
   struct Blocking;
-  using Blocked = std::shared_ptr<const Blocking>;
+  using Blocked = std::shared_ptr<Blocking>;
   [[nodiscard]] Take take_blocking(Client& client, const CommandSpec& spec, Args args, Asked asked);
   // Whether it must not take an element as part of the write that brings it.
   [[nodiscard]] bool waits_apart(const Blocking& blocking) const;
   // Begins a slice, at the level that the client has now.
-  void begin_slice(const Client& client, Blocked blocked);
+  void begin_slice(const Client& client, const Blocked& blocked);
+  void wait_again(const Blocked& blocked);
+  // False if the client is to get the reply. Otherwise the command goes on after a pause.
+  [[nodiscard]] bool sits_out(const Blocked& blocked, std::string_view reply);
   void wait_at_owner(const Blocked& blocked);
   // Begins a request that may take an element or wait for one, and is withdrawn if the client goes.
   void begin_taking(const Blocked& blocked, Asked asked, Then then);

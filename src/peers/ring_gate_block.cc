@@ -2,7 +2,8 @@
 //
 // Blocking commands of a ring's clients. They wait for one slice of their timeout at a time, so
 // that they follow the keys to another node. When a client goes or is unblocked, its slice is
-// withdrawn.
+// withdrawn. A slice that finds too few nodes has taken nothing, and is repeated for ring.timeout:
+// a short stall must not fail all idle workers, but those of a node that is cut off must learn it.
 //
 // As a rule a command waits where it would run, and takes there what arrives. At a quorum level
 // only a key's origin may do that: clients that waited at two replicas would both get the same
@@ -29,6 +30,7 @@ namespace {
 
 constexpr double kSliceS = 1.0;
 constexpr double kEndlessS = 1e9;
+constexpr int64_t kRefusedPauseUs = 100 * kMicrosPerMs;
 
 // BLMPOP and BZMPOP: timeout numkeys key... options. The others end with their timeout.
 bool counts_keys(const CommandSpec& spec) {
@@ -88,6 +90,7 @@ struct RingGate::Blocking {
   Asked asked;  // Without a command.
   int64_t end_us = kNever;
   int64_t began_us = monotonic_us();
+  int64_t refused_us = kNever;  // Since then the ring has refused all its slices.
 };
 
 RingGate::Take RingGate::take_blocking(Client& client, const CommandSpec& spec, Args args,
@@ -112,21 +115,36 @@ RingGate::Take RingGate::take_blocking(Client& client, const CommandSpec& spec, 
   if (client.has_sent_all) end_us = 0;
   asked.command.clear();
   Blocking blocking{client.id, place, &spec, {args.begin(), args.end()}, std::move(asked), end_us};
-  begin_slice(client, std::make_shared<const Blocking>(std::move(blocking)));
+  begin_slice(client, std::make_shared<Blocking>(std::move(blocking)));
   return Take::kTaken;
 }
 
-void RingGate::begin_slice(const Client& client, Blocked blocked) {
+void RingGate::begin_slice(const Client& client, const Blocked& blocked) {
   const bool is_write = (blocked->spec->flags & kWrite) != 0;
-  if (const Level level = level_of(client, true); is_write && level != blocked->asked.level) {
-    Blocking changed = *blocked;
-    changed.asked.level = level;
-    blocked = std::make_shared<const Blocking>(std::move(changed));
-  }
+  if (is_write) blocked->asked.level = level_of(client, true);
   if (is_write && waits_apart(*blocked)) {
     return try_sources(blocked, 0, blocked->sources().size());
   }
   wait_at_owner(blocked);
+}
+
+void RingGate::wait_again(const Blocked& blocked) {
+  if (waits_on(*blocked)) begin_slice(*thread_.find_client(blocked->client), blocked);
+}
+
+bool RingGate::sits_out(const Blocked& blocked, std::string_view reply) {
+  if (!reply.starts_with("-NOREPLICAS ") && !reply.starts_with("-CLUSTERDOWN ")) return false;
+  const int64_t now_us = monotonic_us();
+  const int64_t patience_us = node_.server().config().ring.timeout_ms.load() * kMicrosPerMs;
+  const int64_t again_us = now_us + kRefusedPauseUs;
+  blocked->refused_us = std::min(blocked->refused_us, now_us);
+  if (again_us >= std::min(blocked->end_us, blocked->refused_us + patience_us)) return false;
+  alarms_.set(again_us, [this, blocked, refusal = std::string(reply)] {
+    // A null would claim that there was nothing to take.
+    if (monotonic_us() >= blocked->end_us) return settle(blocked->client, blocked->place, refusal);
+    wait_again(blocked);
+  });
+  return true;
 }
 
 bool RingGate::may_wait_here(const Client& client) const {
@@ -167,19 +185,20 @@ void RingGate::wait_at_owner(const Blocked& blocked) {
   append_request(&asked.command, words);
   begin_taking(blocked, std::move(asked), [this, blocked](std::string reply) {
     if (!is_null_reply(reply)) return settle(blocked->client, blocked->place, std::move(reply));
-    if (waits_on(*blocked)) begin_slice(*thread_.find_client(blocked->client), blocked);
+    blocked->refused_us = kNever;
+    wait_again(blocked);
   });
 }
 
 void RingGate::begin_taking(const Blocked& blocked, Asked asked, Then then) {
   asked.is_withdrawable = true;
-  Then unless_withdrawn = [this, blocked, then = std::move(then)](std::string reply) {
+  Then unless_refused = [this, blocked, then = std::move(then)](std::string reply) {
     taking_.erase(blocked->client);
-    if (reply != Coordinator::kWithdrawnReply) return then(std::move(reply));
-    if (waits_on(*blocked)) begin_slice(*thread_.find_client(blocked->client), blocked);
+    if (reply == Coordinator::kWithdrawnReply) return wait_again(blocked);
+    if (!sits_out(blocked, reply)) then(std::move(reply));
   };
   taking_[blocked->client] =
-      begin(blocked->client, blocked->place, std::move(asked), std::move(unless_withdrawn));
+      begin(blocked->client, blocked->place, std::move(asked), std::move(unless_refused));
 }
 
 void RingGate::end_waiting(const Client& client) {
@@ -223,6 +242,7 @@ void RingGate::wait_for_source(const Blocked& blocked) {
   // An element wakes one client only, which must not be one that has gone.
   begin_taking(blocked, std::move(asked), [this, blocked](std::string reply) {
     if (is_error_reply(reply)) return settle(blocked->client, blocked->place, std::move(reply));
+    blocked->refused_us = kNever;
     if (!waits_on(*blocked)) return;
     const std::span<const RequestKey> sources = blocked->sources();
     for (size_t i = 0; i < sources.size(); ++i) {
