@@ -11,7 +11,7 @@ project(
     'buildtype=release',
     'b_ndebug=false',
     'b_staticpic=false',
-    # Many files at a time take a third as long, since they share most of their templates. They must
+    # Many files at a time compile faster, since they share most of their templates. They must
     # then not define the same names (tests/tidy.py). -Dunity=off compiles each file by itself.
     'unity=on',
     'unity_size=24',
