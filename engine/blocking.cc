@@ -6,6 +6,7 @@
 
 #include "engine/context.h"
 #include "engine/executor.h"
+#include "protocol/contains.h"
 #include "protocol/number.h"
 
 namespace dyno {
@@ -42,7 +43,7 @@ std::string SlotSide::name(int db, std::string_view key) {
 
 bool SlotSide::watch(int db, std::string_view key, std::shared_ptr<WatchState> watcher) {
   auto& watchers = watchers_[name(db, key)];
-  if (std::find(watchers.begin(), watchers.end(), watcher) != watchers.end()) return false;
+  if (contains(watchers, watcher)) return false;
   watchers.push_back(std::move(watcher));
   return true;
 }

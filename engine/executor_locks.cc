@@ -8,6 +8,7 @@
 #include "engine/blocking.h"
 #include "engine/executor.h"
 #include "engine/lock_set.h"
+#include "protocol/contains.h"
 
 namespace dyno {
 
@@ -100,7 +101,7 @@ bool Executor::lock_others(const LockSet& held, int64_t patience_us, LockSet* ad
   for (uint32_t i = 0; i < kSlotCount; ++i) {
     const auto index = static_cast<SlotIndex>(i);
     if (std::binary_search(held.slots.begin(), held.slots.end(), index)) continue;
-    if (std::find(first.begin(), first.end(), index) != first.end()) continue;
+    if (contains(first, index)) continue;
     if (!keyspace_.slot(index).lock.lock_within(patience_us)) return false;
     added->add(index);
   }

@@ -4,12 +4,14 @@
 #include <algorithm>
 #include <string_view>
 
+#include "protocol/contains.h"
+
 namespace dyno {
 namespace {
 
 void add_address(std::vector<PeerAddress>* addresses, const PeerAddress& address) {
   if (address.host.empty() || address.port == 0) return;
-  if (std::find(addresses->begin(), addresses->end(), address) == addresses->end()) {
+  if (!contains(*addresses, address)) {
     addresses->push_back(address);
   }
 }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "protocol/compression.h"
+#include "protocol/contains.h"
 #include "ring/anti_entropy.h"
 #include "ring/planted_fault.h"
 
@@ -195,7 +196,7 @@ void AntiEntropy::handle_ranges(Now now, NodeIndex from, uint64_t id, const Dige
   if (!round->has_known) round->known = answer.known;
   round->has_known = true;
   for (size_t i = 0; i < round->ranges_asked; ++i) {
-    bool differs = std::find(answer.differ.begin(), answer.differ.end(), i) != answer.differ.end();
+    bool differs = contains(answer.differ, i);
     if (differs) round->pieces.push_back(std::move(round->ranges.front()));
     round->ranges.pop_front();
   }

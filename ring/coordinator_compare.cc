@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "protocol/contains.h"
 #include "ring/coordinator.h"
 #include "ring/planted_fault.h"
 
@@ -363,9 +364,7 @@ Handled Coordinator::take_compare_answer(Now now, NodeIndex from, uint64_t id,
   bool late = now.mono_us - op.asked_us > options_.age.answer_max_us &&
               !is_planted(PlantedFault::kLateAnswers);
   bool is_pulling = op.phase == Phase::kPulling;
-  bool is_owed = is_pulling
-                     ? std::find(op.pending.begin(), op.pending.end(), from) != op.pending.end()
-                     : op.phase == Phase::kComparing;
+  bool is_owed = is_pulling ? contains(op.pending, from) : op.phase == Phase::kComparing;
   if (!is_owed) return Handled::kDone;
   Reserved reserved;
   const bool reserves = is_reserving(op);

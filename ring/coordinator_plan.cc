@@ -3,6 +3,7 @@
 // The part of the coordinator that decides where a request runs, and when a write may.
 #include <algorithm>
 
+#include "protocol/contains.h"
 #include "ring/coordinator.h"
 #include "ring/planted_fault.h"
 
@@ -11,11 +12,6 @@ namespace {
 
 constexpr std::string_view kCrossSlot =
     "CROSSSLOT Keys in request don't hash to the same slot, and no node owns all of them";
-
-template <class Items, class Item>
-bool has(const Items& items, const Item& item) {
-  return std::find(items.begin(), items.end(), item) != items.end();
-}
 
 }  // namespace
 
@@ -55,7 +51,7 @@ NodeIndex Coordinator::choose_in(uint16_t dc_index, std::span<const Token> token
   RackSet healthy;
   for (RackNumber rack : topology_.dcs()[dc_index].racks) {
     NodeIndex owner = owner_of_all(rack, tokens);
-    if (owner != kNoNode && can_run(owner, write) && !has(but, owner)) healthy.insert(rack);
+    if (owner != kNoNode && can_run(owner, write) && !contains(but, owner)) healthy.insert(rack);
   }
   RackNumber rack = topology_.preferred_rack(dc_index, slot_of(by), healthy);
   return rack == 0 ? kNoNode : owner_of_all(rack, tokens);
@@ -74,7 +70,7 @@ NodeIndex Coordinator::choose(std::span<const Token> tokens, bool write, Level l
   Token by = tokens.front();
   if (const NodeIndex near = has_origin ? kNoNode : owner_of_all(own.rack_number, tokens);
       near != kNoNode) {
-    if (can_run(near, write) && !has(but, near)) return near;
+    if (can_run(near, write) && !contains(but, near)) return near;
     // One rack stands in for all its keys, so that a command on several sees what those on each of
     // them have written.
     by = topology_.node(near).tokens.front();
@@ -97,7 +93,7 @@ NodeIndex Coordinator::choose(std::span<const Token> tokens, bool write, Level l
 NodeIndex Coordinator::next_node(const Operation& op) const {
   const NodeIndex only = op.request.only_node;
   if (only == kNoNode) return choose(op.tokens, op.request.write, op.request.level, op.tried);
-  return can_run(only, op.request.write) && !has(op.tried, only) ? only : kNoNode;
+  return can_run(only, op.request.write) && !contains(op.tried, only) ? only : kNoNode;
 }
 
 uint32_t Coordinator::companions(Token token, bool write, Level level) const {
@@ -188,7 +184,7 @@ void Coordinator::stand_in(Now now, uint64_t id, Operation& op) {
   op.reserves_us = std::max(op.reserves_us, leases_.reservations().first_us(now, op.tokens));
   for (Token token : op.tokens) {
     NodeIndex node = origin(token);
-    bool is_there = std::find(op.stands_in.begin(), op.stands_in.end(), node) != op.stands_in.end();
+    bool is_there = contains(op.stands_in, node);
     if (node == self_ || is_there) continue;
     op.stands_in.push_back(node);
     op.free_us = std::max(op.free_us, leases_.stand_in(node));

@@ -6,6 +6,7 @@
 #include <limits>
 #include <utility>
 
+#include "protocol/contains.h"
 #include "ring/coordinator.h"
 #include "ring/planted_fault.h"
 
@@ -153,7 +154,7 @@ void Coordinator::rack_answered(Operation& op, NodeIndex node) {
   if (found == op.owed.end()) return;
   const auto wait = std::ranges::find(op.racks, found->rack, &RackWait::rack);
   if (wait == op.racks.end() || !wait->asked) return;
-  if (std::ranges::count(op.answered, node) == 0) op.answered.push_back(node);
+  if (!contains(op.answered, node)) op.answered.push_back(node);
   if (found->answers != 0) --found->answers;
   count_answers(op, node);
 }
@@ -239,7 +240,7 @@ void Coordinator::make_racks_hold(Now now, uint64_t id, Operation& op,
   op.phase = Phase::kHolding;
   for (RackWait& wait : op.racks) wait.asked = true;
   for (const auto& [node, reported] : op.reported) {
-    if (std::find(behind.begin(), behind.end(), node) == behind.end()) rack_answered(op, node);
+    if (!contains(behind, node)) rack_answered(op, node);
   }
   if (!op.quorum.reached()) {
     for (const Owed& owed : op.owed) {

@@ -5,6 +5,7 @@
 #include <limits>
 #include <optional>
 
+#include "protocol/contains.h"
 #include "ring/coverage.h"
 #include "ring/planted_fault.h"
 
@@ -38,7 +39,7 @@ void Gaps::begin_anew() {
 
 // The list that the number is from may be longer.
 bool Gaps::is_replica(NodeIndex node) const {
-  return std::ranges::count(topology_.node(self_).sharers, node) != 0;
+  return contains(topology_.node(self_).sharers, node);
 }
 
 void Gaps::begin(bool is_complete, const GapList& stored) {

@@ -6,6 +6,8 @@
 #include <limits>
 #include <utility>
 
+#include "protocol/contains.h"
+
 namespace dyno {
 namespace {
 
@@ -163,7 +165,7 @@ void Gateways::fill(std::map<NodeIndex, std::string>* to_nodes, std::span<int64_
     // Streams that are sent directly come afterwards, and must not starve.
     bool shares = false;
     for (NodeIndex node : nodes) {
-      bool goes = std::find(targets.begin(), targets.end(), node) != targets.end();
+      bool goes = contains(targets, node);
       set_way(node, goes ? gateway : kNoNode);
       shares |= !goes && streams_.to(node)->has_work();
     }

@@ -11,6 +11,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "protocol/contains.h"
 #include "ring/lane.h"
 #include "ring/steward.h"
 
@@ -40,14 +41,10 @@ std::string read_claim(const Hello& hello, std::string_view from, PlaceClaim* cl
   return "";
 }
 
-bool is_among(const std::vector<uint64_t>& fingerprints, uint64_t fingerprint) {
-  return std::ranges::count(fingerprints, fingerprint) != 0;
-}
-
 // The hello was accepted.
 bool lacks_dcs(const Topology& topology, const Hello& hello) {
   return hello.topology != topology.fingerprint() &&
-         is_among(topology.fingerprints(), hello.topology);
+         contains(topology.fingerprints(), hello.topology);
 }
 
 // The configured address, unless more is known.
@@ -134,8 +131,8 @@ std::string Lane::check_hello(const Hello& hello, std::string_view from, NodeInd
 std::string Lane::check_list(const Hello& hello, NodeIndex* node) const {
   ShorterLists shorter;
   if (!read_extension(hello.extensions, kShorterListsTag, &shorter)) return "broken lists of nodes";
-  const bool is_longer = is_among(shorter.topologies, topology_.fingerprint());
-  if (!is_longer && !is_among(topology_.fingerprints(), hello.topology)) {
+  const bool is_longer = contains(shorter.topologies, topology_.fingerprint());
+  if (!is_longer && !contains(topology_.fingerprints(), hello.topology)) {
     return std::string(kOtherTopology) +
            ": data centers, racks and tokens must be the same in all lists of nodes, but for data "
            "centers that were added behind all others";

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "protocol/check.h"
+#include "protocol/contains.h"
 #include "ring/planted_fault.h"
 
 namespace dyno {
@@ -146,8 +147,7 @@ bool Steward::has_last_dc() const {
 // nodes has written anything, or waits to hear of removals.
 bool Steward::is_awaited(NodeIndex node) const {
   if (absence_.is_given_up(node)) return false;
-  return !is_of_last_dc(node) || processes_[node].incarnation != 0 ||
-         std::find(lacks_dcs_.begin(), lacks_dcs_.end(), true) == lacks_dcs_.end();
+  return !is_of_last_dc(node) || processes_[node].incarnation != 0 || !contains(lacks_dcs_, true);
 }
 
 void Steward::count_awaited() {

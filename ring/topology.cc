@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "protocol/check.h"
+#include "protocol/contains.h"
 
 namespace dyno {
 namespace {
@@ -173,8 +174,7 @@ std::string Topology::make(const std::vector<NodeSpec>& specs, Topology* topolog
       }
     }
     // Another node may have the address of a retired one.
-    const bool is_retired =
-        std::find(plan.retired.begin(), plan.retired.end(), dc) != plan.retired.end();
+    const bool is_retired = contains(plan.retired, dc);
     if (!is_retired && ++places[{host, port}] > 1) {
       return "two nodes at " + host + ":" + std::to_string(port) + ": expected one";
     }
@@ -314,7 +314,7 @@ void Topology::number_owner_sets() {
       sets.push_back(sets.back());
       continue;
     }
-    const bool is_split = std::find(owners.begin(), owners.end(), kSplitSlot) != owners.end();
+    const bool is_split = contains(owners, kSplitSlot);
     const auto next = static_cast<uint16_t>(numbers.size() + 1);
     sets.push_back(is_split ? 0 : numbers.try_emplace(owners, next).first->second);
     before = std::move(owners);

@@ -14,6 +14,7 @@
 #include "engine/types/packed_index.h"
 #include "engine/types/set.h"
 #include "engine/value.h"
+#include "protocol/contains.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
 
@@ -85,7 +86,7 @@ void intersect(std::vector<Entry*>& sources, Visit&& visit) {
 }
 
 bool any_missing(const std::vector<Entry*>& sources) {
-  return std::find(sources.begin(), sources.end(), nullptr) != sources.end();
+  return contains(sources, nullptr);
 }
 
 // Adds every member of every source to `result`.

@@ -10,6 +10,7 @@
 #include "engine/disk/rocks_status.h"
 #include "engine/disk/rocks_store_files.h"
 #include "engine/disk/store_damage.h"
+#include "protocol/contains.h"
 
 namespace dyno {
 namespace {
@@ -34,7 +35,7 @@ std::vector<DataFile> RocksStore::data_files() const {
 }
 
 bool RocksStore::has_file(const DataFile& file) const {
-  return std::ranges::count(data_files(), file) != 0;
+  return contains(data_files(), file);
 }
 
 std::string RocksStore::verify_logs() {

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "protocol/contains.h"
 #include "protocol/number.h"
 
 namespace dyno {
@@ -112,7 +113,7 @@ std::optional<Stamps> stamps_of(const KeyRecord& record, const Total& total) {
   }
   if (record.clear > stamps[kFirst]) return std::nullopt;
   for (Stamp stamp : used) {
-    if (std::ranges::find(stamps, stamp) != stamps.end()) continue;
+    if (contains(stamps, stamp)) continue;
     if (stamps[kMiddle] != 0) return std::nullopt;
     stamps[kMiddle] = stamp;
   }

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "engine/replica/delta_kinds.h"
+#include "protocol/contains.h"
 
 namespace dyno {
 namespace {
@@ -114,7 +115,7 @@ void KeyHistory::add(const Fact& fact) {
     auto old = touched_.find(known->second);
     const std::vector<uint64_t>& facts = old->second.facts;
     const bool removes_more = touched.count > old->second.count;
-    if (!removes_more && std::ranges::count(facts, identity) != 0) return;
+    if (!removes_more && contains(facts, identity)) return;
     bytes_ -= old->second.bytes();
     const uint32_t count = std::max(touched.count, old->second.count);
     touched = std::move(old->second);

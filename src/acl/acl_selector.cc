@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "protocol/contains.h"
 #include "protocol/glob.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
@@ -80,7 +81,7 @@ std::string AclSelector::apply(std::string_view rule) {
   }
   if (has_blank(rule)) return std::string(kSyntaxError);
   const std::string channel(rule.substr(1));
-  if (std::find(channels_.begin(), channels_.end(), channel) == channels_.end()) {
+  if (!contains(channels_, channel)) {
     channels_.push_back(channel);
   }
   return "";
@@ -128,7 +129,7 @@ std::string AclSelector::apply_to_commands(std::string_view name, bool allows) {
     if (!is_known) return std::string(kUnknownCommand);
     for (size_t i = 0; i < rows.size(); ++i) {
       const std::vector<std::string> own = categories_of(rows[i]);
-      if (std::find(own.begin(), own.end(), known) != own.end()) allow(i, allows);
+      if (contains(own, known)) allow(i, allows);
     }
   } else if (const CommandSpec* spec = commands_->find_name(known)) {
     for (size_t i = 0; i < rows.size(); ++i) {

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/acl/command_categories.h"
 
-#include <algorithm>
 #include <utility>
+
+#include "protocol/contains.h"
 
 namespace dyno {
 
@@ -39,7 +40,7 @@ std::vector<std::string> categories_of(const CommandSpec& spec) {
   std::vector<std::string> names;
   auto add_if = [&](bool wanted, std::string_view name) {
     std::string full = "@" + std::string(name);
-    if (wanted && std::find(names.begin(), names.end(), full) == names.end()) names.push_back(full);
+    if (wanted && !contains(names, full)) names.push_back(full);
   };
   std::string_view group = kGroupCategories[static_cast<size_t>(spec.group)];
   const bool is_of_many = spec.name.starts_with("SORT") || spec.name.starts_with("WAIT");

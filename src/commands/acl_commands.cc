@@ -5,6 +5,7 @@
 #include <limits>
 
 #include "engine/subcommands.h"
+#include "protocol/contains.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
 #include "src/acl/acl.h"
@@ -30,7 +31,7 @@ Acl& acl_of(Context& c) {
 void close_clients(Context& c, const std::vector<std::string>& names) {
   Client& own = client_of(c);
   own.server.clients().for_each([&](const ClientFacts& facts, NetworkThread& thread) {
-    if (std::find(names.begin(), names.end(), facts.user_name()) == names.end()) return;
+    if (!contains(names, facts.user_name())) return;
     if (facts.id == own.id) {
       own.close_after_reply = true;
     } else {
@@ -124,13 +125,13 @@ void categories(Context& c) {
     return;
   }
   const std::string wanted = to_lower(c.args[2]);
-  if (std::find(known.begin(), known.end(), wanted) == known.end()) {
+  if (!contains(known, wanted)) {
     return c.error("ERR Unknown category '" + std::string(c.args[2].substr(0, 128)) + "'");
   }
   std::vector<std::string> names;
   for (const CommandSpec& spec : c.executor.commands().all()) {
     const std::vector<std::string> own = categories_of(spec);
-    if (std::find(own.begin(), own.end(), "@" + wanted) == own.end()) continue;
+    if (!contains(own, "@" + wanted)) continue;
     names.push_back(to_lower(spec.name));
   }
   c.reply.array(names.size());

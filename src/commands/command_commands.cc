@@ -3,6 +3,7 @@
 // COMMAND: the command table, shown to clients.
 #include <algorithm>
 
+#include "protocol/contains.h"
 #include "protocol/glob.h"
 #include "protocol/words.h"
 #include "src/acl/command_categories.h"
@@ -275,8 +276,7 @@ void command_list(Context& c) {
       if (by_pattern && glob_match(value, name, /*ignore_case=*/true)) names.push_back(name);
       if (!by_category) continue;
       auto of_spec = categories_of(spec);
-      if (std::find(of_spec.begin(), of_spec.end(), category) != of_spec.end())
-        names.push_back(name);
+      if (contains(of_spec, category)) names.push_back(name);
     }
   } else {
     return c.error(errors::kSyntax);

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "protocol/contains.h"
+
 namespace dyno {
 namespace {
 
@@ -58,7 +60,7 @@ std::vector<std::string_view> words_of(std::string_view text) {
 std::vector<std::string_view> tips_of(std::string_view name) {
   for (const Tips& row : kTips) {
     const std::vector<std::string_view> commands = words_of(row.commands);
-    if (std::find(commands.begin(), commands.end(), name) != commands.end()) {
+    if (contains(commands, name)) {
       return words_of(row.tips);
     }
   }

@@ -11,6 +11,7 @@
 #include <algorithm>
 
 #include "protocol/check.h"
+#include "protocol/contains.h"
 #include "protocol/glob.h"
 #include "protocol/number.h"
 #include "src/config/config_file.h"
@@ -92,7 +93,7 @@ std::optional<std::string> ConfigTable::set(std::span<const Pair> pairs) {
     if (refused) continue;
     if (view || row->change == ConfigChange::kStart) {
       refused = set_failed(name, "can't set immutable config");
-    } else if (std::find(rows.begin(), rows.end(), row) != rows.end()) {
+    } else if (contains(rows, row)) {
       refused = set_failed(name, "duplicate parameter");
     }
     rows.push_back(row);

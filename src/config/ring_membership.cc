@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "protocol/contains.h"
 #include "src/config/listen_address.h"
 
 namespace dyno {
@@ -129,8 +130,7 @@ std::string read_membership(const Config& config, RingMembership* membership) {
     bool is_own = is_of_rack(spec, self) && std::find(self.tokens.begin(), self.tokens.end(),
                                                       spec.tokens.front()) != self.tokens.end();
     if (!is_own) {
-      const bool is_there =
-          std::find(plan.retired.begin(), plan.retired.end(), spec.dc) == plan.retired.end();
+      const bool is_there = !contains(plan.retired, spec.dc);
       std::string why = is_there ? check_place(spec, listener) : "";
       if (!why.empty()) return why;
       specs.push_back(std::move(spec));

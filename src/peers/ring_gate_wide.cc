@@ -30,6 +30,7 @@
 #include "engine/system_clock.h"
 #include "engine/types/element_cursor.h"
 #include "engine/types/scan_cursor.h"
+#include "protocol/contains.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
 #include "src/peers/request_text.h"
@@ -202,8 +203,7 @@ bool RingGate::may_ask(NodeIndex node, bool write, Nodes away) const {
   const SharedView view = node_.view();
   const View::NodeView& seen = view->nodes[node];
   return (write ? seen.may_write() : seen.may_read()) &&
-         (node == node_.self() || lane_.is_linked(node)) &&
-         std::ranges::find(away, node) == away.end();
+         (node == node_.self() || lane_.is_linked(node)) && !contains(away, node);
 }
 
 // A flush stays here: the client's next write must not get an earlier stamp.

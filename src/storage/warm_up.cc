@@ -11,6 +11,7 @@
 #include "engine/live_key.h"
 #include "engine/replica/merge.h"
 #include "engine/system_clock.h"
+#include "protocol/contains.h"
 #include "src/named_thread.h"
 
 namespace dyno {
@@ -85,8 +86,8 @@ bool WarmUp::note_read(SlotIndex slot) {
 
 int WarmUp::next_wanted() const {
   std::lock_guard lock(mutex_);
-  const auto found = std::ranges::find_if(
-      wanted_, [this](SlotIndex slot) { return std::ranges::count(begun_, slot) == 0; });
+  const auto found =
+      std::ranges::find_if(wanted_, [this](SlotIndex slot) { return !contains(begun_, slot); });
   return found == wanted_.end() ? -1 : *found;
 }
 
