@@ -42,9 +42,8 @@ AdminPage metrics_page(Server& server) {
 AdminPage ready_page(Server& server) {
   RingNode* ring = server.ring();
   if (ring == nullptr) return {.body = "ready\n"};
-  const View::NodeView own = ring->view()->nodes[ring->self()];
-  std::string state(node_state_name(own.state));
-  return {.status = own.may_read() ? 200 : 503, .body = state + "\n"};
+  const std::string state(node_state_name(ring->view()->nodes[ring->self()].state));
+  return {.status = ring->is_ready() ? 200 : 503, .body = state + "\n"};
 }
 
 AdminPage levels_page(Server& server) {

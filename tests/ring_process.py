@@ -443,6 +443,18 @@ class RingTest(unittest.TestCase):
                     replies = client.read_all(len(commands))
                     self.assertEqual(replies, [i] * len(keys) + [b"OK", b"PONG"])
 
+    def test_a_node_is_ready_only_when_the_others_count_on_it(self):
+        """A rolling restart ended the next node before that, and the third found no quorum."""
+        with Ring(racks=2) as ring:
+            node, other = ring.nodes
+            for _ in range(3):
+                ring.set_state(node, "standby")
+                until(lambda: b"STANDBY" in ring.status_line(other, node), "the other knows it")
+                time.sleep(0.15)
+                self.ask(node, "/state/normal")
+                until(lambda: b" 200 " in self.ask(node, "/readyz")[0], "it is ready")
+                self.assertIn(b"NORMAL", ring.status_line(other, node))
+
     def ask(self, node, path, head=""):
         """Head and body of what the admin port answers."""
         with socket.create_connection(("127.0.0.1", node.admin), timeout=PATIENCE) as link:

@@ -363,7 +363,13 @@ std::pair<Level, Level> RingNode::levels() const {
   return {levels.read.get(), levels.write.get()};
 }
 
+bool RingNode::is_ready() const {
+  return view()->nodes[self()].may_read() && monotonic_us() >= ready_us_.load();
+}
+
 void RingNode::publish_steward() {
+  // One heartbeat tells the others of the state, and the next ones bring their leases.
+  constexpr int64_t kReadyAfterUs = 5 * FailureDetector::kHeartbeatUs;
   held_watches_.look(monotonic_us() / kMicrosPerMs);
   if (const auto now = levels(); std::exchange(logged_levels_, now) != now) {
     server_.log().write(LogLevel::kNotice, "the ring has other consistency levels",
@@ -371,7 +377,9 @@ void RingNode::publish_steward() {
                          {"write", std::string(level_name(now.second))}});
   }
   clock_guard_.look(*steward_->view());
-  may_write_.store(steward_->view()->nodes[self()].may_write());
+  const View::NodeView own = steward_->view()->nodes[self()];
+  may_write_.store(own.may_write());
+  ready_us_ = own.may_read() ? std::min(ready_us_.load(), monotonic_us() + kReadyAfterUs) : kNever;
   if (uint64_t drops = steward_->drops(); drops_.exchange(drops) != drops) {
     server_.log().write(LogLevel::kWarning,
                         "the data of this node was older than what the others have forgotten: "

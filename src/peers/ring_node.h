@@ -78,6 +78,8 @@ class RingNode {
   void repair();
   // Requests a state for this node, for an operator: Steward::wish(). drain() overrules it.
   void wish(NodeState state);
+  // Any thread. The node has served for so long that the others count on it: the next may leave.
+  [[nodiscard]] bool is_ready() const;
   [[nodiscard]] bool is_draining() const { return is_draining_.load(); }
   // Any thread: see Steward::refuse_writes(). Writes are refused while any reason holds.
   enum class Refusal : uint8_t { kDisk, kMemory, kStall };
@@ -144,6 +146,7 @@ class RingNode {
   std::atomic<bool> is_draining_{false};
   std::atomic<int> ordered_repairs_{0};  // Those that steward_text_ does not show yet.
   std::atomic<bool> may_write_{false};
+  std::atomic<int64_t> ready_us_{kNever};  // kNever while it serves no reads.
   std::atomic<bool> refused_{false};
   std::atomic<uint64_t> drops_{0};
 
