@@ -154,6 +154,8 @@ class Coordinator {
   [[nodiscard]] uint32_t companions(Token token, bool write, Level level) const;
   // Whether this node would now let that one run a read, or a write.
   [[nodiscard]] bool can_run(NodeIndex node, bool write) const;
+  // It runs no commands for now, but is there, and applies and acknowledges writes.
+  [[nodiscard]] bool is_resting(NodeIndex node) const;
   // The owner that normally runs this data center's quorum writes on the token.
   [[nodiscard]] NodeIndex origin(Token token) const;
   // Whether requests at this level involve other racks.

@@ -75,7 +75,8 @@ void Coordinator::handle_acknowledged(Now now, NodeIndex from,
       op.has_rival = true;
       // Otherwise it would wait for a rack that is down until its time is up.
       for (const Owed& owed : op.owed) {
-        if (!takes_part(owed.node, /*write=*/true)) op.quorum.failed(owed.rack);
+        const bool may_answer = takes_part(owed.node, /*write=*/true) || is_resting(owed.node);
+        if (!may_answer) op.quorum.failed(owed.rack);
       }
       rack_failed(now, id, op, from);
       continue;

@@ -21,6 +21,10 @@ bool Coordinator::can_run(NodeIndex node, bool write) const {
   return write ? seen.may_write() : seen.may_read();
 }
 
+bool Coordinator::is_resting(NodeIndex node) const {
+  return (node == self_ || linked_[node]) && view_->nodes[node].is_resting();
+}
+
 bool Coordinator::is_quorum(Level level) const {
   if (level == Level::kDcOne) return false;
   if (level == Level::kDcEachSafeQuorum) return topology_.racks().size() > 1;

@@ -74,6 +74,9 @@ struct View {
       return state != NodeState::kDown && state != NodeState::kLoading &&
              state != NodeState::kLeaving;
     }
+    [[nodiscard]] bool is_resting() const {
+      return state == NodeState::kLeaving || state == NodeState::kStandby;
+    }
     [[nodiscard]] bool may_write() const { return View::may_write(state); }
     [[nodiscard]] bool may_read() const {
       return state == NodeState::kNormal || state == NodeState::kFenced;

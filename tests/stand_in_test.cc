@@ -329,6 +329,31 @@ TEST_CASE("a write that is held up is not acknowledged if another rack has writt
   CHECK(ring.ask(origin, "a=3", Level::kDcQuorum) == "0 OK");
 }
 
+TEST_CASE("a write that has met a rival waits for the ack of a rack that has begun to leave") {
+  SmallRing ring;
+  ring.timeout_ms = 5000;
+  const NodeIndex origin = origin_of(ring, "a");
+  const NodeIndex rival = origin_of(ring, "a", origin);
+  const auto other = static_cast<NodeIndex>(3 - origin - rival);
+  ring.pass(2000);
+  const auto view = std::make_shared<View>(*ring.stewards[origin]->view());
+  ring.hold(origin, rival);
+  ring.hold(origin, other);
+  ring.begin(origin, "a=1", Level::kDcQuorum);
+  ring.hold(other, origin);
+  ring.deliver(origin, other);
+  ring.pass(1500);
+  CHECK(ring.ask(rival, "a=2", Level::kDcQuorum) == "0 OK");
+  ring.answers.clear();
+  // Heartbeats overtake the acks of all lanes but the first.
+  view->nodes[other].state = NodeState::kLeaving;
+  ring.lanes[origin]->handle_note(ring.now, ViewChanged{view});
+  ring.deliver(origin, rival);
+  CHECK(ring.answers.empty());
+  ring.release();
+  CHECK(ring.answers == std::vector<std::string>{"0 OK"});
+}
+
 TEST_CASE("nobody waits for an origin that says that it runs no writes") {
   SmallRing ring;
   NodeIndex origin = origin_of(ring, "a");
