@@ -57,6 +57,12 @@ struct Withdrawable {
   bool is_withdrawable = false;
   void visit(auto& codec) { codec(is_withdrawable); }
 };
+// Extension of a pinned forward: it asks about the node, and uses no keys.
+inline constexpr uint8_t kInquiryTag = 131;
+struct Inquiry {
+  bool is_inquiry = false;
+  void visit(auto& codec) { codec(is_inquiry); }
+};
 enum class Outcome : uint8_t {
   kDone = 0,        // The reply is the command's own.
   kNotApplied = 1,  // Refused: it was not applied and will not be.

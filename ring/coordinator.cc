@@ -141,7 +141,7 @@ void Coordinator::begin(Now now, Request request) {
 void Coordinator::start(Now now, uint64_t id, Operation& op) {
   if (op.is_withdrawn) return end_withdrawn(id);
   if (!op.asker.is_client) {
-    if (can_run(self_, op.request.write)) return dispatch(now, id, op, self_);
+    if (accepts(self_, op.request)) return dispatch(now, id, op, self_);
     return finish(id, Outcome::kElsewhere, refusal_for(op.tokens));
   }
   NodeIndex node = next_node(op);
@@ -179,6 +179,8 @@ void Coordinator::forward(Now now, uint64_t id, Operation& op, NodeIndex node) {
   if (pinned.is_pinned) append_extension(kPinnedTag, pinned, &extensions);
   Withdrawable withdrawable{op.request.is_withdrawable};
   if (withdrawable.is_withdrawable) append_extension(kWithdrawableTag, withdrawable, &extensions);
+  Inquiry inquiry{op.request.is_inquiry};
+  if (inquiry.is_inquiry) append_extension(kInquiryTag, inquiry, &extensions);
   const std::optional<int64_t> epoch_ms = view_->nodes[node].epoch_ms;
   if (op.request.write && op.request.deadline_us != kNever && epoch_ms) {
     Expiry expiry{*epoch_ms + op.request.deadline_us / kMicrosPerMs};
@@ -204,6 +206,9 @@ void Coordinator::handle_forward(Now now, LinkId link, uint64_t id, const Forwar
   Pinned pinned;
   if (read_extension(forward.extensions, kPinnedTag, &pinned) && pinned.is_pinned) {
     request.only_node = self_;
+    Inquiry marked;
+    request.is_inquiry =
+        read_extension(forward.extensions, kInquiryTag, &marked) && marked.is_inquiry;
   }
   if (Withdrawable marked; read_extension(forward.extensions, kWithdrawableTag, &marked)) {
     request.is_withdrawable = marked.is_withdrawable;

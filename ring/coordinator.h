@@ -154,8 +154,6 @@ class Coordinator {
   [[nodiscard]] uint32_t companions(Token token, bool write, Level level) const;
   // Whether this node would now let that one run a read, or a write.
   [[nodiscard]] bool can_run(NodeIndex node, bool write) const;
-  // It runs no commands for now, but is there, and applies and acknowledges writes.
-  [[nodiscard]] bool is_resting(NodeIndex node) const;
   // The owner that normally runs this data center's quorum writes on the token.
   [[nodiscard]] NodeIndex origin(Token token) const;
   // Whether requests at this level involve other racks.
@@ -400,6 +398,9 @@ class Coordinator {
                                  std::span<const NodeIndex> but) const;
   // Where the request may run next; kNoNode: nowhere.
   [[nodiscard]] NodeIndex next_node(const Operation& op) const;
+  // It runs no commands for now, but is there, and applies and acknowledges writes.
+  [[nodiscard]] bool is_resting(NodeIndex node) const;
+  [[nodiscard]] bool accepts(NodeIndex node, const Request& request) const;
   // choose() for a quorum write on one key.
   [[nodiscard]] NodeIndex runner(Token token) const;
   // Prefers racks as the slot of `by` does.

@@ -25,6 +25,10 @@ bool Coordinator::is_resting(NodeIndex node) const {
   return (node == self_ || linked_[node]) && view_->nodes[node].is_resting();
 }
 
+bool Coordinator::accepts(NodeIndex node, const Request& request) const {
+  return can_run(node, request.write) || (request.is_inquiry && !request.write && is_resting(node));
+}
+
 bool Coordinator::is_quorum(Level level) const {
   if (level == Level::kDcOne) return false;
   if (level == Level::kDcEachSafeQuorum) return topology_.racks().size() > 1;
@@ -97,7 +101,7 @@ NodeIndex Coordinator::choose(std::span<const Token> tokens, bool write, Level l
 NodeIndex Coordinator::next_node(const Operation& op) const {
   const NodeIndex only = op.request.only_node;
   if (only == kNoNode) return choose(op.tokens, op.request.write, op.request.level, op.tried);
-  return can_run(only, op.request.write) && !contains(op.tried, only) ? only : kNoNode;
+  return accepts(only, op.request) && !contains(op.tried, only) ? only : kNoNode;
 }
 
 uint32_t Coordinator::companions(Token token, bool write, Level level) const {

@@ -57,6 +57,8 @@ struct Request {
   bool repeatable = false;
   // It takes something for a client that may go meanwhile: see Coordinator::withdraw().
   bool is_withdrawable = false;
+  // It asks `only_node` about itself, which answers even while it leaves or is on standby.
+  bool is_inquiry = false;
   Level level = Level::kDcOne;
   uint8_t hops = 0;               // How often it was forwarded so far.
   NodeIndex only_node = kNoNode;  // The only node that may run it; kNoNode: any owner may.

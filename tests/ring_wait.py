@@ -224,6 +224,18 @@ class WaitTest(unittest.TestCase):
                 ring.await_normal(ring.nodes)
                 self.assertEqual(client.must("WAITAOF", 1, 0, 0), [1, 0])
 
+    def test_a_writer_that_rests_still_tells_who_has_its_writes(self):
+        with Ring(options=["--ring-write-consistency=dc_quorum"]) as ring:
+            own, drained, away = ring.nodes
+            ring.kill(away)  # So no rack can tell that it has all writes.
+            ring.await_nodes_up(own, 2)
+            with ring.client(own) as client:
+                for key in KEYS:
+                    client.must("SET", key, 1)
+                ring.call(drained, "RING", "DRAIN")
+                ring.await_true("it knows", lambda: b"LEAVING" in ring.status_line(own, drained))
+                self.assertEqual(client.must("WAIT", 1, int(3000 * ALLOWANCE)), 1)
+
     def test_quorum_writes_run_in_other_racks(self):
         with Ring() as ring:
             with ring.client(ring.nodes[0]) as client:

@@ -453,6 +453,7 @@ void RingGate::send(uint64_t id, Asked asked) {
   request.write = asked.write;
   request.repeatable = !asked.write || asked.is_repeatable;
   request.is_withdrawable = asked.is_withdrawable;
+  request.is_inquiry = asked.is_inquiry;
   request.level = asked.level;
   request.only_node = asked.facts.only_node;
   request.deadline_us = kNever;

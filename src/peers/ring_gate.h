@@ -176,6 +176,7 @@ class RingGate {
     bool only_reads = false;     // Even if it goes where a write would run.
     bool is_repeatable = false;  // Such a request may then go on to another node.
     bool is_withdrawable = false;
+    bool is_inquiry = false;
     bool has_deadline = true;
     int64_t waits_us = 0;  // How long the command may block, which ring.timeout does not cover.
   };

@@ -116,7 +116,7 @@ bool RingGate::is_everywhere(const ClientWriter& writer) const {
 RingGate::Asked RingGate::asked_of_writer(NodeIndex node, const Client& client, Args args) const {
   Asked asked = asked_of(node, client, args, false);
   // A node in WRITES_ONLY takes no reads.
-  asked.write = asked.is_repeatable = !node_.view()->nodes[node].may_read();
+  asked.write = asked.is_repeatable = node_.view()->nodes[node].state == NodeState::kWritesOnly;
   return asked;
 }
 
@@ -230,7 +230,7 @@ void RingGate::ask_writer(uint64_t id, size_t index) {
   const std::string stamp = std::to_string(writer.stamp);
   const std::string_view words[] = {"RING", "APPLIED", incarnation, stamp};
   Asked asked = asked_of_writer(writer.known.node, *thread_.find_client(wait.client), words);
-  asked.has_deadline = true;
+  asked.has_deadline = asked.is_inquiry = true;
   begin(wait.client, wait.place, std::move(asked), [this, id, index](const std::string& reply) {
     ReplicaWait* waiting = waits_.find(id);
     if (waiting == nullptr) return;
