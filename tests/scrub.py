@@ -133,6 +133,16 @@ class ScrubTest(unittest.TestCase):
             self.assertEqual(node.info()["rdb_changes_since_last_save"], "0")
             self.check_restart(node)
 
+    def test_saving_finds_damage_that_nobody_has_met_yet(self):
+        """It answered OK, although no node could start on the files."""
+        for words, error in (["SAVE"], "Corruption"), (["SHUTDOWN", "SAVE"], "Errors trying"):
+            with self.subTest(words), filled() as (node, client):
+                client.must("SAVE")
+                self.damage(node)
+                self.assertRegex(str(client.call(*words)), error)
+                await_info(node, "storage_rewrites", "1")
+                self.check_restart(node)
+
     def test_the_log_of_a_quiet_node_is_scrubbed(self):
         with filled() as (node, client):
             for key in range(3):

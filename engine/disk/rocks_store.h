@@ -199,6 +199,8 @@ class RocksStore {
   // Says what is wrong with the list of files, or with logs so short that they may stay for long.
   // What changes meanwhile may seem damaged once.
   [[nodiscard]] std::string verify_logs();
+  // Says what is wrong with a data file.
+  [[nodiscard]] std::string verify_files(DataFile::Cache cache) const;
   // Whether a file may be damaged. If compaction has met that, resume() fails meanwhile: it would
   // have to close files that can still be read, and that may never open again.
   void set_suspect(bool is_suspect) { is_suspect_.store(is_suspect); }
@@ -234,7 +236,6 @@ class RocksStore {
   [[nodiscard]] std::string open_or_salvage();
   [[nodiscard]] std::string open_intact();
   [[nodiscard]] std::string salvage_logs();
-  [[nodiscard]] std::string verify_files() const;
   [[nodiscard]] std::string open_files(bool salvages = false);
   [[nodiscard]] std::string write_durable(std::string changes, std::span<const size_t> others_at,
                                           bool sync);

@@ -144,13 +144,13 @@ std::string RocksStore::open_checked(const Salvager* salvager) {
   // An unfinished successor may have the only sound copy of some keys. The rest only takes space.
   if (!folder().has_better_successor()) (void)folder().tidy_up();
   if (std::exchange(options_.salvages_files, false)) return salvage_files(*salvager);
-  return options_.replaces_damaged ? verify_files() : "";
+  // All of them are read again right afterwards.
+  return options_.replaces_damaged ? verify_files(DataFile::Cache::kUsed) : "";
 }
 
-// By way of the system's cache, since all of them are read again right afterwards.
-std::string RocksStore::verify_files() const {
+std::string RocksStore::verify_files(DataFile::Cache cache) const {
   for (const DataFile& file : data_files()) {
-    std::string why = file.verify(DataFile::Cache::kUsed);
+    std::string why = file.verify(cache);
     if (!why.empty() && has_file(file)) return why;
   }
   return {};

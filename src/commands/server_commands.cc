@@ -51,8 +51,7 @@ void shutdown(Context& c) {
   Client& client = client_of(c);
   // With a working disk everything is saved anyway; without one, refuse to pretend.
   Storage* storage = client.server.storage();
-  if (has("SAVE") && !has("FORCE") &&
-      (storage == nullptr || !storage->sync() || !storage->is_sound())) {
+  if (has("SAVE") && !has("FORCE") && (storage == nullptr || !storage->may_end())) {
     return c.error("ERR Errors trying to SHUTDOWN. Check logs.");
   }
   client.server.log().write(LogLevel::kNotice, "shutdown asked for",

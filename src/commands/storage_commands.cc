@@ -16,7 +16,6 @@
 namespace dyno {
 namespace {
 
-constexpr std::string_view kSaved = "saved";
 constexpr size_t kNameMax = 64;
 
 // Null after an error reply.
@@ -48,7 +47,7 @@ void save(Context& c) {
   if (storage->snapshots().state().is_running) {
     return c.error("ERR Background save already in progress");
   }
-  reply_snapshot(c, *storage, kSaved);
+  reply_snapshot(c, *storage, Snapshots::kSavedName);
 }
 
 void bgsave(Context& c) {
@@ -56,7 +55,7 @@ void bgsave(Context& c) {
   if (c.args.size() > 1 && !schedules) return c.error(errors::kSyntax);
   Storage* storage = storage_to_save(c);
   if (storage == nullptr) return;
-  const std::string why = storage->snapshots().begin(kSaved);
+  const std::string why = storage->snapshots().begin(Snapshots::kSavedName);
   if (!why.empty()) return c.error("ERR " + why);
   c.reply.simple("Background saving started");
 }
@@ -134,7 +133,7 @@ const CommandSpec kRows[] = {
     {"LASTSAVE", 1, kLoading | kStale | kFast | kDangerous, {}, kGroup, "1.0.0", "O(1)",
      "Returns when a snapshot was last made; before the first, when the data began.", "",
      lastsave},
-    {"SAVE", 1, kPower | kNoMulti, {}, kGroup, "1.0.0", "O(N) with N the size of the buffers",
+    {"SAVE", 1, kPower | kNoMulti, {}, kGroup, "1.0.0", "O(N) with N the size of the files",
      "Makes a snapshot of the data on disk. Refused while storage is off.", "", save},
     {"BGSAVE", -1, kPower, {}, kGroup, "1.0.0", "O(1)",
      "Begins to make a snapshot of the data on disk. Refused while storage is off.", "[SCHEDULE]",

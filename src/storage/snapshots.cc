@@ -160,23 +160,25 @@ std::string Snapshots::copy_to(std::string_view name) {
   // RocksDB renames its copy, and does not sync the new name.
   if (why.empty() && (error = sync_folder(fresh))) why = error.message();
   if (why.empty()) why = find_list_damage(fresh / "db");
-  if (why.empty()) why = verify(fresh / "db", folder_ / name / "db");
+  if (why.empty()) why = verify(fresh / "db", name);
   if (why.empty() && (error = put_in_place(fresh, folder_ / name))) why = error.message();
   fs::remove_all(fresh, error);
   return why;
 }
 
-std::string Snapshots::verify(const std::filesystem::path& fresh,
-                              const std::filesystem::path& old) const {
+std::string Snapshots::verify(const std::filesystem::path& fresh, std::string_view name) const {
   namespace fs = std::filesystem;
   std::error_code error;
-  if (!fs::exists(old, error) && !error) return {};
+  const fs::path old = folder_ / name / "db";
+  const bool reads_all = name == kSavedName;
+  if (!reads_all && !fs::exists(old, error) && !error) return {};
   const auto [files, failure] = files_in(fresh);
   std::map<fs::path, std::string> checksums;
   for (const auto& [path, sum] : store_.data_files()) checksums[fs::path(path).filename()] = sum;
   for (const fs::path& file : files) {
     if (monotonic_us() > gives_up_us_.load()) return "the node shuts down";
-    if (file.extension() != ".sst" || fs::equivalent(file, old / file.filename(), error)) continue;
+    if (file.extension() != ".sst") continue;
+    if (!reads_all && fs::equivalent(file, old / file.filename(), error)) continue;
     const DataFile data{file, checksums[file.filename()]};
     if (std::string why = data.verify(); !why.empty()) return why;
   }

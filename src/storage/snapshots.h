@@ -5,7 +5,8 @@
 //
 // A snapshot has all writes that were acknowledged before it began. It gets its name only when it
 // is complete, so an older one of that name stays whole until then. One is made at a time.
-// Before it replaces another, its files are read: the old one may be the only sound copy.
+// Before it replaces another, the files that they do not share are read: the old one may be the
+// only sound copy.
 //
 // Thread-safe between open() and finish().
 #pragma once
@@ -29,6 +30,9 @@ class WriteLog;
 
 class Snapshots {
  public:
+  // That of SAVE and BGSAVE. All its files are read, so that a success means a sound backup.
+  static constexpr std::string_view kSavedName = "saved";
+
   struct State {
     bool is_running = false;
     // Unix time of the last successful snapshot, also by an earlier process; without one, of the
@@ -70,9 +74,8 @@ class Snapshots {
   // REQUIRES: the caller has set is_running.
   [[nodiscard]] std::string run(std::string_view name);
   [[nodiscard]] std::string copy_to(std::string_view name);
-  // Says what is wrong with the files of `fresh` that `old` does not share, if that exists.
-  [[nodiscard]] std::string verify(const std::filesystem::path& fresh,
-                                   const std::filesystem::path& old) const;
+  // Says what is wrong with the data files of `fresh`, as far as they are read for that name.
+  [[nodiscard]] std::string verify(const std::filesystem::path& fresh, std::string_view name) const;
   [[nodiscard]] std::string write_saved(int64_t saved_ms);
 
   const std::filesystem::path folder_;

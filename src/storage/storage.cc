@@ -272,8 +272,13 @@ void Storage::stop() {
   store_.close();
 }
 
-bool Storage::sync() {
-  return !log_->is_failing() && log_->drain(kDrainMs) && store_.sync().empty();
+bool Storage::may_end() {
+  if (log_->is_failing() || !log_->drain(kDrainMs) || !store_.sync().empty()) return false;
+  const std::string why = alone_ != nullptr ? store_.verify_files(DataFile::Cache::kAvoided) : "";
+  if (why.empty()) return is_sound();
+  scrubber_->note_failure(why);
+  server_.log().write(LogLevel::kWarning, "a data file cannot be read", {{"error", why}});
+  return false;
 }
 
 // --- Network threads ----------------------------------------------------------------------------

@@ -93,8 +93,9 @@ class Storage {
 
   // Serves the waiter when all earlier writes are on disk.
   void await_sync(std::shared_ptr<Waiter> waiter) { sync_waiters_->add(std::move(waiter)); }
-  // Waits for that. False if the disk fails, or is far behind.
-  [[nodiscard]] bool sync();
+  // Whether the process may end without a loss. Waits for a sync, and reads all data files if no
+  // replica could mend them.
+  [[nodiscard]] bool may_end();
   // Whether the next start would find all data, as far as is known.
   [[nodiscard]] bool is_sound() const {
     return !log_->is_failing() && scrubber_->figures().damage.empty();
