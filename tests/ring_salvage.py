@@ -11,9 +11,10 @@ import unittest
 
 import local_ring
 from durable_damage import flip_value
+from environment import faulty
 from local_ring import DiskRing
-from scrub import VALUES
-from tally import heavy, until
+from scrub import NO_ROOM, VALUES
+from tally import PATIENCE, heavy, until
 
 LIBRARY = "#!lua name=l\nredis.register_function('f', function() return 1 end)"
 
@@ -81,6 +82,21 @@ class RingSalvageTest(unittest.TestCase):
                 self.assertEqual(ring.figure(node, "ring_old_data_dropped"), 0)
             self.assertEqual(ring.call(node, "FCALL", "f", 0), 1)
             self.assertEqual(len(os.listdir(ring.path(node) + "/damaged")), 1)
+
+    def test_lack_of_room_is_no_reason_to_set_the_only_copy_aside(self):
+        with faulty(NO_ROOM) as (switch, heeding), DamagedRing(racks=2) as ring:
+            node, other = ring.nodes
+            ring.fill()
+            ring.end_damaged(node, 7)
+            ring.empty(other)
+            node.command = heeding
+            switch.touch()
+            ring.start(node)
+            self.assertEqual(node.process.wait(PATIENCE), 1)
+            self.assertIn("no room", ring.log(node))
+            switch.unlink()
+            ring.start_again(ring.nodes)
+            ring.await_keys(but=[7])
 
     @heavy
     def test_the_only_rack_with_data_loses_one_value(self):

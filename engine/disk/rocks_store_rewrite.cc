@@ -144,6 +144,8 @@ std::string RocksStore::salvage_files(const Salvager& salvager) {
       return failure.empty() ? copy_readable(census, to, salvager, std::move(added)) : failure;
     });
   }
+  // A reason that begins with the damage has the store set aside, which frees no room for a fill.
+  if (is_lack_of_room(why)) return why + "; " + repairs_.data_file;
   return why.empty() ? refusal() : repairs_.data_file + "; " + why;
 }
 

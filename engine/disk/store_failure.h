@@ -16,6 +16,8 @@ namespace dyno {
 inline constexpr std::string_view kCorruption = "Corruption: ";
 // The reason for everything while a store cannot open its files again.
 inline constexpr std::string_view kIsShut = "the files are not open";
+// Followed by the path of a store that cannot be written anew.
+inline constexpr std::string_view kNoRoomForCopy = "the disk has no room for a copy of ";
 
 // Whether the same call may succeed later.
 [[nodiscard]] inline bool is_transient(std::string_view reason) {
@@ -26,6 +28,11 @@ inline constexpr std::string_view kIsShut = "the files are not open";
 [[nodiscard]] inline bool is_bad_sector(std::string_view reason) {
   return std::ranges::any_of(std::array{EIO, EBADMSG, EUCLEAN},
                              [&](int error) { return reason.ends_with(std::strerror(error)); });
+}
+
+[[nodiscard]] inline bool is_lack_of_room(std::string_view reason) {
+  return reason.starts_with(kNoRoomForCopy) || reason.ends_with(std::strerror(ENOSPC)) ||
+         reason.ends_with(std::strerror(EDQUOT));
 }
 
 // As opposed to a lack of space, of memory or of descriptors.

@@ -10,6 +10,7 @@
 #include <system_error>
 
 #include "engine/disk/folder.h"
+#include "engine/disk/store_failure.h"
 
 namespace dyno {
 namespace {
@@ -128,8 +129,7 @@ std::string StoreFolder::try_successor(uint64_t spare_bytes) const {
   std::error_code error;
   constexpr uint64_t kCompactionBytesMax = uint64_t{256} << 20;
   bytes += std::min(bytes, kCompactionBytesMax);
-  return fs::space(path_, error).available < bytes ? "the disk has no room for a copy of " + path_
-                                                   : "";
+  return fs::space(path_, error).available < bytes ? std::string(kNoRoomForCopy) + path_ : "";
 }
 
 std::string StoreFolder::yield_to_successor() const {
