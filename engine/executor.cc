@@ -94,6 +94,8 @@ bool Executor::refuse(Session& session, const CommandSpec* spec, Args args, Repl
              !is_queued_for_ring(session, *spec) && !(spares_removals_ && only_removes(*spec))) {
     std::lock_guard lock(refusal_mutex_);
     text = write_refusal_;
+  } else if (limits_.has_names_on_disk != 0 && has_overlong_name(limits_, *spec, args)) {
+    text = errors::kOverlongName;
   } else if (limits_.maxmemory_bytes > 0 && lacks_memory(session, *spec)) {
     text = errors::kOutOfMemory;
   } else if (session.is_restricted() && !(spec->flags & kWhileSubscribed)) {
@@ -120,6 +122,20 @@ bool is_writing(const Session& session, const CommandSpec& spec) {
   return std::any_of(session.queue.begin(), session.queue.end(), [](const QueuedCommand& queued) {
     return (queued.spec->flags & kWrite) != 0;
   });
+}
+
+bool has_overlong_name(const Limits& limits, const CommandSpec& spec, Args args) {
+  constexpr int64_t kShareOfMemory = 128;
+  constexpr int64_t kAlwaysBytes = 64 << 10;
+  const int64_t memory_bytes = limits.maxmemory_bytes;
+  if (memory_bytes == 0 || limits.has_names_on_disk == 0 || !(spec.flags & kWrite)) return false;
+  const auto is_long = [&](std::string_view word) {
+    return std::ssize(word) > std::max(memory_bytes / kShareOfMemory, kAlwaysBytes);
+  };
+  if (std::none_of(args.begin(), args.end(), is_long) || only_removes(spec)) return false;
+  std::vector<int> keys;
+  return CommandTable::key_indexes(spec, args, &keys) &&
+         std::ranges::any_of(keys, [&](int i) { return is_long(args[static_cast<size_t>(i)]); });
 }
 
 bool may_replicate(const CommandSpec& spec) {

@@ -243,6 +243,10 @@ class Executor {
 
 // Whether a command may write; for EXEC, whether any command that the session has queued may.
 [[nodiscard]] bool is_writing(const Session& session, const CommandSpec& spec);
+// Whether a command would write a key whose name is too long for the disk. The indexes of files
+// keep many copies of a name in memory, even after the key is gone, and all other keys would be
+// evicted for them.
+[[nodiscard]] bool has_overlong_name(const Limits& limits, const CommandSpec& spec, Args args);
 // No write, and yet one for Redis' replicas: read-only scripts may not use it, and CLIENT PAUSE
 // holds it back with the writes.
 [[nodiscard]] bool may_replicate(const CommandSpec& spec);

@@ -63,6 +63,7 @@ struct Limits {
     const int64_t maxmemory = maxmemory_bytes;
     return maxmemory != 0 ? maxmemory : static_cast<int64_t>(machine_bytes);
   }
+  Setting has_names_on_disk = 0;  // 1: see has_overlong_name() in executor.h.
   Setting maxmemory_policy = static_cast<int64_t>(EvictionPolicy::kNoEviction);
   Setting maxmemory_samples = 5;
   Setting lfu_log_factor = 10;

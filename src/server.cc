@@ -279,6 +279,7 @@ std::optional<std::string> Server::open_storage() {
   // First, since they may be what fills the disk.
   ScratchValues::remove_former(*this);
   PageStore::remove_former(*this);
+  limits_.has_names_on_disk = 1;
   storage_ = std::make_unique<Storage>(*this);
   std::string why = storage_->open(ring_ ? &ring_->replica() : nullptr);
   if (!why.empty()) return why;

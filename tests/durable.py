@@ -69,6 +69,7 @@ def cases(long):
     yield "ends after a snapshot", durable_end.ends_after_a_snapshot
     yield "many wait for the disk", durable_end.waiting_blocks_nobody
     yield "eviction", durable_cold.eviction_takes_keys
+    yield "an overlong name", durable_cold.an_overlong_name_is_refused
     yield "eviction of values on disk", durable_cold.eviction_takes_cold_keys
     yield "nothing to evict", durable_cold.values_move_when_nothing_may_be_evicted
     yield "no eviction by a restart", durable_cold.reading_back_evicts_nothing_that_had_room

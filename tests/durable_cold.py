@@ -226,6 +226,18 @@ def eviction_takes_keys():
             require(len(found) > len(left) * 0.98, "%d of %d are back" % (len(found), len(left)))
 
 
+def an_overlong_name_is_refused():
+    """What the files kept of one name of 8 MB had all other keys evicted."""
+    longest = "k" * (MEMORY // 128)
+    name = longest + "k"
+    script = "redis.call('SET', ARGV[1], 1)"
+    with Node(fsync="no", options=list(LIMIT)) as node, node.client() as client:
+        client.must("SET", longest, name)
+        for words in ("SET", name, 1), ("RENAME", longest, name), ("EVAL", script, 0, name):
+            require(b"name is too long" in client.call(*words), words[0] + " has taken it")
+        same(client.pipeline([("GET", name), ("DEL", name), ("DBSIZE",)]), [None, 0, 1])
+
+
 def values_move_when_nothing_may_be_evicted():
     """A policy that takes only keys with a deadline finds none."""
     count = 20000

@@ -154,6 +154,7 @@ class KeyCommands : public ScriptCommands {
                                                               Permissions::When::kInScript);
       if (!why.empty()) return "ERR ACL failure in script: " + why;
     }
+    if (has_overlong_name(context_.limits, *spec, args)) return std::string(errors::kOverlongName);
     // Once a script has written, it is not stopped for lack of memory, so that nobody sees half of
     // its effects.
     if (lacks_memory(context_, script_) && !has_written_ && (spec->flags & kDenyOom) != 0) {
