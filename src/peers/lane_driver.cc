@@ -334,8 +334,7 @@ void LaneDriver::turn() {
   }
   gate_.look_at_waits();
   // Clients that wait at a node which is leaving, or in standby, go on at another.
-  const NodeState own = view_ ? view_->nodes[node_.self()].state : NodeState::kLoading;
-  const bool ends_waits = own == NodeState::kLeaving || own == NodeState::kStandby;
+  const bool ends_waits = view_ && view_->nodes[node_.self()].is_resting();
   runs_.time_out(ends_waits ? INT64_MAX : unix_time_ms());
   evict_for_peers();
   if (std::exchange(are_reads_due_, false)) tell_reads();
