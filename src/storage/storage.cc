@@ -133,8 +133,7 @@ std::string Storage::open(Replica* replica) {
   }
   replica_ = replica;
   const RocksStore::Options options = store_options(server_, "db");
-  const bool has_replicas = alone_ == nullptr && !server_.ring()->topology().is_single_replica();
-  std::string why = open_store(options, has_replicas);
+  std::string why = open_store(options);
   if (why.empty()) why = check_identity();
   if (why.empty()) why = read_clock_and_flushes();
   if (why.empty() && alone_ != nullptr) why = read_heat();
@@ -145,7 +144,7 @@ std::string Storage::open(Replica* replica) {
   sync_waiters_ = std::make_unique<SyncWaiters>(*log_, store_);
   warm_up_ = std::make_unique<WarmUp>(*replica_, store_, server_.log());
   scrubber_ = std::make_unique<Scrubber>(*replica_, store_, *log_, server_.config().storage,
-                                         has_replicas ? "" : damaged_path(), server_.log());
+                                         has_replicas() ? "" : damaged_path(), server_.log());
   const auto refusal = [this] { return snapshot_refusal(); };
   snapshots_ = std::make_unique<Snapshots>(server_.config().storage.path.get(), store_, *log_,
                                            *scrubber_, refusal, server_.log());
@@ -272,10 +271,14 @@ void Storage::stop() {
   store_.close();
 }
 
+bool Storage::has_replicas() const {
+  return alone_ == nullptr && !server_.ring()->topology().is_single_replica();
+}
+
 bool Storage::may_end() {
-  if (log_->is_failing() || !log_->drain(kDrainMs) || !store_.sync().empty()) return false;
-  const std::string why = alone_ != nullptr ? store_.verify_files(DataFile::Cache::kAvoided) : "";
-  if (why.empty()) return is_sound();
+  if (!is_sound()) return false;
+  const std::string why = has_replicas() ? "" : store_.verify_files(DataFile::Cache::kAvoided);
+  if (why.empty()) return log_->drain(kDrainMs) && store_.sync().empty() && is_sound();
   scrubber_->note_failure(why);
   server_.log().write(LogLevel::kWarning, "a data file cannot be read", {{"error", why}});
   return false;

@@ -149,7 +149,8 @@ class Storage {
   [[nodiscard]] std::string read_heat();
   void note_use(std::span<const std::string_view> args);
   void write_heat();
-  [[nodiscard]] std::string open_store(RocksStore::Options options, bool has_replicas);
+  [[nodiscard]] std::string open_store(RocksStore::Options options);
+  [[nodiscard]] bool has_replicas() const;
   [[nodiscard]] std::string begin_salvage(RocksStore::Batch* added);
   void log_repairs(const std::string& path, const std::string& keep_path, uint64_t given_up) const;
   // Where damaged logs are copied, and damaged stores moved.

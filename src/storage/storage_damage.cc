@@ -35,10 +35,10 @@ std::string Storage::damaged_path() const {
   return server_.config().storage.path.get() + "/damaged";
 }
 
-std::string Storage::open_store(RocksStore::Options options, bool has_replicas) {
+std::string Storage::open_store(RocksStore::Options options) {
   const bool is_asked = server_.config().storage.salvage;
-  if (has_replicas || is_asked) options.salvage_path = damaged_path();
-  options.replaces_damaged = has_replicas;
+  if (has_replicas() || is_asked) options.salvage_path = damaged_path();
+  options.replaces_damaged = has_replicas();
   options.salvages_files = is_asked;
   options.note_compaction = note_passing_work;
   options.note_failure = [this](const std::string& why) {
@@ -53,7 +53,7 @@ std::string Storage::open_store(RocksStore::Options options, bool has_replicas) 
       .give_up = [&](const RecordKey& key) { given_up.add(key); },
       .keep_path = keeps ? Scrubber::new_keep_path(damaged_path()) : ""};
   if (std::string why = store_.open(options, &salvager); !why.empty()) return why;
-  if (!has_replicas || is_asked) store_.note_repaired();
+  if (!has_replicas() || is_asked) store_.note_repaired();
   kept_.lacks_writes = store_.lacks_writes();
   log_repairs(options.path, salvager.keep_path, given_up.count());
   return {};
