@@ -236,6 +236,8 @@ def an_overlong_name_is_refused():
         for words in ("SET", name, 1), ("RENAME", longest, name), ("EVAL", script, 0, name):
             require(b"name is too long" in client.call(*words), words[0] + " has taken it")
         same(client.pipeline([("GET", name), ("DEL", name), ("DBSIZE",)]), [None, 0, 1])
+        client.must("CONFIG", "SET", "maxmemory", MEMORY - 128)
+        client.must("RENAME", longest, "short")
 
 
 def values_move_when_nothing_may_be_evicted():
