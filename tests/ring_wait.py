@@ -224,6 +224,21 @@ class WaitTest(unittest.TestCase):
                 ring.await_normal(ring.nodes)
                 self.assertEqual(client.must("WAITAOF", 1, 0, 0), [1, 0])
 
+    def test_waitaof_asks_a_writer_again_only_after_another_write(self):
+        """It answered 0 for as long as any node was away that had ever written for the client."""
+        with DiskRing(racks=1, nodes=2, options=["--storage-mode=durable"]) as ring:
+            own, other = ring.nodes
+            (near,), (far,) = ring.keys_of(own, 1), ring.keys_of(other, 1)
+            requests = [("SET", far, 1), ("WAITAOF", 1, 0, 0), ("SET", far, 2)]
+            with ring.client(own) as synced, ring.client(own) as unsynced:
+                self.assertEqual(synced.pipeline(requests[:2])[1], [1, 0])
+                self.assertEqual(unsynced.pipeline(requests)[1], [1, 0])
+                ring.kill(other)
+                ring.await_nodes_up(own, 1)
+                synced.must("SET", near, 1)
+                self.assertEqual(synced.must("WAITAOF", 1, 0, 0), [1, 0])
+                self.assertEqual(unsynced.must("WAITAOF", 1, 0, 0), [0, 0])
+
     def test_a_writer_that_rests_still_tells_who_has_its_writes(self):
         with Ring(options=["--ring-write-consistency=dc_quorum"]) as ring:
             own, drained, away = ring.nodes

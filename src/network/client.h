@@ -133,7 +133,8 @@ struct ClientWriter {
   NodeIndex node = kNoNode;
   uint32_t incarnation = 0;
   Stamp until = 0;             // Higher than the stamps of all those writes.
-  bool is_replicated = false;  // WAIT has seen them in all racks; WAITAOF still asks for them.
+  bool is_replicated = false;  // WAIT has seen them in all racks.
+  bool is_synced = false;      // WAITAOF has seen them on its disk.
 };
 
 // A read of all keys has waited for a rack to have the writes of the others.

@@ -12,7 +12,8 @@
 // One of these racks counts as the place of the write itself. As a rule it is the client's own, but
 // the owner there may be away.
 //
-// WAITAOF runs on this node and on all others that ran writes of the client.
+// WAITAOF runs on this node and on all others that ran writes of the client since it last
+// succeeded.
 #include <algorithm>
 #include <limits>
 #include <utility>
@@ -64,8 +65,9 @@ void note_losses(const View& view, Client& client) {
   };
   for (const ClientWriter& writer : client.writers) {
     client.wait_tells_loss |= !writer.is_replicated && may_be_lost(writer);
+    client.waitaof_tells_loss |= !writer.is_synced && may_be_lost(writer);
   }
-  client.waitaof_tells_loss |= std::erase_if(client.writers, may_be_lost) != 0;
+  std::erase_if(client.writers, may_be_lost);
 }
 
 }  // namespace
@@ -97,7 +99,7 @@ void RingGate::note_writer(uint64_t client, NodeIndex node) {
   // No clock that is trusted is further ahead.
   const int64_t now_ms = node_.replica().clock().now_ms(unix_time_ms());
   writer->until = first_stamp_of(now_ms + HybridClock::kLeadMaxMs + 1);
-  writer->is_replicated = false;
+  writer->is_replicated = writer->is_synced = false;
 }
 
 const std::vector<RackNumber>& RingGate::near_racks() const {
@@ -146,6 +148,7 @@ RingGate::Take RingGate::take_wait(Client& client, Args args) {
 }
 
 RingGate::Take RingGate::take_wait_for_disks(Client& client, Args args) {
+  static constexpr std::string_view kSynced = "*2\r\n:1\r\n:0\r\n";
   static constexpr std::string_view kUnsynced = "*2\r\n:0\r\n:0\r\n";
   if (node_.server().storage() == nullptr) return Take::kHere;
   note_losses(*node_.view(), client);
@@ -153,10 +156,11 @@ RingGate::Take RingGate::take_wait_for_disks(Client& client, Args args) {
     settle(client.id, add_place(client, false, {}), std::string(kUnsynced));
     return Take::kTaken;
   }
-  if (client.writers.empty()) return Take::kHere;
+  if (std::ranges::all_of(client.writers, &ClientWriter::is_synced)) return Take::kHere;
   const Place place = add_place(client, false, {});
   std::vector<Asked> requests{asked_of_writer(node_.self(), client, args)};
   for (const ClientWriter& writer : client.writers) {
+    if (writer.is_synced) continue;
     if (lane_.is_linked(writer.node) && lane_.incarnation_of(writer.node) == writer.incarnation) {
       requests.push_back(asked_of_writer(writer.node, client, args));
     } else if (!is_everywhere(writer)) {
@@ -173,6 +177,10 @@ RingGate::Take RingGate::take_wait_for_disks(Client& client, Args args) {
     // A node whose time is up answers with a null.
     const bool agree = std::ranges::count(replies, replies.front()) == std::ssize(replies) &&
                        !is_null_reply(replies.front());
+    Client* asker = thread_.find_client(id);
+    if (asker != nullptr && agree && replies.front() == kSynced) {
+      for (ClientWriter& writer : asker->writers) writer.is_synced = true;
+    }
     settle(id, place, agree ? replies.front() : std::string(kUnsynced));
   });
   (void)park(client, 0);
