@@ -193,7 +193,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kNoParting, "no parting", 201, Scene::kPartings},
     {dyno::PlantedFault::kDropsBesideEmpty, "drops beside empty", 203, Scene::kOrphans},
     {dyno::PlantedFault::kStaysStale, "stays stale", 201, Scene::kOrphans},
-    {dyno::PlantedFault::kEqualsFill, "equals fill", 37, Scene::kPartings},
+    {dyno::PlantedFault::kEqualsFill, "equals fill", 294, Scene::kPartings},
     {dyno::PlantedFault::kNone, "whole key wins", 201, Scene::kNone,
      &dyno::PlantedFaults::whole_key_wins},
     {dyno::PlantedFault::kNone, "no generations", 202, Scene::kNone,
