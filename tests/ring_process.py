@@ -468,6 +468,7 @@ class RingTest(unittest.TestCase):
         with Ring(racks=1) as ring:
             node = ring.nodes[0]
             self.assertTrue(self.ask(node, "/ping")[0].startswith(b"HTTP/1.1 200"))
+            until(lambda: b" 200 " in self.ask(node, "/readyz")[0], "it is ready")
             self.assertEqual(self.ask(node, "/readyz")[1], b"NORMAL\n")
             self.assertEqual(json.loads(self.ask(node, "/info")[1])["ring_state"], "NORMAL")
             described = json.loads(self.ask(node, "/cluster_describe")[1])
