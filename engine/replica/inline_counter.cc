@@ -13,8 +13,8 @@ namespace dyno {
 namespace {
 
 // The stamps that a place can name, in the order of their codes.
-enum Place : size_t { kFirst, kLatest, kMiddle, kNone };
-using Stamps = std::array<Stamp, kNone + 1>;
+enum Place : size_t { kFirst, kLatest, kMiddle, kUnset };
+using Stamps = std::array<Stamp, kUnset + 1>;
 
 constexpr unsigned kCodeShift = 3;
 
@@ -37,13 +37,13 @@ constexpr std::array kUsualForms{
     places(kFirst, kFirst, kFirst),                               // INCR
     places(kLatest, kFirst, kFirst),                              // INCR ... INCR
     places(kFirst, kFirst, kLatest),                              // INCR EXPIRE
-    places(kLatest, kLatest, kNone) | kWasSet,                    // SET INCR
+    places(kLatest, kLatest, kUnset) | kWasSet,                   // SET INCR
     places(kLatest, kFirst, kMiddle) | kInlineIsEarly,            // INCR EXPIRE ... INCR
     places(kLatest, kFirst, kMiddle),                             // INCR ... EXPIRE INCR
     places(kMiddle, kFirst, kLatest),                             // INCR ... INCR EXPIRE
     places(kMiddle, kFirst, kLatest) | kInlineIsEarly,            // INCR INCR ... EXPIRE
-    places(kLatest, kMiddle, kNone) | kWasSet | kInlineIsEarly,   // SET INCR ... INCR
-    places(kLatest, kMiddle, kNone) | kWasSet,                    // SET ... INCR INCR
+    places(kLatest, kMiddle, kUnset) | kWasSet | kInlineIsEarly,  // SET INCR ... INCR
+    places(kLatest, kMiddle, kUnset) | kWasSet,                   // SET ... INCR INCR
     places(kLatest, kLatest, kFirst) | kWasSet,                   // SETEX INCR
     places(kLatest, kMiddle, kFirst) | kWasSet | kInlineIsEarly,  // SETEX INCR ... INCR
     places(kLatest, kMiddle, kFirst) | kWasSet,                   // SETEX ... INCR INCR
@@ -135,7 +135,7 @@ InlineRecord InlineCounter::of(const KeyRecord& record, const SharedCounter& cou
   if (!actor) return {};
 
   const auto place = [&](Stamp stamp) {
-    if (stamp == 0) return kNone;
+    if (stamp == 0) return kUnset;
     return static_cast<Place>(std::ranges::find(*stamps, stamp) - stamps->begin());
   };
   uint64_t form =
