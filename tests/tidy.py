@@ -284,6 +284,22 @@ def rule_marks(tree):
             yield path, text.count("\n") + 1, "the last line must end"
 
 
+def definitions(text):
+    """Line, namespace and name of what a file defines outside of classes and functions."""
+    scope = None
+    lines = text.split("\n")
+    for number, line in enumerate(lines, 1):
+        if opened := re.match(r"namespace ([\w:]+) \{", line):
+            scope = opened.group(1)
+        elif (defined := DEFINED.match(line)) and defined.group(1) != "main":
+            yield number, scope, defined.group(1)
+        if re.match(r"enum (?!class)", line):
+            body = "\n".join(lines[number - 1 :]).partition("{")[2].partition("}")[0]
+            for enumerator in re.sub(r"//.*", "", body).split(","):
+                if name := re.match(r"\s*(\w+)", enumerator):
+                    yield number, scope, name.group(1)
+
+
 def rule_twins(tree):
     """Files that may be compiled as one define different names: else a call in one of them may
     choose the other's overload, without any warning."""
@@ -291,14 +307,10 @@ def rule_twins(tree):
     for path, text in sorted(tree.items()):
         if not path.endswith(".cc") or os.path.dirname(path) in APART:
             continue
-        scope = None
-        for number, line in enumerate(text.split("\n"), 1):
-            if opened := re.match(r"namespace ([\w:]+) \{", line):
-                scope = opened.group(1)
-            elif (defined := DEFINED.match(line)) and defined.group(1) != "main":
-                other = first.setdefault((path.split("/")[0], scope, defined.group(1)), path)
-                if other != path:
-                    yield path, number, "%s defines %s, too" % (other, defined.group(1))
+        for number, scope, name in definitions(text):
+            other = first.setdefault((path.split("/")[0], scope, name), path)
+            if other != path:
+                yield path, number, "%s defines %s, too" % (other, name)
 
 
 def rule_listed(tree):

@@ -63,6 +63,7 @@ BAD = [
     (tidy.rule_marks, "engine/answer.cc", SOURCE + "int a; \n", "white space"),
     (tidy.rule_marks, "engine/answer.cc", SOURCE[:-1], "last line"),
     (tidy.rule_twins, "engine/other.cc", SOURCE, "engine/answer.cc defines"),
+    (tidy.rule_twins, "engine/other.cc", "enum Kind {\n  none,\n  answer\n};\n", "defines answer"),
     (tidy.rule_listed, "engine/other.cc", SOURCE, "not listed"),
     (tidy.rule_listed, "engine/other.h", HEADER, "included nowhere"),
     (tidy.rule_listed, "tests/lonely.py", "", "neither listed"),

@@ -16,7 +16,7 @@ namespace {
 
 constexpr size_t kLogBlockBytes = size_t{32} << 10;
 constexpr size_t kLogHeadBytes = 7;
-enum RecordType : uint8_t { kWhole = 1, kFirst, kMiddle, kLast };
+enum RecordType : uint8_t { kWhole = 1, kFirstPiece, kMiddlePiece, kLastPiece };
 
 constexpr std::array<uint32_t, 256> kCrcTable = [] {
   constexpr uint32_t kCastagnoli = 0x82f63b78;
@@ -52,7 +52,7 @@ uint8_t type_of(std::string_view record) {
 size_t whole_record(std::string_view bytes) {
   if (bytes.size() < kLogHeadBytes) return 0;
   const size_t size = stated_size(bytes);
-  if (type_of(bytes) < kWhole || type_of(bytes) > kLast || size > bytes.size()) return 0;
+  if (type_of(bytes) < kWhole || type_of(bytes) > kLastPiece || size > bytes.size()) return 0;
   uint32_t crc;
   std::memcpy(&crc, bytes.data(), sizeof(crc));
   return crc == masked(crc32c(bytes.substr(0, size).substr(kLogHeadBytes - 1))) ? size : 0;
@@ -107,7 +107,8 @@ Intact intact_part(std::string_view tail) {
     const size_t size = whole_record(rest);
     if (size == 0 && rest.size() >= kLogHeadBytes) break;
     at += size == 0 ? rest.size() : size;
-    if (size != 0 && (type_of(rest) == kWhole || type_of(rest) == kLast)) intact.writes_end = at;
+    if (size != 0 && (type_of(rest) == kWhole || type_of(rest) == kLastPiece))
+      intact.writes_end = at;
   }
   return intact;
 }
@@ -127,7 +128,7 @@ bool lacks_sector(std::string_view tail, size_t at) {
 bool has_write_behind(std::string_view tail, size_t at) {
   for (++at; at + kLogHeadBytes <= tail.size(); ++at) {
     const std::string_view rest = rest_of_block(tail, at);
-    if (rest.size() >= kLogHeadBytes && type_of(rest) <= kFirst && whole_record(rest) != 0)
+    if (rest.size() >= kLogHeadBytes && type_of(rest) <= kFirstPiece && whole_record(rest) != 0)
       return true;
   }
   return false;
