@@ -61,6 +61,29 @@ TEST_CASE("packed rows are what a vector of rows is") {
   run_against_model(3, 48, 90);
 }
 
+// Up to 57 bits they are read and written as one number, else one by one.
+TEST_CASE("rare columns keep their numbers, however wide they are together") {
+  using WithRare = PackedRows<11, RowLayout::kTagged, 8>;
+  for (const unsigned bits : {1, 7, 8, 30, 57}) {
+    CAPTURE(bits);
+    std::mt19937_64 random(bits);
+    WithRare rows;
+    std::vector<WithRare::Row> model;
+    for (int step = 0; step < 300; ++step) {
+      WithRare::Row row{random() % 1000, random() >> 18};
+      for (size_t c = 2; c < 10; ++c) row[c] = random() % 4 == 0 ? random() >> (64 - bits) : 0;
+      row.back() = random() % 256;
+      const size_t at = std::min<size_t>(random() % 30, model.size());
+      at == model.size() ? rows.insert(at, row) : rows.set(at, row);
+      model.resize(std::max(model.size(), at + 1));
+      model[at] = row;
+      for (size_t i = 0; i < model.size(); ++i) REQUIRE(rows.at(i) == model[i]);
+      std::fill_n(row.begin() + 2, 8, 0);
+      REQUIRE(rows.usual_at(at) == row);
+    }
+  }
+}
+
 TEST_CASE("tagged rows are found among others with the same tag or the same number") {
   TaggedRows rows;
   std::vector<TaggedRows::Row> model;

@@ -61,7 +61,10 @@ uint32_t ItemIds::Run::count_before(const ItemId& id) const {
 }
 
 ItemIds::Run ItemIds::Chunk::run(size_t i) const {
-  const Rows::Row row = rows.at(i);
+  return run_of(rows.at(i));
+}
+
+ItemIds::Run ItemIds::Chunk::run_of(const Rows::Row& row) {
   Stamp stamp = row[kMs] << kStampMsShift | row[kLogical] << kStampRackBits | row[kRack];
   return {stamp,
           static_cast<uint32_t>(row[kIndex]),
@@ -84,7 +87,7 @@ ItemIds::Rows::Row ItemIds::Chunk::row_of(const Run& run) {
 
 // Side and stamp nearly always decide, and then the other columns need not be read.
 [[gnu::flatten]] bool ItemIds::Chunk::is_after(size_t i, const ItemId& id) const {
-  const Run first = run(i);
+  const Run first = run_of(rows.usual_at(i));
   if (first.head != id.head) return id.head;
   if (first.stamp != id.stamp) return id.head == (first.stamp < id.stamp);
   return comes_before(id, run(i).id(0));

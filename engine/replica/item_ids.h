@@ -150,6 +150,7 @@ class ItemIds {
     void set(size_t i, const Run& run) { rows.set(i, row_of(run)); }
     void insert(size_t i, const Run& run) { rows.insert(i, row_of(run)); }
     [[nodiscard]] static Rows::Row row_of(const Run& run);
+    [[nodiscard]] static Run run_of(const Rows::Row& row);
     // Whether the first element of a run comes after `id`.
     [[nodiscard]] bool is_after(size_t i, const ItemId& id) const;
     // The last run of which that is not so; 0 if there is none. `hint` may be any number.

@@ -72,8 +72,14 @@ class PackedRows {
   }
 
   [[nodiscard]] Row at(size_t i) const {
-    Row row{};
+    Row row;
     read_row(i, &row);
+    return row;
+  }
+  // The same with 0 in the rare columns.
+  [[nodiscard]] Row usual_at(size_t i) const {
+    Row row{};
+    (void)read_usual(i, &row);
     return row;
   }
   // One column of a row, other than column 0 and the tag.
@@ -144,20 +150,22 @@ class PackedRows {
     uint16_t capacity = 0;
     std::array<uint8_t, kPacked> widths{};
 
-    [[nodiscard]] bool has_rare() const {
-      uint64_t rare = 0;
-      if constexpr (kRare == sizeof(rare)) {
-        std::memcpy(&rare, widths.data() + kUsualColumns, kRare);
-      } else {
-        // Reading a word of which only a part was just written would stall.
-        for (size_t c = kUsualColumns; c < kPacked; ++c) rare |= widths[c];
+    [[nodiscard]] size_t rare_bits() const {
+      if constexpr (kRare == sizeof(uint64_t)) {
+        // Adds the bytes in pairs, since the sum of all may exceed a byte.
+        constexpr uint64_t kEven = 0x00ff00ff00ff00ff;
+        uint64_t all;
+        std::memcpy(&all, widths.data() + kUsualColumns, kRare);
+        if (all == 0) return 0;
+        return ((all & kEven) + (all >> 8 & kEven)) * 0x0001000100010001 >> 48;
       }
-      return rare != 0;
+      size_t bits = 0;
+      for (size_t c = kUsualColumns; c < kPacked; ++c) bits += widths[c];
+      return bits;
     }
     [[nodiscard]] size_t row_bits() const {
-      size_t bits = 0;
+      size_t bits = rare_bits();
       for (size_t c = 0; c < kUsualColumns; ++c) bits += widths[c];
-      for (size_t c = kUsualColumns; has_rare() && c < kPacked; ++c) bits += widths[c];
       return kIsTagged ? bits : (std::max<size_t>(bits, 1) + 7) / 8 * 8;
     }
   };
@@ -181,68 +189,88 @@ class PackedRows {
   }
   [[nodiscard]] uint64_t base_of(const Row& row) const { return is_framed(row) ? base() : 0; }
   [[nodiscard]] uint8_t* body() const { return reinterpret_cast<uint8_t*>(block_ + 1); }
-  // Calls visit(c) for the columns that may have bits.
-  [[gnu::always_inline]] void each_column(auto&& visit) const {
-    for (size_t c = 0; c < kUsualColumns; ++c) visit(c);
-    if (!block_->has_rare()) return;
-    for (size_t c = kUsualColumns; c < kPacked; ++c) visit(c);
-  }
   // Where a row begins in the body.
   [[nodiscard]] size_t first_bit(size_t i) const {
     return block_->capacity * kTagBits + i * block_->row_bits();
   }
 
-  // The eight bytes that end with the number of `width` bits at `bit`, and the number's place in
-  // them.
-  [[nodiscard]] uint8_t* word_of(size_t bit, size_t width, size_t* shift) const {
-    size_t end = (bit + width + 7) / 8;
-    *shift = bit + 64 - end * 8;
-    return body() + end - sizeof(uint64_t);
+  // The eight bytes that end with the one which has the bit before `end`.
+  [[nodiscard]] uint8_t* word_before(size_t end) const {
+    return body() + (end + 7) / 8 - sizeof(uint64_t);
   }
+  // How many bits of that word follow `end`.
+  [[nodiscard]] static size_t bits_after(size_t end) { return (8 - end % 8) % 8; }
+  [[nodiscard]] static uint64_t mask_of(size_t width) { return (uint64_t{1} << width) - 1; }
   [[nodiscard]] uint64_t read(size_t bit, size_t width) const {
-    if (width == 0) return 0;
-    size_t shift;
     uint64_t word;
-    std::memcpy(&word, word_of(bit, width, &shift), sizeof(word));
-    return word >> shift & (~uint64_t{0} >> (64 - width));
+    std::memcpy(&word, word_before(bit + width), sizeof(word));
+    // In two steps, since the width may be 0.
+    return word << bits_after(bit + width) >> 1 >> (63 - width);
   }
   void write(size_t bit, size_t width, uint64_t number) {
     if (width == 0) return;
-    size_t shift;
+    uint8_t* const at = word_before(bit + width);
+    const size_t shift = 64 - width - bits_after(bit + width);
     uint64_t word;
-    uint8_t* at = word_of(bit, width, &shift);
     std::memcpy(&word, at, sizeof(word));
-    const uint64_t mask = ~uint64_t{0} >> (64 - width) << shift;
-    word = (word & ~mask) | number << shift;
+    word = (word & ~(mask_of(width) << shift)) | number << shift;
     std::memcpy(at, &word, sizeof(word));
   }
-  // Leaves the rare columns as they are if the block has none.
-  void read_row(size_t i, Row* row) const {
+  // Returns where the rare columns begin.
+  [[gnu::always_inline]] size_t read_usual(size_t i, Row* row) const {
     size_t bit = first_bit(i);
-    each_column([&](size_t c) {
+    for (size_t c = 0; c < kUsualColumns; bit += block_->widths[c++]) {
       (*row)[c] = read(bit, block_->widths[c]);
-      bit += block_->widths[c];
-    });
+    }
     row->front() += base_of(*row);
     if constexpr (kIsTagged) row->back() = body()[i];
+    return bit;
+  }
+  // The rare columns are narrow together as a rule, and 0 in most rows even of blocks with them.
+  void read_row(size_t i, Row* row) const {
+    size_t bit = read_usual(i, row);
+    const size_t rare_bits = block_->rare_bits();
+    if (rare_bits > kColumnBitsMax) {
+      for (size_t c = kUsualColumns; c < kPacked; bit += block_->widths[c++]) {
+        (*row)[c] = read(bit, block_->widths[c]);
+      }
+      return;
+    }
+    std::fill_n(row->begin() + kUsualColumns, kRare, 0);
+    uint64_t rest = rare_bits == 0 ? 0 : read(bit, rare_bits);
+    for (size_t c = kUsualColumns; c < kPacked && rest != 0; rest >>= block_->widths[c++]) {
+      (*row)[c] = rest & mask_of(block_->widths[c]);
+    }
+  }
+  [[nodiscard]] static bool has_rare(const Row& row) {
+    uint64_t any = 0;
+    for (size_t c = kUsualColumns; c < kPacked; ++c) any |= row[c];
+    return any != 0;
   }
   // Gathers columns before writing: reading back a word that was just written in part stalls.
   void write_row(size_t i, const Row& row) {
-    if constexpr (kIsTagged) body()[i] = static_cast<uint8_t>(row.back());
+    const size_t rare_bits = block_->rare_bits();
     size_t bit = first_bit(i);
-    uint64_t piece = 0;
-    size_t piece_width = 0;
-    each_column([&](size_t c) {
-      const size_t width = block_->widths[c];
+    uint64_t piece = row[0] - base_of(row);
+    size_t piece_width = block_->widths[0];
+    const auto add = [&](size_t width, uint64_t number) __attribute__((always_inline)) {
       if (piece_width + width > kColumnBitsMax) {
-        write(bit, piece_width, piece);
+        write(bit, piece_width, std::exchange(piece, 0));
         bit += std::exchange(piece_width, 0);
-        piece = 0;
       }
-      piece |= (c == 0 ? row[c] - base_of(row) : row[c]) << piece_width;
+      piece |= number << piece_width;
       piece_width += width;
-    });
+    };
+    for (size_t c = 1; c < kUsualColumns; ++c) add(block_->widths[c], row[c]);
+    if (rare_bits > kColumnBitsMax) {
+      for (size_t c = kUsualColumns; c < kPacked; ++c) add(block_->widths[c], row[c]);
+    } else if (rare_bits != 0) {
+      uint64_t rare = 0;
+      for (size_t c = kPacked; c-- > kUsualColumns;) rare = rare << block_->widths[c] | row[c];
+      add(rare_bits, rare);
+    }
     write(bit, piece_width, piece);
+    if constexpr (kIsTagged) body()[i] = static_cast<uint8_t>(row.back());
   }
 
   // Moves the rows from `from` on.
@@ -256,7 +284,9 @@ class PackedRows {
   [[nodiscard]] bool fits(const Row& row) const {
     if (block_ == nullptr || row[0] < base_of(row)) return false;
     uint64_t beyond = (row[0] - base_of(row)) >> block_->widths[0];
-    for (size_t c = 1; c < kPacked; ++c) beyond |= row[c] >> block_->widths[c];
+    for (size_t c = 1; c < kUsualColumns; ++c) beyond |= row[c] >> block_->widths[c];
+    if (!has_rare(row)) return beyond == 0;
+    for (size_t c = kUsualColumns; c < kPacked; ++c) beyond |= row[c] >> block_->widths[c];
     return beyond == 0;
   }
   // An empty block that is wide enough for these rows, with `spare_bits` for later distances.
@@ -303,13 +333,13 @@ class PackedRows {
   // blocks get more room in column 0, since larger numbers come soon.
   void rebuild(size_t capacity, const Row& row) {
     static thread_local std::vector<Row> rows;
-    rows.assign(size(), {});
+    if (rows.size() <= size()) rows.resize(size() + 1);
     // In place, since copying a row that was just read would stall.
     for (size_t i = 0; i < size(); ++i) read_row(i, &rows[i]);
-    rows.push_back(row);
-    PackedRows fresh = make(rows, size() < kFewRows ? kEarlyBits : 1, capacity);
-    rows.pop_back();
-    for (const Row& each : rows) fresh.write_row(fresh.block_->count++, each);
+    rows[size()] = row;
+    PackedRows fresh =
+        make({rows.data(), size() + 1}, size() < kFewRows ? kEarlyBits : 1, capacity);
+    for (size_t i = 0; i < size(); ++i) fresh.write_row(fresh.block_->count++, rows[i]);
     std::swap(block_, fresh.block_);
   }
 

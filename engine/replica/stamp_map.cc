@@ -11,8 +11,10 @@ namespace dyno {
 
 template <size_t kNotes>
 [[gnu::flatten]] uint64_t WordMap<kNotes>::find(uint64_t hash) const {
-  Notes unused;
-  return find(hash, &unused);
+  const uint32_t i = index(hash);
+  const Rows& rows = block(i);
+  const size_t at = rows.find(tag(hash), kRest, rest(hash, i));
+  return at == rows.size() ? 0 : word_of(rows.usual_at(at));
 }
 
 template <size_t kNotes>
@@ -46,7 +48,7 @@ template <size_t kNotes>
         best_at = at;
       }
     }
-    if (best != end) return {hashes[best], word_of(rows.at(best_at))};
+    if (best != end) return {hashes[best], word_of(rows.usual_at(best_at))};
   }
   return {0, 0};
 }

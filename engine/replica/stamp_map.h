@@ -82,7 +82,7 @@ class WordMap {
     for (uint32_t i = 0; i < block_count_; ++i) {
       const Rows& rows = block(i);
       for (size_t at = 0; at < rows.size(); ++at) {
-        const Row row = rows.at(at);
+        const Row row = rows.usual_at(at);
         const uint64_t lowest = i % (uint64_t{1} << known_bits(i));
         visit(row[kTag] << kTagShift | row[kRest] << known_bits(i) | lowest, word_of(row));
       }
