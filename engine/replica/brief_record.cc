@@ -446,11 +446,26 @@ bool BriefRecord::copy_counter(KeyRecord* record, SharedCounter* counter) const 
   return true;
 }
 
-void BriefRecord::prefetch_stamps() const {
-  if ((head() >> kStampsShift & kFormMask) != kSmall) return;
-  KeyRecord unused;
-  const uint8_t* at = read_numbers(&unused);
-  prefetch_lines(take_address<void>(&at), 2);
+RecordTables BriefRecord::prefetch_stamps() const {
+  // A longer record holds its counters itself, as a rule.
+  constexpr size_t kShortBytes = 64;
+  const uint32_t head = this->head();
+  const uint32_t stamps = head >> kStampsShift & kFormMask;
+  const bool may_point_to_counters = (head & kHasCounters) != 0 && !is_string(head) &&
+                                     (head >> kListShift & kFormMask) == kNone &&
+                                     memory::usable_bytes(this) <= kShortBytes;
+  if (stamps == kNone && !may_point_to_counters) return {};
+  KeyRecord numbers;
+  const uint8_t* at = read_numbers(&numbers);
+  RecordTables tables{.type = numbers.type};
+  if (stamps == kSmall) prefetch_lines(take_address<void>(&at), 2);
+  if (stamps == kObject) {
+    tables.stamps = take_address<StampMap>(&at);
+    prefetch_bytes(tables.stamps, sizeof(StampMap));
+  }
+  if ((head & kHasFieldDeadlines) != 0) at += kAddressBytes;
+  if (may_point_to_counters && *at++ == 0) tables.counters = take_address<CounterMap>(&at);
+  return tables;
 }
 
 void BriefRecord::release(BriefRecord* brief) {

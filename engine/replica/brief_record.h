@@ -39,6 +39,18 @@
 
 namespace dyno {
 
+// The tables of a record in which elements are looked up. Each may be null.
+struct RecordTables {
+  [[nodiscard]] bool empty() const {
+    return stamps == nullptr && counters == nullptr && gone == nullptr;
+  }
+
+  Type type;
+  const StampMap* stamps;
+  const CounterMap* counters;
+  const GoneElements* gone;
+};
+
 // The object is its bytes. Only write() and release() create and release it.
 class BriefRecord {
  public:
@@ -58,8 +70,9 @@ class BriefRecord {
   static void release(BriefRecord* brief);
   // Moves the record and its small parts out of thin spans (memory.h). Returns its new address.
   [[nodiscard]] static BriefRecord* leave_thin_spans(BriefRecord* brief);
-  // Prefetches the stamps of its elements, if they are one block.
-  void prefetch_stamps() const;
+  // Prefetches the block or the map that has the stamps of its elements. Returns the tables that
+  // take further steps, as far as they are found at little cost.
+  [[nodiscard]] RecordTables prefetch_stamps() const;
 
   [[nodiscard]] int db() const;
   [[nodiscard]] Stamp latest() const;

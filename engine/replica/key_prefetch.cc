@@ -17,19 +17,28 @@ namespace {
 // So many records are in the cache anyway.
 constexpr int64_t kCachedRecords = 1024;
 
+// Where a write looks for its element.
+struct Lookup {
+  RecordTables tables;
+  uint64_t hash;
+  uint32_t position;
+};
+
 // What the write of an element needs beyond the beginning of the key's record.
-// Always inlined: see table.h.
-[[gnu::always_inline]] inline void prefetch_parts(uint64_t word) {
+RecordTables prefetch_parts(uint64_t word) {
+  RecordTables tables{};
   if (ReplicaSlot::is_record(word)) {
     const KeyRecord& record = *ReplicaSlot::record(word);
-    prefetch_bytes(record.gone.get(), sizeof(GoneElements));
-    prefetch_bytes(record.counters.get(), sizeof(CounterMap));
+    tables = {record.type, record.stamps.as_map(), record.counters.get(), record.gone.get()};
     prefetch_bytes(record.shelved_deadlines.get(), sizeof(ShelvedDeadlines));
   } else if (ReplicaSlot::is_brief(word)) {
     const BriefRecord* brief = ReplicaSlot::brief(word);
     if (brief->has_counters()) prefetch_bytes(brief, memory::usable_bytes(brief));
-    brief->prefetch_stamps();
+    tables = brief->prefetch_stamps();
   }
+  prefetch_bytes(tables.counters, sizeof(CounterMap));
+  prefetch_bytes(tables.gone, sizeof(GoneElements));
+  return tables;
 }
 
 // Takes a varint off the front; 0 if there is none.
@@ -125,13 +134,16 @@ void KeyPrefetch::add(int db, std::string_view name, KeyHash hash, std::string_v
   const uint64_t key_hash = replica_.key_hash(db, name);
   const bool repeats = count_ != 0 && looks_[count_ - 1].key_hash == key_hash;
   if (!repeats || run_.count == kKeysMax) finish_run();
-  has_elements_ |= !element.empty();
   if (!element.empty()) run_.elements[run_.count++] = element;
   if (repeats) return;
   run_.name = name;
   run_.slot = hash.slot();
-  const Look& look = looks_[count_++] = {&keyspace.slot(hash.slot()), &replica_.slot(hash.slot()),
-                                         position_in_slot(hash.inner, db), db, key_hash};
+  const Look& look = looks_[count_++] = {.slot = &keyspace.slot(hash.slot()),
+                                         .replica_slot = &replica_.slot(hash.slot()),
+                                         .position = position_in_slot(hash.inner, db),
+                                         .db = db,
+                                         .key_hash = key_hash,
+                                         .element = element};
   __builtin_prefetch(look.slot);
   look.replica_slot->prefetch();
 }
@@ -159,36 +171,66 @@ void KeyPrefetch::finish_run() {
   prefetch_rows(state.record(), elements);
 }
 
+// Keys with one hash tag have one lock.
+std::span<KeyPrefetch::Look> KeyPrefetch::lock(std::span<Look> looks) {
+  auto end = looks.begin();
+  for (Look& look : looks) {
+    look.has_lock = look.slot->lock.try_lock();
+    if (look.has_lock || std::ranges::find(looks.begin(), end, look.slot, &Look::slot) != end) {
+      *end++ = look;
+    }
+  }
+  return {looks.begin(), end};
+}
+
 void KeyPrefetch::finish() {
   finish_run();
-  const std::span<const Look> looks(looks_.data(), std::exchange(count_, 0));
+  std::span<Look> looks(looks_.data(), std::exchange(count_, 0));
   if (looks.size() < 2) return;
-  // Each step follows the pointers that the one before has fetched. Always inlined: see table.h.
-  auto step = [&](auto prefetch) {
-    for (const Look& look : looks) {
-      if (!look.slot->lock.try_lock()) continue;
-      prefetch(look);
-      look.slot->lock.unlock();
-    }
-  };
-  step([](const Look& look) __attribute__((always_inline)) {
+  looks = lock(looks);
+  // Each loop follows the pointers that the one before has fetched.
+  for (const Look& look : looks) {
     look.slot->table.prefetch_group(look.position);
     look.replica_slot->prefetch(look.key_hash);
-  });
-  step([](const Look& look) __attribute__((always_inline)) {
+  }
+  for (const Look& look : looks) {
     look.slot->table.prefetch_node(look.position);
     look.replica_slot->keys().prefetch_block(look.key_hash);
-  });
-  if (replica_.counts().records.load(std::memory_order_relaxed) < kCachedRecords) return;
-  step([](const Look& look) __attribute__((always_inline)) {
-    const uint64_t word = look.replica_slot->find(look.key_hash);
+  }
+  if (replica_.counts().records.load(std::memory_order_relaxed) >= kCachedRecords) {
+    prefetch_records(looks);
+  }
+  for (const Look& look : looks) {
+    if (look.has_lock) look.slot->lock.unlock();
+  }
+}
+
+void KeyPrefetch::prefetch_records(std::span<const Look> looks) const {
+  std::array<uint64_t, kKeysMax> words;
+  for (size_t i = 0; i < looks.size(); ++i) {
+    const uint64_t word = words[i] = looks[i].replica_slot->find(looks[i].key_hash);
     if (ReplicaSlot::is_brief(word)) prefetch_bytes(ReplicaSlot::brief(word), kCacheLineBytes + 1);
     if (ReplicaSlot::is_record(word)) prefetch_bytes(ReplicaSlot::record(word), sizeof(KeyRecord));
-  });
-  if (!std::exchange(has_elements_, false)) return;
-  step([](const Look& look) __attribute__((always_inline)) {
-    prefetch_parts(look.replica_slot->find(look.key_hash));
-  });
+  }
+  std::array<Lookup, kKeysMax> lookups;
+  size_t count = 0;
+  for (size_t i = 0; i < looks.size(); ++i) {
+    const std::string_view element = looks[i].element;
+    const RecordTables tables = prefetch_parts(words[i]);
+    if (element.empty() || tables.empty()) continue;
+    lookups[count++] = {tables, replica_.element_hash(looks[i].key_hash, element),
+                        element_position(ElementName(tables.type, element))};
+  }
+  for (const auto& [tables, hash, position] : std::span(lookups).first(count)) {
+    if (tables.stamps != nullptr) tables.stamps->prefetch(hash);
+    if (tables.counters != nullptr) tables.counters->table().prefetch_group(position);
+    if (tables.gone != nullptr) tables.gone->table().prefetch_group(position);
+  }
+  for (const auto& [tables, hash, position] : std::span(lookups).first(count)) {
+    if (tables.stamps != nullptr) tables.stamps->prefetch_block(hash);
+    if (tables.counters != nullptr) tables.counters->table().prefetch_node(position);
+    if (tables.gone != nullptr) tables.gone->table().prefetch_node(position);
+  }
 }
 
 }  // namespace dyno

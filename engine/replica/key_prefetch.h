@@ -14,7 +14,8 @@
 
 namespace dyno {
 
-// Prefetches what commands or merges will read. Changes nothing, and waits for no lock.
+// Prefetches what commands or merges will read. Changes nothing, and waits for no lock: it passes
+// over slots that are taken, and holds the others for some microseconds.
 class KeyPrefetch {
  public:
   // Prefetching more keys at once would waste cache.
@@ -37,6 +38,8 @@ class KeyPrefetch {
     uint32_t position;
     int db;
     uint64_t key_hash;
+    std::string_view element;  // The first, if the key was added several times in a row.
+    bool has_lock;
   };
   // The elements of one key that was added several times in a row.
   struct Run {
@@ -47,10 +50,13 @@ class KeyPrefetch {
   };
 
   void finish_run();
+  // Takes the locks that are free, and returns the looks that they cover.
+  [[nodiscard]] static std::span<Look> lock(std::span<Look> looks);
+  // The keys' records, and the elements' rows in these. The slots are locked.
+  void prefetch_records(std::span<const Look> looks) const;
 
   Replica& replica_;
   size_t count_ = 0;
-  bool has_elements_ = false;
   std::array<Look, kKeysMax> looks_;
   Run run_;  // Of the last look.
 };

@@ -42,6 +42,8 @@ class ListedStamps {
     for (size_t i = 0; i < few_->count; ++i) visit(few_->keys[i], few_->stamps[i]);
   }
 
+  // Null unless the map has the stamps.
+  [[nodiscard]] const StampMap* as_map() const { return map_.empty() ? nullptr : &map_; }
   // Moves all stamps into the map, which is smaller than the array, and returns it.
   StampMap& pack();
 

@@ -69,6 +69,13 @@ class NameTable {
     for (const uint32_t position : positions) nodes_.prefetch_group(position);
     for (const uint32_t position : positions) nodes_.prefetch_node(position);
   }
+  // The same in two steps, for names in different tables.
+  [[gnu::always_inline]] void prefetch_group(uint32_t position) const {
+    nodes_.prefetch_group(position);
+  }
+  [[gnu::always_inline]] void prefetch_node(uint32_t position) const {
+    nodes_.prefetch_node(position);
+  }
   // `found` is what find(name) returns.
   Row put(Row found, std::string_view name, Value value);
   void erase(Row row);
