@@ -133,6 +133,7 @@ bool has_overlong_name(const Limits& limits, const CommandSpec& spec, Args args)
     return std::ssize(word) > std::max(memory_bytes / kShareOfMemory, kAlwaysBytes);
   };
   if (std::none_of(args.begin(), args.end(), is_long) || only_removes(spec)) return false;
+  if (spec.flags & kRunsScript) return false;  // Each of its calls is checked.
   if (spec.name.starts_with("RENAME")) return is_long(args.back());
   std::vector<int> keys;
   return CommandTable::key_indexes(spec, args, &keys) &&

@@ -236,6 +236,9 @@ def an_overlong_name_is_refused():
         for words in ("SET", name, 1), ("RENAME", longest, name), ("EVAL", script, 0, name):
             require(b"name is too long" in client.call(*words), words[0] + " has taken it")
         same(client.pipeline([("GET", name), ("DEL", name), ("DBSIZE",)]), [None, 0, 1])
+        same(client.call("EVAL", "return redis.call('DEL', KEYS[1])", 1, name), 0)
+        declared = client.call("EVAL", "redis.call('SET', KEYS[1], 1)", 1, name)
+        require(b"name is too long" in declared, "a script has taken it as a key")
         client.must("CONFIG", "SET", "maxmemory", MEMORY - 128)
         client.must("RENAME", longest, "short")
 
