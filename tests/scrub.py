@@ -41,6 +41,12 @@ ssize_t read(int file, void* to, size_t size) {
   return is_bad ? (errno = EIO, -1) : REAL(read)(file, to, size);
 }
 """
+SLOW_READ = """
+ssize_t pread64(int file, void* to, size_t size, off_t at) {
+  if (is_on()) sleep(1);
+  return REAL(pread64)(file, to, size, at);
+}
+"""
 LATE_RENAME = """
 redis.call('SET', KEYS[1], 1)
 if not ARGV[1] then return end
@@ -142,6 +148,16 @@ class ScrubTest(unittest.TestCase):
                 self.assertRegex(str(client.call(*words)), error)
                 await_info(node, "storage_rewrites", "1")
                 self.check_restart(node)
+
+    def test_sigterm_does_not_wait_until_shutdown_save_has_read_all_files(self):
+        """The service manager would have killed a large node before its last sync."""
+        with faulty(SLOW_READ) as (switch, heeding), filled(heeding) as (node, client):
+            switch.touch()
+            client.send("SHUTDOWN", "SAVE")
+            time.sleep(0.3)
+            node.process.terminate()
+            # Reading all takes eight seconds.
+            self.assertEqual(node.process.wait(5 * ALLOWANCE), 0)
 
     def test_the_log_of_a_quiet_node_is_scrubbed(self):
         with filled() as (node, client):

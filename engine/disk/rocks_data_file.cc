@@ -42,7 +42,8 @@ class ChecksumFactory final : public rocksdb::FileChecksumGenFactory {
 };
 
 // Returns errno, or 0.
-int read_checksum(const std::string& path, int flags, std::string* found) {
+int read_checksum(const std::string& path, int flags, const std::atomic<bool>& stop,
+                  std::string* found) {
   struct alignas(4096) Buffer {  // As O_DIRECT needs it.
     char bytes[256 << 10];
   };
@@ -52,7 +53,7 @@ int read_checksum(const std::string& path, int flags, std::string* found) {
   Checksum sum;
   const off_t end = ::lseek(fd, 0, SEEK_END);
   ssize_t count = end;
-  for (off_t at = 0; at < end && count > 0; at += count) {
+  for (off_t at = 0; at < end && count > 0 && !stop; at += count) {
     count = TEMP_FAILURE_RETRY(::pread(fd, buffer->bytes, sizeof(Buffer), at));
     if (count > 0) sum.Update(buffer->bytes, static_cast<size_t>(count));
   }
@@ -68,11 +69,13 @@ std::shared_ptr<rocksdb::FileChecksumGenFactory> DataFile::checksum_factory() {
   return std::make_shared<ChecksumFactory>();
 }
 
-std::string DataFile::verify(Cache cache) const {
+std::string DataFile::verify(Cache cache, const std::atomic<bool>& stop) const {
+  if (stop) return {};
   if (checksum.empty()) return text(rocksdb::VerifySstFileChecksum({}, {}, path));
   std::string found;
-  int error = read_checksum(path, cache == Cache::kAvoided ? O_DIRECT : 0, &found);
-  if (error == EINVAL) error = read_checksum(path, 0, &found);
+  int error = read_checksum(path, cache == Cache::kAvoided ? O_DIRECT : 0, stop, &found);
+  if (error == EINVAL) error = read_checksum(path, 0, stop, &found);
+  if (stop) return {};
   if (error != 0) return text(rocksdb::Status::IOError(path, std::strerror(error)));
   return found == checksum ? "" : std::string(kCorruption) + path + " is not as it was written";
 }

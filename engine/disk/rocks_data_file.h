@@ -5,6 +5,7 @@
 // find those of its blocks RocksDB parses what none covers, and may end the process on damage.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <string>
 
@@ -19,8 +20,9 @@ struct DataFile {
 
   // The system's cache may have a sound copy of what the disk has lost.
   enum class Cache { kAvoided, kUsed };
-  // Says what is wrong with it; empty: nothing is.
-  [[nodiscard]] std::string verify(Cache cache = Cache::kAvoided) const;
+  // Says what is wrong with it; empty: nothing is, or `stop` was set before its end was reached.
+  [[nodiscard]] std::string verify(Cache cache = Cache::kAvoided,
+                                   const std::atomic<bool>& stop = false) const;
 
   bool operator==(const DataFile&) const = default;
 

@@ -199,8 +199,9 @@ class RocksStore {
   // Says what is wrong with the list of files, or with logs so short that they may stay for long.
   // What changes meanwhile may seem damaged once.
   [[nodiscard]] std::string verify_logs();
-  // Says what is wrong with a data file.
-  [[nodiscard]] std::string verify_files(DataFile::Cache cache) const;
+  // Says what is wrong with a data file. Reads no further once `stop` is set.
+  [[nodiscard]] std::string verify_files(DataFile::Cache cache,
+                                         const std::atomic<bool>& stop = false) const;
   // Whether a file may be damaged. If compaction has met that, resume() fails meanwhile: it would
   // have to close files that can still be read, and that may never open again.
   void set_suspect(bool is_suspect) { is_suspect_.store(is_suspect); }

@@ -148,9 +148,9 @@ std::string RocksStore::open_checked(const Salvager* salvager) {
   return options_.replaces_damaged ? verify_files(DataFile::Cache::kUsed) : "";
 }
 
-std::string RocksStore::verify_files(DataFile::Cache cache) const {
+std::string RocksStore::verify_files(DataFile::Cache cache, const std::atomic<bool>& stop) const {
   for (const DataFile& file : data_files()) {
-    std::string why = file.verify(cache);
+    std::string why = file.verify(cache, stop);
     if (!why.empty() && has_file(file)) return why;
   }
   return {};

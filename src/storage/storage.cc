@@ -277,7 +277,8 @@ bool Storage::has_replicas() const {
 
 bool Storage::may_end() {
   if (!is_sound()) return false;
-  const std::string why = has_replicas() ? "" : store_.verify_files(DataFile::Cache::kAvoided);
+  const std::string why =
+      has_replicas() ? "" : store_.verify_files(DataFile::Cache::kAvoided, server_.stopping());
   if (why.empty()) return log_->drain(kDrainMs) && store_.sync().empty() && is_sound();
   scrubber_->note_failure(why);
   server_.log().write(LogLevel::kWarning, "a data file cannot be read", {{"error", why}});

@@ -94,7 +94,7 @@ class Storage {
   // Serves the waiter when all earlier writes are on disk.
   void await_sync(std::shared_ptr<Waiter> waiter) { sync_waiters_->add(std::move(waiter)); }
   // Whether the process may end without a loss. Waits for a sync, and reads all data files if no
-  // replica could mend them.
+  // replica could mend them, unless the process is told to end meanwhile.
   [[nodiscard]] bool may_end();
   // Whether the next start would find all data, as far as is known.
   [[nodiscard]] bool is_sound() const {
