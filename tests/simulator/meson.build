@@ -38,28 +38,27 @@ simulator = executable(
 )
 test('simulator', simulator, args: ['--seeds', '1..1000', '--seconds', '60'], suite: ['unit', 'ring'],
      priority: 6, timeout: hung_s)
-# A node that was given up while it stood still brought removed elements back.
-test('simulator_given_up', simulator, args: ['--seeds', '8346'], suite: ['unit', 'ring'])
-# A node whose disk came back before it had ever published let the others drop their only copies.
-test('simulator_young_disk', simulator, args: ['--seeds', '30149'], suite: ['unit', 'ring'])
-# So did a node that was filled by peers which had begun anew, before it turned out to be stale.
-test('simulator_filled_disk', simulator, args: ['--scene', 'left-out', '--seeds', '4625'],
-     suite: ['unit', 'ring'])
-# A node that fetched a large collection left out the old elements that had returned with a disk.
-test('simulator_old_elements', simulator, args: ['--scene', 'left-out', '--seeds', '133081'],
-     suite: ['unit', 'ring'])
-# A donor that had never published left no gap, and the node with the only copy dropped it.
-test('simulator_young_donor', simulator, args: ['--scene', 'newest', '--seeds', '920370'],
-     suite: ['unit', 'ring'])
-# Writes that were refused kept the slots that they had, and older ones piled up behind them.
-test('simulator_contention', simulator, args: ['--scene', 'contention', '--seeds', '935'],
-     suite: ['unit', 'ring'])
-# A node lost a key's tombstones, got an old state, and asked the others only when theirs had gone.
-test('simulator_lost_tombstones', simulator, args: ['--scene', 'rot', '--seeds', '292'],
-     suite: ['unit', 'ring'])
-# Two nodes dropped their data, were cut off again, filled each other with nothing, and served.
-test('simulator_empty_equals', simulator, args: ['--scene', 'partings', '--seeds', '37'],
-     suite: ['unit', 'ring'])
+# Seeds that have found a defect.
+foreach name, args : {
+  # A node that was given up while it stood still brought removed elements back.
+  'given_up': ['--seeds', '8346'],
+  # A node whose disk came back before it had ever published let the others drop their only copies.
+  'young_disk': ['--seeds', '30149'],
+  # So did a node that was filled by peers which had begun anew, before it turned out to be stale.
+  'filled_disk': ['--scene', 'left-out', '--seeds', '4625'],
+  # A node that fetched a large collection left out the old elements that had returned with a disk.
+  'old_elements': ['--scene', 'left-out', '--seeds', '133081'],
+  # A donor that had never published left no gap, and the node with the only copy dropped it.
+  'young_donor': ['--scene', 'newest', '--seeds', '920370'],
+  # Writes that were refused kept the slots that they had, and older ones piled up behind them.
+  'contention': ['--scene', 'contention', '--seeds', '935'],
+  # A node lost a key's tombstones, got an old state, and asked the others only when theirs had gone.
+  'lost_tombstones': ['--scene', 'rot', '--seeds', '292'],
+  # Two nodes dropped their data, were cut off again, filled each other with nothing, and served.
+  'empty_equals': ['--scene', 'partings', '--seeds', '37'],
+}
+  test('simulator_' + name, simulator, args: args, suite: ['unit', 'ring'], timeout: hung_s)
+endforeach
 # Checks that the simulator finds planted mistakes. About one seed in a hundred finds the rarest. If
 # a change of the ring makes these seeds miss it, others find it (--control NAME --seeds 601..1000).
 test('simulator_controls', simulator, args: ['--controls', '--seeds', '201..600'], suite: ['unit', 'ring'],
