@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The rows of bench/compare about what replication costs in memory: a single node and a ring of two
-racks, both with the same data, written at one node.
+racks, both with the same data, written at one node unless the row says otherwise.
 
 For each kind of key: how many bytes one key (with its elements) adds to the single node, and to a
 node of the ring (the mean of both); accounted (used_memory) and resident, in fresh processes, once
@@ -20,6 +20,7 @@ BATCH = 500
 SETTLE_SECONDS = 60
 VALUE = "v" * 32
 HASH = "HSET {key} " + " ".join(f"f{i} {VALUE}" for i in range(10))
+ELSEWHERE = None  # The commands after it go to the other rack.
 # Kind, how many elements of a key are written separately, the commands for one key.
 KINDS = [
     ("string", 0, ["SET {key} " + VALUE]),
@@ -28,6 +29,7 @@ KINDS = [
     ("counter", 0, ["INCR {key}"]),
     ("counter on a string", 0, ["SET {key} 1000", "INCRBY {key} 5"]),
     ("counter of a rate limiter", 0, ["INCR {key}", "EXPIRE {key} 100000", "INCR {key}"]),
+    ("counter of both racks", 0, ["INCR {key}", ELSEWHERE, "INCR {key}"]),
     ("hash of 10 at once", 0, [HASH]),
     ("hash of 10, then EXPIRE", 0, [HASH, "EXPIRE {key} 100000"]),
     ("set of 2 one by one", 2, ["SADD {key} one", "SADD {key} two"]),
@@ -72,12 +74,22 @@ class Loader:
             text += self.socket.recv(1 << 16)
         return text.decode()
 
-    def load(self, count, commands):
-        """Sends the first command for all keys, then the second for all keys, and so on."""
-        for command in commands:
-            for first in range(0, count, BATCH):
-                keys = range(first, min(count, first + BATCH))
-                self.run([command.format(key="key:%012d" % i) for i in keys])
+    def load(self, count, command):
+        for first in range(0, count, BATCH):
+            keys = range(first, min(count, first + BATCH))
+            self.run([command.format(key="key:%012d" % i) for i in keys])
+
+
+def load(ports, count, commands):
+    """Sends the first command for all keys, then the second for all keys, and so on."""
+    port = ports[0]
+    for command in commands:
+        if command is ELSEWHERE:
+            port = ports[-1]
+            continue
+        client = Loader(port)
+        client.load(count, command)
+        client.close()
 
 
 def purged_info(port):
@@ -135,11 +147,10 @@ class ReplicaRows:
         """By how many bytes per key a node grows, accounted and resident."""
         try:
             if len(running.ports) > 1:
-                await_lease(running.ports[0])
+                for port in running.ports:
+                    await_lease(port)
             before = [figures(port) for port in running.ports]
-            client = Loader(running.ports[0])
-            client.load(count, commands)
-            client.close()
+            load(running.ports, count, commands)
             deadline = time.monotonic() + SETTLE_SECONDS
             after = [figures(port) for port in running.ports]
             while any(each["keys"] < count or each["ring_tombstones"] > 0 for each in after):
