@@ -12,7 +12,8 @@ it, so that they wait for each other and not for what else wants the processors.
 
 Short runs use small sizes and wide limits, so that they fail only for a stall of the kind that
 grows with the data; and since such a one comes each time, a case fails when it failed three times.
---long uses the sizes and prints the figures that the goals are stated for.
+They do not count the time in which the machine itself stood still (machine_pauses.py).
+--long uses the sizes and prints the figures that the goals are stated for, with nothing taken off.
 """
 
 import multiprocessing
@@ -25,22 +26,13 @@ sys.path.insert(0, HERE)
 
 # pylint: disable=wrong-import-position
 import tally
+from machine_pauses import MachinePauses
 from resp_client import Client, encode, info
 from server_process import ServerProcess
-from tally import require, until
+from tally import heavy, in_time, require, until
 
 BATCH = 500
 STOLEN_AT_ONCE_MS = 10
-ATTEMPTS = 3
-
-
-class Stall(AssertionError):
-    """Something took too long, for which the machine may be to blame."""
-
-
-def in_time(condition, text):
-    if not condition:
-        raise Stall(text)
 
 
 def hurry(pid, priority, but=()):
@@ -58,7 +50,7 @@ def hurry(pid, priority, but=()):
 
 
 def probe(port, stop, started, waits, hurried):
-    """Ask and note how long each answer took, in milliseconds, until told to stop."""
+    """Ask and note when each request began and ended, until told to stop."""
     if hurried:
         hurry(os.getpid(), 2)
     client = Client(port)
@@ -72,7 +64,7 @@ def probe(port, stop, started, waits, hurried):
             got = 0
             while got < size:
                 got += len(client.sock.recv(64))
-            found.append((time.perf_counter() - began) * 1000)
+            found.append((began, time.perf_counter()))
         time.sleep(0.0002)
     waits.put(found)
 
@@ -87,8 +79,11 @@ def stolen_ms():
 class Probe:
     """Runs the probe process around a block; then has the waits."""
 
-    def __init__(self, server, hurried=False):
+    def __init__(self, server, hurried, is_net):
+        """With `is_net`, waits and turn are without the pauses of the machine."""
         self.server = server
+        self.is_net = is_net
+        self.pauses = MachinePauses()
         self.stop = multiprocessing.Event()
         self.started = multiprocessing.Event()
         self.queue = multiprocessing.Queue()
@@ -99,6 +94,8 @@ class Probe:
         self.stolen = 0.0
 
     def __enter__(self):
+        if self.is_net:
+            self.pauses.start()
         with self.server.client() as client:
             client.must("CONFIG", "RESETSTAT")
         self.stolen = stolen_ms()
@@ -108,11 +105,16 @@ class Probe:
 
     def __exit__(self, *_):
         self.stop.set()
-        self.waits = sorted(self.queue.get(timeout=tally.PATIENCE))
+        requests = self.queue.get(timeout=tally.PATIENCE)
         self.process.join()
         self.stolen = stolen_ms() - self.stolen
         with self.server.client() as client:
-            self.turn = int(info(client, "stats").get("eventloop_duration_max", 0)) / 1000
+            turn = int(info(client, "stats").get("eventloop_duration_max", 0)) / 1e6
+        self.pauses.stop()
+        self.turn = max(turn - self.pauses.most_within(turn), 0) * 1000
+        self.waits = sorted(
+            (end - began - self.pauses.between(began, end)) * 1000 for began, end in requests
+        )
 
     def at(self, share):
         return self.waits[min(len(self.waits) - 1, int(len(self.waits) * share))]
@@ -137,7 +139,7 @@ class Stage:
         self.hurried = hurry(server.process.pid, 1, but=("mover", "reader", "write_log", "storage"))
 
     def probe(self):
-        return Probe(self.server, self.hurried)
+        return Probe(self.server, self.hurried, is_net=not self.long)
 
     def note_noise(self, name, found):
         self.noise_p999 = max(self.noise_p999, found.at(0.999))
@@ -184,6 +186,21 @@ def load_baseline(stage):
         fill(client, 0, stage.sized(100000, 1000000), lambda n: ["SET", "same:%d" % (n % 100), "v"])
     stage.fill_seconds = time.monotonic() - began
     stage.note_noise("load without growth", found)
+
+
+def a_stall_is_seen(stage):
+    """The control: a server that computes for a while is not taken for a machine that stands."""
+    busy = """
+        local function now() local time = redis.call('TIME') return time[1] + time[2] / 1e6 end
+        local over = now() + ARGV[1]
+        while now() < over do end"""
+    with stage.probe() as found, stage.server.client() as client:
+        client.must("EVAL", busy, 1, "probe", 0.2 * tally.ALLOWANCE)
+    try:
+        stage.judge("a script that stalls on purpose", found, 1, 1)
+    except tally.Late:
+        return
+    raise tally.Late("the stall has passed unseen")
 
 
 def table_growth(stage):
@@ -295,14 +312,13 @@ def long_pipeline(stage):
     client = stage.server.client()
     count = 1500  # Together shorter than what is read at once.
     client.must("SETBIT", "bits", 8 << 20, "1")
-    client.must("CONFIG", "RESETSTAT")
-    began = time.perf_counter()
-    client.sock.sendall(encode(["BITCOUNT", "bits"]) * count)
-    client.read_all(count)
-    took = (time.perf_counter() - began) * 1000
-    turn = int(info(client, "stats").get("eventloop_duration_max", 0)) / 1000
-    print("  %d requests at once took %.1f ms, the longest turn %.2f" % (count, took, turn))
-    in_time(turn < max(took / 4, 5 * tally.ALLOWANCE), "most of it was one turn")
+    with stage.probe() as found:
+        began = time.perf_counter()
+        client.sock.sendall(encode(["BITCOUNT", "bits"]) * count)
+        client.read_all(count)
+        took = (time.perf_counter() - began) * 1000
+    print("  %d requests at once took %.1f ms, the longest turn %.2f" % (count, took, found.turn))
+    in_time(found.turn < max(took / 4, 5 * tally.ALLOWANCE), "most of it was one turn")
     client.must("DEL", "bits")
 
 
@@ -340,19 +356,15 @@ def large_values_move(outer, mode):
             stage.judge("a hash comes back (%s)" % mode, found, 1, 2)
 
 
-def repeated(case, stage, *words):
-    """A case, once more on an empty data set if there was a stall: one that the machine makes does
-    not come back."""
-    for left in range(0 if stage.long else ATTEMPTS - 1, -1, -1):
-        try:
-            return case(stage, *words)
-        except Stall as stall:
-            if left == 0:
-                raise
-            print("  once more: %s" % stall, flush=True)
-            with stage.server.client() as client:
-                client.must("FLUSHALL")
-                client.must("SET", "probe", "p")
+def cleared_if_late(case, stage, *words):
+    """Runs a case so that its next attempt, if it needs one, finds an empty data set."""
+    try:
+        case(stage, *words)
+    except tally.Late:
+        with stage.server.client() as client:
+            client.must("FLUSHALL")
+            client.must("SET", "probe", "p")
+        raise
 
 
 def main():
@@ -364,8 +376,9 @@ def main():
         with server.client() as client:
             client.must("SET", "probe", "p")
             require("redis_version" in info(client), "INFO")
-        cases = [idle, load_baseline, table_growth, large_collection_growth, delete_sorted_set,
-                 mass_expiry, flush_all, long_commands, large_replies, long_pipeline]  # fmt: skip
+        cases = [idle, load_baseline, a_stall_is_seen, table_growth, large_collection_growth,
+                 delete_sorted_set, mass_expiry, flush_all, long_commands, large_replies,
+                 long_pipeline]  # fmt: skip
         for case in cases:
             with server.client() as client:
                 client.must("SET", "probe", "p")
@@ -373,12 +386,12 @@ def main():
             if case.__name__ in known and options.long:
                 result.skip(case.__name__, "redis-server is known to stall here")
                 continue
-            result.run(case.__name__, repeated, case, stage)
+            result.run(case.__name__, cleared_if_late, case, stage)
             if not server.alive():
                 result.fail(case.__name__, "the server ended")
                 break
-        for mode in ("spill", "durable"):
-            result.run("large_values_move", repeated, large_values_move, stage, mode)
+        for mode, case in ("spill", heavy(large_values_move)), ("durable", large_values_move):
+            result.run("large_values_move", cleared_if_late, case, stage, mode)
     result.finish()
 
 
