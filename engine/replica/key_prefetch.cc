@@ -20,9 +20,34 @@ constexpr int64_t kCachedRecords = 1024;
 // Where a write looks for its element.
 struct Lookup {
   RecordTables tables;
-  uint64_t hash;
-  uint32_t position;
+  uint64_t hash;      // Among the stamps.
+  uint32_t position;  // Among counters and tombstones, if there are any.
 };
+
+Lookup lookup_of(const Replica& replica, const RecordTables& tables, uint64_t key_hash,
+                 std::string_view element) {
+  const bool has_names = tables.counters != nullptr || tables.gone != nullptr;
+  return {tables, replica.element_hash(key_hash, element),
+          has_names ? element_position(ElementName(tables.type, element)) : 0};
+}
+
+// This and the next are inlined: see table.h.
+[[gnu::always_inline]] inline void prefetch_indexes(std::span<const Lookup> lookups) {
+  for (const auto& [tables, hash, position] : lookups) {
+    if (tables.stamps != nullptr) tables.stamps->prefetch(hash);
+    if (tables.counters != nullptr) tables.counters->table().prefetch_group(position);
+    if (tables.gone != nullptr) tables.gone->table().prefetch_group(position);
+  }
+}
+
+// Follows what prefetch_indexes() has fetched.
+[[gnu::always_inline]] inline void prefetch_rows(std::span<const Lookup> lookups) {
+  for (const auto& [tables, hash, position] : lookups) {
+    if (tables.stamps != nullptr) tables.stamps->prefetch_block(hash);
+    if (tables.counters != nullptr) tables.counters->table().prefetch_node(position);
+    if (tables.gone != nullptr) tables.gone->table().prefetch_node(position);
+  }
+}
 
 // What the write of an element needs beyond the beginning of the key's record.
 RecordTables prefetch_parts(uint64_t word) {
@@ -92,18 +117,6 @@ FirstKey take_unchecked(std::string_view* frames) {
   return {db, name, body};
 }
 
-// Of the tombstones and counters of these elements.
-void prefetch_rows(const KeyRecord& record, std::span<const std::string_view> elements) {
-  if (record.gone == nullptr && record.counters == nullptr) return;
-  std::array<uint32_t, KeyPrefetch::kKeysMax> all;
-  const std::span positions(all.data(), elements.size());
-  std::ranges::transform(elements, positions.begin(), [&](std::string_view element) {
-    return element_position(ElementName(record.type, element));
-  });
-  if (record.gone != nullptr) record.gone->table().prefetch(positions);
-  if (record.counters != nullptr) record.counters->table().prefetch(positions);
-}
-
 }  // namespace
 
 std::string_view take_first_key(std::string_view* frames) {
@@ -160,15 +173,15 @@ void KeyPrefetch::finish_run() {
   const uint64_t* word = look.slot->table.find(look.position, {run_.name, look.db});
   if (word == nullptr || EntryTable::node(*word)->encoding() != Encoding::kLarge) return;
   KeyState state(replica_, run_.slot, look.db, run_.name);
-  const StampMap& stamps = state->stamps.pack();
-  std::array<uint64_t, kKeysMax> hashes;
+  const RecordTables tables{state->type, &state->stamps.pack(), state->counters.get(),
+                            state->gone.get()};
+  std::array<Lookup, kKeysMax> lookups;
   for (size_t i = 0; i < elements.size(); ++i) {
-    hashes[i] = replica_.element_hash(look.key_hash, elements[i]);
-    stamps.prefetch(hashes[i]);
+    lookups[i] = lookup_of(replica_, tables, look.key_hash, elements[i]);
   }
+  prefetch_indexes({lookups.data(), elements.size()});
   prefetch_elements(EntryTable::node(*word), elements);
-  for (size_t i = 0; i < elements.size(); ++i) stamps.prefetch_block(hashes[i]);
-  prefetch_rows(state.record(), elements);
+  prefetch_rows({lookups.data(), elements.size()});
 }
 
 // Keys with one hash tag have one lock.
@@ -218,19 +231,10 @@ void KeyPrefetch::prefetch_records(std::span<const Look> looks) const {
     const std::string_view element = looks[i].element;
     const RecordTables tables = prefetch_parts(words[i]);
     if (element.empty() || tables.empty()) continue;
-    lookups[count++] = {tables, replica_.element_hash(looks[i].key_hash, element),
-                        element_position(ElementName(tables.type, element))};
+    lookups[count++] = lookup_of(replica_, tables, looks[i].key_hash, element);
   }
-  for (const auto& [tables, hash, position] : std::span(lookups).first(count)) {
-    if (tables.stamps != nullptr) tables.stamps->prefetch(hash);
-    if (tables.counters != nullptr) tables.counters->table().prefetch_group(position);
-    if (tables.gone != nullptr) tables.gone->table().prefetch_group(position);
-  }
-  for (const auto& [tables, hash, position] : std::span(lookups).first(count)) {
-    if (tables.stamps != nullptr) tables.stamps->prefetch_block(hash);
-    if (tables.counters != nullptr) tables.counters->table().prefetch_node(position);
-    if (tables.gone != nullptr) tables.gone->table().prefetch_node(position);
-  }
+  prefetch_indexes({lookups.data(), count});
+  prefetch_rows({lookups.data(), count});
 }
 
 }  // namespace dyno

@@ -64,12 +64,7 @@ class NameTable {
   [[nodiscard]] size_t memory_bytes() const;
 
   [[nodiscard]] Row find(std::string_view name) const;
-  // What find() reads for the names with these values of element_position(). Inlined: see table.h.
-  [[gnu::always_inline]] void prefetch(std::span<const uint32_t> positions) const {
-    for (const uint32_t position : positions) nodes_.prefetch_group(position);
-    for (const uint32_t position : positions) nodes_.prefetch_node(position);
-  }
-  // The same in two steps, for names in different tables.
+  // What find() reads for a name with this element_position(), in two steps. Inlined: see table.h.
   [[gnu::always_inline]] void prefetch_group(uint32_t position) const {
     nodes_.prefetch_group(position);
   }
