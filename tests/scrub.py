@@ -159,6 +159,15 @@ class ScrubTest(unittest.TestCase):
             # Reading all takes eight seconds.
             self.assertEqual(node.process.wait(5 * ALLOWANCE), 0)
 
+    def test_nor_does_a_second_shutdown(self):
+        with faulty(SLOW_READ) as (switch, heeding), filled(heeding) as (node, client):
+            switch.touch()
+            client.send("SHUTDOWN", "SAVE")
+            time.sleep(0.3)
+            with node.client() as other:
+                other.send("SHUTDOWN")
+                self.assertEqual(node.process.wait(5 * ALLOWANCE), 0)
+
     def test_the_log_of_a_quiet_node_is_scrubbed(self):
         with filled() as (node, client):
             for key in range(3):
