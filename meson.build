@@ -113,7 +113,7 @@ dyno_server = executable(
   cpp_pch: 'scripts/precompiled/server.h',
   include_directories: root,
   implicit_include_directories: false,
-  dependencies: [config_dep, engine_dep, protocol_dep, threads_dep, boost_dep] + allocator_deps,
+  dependencies: [config_dep, ring_dep, threads_dep, boost_dep] + allocator_deps,
 )
 
 # Tests are linked without it: nobody measures them. gold links them in a quarter of the time.

@@ -48,6 +48,7 @@ ring_sources = files(
 dyno_ring = static_library(
   'dyno_ring',
   ring_sources,
+  cpp_args: only_lto_args,
   include_directories: root,
   implicit_include_directories: false,
   dependencies: [protocol_dep, xxhash_dep],

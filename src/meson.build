@@ -37,11 +37,12 @@ dyno_config = static_library(
   dyno_config_sources,
   include_directories: root,
   implicit_include_directories: false,
-  dependencies: [engine_dep, ring_dep, openssl_dep],
+  dependencies: [engine_dep, openssl_dep],
 )
+# Who links it adds a ring: the server's or that of the tests.
 config_dep = declare_dependency(
   link_with: dyno_config,
   include_directories: root,
   # Last: of the templates that several objects have, the linker takes the first.
-  dependencies: [engine_dep, ring_dep, openssl_dep, declare_dependency(link_with: dyno_config_file)],
+  dependencies: [engine_dep, openssl_dep, declare_dependency(link_with: dyno_config_file)],
 )

@@ -57,6 +57,22 @@ unit_names = {
 unoptimised = ['b_lto=false', 'optimization=g']
 long_running = ['b_lto=false', 'optimization=2']
 
+# The ring of all tests: with the mistakes that the simulator can plant, all switched off at first.
+planted_ring_dep = declare_dependency(
+  compile_args: '-DDYNO_PLANTED_FAULTS',
+  link_with: static_library(
+    'planted_ring',
+    ring_sources,
+    cpp_args: '-DDYNO_PLANTED_FAULTS',
+    include_directories: root,
+    implicit_include_directories: false,
+    dependencies: [protocol_dep, xxhash_dep],
+    build_by_default: false,
+    override_options: long_running,
+  ),
+)
+tested_deps = [config_dep, planted_ring_dep]
+
 ring_store_sources = files('../src/peers/ring_store.cc', '../src/peers/ring_store_repair.cc')
 # Files of the two programs that stand for themselves.
 program_parts = static_library(
@@ -65,7 +81,7 @@ program_parts = static_library(
   ring_store_sources,
   dyno_bench_tested_sources,
   implicit_include_directories: false,
-  dependencies: config_dep,
+  dependencies: tested_deps,
   build_by_default: false,
   override_options: unoptimised,
 )
@@ -91,7 +107,7 @@ unit_program = {
   'implicit_include_directories': false,
   'link_with': [doctest_main, program_parts],
   # Not looked for until a test needs it, like doctest: programs are built without.
-  'dependencies': [config_dep, declare_dependency(link_args: '-lrapidcheck')],
+  'dependencies': tested_deps + declare_dependency(link_args: '-lrapidcheck'),
   'link_args': without_lto,
   'build_by_default': false,
   'override_options': unoptimised,
@@ -203,7 +219,7 @@ endforeach
 # on its seeds and past crashers in fuzz/fuzz_NAME.
 fuzz_targets = []
 foreach name, dep : {
-  'config': config_dep, 'resp': protocol_dep, 'commands': engine_dep, 'storm': engine_dep,
+  'config': tested_deps, 'resp': protocol_dep, 'commands': engine_dep, 'storm': engine_dep,
   'restore': engine_dep, 'delta': engine_dep, 'merge': engine_dep, 'peer_message': protocol_dep,
 }
   fuzz_name = 'fuzz_' + name

@@ -26,12 +26,9 @@ simulator_sources = files(
 simulator = executable(
   'simulator',
   simulator_sources,
-  # The ring again, built with the mistakes that can be planted.
-  ring_sources,
-  cpp_args: '-DDYNO_PLANTED_FAULTS',
   include_directories: root,
   implicit_include_directories: false,
-  dependencies: [engine_dep, protocol_dep, xxhash_dep] + allocator_deps,
+  dependencies: [engine_dep, planted_ring_dep] + allocator_deps,
   build_by_default: false,
   override_options: long_running,
   link_args: without_lto,
