@@ -16,7 +16,7 @@ import bench_tool
 from bench_png import pixels_of
 from bench_tool import FOLDER, bench, measured
 from server_process import ServerProcess, free_port
-from tally import ALLOWANCE, PATIENCE, Skip, in_time, require, same, timed
+from tally import ALLOWANCE, PATIENCE, Skip, heavy, in_time, require, same, timed
 
 # Against redis-server.
 
@@ -386,6 +386,7 @@ def completion_completes():
 # The HTML report.
 
 
+@heavy
 def looked_at_in_chromium(redis):
     browser = shutil.which("chromium") or shutil.which("google-chrome")
     if browser is None:

@@ -24,6 +24,7 @@
 #include "tests/command_storm.h"
 #include "tests/engine_client.h"
 #include "tests/engine_families.h"
+#include "tests/quick_run.h"
 #include "tests/random_command.h"
 
 namespace dyno::cold_gate_test {
@@ -159,7 +160,7 @@ const std::string kLong(100, 'x');
 }  // namespace
 
 TEST_CASE("any command finds values that went to disk") {
-  for (uint32_t seed = 1; seed <= 30; ++seed) run_seed(seed, 1500);
+  for (uint32_t seed = 1; seed <= seeds_of(30); ++seed) run_seed(seed, 1500);
 }
 
 TEST_CASE("every type comes back as it was, small and large") {

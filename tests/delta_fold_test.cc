@@ -19,6 +19,7 @@
 #include "engine/expirer.h"
 #include "engine/replica/fold_slices.h"
 #include "tests/folded_log.h"
+#include "tests/quick_run.h"
 #include "tests/replica_node.h"
 #include "tests/replica_storm.h"
 
@@ -63,7 +64,7 @@ struct LoggedNode {
 };
 
 TEST_CASE("random histories of one to three nodes come back from their logs") {
-  for (uint32_t seed = 1; seed <= 30; ++seed) {
+  for (uint32_t seed = 1; seed <= seeds_of(30); ++seed) {
     CAPTURE(seed);
     ReplicaStorm storm(seed, 1 + static_cast<int>(seed % 3));
     storm.keep_logs();

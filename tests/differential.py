@@ -215,7 +215,7 @@ def main():
     options = parser.parse_args()
     options.families = options.families.split(",")
     if options.commands is None:
-        options.commands = 2000000 if options.long else 200000
+        options.commands = 2000000 if options.long else 100000 if tally.IS_QUICK else 200000
     os.environ["LC_ALL"] = "C"
     result = tally.Tally("differential")
     if options.self_check:

@@ -116,6 +116,7 @@ def large_collections_leave_and_return():
             require_bounded(node, client)
 
 
+@heavy
 def full_disk():
     """While the disk takes nothing, what is there alone is read all the same, and leaves memory
     again; nothing is lost."""
@@ -222,8 +223,9 @@ def eviction_takes_keys():
             node.await_read()
             found = set(client.must("KEYS", "*"))
             same(found - left, set())
-            # A new process' memory is laid out anew, so that a few more may have to go.
-            require(len(found) > len(left) * 0.98, "%d of %d are back" % (len(found), len(left)))
+            # A new process' memory is laid out anew, so that a few more may have to go; how
+            # many depends on the moment.
+            in_time(len(found) > len(left) * 0.98, "%d of %d are back" % (len(found), len(left)))
 
 
 def an_overlong_name_is_refused():
@@ -352,6 +354,7 @@ def eviction_takes_cold_keys():
             same(client.must("DBSIZE"), 0)
 
 
+@heavy
 def eviction_while_reading():
     """A policy that evicts, set for more data than memory: it is not all read back first."""
     count = 40000

@@ -26,6 +26,7 @@ def load(client):
     client.must("HSET", "h", "f", "1")
 
 
+@heavy
 def slot_that_is_being_read():
     """The first slot takes long, and so do the last ones: who waits for the first gets it first."""
     first, last = "{06S}", "{6ZJ}"  # Slots 0 and 16383 of Redis Cluster.
@@ -196,6 +197,7 @@ def check_whole(node):
                 require(wanted <= seen, "SCAN missed %d keys" % len(wanted - seen))
 
 
+@heavy
 def disk_recovers_while_reading(keys=3000):
     """The start removes expired keys from one large slot, which fails for a moment.  The slot must
     not be written anew from the part of it that has been read."""
@@ -282,6 +284,7 @@ def changes_while_reading():
             same(client.must("GET", "k1"), b"after")
 
 
+@heavy
 def a_long_list_is_read_in_parts(count=1_000_000):
     """All its facts at once took 400 MB."""
     with Node(fsync="no") as node:

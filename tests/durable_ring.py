@@ -17,7 +17,7 @@ from durable_damage import damages_to_files, flipped, records
 from durable_snapshot import limit_files
 from local_ring import FEW_HINTS, DiskRing
 from slow_disk import lose_power, slow_syncs, volatile_logs
-from tally import PATIENCE, Skip, require, same, until
+from tally import PATIENCE, Skip, heavy, require, same, until
 
 GONE = (OSError, resp_client.Closed)
 
@@ -34,6 +34,7 @@ def ring(fsync, level, more=(), **shape):
     return DurableRing(fsync, level, more, **shape)
 
 
+@heavy
 def flushed_counters_leave_the_disk():
     """They outlast the rewrite that follows the flush."""
     with ring("no", "dc_one", racks=2) as nodes, nodes.client(nodes.nodes[0]) as client:
@@ -266,6 +267,7 @@ def one_is_emptied_while_all_are_down():
             same(client.must("DBSIZE"), 3000)
 
 
+@heavy
 def snapshot_just_after_a_fill():
     """It counts as later than an earlier one of another node, and so brings nothing back."""
     with ring("everysec", "dc_one") as three:

@@ -234,6 +234,7 @@ class AbsenceTest(unittest.TestCase):
                 with ring.client(node) as client:
                     self.assertEqual(client.must("DBSIZE"), 0)
 
+    @heavy
     def test_a_node_that_has_restarted_keeps_the_removals_of_who_returns(self):
         options = ["--ring-hint-window=8", "--storage-mode=durable"]
         with DiskRing(options=options, route=links_of_last_rack) as ring:
@@ -259,6 +260,7 @@ class AbsenceTest(unittest.TestCase):
                 with ring.client(node) as client:
                     ring.await_true("they are gone", lambda: client.call("DBSIZE") == 0)
 
+    @heavy
     def test_who_returns_hands_on_the_removals_of_who_was_away_with_it(self):
         def route(dialer, node):
             is_far = [each.rack in ("rack3", "rack4") for each in (dialer, node)]
@@ -356,6 +358,7 @@ class AbsenceTest(unittest.TestCase):
         for node in behind, emptied:
             ring.start(node)
 
+    @heavy
     def test_what_only_one_has_is_remembered_over_a_crash_and_a_fill(self):
         options = ["--ring-hint-window=6", "--storage-mode=durable", "--storage-fsync=always"]
         with DiskRing(options=options) as ring:
@@ -407,6 +410,7 @@ class AbsenceTest(unittest.TestCase):
                     ring.await_true("it has all", lambda: client.must("DBSIZE") >= len(wanted))
                     self.assertEqual(sorted(client.must("KEYS", "*")), wanted)
 
+    @heavy
     def test_disks_that_were_left_out_by_mistake_return_one_by_one(self):
         durable = ["--storage-mode=durable"]
         with DiskRing(options=durable) as ring:
@@ -431,6 +435,7 @@ class AbsenceTest(unittest.TestCase):
             with ring.client(ring.nodes[0]) as client:
                 ring.await_true("it has all", lambda: client.call("DBSIZE") == len(KEYS))
 
+    @heavy
     def test_a_node_that_was_filled_meanwhile_keeps_what_it_has_learnt_over_a_restart(self):
         with DiskRing(options=["--storage-mode=durable", "--storage-fsync=no"]) as ring:
             donor, filled, away = ring.nodes

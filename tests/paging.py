@@ -24,7 +24,7 @@ from durable_node import Node
 from durable_snapshot import limit_files
 from resp_client import Error
 from slow_disk import slow_reads
-from tally import ALLOWANCE, require, same
+from tally import ALLOWANCE, heavy, require, same
 
 MEMORY = 24 << 20
 LIMIT = ["--memory-maxmemory", str(MEMORY)]
@@ -338,6 +338,7 @@ def writes_go_on_while_a_collection_is_compacted():
     require(held < len(waits) / 10, "%d of %d waited" % (held, len(waits)))
 
 
+@heavy
 def a_compaction_pushes_nothing_out_of_memory():
     """Writes would wait for that, and be refused when nothing is left to go."""
     options = ["--memory-maxmemory", "96mb", "--storage-buffer", "1mb"]

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/quick_run.h"
 #include "tests/replica_node.h"
 
 namespace dyno::plain_string_test {
@@ -95,7 +96,7 @@ struct Pair {
 };
 
 TEST_CASE("the shortcut gives the frames, states, versions and conflicts of the general rules") {
-  for (uint32_t seed = 0; seed < 100; ++seed) {
+  for (uint32_t seed = 0; seed < seeds_of(100); ++seed) {
     Pair fast(true);
     Pair general(false);
     fast.random = general.random = std::mt19937(seed);

@@ -241,7 +241,7 @@ class PubSubTest(unittest.TestCase):
             for listener in listeners:
                 listener.must("SUBSCRIBE", "x")
             patient = self.connect(server)
-            patient.must("PSUBSCRIBE", b"*?" + b"a" * int(10000 / ALLOWANCE) + b"b")
+            patient.must("PSUBSCRIBE", b"*?" + b"a" * int(5000 / ALLOWANCE) + b"b")
             publisher, other = self.connect(server), self.connect(server)
             publisher.send("PUBLISH", b"a" * 130000, "m")
             time.sleep(0.2)

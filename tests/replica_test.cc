@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/quick_run.h"
 #include "tests/replica_storm.h"
 
 namespace dyno::replica_test {
@@ -16,7 +17,7 @@ namespace {
 
 TEST_CASE("replicas under random writes") {
   constexpr int kSteps = 300;
-  for (uint32_t seed = 1; seed <= 60; ++seed) {
+  for (uint32_t seed = 1; seed <= seeds_of(60); ++seed) {
     CAPTURE(seed);
     ReplicaStorm storm(seed, 2 + static_cast<int>(seed % 2));
     for (int i = 0; i < kSteps; ++i) storm.step();

@@ -25,7 +25,7 @@ Words words_of(const RequestParser& parser) {
 // Gives the parser a copy of exactly `bytes`, so that a sanitizer sees any read beyond them.
 Status parse_exactly(RequestParser& parser, std::string_view bytes, const RequestLimits& limits,
                      std::unique_ptr<char[]>* copy) {
-  auto fresh = std::make_unique<char[]>(bytes.size());
+  auto fresh = std::make_unique_for_overwrite<char[]>(bytes.size());
   bytes.copy(fresh.get(), bytes.size());
   Status status = parser.parse({fresh.get(), bytes.size()}, limits);
   *copy = std::move(fresh);

@@ -59,6 +59,7 @@ class CacheTest(unittest.TestCase):
                     time.sleep(0.15)
                 self.assertEqual(client.must("DBSIZE"), 4000)
 
+    @heavy
     def test_counters_are_evicted_a_few_at_a_time(self):
         for command in ("INCR",), ("HINCRBY", "f", 1):
             with Ring(racks=2, options=LRU) as ring, ring.client(ring.nodes[0]) as client:
@@ -99,6 +100,7 @@ class CacheTest(unittest.TestCase):
             ring.await_settled()
             self.assertEqual(client.must("EXISTS", *orders), len(orders))
 
+    @heavy
     def test_counters_that_expire_are_not_taken_for_a_backlog(self):
         with Ring(options=LRU) as ring, ring.client(ring.nodes[0]) as client:
             client.pipeline([("INCR", "counter"), ("PEXPIRE", "counter", 100)])
@@ -127,6 +129,7 @@ class CacheTest(unittest.TestCase):
             evicted = int(resp_client.info(client, "stats")["evicted_keys"]) - before
             self.assertLess(evicted * 1000, MEMORY / 4)
 
+    @heavy
     def test_buffers_that_a_node_had_before_its_standby_displace_nothing(self):
         options = ["--memory-maxmemory=%d" % (3 * MEMORY), "--storage-mode=durable"]
         with DiskRing(options=options) as ring:
@@ -178,6 +181,7 @@ class CacheTest(unittest.TestCase):
             # Its first command, since any makes it look for room.
             self.assertGreater(ring.cold_keys(ring.nodes[1]), 0)
 
+    @heavy
     def test_values_that_come_back_from_disk_evict_no_sessions(self):
         sessions = ["session%d" % i for i in range(500)]
         with ColdRing("durable", ["--memory-maxmemory-policy=volatile-lru"], racks=2) as ring:

@@ -173,6 +173,7 @@ class LargeTest(unittest.TestCase):
                         load.end()
             ring.await_true("waited", lambda: ring.figure(ring.nodes[0], AWAITED) > 0)
 
+    @heavy
     def test_a_node_that_stood_still_is_not_buried_in_questions(self):
         """Thousands of reads have asked it meanwhile, and none may cost it all of the key."""
         with Ring(options=QUORUM) as ring:
@@ -257,6 +258,7 @@ class LargeTest(unittest.TestCase):
                 ring.await_true("it goes on", lambda: client.call("STRLEN", "value") == 1 << 20)
             self.assertEqual([node.process.poll() for node in ring.nodes], [None] * 6)
 
+    @heavy
     def test_requests_that_go_together_do_not_add_up_without_bound(self):
         """Their replies would not fit into one message, and the link would be closed."""
         size, count = 40 << 20, 30

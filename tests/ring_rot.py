@@ -53,6 +53,7 @@ class RotTest(unittest.TestCase):
                     ring.send_to_disk(node, len(values))
                     self.assertEqual(client.must("GET", key), values[key])
 
+    @heavy
     def test_so_is_a_list_with_a_damaged_page(self):
         items = [os.urandom(2000) for _ in range(40_000)]
         with ColdRing("spill", racks=2) as ring, ring.client(ring.nodes[0]) as client:

@@ -177,6 +177,7 @@ class RingSpillTest(unittest.TestCase):
     def test_durable(self):
         self.several_times_memory("durable")
 
+    @heavy
     def test_paged_collections(self):
         """Changed and read through every node while they are mostly on disk, and then copied to a
         node that has lost them."""

@@ -17,6 +17,7 @@
 #include "engine/types/set.h"
 #include "engine/value.h"
 #include "tests/engine_client.h"
+#include "tests/quick_run.h"
 #include "tests/recorded_effects.h"
 
 namespace dyno::set_test {
@@ -305,7 +306,7 @@ TEST_CASE_FIXTURE(Sets, "encodings of stored results") {
 }
 
 TEST_CASE_FIXTURE(Sets, "intersections, unions and differences of random sets") {
-  for (uint64_t seed = 1; seed <= 300; ++seed) {
+  for (uint64_t seed = 1; seed <= seeds_of(300); ++seed) {
     std::mt19937_64 random(seed);
     std::vector<std::set<std::string>> model(4);
     Strings names;

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/quick_run.h"
 #include "tests/replica_node.h"
 
 namespace dyno::slot_digest_test {
@@ -122,7 +123,7 @@ class History {
 TEST_CASE("a slot's digest is that of its keys after each step") {
   constexpr uint32_t kSeeds = 300;
   constexpr int kStepsEach = 80;
-  for (uint32_t seed = 1; seed <= kSeeds; ++seed) {
+  for (uint32_t seed = 1; seed <= seeds_of(kSeeds); ++seed) {
     History history(seed);
     bool is_right = true;
     for (int i = 0; i < kStepsEach && is_right; ++i) is_right = history.step();

@@ -28,6 +28,7 @@
 #include "tests/command_storm.h"
 #include "tests/engine_client.h"
 #include "tests/engine_families.h"
+#include "tests/quick_run.h"
 #include "tests/random_command.h"
 #include "tests/replica_node.h"
 
@@ -224,11 +225,11 @@ const std::string kLong(100, 'x');
 }  // namespace
 
 TEST_CASE("any command finds values that are kept as the state of their keys") {
-  for (uint32_t seed = 1; seed <= 20; ++seed) run_seed(seed, 1500, /*in_scripts=*/false);
+  for (uint32_t seed = 1; seed <= seeds_of(20); ++seed) run_seed(seed, 1500, /*in_scripts=*/false);
 }
 
 TEST_CASE("so does any command of a script that has written") {
-  for (uint32_t seed = 1; seed <= 10; ++seed) run_seed(seed, 1500, /*in_scripts=*/true);
+  for (uint32_t seed = 1; seed <= seeds_of(10); ++seed) run_seed(seed, 1500, /*in_scripts=*/true);
 }
 
 TEST_CASE("a value is loaded at once although a load of an older state of it pauses") {

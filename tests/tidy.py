@@ -225,10 +225,10 @@ def rule_calls(tree):
     for path, text in tree.items():
         if not is_code(path):
             continue
-        for number, line in enumerate(code_only(text).splitlines(), 1):
-            for pattern, better in BANNED_CALLS.items():
-                if re.search(pattern, line):
-                    yield path, number, "use %s" % better
+        code = code_only(text)
+        for pattern, better in BANNED_CALLS.items():
+            for found in re.finditer(pattern, code):
+                yield path, code.count("\n", 0, found.start()) + 1, "use %s" % better
 
 
 def rule_includes(tree):
