@@ -323,14 +323,14 @@ def names_that_collide(scene):
     body = b"\x02" + rdb_length(len(names)) + b"".join(b"\x10" + name for name in names)
     client, listener = scene.client(), scene.client()
     restore = ["RESTORE", "set", "0", signed(body + b"\x0a\x00")]
-    began = time.monotonic()
+    began = scene.server.cpu_seconds()
     client.must(*restore)
     client.must("SADD", "other", *names[1:], "a", "b")
     same(client.must("ZDIFF", 2, "other", "set"), [b"a", b"b"])
     listener.send("SUBSCRIBE", *names)
     listener.read_all(len(names))
-    took = time.monotonic() - began
-    in_time(took < 2 * ALLOWANCE, "it took %.1f s" % took)
+    took = scene.server.cpu_seconds() - began
+    in_time(took < 2 * ALLOWANCE, "it took %.1f s of CPU" % took)
 
 
 @rows("C32")
