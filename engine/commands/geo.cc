@@ -93,7 +93,8 @@ void geoadd(Context& c) {
   std::vector<double> scores(count);
   for (size_t i = 0; i < count; ++i) {
     Point point;
-    if (!read_point(c, first + 3 * i, &point)) return;
+    const std::string error = read_point(c.args.subspan(first + 3 * i), &point);
+    if (!error.empty()) return c.error(error);
     scores[i] = static_cast<double>(geohash::encode(point));
   }
   Key key(c, c.args[1], Key::Use::kWrite);
@@ -121,7 +122,8 @@ void geoadd(Context& c) {
 void geodist(Context& c) {
   double unit_m = 1;
   if (c.args.size() > 5) return c.error(errors::kSyntax);
-  if (c.args.size() == 5 && !read_unit(c, c.args[4], &unit_m)) return;
+  const std::string error = c.args.size() == 5 ? read_unit(c.args[4], &unit_m) : std::string();
+  if (!error.empty()) return c.error(error);
   Key key(c, c.args[1], Key::Use::kRead);
   if (!key.allows(Type::kZSet)) return;
   ZSetView set(key);
@@ -219,10 +221,13 @@ void search_with(Context& c, SearchKind kind, bool may_store) {
   std::vector<Place> places;
   size_t kept = 0;
   {
-    Key source(c, c.args[kind == SearchKind::kSearchStore ? 2 : 1], Key::Use::kRead);
+    Key source(c, c.args[search.source_index()], Key::Use::kRead);
     if (!source.allows(Type::kZSet)) return;
     ZSetView set(source);
-    if (!search.read(c, set, source.exists())) return;
+    GeoSearch::ScoreOf score_of;
+    if (source.exists()) score_of = [&set](std::string_view member) { return set.score(member); };
+    const std::string error = search.read(c.args, score_of);
+    if (!error.empty()) return c.error(error);
     if (source.exists()) places = find_places(search, set, &members);
   }
   kept = places.size();

@@ -3,8 +3,7 @@
 
 #include <cstdio>
 
-#include "engine/context.h"
-#include "engine/types/zset.h"
+#include "engine/errors.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
 
@@ -14,61 +13,50 @@ namespace {
 using geohash::Point;
 using geohash::Shape;
 
-bool read_length(Context& c, std::string_view text, std::string_view error, double* value) {
-  std::optional<double> length = parse_double(text);
-  if (!length) {
-    c.error(error);
-    return false;
-  }
-  *value = *length;
-  return true;
+Args take_arguments(size_t count, Args* rest) {
+  const Args taken = rest->first(count);
+  *rest = rest->subspan(count);
+  return taken;
 }
 
-// "radius unit" at argument `at`.
-bool read_circle(Context& c, size_t at, Shape* shape) {
-  double radius;
-  if (!read_length(c, c.args[at], "ERR need numeric radius", &radius)) return false;
-  if (radius < 0) {
-    c.error("ERR radius cannot be negative");
-    return false;
-  }
+// radius unit
+std::string read_circle(Args args, Shape* shape) {
+  const std::optional<double> radius = parse_double(args[0]);
+  if (!radius) return "ERR need numeric radius";
+  if (*radius < 0) return "ERR radius cannot be negative";
   shape->is_box = false;
-  shape->radius = radius;
-  return read_unit(c, c.args[at + 1], &shape->unit_m);
+  shape->radius = *radius;
+  return read_unit(args[1], &shape->unit_m);
 }
 
-// "width height unit" at argument `at`.
-bool read_box(Context& c, size_t at, Shape* shape) {
-  if (!read_length(c, c.args[at], "ERR need numeric width", &shape->width)) return false;
-  if (!read_length(c, c.args[at + 1], "ERR need numeric height", &shape->height)) return false;
-  if (shape->width < 0 || shape->height < 0) {
-    c.error("ERR height or width cannot be negative");
-    return false;
-  }
+// width height unit
+std::string read_box(Args args, Shape* shape) {
+  const std::optional<double> width = parse_double(args[0]);
+  const std::optional<double> height = parse_double(args[1]);
+  if (!width) return "ERR need numeric width";
+  if (!height) return "ERR need numeric height";
+  if (*width < 0 || *height < 0) return "ERR height or width cannot be negative";
   shape->is_box = true;
-  return read_unit(c, c.args[at + 2], &shape->unit_m);
+  shape->width = *width;
+  shape->height = *height;
+  return read_unit(args[2], &shape->unit_m);
 }
 
 }  // namespace
 
-bool read_point(Context& c, size_t at, Point* point) {
-  for (size_t i = 0; i < 2; ++i) {
-    std::optional<double> value = parse_double(c.args[at + i]);
-    if (!value) {
-      c.error(errors::kNotFloat);
-      return false;
-    }
-    (i == 0 ? point->longitude : point->latitude) = *value;
-  }
-  if (geohash::is_valid(*point)) return true;
+std::string read_point(Args args, Point* point) {
+  const std::optional<double> longitude = parse_double(args[0]);
+  const std::optional<double> latitude = parse_double(args[1]);
+  if (!longitude || !latitude) return std::string(errors::kNotFloat);
+  *point = {*longitude, *latitude};
+  if (geohash::is_valid(*point)) return {};
   char text[800];
-  std::snprintf(text, sizeof(text), "ERR invalid longitude,latitude pair %f,%f", point->longitude,
-                point->latitude);
-  c.error(text);
-  return false;
+  std::snprintf(text, sizeof(text), "ERR invalid longitude,latitude pair %f,%f", *longitude,
+                *latitude);
+  return text;
 }
 
-bool read_unit(Context& c, std::string_view text, double* metres) {
+std::string read_unit(std::string_view text, double* metres) {
   if (is_word(text, "M")) {
     *metres = 1;
   } else if (is_word(text, "KM")) {
@@ -78,55 +66,58 @@ bool read_unit(Context& c, std::string_view text, double* metres) {
   } else if (is_word(text, "MI")) {
     *metres = 1609.34;
   } else {
-    c.error("ERR unsupported unit provided. please use M, KM, FT, MI");
-    return false;
+    return "ERR unsupported unit provided. please use M, KM, FT, MI";
   }
-  return true;
+  return {};
 }
 
 // Takes a member's location as the centre.
-bool GeoSearch::read_centre(Context& c, const ZSetView& set, size_t at) {
-  std::optional<double> score = set.score(c.args[at]);
-  if (!score) {
-    c.error("ERR could not decode requested zset member");
-    return false;
-  }
+std::string GeoSearch::read_centre(std::string_view member, const ScoreOf& score_of) {
+  const std::optional<double> score = score_of(member);
+  if (!score) return "ERR could not decode requested zset member";
   shape.centre = geohash::decode_score(*score);
-  return true;
+  return {};
 }
 
-bool GeoSearch::read_search_option(Context& c, const ZSetView& set, bool exists, size_t* at) {
-  std::string_view word = c.args[*at];
-  size_t behind = c.args.size() - *at - 1;
-  if (behind >= 1 && is_word(word, "FROMMEMBER") && !from_point) {
-    // Without a source, the other options are still checked.
-    if (exists && !read_centre(c, set, *at + 1)) return false;
+// What comes between the source's key and the options.
+std::string GeoSearch::read_fixed(Args* rest, const ScoreOf& score_of) {
+  if (is_search()) return {};
+  const Args fixed = take_arguments(kind == Kind::kRadius ? 4 : 3, rest);
+  if (kind == Kind::kRadiusMember && !score_of) return {};
+  const std::string error =
+      kind == Kind::kRadius ? read_point(fixed, &shape.centre) : read_centre(fixed[0], score_of);
+  return error.empty() ? read_circle(fixed.last(2), &shape) : error;
+}
+
+std::string GeoSearch::read_search_option(Args* rest, const ScoreOf& score_of) {
+  const std::string_view word = take_arguments(1, rest)[0];
+  if (!rest->empty() && is_word(word, "FROMMEMBER") && !from_point) {
     from_member = true;
-    *at += 1;
-  } else if (behind >= 2 && is_word(word, "FROMLONLAT") && !from_member) {
-    if (!read_point(c, *at + 1, &shape.centre)) return false;
-    from_point = true;
-    *at += 2;
-  } else if (behind >= 2 && is_word(word, "BYRADIUS") && !by_box) {
-    if (!read_circle(c, *at + 1, &shape)) return false;
-    by_radius = true;
-    *at += 2;
-  } else if (behind >= 3 && is_word(word, "BYBOX") && !by_radius) {
-    if (!read_box(c, *at + 1, &shape)) return false;
-    by_box = true;
-    *at += 3;
-  } else if (kind == Kind::kSearchStore && is_word(word, "STOREDIST")) {
-    stores_distance = true;
-  } else {
-    c.error(errors::kSyntax);
-    return false;
+    const std::string_view member = take_arguments(1, rest)[0];
+    // Without a source, the other options are still checked.
+    return score_of ? read_centre(member, score_of) : std::string();
   }
-  return true;
+  if (rest->size() >= 2 && is_word(word, "FROMLONLAT") && !from_member) {
+    from_point = true;
+    return read_point(take_arguments(2, rest), &shape.centre);
+  }
+  if (rest->size() >= 2 && is_word(word, "BYRADIUS") && !by_box) {
+    by_radius = true;
+    return read_circle(take_arguments(2, rest), &shape);
+  }
+  if (rest->size() >= 3 && is_word(word, "BYBOX") && !by_radius) {
+    by_box = true;
+    return read_box(take_arguments(3, rest), &shape);
+  }
+  if (kind != Kind::kSearchStore || !is_word(word, "STOREDIST"))
+    return std::string(errors::kSyntax);
+  stores_distance = true;
+  return {};
 }
 
-bool GeoSearch::read_option(Context& c, const ZSetView& set, bool exists, size_t* at) {
-  std::string_view word = c.args[*at];
-  size_t behind = c.args.size() - *at - 1;
+std::string GeoSearch::read_option(Args* rest, const ScoreOf& score_of) {
+  const std::string_view word = rest->front();
+  const bool has_value = rest->size() > 1;
   if (is_word(word, "WITHDIST")) {
     with_distance = true;
   } else if (is_word(word, "WITHHASH")) {
@@ -139,72 +130,48 @@ bool GeoSearch::read_option(Context& c, const ZSetView& set, bool exists, size_t
     sort = Sort::kAscending;
   } else if (is_word(word, "DESC")) {
     sort = Sort::kDescending;
-  } else if (behind >= 1 && is_word(word, "COUNT")) {
-    std::optional<int64_t> value = parse_int64(c.args[++*at]);
-    if (!value || *value <= 0) {
-      c.error(value ? "ERR COUNT must be > 0" : errors::kNotInteger);
-      return false;
-    }
+  } else if (has_value && is_word(word, "COUNT")) {
+    const std::optional<int64_t> value = parse_int64(take_arguments(2, rest)[1]);
+    if (!value) return std::string(errors::kNotInteger);
     count = *value;
-  } else if (may_store && behind >= 1 && (is_word(word, "STORE") || is_word(word, "STOREDIST"))) {
+    return count > 0 ? "" : "ERR COUNT must be > 0";
+  } else if (may_store && has_value && (is_word(word, "STORE") || is_word(word, "STOREDIST"))) {
     stores = true;
     stores_distance = is_word(word, "STOREDIST");
-    destination = c.args[++*at];
-  } else if (is_search()) {
-    return read_search_option(c, set, exists, at);
+    destination = take_arguments(2, rest)[1];
+    return {};
   } else {
-    c.error(errors::kSyntax);
-    return false;
+    return is_search() ? read_search_option(rest, score_of) : std::string(errors::kSyntax);
   }
-  return true;
+  *rest = rest->subspan(1);
+  return {};
 }
 
-bool GeoSearch::read_options(Context& c, const ZSetView& set, bool exists, size_t at) {
-  for (; at < c.args.size(); ++at) {
-    if (!read_option(c, set, exists, &at)) return false;
-  }
-  return judge(c);
-}
-
-bool GeoSearch::judge(Context& c) const {
-  auto refuse = [&](std::string text) {
-    c.error(text);
-    return false;
-  };
-  bool is_store = kind == Kind::kSearchStore;
+std::string GeoSearch::judge(std::string_view command) const {
   if (stores && (with_distance || with_hash || with_point)) {
-    return refuse(std::string("ERR ") +
-                  (is_store ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS") +
-                  " is not compatible with WITHDIST, WITHHASH and WITHCOORD options");
+    return std::string("ERR ") +
+           (kind == Kind::kSearchStore ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS") +
+           " is not compatible with WITHDIST, WITHHASH and WITHCOORD options";
   }
   if (is_search() && !from_member && !from_point) {
-    return refuse("ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for " +
-                  std::string(c.args[0]));
+    return "ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for " +
+           std::string(command);
   }
   if (is_search() && !by_radius && !by_box) {
-    return refuse("ERR exactly one of BYRADIUS and BYBOX can be specified for " +
-                  std::string(c.args[0]));
+    return "ERR exactly one of BYRADIUS and BYBOX can be specified for " + std::string(command);
   }
-  if (any && count == 0) return refuse("ERR the ANY argument requires COUNT argument");
-  return true;
+  return any && count == 0 ? "ERR the ANY argument requires COUNT argument" : "";
 }
 
-bool GeoSearch::read(Context& c, const ZSetView& set, bool exists) {
-  switch (kind) {
-    case Kind::kRadius:
-      return read_point(c, 2, &shape.centre) && read_circle(c, 4, &shape) &&
-             read_options(c, set, exists, 6);
-    case Kind::kRadiusMember:
-      if (exists && (!read_centre(c, set, 2) || !read_circle(c, 3, &shape))) return false;
-      return read_options(c, set, exists, 5);
-    case Kind::kSearch:
-      return read_options(c, set, exists, 2);
-    case Kind::kSearchStore:
-      stores = true;
-      destination = c.args[1];
-      return read_options(c, set, exists, 3);
+std::string GeoSearch::read(Args args, const ScoreOf& score_of) {
+  if (kind == Kind::kSearchStore) {
+    stores = true;
+    destination = args[1];
   }
-  __builtin_unreachable();
+  Args rest = args.subspan(source_index() + 1);
+  std::string error = read_fixed(&rest, score_of);
+  while (error.empty() && !rest.empty()) error = read_option(&rest, score_of);
+  return error.empty() ? judge(args[0]) : error;
 }
 
 }  // namespace dyno

@@ -2,29 +2,33 @@
 //
 // Reads the arguments of the geo commands: points, units, and searches around a point, in the
 // grammars of GEORADIUS, GEORADIUSBYMEMBER, GEOSEARCH and GEOSEARCHSTORE. Invalid arguments give
-// the same errors as in Redis, checked in the same order.
+// the same errors as in Redis, checked in the same order. All functions return the error, which is
+// empty for valid arguments.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
 #include <string_view>
 
 #include "engine/commands/geohash.h"
+#include "engine/session.h"
 
 namespace dyno {
 
-struct Context;
-class ZSetView;
-
-// Reads longitude and latitude at argument `at`. Replies with the error if it returns false.
-[[nodiscard]] bool read_point(Context& c, size_t at, geohash::Point* point);
-// Reads a unit as its length in metres. Replies with the error if it returns false.
-[[nodiscard]] bool read_unit(Context& c, std::string_view text, double* metres);
+// The first two arguments, as longitude and latitude.
+[[nodiscard]] std::string read_point(Args args, geohash::Point* point);
+// A unit, as its length in metres.
+[[nodiscard]] std::string read_unit(std::string_view text, double* metres);
 
 struct GeoSearch {
   enum class Sort : uint8_t { kNone, kAscending, kDescending };
   // The search commands, by how they specify the centre and what they may store.
   enum class Kind : uint8_t { kRadius, kRadiusMember, kSearch, kSearchStore };
+  // Looks a member up in the source; null if the source does not exist.
+  using ScoreOf = std::function<std::optional<double>(std::string_view member)>;
 
   Kind kind;
   bool may_store = false;  // GEORADIUS and GEORADIUSBYMEMBER take STORE.
@@ -46,16 +50,18 @@ struct GeoSearch {
   [[nodiscard]] bool is_search() const {
     return kind == Kind::kSearch || kind == Kind::kSearchStore;
   }
-  // Reads the arguments of a command of this kind. `set` is the source, `exists` says whether it
-  // exists. Replies with the error if it returns false.
-  [[nodiscard]] bool read(Context& c, const ZSetView& set, bool exists);
+  // Of the source's key, among the arguments.
+  [[nodiscard]] size_t source_index() const { return kind == Kind::kSearchStore ? 2 : 1; }
+  // Reads the arguments of a command of this kind.
+  [[nodiscard]] std::string read(Args args, const ScoreOf& score_of);
 
  private:
-  [[nodiscard]] bool read_centre(Context& c, const ZSetView& set, size_t at);
-  [[nodiscard]] bool read_options(Context& c, const ZSetView& set, bool exists, size_t at);
-  [[nodiscard]] bool read_option(Context& c, const ZSetView& set, bool exists, size_t* at);
-  [[nodiscard]] bool read_search_option(Context& c, const ZSetView& set, bool exists, size_t* at);
-  [[nodiscard]] bool judge(Context& c) const;
+  [[nodiscard]] std::string read_centre(std::string_view member, const ScoreOf& score_of);
+  // These three take what they have read off the front of `rest`.
+  [[nodiscard]] std::string read_fixed(Args* rest, const ScoreOf& score_of);
+  [[nodiscard]] std::string read_option(Args* rest, const ScoreOf& score_of);
+  [[nodiscard]] std::string read_search_option(Args* rest, const ScoreOf& score_of);
+  [[nodiscard]] std::string judge(std::string_view command) const;
 };
 
 }  // namespace dyno
