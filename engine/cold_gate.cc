@@ -38,7 +38,7 @@ void for_each_key(const CommandSpec& spec, Args args, Visit&& visit) {
 }
 
 // What the running command needs of a paged value; all, if none of its arguments names the key.
-Reach reach_of(const Context& context, std::optional<size_t> index, Entry* paged) {
+Reach reach_of(Context& context, std::optional<size_t> index, Entry* paged) {
   Reach reach(paged);
   if (!index) {
     reach.add_all();
@@ -46,8 +46,8 @@ Reach reach_of(const Context& context, std::optional<size_t> index, Entry* paged
   }
   // An expired key is removed on sight.
   if (paged->has_deadline() && paged->deadline() <= context.now_ms) return reach;
-  add_command({*context.spec, context.args, *index, context.executor.recorder() != nullptr},
-              &reach);
+  const bool is_recorded = context.executor.recorder() != nullptr;
+  add_command({*context.spec, context.args, *index, is_recorded, &context}, &reach);
   return reach;
 }
 
@@ -174,9 +174,12 @@ bool ColdGate::holds_command(Context& context, int db, bool awaits_pages) {
 bool ColdGate::read_now(Context& context) {
   if (!keyspace_.has_chilled()) return true;
   if (refuses_lost(context)) return false;
-  for_each_key(*context.spec, context.args, [&](size_t index) {
-    (void)read_key(context, context.args[index], context.db, index);
-  });
+  for (bool has_all = false; !has_all && !context.failed;) {
+    has_all = true;
+    for_each_key(*context.spec, context.args, [&](size_t index) {
+      has_all &= read_key(context, context.args[index], context.db, index);
+    });
+  }
   return !context.failed;
 }
 
@@ -212,7 +215,7 @@ bool ColdGate::read_key(Context& context, std::string_view name, int db,
     if (const std::string_view refusal = pager.refusal(reach, context.in_exec); !refusal.empty()) {
       refuse(context, refusal);
     } else if (reach.missing() == 0 && pager.admit(reach)) {
-      return true;
+      return !reach.is_undecided();
     } else if (context.in_exec && cold_.is_far_over()) {
       refuse(context, kTooMany);
     } else if (const std::string failure = pager.read_now(reach); !failure.empty()) {

@@ -57,7 +57,7 @@ class ColdGate {
   [[nodiscard]] bool refuses_lost(Context& context);
   [[nodiscard]] bool holds_pages(Context& context, const Reach& reach);
   // As read_now(), for one key. Of a paged value, the pages that the command needs for that
-  // argument or, without one, all.
+  // argument or, without one, all. Also false if another key has to be read before that is known.
   [[nodiscard]] bool read_key(Context& context, std::string_view name, int db,
                               std::optional<size_t> index);
   // The same, but leaves a paged value as it is.

@@ -38,15 +38,18 @@ struct Context {
   Args args;           // args[0] is the command's name; for a subcommand, its container's.
   int64_t now_ms = 0;  // Unix time; the same for all commands of a transaction.
   int db = 0;          // Physical database of the session at the time.
+  // Its number in a transaction or script, from 1 on; these have that of the command at hand.
+  uint32_t ordinal = 0;
   EffectRecorder* effects = nullptr;
-  bool in_exec = false;      // Part of EXEC: a blocking command answers as if timed out.
-  bool in_script = false;    // Called by a script; in_exec then, too.
-  bool holds_all = false;    // Every slot is locked by this command.
-  bool no_touch = false;     // Its accesses do not update keys' clocks.
-  bool failed = false;       // An error reply was given.
-  LockSet* locks = nullptr;  // For commands that may lock more slots.
-  bool begins_anew = false;  // To be run again under all locks; nothing has changed.
-  bool replaces = false;     // The key that it creates replaces one of the same name.
+  bool in_exec = false;        // Part of EXEC: a blocking command answers as if timed out.
+  bool in_script = false;      // Called by a script; in_exec then, too.
+  bool may_run_again = false;  // Its script may yet begin anew.
+  bool holds_all = false;      // Every slot is locked by this command.
+  bool no_touch = false;       // Its accesses do not update keys' clocks.
+  bool failed = false;         // An error reply was given.
+  LockSet* locks = nullptr;    // For commands that may lock more slots.
+  bool begins_anew = false;    // To be run again under all locks; nothing has changed.
+  bool replaces = false;       // The key that it creates replaces one of the same name.
   // Hash of the first key, made by the executor.
   std::string_view hashed_key;
   KeyHash hashed{};

@@ -368,8 +368,10 @@ bool Executor::queue_lacks_values(Context& exec, const LockSet& locks) {
     return queued.spec->name == "SELECT" || queued.spec->name == "SWAPDB" ||
            (queued.spec->flags & kRunsScript) != 0;
   });
+  uint32_t ordinal = 0;
   for (const QueuedCommand& queued : queue) {
     Context context{*this, keyspace_, limits_, exec.session, exec.reply};
+    context.ordinal = ++ordinal;
     context.spec = queued.spec;
     context.args = queued.args;
     context.now_ms = exec.now_ms;
@@ -404,6 +406,7 @@ bool Executor::run_queue(Context& exec) {
   } else {
     exec.reply.array(session.queue.size());
     for (const QueuedCommand& queued : session.queue) {
+      ++exec.ordinal;
       exec.reply.set_version(session.protocol);
       constexpr auto kWhen = Permissions::When::kInExec;
       const std::string refusal = permission_error(session, *queued.spec, queued.args, kWhen);
@@ -430,6 +433,8 @@ void Executor::run_inside(const Context& outer, const CommandSpec& spec, Args ar
   context.effects = outer.effects;
   context.in_exec = true;
   context.in_script = (outer.spec->flags & kRunsScript) != 0;
+  context.may_run_again = context.in_script && !outer.in_exec;
+  context.ordinal = outer.ordinal;
   context.holds_all = outer.locks->all;
   context.locks = outer.locks;
   context.no_touch = outer.session.no_touch;
@@ -454,6 +459,7 @@ bool Executor::lacks_values_inside(const Context& outer, const CommandSpec& spec
   context.spec = &spec;
   context.args = args;
   context.now_ms = outer.now_ms;
+  context.ordinal = outer.ordinal;
   return cold_gate_->holds_command(context, keyspace_.physical_db(outer.session.db), awaits_pages);
 }
 

@@ -18,6 +18,7 @@ namespace dyno {
 
 struct CommandSpec;
 struct Waiter;
+class Draws;
 class Permissions;
 using Args = std::span<const std::string_view>;
 
@@ -54,7 +55,8 @@ struct Attempts {
   uint32_t disk_asks = 0;  // So many of them have ended with a request to the disk.
   // MONITOR and the statistics know of so many commands: itself and, of a script, its first ones.
   uint32_t told_commands = 0;
-  uint64_t disk_turn = 0;  // See ColdKeys::want().
+  uint64_t disk_turn = 0;        // See ColdKeys::want().
+  std::shared_ptr<Draws> draws;  // Null until something is drawn from a paged value.
 };
 
 struct Session {

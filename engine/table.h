@@ -255,16 +255,14 @@ class Table {
   // bits.
   template <class Draw>
   [[nodiscard]] uint64_t* random(Draw&& draw) const {
-    if (empty()) return nullptr;
-    for (;;) {
-      uint64_t bits = draw();
-      const TableSegment& segment = segment_for(static_cast<uint32_t>(bits));
-      if (segment.count == 0) continue;
-      // A few nodes in a wide segment must not get all the draws that fall there.
-      const uint32_t words = segment.groups * TableSegment::kGroupWords;
-      const uint64_t index = ((bits >> 32) * std::max(words, size() >> segment.depth)) >> 32;
-      if (index < words && segment.words[index] != 0) return segment.words + index;
-    }
+    return random_among(size(), draw);
+  }
+  // The same, and as fair if the nodes crowd into some stretches of positions. Takes as many draws
+  // as the table could hold nodes for each one that it has.
+  template <class Draw>
+  [[nodiscard]] uint64_t* random_of_uneven(Draw&& draw) const {
+    constexpr uint32_t kWordsMax = TableSegment::kGroupsMax * TableSegment::kGroupWords;
+    return random_among(is_directory() ? kWordsMax << directory()->depth : size(), draw);
   }
 
   // Takes over everything that `other` holds; this table is empty before.
@@ -340,6 +338,20 @@ class Table {
       return const_cast<TableSegment&>(root_);
     Directory* d = directory();
     return *d->segments[position >> (32 - d->depth)];
+  }
+  // Draws as if there were so many `places`, spread evenly over the positions.
+  template <class Draw>
+  [[nodiscard]] uint64_t* random_among(uint32_t places, Draw& draw) const {
+    if (empty()) return nullptr;
+    for (;;) {
+      uint64_t bits = draw();
+      const TableSegment& segment = segment_for(static_cast<uint32_t>(bits));
+      if (segment.count == 0) continue;
+      // A few nodes in a wide segment must not get all the draws that fall there.
+      const uint32_t words = segment.groups * TableSegment::kGroupWords;
+      const uint64_t index = ((bits >> 32) * std::max(words, places >> segment.depth)) >> 32;
+      if (index < words && segment.words[index] != 0) return segment.words + index;
+    }
   }
   [[nodiscard]] static uint64_t make_word(uint32_t tag, Node* node, uint64_t flags) {
     return (uint64_t{tag} << 48) | reinterpret_cast<uint64_t>(node) | flags;

@@ -19,7 +19,7 @@ protocol_tests = [
 ]
 engine_tests = [
   'adoption', 'bitmap', 'blocking', 'brief_record', 'btree', 'clock_sweep', 'cold_gate',
-  'compactor', 'counter_map', 'delta', 'delta_fold', 'delta_laws', 'delta_refusal', 'dump',
+  'compactor', 'counter_map', 'delta', 'delta_fold', 'delta_laws', 'delta_refusal', 'draws', 'dump',
   'effects', 'element_stamps', 'entry', 'evictor', 'executor', 'expirer', 'expiry', 'fact_order',
   'field_merge', 'field_search', 'flush_map', 'frame_cut', 'frame_order', 'generic', 'geo',
   'gone_items', 'hash', 'hyperloglog', 'inline_counter', 'inline_record', 'item_ids', 'key_collect',

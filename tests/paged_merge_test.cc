@@ -309,6 +309,52 @@ TEST_CASE("that limit stops no script or transaction half way") {
   CHECK(pair.there("RPUSH list new").starts_with("-OOM on a ring"));
 }
 
+TEST_CASE("a small set is read before the pages in which its members are looked up") {
+  const std::string write = "EVAL \"redis.call('SET', 'a', 1) return redis.call('SINTERCARD', 2, ";
+  for (const bool is_paged : {false, true}) {
+    for (const std::string& line :
+         {std::string("SINTERCARD 2 set few"), std::string("SINTERSTORE set set few"),
+          write + "'set', 'few')\" 3 a set few", write + "'few', 'set')\" 3 a set few"}) {
+      CAPTURE(line);
+      Pair pair;
+      pair.there("SADD few " + std::string(70, 'x') + " m1 m2 m3 m4 m5 m6 m7 m8 m9");
+      REQUIRE((is_paged ? pair.cold.page("few") : pair.cold.chill("few")));
+      REQUIRE(pair.cold.page_out().empty());
+      CHECK(pair.there(line) == ":9\r\n");
+      CHECK(pair.cold.pager.figures().read <= 12);
+    }
+  }
+}
+
+TEST_CASE("what is popped from a paged set leaves the other replica, too") {
+  Pair pair;
+  for (const char* line : {"SPOP set", "SPOP set 30"}) {
+    REQUIRE(pair.cold.page_out().empty());
+    pair.there(line);
+  }
+  CHECK(pair.cold.pager.figures().read <= 33);
+  for (const ReplicaNode::Written& each : pair.there.written) {
+    REQUIRE(pair.here.receive(each.frame).refused.empty());
+  }
+  CHECK(pair.here("SCARD set") == ":969\r\n");
+  pair.check_equal();
+}
+
+TEST_CASE("a field that has expired is not drawn, if its deadline has come before it") {
+  Pair pair;
+  pair.here("HSET hash late value");
+  pair.here("HPEXPIRE hash 5000 FIELDS 1 late");
+  REQUIRE(pair.here.written.size() == 2);
+  REQUIRE(pair.there.receive(pair.here.written[1].frame).refused.empty());
+  (void)pair.cold.page("hash");
+  REQUIRE(pair.cold.page_out().empty());
+  REQUIRE(pair.there.receive(pair.here.written[0].frame).refused.empty());
+  pair.there.client.now_ms += 6000;
+  for (int i = 0; i < 50; ++i) {
+    REQUIRE(pair.there("HRANDFIELD hash 300 WITHVALUES").find("late") == std::string::npos);
+  }
+}
+
 TEST_CASE("replicas converge while their collections are paged") {
   uint64_t pages = 0;
   for (uint32_t seed = 1; seed <= 9; ++seed) {

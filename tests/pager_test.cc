@@ -18,77 +18,13 @@
 #include "engine/memory.h"
 #include "engine/reclaimer.h"
 #include "tests/cold_storm.h"
-#include "tests/cold_values.h"
+#include "tests/paged_collections.h"
 #include "tests/random_command.h"
 
 namespace dyno::pager_test {
 namespace {
 
 using Words = std::vector<std::string>;
-
-struct PagedEngine {
-  explicit PagedEngine(const Pager::Options& options) : cold(client, nullptr, options) {}
-
-  // Runs until it has run.
-  std::string run(const Words& words) {
-    for (;;) {
-      std::string reply = client.run(words);
-      if (!client.session().awaits_disk) return reply;
-      cold.bring_back_wanted();
-    }
-  }
-  std::string operator()(std::string_view line) {
-    Words words;
-    REQUIRE(split_words(line, &words));
-    return run(words);
-  }
-  [[nodiscard]] Pager::Figures figures() const { return cold.pager.figures(); }
-
-  EngineClient client{engine_families_and_scripts()};
-  ColdValues cold;
-};
-
-// One collection of each type, and the same in an engine without a disk.
-struct Collections {
-  static constexpr int kCount = 3000;
-
-  explicit Collections(int64_t stay_us = 0)
-      : paged({.page = {.elements = 8}, .stay_us = stay_us, .loaded_bytes_min = 0}) {
-    for (int i = 0; i < kCount; ++i) {
-      const std::string n = std::to_string(i);
-      same("HSET hash f" + n + " v" + n);
-      same("SADD set m" + n);
-      same("ZADD zset " + std::to_string(i / 3) + " m" + n);
-      same("ZADD words 0 w" + n);
-      same("RPUSH list " + n);
-    }
-    for (const char* key : {"hash", "set", "zset", "words", "list"}) REQUIRE(paged.cold.page(key));
-    REQUIRE(paged.cold.page_out().empty());
-  }
-
-  void same(const std::string& line) {
-    CAPTURE(line);
-    REQUIRE(paged(line) == plain(line));
-  }
-  // How many pages the command reads when all are away.
-  uint64_t pages_for(const std::string& line) {
-    REQUIRE(paged.cold.page_out().empty());
-    const uint64_t before = paged.figures().read;
-    same(line);
-    return paged.figures().read - before;
-  }
-  void check_equal() {
-    for (const char* line : {"HGETALL hash", "SMEMBERS set"}) {
-      CHECK(leaves_of(paged(line)) == leaves_of(plain(line)));
-    }
-    same("ZRANGE zset 0 -1 WITHSCORES");
-    same("ZRANGE words 0 -1");
-    same("LRANGE list 0 -1");
-  }
-
-  EngineClient plain{engine_families_and_scripts()};
-  PagedEngine paged;
-};
 
 // Random commands on both engines, also while the disk reads and writes.
 class Storm {
@@ -198,7 +134,7 @@ TEST_CASE("any command finds the pages that it needs") {
 }
 
 TEST_CASE("counts, pushes, new scores and what concerns only the key read nothing") {
-  Collections both;
+  PagedCollections both;
   for (const char* line :
        {"HLEN hash", "SCARD set", "ZCARD zset", "LLEN list", "RPUSH list a b", "LPUSH list c",
         "ZADD zset 500.5 new", "ZSCORE zset nobody", "ZCOUNT zset -inf +inf", "ZLEXCOUNT words - +",
@@ -212,7 +148,7 @@ TEST_CASE("counts, pushes, new scores and what concerns only the key read nothin
 }
 
 TEST_CASE("elements and short ranges read only their pages") {
-  Collections both;
+  PagedCollections both;
   for (const char* line :
        {"HGET hash f77", "HEXISTS hash none", "HSET hash f78 other", "HSETNX hash f79 other",
         "HDEL hash f80", "HINCRBY hash n 2", "SISMEMBER set m5", "SADD set new", "SREM set m6",
@@ -241,9 +177,50 @@ TEST_CASE("elements and short ranges read only their pages") {
   both.check_equal();
 }
 
+TEST_CASE("intersections and differences read the pages in which the small set's members lie") {
+  PagedCollections both;
+  both.same("SADD few m7 m2000 other");
+  for (const char* line :
+       {"SINTERCARD 2 set few", "SINTERCARD 3 few set set LIMIT 1", "SINTERSTORE to set few",
+        "SDIFF few set", "SDIFF few none set", "SDIFFSTORE to few set",
+        "ZINTER 2 zset few WITHSCORES", "ZINTERCARD 2 few set",
+        "ZINTERSTORE to 2 few zset WEIGHTS 2 3", "ZDIFF 2 few zset", "ZDIFFSTORE to 2 few set"}) {
+    CAPTURE(std::string(line));
+    CHECK(both.pages_for(line) <= 3);
+  }
+  for (const char* line : {"SINTER set none", "SDIFF none set", "SINTER set list",
+                           "ZINTER 2 zset list", "ZDIFF 2 none zset"}) {
+    CHECK(both.pages_for(line) == 0);
+  }
+  CHECK(both.paged.figures().values == 5);
+  CHECK(both.pages_for("SDIFFSTORE to set few") > 300);
+  both.check_equal();
+}
+
+TEST_CASE("a search for places reads the cells around its centre") {
+  PagedCollections both;
+  for (int i = 0; i < 2500; ++i) {
+    const std::string point = std::to_string(i / 50 - 25) + " " + std::to_string(i % 50 - 25);
+    both.same("GEOADD places " + point + " p" + std::to_string(i));
+  }
+  REQUIRE(both.paged.cold.page("places"));
+  for (const char* line :
+       {"GEOSEARCH places FROMLONLAT 0 0 BYRADIUS 200 km WITHDIST",
+        "GEOSEARCH places FROMMEMBER p1 FROMMEMBER p777 BYBOX 300 500 km ASC COUNT 7",
+        "GEORADIUS_RO places 10 -10 150 km COUNT 3 ANY", "GEORADIUSBYMEMBER_RO places p60 120 km",
+        "GEORADIUS places 20 20 150 km STORE zset", "GEORADIUSBYMEMBER places p9 1 m STOREDIST to",
+        "GEOSEARCH places FROMMEMBER nobody BYRADIUS 1 km", "GEORADIUS_RO places 0 0 9 km STORE to",
+        "GEOSEARCHSTORE places places FROMMEMBER p1200 BYRADIUS 250 km"}) {
+    CAPTURE(std::string(line));
+    CHECK(both.pages_for(line) < 30);
+  }
+  both.same("ZRANGE places 0 -1 WITHSCORES");
+  both.check_equal();
+}
+
 TEST_CASE("collections that are deleted while all their pages are away leave no memory behind") {
   auto make_and_delete = [] {
-    Collections both;
+    PagedCollections both;
     both.same("DEL hash set zset words list");
     both.paged.client.keyspace().reclaimer().finish();
     both.plain.keyspace().reclaimer().finish();
@@ -255,7 +232,7 @@ TEST_CASE("collections that are deleted while all their pages are away leave no 
 }
 
 TEST_CASE("pops read ahead") {
-  Collections both;
+  PagedCollections both;
   for (const char* line :
        {"ZPOPMIN zset", "BZPOPMAX zset 0", "BZMPOP 0 1 zset MAX COUNT 9", "LPOP list",
         "BRPOP list 0", "RPOP list 9", "BLMPOP 0 1 list RIGHT COUNT 9",
@@ -272,7 +249,7 @@ TEST_CASE("pops read ahead") {
 }
 
 TEST_CASE("a scan sees every element once, a few pages at a time") {
-  Collections both;
+  PagedCollections both;
   for (const auto& [command, step] :
        {std::pair{"HSCAN hash ", size_t{2}}, {"SSCAN set ", 1}, {"ZSCAN zset ", 2}}) {
     std::multiset<std::string> seen;
@@ -286,33 +263,33 @@ TEST_CASE("a scan sees every element once, a few pages at a time") {
       cursor = reader.leaves()[0];
       for (size_t i = 1; i < reader.leaves().size(); i += step) seen.insert(reader.leaves()[i]);
     } while (cursor != "0");
-    CHECK(seen.size() == Collections::kCount);
+    CHECK(seen.size() == PagedCollections::kCount);
     CHECK(std::set(seen.begin(), seen.end()).size() == seen.size());
   }
 }
 
 TEST_CASE("a page that was only read leaves without being written") {
-  Collections both;
+  PagedCollections both;
   const uint64_t written = both.paged.figures().written;
   for (int i = 0; i < 2; ++i) CHECK(both.pages_for("LRANGE list 0 999") == 125);
   CHECK(both.paged.figures().written == written);
 }
 
 TEST_CASE("a page stays for the command that has waited for it") {
-  Collections both(/*stay_us=*/1'000'000);
+  PagedCollections both(/*stay_us=*/1'000'000);
   CHECK(both.pages_for("HGET hash f7") == 1);
   CHECK(both.pages_for("HGET hash f7") == 0);
 }
 
 TEST_CASE("pages keep their size while elements are removed, and their records go") {
-  Collections both;
+  PagedCollections both;
   for (const char* key : {"set", "zset", "words"}) both.same("DEL " + std::string(key));
   both.same("LTRIM list 0 0");
-  for (int i = 0; i < Collections::kCount; ++i) {
+  for (int i = 0; i < PagedCollections::kCount; ++i) {
     if (i % 30 != 0) both.same("HDEL hash f" + std::to_string(i));
     if (i % 100 == 99) REQUIRE(both.paged.cold.page_out().empty());
   }
-  CHECK(both.paged.cold.pages.records.size() <= Collections::kCount / 30 / 2);
+  CHECK(both.paged.cold.pages.records.size() <= PagedCollections::kCount / 30 / 2);
   both.check_equal();
   REQUIRE(both.paged.cold.page_out().empty());
   CHECK(both.paged.cold.pages.records.empty());
@@ -336,7 +313,7 @@ TEST_CASE("a list that has become small is ordinary again, however much of it wa
 }
 
 TEST_CASE("a transaction or a script reads what turns out to be missing") {
-  Collections both;
+  PagedCollections both;
   both.same("MULTI");
   both.same("LPOP list 100");
   both.same("HGET hash f7");
@@ -359,7 +336,7 @@ TEST_CASE("a transaction or a script reads what turns out to be missing") {
 }
 
 TEST_CASE("a command whose index moves on to another page whenever it has got one still runs") {
-  Collections both;
+  PagedCollections both;
   Session pusher;
   pusher.authenticated = true;
   std::vector<std::string_view> push = {"LPUSH", "list"};
@@ -378,7 +355,7 @@ TEST_CASE("a command whose index moves on to another page whenever it has got on
 }
 
 TEST_CASE("who waits is served from a paged list that gets the name") {
-  Collections both;
+  PagedCollections both;
   Session waiting;
   waiting.wake = [](const std::shared_ptr<Waiter>&) {};
   const std::vector<std::string_view> words = {"BLPOP", "awaited", "0"};
@@ -391,9 +368,9 @@ TEST_CASE("who waits is served from a paged list that gets the name") {
 }
 
 TEST_CASE("what does not fit into memory is refused, and the rest goes on") {
-  Collections both;
+  PagedCollections both;
   both.paged.client.limits().maxmemory_bytes = 5000;
-  for (const char* line : {"HGETALL hash", "LRANGE list 0 -1", "SPOP set", "DUMP zset"}) {
+  for (const char* line : {"HGETALL hash", "LRANGE list 0 -1", "SPOP set 2000", "DUMP zset"}) {
     CHECK(both.paged(line).starts_with("-OOM the command needs more of this value at once"));
   }
   both.same("HSET hash new value");
@@ -404,7 +381,7 @@ TEST_CASE("what does not fit into memory is refused, and the rest goes on") {
 }
 
 TEST_CASE("a page that cannot be read fails its command, and nothing is lost") {
-  Collections both;
+  PagedCollections both;
   MapPageDisk& disk = both.paged.cold.pages;
   const std::map<uint64_t, std::string> records = disk.records;
   auto check_refused = [&] {

@@ -89,6 +89,11 @@ def use_set(client, draw, steps):
         model.add(member)
         same(client.must("SREM", "set", other), int(other in model))
         model.discard(other)
+        few = {member, other, text(draw.randrange(2 * COUNT))}
+        same(client.pipeline([("DEL", "few"), ("SADD", "few", *few)])[1], len(few))
+        same(set(client.must("SINTER", "set", "few")), few & model)
+        require(set(client.must("SRANDMEMBER", "set", 2)) <= model, "a stranger was drawn")
+        model.remove(client.must("SPOP", "set"))
     require(sorted(scan(client, "SSCAN", "set")) == sorted(model), "the set differs")
 
 

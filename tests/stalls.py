@@ -346,7 +346,7 @@ def large_values_move(outer, mode):
             with stage.probe() as found:
                 began = time.perf_counter()
                 # A command that needs all pages, and does little with them.
-                client.must("HRANDFIELD", "{probe}hash")
+                client.must("HPERSIST", "{probe}hash", "FIELDS", 1, "field:0")
                 took = (time.perf_counter() - began) * 1000
                 field = client.must("HGET", "{probe}hash", "field:%d" % (count - 1))
                 require(field == b"value:%d" % (count - 1), "the field is %r" % field)

@@ -5,10 +5,16 @@
 #include <optional>
 #include <string_view>
 #include <unordered_map>
+#include <vector>
 
+#include "engine/commands/geo_arguments.h"
 #include "engine/commands/zset_query.h"
+#include "engine/paging/draws.h"
 #include "engine/types/element_scan.h"
+#include "engine/types/hash.h"
 #include "engine/types/paged_zset.h"
+#include "engine/types/set_members.h"
+#include "protocol/contains.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
 
@@ -17,6 +23,36 @@ namespace {
 
 using Rule = void (*)(const CommandKey& key, Reach* reach);
 using By = ZSetQuery::By;
+using Search = GeoSearch::Kind;
+
+// To find the pages of more elements one by one would keep the slot locked for too long.
+constexpr uint64_t kPickedMax = 10'000;
+
+// Unions, intersections and differences of sorted sets take sets, too.
+bool combines(std::string_view name) {
+  return name.starts_with("ZUNION") || name.starts_with("ZINTER") || name.starts_with("ZDIFF");
+}
+
+// False if the command refuses or replaces a value of that type without a look at it.
+bool may_read(const CommandSpec& spec, Type type) {
+  switch (spec.group) {
+    case CommandGroup::kString:
+    case CommandGroup::kBitmap:
+    case CommandGroup::kHyperLogLog:
+      return false;
+    case CommandGroup::kHash:
+      return type == Type::kHash;
+    case CommandGroup::kList:
+      return type == Type::kList;
+    case CommandGroup::kSet:
+      return type == Type::kSet;
+    case CommandGroup::kSortedSet:
+    case CommandGroup::kGeo:
+      return type == Type::kZSet || (type == Type::kSet && combines(spec.name));
+    default:
+      return true;
+  }
+}
 
 void nothing(const CommandKey&, Reach*) {}
 
@@ -77,6 +113,77 @@ void scanned(const CommandKey& key, Reach* reach) {
   if (!is_valid || scan.cursor >= ElementScan::kEnd) return;
   scan.set_window(reach->size());
   reach->add_positions(static_cast<uint32_t>(scan.cursor), *scan.window_end);
+}
+
+// key [count]; a negative count allows repetitions.
+void drawn(const CommandKey& key, Reach* reach) {
+  const int64_t count = key.args.size() > 2 ? parse_int64(key.args[2]).value_or(0) : 1;
+  if (count == 0 || count == INT64_MIN || key.context == nullptr) return;
+  const Draws::Wanted wanted{static_cast<uint64_t>(std::abs(count)), count < 0};
+  // Beyond a third, many draws would repeat others.
+  const bool are_many = wanted.count > std::clamp<uint64_t>(reach->size() / 3, 1, kPickedMax);
+  // Another rack may give a deadline to a field of a paged hash.
+  if (are_many || next_field_deadline(reach->entry()) != kNoDeadline) return reach->add_all();
+  Draws::add(*key.context, wanted, reach);
+}
+
+// --- Sets that are combined ---------------------------------------------------------------------
+
+// The values of the keys from this argument on, null for missing ones. Empty if they are too many
+// to be looked up for each that is paged.
+std::vector<Entry*> values_from(size_t first, const CommandKey& key, int db) {
+  constexpr size_t kKeysMax = 64;
+  std::vector<int> indexes;
+  std::vector<Entry*> values;
+  if (!CommandTable::key_indexes(key.spec, key.args, &indexes) || indexes.size() > kKeysMax) {
+    return values;
+  }
+  const Context& context = *key.context;
+  for (const int index : indexes) {
+    if (static_cast<size_t>(index) < first) continue;
+    const std::string_view name = key.args[static_cast<size_t>(index)];
+    const uint64_t* word = context.keyspace.find_word(context.hash(name), db, name);
+    Entry* value = word == nullptr ? nullptr : EntryTable::node(*word);
+    const bool is_due =
+        value != nullptr && value->has_deadline() && value->deadline() <= context.now_ms;
+    values.push_back(is_due ? nullptr : value);
+  }
+  return values;
+}
+
+void add_members_of(Entry* other, Reach* reach) {
+  if (other->type() == Type::kZSet) {
+    return ZSetView(other).for_all([reach](std::string_view member) {
+      reach->add_element(member);
+      return true;
+    });
+  }
+  SetMembers(other).for_each([reach](const packed::Item& item) {
+    packed::Item::Buffer buffer;
+    reach->add_element(item.view(&buffer));
+    return true;
+  });
+}
+
+// The command walks through one of the sets from argument kFirst on, and looks each of its members
+// up in the others: the smallest if it intersects them, else the first.
+template <size_t kFirst, bool kIntersects>
+void looked_up(const CommandKey& key, Reach* reach) {
+  if (key.index < kFirst || key.context == nullptr) return;
+  const std::vector<Entry*> sets = values_from(kFirst, key, reach->entry()->db());
+  if (sets.empty()) return reach->add_all();
+  const bool is_empty = kIntersects ? contains(sets, nullptr) : sets.front() == nullptr;
+  if (is_empty) return;
+  bool has_cold = false;
+  for (const Entry* set : sets) {
+    if (set == nullptr) continue;
+    if (!may_read(key.spec, set->type())) return;  // The command fails.
+    has_cold |= set->encoding() == Encoding::kCold;
+  }
+  if (has_cold) return reach->note_undecided();
+  Entry* walked = kIntersects ? *std::ranges::min_element(sets, {}, element_count) : sets.front();
+  if (element_count(walked) > std::min(reach->size() - 1, kPickedMax)) return reach->add_all();
+  elements_away(walked) == 0 ? add_members_of(walked, reach) : reach->note_undecided();
 }
 
 // --- The ends of lists and sorted sets ----------------------------------------------------------
@@ -176,6 +283,23 @@ void any_range(const CommandKey& key, Reach* reach) {
   if (key.index == kIndex) add_query(key.args.subspan(kIndex + 1), {.is_fixed = false}, reach);
 }
 
+// The cells around the centre of a search. A member at the centre is read first.
+template <Search kKind>
+void around(const CommandKey& key, Reach* reach) {
+  GeoSearch search{kKind};
+  search.may_store = !search.is_search() && (key.spec.flags & kWrite) != 0;
+  if (key.index != search.source_index()) return;
+  const auto score_of = [reach](std::string_view member) {
+    reach->add_element(member);
+    return ZSetView(reach->entry()).score(member);
+  };
+  if (!search.read(key.args, score_of).empty()) return;
+  for (const geohash::ScoreRange& range : geohash::ranges_around(search.shape)) {
+    reach->add_stretch(PagedZSet::boundary(ScoreBound{range.min, false}),
+                       PagedZSet::boundary(ScoreBound{range.end, false}));
+  }
+}
+
 // --- The table ----------------------------------------------------------------------------------
 
 // clang-format off
@@ -186,17 +310,19 @@ const std::unordered_map<std::string_view, Rule> kRules = {
     {"RENAME", renamed}, {"RENAMENX", renamed}, {"MOVE", renamed},
     {"COPY", replaced<2>}, {"RESTORE", replaced<1>}, {"SORT", first_read},
 
-    {"HLEN", nothing}, {"HSCAN", scanned},
+    {"HLEN", nothing}, {"HSCAN", scanned}, {"HRANDFIELD", drawn},
     {"HGET", element<2>}, {"HEXISTS", element<2>}, {"HSTRLEN", element<2>},
     {"HMGET", elements<1>}, {"HDEL", elements<1>},
     {"HSET", growing<elements<2>>}, {"HMSET", growing<elements<2>>},
     {"HSETNX", growing<element<2>>},
     {"HINCRBY", growing<element<2>>}, {"HINCRBYFLOAT", growing<element<2>>},
 
-    {"SCARD", nothing}, {"SSCAN", scanned},
+    {"SCARD", nothing}, {"SSCAN", scanned}, {"SPOP", drawn}, {"SRANDMEMBER", drawn},
     {"SISMEMBER", element<2>}, {"SMISMEMBER", elements<1>},
     {"SADD", growing<elements<1>>}, {"SREM", elements<1>}, {"SMOVE", moved_member},
-    {"SUNIONSTORE", replaced<1>}, {"SINTERSTORE", replaced<1>}, {"SDIFFSTORE", replaced<1>},
+    {"SINTER", looked_up<1, true>}, {"SINTERCARD", looked_up<2, true>},
+    {"SINTERSTORE", looked_up<2, true>}, {"SUNIONSTORE", replaced<1>},
+    {"SDIFF", looked_up<1, false>}, {"SDIFFSTORE", looked_up<2, false>},
 
     {"LLEN", nothing},
     {"LPUSH", growing<nothing>}, {"LPUSHX", growing<nothing>},
@@ -208,7 +334,7 @@ const std::unordered_map<std::string_view, Rule> kRules = {
     {"RPOPLPUSH", moved_item}, {"BRPOPLPUSH", moved_item},
     {"LINDEX", items<2>}, {"LSET", items<2>}, {"LRANGE", items<3>}, {"LTRIM", trimmed},
 
-    {"ZCARD", nothing}, {"ZSCAN", scanned},
+    {"ZCARD", nothing}, {"ZSCAN", scanned}, {"ZRANDMEMBER", drawn},
     {"ZSCORE", element<2>}, {"ZMSCORE", elements<1>}, {"ZREM", elements<1>},
     {"ZADD", growing<last_elements<2>>}, {"ZINCRBY", growing<last_elements<2>>},
     {"ZRANK", ranked}, {"ZREVRANK", ranked},
@@ -222,45 +348,25 @@ const std::unordered_map<std::string_view, Rule> kRules = {
     {"ZREVRANGEBYSCORE", range<By::kScore, true>},
     {"ZRANGEBYLEX", range<By::kLex>}, {"ZREMRANGEBYLEX", range<By::kLex>},
     {"ZREVRANGEBYLEX", range<By::kLex, true>},
-    {"ZUNIONSTORE", replaced<1>}, {"ZINTERSTORE", replaced<1>}, {"ZDIFFSTORE", replaced<1>},
+    {"ZINTER", looked_up<2, true>}, {"ZINTERCARD", looked_up<2, true>},
+    {"ZINTERSTORE", looked_up<3, true>}, {"ZUNIONSTORE", replaced<1>},
+    {"ZDIFF", looked_up<2, false>}, {"ZDIFFSTORE", looked_up<3, false>},
 
-    {"GEOADD", growing<last_elements<3>>}, {"GEOSEARCHSTORE", replaced<1>},
+    {"GEOADD", growing<last_elements<3>>},
+    {"GEOSEARCH", around<Search::kSearch>}, {"GEOSEARCHSTORE", around<Search::kSearchStore>},
+    {"GEORADIUS", around<Search::kRadius>}, {"GEORADIUS_RO", around<Search::kRadius>},
+    {"GEORADIUSBYMEMBER", around<Search::kRadiusMember>},
+    {"GEORADIUSBYMEMBER_RO", around<Search::kRadiusMember>},
     {"GEOPOS", elements<1>}, {"GEOHASH", elements<1>}, {"GEODIST", elements<1>},
 };
 // clang-format on
-
-// False if commands of the group refuse or replace a collection of that type without a look at it.
-bool may_read(CommandGroup group, Type type) {
-  switch (group) {
-    case CommandGroup::kString:
-    case CommandGroup::kBitmap:
-    case CommandGroup::kHyperLogLog:
-      return false;
-    case CommandGroup::kHash:
-      return type == Type::kHash;
-    case CommandGroup::kList:
-      return type == Type::kList;
-    case CommandGroup::kSet:
-      return type == Type::kSet;
-    case CommandGroup::kSortedSet:
-    case CommandGroup::kGeo:
-      return type == Type::kZSet;
-    default:
-      return true;
-  }
-}
-
-// Unions, intersections and differences of sorted sets take sets, too.
-bool combines(std::string_view name) {
-  return name.starts_with("ZUNION") || name.starts_with("ZINTER") || name.starts_with("ZDIFF");
-}
 
 }  // namespace
 
 void add_command(const CommandKey& key, Reach* reach) {
   // The commands of a script come here one by one.
   if ((key.spec.flags & kRunsScript) != 0) return;
-  if (!may_read(key.spec.group, reach->entry()->type()) && !combines(key.spec.name)) return;
+  if (!may_read(key.spec, reach->entry()->type())) return;
   const auto rule = kRules.find(key.spec.name);
   rule == kRules.end() ? reach->add_all() : rule->second(key, reach);
 }

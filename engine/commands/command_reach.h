@@ -17,6 +17,8 @@ struct CommandKey {
   Args args;
   size_t index;      // Of the key, among the arguments.
   bool is_recorded;  // The command's changes go to replicas or to a log.
+  // Null while the command waits behind another: then no other slot than the key's is locked.
+  Context* context = nullptr;
 };
 
 // Adds what the command's body would use of the key's value if it ran now. What it needs may depend

@@ -10,6 +10,7 @@
 #include "engine/command.h"
 #include "engine/commands/item_reply.h"
 #include "engine/errors.h"
+#include "engine/paging/draws.h"
 #include "engine/types/element_scan.h"
 #include "engine/types/field_search.h"
 #include "engine/types/hash.h"
@@ -283,6 +284,15 @@ void reply_distinct(Context& context, const HashFields& fields, size_t count,
   });
 }
 
+// Replies with the fields that were drawn from a paged hash.
+void reply_drawn(Key& key, const RandomFieldReply& out) {
+  const std::vector<std::string> names = Draws::take(key);
+  out.begin(names.size());
+  for (const std::string& name : names) {
+    out.write({{packed::Item::Kind::kText, name, 0, 0, nullptr}, Hash(key).find(name).value()});
+  }
+}
+
 void hrandfield_counted(Context& context) {
   std::optional<int64_t> count = parse_int64(context.args[2]);
   if (!count) return context.error(errors::kNotInteger);
@@ -298,6 +308,7 @@ void hrandfield_counted(Context& context) {
   size_t size = Hash(key).size();
   RandomFieldReply out{context.reply, with_values};
   if (size == 0 || *count == 0) return context.reply.array(0);
+  if (key.is_cold()) return reply_drawn(key, out);
   HashFields fields = Hash(key).fields();
   if (*count < 0) return reply_repeated(context, fields, static_cast<uint64_t>(-*count), out);
   auto wanted = static_cast<uint64_t>(*count);
@@ -310,6 +321,7 @@ void hrandfield(Context& context) {
   if (!key.allows(Type::kHash)) return;
   size_t size = Hash(key).size();
   if (size == 0) return context.reply.null();
+  if (key.is_cold()) return context.reply.bulk(Draws::take(key).front());
   HashFields fields = Hash(key).fields();
   if (can_draw(fields, size)) {
     return reply_item(context.reply, draw_live(context, fields).field);

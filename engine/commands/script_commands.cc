@@ -122,6 +122,7 @@ class KeyCommands : public ScriptCommands {
       reply.error(refusal);
       return true;
     }
+    context_.ordinal = ran_ + 1;
     if (is_on_disk(*spec, args, reply)) return !context_.session.awaits_disk;
     if ((spec->flags & kWrite) != 0) {
       if (!has_written_ && !may_write()) return false;

@@ -3,6 +3,9 @@
 // Intersections, unions and differences of sets. The result of a STORE command is built separately,
 // in the encoding that Redis would give it, and then replaces the destination, which may also be a
 // source.
+//
+// Of a paged set, only the pages may be in memory that the members of the smallest source (of a
+// difference: the first) would be in. See command_reach.cc.
 #include "engine/commands/set_algebra.h"
 
 #include <algorithm>
@@ -12,6 +15,7 @@
 #include "engine/commands/item_reply.h"
 #include "engine/errors.h"
 #include "engine/types/packed_index.h"
+#include "engine/types/reach.h"
 #include "engine/types/set.h"
 #include "engine/value.h"
 #include "protocol/contains.h"
@@ -71,9 +75,7 @@ std::vector<Lookup> lookups(std::span<Entry* const> entries, size_t searches) {
 // Changes `sources`. REQUIRES: no source is missing.
 template <class Visit>
 void intersect(std::vector<Entry*>& sources, Visit&& visit) {
-  std::stable_sort(sources.begin(), sources.end(), [](Entry* a, Entry* b) {
-    return SetMembers(a).count() < SetMembers(b).count();
-  });
+  std::ranges::stable_sort(sources, {}, element_count);
   Entry* smallest = sources.front();
   std::erase(sources, smallest);
   std::vector<Lookup> others = lookups(sources, SetMembers(smallest).count());
@@ -119,7 +121,8 @@ void subtract(const std::vector<Entry*>& sources, Visit&& visit) {
     visit(item);
     return true;
   };
-  if (SetMembers(first).count() * (others.size() + 1) / 2 <= total) {
+  const bool has_paged = std::ranges::any_of(others, elements_away);
+  if (has_paged || SetMembers(first).count() * (others.size() + 1) / 2 <= total) {
     std::stable_sort(others.begin(), others.end(), [](Entry* a, Entry* b) {
       return SetMembers(a).count() > SetMembers(b).count();
     });
@@ -176,9 +179,7 @@ void sinterstore(Context& context) {
   if (any_missing(*sources)) {
     return store(context, SetMembers::make_integers(context.db, name));
   }
-  Entry* smallest = *std::min_element(sources->begin(), sources->end(), [](Entry* a, Entry* b) {
-    return SetMembers(a).count() < SetMembers(b).count();
-  });
+  Entry* smallest = *std::ranges::min_element(*sources, {}, element_count);
   bool starts_as_integers = smallest->encoding() == Encoding::kIntegers;
   SetMembers result(starts_as_integers ? SetMembers::make_integers(context.db, name)
                                        : SetMembers::make_packed(context.db, name));

@@ -9,6 +9,7 @@
 #include "engine/commands/item_reply.h"
 #include "engine/commands/set_algebra.h"
 #include "engine/errors.h"
+#include "engine/paging/draws.h"
 #include "engine/types/element_scan.h"
 #include "engine/types/set.h"
 #include "engine/value.h"
@@ -92,6 +93,14 @@ void smembers(Context& context) {
   if (key.exists()) reply_members(context.reply, Set(key).members());
 }
 
+// Replies with the members that were drawn from a paged set, and removes them if it `pops`.
+void reply_drawn(Context& context, Key& key, bool pops) {
+  for (const std::string& member : Draws::take(key)) {
+    context.reply.bulk(member);
+    if (pops) Set(key).erase(member);
+  }
+}
+
 // Pops all but `left` members. As these are few, they move to a new set, and the old one is freed
 // as a whole.
 void pop_most(Context& context, Key& key, size_t left) {
@@ -130,7 +139,10 @@ void spop_counted(Context& context) {
   Set set(key);
   size_t size = set.size();
   if (size == 0 || wanted == 0) return context.reply.set(0);
-  if (wanted >= size) {
+  if (key.is_cold()) {
+    context.reply.set(wanted);
+    reply_drawn(context, key, /*pops=*/true);
+  } else if (wanted >= size) {
     context.reply.set(size);
     reply_members(context.reply, set.members());
     set.erase_all();
@@ -155,7 +167,11 @@ void spop(Context& context) {
   Key key(context, context.args[1], Key::Use::kWrite);
   if (!key.allows(Type::kSet)) return;
   if (!key.exists()) return context.reply.null();
-  Set(key).take_random([&](const packed::Item& item) { reply_item(context.reply, item); });
+  if (key.is_cold()) {
+    reply_drawn(context, key, /*pops=*/true);
+  } else {
+    Set(key).take_random([&](const packed::Item& item) { reply_item(context.reply, item); });
+  }
   key.changed();
 }
 
@@ -206,6 +222,10 @@ void srandmember_counted(Context& context) {
   if (!key.allows(Type::kSet)) return;
   size_t size = Set(key).size();
   if (size == 0 || *count == 0) return context.reply.array(0);
+  if (key.is_cold()) {
+    context.reply.array(static_cast<size_t>(std::abs(*count)));
+    return reply_drawn(context, key, /*pops=*/false);
+  }
   SetMembers members = Set(key).members();
   if (*count < 0) return reply_repeated(context, members, static_cast<uint64_t>(-*count));
   reply_distinct(context, members, std::min(static_cast<size_t>(*count), size));
@@ -217,6 +237,7 @@ void srandmember(Context& context) {
   Key key(context, context.args[1], Key::Use::kRead);
   if (!key.allows(Type::kSet)) return;
   if (!key.exists()) return context.reply.null();
+  if (key.is_cold()) return reply_drawn(context, key, /*pops=*/false);
   reply_item(context.reply, Set(key).members().draw([&] { return context.random(); }));
 }
 

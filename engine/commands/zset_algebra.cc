@@ -16,6 +16,7 @@
 
 #include "engine/command.h"
 #include "engine/name_hash.h"
+#include "engine/types/reach.h"
 #include "engine/types/set_members.h"
 #include "engine/types/zset.h"
 #include "protocol/words.h"
@@ -34,9 +35,10 @@ struct Source {
   double weight = 1;
 
   [[nodiscard]] bool is_set() const { return entry->type() == Type::kSet; }
-  [[nodiscard]] uint64_t size() const {
-    if (entry == nullptr) return 0;
-    return is_set() ? SetMembers(entry).count() : ZSetView(entry).size();
+  [[nodiscard]] uint64_t size() const { return entry == nullptr ? 0 : element_count(entry); }
+  // Then only the members of the smallest source, or of the first, may be looked up in it.
+  [[nodiscard]] bool is_partly_away() const {
+    return entry != nullptr && elements_away(entry) != 0;
   }
   [[nodiscard]] std::optional<double> score(std::string_view member) const {
     if (entry == nullptr) return std::nullopt;
@@ -254,7 +256,8 @@ void Combination::run_diff(MemberList* result) const {
   uint64_t others = 0;
   for (const Source& source : std::span(sources).subspan(1)) others += source.size();
   // Look up each member in all other sources, unless these are much smaller.
-  bool from_others = 2 * others < first.size() * (sources.size() - 1);
+  const bool from_others = 2 * others < first.size() * (sources.size() - 1) &&
+                           std::ranges::none_of(sources, &Source::is_partly_away);
   MemberList texts;
   MemberViews shared;
   if (from_others) shared = shared_with_first(&texts);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "engine/command.h"
+#include "engine/paging/draws.h"
 #include "engine/types/element_scan.h"
 #include "engine/types/zset.h"
 #include "protocol/words.h"
@@ -262,6 +263,16 @@ void reply_sample(Context& c, const ZSetView& set, uint64_t count, bool with_sco
   }
 }
 
+// Replies with the members that were drawn from a paged set.
+void reply_drawn(Context& c, const Key& key, bool with_scores) {
+  const std::vector<std::string> members = Draws::take(key);
+  with_scores ? reply_pair_count(c.reply, members.size()) : c.reply.array(members.size());
+  for (const std::string& member : members) {
+    with_scores ? reply_pair(c.reply, member, ZSetView(key).find(member).score)
+                : c.reply.bulk(member);
+  }
+}
+
 void zrandmember(Context& c) {
   bool has_count = c.args.size() >= 3;
   bool with_scores = c.args.size() == 4;
@@ -280,7 +291,10 @@ void zrandmember(Context& c) {
   }
   Key key(c, c.args[1], Key::Use::kRead);
   if (!key.allows(Type::kZSet)) return;
-  if (!key.exists()) return has_count ? c.reply.array(0) : c.reply.null();
+  if (!key.exists() || count == 0) return has_count ? c.reply.array(0) : c.reply.null();
+  if (key.is_cold()) {
+    return has_count ? reply_drawn(c, key, with_scores) : c.reply.bulk(Draws::take(key).front());
+  }
   ZSetView set(key);
   if (!has_count) {
     set.for_each(draw_below(c, set.size()), 1, false, [&](std::string_view member, double) {

@@ -1,4 +1,5 @@
 engine_sources += files(
+  'draws.cc',
   'page_elements.cc',
   'pager.cc',
   'pager_sweep.cc',

@@ -222,6 +222,19 @@ Boundary visit_stretch(Entry* entry, const Boundary& from, const Boundary& to,
   return stretch.is_full() ? stretch.boundary_before(count) : to;
 }
 
+bool is_in_memory(Entry* entry, std::string_view name) {
+  if (entry->type() == Type::kZSet) return ZSetView(entry).find(name).found;
+  if (entry->type() == Type::kSet) return SetMembers(entry).contains(name);
+  return static_cast<bool>(HashFields(entry).find(name, HashFields::kBeforeAll));
+}
+
+std::string_view draw_in_memory(Entry* entry, const std::function<uint64_t()>& random) {
+  const auto draw = [&](const auto& table) { return table.node(*table.random_of_uneven(random)); };
+  if (entry->type() == Type::kZSet) return draw(entry->large<LargeZSet>()->table)->text();
+  if (entry->type() == Type::kSet) return draw(entry->large<LargeSet>()->members)->member();
+  return draw(entry->large<LargeHash>()->fields)->field();
+}
+
 void send_away(Entry* entry, PageDirectory::Place place) {
   Pages& pages = *pages_of(entry);
   Page& page = pages.directory()[place];

@@ -44,6 +44,13 @@ struct CutPage {
 [[nodiscard]] Boundary visit_stretch(Entry* entry, const Boundary& from, const Boundary& to,
                                      const std::function<void(std::string_view)>& visit);
 
+// Whether a hash, set or sorted set has this element in memory.
+[[nodiscard]] bool is_in_memory(Entry* entry, std::string_view name);
+// The name of any element that it has there, each as likely; `random` returns 64 fresh bits.
+// REQUIRES: it has one.
+[[nodiscard]] std::string_view draw_in_memory(Entry* entry,
+                                              const std::function<uint64_t()>& random);
+
 // Frees the page's elements, and marks it as away. REQUIRES: its record is on disk.
 void send_away(Entry* entry, PageDirectory::Place place);
 

@@ -32,7 +32,6 @@ struct Pager::Value final : Pages {
     return count * (measured_bytes / measured_count);
   }
 
-  uint64_t id = 0;
   int db = 0;
   std::string name;
 

@@ -75,6 +75,8 @@ class Pages {
   // page that is away loses only some of its items.
   [[nodiscard]] RankRange close(RankRange items, uint64_t size);
 
+  uint64_t id = 0;  // No other paged value of the process ever has it.
+
  private:
   void drop(Span span);
   // Items are inserted at `boundary`, or removed there if `change` is negative: renumbers those on

@@ -36,8 +36,13 @@ Pages*& pages_of(const Entry* large) {
   }
 }
 
-uint64_t Reach::size() const {
-  return value_ops(entry_).length(entry_) + pages_.away();
+uint64_t elements_away(const Entry* collection) {
+  const Pages* pages = collection->encoding() == Encoding::kLarge ? pages_of(collection) : nullptr;
+  return pages == nullptr ? 0 : pages->away();
+}
+
+uint64_t element_count(const Entry* collection) {
+  return value_ops(collection).length(collection) + elements_away(collection);
 }
 
 uint64_t Reach::missing() const {
@@ -78,7 +83,7 @@ void Reach::add_element(std::string_view name) {
 
 void Reach::add_positions(uint32_t first, uint64_t end) {
   if (entry_->type() == Type::kZSet) return add_members(first, end);
-  add(pages_.directory().overlapping({first}, {end}));
+  add_stretch({first}, {end});
 }
 
 void Reach::add_ranks(RankRange ranks) {
@@ -114,7 +119,7 @@ void Reach::add_end(bool is_first, uint64_t count) {
 }
 
 void Reach::add_cut(const Boundary& boundary) {
-  add(pages_.directory().overlapping(boundary, boundary));
+  add_stretch(boundary, boundary);
 }
 
 }  // namespace dyno

@@ -14,6 +14,9 @@ namespace dyno {
 
 // Where a large collection points to its pages; the pointer is null unless it is paged.
 [[nodiscard]] Pages*& pages_of(const Entry* large);
+// For a collection that is in memory or paged: its elements that are only on disk, and all.
+[[nodiscard]] uint64_t elements_away(const Entry* collection);
+[[nodiscard]] uint64_t element_count(const Entry* collection);
 
 // Valid while the key's slot stays locked, and until its value or its pages change.
 class Reach {
@@ -22,7 +25,7 @@ class Reach {
 
   [[nodiscard]] Entry* entry() const { return entry_; }
   // All elements, in memory or not.
-  [[nodiscard]] uint64_t size() const;
+  [[nodiscard]] uint64_t size() const { return element_count(entry_); }
 
   // Everything. The value then stops being paged, so that any code may use it.
   void add_all() { is_all_ = true; }
@@ -30,6 +33,10 @@ class Reach {
   void add_element(std::string_view name);
   // Those with positions from `first` up to, not including, `end`.
   void add_positions(uint32_t first, uint64_t end);
+  // Those from one boundary up to, not including, another.
+  void add_stretch(const Boundary& begin, const Boundary& end) {
+    add(pages_.directory().overlapping(begin, end));
+  }
   // Existing elements of a list or a sorted set.
   void add_ranks(RankRange ranks);
   // The page that holds the boundary, or else the next, and a few that follow it.
@@ -43,9 +50,12 @@ class Reach {
   void add_cut(uint64_t index) { add_cut(pages_.of_item(index)); }
   // The value may get more elements.
   void note_growth() { grows_ = true; }
+  // What is needed depends on another key of the command, which has to be read first.
+  void note_undecided() { is_undecided_ = true; }
 
   [[nodiscard]] bool is_all() const { return is_all_; }
   [[nodiscard]] bool grows() const { return grows_; }
+  [[nodiscard]] bool is_undecided() const { return is_undecided_; }
   // How many elements have to be read first, at most.
   [[nodiscard]] uint64_t missing() const;
   // The size of their records, at most.
@@ -63,6 +73,7 @@ class Reach {
   uint64_t missing_ = 0;
   bool is_all_ = false;
   bool grows_ = false;
+  bool is_undecided_ = false;
 };
 
 }  // namespace dyno
