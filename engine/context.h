@@ -43,7 +43,7 @@ struct Context {
   EffectRecorder* effects = nullptr;
   bool in_exec = false;        // Part of EXEC: a blocking command answers as if timed out.
   bool in_script = false;      // Called by a script; in_exec then, too.
-  bool may_run_again = false;  // Its script may yet begin anew.
+  bool may_run_again = false;  // It is of a script that may yet begin anew.
   bool holds_all = false;      // Every slot is locked by this command.
   bool no_touch = false;       // Its accesses do not update keys' clocks.
   bool failed = false;         // An error reply was given.

@@ -433,7 +433,7 @@ void Executor::run_inside(const Context& outer, const CommandSpec& spec, Args ar
   context.effects = outer.effects;
   context.in_exec = true;
   context.in_script = (outer.spec->flags & kRunsScript) != 0;
-  context.may_run_again = context.in_script && !outer.in_exec;
+  context.may_run_again = outer.may_run_again;
   context.ordinal = outer.ordinal;
   context.holds_all = outer.locks->all;
   context.locks = outer.locks;

@@ -4,6 +4,7 @@
 #include "engine/paging/draws.h"
 
 #include <doctest/doctest.h>
+#include <malloc.h>
 
 #include <algorithm>
 #include <set>
@@ -177,6 +178,23 @@ TEST_CASE_FIXTURE(Drawing, "a script that begins anew draws the same again") {
   CHECK(found[0] != found[1]);
   CHECK(plain("ZSCORE zset " + found[0]) == bulk_reply(found[2]));
   CHECK(paged.figures().read_under_lock == 0);
+}
+
+TEST_CASE("a script that draws again and again does not keep all that it has drawn") {
+  PagedEngine paged({.stay_us = 0});
+  for (const char letter : {'a', 'b'}) paged.run({"SADD", "set", std::string(10'000, letter)});
+  REQUIRE(paged.cold.page("set"));
+  (void)paged("RPUSH list " + std::string(10'000, 'x') + " last");
+  REQUIRE(paged.cold.page("list"));
+  REQUIRE(paged.cold.page_out().empty());
+  for (const char letter : {'a', 'b'}) paged.run({"SISMEMBER", "set", std::string(10'000, letter)});
+  // It ends by waiting for the list, with its draws in the session.
+  const size_t before = ::mallinfo2().uordblks;
+  (void)paged.client(
+      "EVAL \"for i = 1, 5000 do redis.call('SRANDMEMBER', KEYS[1]) end "
+      "return redis.call('LINDEX', KEYS[2], 0)\" 2 set list");
+  REQUIRE(paged.client.session().awaits_disk);
+  CHECK(::mallinfo2().uordblks < before + (10 << 20));
 }
 
 TEST_CASE_FIXTURE(Drawing, "two scripts of a transaction do not draw the same") {

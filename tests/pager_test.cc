@@ -215,6 +215,9 @@ TEST_CASE("a search for places reads the cells around its centre") {
     CHECK(both.pages_for(line) < 30);
   }
   both.same("ZRANGE places 0 -1 WITHSCORES");
+  std::string line = "GEOSEARCH words BYRADIUS 0 m COUNT 1";
+  for (int i = 0; i < 100; ++i) line += " FROMMEMBER w" + std::to_string(i * 29);
+  CHECK(both.pages_for(line) > 64);
   both.check_equal();
 }
 

@@ -291,9 +291,11 @@ void around(const CommandKey& key, Reach* reach) {
   if (key.index != search.source_index()) return;
   const auto score_of = [reach](std::string_view member) {
     reach->add_element(member);
-    return ZSetView(reach->entry()).score(member);
+    const std::optional<double> score = ZSetView(reach->entry()).score(member);
+    // The reading goes on to the other members while one may still be on disk.
+    return reach->missing() != 0 ? std::optional(0.0) : score;
   };
-  if (!search.read(key.args, score_of).empty()) return;
+  if (!search.read(key.args, score_of).empty() || reach->missing() != 0) return;
   for (const geohash::ScoreRange& range : geohash::ranges_around(search.shape)) {
     reach->add_stretch(PagedZSet::boundary(ScoreBound{range.min, false}),
                        PagedZSet::boundary(ScoreBound{range.end, false}));

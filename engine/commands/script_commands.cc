@@ -131,6 +131,7 @@ class KeyCommands : public ScriptCommands {
     }
     has_published_ |= publishes(*spec);
     ++ran_;
+    context_.may_run_again = may_begin_anew();
     context_.executor.run_inside(context_, *spec, args, reply, /*is_told=*/ran_ < told_);
     return true;
   }

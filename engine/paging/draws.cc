@@ -42,7 +42,10 @@ std::vector<std::string> Draws::take(const Key& key) {
   DYNO_CHECK(found != draws->lots_.end());
   const Lot& lot = found->second;
   DYNO_CHECK(lot.is_settled && lot.names.size() == lot.wanted.count);
-  if (context.may_run_again && draws->kept_ <= kKeptMax) return lot.names;
+  if (context.may_run_again && draws->kept_ <= kKeptMax) {
+    for (const std::string& name : lot.names) draws->taken_bytes_ += name.size();
+    if (draws->taken_bytes_ <= kTakenBytesMax) return lot.names;
+  }
   draws->kept_ -= lot.wanted.count;
   return std::move(draws->lots_.extract(found).mapped().names);
 }

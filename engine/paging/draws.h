@@ -40,6 +40,8 @@ class Draws {
  private:
   // So many are kept for a transaction or script. Its further commands read under its locks.
   static constexpr uint64_t kKeptMax = 100'000;
+  // When a script has taken so many bytes, in all its attempts, no more is kept for the next one.
+  static constexpr uint64_t kTakenBytesMax = uint64_t{4} << 20;
 
   // The draws of one command.
   struct Lot {
@@ -58,6 +60,7 @@ class Draws {
   // By the id of the value, and the ordinal of the command.
   std::map<std::pair<uint64_t, uint32_t>, Lot> lots_;
   uint64_t kept_ = 0;  // The sum of what they want.
+  uint64_t taken_bytes_ = 0;
 };
 
 }  // namespace dyno
