@@ -45,7 +45,7 @@ Reach reach_of(Context& context, std::optional<size_t> index, Entry* paged) {
     return reach;
   }
   // An expired key is removed on sight.
-  if (paged->has_deadline() && paged->deadline() <= context.now_ms) return reach;
+  if (paged->is_expired(context.now_ms)) return reach;
   const bool is_recorded = context.executor.recorder() != nullptr;
   add_command({*context.spec, context.args, *index, is_recorded, &context}, &reach);
   return reach;

@@ -83,8 +83,7 @@ void Key::locate(Use use) {
     const bool is_paged = entry()->encoding() != Encoding::kCold;
     DYNO_CHECK(is_paged || use == Use::kPeek || use == Use::kReplace || keeps_cold(context_));
   }
-  if (word_ != nullptr && entry()->has_deadline() && entry()->deadline() <= context_.now_ms)
-      [[unlikely]] {
+  if (word_ != nullptr && entry()->is_expired(context_.now_ms)) [[unlikely]] {
     expire();
   }
   if (use == Use::kRead) {

@@ -121,6 +121,9 @@ class Entry {
     std::memcpy(&at, after_key(), sizeof(at));
     return at;
   }
+  [[nodiscard]] bool is_expired(int64_t now_ms) const {
+    return has_deadline() && deadline() <= now_ms;
+  }
   void set_deadline(int64_t at_ms) { std::memcpy(after_key(), &at_ms, sizeof(at_ms)); }
 
   [[nodiscard]] uint8_t* value() { return after_key() + (has_deadline() ? 8 : 0); }

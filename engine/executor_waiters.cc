@@ -161,7 +161,7 @@ bool Executor::watched_key_expired(Context& exec) {
     const uint64_t* word = keyspace_.find_word(keyspace_.hash(watched.key), db, watched.key);
     if (word == nullptr) continue;
     Entry* entry = EntryTable::node(*word);
-    if (entry->has_deadline() && entry->deadline() <= exec.now_ms) return true;
+    if (entry->is_expired(exec.now_ms)) return true;
   }
   return false;
 }

@@ -204,7 +204,7 @@ void Expirer::sweep_piece(Sweep& sweep, Slot& slot, int64_t now_ms) {
   gather_piece(sweep, slot);
   int64_t hashes_end_us = 0;
   for (Entry* entry : sweep.batch) {
-    if (entry->has_deadline() && entry->deadline() <= now_ms) {
+    if (entry->is_expired(now_ms)) {
       remove(slot, entry, now_ms);
       ++sweep.removed;
       continue;

@@ -8,12 +8,12 @@
 #include <vector>
 
 #include "engine/commands/geo_arguments.h"
+#include "engine/commands/set_source.h"
 #include "engine/commands/zset_query.h"
 #include "engine/paging/draws.h"
 #include "engine/types/element_scan.h"
 #include "engine/types/hash.h"
 #include "engine/types/paged_zset.h"
-#include "engine/types/set_members.h"
 #include "protocol/contains.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
@@ -144,29 +144,12 @@ std::vector<Entry*> values_from(size_t first, const CommandKey& key, int db) {
     const std::string_view name = key.args[static_cast<size_t>(index)];
     const uint64_t* word = context.keyspace.find_word(context.hash(name), db, name);
     Entry* value = word == nullptr ? nullptr : EntryTable::node(*word);
-    const bool is_due =
-        value != nullptr && value->has_deadline() && value->deadline() <= context.now_ms;
-    values.push_back(is_due ? nullptr : value);
+    values.push_back(value != nullptr && value->is_expired(context.now_ms) ? nullptr : value);
   }
   return values;
 }
 
-void add_members_of(Entry* other, Reach* reach) {
-  if (other->type() == Type::kZSet) {
-    return ZSetView(other).for_all([reach](std::string_view member) {
-      reach->add_element(member);
-      return true;
-    });
-  }
-  SetMembers(other).for_each([reach](const packed::Item& item) {
-    packed::Item::Buffer buffer;
-    reach->add_element(item.view(&buffer));
-    return true;
-  });
-}
-
-// The command walks through one of the sets from argument kFirst on, and looks each of its members
-// up in the others: the smallest if it intersects them, else the first.
+// The sources are the keys from argument kFirst on: see set_source.h.
 template <size_t kFirst, bool kIntersects>
 void looked_up(const CommandKey& key, Reach* reach) {
   if (key.index < kFirst || key.context == nullptr) return;
@@ -181,9 +164,13 @@ void looked_up(const CommandKey& key, Reach* reach) {
     has_cold |= set->encoding() == Encoding::kCold;
   }
   if (has_cold) return reach->note_undecided();
-  Entry* walked = kIntersects ? *std::ranges::min_element(sets, {}, element_count) : sets.front();
-  if (element_count(walked) > std::min(reach->size() - 1, kPickedMax)) return reach->add_all();
-  elements_away(walked) == 0 ? add_members_of(walked, reach) : reach->note_undecided();
+  const SetSource walked{kIntersects ? std::ranges::min(sets, SetSource::is_smaller) : sets[0]};
+  if (walked.size() > std::min(reach->size() - 1, kPickedMax)) return reach->add_all();
+  if (walked.is_partly_away()) return reach->note_undecided();
+  walked.for_all([reach](std::string_view member, double) {
+    reach->add_element(member);
+    return true;
+  });
 }
 
 // --- The ends of lists and sorted sets ----------------------------------------------------------
@@ -286,8 +273,7 @@ void any_range(const CommandKey& key, Reach* reach) {
 // The cells around the centre of a search. A member at the centre is read first.
 template <Search kKind>
 void around(const CommandKey& key, Reach* reach) {
-  GeoSearch search{kKind};
-  search.may_store = !search.is_search() && (key.spec.flags & kWrite) != 0;
+  GeoSearch search{kKind, (key.spec.flags & kWrite) != 0};
   if (key.index != search.source_index()) return;
   const auto score_of = [reach](std::string_view member) {
     reach->add_element(member);

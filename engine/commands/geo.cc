@@ -33,7 +33,7 @@ namespace {
 using geohash::Point;
 using Search = GeoSearch;
 using Sort = GeoSearch::Sort;
-using SearchKind = GeoSearch::Kind;
+using Kind = GeoSearch::Kind;
 
 // --- Replies ------------------------------------------------------------------------------------
 
@@ -215,8 +215,9 @@ void reply_places(Context& c, const Search& search, const std::vector<Place>& pl
   }
 }
 
-void search_with(Context& c, SearchKind kind, bool may_store) {
-  Search search{kind, may_store};
+template <Kind kKind>
+void search_for(Context& c) {
+  Search search{kKind, (c.spec->flags & kWrite) != 0};
   MemberList members;
   std::vector<Place> places;
   size_t kept = 0;
@@ -243,25 +244,6 @@ void search_with(Context& c, SearchKind kind, bool may_store) {
   ZSet::replace(destination, members);
   if (existed || destination.exists()) destination.changed();
   c.reply.integer(static_cast<int64_t>(kept));
-}
-
-void georadius(Context& c) {
-  search_with(c, SearchKind::kRadius, true);
-}
-void georadius_ro(Context& c) {
-  search_with(c, SearchKind::kRadius, false);
-}
-void georadiusbymember(Context& c) {
-  search_with(c, SearchKind::kRadiusMember, true);
-}
-void georadiusbymember_ro(Context& c) {
-  search_with(c, SearchKind::kRadiusMember, false);
-}
-void geosearch(Context& c) {
-  search_with(c, SearchKind::kSearch, false);
-}
-void geosearchstore(Context& c) {
-  search_with(c, SearchKind::kSearchStore, false);
 }
 
 // The keys: the source, and the destination of the last STORE or STOREDIST.
@@ -317,18 +299,20 @@ const CommandSpec kRows[] = {
     {"GEOPOS", -2, kReadonly, kFirstKey, kGroup, "3.2.0", "O(N) with N the members asked for",
      "Returns the longitude and latitude of places.", "key [member [member ...]]", geopos},
     {"GEORADIUS", -6, kWrite | kDenyOom | kMovableKeys, kFirstKey, kGroup, "3.2.0", kSearchTime,
-     "Returns the places around a point, or stores them.", kRadiusSyntax, georadius, radius_keys},
+     "Returns the places around a point, or stores them.", kRadiusSyntax,
+     search_for<Kind::kRadius>, radius_keys},
     {"GEORADIUS_RO", -6, kReadonly, kFirstKey, kGroup, "3.2.10", kSearchTime,
-     "Returns the places around a point.", kRadiusRoSyntax, georadius_ro},
+     "Returns the places around a point.", kRadiusRoSyntax, search_for<Kind::kRadius>},
     {"GEORADIUSBYMEMBER", -5, kWrite | kDenyOom | kMovableKeys, kFirstKey, kGroup, "3.2.0",
      kSearchTime, "Returns the places around a member, or stores them.", kMemberSyntax,
-     georadiusbymember, radius_keys},
+     search_for<Kind::kRadiusMember>, radius_keys},
     {"GEORADIUSBYMEMBER_RO", -5, kReadonly, kFirstKey, kGroup, "3.2.10", kSearchTime,
-     "Returns the places around a member.", kMemberRoSyntax, georadiusbymember_ro},
+     "Returns the places around a member.", kMemberRoSyntax, search_for<Kind::kRadiusMember>},
     {"GEOSEARCH", -7, kReadonly, kFirstKey, kGroup, "6.2.0", kSearchTime,
-     "Returns the places within a circle or a box.", kSearchSyntax, geosearch},
+     "Returns the places within a circle or a box.", kSearchSyntax, search_for<Kind::kSearch>},
     {"GEOSEARCHSTORE", -8, kWrite | kDenyOom, kTwoKeys, kGroup, "6.2.0", kSearchTime,
-     "Stores the places within a circle or a box.", kStoreSyntax, geosearchstore},
+     "Stores the places within a circle or a box.", kStoreSyntax,
+     search_for<Kind::kSearchStore>},
 };
 // clang-format on
 

@@ -135,7 +135,8 @@ std::string GeoSearch::read_option(Args* rest, const ScoreOf& score_of) {
     if (!value) return std::string(errors::kNotInteger);
     count = *value;
     return count > 0 ? "" : "ERR COUNT must be > 0";
-  } else if (may_store && has_value && (is_word(word, "STORE") || is_word(word, "STOREDIST"))) {
+  } else if (may_write && !is_search() && has_value &&
+             (is_word(word, "STORE") || is_word(word, "STOREDIST"))) {
     stores = true;
     stores_distance = is_word(word, "STOREDIST");
     destination = take_arguments(2, rest)[1];

@@ -31,7 +31,7 @@ struct GeoSearch {
   using ScoreOf = std::function<std::optional<double>(std::string_view member)>;
 
   Kind kind;
-  bool may_store = false;  // GEORADIUS and GEORADIUSBYMEMBER take STORE.
+  bool may_write = false;  // It is no _RO form.
   geohash::Shape shape{};
   bool with_distance = false;
   bool with_hash = false;

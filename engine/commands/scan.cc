@@ -49,7 +49,7 @@ struct KeyFilter {
   std::optional<Type> type;
 
   [[nodiscard]] bool is_live(const Entry* entry) const {
-    return entry->db() == db && !(entry->has_deadline() && entry->deadline() <= now_ms);
+    return entry->db() == db && !entry->is_expired(now_ms);
   }
   [[nodiscard]] bool shows(const Entry* entry) const {
     return is_live(entry) && (!type || entry->type() == *type) &&

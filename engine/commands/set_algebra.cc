@@ -4,8 +4,7 @@
 // in the encoding that Redis would give it, and then replaces the destination, which may also be a
 // source.
 //
-// Of a paged set, only the pages may be in memory that the members of the smallest source (of a
-// difference: the first) would be in. See command_reach.cc.
+// A source may be paged: see set_source.h.
 #include "engine/commands/set_algebra.h"
 
 #include <algorithm>
@@ -13,6 +12,7 @@
 #include <vector>
 
 #include "engine/commands/item_reply.h"
+#include "engine/commands/set_source.h"
 #include "engine/errors.h"
 #include "engine/types/packed_index.h"
 #include "engine/types/reach.h"
@@ -75,7 +75,7 @@ std::vector<Lookup> lookups(std::span<Entry* const> entries, size_t searches) {
 // Changes `sources`. REQUIRES: no source is missing.
 template <class Visit>
 void intersect(std::vector<Entry*>& sources, Visit&& visit) {
-  std::ranges::stable_sort(sources, {}, element_count);
+  std::ranges::stable_sort(sources, SetSource::is_smaller);
   Entry* smallest = sources.front();
   std::erase(sources, smallest);
   std::vector<Lookup> others = lookups(sources, SetMembers(smallest).count());
@@ -179,7 +179,7 @@ void sinterstore(Context& context) {
   if (any_missing(*sources)) {
     return store(context, SetMembers::make_integers(context.db, name));
   }
-  Entry* smallest = *std::ranges::min_element(*sources, {}, element_count);
+  Entry* smallest = *std::ranges::min_element(*sources, SetSource::is_smaller);
   bool starts_as_integers = smallest->encoding() == Encoding::kIntegers;
   SetMembers result(starts_as_integers ? SetMembers::make_integers(context.db, name)
                                        : SetMembers::make_packed(context.db, name));

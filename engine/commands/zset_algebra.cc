@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Unions, intersections and differences of sorted sets, and of plain sets, whose members have a
-// score of 1.
+// Unions, intersections and differences of sorted sets, and of plain sets (set_source.h).
 //
 // Sources are read in place. A result is a list of members that point into them, and becomes a
 // reply or the destination's new value. Scores are added in the order of the sources' sizes,
@@ -15,9 +14,8 @@
 #include <vector>
 
 #include "engine/command.h"
+#include "engine/commands/set_source.h"
 #include "engine/name_hash.h"
-#include "engine/types/reach.h"
-#include "engine/types/set_members.h"
 #include "engine/types/zset.h"
 #include "protocol/words.h"
 
@@ -29,34 +27,8 @@ using MemberViews = std::unordered_set<std::string_view, NameHash>;
 enum class Operation : uint8_t { kUnion, kInter, kDiff };
 enum class Aggregate : uint8_t { kSum, kMin, kMax };
 
-// One input key: missing, a sorted set or a set.
-struct Source {
-  Entry* entry = nullptr;
+struct Source : SetSource {
   double weight = 1;
-
-  [[nodiscard]] bool is_set() const { return entry->type() == Type::kSet; }
-  [[nodiscard]] uint64_t size() const { return entry == nullptr ? 0 : element_count(entry); }
-  // Then only the members of the smallest source, or of the first, may be looked up in it.
-  [[nodiscard]] bool is_partly_away() const {
-    return entry != nullptr && elements_away(entry) != 0;
-  }
-  [[nodiscard]] std::optional<double> score(std::string_view member) const {
-    if (entry == nullptr) return std::nullopt;
-    if (!is_set()) return ZSetView(entry).score(member);
-    return SetMembers(entry).contains(member) ? std::optional(1.0) : std::nullopt;
-  }
-  // Calls visit(std::string_view member, double score) until it returns false.
-  template <class Visit>
-  void for_all(Visit&& visit) const {
-    if (entry == nullptr) return;
-    if (!is_set()) return ZSetView(entry).for_all(visit);
-    SetMembers(entry).for_each([&](const packed::Item& item) {
-      packed::Item::Buffer buffer;
-      return visit(item.view(&buffer), 1.0);
-    });
-  }
-  // Whether member texts stay valid as long as the entry.
-  [[nodiscard]] bool members_live() const { return entry->encoding() == Encoding::kLarge; }
 };
 
 struct Combination {
@@ -273,8 +245,7 @@ void Combination::run_diff(MemberList* result) const {
 }
 
 void sort_by_size(std::vector<Source>& sources) {
-  std::stable_sort(sources.begin(), sources.end(),
-                   [](const Source& a, const Source& b) { return a.size() < b.size(); });
+  std::ranges::stable_sort(sources, SetSource::is_smaller, &Source::entry);
 }
 
 MemberList Combination::run() {
