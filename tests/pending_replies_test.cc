@@ -42,6 +42,52 @@ struct Client {
 
 }  // namespace
 
+TEST_CASE("replies that are ready wait behind one that is not, even if that is thrown away") {
+  Client client;
+  auto first = client.ask(false, {1});
+  client.pending.add_ready("b");
+  client.pending.add_ready("c");
+  auto last = client.ask(false, {2});
+  CHECK(client.pending.size() == 4);
+  CHECK(client.total == 2);
+  CHECK(client.hand_over().empty());
+  first->silent = true;
+  first->settle("a");
+  CHECK(client.hand_over() == "bc");
+  CHECK(client.pending.size() == 1);
+  first.reset();
+  CHECK(client.total == 0);
+}
+
+TEST_CASE("replies that are ready are freed with their client") {
+  int64_t total = 0;
+  const auto place = std::make_shared<PendingReply>(total);
+  {
+    PendingReplies pending;
+    pending.add(place, false, {});
+    pending.add_ready("large");
+  }
+  CHECK(total == 0);
+}
+
+TEST_CASE("a batch is complete whatever has been asked since") {
+  Client client;
+  ByteBuffer out;
+  auto first = client.ask(false, {1});
+  auto second = client.ask(false, {2});
+  client.pending.end_batch();
+  auto third = client.ask(false, {3});
+  auto fourth = client.ask(false, {4});
+  first->settle("a");
+  CHECK_FALSE(client.pending.hand_over(&out));
+  second->settle("b");
+  CHECK(client.pending.hand_over(&out));
+  third->settle("c");
+  CHECK_FALSE(client.pending.hand_over(&out));
+  fourth->settle("d");
+  CHECK(client.pending.hand_over(&out));
+}
+
 TEST_CASE("replies keep the order of their requests") {
   Client client;
   auto first = client.ask(false, {1});

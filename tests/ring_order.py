@@ -7,6 +7,7 @@ The racks have two nodes each, so that some keys belong to the client's node and
 
 import hashlib
 import random
+import socket
 import time
 import unittest
 
@@ -109,6 +110,42 @@ class OrderTest(unittest.TestCase):
             self.assertEqual(client.pipeline(commands), replies)
             time.sleep(0.3)  # INFO shows what the threads have counted a moment ago.
             self.assertLess(int(ring.ring_info(ring.nodes[0])["ring_requests_forwarded"]), count)
+
+    def test_replies_to_a_pipeline_leave_together_unless_an_owner_is_late(self):
+        with Ring(racks=1, nodes=2, options=["--ring-timeout=4s"]) as ring:
+            node, other = ring.nodes
+            batch = [("GET", ring.keys_of(owner, 1)[0]) for owner in (node, other, node)]
+            with ring.client(node) as client:
+                messages = []
+                for _ in range(50):
+                    before = ring.figure(node, "total_writes_processed")
+                    self.assertEqual(client.pipeline(batch), [None] * 3)
+                    messages.append(ring.figure(node, "total_writes_processed") - before)
+                # One is the reply to INFO. On a busy machine the other node is often late.
+                self.assertGreaterEqual(messages.count(2), 5, messages)
+                ring.pause(other)
+                began = time.monotonic()
+                client.send_raw(b"".join(map(encode, batch)))
+                self.assertIsNone(client.read_reply())
+                self.assertLess(time.monotonic() - began, 0.4)
+                ring.resume(other)
+
+    def test_replies_that_wait_for_others_count_against_no_limit_and_are_not_lost(self):
+        with Ring(racks=1, nodes=3, options=["--ring-timeout=4s"]) as ring:
+            near, far, late = (ring.keys_of(owner, 1)[0] for owner in ring.nodes)
+            with ring.client(ring.nodes[0]) as client:
+                value = b"v" * 5000
+                client.must("SET", far, value)
+                client.must("CONFIG", "SET", "client-output-buffer-limit", "normal 10000 0 0")
+                ring.pause(ring.nodes[2])
+                client.send_raw(encode(("GET", far)) * 3 + encode(("GET", late)))
+                self.assertEqual(client.read_all(3), [value] * 3)
+                ring.resume(ring.nodes[2])
+                client.read_reply()
+                client.must("CLIENT", "PAUSE", 2000, "WRITE")
+                client.send_raw(b"".join(map(encode, [("GET", near), ("GET", far), ("DEL", near)])))
+                client.sock.shutdown(socket.SHUT_WR)
+                self.assertIsNone(client.read_reply())
 
     def test_writes_follow_a_transaction_that_flushes(self):
         keys = ["b%d" % i for i in range(10)]

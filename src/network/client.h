@@ -228,7 +228,7 @@ class Client : public LoopMember, public Session {
   // them the configuration's apply.
   PendingReplies pending;
   bool parked = false;
-  bool held_back = false;      // Replies that have arrived wait for the others.
+  int64_t replies_due_us = 0;  // When deferred replies are sent at the latest; 0: there are none.
   size_t parked_until = 0;     // Continues when at most this many replies are pending.
   bool waits_on_ring = false;  // Parked until a blocking command, or WAIT, is served.
   bool pops_on_ring = false;   // It is the former, which may have taken an element already.

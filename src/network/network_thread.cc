@@ -28,6 +28,8 @@ namespace {
 
 // A client's replies are written early when they exceed this, instead of piling up.
 constexpr size_t kFlushBytes = 256 * 1024;
+// See defers_replies(). On busy nodes, a round trip takes some milliseconds.
+constexpr int64_t kDeferralUs = 5000;
 // Sent to one client before the others have their turn.
 constexpr size_t kSentBytesMax = 512 * 1024;
 // Time per tick for freeing memory and for expired keys, before the sockets are looked at again.
@@ -102,25 +104,52 @@ void NetworkThread::end() {
   closed_.clear();
 }
 
-bool NetworkThread::hand_over_pending(uint64_t id, bool flush) {
+void NetworkThread::hand_over_pending(uint64_t id) {
   Client* client = find_client(id);
-  if (client == nullptr) return false;
-  if (!client->detached) return hand_over(*client, flush);
-  when_back(*client, [this](Client& back) { (void)hand_over(back, /*flush=*/true); });
-  return false;
+  if (client != nullptr) when_back(*client, [this](Client& back) { hand_over(back); });
 }
 
-bool NetworkThread::hand_over(Client& client, bool flush) {
-  client.pending.hand_over(&client.out);
+void NetworkThread::hand_over(Client& client) {
+  const bool has_batch = client.pending.hand_over(&client.out);
   if (client.parked && client.pending.size() <= client.parked_until) {
     client.parked = client.waits_on_ring = false;
     end_ring_pop(client);
     schedule(client);
   }
-  const bool owes_more = !flush && !client.pending.empty();
-  const bool was_held_back = std::exchange(client.held_back, owes_more);
-  if (!owes_more) after_requests(client);
-  return owes_more && !was_held_back;
+  after_requests(client, /*may_defer=*/!has_batch);
+}
+
+bool NetworkThread::defers_replies(Client& client) {
+  const bool awaits_value = client.paused && client.awaits_disk;
+  const bool awaits_nodes = kHasReplication && !client.pending.empty() && !client.waits_on_ring;
+  if (!awaits_value && !awaits_nodes) [[likely]]
+    return false;
+  if (client.out.empty() || client.subscribed || client.monitor) return false;
+  // What was never offered to the client must not count against its limits.
+  const OutputLimit& limit = output_limit(client);
+  for (const int64_t bytes_max :
+       {int64_t{kFlushBytes}, limit.bytes_hard.load(), limit.bytes_soft.load()}) {
+    if (bytes_max != 0 && std::cmp_greater(client.out.size(), bytes_max)) return false;
+  }
+  if (client.replies_due_us == 0) {
+    client.replies_due_us = monotonic_us() + kDeferralUs;
+    deferrals_.push_back({client.id, client.replies_due_us});
+  }
+  return true;
+}
+
+int64_t NetworkThread::send_deferred() {
+  if (deferrals_.empty()) return INT64_MAX;
+  for (const int64_t now_us = monotonic_us(); !deferrals_.empty(); deferrals_.pop_front()) {
+    const int64_t due_us = deferrals_.front().due_us;
+    if (due_us > now_us) return (due_us - now_us) / 1000 + 1;
+    Client* client = find_client(deferrals_.front().client);
+    if (client == nullptr) continue;
+    when_back(*client, [this, due_us](Client& back) {
+      if (back.replies_due_us == due_us) after_requests(back);
+    });
+  }
+  return INT64_MAX;
 }
 
 void NetworkThread::schedule(Client& client) {
@@ -160,7 +189,7 @@ void NetworkThread::on_ready(std::span<const EventLoop::Ready> ready) {
 int NetworkThread::on_tick(int64_t now_ms) {
   // When the clock is set back, everything is due at once.
   if (now_ms < now_ms_)
-    next_visit_ms_ = next_expiry_ms_ = next_compaction_ms_ = next_choice_ms_ = replies_due_ms_ = 0;
+    next_visit_ms_ = next_expiry_ms_ = next_compaction_ms_ = next_choice_ms_ = 0;
   now_ms_ = now_ms;
   time_out_waiters(now_ms);
   server_.executor().clear_departed();
@@ -170,7 +199,6 @@ int NetworkThread::on_tick(int64_t now_ms) {
     serving_.clear();
     now_ms = now_ms_;
   }
-  if (now_ms >= replies_due_ms_) send_deferred();
   closed_.clear();
   if (now_ms >= next_visit_ms_) {
     visit_clients(now_ms);
@@ -193,9 +221,10 @@ int NetworkThread::on_tick(int64_t now_ms) {
   bool busy = server_.keyspace().reclaimer().keep_up(kReclaimBudgetUs, &reclaimed_);
   if (now_ms >= next_expiry_ms_) busy |= expire(now_ms);
   if (is_of_ring()) lane_->turn();
+  const int64_t deferred_ms = send_deferred();
   if (server_.evict_on() || !scheduled_.empty()) return 0;
   if (busy) return 1;
-  int64_t sleep_ms = std::min({next_visit_ms_ - now_ms, replies_due_ms_ - now_ms, int64_t{10}});
+  int64_t sleep_ms = std::min({next_visit_ms_ - now_ms, deferred_ms, int64_t{10}});
   if (!timeouts_.empty()) sleep_ms = std::min(sleep_ms, timeouts_.begin()->first + 1 - now_ms);
   if (is_of_ring()) sleep_ms = std::min(sleep_ms, lane_->sleep_ms());
   return static_cast<int>(std::max<int64_t>(sleep_ms, 0));
@@ -333,9 +362,7 @@ bool NetworkThread::run_for_lane(Client& session, Args args, int64_t now_ms) {
 // Other replies may still have to arrive before these bytes.
 void NetworkThread::put_in_order(Client& client, std::string_view bytes) {
   if (!kHasReplication || client.pending.empty()) return client.out.append(bytes);
-  std::shared_ptr<PendingReply> place = make_place();
-  place->settle(std::string(bytes));
-  client.pending.add(std::move(place), false, {});
+  client.pending.add_ready(bytes);
 }
 
 void NetworkThread::after_command(Client& client) {
@@ -360,9 +387,8 @@ void NetworkThread::after_command(Client& client) {
   if (kHasReplication && has_disk_or_ring_) [[unlikely]] {
     if (is_durable()) note_written(client);
     if (is_of_ring() && !client.pending.empty()) {
-      const std::string reply(client.out.view().substr(client.reply_begun));
+      client.pending.add_ready(client.out.view().substr(client.reply_begun));
       client.out.truncate(client.reply_begun);
-      put_in_order(client, reply);
     }
   }
   if (client.awaited_thread != nullptr) [[unlikely]] {
@@ -382,11 +408,11 @@ void NetworkThread::fail_protocol(Client& client, const std::string& error) {
   client.protocol_failed = false;
 }
 
-void NetworkThread::after_requests(Client& client) {
+void NetworkThread::after_requests(Client& client, bool may_defer) {
   if (client.protocol_failed && may_run(client) && client.pending.empty()) {
     fail_protocol(client, client.parser.error());
   }
-  flush(client);
+  if (!may_defer || !defers_replies(client)) flush(client);
   if (client.closing != CloseReason::kNone) return;
   if (client.close_after_reply && client.out.empty()) return close(client, CloseReason::kAsked);
   if (client.is_done() || (client.is_gone && client.waiter != nullptr))
@@ -439,6 +465,7 @@ bool NetworkThread::over_limits(Client& client, int64_t now_ms) {
 }
 
 void NetworkThread::flush(Client& client) {
+  client.replies_due_us = 0;
   if (is_durable() && disk_holds_reply(client)) return;
   int64_t in_before = client.net_in;
   int64_t out_before = client.net_out;
@@ -464,6 +491,8 @@ void NetworkThread::flush(Client& client) {
 
 // A client that has only finished sending still gets its replies, but waits for no element.
 void NetworkThread::end_input(Client& client) {
+  if (client.replies_due_us != 0) flush(client);
+  if (client.closing != CloseReason::kNone) return;
   if (!client.is_owed_replies()) return close(client, CloseReason::kPeerClosed);
   client.sent_all_us = monotonic_us();
   if (client.pops_on_ring) lane_->gate().end_waiting(client);

@@ -15,6 +15,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <set>
@@ -119,7 +120,7 @@ class NetworkThread {
   }
   // Before the thread starts: makes it serve a lane of the ring, too.
   void join_ring(RingNode& node);
-  // A place for a reply that is not ready, or waits behind such a one; the bytes of all of them.
+  // A place for a reply that is not ready; the bytes of all of them, and of those behind them.
   [[nodiscard]] PendingReplies::Place make_place() {
     return std::make_shared<PendingReply>(pending_reply_bytes_);
   }
@@ -143,9 +144,8 @@ class NetworkThread {
 
   // This thread only: called when a client's waiter has been served.
   void served(uint64_t id, const std::shared_ptr<Waiter>& waiter);
-  // This thread only: the client has replies from the ring. Without `flush` they are sent only if
-  // no others are pending; returns whether they are held back from now on.
-  bool hand_over_pending(uint64_t id, bool flush);
+  // This thread only: the client has replies from the ring.
+  void hand_over_pending(uint64_t id);
   [[nodiscard]] Client* find_client(uint64_t id);
   [[nodiscard]] bool has_client(uint64_t id) { return find_client(id) != nullptr; }
   // All replies that are written have reached their clients. Takes a system call for each client.
@@ -188,7 +188,7 @@ class NetworkThread {
   void act_at_home(uint64_t id, const Act& act);
   // Calls `act` at once, or when the client is back if its long command still runs.
   void when_back(Client& client, std::function<void(Client&)> act);
-  [[nodiscard]] bool hand_over(Client& client, bool flush);
+  void hand_over(Client& client);
   // Makes this thread the client's home.
   void settle(std::unique_ptr<Client> client);
   // If that fails, the client counts as gone.
@@ -229,10 +229,6 @@ class NetworkThread {
   void resume_all();
   // The same, except for clients whose values are still being read.
   void resume_ready();
-  // Whether replies stay with a client that waits for a value, to be sent together with it: two
-  // messages cost twice as much as one. If the disk takes long, send_deferred() sends them.
-  [[nodiscard]] bool defers_replies(const Client& client);
-  void send_deferred();
   // Requests the values for a command that stands behind one that awaits the disk.
   void ask_ahead(Client& client, Args args);
   // Runs `task` on this thread, unless its backlog is too large; `size`: bytes held until it runs.
@@ -252,7 +248,12 @@ class NetworkThread {
   void await_delivery(Client& client, NetworkThread& late);
   void fail_protocol(Client& client, const std::string& error);
   // The last step for a client in a turn: it may have moved to another thread afterwards.
-  void after_requests(Client& client);
+  void after_requests(Client& client, bool may_defer = false);
+  // Whether replies stay with a client that waits for a value on disk or for other nodes, to be
+  // sent with the rest of their batch: two messages cost twice as much as one. If that takes long,
+  // send_deferred() sends them; it returns the milliseconds until it may have to send more.
+  [[nodiscard]] bool defers_replies(Client& client);
+  [[nodiscard]] int64_t send_deferred();
   // True when work is left.
   [[nodiscard]] bool expire(int64_t now_ms);
   [[nodiscard]] bool may_run(const Client& client) const;
@@ -322,7 +323,11 @@ class NetworkThread {
   int64_t expiry_left_us_ = 0;  // When expire() left work undone; 0: it did not.
   int64_t next_compaction_ms_ = 0;
   int64_t next_choice_ms_ = 0;
-  int64_t replies_due_ms_ = INT64_MAX;  // When deferred replies are sent at the latest.
+  struct Deferral {
+    uint64_t client;
+    int64_t due_us;
+  };
+  std::deque<Deferral> deferrals_;  // The oldest first; also those whose replies have left since.
 };
 
 }  // namespace dyno

@@ -69,7 +69,9 @@ void NetworkThread::serve() {
     left.swap(more);
   }
   for (Client* client : serving_) {
-    if (client->closing == CloseReason::kNone && !defers_replies(*client)) after_requests(*client);
+    if (client->closing != CloseReason::kNone) continue;
+    if (is_of_ring()) client->pending.end_batch();
+    after_requests(*client, /*may_defer=*/true);
   }
 }
 
@@ -173,8 +175,9 @@ void NetworkThread::prefetch_stamps() {
     const Args args(batch_args_.data() + r.first_arg, r.arg_count);
     const CommandSpec* spec = server_.commands().find(args);
     const bool writes = spec != nullptr && (spec->flags & kWrite) != 0;
-    // The lane runs such commands, and prefetches what they need itself.
-    const bool is_for_lane = is_of_ring() && lane_->gate().needs_quorum(*r.client, writes);
+    // The lane that runs such a command prefetches what it needs.
+    const bool is_for_lane =
+        is_of_ring() && lane_->gate().is_for_lane(*r.client, writes, r.prefetch.hash.token);
     r.is_fetched = writes || is_for_lane;
     if (!writes || is_for_lane) continue;
     if (prefetch.room() == 0) prefetch.finish();

@@ -38,22 +38,6 @@ void NetworkThread::resume_ready() {
   }
 }
 
-bool NetworkThread::defers_replies(const Client& client) {
-  constexpr int64_t kDeferralMs = 2;
-  if (!client.paused || !client.awaits_disk || client.out.empty()) [[likely]]
-    return false;
-  replies_due_ms_ = std::min(replies_due_ms_, now_ms_ + kDeferralMs);
-  return true;
-}
-
-void NetworkThread::send_deferred() {
-  replies_due_ms_ = INT64_MAX;
-  const std::vector<Client*> paused = paused_;
-  for (Client* client : paused) {
-    if (client->closing == CloseReason::kNone && client->awaits_disk) after_requests(*client);
-  }
-}
-
 void NetworkThread::ask_ahead(Client& client, Args args) {
   server_.executor().ask_ahead(client, args);
   // Values arrive roughly in the order in which they were requested.

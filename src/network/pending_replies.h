@@ -12,6 +12,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -35,6 +36,15 @@ class PendingReply {
     done = true;
   }
   [[nodiscard]] const std::string& bytes() const { return bytes_; }
+  // Replies that were ready at once, and follow this one. They must be taken before it ends.
+  void add_behind(std::string_view bytes) {
+    behind_ += bytes;
+    total_ += static_cast<int64_t>(bytes.size());
+  }
+  std::string take_behind() {
+    total_ -= static_cast<int64_t>(behind_.size());
+    return std::exchange(behind_, {});
+  }
 
   bool done = false;
   bool silent = false;  // CLIENT REPLY OFF or SKIP: to be thrown away.
@@ -42,6 +52,7 @@ class PendingReply {
 
  private:
   std::string bytes_;
+  std::string behind_;
   int64_t& total_;
 };
 
@@ -49,8 +60,16 @@ class PendingReplies {
  public:
   using Place = std::shared_ptr<PendingReply>;
 
+  PendingReplies() = default;
+  PendingReplies(const PendingReplies&) = delete;
+  PendingReplies& operator=(const PendingReplies&) = delete;
+  // Places outlive a client that leaves, until other nodes have answered.
+  ~PendingReplies() {
+    for (const Waiting& each : waiting_) each.place->take_behind();
+  }
+
   [[nodiscard]] bool empty() const { return waiting_.empty(); }
-  [[nodiscard]] size_t size() const { return waiting_.size(); }
+  [[nodiscard]] size_t size() const { return size_; }
 
   // For a request on keys with these tokens; without tokens if its order does not matter.
   void add(Place place, bool is_exclusive, std::span<const Token> tokens) {
@@ -59,6 +78,7 @@ class PendingReplies {
       keys_[mark_of(token)] = true;
       if (is_exclusive) exclusive_[mark_of(token)] = true;
     }
+    ++size_;
     Waiting& added = waiting_.emplace_back();
     added.place = std::move(place);
     added.is_exclusive = is_exclusive;
@@ -68,6 +88,16 @@ class PendingReplies {
     has_several_keys_ = true;
     added.tokens.assign(tokens.begin() + 1, tokens.end());
     std::ranges::sort(added.tokens);
+  }
+  // For a reply that is ready. REQUIRES: !empty().
+  void add_ready(std::string_view bytes) {
+    ++size_;
+    ++waiting_.back().replies;
+    waiting_.back().place->add_behind(bytes);
+  }
+  // The requests since the last call have arrived together: they are a batch.
+  void end_batch() {
+    if (!waiting_.empty()) waiting_.back().ends_batch = true;
   }
   // A new request meets a pending one if they have a token in common, and one is exclusive, as
   // writes are. `group` is the one that it would go in; 0: none.
@@ -91,21 +121,28 @@ class PendingReplies {
   // until nothing is pending again: they are likely to depend on each other, too.
   void hold_up() { is_held_up_ = true; }
   [[nodiscard]] bool is_chained() const { return waiting_.empty() ? is_held_up_ : is_chained_; }
-  // Appends the replies that have arrived, up to the first that has not.
-  void hand_over(ByteBuffer* out) {
-    while (!waiting_.empty() && waiting_.front().place->done) {
-      const PendingReply& reply = *waiting_.front().place;
-      if (!reply.silent) out->append(reply.bytes());
-      waiting_.pop_front();
+  // Appends the replies that have arrived, up to the first that has not. True if that completes a
+  // batch.
+  bool hand_over(ByteBuffer* out) {
+    bool has_batch = false;
+    for (; !waiting_.empty() && waiting_.front().place->done; waiting_.pop_front()) {
+      const Waiting& first = waiting_.front();
+      if (!first.place->silent) out->append(first.place->bytes());
+      if (first.replies > 1) out->append(first.place->take_behind());
+      size_ -= first.replies;
+      has_batch |= first.ends_batch;
     }
-    if (!waiting_.empty()) return;
+    if (!waiting_.empty()) return has_batch;
     keys_ = exclusive_ = {};
     has_several_keys_ = false;
+    return true;
   }
 
  private:
   struct Waiting {
     Place place;
+    uint32_t replies = 1;  // With those behind it.
+    bool ends_batch = false;
     Token token = 0;  // The first one,
     bool has_token = false;
     bool is_exclusive = false;
@@ -130,6 +167,7 @@ class PendingReplies {
   }
 
   std::deque<Waiting> waiting_;
+  size_t size_ = 0;
   // A bit for each token of all requests, and of exclusive ones, since nothing was last pending.
   Marks keys_;
   Marks exclusive_;

@@ -103,8 +103,7 @@ int64_t LaneDriver::sleep_ms() const {
   if (runs_.is_behind()) return 0;
   int64_t next_us =
       std::min({lane_->next_timeout(), next_look_us_, gate_.next_look_us(), slot_retry_us_});
-  int64_t left_us = next_us - monotonic_us();
-  if (gate_.holds_replies()) left_us = std::min(left_us, kMicrosPerMs);
+  const int64_t left_us = next_us - monotonic_us();
   return std::max<int64_t>((left_us + kMicrosPerMs - 1) / kMicrosPerMs, 0);
 }
 

@@ -20,8 +20,6 @@ namespace {
 
 // The number of replies that one client may wait for; the rest of a longer pipeline waits.
 constexpr size_t kPendingMax = 512;
-// The first replies of a pipeline wait this long for the others, so that all are sent at once.
-constexpr int64_t kHeldBackUs = 1000;
 constexpr std::string_view kNoNearOwner =
     "-CROSSSLOT Keys in request don't hash to the same slot, and no node of this rack owns all of "
     "them\r\n";
@@ -409,6 +407,11 @@ bool RingGate::has_near_owner(std::span<const Token> tokens) const {
                      [&](Token token) { return topology.owner(rack, token) == owner; });
 }
 
+bool RingGate::is_for_lane(const Client& client, bool write, Token token) const {
+  return needs_quorum(client, write) ||
+         (rack_.size() > 1 && !node_.topology().owns(node_.self(), token));
+}
+
 bool RingGate::serves_reads() const {
   return may_ask(node_.self(), /*write=*/false);
 }
@@ -495,19 +498,10 @@ void RingGate::settle(uint64_t client, const Place& place, std::string bytes, bo
 }
 
 void RingGate::flush_answered() {
-  if (answered_.empty() && held_back_.empty()) return;
-  const int64_t now_us = monotonic_us();
-  std::vector<uint64_t> clients;
-  clients.swap(answered_);
-  while (!held_back_.empty() && now_us - held_back_.front().since_us >= kHeldBackUs) {
-    thread_.hand_over_pending(held_back_.front().client, /*flush=*/true);
-    held_back_.pop_front();
-  }
+  std::vector<uint64_t> clients = std::exchange(answered_, {});
   std::sort(clients.begin(), clients.end());
   clients.erase(std::unique(clients.begin(), clients.end()), clients.end());
-  for (uint64_t id : clients) {
-    if (thread_.hand_over_pending(id, /*flush=*/false)) held_back_.push_back({id, now_us});
-  }
+  for (uint64_t id : clients) thread_.hand_over_pending(id);
 }
 
 }  // namespace dyno

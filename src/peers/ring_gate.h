@@ -25,7 +25,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <set>
@@ -79,8 +78,6 @@ class RingGate {
   [[nodiscard]] bool is_closed() const { return is_closed_; }
   // Hands complete replies to their clients.
   void flush_answered();
-  // Some replies are held back, and must be sent soon in any case.
-  [[nodiscard]] bool holds_replies() const { return !held_back_.empty(); }
   // Continues with waiting clients whose next look or deadline has come.
   void look_at_waits();
   // When look_at_waits() must be called next.
@@ -91,6 +88,8 @@ class RingGate {
   [[nodiscard]] bool needs_quorum(const Client& client, bool write) const {
     return lane_.coordinator().is_quorum(level_of(client, write));
   }
+  // Whether such a request usually goes through the lane, instead of running at once.
+  [[nodiscard]] bool is_for_lane(const Client& client, bool write, Token token) const;
   [[nodiscard]] bool serves_reads() const;
   // The bytes of unanswered requests, and of replies that wait for earlier ones.
   [[nodiscard]] int64_t pending_bytes() const;
@@ -416,11 +415,6 @@ class RingGate {
   size_t wide_requests_ = 0;
   size_t gatherings_ = 0;           // Until their commands have run.
   std::vector<uint64_t> answered_;  // Clients with replies to be handed over.
-  struct HeldBack {
-    uint64_t client;
-    int64_t since_us;
-  };
-  std::deque<HeldBack> held_back_;  // Clients whose replies wait for others of their pipeline.
   SideThread side_{"gather"};       // Ends first.
 };
 
