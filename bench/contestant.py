@@ -72,15 +72,24 @@ def start_process(words):
 def start_node(arguments, *flags, under=()):
     """Starts a dyno-server, `under` another program if given, and waits until it serves."""
     words = [*under, arguments.server, "--client-listen", "127.0.0.1:PORT", "--admin-listen", ""]
-    node = start_process(words + arguments.dyno_flags.split() + list(flags))
+    return listening(start_process(words + arguments.dyno_flags.split() + list(flags)))
+
+
+def start_redis(arguments):
+    """Starts a redis-server without a disk, and waits until it serves."""
+    words = [arguments.redis, "--port", "PORT", "--bind", "127.0.0.1", "--save", ""]
+    return listening(start_process(words))
+
+
+def listening(server):
     deadline = time.monotonic() + START_SECONDS
-    while node.process.poll() is None and time.monotonic() < deadline:
+    while server.process.poll() is None and time.monotonic() < deadline:
         try:
-            socket.create_connection(("127.0.0.1", node.ports[0]), timeout=1).close()
-            return node
+            socket.create_connection(("127.0.0.1", server.ports[0]), timeout=1).close()
+            return server
         except OSError:
             time.sleep(0.05)
-    raise OSError("%s does not serve" % arguments.server)
+    raise OSError("%s does not serve" % server.process.args[0])
 
 
 def measure(arguments, contestant, flags):
