@@ -149,24 +149,22 @@ class ScrubTest(unittest.TestCase):
                 await_info(node, "storage_rewrites", "1")
                 self.check_restart(node)
 
-    def test_sigterm_does_not_wait_until_shutdown_save_has_read_all_files(self):
-        """The service manager would have killed a large node before its last sync."""
-        with faulty(SLOW_READ) as (switch, heeding), filled(heeding) as (node, client):
-            switch.touch()
-            client.send("SHUTDOWN", "SAVE")
-            time.sleep(0.3)
-            node.process.terminate()
-            # Reading all takes eight seconds.
-            self.assertEqual(node.process.wait(5 * ALLOWANCE), 0)
-
-    def test_nor_does_a_second_shutdown(self):
+    def check_end_of_a_slow_save(self, hurry):
         with faulty(SLOW_READ) as (switch, heeding), filled(heeding) as (node, client):
             switch.touch()
             client.send("SHUTDOWN", "SAVE")
             time.sleep(0.3)
             with node.client() as other:
-                other.send("SHUTDOWN")
+                hurry(node, other)
+                # Reading all takes eight seconds.
                 self.assertEqual(node.process.wait(5 * ALLOWANCE), 0)
+
+    def test_sigterm_does_not_wait_until_shutdown_save_has_read_all_files(self):
+        """The service manager would have killed a large node before its last sync."""
+        self.check_end_of_a_slow_save(lambda node, _: node.process.terminate())
+
+    def test_nor_does_a_second_shutdown(self):
+        self.check_end_of_a_slow_save(lambda _, other: other.send("SHUTDOWN"))
 
     def test_the_log_of_a_quiet_node_is_scrubbed(self):
         with filled() as (node, client):
