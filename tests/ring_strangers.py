@@ -145,6 +145,14 @@ class StrangersTest(unittest.TestCase):
             client.must("SET", "k", "after")
         ring.await_true("it is there", lambda: self.value(ring, speaker) == b"after")
 
+    def test_silent_strangers_keep_no_node_out(self):
+        self.ring.await_true("both said hello", lambda: len(set(self.stranger.words)) >= 2)
+        port = self.ring.nodes[1].peer
+        for _ in range(200):
+            self.enterContext(socket.create_connection(("127.0.0.1", port), 20, ("127.0.0.2", 0)))
+        answers = [say(port, hello + b"\xff" * 64) for hello in set(self.stranger.words)]
+        self.assertTrue(any(b"says to be this one" in answer for answer in answers), answers)
+
     def test_a_node_that_all_refuse(self):
         """They have the data: it does not serve as if there were none."""
         ring = self.ring

@@ -2,6 +2,9 @@
 //
 // The lane driver's part for links that others have dialed, until their hello says which lane they
 // are for. Only lane 0 has such links.
+#include <algorithm>
+#include <map>
+#include <string_view>
 #include <utility>
 
 #include "engine/system_clock.h"
@@ -18,6 +21,21 @@ constexpr size_t kGreetingsMax = 128;
 // Keeps strangers from filling the log.
 constexpr int64_t kWarningUs = 10'000 * kMicrosPerMs;
 
+std::string_view host_of(const PeerLink& link) {
+  return std::string_view(link.address).substr(0, link.address.rfind(':'));
+}
+
+// The link that has to make room for a new one, so that a stranger who says nothing keeps no node
+// out: the oldest of the host that has the most. Null if the new one's host has its share; were
+// every new link let in, many at once would end each other's handshakes.
+PeerLink* displaced_by(const PeerLink& added, const std::vector<std::unique_ptr<PeerLink>>& links) {
+  std::map<std::string_view, size_t> counts;
+  for (const auto& link : links) ++counts[host_of(*link)];
+  const auto count_of = [&](const auto& link) { return counts[host_of(*link)]; };
+  const auto& oldest = *std::ranges::max_element(links, {}, count_of);
+  return count_of(oldest) > count_of(&added) + 1 ? oldest.get() : nullptr;
+}
+
 }  // namespace
 
 void LaneDriver::greet(int fd, std::string address) {
@@ -28,7 +46,9 @@ void LaneDriver::greet(int fd, std::string address) {
     link->address = address;
     if (greeting_.size() >= kGreetingsMax) {
       ++closed_greetings_;
-      return;
+      PeerLink* displaced = displaced_by(*link, greeting_);
+      if (displaced == nullptr) return;
+      drop(*displaced);
     }
     greeting_.push_back(std::move(link));
   });
