@@ -54,6 +54,16 @@ HashRule own_hash_rule(const Config& config) {
   return rule;
 }
 
+// A machine without a battery for its clock begins in 1970.
+std::optional<std::string> judge_clock(const Config& config) {
+  const bool makes_stamps =
+      !config.ring.seeds.empty() || config.storage.mode == StorageMode::kDurable;
+  const int64_t now_ms = unix_time_ms();
+  if (!makes_stamps || (now_ms > kStampEpochMs && now_ms < stamp_ms(~Stamp{0}))) return {};
+  return "expected the machine's clock between the years 2024 and 2163, but its Unix time is " +
+         std::to_string(now_ms / 1000);
+}
+
 }  // namespace
 
 CommandTable all_commands() {
@@ -200,7 +210,8 @@ int Server::run() {
   for (int i = 0; i < count; ++i)
     threads_.push_back(std::make_unique<NetworkThread>(*this, i, count));
   placement_ = std::make_unique<ClientPlacement>(threads_, config_.server.threads.load() == 0);
-  auto error = join_ring(count);
+  auto error = judge_clock(config_);
+  if (!error) error = join_ring(count);
   // Other nodes will ask for digests, so a node of a ring reads all its data first.
   const bool reads_first = ring_ != nullptr && config_.storage.mode == StorageMode::kDurable;
   if (!error && reads_first) error = open_admin();

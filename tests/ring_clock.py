@@ -66,6 +66,16 @@ class ClockTest(unittest.TestCase):
                 for client in clients:
                     self.assertEqual(client.must("MGET", "key", "session"), [b"later", b"text"])
 
+    def test_a_node_does_not_start_at_a_time_that_no_stamp_can_hold(self):
+        with self.ring() as ring:
+            node = ring.nodes[0]
+            for seconds in (-int(time.time()) + HOUR, 200 * 365 * 24 * HOUR):
+                self.restart(ring, node, seconds)
+                self.assertEqual(node.process.wait(10), 1)
+                self.assertIn("cannot start: expected the machine's clock", ring.log(node))
+            self.restart(ring, node, 0)
+            ring.await_normal(ring.nodes)
+
     def test_a_correction_is_followed(self):
         with self.ring() as ring:
             node = ring.nodes[2]
