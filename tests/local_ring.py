@@ -32,6 +32,7 @@ FEW_HINTS = ["--ring-hint-limit=1mb", "--ring-hint-disk-limit=512kb"]
 class Node:
     def __init__(self, dc, rack, token):
         self.dc, self.rack, self.token = dc, rack, token
+        self.later_tokens = []
         self.port, self.peer = free_port(), free_port()
         self.admin = free_port()
         self.host = self.peer_host = "127.0.0.1"
@@ -39,8 +40,13 @@ class Node:
         self.command = []  # What runs the server where it is to be.
         self.process = None
 
+    def tokens(self):
+        return [self.token] + self.later_tokens
+
     def seed(self, port):
-        return "%s:%d:%s:%s:%d" % (self.peer_host, port, self.rack, self.dc, self.token)
+        """Its entries in a list of seeds, one for each token."""
+        place = "%s:%d:%s:%s" % (self.peer_host, port, self.rack, self.dc)
+        return ",".join("%s:%d" % (place, token) for token in self.tokens())
 
 
 class Ring:
@@ -122,7 +128,7 @@ class Ring:
             "--admin-listen=127.0.0.1:%d" % node.admin,
             "--ring-dc=" + node.dc,
             "--ring-rack=" + node.rack,
-            "--ring-tokens=%d" % node.token,
+            "--ring-tokens=" + ",".join(map(str, node.tokens())),
             "--ring-seeds=" + ",".join(self.seeds(node)),
             "--server-threads=2",
             "--log-level=verbose",

@@ -105,6 +105,38 @@ class RingTest(unittest.TestCase):
                     self.assertEqual(total, written[0])
             self.assertEqual(len(set(sizes)), 1, sizes)
 
+    def test_several_tokens(self):
+        """The nodes of a rack take turns, at other tokens in each rack, and none begins at 0."""
+
+        def place(node, number):
+            step = local_ring.TOKENS // (6 if node.rack == "rack0" else 10)
+            tokens = range(step // 2 + number % 2 * step, local_ring.TOKENS, 2 * step)
+            node.token, *node.later_tokens = tokens
+
+        with Ring(racks=2, nodes=2, place=place) as ring:
+            keys = ["k%d" % i for i in range(100)]
+            ranges = set()
+            for key in keys:
+                said = ring.call(ring.nodes[3], "RING", "OWNERS", key)
+                token = int(re.match(rb"token (\d+)", said)[1])
+                owners = []
+                for rack in (ring.nodes[:2], ring.nodes[2:]):
+                    starts = {start: node for node in rack for start in node.tokens()}
+                    start = max((each for each in starts if each <= token), default=max(starts))
+                    owners.append(starts[start])
+                    ranges.add((starts[start], start))
+                self.assertEqual(ring.holders(key), owners, key)
+            self.assertEqual(len(ranges), 16)
+            for writer in ring.nodes:
+                value = b"%d" % writer.port
+                with ring.client(writer) as client:
+                    client.pipeline([("SET", key, value) for key in keys])
+                    self.assertEqual(client.must("WAIT", 1, 0), 1)
+                for reader in ring.nodes:
+                    self.assertEqual(ring.call(reader, "MGET", *keys), [value] * len(keys))
+                    self.assertEqual(ring.call(reader, "DBSIZE"), len(keys))
+            ring.assert_equal(keys)
+
     def test_rack_of_two_nodes(self):
         # A value of many megabytes takes nodes that are sanitized, or kept from running, seconds.
         with Ring(racks=2, nodes=2, options=["--ring-timeout", "%ds" % (10 * ALLOWANCE)]) as ring:
@@ -201,6 +233,9 @@ class RingTest(unittest.TestCase):
             selecting = [("MULTI",), ("SELECT", 1), ("SET", key, "one"), ("EXEC",), ("GET", key)]
             self.assertEqual(client.pipeline(selecting)[3:], [[b"OK", b"OK"], b"one"])
             self.assertEqual(client.pipeline([("SELECT", 0), ("GET", key)]), [b"OK", b"9"])
+            beyond = ("SELECT", 1 << 31)
+            replies = client.pipeline([beyond, ("MULTI",), ("GET", key), beyond, ("EXEC",)])
+            self.assertEqual(replies[-1], [b"9", replies[0]])
         ends = []
         for i in range(8):
             client.pipeline([("MULTI",), ("GET", "tx%d" % i), ("CONFIG", "SET", "timeout", 0)])

@@ -103,8 +103,8 @@ bool RingGate::append_transaction(const Client& client, std::string* out) {
   append_request(out, {"MULTI"});
   for (const QueuedCommand& queued : client.queue) {
     // This node decides how many databases its clients have: see select().
-    if (queued.spec->name == "SELECT" && parse_int64(queued.args[1]) &&
-        !selected_db(client, queued)) {
+    const auto index = queued.spec->name == "SELECT" ? parse_int64(queued.args[1]) : std::nullopt;
+    if (index && std::in_range<int32_t>(*index) && !selected_db(client, queued)) {
       append_request(out, {"SELECT", "-1"});
       continue;
     }
