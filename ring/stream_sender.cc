@@ -73,6 +73,7 @@ bool StreamSender::link_up(uint64_t next, bool keeps_hints) {
   link_is_up_ = true;
   window_bytes_ = 0;
   stalled_at_ = 0;
+  futile_gaps_ = 0;
   reset_due_ = is_unlogged_ = has_probed_ = false;
   lacking_ = {};
   mark_due_ = watermark_ != 0;
@@ -113,6 +114,8 @@ void StreamSender::link_down() {
 StreamSender::Acknowledged StreamSender::acknowledge(const Ack& ack) {
   Acknowledged result;
   if (!link_is_up_ || ack.through > reached_) return result;
+  futile_gaps_ = ack.gap && ack.through < first_ - 1 ? futile_gaps_ + 1 : 0;
+  if (futile_gaps_ > kFutileGapsMax) return result;
   Unlogged unlogged;
   Lacking lacking;
   if (!read_extension(ack.extensions, kUnloggedTag, &unlogged) ||

@@ -164,6 +164,9 @@ class StreamSender {
   // After each refused frame the next ones take another round trip. So beyond this number, the
   // whole log is skipped at once.
   static constexpr int kRefusedMax = 16;
+  // A peer may ask for frames that were dropped until it has the reset that says so. One that goes
+  // on asking would be sent the later ones for ever, so its link is closed: the next begins anew.
+  static constexpr int kFutileGapsMax = 256;
   // What a frame costs in the window, and what it takes in memory.
   [[nodiscard]] static size_t cost_of(const Frame& frame) { return frame.bytes.size() + 64; }
   [[nodiscard]] static size_t memory_of(const Frame& frame);
@@ -216,7 +219,8 @@ class StreamSender {
   uint64_t marked_ = 0;  // The last frame that the mark covers.
   bool mark_due_ = false;
   uint64_t collapses_ = 0;
-  int refused_ = 0;  // Refused frames since the slots were last clean.
+  int refused_ = 0;      // Refused frames since the slots were last clean.
+  int futile_gaps_ = 0;  // In a row.
 };
 
 }  // namespace dyno

@@ -214,6 +214,29 @@ TEST_CASE("a disk that no ack waits for counts for no quorum while it fails, and
   CHECK(!receiver.stream.take_ack(&log));
 }
 
+TEST_CASE("a peer that asks for frames that it has acknowledged is not sent the others for ever") {
+  StreamSender sender(kSmall);
+  Receiver receiver;
+  REQUIRE(sender.link_up(0));
+  sender.append(frame(1, 0));
+  std::string lost;
+  REQUIRE(sender.fill(&lost));
+  REQUIRE(sender.acknowledge({.through = 1}).valid);
+  sender.append(frame(2, 0));
+  const auto exchange = [&] {
+    std::string out;
+    REQUIRE((sender.fill(&out) && receiver.take(out)));
+    return sender.acknowledge(*receiver.stream.take_ack()).valid;
+  };
+  for (int rounds = 0; exchange(); ++rounds) REQUIRE(rounds < 1000);
+  sender.link_down();
+  REQUIRE(sender.link_up(receiver.stream.next()));
+  sender.append(frame(3, 0));
+  CHECK(exchange());
+  CHECK(receiver.applied == std::vector<Stamp>{3});
+  CHECK(receiver.stream.dirty().size() == kSlotCount);
+}
+
 TEST_CASE("frames arrive in order, once, and are acknowledged together") {
   StreamSender sender(kSmall);
   Receiver receiver;
