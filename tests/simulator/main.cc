@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Runs the simulator over a range of seeds:
-//   simulator [--scene NAME] [--seeds A..B] [--seconds S] [--verbose]
+//   simulator [--scene NAME] [--lies] [--seeds A..B] [--seconds S] [--verbose]
 //   simulator --controls|--control NAME [--seeds A..B] [--seconds S]
 // The first seed of the range runs twice and must do the same both times. Prints what failed, how
 // often each fault was made, how often each rare path was reached, and a hash by which two runs can
 // be compared; ends with a line "N passed, N failed". --seconds starts no further seeds after that
-// time. --scene has every seed play one of scenes.cc.
+// time. --scene has every seed play one of scenes.cc. --lies: see lies.cc; a failure ends the
+// program, and the last line names its seed.
 //
 // --controls plants the mistakes of ring/planted_fault.h one at a time. Each passes when one of the
 // seeds finds it within --seconds. When the ring has changed, the seed that is tried first may miss
@@ -34,6 +35,7 @@ struct Arguments {
   uint64_t last = 20;
   double seconds = 1e9;
   bool verbose = false;
+  bool lies = false;
   bool controls = false;
   std::string control;  // The only control to run; empty: all.
 };
@@ -58,6 +60,9 @@ bool parse(int count, char** words, Arguments* arguments) {
       Scene scene = scene_of(name);
       if (scene == Scene::kNone) return false;
       World::stage(scene);
+    } else if (word == "--lies") {
+      arguments->lies = true;
+      World::lie();
     } else if (word == "--verbose") {
       arguments->verbose = true;
     } else if (word == "--seconds" && i + 1 < count) {
@@ -248,8 +253,8 @@ int main(int count, char** words) {
   Arguments arguments;
   if (!parse(count, words, &arguments)) {
     std::string usage =
-        "usage: simulator [--controls|--control NAME|--scene NAME] [--seeds A..B] [--seconds S] "
-        "[--verbose]\nscenes:";
+        "usage: simulator [--controls|--control NAME|--scene NAME] [--lies] [--seeds A..B] "
+        "[--seconds S] [--verbose]\nscenes:";
     for (const auto& each : scene_settings()) usage += " " + std::string(each.name);
     std::fprintf(stderr, "%s\n", usage.c_str());
     return 2;
@@ -261,6 +266,7 @@ int main(int count, char** words) {
   int failed = 0;
   uint64_t first_hash = hash_of(arguments.first);
   for (uint64_t seed = arguments.first; seed <= arguments.last; ++seed) {
+    if (arguments.lies) std::fprintf(stderr, "seed %s\n", std::to_string(seed).c_str());
     bool good = run_seed(seed, arguments.verbose, first_hash, &sums);
     first_hash = 0;
     ++(good ? passed : failed);

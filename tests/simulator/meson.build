@@ -10,6 +10,7 @@ simulator_sources = files(
   'flushes.cc',
   'holes.cc',
   'ledger.cc',
+  'lies.cc',
   'main.cc',
   'network.cc',
   'node_engine.cc',
@@ -35,6 +36,8 @@ simulator = executable(
 )
 test('simulator', simulator, args: ['--seeds', '1..1000', '--seconds', '60'], suite: ['unit', 'ring'],
      priority: 6, timeout: hung_s)
+test('simulator_lies', simulator, args: ['--lies', '--seeds', '1..15'], suite: ['unit', 'ring'],
+     timeout: hung_s)
 # Seeds that have found a defect.
 foreach name, args : {
   # A node that was given up while it stood still brought removed elements back.
@@ -53,6 +56,8 @@ foreach name, args : {
   'lost_tombstones': ['--scene', 'rot', '--seeds', '292'],
   # Two nodes dropped their data, were cut off again, filled each other with nothing, and served.
   'empty_equals': ['--scene', 'partings', '--seeds', '37'],
+  # After a false ack, two nodes asked for a frame and sent the later ones, ever more often.
+  'futile_gaps': ['--lies', '--seeds', '180'],
 }
   test('simulator_' + name, simulator, args: args, suite: ['unit', 'ring'], timeout: hung_s)
 endforeach

@@ -54,6 +54,7 @@ void World::send(uint64_t id, bool there, std::string bytes) {
   if (found == connections_.end() || bytes.empty()) return;
   Connection& connection = found->second;
   trace(6 + id, bytes.size());
+  if (has_lies && !calm_) bytes = with_lies(bytes);
   if (!calm_ && network_random_.below(1'000'000) < conditions_.reset_per_million) {
     probe("fault: connection broken");
     carry(id, there, std::move(bytes));

@@ -26,7 +26,7 @@ class ToldStore final : public RingStore {
     if (listener_.refuses && listener_.refuses(frames)) return {.refusal = Refusal::kBroken};
     if (listener_.applied) listener_.applied(frames, false);
     Applied applied = RingStore::apply(frames, writer);
-    DYNO_CHECK(applied.refusal != Refusal::kBroken);
+    DYNO_CHECK(applied.refusal != Refusal::kBroken || listener_.is_lied_to);
     return applied;
   }
   Applied apply_state(std::string_view frames) override {

@@ -39,6 +39,7 @@ class NodeEngine {
     std::function<bool(std::string_view frame)> refuses;
     std::function<bool()> has_no_time;
     bool is_crowded = false;
+    bool is_lied_to = false;
   };
 
   // `used`, which must outlive this, has the slots of all keys that commands have named. Digests of

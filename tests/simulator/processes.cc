@@ -60,7 +60,7 @@ void World::make_engine(NodeIndex node) {
     if (conditions_.has_pages) process.engine->cold()->pack_less();
     cool(node);
   }
-  NodeEngine::Listener listener{.is_crowded = conditions_.is_crowded};
+  NodeEngine::Listener listener{.is_crowded = conditions_.is_crowded, .is_lied_to = has_lies};
   listener.restamped = [this, node](const Frame& old, const Frame& anew) {
     note_restamped(node, old, anew);
   };
@@ -383,6 +383,7 @@ void World::disk_moved(NodeIndex node) {
 void World::run_command(NodeIndex node, uint16_t lane, const Outbox::Run& run) {
   std::vector<Frame> frames;
   Process& process = processes_[node];
+  if (has_lies && is_made_up(run)) return process.lanes[lane]->ran(now_of(node), run.run, "", {});
   auto reply = run_op(node, std::stoull(run.context), run.command, &frames);
   if (reply) {
     const LogPosition logged = conditions_.awaits_syncs && !frames.empty() ? process.disk.end() : 0;

@@ -367,6 +367,7 @@ void World::answered(uint64_t id, Outcome outcome, const std::string& bytes) {
   note(op.keys.front(), "request " + std::to_string(id) + " is answered: " + bytes);
   trace(11, id * 4 + static_cast<uint64_t>(outcome));
   if (scene_ == Scene::kContention) check_turn(op, bytes);
+  if (has_lies) return;
   if (!op.done) {
     probe("answer " + bytes.substr(0, bytes.find(' ')));
   } else if (scene_ == Scene::kRot && bytes.starts_with("-MISCONF")) {

@@ -232,6 +232,7 @@ void World::trace(uint64_t a, uint64_t b) {
 }
 
 void World::fail(std::string what, const std::string& key) {
+  if (has_lies) return;
   if (failures_.empty()) failed_key_ = key;
   failures_.push_back("at " + std::to_string(now_us_ / kMs) + " ms: " + std::move(what));
 }
@@ -286,6 +287,10 @@ bool World::run() {
   run_until(conditions_.load_us);
   loading_ = false;
   heal();
+  if (has_lies) {
+    run_until(now_us_ + 10 * kSecond);
+    return true;
+  }
   // Everything must come to rest, and stay so.
   std::string why = "nothing was looked at";
   // A very slow line between data centers takes long to drain.

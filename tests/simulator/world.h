@@ -18,6 +18,7 @@
 //   holes.cc     disks that were salvaged
 //   partings.cc  a data center that is given up
 //   orphans.cc   stale nodes that are left alone
+//   lies.cc      hostile messages
 //   checks.cc, checks_end.cc    what must hold, always and at the end
 #pragma once
 
@@ -54,6 +55,8 @@ class World {
   static void plant(bool PlantedFaults::*fault) { engine_fault = fault; }
   // Sets the scene of all further worlds; kNone: each draws its own.
   static void stage(Scene scene) { staged = scene; }
+  // In all further worlds nodes are lied to, and nothing is checked but that they survive it.
+  static void lie() { has_lies = true; }
 
   // True when all checks passed; failures() says which did not.
   bool run();
@@ -307,6 +310,10 @@ class World {
   void lose_all_but_orphans();
   void forget_lost(NodeIndex orphan);
 
+  // Lies.
+  [[nodiscard]] std::string with_lies(std::string_view messages);
+  [[nodiscard]] bool is_made_up(const Outbox::Run& run) const;
+
   // Checks.
   void look();
   [[nodiscard]] bool was_written_meanwhile(const std::string& key, const HeldKey& held,
@@ -348,6 +355,7 @@ class World {
 
   static inline bool PlantedFaults::*engine_fault = nullptr;
   static inline Scene staged = Scene::kNone;
+  static inline bool has_lies = false;
   const uint64_t seed_;
   const bool verbose_;
   Random random_;
