@@ -7,6 +7,8 @@ each sequence the whole state is read back and compared.  A difference is printe
 the shortest sequence of commands found that shows it.  The named differences between Redis 7.0 and
 7.2 are in differential/reply_comparison.py; the commands in differential/command_families.py.
 `--families field_expiry,transaction` needs Redis 7.4 as the reference.
+With `--ring` the server under test is a ring, whose replicas must be equal after each sequence;
+differential/ring_side.py names the commands that are left out then.
 """
 
 import os
@@ -24,6 +26,7 @@ import tally
 from command_grammar import of
 from command_stream import CommandStream
 from planted_faults import PLANTED
+from ring_side import RingSide
 from sequence_reduction import text
 from server_pair import Difference, ServerPair
 from server_process import ServerProcess
@@ -38,10 +41,11 @@ ALL += ["transaction", "scenes"]
 class Run:
     """One stream of sequences on one pair of connections."""
 
-    def __init__(self, pair, seed, families):
+    def __init__(self, pair, seed, families, ring=None):
         self.pair = pair
         self.seed = seed
-        self.stream = CommandStream(seed, families)
+        self.stream = CommandStream(seed, families, ring is not None)
+        self.ring = ring
         self.sequences = 0
 
     def sequence(self, limit):
@@ -63,6 +67,8 @@ class Run:
         difference = self.pair.compare_state(self.stream.keys)
         if difference:
             return units, difference, None
+        if self.ring:
+            self.ring.check_replicas(self.stream.keys)
         if self.sequences % 10 == 0:
             return units, self.expire_soon(), None
         return units, None, None
@@ -153,7 +159,7 @@ def compare(server, reference, options):
     started = time.monotonic()
     for version in versions:
         pair = ServerPair(server, reference, version)
-        run = Run(pair, options.seed + version, options.families)
+        run = Run(pair, options.seed + version, options.families, server if options.ring else None)
         quota = options.commands // len(versions)
         while pair.commands_run < quota and not findings.enough():
             if options.seconds and time.monotonic() - started > options.seconds:
@@ -211,6 +217,7 @@ def main():
         "--max-differences", type=int, default=1, help="stop after so many kinds (default 1)"
     )
     parser.add_argument("--seconds", type=float, help="stop after this time")
+    parser.add_argument("--ring", metavar="LEVEL", help="test a ring at this consistency level")
     parser.add_argument("--self-check", action="store_true", help="test this test")
     options = parser.parse_args()
     options.families = options.families.split(",")
@@ -221,7 +228,12 @@ def main():
     if options.self_check:
         self_check(options, result)
         result.finish()
-    with ServerProcess(options.server) as server, ServerProcess(options.reference) as reference:
+    tested = ServerProcess(options.server)
+    if options.ring:
+        tested = RingSide(options.server, options.ring)
+        if options.ring.lower() != "dc_one":
+            reply_comparison.allow_other_replicas()
+    with tested as server, ServerProcess(options.reference) as reference:
         reply_comparison.set_reference(reference.version())
         total, differences = compare(server, reference, options)
     for name, count in reply_comparison.seen.items():

@@ -159,11 +159,12 @@ executable(
 
 subdir('small_world')
 
-# Name, further arguments. The longest come first, so that none of them runs alone at the end.
+# Program, further arguments, and a name if it runs more than once. The longest come first, so that
+# none of them runs alone at the end.
 with_bench = ['--bench', dyno_bench.full_path()]
 process_tests = [
-  ['durable', ['--part', '1/2']],
-  ['durable', ['--part', '2/2']],
+  ['durable', ['--part', '1/2'], 'durable_1'],
+  ['durable', ['--part', '2/2'], 'durable_2'],
   ['spill', []],
   ['ring_spill', with_bench],
   ['bench_failures', with_bench],
@@ -175,6 +176,8 @@ process_tests = [
   ['ring_namespaces', with_bench],
   ['tls', with_bench],
   ['ring_verify', with_bench],
+  ['differential', ['--ring', 'dc_one', '--commands', '10000'], 'differential_dc_one'],
+  ['differential', ['--ring', 'dc_quorum', '--commands', '5000'], 'differential_dc_quorum'],
 ]
 foreach name : [
   'acl', 'atomicity', 'clients', 'commands_page', 'config_cli', 'console', 'differential',
@@ -201,7 +204,7 @@ priority = 100
 foreach row : process_tests
   lane = row[0] in waiting ? 'waiting' : 'first'
   test(
-    row[0] == 'durable' ? 'durable_' + row[1][1].substring(0, 1) : row[0],
+    row.get(2, row[0]),
     python,
     args: [files(row[0] + '.py'), '--server', dyno_server.full_path()] + row[1],
     depends: [dyno_server, dyno_bench],

@@ -134,6 +134,8 @@ POOLS = {
     "scancur": [b"abc", b"x0", b"18446744073709551616", b"1x", b" 0"],
     "bltime": [b"-1", b"-1.5", b"abc", b"nan", b"", b"inf", b"0.000001", b"0.001"],
     "db": [b"0", b"1", b"15", b"16", b"-1", b"abc", b"", b"2147483648"],
+    # On a ring, the client's node owns this tag (see ring_side.py).
+    "near": [b"{near1589}%d" % n for n in range(3)],
     "hll": MEMBERS + [b"u%d" % i for i in range(3000)],
     "odd": [b"", b"FOO", b"NX", b"XX", b"GET", b"LIMIT", b"-1", b"0", b"abc", b"WITHSCORES",
         b"\x00",
@@ -166,6 +168,7 @@ def _scored(count):
 
 # Argument lists around the encoding thresholds.
 MANY = {
+    "allnear": [POOLS["near"]],
     "fields": [[b"%d" % n] + [b"f%d" % ((first + i) % 12) for i in range(n)] for n in (1, 2, 5, 13)
         for first in range(12)],
     "place": [_place(n) for n in range(1000, 1200)],

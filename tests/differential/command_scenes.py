@@ -97,3 +97,42 @@ PEXPIRETIME (a | b | c)
 DEL a b c
 SELECT 0
 """
+
+# These are for a ring only, where the keys have two owners.
+RING_SCENES = {}
+
+RING_SCENES["scattered"] = r"""
+MSET {<near> <v> (a | b | c) <v>}
+RPUSH (d | <near>) <v>
+
+2* MSET {(<near> | a | b | c | d) <v>}
+3* MGET {(<near> | a | b | c | d)} {(<near> | a | b | c | d)}
+2* (DEL | UNLINK) {(<near> | a | b | c | d)}
+2* (EXISTS | TOUCH) {(<near> | a | b | c | d)} {(<near> | a | b | c | d)}
+MSET <near> <v> a
+APPEND (<near> | a | b) <v>
+
+MGET <allnear> a b c d
+DEL <allnear> a b c d
+"""
+
+RING_SCENES["gathered"] = r"""
+SADD <near> {<few>} [a | <members>]
+SADD s {<few>} [a | <members>]
+ZADD <near> {<si> <few> <si> <m>}
+ZADD z {<si> <few> <si> <m>} [<scored>]
+MSET a <v> <near> <v>
+
+(SUNION | SINTER | SDIFF) (s <near> | <near> s) ~ unordered
+(SUNIONSTORE | SINTERSTORE | SDIFFSTORE) to (s <near> | <near> s)
+(SINTERCARD | ZINTERCARD) 2 s <near> [LIMIT <few>]
+(ZINTER | ZUNION) 3 s <near> z [WEIGHTS <few> <few> <few>] [AGGREGATE (MIN | MAX)] WITHSCORES
+ZDIFF 2 (<near> z | z <near>) WITHSCORES
+(ZUNIONSTORE | ZINTERSTORE | ZDIFFSTORE) to 2 (<near> z | z <near>)
+ZRANGESTORE (to <near> | <near> z) <si> <si>
+BITOP (AND | OR | XOR) to a <near>
+SORT <near> ALPHA STORE to
+TYPE to
+
+DEL <allnear> a s z to
+"""

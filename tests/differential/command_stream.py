@@ -10,6 +10,7 @@ import command_families
 import command_grammar
 import command_scenes
 import reply_comparison
+import ring_side
 from command_grammar import Command, of
 
 FULL_READ = {
@@ -47,9 +48,11 @@ STRAY = (
 class CommandStream:
     """All commands of one run, from its seed."""
 
-    def __init__(self, seed, families):
+    def __init__(self, seed, families, is_ring=False):
+        self.is_ring = is_ring
         self.transactions = "transaction" in families
-        scenes = command_scenes.SCENES.values() if "scenes" in families else []
+        scenes = command_scenes.SCENES | (command_scenes.RING_SCENES if is_ring else {})
+        scenes = scenes.values() if "scenes" in families else []
         families = [name for name in families if name not in ("transaction", "scenes")]
         self.grammar = command_grammar.Grammar(seed, families)
         for name in families:
@@ -59,6 +62,9 @@ class CommandStream:
         ]
         self.rand = self.grammar.rand
         self.keys = [command_grammar.raw(key) for key in self.grammar.all_keys]
+
+    def is_left_out(self, command, is_queued=False):
+        return self.is_ring and ring_side.is_left_out(command, is_queued)
 
     def unit(self):
         chance = self.rand()
@@ -71,6 +77,8 @@ class CommandStream:
             words = [command_grammar.bulk(b"COMMAND"), command_grammar.bulk(b"GETKEYS")]
             return [Command(words + command.parts, "exact")]
         command = self.grammar.one()
+        if self.is_left_out(command):
+            return []
         if command.name in (b"SORT", b"SORT_RO"):
             return [CLEAR_ERRNO, command]
         mode = command.mode
@@ -94,7 +102,7 @@ class CommandStream:
             parts = []
             emit(parts)
             unit.append(Command(parts, mode))
-        return unit
+        return [command for command in unit if not self.is_left_out(command)]
 
     def same_score(self, command, where):
         """The command after its source key became a sorted set of one score."""
@@ -120,7 +128,7 @@ class CommandStream:
         queued = []
         for _ in range(1 + int(rand() * 6)):
             command = self.grammar.one()
-            if ":" in command.mode or command.mode == "spop":
+            if ":" in command.mode or command.mode == "spop" or self.is_left_out(command, True):
                 continue
             is_rank = command.name in (b"ZRANK", b"ZREVRANK") and len(command.parts) == 4
             if is_rank and "zrank-withscore" in reply_comparison.seen:

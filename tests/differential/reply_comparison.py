@@ -17,7 +17,8 @@ The modes a command can have:
     a list     EXEC: one mode for each queued command
 
 DELIBERATE is where we differ from Redis 7.2 on purpose. OF_7_0 is where Redis 7.0.15 differs from
-7.2: these are allowed only with such a reference.
+7.2: these are allowed only with such a reference. OF_QUORUM is allowed only on a ring at a quorum
+level, where a read may be answered by another replica than the one that ran the write.
 """
 
 import math
@@ -44,6 +45,10 @@ OF_7_0 = {
     "zrank-withscore": "7.2 has ZRANK ... WITHSCORE, 7.0 takes no third argument",
     "lpos-rank": "7.2 refuses the smallest integer as the RANK of LPOS, 7.0 takes it",
 }
+OF_QUORUM = {
+    "replica-encoding": "a replica chooses the encoding by the value, not by how that came about",
+    "cached-count": "each replica of a HyperLogLog caches the count for itself",
+}
 
 seen = {name: 0 for name in DELIBERATE | OF_7_0}
 
@@ -52,6 +57,10 @@ def set_reference(version):
     if version >= (7, 2):
         for name in OF_7_0:
             del seen[name]
+
+
+def allow_other_replicas():
+    seen.update(dict.fromkeys(OF_QUORUM, 0))
 
 
 def deliberate(name):
@@ -219,6 +228,9 @@ def shape(mine, reference):
 
 
 def encoding(mine, reference):
+    are_names = type(mine) is type(reference) is bytes
+    if are_names and mine != reference and deliberate("replica-encoding"):
+        return True
     if mine == b"listpack" and reference == b"listpackex":
         return deliberate("listpackex")
     if mine == b"listpack" and reference == b"hashtable":
@@ -246,6 +258,9 @@ def is_named(command, mine, reference):
     if args[0].upper() == b"LPOS" and isinstance(mine, Error) and b"out of range" in mine:
         if b"-9223372036854775808" in args:
             return deliberate("lpos-rank")
+    if command.name == b"GET" and isinstance(mine, bytes) and isinstance(reference, bytes):
+        is_rest_equal = mine[:8] + mine[16:] == reference[:8] + reference[16:]
+        return mine.startswith(b"HYLL") and is_rest_equal and deliberate("cached-count")
     if args[:2] == [b"COMMAND", b"GETKEYS"] and len(args) == 3:
         return isinstance(mine, Error) and deliberate("getkeys-arity")
     if args[:2] == [b"COMMAND", b"GETKEYS"] and args[2].upper() in (b"ZRANK", b"ZREVRANK"):

@@ -64,9 +64,9 @@ class Reduction:
         """The difference that these units and then the last one make, if any."""
         self.pair.flush()
         self.pair.error_texts = []
-        commands = [command for unit in units for command in unit]
-        for start in range(0, len(commands), 200):
-            if self.pair.run(commands[start : start + 200]):
+        # Whole units only: in a transaction, the mark that ends the replies would be queued.
+        for start in range(0, len(units), 200):
+            if self.pair.run([command for unit in units[start : start + 200] for command in unit]):
                 return None
         if last is None:
             return self.pair.compare_state(self.keys)
