@@ -29,6 +29,12 @@ class Contestant:
     def __init__(self, process, pids, ports):
         self.process, self.pids, self.ports = process, pids, ports
 
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.stop()
+
     def stop(self):
         self.process.send_signal(signal.SIGTERM)
         try:

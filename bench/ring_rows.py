@@ -10,7 +10,6 @@ single node.
 """
 
 import collections
-import contextlib
 import os
 import re
 import statistics
@@ -65,14 +64,6 @@ def start_ring(arguments, root, racks=RACKS, nodes=1):
     raise OSError("no ring: " + text)
 
 
-@contextlib.contextmanager
-def stopping(server):
-    try:
-        yield server
-    finally:
-        server.stop()
-
-
 def flags_of(test, pipeline):
     return ["-P", str(pipeline)] + WORKLOADS.get(test, ["-t", test.lower()])
 
@@ -88,7 +79,7 @@ class RingRows:
         if not rows and not hops:
             return
         try:
-            with stopping(start_node(self.arguments)) as alone:
+            with start_node(self.arguments) as alone:
                 print(f"{'':<34} {'':<15} {'alone':>11} {'ring':>11}", flush=True)
                 if rows:
                     self.run_rows(rows, alone)
@@ -98,13 +89,12 @@ class RingRows:
             self.comparison.fail("ring", str(error))
 
     def run_rows(self, rows, alone):
-        with stopping(start_ring(self.arguments, self.root)) as ring:
-            with stopping(start_redis(self.arguments)) as redis:
-                for row in rows:
-                    self.row(row, alone, ring, redis)
+        with start_ring(self.arguments, self.root) as ring, start_redis(self.arguments) as redis:
+            for row in rows:
+                self.row(row, alone, ring, redis)
 
     def run_hops(self, hops, alone):
-        with stopping(start_ring(self.arguments, self.root, racks=1, nodes=2)) as rack:
+        with start_ring(self.arguments, self.root, racks=1, nodes=2) as rack:
             for hop in hops:
                 self.hop(*hop, alone, rack)
 
