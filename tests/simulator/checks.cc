@@ -162,7 +162,7 @@ void World::check_once(const Op& op, const std::string& reply) {
   bool counts = op.family == Family::kCounter || (op.verb == "RPOP" && !is_null_reply(reply)) ||
                 (op.family == Family::kLock && !is_null_reply(reply));
   if (!counts) return;
-  probe("answer that must be unique: " + op.verb);
+  tally("answer that must be unique: " + op.verb);
   const uint64_t period = scene_ == Scene::kCrossedWrites ? 0 : op.healthy;
   std::string name = std::to_string(period) + " " + std::to_string(op.dc) + " " + op.keys.front();
   if (op.family != Family::kLock) name += " " + reply;
@@ -177,7 +177,7 @@ void World::check_lock(const Op& op, const std::string& reply) {
   const bool counts = op.family == Family::kLock && op.level != Level::kDcOne &&
                       !is_null_reply(reply) && topology_.dcs()[op.dc].racks.size() > 1;
   if (!counts) return;
-  probe("lock given");
+  probe<"lock given">();
   const std::string name = "lock " + std::to_string(op.dc) + " " + op.keys.front();
   // Too many faults may also have lost the first winner's write.
   if (seen_once_.insert(name + " " + std::to_string(void_before_us_)).second) return;
@@ -207,7 +207,7 @@ void World::check_continued(NodeIndex node, const std::string& key, const HeldKe
   for (auto& [name, write] : writes_of(frame)) {
     if (name != key || !is_judged(key) || write.kind != FactKind::kTotal) continue;
     if (write.total.actor == processes_[node].engine->actor()) continue;
-    probe("counted as the rack");
+    probe<"counted as the rack">();
     for (const Topology::Rack& rack : topology_.racks()) {
       const Process& other = processes_[owner(rack.number, key)];
       if (!other.up) continue;
@@ -374,7 +374,7 @@ void World::check_claim(NodeIndex node, Stamp published) {
 // A node that is still being filled may have copied old data before anyone could say that it was.
 void World::check_drop(NodeIndex node) {
   if (may_be_stale_.contains(node)) return;
-  if (!processes_[node].has_published) return probe("copied data dropped");
+  if (!processes_[node].has_published) return probe<"copied data dropped">();
   fail("node " + std::to_string(node) + " drops its data, although all have waited for it");
 }
 

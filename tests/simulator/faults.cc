@@ -96,29 +96,29 @@ void World::make_partition() {
   uint64_t sides = fault_random_.next();
   switch (fault_random_.below(5)) {
     case 0:
-      probe("fault: node cut off");
+      probe<"fault: node cut off">();
       apart([&](NodeIndex node) { return node == chosen; });
       break;
     case 1:
-      probe("fault: ring split");
+      probe<"fault: ring split">();
       apart([&](NodeIndex node) { return (sides >> node % 64 & 1) != 0; });
       break;
     case 2:
-      probe("fault: rack cut off");
+      probe<"fault: rack cut off">();
       apart([&](NodeIndex node) { return topology_.node(node).rack_number == like.rack_number; });
       break;
     case 3:
-      probe("fault: data center cut off");
+      probe<"fault: data center cut off">();
       apart([&](NodeIndex node) { return topology_.node(node).dc_index == like.dc_index; });
       break;
     default: {
       auto other = static_cast<NodeIndex>(fault_random_.below(count));
       if (other != chosen) cut.insert({chosen, other});
-      probe("fault: one link cut");
+      probe<"fault: one link cut">();
     }
   }
   bool one_way = fault_random_.percent(30);
-  if (one_way) probe("fault: one way only");
+  if (one_way) probe<"fault: one way only">();
   std::vector<std::pair<NodeIndex, NodeIndex>> pairs;
   for (auto [a, b] : cut) {
     pairs.push_back({a, b});
@@ -144,7 +144,7 @@ void World::cut_links(const std::vector<std::pair<NodeIndex, NodeIndex>>& pairs)
 // lose its memory. A write that a quorum has acknowledged may then be at any one of the others.
 void World::raise_firewalls(NodeIndex node) {
   if (!is_long_whole()) return;
-  probe("scene: connections in one direction only");
+  probe<"scene: connections in one direction only">();
   const int64_t for_us = fault_random_.between(2000, 9000) * kMs;
   const int outward_percent = fault_random_.percent(50) ? 100 : 50;
   for (NodeIndex peer = 0; peer < processes_.size(); ++peer) {
@@ -173,7 +173,7 @@ void World::hide_last_totals(NodeIndex node, NodeIndex aware) {
   }
   at(fault_random_.between(100, 400) * kMs, [this, node, aware] {
     if (calm_ || !processes_[node].up) return;
-    probe("scene: last totals at one peer");
+    probe<"scene: last totals at one peer">();
     void_before_us_ = now_us_;
     restart_after(node, fault_random_.between(10, 50) * kMs);
     if (conditions_.has_disks && fault_random_.percent(50)) lose_power(node);
@@ -186,7 +186,7 @@ void World::hide_last_totals(NodeIndex node, NodeIndex aware) {
 void World::make_pause() {
   auto node = static_cast<NodeIndex>(fault_random_.below(static_cast<int64_t>(processes_.size())));
   if (!processes_[node].up || processes_[node].paused) return;
-  probe("fault: process stopped for a while");
+  probe<"fault: process stopped for a while">();
   pause(node, fault_random_.percent(70) ? fault_random_.between(10, 2000) * kMs
                                         : fault_random_.between(2, 12) * kSecond);
 }
@@ -202,7 +202,7 @@ void World::crash_one(NodeIndex node) {
     if (!conditions_.unsafe_crashes) return;
     void_before_us_ = now_us_;
   }
-  probe("fault: process lost its memory");
+  probe<"fault: process lost its memory">();
   crash(node);
   if (conditions_.has_disks) damage_disk(node);
   last_disturbed_us_ = now_us_;
@@ -224,14 +224,14 @@ HintDisk* World::make_hint_disk(NodeIndex node) {
       return HintDisk::Read::kNotYet;
     }
     const bool is_lost = disk_random_.percent(3);
-    probe(is_lost ? "fault: hints on disk lost" : "hints read from disk");
+    is_lost ? probe<"fault: hints on disk lost">() : probe<"hints read from disk">();
     return is_lost ? HintDisk::Read::kLost : HintDisk::Read::kDone;
   };
   return &disk;
 }
 
 void World::lose_power(NodeIndex node) {
-  probe("fault: power lost");
+  probe<"fault: power lost">();
   note("", "its machine lost power");
   Disk& disk = processes_[node].disk;
   const auto unsynced = static_cast<int64_t>(disk.unsynced());
@@ -248,12 +248,12 @@ void World::damage_disk(NodeIndex node) {
   } else if (dice < 70) {
     lose_power(node);
   } else if (dice < 85) {
-    probe("fault: disk replaced by an older copy");
+    probe<"fault: disk replaced by an older copy">();
     note("", "it starts on an older copy of its disk");
     process.disk = process.copy;
     may_be_stale_.insert(node);
   } else {
-    probe("fault: disk lost");
+    probe<"fault: disk lost">();
     note("", "its disk is lost too");
     process.disk.erase();
   }
@@ -287,7 +287,7 @@ void World::make_clog() {
     if (fault_random_.percent(40)) chosen.emplace_back(id, there);
   }
   if (chosen.empty()) return;
-  probe("fault: connections slow one way");
+  probe<"fault: connections slow one way">();
   trace(13, chosen.size());
   note("", "slow one way: connections of node " + std::to_string(node));
   // Some for as long as an answer may take, or longer.
@@ -308,7 +308,7 @@ void World::make_wish() {
   auto node = static_cast<NodeIndex>(fault_random_.below(std::ssize(processes_)));
   const NodeState state = kWishes[fault_random_.below(std::ssize(kWishes))];
   if (!processes_[node].up) return;
-  probe("fault: an operator wants " + std::string(node_state_name(state)));
+  tally("fault: an operator wants " + std::string(node_state_name(state)));
   if (state == NodeState::kLeaving) {
     on(node, fault_random_.between(200, 2000) * kMs, [this, node] { end_drained(node); });
   }
@@ -337,13 +337,13 @@ void World::make_outage() {
     if (topology_.node(node).dc_index == dc && processes_[node].up) nodes.push_back(node);
   }
   if (fault_random_.percent(50)) {
-    probe("fault: data center on standby");
+    probe<"fault: data center on standby">();
     for (NodeIndex node : nodes) {
       wish(node, NodeState::kStandby, fault_random_.between(500, 4000) * kMs);
     }
     return;
   }
-  probe("fault: data center in pieces");
+  probe<"fault: data center in pieces">();
   std::vector<std::pair<NodeIndex, NodeIndex>> pairs;
   for (NodeIndex a : nodes) {
     for (NodeIndex b : nodes) {
@@ -367,14 +367,14 @@ void World::end_drained(NodeIndex node) {
       if (!lane->is_linked(peer) || !has_all) return;
     }
   }
-  probe("process drained and ended");
+  probe<"process drained and ended">();
   drained_.insert({node, process.incarnation});
   restart_after(node, fault_random_.between(10, 2000) * kMs);
 }
 
 void World::make_clock_fault() {
   auto node = static_cast<NodeIndex>(fault_random_.below(static_cast<int64_t>(processes_.size())));
-  probe("fault: clock set");
+  probe<"fault: clock set">();
   trace(8, node);
   note("", "the clock of node " + std::to_string(node) + " is set");
   processes_[node].wall_offset_ms = fault_random_.between(-2000, 2000);
@@ -393,7 +393,7 @@ void World::note_given_up(const View& view) {
     const uint32_t incarnation = seen.incarnation != 0 ? seen.incarnation : current;
     if (!given_up_.insert({node, incarnation}).second) continue;
     const bool lives = processes_[node].up && incarnation == current;
-    probe(lives ? "node given up that is there" : "node given up that is dead");
+    lives ? probe<"node given up that is there">() : probe<"node given up that is dead">();
     note("", "node " + std::to_string(node) + " is given up");
     if (lives) note_late(processes_[node].steward->frontier().known_by_all());
   }

@@ -14,7 +14,7 @@ namespace dyno::simulator {
 
 void World::lose_all_but(RackNumber rack) {
   if (!is_long_whole() || ledger_.keys.empty()) return;
-  probe("scene: all racks but one lose their data");
+  probe<"scene: all racks but one lose their data">();
   fill_ = {.keepers = topology_.rack(rack).nodes, .began_us = now_us_};
   for (const auto& [key, history] : ledger_.keys) {
     if (!is_judged(key)) continue;
@@ -56,7 +56,7 @@ void World::disturb_fill() {
     if (!is_keeper && !restarts) continue;
     at(after_us, [=, this] {
       if (calm_) return;
-      probe(std::string(is_keeper ? "scene: donor " : "scene: filled node ") +
+      tally(std::string(is_keeper ? "scene: donor " : "scene: filled node ") +
             (restarts ? "restarts" : "stands still"));
       if (!restarts) return pause(node, for_us);
       fill_.may_serve_alone = true;
@@ -97,7 +97,7 @@ void World::check_filled() {
     }
   }
   if (!is_over) return;
-  probe("scene: all were filled by one rack");
+  probe<"scene: all were filled by one rack">();
   fill_ = {};
 }
 

@@ -41,7 +41,7 @@ void World::next_flush() {
   const Flushing done{node, process.incarnation, process.engine->clock(), key, verb == "INCRBY"};
   (flushes ? flushes_ : flushable_).push_back(done);
   if (flushes) {
-    probe("database flushed");
+    probe<"database flushed">();
     note({}, "node " + std::to_string(node) + " flushes at " + std::to_string(done.stamp));
   } else {
     use_slot(slot_of(token));
@@ -67,7 +67,7 @@ void World::check_flushed() {
     }
     NodeEngine& engine = *processes_[owner(1, write.key)].engine;
     const bool is_gone = engine.run_in(kFlushedDb, {"EXISTS", write.key}) == ":0\r\n";
-    probe(is_gone ? "key was flushed" : "key outlived the flushes");
+    is_gone ? probe<"key was flushed">() : probe<"key outlived the flushes">();
     if (is_gone && !may_be_gone) return fail(write.key + " is gone without a flush", write.key);
     if (!is_gone && must_be_gone) return fail(write.key + " outlived a flush", write.key);
   }

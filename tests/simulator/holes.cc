@@ -32,14 +32,14 @@ void World::salvage_disks() {
     }
     if (!has_holes) continue;
     ++hit;
-    probe("fault: disk salvaged");
+    probe<"fault: disk salvaged">();
     for (const std::string& key : lost[node]) note(key, "lost at node " + std::to_string(node));
     processes_[node].disk.lose_keys(lost[node]);
     at(fault_random_.between(10, 3000) * kMs, [this, node] {
       if (processes_[node].up) interrupt_refill(node);
     });
   }
-  if (hit == processes_.size()) probe("scene: all disks salvaged");
+  if (hit == processes_.size()) probe<"scene: all disks salvaged">();
 }
 
 }  // namespace dyno::simulator

@@ -74,7 +74,7 @@ std::string World::with_lies(std::string_view messages) {
     // Most messages are heartbeats and batches; the other kinds must not go short.
     const bool is_rare = message.kind > MessageKind::kAck && message.kind != MessageKind::kLease;
     if (network_random_.below(1000) < per_thousand * (is_rare ? 4 : 1)) {
-      probe("lie: " + std::string(kind_name(message.kind)));
+      tally("lie: " + std::string(kind_name(message.kind)));
       write_lie(message, network_random_, &told);
     } else {
       write_message_bytes(message.kind, message.flags, message.id, message.body, &told);

@@ -35,7 +35,6 @@ struct Arguments {
   uint64_t last = 20;
   double seconds = 1e9;
   bool verbose = false;
-  bool lies = false;
   bool controls = false;
   std::string control;  // The only control to run; empty: all.
 };
@@ -61,7 +60,6 @@ bool parse(int count, char** words, Arguments* arguments) {
       if (scene == Scene::kNone) return false;
       World::stage(scene);
     } else if (word == "--lies") {
-      arguments->lies = true;
       World::lie();
     } else if (word == "--verbose") {
       arguments->verbose = true;
@@ -86,7 +84,7 @@ uint64_t hash_of(uint64_t seed) {
 
 // What the seeds of a run have done.
 struct Sums {
-  std::map<std::string, uint64_t> probes;
+  dyno::simulator::ProbeCounts probes = dyno::simulator::named_probes();
   uint64_t trace_hashes = 0;
 };
 
@@ -264,18 +262,21 @@ int main(int count, char** words) {
   Sums sums;
   int passed = 0;
   int failed = 0;
-  uint64_t first_hash = hash_of(arguments.first);
   for (uint64_t seed = arguments.first; seed <= arguments.last; ++seed) {
-    if (arguments.lies) std::fprintf(stderr, "seed %s\n", std::to_string(seed).c_str());
-    bool good = run_seed(seed, arguments.verbose, first_hash, &sums);
-    first_hash = 0;
+    if (World::lies()) std::fprintf(stderr, "seed %s\n", std::to_string(seed).c_str());
+    const uint64_t hash = seed == arguments.first ? hash_of(seed) : 0;
+    const bool good = run_seed(seed, arguments.verbose, hash, &sums);
     ++(good ? passed : failed);
     if (!good && !arguments.verbose) tell_history(seed);
     std::fflush(stdout);
     if (seconds_since(started) > arguments.seconds) break;
   }
   for (const auto& [name, times] : sums.probes) {
-    std::printf("%10llu %s\n", static_cast<unsigned long long>(times), name.c_str());
+    if (times != 0)
+      std::printf("%10llu %s\n", static_cast<unsigned long long>(times), name.c_str());
+  }
+  for (const auto& [name, times] : sums.probes) {
+    if (times == 0) std::printf("%10s %s\n", "never", name.c_str());
   }
   std::printf("hash of all traces: %016llx\n", static_cast<unsigned long long>(sums.trace_hashes));
   std::printf("simulator: %d passed, %d failed, 0 skipped\n", passed, failed);

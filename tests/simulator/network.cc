@@ -56,7 +56,7 @@ void World::send(uint64_t id, bool there, std::string bytes) {
   trace(6 + id, bytes.size());
   if (has_lies && !calm_) bytes = with_lies(bytes);
   if (!calm_ && network_random_.below(1'000'000) < conditions_.reset_per_million) {
-    probe("fault: connection broken");
+    probe<"fault: connection broken">();
     carry(id, there, std::move(bytes));
     return break_link(id);
   }
@@ -209,7 +209,7 @@ void World::set_blocked(NodeIndex a, NodeIndex b, bool blocked) {
   }
   for (uint64_t id : ids) {
     if (network_random_.percent(30)) {
-      probe("fault: connection broken when a partition healed");
+      probe<"fault: connection broken when a partition healed">();
       break_link(id);
       continue;
     }

@@ -35,7 +35,7 @@ void World::lose_all_but_orphans() {
   const bool are_forgotten = fault_random_.percent(40);
   for (NodeIndex node = 0; node < processes_.size(); ++node) {
     if (is_orphan(node)) {
-      if (processes_[node].steward->is_dropping()) probe("scene: stale, and all others are lost");
+      if (processes_[node].steward->is_dropping()) probe<"scene: stale, and all others are lost">();
       may_be_stale_.erase(node);  // From here on, check_drop() allows it none.
       if (are_forgotten) on(node, kSecond, [this, node] { forget_lost(node); });
     } else {
@@ -46,7 +46,7 @@ void World::lose_all_but_orphans() {
 }
 
 void World::forget_lost(NodeIndex orphan) {
-  probe("fault: an operator forgets nodes");
+  probe<"fault: an operator forgets nodes">();
   for (NodeIndex node = 0; node < processes_.size(); ++node) {
     if (!is_orphan(node)) processes_[orphan].steward->forget(node);
   }

@@ -16,7 +16,7 @@ void World::play_parting(NodeIndex node) {
   for (const Process& process : processes_) {
     if (process.up) note_late(process.steward->frontier().known_by_all());
   }
-  probe("scene: a data center goes on by itself");
+  probe<"scene: a data center goes on by itself">();
   const int64_t cut_us = fault_random_.between(2000, 6000) * kMs;
   const int64_t return_us = fault_random_.percent(30) ? kMs : fault_random_.between(1, 8) * kSecond;
   parted_until_us_ = now_us_ + cut_us + return_us;
@@ -49,7 +49,7 @@ void World::disturb_parting(uint16_t dc) {
   for (NodeIndex node = 0; node < processes_.size(); ++node) {
     const bool is_hit = hits_side ? is_apart(node) == is_apart(chosen) : node == chosen;
     if (!is_hit || !processes_[node].up) continue;
-    if (processes_[node].steward->is_dropping()) probe("scene: ended while it was stale");
+    if (processes_[node].steward->is_dropping()) probe<"scene: ended while it was stale">();
     restart_after(node, fault_random_.between(10, away_ms) * kMs);
   }
 }

@@ -16,7 +16,7 @@ namespace dyno::simulator {
 void World::move(NodeIndex node) {
   if (node == 0 || processes_[node].incarnation == 0) return;
   if (!move_random_.percent(conditions_.move_percent)) return;
-  probe("process came back elsewhere");
+  probe<"process came back elsewhere">();
   processes_[node].address.port += 1000;
   note("", "node " + std::to_string(node) + " is now at " + processes_[node].address.text());
 }
@@ -65,7 +65,7 @@ void World::make_engine(NodeIndex node) {
     note_restamped(node, old, anew);
   };
   listener.dropped = [this, node](Stamp limit, bool spares) {
-    probe(spares ? "old data dropped, but for the best copies" : "old data dropped");
+    spares ? probe<"old data dropped, but for the best copies">() : probe<"old data dropped">();
     note("",
          "node " + std::to_string(node) + " drops what is not later than " + std::to_string(limit));
     // Only after too many faults may peers have removed what they had never had.
@@ -77,7 +77,7 @@ void World::make_engine(NodeIndex node) {
       // Refuses the same frames each time.
       const uint64_t dice = std::hash<std::string_view>()(frame) + node * uint64_t{7919};
       if (dice % 1000 >= conditions_.refused_per_thousand) return false;
-      probe("frame refused");
+      probe<"frame refused">();
       note_frame(node, "refuses", frame);
       upset();
       return true;
@@ -87,7 +87,7 @@ void World::make_engine(NodeIndex node) {
   if (conditions_.short_turns_percent > 0) {
     listener.has_no_time = [this, node] {
       if (!turn_random_.percent(conditions_.short_turns_percent)) return false;
-      probe("frame waited for its turn");
+      probe<"frame waited for its turn">();
       if (std::exchange(processes_[node].has_next_turn, true)) return true;
       on(node, turn_random_.below(kMs), [this, node] {
         processes_[node].has_next_turn = false;
@@ -127,7 +127,7 @@ void World::make_machines(NodeIndex node) {
   process.steward = std::make_unique<Steward>(topology, node, process.incarnation, steward,
                                               *process.stores.front(), *process.leases);
   if (!process.disk.is_empty()) {
-    probe("process came back with its disk");
+    probe<"process came back with its disk">();
     if (process.disk.has_holes()) {
       process.steward->await_all_donors();
       process.steward->note_holes();
@@ -225,7 +225,7 @@ void World::write_disk(NodeIndex node) {
                           ? disk_random_.below(every_us + kGatherUs) < kGatherUs
                           : now_us_ / kGatherUs % std::max<int64_t>(every_us / kGatherUs, 1) == 0;
   if (!is_due || !process.disk.sync()) return;
-  probe("reply or ack waited for a sync");
+  probe<"reply or ack waited for a sync">();
   for (size_t lane = 0; lane < process.lanes.size(); ++lane)
     settle(node, static_cast<uint16_t>(lane));
 }
@@ -254,7 +254,7 @@ void World::grow(NodeIndex next) {
     return;
   }
   if (next == joined_) {
-    probe("data center added");
+    probe<"data center added">();
     note("", "the last data center is started");
     // Nodes that reach none of the old ones take the ring for a new one, and serve without data.
     if (!blocked_.empty()) void_before_us_ = now_us_;
@@ -283,7 +283,7 @@ void World::settle(NodeIndex node, uint16_t lane) {
     if (box.empty()) break;
     for (auto& [peer, reason] : box.hangups) {
       trace(4, peer);
-      probe("hangup: " + reason.substr(0, reason.find(':')));
+      tally("hangup: " + reason.substr(0, reason.find(':')));
       auto found = process.links[lane].find(peer);
       if (found == process.links[lane].end()) continue;
       close_end(found->second, false);
@@ -299,7 +299,7 @@ void World::settle(NodeIndex node, uint16_t lane) {
       if (!bytes.empty()) send(link, false, std::move(bytes));
     }
     for (const Outbox::Close& close : box.closes) {
-      probe("closed: " + close.reason.substr(0, close.reason.find(':')));
+      tally("closed: " + close.reason.substr(0, close.reason.find(':')));
       close_end(close.link, true);
     }
     for (const Note& note : box.notes) route(node, note);
@@ -328,14 +328,14 @@ void World::cool(NodeIndex node) {
   ColdValues& cold = *process.engine->cold();
   for (const auto& [family, key] : keys_) {
     if (!cold_random_.percent(conditions_.cold_percent)) continue;
-    if (conditions_.has_pages && cold.page(key)) probe("value became paged");
+    if (conditions_.has_pages && cold.page(key)) probe<"value became paged">();
     if (!cold.chill(key)) continue;
-    probe("value left memory");
+    probe<"value left memory">();
     note(key, "node " + std::to_string(node) + " has its value on disk");
   }
   if (conditions_.has_pages) DYNO_CHECK(cold.page_out(cold_random_.between(1, 5000)).empty());
   if (cold_random_.percent(5)) {
-    probe("memory was full");
+    probe<"memory was full">();
     cold.set_full(true);
     on(node, cold_random_.below(100 * kMs), [this, node] {
       processes_[node].engine->cold()->set_full(false);
@@ -404,7 +404,8 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
   op.dc = topology_.node(node).dc_index;
   if (op.dc != topology_.node(op.node).dc_index) {
     if (!conditions_.fails_over) fail("request " + std::to_string(id) + " left its data center");
-    probe(std::string(op.write ? "write" : "read") + " run in another data center");
+    op.write ? probe<"write run in another data center">()
+             : probe<"read run in another data center">();
   }
   if (!op.write || !op.must_see.empty()) op.unseen[node] = unseen(node, op);
   op.saw_amiss |= op.write && op.level != Level::kDcOne && !sees_all_well(node);
@@ -414,7 +415,7 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
   *frames = process.engine->take_written(is_safe(op.level));
   if (!reply) {
     DYNO_CHECK(frames->empty());
-    probe("command waited for values");
+    probe<"command waited for values">();
     fetch(node);
     return reply;
   }
@@ -486,17 +487,17 @@ void World::route(NodeIndex node, const Note& note) {
     for (uint16_t lane = 0; lane < process.lanes.size(); ++lane) tell(lane);
   } else if (const auto* clean = std::get_if<SlotsClean>(&note)) {
     auto lane = static_cast<uint16_t>(clean->lane % process.lanes.size());
-    probe("slots pulled that a stream had skipped");
+    probe<"slots pulled that a stream had skipped">();
     this->note("", "node " + std::to_string(node) + " pulled what stream " +
                        std::to_string(clean->lane) + " of node " + std::to_string(clean->node) +
                        " had skipped");
     tell(lane);
   } else if (const auto* moved = std::get_if<LaneMoved>(&note)) {
-    probe("write waited for another lane");
+    probe<"write waited for another lane">();
     tell(moved->lane);
   } else {
     if (const auto* dirty = std::get_if<SlotsDirty>(&note)) {
-      if (dirty->awaits_hints) probe("hints outlived the process that they were for");
+      if (dirty->awaits_hints) probe<"hints outlived the process that they were for">();
       this->note("", "node " + std::to_string(node) + " hears that stream " +
                          std::to_string(dirty->lane) + " of node " + std::to_string(dirty->node) +
                          " skipped " + std::to_string(dirty->slots.size()) + " slots");
@@ -538,38 +539,38 @@ void World::tend(NodeIndex node, const View& view) {
 void World::collect_probes(const Process& process) {
   for (const auto& lane : process.lanes) {
     const CoordinatorCounts& counts = lane->coordinator().counts();
-    probe("request forwarded", counts.forwarded);
-    probe("request failed over", counts.failed_over);
-    probe("write queued", counts.queued);
-    probe("read compared", counts.compared);
-    probe("write compared first", counts.writes_compared);
-    probe("write confirmed afterwards", counts.confirmed);
-    probe("basis of a write pulled", counts.bases_pulled);
-    probe("write for another origin", counts.stood_in);
-    probe("read merged a state", counts.states_merged);
-    probe("read was overtaken", counts.asked_whole);
-    probe("state told in part", counts.parts_merged);
-    probe("comparison deferred", counts.deferred);
-    probe("state awaited from the streams", counts.awaited);
-    probe("state asked for again", counts.asked_again);
-    probe("read found a rack behind", counts.racks_behind);
-    probe("write stamped anew", counts.restamped);
-    probe("write overtaken by a rival", counts.overtaken);
-    probe("request refused", counts.refused);
-    probe("request of unknown outcome", counts.unknown);
-    probe("message waited for values", lane->held_messages());
+    probe<"request forwarded">(counts.forwarded);
+    probe<"request failed over">(counts.failed_over);
+    probe<"write queued">(counts.queued);
+    probe<"read compared">(counts.compared);
+    probe<"write compared first">(counts.writes_compared);
+    probe<"write confirmed afterwards">(counts.confirmed);
+    probe<"basis of a write pulled">(counts.bases_pulled);
+    probe<"write for another origin">(counts.stood_in);
+    probe<"read merged a state">(counts.states_merged);
+    probe<"read was overtaken">(counts.asked_whole);
+    probe<"state told in part">(counts.parts_merged);
+    probe<"comparison deferred">(counts.deferred);
+    probe<"state awaited from the streams">(counts.awaited);
+    probe<"state asked for again">(counts.asked_again);
+    probe<"read found a rack behind">(counts.racks_behind);
+    probe<"write stamped anew">(counts.restamped);
+    probe<"write overtaken by a rival">(counts.overtaken);
+    probe<"request refused">(counts.refused);
+    probe<"request of unknown outcome">(counts.unknown);
+    probe<"message waited for values">(lane->held_messages());
     const GatewayCounts& gateways = lane->gateway_counts();
-    probe("frame sent to a gateway", gateways.frames);
-    probe("copies that it stood for", gateways.copies);
-    probe("gateway left", gateways.left);
+    probe<"frame sent to a gateway">(gateways.frames);
+    probe<"copies that it stood for">(gateways.copies);
+    probe<"gateway left">(gateways.left);
   }
   if (!process.steward) return;
   const AntiEntropyCounts& counts = process.steward->anti_entropy().counts();
-  probe("pull ended", counts.pulls);
-  probe("pull given up", counts.aborted);
-  probe("slot differed", counts.slots_differed);
-  probe("key pulled", counts.keys_pulled);
-  probe("late answer dropped", counts.late_answers);
+  probe<"pull ended">(counts.pulls);
+  probe<"pull given up">(counts.aborted);
+  probe<"slot differed">(counts.slots_differed);
+  probe<"key pulled">(counts.keys_pulled);
+  probe<"late answer dropped">(counts.late_answers);
 }
 
 }  // namespace dyno::simulator

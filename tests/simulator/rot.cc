@@ -50,7 +50,7 @@ void World::rot_values() {
     if (may_skip && std::ranges::none_of(topology_.dcs().front().racks, has_copy)) continue;
     if (!engine.cold()->chill(key)) continue;
     engine.cold()->rot(key);
-    probe("fault: value damaged");
+    probe<"fault: value damaged">();
     note(key, "its value is damaged at node " + std::to_string(kRotting));
   }
 }

@@ -40,7 +40,7 @@ void World::play_scene() {
   late_answers(first, second);
   // Answers to requests that were made while clients were at work arrive when they rest.
   at(fault_random_.between(200, 900) * kMs, [this, first, second] {
-    probe("scene: answers come late");
+    probe<"scene: answers come late">();
     slow_way(second, first, fault_random_.between(700, 1800) * kMs, false);
   });
 }
@@ -51,7 +51,7 @@ void World::lose_with_memory(NodeIndex node, NodeIndex unaware) {
   slow_way(node, unaware, 600 * kMs, true);
   at(fault_random_.between(40, 150) * kMs, [this, node, unaware] {
     if (calm_ || !is_whole()) return;
-    probe("scene: writes lost with their memory");
+    probe<"scene: writes lost with their memory">();
     crash(node);
     last_disturbed_us_ = now_us_;
     int64_t back_us = fault_random_.between(10, 50) * kMs;
@@ -65,7 +65,7 @@ void World::lose_with_memory(NodeIndex node, NodeIndex unaware) {
 // What `writer` adds over one lane reaches the third node late, and what `remover` removes over one
 // of its lanes reaches both others late. The other lanes, which serve reads, stay fast.
 void World::slow_removals(NodeIndex remover, NodeIndex writer) {
-  probe("scene: removals come late");
+  probe<"scene: removals come late">();
   auto adds = static_cast<uint16_t>(fault_random_.below(conditions_.lanes));
   auto removes = static_cast<uint16_t>(fault_random_.below(conditions_.lanes));
   for (const auto& [id, connection] : connections_) {
@@ -109,7 +109,7 @@ void World::start_on_old_disk(NodeIndex node) {
   process.copy.end_process();
   at(fault_random_.between(1000, 2200) * kMs, [this, node] {
     if (calm_ || !is_whole()) return;
-    probe("scene: started on an old copy of its disk");
+    probe<"scene: started on an old copy of its disk">();
     crash(node);
     last_disturbed_us_ = now_us_;
     processes_[node].disk = processes_[node].copy;
@@ -124,7 +124,7 @@ void World::start_on_old_disk(NodeIndex node) {
 void World::interrupt_refill(NodeIndex node) {
   Process& process = processes_[node];
   if (calm_ || process.steward->bootstrap().is_filled()) return;
-  probe("scene: ended while it replaced its old data");
+  probe<"scene: ended while it replaced its old data">();
   crash(node);
   last_disturbed_us_ = now_us_;
   process.disk.end_process();
@@ -135,7 +135,7 @@ void World::interrupt_refill(NodeIndex node) {
 // Cuts a node off until it is given up and others have forgotten what was removed since.
 void World::cut_off(NodeIndex node) {
   if (!is_whole()) return;
-  probe("scene: cut off for long");
+  probe<"scene: cut off for long">();
   isolate(node, fault_random_.between(2000, 5000) * kMs);
 }
 
@@ -146,7 +146,7 @@ void World::replace_beside_cut_off(NodeIndex node, NodeIndex replaced) {
   isolate(node, cut_us + fault_random_.between(500, 3000) * kMs);
   at(cut_us, [=, this] {
     if (calm_) return;
-    probe("scene: an empty node meets one that was given up");
+    probe<"scene: an empty node meets one that was given up">();
     restart_after(replaced, 10 * kMs);
     processes_[replaced].disk.erase();
     if (fault_random_.percent(50)) isolate(replaced, fault_random_.between(10, 900) * kMs);
@@ -158,7 +158,7 @@ void World::replace_beside_cut_off(NodeIndex node, NodeIndex replaced) {
 // While a node is cut off, all others lose their data. They begin anew, and give it up.
 void World::survive_alone(NodeIndex node) {
   if (!is_whole()) return;
-  probe("scene: all others lose their data");
+  probe<"scene: all others lose their data">();
   isolate(node, fault_random_.between(3000, 10'000) * kMs);
   void_before_us_ = now_us_;
   for (NodeIndex peer = 0; peer < processes_.size(); ++peer) {
@@ -180,7 +180,7 @@ void World::leave_disks_out(NodeIndex first) {
   last_disturbed_us_ = now_us_;
   at(earlier_us, [this] {
     if (calm_) return;
-    probe("scene: started without their disks");
+    probe<"scene: started without their disks">();
     void_before_us_ = now_us_;
     late_from_ = 1;
     for (NodeIndex node = 0; node < processes_.size(); ++node) {
@@ -202,7 +202,7 @@ void World::bring_disk_back(NodeIndex node, size_t remaining) {
   restart_after(node, 10 * kMs);
   processes_[node].disk = processes_[node].left_out;
   if (remaining == 1) {
-    probe("scene: all disks are back");
+    probe<"scene: all disks are back">();
     restored_before_us_ = void_before_us_;
     return;
   }
@@ -220,7 +220,7 @@ void World::hide_newest_disk(NodeIndex behind, NodeIndex newest) {
   fault_random_.percent(70) ? restart_after(behind, behind_us) : isolate(behind, behind_us);
   at(without_us, [=, this] {
     if (calm_) return;
-    probe("scene: the newest disk stays away");
+    probe<"scene: the newest disk stays away">();
     const int64_t away_us = fault_random_.between(5000, 18'000) * kMs;
     restart_after(newest, away_us);
     const auto emptied = static_cast<NodeIndex>(processes_.size() - behind - newest);
@@ -237,7 +237,7 @@ void World::hide_newest_disk(NodeIndex behind, NodeIndex newest) {
 // A node restarts while another is away, and so publishes nothing. It may then be cut off, too.
 void World::restart_beside_absent(NodeIndex node, NodeIndex absent) {
   if (!is_whole()) return;
-  probe("scene: restarted beside a node that is away");
+  probe<"scene: restarted beside a node that is away">();
   const int64_t away_us = fault_random_.between(3000, 8000) * kMs;
   fault_random_.percent(50) ? isolate(absent, away_us) : restart_after(absent, away_us);
   at(fault_random_.between(500, 1500) * kMs, [this, node] {
@@ -275,10 +275,10 @@ void World::isolate(NodeIndex node, int64_t for_us) {
 void World::restart(NodeIndex node) {
   if (!is_whole()) return;
   if (fault_random_.percent(50)) {
-    probe("scene: restarted at once");
+    probe<"scene: restarted at once">();
     return restart_after(node, fault_random_.between(10, 1500) * kMs);
   }
-  probe("scene: to be drained and restarted");
+  probe<"scene: to be drained and restarted">();
   on(node, 0, [this, node] {
     processes_[node].steward->wish(NodeState::kLeaving);
     settle(node, 0);
@@ -293,7 +293,7 @@ void World::restart(NodeIndex node) {
 // Two nodes do not reach each other, so that both run the writes of a lock. What they send to the
 // third is held up again and again, for longer than a reservation lasts.
 void World::hold_up(NodeIndex node, NodeIndex unreached) {
-  probe("scene: writes of a lock held up");
+  probe<"scene: writes of a lock held up">();
   auto set = [this, node, unreached](bool blocked) {
     set_blocked(node, unreached, blocked);
     set_blocked(unreached, node, blocked);
@@ -315,7 +315,7 @@ void World::hold_up(NodeIndex node, NodeIndex unreached) {
 // it stands in for the third node, which gets its leases back before `lagging` has those writes.
 void World::cross_writes(NodeIndex node, NodeIndex lagging) {
   if (!is_whole()) return;
-  probe("scene: writes overtake each other");
+  probe<"scene: writes overtake each other">();
   const bool dies = fault_random_.percent(60);
   for (const auto& [id, connection] : connections_) {
     if (connection.from != node || !connection.there.open || connection.there.clogged) continue;
@@ -339,7 +339,7 @@ void World::restart_beside_laggards(NodeIndex node) {
   const NodeIndex first = any_sharer(node);
   const NodeIndex second = any_sharer(first);
   if (second == node) return cut_off(node);
-  probe("scene: restarted beside nodes that lag");
+  probe<"scene: restarted beside nodes that lag">();
   auto set = [this, first, second](bool blocked) {
     set_blocked(first, second, blocked);
     set_blocked(second, first, blocked);
@@ -357,13 +357,13 @@ void World::black_out(NodeIndex last) {
   if (!is_whole()) return;
   for (Process& process : processes_) {
     if (!fault_random_.percent(35)) continue;
-    probe("fault: syncs fail");
+    probe<"fault: syncs fail">();
     process.disk.set_failing(true);
   }
   at(fault_random_.between(20, 300) * kMs, [this, last] {
     for (Process& process : processes_) process.disk.set_failing(false);
     if (calm_) return;
-    probe("scene: all lost power");
+    probe<"scene: all lost power">();
     last_disturbed_us_ = now_us_;
     for (NodeIndex node = 0; node < processes_.size(); ++node) {
       crash(node);
@@ -395,7 +395,7 @@ void World::hold_relays(NodeIndex origin) {
   }
   at(fault_random_.between(200, 400) * kMs, [this, origin] {
     if (calm_ || !processes_[origin].up) return;
-    probe("scene: relayed after its origin's end");
+    probe<"scene: relayed after its origin's end">();
     restart_after(origin, 10 * kMs);
   });
 }
@@ -416,7 +416,7 @@ void World::lose_acks(NodeIndex node) {
   }
   at(fault_random_.between(200, 300) * kMs, [this, node, donor = near.front()] {
     if (calm_ || !processes_[node].up) return;
-    probe("scene: acknowledged and restarted");
+    probe<"scene: acknowledged and restarted">();
     if (fault_random_.percent(50)) hide_end(node, fault_random_.between(700, 1500) * kMs);
     restart_after(node, 10 * kMs);
     at(11 * kMs, [this, node, donor] { slow_aware(node, donor); });

@@ -369,15 +369,15 @@ void World::answered(uint64_t id, Outcome outcome, const std::string& bytes) {
   if (scene_ == Scene::kContention) check_turn(op, bytes);
   if (has_lies) return;
   if (!op.done) {
-    probe("answer " + bytes.substr(0, bytes.find(' ')));
+    tally("answer " + bytes.substr(0, bytes.find(' ')));
   } else if (scene_ == Scene::kRot && bytes.starts_with("-MISCONF")) {
-    probe("command met a damaged value");
+    probe<"command met a damaged value">();
     op.refused = true;
   } else if (is_error_reply(bytes)) {
     fail(op.verb + " " + op.keys.front() + " was answered " + bytes, op.keys.front());
   } else {
-    probe("done at " + std::string(level_name(op.level)));
-    probe("done: " + op.verb);
+    tally("done at " + std::string(level_name(op.level)));
+    tally("done: " + op.verb);
     trace(12, bytes.size());
     check_answer(op, bytes);
   }

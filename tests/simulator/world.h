@@ -39,6 +39,7 @@
 #include "tests/simulator/disk.h"
 #include "tests/simulator/ledger.h"
 #include "tests/simulator/node_engine.h"
+#include "tests/simulator/probes.h"
 #include "tests/simulator/random.h"
 
 namespace dyno::simulator {
@@ -57,13 +58,14 @@ class World {
   static void stage(Scene scene) { staged = scene; }
   // In all further worlds nodes are lied to, and nothing is checked but that they survive it.
   static void lie() { has_lies = true; }
+  [[nodiscard]] static bool lies() { return has_lies; }
 
   // True when all checks passed; failures() says which did not.
   bool run();
   [[nodiscard]] const std::vector<std::string>& failures() const { return failures_; }
   [[nodiscard]] uint64_t trace_hash() const { return trace_hash_; }
   // How often each fault was made and each rare path was reached.
-  [[nodiscard]] const std::map<std::string, uint64_t>& probes() const { return probes_; }
+  [[nodiscard]] const ProbeCounts& probes() const { return probes_; }
   // The conditions, the topology and the failures.
   [[nodiscard]] std::string summary() const;
   // The same; a verbose world adds the state of its nodes.
@@ -181,7 +183,12 @@ class World {
   void disk_moved(NodeIndex node);
   void note_restamped(NodeIndex node, const Frame& old, const Frame& anew);
   void trace(uint64_t a, uint64_t b);
-  void probe(const std::string& name, uint64_t count = 1) { probes_[name] += count; }
+  template <ProbeName kName>
+  void probe(uint64_t count = 1) {
+    probes_[named_probe<kName>] += count;
+  }
+  // A probe with a name that is made up on the way.
+  void tally(const std::string& name) { ++probes_[name]; }
   void collect_probes(const Process& process);
   void fail(std::string what, const std::string& key = {});
   // Adds to history(); without a key, the event concerns all keys.
@@ -409,7 +416,7 @@ class World {
   Fill fill_;
   int64_t parted_until_us_ = 0;
   uint64_t next_op_ = 1;
-  std::map<std::string, uint64_t> probes_;
+  ProbeCounts probes_;
   std::vector<std::string> failures_;
   std::string failed_key_;
   std::vector<std::pair<std::string, std::string>> history_;  // Key, what.
