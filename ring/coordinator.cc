@@ -437,9 +437,9 @@ void Coordinator::lose(Now now, uint64_t id, Operation& op, NodeIndex node) {
   op.maybe_applied = true;
   if (is_planted(PlantedFault::kRefusesLate)) {
     op.maybe_applied = false;
-    return try_elsewhere(now, id, op);
+    return finish(id, Outcome::kNotApplied, refusal_for(op.tokens));
   }
-  if (op.request.runs_once()) {
+  if (op.request.runs_once() && !is_planted(PlantedFault::kRetriesWrites)) {
     return finish(id, Outcome::kUnknown, error(kUnknownText));
   }
   if (op.pending.empty()) try_elsewhere(now, id, op);

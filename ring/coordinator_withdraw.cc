@@ -7,6 +7,7 @@
 // A client that has only finished sending looks the same, and is owed what is there. So a withdrawn
 // request goes on until it has to wait, or to be sent elsewhere.
 #include "ring/coordinator.h"
+#include "ring/planted_fault.h"
 
 namespace dyno {
 
@@ -19,7 +20,7 @@ void Coordinator::handle_withdraw(LinkId link, uint64_t id) {
 }
 
 void Coordinator::withdraw_all_of(LinkId link) {
-  for (;;) {
+  while (!is_planted(PlantedFault::kOutlivesLink)) {
     const auto first = withdrawable_.lower_bound({false, link, 0});
     if (first == withdrawable_.end() || first->first.is_client || first->first.link != link) return;
     withdraw(Asker(first->first));

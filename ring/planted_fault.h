@@ -41,6 +41,8 @@ enum class PlantedFault : uint8_t {
   kNothingAwaited,      // A postponed answer counts before the streams have brought what it had.
   kClaimsAllWrites,     // A node that pulls a large key claims to have every write so far.
   kRefusesLate,         // A write whose link broke counts as not applied.
+  kRetriesWrites,       // A write whose link broke is tried at another origin.
+  kOutlivesLink,        // A pop goes on waiting when the link of its client's node has closed.
   kTrustsOldData,       // A node that returns with outdated data keeps it.
   kTrustsGivenUp,       // A node that was given up while running keeps its data.
   kDropsOnlyCopy,       // A stale node drops what its peers have never had.

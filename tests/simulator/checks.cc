@@ -121,6 +121,7 @@ void World::check_answer(const Op& op, const std::string& reply) {
     if (is_safe(op.level) && op.unseen.size() == 1) make_due(op);
     return;
   }
+  if (op.blocks()) check_shown(op, reply);
   bool is_healthy = op.healthy != 0 && op.healthy == health();
   if (is_healthy || op.saw_amiss) check_seen(op);
   if (scene_ == Scene::kCrossedWrites || (is_healthy && scene_ != Scene::kContention))
@@ -133,10 +134,11 @@ void World::check_answer(const Op& op, const std::string& reply) {
 void World::check_shown(const Op& op, const std::string& reply) {
   std::vector<std::string_view> values;
   if (auto bulk = bulk_of_reply(reply)) values.push_back(*bulk);
-  if (op.verb == "LRANGE") {
+  if (op.verb == "LRANGE" || (op.blocks() && !is_null_reply(reply))) {
     auto elements = elements_of_reply(reply);
     if (!elements) return fail(op.verb + " was answered " + reply);
     for (std::string_view element : *elements) values.push_back(*bulk_of_reply(element));
+    if (op.blocks()) values.erase(values.begin());  // The key.
   }
   bool is_count = op.family == Family::kCounter || op.family == Family::kPair || op.verb == "MGET";
   bool is_mixed = op.family == Family::kTimed || op.family == Family::kLong;
@@ -159,8 +161,8 @@ void World::check_shown(const Op& op, const std::string& reply) {
 // In a healthy period, one node runs all of a data center's quorum writes of a key. Where there are
 // no others, failures make no difference.
 void World::check_once(const Op& op, const std::string& reply) {
-  bool counts = op.family == Family::kCounter || (op.verb == "RPOP" && !is_null_reply(reply)) ||
-                (op.family == Family::kLock && !is_null_reply(reply));
+  const bool takes = op.verb == "RPOP" || op.blocks() || op.family == Family::kLock;
+  const bool counts = op.family == Family::kCounter || (takes && !is_null_reply(reply));
   if (!counts) return;
   tally("answer that must be unique: " + op.verb);
   const uint64_t period = scene_ == Scene::kCrossedWrites ? 0 : op.healthy;

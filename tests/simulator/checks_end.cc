@@ -106,7 +106,7 @@ bool World::is_settled(std::string* why) const {
 void World::check_end() {
   for (const auto& [id, op] : ledger_.ops) {
     if (op.ended_us < 0) return fail("request " + std::to_string(id) + " was never answered");
-    if (op.refused && ledger_.by_op.contains(id)) {
+    if (op.refused && (op.has_taken || ledger_.by_op.contains(id))) {
       return fail("request " + std::to_string(id) + " was refused, and applied");
     }
   }

@@ -261,6 +261,9 @@ std::string Conditions::describe() const {
          (move_percent > 0 ? ", moves " + number(move_percent) + " %" : "") +
          (hint_disk_bytes > 0 ? ", hints on disk " + std::to_string(hint_disk_bytes) : "") +
          (flush_every_us > 0 ? ", flushes" : "") + (grows ? ", grows" : "") +
+         (pops_wait ? ", pops wait" : "") + (runs_scripts ? ", scripts" : "") +
+         (has_ragged_cuts ? ", ragged cuts" : "") +
+         (long_cut_us > 0 ? ", cut for " + number(long_cut_us / kSecond) + " s" : "") +
          (fails_over ? ", fails over to other data centers" : "") +
          (absence_us > 0 ? ", gives up after " + number(absence_us / kMs) + " ms" : "") +
          (refused_per_thousand > 0

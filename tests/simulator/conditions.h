@@ -57,6 +57,10 @@ struct Conditions {
   size_t hint_disk_bytes = 0;         // Of each stream.
   bool grows = false;                 // The last data center is added while clients are at work.
   bool fails_over = false;            // Requests may run in other data centers.
+  bool pops_wait = false;             // Half of the keys are queues, and their pops block.
+  bool runs_scripts = false;          // In the place of transactions.
+  bool has_ragged_cuts = false;       // Majorities overlap, and links go and return one by one.
+  int64_t long_cut_us = 0;            // The only partition lasts so long; 0: there may be many.
   int64_t flush_every_us = 0;         // A flush, or a write for one to remove; 0: none.
   int64_t hurry = 1;                  // Divides waits of seconds, so that more happens in a run.
   std::vector<int64_t> racks;         // Of each data center; empty: any.

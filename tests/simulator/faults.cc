@@ -80,66 +80,6 @@ void World::next_fault() {
   if ((dice -= conditions_.clog_percent) < 0) return make_clog();
 }
 
-void World::make_partition() {
-  auto count = static_cast<int64_t>(processes_.size());
-  if (count < 2) return;
-  std::set<std::pair<NodeIndex, NodeIndex>> cut;
-  auto apart = [&](auto is_inside) {
-    for (NodeIndex a = 0; a < count; ++a) {
-      for (NodeIndex b = 0; b < count; ++b) {
-        if (is_inside(a) && !is_inside(b)) cut.insert({a, b});
-      }
-    }
-  };
-  auto chosen = static_cast<NodeIndex>(fault_random_.below(count));
-  const Topology::Node& like = topology_.node(chosen);
-  uint64_t sides = fault_random_.next();
-  switch (fault_random_.below(5)) {
-    case 0:
-      probe<"fault: node cut off">();
-      apart([&](NodeIndex node) { return node == chosen; });
-      break;
-    case 1:
-      probe<"fault: ring split">();
-      apart([&](NodeIndex node) { return (sides >> node % 64 & 1) != 0; });
-      break;
-    case 2:
-      probe<"fault: rack cut off">();
-      apart([&](NodeIndex node) { return topology_.node(node).rack_number == like.rack_number; });
-      break;
-    case 3:
-      probe<"fault: data center cut off">();
-      apart([&](NodeIndex node) { return topology_.node(node).dc_index == like.dc_index; });
-      break;
-    default: {
-      auto other = static_cast<NodeIndex>(fault_random_.below(count));
-      if (other != chosen) cut.insert({chosen, other});
-      probe<"fault: one link cut">();
-    }
-  }
-  bool one_way = fault_random_.percent(30);
-  if (one_way) probe<"fault: one way only">();
-  std::vector<std::pair<NodeIndex, NodeIndex>> pairs;
-  for (auto [a, b] : cut) {
-    pairs.push_back({a, b});
-    if (!one_way) pairs.push_back({b, a});
-  }
-  cut_links(pairs);
-}
-
-void World::cut_links(const std::vector<std::pair<NodeIndex, NodeIndex>>& pairs) {
-  for (auto [a, b] : pairs) set_blocked(a, b, true);
-  std::string text = "cut:";
-  for (auto [a, b] : pairs) text += " " + std::to_string(a) + ">" + std::to_string(b);
-  note("", text);
-  trace(7, pairs.size());
-  int64_t for_us = fault_random_.percent(80) ? fault_random_.between(100, 4000) * kMs
-                                             : fault_random_.between(4, 20) * kSecond;
-  at(for_us, [this, pairs] {
-    for (auto [a, b] : pairs) set_blocked(a, b, false);
-  });
-}
-
 // Between a node and each other, connections can be made in one direction only. Meanwhile it may
 // lose its memory. A write that a quorum has acknowledged may then be at any one of the others.
 void World::raise_firewalls(NodeIndex node) {
@@ -336,7 +276,7 @@ void World::make_outage() {
   for (NodeIndex node = 0; node < joined_; ++node) {
     if (topology_.node(node).dc_index == dc && processes_[node].up) nodes.push_back(node);
   }
-  if (fault_random_.percent(50)) {
+  if (fault_random_.percent(50) || conditions_.long_cut_us > 0) {
     probe<"fault: data center on standby">();
     for (NodeIndex node : nodes) {
       wish(node, NodeState::kStandby, fault_random_.between(500, 4000) * kMs);
@@ -344,13 +284,13 @@ void World::make_outage() {
     return;
   }
   probe<"fault: data center in pieces">();
-  std::vector<std::pair<NodeIndex, NodeIndex>> pairs;
+  Links pairs;
   for (NodeIndex a : nodes) {
     for (NodeIndex b : nodes) {
       if (a != b) pairs.push_back({a, b});
     }
   }
-  cut_links(pairs);
+  cut_links(pairs, draw_cut_us());
 }
 
 // Ends a process as SIGTERM does: once its peers have everything, if nothing else is amiss.

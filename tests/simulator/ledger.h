@@ -86,8 +86,8 @@ enum class Family : uint8_t {
   kHash,     // h  fields, some of them counters
   kSet,      // s
   kZSet,     // z  members, some of them counters
-  kQueue,    // q  LPUSH, LINSERT and RPOP
-  kPair,     // {  two counters that a transaction increments together
+  kQueue,    // q  LPUSH, LINSERT, and RPOP or BRPOP
+  kPair,     // {  two counters that a transaction or a script increments together
   kLock,     // l  SET NX, a new key every few requests
   kTimed,    // x  strings with deadlines; replicas must be equal at the end
   kLong,     // b  strings that are changed in part; replicas must be equal at the end
@@ -98,6 +98,8 @@ enum class Family : uint8_t {
 }
 
 struct Op {
+  [[nodiscard]] bool blocks() const { return verb == "BRPOP"; }
+
   uint64_t id = 0;
   bool write = false;
   Family family = Family::kText;
@@ -110,10 +112,15 @@ struct Op {
   NodeIndex node = kNoNode;  // The node that the client sent it to.
   uint16_t dc = 0;           // Where it ran last; the promises of its level hold there.
   int lane = -1;             // The lane of that node; -1: any.
+  int64_t timeout_us = 0;    // Of a pop that blocks; 0: none.
+  int64_t stays_us = 0;      // Until the client of such a pop goes; 0: it does not.
   int64_t began_us = 0;
-  int64_t ended_us = -1;   // When it was answered or its node died; -1: not yet.
-  bool done = false;       // Answered with the outcome kDone.
-  bool refused = false;    // Answered that nothing was or will be applied.
+  int64_t ended_us = -1;  // When it was answered or its node died; -1: not yet.
+  bool done = false;      // Answered with the outcome kDone.
+  bool refused = false;   // Answered that nothing was or will be applied.
+  bool has_run = false;
+  bool has_taken = false;  // It has waited, and another request's write has served it.
+  bool is_left = false;    // By its client.
   bool saw_amiss = false;  // The node that ran this quorum write saw that something was amiss.
   uint64_t healthy = 0;    // The healthy period in which it began; 0: the ring was not healthy.
   // By the data center in which it may run, and by key.

@@ -116,6 +116,8 @@ constexpr World::Simplify kSimplifications[] = {
     [](Conditions& c) { c.refused_per_thousand = 0; },
     [](Conditions& c) { c.short_turns_percent = 0; },
     [](Conditions& c) { c.flush_every_us = 0; },
+    [](Conditions& c) { c.has_ragged_cuts = false; },
+    [](Conditions& c) { c.long_cut_us = 0; },
     [](Conditions& c) { c.op_every_us *= 4; },
 };
 
@@ -172,6 +174,8 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kNothingAwaited, "nothing awaited", 218},
     {dyno::PlantedFault::kClaimsAllWrites, "claims all writes", 227},
     {dyno::PlantedFault::kRefusesLate, "refuses late", 211},
+    {dyno::PlantedFault::kRetriesWrites, "retries writes", 211},
+    {dyno::PlantedFault::kOutlivesLink, "outlives link", 211},
     {dyno::PlantedFault::kTrustsOldData, "trusts old data", 201, Scene::kOldDisk},
     {dyno::PlantedFault::kTrustsGivenUp, "trusts given up", 281, Scene::kCutOff},
     {dyno::PlantedFault::kDropsOnlyCopy, "drops only copy", 266, Scene::kSoleSurvivor},

@@ -16,9 +16,11 @@ simulator_sources = files(
   'node_engine.cc',
   'orphans.cc',
   'partings.cc',
+  'partitions.cc',
   'processes.cc',
   'rot.cc',
   'scenes.cc',
+  'waits.cc',
   'workload.cc',
   'world.cc',
   # From the server: the ring's access to the data, and requests as bytes.

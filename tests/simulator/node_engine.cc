@@ -71,6 +71,11 @@ class ToldStore final : public RingStore {
 // More actors than one process ever becomes (Replica::become_new_actor()).
 constexpr uint32_t kActors = 1000;
 
+std::shared_ptr<const CommandTable> commands() {
+  static const auto kTable = table_of(engine_families_and_scripts());
+  return kTable;
+}
+
 RequestKey key_of(const std::string& name, int db = 0) {
   return {static_cast<uint8_t>(db), name, token_of(name, NodeEngine::kHashSeed)};
 }
@@ -82,7 +87,7 @@ NodeEngine::NodeEngine(const Topology& topology, NodeIndex self, uint32_t incarn
     : topology_(topology),
       self_(self),
       used_(used),
-      node_(topology.node(self).rack_number, incarnation * kActors),
+      node_(topology.node(self).rack_number, incarnation * kActors, commands()),
       store_(node_.replica, topology, self, [this] { return node_.client.now_ms; }),
       expirer_(node_.client.executor()) {
   set_time(unix_ms);
@@ -124,6 +129,19 @@ std::optional<std::string> NodeEngine::run(std::string_view requests) {
     parser.next();
   }
   return reply;
+}
+
+void NodeEngine::prepare_wait(bool takes_only_local, std::function<void()> wake) {
+  Session& session = node_.client.session();
+  session.takes_only_local = takes_only_local;
+  session.wake = [wake = std::move(wake)](const std::shared_ptr<Waiter>&) { wake(); };
+}
+
+bool NodeEngine::end_wait(const std::shared_ptr<Waiter>& waiter) {
+  if (!waiter->claim()) return false;
+  node_.client.executor().leave_queues(waiter);
+  waiter->answer_late();
+  return true;
 }
 
 std::string NodeEngine::run_in(int db, const std::vector<std::string>& words) {

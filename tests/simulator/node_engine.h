@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/blocking.h"
 #include "engine/expirer.h"
 #include "ring/slot_set.h"
 #include "src/peers/ring_store.h"
@@ -59,6 +60,14 @@ class NodeEngine {
   // Runs encoded requests and returns the reply to the last one, or nothing when none ran because
   // values are on disk.
   [[nodiscard]] std::optional<std::string> run(std::string_view requests);
+  // For the next request, which may block. wake() is called when another one has served it.
+  void prepare_wait(bool takes_only_local, std::function<void()> wake);
+  // Null unless the last request has blocked.
+  [[nodiscard]] std::shared_ptr<Waiter> take_waiter() {
+    return std::move(node_.client.session().waiter);
+  }
+  // Answers it as at a timeout; false if it has been served.
+  [[nodiscard]] bool end_wait(const std::shared_ptr<Waiter>& waiter);
   // Runs one command in another database, whose values are never on disk.
   [[nodiscard]] std::string run_in(int db, const std::vector<std::string>& words);
   // From now on, values may leave memory and be on disk only.

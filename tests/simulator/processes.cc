@@ -186,6 +186,8 @@ void World::crash(NodeIndex node) {
   process.paused = false;
   process.backlog.clear();
   process.parked.clear();
+  process.waits.clear();
+  process.last_served = 0;
   process.lanes.clear();
   process.steward.reset();
   process.stores.clear();
@@ -279,8 +281,10 @@ void World::settle(NodeIndex node, uint16_t lane) {
   uint64_t life = process.life;
   while (process.life == life) {
     process.engine->set_time(now_of(node).unix_ms);
-    Outbox box = std::exchange(process.lanes[lane]->drain(), {});
-    if (box.empty()) break;
+    if (process.last_served != 0) publish_pops(node, lane);
+    Outbox& drained = process.lanes[lane]->drain();
+    if (drained.empty()) break;
+    Outbox box = std::exchange(drained, {});
     for (auto& [peer, reason] : box.hangups) {
       trace(4, peer);
       tally("hangup: " + reason.substr(0, reason.find(':')));
@@ -306,6 +310,7 @@ void World::settle(NodeIndex node, uint16_t lane) {
     for (const Outbox::Answer& answer : box.answers) {
       answered(answer.request, answer.outcome, answer.bytes);
     }
+    for (uint64_t run : box.withdrawn) withdraw_run(node, lane, run);
     for (const Outbox::Run& run : box.runs) {
       if (network_random_.percent(80)) {
         run_command(node, lane, run);
@@ -384,11 +389,19 @@ void World::run_command(NodeIndex node, uint16_t lane, const Outbox::Run& run) {
   std::vector<Frame> frames;
   Process& process = processes_[node];
   if (has_lies && is_made_up(run)) return process.lanes[lane]->ran(now_of(node), run.run, "", {});
-  auto reply = run_op(node, std::stoull(run.context), run.command, &frames);
+  const uint64_t id = std::stoull(run.context);
+  const bool blocks = ledger_.ops.at(id).blocks();
+  if (blocks) {
+    prepare_wait(node, id, run.is_quorum);
+    process.lanes[lane]->running(run.run);
+  }
+  auto reply = run_op(node, id, run.command, &frames);
+  if (begin_wait(node, id, {lane, run.run})) return;
   if (reply) {
     const LogPosition logged = conditions_.awaits_syncs && !frames.empty() ? process.disk.end() : 0;
     process.lanes[lane]->ran(now_of(node), run.run, std::move(*reply), std::move(frames), logged);
   } else {
+    if (blocks) process.lanes[lane]->paused(run.run);
     process.parked.push_back([this, node, lane, run] {
       run_command(node, lane, run);
       settle(node, lane);
@@ -413,6 +426,7 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
   const HeldKey before = op.amount != 0 ? process.engine->held(op.keys.front()) : HeldKey();
   std::optional<std::string> reply = process.engine->run(command);
   *frames = process.engine->take_written(is_safe(op.level));
+  process.last_served = 0;
   if (!reply) {
     DYNO_CHECK(frames->empty());
     probe<"command waited for values">();
@@ -421,15 +435,10 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
   }
   note(op.keys.front(),
        "node " + std::to_string(node) + " runs request " + std::to_string(id) + ": " + *reply);
-  for (const Frame& frame : *frames) {
-    note_frame(node, "wrote", frame.bytes);
-    // The frames of a transaction's slots may be joined.
-    for (std::string_view rest = frame.bytes; !rest.empty();) {
-      const std::string part(take_frame(&rest));
-      if (op.amount != 0) check_continued(node, op.keys.front(), before, part);
-      ledger_.add({id, node, process.incarnation, part, op.amount});
-    }
+  if (op.write && std::exchange(op.has_run, true)) {
+    fail("request " + std::to_string(id) + " has run twice", op.keys.front());
   }
+  record(node, op, before, *frames);
   // Only a key's latest change is confirmed, which for a string is all that counts. With a failing
   // disk, a real node would have answered with an error instead of what it found.
   const bool is_string = op.family == Family::kText || op.family == Family::kLock;
@@ -439,6 +448,19 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
     for (const std::string& key : op.keys) op.shown[key] = process.engine->held(key);
   }
   return reply;
+}
+
+void World::record(NodeIndex node, const Op& op, const HeldKey& before,
+                   std::span<const Frame> frames) {
+  for (const Frame& frame : frames) {
+    note_frame(node, "wrote", frame.bytes);
+    // The frames of a transaction's slots may be joined.
+    for (std::string_view rest = frame.bytes; !rest.empty();) {
+      const std::string part(take_frame(&rest));
+      if (op.amount != 0) check_continued(node, op.keys.front(), before, part);
+      ledger_.add({op.id, node, processes_[node].incarnation, part, op.amount});
+    }
+  }
 }
 
 void World::note_restamped(NodeIndex node, const Frame& old, const Frame& anew) {

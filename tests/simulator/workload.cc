@@ -20,6 +20,9 @@ constexpr uint64_t kLockRequests = 64;
 constexpr int64_t kLongBytes = 1200;
 static_assert(kLongBytes > Origin::kWholeStringBytes);
 
+constexpr const char* kPairScript =
+    "return {redis.call('INCRBY', KEYS[1], ARGV[1]), redis.call('INCRBY', KEYS[2], ARGV[1])}";
+
 std::string request(const std::vector<std::string>& words) {
   std::string bytes;
   append_request(&bytes, {words.begin(), words.end()});
@@ -34,8 +37,12 @@ bool is_timed_counter(const std::string& key) {
 class Speaker {
  public:
   // `newest`: the last value that a request wanted to add to the key, if it is a list.
-  Speaker(Random& random, Op* op, std::string* newest)
-      : random_(random), op_(*op), key_(op->keys.front()), newest_(*newest) {}
+  Speaker(const Conditions& conditions, Random& random, Op* op, std::string* newest)
+      : conditions_(conditions),
+        random_(random),
+        op_(*op),
+        key_(op->keys.front()),
+        newest_(*newest) {}
 
   void speak() {
     switch (op_.family) {
@@ -126,16 +133,24 @@ class Speaker {
     if (dice < 28) return say(true, {"LPUSH", key_, value()});
     if (dice < 33) return say(true, {"LINSERT", key_, "BEFORE", pivot, value()});
     if (dice < 38) return say(true, {"LINSERT", key_, "AFTER", pivot, value()});
-    if (dice < 70) return say(true, {"RPOP", key_});
+    if (dice < 70) return conditions_.pops_wait ? blocking_pop() : say(true, {"RPOP", key_});
     if (dice < 72) return say(true, {"LREM", key_, "1", pivot});
     if (dice < 74) return say(true, {"LTRIM", key_, "0", "5"});
     if (dice < 75) return say(true, {"DEL", key_});
-    say(false, {"LRANGE", key_, "0", "-1"});
+    conditions_.pops_wait&& dice < 85 ? blocking_pop() : say(false, {"LRANGE", key_, "0", "-1"});
+  }
+  // The world keeps its time, as the network thread does in a real process.
+  void blocking_pop() {
+    say(true, {"BRPOP", key_, "0"});
+    if (random_.percent(60)) op_.timeout_us = random_.between(kMs, kSecond);
+    if (op_.timeout_us != 0 && random_.percent(70)) return;
+    op_.stays_us = random_.between(1, random_.percent(50) ? 10 * kMs : 2 * kSecond);
   }
   void pair() {
     const std::string& other = op_.keys.back();
     if (random_.percent(60)) {
       std::string by = amount(1);
+      if (conditions_.runs_scripts) return say(true, {"EVAL", kPairScript, "2", key_, other, by});
       say(true, {"MULTI"});
       op_.command += request({"INCRBY", key_, by}) + request({"INCRBY", other, by});
       op_.command += request({"EXEC"});
@@ -170,6 +185,7 @@ class Speaker {
     say(false, {"GETRANGE", key_, offset, "-1"});
   }
 
+  const Conditions& conditions_;
   Random& random_;
   Op& op_;
   const std::string key_;
@@ -193,8 +209,11 @@ void World::draw_keys() {
   if (scene_ == Scene::kCrossedWrites) keys_ = {{Family::kCounter, "c"}, {Family::kQueue, "q"}};
   for (int i = 0; i < conditions_.keys; ++i) {
     const auto& [family, head] = kFamilies[random_.below(std::ssize(kFamilies))];
-    keys_.push_back({family, head + std::to_string(i)});
-    if (scene_ == Scene::kContention) keys_.back() = {Family::kCounter, "c" + std::to_string(i)};
+    const std::string number = std::to_string(i);
+    keys_.push_back({family, head + number});
+    if (conditions_.runs_scripts && i % 4 == 0) keys_.back() = {Family::kPair, "{p" + number};
+    if (conditions_.pops_wait && i % 2 == 0) keys_.back() = {Family::kQueue, "q" + number};
+    if (scene_ == Scene::kContention) keys_.back() = {Family::kCounter, "c" + number};
   }
 }
 
@@ -232,7 +251,7 @@ Op World::draw_op() {
   } else {
     op.keys = {name};
   }
-  Speaker(op_random_, &op, &newest_[name]).speak();
+  Speaker(conditions_, op_random_, &op, &newest_[name]).speak();
   op.level = static_cast<Level>(op_random_.percent(30) ? 0 : op_random_.below(4));
   if (is_about_locks() || scene_ == Scene::kCrossedWrites)
     op.level = std::max(op.level, Level::kDcQuorum);
@@ -315,7 +334,9 @@ void World::issue(uint64_t id) {
                             " at " + std::string(level_name(op.level)) + ": " + op.verb + " " +
                             op.place);
   int64_t drawn = op_random_.below(std::ssize(processes_[op.node].lanes));
-  route(id, static_cast<uint16_t>(op.lane < 0 ? drawn : op.lane));
+  const auto lane = static_cast<uint16_t>(op.lane < 0 ? drawn : op.lane);
+  leave_later(op, lane);
+  route(id, lane);
 }
 
 // Called again when the request had to wait for values of its keys.
@@ -338,22 +359,26 @@ void World::route(uint64_t id, uint16_t lane_number) {
     answered(op.id, Outcome::kNotApplied, plan.refusal);
   } else if (plan.kind == Plan::Kind::kLocal) {
     std::vector<Frame> frames;
+    if (op.blocks()) prepare_wait(node, id, /*is_quorum=*/false);
     std::optional<std::string> reply = run_op(node, id, op.command, &frames);
     if (!reply) {
       process.parked.push_back([this, id, lane_number] { route(id, lane_number); });
       return;
     }
     lane.publish(std::move(frames));
-    answered(op.id, Outcome::kDone, *reply);
+    if (!begin_wait(node, id, {lane_number})) answered(op.id, Outcome::kDone, *reply);
   } else {
     request.id = op.id;
     request.write = op.write;
     request.repeatable = !op.write;
     request.level = op.level;
     request.deadline_us = now.mono_us + conditions_.patience_us + op_random_.below(1900 * kMs);
+    request.deadline_us += std::max(op.timeout_us, op.stays_us);
+    request.is_withdrawable = op.blocks();
     request.context = std::to_string(op.id);
     request.command = op.command;
     lane.begin(now, std::move(request));
+    if (op.is_left) lane.withdraw(id);
   }
   settle(node, lane_number);
 }
@@ -368,7 +393,9 @@ void World::answered(uint64_t id, Outcome outcome, const std::string& bytes) {
   trace(11, id * 4 + static_cast<uint64_t>(outcome));
   if (scene_ == Scene::kContention) check_turn(op, bytes);
   if (has_lies) return;
-  if (!op.done) {
+  if (bytes == Coordinator::kWithdrawnReply) {
+    probe<"pop withdrawn on its way">();
+  } else if (!op.done) {
     tally("answer " + bytes.substr(0, bytes.find(' ')));
   } else if (scene_ == Scene::kRot && bytes.starts_with("-MISCONF")) {
     probe<"command met a damaged value">();

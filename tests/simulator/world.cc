@@ -102,8 +102,16 @@ void World::draw_conditions() {
   c.sync_every_us = disk_random_.percent(40) ? 0 : disk_random_.between(100, 5000) * kMs;
   c.syncs_known = disk_random_.percent(60);
   c.awaits_syncs = c.has_disks && c.sync_every_us == 0;
+  c.pops_wait = Random(seed_ ^ 0xb149).percent(20);
+  c.runs_scripts = Random(seed_ ^ 0x5c30).percent(20);
+  c.has_ragged_cuts = Random(seed_ ^ 0x2aa2).percent(20);
   churn_ = random_.percent(50);
-  if (!churn_) return;
+  if (churn_) draw_churn();
+  draw_long_cut();
+}
+
+void World::draw_churn() {
+  Conditions& c = conditions_;
   c.keys = static_cast<int>(random_.between(1, 4));
   c.hurry = 10;
   c.op_every_us = random_.between(2, 10) * kMs;
@@ -114,6 +122,19 @@ void World::draw_conditions() {
   c.clog_percent = random_.between(0, 60);
   c.load_us = random_.between(10, 25) * kSecond;
   if (random_.percent(50)) c.burst_us = random_.between(1000, 4000) * kMs;
+}
+
+// Clients and other faults slow down, so that they last for the whole cut.
+void World::draw_long_cut() {
+  Random random(seed_ ^ 0x1096);
+  if (!random.percent(3)) return;
+  Conditions& c = conditions_;
+  c.long_cut_us = random.between(20, random.percent(50) ? 100 : 600) * kSecond;
+  const int64_t times = 1 + c.long_cut_us / c.load_us;
+  c.load_us += c.long_cut_us;
+  c.op_every_us *= times;
+  c.fault_every_us *= times;
+  c.flush_every_us *= times;
 }
 
 void World::build_topology() {
@@ -283,6 +304,7 @@ bool World::run() {
   if (conditions_.grows) at(6 * kSecond, [this] { grow(0); });
   if (conditions_.flush_every_us > 0) at(3 * kSecond, [this] { next_flush(); });
   if (conditions_.has_disks) copy_disk();
+  if (conditions_.long_cut_us > 0) at(6 * kSecond, [this] { make_long_cut(); });
   if (conditions_.fault_every_us > 0) at(3 * kSecond, [this] { next_fault(); });
   run_until(conditions_.load_us);
   loading_ = false;

@@ -10,8 +10,10 @@
 //   processes.cc what nodes do, and their disks
 //   network.cc   links between nodes
 //   faults.cc    random faults
+//   partitions.cc    their shapes and lengths
 //   scenes.cc    faults that must coincide
 //   workload.cc  clients
+//   waits.cc     pops that block
 //   flushes.cc   flushes, with keys and checks of their own
 //   fills.cc     one rack fills all others, with checks of its own
 //   rot.cc       values that a disk does not give back
@@ -26,6 +28,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -85,6 +88,12 @@ class World {
       return a.at_us != b.at_us ? a.at_us > b.at_us : a.number > b.number;
     }
   };
+  // A pop that waits for an element.
+  struct Wait {
+    uint16_t lane = 0;
+    std::optional<uint64_t> run = {};  // None: the plan was local.
+    std::shared_ptr<Waiter> waiter = {};
+  };
   struct Process {
     bool up = false;
     bool paused = false;
@@ -110,7 +119,9 @@ class World {
     std::vector<int64_t> timer_us;                     // By lane: when its timer is to fire.
     std::vector<std::function<void()>> backlog;        // Events that wait for the end of a pause.
     std::vector<std::function<void()>> parked;         // Commands that wait for their values.
-    bool has_next_turn = false;                        // A turn that resumes links is scheduled.
+    std::map<uint64_t, Wait> waits;                    // By request.
+    uint64_t last_served = 0;    // Of them, if nobody has published its pop yet.
+    bool has_next_turn = false;  // A turn that resumes links is scheduled.
   };
   // A flush, or the write of a key that one may remove.
   struct Flushing {
@@ -149,6 +160,8 @@ class World {
   // Time and processes.
   void draw_scene(Random& absences);
   void draw_conditions();
+  void draw_churn();
+  void draw_long_cut();
   void build_topology();
   void draw_growth(const std::vector<NodeSpec>& specs);
   void at(int64_t delay_us, std::function<void()> act);
@@ -177,6 +190,8 @@ class World {
   [[nodiscard]] std::optional<std::string> run_op(NodeIndex node, uint64_t id,
                                                   const std::string& command,
                                                   std::vector<Frame>* frames);
+  // Enters what a request wrote into the ledger. `before`: its key, if it counts.
+  void record(NodeIndex node, const Op& op, const HeldKey& before, std::span<const Frame> frames);
   // Values go to disk, and come back.
   void cool(NodeIndex node);
   void fetch(NodeIndex node);
@@ -246,9 +261,6 @@ class World {
 
   // Faults.
   void next_fault();
-  void make_partition();
-  // From the first node of each pair to the second, for a while.
-  void cut_links(const std::vector<std::pair<NodeIndex, NodeIndex>>& pairs);
   void raise_firewalls(NodeIndex node);
   void hide_last_totals(NodeIndex node, NodeIndex aware);
   void make_pause();
@@ -273,6 +285,17 @@ class World {
   // The number of the current healthy period, or 0 when anything is amiss in the ring.
   [[nodiscard]] uint64_t health();
 
+  // Partitions.
+  using Links = std::vector<std::pair<NodeIndex, NodeIndex>>;  // From, to.
+  [[nodiscard]] Links links_out_of(const std::function<bool(NodeIndex)>& is_inside) const;
+  [[nodiscard]] Links links_across() const;
+  [[nodiscard]] Links draw_sides();
+  [[nodiscard]] Links draw_partition();
+  [[nodiscard]] int64_t draw_cut_us();
+  void make_partition();
+  void make_long_cut();
+  void cut_links(const Links& links, int64_t for_us);
+
   // Clients.
   void draw_keys();
   [[nodiscard]] Op draw_op();
@@ -285,6 +308,16 @@ class World {
   void issue(uint64_t id);
   void route(uint64_t id, uint16_t lane);
   void answered(uint64_t id, Outcome outcome, const std::string& bytes);
+
+  // Waits.
+  void prepare_wait(NodeIndex node, uint64_t id, bool is_quorum);
+  // False if the request that has just run does not wait.
+  [[nodiscard]] bool begin_wait(NodeIndex node, uint64_t id, Wait wait);
+  void leave_later(const Op& op, uint16_t lane);
+  void withdraw_run(NodeIndex node, uint16_t lane, uint64_t run);
+  void end_wait(NodeIndex node, uint64_t id);
+  void answer_wait(NodeIndex node, uint64_t id);
+  void publish_pops(NodeIndex node, uint16_t lane);
 
   // Flushes.
   void next_flush();
