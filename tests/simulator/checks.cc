@@ -337,6 +337,7 @@ void World::look() {
   constexpr int64_t kLookUs = 200 * kMs;
   check_frontier(static_cast<NodeIndex>(random_.below(std::ssize(processes_))));
   check_filled();
+  check_waits();
   at(kLookUs, [this] { look(); });
 }
 

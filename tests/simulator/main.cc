@@ -175,7 +175,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kClaimsAllWrites, "claims all writes", 227},
     {dyno::PlantedFault::kRefusesLate, "refuses late", 211},
     {dyno::PlantedFault::kRetriesWrites, "retries writes", 211},
-    {dyno::PlantedFault::kOutlivesLink, "outlives link", 211},
+    {dyno::PlantedFault::kOutlivesLink, "outlives link", 244},
     {dyno::PlantedFault::kTrustsOldData, "trusts old data", 201, Scene::kOldDisk},
     {dyno::PlantedFault::kTrustsGivenUp, "trusts given up", 281, Scene::kCutOff},
     {dyno::PlantedFault::kDropsOnlyCopy, "drops only copy", 266, Scene::kSoleSurvivor},

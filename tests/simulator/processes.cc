@@ -396,7 +396,7 @@ void World::run_command(NodeIndex node, uint16_t lane, const Outbox::Run& run) {
     process.lanes[lane]->running(run.run);
   }
   auto reply = run_op(node, id, run.command, &frames);
-  if (begin_wait(node, id, {lane, run.run})) return;
+  if (begin_wait(node, id, {lane, run.run, run.link})) return;
   if (reply) {
     const LogPosition logged = conditions_.awaits_syncs && !frames.empty() ? process.disk.end() : 0;
     process.lanes[lane]->ran(now_of(node), run.run, std::move(*reply), std::move(frames), logged);

@@ -105,4 +105,16 @@ void World::publish_pops(NodeIndex node, uint16_t lane) {
   process.lanes[lane]->publish(std::move(frames));
 }
 
+// A pop whose link has closed would take an element that nobody gets.
+void World::check_waits() {
+  for (const Process& process : processes_) {
+    for (const auto& [id, wait] : process.waits) {
+      if (wait.link == 0 || wait.waiter->state != Waiter::kWaiting) continue;
+      if (connections_.at(wait.link).there.open) continue;
+      fail("request " + std::to_string(id) + " waits, though its link has closed",
+           ledger_.ops.at(id).keys.front());
+    }
+  }
+}
+
 }  // namespace dyno::simulator

@@ -92,6 +92,7 @@ class World {
   struct Wait {
     uint16_t lane = 0;
     std::optional<uint64_t> run = {};  // None: the plan was local.
+    LinkId link = 0;                   // On which it came; 0: it is of this node's clients.
     std::shared_ptr<Waiter> waiter = {};
   };
   struct Process {
@@ -318,6 +319,7 @@ class World {
   void end_wait(NodeIndex node, uint64_t id);
   void answer_wait(NodeIndex node, uint64_t id);
   void publish_pops(NodeIndex node, uint16_t lane);
+  void check_waits();
 
   // Flushes.
   void next_flush();
