@@ -38,8 +38,8 @@ bench_tests = [
 ring_tests = [
   'absence', 'actor_lease', 'address_book', 'anti_entropy', 'bootstrap', 'clock_vote',
   'completeness', 'coordinator', 'crowded_ring', 'failure_detector', 'former_replicas',
-  'frontier', 'gaps', 'gateways',
-  'joined_frames', 'lacking_keys', 'lane', 'leases', 'pool', 'quorum', 'reservations',
+  'frontier', 'gaps', 'gateways', 'joined_frames', 'lacking_keys', 'lane', 'lane_greeting',
+  'leases', 'pool', 'quorum', 'reservations',
   'shared_level', 'stand_in', 'stream', 'timer_queue', 'topology', 'wan_budget', 'wan_window',
   'write_board',
 ]
