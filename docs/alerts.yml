@@ -31,6 +31,11 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations: {summary: "The clocks of {{ $labels.instance }} and {{ $labels.peer }} differ."}
+      - alert: DynoPeerClaimsFuture
+        expr: rate(dyno_ring_marks_ahead[1m]) > 0
+        for: 3m
+        labels: {severity: warning}
+        annotations: {summary: "A peer of {{ $labels.instance }} claims writes of the future."}
       - alert: DynoRequestsFail
         expr: rate(dyno_ring_requests_refused[1m]) + rate(dyno_ring_requests_unknown[1m]) > 0
         for: 3m

@@ -89,10 +89,10 @@ void Frontier::mark(NodeIndex node, uint32_t incarnation, uint16_t lane, Stamp w
     return;
   }
   Lane& entry = found->second.lanes[lane];
-  entry.watermark =
-      std::max(entry.watermark, std::min(watermark, HybridClock::furthest_ahead(clock)));
-  entry.published =
-      std::max(entry.published, std::min(published, HybridClock::furthest_ahead(clock)));
+  const Stamp limit = HybridClock::furthest_ahead(clock);
+  if (std::max(watermark, published) > limit) ++found->second.marks_ahead;
+  entry.watermark = std::max(entry.watermark, std::min(watermark, limit));
+  entry.published = std::max(entry.published, std::min(published, limit));
   if (published == 0) entry.published = 0;
 }
 
@@ -248,6 +248,12 @@ void Frontier::handle_timeout(Now now, Stamp clock, Stamp own, bool has_majority
   }
 }
 
+uint64_t Frontier::marks_ahead() const {
+  uint64_t sum = 0;
+  for (const auto& [node, peer] : peers_) sum += peer.marks_ahead;
+  return sum;
+}
+
 std::string Frontier::describe() const {
   std::string text = "horizon " + std::to_string(horizon_);
   text += horizon_ < returned_ ? ", tombstones stay since a node has returned\n" : "\n";
@@ -255,6 +261,7 @@ std::string Frontier::describe() const {
     text += std::to_string(node) + " incarnation " + std::to_string(peer.incarnation) +
             " watermark " + std::to_string(peer.watermark()) + " published " +
             std::to_string(peer.published());
+    if (peer.marks_ahead != 0) text += " marks ahead " + std::to_string(peer.marks_ahead);
     if (peer.forgotten) text += " forgotten";
     if (peer.unsent_after) text += " to be pulled from";
     if (peer.predecessor) {

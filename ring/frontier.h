@@ -83,6 +83,8 @@ class Frontier {
   // Has no effect on a peer that counts.
   void remember(NodeIndex node, Stamp clock);
 
+  // How many marks have claimed more than any clock may have reached.
+  [[nodiscard]] uint64_t marks_ahead() const;
   [[nodiscard]] uint32_t incarnation_of(NodeIndex node) const;
   // The smallest watermark of all peers; `clock`, if there are none.
   [[nodiscard]] Stamp watermark(Stamp clock) const;
@@ -131,6 +133,7 @@ class Frontier {
     uint32_t incarnation = 0;
     bool is_near = false;  // Of this data center.
     bool forgotten = false;
+    uint64_t marks_ahead = 0;
     std::vector<Lane> lanes;
     std::optional<Predecessor> predecessor;
     std::optional<Stamp> unsent_after;  // Rule 7.

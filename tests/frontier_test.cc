@@ -78,7 +78,12 @@ TEST_CASE("a mark of the far future does not vouch for what the peer writes late
   const Stamp clock = 10 * kLead;
   const Stamp later = 20 * kLead;
   example.settle(clock);
+  const uint64_t ahead = example.frontier.marks_ahead();
+  example.frontier.mark(1, 1, 0, clock, clock + kLead, clock);
+  CHECK(example.frontier.marks_ahead() == ahead);
   example.frontier.mark(1, 1, 0, UINT64_MAX, UINT64_MAX, clock);
+  CHECK(example.frontier.marks_ahead() == ahead + 1);
+  CHECK(example.frontier.describe().find(" marks ahead ") != std::string::npos);
   example.mark(2, later, later);
   CHECK(example.frontier.watermark(later) == clock + kLead);
   example.mark(1, later, clock);

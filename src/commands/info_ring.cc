@@ -115,6 +115,7 @@ void add_ring(RingNode& ring, std::string* text) {
   s.add("ring_links_closed", figures.closed_links);
   s.add("ring_writes_rejected", figures.refused_frames);
   s.add("ring_own_writes_rejected", figures.own_refused_frames);
+  s.add("ring_marks_ahead", ring.marks_ahead());
   s.add("ring_long_commands", figures.long_commands);
   s.add("ring_blocked_here_for_others", figures.blocked_runs);
   s.add("ring_watched_here_for_others", ring.held_watches().size());

@@ -385,6 +385,7 @@ void RingNode::publish_steward() {
                         "the data of this node was older than what the others have forgotten: "
                         "it is filled anew");
   }
+  marks_ahead_.store(steward_->frontier().marks_ahead());
   std::string text = steward_->describe();
   std::lock_guard lock(mutex_);
   steward_text_ = std::move(text);

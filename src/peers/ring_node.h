@@ -92,6 +92,8 @@ class RingNode {
   void drain();
   // How often the node has dropped its data because it was too old.
   [[nodiscard]] uint64_t drops() const { return drops_.load(); }
+  // See Frontier.
+  [[nodiscard]] uint64_t marks_ahead() const { return marks_ahead_.load(); }
   // All lanes' figures added up.
   [[nodiscard]] LaneFigures figures() const;
   // Up to which stamp tombstones may go: the least horizon that the lanes have heard of. A lane may
@@ -149,6 +151,7 @@ class RingNode {
   std::atomic<int64_t> ready_us_{kNever};  // kNever while it serves no reads.
   std::atomic<bool> refused_{false};
   std::atomic<uint64_t> drops_{0};
+  std::atomic<uint64_t> marks_ahead_{0};
 
   mutable std::mutex mutex_;
   SharedView view_;  // Guarded by mutex_, as is what follows.
