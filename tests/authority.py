@@ -17,7 +17,7 @@ class Authority:
 
     def __init__(self, name):
         self.folder = tempfile.mkdtemp(prefix="dyno-tls-")
-        self.cert, self.key = self._make(name, "basicConstraints=critical,CA:TRUE")
+        self.cert, self.key = self._make(name, "basicConstraints=critical,CA:TRUE", [])
 
     def __enter__(self):
         return self
@@ -28,15 +28,16 @@ class Authority:
     def path(self, name):
         return os.path.join(self.folder, name)
 
-    def issue(self, name):
+    def issue(self, name, *uris):
         """The paths of a certificate and of its key."""
         signed = ["-CA", self.cert, "-CAkey", self.key]
-        return self._make(name, "basicConstraints=critical,CA:FALSE", *signed)
+        return self._make(name, "basicConstraints=critical,CA:FALSE", uris, *signed)
 
-    def _make(self, name, extension, *words):
+    def _make(self, name, extension, uris, *words):
         cert, key = self.path(name + ".pem"), self.path(name + ".key")
         command = ["openssl", "req", "-x509", *CURVE, "-keyout", key, "-out", cert]
-        command += ["-subj", "/CN=" + name, "-addext", "subjectAltName=IP:127.0.0.1"]
+        names = ",".join(["IP:127.0.0.1", *("URI:" + uri for uri in uris)])
+        command += ["-subj", "/CN=" + name, "-addext", "subjectAltName=" + names]
         command += ["-addext", extension, *words]
         subprocess.run(command, check=True, capture_output=True)
         return cert, key

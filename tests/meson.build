@@ -44,9 +44,9 @@ ring_tests = [
   'write_board',
 ]
 src_tests = [
-  'backlog', 'collector', 'config', 'config_file', 'config_value', 'control_group', 'disk_watch',
-  'lasting_memory', 'pending_replies', 'read_failures', 'read_queue', 'reply_windows',
-  'request_text', 'ring_store', 'sparing', 'tls_stream',
+  'backlog', 'certificate_names', 'collector', 'config', 'config_file', 'config_value',
+  'control_group', 'disk_watch', 'lasting_memory', 'pending_replies', 'read_failures', 'read_queue',
+  'reply_windows', 'request_text', 'ring_store', 'sparing', 'tls_stream',
 ]
 unit_names = {
   'protocol': protocol_tests, 'engine': engine_tests, 'ring': ring_tests, 'src': src_tests,
@@ -77,7 +77,8 @@ ring_store_sources = files('../src/peers/ring_store.cc', '../src/peers/ring_stor
 # Files of the two programs that stand for themselves.
 program_parts = static_library(
   'program_parts',
-  files('../src/control_group.cc', '../src/peers/collector.cc', '../src/peers/request_text.cc'),
+  files('../src/control_group.cc', '../src/peers/certificate_names.cc'),
+  files('../src/peers/collector.cc', '../src/peers/request_text.cc'),
   ring_store_sources,
   dyno_bench_tested_sources,
   implicit_include_directories: false,

@@ -31,6 +31,10 @@ class SeenLink(HeldLink):
             self.first_bytes.add(flow.chunks[0][1][:1])
 
 
+def name_of(node):
+    return "dyno://dyno/%s/%s/%d" % (node.dc, node.rack, node.token)
+
+
 class TlsRing(Ring):
     """Nodes whose settings of TLS come by the environment, each its own."""
 
@@ -180,6 +184,36 @@ class RingTlsTest(unittest.TestCase):
             ring.settle(odd, "all", self.authority.issue("again"))
             ring.restart(odd)
             ring.await_normal(ring.nodes)
+
+    def test_a_certificate_is_good_for_whom_it_names(self):
+        with TlsRing(self.authority, "all") as ring:
+            first, second, odd = ring.nodes
+            ring.settle(odd, "all", self.authority.issue("stolen", name_of(first)))
+            ring.restart(odd)
+            why = "a certificate that does not name " + name_of(odd)
+            self.await_refused(ring, odd, "refused: " + why, "TLS: " + why)
+            ring.settle(odd, "all", self.authority.issue("own", name_of(odd)))
+            ring.restart(odd)
+            ring.await_normal(ring.nodes)
+            ring.assert_equal(["still"])
+            # The others have certificates without names.
+            with ring.client(odd) as client:
+                client.must("CONFIG", "SET", "peer.tls_require_name", "yes")
+            ring.restart(second)
+            why = "refused: a certificate that does not name " + name_of(second)
+            ring.await_true("a name is required", lambda: why in ring.log(second))
+
+    def test_a_peer_port_that_strangers_may_reach_is_warned_of(self):
+        warning = "not all encrypted and authenticated"
+        with TlsRing(self.authority, "all", racks=2) as ring:
+            node = ring.nodes[0]
+            for encrypt, host in (("rack", "127.0.0.1"), ("all", "0.0.0.0"), ("rack", "0.0.0.0")):
+                self.assertNotIn(warning, ring.log(node))
+                node.listen_host = host
+                ring.settle(node, encrypt, self.authority.issue("node0"))
+                ring.restart(node)
+                ring.await_normal(ring.nodes)
+            self.assertIn(warning, ring.log(node))
 
     def test_between_data_centers_only(self):
         links = {}

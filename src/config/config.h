@@ -113,6 +113,7 @@ struct Config {
     ConfigText tls_cert_file;
     ConfigText tls_key_file;
     ConfigText tls_ca_file;
+    std::atomic<bool> tls_require_name{false};
   } peer;
 
   struct Admin {

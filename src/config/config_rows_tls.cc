@@ -81,7 +81,14 @@ void add_peer_rows(std::vector<ConfigRow>& rows, Config::Peer& peer) {
             "Private key of that certificate, in PEM form and without a passphrase."),
        file("peer.tls_ca_file", "peer-tls-ca-file", peer.tls_ca_file,
             "The authority of the ring, in PEM form: whoever has a certificate of it is taken for "
-            "a node.")});
+            "a node, but only for one that the certificate names, if it names any."),
+       {.name = "peer.tls_require_name",
+        .shape = flag(),
+        .fallback = "no",
+        .change = ConfigChange::kLive,
+        .number = bind(peer.tls_require_name),
+        .doc = "Refuse new links whose certificate has no URI dyno://CLUSTER[/DC[/RACK[/TOKEN]]]. "
+               "For an authority that signs other certificates, too."}});
 }
 
 }  // namespace dyno

@@ -3,6 +3,7 @@
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -168,12 +169,36 @@ bool TlsStream::resume() {
   return done > 0 || (done < 0 && errno == EAGAIN);
 }
 
+std::vector<std::string> TlsStream::uris() const {
+  const X509* certificate = SSL_get0_peer_certificate(ssl_of(ssl_));
+  if (certificate == nullptr) return {};
+  auto* names = static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr));
+  std::vector<std::string> uris;
+  for (int i = 0; i < sk_GENERAL_NAME_num(names); ++i) {
+    const GENERAL_NAME* name = sk_GENERAL_NAME_value(names, i);
+    if (name->type != GEN_URI) continue;
+    const ASN1_STRING* uri = name->d.uniformResourceIdentifier;
+    uris.emplace_back(reinterpret_cast<const char*>(ASN1_STRING_get0_data(uri)),
+                      static_cast<size_t>(ASN1_STRING_length(uri)));
+  }
+  GENERAL_NAMES_free(names);
+  return uris;
+}
+
 // The result of an OpenSSL call, as recv() would return it.
 ssize_t TlsStream::outcome(int result) {
   is_blocked_ = false;
   is_established_ = is_established_ || !is_in_handshake();
-  if (result > 0) return result;
   const int system_error = errno;
+  if (is_established_ && vet_) {
+    if (std::string why = std::exchange(vet_, nullptr)(uris()); !why.empty()) {
+      fail(std::move(why));
+      errno = ECONNABORTED;
+      return -1;
+    }
+  }
+  if (result > 0) return result;
   // A side that dials needs the reason; a client that connects and leaves may only have probed the
   // port.
   const bool is_in_vain = !is_established_ && SSL_is_server(ssl_of(ssl_)) == 0;

@@ -12,9 +12,13 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 namespace dyno {
 
@@ -76,6 +80,13 @@ class TlsStream {
   // Continues a handshake that waited for room in the socket. False when the connection is over.
   [[nodiscard]] bool resume();
 
+  // The URIs among the alternative names of the other end's certificate. REQUIRES: established.
+  [[nodiscard]] std::vector<std::string> uris() const;
+  // When the handshake is done, and before any data is sent or received, vet(uris()) says why the
+  // connection must end; empty: it goes on.
+  using Vet = std::function<std::string(std::span<const std::string> uris)>;
+  void vet_with(Vet vet) { vet_ = std::move(vet); }
+
   // Whether to wait for room in the socket, besides input.
   [[nodiscard]] bool wants_room(bool has_unsent) const {
     return is_in_handshake() ? is_blocked_ : has_unsent;
@@ -97,6 +108,7 @@ class TlsStream {
   bool is_established_ = false;
   bool is_over_ = false;
   std::string error_;
+  Vet vet_;  // Empty once it has been called.
 };
 
 }  // namespace dyno

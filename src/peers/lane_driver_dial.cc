@@ -77,7 +77,7 @@ void LaneDriver::connected(PeerLink& link) {
     const LinkEncryption& encryption = node_.encryption();
     const bool is_wanted = wants_encryption_.erase(node) != 0 && encryption.context() != nullptr;
     if (is_wanted || encryption.is_demanded(peer.dc, peer.rack)) {
-      link.encrypt(*encryption.context(), TlsStream::Side::kDials);
+      link.encrypt(*encryption.context(), TlsStream::Side::kDials, encryption.vet_of(peer));
     }
     return lane_->dialed(ring_now(), node);
   }

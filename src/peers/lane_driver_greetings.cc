@@ -67,10 +67,10 @@ void LaneDriver::read_greeting(PeerLink& link) {
     if (link.in.size() > kHelloBytesMax) lost(link);
     return;
   }
-  if (!link.is_encrypted()) {
-    const std::string why = encryption.refusal_of(link.in.view());
-    if (!why.empty()) return refuse(link, why);
-  }
+  const std::string why = link.is_encrypted()
+                              ? encryption.refusal_of(link.in.view(), link.certified_uris())
+                              : encryption.refusal_of(link.in.view());
+  if (!why.empty()) return refuse(link, why);
   std::string bytes(link.in.view());
   PeerSocket socket = link.release();
   drop(link);

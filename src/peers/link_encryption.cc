@@ -2,11 +2,26 @@
 #include "src/peers/link_encryption.h"
 
 #include "protocol/peer_message.h"
+#include "src/peers/certificate_names.h"
 
 namespace dyno {
+namespace {
+
+// Calls refusal(hello). The lane refuses anything that is not a hello.
+template <class Refusal>
+std::string judge_hello(std::string_view bytes, Refusal refusal) {
+  PeerDecoder decoder;
+  PeerMessage message;
+  Hello hello;
+  const bool is_hello = decoder.next(&bytes, &message) == PeerDecoder::Result::kMessage &&
+                        message.kind == MessageKind::kHello && read_body(message.body, &hello);
+  return is_hello ? refusal(hello) : "";
+}
+
+}  // namespace
 
 bool LinkEncryption::is_demanded(std::string_view dc, std::string_view rack) const {
-  switch (mode_) {
+  switch (config_.peer.encrypt.load()) {
     case PeerEncrypt::kNone:
       return false;
     case PeerEncrypt::kDatacenter:
@@ -26,15 +41,27 @@ bool LinkEncryption::is_tls(std::string_view bytes) {
 }
 
 std::string LinkEncryption::refusal_of(std::string_view hello) const {
-  PeerDecoder decoder;
-  PeerMessage message;
-  Hello said;
-  const bool is_hello = decoder.next(&hello, &message) == PeerDecoder::Result::kMessage &&
-                        message.kind == MessageKind::kHello && read_body(message.body, &said);
-  // The lane refuses anything that is not a hello.
-  if (!is_hello || !is_demanded(said.dc, said.rack)) return "";
-  return std::string(kDemand) + " between it and " + std::string(said.dc) + ":" +
-         std::string(said.rack);
+  return judge_hello(hello, [this](const Hello& said) -> std::string {
+    if (!is_demanded(said.dc, said.rack)) return "";
+    return std::string(kDemand) + " between it and " + std::string(said.dc) + ":" +
+           std::string(said.rack);
+  });
+}
+
+std::string LinkEncryption::refusal_of(std::string_view hello,
+                                       std::span<const std::string> uris) const {
+  return judge_hello(hello, [&](const Hello& said) {
+    return judge_names(uris, {said.cluster, said.dc, said.rack, said.tokens},
+                       config_.peer.tls_require_name.load());
+  });
+}
+
+TlsStream::Vet LinkEncryption::vet_of(const Topology::Node& dialed) const {
+  return [this, &dialed](std::span<const std::string> uris) {
+    const std::string cluster = config_.ring.cluster.get();
+    return judge_names(uris, {cluster, dialed.dc, dialed.rack, dialed.tokens},
+                       config_.peer.tls_require_name.load());
+  };
 }
 
 }  // namespace dyno

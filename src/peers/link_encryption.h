@@ -4,10 +4,12 @@
 // by the topology. The node that accepts it recognizes TLS by the first bytes, and decides by the
 // place in the dialer's hello whether to demand it. A dialer that did not encrypt, but has a
 // certificate, then dials again with TLS. All nodes have certificates of one authority, and both
-// sides show theirs.
+// sides show theirs. Each checks that the other's is good for the node that it has dialed, or that
+// the hello names (certificate_names.h).
 #pragma once
 
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -19,11 +21,11 @@ namespace dyno {
 
 class LinkEncryption {
  public:
-  // `own` and `certificates` must outlive this object.
-  LinkEncryption(const Certificates& certificates, PeerEncrypt mode, const Topology::Node& own)
-      : certificates_(certificates), mode_(mode), own_(own) {}
+  // All three must outlive this object.
+  LinkEncryption(const Certificates& certificates, const Config& config, const Topology::Node& own)
+      : certificates_(certificates), config_(config), own_(own) {}
 
-  // The beginning of each refusal_of().
+  // The beginning of the refusal of an unencrypted link.
   static constexpr std::string_view kDemand = "peer.encrypt of this node demands encryption";
 
   // A link to or from a node in this place must be encrypted.
@@ -32,6 +34,11 @@ class LinkEncryption {
   [[nodiscard]] static bool is_tls(std::string_view bytes);
   // Why an unencrypted link that begins with this hello is refused; empty if it is accepted.
   [[nodiscard]] std::string refusal_of(std::string_view hello) const;
+  // The same for an encrypted link, whose dialer has shown a certificate with these URIs.
+  [[nodiscard]] std::string refusal_of(std::string_view hello,
+                                       std::span<const std::string> uris) const;
+  // For a link that is dialed to this node, which must outlive it.
+  [[nodiscard]] TlsStream::Vet vet_of(const Topology::Node& dialed) const;
   // Null if this node has no certificate.
   [[nodiscard]] std::shared_ptr<const TlsContext> context() const {
     return certificates_.for_peers();
@@ -39,7 +46,7 @@ class LinkEncryption {
 
  private:
   const Certificates& certificates_;
-  const PeerEncrypt mode_;
+  const Config& config_;
   const Topology::Node& own_;
 };
 

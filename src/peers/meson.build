@@ -1,5 +1,6 @@
 # Sources of src/peers/.
 dyno_server_sources += files(
+  'certificate_names.cc',
   'clock_guard.cc',
   'cluster_map.cc',
   'collector.cc',

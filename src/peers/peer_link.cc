@@ -79,8 +79,9 @@ std::string PeerLink::other_host() const {
   return is_ipv4 ? host.substr(kMapped.size()) : host;
 }
 
-void PeerLink::encrypt(const TlsContext& context, TlsStream::Side side) {
+void PeerLink::encrypt(const TlsContext& context, TlsStream::Side side, TlsStream::Vet vet) {
   tls_ = std::make_shared<TlsStream>(context, fd_, side, in.view());
+  tls_->vet_with(std::move(vet));
   in.clear();
 }
 

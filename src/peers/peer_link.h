@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "protocol/byte_buffer.h"
 #include "ring/outbox.h"
@@ -57,8 +58,10 @@ class PeerLink : public LoopMember {
   // The peer's numeric address; empty when the connection is over.
   [[nodiscard]] std::string other_host() const;
   // Everything from here on is encrypted, including input that was read but not consumed.
-  void encrypt(const TlsContext& context, TlsStream::Side side);
+  void encrypt(const TlsContext& context, TlsStream::Side side, TlsStream::Vet vet = {});
   [[nodiscard]] bool is_encrypted() const { return tls_ != nullptr; }
+  // REQUIRES: it is encrypted, and has received something.
+  [[nodiscard]] std::vector<std::string> certified_uris() const { return tls_->uris(); }
   // Why the link failed, if that was because of TLS.
   [[nodiscard]] std::string tls_error() const { return tls_ == nullptr ? "" : tls_->error(); }
   // Gives the socket away; afterwards the link can only be destroyed.
