@@ -11,7 +11,7 @@ import struct
 
 import resp_client
 
-HELLO, WELCOME, FORWARD, REPLY = 1, 2, 10, 11
+HELLO, WELCOME, FORWARD, REPLY, DIGESTS, LIST, PULL = 1, 2, 10, 11, 16, 18, 20
 HEAD = struct.Struct("<IIBBHQ")
 
 xxh3 = ctypes.CDLL(ctypes.util.find_library("xxhash")).XXH3_64bits
@@ -42,8 +42,13 @@ class Impostor:
         own = hello[:place_at] + sized(node.dc.encode()) + sized(node.rack.encode())
         own += struct.pack("<II", 1, node.token)
         own += struct.pack("<IHHQQQ", incarnation + 1000, 0, 1, topology, features, 0)
-        self.link = socket.create_connection(("127.0.0.1", victim.peer), timeout=20)
-        self.send(HELLO, own)
+        self.hello, self.port = own, victim.peer
+        self.dial()
+
+    def dial(self):
+        self.link.close()
+        self.link = socket.create_connection(("127.0.0.1", self.port), timeout=20)
+        self.send(HELLO, self.hello)
         self.receive(WELCOME)
 
     def __enter__(self):
@@ -65,8 +70,19 @@ class Impostor:
             if kind == wanted:
                 return body
 
-    def forward(self, key, command, watched=b""):
-        """Has a write run at dc_one, and returns the reply."""
-        body = struct.pack("<BBBIIB", 1, 0, 1, 1000, 1, 0) + sized(key)
+    def await_end(self):
+        try:
+            while self.link.recv(65536):
+                pass
+        except ConnectionError:
+            pass
+
+    def ask(self, key, command, watched=b"", timeout_ms=1000):
+        """Has a write run at dc_one."""
+        body = struct.pack("<BBBIIB", 1, 0, 1, timeout_ms, 1, 0) + sized(key)
         self.send(FORWARD, body + sized(b"\1\0\2\0" + watched) + sized(resp_client.encode(command)))
+
+    def forward(self, key, command, watched=b""):
+        """The same, and returns the reply."""
+        self.ask(key, command, watched)
         return self.receive(REPLY)[5:]

@@ -9,10 +9,12 @@ before they change anything: clients go on, and the ring recovers by itself.
 
 import random
 import socket
+import struct
 import threading
 import time
 import unittest
 
+import impostor
 import local_ring
 import resp_client
 from impostor import Impostor, sized
@@ -177,6 +179,11 @@ class StrangersTest(unittest.TestCase):
             return client.must("GET", key)
 
 
+def peak_kb(node):
+    with open("/proc/%d/status" % node.process.pid, encoding="ascii") as status:
+        return next(int(line.split()[1]) for line in status if line.startswith("VmHWM"))
+
+
 class ImpostorTest(unittest.TestCase):
     def test_a_forwarded_request_harms_no_other(self):
         with Ring(racks=1, nodes=3, options=["--server-threads=1"]) as ring:
@@ -190,6 +197,42 @@ class ImpostorTest(unittest.TestCase):
                 self.assertIn(b"wrong number", peer.forward(key, ["SORT"]))
                 watched = b"\xff" + bytes(16) + sized(key)
                 self.assertIn(b"cannot be read", peer.forward(key, ["GET", key], watched))
+
+    def test_a_slot_that_does_not_exist(self):
+        tokens = struct.pack("<II", 0, 2**32 - 1)
+        questions = {
+            impostor.DIGESTS: lambda slot: b"\0" + tokens + struct.pack("<IH32x", 1, slot),
+            impostor.LIST: lambda slot: struct.pack("<H", slot) + tokens,
+            impostor.PULL: lambda slot: struct.pack("<H", slot) + tokens + bytes(8),
+        }
+        with Ring(options=["--server-threads=1"]) as ring:
+            victim, _, ended = ring.nodes
+            with Impostor(ring, ended, victim) as peer:
+                for kind, question in questions.items():
+                    peer.send(kind, question(16383))
+                    peer.receive(kind + 1)
+                    peer.send(kind, question(16384))
+                    peer.await_end()
+                    peer.dial()
+
+    def test_a_peer_that_asks_and_never_reads(self):
+        """Replies of 2 GB are asked for. Few are made, and others are served meanwhile."""
+        with Ring(options=["--server-threads=1"]) as ring:
+            victim, other, ended = ring.nodes
+            client = self.enterContext(ring.client(victim))
+            client.must("SET", "large", b"x" * (1 << 20))
+            before = peak_kb(victim)
+            with Impostor(ring, ended, victim) as peer:
+                for _ in range(2000):
+                    peer.ask(b"large", ["GET", "large"], timeout_ms=60_000)
+                waiting = lambda: ring.figure(victim, "ring_requests_await_disk") > 1900
+                ring.await_true("its requests wait", waiting)
+                with ring.client(other) as writer:
+                    writer.must("CLIENT", "CONSISTENCY", "WRITE", "DC_QUORUM")
+                    writer.must("SET", "k", "v")
+                self.assertEqual(client.must("GET", "k"), b"v")
+                self.assertLess(peak_kb(victim) - before, 64 << 10)
+                ring.await_true("its link is closed", lambda: not waiting())
 
 
 if __name__ == "__main__":
