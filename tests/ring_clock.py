@@ -76,6 +76,19 @@ class ClockTest(unittest.TestCase):
             self.restart(ring, node, 0)
             ring.await_normal(ring.nodes)
 
+    def test_a_single_node_needs_a_sound_clock_only_if_it_is_durable(self):
+        place = lambda node, _: self.set_clock(node, 0)
+        for mode in ("off", "durable"):
+            with DiskRing(racks=1, place=place, options=["--storage-mode=" + mode]) as ring:
+                (node,) = ring.nodes
+                ring.seeds = lambda _: []
+                self.restart(ring, node, -int(time.time()) + HOUR)
+                if mode == "durable":
+                    self.assertEqual(node.process.wait(10), 1)
+                    self.assertIn("cannot start: expected the machine's clock", ring.log(node))
+                    self.restart(ring, node, 0)
+                ring.await_true("it serves", lambda: ring.log(node).count("ready to accept") == 2)
+
     def test_a_correction_is_followed(self):
         with self.ring() as ring:
             node = ring.nodes[2]
