@@ -142,7 +142,7 @@ void World::check_shown(const Op& op, const std::string& reply) {
   }
   bool is_count = op.family == Family::kCounter || op.family == Family::kPair || op.verb == "MGET";
   bool is_mixed = op.family == Family::kTimed || op.family == Family::kLong;
-  if (is_count || is_mixed || op.family == Family::kSet) return;
+  if (is_count || is_mixed || op.family == Family::kSet || op.family == Family::kTwins) return;
   for (std::string_view value : values) {
     // A score is the number of the request; other values have a "v" before it.
     if (op.family != Family::kZSet && value.starts_with('v')) value.remove_prefix(1);
@@ -258,7 +258,7 @@ void World::check_held(const Op& op) {
   const bool is_disturbed = op.began_us <= last_disturbed_us_;
   if ((is_disturbed && scene_ != Scene::kLostAcks) || op.began_us <= void_before_us_) return;
   for (const std::string& key : op.keys) {
-    if (!is_judged(key)) continue;
+    if (!is_judged(key) || !ledger_.keys.contains(key)) continue;
     std::vector<const Write*> writes;
     for (const Write& write : ledger_.keys.at(key).writes) {
       const WrittenFrame& frame = ledger_.frames[write.frame];

@@ -148,6 +148,7 @@ void World::crash_one(NodeIndex node) {
   last_disturbed_us_ = now_us_;
   at(fault_random_.between(10, fault_random_.percent(70) ? 500 : 10'000) * kMs, [this, node] {
     if (processes_[node].up) return;
+    if (conditions_.starts_off_time && fault_random_.percent(40)) set_clock_far_off(node);
     start(node);
     if (fault_random_.percent(conditions_.clog_percent)) slow_refill(node);
   });
@@ -315,9 +316,27 @@ void World::end_drained(NodeIndex node) {
 void World::make_clock_fault() {
   auto node = static_cast<NodeIndex>(fault_random_.below(static_cast<int64_t>(processes_.size())));
   probe<"fault: clock set">();
+  set_clock(node, fault_random_.between(-2000, 2000));
+}
+
+// Only a new process takes such a time (src/peers/clock_guard.h). A node that was ahead writes
+// nothing until the others have reached its time, and the ring must come to rest before the end.
+void World::set_clock_far_off(NodeIndex node) {
+  constexpr int64_t kBehindMsMax = 3'600'000;
+  constexpr int64_t kAheadMsMax = 40'000;
+  const bool is_ahead = fault_random_.percent(50);
+  is_ahead ? probe<"fault: start with a clock far ahead">()
+           : probe<"fault: start with a clock far behind">();
+  set_clock(node, is_ahead ? fault_random_.between(2000, kAheadMsMax)
+                           : -fault_random_.between(2000, kBehindMsMax));
+}
+
+// It is corrected some seconds later.
+void World::set_clock(NodeIndex node, int64_t offset_ms) {
   trace(8, node);
-  note("", "the clock of node " + std::to_string(node) + " is set");
-  processes_[node].wall_offset_ms = fault_random_.between(-2000, 2000);
+  note("", "the clock of node " + std::to_string(node) + " is off by " + std::to_string(offset_ms) +
+               " ms");
+  processes_[node].wall_offset_ms = offset_ms;
   upset();
   at(fault_random_.between(200, 8000) * kMs,
      [this, node] { processes_[node].wall_offset_ms = fault_random_.between(-40, 40); });

@@ -88,6 +88,7 @@ enum class Family : uint8_t {
   kZSet,     // z  members, some of them counters
   kQueue,    // q  LPUSH, LINSERT, and RPOP or BRPOP
   kPair,     // {  two counters that a transaction or a script increments together
+  kTwins,    // m  two sets, with commands that move, store, copy or rename from one to the other
   kLock,     // l  SET NX, a new key every few requests
   kTimed,    // x  strings with deadlines; replicas must be equal at the end
   kLong,     // b  strings that are changed in part; replicas must be equal at the end

@@ -6,13 +6,16 @@
 // The first seed of the range runs twice and must do the same both times. Prints what failed, how
 // often each fault was made, how often each rare path was reached, and a hash by which two runs can
 // be compared; ends with a line "N passed, N failed". --seconds starts no further seeds after that
-// time. --scene has every seed play one of scenes.cc. --lies: see lies.cc; a failure ends the
-// program, and the last line names its seed.
+// time. --scene has every seed play one of scenes.cc. --lies: see lies.cc. If the program
+// crashes or is interrupted, its last line names the seed.
 //
 // --controls plants the mistakes of ring/planted_fault.h one at a time. Each passes when one of the
 // seeds finds it within --seconds. When the ring has changed, the seed that is tried first may miss
 // it: then enter the one that is printed into kControls.
+#include <unistd.h>
+
 #include <chrono>
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
@@ -82,6 +85,18 @@ uint64_t hash_of(uint64_t seed) {
   return world.trace_hash();
 }
 
+void name_at_end(uint64_t seed) {
+  static char line[48];
+  std::snprintf(line, sizeof line, "ended in seed %s\n", std::to_string(seed).c_str());
+  for (const int each : {SIGABRT, SIGSEGV, SIGINT, SIGTERM}) {
+    std::signal(each, [](int number) {
+      [[maybe_unused]] const ssize_t written = write(STDERR_FILENO, line, std::strlen(line));
+      std::signal(number, SIG_DFL);
+      std::raise(number);
+    });
+  }
+}
+
 // What the seeds of a run have done.
 struct Sums {
   dyno::simulator::ProbeCounts probes = dyno::simulator::named_probes();
@@ -116,6 +131,7 @@ constexpr World::Simplify kSimplifications[] = {
     [](Conditions& c) { c.refused_per_thousand = 0; },
     [](Conditions& c) { c.short_turns_percent = 0; },
     [](Conditions& c) { c.flush_every_us = 0; },
+    [](Conditions& c) { c.starts_off_time = false; },
     [](Conditions& c) { c.has_ragged_cuts = false; },
     [](Conditions& c) { c.long_cut_us = 0; },
     [](Conditions& c) { c.op_every_us *= 4; },
@@ -267,7 +283,7 @@ int main(int count, char** words) {
   int passed = 0;
   int failed = 0;
   for (uint64_t seed = arguments.first; seed <= arguments.last; ++seed) {
-    if (World::lies()) std::fprintf(stderr, "seed %s\n", std::to_string(seed).c_str());
+    name_at_end(seed);
     const uint64_t hash = seed == arguments.first ? hash_of(seed) : 0;
     const bool good = run_seed(seed, arguments.verbose, hash, &sums);
     ++(good ? passed : failed);

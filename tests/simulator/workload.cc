@@ -20,6 +20,7 @@ constexpr uint64_t kLockRequests = 64;
 constexpr int64_t kLongBytes = 1200;
 static_assert(kLongBytes > Origin::kWholeStringBytes);
 
+constexpr std::string_view kNoSuchKey = "-ERR no such key\r\n";
 constexpr const char* kPairScript =
     "return {redis.call('INCRBY', KEYS[1], ARGV[1]), redis.call('INCRBY', KEYS[2], ARGV[1])}";
 
@@ -60,6 +61,8 @@ class Speaker {
         return queue();
       case Family::kPair:
         return pair();
+      case Family::kTwins:
+        return twins();
       case Family::kLock:
         return lock();
       case Family::kTimed:
@@ -137,7 +140,8 @@ class Speaker {
     if (dice < 72) return say(true, {"LREM", key_, "1", pivot});
     if (dice < 74) return say(true, {"LTRIM", key_, "0", "5"});
     if (dice < 75) return say(true, {"DEL", key_});
-    conditions_.pops_wait&& dice < 85 ? blocking_pop() : say(false, {"LRANGE", key_, "0", "-1"});
+    if (dice < 85 && conditions_.pops_wait) return blocking_pop();
+    say(false, {"LRANGE", key_, "0", "-1"});
   }
   // The world keeps its time, as the network thread does in a real process.
   void blocking_pop() {
@@ -157,6 +161,18 @@ class Speaker {
       return;
     }
     say(false, {"MGET", key_, other});
+  }
+  void twins() {
+    const std::string& other = op_.keys.back();
+    const int64_t dice = random_.below(100);
+    if (dice < 12) return say(true, {"SMOVE", key_, other, element("m", 3)});
+    if (dice < 17) return say(true, {"SUNIONSTORE", key_, key_, other});
+    if (dice < 22) return say(true, {"SDIFFSTORE", key_, other, key_});
+    if (dice < 27) return say(true, {"COPY", key_, other, "REPLACE"});
+    if (dice < 32) return say(true, {"RENAME", key_, other});
+    if (dice < 40) return say(false, {"SINTER", key_, other});
+    op_.keys.pop_back();
+    set();
   }
   void lock() {
     if (random_.percent(70)) return say(true, {"SET", key_, value(), "NX"});
@@ -211,6 +227,7 @@ void World::draw_keys() {
     const auto& [family, head] = kFamilies[random_.below(std::ssize(kFamilies))];
     const std::string number = std::to_string(i);
     keys_.push_back({family, head + number});
+    if (conditions_.moves_members && i % 3 == 0) keys_.back() = {Family::kTwins, "m{" + number};
     if (conditions_.runs_scripts && i % 4 == 0) keys_.back() = {Family::kPair, "{p" + number};
     if (conditions_.pops_wait && i % 2 == 0) keys_.back() = {Family::kQueue, "q" + number};
     if (scene_ == Scene::kContention) keys_.back() = {Family::kCounter, "c" + number};
@@ -243,6 +260,9 @@ Op World::draw_op() {
   op.family = family;
   if (family == Family::kPair) {
     op.keys = {name + "}a", name + "}b"};
+  } else if (family == Family::kTwins) {
+    op.keys = {name + "}a", name + "}b"};
+    if (op_random_.percent(50)) std::swap(op.keys.front(), op.keys.back());
   } else if (family == Family::kLock) {
     const uint64_t requests = scene_ == Scene::kHeldUpLocks ? kLockRequests / 8 : kLockRequests;
     op.keys = {name + "." + std::to_string(op.id / requests)};
@@ -400,7 +420,7 @@ void World::answered(uint64_t id, Outcome outcome, const std::string& bytes) {
   } else if (scene_ == Scene::kRot && bytes.starts_with("-MISCONF")) {
     probe<"command met a damaged value">();
     op.refused = true;
-  } else if (is_error_reply(bytes)) {
+  } else if (is_error_reply(bytes) && !(op.verb == "RENAME" && bytes == kNoSuchKey)) {
     fail(op.verb + " " + op.keys.front() + " was answered " + bytes, op.keys.front());
   } else {
     tally("done at " + std::string(level_name(op.level)));

@@ -104,6 +104,8 @@ void World::draw_conditions() {
   c.awaits_syncs = c.has_disks && c.sync_every_us == 0;
   c.pops_wait = Random(seed_ ^ 0xb149).percent(20);
   c.runs_scripts = Random(seed_ ^ 0x5c30).percent(20);
+  c.moves_members = Random(seed_ ^ 0x30fe).percent(15);
+  c.starts_off_time = Random(seed_ ^ 0x0ff7).percent(15);
   c.has_ragged_cuts = Random(seed_ ^ 0x2aa2).percent(20);
   churn_ = random_.percent(50);
   if (churn_) draw_churn();

@@ -61,7 +61,6 @@ class World {
   static void stage(Scene scene) { staged = scene; }
   // In all further worlds nodes are lied to, and nothing is checked but that they survive it.
   static void lie() { has_lies = true; }
-  [[nodiscard]] static bool lies() { return has_lies; }
 
   // True when all checks passed; failures() says which did not.
   bool run();
@@ -270,6 +269,8 @@ class World {
   void damage_disk(NodeIndex node);
   void lose_power(NodeIndex node);
   void make_clock_fault();
+  void set_clock_far_off(NodeIndex node);
+  void set_clock(NodeIndex node, int64_t offset_ms);
   void make_clog();
   void make_wish();
   void make_outage();
