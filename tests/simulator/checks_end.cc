@@ -79,6 +79,10 @@ bool World::is_settled(std::string* why) const {
       *why = who + " has requests that await values";
       return false;
     }
+    if (!process.waits.empty()) {
+      *why = who + " has pops that wait";
+      return false;
+    }
     for (const auto& lane : process.lanes) {
       if (lane->coordinator().unanswered() > 0) {
         *why = who + " has requests that are not answered";
@@ -105,7 +109,9 @@ bool World::is_settled(std::string* why) const {
 
 void World::check_end() {
   for (const auto& [id, op] : ledger_.ops) {
-    if (op.ended_us < 0) return fail("request " + std::to_string(id) + " was never answered");
+    if (op.ended_us < 0) {
+      return fail("request " + std::to_string(id) + " was never answered", op.keys.front());
+    }
     if (op.refused && (op.has_taken || ledger_.by_op.contains(id))) {
       return fail("request " + std::to_string(id) + " was refused, and applied");
     }
