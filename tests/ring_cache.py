@@ -194,6 +194,24 @@ class CacheTest(unittest.TestCase):
                     client.pipeline([("GET", i) for i in range(start, start + 100)])
                 self.assertEqual(client.must("EXISTS", *sessions), len(sessions))
 
+    @heavy
+    def test_what_is_evicted_while_values_are_read_from_disk_is_gone_on_all(self):
+        with DiskRing(racks=2, options=["--storage-mode=durable"]) as ring:
+            client, replica = (self.enterContext(ring.client(node)) for node in ring.nodes)
+            client.must("CONFIG", "SET", "maxmemory-policy", "volatile-lru", "maxmemory", "64mb")
+            for key in range(60):
+                client.must("SET", key, os.urandom(2 << 20))
+            readers = [self.enterContext(ring.client(ring.nodes[0])) for _ in range(12)]
+            for turn in range(40):
+                for number, reader in enumerate(readers):
+                    reader.send("GETRANGE", (turn * len(readers) + number) % 60, 0, 5)
+                client.pipeline([("SET", "v%d.%d" % (turn, i), 1, "EX", 999) for i in range(200)])
+                for reader in readers:
+                    reader.read()
+            ring.await_settled()
+            self.assertGreater(int(resp_client.info(client)["evicted_keys"]), 0)
+            self.assertEqual(replica.must("DBSIZE"), client.must("DBSIZE"))
+
     def test_a_replica_spares_what_is_read_in_another_rack(self):
         hot, value = ["hot%d" % i for i in range(200)], "v" * 4000
         for policy in "allkeys-lru", "allkeys-lfu":

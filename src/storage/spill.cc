@@ -103,7 +103,7 @@ void Spill::start() {
   server_.keyspace().set_cold_keys(this);
   server_.executor().set_cold_gate(&gate_);
   server_.executor().set_make_room(
-      [](void* spill) { return static_cast<Spill*>(spill)->make_room(); }, this);
+      [](void* spill) { return static_cast<Spill*>(spill)->make_room(/*may_evict=*/true); }, this);
   mover_ = start_thread("mover", [this] { move(); });
   int64_t count = server_.config().storage.readers.load();
   large_reads_max_ = static_cast<size_t>(std::max<int64_t>(count - 1, 1));
@@ -141,10 +141,10 @@ bool Spill::is_beyond(double share) const {
 
 // --- Network threads ----------------------------------------------------------------------------
 
-bool Spill::make_room() {
+bool Spill::make_room(bool may_evict) {
   if (server_.evicts()) {
     note_catching_up();
-    if (!spares_keys()) {
+    if (may_evict && !spares_keys()) {
       if (server_.make_room()) return true;
       lacks_victims_.store(true);
     }
@@ -165,7 +165,7 @@ bool Spill::is_stuck() const {
 
 bool Spill::has_room() {
   if (limit() == 0) return true;
-  (void)make_room();
+  (void)make_room(/*may_evict=*/true);
   if (!is_over()) return true;
   merge_waited_us_.store(monotonic_us());
   return false;

@@ -84,7 +84,7 @@ class Spill final : public ColdKeys {
   // Replication may be waiting to repeat a read, which needs a disk_moved() from time to time.
   [[nodiscard]] bool repeats_reads() const;
   // True when memory is within its limit, or will be soon. Starts to move values when necessary.
-  [[nodiscard]] bool make_room();
+  [[nodiscard]] bool make_room(bool may_evict);
   // A key was read from disk after a restart. If the policy makes room by evicting keys, does so
   // when memory is full, and returns true. Otherwise values have to leave.
   [[nodiscard]] bool evict_while_reading();
