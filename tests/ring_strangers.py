@@ -215,6 +215,19 @@ class ImpostorTest(unittest.TestCase):
                     peer.await_end()
                     peer.dial()
 
+    def test_a_hello_that_came_in_time_is_read_after_a_pause(self):
+        with Ring(options=["--server-threads=1"]) as ring:
+            victim, _, ended = ring.nodes
+            with Impostor(ring, ended, victim) as peer:
+                peer.link.close()
+                peer.link = socket.create_connection(("127.0.0.1", victim.peer), timeout=20)
+                time.sleep(0.2)
+                ring.pause(victim)
+                peer.send(impostor.HELLO, peer.hello)
+                time.sleep(2.1)
+                ring.resume(victim)
+                peer.receive(impostor.WELCOME)
+
     def test_a_peer_that_asks_and_never_reads(self):
         """Replies of 2 GB are asked for. Few are made, and others are served meanwhile."""
         with Ring(options=["--server-threads=1"]) as ring:

@@ -387,15 +387,17 @@ void LaneDriver::act(Outbox& box) {
 }
 
 void LaneDriver::look_around(int64_t now_us) {
-  next_look_us_ = now_us + kLookUs;
+  // A link is late only if it was so at the last look: after a long turn or a pause, the loop has
+  // yet to see what happened meanwhile.
+  const int64_t looked_us = std::exchange(next_look_us_, now_us + kLookUs) - kLookUs;
   std::vector<PeerLink*> late;
   for (auto& [node, link] : own_links_) {
-    if (link->connecting && now_us - link->since_us > kConnectUs) late.push_back(link.get());
+    if (link->connecting && looked_us - link->since_us > kConnectUs) late.push_back(link.get());
     link->shrink_buffers();
   }
   for (auto& [id, link] : accepted_) link->shrink_buffers();
   for (auto& link : greeting_) {
-    if (now_us - link->since_us > kGreetingUs) late.push_back(link.get());
+    if (looked_us - link->since_us > kGreetingUs) late.push_back(link.get());
   }
   for (PeerLink* link : late) {
     bool dialing = link->role == PeerLink::Role::kOwn;
