@@ -63,7 +63,7 @@ class WaitTest(unittest.TestCase):
                 client.must("SET", "k", "v")
                 client.must("WAIT", 3, 0)
                 self.assertEqual(client.must("EXEC")[0], b"OK")
-                for words in (("x", 0), (0, "x"), (0, -1)):
+                for words in (("x", 0), (0, "x"), (0, -1), (0, 2**63 - 1)):
                     self.assertEqual(client.call("WAIT", *words)[:4], b"ERR ")
                 waiting = [ring.client(node) for _ in range(50)]
                 for each in waiting:

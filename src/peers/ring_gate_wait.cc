@@ -126,8 +126,10 @@ RingGate::Take RingGate::take_wait(Client& client, Args args) {
   auto replicas = parse_int64(args[1]);
   auto timeout_ms = parse_int64(args[2]);
   const size_t racks = near_racks().size();
+  const bool has_timeout =
+      timeout_ms && *timeout_ms >= 0 && *timeout_ms <= INT64_MAX - unix_time_ms();
   // The command itself knows the right answer.
-  if (!replicas || !timeout_ms || *timeout_ms < 0 || racks == 1) return Take::kHere;
+  if (!replicas || !has_timeout || racks == 1) return Take::kHere;
   const int64_t now_us = monotonic_us();
   ReplicaWait wait;
   wait.place = add_place(client, false, {});
