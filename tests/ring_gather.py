@@ -110,6 +110,10 @@ class GatherTest(unittest.TestCase):
                             ("EXISTS", name),
                         ]
                         self.assertEqual(client.pipeline(batch), [4, 1, 4, 1, 0])
+                for key in KEYS:
+                    self.assertIn(b"wrong number", client.call("MSETNX", "k0", 1, key))
+                    odd = [("MULTI",), ("MSET", "k0", 1, key), ("EXEC",)]
+                    self.assertIn(b"wrong number", client.pipeline(odd)[-1][0])
                 # What changes a value that it reads needs one owner.
                 for line in (
                     "PFMERGE p0 p1 k9 k8",

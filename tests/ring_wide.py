@@ -468,9 +468,10 @@ class QuorumTest(unittest.TestCase):
             own, other = ring.nodes
             (key,) = ring.keys_of(other, 1)
             write = [MULTI, ("INCR", key), EXEC]
-            careless, retrying, pooled = (self.enterContext(ring.client(own)) for _ in range(3))
+            clients = [self.enterContext(ring.client(own)) for _ in range(4)]
+            careless, retrying, pooled, local = clients
             ring.kill(other)
-            for client in careless, retrying, pooled:
+            for client in clients:
                 self.assertNotEqual(client.call("WATCH", key), b"OK")
             ring.start(other)
             ring.await_normal(ring.nodes)
@@ -479,6 +480,8 @@ class QuorumTest(unittest.TestCase):
             self.assertEqual(retrying.pipeline(write)[-1], [1])
             until(lambda: careless.pipeline(write)[-1] == [2], "the next one runs")
             self.assertEqual(pooled.pipeline([MULTI, ("INCR", "unwatched"), EXEC])[-1], [1])
+            self.assertEqual(local.pipeline([MULTI, ("PING",), EXEC])[-1], [b"PONG"])
+            self.assertEqual(local.pipeline(write)[-1], [3])
 
     def test_a_transaction_that_reads_many_keys(self):
         with Ring(options=QUORUM) as ring, ring.client(ring.nodes[0]) as client:

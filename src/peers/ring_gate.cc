@@ -250,9 +250,7 @@ RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Arg
                               : keyspace.hash(args[static_cast<size_t>(index)]).token);
   }
   // A command that will fail as a whole runs here, too, since its parts might succeed.
-  if (may_split(spec) && (args.size() - 1) % static_cast<size_t>(spec.keys.step) != 0) {
-    return Take::kHere;
-  }
+  if (lacks_value(spec, args)) return Take::kHere;
   const auto [write, level] = route_of(client, spec, tokens);
   Plan plan = plan_of(tokens, write, may_split(spec), level);
   if (client.pending.size() >= kPendingMax) return park(client, kPendingMax / 2);

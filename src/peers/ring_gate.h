@@ -204,6 +204,10 @@ class RingGate {
   [[nodiscard]] static bool only_reads(const CommandSpec& spec) {
     return (spec.flags & (kWrite | kPubSub)) == 0;
   }
+  // As an MSET whose last value is missing: it fails on any node, and touches no key.
+  [[nodiscard]] static bool lacks_value(const CommandSpec& spec, Args args) {
+    return spec.keys.step > 1 && (args.size() - 1) % static_cast<size_t>(spec.keys.step) != 0;
+  }
   [[nodiscard]] Special special_of(const CommandSpec& spec) const;
   [[nodiscard]] Take park(Client& client, size_t until);
   [[nodiscard]] Level level_of(const Client& client, bool write) const;

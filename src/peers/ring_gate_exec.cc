@@ -144,6 +144,7 @@ std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) con
     if (queued.spec->name == "SELECT" && is_allowed(client, queued)) {
       *db = selected_db(client, queued).value_or(*db);
     }
+    if (lacks_value(*queued.spec, queued.args)) continue;
     indexes.clear();
     if (!CommandTable::key_indexes(*queued.spec, queued.args, &indexes)) continue;
     tokens.clear();
@@ -229,6 +230,7 @@ RingGate::Take RingGate::take_exec(Client& client) {
   asked.facts.user = Acl::describe_for(client);
   int db = 0;
   if (const std::string why = exec_keys(client, &asked, &db); !why.empty()) return discard(why);
+  client.failed_watches.clear();  // The executor, which may run it, knows nothing of them.
   const bool has_all_keys =
       std::ranges::any_of(client.queue, [this](const auto& queued) { return is_wide(queued); });
   asked.level = level_of(client, asked.write);
