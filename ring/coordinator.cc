@@ -524,9 +524,9 @@ void Coordinator::give_up(uint64_t id, const Operation& op) {
   } else if (op.request.write) {
     return finish(id, outcome, error(kNoReplicasText));
   } else {
-    text = "CLUSTERDOWN quorum unavailable, " + op.quorum.describe() + " answered";
+    text = op.quorum.refusal_of_read(op.request.level);
   }
-  if (is_safe(op.request.level)) text = "ERR Dynomite: Failed to achieve Quorum";
+  if (is_safe(op.request.level)) text = Quorum::kSafeRefusal;
   finish(id, outcome, error(text));
 }
 

@@ -55,4 +55,9 @@ std::string Quorum::describe() const {
   return std::to_string(done) + " of " + std::to_string(needed);
 }
 
+std::string Quorum::refusal_of_read(Level level) const {
+  if (is_safe(level)) return std::string(kSafeRefusal);
+  return "CLUSTERDOWN quorum unavailable, " + describe() + " answered";
+}
+
 }  // namespace dyno

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "ring/request.h"
@@ -15,6 +16,9 @@ namespace dyno {
 
 class Quorum {
  public:
+  // The error of any request at a safe level that misses its quorum, as Dynomite words it.
+  static constexpr std::string_view kSafeRefusal = "ERR Dynomite: Failed to achieve Quorum";
+
   // What `level` requires, seen from data center `dc_index`. DC_ONE requires one of its racks.
   Quorum(const Topology& topology, Level level, uint16_t dc_index);
   Quorum() = default;
@@ -40,6 +44,8 @@ class Quorum {
   [[nodiscard]] size_t lacking_in(uint16_t dc_index) const;
   // "1 of 2", over all data centers that count.
   [[nodiscard]] std::string describe() const;
+  // The error, without its sign, of a read for which no more racks answer.
+  [[nodiscard]] std::string refusal_of_read(Level level) const;
 
  private:
   const Topology* topology_ = nullptr;

@@ -111,6 +111,21 @@ class SettingsTest(unittest.TestCase):
             self.assertEqual(client.must("DBSIZE"), len(keys))
             self.assertIn(b"CLUSTERDOWN", client.call("FLUSHALL"))
 
+    def test_a_quorum_read_of_all_keys_needs_a_quorum_of_each(self):
+        with Ring(nodes=2, options=QUORUM) as ring, ring.client(ring.nodes[0]) as client:
+            client.must("SET", "k", 1)
+            for node in ring.nodes[2], ring.nodes[5]:
+                ring.kill(node)
+            ring.await_nodes_up(ring.nodes[0], 4)
+            self.assertEqual(client.must("DBSIZE"), 1)
+            ring.kill(ring.nodes[3])
+            ring.await_nodes_up(ring.nodes[0], 3)
+            refusal = b"CLUSTERDOWN quorum unavailable, 1 of 2 answered"
+            for words in ("DBSIZE",), ("KEYS", "*"), ("SCAN", 0), ("RANDOMKEY",):
+                self.assertEqual(client.call(*words), refusal)
+            client.must("CLIENT", "CONSISTENCY", "READ", "DC_ONE")
+            self.assertEqual(client.must("DBSIZE"), 1)
+
     def test_scans_and_counts_go_on_while_their_node_ends(self):
         names = [b"k%d" % i for i in range(1000)]
         with Ring(racks=2, nodes=lambda _, rack: 2 + rack) as ring:

@@ -360,6 +360,8 @@ class RingGate {
   // `refusal` is the reply if there is none.
   void ask_other_rack(Wide wide, NodeIndex away, std::string refusal);
   void flush_at_quorum(Client& client, Args args);
+  // Why a read of all keys at this level must fail, since some have no quorum; empty if all have.
+  [[nodiscard]] std::string why_no_quorum(Level level) const;
   // kHere: the rack of `node` has caught up for the client's request. Otherwise the request is
   // refused, or taken again later.
   [[nodiscard]] Take catch_up(Client& client, NodeIndex node, std::optional<CatchUp> last);

@@ -8,7 +8,8 @@
 //
 // A read at a quorum level still asks one rack, but first waits until that has *caught up*: it has
 // applied all that the nodes of the data center had written when the command came. A scan does so
-// when it begins, since it promises nothing about keys that are written later.
+// when it begins, since it promises nothing about keys that are written later. It fails if some
+// keys have no quorum.
 //
 // A flush at a quorum level waits until the racks that are up have all earlier writes of the data
 // center, and its reply until they have the flush. So it comes after every acknowledged write and
@@ -33,6 +34,7 @@
 #include "protocol/contains.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
+#include "ring/quorum.h"
 #include "src/peers/request_text.h"
 #include "src/peers/ring_gate.h"
 #include "src/peers/ring_node.h"
@@ -308,8 +310,27 @@ std::vector<NodeIndex> RingGate::near_nodes() const {
   return all;
 }
 
+std::string RingGate::why_no_quorum(Level level) const {
+  const Topology& topology = node_.topology();
+  const Quorum none_yet(topology, level, topology.node(node_.self()).dc_index);
+  // The fewest owners are left where the range of a node that is away begins.
+  for (NodeIndex node = 0; node < topology.nodes().size(); ++node) {
+    if (may_ask(node, /*write=*/false)) continue;
+    for (const TokenRange& range : topology.node(node).ranges) {
+      Quorum quorum = none_yet;
+      for (const Topology::Rack& rack : topology.racks()) {
+        if (may_ask(topology.owner(rack.number, range.first), false)) quorum.done(rack.number);
+      }
+      if (!quorum.reached()) return quorum.refusal_of_read(level);
+    }
+  }
+  return "";
+}
+
 RingGate::Take RingGate::catch_up(Client& client, NodeIndex node, std::optional<CatchUp> last) {
   const RackNumber rack = node_.topology().node(node).rack_number;
+  const Level level = level_of(client, /*write=*/false);
+  if (const std::string why = why_no_quorum(level); !why.empty()) return refuse(client, why);
   if (last && !last->is_done) return refuse(client, kBehind);
   // The rack that it has waited for may have lost a node meanwhile.
   if (last && last->rack == rack) return Take::kHere;
@@ -317,7 +338,7 @@ RingGate::Take RingGate::catch_up(Client& client, NodeIndex node, std::optional<
   const Place place = thread_.make_place();
   client.pending.add(place, false, {});
   std::vector<NodeIndex> writers = near_nodes();
-  if (level_of(client, /*write=*/false) == Level::kDcEachSafeQuorum) {
+  if (level == Level::kDcEachSafeQuorum) {
     writers.resize(node_.topology().nodes().size());
     std::iota(writers.begin(), writers.end(), NodeIndex{0});
   }
