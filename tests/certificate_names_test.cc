@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Which nodes the URIs of a certificate name. ring_tls.py has real certificates and links.
-#include "src/peers/certificate_names.h"
+#include "src/network/certificate_names.h"
 
 #include <doctest/doctest.h>
 

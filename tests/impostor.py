@@ -7,11 +7,12 @@ docs/PROTOCOL.md has the formats.
 import ctypes
 import ctypes.util
 import socket
+import ssl
 import struct
 
 import resp_client
 
-HELLO, WELCOME, FORWARD, REPLY, DIGESTS, LIST, PULL = 1, 2, 10, 11, 16, 18, 20
+HELLO, WELCOME, REFUSAL, FORWARD, REPLY, DIGESTS, LIST, PULL = 1, 2, 3, 10, 11, 16, 18, 20
 HEAD = struct.Struct("<IIBBHQ")
 
 xxh3 = ctypes.CDLL(ctypes.util.find_library("xxhash")).XXH3_64bits
@@ -24,13 +25,12 @@ def sized(data):
 
 
 class Impostor:
-    """Ends `node`, and dials `victim` as its successor."""
+    """Ends `node`, and dials `victim` as its successor. `shown`: a certificate and its key."""
 
-    def __init__(self, ring, node, victim):
+    def __init__(self, ring, node, victim, shown=None):
+        self.node, self.shown = node, shown
         ring.kill(node)
-        with socket.create_server(("127.0.0.1", node.peer)) as listener:
-            self.link = listener.accept()[0]
-        with self.link:
+        with self.accept():
             hello = self.receive(HELLO)
 
         def behind(at, item_bytes=1):
@@ -45,11 +45,30 @@ class Impostor:
         self.hello, self.port = own, victim.peer
         self.dial()
 
-    def dial(self):
+    def take(self, link, accepts):
+        link.settimeout(20)
+        self.link = link
+        if self.shown:
+            side = ssl.PROTOCOL_TLS_SERVER if accepts else ssl.PROTOCOL_TLS_CLIENT
+            context = ssl.SSLContext(side)
+            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+            context.load_cert_chain(*self.shown)
+            self.link = context.wrap_socket(link, server_side=accepts)
+        return self.link
+
+    def accept(self):
+        """The next link that any node dials to the one that has ended."""
+        with socket.create_server(("127.0.0.1", self.node.peer)) as listener:
+            return self.take(listener.accept()[0], accepts=True)
+
+    def connect(self):
         self.link.close()
-        self.link = socket.create_connection(("127.0.0.1", self.port), timeout=20)
+        self.take(socket.create_connection(("127.0.0.1", self.port)), accepts=False)
+
+    def dial(self, answer=WELCOME):
+        self.connect()
         self.send(HELLO, self.hello)
-        self.receive(WELCOME)
+        return self.receive(answer)
 
     def __enter__(self):
         return self
@@ -62,11 +81,17 @@ class Impostor:
         check = xxh3(checked, len(checked)) & 0xFFFFFFFF
         self.link.sendall(struct.pack("<II", len(body), check) + checked)
 
+    def read(self, size):
+        data = b""
+        while len(data) < size and (more := self.link.recv(size - len(data))):
+            data += more
+        return data
+
     def receive(self, wanted):
         """The body of the next message of that kind."""
         while True:
-            size, _, kind, *_ = HEAD.unpack(self.link.recv(HEAD.size, socket.MSG_WAITALL))
-            body = self.link.recv(size, socket.MSG_WAITALL) if size else b""
+            size, _, kind, *_ = HEAD.unpack(self.read(HEAD.size))
+            body = self.read(size)
             if kind == wanted:
                 return body
 

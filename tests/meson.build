@@ -77,8 +77,7 @@ ring_store_sources = files('../src/peers/ring_store.cc', '../src/peers/ring_stor
 # Files of the two programs that stand for themselves.
 program_parts = static_library(
   'program_parts',
-  files('../src/control_group.cc', '../src/peers/certificate_names.cc'),
-  files('../src/peers/collector.cc', '../src/peers/request_text.cc'),
+  files('../src/control_group.cc', '../src/peers/collector.cc', '../src/peers/request_text.cc'),
   ring_store_sources,
   dyno_bench_tested_sources,
   implicit_include_directories: false,

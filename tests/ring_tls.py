@@ -4,13 +4,13 @@
 not encrypt or has no certificate of the ring.
 """
 
+import contextlib
 import socket
 import ssl
 import time
-import socket
-import ssl
 import unittest
 
+import impostor
 import local_ring
 from authority import Authority
 from held_link import HeldLink
@@ -187,21 +187,32 @@ class RingTlsTest(unittest.TestCase):
 
     def test_a_certificate_is_good_for_whom_it_names(self):
         with TlsRing(self.authority, "all") as ring:
-            first, second, odd = ring.nodes
-            ring.settle(odd, "all", self.authority.issue("stolen", name_of(first)))
-            ring.restart(odd)
-            why = "a certificate that does not name " + name_of(odd)
-            self.await_refused(ring, odd, "refused: " + why, "TLS: " + why)
+            _, second, odd = ring.nodes
             ring.settle(odd, "all", self.authority.issue("own", name_of(odd)))
             ring.restart(odd)
             ring.await_normal(ring.nodes)
-            ring.assert_equal(["still"])
-            # The others have certificates without names.
+            cert, key = self.authority.issue("mixed-up", name_of(second))
             with ring.client(odd) as client:
+                files = "peer.tls_cert_file", cert, "peer.tls_key_file", key
+                self.assertIn(name_of(odd).encode(), client.call("CONFIG", "SET", *files))
+                # The others have certificates without names.
                 client.must("CONFIG", "SET", "peer.tls_require_name", "yes")
             ring.restart(second)
             why = "refused: a certificate that does not name " + name_of(second)
             ring.await_true("a name is required", lambda: why in ring.log(second))
+
+    def test_a_certificate_of_one_node_does_not_open_the_place_of_another(self):
+        with TlsRing(self.authority, "all", racks=2) as ring:
+            victim, ended = ring.nodes
+            own = self.authority.issue("own", name_of(ended))
+            with impostor.Impostor(ring, ended, victim, own) as peer:
+                peer.shown = self.authority.issue("stolen", name_of(victim))
+                why = "a certificate that does not name " + name_of(ended)
+                self.assertIn(why.encode(), peer.dial(answer=impostor.REFUSAL))
+                peer.link.close()
+                with contextlib.suppress(OSError):
+                    self.assertEqual(peer.accept().recv(1), b"")
+                ring.await_true("its dial fails", lambda: "TLS: " + why in ring.log(victim))
 
     def test_a_peer_port_that_strangers_may_reach_is_warned_of(self):
         warning = "not all encrypted and authenticated"

@@ -4,6 +4,10 @@
 #include <sys/stat.h>
 
 #include <utility>
+#include <vector>
+
+#include "ring/topology.h"
+#include "src/network/certificate_names.h"
 
 namespace dyno {
 namespace {
@@ -18,10 +22,21 @@ const std::string& path_of(const TlsFiles& files, TlsFile file) {
   return file == TlsFile::kKey ? files.key : files.authority;
 }
 
+// The others would refuse it, but only when they dial again, perhaps weeks later.
+std::string judge_own(const Config::Ring& ring, std::span<const std::string> uris) {
+  std::vector<Token> tokens;
+  for (const std::string& text : split_config_list(ring.tokens.get())) {
+    if (const auto token = parse_token(text)) tokens.push_back(*token);
+  }
+  return judge_names(uris, {ring.cluster.get(), ring.dc.get(), ring.rack.get(), tokens},
+                     /*requires_name=*/false);
+}
+
 }  // namespace
 
 std::optional<std::string> Certificates::read(const char* section, const TlsFiles& files,
-                                              TlsDemand demand, Context* context) {
+                                              TlsDemand demand, Context* context,
+                                              const TlsStream::Vet& vet) {
   for (TlsFile file : {TlsFile::kCertificate, TlsFile::kKey, TlsFile::kAuthority}) {
     if (!path_of(files, file).empty()) continue;
     if (file == TlsFile::kAuthority && demand == TlsDemand::kNone) continue;
@@ -30,7 +45,8 @@ std::optional<std::string> Certificates::read(const char* section, const TlsFile
   }
   TlsContext::Refusal refusal;
   Context made = TlsContext::read(files, demand, &refusal);
-  if (made == nullptr) {
+  if (made != nullptr && vet) refusal = {TlsFile::kCertificate, vet(made->uris())};
+  if (made == nullptr || !refusal.why.empty()) {
     return setting_name(section, refusal.file) + ": " + path_of(files, refusal.file) + ": " +
            refusal.why;
   }
@@ -73,7 +89,8 @@ std::optional<std::string> Certificates::read_for_peers() {
     for_peers_ = nullptr;
     return std::nullopt;
   }
-  return read("peer", files, TlsDemand::kRequired, &for_peers_);
+  return read("peer", files, TlsDemand::kRequired, &for_peers_,
+              [this](auto uris) { return judge_own(config_.ring, uris); });
 }
 
 std::optional<std::string> Certificates::follow(ConfigTable& table) {

@@ -38,7 +38,8 @@ class Certificates {
  private:
   using Context = std::shared_ptr<const TlsContext>;
   [[nodiscard]] std::optional<std::string> read(const char* section, const TlsFiles& files,
-                                                TlsDemand demand, Context* context);
+                                                TlsDemand demand, Context* context,
+                                                const TlsStream::Vet& vet = {});
 
   // When each file was last written, as a text that is only good for comparing.
   [[nodiscard]] std::string times() const;

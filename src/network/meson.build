@@ -1,5 +1,6 @@
 # Sources of src/network/.
 dyno_config_sources += files(
+  'certificate_names.cc',
   'certificates.cc',
   'tls_stream.cc',
 )

@@ -72,7 +72,27 @@ int verify_mode(TlsDemand demand) {
   return SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
 }
 
+std::vector<std::string> uris_of(const X509* certificate) {
+  if (certificate == nullptr) return {};
+  auto* names = static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr));
+  std::vector<std::string> uris;
+  for (int i = 0; i < sk_GENERAL_NAME_num(names); ++i) {
+    const GENERAL_NAME* name = sk_GENERAL_NAME_value(names, i);
+    if (name->type != GEN_URI) continue;
+    const ASN1_STRING* uri = name->d.uniformResourceIdentifier;
+    uris.emplace_back(reinterpret_cast<const char*>(ASN1_STRING_get0_data(uri)),
+                      static_cast<size_t>(ASN1_STRING_length(uri)));
+  }
+  GENERAL_NAMES_free(names);
+  return uris;
+}
+
 }  // namespace
+
+std::vector<std::string> TlsContext::uris() const {
+  return uris_of(SSL_CTX_get0_certificate(context_of(context_)));
+}
 
 std::shared_ptr<const TlsContext> TlsContext::read(const TlsFiles& files, TlsDemand demand,
                                                    Refusal* refusal) {
@@ -170,20 +190,7 @@ bool TlsStream::resume() {
 }
 
 std::vector<std::string> TlsStream::uris() const {
-  const X509* certificate = SSL_get0_peer_certificate(ssl_of(ssl_));
-  if (certificate == nullptr) return {};
-  auto* names = static_cast<GENERAL_NAMES*>(
-      X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr));
-  std::vector<std::string> uris;
-  for (int i = 0; i < sk_GENERAL_NAME_num(names); ++i) {
-    const GENERAL_NAME* name = sk_GENERAL_NAME_value(names, i);
-    if (name->type != GEN_URI) continue;
-    const ASN1_STRING* uri = name->d.uniformResourceIdentifier;
-    uris.emplace_back(reinterpret_cast<const char*>(ASN1_STRING_get0_data(uri)),
-                      static_cast<size_t>(ASN1_STRING_length(uri)));
-  }
-  GENERAL_NAMES_free(names);
-  return uris;
+  return uris_of(SSL_get0_peer_certificate(ssl_of(ssl_)));
 }
 
 // The result of an OpenSSL call, as recv() would return it.

@@ -49,6 +49,9 @@ class TlsContext {
   TlsContext(const TlsContext&) = delete;
   TlsContext& operator=(const TlsContext&) = delete;
 
+  // The URIs among the alternative names of its own certificate.
+  [[nodiscard]] std::vector<std::string> uris() const;
+
  private:
   friend class TlsStream;
   explicit TlsContext(void* context) : context_(context) {}

@@ -2,7 +2,7 @@
 #include "src/peers/link_encryption.h"
 
 #include "protocol/peer_message.h"
-#include "src/peers/certificate_names.h"
+#include "src/network/certificate_names.h"
 
 namespace dyno {
 namespace {

@@ -1,6 +1,5 @@
 # Sources of src/peers/.
 dyno_server_sources += files(
-  'certificate_names.cc',
   'clock_guard.cc',
   'cluster_map.cc',
   'collector.cc',

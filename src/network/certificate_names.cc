@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "src/peers/certificate_names.h"
+#include "src/network/certificate_names.h"
 
 #include <algorithm>
 #include <cctype>
