@@ -8,6 +8,7 @@ before they change anything: clients go on, and the ring recovers by itself.
 """
 
 import random
+import re
 import socket
 import struct
 import threading
@@ -184,6 +185,17 @@ def peak_kb(node):
         return next(int(line.split()[1]) for line in status if line.startswith("VmHWM"))
 
 
+class WrongPortTest(unittest.TestCase):
+    def test_seeds_with_the_ports_for_clients_and_for_http(self):
+        with Ring(racks=1) as other:
+            ports = other.nodes[0].port, other.nodes[0].admin
+            seeds = ["127.0.0.1:%d:far%d:far:0" % (port, port) for port in ports]
+            with SeededRing(*seeds, racks=2, options=["--server-threads=1"]) as ring:
+                for port in ports:
+                    line = re.compile('warning no link.*:%d".*reason="no welcome' % port)
+                    ring.await_true("it warns", lambda: line.search(ring.log(ring.nodes[0])))
+
+
 class ImpostorTest(unittest.TestCase):
     def test_a_forwarded_request_harms_no_other(self):
         with Ring(racks=1, nodes=3, options=["--server-threads=1"]) as ring:
@@ -219,8 +231,7 @@ class ImpostorTest(unittest.TestCase):
         with Ring(options=["--server-threads=1"]) as ring:
             victim, _, ended = ring.nodes
             with Impostor(ring, ended, victim) as peer:
-                peer.link.close()
-                peer.link = socket.create_connection(("127.0.0.1", victim.peer), timeout=20)
+                peer.connect()
                 time.sleep(0.2)
                 ring.pause(victim)
                 peer.send(impostor.HELLO, peer.hello)

@@ -32,7 +32,8 @@ constexpr size_t kTroublesMax = 32;
 
 // Refusals, and nodes that are not the expected ones, need an operator.
 LogLevel level_of(const std::string& trouble) {
-  bool is_wrong = trouble.starts_with("refused") || trouble.starts_with("another");
+  bool is_wrong = trouble.starts_with("refused") || trouble.starts_with("another") ||
+                  trouble.starts_with("no welcome");
   return is_wrong ? LogLevel::kWarning : LogLevel::kVerbose;
 }
 
@@ -188,10 +189,12 @@ void LaneDriver::lost(PeerLink& link) {
   switch (link.role) {
     case PeerLink::Role::kOwn:
       if (lane_->is_linked(link.node)) troubles_.erase(link.node);
-      if (tls_error.empty()) {
-        note_trouble(link.node, "the link is lost");
-      } else {
+      if (!tls_error.empty()) {
         note_trouble(link.node, "TLS: " + tls_error, LogLevel::kWarning);
+      } else if (!link.connecting && !lane_->is_linked(link.node)) {
+        note_trouble(link.node, "no welcome before the link was closed", LogLevel::kWarning);
+      } else {
+        note_trouble(link.node, "the link is lost");
       }
       lane_->link_closed(ring_now(), link.node);
       break;
