@@ -98,7 +98,7 @@ class Cases:
             ('seeds = ["h:1::dc1:0"]', "rack '': expected 1 to 64 bytes"),
             ('seeds = ["h:1:%s:dc1:0"]' % ("r" * 65), "expected 1 to 64 bytes"),
             ('seeds = ["h:1:r:2:dc1:0"]', "expected host:port:rack:dc:token"),
-            ('dc = "d:1"\nseeds = ["h:1:r2:dc1:0"]', "expected no colon"),
+            ('dc = "d:1"\nseeds = ["h:1:r2:dc1:0"]', "ring.tokens: data center 'd:1': expected no"),
             ('seeds = ["h:1:r2:dc1:7", "i:1:r2:dc1:7"]', "token 7 twice in rack 'r2'"),
             ('seeds = ["h:1:r2:dc1:0", "h:1:r3:dc1:0"]', "two nodes at h:1"),
             ('seeds = ["h:1:r2:dc1:0", "i:1:R2:dc1:9"]', "expected one spelling"),
@@ -111,6 +111,8 @@ class Cases:
             (here % "r1:dc1:9", "127.0.0.1:24322 as token 9, but ring.tokens is 0"),
             ('seeds = ["h:1:r2:dc1:0"]\n[peer]\nlisten = "127.0.0.1:0"', "peer.listen: expected"),
             ('seeds = ["h:1:r2:dc1:0"]\n[peer]\nlisten = "127.0.0.1:6379"', "another port than"),
+            ('seeds = ["h:1:r2:dc1:0"]\n[peer]\nlisten = "0.0.0.0:6379"', "than client.listen"),
+            (here % "r1:dc1:0" + '\n[admin]\nlisten = "127.0.0.1:24322"', "than admin.listen"),
         ):
             self.refused_file(own + text + "\n", expected)
 

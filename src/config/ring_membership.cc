@@ -10,6 +10,18 @@
 namespace dyno {
 namespace {
 
+bool covers(const std::string& host, const std::string& other) {
+  return host == other || host == "*" || (host == "0.0.0.0" && !contains(other, ':'));
+}
+
+bool is_taken(const ListenAddress& address, const std::string& others) {
+  return std::ranges::any_of(split_config_list(others), [&](const std::string& text) {
+    const auto other = parse_listen_address(text);
+    return other && other->unix_path.empty() && other->port == address.port &&
+           (covers(other->host, address.host) || covers(address.host, other->host));
+  });
+}
+
 // This node as its own settings describe it.
 std::string read_self(const Config& config, NodeSpec* self) {
   std::string listen = config.peer.listen.get();
@@ -19,12 +31,11 @@ std::string read_self(const Config& config, NodeSpec* self) {
            "know it; got '" +
            listen + "'";
   }
-  for (const std::string& client : split_config_list(config.client.listen.get())) {
-    auto other = parse_listen_address(client);
-    if (other && other->unix_path.empty() && other->port == address->port &&
-        (other->host == address->host || other->host == "*" || address->host == "*")) {
-      return "peer.listen: expected another port than client.listen has; got '" + listen + "'";
-    }
+  for (const auto& [name, others] : {std::pair("client.listen", config.client.listen.get()),
+                                     std::pair("admin.listen", config.admin.listen.get())}) {
+    if (!is_taken(*address, others)) continue;
+    return std::string("peer.listen: expected another port than ") + name + " has; got '" + listen +
+           "'";
   }
   self->host = address->host;
   self->port = address->port;
@@ -41,7 +52,11 @@ std::string read_self(const Config& config, NodeSpec* self) {
     self->tokens.push_back(*token);
   }
   if (self->tokens.empty()) return "ring.tokens: expected at least one";
-  return "";
+  // Among the others, its mistakes would be blamed on ring.seeds.
+  Topology alone;
+  const std::string why =
+      Topology::make({{self->dc, self->rack, self->tokens, "localhost", 1}}, &alone);
+  return why.empty() ? "" : "ring.dc, ring.rack or ring.tokens: " + why;
 }
 
 // For those who know where it dials from: what stands for every interface is no address.
