@@ -192,7 +192,7 @@ class WrongPortTest(unittest.TestCase):
             seeds = ["127.0.0.1:%d:far%d:far:0" % (port, port) for port in ports]
             with SeededRing(*seeds, racks=2, options=["--server-threads=1"]) as ring:
                 for port in ports:
-                    line = re.compile('warning no link.*:%d".*reason="no welcome' % port)
+                    line = re.compile('warning no link.*:%d".*(no welcome|a message of)' % port)
                     ring.await_true("it warns", lambda: line.search(ring.log(ring.nodes[0])))
 
 

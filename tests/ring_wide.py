@@ -402,6 +402,8 @@ class QuorumTest(unittest.TestCase):
             for state in ("writes_only", "standby"):
                 ring.set_state(ring.nodes[1], state)
                 self.assertEqual(client.call("DBSIZE"), 1, state)
+            ring.set_state(ring.nodes[1], "normal")
+            ring.await_normal(ring.nodes)
             ring.pause(ring.nodes[2])
             client.send("CLIENT", "REPLY", "SKIP")
             client.send("KEYS", "*")

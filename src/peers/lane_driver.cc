@@ -30,10 +30,11 @@ constexpr int64_t kWatchedUs = 10 * kMicrosPerMs;
 // The number of troubles logged per node.
 constexpr size_t kTroublesMax = 32;
 
-// Refusals, and nodes that are not the expected ones, need an operator.
+// Refusals, and what is not the expected node or no node at all, need an operator.
 LogLevel level_of(const std::string& trouble) {
-  bool is_wrong = trouble.starts_with("refused") || trouble.starts_with("another") ||
-                  trouble.starts_with("no welcome");
+  constexpr std::string_view kHeads[] = {"refused", "another", "no welcome", "a message of"};
+  const bool is_wrong =
+      std::ranges::any_of(kHeads, [&](auto head) { return trouble.starts_with(head); });
   return is_wrong ? LogLevel::kWarning : LogLevel::kVerbose;
 }
 
