@@ -246,6 +246,8 @@ void World::gather_basis(NodeIndex node, Op* op) {
     for (const Write& write : writes.last(std::min(writes.size(), kLatest))) {
       const Op& writer = ledger_.ops.at(ledger_.frames[write.frame].op);
       if (writer.level == Level::kDcOne || writer.dc != op->dc) continue;
+      // A rack that lacks both an increment and its removal may have the same version.
+      if (write.kind == FactKind::kTotal && held.has_removed(write)) continue;
       if (writer.began_us > void_before_us_ && held.has(write)) op->basis[key].push_back(write);
     }
   }

@@ -97,6 +97,10 @@ std::vector<std::pair<std::string, Write>> writes_of(std::string_view frame) {
   return all;
 }
 
+bool HeldKey::has_removed(const Write& total) const {
+  return reaches(observed, total);
+}
+
 bool HeldKey::has(const Write& write) const {
   if (write.kind == FactKind::kClear) return clear == write.stamp;
   if (write.kind == FactKind::kTotal) {

@@ -44,6 +44,8 @@ struct Write {
 struct HeldKey {
   // Whether it holds this very write, and nothing that supersedes it.
   [[nodiscard]] bool has(const Write& write) const;
+  // Whether it holds a removal that has observed this total.
+  [[nodiscard]] bool has_removed(const Write& total) const;
 
   Stamp clear = 0;
   std::map<Place, Write> cells;
