@@ -83,13 +83,14 @@ std::string World::with_lies(std::string_view messages) {
   return told;
 }
 
-// The ring only carries these bytes, and the simulator's own code reads them.
+// The ring only carries these bytes, and the simulator's own code reads them. That keeps one wait
+// for each request, so a pop that has been repeated must not run.
 bool World::is_made_up(const Outbox::Run& run) const {
   uint64_t id = 0;
   std::from_chars(run.context.data(), run.context.data() + run.context.size(), id);
   const auto op = ledger_.ops.find(id);
   return op == ledger_.ops.end() || run.context != std::to_string(id) ||
-         op->second.command != run.command;
+         op->second.command != run.command || (op->second.blocks() && op->second.has_run);
 }
 
 }  // namespace dyno::simulator
