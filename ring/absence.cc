@@ -34,6 +34,7 @@ void Absence::look(Now now, const std::vector<bool>& is_there, bool is_crowded) 
     peers_[node].is_given_up = std::all_of(sharers.begin(), sharers.end(), [&](NodeIndex other) {
       return !is_there[other] || is_among_sorted(peers_[other].said.nodes, node);
     });
+    peers_[node].was_given_up |= peers_[node].is_given_up;
   }
 }
 

@@ -53,16 +53,13 @@ class Absence {
     came_back(node);
   }
   // The peer has greeted this node, and is waited for again.
-  void came_back(NodeIndex node) {
-    Peer& peer = peers_[node];
-    peer.has_returned |= std::exchange(peer.is_given_up, false);
-  }
+  void came_back(NodeIndex node) { peers_[node].is_given_up = false; }
   // Whether to ignore an answer to a question that was asked at `asked_us`: a peer that has
   // returned may still report what held before it was given up, or before it could know the current
   // horizon. Called with each answer.
   [[nodiscard]] bool is_outdated(Now now, NodeIndex node, int64_t asked_us) {
     Peer& peer = peers_[node];
-    if (std::exchange(peer.has_returned, false)) peer.returned_us = now.mono_us;
+    if (std::exchange(peer.was_given_up, false)) peer.returned_us = now.mono_us;
     return asked_us < peer.returned_us;
   }
   // `drops_old`: the peer drops outdated data when it returns. A peer that does not is always
@@ -92,7 +89,7 @@ class Absence {
     bool is_awaited = false;  // Until an operator gives it up.
     bool is_ordered = false;
     bool is_given_up = false;
-    bool has_returned = false;  // And has not answered since.
+    bool was_given_up = false;  // Since its last answer, even if it is waited for again by now.
     int64_t returned_us = 0;
   };
 

@@ -85,6 +85,19 @@ TEST_CASE("what was asked before a node came back says nothing of it now") {
   CHECK(!ring.absence.is_outdated(ring.now, 2, returned_us + 1));
 }
 
+TEST_CASE("that holds also if the node was waited for again, since the majority was lost") {
+  Example ring(3);
+  ring.there[2] = false;
+  ring.absence.said(1, {{2}, {}});
+  ring.pass(200);
+  REQUIRE(ring.absence.is_given_up(2));
+  ring.there[1] = false;
+  ring.pass(1);
+  REQUIRE(!ring.absence.is_given_up(2));
+  ring.absence.heard(ring.now, 2);
+  CHECK(ring.absence.is_outdated(ring.now, 2, ring.now.mono_us - 1));
+}
+
 TEST_CASE("half of the racks give up nobody") {
   Example ring(4);
   ring.there = {true, true, false, false};

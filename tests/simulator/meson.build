@@ -58,6 +58,8 @@ foreach name, args : {
   'lost_tombstones': ['--scene', 'rot', '--seeds', '292'],
   # Two nodes dropped their data, were cut off again, filled each other with nothing, and served.
   'empty_equals': ['--scene', 'partings', '--seeds', '37'],
+  # A node that had lost its majority believed the old answers of one that it had given up before.
+  'old_answers': ['--seeds', '13486'],
   # After a false ack, two nodes asked for a frame and sent the later ones, ever more often.
   'futile_gaps': ['--lies', '--seeds', '180'],
 }
