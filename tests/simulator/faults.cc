@@ -22,6 +22,11 @@ bool World::is_whole() const {
   return true;
 }
 
+// Quorums keep their promises if the node loses its memory now.
+bool World::may_lose(NodeIndex node) const {
+  return is_whole() && topology_.dcs()[topology_.node(node).dc_index].racks.size() > 1;
+}
+
 void World::upset() {
   ++upsets_;
   upset_us_ = now_us_;
@@ -137,8 +142,7 @@ void World::make_crash() {
 
 void World::crash_one(NodeIndex node) {
   if (!processes_[node].up) return;
-  bool has_twin = topology_.dcs()[topology_.node(node).dc_index].racks.size() > 1;
-  if (!is_whole() || !has_twin) {
+  if (!may_lose(node)) {
     if (!conditions_.unsafe_crashes) return;
     void_before_us_ = now_us_;
   }

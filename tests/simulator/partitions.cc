@@ -97,8 +97,7 @@ void World::make_partition() {
 // A node that stands still or is dead for that long is cut off, too.
 void World::make_long_cut() {
   const auto node = static_cast<NodeIndex>(fault_random_.below(joined_));
-  const bool has_twin = topology_.dcs()[topology_.node(node).dc_index].racks.size() > 1;
-  if (is_whole() && has_twin && !conditions_.grows && fault_random_.percent(50)) {
+  if (may_lose(node) && !conditions_.grows && fault_random_.percent(50)) {
     if (fault_random_.percent(50)) {
       probe<"fault: process dead for long">();
       return restart_after(node, conditions_.long_cut_us);

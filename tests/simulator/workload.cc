@@ -258,11 +258,9 @@ Op World::draw_op() {
   op.id = next_op_++;
   const auto& [family, name] = keys_[static_cast<size_t>(op_random_.below(std::ssize(keys_)))];
   op.family = family;
-  if (family == Family::kPair) {
+  if (family == Family::kPair || family == Family::kTwins) {
     op.keys = {name + "}a", name + "}b"};
-  } else if (family == Family::kTwins) {
-    op.keys = {name + "}a", name + "}b"};
-    if (op_random_.percent(50)) std::swap(op.keys.front(), op.keys.back());
+    if (family == Family::kTwins && op_random_.percent(50)) std::ranges::reverse(op.keys);
   } else if (family == Family::kLock) {
     const uint64_t requests = scene_ == Scene::kHeldUpLocks ? kLockRequests / 8 : kLockRequests;
     op.keys = {name + "." + std::to_string(op.id / requests)};

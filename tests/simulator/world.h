@@ -279,6 +279,7 @@ class World {
   void slow_refill(NodeIndex node);
   void heal();
   [[nodiscard]] bool is_whole() const;
+  [[nodiscard]] bool may_lose(NodeIndex node) const;
   // To be called when something happened that may change where requests run.
   void upset();
   // Whether the node sees that it and its replicas in its data center take writes, and is linked to
