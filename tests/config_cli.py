@@ -98,7 +98,10 @@ class Cases:
             ('seeds = ["h:1::dc1:0"]', "rack '': expected 1 to 64 bytes"),
             ('seeds = ["h:1:%s:dc1:0"]' % ("r" * 65), "expected 1 to 64 bytes"),
             ('seeds = ["h:1:r:2:dc1:0"]', "expected host:port:rack:dc:token"),
-            ('dc = "d:1"\nseeds = ["h:1:r2:dc1:0"]', "ring.tokens: data center 'd:1': expected no"),
+            (
+                'dc = "d:1"\nseeds = ["h:1:r2:dc1:0"]',
+                "ring.dc, ring.rack or ring.tokens: data center 'd:1': expected no colon",
+            ),
             ('seeds = ["h:1:r2:dc1:7", "i:1:r2:dc1:7"]', "token 7 twice in rack 'r2'"),
             ('seeds = ["h:1:r2:dc1:0", "h:1:r3:dc1:0"]', "two nodes at h:1"),
             ('seeds = ["h:1:r2:dc1:0", "i:1:R2:dc1:9"]', "expected one spelling"),

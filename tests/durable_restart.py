@@ -12,6 +12,7 @@ import time
 
 import resp_client
 from durable_node import Node
+from server_process import status_kb
 from slow_disk import slow_reads
 from tally import ALLOWANCE, heavy, in_time, require, same
 
@@ -294,8 +295,7 @@ def a_long_list_is_read_in_parts(count=1_000_000):
         node.start()
         with node.client() as client:
             same(client.must("LLEN", "list"), count)
-        with open("/proc/%d/status" % node.process.pid, encoding="ascii") as file:
-            peak_kb = int(file.read().split("VmHWM:")[1].split()[0])
+        peak_kb = status_kb(node.process, "VmHWM:")
         in_time(peak_kb < 200_000 * ALLOWANCE, "it took %d KB" % peak_kb)
 
 

@@ -20,7 +20,7 @@ import local_ring
 import resp_client
 from impostor import Impostor, sized
 from local_ring import Ring
-from server_process import free_port
+from server_process import free_port, status_kb
 
 FLIPS = 100
 
@@ -180,11 +180,6 @@ class StrangersTest(unittest.TestCase):
             return client.must("GET", key)
 
 
-def peak_kb(node):
-    with open("/proc/%d/status" % node.process.pid, encoding="ascii") as status:
-        return next(int(line.split()[1]) for line in status if line.startswith("VmHWM"))
-
-
 class WrongPortTest(unittest.TestCase):
     def test_seeds_with_the_ports_for_clients_and_for_http(self):
         with Ring(racks=1) as other:
@@ -245,7 +240,7 @@ class ImpostorTest(unittest.TestCase):
             victim, other, ended = ring.nodes
             client = self.enterContext(ring.client(victim))
             client.must("SET", "large", b"x" * (1 << 20))
-            before = peak_kb(victim)
+            before = status_kb(victim.process, "VmHWM:")
             with Impostor(ring, ended, victim) as peer:
                 for _ in range(2000):
                     peer.ask(b"large", ["GET", "large"], timeout_ms=60_000)
@@ -255,7 +250,7 @@ class ImpostorTest(unittest.TestCase):
                     writer.must("CLIENT", "CONSISTENCY", "WRITE", "DC_QUORUM")
                     writer.must("SET", "k", "v")
                 self.assertEqual(client.must("GET", "k"), b"v")
-                self.assertLess(peak_kb(victim) - before, 64 << 10)
+                self.assertLess(status_kb(victim.process, "VmHWM:") - before, 64 << 10)
                 ring.await_true("its link is closed", lambda: not waiting())
 
 

@@ -107,6 +107,12 @@ class Started:
             return client.call(*words)
 
 
+def status_kb(process, name):
+    """A figure of its memory, such as "VmHWM:"; None when it has ended."""
+    with open("/proc/%d/status" % process.pid, encoding="ascii") as file:
+        return next((int(line.split()[1]) for line in file if line.startswith(name)), None)
+
+
 class ServerProcess:
     """One running server."""
 
@@ -223,11 +229,7 @@ class ServerProcess:
         return self._status("VmHWM:") * 1024
 
     def _status(self, name):
-        with open("/proc/%d/status" % self.process.pid, encoding="ascii") as file:
-            for line in file:
-                if line.startswith(name):
-                    return int(line.split()[1])
-        return 0
+        return status_kb(self.process, name) or 0
 
     def cpu_seconds(self):
         with open("/proc/%d/stat" % self.process.pid, encoding="ascii") as file:
