@@ -112,6 +112,8 @@ class Lane {
   size_t received(Now now, NodeIndex node, std::string_view bytes);
   void link_closed(Now now, NodeIndex node);
   // Links that other nodes dialed. accepted_from() comes first: `host` is where it comes from.
+  // Bytes of any other link are dropped. So one that the lane has closed, and the driver not yet,
+  // cannot greet again, as a node that the driver has not checked.
   void accepted_from(LinkId link, std::string host);
   size_t accepted(Now now, LinkId link, std::string_view bytes);
   void accepted_closed(LinkId link);

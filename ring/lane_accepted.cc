@@ -64,9 +64,9 @@ void Lane::accepted_from(LinkId id, std::string host) {
 }
 
 size_t Lane::accepted(Now now, LinkId id, std::string_view bytes) {
-  // It would count as a new link, and could greet as a node that the driver has not checked.
-  if (std::ranges::count(outbox_.closes, id, &Outbox::Close::link) != 0) return bytes.size();
-  AcceptedLink& link = accepted_[id];
+  auto found = accepted_.find(id);
+  if (found == accepted_.end()) return bytes.size();
+  AcceptedLink& link = found->second;
   if (!link.decoder) link.decoder = std::make_unique<PeerDecoder>();
   std::string_view rest = bytes;
   PeerMessage message;

@@ -24,6 +24,7 @@ std::string greet(Lane& lane, Now now, Hello hello, LinkId link) {
   std::string bytes;
   write_message(MessageKind::kHello, 0, hello, &bytes);
   lane.drain().closes.clear();  // The number of the link is used again.
+  lane.accepted_from(link, {});
   lane.accepted(now, link, bytes);
   Outbox& box = lane.drain();
   std::string answer = std::exchange(box.to_links[link], {});
@@ -405,7 +406,7 @@ TEST_CASE("nodes that all who serve refuse do not begin empty beside each other"
   for (int i = 0; i < 8; ++i) {
     lane.dialed(now, 0);
     const std::string hello = std::exchange(lane.drain().to_nodes[0], {});
-    ring.lanes[0]->drain().closes.clear();
+    ring.lanes[0]->accepted_from(999, {});
     (void)ring.lanes[0]->accepted(ring.now, 999, hello);
     const std::string refusal = std::exchange(ring.lanes[0]->drain().to_links[999], {});
     CHECK(lane.received(now, 0, refusal) == refusal.size());

@@ -12,6 +12,7 @@ TEST_CASE("what is not the protocol closes the link") {
   for (const std::string& bytes :
        {std::string("*1\r\n$4\r\nPING\r\n"), std::string(40, '\0'), std::string(40, '\xff')}) {
     SmallRing ring;
+    ring.lanes[0]->accepted_from(999, {});
     CHECK(ring.lanes[0]->accepted(ring.now, 999, bytes) == bytes.size());
     CHECK(ring.lanes[0]->drain().closes.size() == 1);
   }

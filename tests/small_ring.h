@@ -361,8 +361,12 @@ class SmallRing {
   bool settle(NodeIndex node) {
     Outbox box = std::exchange(lanes[node]->drain(), {});
     for (const auto& [peer, address] : box.dials) {
-      bool away = cut_.contains({node, peer});
-      away ? lanes[node]->dial_failed(now, peer) : lanes[node]->dialed(now, peer);
+      if (cut_.contains({node, peer})) {
+        lanes[node]->dial_failed(now, peer);
+        continue;
+      }
+      lanes[peer]->accepted_from(link_of(node, peer), {});
+      lanes[node]->dialed(now, peer);
     }
     for (auto& [peer, bytes] : box.to_nodes) send(node, peer, bytes);
     for (auto& [link, bytes] : box.to_links) send(node, link, bytes);

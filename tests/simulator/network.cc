@@ -109,6 +109,7 @@ void World::deliver(uint64_t id, bool there, const std::string& bytes) {
     auto lane = hello_lane(pipe.arrived);
     if (!lane) return;
     connection.to_lane = static_cast<int>(*lane % process.lanes.size());
+    process.lanes[static_cast<size_t>(connection.to_lane)]->accepted_from(id, {});
   }
   auto lane = static_cast<uint16_t>(connection.to_lane);
   size_t used = process.lanes[lane]->accepted(now_of(to), id, pipe.arrived);
