@@ -514,20 +514,13 @@ void Coordinator::expire(Now now, uint64_t id, Operation& op) {
 }
 
 void Coordinator::give_up(uint64_t id, const Operation& op) {
-  std::string text;
-  Outcome outcome = Outcome::kNotApplied;
+  const Level level = op.request.level;
   if (op.phase == Phase::kAcking || op.is_confirming) {
-    outcome = Outcome::kUnknown;
     if (op.has_rival && !op.is_confirming) ++counts_.overtaken;
-    text =
-        "UNKNOWN write applied on " + op.quorum.describe() + " required replicas; outcome unknown";
-  } else if (op.request.write) {
-    return finish(id, outcome, error(kNoReplicasText));
-  } else {
-    text = op.quorum.refusal_of_read(op.request.level);
+    return finish(id, Outcome::kUnknown, error(op.quorum.doubt_of_write(level)));
   }
-  if (is_safe(op.request.level)) text = Quorum::kSafeRefusal;
-  finish(id, outcome, error(text));
+  if (op.request.write) return finish(id, Outcome::kNotApplied, error(kNoReplicasText));
+  finish(id, Outcome::kNotApplied, error(op.quorum.refusal_of_read(level)));
 }
 
 std::string Coordinator::describe() const {

@@ -2,8 +2,15 @@
 #include "ring/quorum.h"
 
 #include <algorithm>
+#include <string_view>
 
 namespace dyno {
+namespace {
+
+// The error of any request at a safe level that misses its quorum, as Dynomite words it.
+constexpr std::string_view kSafeRefusal = "ERR Dynomite: Failed to achieve Quorum";
+
+}  // namespace
 
 Quorum::Quorum(const Topology& topology, Level level, uint16_t dc_index) : topology_(&topology) {
   needed_.resize(topology.dcs().size());
@@ -58,6 +65,11 @@ std::string Quorum::describe() const {
 std::string Quorum::refusal_of_read(Level level) const {
   if (is_safe(level)) return std::string(kSafeRefusal);
   return "CLUSTERDOWN quorum unavailable, " + describe() + " answered";
+}
+
+std::string Quorum::doubt_of_write(Level level) const {
+  if (is_safe(level)) return std::string(kSafeRefusal);
+  return "UNKNOWN write applied on " + describe() + " required replicas; outcome unknown";
 }
 
 }  // namespace dyno

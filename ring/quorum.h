@@ -6,7 +6,6 @@
 
 #include <cstdint>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "ring/request.h"
@@ -16,9 +15,6 @@ namespace dyno {
 
 class Quorum {
  public:
-  // The error of any request at a safe level that misses its quorum, as Dynomite words it.
-  static constexpr std::string_view kSafeRefusal = "ERR Dynomite: Failed to achieve Quorum";
-
   // What `level` requires, seen from data center `dc_index`. DC_ONE requires one of its racks.
   Quorum(const Topology& topology, Level level, uint16_t dc_index);
   Quorum() = default;
@@ -44,8 +40,10 @@ class Quorum {
   [[nodiscard]] size_t lacking_in(uint16_t dc_index) const;
   // "1 of 2", over all data centers that count.
   [[nodiscard]] std::string describe() const;
-  // The error, without its sign, of a read for which no more racks answer.
+  // The errors, without their sign, when no more racks answer: of a read, and of a write that some
+  // replica has applied.
   [[nodiscard]] std::string refusal_of_read(Level level) const;
+  [[nodiscard]] std::string doubt_of_write(Level level) const;
 
  private:
   const Topology* topology_ = nullptr;
