@@ -85,12 +85,18 @@ uint64_t hash_of(uint64_t seed) {
   return world.trace_hash();
 }
 
+// What the process says if a signal ends it. It is made in advance, since a handler cannot format.
+char last_words[48];
+
 void name_at_end(uint64_t seed) {
-  static char line[48];
-  std::snprintf(line, sizeof line, "ended in seed %s\n", std::to_string(seed).c_str());
+  std::snprintf(last_words, sizeof last_words, "ended in seed %s\n", std::to_string(seed).c_str());
+}
+
+void catch_ends() {
   for (const int each : {SIGABRT, SIGSEGV, SIGINT, SIGTERM}) {
     std::signal(each, [](int number) {
-      [[maybe_unused]] const ssize_t written = write(STDERR_FILENO, line, std::strlen(line));
+      [[maybe_unused]] const ssize_t written =
+          write(STDERR_FILENO, last_words, std::strlen(last_words));
       std::signal(number, SIG_DFL);
       std::raise(number);
     });
@@ -278,6 +284,7 @@ int main(int count, char** words) {
     return 2;
   }
   if (arguments.controls) return run_controls(arguments);
+  catch_ends();
   auto started = std::chrono::steady_clock::now();
   Sums sums;
   int passed = 0;

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "engine/errors.h"
 #include "engine/replica/origin.h"
 #include "src/peers/request_text.h"
 #include "tests/simulator/world.h"
@@ -20,7 +21,6 @@ constexpr uint64_t kLockRequests = 64;
 constexpr int64_t kLongBytes = 1200;
 static_assert(kLongBytes > Origin::kWholeStringBytes);
 
-constexpr std::string_view kNoSuchKey = "-ERR no such key\r\n";
 constexpr const char* kPairScript =
     "return {redis.call('INCRBY', KEYS[1], ARGV[1]), redis.call('INCRBY', KEYS[2], ARGV[1])}";
 
@@ -418,7 +418,8 @@ void World::answered(uint64_t id, Outcome outcome, const std::string& bytes) {
   } else if (scene_ == Scene::kRot && bytes.starts_with("-MISCONF")) {
     probe<"command met a damaged value">();
     op.refused = true;
-  } else if (is_error_reply(bytes) && !(op.verb == "RENAME" && bytes == kNoSuchKey)) {
+  } else if (is_error_reply(bytes) &&
+             !(op.verb == "RENAME" && bytes.substr(1).starts_with(errors::kNoSuchKey))) {
     fail(op.verb + " " + op.keys.front() + " was answered " + bytes, op.keys.front());
   } else {
     tally("done at " + std::string(level_name(op.level)));
