@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "protocol/number.h"
+#include "protocol/utf8.h"
 #include "src/commands/info.h"
 #include "src/console.h"
 #include "src/metrics.h"
@@ -26,13 +27,18 @@ std::string quoted(std::string_view text) {
   return out + "\"";
 }
 
+// Names and paths may have any bytes, but one that is no UTF-8 would spoil the whole page.
+AdminPage json_page(std::string_view json) {
+  return {.type = "application/json", .body = as_utf8(json) + "\n"};
+}
+
 AdminPage info_page(Server& server) {
   std::string body;
   for_each_info_field(server, [&](std::string_view name, std::string_view value) {
     body += (body.empty() ? "{" : ",\n") + quoted(name) + ":";
     body += parse_int64(value) ? std::string(value) : quoted(value);
   });
-  return {.type = "application/json", .body = body + "}\n"};
+  return json_page(body + "}");
 }
 
 AdminPage metrics_page(Server& server) {
@@ -107,7 +113,7 @@ AdminPage ring_json_page(const RingNode& ring) {
     add("remarks", "[" + remarks + "]");
     body += "}";
   }
-  return {.type = "application/json", .body = body + "]\n"};
+  return json_page(body + "]");
 }
 
 AdminPage browser_page() {
@@ -175,8 +181,7 @@ AdminPage admin_page(Server& server, const AdminRequest& request) {
   if (path == "/cluster_describe") {
     if (server.ring() == nullptr) return alone_page();
     const RingNode& node = *server.ring();
-    return {.type = "application/json",
-            .body = node.topology().describe_json(node.addresses()) + "\n"};
+    return json_page(node.topology().describe_json(node.addresses()));
   }
   if (path == "/ring") {
     if (server.ring() == nullptr) return alone_page();

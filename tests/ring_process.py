@@ -6,6 +6,7 @@ At the end of each test, all replicas must be equal, by content and by version.
 """
 
 import json
+import os
 import random
 import re
 import signal
@@ -531,6 +532,15 @@ class RingTest(unittest.TestCase):
                     self.assertEqual(link.recv(100), b"")
                 except ConnectionResetError:
                     pass
+
+    def test_pages_are_json_whatever_a_rack_is_called(self):
+        def name(node, _):
+            node.rack = os.fsdecode("é".encode() + b"\xff")
+
+        with Ring(racks=1, place=name) as ring:
+            for path in ("/info", "/ring.json", "/cluster_describe"):
+                page = json.loads(self.ask(ring.nodes[0], path)[1])
+                self.assertIn("é\ufffd", str(page), path)
 
     def test_states_that_an_operator_wishes(self):
         with Ring(racks=2, options=["--server-threads=1"]) as ring:

@@ -20,6 +20,7 @@
 #include <utility>
 
 #include "engine/disk/folder.h"
+#include "protocol/utf8.h"
 
 namespace dyno {
 namespace {
@@ -52,23 +53,6 @@ class LineIndex {
   std::string_view source_;
   std::vector<size_t> starts_;
 };
-
-// Length of the UTF-8 sequence at the start of `text`; 0 when it is not valid.
-size_t utf8_length(std::string_view text) {
-  const auto byte = [&](size_t i) { return static_cast<unsigned char>(text[i]); };
-  const unsigned char first = byte(0);
-  if (first < 0x80) return 1;
-  const size_t length = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
-  if (first < 0xc2 || first > 0xf4 || text.size() < length) return 0;
-  for (size_t i = 1; i < length; ++i) {
-    if ((byte(i) & 0xc0) != 0x80) return 0;
-  }
-  if (first == 0xe0 && byte(1) < 0xa0) return 0;
-  if (first == 0xed && byte(1) > 0x9f) return 0;
-  if (first == 0xf0 && byte(1) < 0x90) return 0;
-  if (first == 0xf4 && byte(1) > 0x8f) return 0;
-  return length;
-}
 
 std::optional<FileError> check_encoding(const std::string& source, const LineIndex& lines) {
   const auto error = [&](size_t at, const char* what) {
