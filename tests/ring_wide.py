@@ -50,7 +50,11 @@ class UnequalRacksTest(unittest.TestCase):
                 if cursor == b"0":
                     break
             self.assertEqual(sorted(found), sorted(self.keys))
-        self.assertEqual(self.shared.must("SCAN", 1 << 63), [b"0", []])
+
+    def test_a_cursor_that_no_node_has_given_is_past_the_end(self):
+        for client in self.clients:
+            self.assertEqual(client.must("SCAN", 1 << 63), [b"0", []])
+            self.assertIn("syntax error", str(client.call("SCAN", 1 << 63, "COUNT", 0)))
 
     def test_the_cursor_of_a_collection_is_good_on_any_node(self):
         members = [b"m%d" % i for i in range(1000)]

@@ -471,7 +471,9 @@ void RingGate::scan(const Client& client, Nodes rack, Wide wide) {
   if (is_cursor_of_retired(node_.topology(), *cursor)) cursor = 0;
   NodeIndex node = node_of_cursor(rack, *cursor);
   if (node == kNoNode && !is_cursor_of_whole_rack(node_.topology(), *cursor)) {
-    return settle(client.id, wide.place, "*2\r\n$1\r\n0\r\n*0\r\n");
+    // No node has given it, so it counts as past the end. The last one still checks the options.
+    cursor = kCursorMask;
+    node = rack.back();
   }
   if (node == kNoNode || !may_ask(node, /*write=*/false, wide.away)) {
     cursor = 0;
