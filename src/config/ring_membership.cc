@@ -41,17 +41,7 @@ std::string read_self(const Config& config, NodeSpec* self) {
   self->port = address->port;
   self->dc = config.ring.dc.get();
   self->rack = config.ring.rack.get();
-  for (const std::string& text : split_config_list(config.ring.tokens.get())) {
-    auto token = parse_token(text);
-    if (!token) return "ring.tokens: expected numbers from 0 to 4294967295; got '" + text + "'";
-    // A token out of order has probably lost or gained a digit.
-    if (!self->tokens.empty() && *token < self->tokens.back()) {
-      return "ring.tokens: expected ascending numbers; got " + text + " after " +
-             std::to_string(self->tokens.back());
-    }
-    self->tokens.push_back(*token);
-  }
-  if (self->tokens.empty()) return "ring.tokens: expected at least one";
+  if (std::string why = read_tokens(config.ring, &self->tokens); !why.empty()) return why;
   // Among the others, its mistakes would be blamed on ring.seeds.
   Topology alone;
   const std::string why =
@@ -110,6 +100,20 @@ ClientAddress client_address_of(const Config& config) {
     break;
   }
   return clients;
+}
+
+std::string read_tokens(const Config::Ring& ring, std::vector<Token>* tokens) {
+  for (const std::string& text : split_config_list(ring.tokens.get())) {
+    auto token = parse_token(text);
+    if (!token) return "ring.tokens: expected numbers from 0 to 4294967295; got '" + text + "'";
+    // A token out of order has probably lost or gained a digit.
+    if (!tokens->empty() && *token < tokens->back()) {
+      return "ring.tokens: expected ascending numbers; got " + text + " after " +
+             std::to_string(tokens->back());
+    }
+    tokens->push_back(*token);
+  }
+  return tokens->empty() ? "ring.tokens: expected at least one" : "";
 }
 
 std::string read_membership(const Config& config, RingMembership* membership) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "ring/address_book.h"
 #include "ring/topology.h"
@@ -23,7 +24,9 @@ struct RingMembership {
 // Where clients reach this process: without a host when it listens everywhere.
 [[nodiscard]] ClientAddress client_address_of(const Config& config);
 
-// Returns why the configuration makes no ring, saying what was expected; empty when it does.
+// These return what was expected of the configuration instead; empty if it is good. The tokens are
+// this node's own.
+[[nodiscard]] std::string read_tokens(const Config::Ring& ring, std::vector<Token>* tokens);
 [[nodiscard]] std::string read_membership(const Config& config, RingMembership* membership);
 
 }  // namespace dyno

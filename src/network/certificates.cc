@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "ring/topology.h"
+#include "src/config/ring_membership.h"
 #include "src/network/certificate_names.h"
 
 namespace dyno {
@@ -25,9 +25,7 @@ const std::string& path_of(const TlsFiles& files, TlsFile file) {
 // The others would refuse it, but only when they dial again, perhaps weeks later.
 std::string judge_own(const Config::Ring& ring, std::span<const std::string> uris) {
   std::vector<Token> tokens;
-  for (const std::string& text : split_config_list(ring.tokens.get())) {
-    if (const auto token = parse_token(text)) tokens.push_back(*token);
-  }
+  if (std::string why = read_tokens(ring, &tokens); !why.empty()) return why;
   return judge_names(uris, {ring.cluster.get(), ring.dc.get(), ring.rack.get(), tokens},
                      /*requires_name=*/false);
 }
