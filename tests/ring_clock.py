@@ -13,7 +13,8 @@ from local_ring import DiskRing, Ring
 from slow_disk import preloaded
 
 HOUR = 3600
-# Adds the seconds in the file that CLOCK_FILE names to the machine's clock.
+# The file that CLOCK_FILE names has the seconds to add to the machine's clock, and the nanoseconds
+# at which that stands still, or 0.
 CLOCK = """
 #include <fcntl.h>
 #include <stdlib.h>
@@ -21,14 +22,17 @@ CLOCK = """
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
-static volatile long* step;
+static volatile struct { long step_s, frozen_ns; }* fault;
 __attribute__((constructor)) static void begin(void) {
   const char* path = getenv("CLOCK_FILE");
-  if (path) step = mmap(0, sizeof *step, PROT_READ, MAP_SHARED, open(path, O_RDONLY), 0);
+  if (path) fault = mmap(0, sizeof *fault, PROT_READ, MAP_SHARED, open(path, O_RDONLY), 0);
 }
 int clock_gettime(clockid_t id, struct timespec* now) {
   int result = syscall(SYS_clock_gettime, id, now);
-  if (id == CLOCK_REALTIME && step) now->tv_sec += *step;
+  if (id != CLOCK_REALTIME || !fault) return result;
+  long frozen_ns = fault->frozen_ns;
+  if (frozen_ns) *now = (struct timespec){frozen_ns / 1000000000, frozen_ns % 1000000000};
+  now->tv_sec += fault->step_s;
   return result;
 }
 """
@@ -39,10 +43,10 @@ class ClockTest(unittest.TestCase):
         self.folder = self.enterContext(tempfile.TemporaryDirectory(prefix="dyno-clock-"))
         self.enterContext(preloaded(CLOCK, self.folder))
 
-    def set_clock(self, node, seconds):
+    def set_clock(self, node, seconds, frozen_ns=0):
         path = os.path.join(self.folder, str(node.port))
         with open(os.open(path, os.O_RDWR | os.O_CREAT), "r+b") as file:
-            file.write(struct.pack("q", seconds))
+            file.write(struct.pack("qq", seconds, frozen_ns))
         node.command = ["env", "CLOCK_FILE=" + path]
 
     def ring(self, **shape):
@@ -65,6 +69,27 @@ class ClockTest(unittest.TestCase):
                 self.assertEqual(clients[0].must("WAIT", 2, 5000), 2)
                 for client in clients:
                     self.assertEqual(client.must("MGET", "key", "session"), [b"later", b"text"])
+
+    def test_a_clock_that_stands_still_does_no_harm(self):
+        with self.ring() as ring:
+            frozen = ring.nodes[-1]  # Its client writes last.
+            clients = [self.enterContext(ring.client(node)) for node in ring.nodes]
+            keys = ["key%d" % i for i in range(12)]
+            self.set_clock(frozen, 0, time.time_ns())
+            # It follows the small steps, unless it is once too late to see one as small.
+            ring.await_true(
+                "it notices",
+                lambda: ring.ring_info(frozen)["ring_state"] == "STANDBY"
+                or "keeps the time of the ring" in ring.log(frozen),
+            )
+            for value, client in enumerate(clients):
+                client.must("CLIENT", "CONSISTENCY", "WRITE", "DC_QUORUM")
+                for key in keys:
+                    client.must("SET", key, value)
+            self.set_clock(frozen, 0)
+            ring.await_normal(ring.nodes)
+            ring.assert_equal(keys)
+            self.assertEqual(clients[1].must("MGET", *keys), [b"2"] * len(keys))
 
     def test_a_node_does_not_start_at_a_time_that_no_stamp_can_hold(self):
         with self.ring() as ring:

@@ -263,7 +263,7 @@ std::string Conditions::describe() const {
          (flush_every_us > 0 ? ", flushes" : "") + (grows ? ", grows" : "") +
          (pops_wait ? ", pops wait" : "") + (runs_scripts ? ", scripts" : "") +
          (moves_members ? ", members move" : "") + (starts_off_time ? ", starts off time" : "") +
-         (has_ragged_cuts ? ", ragged cuts" : "") +
+         (freezes_clocks ? ", clocks freeze" : "") + (has_ragged_cuts ? ", ragged cuts" : "") +
          (long_cut_us > 0 ? ", cut for " + number(long_cut_us / kSecond) + " s" : "") +
          (fails_over ? ", fails over to other data centers" : "") +
          (absence_us > 0 ? ", gives up after " + number(absence_us / kMs) + " ms" : "") +

@@ -61,6 +61,7 @@ struct Conditions {
   bool runs_scripts = false;          // In the place of transactions.
   bool moves_members = false;         // Some keys are sets that are moved into each other.
   bool starts_off_time = false;       // Some processes start with a clock that is far off.
+  bool freezes_clocks = false;        // Wall clocks also stand still for a while.
   bool has_ragged_cuts = false;       // Majorities overlap, and links go and return one by one.
   int64_t long_cut_us = 0;            // The only partition lasts so long; 0: there may be many.
   int64_t flush_every_us = 0;         // A flush, or a write for one to remove; 0: none.

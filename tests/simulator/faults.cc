@@ -4,6 +4,8 @@
 // loses all of a node's memory, so nothing else may break until the node is refilled. Seeds with
 // unsafe crashes ignore that; what quorums promised before such a crash is not checked.
 #include <algorithm>
+#include <optional>
+#include <utility>
 
 #include "tests/simulator/world.h"
 
@@ -319,8 +321,28 @@ void World::end_drained(NodeIndex node) {
 
 void World::make_clock_fault() {
   auto node = static_cast<NodeIndex>(fault_random_.below(static_cast<int64_t>(processes_.size())));
+  if (conditions_.freezes_clocks && fault_random_.percent(70)) return freeze_clock(node);
   probe<"fault: clock set">();
   set_clock(node, fault_random_.between(-2000, 2000));
+}
+
+// A real process follows such a clock, which falls behind by small steps (src/peers/clock_guard.h).
+// Afterwards it is right at once, or goes on from where it stood.
+void World::freeze_clock(NodeIndex node) {
+  if (processes_[node].frozen_ms) return;
+  probe<"fault: clock frozen">();
+  trace(15, node);
+  note("", "the clock of node " + std::to_string(node) + " stands still");
+  processes_[node].frozen_ms = now_of(node).unix_ms;
+  upset();
+  at(fault_random_.between(200, 8000) * kMs, [this, node] {
+    Process& process = processes_[node];
+    const std::optional<int64_t> shown_ms = std::exchange(process.frozen_ms, std::nullopt);
+    if (!shown_ms) return;
+    note("", "the clock of node " + std::to_string(node) + " goes again");
+    if (fault_random_.percent(50)) return;
+    set_clock(node, process.wall_offset_ms + *shown_ms - now_of(node).unix_ms);
+  });
 }
 
 // Only a new process takes such a time (src/peers/clock_guard.h). A node that was ahead writes
@@ -376,6 +398,7 @@ void World::heal() {
   for (auto [a, b] : pairs) set_blocked(a, b, false);
   for (NodeIndex node = 0; node < joined_; ++node) {
     processes_[node].wall_offset_ms = fault_random_.between(-40, 40);
+    processes_[node].frozen_ms.reset();
     if (!processes_[node].up) start(node);
     on(node, 0, [this, node] { processes_[node].steward->wish(NodeState::kNormal); });
   }

@@ -138,6 +138,7 @@ constexpr World::Simplify kSimplifications[] = {
     [](Conditions& c) { c.short_turns_percent = 0; },
     [](Conditions& c) { c.flush_every_us = 0; },
     [](Conditions& c) { c.starts_off_time = false; },
+    [](Conditions& c) { c.freezes_clocks = false; },
     [](Conditions& c) { c.has_ragged_cuts = false; },
     [](Conditions& c) { c.long_cut_us = 0; },
     [](Conditions& c) { c.op_every_us *= 4; },

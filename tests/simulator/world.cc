@@ -106,6 +106,7 @@ void World::draw_conditions() {
   c.runs_scripts = Random(seed_ ^ 0x5c30).percent(20);
   c.moves_members = Random(seed_ ^ 0x30fe).percent(15);
   c.starts_off_time = Random(seed_ ^ 0x0ff7).percent(15);
+  c.freezes_clocks = Random(seed_ ^ 0x1cf2).percent(15);
   c.has_ragged_cuts = Random(seed_ ^ 0x2aa2).percent(20);
   churn_ = random_.percent(50);
   if (churn_) draw_churn();
@@ -243,7 +244,8 @@ void World::run_until(int64_t until_us) {
 Now World::now_of(NodeIndex node) const {
   const Process& process = processes_[node];
   int64_t local_us = now_us_ + now_us_ * process.drift_ppm / 1'000'000 + kSecond;
-  return {local_us, kStartUnixMs + local_us / kMs + process.wall_offset_ms};
+  const int64_t wall_ms = kStartUnixMs + local_us / kMs + process.wall_offset_ms;
+  return {local_us, process.frozen_ms.value_or(wall_ms)};
 }
 
 void World::trace(uint64_t a, uint64_t b) {

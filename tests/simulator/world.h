@@ -103,6 +103,7 @@ class World {
     PeerAddress address;                 // The lists of other nodes always have the first one.
     const Topology* topology = nullptr;  // According to its own list of nodes.
     int64_t wall_offset_ms = 0;
+    std::optional<int64_t> frozen_ms;  // What the wall clock shows while it stands still.
     int64_t drift_ppm = 0;
     Disk disk;      // Survives crashes, except for what they damage.
     Disk left_out;  // See World::leave_disks_out().
@@ -269,6 +270,7 @@ class World {
   void damage_disk(NodeIndex node);
   void lose_power(NodeIndex node);
   void make_clock_fault();
+  void freeze_clock(NodeIndex node);
   void set_clock_far_off(NodeIndex node);
   void set_clock(NodeIndex node, int64_t offset_ms);
   void make_clog();
