@@ -7,9 +7,11 @@
 #include <doctest/doctest.h>
 
 #include <array>
+#include <chrono>
 #include <set>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <vector>
 
 #include "tests/cold_values.h"
@@ -315,6 +317,18 @@ TEST_CASE("in a turn as many writes are merged as there is time for, and a few i
   CHECK(merged_in(60'000'000) == 100);
   CHECK_FALSE(store.is_out_of_time());
   CHECK(f.node("SCARD " + key) == ":100\r\n");
+}
+
+TEST_CASE("the time that a batch takes to decode is not taken from its merging") {
+  constexpr std::chrono::milliseconds kBudget{200};
+  Fixture f;
+  RingStore store = f.store();
+  Bytes write;
+  write.delta(1, f.key("k", true)).fact(FactKind::kMember).text("m");
+  const std::string frame = frame_of(write);
+  store.begin_turn(std::chrono::microseconds(kBudget).count());
+  std::this_thread::sleep_for(kBudget);
+  for (int i = 0; i < 10; ++i) CHECK(store.apply(frame, 1).refusal == Store::Refusal::kNone);
 }
 
 TEST_CASE("writes that came together wait together while a long command has the slot of one") {

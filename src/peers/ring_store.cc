@@ -80,7 +80,7 @@ bool is_due_by(const KeyRecord& record, const Delta& delta, int64_t at_ms) {
 }  // namespace
 
 void RingStore::begin_turn(int64_t budget_us) {
-  turn_ends_us_ = monotonic_us() + budget_us;
+  budget_us_ = budget_us;
   merged_ = 0;
   is_out_of_time_ = awaits_slot_ = false;
 }
@@ -116,7 +116,9 @@ bool RingStore::needs_taken_slot(std::string_view frames) {
 
 bool RingStore::has_time() {
   const bool is_large = std::exchange(merged_large_, false);
-  const bool looks = turn_ends_us_ != 0 && (++merged_ % kFramesPerLook == 0 || is_large);
+  if (!budget_us_) return true;
+  if (merged_ == 0) turn_ends_us_ = monotonic_us() + *budget_us_;
+  const bool looks = ++merged_ % kFramesPerLook == 0 || is_large;
   if (looks && monotonic_us() >= turn_ends_us_) is_out_of_time_ = true;
   return !is_out_of_time_;
 }

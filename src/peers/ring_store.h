@@ -109,8 +109,9 @@ class RingStore : public Store {
   void note_written_at(Stamp stamp) override { oldest_write_ = std::min(oldest_write_, stamp); }
   [[nodiscard]] Stamp clock() override { return replica_.clock().last(); }
 
-  // From now on apply() merges for this long, but at least a few frames. Without this call there is
-  // no limit.
+  // From its next call on, apply() merges for this long, but at least a few frames. The time before
+  // does not count: an unfinished batch is decoded again in each turn, which on a slow machine
+  // would leave none for merging. Without this call there is no limit.
   void begin_turn(int64_t budget_us);
   // There was more to merge than the time allowed.
   [[nodiscard]] bool is_out_of_time() const { return is_out_of_time_; }
@@ -173,7 +174,8 @@ class RingStore : public Store {
   std::vector<Delta> deltas_;           // Of the frame that merge_all() works on.
   std::vector<std::string_view> keys_;  // Applied::keys.
   WaitingFrames waiting_{replica_};
-  int64_t turn_ends_us_ = 0;   // 0: never.
+  std::optional<int64_t> budget_us_;
+  int64_t turn_ends_us_ = 0;
   uint32_t merged_ = 0;        // Frames in this turn.
   bool merged_large_ = false;  // The last one took long.
   bool is_out_of_time_ = false;
