@@ -148,10 +148,12 @@ bool Server::runs_writes() const {
 
 bool Server::make_room() {
   const int64_t limit = limits_.maxmemory_bytes;
-  if (limit != 0 && storage_ != nullptr && storage_->is_mending()) [[unlikely]] {
-    // No key goes for the buffers that this takes.
-    constexpr int64_t kMendingBytes = int64_t{128} << 20;
-    if (evicts() && evictor_->estimated_bytes() - limit < kMendingBytes) return true;
+  // No key goes for the buffers that mending takes. Nor does one while the log is full: writes wait
+  // then, and a command that only reads would add to the log and wait for the disk, too.
+  if (limit != 0 && storage_ != nullptr && (storage_->is_mending() || storage_->log().is_full()))
+      [[unlikely]] {
+    constexpr int64_t kPutOffBytes = int64_t{128} << 20;
+    if (evicts() && evictor_->estimated_bytes() - limit < kPutOffBytes) return true;
   }
   if (ring_ == nullptr || limit == 0 || !evicts()) return evictor_->make_room();
   const int64_t over = evictor_->estimated_bytes() - limit;

@@ -80,6 +80,7 @@ def cases(long):
     yield "maxmemory is raised while reading", durable_cold.maxmemory_is_raised_while_reading
     yield "eviction from a large tag", durable_cold.eviction_while_a_large_tag_is_read
     yield "eviction of long keys", durable_cold.eviction_of_long_keys_while_a_slow_disk_is_read
+    yield "eviction while the disk hangs", durable_cold.eviction_while_the_disk_hangs
     yield "no eviction for buffers", durable_cold.nothing_is_evicted_for_buffers
     yield "rewritten values stay on disk", durable_cold.rewritten_values_stay_on_disk
     yield "idle counters", durable_cold.idle_counters_do_not_hold_up_other_values

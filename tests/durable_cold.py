@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """More data than memory on a durable node: values leave memory, come back, and survive."""
 
+import contextlib
 import itertools
+import pathlib
 import random
 import resource
 import time
@@ -403,24 +405,45 @@ def eviction_while_a_large_tag_is_read():
         in_time(0 < kept < 40 * evicted, "%d bytes for %d evictions" % (kept, evicted))
 
 
-def eviction_of_long_keys_while_a_slow_disk_is_read():
-    """Their tombstones made room for further keys, and the queue of the log had no bound."""
-    limit, count, key_bytes = 16 << 20, 15_000, 2000
+@contextlib.contextmanager
+def reading_long_keys(key_bytes, limit):
+    """A node that reads back twice what fits from a slow disk, and the file that stalls that."""
     with Node(fsync="no", options=["--memory-maxmemory-policy", "allkeys-lru"]) as node:
         with node.client() as client:
+            count = 2 * limit // key_bytes
             client.pipeline([("SET", b"%*d" % (key_bytes, i), "v") for i in range(count)])
         node.shut_down()
-        with slow_syncs(15):
+        with slow_syncs(15) as stall:
             node.start(options=["--memory-maxmemory", str(limit)])
-        queued = 0
-        with node.client() as client:
-            while (figures := resp_client.info(client))["async_loading"] != "0":
-                queued = max(queued, int(figures["storage_queue_bytes"]))
-                time.sleep(0.02)
-            left = client.must("DBSIZE")
+            yield node, pathlib.Path(stall)
+            node.kill()
+
+
+def eviction_of_long_keys_while_a_slow_disk_is_read():
+    """Their tombstones made room for further keys."""
+    limit, key_bytes = 16 << 20, 2000
+    with reading_long_keys(key_bytes, limit) as (node, _), node.client() as client:
+        left = client.must("DBSIZE")
         in_time(limit / 2 < left * key_bytes < limit * 1.2, "%d keys are left" % left)
-        require(queued < limit / 4, "%d bytes waited for the disk" % queued)
-        node.kill()
+
+
+def eviction_while_the_disk_hangs():
+    """The reader and every command went on evicting into a full log, and then even PING waited."""
+    limit = 16 << 20
+    with reading_long_keys(2000, limit) as (node, stall), node.client() as client:
+        stall.touch()
+        node.await_true("the disk hangs", lambda: "wait for the disk for seconds" in node.log())
+        evicted = resp_client.info(client)["evicted_keys"]
+        client.must("CONFIG", "SET", "maxmemory", limit // 2)
+        for _ in range(50):
+            client.must("PING")
+            time.sleep(0.01)
+        figures = resp_client.info(client)
+        same(figures["evicted_keys"], evicted, "evictions")
+        queued = int(figures["storage_queue_bytes"])
+        require(queued < limit / 8, "%d bytes wait for the disk" % queued)
+        stall.unlink()
+        node.await_true("it evicts", lambda: resp_client.info(client)["evicted_keys"] != evicted)
 
 
 def rewritten_values_stay_on_disk():

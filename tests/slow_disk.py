@@ -9,10 +9,14 @@ import shutil
 import subprocess
 import tempfile
 
-# A sync only waits.
+# A sync only waits; without end while a certain file exists.
 SYNC = """
 #include <unistd.h>
-int fdatasync(int file) { (void)file; return usleep(%d); }
+int fdatasync(int file) {
+  (void)file;
+  while (access("%s", F_OK) == 0) usleep(1000);
+  return usleep(%d);
+}
 """
 # A read waits first, while a certain file exists.
 READ = """
@@ -75,8 +79,11 @@ def preloaded(source, folder):
 
 @contextlib.contextmanager
 def slow_syncs(sync_ms):
-    with tempfile.TemporaryDirectory() as folder, preloaded(SYNC % (sync_ms * 1000), folder):
-        yield
+    """Gives the name of a file: no sync ends while it exists."""
+    with tempfile.TemporaryDirectory() as folder:
+        switch = os.path.join(folder, "is_stalled")
+        with preloaded(SYNC % (switch, sync_ms * 1000), folder):
+            yield switch
 
 
 @contextlib.contextmanager

@@ -15,7 +15,7 @@ namespace {
 
 // How long reading waits for the pages of one value to leave.
 constexpr int64_t kPagingWaitMs = 5000;
-// And for the log, each time that it evicts.
+// And for the log, before it looks again whether it still has to evict.
 constexpr int64_t kLogWaitMs = 100;
 
 }  // namespace
@@ -40,7 +40,7 @@ void Spill::evict_down() {
   WriteLog& log = server_.storage()->log();
   while (exceeds_maxmemory()) {
     // An eviction is a write, and waits for the disk as others do.
-    if (log.is_full() && !log.is_failing()) (void)log.drain(kLogWaitMs);
+    if (log.is_full() && !log.is_failing() && !log.drain(kLogWaitMs)) continue;
     if (evictor.make_room()) continue;
     lacks_victims_.store(true);
     return await_room();
