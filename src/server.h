@@ -101,7 +101,8 @@ class Server : public CommandObserver {
   // Whether keys are removed to stay within maxmemory.
   [[nodiscard]] bool evicts() const;
   // As Evictor::make_room(), but a node of a ring evicts only while it may write, and puts
-  // that off during a backlog (peers/backlog.h).
+  // that off during a backlog (peers/backlog.h). A durable node puts it off while it mends its
+  // files, or its log is full.
   [[nodiscard]] bool make_room();
   // For each turn of a loop: continues an eviction that has run out of time. False if none has.
   [[nodiscard]] bool evict_on();

@@ -78,21 +78,21 @@ def preloaded(source, folder):
 
 
 @contextlib.contextmanager
+def switched(source, wait_ms):
+    with tempfile.TemporaryDirectory() as folder:
+        switch = os.path.join(folder, "switch")
+        with preloaded(source % (switch, wait_ms * 1000), folder):
+            yield switch
+
+
 def slow_syncs(sync_ms):
     """Gives the name of a file: no sync ends while it exists."""
-    with tempfile.TemporaryDirectory() as folder:
-        switch = os.path.join(folder, "is_stalled")
-        with preloaded(SYNC % (switch, sync_ms * 1000), folder):
-            yield switch
+    return switched(SYNC, sync_ms)
 
 
-@contextlib.contextmanager
 def slow_reads(read_ms):
     """Gives the name of a file: reads are slow while it exists."""
-    with tempfile.TemporaryDirectory() as folder:
-        switch = os.path.join(folder, "is_slow")
-        with preloaded(READ % (switch, read_ms * 1000), folder):
-            yield switch
+    return switched(READ, read_ms)
 
 
 @contextlib.contextmanager
