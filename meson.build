@@ -12,7 +12,7 @@ project(
     'b_ndebug=false',
     'b_staticpic=false',
     # Many files at a time compile faster, since they share most of their templates. They must
-    # then not define the same names (tests/tidy.py). -Dunity=off compiles each file by itself.
+    # then not define the same names (tests/lint/tidy.py). -Dunity=off compiles each file by itself.
     'unity=on',
     'unity_size=24',
   ],
@@ -36,6 +36,10 @@ if get_option('b_pch') and cpp.get_id() == 'gcc'
     '-Wno-stringop-overflow', '-Wno-stringop-overread', '-Wno-array-bounds',
     language: 'cpp',
   )
+endif
+if get_option('b_pch') and cpp.get_id() == 'clang'
+  # Without the time stamp, ccache can keep what was compiled with a precompiled header.
+  add_project_arguments('-fpch-instantiate-templates', '-Xclang', '-fno-pch-timestamp', language: 'cpp')
 endif
 # Replicas compute the same on every processor. These are the defaults of x86-64.
 if host_machine.cpu_family() != 'x86_64'
@@ -69,6 +73,11 @@ if not get_option('replication')
   add_project_arguments('-DDYNO_NO_REPLICATION', language: 'cpp')
 endif
 root = include_directories('.')
+# The development build compiles each file by itself, so there all targets gain from such a header.
+dev_pch = []
+if get_option('dev')
+  dev_pch = meson.project_source_root() / 'scripts/precompiled/standard.h'
+endif
 # For files that give the same names to the same parts: those of command families and types.
 one_by_one = ['unity=off']
 
@@ -117,6 +126,6 @@ dyno_server = executable(
 )
 
 # Tests are linked without it: nobody measures them. gold links them in a quarter of the time.
-without_lto = cpp.get_supported_link_arguments('-fno-lto', '-fuse-ld=gold')
+without_lto = get_option('dev') ? [] : cpp.get_supported_link_arguments('-fno-lto', '-fuse-ld=gold')
 # Last, since the tests run the programs.
 subdir('tests')

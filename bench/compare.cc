@@ -11,14 +11,14 @@
 #include <optional>
 #include <thread>
 
-#include "bench/control.h"
-#include "bench/duration.h"
-#include "bench/json_writer.h"
+#include "bench/load/control.h"
+#include "bench/load/duration.h"
+#include "bench/load/options.h"
+#include "bench/load/process_meter.h"
+#include "bench/load/server_process.h"
 #include "bench/load_run.h"
-#include "bench/options.h"
-#include "bench/process_meter.h"
-#include "bench/report.h"
-#include "bench/server_process.h"
+#include "bench/report/json_writer.h"
+#include "bench/report/report.h"
 #include "bench/session.h"
 
 namespace dyno::bench {

@@ -8,11 +8,11 @@
 #include <cstdio>
 #include <thread>
 
-#include "bench/clock.h"
-#include "bench/control.h"
-#include "bench/process_meter.h"
-#include "bench/report.h"
-#include "bench/worker.h"
+#include "bench/load/clock.h"
+#include "bench/load/control.h"
+#include "bench/load/process_meter.h"
+#include "bench/load/worker.h"
+#include "bench/report/report.h"
 
 namespace dyno::bench {
 

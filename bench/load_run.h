@@ -11,9 +11,9 @@
 #include <string>
 #include <vector>
 
-#include "bench/plan.h"
-#include "bench/progress.h"
-#include "bench/run_result.h"
+#include "bench/load/plan.h"
+#include "bench/load/progress.h"
+#include "bench/load/run_result.h"
 
 namespace dyno::bench {
 

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "bench/compare.h"
+#include "bench/load/options.h"
 #include "bench/load_run.h"
-#include "bench/options.h"
-#include "bench/report.h"
+#include "bench/report/report.h"
 #include "bench/session.h"
 
 namespace dyno::bench {

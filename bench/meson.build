@@ -1,40 +1,9 @@
-# Sources of bench/: the load tool. Unit tests compile the first ones for themselves.
-dyno_bench_tested_sources = files(
-  'distribution.cc',
-  'duration.cc',
-  'histogram.cc',
-  'process_meter.cc',
-  'reply_parser.cc',
-  'schedule.cc',
-  'value_size.cc',
-)
-dyno_bench_sources = dyno_bench_tested_sources + files(
-  'command_template.cc',
+# Sources of bench/: the load tool.
+dyno_bench_sources = files(
   'compare.cc',
-  'connection.cc',
-  'control.cc',
-  'endpoint.cc',
-  'events.cc',
-  'help.cc',
-  'info_delta.cc',
-  'json_writer.cc',
   'load_run.cc',
   'main.cc',
-  'option_rows.cc',
-  'options.cc',
-  'progress.cc',
-  'read_back.cc',
-  'report_html.cc',
-  'report_json.cc',
-  'report_text.cc',
-  'server_process.cc',
   'session.cc',
-  'svg_chart.cc',
-  'tally.cc',
-  'test_catalog.cc',
-  'tls_stream.cc',
-  'verify.cc',
-  'worker.cc',
-  'worker_clients.cc',
-  'workload.cc',
 )
+subdir('load')
+subdir('report')

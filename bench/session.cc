@@ -7,9 +7,9 @@
 #include <cstdio>
 #include <thread>
 
-#include "bench/clock.h"
-#include "bench/control.h"
-#include "bench/duration.h"
+#include "bench/load/clock.h"
+#include "bench/load/control.h"
+#include "bench/load/duration.h"
 #include "bench/load_run.h"
 
 namespace dyno::bench {

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "bench/options.h"
-#include "bench/run_result.h"
+#include "bench/load/options.h"
+#include "bench/load/run_result.h"
 
 namespace dyno::bench {
 

@@ -1,44 +1,17 @@
 # Sources of engine/.
 rocksdb_dep = dependency('rocksdb')
-engine_sources = files(
-  'access_clock.cc',
-  'blocking.cc',
-  'clock_sweep.cc',
-  'cold_gate.cc',
-  'command.cc',
-  'compactor.cc',
-  'context.cc',
-  'deadline.cc',
-  'entry.cc',
-  'error_counts.cc',
-  'evictor.cc',
-  'executor.cc',
-  'executor_locks.cc',
-  'executor_waiters.cc',
-  'expirer.cc',
-  'key_events.cc',
-  'keyspace.cc',
-  'lost_keys.cc',
-  'memory.cc',
-  'read_sample.cc',
-  'reclaimer.cc',
-  'slot_deadlines.cc',
-  'slot_draw.cc',
-  'slot_lock.cc',
-  'span.cc',
-  'stats.cc',
-  'subcommands.cc',
-  'system_clock.cc',
-  'table.cc',
-  'unreadable_keys.cc',
-  'value.cc',
-)
+engine_sources = files()
+subdir('base')
+subdir('memory')
+subdir('keyspace')
+subdir('execution')
 subdir('types')
 subdir('paging')
-subdir('commands')
-subdir('replica')
 subdir('script')
+subdir('replica')
 subdir('disk')
+subdir('commands')
+subdir('maintenance')
 engine_deps = [protocol_dep, threads_dep, xxhash_dep, rocksdb_dep] + lua_deps
 dyno_families = static_library(
   'dyno_families',

@@ -105,8 +105,8 @@ struct Heartbeat {
   int64_t sent_us = 0;  // The dialer's own clock; the answer returns it unchanged.
   int64_t unix_ms = 0;  // The sender's wall clock.
   uint64_t stamp = 0;   // The sender's hybrid clock.
-  uint8_t state = 0;    // ring/view.h: NodeState
-  // The sender's: see ring/completeness.h.
+  uint8_t state = 0;    // ring/core/view.h: NodeState
+  // The sender's: see ring/repair/completeness.h.
   uint64_t complete = 0;
   uint64_t sound = 0;
   uint64_t horizon = 0;
@@ -119,7 +119,7 @@ struct Heartbeat {
 };
 
 // Extension of the answer to a heartbeat: nodes that the sender has not heard from for long, and
-// those of them that an operator has given up. See ring/absence.h.
+// those of them that an operator has given up. See ring/membership/absence.h.
 inline constexpr uint8_t kMissingTag = 128;
 struct Missing {
   std::vector<uint16_t> nodes;
@@ -128,7 +128,7 @@ struct Missing {
 };
 
 // Extension of the answer to a heartbeat: of which nodes' horizons `horizon` is the largest, unless
-// it is the sender's own. See ring/completeness.h.
+// it is the sender's own. See ring/repair/completeness.h.
 inline constexpr uint8_t kHorizonsTag = 129;
 struct NodeHorizon {
   uint16_t node = 0;
@@ -141,7 +141,7 @@ struct Horizons {
 };
 
 // Extension of the answer to a heartbeat: when the sender's data began from nothing. See
-// ring/completeness.h.
+// ring/repair/completeness.h.
 inline constexpr uint8_t kBirthTag = 132;  // Earlier builds used 131 for something else.
 struct Birth {
   uint64_t stamp = 0;
@@ -149,7 +149,7 @@ struct Birth {
 };
 
 // Extension of a heartbeat and its answer: writes between two stamps that may be left only at a
-// node which is away. See ring/gaps.h.
+// node which is away. See ring/repair/gaps.h.
 inline constexpr uint8_t kGapsTag = 133;
 struct Gap {
   // As `until`: no report of it is outdated. The largest value is an end that is yet to come.
@@ -178,7 +178,7 @@ struct Lineage {
 };
 
 // Extension of the answer to a heartbeat: the sender has all writes of its data center up to this
-// stamp. See ring/leases.h.
+// stamp. See ring/coordinator/leases.h.
 inline constexpr uint8_t kKnownNearTag = 134;
 struct KnownNear {
   uint64_t stamp = UINT64_MAX;  // A node that does not tell is not waited for.
@@ -186,7 +186,7 @@ struct KnownNear {
 };
 
 // Extension of the answer to a heartbeat: a later horizon would make the sender stale. See rule 16
-// of ring/completeness.h.
+// of ring/repair/completeness.h.
 inline constexpr uint8_t kSoundUntilTag = 135;
 struct SoundUntil {
   uint64_t stamp = UINT64_MAX;
@@ -194,7 +194,7 @@ struct SoundUntil {
 };
 
 // Extension of the answer to a heartbeat: the latest changes of the consistency levels that the
-// sender knows. See ring/shared_level.h.
+// sender knows. See ring/core/shared_level.h.
 inline constexpr uint8_t kLevelsTag = 130;
 struct LevelChanges {
   uint64_t read = 0;

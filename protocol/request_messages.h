@@ -100,7 +100,7 @@ struct Had {
   void visit(auto& codec) { codec(places); }
 };
 // Extension of a compare: the dialer is about to write these keys, and asks to reserve their slots
-// for its rack. See ring/reservations.h.
+// for its rack. See ring/coordinator/reservations.h.
 inline constexpr uint8_t kReserveTag = 129;
 struct Reserve {
   int64_t asked_us = 0;  // The dialer's own clock, not 0; the answer returns it unchanged.
@@ -165,8 +165,8 @@ struct Places {
 inline constexpr uint8_t kAwaitTag = 131;
 // Likewise: for each key that differs, the stamp of a flush that the dialer may lack, or 0.
 inline constexpr uint8_t kFlushedTag = 132;
-// Extension of the answer to a dialer that may be stale without knowing it (ring/completeness.h):
-// the answer says nothing of what was removed up to this stamp.
+// Extension of the answer to a dialer that may be stale without knowing it
+// (ring/repair/completeness.h): the answer says nothing of what was removed up to this stamp.
 inline constexpr uint8_t kForgottenTag = 133;
 struct Forgotten {
   uint64_t horizon = 0;

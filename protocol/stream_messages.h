@@ -17,8 +17,8 @@ struct StreamFrame {
 };
 
 // Successive frames of a stream, starting with number `first`. The mark says up to which stamps the
-// stream and its node are complete: see ring/frontier.h. It becomes true once all frames before
-// first + frames.size() are applied.
+// stream and its node are complete: see ring/repair/frontier.h. It becomes true once all frames
+// before first + frames.size() are applied.
 struct Batch {
   uint64_t first = 0;
   std::vector<StreamFrame> frames;
@@ -51,7 +51,7 @@ struct Ack {
   }
 };
 // Extension of an ack: applied frames whose slots another rack had reserved at the acceptor lately.
-// See ring/reservations.h.
+// See ring/coordinator/reservations.h.
 inline constexpr uint8_t kRivalsTag = 128;
 struct Rival {
   uint64_t number = 0;
@@ -70,7 +70,7 @@ struct Unlogged {
   void visit(auto& codec) { codec(is_unlogged); }
 };
 // Extension of an ack: the acceptor has yet to pull keys for frames of the dialer. See
-// ring/lacking_keys.h.
+// ring/coordinator/lacking_keys.h.
 inline constexpr uint8_t kLackingTag = 130;
 struct Lacking {
   uint64_t oldest = UINT64_MAX;  // The first of their stamps.

@@ -7,8 +7,8 @@
 #include <span>
 #include <utility>
 
+#include "ring/core/planted_fault.h"
 #include "ring/lane.h"
-#include "ring/planted_fault.h"
 #include "ring/steward.h"
 
 namespace dyno {

@@ -6,7 +6,7 @@
 
 #include "protocol/check.h"
 #include "protocol/contains.h"
-#include "ring/planted_fault.h"
+#include "ring/core/planted_fault.h"
 
 namespace dyno {
 

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "ring/prehistory.h"
+#include "ring/repair/prehistory.h"
 #include "ring/steward.h"
 
 namespace dyno {

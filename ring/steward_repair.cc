@@ -6,7 +6,7 @@
 #include <map>
 #include <utility>
 
-#include "ring/planted_fault.h"
+#include "ring/core/planted_fault.h"
 #include "ring/steward.h"
 
 namespace dyno {

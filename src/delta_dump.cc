@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/replica/delta.h"
+#include "engine/replica/delta/delta.h"
 
 namespace dyno {
 namespace {

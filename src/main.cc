@@ -15,16 +15,16 @@
 #include <system_error>
 #include <vector>
 
-#include "engine/limits.h"
-#include "engine/span.h"
+#include "engine/base/limits.h"
+#include "engine/memory/span.h"
 #include "protocol/check.h"
 #include "src/acl/acl.h"
 #include "src/commands/command_page.h"
 #include "src/config/config.h"
 #include "src/delta_dump.h"
-#include "src/log.h"
 #include "src/network/open_files.h"
-#include "src/server.h"
+#include "src/server/server.h"
+#include "src/stats/log.h"
 
 namespace {
 

@@ -14,7 +14,7 @@
 #include <cstring>
 #include <vector>
 
-#include "engine/command.h"
+#include "engine/execution/command.h"
 #include "engine/types/string.h"
 #include "protocol/words.h"
 

@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "engine/context.h"
+#include "engine/execution/context.h"
 
 namespace dyno {
 

@@ -6,7 +6,7 @@
 
 #include <cstddef>
 
-#include "engine/command.h"
+#include "engine/execution/command.h"
 #include "engine/types/reach.h"
 
 namespace dyno {

@@ -6,10 +6,10 @@
 // Concurrent writes on replicas: the later deadline command wins, independently of the value.
 #include <algorithm>
 
-#include "engine/command.h"
-#include "engine/context.h"
-#include "engine/deadline.h"
-#include "engine/stats.h"
+#include "engine/base/stats.h"
+#include "engine/execution/command.h"
+#include "engine/execution/context.h"
+#include "engine/execution/deadline.h"
 #include "protocol/words.h"
 
 namespace dyno {

@@ -5,12 +5,12 @@
 #include <optional>
 #include <string>
 
-#include "engine/command.h"
 #include "engine/commands/function_dump.h"
-#include "engine/context.h"
-#include "engine/executor.h"
+#include "engine/execution/command.h"
+#include "engine/execution/context.h"
+#include "engine/execution/executor.h"
+#include "engine/execution/subcommands.h"
 #include "engine/script/shebang.h"
-#include "engine/subcommands.h"
 #include "protocol/glob.h"
 #include "protocol/words.h"
 

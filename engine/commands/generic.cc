@@ -9,12 +9,12 @@
 #include <climits>
 #include <cstring>
 
-#include "engine/access_clock.h"
-#include "engine/command.h"
-#include "engine/context.h"
+#include "engine/base/stats.h"
+#include "engine/execution/command.h"
+#include "engine/execution/context.h"
+#include "engine/keyspace/access_clock.h"
+#include "engine/keyspace/value.h"
 #include "engine/paging/pager.h"
-#include "engine/stats.h"
-#include "engine/value.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
 

@@ -20,10 +20,10 @@
 #include <string>
 #include <vector>
 
-#include "engine/command.h"
 #include "engine/commands/geo_arguments.h"
 #include "engine/commands/geohash.h"
 #include "engine/commands/partial_sort.h"
+#include "engine/execution/command.h"
 #include "engine/types/zset.h"
 #include "protocol/words.h"
 

@@ -3,7 +3,7 @@
 
 #include <cstdio>
 
-#include "engine/errors.h"
+#include "engine/base/errors.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
 

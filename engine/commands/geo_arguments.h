@@ -14,7 +14,7 @@
 #include <string_view>
 
 #include "engine/commands/geohash.h"
-#include "engine/session.h"
+#include "engine/execution/session.h"
 
 namespace dyno {
 

@@ -7,9 +7,9 @@
 #include <unordered_set>
 #include <vector>
 
-#include "engine/command.h"
+#include "engine/base/errors.h"
 #include "engine/commands/item_reply.h"
-#include "engine/errors.h"
+#include "engine/execution/command.h"
 #include "engine/paging/draws.h"
 #include "engine/types/element_scan.h"
 #include "engine/types/field_search.h"

@@ -4,9 +4,9 @@
 // count, and replies with one integer per field.
 #include <string>
 
-#include "engine/command.h"
-#include "engine/errors.h"
-#include "engine/key_events.h"
+#include "engine/base/errors.h"
+#include "engine/execution/command.h"
+#include "engine/execution/key_events.h"
 #include "engine/types/hash.h"
 #include "protocol/number.h"
 #include "protocol/words.h"

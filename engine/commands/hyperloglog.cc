@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/command.h"
+#include "engine/execution/command.h"
 #include "engine/types/raised_registers.h"
 #include "engine/types/sketch.h"
 #include "engine/types/string.h"

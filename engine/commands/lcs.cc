@@ -7,7 +7,7 @@
 #include <cstdlib>
 #include <memory>
 
-#include "engine/command.h"
+#include "engine/execution/command.h"
 #include "engine/types/string.h"
 #include "protocol/words.h"
 

@@ -3,9 +3,9 @@
 // List commands that wait for an element. Each first tries what its non-blocking form does. If all
 // keys are empty, it queues the client. A later push to one of the keys runs the serve_* function
 // under the push's locks, in the order in which clients arrived (blocking.h).
-#include "engine/blocking.h"
-#include "engine/command.h"
 #include "engine/commands/list_commands.h"
+#include "engine/execution/blocking.h"
+#include "engine/execution/command.h"
 #include "protocol/check.h"
 
 namespace dyno {

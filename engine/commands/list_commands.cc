@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <string>
 
-#include "engine/command.h"
+#include "engine/execution/command.h"
 #include "engine/types/rank_range.h"
 #include "protocol/number.h"
 #include "protocol/words.h"

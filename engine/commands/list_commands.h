@@ -7,7 +7,7 @@
 #include <optional>
 #include <string_view>
 
-#include "engine/context.h"
+#include "engine/execution/context.h"
 #include "engine/types/list.h"
 
 namespace dyno {

@@ -1,6 +1,7 @@
 engine_command_sources = files(
   'bitfield.cc',
   'bitmap.cc',
+  'cold_gate.cc',
   'command_reach.cc',
   'expiry.cc',
   'function_commands.cc',

@@ -13,12 +13,12 @@
 #include <optional>
 #include <vector>
 
-#include "engine/blocking.h"
-#include "engine/command.h"
-#include "engine/context.h"
-#include "engine/reclaimer.h"
-#include "engine/slot_draw.h"
-#include "engine/stats.h"
+#include "engine/base/stats.h"
+#include "engine/execution/blocking.h"
+#include "engine/execution/command.h"
+#include "engine/execution/context.h"
+#include "engine/keyspace/reclaimer.h"
+#include "engine/keyspace/slot_draw.h"
 #include "engine/types/scan_cursor.h"
 #include "protocol/glob.h"
 #include "protocol/number.h"

@@ -12,13 +12,13 @@
 #include <utility>
 #include <vector>
 
-#include "engine/command.h"
-#include "engine/context.h"
-#include "engine/executor.h"
-#include "engine/permissions.h"
+#include "engine/base/stats.h"
+#include "engine/execution/command.h"
+#include "engine/execution/context.h"
+#include "engine/execution/executor.h"
+#include "engine/execution/permissions.h"
 #include "engine/script/lua_interpreter.h"
 #include "engine/script/shebang.h"
-#include "engine/stats.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
 

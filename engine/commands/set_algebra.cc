@@ -11,13 +11,13 @@
 #include <optional>
 #include <vector>
 
+#include "engine/base/errors.h"
 #include "engine/commands/item_reply.h"
 #include "engine/commands/set_source.h"
-#include "engine/errors.h"
+#include "engine/keyspace/value.h"
 #include "engine/types/packed_index.h"
 #include "engine/types/reach.h"
 #include "engine/types/set.h"
-#include "engine/value.h"
 #include "protocol/contains.h"
 #include "protocol/number.h"
 #include "protocol/words.h"

@@ -5,14 +5,14 @@
 #include <optional>
 #include <unordered_set>
 
-#include "engine/command.h"
+#include "engine/base/errors.h"
 #include "engine/commands/item_reply.h"
 #include "engine/commands/set_algebra.h"
-#include "engine/errors.h"
+#include "engine/execution/command.h"
+#include "engine/keyspace/value.h"
 #include "engine/paging/draws.h"
 #include "engine/types/element_scan.h"
 #include "engine/types/set.h"
-#include "engine/value.h"
 #include "protocol/number.h"
 
 namespace dyno {

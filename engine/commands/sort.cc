@@ -17,16 +17,16 @@
 #include <string>
 #include <vector>
 
-#include "engine/command.h"
-#include "engine/context.h"
-#include "engine/executor.h"
-#include "engine/permissions.h"
+#include "engine/execution/command.h"
+#include "engine/execution/context.h"
+#include "engine/execution/executor.h"
+#include "engine/execution/permissions.h"
+#include "engine/keyspace/value.h"
 #include "engine/types/hash.h"
 #include "engine/types/list.h"
 #include "engine/types/set.h"
 #include "engine/types/string.h"
 #include "engine/types/zset.h"
-#include "engine/value.h"
 #include "protocol/check.h"
 #include "protocol/words.h"
 

@@ -5,10 +5,10 @@
 #include <climits>
 #include <cmath>
 
-#include "engine/command.h"
-#include "engine/deadline.h"
+#include "engine/execution/command.h"
+#include "engine/execution/deadline.h"
+#include "engine/keyspace/value.h"
 #include "engine/types/string.h"
-#include "engine/value.h"
 #include "protocol/extended.h"
 #include "protocol/words.h"
 

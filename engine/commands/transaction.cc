@@ -3,9 +3,9 @@
 // Transactions: MULTI queues the commands that follow, EXEC runs the queue under the locks of all
 // its keys, and WATCH makes EXEC fail if another client has changed a key. The executor keeps the
 // queue, takes the locks and marks watchers; this file has the commands.
-#include "engine/command.h"
-#include "engine/context.h"
-#include "engine/executor.h"
+#include "engine/execution/command.h"
+#include "engine/execution/context.h"
+#include "engine/execution/executor.h"
 
 namespace dyno {
 namespace {

@@ -13,9 +13,9 @@
 #include <unordered_set>
 #include <vector>
 
-#include "engine/command.h"
 #include "engine/commands/set_source.h"
-#include "engine/name_hash.h"
+#include "engine/execution/command.h"
+#include "engine/keyspace/name_hash.h"
 #include "engine/types/zset.h"
 #include "protocol/words.h"
 

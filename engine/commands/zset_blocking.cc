@@ -2,9 +2,9 @@
 //
 // Sorted sets as priority queues: pops from either end, including those that wait until there is
 // something to pop.
-#include "engine/blocking.h"
+#include "engine/execution/blocking.h"
 
-#include "engine/command.h"
+#include "engine/execution/command.h"
 #include "engine/types/zset.h"
 #include "protocol/words.h"
 

@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "engine/session.h"
+#include "engine/execution/session.h"
 #include "engine/types/rank_range.h"
 #include "engine/types/zset.h"
 

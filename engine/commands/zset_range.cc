@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Commands that return, store, count or remove ranges of sorted sets (zset_query.h).
-#include "engine/command.h"
 #include "engine/commands/zset_query.h"
+#include "engine/execution/command.h"
 #include "engine/types/zset.h"
 
 namespace dyno {

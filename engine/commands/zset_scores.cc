@@ -9,7 +9,7 @@
 #include <unordered_set>
 #include <vector>
 
-#include "engine/command.h"
+#include "engine/execution/command.h"
 #include "engine/paging/draws.h"
 #include "engine/types/element_scan.h"
 #include "engine/types/zset.h"

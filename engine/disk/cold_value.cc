@@ -4,11 +4,11 @@
 #include <cstring>
 #include <optional>
 
+#include "engine/keyspace/value.h"
 #include "engine/types/dump.h"
 #include "engine/types/hash.h"
 #include "engine/types/rdb_load.h"
 #include "engine/types/rdb_save.h"
-#include "engine/value.h"
 
 namespace dyno {
 namespace {

@@ -17,9 +17,9 @@
 #include <string>
 #include <string_view>
 
-#include "engine/context.h"
-#include "engine/replica/slot_digest.h"
-#include "engine/value.h"
+#include "engine/execution/context.h"
+#include "engine/keyspace/value.h"
+#include "engine/replica/record/slot_digest.h"
 
 namespace dyno {
 

@@ -5,7 +5,7 @@
 #include <mutex>
 #include <vector>
 
-#include "engine/replica/delta_fold.h"
+#include "engine/replica/delta/delta_fold.h"
 #include "protocol/check.h"
 
 namespace dyno {

@@ -21,8 +21,8 @@
 #include <string>
 #include <string_view>
 
-#include "engine/replica/flush_map.h"
-#include "engine/replica/stamp.h"
+#include "engine/replica/delta/flush_map.h"
+#include "engine/replica/delta/stamp.h"
 #include "protocol/token.h"
 
 namespace dyno {

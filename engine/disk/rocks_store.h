@@ -35,7 +35,7 @@
 #include "engine/disk/rocks_data_file.h"
 #include "engine/disk/store_failure.h"
 #include "engine/disk/store_folder.h"
-#include "engine/replica/stamp.h"
+#include "engine/replica/delta/stamp.h"
 #include "protocol/token.h"
 
 namespace rocksdb {

@@ -4,12 +4,12 @@
 #include <mutex>
 #include <string>
 
-#include "engine/live_key.h"
-#include "engine/reclaimer.h"
+#include "engine/base/uncounted.h"
+#include "engine/execution/live_key.h"
+#include "engine/keyspace/reclaimer.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/key_merge.h"
 #include "engine/replica/merge.h"
-#include "engine/uncounted.h"
 
 namespace dyno {
 namespace {

@@ -13,9 +13,9 @@
 #include <functional>
 #include <string_view>
 
-#include "engine/context.h"
 #include "engine/disk/cold_value.h"
-#include "engine/replica/delta.h"
+#include "engine/execution/context.h"
+#include "engine/replica/delta/delta.h"
 #include "engine/replica/replica.h"
 
 namespace dyno {

@@ -12,8 +12,8 @@
 #include <string>
 #include <string_view>
 
-#include "engine/context.h"
 #include "engine/disk/cold_value.h"
+#include "engine/execution/context.h"
 
 namespace dyno {
 

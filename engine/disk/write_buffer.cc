@@ -5,8 +5,8 @@
 #include <optional>
 #include <utility>
 
-#include "engine/name_hash.h"
-#include "engine/prefetch.h"
+#include "engine/base/prefetch.h"
+#include "engine/keyspace/name_hash.h"
 
 namespace dyno {
 namespace {

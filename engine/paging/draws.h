@@ -16,7 +16,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/context.h"
+#include "engine/execution/context.h"
 #include "engine/types/reach.h"
 
 namespace dyno {

@@ -17,8 +17,8 @@
 #include <string>
 #include <string_view>
 
-#include "engine/entry.h"
-#include "engine/limits.h"
+#include "engine/base/limits.h"
+#include "engine/keyspace/entry.h"
 #include "engine/types/pages.h"
 
 namespace dyno {

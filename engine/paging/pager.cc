@@ -4,14 +4,14 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/access_clock.h"
-#include "engine/evictor.h"
-#include "engine/executor.h"
-#include "engine/live_key.h"
+#include "engine/base/system_clock.h"
+#include "engine/execution/executor.h"
+#include "engine/execution/live_key.h"
+#include "engine/keyspace/access_clock.h"
+#include "engine/keyspace/value.h"
+#include "engine/maintenance/evictor.h"
 #include "engine/paging/paged_value.h"
-#include "engine/system_clock.h"
 #include "engine/types/list_nodes.h"
-#include "engine/value.h"
 #include "protocol/check.h"
 
 namespace dyno {

@@ -29,10 +29,10 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/context.h"
+#include "engine/execution/context.h"
+#include "engine/keyspace/slot_lock.h"
 #include "engine/paging/page_disk.h"
 #include "engine/paging/page_elements.h"
-#include "engine/slot_lock.h"
 #include "engine/types/reach.h"
 
 namespace dyno {

@@ -6,12 +6,12 @@
 #include <thread>
 #include <utility>
 
-#include "engine/evictor.h"
+#include "engine/base/system_clock.h"
+#include "engine/keyspace/value.h"
+#include "engine/maintenance/evictor.h"
 #include "engine/paging/paged_value.h"
 #include "engine/paging/pager.h"
-#include "engine/system_clock.h"
 #include "engine/types/hash.h"
-#include "engine/value.h"
 
 namespace dyno {
 namespace {

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/replica/delta_kinds.h"
+#include "engine/replica/delta/delta_kinds.h"
 #include "engine/replica/key_merge.h"
 #include "engine/types/hash.h"
 #include "engine/types/zset.h"

@@ -11,9 +11,9 @@
 #include <utility>
 #include <vector>
 
-#include "engine/replica/element_stamps.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/log_rewrites.h"
+#include "engine/replica/record/element_stamps.h"
 #include "engine/replica/replica_sketch.h"
 
 namespace dyno {

@@ -9,9 +9,9 @@
 #include <string>
 #include <utility>
 
-#include "engine/replica/element_stamps.h"
-#include "engine/replica/gone_items.h"
 #include "engine/replica/key_state.h"
+#include "engine/replica/record/element_stamps.h"
+#include "engine/replica/record/gone_items.h"
 
 namespace dyno {
 

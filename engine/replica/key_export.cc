@@ -6,12 +6,12 @@
 #include <optional>
 #include <utility>
 
+#include "engine/keyspace/value.h"
 #include "engine/replica/key_facts.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/plain_string.h"
 #include "engine/replica/tombstone_digest.h"
 #include "engine/types/sketch.h"
-#include "engine/value.h"
 #include "protocol/peer_message.h"
 
 namespace dyno {

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/replica/delta.h"
+#include "engine/replica/delta/delta.h"
 #include "engine/replica/replica.h"
 
 namespace dyno {

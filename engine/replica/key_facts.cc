@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "engine/paging/page_elements.h"
-#include "engine/replica/delta_kinds.h"
+#include "engine/replica/delta/delta_kinds.h"
 #include "engine/replica/replica_sketch.h"
 #include "engine/types/list.h"
 #include "engine/types/set.h"

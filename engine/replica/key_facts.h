@@ -19,13 +19,13 @@
 #include <string>
 #include <string_view>
 
-#include "engine/live_key.h"
-#include "engine/replica/delta.h"
+#include "engine/execution/live_key.h"
+#include "engine/keyspace/value.h"
+#include "engine/replica/delta/delta.h"
 #include "engine/replica/key_history.h"
 #include "engine/replica/key_state.h"
 #include "engine/types/hash.h"
 #include "engine/types/reach.h"
-#include "engine/value.h"
 
 namespace dyno {
 

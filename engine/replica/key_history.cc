@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "engine/replica/delta_kinds.h"
+#include "engine/replica/delta/delta_kinds.h"
 #include "protocol/contains.h"
 
 namespace dyno {

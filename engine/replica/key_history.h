@@ -28,10 +28,10 @@
 #include <utility>
 #include <vector>
 
-#include "engine/limits.h"
-#include "engine/name_hash.h"
-#include "engine/replica/delta.h"
-#include "engine/replica/slot_digest.h"
+#include "engine/base/limits.h"
+#include "engine/keyspace/name_hash.h"
+#include "engine/replica/delta/delta.h"
+#include "engine/replica/record/slot_digest.h"
 #include "protocol/history_place.h"
 
 namespace dyno {

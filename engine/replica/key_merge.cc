@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <bit>
 
-#include "engine/replica/gone_items.h"
+#include "engine/base/stats.h"
+#include "engine/replica/delta/type_claims.h"
+#include "engine/replica/record/gone_items.h"
 #include "engine/replica/replica_sketch.h"
-#include "engine/replica/type_claims.h"
-#include "engine/stats.h"
 #include "engine/types/hash.h"
 #include "engine/types/list.h"
 #include "engine/types/set.h"

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/live_key.h"
+#include "engine/execution/live_key.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/merge.h"
 #include "engine/replica/replica_sketch.h"

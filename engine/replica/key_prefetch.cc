@@ -5,9 +5,9 @@
 #include <mutex>
 #include <utility>
 
-#include "engine/memory.h"
-#include "engine/prefetch.h"
-#include "engine/replica/delta_kinds.h"
+#include "engine/base/prefetch.h"
+#include "engine/memory/memory.h"
+#include "engine/replica/delta/delta_kinds.h"
 #include "engine/replica/key_state.h"
 #include "engine/types/element_prefetch.h"
 

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "engine/replica/element_stamps.h"
-#include "engine/replica/inline_counter.h"
+#include "engine/replica/record/element_stamps.h"
+#include "engine/replica/record/inline_counter.h"
 #include "engine/replica/tombstone_digest.h"
 #include "protocol/check.h"
 

@@ -15,8 +15,8 @@
 #include <optional>
 #include <string_view>
 
-#include "engine/replica/delta.h"
-#include "engine/replica/key_record.h"
+#include "engine/replica/delta/delta.h"
+#include "engine/replica/record/key_record.h"
 #include "engine/replica/replica.h"
 
 namespace dyno {

@@ -6,13 +6,13 @@
 #include <utility>
 #include <vector>
 
-#include "engine/live_key.h"
-#include "engine/replica/element_stamps.h"
+#include "engine/execution/live_key.h"
+#include "engine/keyspace/value.h"
 #include "engine/replica/key_state.h"
+#include "engine/replica/record/element_stamps.h"
 #include "engine/replica/replica_sketch.h"
 #include "engine/types/element_walk.h"
 #include "engine/types/string.h"
-#include "engine/value.h"
 #include "protocol/check.h"
 
 namespace dyno {

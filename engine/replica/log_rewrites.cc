@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/bit_mix.h"
-#include "engine/value.h"
+#include "engine/base/bit_mix.h"
+#include "engine/keyspace/value.h"
 
 namespace dyno {
 namespace {

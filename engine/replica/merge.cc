@@ -8,13 +8,13 @@
 #include <tuple>
 #include <utility>
 
+#include "engine/replica/delta/type_claims.h"
 #include "engine/replica/key_merge.h"
 #include "engine/replica/log_rewrites.h"
 #include "engine/replica/missing_values.h"
 #include "engine/replica/plain_counter.h"
 #include "engine/replica/plain_string.h"
-#include "engine/replica/shared_counter.h"
-#include "engine/replica/type_claims.h"
+#include "engine/replica/record/shared_counter.h"
 
 namespace dyno {
 namespace {

@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/replica/delta.h"
+#include "engine/replica/delta/delta.h"
 #include "engine/replica/replica.h"
 
 namespace dyno {

@@ -5,12 +5,12 @@
 #include <mutex>
 #include <optional>
 
-#include "engine/blocking.h"
-#include "engine/cold_keys.h"
+#include "engine/execution/blocking.h"
+#include "engine/keyspace/cold_keys.h"
 #include "engine/paging/pager.h"
-#include "engine/replica/gone_items.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/key_state.h"
+#include "engine/replica/record/gone_items.h"
 
 namespace dyno {
 namespace {

@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/replica/delta.h"
+#include "engine/replica/delta/delta.h"
 #include "engine/replica/merge.h"
 #include "engine/replica/replica.h"
 

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "engine/live_key.h"
-#include "engine/replica/frame_cut.h"
+#include "engine/execution/live_key.h"
+#include "engine/replica/delta/frame_cut.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/origin_write.h"
 #include "engine/replica/plain_counter.h"

@@ -18,7 +18,7 @@
 
 #include <string_view>
 
-#include "engine/effect.h"
+#include "engine/keyspace/effect.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/replica.h"
 

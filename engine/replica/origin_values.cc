@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
-#include "engine/executor.h"
-#include "engine/live_key.h"
+#include "engine/execution/executor.h"
+#include "engine/execution/live_key.h"
 #include "engine/replica/origin_write.h"
 #include "engine/replica/replica_sketch.h"
 #include "engine/types/hash.h"

@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/live_key.h"
-#include "engine/replica/counter_bytes.h"
-#include "engine/replica/inline_counter.h"
+#include "engine/execution/live_key.h"
+#include "engine/replica/record/counter_bytes.h"
+#include "engine/replica/record/inline_counter.h"
 #include "engine/types/string.h"
 #include "protocol/number.h"
 

@@ -2,8 +2,8 @@
 //
 // A shortcut for the most common increments: a whole number is added to a new key, or to a string
 // that is a counter already and that no write has replaced lately. The result is exactly what
-// KeyState (key_state.h) would leave, at a fraction of the cost; tests/plain_string_test.cc
-// compares the two.
+// KeyState (key_state.h) would leave, at a fraction of the cost;
+// tests/unit/engine/replica/plain_string_test.cc compares the two.
 //
 // REQUIRES: the slot is locked, and no KeyState of the key is open. One at a time in a thread.
 #pragma once
@@ -12,7 +12,7 @@
 #include <string>
 #include <string_view>
 
-#include "engine/replica/delta.h"
+#include "engine/replica/delta/delta.h"
 #include "engine/replica/replica.h"
 
 namespace dyno {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "engine/live_key.h"
+#include "engine/execution/live_key.h"
 #include "engine/types/string.h"
 
 namespace dyno {

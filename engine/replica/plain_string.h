@@ -3,7 +3,7 @@
 // The replicated state of the most common key: a string that SET wrote as a whole, perhaps with a
 // deadline. It is one stamp (inline_record.h), so SET over such a key, or of a new one, needs no
 // record. The result is exactly what KeyState (key_state.h) would leave, at a fraction of the cost;
-// tests/plain_string_test.cc compares the two.
+// tests/unit/engine/replica/plain_string_test.cc compares the two.
 //
 // REQUIRES: the slot is locked, and no KeyState of the key is open.
 #pragma once
@@ -11,7 +11,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "engine/replica/delta.h"
+#include "engine/replica/delta/delta.h"
 #include "engine/replica/replica.h"
 
 namespace dyno {

@@ -8,14 +8,14 @@
 #include <utility>
 #include <vector>
 
-#include "engine/live_key.h"
-#include "engine/replica/frame_cut.h"
-#include "engine/replica/inline_counter.h"
+#include "engine/execution/live_key.h"
+#include "engine/keyspace/value.h"
+#include "engine/replica/delta/frame_cut.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/merge.h"
+#include "engine/replica/record/inline_counter.h"
 #include "engine/types/element_walk.h"
-#include "engine/value.h"
 
 namespace dyno {
 namespace {
@@ -123,7 +123,7 @@ void Replica::read_inline(const InlineRecord& row, int db, std::string_view name
 Actor Replica::actor_for(const SharedCounter* counter, Stamp stamp) const {
   if (!has_lease(stamp)) return actor();
   const Actor rack = rack_actor_.load();
-  // A total of its own stays anyway. For the rest, see rule 5 of ring/actor_lease.h.
+  // A total of its own stays anyway. For the rest, see rule 5 of ring/membership/actor_lease.h.
   const bool is_own =
       counter != nullptr && (counter->has_total(actor()) || counter->is_observed(rack));
   return is_own ? actor() : rack;

@@ -20,15 +20,15 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/bit_mix.h"
-#include "engine/executor.h"
-#include "engine/keyspace.h"
-#include "engine/replica/actor_numbers.h"
-#include "engine/replica/flush_map.h"
+#include "engine/base/bit_mix.h"
+#include "engine/base/slot_array.h"
+#include "engine/execution/executor.h"
+#include "engine/keyspace/keyspace.h"
+#include "engine/replica/delta/flush_map.h"
+#include "engine/replica/delta/stamp.h"
+#include "engine/replica/record/actor_numbers.h"
+#include "engine/replica/record/slot_digest.h"
 #include "engine/replica/replica_slot.h"
-#include "engine/replica/slot_digest.h"
-#include "engine/replica/stamp.h"
-#include "engine/slot_array.h"
 
 namespace dyno {
 
@@ -224,14 +224,14 @@ class Replica {
   // tenths of a second, and it starts later than that. It never counts as its rack again.
   void become_new_actor();
   // Up to this stamp no other process counts as the rack's actor for data of this birth, and this
-  // one has all its totals (ring/actor_lease.h).
+  // one has all its totals (ring/membership/actor_lease.h).
   void lease_actor(Stamp born, Stamp until);
   // Tells the node's directory from others that it has had. Before any lease.
   void set_directory(uint64_t number) { directory_ = number; }
   // As collect(), for a key that was just read from disk: until then its value cannot leave memory.
   // Returns true if it has logged facts, without which the disk would give another value back.
   // With replicas, removals stay: those that are still on disk may have come after the horizon had
-  // passed them (rule 8 of ring/frontier.h).
+  // passed them (rule 8 of ring/repair/frontier.h).
   [[nodiscard]] bool collect_loaded(SlotIndex index, int db, std::string_view name, Stamp horizon,
                                     int64_t unix_ms);
   // Drops the replicated state of the slot's keys, which are already gone. The slot is locked.

@@ -20,14 +20,14 @@
 #include <utility>
 #include <vector>
 
-#include "engine/memory.h"
-#include "engine/replica/brief_record.h"
-#include "engine/replica/inline_record.h"
+#include "engine/memory/memory.h"
+#include "engine/memory/span.h"
 #include "engine/replica/key_history.h"
-#include "engine/replica/key_record.h"
-#include "engine/replica/slot_digest.h"
-#include "engine/replica/stamp_map.h"
-#include "engine/span.h"
+#include "engine/replica/record/brief_record.h"
+#include "engine/replica/record/inline_record.h"
+#include "engine/replica/record/key_record.h"
+#include "engine/replica/record/slot_digest.h"
+#include "engine/replica/record/stamp_map.h"
 #include "protocol/token.h"
 
 namespace dyno {

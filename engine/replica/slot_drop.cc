@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <vector>
 
-#include "engine/replica/delta.h"
-#include "engine/replica/frame_cut.h"
+#include "engine/replica/delta/delta.h"
+#include "engine/replica/delta/frame_cut.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/missing_values.h"
 #include "protocol/check.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/replica/tombstone_digest.h"
 
-#include "engine/replica/gone_items.h"
+#include "engine/replica/record/gone_items.h"
 
 namespace dyno {
 namespace {

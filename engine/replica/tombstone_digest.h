@@ -6,8 +6,8 @@
 
 #include <string_view>
 
-#include "engine/replica/key_record.h"
-#include "engine/replica/slot_digest.h"
+#include "engine/replica/record/key_record.h"
+#include "engine/replica/record/slot_digest.h"
 
 namespace dyno {
 

@@ -8,7 +8,7 @@
 #include <cstdlib>
 #include <utility>
 
-#include "engine/keyspace.h"
+#include "engine/keyspace/keyspace.h"
 #include "engine/script/lua_values.h"
 #include "engine/script/sha1.h"
 #include "engine/script/shebang.h"

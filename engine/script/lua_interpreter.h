@@ -16,11 +16,11 @@
 #include <unordered_map>
 #include <vector>
 
+#include "engine/execution/session.h"
 #include "engine/script/function_registry.h"
 #include "engine/script/lua_sandbox.h"
 #include "engine/script/script_library.h"
 #include "engine/script/script_run.h"
-#include "engine/session.h"
 #include "protocol/byte_buffer.h"
 #include "protocol/resp_reply.h"
 

@@ -7,10 +7,10 @@
 #include <optional>
 #include <utility>
 
+#include "engine/base/system_clock.h"
 #include "engine/script/lua_interpreter.h"
 #include "engine/script/lua_values.h"
 #include "engine/script/shebang.h"
-#include "engine/system_clock.h"
 #include "protocol/number.h"
 
 namespace dyno {

@@ -16,7 +16,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/session.h"
+#include "engine/execution/session.h"
 
 namespace dyno {
 

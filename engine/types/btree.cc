@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "engine/memory.h"
+#include "engine/memory/memory.h"
 #include "protocol/check.h"
 
 namespace dyno {

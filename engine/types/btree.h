@@ -25,8 +25,8 @@
 #include <cstdint>
 #include <string_view>
 
-#include "engine/entry.h"
-#include "engine/prefetch.h"
+#include "engine/base/prefetch.h"
+#include "engine/keyspace/entry.h"
 
 namespace dyno {
 

@@ -11,7 +11,7 @@
 #include <cstring>
 #include <utility>
 
-#include "engine/memory.h"
+#include "engine/memory/memory.h"
 
 namespace dyno {
 

@@ -11,9 +11,9 @@
 #include <cstring>
 #include <string>
 
-#include "engine/access_clock.h"
-#include "engine/command.h"
-#include "engine/context.h"
+#include "engine/execution/command.h"
+#include "engine/execution/context.h"
+#include "engine/keyspace/access_clock.h"
 #include "engine/types/crc64.h"
 #include "engine/types/field_search.h"
 #include "engine/types/hash.h"

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "engine/context.h"
+#include "engine/execution/context.h"
 #include "engine/types/rdb_load.h"
 
 namespace dyno {

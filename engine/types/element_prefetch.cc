@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "engine/keyspace.h"
+#include "engine/keyspace/keyspace.h"
 #include "engine/types/hash_fields.h"
 #include "engine/types/set_members.h"
 #include "engine/types/zset.h"

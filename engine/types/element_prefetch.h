@@ -8,7 +8,7 @@
 #include <span>
 #include <string_view>
 
-#include "engine/entry.h"
+#include "engine/keyspace/entry.h"
 
 namespace dyno {
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "engine/context.h"
+#include "engine/execution/context.h"
 #include "engine/types/element_cursor.h"
 #include "engine/types/scan_cursor.h"
 #include "protocol/glob.h"

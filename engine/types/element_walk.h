@@ -5,7 +5,7 @@
 
 #include <string_view>
 
-#include "engine/context.h"
+#include "engine/execution/context.h"
 #include "engine/types/hash.h"
 #include "engine/types/set.h"
 #include "engine/types/zset.h"

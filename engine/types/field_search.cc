@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/types/field_search.h"
 
-#include "engine/keyspace.h"
+#include "engine/keyspace/keyspace.h"
 
 namespace dyno {
 

@@ -11,10 +11,10 @@
 #include <new>
 #include <string>
 
-#include "engine/stats.h"
+#include "engine/base/stats.h"
+#include "engine/keyspace/value.h"
 #include "engine/types/field_search.h"
 #include "engine/types/pages.h"
-#include "engine/value.h"
 
 namespace dyno {
 namespace {

@@ -22,11 +22,11 @@
 #include <optional>
 #include <string_view>
 
-#include "engine/entry.h"
-#include "engine/keyspace.h"
-#include "engine/limits.h"
-#include "engine/session.h"
-#include "engine/table.h"
+#include "engine/base/limits.h"
+#include "engine/execution/session.h"
+#include "engine/keyspace/entry.h"
+#include "engine/keyspace/keyspace.h"
+#include "engine/keyspace/table.h"
 #include "engine/types/deadline_heap.h"
 #include "engine/types/packed.h"
 

@@ -20,10 +20,10 @@
 #include <array>
 #include <cstring>
 
-#include "engine/reclaimer.h"
+#include "engine/keyspace/reclaimer.h"
+#include "engine/keyspace/value.h"
 #include "engine/types/listpack_size.h"
 #include "engine/types/pages.h"
-#include "engine/value.h"
 #include "protocol/check.h"
 
 namespace dyno {

@@ -7,8 +7,8 @@
 #include <cstdint>
 #include <string_view>
 
-#include "engine/context.h"
-#include "engine/session.h"
+#include "engine/execution/context.h"
+#include "engine/execution/session.h"
 #include "engine/types/list_nodes.h"
 #include "engine/types/packed.h"
 

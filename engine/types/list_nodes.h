@@ -21,7 +21,7 @@
 #include <cstring>
 #include <string>
 
-#include "engine/memory.h"
+#include "engine/memory/memory.h"
 #include "engine/types/packed.h"
 
 namespace dyno {

@@ -6,8 +6,8 @@
 #include <cmath>
 #include <iterator>
 
-#include "engine/prefetch.h"
-#include "engine/short_word.h"
+#include "engine/base/prefetch.h"
+#include "engine/base/short_word.h"
 #include "protocol/check.h"
 
 namespace dyno::packed {

@@ -5,7 +5,7 @@
 
 #include <cstring>
 
-#include "engine/entry.h"
+#include "engine/keyspace/entry.h"
 #include "engine/types/packed.h"
 
 namespace dyno::packed {

@@ -9,7 +9,7 @@
 #include <cstring>
 #include <vector>
 
-#include "engine/bit_mix.h"
+#include "engine/base/bit_mix.h"
 #include "engine/types/packed.h"
 
 namespace dyno {

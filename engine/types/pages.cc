@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "engine/keyspace.h"
+#include "engine/keyspace/keyspace.h"
 #include "protocol/check.h"
 
 namespace dyno {

@@ -8,7 +8,7 @@
 #include <cstring>
 #include <unordered_set>
 
-#include "engine/name_hash.h"
+#include "engine/keyspace/name_hash.h"
 #include "engine/types/lzf.h"
 #include "engine/types/rdb_blob.h"
 #include "protocol/number.h"

@@ -32,7 +32,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/entry.h"
+#include "engine/keyspace/entry.h"
 
 namespace dyno {
 

@@ -3,11 +3,11 @@
 
 #include <algorithm>
 
+#include "engine/keyspace/value.h"
 #include "engine/types/hash_fields.h"
 #include "engine/types/list_nodes.h"
 #include "engine/types/paged_zset.h"
 #include "engine/types/set_members.h"
-#include "engine/value.h"
 #include "protocol/check.h"
 
 namespace dyno {

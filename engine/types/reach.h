@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/entry.h"
+#include "engine/keyspace/entry.h"
 #include "engine/types/pages.h"
 
 namespace dyno {

@@ -9,8 +9,8 @@
 
 #include <new>
 
+#include "engine/keyspace/value.h"
 #include "engine/types/pages.h"
-#include "engine/value.h"
 
 namespace dyno {
 namespace {

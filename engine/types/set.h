@@ -8,7 +8,7 @@
 
 #include <string_view>
 
-#include "engine/context.h"
+#include "engine/execution/context.h"
 #include "engine/types/set_members.h"
 
 namespace dyno {

@@ -18,11 +18,11 @@
 #include <cstdint>
 #include <string_view>
 
-#include "engine/entry.h"
-#include "engine/keyspace.h"
-#include "engine/limits.h"
-#include "engine/session.h"
-#include "engine/table.h"
+#include "engine/base/limits.h"
+#include "engine/execution/session.h"
+#include "engine/keyspace/entry.h"
+#include "engine/keyspace/keyspace.h"
+#include "engine/keyspace/table.h"
 #include "engine/types/integer_run.h"
 #include "engine/types/packed.h"
 

@@ -7,7 +7,7 @@
 #include <cstring>
 #include <limits>
 
-#include "engine/short_word.h"
+#include "engine/base/short_word.h"
 #include "protocol/number.h"
 
 namespace dyno::sketch {

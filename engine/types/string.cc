@@ -10,10 +10,10 @@
 #include <algorithm>
 #include <cmath>
 
-#include "engine/command.h"
-#include "engine/deadline.h"
+#include "engine/execution/command.h"
+#include "engine/execution/deadline.h"
+#include "engine/keyspace/value.h"
 #include "engine/types/sketch.h"
-#include "engine/value.h"
 #include "protocol/words.h"
 
 namespace dyno {

@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "engine/context.h"
+#include "engine/execution/context.h"
 #include "protocol/number.h"
 
 namespace dyno {

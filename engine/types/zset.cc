@@ -6,11 +6,11 @@
 #include <cstring>
 #include <new>
 
-#include "engine/memory.h"
-#include "engine/reclaimer.h"
+#include "engine/keyspace/reclaimer.h"
+#include "engine/keyspace/value.h"
+#include "engine/memory/memory.h"
 #include "engine/types/packed_entry.h"
 #include "engine/types/paged_zset.h"
-#include "engine/value.h"
 
 namespace dyno {
 namespace {

@@ -23,7 +23,7 @@
 #include <type_traits>
 #include <vector>
 
-#include "engine/context.h"
+#include "engine/execution/context.h"
 #include "engine/types/btree.h"
 #include "engine/types/packed.h"
 

@@ -2,7 +2,7 @@
 //
 // Compiled once for the files of the engine: see standard.h.
 
-#include "engine/command.h"
-#include "engine/context.h"
-#include "engine/executor.h"
+#include "engine/execution/command.h"
+#include "engine/execution/context.h"
+#include "engine/execution/executor.h"
 #include "scripts/precompiled/standard.h"

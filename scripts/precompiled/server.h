@@ -5,4 +5,4 @@
 #include "scripts/precompiled/standard.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
+#include "src/server/server.h"

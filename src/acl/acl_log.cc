@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/system_clock.h"
+#include "engine/base/system_clock.h"
 #include "protocol/number.h"
-#include "src/network/client_line.h"
+#include "src/clients/client_line.h"
 
 namespace dyno {
 namespace {

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/permissions.h"
+#include "engine/execution/permissions.h"
 #include "src/acl/acl_selector.h"
 
 namespace dyno {

@@ -18,7 +18,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/command.h"
+#include "engine/execution/command.h"
 #include "src/acl/key_use.h"
 
 namespace dyno {

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/command.h"
+#include "engine/execution/command.h"
 
 namespace dyno {
 

@@ -7,7 +7,7 @@
 
 #include <cstdint>
 
-#include "engine/command.h"
+#include "engine/execution/command.h"
 
 namespace dyno {
 

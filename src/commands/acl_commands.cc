@@ -4,14 +4,14 @@
 #include <algorithm>
 #include <limits>
 
-#include "engine/subcommands.h"
+#include "engine/execution/subcommands.h"
 #include "protocol/contains.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
 #include "src/acl/acl.h"
 #include "src/acl/command_categories.h"
 #include "src/acl/secrets.h"
-#include "src/server.h"
+#include "src/server/server.h"
 
 namespace dyno {
 namespace {

@@ -3,13 +3,13 @@
 // CLIENT: shows and controls connections.
 #include <algorithm>
 
-#include "engine/blocking.h"
-#include "engine/subcommands.h"
+#include "engine/execution/blocking.h"
+#include "engine/execution/subcommands.h"
 #include "protocol/words.h"
 #include "src/acl/acl.h"
-#include "src/monitors.h"
-#include "src/network/client_line.h"
-#include "src/server.h"
+#include "src/clients/client_line.h"
+#include "src/clients/monitors.h"
+#include "src/server/server.h"
 
 namespace dyno {
 namespace {

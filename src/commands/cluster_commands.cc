@@ -9,7 +9,7 @@
 #include "protocol/number.h"
 #include "src/peers/cluster_map.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
+#include "src/server/server.h"
 
 namespace dyno {
 namespace {

@@ -10,7 +10,7 @@
 #include "src/acl/key_use.h"
 #include "src/commands/command_docs.h"
 #include "src/commands/command_tips.h"
-#include "src/server.h"
+#include "src/server/server.h"
 
 namespace dyno {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "engine/command.h"
+#include "engine/execution/command.h"
 
 namespace dyno {
 

@@ -4,8 +4,8 @@
 
 #include "src/commands/config_commands.h"
 
-#include "src/log.h"
-#include "src/server.h"
+#include "src/server/server.h"
+#include "src/stats/log.h"
 
 namespace dyno {
 namespace {

@@ -4,10 +4,10 @@
 #include "protocol/redis_version.h"
 #include "protocol/words.h"
 #include "src/acl/acl.h"
-#include "src/channels.h"
-#include "src/monitors.h"
-#include "src/server.h"
-#include "src/tracking.h"
+#include "src/clients/channels.h"
+#include "src/clients/monitors.h"
+#include "src/clients/tracking.h"
+#include "src/server/server.h"
 
 namespace dyno {
 namespace {

@@ -5,10 +5,10 @@
 #include <chrono>
 #include <thread>
 
-#include "engine/access_clock.h"
-#include "engine/value.h"
+#include "engine/keyspace/access_clock.h"
+#include "engine/keyspace/value.h"
 #include "protocol/words.h"
-#include "src/server.h"
+#include "src/server/server.h"
 
 namespace dyno {
 namespace {

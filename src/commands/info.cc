@@ -14,25 +14,25 @@
 #include <ctime>
 #include <set>
 
-#include "engine/error_counts.h"
-#include "engine/memory.h"
-#include "engine/reclaimer.h"
+#include "engine/base/error_counts.h"
+#include "engine/base/stats.h"
+#include "engine/base/system_clock.h"
+#include "engine/keyspace/reclaimer.h"
+#include "engine/memory/memory.h"
 #include "engine/script/lua_interpreter.h"
 #include "engine/script/script_library.h"
-#include "engine/stats.h"
-#include "engine/system_clock.h"
 #include "protocol/number.h"
 #include "protocol/redis_version.h"
 #include "src/acl/acl.h"
-#include "src/channels.h"
+#include "src/clients/channels.h"
+#include "src/clients/tracking.h"
 #include "src/commands/info_section.h"
 #include "src/network/client_placement.h"
+#include "src/os/process_memory.h"
 #include "src/peers/ring_node.h"
-#include "src/process_memory.h"
-#include "src/server.h"
-#include "src/slow_log.h"
+#include "src/server/server.h"
+#include "src/stats/slow_log.h"
 #include "src/storage/storage.h"
-#include "src/tracking.h"
 
 namespace dyno {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "engine/session.h"
+#include "engine/execution/session.h"
 
 namespace dyno {
 

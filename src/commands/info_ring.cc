@@ -4,7 +4,7 @@
 // replicas.
 #include <set>
 
-#include "engine/system_clock.h"
+#include "engine/base/system_clock.h"
 #include "src/commands/info_section.h"
 #include "src/peers/ring_node.h"
 

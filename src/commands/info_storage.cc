@@ -2,10 +2,10 @@
 //
 // INFO persistence: the data on disk, with Redis' field names where they exist, and otherwise our
 // own.
-#include "engine/keyspace.h"
-#include "engine/system_clock.h"
+#include "engine/base/system_clock.h"
+#include "engine/keyspace/keyspace.h"
 #include "src/commands/info_section.h"
-#include "src/server.h"
+#include "src/server/server.h"
 #include "src/storage/scratch_values.h"
 #include "src/storage/spill.h"
 #include "src/storage/storage.h"

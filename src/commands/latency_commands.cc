@@ -4,11 +4,11 @@
 #include <algorithm>
 #include <cmath>
 
-#include "engine/subcommands.h"
+#include "engine/execution/subcommands.h"
 #include "protocol/number.h"
-#include "src/latency_events.h"
-#include "src/server.h"
-#include "src/slow_log.h"
+#include "src/server/server.h"
+#include "src/stats/latency_events.h"
+#include "src/stats/slow_log.h"
 
 namespace dyno {
 namespace {

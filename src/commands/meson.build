@@ -9,7 +9,6 @@ dyno_server_sources += files(
   'command_tips.cc',
   'config_commands.cc',
   'connection_commands.cc',
-  'copied_keys.cc',
   'debug_commands.cc',
   'info.cc',
   'info_ring.cc',

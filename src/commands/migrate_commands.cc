@@ -23,15 +23,15 @@
 #include <semaphore>
 #include <thread>
 
-#include "engine/effect.h"
-#include "engine/system_clock.h"
+#include "engine/base/system_clock.h"
+#include "engine/keyspace/effect.h"
 #include "engine/types/dump.h"
 #include "protocol/words.h"
 #include "src/commands/migration_target.h"
 #include "src/network/loop_drivers.h"
 #include "src/peers/request_text.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
+#include "src/server/server.h"
 
 namespace dyno {
 namespace {

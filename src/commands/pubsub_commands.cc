@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The commands of publish and subscribe. On a ring a message reaches the subscribers of every node.
-// Counts and lists cover this node; src/peers/ring_gate_wide.cc joins those of all nodes.
+// Counts and lists cover this node; src/routing/ring_gate_wide.cc joins those of all nodes.
 //
 // Confirmations are not replies but messages to the subscriber: CLIENT REPLY does not silence them.
 #include <optional>
 
-#include "engine/subcommands.h"
+#include "engine/execution/subcommands.h"
 #include "protocol/glob.h"
-#include "src/channels.h"
-#include "src/server.h"
+#include "src/clients/channels.h"
+#include "src/server/server.h"
 
 namespace dyno {
 namespace {

@@ -6,13 +6,13 @@
 #include <string>
 #include <vector>
 
-#include "engine/blocking.h"
+#include "engine/execution/blocking.h"
 #include "engine/replica/key_export.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
 #include "src/commands/config_commands.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
+#include "src/server/server.h"
 #include "src/storage/storage.h"
 
 namespace dyno {
@@ -43,7 +43,7 @@ void status(Context& c) {
 }
 
 // No stream has what an earlier process has left on disk. A peer claims nothing beyond this one's
-// start before it has pulled that: see rule 7 of ring/frontier.h.
+// start before it has pulled that: see rule 7 of ring/repair/frontier.h.
 const char* link_state(Server& server, const View::NodeView& peer) {
   if (peer.is_being_filled()) return " loading\n";
   const bool had_data = server.storage() != nullptr && server.storage()->kept().has_data;

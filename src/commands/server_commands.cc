@@ -4,13 +4,13 @@
 // store and copy data, whose replies say what holds here.
 #include <algorithm>
 
-#include "engine/blocking.h"
-#include "engine/system_clock.h"
-#include "engine/value.h"
+#include "engine/base/system_clock.h"
+#include "engine/execution/blocking.h"
+#include "engine/keyspace/value.h"
 #include "protocol/redis_version.h"
 #include "protocol/words.h"
-#include "src/process_memory.h"
-#include "src/server.h"
+#include "src/os/process_memory.h"
+#include "src/server/server.h"
 #include "src/storage/storage.h"
 
 namespace dyno {

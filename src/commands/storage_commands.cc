@@ -6,11 +6,11 @@
 #include <memory>
 #include <utility>
 
-#include "engine/blocking.h"
+#include "engine/execution/blocking.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
+#include "src/server/server.h"
 #include "src/storage/storage.h"
 
 namespace dyno {

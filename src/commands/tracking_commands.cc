@@ -4,9 +4,9 @@
 #include <string>
 
 #include "protocol/words.h"
+#include "src/clients/tracking.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
-#include "src/tracking.h"
+#include "src/server/server.h"
 
 namespace dyno {
 namespace {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The configuration: one table, and the plain structs that its rows fill: Config for the process,
-// engine/limits.h for the engine. A row (config_rows.cc) is the single source of a setting's name,
-// default, range, unit, whether it may change at run time and its doc; the TOML file, the flags,
-// the environment, CONFIG GET/SET/REWRITE and --print-config all follow from it.
+// engine/base/limits.h for the engine. A row (config_rows.cc) is the single source of a setting's
+// name, default, range, unit, whether it may change at run time and its doc; the TOML file, the
+// flags, the environment, CONFIG GET/SET/REWRITE and --print-config all follow from it.
 //
 // Order: default < file < environment < flags < CONFIG SET.
 //
@@ -26,7 +26,7 @@
 #include <vector>
 
 #include "protocol/token.h"
-#include "ring/shared_level.h"
+#include "ring/core/shared_level.h"
 #include "src/config/config_value.h"
 
 namespace dyno {
@@ -101,7 +101,7 @@ struct Config {
     std::array<OutputLimit, 3> output_limits;  // by ClientClass
     ConfigText tls_listen;                     // as listen; empty: none
     std::atomic<int64_t> tls_port{0};          // as port
-    ConfigText tls_cert_file;                  // src/network/certificates.h reads the files
+    ConfigText tls_cert_file;                  // src/config/certificates.h reads the files
     ConfigText tls_key_file;
     ConfigText tls_ca_file;
     std::atomic<TlsAuthClients> tls_auth_clients{TlsAuthClients::kAuto};
@@ -172,7 +172,7 @@ struct Config {
   } log;
 
   struct Notify {
-    ConfigText keyspace_events;  // Letters of engine/key_events.h.
+    ConfigText keyspace_events;  // Letters of engine/execution/key_events.h.
   } notify;
 };
 

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/key_events.h"
+#include "engine/execution/key_events.h"
 #include "protocol/number.h"
 #include "src/config/listen_address.h"
 

@@ -14,13 +14,13 @@
 #include <cstdlib>
 #include <cstring>
 
-#include "engine/replication.h"
+#include "engine/base/replication.h"
 #include "protocol/number.h"
+#include "src/config/certificates.h"
 #include "src/config/config.h"
 #include "src/config/config_file.h"
 #include "src/config/config_rows.h"
 #include "src/config/ring_membership.h"
-#include "src/network/certificates.h"
 
 namespace dyno {
 

@@ -10,7 +10,7 @@
 #include <limits>
 #include <utility>
 
-#include "engine/limits.h"
+#include "engine/base/limits.h"
 #include "protocol/number.h"
 #include "protocol/token.h"
 #include "src/config/config_checks.h"

@@ -10,7 +10,7 @@
 #include <span>
 #include <string_view>
 
-#include "engine/limits.h"
+#include "engine/base/limits.h"
 #include "src/config/config_rows.h"
 
 namespace dyno {

@@ -1,5 +1,7 @@
 # Sources of src/config/.
 dyno_config_sources += files(
+  'certificate_names.cc',
+  'certificates.cc',
   'config.cc',
   'config_checks.cc',
   'config_load.cc',

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "ring/address_book.h"
-#include "ring/topology.h"
+#include "ring/core/address_book.h"
+#include "ring/core/topology.h"
 #include "src/config/config.h"
 
 namespace dyno {

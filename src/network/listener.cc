@@ -14,7 +14,7 @@
 
 #include "src/config/listen_address.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
+#include "src/server/server.h"
 
 namespace dyno {
 

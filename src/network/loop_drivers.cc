@@ -5,12 +5,12 @@
 #include <chrono>
 #include <utility>
 
-#include "engine/executor.h"
+#include "engine/execution/executor.h"
 #include "engine/script/script_run.h"
-#include "src/key_slots.h"
-#include "src/named_thread.h"
+#include "src/clients/key_slots.h"
 #include "src/network/client_placement.h"
 #include "src/network/network_thread.h"
+#include "src/os/named_thread.h"
 
 namespace dyno {
 namespace {

@@ -23,7 +23,7 @@
 #include <thread>
 #include <vector>
 
-#include "engine/command.h"
+#include "engine/execution/command.h"
 
 namespace dyno {
 

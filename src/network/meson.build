@@ -1,15 +1,6 @@
 # Sources of src/network/.
-dyno_config_sources += files(
-  'certificate_names.cc',
-  'certificates.cc',
-  'tls_stream.cc',
-)
 dyno_server_sources += files(
-  'client.cc',
-  'client_line.cc',
   'client_placement.cc',
-  'client_registry.cc',
-  'event_loop.cc',
   'listener.cc',
   'loop_drivers.cc',
   'network_thread.cc',
@@ -20,6 +11,4 @@ dyno_server_sources += files(
   'network_thread_takeover.cc',
   'network_thread_waiters.cc',
   'open_files.cc',
-  'resolver.cc',
-  'side_thread.cc',
 )

@@ -6,22 +6,22 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/blocking.h"
-#include "engine/memory.h"
-#include "engine/reclaimer.h"
-#include "engine/system_clock.h"
+#include "engine/base/system_clock.h"
+#include "engine/execution/blocking.h"
+#include "engine/keyspace/reclaimer.h"
+#include "engine/memory/memory.h"
 #include "engine/types/element_prefetch.h"
 #include "protocol/words.h"
+#include "src/clients/tracking.h"
 #include "src/network/client_placement.h"
 #include "src/network/loop_drivers.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/ring_node.h"
 #include "src/peers/written_frames.h"
-#include "src/server.h"
+#include "src/server/server.h"
 #include "src/storage/spill.h"
 #include "src/storage/storage.h"
 #include "src/storage/write_log.h"
-#include "src/tracking.h"
 
 namespace dyno {
 namespace {

@@ -25,16 +25,16 @@
 #include <utility>
 #include <vector>
 
-#include "engine/clock_sweep.h"
-#include "engine/compactor.h"
-#include "engine/executor.h"
-#include "engine/reclaimer.h"
-#include "engine/replication.h"
-#include "ring/frame.h"
-#include "src/channels.h"
-#include "src/network/client.h"
+#include "engine/base/replication.h"
+#include "engine/execution/executor.h"
+#include "engine/keyspace/reclaimer.h"
+#include "engine/maintenance/clock_sweep.h"
+#include "engine/maintenance/compactor.h"
+#include "ring/core/frame.h"
+#include "src/clients/channels.h"
+#include "src/clients/client.h"
 #include "src/network/client_placement.h"
-#include "src/network/event_loop.h"
+#include "src/os/event_loop.h"
 
 namespace dyno {
 

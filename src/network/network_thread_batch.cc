@@ -2,15 +2,15 @@
 //
 // The network thread's part that serves the clients of a turn: parses their requests in batches,
 // prefetches the memory that they need, and runs them.
-#include "engine/system_clock.h"
+#include "engine/base/system_clock.h"
 #include "src/network/network_thread.h"
 
 #include "engine/replica/key_prefetch.h"
 #include "engine/types/element_prefetch.h"
 #include "src/acl/acl.h"
-#include "src/network/client.h"
+#include "src/clients/client.h"
 #include "src/peers/lane_driver.h"
-#include "src/server.h"
+#include "src/server/server.h"
 #include "src/storage/write_log.h"
 
 namespace dyno {

@@ -6,14 +6,14 @@
 
 #include <algorithm>
 
-#include "engine/blocking.h"
-#include "engine/system_clock.h"
+#include "engine/base/system_clock.h"
+#include "engine/execution/blocking.h"
 #include "src/acl/acl.h"
-#include "src/network/client.h"
+#include "src/clients/client.h"
 #include "src/network/client_placement.h"
 #include "src/network/network_thread.h"
 #include "src/peers/lane_driver.h"
-#include "src/server.h"
+#include "src/server/server.h"
 
 namespace dyno {
 namespace {

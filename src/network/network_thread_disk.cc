@@ -3,9 +3,9 @@
 // The network thread's part for the disk: requests and replies that wait for it.
 #include "src/network/network_thread.h"
 
-#include "src/network/client.h"
+#include "src/clients/client.h"
 #include "src/peers/lane_driver.h"
-#include "src/server.h"
+#include "src/server/server.h"
 #include "src/storage/spill.h"
 #include "src/storage/storage.h"
 

@@ -6,11 +6,11 @@
 #include <utility>
 
 #include "protocol/words.h"
-#include "src/channels.h"
-#include "src/network/client.h"
+#include "src/clients/channels.h"
+#include "src/clients/client.h"
 #include "src/network/network_thread.h"
 #include "src/peers/lane_driver.h"
-#include "src/server.h"
+#include "src/server/server.h"
 
 namespace dyno {
 namespace {

@@ -4,7 +4,7 @@
 // comes back when its command is done (loop_drivers.h).
 #include "src/network/network_thread.h"
 
-#include "src/network/client.h"
+#include "src/clients/client.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/written_frames.h"
 #include "src/storage/write_log.h"

@@ -4,11 +4,11 @@
 // time out or are unblocked, or held back until they may continue.
 #include "src/network/network_thread.h"
 
-#include "engine/blocking.h"
-#include "engine/error_counts.h"
-#include "src/network/client.h"
+#include "engine/base/error_counts.h"
+#include "engine/execution/blocking.h"
+#include "src/clients/client.h"
 #include "src/peers/lane_driver.h"
-#include "src/server.h"
+#include "src/server/server.h"
 
 namespace dyno {
 

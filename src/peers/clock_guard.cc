@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
-#include "engine/system_clock.h"
-#include "ring/clock_vote.h"
+#include "engine/base/system_clock.h"
+#include "ring/membership/clock_vote.h"
 
 namespace dyno {
 namespace {

@@ -10,8 +10,8 @@
 
 #include <cstdint>
 
-#include "ring/view.h"
-#include "src/log.h"
+#include "ring/core/view.h"
+#include "src/stats/log.h"
 
 namespace dyno {
 

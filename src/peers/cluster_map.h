@@ -14,8 +14,8 @@
 #include <string>
 #include <vector>
 
-#include "engine/keyspace.h"
-#include "ring/view.h"
+#include "engine/keyspace/keyspace.h"
+#include "ring/core/view.h"
 
 namespace dyno {
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/peers/collector.h"
 
-#include "engine/system_clock.h"
+#include "engine/base/system_clock.h"
 
 namespace dyno {
 namespace {

@@ -12,7 +12,7 @@
 #include <deque>
 
 #include "engine/replica/replica.h"
-#include "ring/slot_set.h"
+#include "ring/core/slot_set.h"
 #include "src/peers/ring_store.h"
 
 namespace dyno {

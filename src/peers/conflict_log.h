@@ -9,9 +9,9 @@
 #include <cstdint>
 #include <string_view>
 
-#include "engine/entry.h"
-#include "engine/replica/stamp.h"
-#include "src/log.h"
+#include "engine/keyspace/entry.h"
+#include "engine/replica/delta/stamp.h"
+#include "src/stats/log.h"
 
 namespace dyno {
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/peers/held_watches.h"
 
-#include "engine/blocking.h"
-#include "engine/executor.h"
+#include "engine/execution/blocking.h"
+#include "engine/execution/executor.h"
 
 namespace dyno {
 

@@ -18,9 +18,9 @@
 #include <string_view>
 #include <utility>
 
-#include "engine/context.h"
-#include "engine/session.h"
-#include "ring/store.h"
+#include "engine/execution/context.h"
+#include "engine/execution/session.h"
+#include "ring/core/store.h"
 
 namespace dyno {
 

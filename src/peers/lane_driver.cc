@@ -6,13 +6,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/evictor.h"
-#include "engine/system_clock.h"
-#include "src/channels.h"
+#include "engine/base/system_clock.h"
+#include "engine/maintenance/evictor.h"
+#include "src/clients/channels.h"
 #include "src/peers/lane_log.h"
 #include "src/peers/ring_node.h"
 #include "src/peers/written_frames.h"
-#include "src/server.h"
+#include "src/server/server.h"
 #include "src/storage/storage.h"
 
 namespace dyno {

@@ -25,12 +25,12 @@
 
 #include "ring/lane.h"
 #include "src/config/config.h"
-#include "src/network/event_loop.h"
+#include "src/os/event_loop.h"
 #include "src/peers/collector.h"
 #include "src/peers/peer_link.h"
 #include "src/peers/remote_runs.h"
-#include "src/peers/ring_gate.h"
 #include "src/peers/ring_store.h"
+#include "src/routing/ring_gate.h"
 #include "src/storage/hint_file.h"
 
 namespace dyno {

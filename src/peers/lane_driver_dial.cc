@@ -10,10 +10,10 @@
 #include <cstring>
 #include <utility>
 
-#include "engine/system_clock.h"
+#include "engine/base/system_clock.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
+#include "src/server/server.h"
 
 namespace dyno {
 

@@ -5,12 +5,12 @@
 #include <algorithm>
 #include <vector>
 
-#include "engine/evictor.h"
-#include "engine/read_sample.h"
-#include "engine/system_clock.h"
+#include "engine/base/system_clock.h"
+#include "engine/keyspace/read_sample.h"
+#include "engine/maintenance/evictor.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
+#include "src/server/server.h"
 
 namespace dyno {
 namespace {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The log of a durable node as the lane of one network thread sees it (ring/log_disk.h).
+// The log of a durable node as the lane of one network thread sees it (ring/core/log_disk.h).
 #pragma once
 
-#include "ring/log_disk.h"
+#include "ring/core/log_disk.h"
 #include "src/network/network_thread.h"
-#include "src/server.h"
+#include "src/server/server.h"
 #include "src/storage/storage.h"
 
 namespace dyno {

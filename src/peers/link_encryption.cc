@@ -2,7 +2,7 @@
 #include "src/peers/link_encryption.h"
 
 #include "protocol/peer_message.h"
-#include "src/network/certificate_names.h"
+#include "src/config/certificate_names.h"
 
 namespace dyno {
 namespace {

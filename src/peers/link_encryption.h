@@ -5,7 +5,7 @@
 // place in the dialer's hello whether to demand it. A dialer that did not encrypt, but has a
 // certificate, then dials again with TLS. All nodes have certificates of one authority, and both
 // sides show theirs. Each checks that the other's is good for the node that it has dialed, or that
-// the hello names (src/network/certificate_names.h).
+// the hello names (src/config/certificate_names.h).
 #pragma once
 
 #include <memory>
@@ -13,9 +13,9 @@
 #include <string>
 #include <string_view>
 
-#include "ring/topology.h"
+#include "ring/core/topology.h"
+#include "src/config/certificates.h"
 #include "src/config/config.h"
-#include "src/network/certificates.h"
 
 namespace dyno {
 

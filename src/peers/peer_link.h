@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "protocol/byte_buffer.h"
-#include "ring/outbox.h"
-#include "src/network/event_loop.h"
-#include "src/network/tls_stream.h"
+#include "ring/core/outbox.h"
+#include "src/os/event_loop.h"
+#include "src/os/tls_stream.h"
 
 namespace dyno {
 

@@ -6,18 +6,18 @@
 #include <iterator>
 #include <utility>
 
+#include "engine/base/system_clock.h"
 #include "engine/replica/key_prefetch.h"
-#include "engine/system_clock.h"
 #include "protocol/check.h"
 #include "protocol/resp_request.h"
 #include "src/acl/acl.h"
-#include "src/key_slots.h"
-#include "src/network/event_loop.h"
+#include "src/clients/key_slots.h"
 #include "src/network/loop_drivers.h"
 #include "src/network/network_thread.h"
+#include "src/os/event_loop.h"
 #include "src/peers/ring_node.h"
 #include "src/peers/written_frames.h"
-#include "src/server.h"
+#include "src/server/server.h"
 #include "src/storage/spill.h"
 #include "src/storage/storage.h"
 

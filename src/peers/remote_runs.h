@@ -41,7 +41,7 @@
 #include <vector>
 
 #include "ring/lane.h"
-#include "src/network/client.h"
+#include "src/clients/client.h"
 #include "src/peers/reply_windows.h"
 #include "src/peers/ring_store.h"
 #include "src/peers/session_facts.h"

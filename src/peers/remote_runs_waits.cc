@@ -4,11 +4,11 @@
 // their client.
 #include <utility>
 
-#include "engine/blocking.h"
+#include "engine/execution/blocking.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/remote_runs.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
+#include "src/server/server.h"
 
 namespace dyno {
 

@@ -16,7 +16,7 @@
 #include <unordered_set>
 #include <utility>
 
-#include "ring/outbox.h"
+#include "ring/core/outbox.h"
 
 namespace dyno {
 

@@ -12,11 +12,11 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "engine/base/system_clock.h"
 #include "engine/script/script_run.h"
-#include "engine/system_clock.h"
 #include "engine/types/element_cursor.h"
 #include "protocol/check.h"
-#include "src/server.h"
+#include "src/server/server.h"
 #include "src/storage/storage.h"
 
 namespace dyno {

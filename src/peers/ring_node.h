@@ -22,7 +22,7 @@
 #include "ring/lane.h"
 #include "ring/steward.h"
 #include "src/config/ring_membership.h"
-#include "src/network/resolver.h"
+#include "src/os/resolver.h"
 #include "src/peers/backlog.h"
 #include "src/peers/clock_guard.h"
 #include "src/peers/cluster_map.h"

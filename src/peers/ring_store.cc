@@ -5,14 +5,14 @@
 #include <mutex>
 #include <utility>
 
-#include "engine/cold_keys.h"
-#include "engine/read_sample.h"
-#include "engine/replica/delta.h"
-#include "engine/replica/frame_cut.h"
+#include "engine/base/system_clock.h"
+#include "engine/keyspace/cold_keys.h"
+#include "engine/keyspace/read_sample.h"
+#include "engine/replica/delta/delta.h"
+#include "engine/replica/delta/frame_cut.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/missing_values.h"
-#include "engine/system_clock.h"
 #include "protocol/check.h"
 
 namespace dyno {

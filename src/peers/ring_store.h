@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The data of this node as the ring's state machines see it: ring/store.h over the engine's
+// The data of this node as the ring's state machines see it: ring/core/store.h over the engine's
 // replicated state. Each lane has one, since each has its own watermark; all share the replica. The
 // clock is a parameter, so that the simulator can have its own.
 #pragma once
@@ -23,8 +23,8 @@
 #include "engine/replica/replica.h"
 #include "engine/replica/slot_drop.h"
 #include "engine/replica/waiting_frames.h"
-#include "ring/store.h"
-#include "ring/topology.h"
+#include "ring/core/store.h"
+#include "ring/core/topology.h"
 
 namespace dyno {
 

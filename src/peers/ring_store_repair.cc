@@ -16,7 +16,7 @@
 #include <mutex>
 #include <unordered_map>
 
-#include "engine/cold_keys.h"
+#include "engine/keyspace/cold_keys.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/log_rewrites.h"
 #include "engine/replica/missing_values.h"

@@ -22,7 +22,7 @@
 #include <string_view>
 #include <vector>
 
-#include "ring/store.h"
+#include "ring/core/store.h"
 
 namespace dyno {
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/peers/written_frames.h"
 
-#include "ring/joined_frames.h"
+#include "ring/replication/joined_frames.h"
 
 namespace dyno {
 namespace {

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "engine/replica/replica.h"
-#include "ring/frame.h"
-#include "ring/topology.h"
+#include "ring/core/frame.h"
+#include "ring/core/topology.h"
 
 namespace dyno {
 
@@ -21,8 +21,8 @@ class WrittenFrames final : public FrameSink {
   void emit(Token token, Stamp stamp, std::string_view frame) override;
   void emit_everywhere(Stamp stamp, std::string_view frame) override;
 
-  // The calling thread's frames, joined (ring/joined_frames.h) unless keep_apart() was called.
-  // Evictions come first, in frames of their own.
+  // The calling thread's frames, joined (ring/replication/joined_frames.h) unless keep_apart() was
+  // called. Evictions come first, in frames of their own.
   [[nodiscard]] static std::vector<Frame> take();
   [[nodiscard]] static bool empty();
   // Until this thread's next take(), each command's writes stay a frame of their own.

@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "engine/disk/record.h"
-#include "src/log.h"
+#include "src/stats/log.h"
 
 namespace dyno {
 

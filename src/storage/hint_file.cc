@@ -11,7 +11,7 @@
 #include <system_error>
 #include <utility>
 
-#include "engine/system_clock.h"
+#include "engine/base/system_clock.h"
 
 namespace dyno {
 namespace {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A lane's hints on disk (ring/hint_disk.h): segments, one behind the other, in a file without a
-// name, which therefore ends with the process. A side thread does all that touches the file. Erased
-// segments become holes. Checksums stay in memory.
+// A lane's hints on disk (ring/core/hint_disk.h): segments, one behind the other, in a file without
+// a name, which therefore ends with the process. A side thread does all that touches the file.
+// Erased segments become holes. Checksums stay in memory.
 //
 // Hints only save a repair, so they never take the last tenth of the disk from the data.
 #pragma once
@@ -14,9 +14,9 @@
 #include <memory>
 #include <string>
 
-#include "ring/hint_disk.h"
-#include "src/log.h"
-#include "src/network/side_thread.h"
+#include "ring/core/hint_disk.h"
+#include "src/os/side_thread.h"
+#include "src/stats/log.h"
 
 namespace dyno {
 

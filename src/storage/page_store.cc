@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "src/server.h"
+#include "src/server/server.h"
 #include "src/storage/storage.h"
 
 namespace dyno {

@@ -7,7 +7,7 @@
 #include <mutex>
 #include <set>
 
-#include "engine/system_clock.h"
+#include "engine/base/system_clock.h"
 
 namespace dyno {
 

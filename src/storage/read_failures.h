@@ -13,7 +13,7 @@
 #include <unordered_map>
 #include <utility>
 
-#include "engine/cold_keys.h"
+#include "engine/keyspace/cold_keys.h"
 #include "src/storage/value_store.h"
 
 namespace dyno {

@@ -34,7 +34,7 @@ inline constexpr std::string_view kWasStale = "was_stale";
 inline constexpr std::string_view kGaps = "gaps";
 // The incarnation that first had the directory in a ring: see Replica::set_directory().
 inline constexpr std::string_view kFounder = "founder";
-// See ring/former_replicas.h.
+// See ring/repair/former_replicas.h.
 inline constexpr std::string_view kReplicas = "replicas";
 // Not empty from a salvage of data files until a ring has repaired what that has lost.
 inline constexpr std::string_view kHoles = "holes";

@@ -11,8 +11,8 @@
 #include <unordered_map>
 
 #include "engine/disk/rocks_store.h"
-#include "src/log.h"
-#include "src/network/side_thread.h"
+#include "src/os/side_thread.h"
+#include "src/stats/log.h"
 
 namespace dyno {
 

@@ -8,11 +8,11 @@
 #include <thread>
 #include <utility>
 
+#include "engine/base/system_clock.h"
 #include "engine/disk/cold_value.h"
 #include "engine/disk/state_loader.h"
-#include "engine/live_key.h"
-#include "engine/system_clock.h"
-#include "src/server.h"
+#include "engine/execution/live_key.h"
+#include "src/server/server.h"
 #include "src/storage/storage.h"
 
 namespace dyno {

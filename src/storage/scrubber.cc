@@ -7,11 +7,11 @@
 #include <utility>
 #include <vector>
 
-#include "engine/cold_keys.h"
+#include "engine/base/system_clock.h"
 #include "engine/disk/rocks_data_file.h"
 #include "engine/disk/store_failure.h"
-#include "engine/system_clock.h"
-#include "src/named_thread.h"
+#include "engine/keyspace/cold_keys.h"
+#include "src/os/named_thread.h"
 #include "src/storage/given_up_keys.h"
 #include "src/storage/slot_records.h"
 #include "src/storage/value_store.h"

@@ -5,7 +5,7 @@
 //
 //   find     Each file is read once in storage.scrub_interval, and at once when a failure names it.
 //   prepare  Until the disk has room for a copy, and all values that are not in memory can be read.
-//            A ring replaces those that cannot (ring/restoration.h). Without replicas it takes a
+//            A ring replaces those that cannot (restoration.h). Without replicas it takes a
 //            client that deletes them, or storage.salvage.
 //   rewrite  RocksDB cannot replace one file, so the log writes a new store (write_log.h). Only
 //            this step refuses writes, so it is not begun in vain, nor soon repeated.
@@ -27,7 +27,7 @@
 #include "engine/disk/rocks_store.h"
 #include "engine/replica/replica.h"
 #include "src/config/config.h"
-#include "src/log.h"
+#include "src/stats/log.h"
 #include "src/storage/write_log.h"
 
 namespace dyno {

@@ -4,11 +4,11 @@
 #include <mutex>
 #include <vector>
 
-#include "engine/cold_keys.h"
+#include "engine/base/system_clock.h"
+#include "engine/keyspace/cold_keys.h"
 #include "engine/paging/pager.h"
-#include "engine/replica/delta.h"
+#include "engine/replica/delta/delta.h"
 #include "engine/replica/key_export.h"
-#include "engine/system_clock.h"
 
 namespace dyno {
 

@@ -29,7 +29,7 @@ class SlotRecords {
   [[nodiscard]] std::string add_from_memory(RocksStore& store, bool erases,
                                             RocksStore::Batch* batch);
   // Adds all of them, the cold ones as `from` has them. Fails while a key is being restored
-  // (engine/lost_keys.h): a restart would take it for absent.
+  // (engine/keyspace/lost_keys.h): a restart would take it for absent.
   [[nodiscard]] std::string copy(RocksStore& from, RocksStore& to, RocksStore::Batch* batch,
                                  const Unreadable& unreadable);
   // Only finds what would be missing in a copy.

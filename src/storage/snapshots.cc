@@ -10,15 +10,15 @@
 #include <system_error>
 #include <utility>
 
+#include "engine/base/stats.h"
+#include "engine/base/system_clock.h"
 #include "engine/disk/folder.h"
 #include "engine/disk/rocks_data_file.h"
 #include "engine/disk/rocks_store.h"
 #include "engine/disk/store_damage.h"
-#include "engine/stats.h"
-#include "engine/system_clock.h"
 #include "protocol/number.h"
-#include "src/log.h"
-#include "src/named_thread.h"
+#include "src/os/named_thread.h"
+#include "src/stats/log.h"
 #include "src/storage/record_names.h"
 #include "src/storage/scrubber.h"
 #include "src/storage/write_log.h"

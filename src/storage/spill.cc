@@ -5,19 +5,19 @@
 #include <chrono>
 #include <utility>
 
-#include "engine/blocking.h"
+#include "engine/base/system_clock.h"
 #include "engine/disk/state_loader.h"
-#include "engine/live_key.h"
-#include "engine/memory.h"
-#include "engine/reclaimer.h"
-#include "engine/replica/delta_fold.h"
+#include "engine/execution/blocking.h"
+#include "engine/execution/live_key.h"
+#include "engine/keyspace/reclaimer.h"
+#include "engine/memory/memory.h"
+#include "engine/replica/delta/delta_fold.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/missing_values.h"
-#include "engine/system_clock.h"
-#include "src/named_thread.h"
-#include "src/network/client.h"
+#include "src/clients/client.h"
+#include "src/os/named_thread.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
+#include "src/server/server.h"
 
 namespace dyno {
 namespace {

@@ -41,11 +41,11 @@
 #include <utility>
 #include <vector>
 
-#include "engine/cold_gate.h"
-#include "engine/cold_keys.h"
-#include "engine/evictor.h"
+#include "engine/commands/cold_gate.h"
+#include "engine/execution/session.h"
+#include "engine/keyspace/cold_keys.h"
+#include "engine/maintenance/evictor.h"
 #include "engine/paging/pager.h"
-#include "engine/session.h"
 #include "src/storage/page_store.h"
 #include "src/storage/pending_reads.h"
 #include "src/storage/read_failures.h"

@@ -4,9 +4,9 @@
 // while it reads its data back.
 #include <mutex>
 
-#include "engine/live_key.h"
+#include "engine/execution/live_key.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
+#include "src/server/server.h"
 #include "src/storage/spill.h"
 #include "src/storage/storage.h"
 

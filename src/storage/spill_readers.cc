@@ -7,13 +7,13 @@
 #include <optional>
 #include <utility>
 
-#include "engine/access_clock.h"
+#include "engine/base/system_clock.h"
 #include "engine/disk/cold_value.h"
 #include "engine/disk/rocks_store.h"
-#include "engine/live_key.h"
-#include "engine/memory.h"
-#include "engine/system_clock.h"
-#include "src/server.h"
+#include "engine/execution/live_key.h"
+#include "engine/keyspace/access_clock.h"
+#include "engine/memory/memory.h"
+#include "src/server/server.h"
 #include "src/storage/spill.h"
 
 namespace dyno {

@@ -10,16 +10,16 @@
 #include <chrono>
 #include <utility>
 
+#include "engine/base/system_clock.h"
 #include "engine/commands/function_dump.h"
 #include "engine/disk/folder.h"
-#include "engine/memory.h"
-#include "engine/system_clock.h"
-#include "src/key_slots.h"
-#include "src/named_thread.h"
-#include "src/network/client.h"
+#include "engine/memory/memory.h"
+#include "src/clients/client.h"
+#include "src/clients/key_slots.h"
+#include "src/os/named_thread.h"
+#include "src/os/process_memory.h"
 #include "src/peers/ring_node.h"
-#include "src/process_memory.h"
-#include "src/server.h"
+#include "src/server/server.h"
 #include "src/storage/record_names.h"
 #include "src/storage/spill.h"
 

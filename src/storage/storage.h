@@ -25,7 +25,7 @@
 #include "engine/replica/origin.h"
 #include "engine/replica/replica.h"
 #include "protocol/peer_message.h"
-#include "src/network/side_thread.h"
+#include "src/os/side_thread.h"
 #include "src/storage/kept_values.h"
 #include "src/storage/scrubber.h"
 #include "src/storage/slot_heat.h"

@@ -9,9 +9,9 @@
 #include <utility>
 
 #include "engine/disk/folder.h"
+#include "src/os/process_memory.h"
 #include "src/peers/ring_node.h"
-#include "src/process_memory.h"
-#include "src/server.h"
+#include "src/server/server.h"
 #include "src/storage/given_up_keys.h"
 #include "src/storage/record_names.h"
 #include "src/storage/storage.h"
@@ -98,7 +98,7 @@ void Storage::log_repairs(const std::string& path, const std::string& keep_path,
             "all other racks; with storage.salvage it does not wait for absent ones");
 }
 
-// Data is as old as the oldest that it was filled from: see ring/completeness.h.
+// Data is as old as the oldest that it was filled from: see ring/repair/completeness.h.
 bool Storage::is_only_copy_aside() const {
   if (alone_ != nullptr) return false;
   const RingNode& ring = *server_.ring();

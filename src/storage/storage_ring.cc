@@ -6,10 +6,10 @@
 #include <string>
 
 #include "protocol/number.h"
-#include "ring/former_replicas.h"
-#include "ring/prehistory.h"
+#include "ring/repair/former_replicas.h"
+#include "ring/repair/prehistory.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
+#include "src/server/server.h"
 #include "src/storage/record_names.h"
 #include "src/storage/storage.h"
 

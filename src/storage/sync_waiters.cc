@@ -4,9 +4,9 @@
 #include <chrono>
 #include <utility>
 
-#include "engine/blocking.h"
+#include "engine/execution/blocking.h"
 #include "protocol/resp_reply.h"
-#include "src/named_thread.h"
+#include "src/os/named_thread.h"
 
 namespace dyno {
 namespace {

@@ -13,10 +13,10 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/context.h"
 #include "engine/disk/cold_value.h"
 #include "engine/disk/rocks_store.h"
-#include "engine/name_hash.h"
+#include "engine/execution/context.h"
+#include "engine/keyspace/name_hash.h"
 #include "protocol/token.h"
 
 namespace dyno {

@@ -7,12 +7,12 @@
 #include <thread>
 #include <utility>
 
-#include "engine/access_clock.h"
-#include "engine/live_key.h"
+#include "engine/base/system_clock.h"
+#include "engine/execution/live_key.h"
+#include "engine/keyspace/access_clock.h"
 #include "engine/replica/merge.h"
-#include "engine/system_clock.h"
 #include "protocol/contains.h"
-#include "src/named_thread.h"
+#include "src/os/named_thread.h"
 
 namespace dyno {
 namespace {

@@ -26,7 +26,7 @@
 
 #include "engine/disk/rocks_store.h"
 #include "engine/replica/replica.h"
-#include "src/log.h"
+#include "src/stats/log.h"
 
 namespace dyno {
 

@@ -12,12 +12,12 @@
 #include <utility>
 #include <vector>
 
-#include "engine/replica/delta.h"
-#include "engine/replica/delta_fold.h"
+#include "engine/base/system_clock.h"
+#include "engine/replica/delta/delta.h"
+#include "engine/replica/delta/delta_fold.h"
 #include "engine/replica/merge.h"
-#include "engine/system_clock.h"
 #include "protocol/check.h"
-#include "src/named_thread.h"
+#include "src/os/named_thread.h"
 #include "src/storage/record_names.h"
 
 namespace dyno {
@@ -500,7 +500,8 @@ void WriteLog::add_flushes(const FlushMap& more, RocksStore::Batch* batch) {
 
 // A restart that misses tombstones must also find the horizon up to which they went.
 void WriteLog::add_horizon(Stamp horizon, RocksStore::Batch* batch) {
-  // A later one comes with the data that it belongs to: rules 2 and 14 of ring/completeness.h.
+  // A later one comes with the data that it belongs to: rules 2 and 14 of
+  // ring/repair/completeness.h.
   horizon = std::min(horizon, written_known_.complete);
   if (horizon <= written_known_.horizon) return;
   batch->put(record_names::kKnown, bytes_of_known({written_known_.complete, horizon}));

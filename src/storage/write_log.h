@@ -33,7 +33,7 @@
 #include "engine/replica/replica.h"
 #include "protocol/peer_message.h"
 #include "src/config/config.h"
-#include "src/log.h"
+#include "src/stats/log.h"
 #include "src/storage/frame_queue.h"
 
 namespace dyno {
@@ -43,7 +43,7 @@ class WriteLog final : public FrameLog {
   // The content of a record (record_names.h) that is a stamp; 0: there is none.
   [[nodiscard]] static Stamp stamp_of(std::string_view bytes);
 
-  // What is known of all of the data: see ring/completeness.h.
+  // What is known of all of the data: see ring/repair/completeness.h.
   struct Known {
     Stamp complete = 0;
     Stamp horizon = 0;

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "engine/system_clock.h"
+#include "engine/base/system_clock.h"
 #include "src/storage/slot_records.h"
 #include "src/storage/write_log.h"
 

@@ -8,9 +8,9 @@
 #include <sstream>
 
 #include "src/peers/request_text.h"
-#include "tests/replica_storm.h"
 #include "tests/simulator/world.h"
 #include "tests/small_world/oracle.h"
+#include "tests/support/replica_storm.h"
 
 namespace dyno::simulator {
 namespace {

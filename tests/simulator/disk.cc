@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "tests/folded_log.h"
+#include "tests/support/folded_log.h"
 
 namespace dyno::simulator {
 

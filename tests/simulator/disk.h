@@ -8,7 +8,7 @@
 //   synced     those on the medium: they survive a loss of power. Of the changes that were handed
 //              over but not synced, a random number of the oldest survives, too
 //
-// Each key's frames are read back folded, as RocksDB folds them (tests/folded_log.h).
+// Each key's frames are read back folded, as RocksDB folds them (tests/support/folded_log.h).
 #pragma once
 
 #include <cstdint>
@@ -21,7 +21,7 @@
 
 #include "engine/replica/replica.h"
 #include "protocol/peer_message.h"
-#include "ring/log_disk.h"
+#include "ring/core/log_disk.h"
 
 namespace dyno::simulator {
 

@@ -15,10 +15,10 @@
 #include <utility>
 #include <vector>
 
-#include "engine/replica/delta.h"
-#include "engine/replica/stamp.h"
-#include "ring/request.h"
-#include "ring/topology.h"
+#include "engine/replica/delta/delta.h"
+#include "engine/replica/delta/stamp.h"
+#include "ring/core/request.h"
+#include "ring/core/topology.h"
 
 namespace dyno::simulator {
 

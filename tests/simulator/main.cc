@@ -9,9 +9,9 @@
 // time. --scene has every seed play one of scenes.cc. --lies: see lies.cc. If the program
 // crashes or is interrupted, its last line names the seed.
 //
-// --controls plants the mistakes of ring/planted_fault.h one at a time. Each passes when one of the
-// seeds finds it within --seconds. When the ring has changed, the seed that is tried first may miss
-// it: then enter the one that is printed into kControls.
+// --controls plants the mistakes of ring/core/planted_fault.h one at a time. Each passes when one
+// of the seeds finds it within --seconds. When the ring has changed, the seed that is tried first
+// may miss it: then enter the one that is printed into kControls.
 #include <unistd.h>
 
 #include <chrono>
@@ -23,7 +23,7 @@
 #include <string_view>
 #include <utility>
 
-#include "ring/planted_fault.h"
+#include "ring/core/planted_fault.h"
 #include "tests/simulator/world.h"
 
 namespace {

@@ -29,6 +29,7 @@ simulator_sources = files(
 simulator = executable(
   'simulator',
   simulator_sources,
+  cpp_pch: dev_pch,
   include_directories: root,
   implicit_include_directories: false,
   dependencies: [engine_dep, planted_ring_dep] + allocator_deps,

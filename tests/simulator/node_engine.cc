@@ -6,8 +6,8 @@
 
 #include "protocol/check.h"
 #include "protocol/resp_request.h"
-#include "ring/joined_frames.h"
-#include "ring/planted_fault.h"
+#include "ring/core/planted_fault.h"
+#include "ring/replication/joined_frames.h"
 
 namespace dyno::simulator {
 namespace {

@@ -14,14 +14,14 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/blocking.h"
-#include "engine/expirer.h"
-#include "ring/slot_set.h"
+#include "engine/execution/blocking.h"
+#include "engine/maintenance/expirer.h"
+#include "ring/core/slot_set.h"
 #include "src/peers/ring_store.h"
-#include "tests/cold_values.h"
-#include "tests/replica_node.h"
 #include "tests/simulator/disk.h"
 #include "tests/simulator/ledger.h"
+#include "tests/support/cold_values.h"
+#include "tests/support/replica_node.h"
 
 namespace dyno::simulator {
 

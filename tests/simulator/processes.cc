@@ -7,7 +7,7 @@
 #include <variant>
 
 #include "protocol/check.h"
-#include "ring/planted_fault.h"
+#include "ring/core/planted_fault.h"
 #include "tests/simulator/world.h"
 
 namespace dyno::simulator {

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include "engine/errors.h"
+#include "engine/base/errors.h"
 #include "engine/replica/origin.h"
 #include "src/peers/request_text.h"
 #include "tests/simulator/world.h"

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "engine/fixed_draws.h"
+#include "engine/base/fixed_draws.h"
 #include "protocol/check.h"
 
 namespace dyno::simulator {

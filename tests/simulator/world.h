@@ -34,16 +34,16 @@
 #include <string>
 #include <vector>
 
+#include "ring/core/topology.h"
 #include "ring/lane.h"
 #include "ring/steward.h"
-#include "ring/topology.h"
-#include "tests/model_hint_disk.h"
 #include "tests/simulator/conditions.h"
 #include "tests/simulator/disk.h"
 #include "tests/simulator/ledger.h"
 #include "tests/simulator/node_engine.h"
 #include "tests/simulator/probes.h"
 #include "tests/simulator/random.h"
+#include "tests/support/model_hint_disk.h"
 
 namespace dyno::simulator {
 

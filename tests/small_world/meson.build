@@ -22,3 +22,15 @@ foreach fault : [
   test('small_world_' + fault, small_world, args: ['--seeds', '1..20000', '--fault', fault],
        suite: ['unit', 'world'], timeout: hung_s)
 endforeach
+
+# Histories of replicas by seed, for longer runs than the tests'.
+executable(
+  'replica_storm',
+  'replica_storm.cc',
+  include_directories: root,
+  implicit_include_directories: false,
+  dependencies: engine_dep,
+  build_by_default: false,
+  override_options: ['b_lto=false'],
+  link_args: without_lto,
+)

@@ -15,8 +15,8 @@
 #include <utility>
 #include <vector>
 
-#include "engine/replica/delta.h"
-#include "engine/replica/shared_counter.h"
+#include "engine/replica/delta/delta.h"
+#include "engine/replica/record/shared_counter.h"
 #include "protocol/check.h"
 
 namespace dyno {

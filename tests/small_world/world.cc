@@ -5,11 +5,11 @@
 #include <iterator>
 #include <utility>
 
-#include "engine/expirer.h"
-#include "engine/fixed_draws.h"
+#include "engine/base/fixed_draws.h"
+#include "engine/maintenance/expirer.h"
 #include "protocol/number.h"
-#include "tests/replica_storm.h"
 #include "tests/small_world/oracle.h"
+#include "tests/support/replica_storm.h"
 
 namespace dyno {
 namespace {

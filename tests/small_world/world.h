@@ -27,7 +27,7 @@
 #include <utility>
 #include <vector>
 
-#include "tests/replica_node.h"
+#include "tests/support/replica_node.h"
 
 namespace dyno {
 

@@ -1,0 +1,31 @@
+# Unit tests compile the first ones for themselves.
+dyno_bench_tested_sources = files(
+  'distribution.cc',
+  'duration.cc',
+  'histogram.cc',
+  'process_meter.cc',
+  'reply_parser.cc',
+  'schedule.cc',
+  'value_size.cc',
+)
+dyno_bench_sources += dyno_bench_tested_sources + files(
+  'command_template.cc',
+  'connection.cc',
+  'control.cc',
+  'endpoint.cc',
+  'events.cc',
+  'help.cc',
+  'info_delta.cc',
+  'option_rows.cc',
+  'options.cc',
+  'progress.cc',
+  'read_back.cc',
+  'server_process.cc',
+  'tally.cc',
+  'test_catalog.cc',
+  'tls_stream.cc',
+  'verify.cc',
+  'worker.cc',
+  'worker_clients.cc',
+  'workload.cc',
+)

@@ -1,0 +1,5 @@
+engine_sources += files(
+  'error_counts.cc',
+  'stats.cc',
+  'system_clock.cc',
+)

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The executor's part that locks slots: for a command, for code that changes keys as commands do,
+// and for scripts that need more slots than they began with.
+#include <algorithm>
+#include <optional>
+
+#include "engine/execution/blocking.h"
+#include "engine/execution/executor.h"
+#include "engine/execution/lock_set.h"
+#include "protocol/contains.h"
+
+namespace dyno {
+
+void Executor::run_under_locks(std::vector<SlotIndex> slots, bool all, int64_t now_ms,
+                               const std::function<void()>& body) {
+  (void)try_under_locks(std::move(slots), all, now_ms, {}, body);
+}
+
+bool Executor::try_under_locks(std::vector<SlotIndex> slots, bool all, int64_t now_ms,
+                               const MayRun& may_run, const std::function<void()>& body) {
+  Session session;
+  ByteBuffer unread;
+  Reply reply(&unread);
+  Context context{*this, keyspace_, limits_, session, reply};
+  context.now_ms = now_ms;
+  context.effects = recorder();
+  LockSet locks;
+  locks.all = all;
+  if (!all) locks.slots = std::move(slots);
+  locks.seal();
+  lock_for(context, &locks);
+  if (may_run && !may_run(slots_to_serve(locks))) {
+    locks.unlock(keyspace_);
+    return false;
+  }
+  body();
+  finish(context, locks);
+  return true;
+}
+
+void Executor::lock_for(Context& context, LockSet* locks) {
+  for (;;) {
+    if (locks->lock(keyspace_)) [[unlikely]]
+      look_at_clock(context);
+    int db = keyspace_.physical_db(context.session.db);
+    size_t wanted = locks->slots.size();
+    if (!locks->all) add_destinations(locks);
+    if (locks->slots.size() == wanted) {
+      context.db = db;
+      context.holds_all = locks->all;
+      return;
+    }
+    // More slots are needed: unlock, and take all of them in order.
+    LockSet held;
+    held.slots.assign(locks->slots.begin(), locks->slots.begin() + static_cast<long>(wanted));
+    held.unlock(keyspace_);
+    locks->seal();
+  }
+}
+
+void Executor::look_at_clock(Context& context) const {
+  if (clock_ == nullptr) return;
+  context.now_ms = recorder() == nullptr ? clock_() : recorder()->now_ms(clock_());
+}
+
+int64_t Executor::wall_ms(const Context& context) const {
+  return clock_ == nullptr ? context.now_ms : std::min(context.now_ms, clock_());
+}
+
+bool Executor::lock_also(Context& context, std::optional<SlotIndex> index) {
+  // Of two commands that wait for each other, one gives up soon.
+  constexpr int64_t kPatienceUs = 5'000'000;
+  constexpr int64_t kDeadlockUs = 200'000;
+  LockSet& locks = *context.locks;
+  if (locks.all) return true;
+  if (index && std::binary_search(locks.slots.begin(), locks.slots.end(), *index)) return true;
+  const Keyspace::OutOfOrder out_of_order(keyspace_);
+  const int64_t patience_us = out_of_order.is_first() ? kPatienceUs : kDeadlockUs;
+  LockSet added;
+  if (index) {
+    Slot& slot = keyspace_.slot(*index);
+    if (!slot.lock.lock_within(patience_us)) return false;
+    if (slot.side == nullptr || slot.side->destination_slots().empty()) {
+      locks.add(*index);
+      locks.seal();
+      return true;
+    }
+    // Serving the clients that wait there may need any slot.
+    added.add(*index);
+  }
+  locks.all = lock_others(locks, patience_us, &added);
+  if (!locks.all) added.unlock(keyspace_);
+  context.holds_all = locks.all;
+  return locks.all;
+}
+
+// Locks all slots that are in neither set, and adds them to the second.
+bool Executor::lock_others(const LockSet& held, int64_t patience_us, LockSet* added) {
+  const std::vector<SlotIndex> first = added->slots;
+  for (uint32_t i = 0; i < kSlotCount; ++i) {
+    const auto index = static_cast<SlotIndex>(i);
+    if (std::binary_search(held.slots.begin(), held.slots.end(), index)) continue;
+    if (contains(first, index)) continue;
+    if (!keyspace_.slot(index).lock.lock_within(patience_us)) return false;
+    added->add(index);
+  }
+  return true;
+}
+
+}  // namespace dyno

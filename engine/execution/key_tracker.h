@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Client-side caching: some clients keep copies of the values that they read, and want to know when
+// these are no longer valid. This is the engine's interface to the component that tells them.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "engine/execution/session.h"
+
+namespace dyno {
+
+// Thread-safe. Implementations lock no slot.
+class KeyTracker {
+ public:
+  virtual ~KeyTracker() = default;
+
+  // A session that tracks_keys is about to run a command; `is_inner`: in its transaction or script.
+  // The slots of the keys need not be locked yet, since the client hears of a change only after it
+  // has its reply.
+  virtual void note_command(Session& session, const CommandSpec& spec, Args args,
+                            bool is_inner) = 0;
+  // That command has not run, since it awaits the disk, and will be noted again.
+  virtual void note_postponed(Session& session) = 0;
+  // A request of such a session was refused instead.
+  virtual void note_refused(Session& session) = 0;
+  // The key has a new value, or is gone. `by`: the session that changed it, 0 if none did. The
+  // key's slot is locked.
+  virtual void note_change(std::string_view key, uint64_t by) = 0;
+  // So have all keys of some database. All slots are locked.
+  virtual void note_change_of_all() = 0;
+};
+
+}  // namespace dyno

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The slots that a command locks. Private to the executor: only its files include this.
+//
+// seal() puts the slots in ascending order, so that no two commands wait for each other. Each
+// thread reuses the memory of its last set.
+#pragma once
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "engine/execution/context.h"
+#include "engine/execution/executor.h"
+#include "engine/keyspace/keyspace.h"
+
+namespace dyno {
+
+// The slots that a command locks: a list of some, or a flag for all.
+struct LockSet {
+  std::vector<SlotIndex> slots;  // Ascending, without duplicates, once sealed.
+  bool all = false;
+  std::vector<KeyHash> hashes;     // Of the keys, in the command's order.
+  const Context* asker = nullptr;  // May have the hash of a key already.
+
+  // An empty set with the memory of the last set that this thread gave back.
+  static LockSet take() { return std::move(kept()); }
+  void give_back() {
+    if (hashes.capacity() > kKeptMax || slots.capacity() > kKeptMax) return;
+    slots.clear();
+    hashes.clear();
+    all = false;
+    asker = nullptr;
+    kept() = std::move(*this);
+  }
+  void add(SlotIndex slot) { slots.push_back(slot); }
+  void seal() {
+    if (slots.size() < 2) return;
+    if (slots.size() == 2) {
+      if (slots[1] < slots[0]) std::swap(slots[0], slots[1]);
+      if (slots[0] == slots[1]) slots.pop_back();
+      return;
+    }
+    std::sort(slots.begin(), slots.end());
+    slots.erase(std::unique(slots.begin(), slots.end()), slots.end());
+  }
+  // Returns whether time has passed meanwhile.
+  [[nodiscard]] bool lock(Keyspace& keyspace) const {
+    if (all) keyspace.lock_all();
+    return all || keyspace.lock(slots);
+  }
+  void unlock(Keyspace& keyspace) const {
+    if (all) return keyspace.unlock_all();
+    for (SlotIndex slot : slots) keyspace.slot(slot).lock.unlock();
+  }
+
+ private:
+  // Larger sets are not kept: a thread that once ran a huge MGET would hold the memory forever.
+  static constexpr size_t kKeptMax = 1024;
+  static LockSet& kept() {
+    static thread_local LockSet set;
+    return set;
+  }
+};
+
+}  // namespace dyno

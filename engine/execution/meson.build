@@ -1,0 +1,11 @@
+engine_sources += files(
+  'blocking.cc',
+  'command.cc',
+  'context.cc',
+  'deadline.cc',
+  'executor.cc',
+  'executor_locks.cc',
+  'executor_waiters.cc',
+  'key_events.cc',
+  'subcommands.cc',
+)

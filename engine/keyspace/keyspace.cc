@@ -1,0 +1,383 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "engine/keyspace/keyspace.h"
+
+#include <sys/random.h>
+
+#include <algorithm>
+#include <optional>
+
+#include "engine/base/fixed_draws.h"
+#include "engine/base/stats.h"
+#include "engine/execution/blocking.h"
+#include "engine/execution/key_tracker.h"
+#include "engine/keyspace/cold_keys.h"
+#include "engine/keyspace/reclaimer.h"
+#include "engine/keyspace/value.h"
+#include "engine/paging/pager.h"
+#include "engine/types/hash.h"
+#include "protocol/check.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+namespace dyno {
+namespace {
+
+// The hash seed of this process' keyspace, which EntryTraits needs when a table splits. A process
+// serves one ring, so it has one.
+uint64_t process_hash_seed = 0;
+
+// Resets the counters of keys after all tables were given away with their entries.
+void forget_counts() {
+  for (int db = 0; db < kDatabaseCount; ++db) {
+    auto index = static_cast<size_t>(db);
+    int64_t keys = sum_stats([&](ThreadStats& s) { return s.keys[index].get(); });
+    int64_t deadlines = sum_stats([&](ThreadStats& s) { return s.deadlines[index].get(); });
+    stats().keys[index].add(-keys);
+    stats().deadlines[index].add(-deadlines);
+  }
+  stats().cold_keys.add(-Keyspace::cold_count());
+}
+
+// Set by tests, before anything reads it.
+std::optional<uint64_t> fixed_element_seed;
+
+}  // namespace
+
+uint32_t EntryTraits::position(const Entry* entry) {
+  return position_in_slot(hash_key(entry->key(), process_hash_seed).inner, entry->db());
+}
+
+void SlotSideDelete::operator()(SlotSide* side) const {
+  delete side;
+}
+
+void fix_element_seed(uint64_t seed) {
+  fixed_element_seed = seed;
+}
+
+uint64_t element_seed() {
+  static const uint64_t seed = [] {
+    if (fixed_element_seed) return *fixed_element_seed;
+    uint64_t drawn = 0;
+    DYNO_CHECK(::getrandom(&drawn, sizeof(drawn), 0) == sizeof(drawn));
+    return drawn;
+  }();
+  return seed;
+}
+
+uint32_t element_position(std::string_view element) {
+  static const uint64_t seed = element_seed();
+  return static_cast<uint32_t>(XXH3_64bits_withSeed(element.data(), element.size(), seed) >> 32);
+}
+
+Keyspace::Keyspace(const HashRule& hash_rule)
+    : hash_rule_(hash_rule),
+      deadlines_(std::make_unique<SlotDeadlines>()),
+      cold_counts_(std::make_unique<std::atomic<uint32_t>[]>(kSlotCount)),
+      reclaimer_(std::make_unique<Reclaimer>()) {
+  // Other threads may be reading it if this is not the process' first keyspace.
+  if (process_hash_seed != hash_rule.seed) process_hash_seed = hash_rule.seed;
+  for (int db = 0; db < kDatabaseCount; ++db) db_map_[static_cast<size_t>(db)].store(db);
+}
+
+// flush() resets counters of the whole process, so a keyspace without keys must not call it.
+Keyspace::~Keyspace() {
+  const bool is_empty = std::all_of(slots_.begin(), slots_.end(),
+                                    [](const Slot& slot) { return slot.table.empty(); });
+  lock_all();
+  if (!is_empty) flush(-1, /*lazy=*/false);
+  unlock_all();
+  // One that was emptied key by key may still have its directory.
+  for (uint32_t i = 0; i < kSlotCount; ++i) slots_[i].table.release();
+  reclaimer_->finish();
+}
+
+int Keyspace::client_db(int physical_db) const {
+  int db = 0;
+  while (this->physical_db(db) != physical_db) ++db;
+  return db;
+}
+
+void Keyspace::swap_dbs(int a, int b) {
+  const std::lock_guard lock(flushes_mutex_);
+  for (SteppedFlush* each : flushes_) {
+    if (each->db != a && each->db != b) continue;
+    while (each->next < kSlotCount) flush_slot(slots_[each->next++], physical_db(each->db));
+  }
+  int physical_a = physical_db(a);
+  db_map_[static_cast<size_t>(a)].store(physical_db(b), std::memory_order_relaxed);
+  db_map_[static_cast<size_t>(b)].store(physical_a, std::memory_order_relaxed);
+  if (KeyTracker* tracker = this->tracker()) tracker->note_change_of_all();
+}
+
+int64_t Keyspace::key_count(int db) const {
+  auto index = static_cast<size_t>(physical_db(db));
+  return sum_stats([&](ThreadStats& s) { return s.keys[index].get(); });
+}
+
+int64_t Keyspace::deadline_count(int db) const {
+  auto index = static_cast<size_t>(physical_db(db));
+  return sum_stats([&](ThreadStats& s) { return s.deadlines[index].get(); });
+}
+
+void Keyspace::hide(const SlotBits& hidden) {
+  for (size_t word = 0; word < hidden_.size(); ++word) {
+    uint64_t bits = 0;
+    for (size_t bit = 0; bit < 64; ++bit) bits |= uint64_t{hidden[word * 64 + bit]} << bit;
+    hidden_[word].store(bits, std::memory_order_relaxed);
+  }
+  hides_.store(hidden.any(), std::memory_order_relaxed);
+}
+
+template <class SlotAt>
+bool Keyspace::lock_in_order(size_t count, const SlotAt& slot_at) {
+  constexpr int64_t kLookUs = 2000;  // How soon it gives way.
+  bool has_waited = false;
+  size_t held = 0;
+  while (held < count) {
+    SlotLock& next = slots_[slot_at(held)].lock;
+    if (next.try_lock()) [[likely]] {
+      ++held;
+      continue;
+    }
+    has_waited = true;
+    if (next.lock_within(kLookUs)) {
+      ++held;
+    } else if (held > 0 && out_of_order_.load() != 0) {
+      while (held > 0) slots_[slot_at(--held)].lock.unlock();
+      next.lock();
+      next.unlock();
+    }
+  }
+  return has_waited;
+}
+
+bool Keyspace::lock(std::span<const SlotIndex> slots) {
+  return lock_in_order(slots.size(), [&](size_t i) { return slots[i]; });
+}
+
+void Keyspace::lock_all() {
+  lock_in_order(kSlotCount, [](size_t i) { return i; });
+}
+
+void Keyspace::unlock_all() {
+  for (uint32_t i = 0; i < kSlotCount; ++i) slots_[i].lock.unlock();
+}
+
+bool Keyspace::is_alone(int db) const {
+  for (int other = 0; other < kDatabaseCount; ++other) {
+    if (other != db && key_count(other) != 0) return false;
+  }
+  return true;
+}
+
+void Keyspace::flush(int db, bool lazy) {
+  if (db >= 0 && !is_alone(db)) {
+    int physical = physical_db(db);
+    for (uint32_t i = 0; i < kSlotCount; ++i) flush_slot(slots_[i], physical);
+  } else {
+    int64_t entries = 0;
+    auto tables = std::make_unique<EntryTable[]>(kSlotCount);
+    for (uint32_t i = 0; i < kSlotCount; ++i) {
+      Slot& slot = slots_[i];
+      if (slot.side != nullptr) {
+        slot.side->touch_if([&](int watched_db, std::string_view key) {
+          uint32_t position = position_in_slot(hash(key).inner, watched_db);
+          return slot.table.find(position, {key, watched_db}) != nullptr;
+        });
+      }
+      entries += slot.table.size();
+      tables[i].steal(slot.table);
+      slot.deadline_count = 0;
+      deadlines_->clear(static_cast<SlotIndex>(i));
+      cold_counts_[i].store(0, std::memory_order_relaxed);
+    }
+    if (cold_ != nullptr) cold_->forget_all();
+    if (pager_ != nullptr) pager_->forget_all();
+    if (KeyTracker* tracker = this->tracker()) tracker->note_change_of_all();
+    forget_counts();
+    reclaimer_->give(std::move(tables), entries);
+  }
+  if (!lazy) reclaimer_->finish();
+}
+
+void Keyspace::flush_in_steps(int db) {
+  SteppedFlush own{db};
+  std::unique_lock listed(flushes_mutex_);
+  flushes_.push_back(&own);
+  listed.unlock();
+  for (SlotIndex i = 0; i < kSlotCount; ++i) {
+    const SlotLock::Guard lock(slots_[i].lock);
+    if (own.next != i) break;
+    flush_slot(slots_[own.next++], physical_db(db));
+  }
+  listed.lock();
+  std::erase(flushes_, &own);
+}
+
+void Keyspace::touch(const Slot& slot, int physical_db, std::string_view key, uint64_t by) const {
+  if (slot.side != nullptr) slot.side->touch(physical_db, key);
+  if (KeyTracker* tracker = this->tracker()) tracker->note_change(key, by);
+}
+
+void Keyspace::flush_slot(Slot& slot, int physical_db,
+                          const std::function<bool(const Entry&)>& spares) {
+  DYNO_CHECK(slot.lock.is_locked());
+  if (physical_db >= 0 && !databases_->may_have(index_of(slot), physical_db)) return;
+  if (physical_db >= 0 && spares == nullptr) databases_->note_none(index_of(slot), physical_db);
+  std::vector<Entry*> going;
+  slot.table.for_each([&](uint64_t* word) {
+    Entry* entry = EntryTable::node(*word);
+    if (physical_db >= 0 && entry->db() != physical_db) return true;
+    if (spares == nullptr || !spares(*entry)) going.push_back(entry);
+    return true;
+  });
+  for (Entry* entry : going) {
+    touch(slot, entry->db(), entry->key());
+    uint32_t position = EntryTraits::position(entry);
+    remove(slot, position, slot.table.find(position, {entry->key(), entry->db()}));
+  }
+}
+
+uint64_t* Keyspace::insert(Slot& slot, uint32_t position, Entry* entry) {
+  DYNO_CHECK(slot.lock.is_locked());
+  bool has_deadline = entry->has_deadline();
+  uint64_t* word = slot.table.insert(position, entry, has_deadline ? kWordHasDeadline : 0);
+  auto db = static_cast<size_t>(entry->db());
+  stats().keys[db].add();
+  databases_->note_key(index_of(slot), entry->db());
+  if (has_deadline) {
+    ++slot.deadline_count;
+    stats().deadlines[db].add();
+    note_deadline(slot, entry->deadline());
+  }
+  note_field_deadline(slot, word);
+  return word;
+}
+
+// Has a hash swept that arrives with deadlines of fields, for example by COPY.
+void Keyspace::note_field_deadline(Slot& slot, uint64_t* word) {
+  int64_t soonest_ms = next_field_deadline(EntryTable::node(*word));
+  if (soonest_ms == kNoDeadline) return;
+  set_deadline_flag(slot, word, true);
+  note_deadline(slot, soonest_ms);
+}
+
+void Keyspace::remove(Slot& slot, uint32_t position, uint64_t* word) {
+  reclaimer_->give(take(slot, position, word));
+}
+
+Entry* Keyspace::take(Slot& slot, uint32_t position, uint64_t* word) {
+  DYNO_CHECK(slot.lock.is_locked());
+  if (EntryTable::flags(*word) & kWordCold) [[unlikely]]
+    end_cold(slot, word);
+  Entry* entry = EntryTable::node(*word);
+  if (entry->has_copy()) [[unlikely]]
+    end_copy(slot, word);
+  auto db = static_cast<size_t>(entry->db());
+  if (EntryTable::flags(*word) & kWordHasDeadline) --slot.deadline_count;
+  if (entry->has_deadline()) stats().deadlines[db].add(-1);
+  stats().keys[db].add(-1);
+  slot.table.erase(position, word);
+  return entry;
+}
+
+void Keyspace::chill(Slot& slot, uint64_t* word) {
+  DYNO_CHECK(slot.lock.is_locked());
+  Entry* old = EntryTable::node(*word);
+  DYNO_CHECK(cold_ != nullptr && old->encoding() != Encoding::kCold);
+  if (!has_chilled()) has_chilled_.store(true, std::memory_order_relaxed);
+  // A hash may still be flagged for fields that have lost their deadlines, and sweeps visit flagged
+  // words.
+  set_deadline_flag(slot, word, old->has_deadline());
+  Entry* cold = Entry::make_like(old, old->type(), Encoding::kCold, 0);
+  cold->set_has_copy(false);
+  EntryTable::set_node(word, cold);
+  EntryTable::set_flags(word, EntryTable::flags(*word) | kWordCold);
+  count_cold(slot, 1);
+  reclaimer_->give(old);
+}
+
+void Keyspace::mark_paged(const Slot& slot, uint64_t* word) {
+  DYNO_CHECK(slot.lock.is_locked() && (EntryTable::flags(*word) & kWordCold) == 0);
+  if (!has_chilled()) has_chilled_.store(true, std::memory_order_relaxed);
+  end_copy(slot, word);
+  EntryTable::set_flags(word, EntryTable::flags(*word) | kWordCold);
+  count_cold(slot, 1);
+}
+
+void Keyspace::warm(const Slot& slot, uint64_t* word) {
+  EntryTable::set_flags(word, EntryTable::flags(*word) & ~kWordCold);
+  count_cold(slot, -1);
+}
+
+void Keyspace::count_cold(const Slot& slot, int delta) {
+  stats().cold_keys.add(delta);
+  std::atomic<uint32_t>& count = cold_counts_[index_of(slot)];
+  count.store(count.load(std::memory_order_relaxed) + static_cast<uint32_t>(delta),
+              std::memory_order_relaxed);
+}
+
+void Keyspace::end_cold(const Slot& slot, uint64_t* word) {
+  Entry* entry = EntryTable::node(*word);
+  warm(slot, word);
+  if (entry->encoding() != Encoding::kCold) return pager_->forget(entry);
+  cold_->forget(index_of(slot), entry->db(), entry->key());
+}
+
+void Keyspace::end_copy(const Slot& slot, uint64_t* word) {
+  if (word == nullptr || cold_ == nullptr) return;
+  Entry* entry = EntryTable::node(*word);
+  if (!entry->has_copy()) return;
+  entry->set_has_copy(false);
+  cold_->forget(index_of(slot), entry->db(), entry->key());
+}
+
+Entry* Keyspace::find_cold(KeyHash hash, int physical_db, std::string_view name) const {
+  const uint64_t* word = find_word(hash, physical_db, name);
+  const bool is_cold = word != nullptr && (EntryTable::flags(*word) & kWordCold) != 0;
+  return is_cold ? EntryTable::node(*word) : nullptr;
+}
+
+Entry* Keyspace::find_paged(KeyHash hash, int physical_db, std::string_view name) const {
+  Entry* cold = find_cold(hash, physical_db, name);
+  return cold != nullptr && cold->encoding() != Encoding::kCold ? cold : nullptr;
+}
+
+bool Keyspace::is_all_cold(KeyHash hash, int physical_db, std::string_view name) const {
+  const Entry* cold = find_cold(hash, physical_db, name);
+  return cold != nullptr && cold->encoding() == Encoding::kCold;
+}
+
+int64_t Keyspace::cold_count() {
+  return sum_stats([](ThreadStats& s) { return s.cold_keys.get(); });
+}
+
+void Keyspace::replace(Slot& slot, uint64_t* word, Entry* fresh) {
+  if (EntryTable::flags(*word) & kWordCold) [[unlikely]]
+    end_cold(slot, word);
+  Entry* old = EntryTable::node(*word);
+  if (old->has_copy()) [[unlikely]] {
+    end_copy(slot, word);
+    fresh->set_has_copy(false);
+  }
+  auto db = static_cast<size_t>(old->db());
+  if (old->has_deadline() != fresh->has_deadline()) {
+    stats().deadlines[db].add(fresh->has_deadline() ? 1 : -1);
+  }
+  EntryTable::set_node(word, fresh);
+  set_deadline_flag(slot, word, fresh->has_deadline());
+  if (fresh->has_deadline()) note_deadline(slot, fresh->deadline());
+  note_field_deadline(slot, word);
+  reclaimer_->give(old);
+}
+
+void Keyspace::set_deadline_flag(Slot& slot, uint64_t* word, bool has_deadline) {
+  uint64_t flags = EntryTable::flags(*word);
+  if (((flags & kWordHasDeadline) != 0) == has_deadline) return;
+  EntryTable::set_flags(word, flags ^ kWordHasDeadline);
+  slot.deadline_count += has_deadline ? 1 : -1;
+}
+
+}  // namespace dyno

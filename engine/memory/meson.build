@@ -1,0 +1,4 @@
+engine_sources += files(
+  'memory.cc',
+  'span.cc',
+)

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The rows of the grammar in delta.h as a table, shared by the writer, the reader and the text
+// output of deltas, and the numbers of the format.
+#pragma once
+
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <iterator>
+#include <string_view>
+
+#include "engine/replica/delta/delta.h"
+#include "protocol/check.h"
+#include "protocol/token.h"
+
+namespace dyno {
+
+static_assert(std::endian::native == std::endian::little, "fixed-size numbers are copied as is");
+
+inline constexpr uint16_t kFrameMagic = 0x44f1;
+inline constexpr uint8_t kFrameVersion = 1;
+inline constexpr size_t kFactBytesMin = 2;
+inline constexpr size_t kVarintBytesMax = 10;
+
+// Bits of the side of an item.
+inline constexpr uint8_t kSideHead = 1;
+inline constexpr uint8_t kSideInserted = 2;
+
+// Parts of a fact in the order in which they follow its age.
+enum Part : uint16_t {
+  kPartType = 1,
+  kPartPrev = 2,
+  kPartItem = 4,
+  kPartElement = 8,
+  kPartDeadline = 16,
+  kPartOffset = 32,
+  kPartValue = 64,
+  kPartScore = 128,
+  kPartCount = 256,
+  kPartSum = 512,
+};
+
+struct KindRow {
+  std::string_view name;
+  uint16_t parts;
+};
+inline constexpr KindRow kFactKinds[] = {
+    {},
+    {"clear", 0},
+    {"deadline", kPartDeadline},
+    {"value", kPartPrev | kPartValue},
+    {"patch", kPartPrev | kPartOffset | kPartValue},
+    {"registers", kPartPrev | kPartValue},
+    {"total", kPartType | kPartElement | kPartSum},
+    {"observed", kPartType | kPartElement | kPartSum},
+    {"field", kPartPrev | kPartElement | kPartValue},
+    {"field-gone", kPartElement},
+    {"field-deadline", kPartElement | kPartDeadline},
+    {"member", kPartElement},
+    {"member-gone", kPartElement},
+    {"score", kPartPrev | kPartElement | kPartScore},
+    {"score-gone", kPartElement},
+    {"item", kPartItem | kPartValue},
+    {"item-gone", kPartItem | kPartCount},
+    {"type", kPartType},
+    {"other-type", 0},
+    {"flush", 0},
+};
+inline constexpr uint8_t kFactKindLast = std::size(kFactKinds) - 1;
+static_assert(kFactKindLast == static_cast<uint8_t>(FactKind::kFlush));
+
+[[nodiscard]] inline const KindRow& row_of(FactKind kind) {
+  const auto index = static_cast<uint8_t>(kind);
+  DYNO_CHECK(index >= 1 && index <= kFactKindLast);
+  return kFactKinds[index];
+}
+
+[[nodiscard]] inline bool is_removal(FactKind kind) {
+  return kind == FactKind::kFieldGone || kind == FactKind::kMemberGone ||
+         kind == FactKind::kScoreGone || kind == FactKind::kItemGone;
+}
+
+[[nodiscard]] inline bool is_of_item(const Fact& fact) {
+  return fact.kind == FactKind::kItem || fact.kind == FactKind::kItemGone;
+}
+
+// Low half of the XXH3 of a frame's body.
+[[nodiscard]] uint32_t frame_checksum(std::string_view body);
+
+}  // namespace dyno

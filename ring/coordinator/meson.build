@@ -1,0 +1,17 @@
+ring_sources += files(
+  'coordinator.cc',
+  'coordinator_acks.cc',
+  'coordinator_basis.cc',
+  'coordinator_compare.cc',
+  'coordinator_confirm.cc',
+  'coordinator_plan.cc',
+  'coordinator_pulls.cc',
+  'coordinator_queue.cc',
+  'coordinator_quorum.cc',
+  'coordinator_withdraw.cc',
+  'lacking_keys.cc',
+  'leases.cc',
+  'quorum.cc',
+  'reservations.cc',
+  'write_board.cc',
+)

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Messages between a node's lanes and its steward. The driver carries notes between their threads,
+// in order from each sender to each receiver. Their kind determines the receiver.
+#pragma once
+
+#include <cstdint>
+#include <variant>
+
+#include "engine/replica/delta/stamp.h"
+#include "ring/core/slot_set.h"
+#include "ring/core/topology.h"
+#include "ring/core/view.h"
+
+namespace dyno {
+
+// This node and a peer have greeted each other on a link. To the steward.
+struct PeerSeen {
+  NodeIndex node = kNoNode;
+  uint32_t incarnation = 0;
+  uint16_t lanes = 1;
+  PlaceClaim claim;
+  PeerAddress reached;     // Where this node dialed the peer; port 0: the peer dialed.
+  bool lacks_dcs = false;  // See View.
+};
+// A stream brought a mark. For this node itself: a lane has handed over all its writes up to
+// `watermark`; `published` is unused. To the steward.
+struct MarkSeen {
+  NodeIndex node = kNoNode;
+  uint32_t incarnation = 0;
+  uint16_t lane = 0;
+  Stamp watermark = 0;
+  Stamp published = 0;
+};
+// A stream skipped frames; their slots must be pulled from its node. To the steward.
+struct SlotsDirty {
+  NodeIndex node = kNoNode;
+  uint32_t incarnation = 0;
+  uint16_t lane = 0;
+  uint64_t epoch = 0;
+  SlotSet slots;
+  // The stream still brings what was kept for an earlier process. The note is repeated after that.
+  bool awaits_hints = false;
+};
+// The slots were pulled. To the lane that serves the stream: `lane` modulo the number of lanes.
+struct SlotsClean {
+  NodeIndex node = kNoNode;
+  uint32_t incarnation = 0;
+  uint16_t lane = 0;
+  uint64_t epoch = 0;
+};
+// A lane that this one watches has moved (write_board.h). To `lane`.
+struct LaneMoved {
+  uint16_t lane = 0;
+};
+// The steward has a new view. To every lane.
+struct ViewChanged {
+  SharedView view;
+};
+
+// A peer refuses this node because another process has its place. To the steward.
+struct Superseded {
+  NodeIndex by = kNoNode;  // The peer that refused.
+  bool for_good = true;    // The other process is younger; false: it is older, and may still end.
+};
+
+using Note =
+    std::variant<PeerSeen, MarkSeen, SlotsDirty, SlotsClean, LaneMoved, ViewChanged, Superseded>;
+
+}  // namespace dyno

@@ -1,0 +1,5 @@
+ring_sources += files(
+  'absence.cc',
+  'clock_vote.cc',
+  'failure_detector.cc',
+)

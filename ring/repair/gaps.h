@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Which acknowledged writes may be left only at a node that is away. Part of the steward.
+//
+// A stale node drops its data because its peers have all of it (completeness.h). They may not: the
+// first of three racks is away while the others write, then the second goes away and the third
+// loses its data. The first returns, fills the third, and both give up the second, which has the
+// only copy of those writes. So:
+//
+// 1. A node that began empty has a *gap* towards each replica of its data center: from where the
+//    other replicas are complete, until it is filled. Once it misses a node they may give that up
+//    (absence.h), and count as complete without its data. So their later reports do not count.
+// 2. It reports and stores its gaps. A node that has given up the replica takes the gap over, since
+//    the first one may be away or empty again when the replica returns. So does one that is being
+//    filled, and has not pulled from the replica: its donors may have given that up.
+// 3. A pull from the replica closes the gap.
+// 4. A stale node keeps what was written since a gap towards it began. Of that, what the others
+//    have removed and forgotten returns. If its data is complete beyond the end of the gap, it has
+//    been back since, and the report is outdated.
+// 5. That does not hold if it has left again before the others could pull from it. So it stores
+//    that a report applies, until each replica of its data center is without one, or given up.
+// 6. A node may go on without replicas that have a quorum of their data center: it has given them
+//    up, or they were taken off its list (former_replicas.h). It has a gap towards each, from where
+//    it had their writes, and without an end, since they may go on, too.
+// 7. A node that had holes (completeness.h) has such a gap towards each replica, in any data
+//    center, that has not filled it: from where the others were complete.
+// 8. A node stays stale when the peer that made it so is gone, and may drop again after a restart.
+//    So it stores from where it has to keep its data, until it is filled and no peer reports a gap.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+
+#include "engine/replica/delta/stamp.h"
+#include "protocol/peer_message.h"
+#include "ring/core/topology.h"
+
+namespace dyno {
+
+class Gaps {
+ public:
+  Gaps(const Topology& topology, NodeIndex self);
+
+  // The node starts with data, which is not complete if its fill was interrupted, and with what
+  // to_store() returned for it. Not called if it starts empty.
+  void begin(bool is_complete, const GapList& stored);
+  // The node has dropped its data, and counts as one that began empty.
+  void begin_anew();
+  // Rule 1: what a peer reports of its data; this node misses another; it is filled.
+  void heard_complete(NodeIndex from, Stamp complete);
+  void misses_node() { has_missed_ = true; }
+  void filled(Stamp clock);
+  // Rules 2 and 3. `said` replaces the peer's earlier reports. takes_over() is asked of replicas.
+  void heard(NodeIndex from, const GapList& said, const std::function<bool(NodeIndex)>& takes_over);
+  // From the peer's own heartbeat, whose horizon may make this node stale although no answer comes.
+  void called(NodeIndex from, const GapList& said);
+  void pulled(NodeIndex node);
+  // What it has reported no longer counts.
+  void given_up(NodeIndex node) { heard(node, {}, nullptr); }
+  // Rule 6. Only the first call counts, until the next pull.
+  void parted(NodeIndex node, Stamp known);
+  // Rule 7.
+  void left_holes(NodeIndex node, Stamp from);
+  // Rule 5: the node is about to publish more than `known`.
+  void serves(Stamp known);
+
+  // Rule 8.
+  void note_stale(Stamp known) { kept_from_ = droppable(kept_from_, known); }
+
+  // Rule 4: up to where a node whose data is complete up to `known` drops it, instead of `limit`.
+  [[nodiscard]] Stamp droppable(Stamp limit, Stamp known) const;
+  [[nodiscard]] bool has_gap_towards(NodeIndex node) const { return open_.contains(node); }
+  // For heartbeats.
+  [[nodiscard]] GapList list() const;
+  // The same, and towards this node an empty gap for rule 5, and one with only `from` for rule 8.
+  [[nodiscard]] GapList to_store() const;
+  [[nodiscard]] std::string describe() const;
+
+ private:
+  static constexpr Stamp kNothing = UINT64_MAX;
+
+  [[nodiscard]] bool is_replica(NodeIndex node) const;
+  [[nodiscard]] bool applies(const Gap& reported, Stamp known) const {
+    return is_needed_ || known <= reported.until;
+  }
+  // Those of rule 1 that have no end yet, and all others.
+  [[nodiscard]] std::map<NodeIndex, Gap> all() const;
+
+  const Topology& topology_;
+  const NodeIndex self_;
+  // For rule 1, until the node is filled.
+  std::set<NodeIndex> unpulled_;
+  std::map<NodeIndex, Stamp> completes_;
+  bool has_missed_ = false;
+
+  std::map<NodeIndex, Gap> open_;      // By the node that is away.
+  std::map<NodeIndex, Gap> reported_;  // Towards this node, by the peer that has it.
+  // For rule 5.
+  std::set<NodeIndex> unheard_;
+  bool is_needed_ = false;
+  Stamp kept_from_ = kNothing;  // For rule 8.
+};
+
+}  // namespace dyno

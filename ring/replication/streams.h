@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// All streams that a lane sends: one to each node that shares keys with this one. A frame goes to
+// every node of another rack that owns one of its keys.
+#pragma once
+
+#include <map>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "ring/core/topology.h"
+#include "ring/replication/stream_sender.h"
+
+namespace dyno {
+
+class Streams {
+ public:
+  Streams(const Topology& topology, NodeIndex self, const StreamLimits& limits, HintDisk* disk);
+
+  // Queues the frame for its receivers. Appends (node, number) for each to `queued`, if not null.
+  void publish(const SharedFrame& frame, std::vector<std::pair<NodeIndex, uint64_t>>* queued);
+  // The nodes of other racks that own one of these tokens, ascending.
+  [[nodiscard]] std::vector<NodeIndex> receivers(std::span<const Token> tokens) const;
+
+  // Null for a node that shares no keys with this one.
+  [[nodiscard]] StreamSender* to(NodeIndex node);
+  [[nodiscard]] std::map<NodeIndex, StreamSender>& all() { return senders_; }
+  // The order of the last frame.
+  [[nodiscard]] uint64_t published() const { return published_; }
+
+ private:
+  const Topology& topology_;
+  const NodeIndex self_;
+  std::map<NodeIndex, StreamSender> senders_;
+  std::vector<StreamSender*> by_node_;  // Null: no stream.
+  uint64_t published_ = 0;              // How many frames.
+};
+
+}  // namespace dyno

@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/admin/admin_pages.h"
+
+#include <array>
+#include <utility>
+
+#include "protocol/number.h"
+#include "protocol/utf8.h"
+#include "src/admin/console.h"
+#include "src/admin/metrics.h"
+#include "src/commands/info.h"
+#include "src/peers/ring_node.h"
+#include "src/server/server.h"
+
+namespace dyno {
+namespace {
+
+std::string quoted(std::string_view text) {
+  std::string out = "\"";
+  for (char c : text) {
+    if (c == '"' || c == '\\') {
+      out.append({'\\', c});
+    } else {
+      out += static_cast<unsigned char>(c) < ' ' ? ' ' : c;
+    }
+  }
+  return out + "\"";
+}
+
+// Names and paths may have any bytes, but one that is no UTF-8 would spoil the whole page.
+AdminPage json_page(std::string_view json) {
+  return {.type = "application/json", .body = as_utf8(json) + "\n"};
+}
+
+AdminPage info_page(Server& server) {
+  std::string body;
+  for_each_info_field(server, [&](std::string_view name, std::string_view value) {
+    body += (body.empty() ? "{" : ",\n") + quoted(name) + ":";
+    body += parse_int64(value) ? std::string(value) : quoted(value);
+  });
+  return json_page(body + "}");
+}
+
+AdminPage metrics_page(Server& server) {
+  return {.type = "text/plain; version=0.0.4; charset=utf-8", .body = metrics_text(server)};
+}
+
+AdminPage ready_page(Server& server) {
+  RingNode* ring = server.ring();
+  if (ring == nullptr) return {.body = "ready\n"};
+  const std::string state(node_state_name(ring->view()->nodes[ring->self()].state));
+  return {.status = ring->is_ready() ? 200 : 503, .body = state + "\n"};
+}
+
+AdminPage levels_page(Server& server) {
+  const Config::Ring& ring = server.config().ring;
+  return {.body = "Read Consistency: " + std::string(level_name(ring.levels.read.get())) +
+                  "\r\nWrite Consistency: " + std::string(level_name(ring.levels.write.get())) +
+                  "\r\n"};
+}
+
+// "<read|write>/<level>"
+AdminPage set_level(Server& server, std::string_view what) {
+  size_t slash = what.find('/');
+  std::string_view side = what.substr(0, slash);
+  std::string_view level = slash == std::string_view::npos ? "" : what.substr(slash + 1);
+  if ((side != "read" && side != "write") || !parse_level(level)) {
+    return {.status = 400,
+            .body =
+                "expected /set_consistency/<read|write>/<dc_one|dc_quorum|dc_safe_quorum|"
+                "dc_each_safe_quorum>\n"};
+  }
+  std::array<ConfigTable::Pair, 1> pairs = {
+      ConfigTable::Pair{std::string(side) + "-consistency", std::string(level)}};
+  if (auto why = server.config_table().set(pairs)) return {.status = 400, .body = *why + "\n"};
+  return {.body = "OK\n"};
+}
+
+AdminPage alone_page() {
+  return {.status = 404, .body = "this node is alone: ring.seeds is empty\n"};
+}
+
+// RING STATUS for programs: one object per node.
+AdminPage ring_json_page(const RingNode& ring) {
+  const Topology& topology = ring.topology();
+  const std::vector<NodeStatus> statuses = ring.statuses();
+  const std::vector<PeerAddress> addresses = ring.addresses();
+  const LaneFigures figures = ring.figures();
+  std::string body;
+  auto add = [&body](std::string_view name, const std::string& json) {
+    body += (body.ends_with('{') ? "" : ",") + quoted(name) + ":" + json;
+  };
+  for (NodeIndex index = 0; index < statuses.size(); ++index) {
+    if (topology.is_retired(index)) continue;
+    const Topology::Node& node = topology.node(index);
+    const LaneFigures::Peer& peer = figures.peers[index];
+    std::string remarks;
+    for (const std::string& remark : statuses[index].remarks) {
+      remarks += (remarks.empty() ? "" : ",") + quoted(remark);
+    }
+    body += body.empty() ? "[{" : ",\n{";
+    add("state", quoted(statuses[index].state));
+    add("dc", quoted(node.dc));
+    add("rack", quoted(node.rack));
+    add("address", quoted(addresses[index].text()));
+    add("token", std::to_string(node.tokens.front()));
+    add("tokens", std::to_string(node.tokens.size()));
+    add("owns_percent", topology.owned_percent(index));
+    add("is_this_node", index == ring.self() ? "true" : "false");
+    add("behind_slots", std::to_string(peer.dirty_slots));
+    add("behind_writes", std::to_string(peer.unacked_frames));
+    add("behind_bytes", std::to_string(peer.unacked_bytes));
+    add("remarks", "[" + remarks + "]");
+    body += "}";
+  }
+  return json_page(body + "]");
+}
+
+AdminPage browser_page() {
+  return {.status = 403, .body = "not from a web page\n"};
+}
+
+AdminPage help_page() {
+  return {.body =
+              "/\n/ping\n/healthz\n/readyz\n/info\n/metrics\n/cluster_describe\n/ring\n"
+              "/ring.json\n"
+              "/get_consistency\n"
+              "/set_consistency/<read|write>/<dc_one|dc_quorum|dc_safe_quorum|"
+              "dc_each_safe_quorum>\n"
+              "/state/<get_state|standby|writes_only|resuming|normal>\n"};
+}
+
+struct StateName {
+  std::string_view name;
+  NodeState state;
+};
+// Dynomite's names. In Dynomite, a resuming node answers no reads until it is set to normal.
+constexpr StateName kStates[] = {{"standby", NodeState::kStandby},
+                                 {"writes_only", NodeState::kWritesOnly},
+                                 {"resuming", NodeState::kWritesOnly},
+                                 {"normal", NodeState::kNormal}};
+
+AdminPage state_page(Server& server, std::string_view what, bool from_browser) {
+  RingNode* ring = server.ring();
+  if (what == "get_state") {
+    NodeState state =
+        ring == nullptr ? NodeState::kNormal : ring->view()->nodes[ring->self()].state;
+    return {.body = "State: " + std::string(node_state_name(state)) + "\n"};
+  }
+  if (from_browser) return browser_page();
+  for (const StateName& each : kStates) {
+    if (each.name != what) continue;
+    if (ring == nullptr) return alone_page();
+    if (ring->is_draining()) return {.status = 503, .body = "the process is about to end\n"};
+    ring->wish(each.state);
+    return {.body = "OK\n"};
+  }
+  return {.status = 400,
+          .body = "expected /state/<get_state|standby|writes_only|resuming|normal>\n"};
+}
+
+}  // namespace
+
+AdminPage admin_page(Server& server, const AdminRequest& request) {
+  constexpr std::string_view kSetConsistency = "/set_consistency/";
+  constexpr std::string_view kState = "/state/";
+  std::string_view path = request.path.substr(0, request.path.find('?'));
+  if (path == "/" && request.wants_html) {
+    return {.type = "text/html; charset=utf-8",
+            .body = std::string(kConsolePage),
+            .policy = kConsolePolicy};
+  }
+  if (path == "/ping") return {.body = "OK\n"};
+  if (path == "/help") return help_page();
+  if (path == "/healthz") return {.body = "ok\n"};
+  if (request.is_loading) return {.status = 503, .body = "LOADING\n"};
+  if (path == "/readyz") return ready_page(server);
+  if (path == "/info" || path == "/") return info_page(server);
+  if (path == "/metrics") return metrics_page(server);
+  if (path == "/get_consistency") return levels_page(server);
+  if (path == "/cluster_describe") {
+    if (server.ring() == nullptr) return alone_page();
+    const RingNode& node = *server.ring();
+    return json_page(node.topology().describe_json(node.addresses()));
+  }
+  if (path == "/ring") {
+    if (server.ring() == nullptr) return alone_page();
+    const RingNode& node = *server.ring();
+    return {.body = node.topology().describe_status(node.statuses(), node.addresses())};
+  }
+  if (path == "/ring.json") {
+    return server.ring() == nullptr ? alone_page() : ring_json_page(*server.ring());
+  }
+  if (path.starts_with(kSetConsistency)) {
+    if (request.from_browser) return browser_page();
+    return set_level(server, path.substr(kSetConsistency.size()));
+  }
+  if (path.starts_with(kState)) {
+    return state_page(server, path.substr(kState.size()), request.from_browser);
+  }
+  return {.status = 404, .body = "no such path; /help has them\n"};
+}
+
+}  // namespace dyno

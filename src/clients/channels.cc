@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/clients/channels.h"
+
+#include <algorithm>
+#include <memory>
+#include <mutex>
+#include <utility>
+
+#include "protocol/byte_buffer.h"
+#include "protocol/glob.h"
+#include "protocol/resp_reply.h"
+#include "src/clients/client.h"
+#include "src/network/network_thread.h"
+
+namespace dyno {
+namespace {
+
+// Memory of a subscription, besides its name, which is stored twice.
+constexpr size_t kSubscriptionBytes = 200;
+// A pattern match with this many steps takes some milliseconds.
+constexpr size_t kLongMatch = size_t{1} << 20;
+
+// A channel or pattern that matches a message, with its listeners by thread.
+struct Hearing {
+  ChannelKind kind;
+  std::string name;
+  std::vector<std::pair<NetworkThread*, std::vector<uint64_t>>> threads;
+};
+
+std::string message_bytes(ChannelKind kind, std::string_view name, std::string_view channel,
+                          std::string_view message) {
+  static constexpr std::string_view kWords[] = {"message", "pmessage", "smessage"};
+  ByteBuffer bytes;
+  Reply reply(&bytes);
+  const bool is_pattern = kind == ChannelKind::kPattern;
+  reply.array(is_pattern ? 4 : 3);
+  reply.bulk(kWords[index_of(kind)]);
+  if (is_pattern) reply.bulk(name);
+  reply.bulk(channel);
+  reply.bulk(message);
+  return std::string(bytes.view().substr(1));
+}
+
+// Updates the client's flag for subscriptions, which its commands check, and the counts that other
+// threads see.
+void note_change(Client& client, ChannelKind kind) {
+  const auto& names = client.subscriptions;
+  client.subscribed =
+      std::any_of(names.begin(), names.end(), [](const auto& each) { return !each.empty(); });
+  const auto index = index_of(kind);
+  client.facts.subscriptions[index].store(static_cast<int64_t>(names[index].size()));
+}
+
+}  // namespace
+
+void Channels::subscribe(Client& client, ChannelKind kind, std::string_view name) {
+  const auto index = index_of(kind);
+  if (!client.subscriptions[index].emplace(name).second) return;
+  client.subscription_bytes += kSubscriptionBytes + 2 * name.size();
+  note_change(client, kind);
+  std::lock_guard lock(mutex_);
+  names_[index][std::string(name)].emplace(client.id, client.thread);
+  subscriptions_.fetch_add(1);
+}
+
+void Channels::unsubscribe(Client& client, ChannelKind kind, std::string_view name) {
+  const auto index = index_of(kind);
+  auto own = client.subscriptions[index].find(name);
+  if (own == client.subscriptions[index].end()) return;
+  {
+    std::lock_guard lock(mutex_);
+    auto found = names_[index].find(name);
+    found->second.erase(client.id);
+    if (found->second.empty()) names_[index].erase(found);
+    subscriptions_.fetch_sub(1);
+  }
+  client.subscription_bytes -= kSubscriptionBytes + 2 * own->size();
+  client.subscriptions[index].erase(own);
+  note_change(client, kind);
+}
+
+void Channels::unsubscribe_all(Client& client) {
+  for (size_t index = 0; index < kChannelKinds; ++index) {
+    const auto names = client.subscriptions[index];
+    for (const std::string& name : names) {
+      unsubscribe(client, static_cast<ChannelKind>(index), name);
+    }
+  }
+}
+
+Channels::Audience Channels::publish(ChannelKind kind, std::string_view channel,
+                                     std::string_view message) {
+  Audience audience;
+  if (subscriptions_.load() == 0) return audience;
+  std::vector<Hearing> hearings;
+  auto add = [&](ChannelKind heard_as, const std::string& name, const Listeners& listeners) {
+    auto& threads = hearings.emplace_back(Hearing{heard_as, name, {}}).threads;
+    for (const auto& [id, home] : listeners) {
+      NetworkThread* thread = home;
+      auto known = std::find_if(threads.begin(), threads.end(),
+                                [&](const auto& each) { return each.first == thread; });
+      if (known == threads.end()) known = threads.insert(known, {thread, {}});
+      known->second.push_back(id);
+    }
+    audience.subscriptions += static_cast<int64_t>(listeners.size());
+  };
+  std::vector<std::string> long_patterns;
+  {
+    std::shared_lock lock(mutex_);
+    auto found = names(kind).find(channel);
+    if (found != names(kind).end()) add(kind, found->first, found->second);
+    if (kind == ChannelKind::kChannel) {
+      for (const auto& [pattern, listeners] : names(ChannelKind::kPattern)) {
+        if (pattern.size() * channel.size() > kLongMatch) {
+          long_patterns.push_back(pattern);
+        } else if (glob_match(pattern, channel)) {
+          add(ChannelKind::kPattern, pattern, listeners);
+        }
+      }
+    }
+  }
+  // Matches that may take long run without the lock.
+  std::erase_if(long_patterns, [&](const auto& each) { return !glob_match(each, channel); });
+  for (const std::string& pattern : long_patterns) {
+    std::shared_lock lock(mutex_);
+    auto found = names(ChannelKind::kPattern).find(pattern);
+    if (found != names(ChannelKind::kPattern).end()) {
+      add(ChannelKind::kPattern, pattern, found->second);
+    }
+  }
+  for (Hearing& each : hearings) {
+    std::string bytes = message_bytes(each.kind, each.name, channel, message);
+    auto publication = std::make_shared<const Publication>(
+        Publication{each.kind, std::move(each.name), std::move(bytes)});
+    for (auto& [thread, listeners] : each.threads) {
+      if (!thread->deliver(publication, std::move(listeners))) note_dropped(1);
+      if (thread->is_late()) audience.late = thread;
+    }
+  }
+  return audience;
+}
+
+size_t Channels::count(ChannelKind kind) const {
+  std::shared_lock lock(mutex_);
+  return names(kind).size();
+}
+
+size_t Channels::listeners(ChannelKind kind, std::string_view name) const {
+  std::shared_lock lock(mutex_);
+  auto found = names(kind).find(name);
+  return found == names(kind).end() ? 0 : found->second.size();
+}
+
+void Channels::for_each(ChannelKind kind,
+                        const std::function<void(const std::string&)>& visit) const {
+  std::shared_lock lock(mutex_);
+  for (const auto& [name, listeners] : names(kind)) visit(name);
+}
+
+}  // namespace dyno

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Publish and subscribe: who listens to which channels, and who receives a message. Thread-safe.
+//
+// Messages are not stored: each is delivered at most once to every subscription that exists when it
+// is published. Under the lock, publish() only looks up the listeners. Their threads copy the
+// message to them, in the order of the calls to deliver() (network_thread_listeners.cc), so that a
+// listener gets the messages of one publisher in order. A client with subscriptions never moves to
+// another thread.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <shared_mutex>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "engine/keyspace/name_hash.h"
+
+namespace dyno {
+
+class Client;
+class NetworkThread;
+
+// What clients subscribe to. Each kind has its own names.
+enum class ChannelKind : uint8_t { kChannel, kPattern, kShardChannel };
+inline constexpr size_t kChannelKinds = 3;
+[[nodiscard]] constexpr size_t index_of(ChannelKind kind) {
+  return static_cast<size_t>(kind);
+}
+
+// A message as its listeners receive it, without the first byte, which depends on their protocol.
+struct Publication {
+  ChannelKind kind;
+  std::string name;  // The channel or pattern subscribed to.
+  std::string bytes;
+};
+
+class Channels {
+ public:
+  // Called by the thread that runs the client's command. Idempotent.
+  void subscribe(Client& client, ChannelKind kind, std::string_view name);
+  void unsubscribe(Client& client, ChannelKind kind, std::string_view name);
+  void unsubscribe_all(Client& client);
+
+  struct Audience {
+    int64_t subscriptions = 0;
+    NetworkThread* late = nullptr;  // Has a long backlog: the publisher should wait for it.
+  };
+  // `kind` is kChannel, which also reaches pattern subscriptions, or kShardChannel.
+  Audience publish(ChannelKind kind, std::string_view channel, std::string_view message);
+
+  [[nodiscard]] size_t count(ChannelKind kind) const;
+  [[nodiscard]] size_t listeners(ChannelKind kind, std::string_view name) const;
+  // Calls visit(name) for each name with subscriptions, under the lock.
+  void for_each(ChannelKind kind, const std::function<void(const std::string&)>& visit) const;
+
+  // Counts messages that were dropped because a thread or another node was too far behind.
+  void note_dropped(size_t count) { dropped_.fetch_add(static_cast<int64_t>(count)); }
+  [[nodiscard]] int64_t dropped() const { return dropped_.load(); }
+
+ private:
+  using Listeners = std::unordered_map<uint64_t, NetworkThread*>;  // By the client's id.
+  using Names = std::unordered_map<std::string, Listeners, NameHash, std::equal_to<>>;
+
+  [[nodiscard]] const Names& names(ChannelKind kind) const { return names_[index_of(kind)]; }
+
+  mutable std::shared_mutex mutex_;
+  std::array<Names, kChannelKinds> names_;  // Guarded by mutex_.
+  // Lets publishers skip the lock while there are no subscriptions.
+  std::atomic<int64_t> subscriptions_{0};
+  std::atomic<int64_t> dropped_{0};
+};
+
+}  // namespace dyno

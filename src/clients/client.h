@@ -1,0 +1,264 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// One client's connection: its session, socket, input and output. Belongs to one network thread;
+// other threads see only `facts`, and reach the client through the registry, by its id.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "engine/execution/session.h"
+#include "protocol/byte_buffer.h"
+#include "protocol/resp_reply.h"
+#include "protocol/resp_request.h"
+#include "ring/core/request.h"
+#include "src/clients/channels.h"
+#include "src/clients/pending_replies.h"
+#include "src/os/event_loop.h"
+#include "src/os/tls_stream.h"
+#include "src/storage/value_store.h"
+
+namespace dyno {
+
+class AclUser;
+class NetworkThread;
+class Server;
+struct CommandSpec;
+struct Tracker;
+
+// How CLIENT UNBLOCK ends a command: as if its time were up, or with kUnblocked.
+enum class Unblocking : uint8_t { kTimeout, kError };
+inline constexpr std::string_view kUnblocked = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
+
+// What CLIENT LIST shows of a client, readable from any thread.
+struct ClientFacts {
+  // Set once, before the client is registered.
+  uint64_t id = 0;
+  std::string address;
+  std::string local_address;
+  int fd = -1;
+  bool unix_socket = false;
+  int64_t created_ms = 0;
+
+  mutable std::mutex mutex;  // Guards what follows, up to the atomics.
+  std::string name;
+  std::string library_name;
+  std::string library_version;
+  std::string user = "default";
+  std::shared_ptr<Waiter> waiter;  // Of the client, while it is blocked on this node.
+
+  std::atomic<int64_t> used_ms{0};  // As Client::last_use_ms.
+  std::atomic<int> db{0};
+  std::atomic<int> protocol{2};
+  std::atomic<int64_t> queued{-1};  // Commands in MULTI, -1 outside.
+  std::atomic<int64_t> watched{0};
+  std::atomic<int64_t> input_bytes{0};
+  std::atomic<int64_t> input_room{0};
+  std::atomic<int64_t> queue_bytes{0};
+  std::atomic<int64_t> output_bytes{0};
+  std::atomic<int64_t> memory_bytes{0};
+  std::atomic<bool> blocked{false};
+  // The client pops on the ring. The first CLIENT UNBLOCK clears it.
+  mutable std::atomic<bool> has_unclaimed_pop{false};
+  std::atomic<bool> postponed{false};
+  std::atomic<bool> monitor{false};
+  std::atomic<bool> no_evict{false};
+  std::atomic<bool> no_touch{false};
+  std::atomic<int64_t> tracking_redirect{-1};  // 0: to itself; -1: it does not track keys.
+  std::atomic<bool> tracks_prefixes{false};
+  std::atomic<const CommandSpec*> last_command{nullptr};
+  std::array<std::atomic<int64_t>, kChannelKinds> subscriptions{};  // By ChannelKind.
+
+  [[nodiscard]] std::string user_name() const {
+    const std::lock_guard lock(mutex);
+    return user;
+  }
+  void set_waiter(std::shared_ptr<Waiter> blocked_in);
+  // No element goes to the client from now on. False if it waits for none here, or has got one.
+  [[nodiscard]] bool claim_waiter() const;
+  [[nodiscard]] bool subscribed() const {
+    return std::any_of(subscriptions.begin(), subscriptions.end(),
+                       [](const auto& count) { return count.load() != 0; });
+  }
+};
+
+// A connected, non-blocking socket of a client, as the listener hands it over.
+struct AcceptedSocket {
+  int fd = -1;
+  std::string address;
+  std::string local_address;
+  bool unix_socket = false;
+  bool from_loopback = true;
+  std::unique_ptr<TlsStream> tls;  // Null: the connection is not encrypted.
+};
+
+// Why a connection ends, for the log and for metrics.
+enum class CloseReason : uint8_t {
+  kNone,
+  kPeerClosed,
+  kAsked,  // QUIT, CLIENT KILL, SHUTDOWN
+  kProtocol,
+  kIdle,
+  kOutputLimit,
+  kQueryLimit,
+  kMemory,  // maxmemory-clients
+};
+
+// A text that CLIENT LIST can show: printable ASCII without spaces.
+[[nodiscard]] bool is_one_word(std::string_view text);
+// The error for a client name that is not one word.
+inline constexpr std::string_view kBadClientName =
+    "ERR Client names cannot contain spaces, newlines or special characters.";
+
+// The version that a key of another node had when WATCH named it.
+struct RemoteWatch {
+  uint64_t low = 0;
+  uint64_t high = 0;
+};
+
+// A process of another node that has run writes for the client.
+struct ClientWriter {
+  NodeIndex node = kNoNode;
+  uint32_t incarnation = 0;
+  Stamp until = 0;             // Higher than the stamps of all those writes.
+  bool is_replicated = false;  // WAIT has seen them in all racks.
+  bool is_synced = false;      // WAITAOF has seen them on its disk.
+};
+
+// A read of all keys has waited for a rack to have the writes of the others.
+struct CatchUp {
+  RackNumber rack = 0;
+  bool is_done = false;  // Otherwise the time was up.
+};
+
+class Client : public LoopMember, public Session {
+ public:
+  Client(Server& owner, NetworkThread& home, int socket, std::string address,
+         std::string local_address, bool unix_socket);
+  ~Client();
+
+  // Reads what has arrived. False when the connection is over.
+  [[nodiscard]] bool receive();
+  // Writes what the socket takes, up to `bytes_max`: a client that reads as fast as the loop writes
+  // must not keep it from the others. False when the connection is over.
+  [[nodiscard]] bool send(size_t bytes_max);
+  // Copies what other threads may see into `facts`.
+  void publish();
+  // Copies the texts (name, library) into `facts`.
+  void publish_texts();
+  // From now on the client has this user's permissions.
+  void set_user(std::shared_ptr<const AclUser> user);
+  // The memory that this client takes.
+  [[nodiscard]] int64_t memory_bytes() const;
+  // Releases unused buffer memory: all of it, or else only that of buffers far larger than the
+  // traffic since the last call.
+  void shrink_buffers(bool all = true);
+
+  // Its replies wait for other nodes or for the disk, not for other clients. Writes that CLIENT
+  // PAUSE holds back do not happen when their client leaves.
+  [[nodiscard]] bool is_owed_replies() const {
+    return (!waits_on_ring || pops_on_ring) && !postponed && (!pending.empty() || held || paused);
+  }
+  // The client sends no more, and has received all its replies.
+  [[nodiscard]] bool is_done() const {
+    return has_sent_all && !scheduled && !is_owed_replies() && out.empty();
+  }
+  // There is output that the socket did not take.
+  [[nodiscard]] bool wants_room() const {
+    return tls == nullptr ? !out.empty() : tls->wants_room(!out.empty());
+  }
+  // The client connected long ago, but has not completed the TLS handshake.
+  [[nodiscard]] bool is_late(int64_t now_ms) const;
+
+  Server& server;
+  NetworkThread* thread;  // Where the client lives.
+  ClientFacts facts;
+  std::unique_ptr<TlsStream> tls;  // Null: the connection is not encrypted.
+  ByteBuffer in;
+  ByteBuffer out;
+  Reply reply;
+  RequestParser parser;
+
+  bool is_backed_up = false;      // Has sent more than may run: further input stays in the socket.
+  size_t parsed = 0;              // Bytes of `in` that are parsed but not yet executed.
+  size_t reply_begun = 0;         // Where in `out` the reply of the running command begins.
+  bool parsed_last_full = false;  // The last parse stopped at a full batch, not at the input's end.
+  bool protocol_failed = false;   // The rest of `in` is not a request; parser.error() says why.
+  // The client's long command runs on a thread that no longer drives the loop. Until that thread
+  // hands the client back, other threads may only touch the four members that follow.
+  bool detached = false;
+  std::vector<std::function<void(Client&)>> deferred;  // To be run when the client is back.
+  std::vector<std::string_view> held_args;             // Arguments of the long command.
+  Stamp watermark_hold = 0;                            // See RingStore::hold_watermark().
+  std::vector<ClientWriter> writers;  // Since WAIT last found all writes in all racks.
+  bool wait_tells_loss = false;       // Writes may be lost with one: the next WAIT answers 0,
+  bool waitaof_tells_loss = false;    // and so does the next WAITAOF.
+  bool waits_for_write = false;       // The socket took no more; EPOLLOUT is armed.
+  int64_t sent_all_us = 0;            // Monotonic: when the next was set.
+  bool has_sent_all = false;          // The client has closed its sending side, but may still read.
+  bool is_gone = false;               // It reads no more, but what it has sent is still to run.
+  bool scheduled = false;             // Is in its thread's list of clients with input.
+  bool paused = false;                // Held back by CLIENT PAUSE, or until the disk is ready.
+  bool postponed = false;             // Held back by CLIENT PAUSE: INFO counts it as blocked.
+  bool awaits_warm_up = false;        // Is paused until all data is read back.
+  AwaitedValue awaited;               // If awaits_disk: continues when this value is read.
+  // The turn at the disk of the last request that has waited. So many bytes of requests that had
+  // come with it share the turn.
+  uint64_t shared_turn = 0;
+  size_t sharing_bytes = 0;
+  bool monitor = false;
+  // Replies wait until the disk has reached this position (storage/write_log.h); 0: they do not
+  // wait.
+  uint64_t held_until = 0;
+  bool held = false;  // Is in its thread's list of clients with held replies.
+  // On a ring: the replies that other nodes have a part in, in the order of the requests; if
+  // `parked`, further requests wait for them. The levels are those of CLIENT CONSISTENCY; without
+  // them the configuration's apply.
+  PendingReplies pending;
+  bool parked = false;
+  int64_t replies_due_us = 0;  // When deferred replies are sent at the latest; 0: there are none.
+  size_t parked_until = 0;     // Continues when at most this many replies are pending.
+  bool waits_on_ring = false;  // Parked until a blocking command, or WAIT, is served.
+  bool pops_on_ring = false;   // It is the former, which may have taken an element already.
+  std::optional<Unblocking> unblocking;  // How CLIENT UNBLOCK wants that command to end.
+  std::optional<CatchUp> catch_up;       // For its next request, which was parked meanwhile.
+  std::optional<Level> read_level;
+  std::optional<Level> write_level;
+  // Keys under WATCH that other nodes own, by database and name; they count in `watched_bytes`.
+  std::map<std::pair<int, std::string>, RemoteWatch> remote_watches;
+  std::set<std::pair<int, std::string>> failed_watches;  // Their owners have told no version.
+  void forget_remote_watches() {
+    remote_watches.clear();
+    failed_watches.clear();
+  }
+  // Its subscriptions, by ChannelKind; only Channels changes them.
+  std::array<std::set<std::string, std::less<>>, kChannelKinds> subscriptions;
+  size_t subscription_bytes = 0;            // Their approximate memory.
+  ByteBuffer confirmations;                 // Replies to (UN)SUBSCRIBE while CLIENT REPLY is off.
+  bool has_caught_up = false;               // With messages, so that it may unsubscribe.
+  NetworkThread* awaited_thread = nullptr;  // Its backlog of messages is what the client waits for.
+  std::shared_ptr<Tracker> tracker;         // If it keeps copies of values (tracking.h).
+  int64_t broadcast_ms = 0;                 // When it last published to other nodes.
+  CloseReason closing = CloseReason::kNone;
+  int64_t soft_limit_since_ms = 0;
+  int64_t last_use_ms = 0;  // When it last sent a request, or read some of a reply.
+  int64_t net_in = 0;
+  int64_t net_out = 0;
+  // Likewise, since the last shrink_buffers().
+  int64_t recently_in = 0;
+  int64_t recently_out = 0;
+};
+
+}  // namespace dyno

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// MONITOR: clients that see every command as it runs. Thread-safe. A monitor has the output limit
+// of a replica. Clients whose commands run faster than monitors can be sent them wait; if that is
+// not enough, the monitor is closed.
+#pragma once
+
+#include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "engine/execution/executor.h"
+
+namespace dyno {
+
+class NetworkThread;
+
+class Monitors {
+ public:
+  explicit Monitors(Executor& executor) : executor_(executor) {}
+
+  void add(uint64_t id, NetworkThread& thread);
+  void remove(uint64_t id);
+  // Shows one command, as "<seconds>.<micros> [<db> <address>] "arg" ...". Returns a thread with a
+  // long backlog, for which the client that ran the command should wait, or null.
+  [[nodiscard]] NetworkThread* show(int db, const std::string& address, Args args);
+
+ private:
+  Executor& executor_;
+  std::mutex mutex_;
+  std::vector<std::pair<uint64_t, NetworkThread*>> monitors_;
+};
+
+}  // namespace dyno

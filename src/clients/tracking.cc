@@ -1,0 +1,365 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/clients/tracking.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "engine/execution/command.h"
+#include "protocol/words.h"
+#include "src/clients/client.h"
+#include "src/server/server.h"
+
+namespace dyno {
+namespace {
+
+// The maximum number of prefixes of all clients.
+constexpr int64_t kPrefixesMax = 1'000'000;
+// A key with this many clients is searched for clients that have left, whenever the number doubles.
+constexpr size_t kManyTrackers = 8;
+
+std::string shown_prefix(std::string_view text) {
+  return "'" + std::string(text.substr(0, 128)) + "'";
+}
+
+// A text of the set that begins with `prefix`, or the other way round, if there is one. No text of
+// the set begins with another, unless that is empty.
+template <class Set>
+std::optional<std::string_view> overlapping(const Set& set, std::string_view prefix) {
+  if (!set.empty() && set.begin()->empty()) return *set.begin();
+  const auto next = set.lower_bound(prefix);
+  if (next != set.end() && std::string_view(*next).starts_with(prefix)) return *next;
+  if (next == set.begin()) return std::nullopt;
+  const std::string_view before = *std::prev(next);
+  return prefix.starts_with(before) ? std::optional(before) : std::nullopt;
+}
+
+// What CLIENT LIST shows.
+void show_in_facts(ClientFacts& facts, const Tracker& tracker) {
+  facts.tracking_redirect.store(static_cast<int64_t>(tracker.redirect.load()));
+  facts.tracks_prefixes.store(tracker.mode == Tracker::Mode::kBroadcast);
+}
+
+}  // namespace
+
+std::string Tracking::overlap(const Tracker& tracker, const Options& options) {
+  constexpr std::string_view kEnd = ". Prefixes for a single client must not overlap.";
+  std::set<std::string_view> provided;
+  for (std::string_view prefix : options.prefixes) {
+    const auto existing = overlapping(tracker.prefixes, prefix);
+    const auto other = overlapping(provided, prefix);
+    if (existing) {
+      return "ERR Prefix " + shown_prefix(prefix) + " overlaps with an existing prefix " +
+             shown_prefix(*existing) + std::string(kEnd);
+    }
+    if (other) {
+      return "ERR Prefix " + shown_prefix(*other) + " overlaps with another provided prefix " +
+             shown_prefix(prefix) + std::string(kEnd);
+    }
+    provided.insert(prefix);
+  }
+  return {};
+}
+
+std::string Tracking::start(Client& client, const Options& options) {
+  std::shared_ptr<Tracker> tracker = client.tracker;
+  if (tracker == nullptr) {
+    tracker = std::make_shared<Tracker>();
+    tracker->id = client.id;
+  }
+  std::string refusal = overlap(*tracker, options);
+  if (!refusal.empty()) return refusal;
+  const std::lock_guard lock(mutex_);
+  if (prefix_count_.load() + static_cast<int64_t>(options.prefixes.size()) > kPrefixesMax) {
+    return "ERR Clients track too many prefixes";
+  }
+  tracker->mode = options.mode;
+  tracker->no_loop.store(options.no_loop);
+  tracker->redirect.store(options.redirect);
+  tracker->is_redirect_gone.store(false);
+  if (options.mode == Tracker::Mode::kBroadcast) {
+    for (std::string_view prefix : options.prefixes) add_prefix(tracker, prefix);
+    if (options.prefixes.empty()) add_prefix(tracker, {});
+  }
+  trackers_.emplace(client.id, tracker);
+  show_in_facts(client.facts, *tracker);
+  server_.keyspace().set_tracker(this);
+  client.tracker = std::move(tracker);
+  client.tracks_keys = true;
+  return {};
+}
+
+void Tracking::add_prefix(const std::shared_ptr<Tracker>& tracker, std::string_view prefix) {
+  if (!tracker->prefixes.emplace(prefix).second) return;
+  Trackers& trackers = prefixes_[std::string(prefix)];
+  if (trackers.empty()) ++prefix_sizes_[prefix.size()];
+  trackers.push_back(tracker);
+  prefix_count_.fetch_add(1);
+}
+
+void Tracking::remove_prefixes(const std::shared_ptr<Tracker>& tracker) {
+  for (const std::string& prefix : tracker->prefixes) {
+    const auto found = prefixes_.find(prefix);
+    std::erase(found->second, tracker);
+    prefix_count_.fetch_sub(1);
+    if (!found->second.empty()) continue;
+    if (--prefix_sizes_[prefix.size()] == 0) prefix_sizes_.erase(prefix.size());
+    prefixes_.erase(found);
+  }
+  tracker->prefixes.clear();
+}
+
+void Tracking::stop(Client& client) {
+  const std::shared_ptr<Tracker> tracker = std::exchange(client.tracker, nullptr);
+  if (tracker == nullptr) return;
+  client.tracks_keys = false;
+  client.facts.tracking_redirect.store(-1);
+  client.facts.tracks_prefixes.store(false);
+  tracker->is_over.store(true);
+  const std::lock_guard lock(mutex_);
+  remove_prefixes(tracker);
+  trackers_.erase(client.id);
+  if (!trackers_.empty()) return;
+  server_.keyspace().set_tracker(nullptr);
+  for (Shard& each : shards_) {
+    const std::lock_guard shard_lock(each.mutex);
+    each.keys.clear();
+  }
+  keys_.store(0);
+  items_.store(0);
+}
+
+Tracking::Figures Tracking::figures() const {
+  const std::shared_lock lock(mutex_);
+  return {static_cast<int64_t>(trackers_.size()), keys_.load(), items_.load(),
+          prefix_count_.load()};
+}
+
+// --- What clients read --------------------------------------------------------------------------
+
+namespace {
+
+// CLIENT CACHING speaks of the next command, or of the next transaction as a whole.
+void advance(Tracker& tracker, const CommandSpec& spec, bool in_multi) {
+  using Caching = Tracker::Caching;
+  if (tracker.caching == Caching::kUnsaid || spec.name.starts_with("CLIENT|")) return;
+  if (tracker.caching == Caching::kSaid) {
+    tracker.caching = Caching::kUnsaid;
+  } else if (spec.name != "MULTI" && !(in_multi && spec.name == "WATCH")) {
+    tracker.caching = Caching::kSaid;
+  }
+}
+
+// Calls visit(key) for the keys that a command reads.
+template <class Visit>
+void for_each_read(const CommandSpec& spec, Args args, const Visit& visit) {
+  // A script's own commands are noted as they run.
+  if ((spec.flags & kReadonly) == 0 || (spec.flags & kRunsScript) != 0) return;
+  std::vector<int> indexes;
+  if (!CommandTable::key_indexes(spec, args, &indexes)) return;
+  for (const int index : indexes) visit(args[static_cast<size_t>(index)]);
+}
+
+}  // namespace
+
+void Tracking::note_command(Session& session, const CommandSpec& spec, Args args, bool is_inner) {
+  const std::shared_ptr<Tracker>& tracker = static_cast<Client&>(session).tracker;
+  if (!is_inner) advance(*tracker, spec, session.in_multi);
+  if (!tracker->keeps_copies()) return;
+  for_each_read(spec, args, [&](std::string_view key) { remember(tracker, key); });
+}
+
+void Tracking::note_postponed(Session& session) {
+  Tracker& tracker = *static_cast<Client&>(session).tracker;
+  if (tracker.caching == Tracker::Caching::kSaid) tracker.caching = Tracker::Caching::kSaidForNext;
+}
+
+void Tracking::note_refused(Session& session) {
+  if (!session.in_multi) static_cast<Client&>(session).tracker->caching = Tracker::Caching::kUnsaid;
+}
+
+Tracking::ExecKeys Tracking::keys_of_exec(const Client& client, Args args) {
+  std::vector<std::string> keys;
+  if (!is_word(args[0], "EXEC")) return keys;
+  for (const QueuedCommand& queued : client.queue) {
+    if ((queued.spec->flags & kRunsScript) != 0) return std::nullopt;
+    for_each_read(*queued.spec, queued.args, [&](std::string_view key) { keys.emplace_back(key); });
+  }
+  std::ranges::sort(keys);
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  return keys;
+}
+
+void Tracking::note_read_elsewhere(Client& client, Args args, const ExecKeys& queued,
+                                   bool serves_reads) {
+  const std::shared_ptr<Tracker>& tracker = client.tracker;
+  const CommandSpec* spec = server_.commands().find(args);
+  if (spec == nullptr) return;
+  advance(*tracker, *spec, client.in_multi);
+  const bool is_broadcast = tracker->mode == Tracker::Mode::kBroadcast;
+  if (is_broadcast ? serves_reads : !tracker->keeps_copies()) return;
+  if (!queued || (spec->flags & kRunsScript) != 0) return tell_all(tracker);
+  const auto note = [&](std::string_view key) {
+    if (!is_broadcast || tracker->has_prefix_of(key)) tell(tracker, std::string(key));
+  };
+  for (const std::string& key : *queued) note(key);
+  for_each_read(*spec, args, note);
+}
+
+void Tracking::remember(const std::shared_ptr<Tracker>& tracker, std::string_view key) {
+  const int64_t keys_max = server_.config().client.tracked_keys_max.load(std::memory_order_relaxed);
+  Shard& home = shard(key);
+  const std::lock_guard lock(home.mutex);
+  auto found = home.keys.find(key);
+  if (found == home.keys.end()) {
+    if (keys_max != 0 && keys_.load(std::memory_order_relaxed) >= keys_max) forget_one(home);
+    found = home.keys.try_emplace(std::string(key)).first;
+    keys_.fetch_add(1, std::memory_order_relaxed);
+  }
+  Trackers& readers = found->second;
+  auto at = std::lower_bound(readers.begin(), readers.end(), tracker);
+  if (at != readers.end() && *at == tracker) return;
+  if (readers.size() >= kManyTrackers && (readers.size() & (readers.size() - 1)) == 0) {
+    const auto left = std::erase_if(readers, [](const auto& each) { return each->is_over.load(); });
+    items_.fetch_sub(static_cast<int64_t>(left), std::memory_order_relaxed);
+    at = std::lower_bound(readers.begin(), readers.end(), tracker);
+  }
+  readers.insert(at, tracker);
+  items_.fetch_add(1, std::memory_order_relaxed);
+}
+
+// Any key will do: who has read it hears that it has changed. Tables larger than their share only
+// arise while the limit is lowered, and shrink as keys change.
+void Tracking::forget_one(Shard& shard) {
+  static thread_local size_t bucket = 0;
+  if (shard.keys.empty()) return;
+  const size_t count = shard.keys.bucket_count();
+  do {
+    bucket = (bucket + 1) % count;
+  } while (shard.keys.bucket_size(bucket) == 0);
+  const std::string key = shard.keys.begin(bucket)->first;
+  const auto found = shard.keys.find(key);
+  for (const auto& reader : found->second) tell(reader, key);
+  items_.fetch_sub(static_cast<int64_t>(found->second.size()), std::memory_order_relaxed);
+  keys_.fetch_sub(1, std::memory_order_relaxed);
+  shard.keys.erase(found);
+}
+
+// --- What changes -------------------------------------------------------------------------------
+
+void Tracking::note_change(std::string_view key, uint64_t by) {
+  if (prefix_count_.load(std::memory_order_relaxed) != 0) tell_broadcasts(key, by);
+  if (keys_.load(std::memory_order_relaxed) == 0) return;
+  Shard& home = shard(key);
+  const std::lock_guard lock(home.mutex);
+  const auto found = home.keys.find(key);
+  if (found == home.keys.end()) return;
+  Trackers& readers = found->second;
+  // A client that does not want to hear of its own changes may have a copy of what it wrote.
+  const auto stays = [by](const std::shared_ptr<Tracker>& reader) {
+    return reader->id == by && reader->no_loop.load() && !reader->is_over.load();
+  };
+  const std::string name(key);
+  for (const auto& reader : readers) {
+    if (!stays(reader)) tell(reader, name);
+  }
+  const auto left = std::erase_if(readers, [&](const auto& each) { return !stays(each); });
+  items_.fetch_sub(static_cast<int64_t>(left), std::memory_order_relaxed);
+  if (!readers.empty()) return;
+  home.keys.erase(found);
+  keys_.fetch_sub(1, std::memory_order_relaxed);
+}
+
+void Tracking::tell_broadcasts(std::string_view key, uint64_t by) {
+  const std::string name(key);
+  const std::shared_lock lock(mutex_);
+  for (const auto& [size, _] : prefix_sizes_) {
+    if (size > key.size()) break;
+    const auto found = prefixes_.find(key.substr(0, size));
+    if (found == prefixes_.end()) continue;
+    for (const std::shared_ptr<Tracker>& tracker : found->second) {
+      if (tracker->id != by || !tracker->no_loop.load()) tell(tracker, name);
+    }
+  }
+}
+
+void Tracking::note_change_of_all() {
+  const std::shared_lock lock(mutex_);
+  for (const auto& [_, tracker] : trackers_) tell_all(tracker);
+}
+
+// --- Messages -----------------------------------------------------------------------------------
+
+namespace {
+
+// Tells the client that its copies of the key are invalid, or all its copies if there is no key. In
+// RESP2 only a subscriber that gets the messages of another client understands them.
+void send_invalidation(NetworkThread& home, Client& client, const std::string* key,
+                       bool is_redirected) {
+  ByteBuffer bytes;
+  Reply message(&bytes, client.protocol);
+  if (client.protocol == 3) {
+    message.push(2);
+    message.bulk("invalidate");
+  } else if (is_redirected && client.subscribed) {
+    message.array(3);
+    message.bulk("message");
+    message.bulk("__redis__:invalidate");
+  } else {
+    return;
+  }
+  if (key == nullptr) {
+    message.null();
+  } else {
+    message.array(1);
+    message.bulk(*key);
+  }
+  home.send_message(client, bytes.view());
+}
+
+}  // namespace
+
+void Tracking::tell(const std::shared_ptr<Tracker>& tracker, const std::string& key) {
+  if (tracker->is_over.load()) return;
+  const uint64_t target = tracker->target();
+  NetworkThread* home = server_.clients().home_of(target);
+  if (home == nullptr) return end_redirect(*tracker);
+  if (tracker->forgetting.load() == target) return;
+  const bool is_redirected = tracker->redirect.load() != 0;
+  const auto send = [key, is_redirected](NetworkThread& thread, Client& client) {
+    send_invalidation(thread, client, &key, is_redirected);
+  };
+  // A client that is too far behind hears later that all its copies are invalid.
+  if (!home->try_reach(target, key.size(), send)) tell_all(tracker);
+}
+
+void Tracking::tell_all(const std::shared_ptr<Tracker>& tracker) {
+  if (tracker->is_over.load()) return;
+  const uint64_t target = tracker->target();
+  NetworkThread* home = server_.clients().home_of(target);
+  if (home == nullptr) return end_redirect(*tracker);
+  if (tracker->forgetting.exchange(target) == target) return;
+  const bool is_redirected = tracker->redirect.load() != 0;
+  home->reach(target, [tracker, is_redirected](NetworkThread& thread, Client& client) {
+    tracker->forgetting.store(0);
+    send_invalidation(thread, client, nullptr, is_redirected);
+  });
+}
+
+void Tracking::end_redirect(Tracker& tracker) {
+  const uint64_t gone = tracker.redirect.load();
+  if (gone == 0 || tracker.is_redirect_gone.exchange(true)) return;
+  server_.clients().with(tracker.id, [&](const ClientFacts&, NetworkThread& thread) {
+    thread.reach(tracker.id, [gone](NetworkThread& home, Client& client) {
+      if (client.protocol != 3) return;
+      ByteBuffer bytes;
+      Reply message(&bytes, client.protocol);
+      message.push(2);
+      message.bulk("tracking-redir-broken");
+      message.integer(static_cast<int64_t>(gone));
+      home.send_message(client, bytes.view());
+    });
+  });
+}
+
+}  // namespace dyno

@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// CLIENT TRACKING: tells clients that keep copies of values when these are no longer valid.
+//
+//   by default   The table has the keys that such clients have read. When one changes, they hear of
+//                it once, and it leaves the table until they read it again.
+//   BCAST        A client hears of every change of keys with certain prefixes.
+//
+// A client never keeps an outdated copy for good: it hears of a change after the reply that the
+// change made outdated. It may hear of changes that do not concern it: when the table is full, when
+// it does not read its messages, and on a ring of values that another node has read for it.
+// With REDIRECT the message takes another connection, and may arrive first.
+//
+// Keys of all databases count as one if they have the same name, as in Redis.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <shared_mutex>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "engine/execution/key_tracker.h"
+#include "engine/keyspace/name_hash.h"
+
+namespace dyno {
+
+class Client;
+class NetworkThread;
+class Server;
+
+// One client that keeps copies. Only its own thread reads and writes what is not atomic.
+struct Tracker {
+  enum class Mode : uint8_t { kAll, kOptIn, kOptOut, kBroadcast };
+  // What CLIENT CACHING has said about a command.
+  enum class Caching : uint8_t { kUnsaid, kSaidForNext, kSaid };
+
+  uint64_t id = 0;
+  Mode mode = Mode::kAll;
+  Caching caching = Caching::kUnsaid;
+  std::set<std::string, std::less<>> prefixes;  // None begins with another.
+  std::atomic<uint64_t> redirect{0};            // The client that gets the messages; 0: itself.
+  std::atomic<bool> is_redirect_gone{false};
+  std::atomic<bool> no_loop{false};  // Does not want to hear of its own changes.
+  std::atomic<bool> is_over{false};  // The client has left, or tracks no longer.
+  // The client to which a message is on its way that no copy is valid. It stays if that one leaves.
+  std::atomic<uint64_t> forgetting{0};
+
+  [[nodiscard]] uint64_t target() const {
+    const uint64_t other = redirect.load();
+    return other != 0 ? other : id;
+  }
+  [[nodiscard]] bool has_prefix_of(std::string_view key) const {
+    auto after = prefixes.upper_bound(key);
+    return after != prefixes.begin() && key.starts_with(*--after);
+  }
+  // Whether it may keep what the present command reads.
+  [[nodiscard]] bool keeps_copies() const {
+    const bool is_said = caching == Caching::kSaid;
+    return mode == Mode::kAll || (mode == Mode::kOptIn && is_said) ||
+           (mode == Mode::kOptOut && !is_said);
+  }
+};
+
+class Tracking final : public KeyTracker {
+ public:
+  explicit Tracking(Server& server) : server_(server) {}
+
+  struct Options {
+    Tracker::Mode mode = Tracker::Mode::kAll;
+    bool no_loop = false;
+    uint64_t redirect = 0;
+    std::vector<std::string_view> prefixes;  // For kBroadcast; none: all keys.
+  };
+  // The client's thread only, like stop() and note_read_elsewhere(). Returns an error, empty on
+  // success.
+  [[nodiscard]] std::string start(Client& client, const Options& options);
+  void stop(Client& client);
+  // Another node has run the command, or will, so that nobody here knows when its keys change: the
+  // client is told at once, behind the reply, that its copies are invalid.
+  // `queued` is what keys_of_exec() has returned before, since the queue is gone by now. While
+  // the node `serves_reads` it has all keys of a BCAST client, which hears of their changes anyway.
+  using ExecKeys = std::optional<std::vector<std::string>>;
+  void note_read_elsewhere(Client& client, Args args, const ExecKeys& queued, bool serves_reads);
+  // If the request is EXEC, the keys that it reads. Nothing if a script may read any.
+  [[nodiscard]] static ExecKeys keys_of_exec(const Client& client, Args args);
+
+  struct Figures {
+    int64_t clients = 0;
+    int64_t keys = 0;   // In the table.
+    int64_t items = 0;  // Pairs of a key and a client in the table.
+    int64_t prefixes = 0;
+  };
+  [[nodiscard]] Figures figures() const;
+
+  // --- KeyTracker ---
+  void note_command(Session& session, const CommandSpec& spec, Args args, bool is_inner) override;
+  void note_postponed(Session& session) override;
+  void note_refused(Session& session) override;
+  void note_change(std::string_view key, uint64_t by) override;
+  void note_change_of_all() override;
+
+ private:
+  using Trackers = std::vector<std::shared_ptr<Tracker>>;  // In the order of their addresses.
+  // A part of the table.
+  struct Shard {
+    std::mutex mutex;
+    std::unordered_map<std::string, Trackers, NameHash, std::equal_to<>> keys;
+  };
+  static constexpr size_t kShards = 64;
+
+  [[nodiscard]] Shard& shard(std::string_view key) { return shards_[NameHash()(key) % kShards]; }
+  [[nodiscard]] static std::string overlap(const Tracker& tracker, const Options& options);
+  // REQUIRES for these two: mutex_ is locked.
+  void add_prefix(const std::shared_ptr<Tracker>& tracker, std::string_view prefix);
+  void remove_prefixes(const std::shared_ptr<Tracker>& tracker);
+  void remember(const std::shared_ptr<Tracker>& tracker, std::string_view key);
+  // Makes room in a table that is full.
+  void forget_one(Shard& shard);
+  void tell_broadcasts(std::string_view key, uint64_t by);
+  // Tells the client that its copies of the key are invalid; tell_all(): all its copies.
+  void tell(const std::shared_ptr<Tracker>& tracker, const std::string& key);
+  void tell_all(const std::shared_ptr<Tracker>& tracker);
+  void end_redirect(Tracker& tracker);
+
+  Server& server_;
+  std::array<Shard, kShards> shards_;
+  std::atomic<int64_t> keys_{0};
+  std::atomic<int64_t> items_{0};
+
+  mutable std::shared_mutex mutex_;  // Guards what follows.
+  std::unordered_map<uint64_t, std::shared_ptr<Tracker>> trackers_;
+  std::map<std::string, Trackers, std::less<>> prefixes_;
+  std::map<size_t, size_t> prefix_sizes_;  // How many prefixes have that size.
+  std::atomic<int64_t> prefix_count_{0};
+};
+
+}  // namespace dyno

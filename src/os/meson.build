@@ -1,0 +1,8 @@
+dyno_server_sources += files(
+  'control_group.cc',
+  'event_loop.cc',
+  'process_memory.cc',
+  'resolver.cc',
+  'side_thread.cc',
+)
+dyno_config_sources += files('tls_stream.cc')

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/stats/log.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <time.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <climits>
+#include <cstdio>
+#include <mutex>
+
+#include "engine/base/system_clock.h"
+
+namespace dyno {
+namespace {
+
+// Of the process, like standard error.
+struct LogBacklog {
+  std::mutex mutex;
+  std::string text;
+  uint64_t dropped = 0;  // Lines that follow the text.
+} backlog;
+
+// Standard error is shared with other processes, so it stays blocking: a pipe that is ready takes
+// PIPE_BUF bytes. A terminal that is ready may take a single one, so it is opened again.
+int open_output() {
+  constexpr int kFlags = O_WRONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC;
+  const int own = ::isatty(STDERR_FILENO) ? ::open("/proc/self/fd/2", kFlags) : -1;
+  return own < 0 ? STDERR_FILENO : own;
+}
+
+// Removes what standard error takes until `end_us`. Returns whether that is all.
+bool write_out(std::string* text, int64_t end_us) {
+  static const int output = open_output();
+  std::string_view rest = *text;
+  while (!rest.empty()) {
+    pollfd out{output, POLLOUT, 0};
+    const int64_t left_ms = std::max<int64_t>(end_us - monotonic_us(), 0) / 1000;
+    if (::poll(&out, 1, static_cast<int>(left_ms)) <= 0) break;
+    const ssize_t written = ::write(output, rest.data(), std::min<size_t>(rest.size(), PIPE_BUF));
+    if (written < 0 && (errno == EAGAIN || errno == EINTR)) break;
+    // Where the reader is gone or the disk is full, there is nothing to wait for.
+    rest.remove_prefix(written <= 0 ? rest.size() : static_cast<size_t>(written));
+  }
+  text->erase(0, text->size() - rest.size());
+  return text->empty();
+}
+
+std::string_view level_name(LogLevel level) {
+  static constexpr std::string_view kNames[] = {"debug", "verbose", "notice", "warning", "nothing"};
+  return kNames[static_cast<size_t>(level)];
+}
+
+std::string utc(int64_t unix_us) {
+  time_t seconds = unix_us / 1000000;
+  tm parts;
+  ::gmtime_r(&seconds, &parts);
+  char text[40];
+  size_t size = std::strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%S", &parts);
+  std::snprintf(text + size, sizeof(text) - size, ".%03dZ",
+                static_cast<int>(unix_us / 1000 % 1000));
+  return text;
+}
+
+// In quotes, with every character escaped that could end the line or the value.
+std::string in_quotes(std::string_view value) {
+  std::string out = "\"";
+  for (char c : value) {
+    auto byte = static_cast<unsigned char>(c);
+    if (c == '"' || c == '\\') {
+      out += '\\';
+      out += c;
+    } else if (byte < 0x20 || byte >= 0x7f) {
+      char escape[8];
+      std::snprintf(escape, sizeof(escape), "\\u%04x", byte);
+      out += escape;
+    } else {
+      out += c;
+    }
+  }
+  return out += '"';
+}
+
+}  // namespace
+
+std::string Log::line(LogFormat format, LogLevel level, int64_t unix_us, std::string_view message,
+                      std::initializer_list<LogField> fields) {
+  std::string out;
+  if (format == LogFormat::kJson) {
+    out = "{\"time\":" + in_quotes(utc(unix_us)) + ",\"level\":" + in_quotes(level_name(level)) +
+          ",\"message\":" + in_quotes(message);
+    for (const LogField& f : fields) out += "," + in_quotes(f.name) + ":" + in_quotes(f.value);
+    return out + "}";
+  }
+  if (format == LogFormat::kLogfmt) {
+    out = "time=" + utc(unix_us) + " level=" + std::string(level_name(level)) +
+          " message=" + in_quotes(message);
+    for (const LogField& f : fields) out += " " + std::string(f.name) + "=" + in_quotes(f.value);
+    return out;
+  }
+  out = utc(unix_us) + " " + std::string(level_name(level)) + " " + std::string(message);
+  for (const LogField& f : fields) out += " " + std::string(f.name) + "=" + in_quotes(f.value);
+  return out;
+}
+
+void Log::write(LogLevel level, std::string_view message,
+                std::initializer_list<LogField> fields) const {
+  if (level < config_.level.load(std::memory_order_relaxed)) return;
+  std::string text =
+      line(config_.format.load(std::memory_order_relaxed), level, unix_time_us(), message, fields);
+  text += '\n';
+  const std::lock_guard lock(backlog.mutex);
+  if (backlog.dropped == 0 && backlog.text.size() < kBacklogBytesMax) {
+    backlog.text += text;
+  } else {
+    ++backlog.dropped;
+  }
+  write_backlog(0);
+}
+
+void Log::flush(int patience_ms) const {
+  // A thread that has the lock may be waiting for a file on a disk that hangs.
+  const std::unique_lock lock(backlog.mutex, std::try_to_lock);
+  if (lock) write_backlog(monotonic_us() + int64_t{patience_ms} * 1000);
+}
+
+void Log::write_backlog(int64_t end_us) const {
+  if (!write_out(&backlog.text, end_us) || backlog.dropped == 0) return;
+  const LogField count{"count", std::to_string(std::exchange(backlog.dropped, 0))};
+  backlog.text = line(config_.format.load(), LogLevel::kWarning, unix_time_us(),
+                      "lines were dropped, since the log was not read", {count});
+  backlog.text += '\n';
+  (void)write_out(&backlog.text, end_us);
+}
+
+}  // namespace dyno

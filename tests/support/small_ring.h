@@ -1,0 +1,412 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Three racks of one node each, linked without delay, for tests of single messages; the simulator
+// is for everything else. Commands are "key=value" and "key?", and run at once.
+#pragma once
+
+#include <doctest/doctest.h>
+
+#include <array>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "ring/coordinator/leases.h"
+#include "ring/lane.h"
+#include "ring/steward.h"
+#include "tests/support/model_log_disk.h"
+
+namespace dyno {
+
+// A store of registers, in which the later stamp wins.
+class RegisterStore : public Store {
+ public:
+  struct Register {
+    Stamp stamp = 0;
+    std::string value;
+  };
+
+  explicit RegisterStore(uint8_t rack) : rack_(rack) {}
+
+  static std::string frame_of(const std::string& key, const Register& reg) {
+    return key + "=" + reg.value + "@" + std::to_string(reg.stamp) + ";";
+  }
+  std::string run(const std::string& command, std::vector<Frame>* frames) {
+    if (command.ends_with('?')) return registers[command.substr(0, command.size() - 1)].value;
+    size_t equals = command.find('=');
+    std::string key = command.substr(0, equals);
+    if (unchanged.contains(key)) return "same";
+    registers[key] = {next_stamp(), command.substr(equals + 1)};
+    frames->push_back({registers[key].stamp, {token_of(key, 0)}, frame_of(key, registers[key])});
+    return "OK";
+  }
+  Applied apply(std::string_view frames, RackNumber) override {
+    if (frames_left == 0) return {Refusal::kNoTime, 0, {}};
+    if (frames_left > 0) --frames_left;
+    return merge(frames, refused);
+  }
+  Applied apply_state(std::string_view frames) override { return merge(frames, refused_states); }
+  Stamp latest(const RequestKey& key) override { return registers[key.name].stamp; }
+  uint32_t merges(SlotIndex) override { return merges_; }
+  bool was_written_lately(const RequestKey& key) override { return written_lately == key.name; }
+  Applied merge(std::string_view frames, const std::set<std::string>& never) {
+    Applied applied;
+    std::string text(frames);
+    keys_.clear();
+    for (size_t at = 0; at < text.size();) {
+      size_t equals = text.find('=', at);
+      size_t sign = text.find('@', at);
+      size_t end = text.find(';', at);
+      if (end == std::string::npos || sign > end || equals > sign) return {Refusal::kBroken, 0, {}};
+      Register reg{std::stoull(text.substr(sign + 1, end - sign - 1)),
+                   text.substr(equals + 1, sign - equals - 1)};
+      if (reg.stamp > latest_accepted) return {Refusal::kTooEarly, 0, {}};
+      std::string key = text.substr(at, equals - at);
+      if (never.contains(key)) {
+        if (&never == &refused) return {Refusal::kBroken, 0, {}};
+        applied.passed_over = true;
+        at = end + 1;
+        continue;
+      }
+      if (away.contains(key)) {
+        applied.refusal = Refusal::kNotYet;
+        applied.taken = at;
+        return applied;
+      }
+      if (&never == &refused && patched.contains(key)) {
+        applied.to_pull.emplace_back(0, key);
+        if (std::exchange(waits_after_patch, false)) {
+          skipped_ = patched.extract(key).value();
+          applied.refusal = Refusal::kNotYet;
+          return applied;
+        }
+        at = end + 1;
+        continue;
+      }
+      if (&never == &refused && std::exchange(skipped_, {}) == key) return applied;
+      Register& own = registers[key];
+      if (own.stamp > reg.stamp) applied.dominated = own.stamp;
+      if (reg.stamp > own.stamp) {
+        own = reg;
+        ++merges_;
+      }
+      last_ = std::max(last_, reg.stamp);
+      keys_.push_back(frames.substr(at, key.size()));
+      at = end + 1;
+    }
+    applied.keys = keys_;
+    return applied;
+  }
+  // A register without a value is a tombstone.
+  Version version(const RequestKey& key, bool tombstones) override {
+    const Register& own = registers[key.name];
+    return {own.value.empty() && !tombstones ? 0 : own.stamp, 0};
+  }
+  bool export_key(const RequestKey& key, std::string* frames) override {
+    if (away.contains(key.name)) return false;
+    *frames += frame_of(key.name, registers[key.name]);
+    return true;
+  }
+  Exported export_rest(const RequestKey& key, Stamp since, HistoryPlace* place,
+                       std::string* frames) override {
+    return huge.contains(key.name) ? Exported::kTooLarge
+                                   : Store::export_rest(key, since, place, frames);
+  }
+  Applied apply_rest(const RequestKey& key, NodeIndex, HistoryPlace, uint32_t,
+                     std::string_view frames) override {
+    if (!needed_whole.contains(key.name)) return apply_state(frames);
+    Applied applied;
+    applied.to_pull.emplace_back(0, key.name);
+    return applied;
+  }
+  SlotDigest digest(SlotIndex slot, TokenRange, bool) override {
+    SlotDigest digest;
+    for (const auto& [key, reg] : registers) {
+      if (slot_of(token_of(key, 0)) == slot) digest.live.low += reg.stamp;
+    }
+    return digest;
+  }
+  uint64_t list(SlotIndex slot, TokenRange, ListPage page, std::vector<KeyDigest>* keys) override {
+    for (const auto& [key, reg] : registers) {
+      Token token = token_of(key, 0);
+      if (slot_of(token) == slot && token >= page.first_hash)
+        keys->push_back({token, {reg.stamp, 0}});
+    }
+    if (keys->size() <= page.keys_max) return 0;
+    std::ranges::sort(*keys, {}, &KeyDigest::hash);
+    const uint64_t next = (*keys)[page.keys_max].hash;
+    keys->resize(page.keys_max);
+    return next;
+  }
+  void list_same(SlotIndex slot, TokenRange, bool, std::span<const ListedKey>,
+                 std::vector<KeyDigest>* keys) override {
+    (void)list(slot, {}, {}, keys);
+  }
+  size_t export_hashes(SlotIndex, TokenRange, std::span<const uint64_t> hashes, size_t,
+                       std::string*, std::string* frames) override {
+    for (const auto& [key, reg] : registers) {
+      for (uint64_t hash : hashes) {
+        if (token_of(key, 0) != hash) continue;
+        if (away.contains(key)) return 0;
+        *frames += frame_of(key, reg);
+      }
+    }
+    return hashes.size();
+  }
+  std::optional<Frame> restamp(const Frame& frame, Stamp stamp) override {
+    std::string key = frame.bytes.substr(0, frame.bytes.find('='));
+    size_t sign = frame.bytes.find('@');
+    last_ = std::max(last_, stamp);
+    Register anew{next_stamp(), frame.bytes.substr(key.size() + 1, sign - key.size() - 1)};
+    registers[key] = anew;
+    return Frame{anew.stamp, frame.tokens, frame_of(key, anew)};
+  }
+  size_t tombstone_keys(SlotIndex) override { return tombstone_count; }
+  Stamp watermark() override { return last_; }
+  bool observe(Stamp stamp) override {
+    if (stamp > latest_accepted) return false;
+    last_ = std::max(last_, stamp);
+    return true;
+  }
+  bool drop_until(Stamp, const SlotSet&) override { return true; }
+  bool is_crowded() const override { return crowded; }
+  Stamp clock() override { return last_; }
+  Stamp next_stamp() { return last_ = (last_ / 256 + 1) * 256 + rack_; }
+
+  std::map<std::string, Register> registers;
+  int frames_left = -1;                  // Frames to merge in this turn; -1: no limit.
+  std::string written_lately;            // The key for which was_written_lately() is true.
+  size_t tombstone_count = 0;            // What tombstone_keys() returns for each slot.
+  bool crowded = false;                  // By tombstones.
+  Stamp latest_accepted = ~Stamp{0};     // Later stamps are refused, as too far in the future.
+  std::set<std::string> away;            // Keys whose values are on disk.
+  std::set<std::string> huge;            // Keys that are too large for a comparison.
+  std::set<std::string> needed_whole;    // Keys for which a comparison has to ask again.
+  std::set<std::string> patched;         // Keys whose writes cannot be merged, only pulled.
+  bool waits_after_patch = false;        // The rest of the next such frame is on disk.
+  std::set<std::string> unchanged;       // Keys that writes leave as they are.
+  std::set<std::string> refused;         // Keys whose writes are refused,
+  std::set<std::string> refused_states;  // and whose states are.
+
+ private:
+  const uint8_t rack_;
+  Stamp last_ = 0;
+  uint32_t merges_ = 0;
+  std::string skipped_;  // A key to pull is reported only once.
+  std::vector<std::string_view> keys_;
+};
+
+class SmallRing {
+ public:
+  explicit SmallRing(LaneOptions options = {}) {
+    std::vector<NodeSpec> specs;
+    for (uint16_t i = 0; i < kNodes; ++i) {
+      specs.push_back({"dc", "r" + std::to_string(i), {0}, "h", static_cast<uint16_t>(i + 1)});
+    }
+    REQUIRE(Topology::make(specs, &topology).empty());
+    for (NodeIndex node = 0; node < kNodes; ++node) {
+      stores.push_back(std::make_unique<RegisterStore>(static_cast<uint8_t>(node + 1)));
+      start(node, 1, options);
+    }
+    pass(1000);
+    for (const auto& steward : stewards) REQUIRE(steward->own_state() == NodeState::kNormal);
+  }
+
+  // Begins a process of the node on what its store has. REQUIRES: its links are cut.
+  void start(NodeIndex node, uint32_t incarnation, LaneOptions options = {}) {
+    lanes[node].reset();
+    stewards[node].reset();
+    leases[node] = std::make_unique<Leases>(topology, node, now.mono_us);
+    stewards[node] = std::make_unique<Steward>(topology, node, incarnation, StewardOptions{},
+                                               *stores[node], *leases[node]);
+    boards[node] = std::make_unique<WriteBoard>(topology, node, 1);
+    options.log_disk = &logs[node];
+    lanes[node] = std::make_unique<Lane>(topology, Identity{"ring", 0, node, incarnation, 1},
+                                         uint16_t{0}, options, *stores[node], *leases[node],
+                                         *boards[node], stewards[node].get());
+  }
+
+  void pass(int64_t ms) {
+    for (int64_t spent = 0; spent < ms; spent += 10) {
+      now.mono_us += 10 * kMicrosPerMs;
+      now.unix_ms += 10;
+      for (const auto& lane : lanes) lane->handle_timeout(now);
+      settle();
+    }
+  }
+  // Delivers everything, except on links that are held.
+  void settle() {
+    for (bool busy = true; busy;) {
+      busy = false;
+      for (NodeIndex node = 0; node < kNodes; ++node) busy = settle(node) || busy;
+    }
+  }
+  // Holds back what one node sends to another until release().
+  void hold(NodeIndex from, NodeIndex to) { held_links_.insert({from, to}); }
+  void release() {
+    held_links_.clear();
+    for (auto& [link, bytes] : std::exchange(held_, {})) carry(link.first, link.second, bytes);
+    settle();
+  }
+  // Delivers what is held from one node to another. What follows from it is held again.
+  void deliver(NodeIndex from, NodeIndex to) {
+    for (auto& [link, bytes] : held_) {
+      if (link.first != from || receiver_of(link.second) != to) continue;
+      carry(from, link.second, std::exchange(bytes, {}));
+    }
+    settle();
+  }
+  // Lets time pass in which no node does anything.
+  void skip(int64_t us) {
+    now.mono_us += us;
+    now.unix_ms += us / kMicrosPerMs;
+  }
+  // Brings all values of the node back into memory, while others leave.
+  void bring_back(NodeIndex node, std::set<std::string> leaving = {}) {
+    stores[node]->away = std::move(leaving);
+    for (const auto& [link, bytes] : std::map(unread_)) {
+      bool is_own = link.second >= 100 && (link.second - 100) / 10 == node;
+      if (is_own || link.second == node) carry(link.first, link.second, {});
+    }
+    settle();
+  }
+  // Closes the link that `from` has dialed, and refuses new ones.
+  void bar(NodeIndex from, NodeIndex to) {
+    lanes[from]->link_closed(now, to);
+    lanes[to]->accepted_closed(link_of(from, to));
+    cut_.insert({from, to});
+  }
+  void cut(NodeIndex a, NodeIndex b) {
+    bar(a, b);
+    bar(b, a);
+  }
+  void join(NodeIndex a, NodeIndex b) {
+    cut_.erase({a, b});
+    cut_.erase({b, a});
+  }
+
+  // Begins a request. Its answer goes to `answers`: the digit of the outcome, and the bytes.
+  void begin(NodeIndex node, const std::string& command, Level level, bool repeatable = false,
+             NodeIndex only_node = kNoNode) {
+    answers.clear();
+    Request request;
+    request.id = 1;
+    request.write = !command.ends_with('?');
+    request.repeatable = repeatable;
+    request.is_withdrawable = are_withdrawable;
+    request.level = level;
+    request.only_node = only_node;
+    request.deadline_us = now.mono_us + timeout_ms * kMicrosPerMs;
+    std::string key = command.substr(0, command.find_first_of("=?"));
+    request.keys.push_back({0, key, token_of(key, 0)});
+    for (const std::string& more : more_keys) request.keys.push_back({0, more, token_of(more, 0)});
+    request.command = command;
+    lanes[node]->begin(now, std::move(request));
+    settle();
+  }
+  std::string ask(NodeIndex node, const std::string& command, Level level) {
+    begin(node, command, level);
+    return answers.empty() ? "nothing" : answers.front();
+  }
+
+  // The number of the link that `from` dialed to `to`.
+  static LinkId link_of(NodeIndex from, NodeIndex to) { return 100 + from * 10u + to; }
+
+  static constexpr NodeIndex kNodes = 3;
+  Topology topology;
+  Now now{1'000'000, 1'800'000'000'000};
+  std::array<ModelLogDisk, kNodes> logs;
+  std::vector<std::unique_ptr<RegisterStore>> stores;
+  std::array<std::unique_ptr<Leases>, kNodes> leases;
+  std::array<std::unique_ptr<WriteBoard>, kNodes> boards;
+  std::array<std::unique_ptr<Steward>, kNodes> stewards;
+  std::array<std::unique_ptr<Lane>, kNodes> lanes;
+  int64_t timeout_ms = 500;
+  bool are_withdrawable = true;
+  std::vector<std::string> more_keys;  // Of every request.
+  std::vector<std::string> answers;
+  std::vector<std::string> heard;  // Node, channel and message of what others published.
+
+ private:
+  void carry(NodeIndex from, LinkId link, const std::string& bytes) {
+    std::string& unread = unread_[{from, link}];
+    unread += bytes;
+    bool is_held = false;
+    if (link >= 100) {
+      Lane& lane = *lanes[(link - 100) / 10];
+      unread.erase(0, lane.received(now, from, unread));
+      is_held = lane.is_held(from);
+    } else {
+      LinkId id = link_of(from, static_cast<NodeIndex>(link));
+      unread.erase(0, lanes[link]->accepted(now, id, unread));
+      is_held = lanes[link]->is_held_accepted(id);
+    }
+    REQUIRE((unread.empty() || is_held));
+  }
+  // `link` is the peer's number on a link that the sender dialed, else the number of an accepted
+  // link.
+  static NodeIndex receiver_of(LinkId link) {
+    return static_cast<NodeIndex>(link >= 100 ? (link - 100) / 10 : link);
+  }
+  void send(NodeIndex from, LinkId link, const std::string& bytes) {
+    if (bytes.empty()) return;
+    if (held_links_.contains({from, receiver_of(link)})) {
+      held_[{from, link}] += bytes;
+    } else {
+      carry(from, link, bytes);
+    }
+  }
+  bool settle(NodeIndex node) {
+    Outbox box = std::exchange(lanes[node]->drain(), {});
+    for (const auto& [peer, address] : box.dials) {
+      if (cut_.contains({node, peer})) {
+        lanes[node]->dial_failed(now, peer);
+        continue;
+      }
+      lanes[peer]->accepted_from(link_of(node, peer), {});
+      lanes[node]->dialed(now, peer);
+    }
+    for (auto& [peer, bytes] : box.to_nodes) send(node, peer, bytes);
+    for (auto& [link, bytes] : box.to_links) send(node, link, bytes);
+    for (const Outbox::Run& run : box.runs) {
+      std::vector<Frame> frames;
+      std::string reply = stores[node]->run(run.command, &frames);
+      lanes[node]->ran(now, run.run, reply, std::move(frames));
+    }
+    for (const Outbox::Answer& answer : box.answers) {
+      answers.push_back(std::to_string(static_cast<int>(answer.outcome)) + " " + answer.bytes);
+    }
+    for (const Outbox::Publication& each : box.publications) {
+      heard.push_back(std::to_string(node) + " " + each.channel + " " + each.message);
+    }
+    for (const Note& note : box.notes) {
+      lanes[node]->handle_note(now, note);
+      stewards[node]->handle_note(note);
+    }
+    return !box.empty();
+  }
+
+  std::set<std::pair<NodeIndex, NodeIndex>> held_links_;
+  std::map<std::pair<NodeIndex, LinkId>, std::string> held_;
+  std::set<std::pair<NodeIndex, NodeIndex>> cut_;
+  std::map<std::pair<NodeIndex, LinkId>, std::string> unread_;
+};
+
+// The node that originates the quorum writes of a key, when one is away.
+inline NodeIndex origin_of(SmallRing& ring, const std::string& key, NodeIndex away = kNoNode) {
+  RackSet all;
+  for (RackNumber rack = 1; rack <= 3; ++rack) all.insert(rack);
+  if (away != kNoNode) all.erase(static_cast<RackNumber>(away + 1));
+  return static_cast<NodeIndex>(ring.topology.preferred_rack(0, slot_of(token_of(key, 0)), all) -
+                                1);
+}
+
+inline std::string key_of_another_origin(SmallRing& ring, NodeIndex origin) {
+  std::string key = "b";
+  while (origin_of(ring, key) == origin) key += "b";
+  return key;
+}
+
+}  // namespace dyno
