@@ -206,7 +206,7 @@ void RingGate::begin_wait(const Client& client, ReplicaWait wait) {
   const int64_t now_us = monotonic_us();
   wait.client = client.id;
   wait.since_us = now_us;
-  wait.writers.insert(wait.writers.begin(), {{node_.self(), 0, kNoStamp}});
+  wait.writers.insert(wait.writers.begin(), AskedWriter{.known = {node_.self(), 0, kNoStamp}});
   const uint64_t id = waits_.add();
   *waits_.find(id) = std::move(wait);
   look_at(id, now_us);
