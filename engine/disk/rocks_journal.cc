@@ -15,6 +15,7 @@
 
 #include "engine/disk/rocks_options.h"
 #include "engine/disk/rocks_status.h"
+#include "engine/disk/rocks_versions.h"
 #include "engine/disk/store_damage.h"
 #include "protocol/check.h"
 
@@ -346,7 +347,7 @@ std::string Journal::ingest(const rocksdb::ExternalSstFileInfo& file) {
   const rocksdb::ManagedSnapshot before(db_);
   rocksdb::Status status = db_->DisableFileDeletions();
   if (status.ok()) status = db_->IngestExternalFiles({order});
-  if (status.ok()) status = db_->EnableFileDeletions(/*force=*/false);
+  if (status.ok()) status = enable_file_deletions(*db_);
   return status.ok() ? std::string() : use_log([&] { return status; });
 }
 

@@ -3,7 +3,6 @@
 // The open files of a store (rocks_store.h), for its own source files.
 #pragma once
 
-#include <rocksdb/cache.h>
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
 #include <rocksdb/statistics.h>
@@ -13,6 +12,7 @@
 
 #include "engine/disk/rocks_journal.h"
 #include "engine/disk/rocks_store.h"
+#include "engine/disk/rocks_versions.h"
 
 namespace dyno {
 

@@ -14,6 +14,7 @@
 #include "engine/disk/rocks_options.h"
 #include "engine/disk/rocks_status.h"
 #include "engine/disk/rocks_store_files.h"
+#include "engine/disk/rocks_versions.h"
 #include "engine/disk/store_damage.h"
 #include "protocol/check.h"
 
@@ -22,22 +23,26 @@ namespace {
 
 constexpr const char* kPageFamilies[] = {"journal_a", "journal_b"};
 
-// Keeps the data files that RocksDB would wrongly delete:
+// Keeps the files that RocksDB would wrongly delete:
 //
-// - While the store is opened, all that its list of files lacks. The list may have lost its end,
-//   which only the journal can tell afterwards.
+// - While the store is opened, all data files that its list of files lacks. The list may have lost
+//   its end, which only the journal can tell afterwards.
 // - When it fails to take over the journal's file, its own name for that, although its list may
 //   already have the name: the directory could never be opened again. If the list lacks it, RocksDB
 //   deletes it later, like any file that it does not know.
+// - The list of files that CURRENT names. RocksDB 8.9 to 9.4 take it for obsolete when they have
+//   failed to write its successor, as on a full disk.
 class KeepsData final : public rocksdb::FileSystemWrapper {
  public:
   explicit KeepsData(const RocksStore::Options& options)
       : FileSystemWrapper(options.files != nullptr ? options.files : Default()),
+        folder_(options.path),
         settling_(options.path + "/" + std::string(Journal::kFileName)) {}
 
   rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
                                rocksdb::IODebugContext* context) override {
-    const bool is_kept = path.ends_with(".sst") && (!is_open_.load() || may_be_settling(path));
+    const bool is_kept =
+        path.ends_with(".sst") ? !is_open_.load() || may_be_settling(path) : is_current_list(path);
     return is_kept ? rocksdb::IOStatus() : target()->DeleteFile(path, options, context);
   }
   // File systems without hard links say so in more ways than RocksDB knows. It then copies.
@@ -56,7 +61,7 @@ class KeepsData final : public rocksdb::FileSystemWrapper {
   std::string note_open(rocksdb::DB& db) {
     is_open_.store(true);
     const rocksdb::Status status = db.DisableFileDeletions();
-    return text(status.ok() ? db.EnableFileDeletions(/*force=*/false) : status);
+    return text(status.ok() ? enable_file_deletions(db) : status);
   }
 
  private:
@@ -67,6 +72,16 @@ class KeepsData final : public rocksdb::FileSystemWrapper {
     return !error && std::filesystem::file_size(path, error) == bytes;
   }
 
+  [[nodiscard]] bool is_current_list(const std::filesystem::path& path) const {
+    if (!path.filename().native().starts_with("MANIFEST-")) return false;
+    // That of an unfinished snapshot may go. In doubt a list stays, until RocksDB tries again.
+    std::error_code error;
+    if (!std::filesystem::equivalent(path.parent_path(), folder_, error) && !error) return false;
+    const std::filesystem::path current = list_of_files(folder_);
+    return current.empty() || current.filename() == path.filename();
+  }
+
+  const std::string folder_;
   const std::string settling_;
   std::atomic<bool> is_open_{false};
 };

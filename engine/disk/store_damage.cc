@@ -19,14 +19,6 @@ namespace {
 // list of files had then. A snapshot lacks this file.
 constexpr char kOpenedName[] = "opened";
 
-// The list of files is a log, too. Returns its name, or an empty string if it cannot be read.
-std::string list_of_files(const std::string& path) {
-  std::ifstream current(path + "/CURRENT");
-  std::string name;
-  std::getline(current, name);
-  return name.empty() ? name : path + "/" + name;
-}
-
 struct Opened {
   bool exists = false;
   uint64_t log = 0;
@@ -76,6 +68,13 @@ std::error_code copy_log(const std::filesystem::path& log, const std::filesystem
 }
 
 }  // namespace
+
+std::string list_of_files(const std::string& path) {
+  std::ifstream current(path + "/CURRENT");
+  std::string name;
+  std::getline(current, name);
+  return name.empty() ? name : path + "/" + name;
+}
 
 std::string for_each_log(const std::string& path,
                          const std::function<std::string(const std::string&)>& visit) {

@@ -23,6 +23,9 @@ inline constexpr std::string_view kFirstPage = "the first page";
 
 [[nodiscard]] uint64_t bytes_of_logs(const std::string& path);
 
+// The path of the list of files (MANIFEST), which is a log, too. Empty if CURRENT cannot be read.
+[[nodiscard]] std::string list_of_files(const std::string& path);
+
 // Says what is wrong with the list of files in that directory; empty: nothing is. This and all
 // below are reliable only while nobody changes the store.
 [[nodiscard]] std::string find_list_damage(const std::string& path);

@@ -32,14 +32,14 @@ std::string lower(std::string_view text) {
   return out;
 }
 
-std::string quoted(std::string_view text) {
+std::string in_quotes(std::string_view text) {
   return "'" + std::string(text) + "'";
 }
 
 // Returns why a name cannot be in the list; empty if it can. Names are parts of
 // "host:port:rack:dc".
 std::string bad_name(std::string_view what, std::string_view name) {
-  std::string start = std::string(what) + " " + quoted(name) + ": expected ";
+  std::string start = std::string(what) + " " + in_quotes(name) + ": expected ";
   if (name.empty() || name.size() > kNameBytesMax) {
     return start + "1 to " + std::to_string(kNameBytesMax) + " bytes";
   }
@@ -53,7 +53,7 @@ std::string bad_name(std::string_view what, std::string_view name) {
 }
 
 std::string node_text(const NodeSpec& spec) {
-  return "node of rack " + quoted(spec.rack) + " of " + quoted(spec.dc);
+  return "node of rack " + in_quotes(spec.rack) + " of " + in_quotes(spec.dc);
 }
 
 std::string bad_spec(const NodeSpec& spec) {
@@ -74,13 +74,13 @@ std::string case_clash(const std::vector<NodeSpec>& specs) {
   for (const NodeSpec& spec : specs) {
     auto [dc, new_dc] = dcs.try_emplace(lower(spec.dc), spec.dc);
     if (dc->second != spec.dc) {
-      return "data centers " + quoted(dc->second) + " and " + quoted(spec.dc) +
+      return "data centers " + in_quotes(dc->second) + " and " + in_quotes(spec.dc) +
              ": expected one spelling";
     }
     auto [rack, new_rack] = racks.try_emplace(lower(spec.dc) + ":" + lower(spec.rack), spec.rack);
     if (rack->second != spec.rack) {
-      return "racks " + quoted(rack->second) + " and " + quoted(spec.rack) + " of " +
-             quoted(spec.dc) + ": expected one spelling";
+      return "racks " + in_quotes(rack->second) + " and " + in_quotes(spec.rack) + " of " +
+             in_quotes(spec.dc) + ": expected one spelling";
     }
   }
   return "";
@@ -113,7 +113,7 @@ std::optional<Token> parse_token(std::string_view text) {
 }
 
 std::string parse_node(std::string_view text, NodeSpec* spec) {
-  std::string start = quoted(text) + ": expected ";
+  std::string start = in_quotes(text) + ": expected ";
   std::vector<std::string_view> parts;
   std::string_view rest = text;
   if (rest.starts_with('[')) {
@@ -139,7 +139,7 @@ std::string parse_node(std::string_view text, NodeSpec* spec) {
   parsed.rack = parts[2];
   parsed.dc = parts[3];
   parsed.tokens = {*token};
-  if (std::string why = bad_spec(parsed); !why.empty()) return quoted(text) + ": " + why;
+  if (std::string why = bad_spec(parsed); !why.empty()) return in_quotes(text) + ": " + why;
   *spec = std::move(parsed);
   return "";
 }
@@ -169,8 +169,8 @@ std::string Topology::make(const std::vector<NodeSpec>& specs, Topology* topolog
     auto& [dc, rack, host, port] = key;
     for (Token token : tokens) {
       if (++taken[{dc, rack, token}] > 1) {
-        return "token " + std::to_string(token) + " twice in rack " + quoted(rack) + " of " +
-               quoted(dc) + ": expected each once";
+        return "token " + std::to_string(token) + " twice in rack " + in_quotes(rack) + " of " +
+               in_quotes(dc) + ": expected each once";
       }
     }
     // Another node may have the address of a retired one.
@@ -203,12 +203,12 @@ std::string Topology::order_dcs(const DataCenterPlan& plan) {
   for (const std::string& name :
        plan.order.empty() ? std::vector(names.begin(), names.end()) : plan.order) {
     if (names.erase(name) == 0) {
-      return "data center " + quoted(name) + ": expected one that has nodes, and each once";
+      return "data center " + in_quotes(name) + ": expected one that has nodes, and each once";
     }
     dcs_.push_back({name, {}});
   }
   if (names.empty()) return "";
-  return "data center " + quoted(*names.begin()) + ": expected a place in the order of all";
+  return "data center " + in_quotes(*names.begin()) + ": expected a place in the order of all";
 }
 
 void Topology::number_nodes() {
@@ -240,7 +240,7 @@ std::string Topology::retire(const std::vector<std::string>& names) {
     auto dc = std::find_if(dcs_.begin(), dcs_.end(),
                            [&](const DataCenter& each) { return each.name == name; });
     if (dc == dcs_.end()) {
-      return "retired data center " + quoted(name) + ": expected one that is still in the list";
+      return "retired data center " + in_quotes(name) + ": expected one that is still in the list";
     }
     dc->racks.clear();
   }

@@ -15,7 +15,7 @@
 namespace dyno {
 namespace {
 
-std::string json_string(std::string_view text) {
+std::string json_quoted(std::string_view text) {
   std::string out = "\"";
   for (char c : text) {
     if (c == '"' || c == '\\') {
@@ -35,8 +35,8 @@ AdminPage json_page(std::string_view json) {
 AdminPage info_page(Server& server) {
   std::string body;
   for_each_info_field(server, [&](std::string_view name, std::string_view value) {
-    body += (body.empty() ? "{" : ",\n") + json_string(name) + ":";
-    body += parse_int64(value) ? std::string(value) : json_string(value);
+    body += (body.empty() ? "{" : ",\n") + json_quoted(name) + ":";
+    body += parse_int64(value) ? std::string(value) : json_quoted(value);
   });
   return json_page(body + "}");
 }
@@ -88,7 +88,7 @@ AdminPage ring_json_page(const RingNode& ring) {
   const LaneFigures figures = ring.figures();
   std::string body;
   auto add = [&body](std::string_view name, const std::string& json) {
-    body += (body.ends_with('{') ? "" : ",") + json_string(name) + ":" + json;
+    body += (body.ends_with('{') ? "" : ",") + json_quoted(name) + ":" + json;
   };
   for (NodeIndex index = 0; index < statuses.size(); ++index) {
     if (topology.is_retired(index)) continue;
@@ -96,13 +96,13 @@ AdminPage ring_json_page(const RingNode& ring) {
     const LaneFigures::Peer& peer = figures.peers[index];
     std::string remarks;
     for (const std::string& remark : statuses[index].remarks) {
-      remarks += (remarks.empty() ? "" : ",") + json_string(remark);
+      remarks += (remarks.empty() ? "" : ",") + json_quoted(remark);
     }
     body += body.empty() ? "[{" : ",\n{";
-    add("state", json_string(statuses[index].state));
-    add("dc", json_string(node.dc));
-    add("rack", json_string(node.rack));
-    add("address", json_string(addresses[index].text()));
+    add("state", json_quoted(statuses[index].state));
+    add("dc", json_quoted(node.dc));
+    add("rack", json_quoted(node.rack));
+    add("address", json_quoted(addresses[index].text()));
     add("token", std::to_string(node.tokens.front()));
     add("tokens", std::to_string(node.tokens.size()));
     add("owns_percent", topology.owned_percent(index));

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads the configuration file with toml11 and edits it as text.
+// Reads the configuration file with toml11, version 3.7 or 4, and edits it as text.
 //
 // toml11 recurses once per bracket and reads numbers that do not fit as 0. So the text is looked
 // over first (size, encoding, depth of brackets), and a bare value is never taken from the library
@@ -121,30 +121,96 @@ std::optional<FileError> check_depth(const std::string& source, const LineIndex&
 }
 
 // The first line of what toml11 says, without its own prefix and function name.
-FileError syntax_error(const toml::exception& exception) {
-  std::string what = exception.what();
-  what = what.substr(0, what.find('\n'));
-  const size_t function = what.find("toml::");
-  const size_t colon = what.find(": ", function == std::string::npos ? 0 : function);
-  if (function != std::string::npos && colon != std::string::npos) what = what.substr(colon + 2);
-  if (what.find("already exists") != std::string::npos) {
-    const size_t open = what.find("(\"");
-    const size_t close = what.find("\")");
-    const bool named = open != std::string::npos && close != std::string::npos && close > open;
-    what = "duplicate key" + (named ? " " + what.substr(open + 2, close - open - 2) : "") +
-           "; expected each key and section once";
-  } else {
-    what = "expected TOML: " + what;
-  }
-  return {exception.location().line(), exception.location().column(), std::move(what)};
+std::string complaint_of(std::string_view message) {
+  message = message.substr(0, message.find('\n'));
+  const size_t colon = message.find(": ", message.find("toml::"));
+  return std::string(colon == message.npos ? message : message.substr(colon + 2));
 }
+
+std::string duplicate_key(std::string_view name) {
+  return "duplicate key" + (name.empty() ? "" : " " + std::string(name)) +
+         "; expected each key and section once";
+}
+
+struct Region {
+  size_t line;
+  size_t column;
+  size_t length;
+};
+
+#if TOML11_VERSION_MAJOR >= 4
+
+// Accepts numbers that do not fit, as toml11 3 does: the setting then says what it expects.
+struct AnyNumber : toml::type_config {
+  static toml::result<integer_type, toml::error_info> parse_int(const std::string&,
+                                                                const toml::source_location&,
+                                                                uint8_t) {
+    return toml::ok(integer_type{0});
+  }
+  static toml::result<floating_type, toml::error_info> parse_float(const std::string&,
+                                                                   const toml::source_location&,
+                                                                   bool) {
+    return toml::ok(floating_type{0});
+  }
+};
+using TomlValue = toml::basic_value<AnyNumber>;
+
+TomlValue parse_toml(const std::string& source) {
+  return toml::parse_str<AnyNumber>(source, toml::spec::v(1, 0, 0));
+}
+
+Region region_of(const toml::source_location& at) {
+  return {at.first_line_number(), at.first_column_number(), at.length()};
+}
+
+FileError syntax_error(const toml::syntax_error& exception, std::string_view source,
+                       const LineIndex& lines) {
+  const toml::error_info& first = exception.errors().front();
+  const std::string what = complaint_of(first.title());
+  const Region at =
+      first.locations().empty() ? Region{} : region_of(first.locations().front().first);
+  if (what.find("already") == what.npos) return {at.line, at.column, "expected TOML: " + what};
+  // The region is a key or a header. Like all errors of a setting, this one points at its value.
+  const size_t start = lines.offset(at.line, at.column);
+  std::string name(source.substr(start, at.length));
+  const bool is_header = name.starts_with('[');
+  std::erase_if(name, [](char c) { return c == '[' || c == ']' || c == ' ' || c == '\t'; });
+  const size_t value = std::min(source.find_first_not_of(" \t=", start + at.length), source.size());
+  return {at.line, is_header ? at.column : lines.place(value).second, duplicate_key(name)};
+}
+
+#else
+
+using TomlValue = toml::value;
+
+TomlValue parse_toml(const std::string& source) {
+  std::istringstream stream(source);
+  return toml::parse(stream, "");
+}
+
+Region region_of(const toml::source_location& at) {
+  return {at.line(), at.column(), at.region()};
+}
+
+FileError syntax_error(const toml::syntax_error& exception, std::string_view, const LineIndex&) {
+  const std::string what = complaint_of(exception.what());
+  const Region at = region_of(exception.location());
+  if (what.find("already exists") == what.npos)
+    return {at.line, at.column, "expected TOML: " + what};
+  const size_t open = what.find("(\"");
+  const size_t close = what.find("\")");
+  const bool named = open != what.npos && close != what.npos && close > open;
+  return {at.line, at.column, duplicate_key(named ? what.substr(open + 2, close - open - 2) : "")};
+}
+
+#endif
 
 class Walker {
  public:
   Walker(const std::string& source, const LineIndex& lines, std::vector<FileSetting>& out)
       : source_(source), lines_(lines), out_(out) {}
 
-  void walk(const toml::value& value, const std::string& name, size_t depth) {
+  void walk(const TomlValue& value, const std::string& name, size_t depth) {
     if (value.is_table() && depth < 2) {
       for (const auto& [key, child] : value.as_table()) {
         walk(child, name.empty() ? key : name + "." + key, depth + 1);
@@ -158,32 +224,32 @@ class Walker {
   }
 
  private:
-  void add(const toml::value& value, const std::string& name, FileValueKind kind) {
-    const toml::source_location at = value.location();
+  void add(const TomlValue& value, const std::string& name, FileValueKind kind) {
+    const Region at = region_of(value.location());
     FileSetting setting;
     setting.name = name;
     setting.kind = kind;
-    setting.line = at.line();
-    setting.column = at.column();
-    setting.offset = lines_.offset(at.line(), at.column());
-    setting.length = std::min<size_t>(at.region(), source_.size() - setting.offset);
+    setting.line = at.line;
+    setting.column = at.column;
+    setting.offset = lines_.offset(at.line, at.column);
+    setting.length = std::min<size_t>(at.length, source_.size() - setting.offset);
     setting.name_column = name_column(setting);
     setting.text = text_of(value, kind);
     out_.push_back(std::move(setting));
   }
 
-  [[nodiscard]] std::string text_of(const toml::value& value, FileValueKind kind) const {
-    if (kind == FileValueKind::kText) return value.as_string().str;
+  [[nodiscard]] std::string text_of(const TomlValue& value, FileValueKind kind) const {
+    if (kind == FileValueKind::kText) return value.as_string();
     if (kind == FileValueKind::kTable) return "";
     if (kind == FileValueKind::kBare) {
-      const toml::source_location at = value.location();
-      return bare_text(source_.substr(lines_.offset(at.line(), at.column()), at.region()));
+      const Region at = region_of(value.location());
+      return bare_text(source_.substr(lines_.offset(at.line, at.column), at.length));
     }
     std::string joined;
-    for (const toml::value& item : value.as_array()) {
+    for (const TomlValue& item : value.as_array()) {
       if (!joined.empty()) joined += ' ';
       if (item.is_string()) {
-        joined += item.as_string().str;
+        joined += static_cast<const std::string&>(item.as_string());
       } else if (!item.is_array() && !item.is_table()) {
         joined += text_of(item, FileValueKind::kBare);
       } else {
@@ -271,11 +337,10 @@ ConfigDocument parse_config_document(const std::string& source) {
     }
   }
   try {
-    std::istringstream stream(source);
-    const toml::value root = toml::parse(stream, "");
+    const TomlValue root = parse_toml(source);
     Walker(source, lines, document.settings).walk(root, "", 0);
-  } catch (const toml::exception& exception) {
-    document.errors.push_back(syntax_error(exception));
+  } catch (const toml::syntax_error& exception) {
+    document.errors.push_back(syntax_error(exception, source, lines));
   } catch (const std::exception& exception) {
     document.errors.push_back({0, 0, std::string("expected TOML: ") + exception.what()});
   }

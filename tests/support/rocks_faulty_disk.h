@@ -35,6 +35,7 @@ class FaultyDisk final : public rocksdb::FileSystemWrapper {
   std::atomic<int> failing_syncs{0};
   size_t taken_percent = 0;  // Of the bytes of an append that fails.
   std::string ending = ".log";
+  std::string containing;  // Its name also has this in it.
   IOStatus failure = IOStatus::IOError("the disk failed");
   IOStatus link_failure;  // Of all hard links.
 
@@ -169,8 +170,8 @@ class FaultyDisk final : public rocksdb::FileSystemWrapper {
   }
   static IOStatus off() { return IOStatus::IOError("the power is off"); }
   bool fails(std::atomic<int>* left, const std::string& path) {
-    return left->load() > 0 && path.ends_with(ending) && spared.fetch_sub(1) <= 0 &&
-           left->fetch_sub(1) > 0;
+    return left->load() > 0 && path.ends_with(ending) && path.find(containing) != path.npos &&
+           spared.fetch_sub(1) <= 0 && left->fetch_sub(1) > 0;
   }
 
   std::atomic<bool> is_off_{false};

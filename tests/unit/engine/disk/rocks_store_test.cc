@@ -456,6 +456,26 @@ TEST_CASE("the disk may fill up at the list of files, and then refuse the log") 
   CHECK(disk.read() == std::map<std::string, std::string>{{"before", "v"}, {"probe", "x"}});
 }
 
+TEST_CASE("the list of files stays when the disk is too full for its successor") {
+  for (int spared = 0; spared < 6; ++spared) {
+    CAPTURE(spared);
+    Disk disk;
+    disk.options.list_bytes_max = 1;
+    disk.reopen();
+    REQUIRE(disk.set("before", 10, "v", true) == "");
+    disk.faults->failure = IOStatus::NoSpace("the disk is full");
+    disk.faults->ending = "";
+    disk.faults->containing = "MANIFEST";
+    disk.faults->spared = spared;
+    disk.faults->failing_appends = 1'000'000;
+    CHECK(disk.store.compact() != "");
+    disk.store.close();
+    disk.faults->failing_appends = 0;
+    disk.reopen();
+    CHECK(disk.read() == std::map<std::string, std::string>{{"before", "v"}});
+  }
+}
+
 TEST_CASE("a disk may be full when there is nothing to flush") {
   Disk disk;
   disk.faults->failure = IOStatus::NoSpace("no space is left");
