@@ -17,38 +17,26 @@
 #include <vector>
 
 #include "engine/execution/context.h"
+#include "engine/execution/residency_check.h"
 #include "engine/keyspace/cold_keys.h"
 #include "engine/keyspace/keyspace.h"
 
 namespace dyno {
 
 class Reach;
-struct Waiter;
 
 // Thread-safe, given the locks of the slots concerned.
-class ColdGate {
+class ColdGate final : public ResidencyCheck {
  public:
   ColdGate(Keyspace& keyspace, ColdKeys& cold) : keyspace_(keyspace), cold_(cold) {}
 
-  // Requests the values that a command will lack while it is still queued behind another, in that
-  // one's turn. Locks the slots itself.
-  void ask_ahead(const CommandSpec& spec, Args args, int db, uint64_t turn);
-
-  // Each of these is true when the command must not run now. `name` is a key whose value it reads;
-  // in a transaction or script, it is read at once.
-  [[nodiscard]] bool holds_key(Context& context, std::string_view name, int db);
-  // Checks the command's own keys; `context` has its row and arguments. Without `awaits_pages`,
-  // paged values are left to read_now().
-  [[nodiscard]] bool holds_command(Context& context, int db, bool awaits_pages = true);
-  // Checks the keys that it may use on behalf of clients that wait in these slots (blocking.h).
-  // One that holds all slots serves few of their clients, and reads what those need at once.
-  [[nodiscard]] bool holds_waiters(Context& context, const std::vector<SlotIndex>& slots);
-
-  // For a command that cannot be tried again: each reads on this thread, and is false after an
-  // error reply. What the command lacks of its keys:
-  [[nodiscard]] bool read_now(Context& context);
-  // What a client that has waited lacks to be served from the key `name`.
-  [[nodiscard]] bool read_now(Context& context, const Waiter& waiter, std::string_view name);
+  void ask_ahead(const CommandSpec& spec, Args args, int db, uint64_t turn) override;
+  [[nodiscard]] bool holds_key(Context& context, std::string_view name, int db) override;
+  [[nodiscard]] bool holds_command(Context& context, int db, bool awaits_pages) override;
+  [[nodiscard]] bool holds_waiters(Context& context, const std::vector<SlotIndex>& slots) override;
+  [[nodiscard]] bool read_now(Context& context) override;
+  [[nodiscard]] bool read_now(Context& context, const Waiter& waiter,
+                              std::string_view name) override;
 
  private:
   [[nodiscard]] bool is_lost(std::string_view name) const;

@@ -7,11 +7,11 @@
 #include "engine/base/error_counts.h"
 #include "engine/base/stats.h"
 #include "engine/execution/blocking.h"
-#include "engine/execution/key_tracker.h"
 #include "engine/execution/lock_set.h"
 #include "engine/execution/permissions.h"
 #include "engine/execution/subcommands.h"
-#include "engine/types/element_prefetch.h"
+#include "engine/keyspace/key_tracker.h"
+#include "engine/keyspace/value.h"
 #include "protocol/byte_buffer.h"
 #include "protocol/check.h"
 #include "protocol/number.h"
@@ -238,7 +238,8 @@ void Executor::call(Context& context) {
     }
     if (slot.side == nullptr && context.db == keyspace_.physical_db(context.session.db))
         [[likely]] {
-      if (cold_gate_ != nullptr && cold_gate_->holds_command(context, context.db)) [[unlikely]] {
+      if (cold_gate_ != nullptr &&
+          cold_gate_->holds_command(context, context.db, /*awaits_pages=*/true)) [[unlikely]] {
         slot.lock.unlock();
       } else {
         announce(context);
@@ -296,7 +297,7 @@ bool Executor::lacks_values(Context& context, const LockSet& locks) {
     return false;
   // A command that locks slots itself asks the gate itself.
   const bool has_locks = (context.spec->flags & kLocksItself) == 0;
-  bool lacks = has_locks && cold_gate_->holds_command(context, context.db);
+  bool lacks = has_locks && cold_gate_->holds_command(context, context.db, /*awaits_pages=*/true);
   return cold_gate_->holds_waiters(context, locks.slots) || lacks;
 }
 
@@ -377,7 +378,8 @@ bool Executor::queue_lacks_values(Context& exec, const LockSet& locks) {
     context.now_ms = exec.now_ms;
     context.failed = exec.failed;
     for (int db = 0; db < kDatabaseCount; ++db) {
-      if (changes_db || db == exec.db) lacks |= cold_gate_->holds_command(context, db);
+      if (changes_db || db == exec.db)
+        lacks |= cold_gate_->holds_command(context, db, /*awaits_pages=*/true);
     }
     exec.failed = context.failed;
   }
@@ -479,7 +481,10 @@ void Executor::prefetch_elements(const Session& session, const Prefetch& prefetc
   if (!slot.lock.try_lock()) return;
   const uint64_t* word =
       slot.table.find(prefetch.position, {name, keyspace_.physical_db(session.db)});
-  if (word != nullptr) dyno::prefetch_elements(EntryTable::node(*word), elements);
+  if (word != nullptr) {
+    const Entry* entry = EntryTable::node(*word);
+    if (const auto fetch = value_ops(entry).prefetch) fetch(entry, elements);
+  }
   slot.lock.unlock();
 }
 

@@ -19,10 +19,10 @@
 
 #include "engine/base/limits.h"
 #include "engine/base/replication.h"
-#include "engine/commands/cold_gate.h"
 #include "engine/execution/command.h"
 #include "engine/execution/context.h"
 #include "engine/execution/key_events.h"
+#include "engine/execution/residency_check.h"
 #include "engine/execution/session.h"
 #include "engine/keyspace/keyspace.h"
 #include "protocol/resp_reply.h"
@@ -141,9 +141,9 @@ class Executor {
   // physical number, `by` as for on_event().
   void tell(const KeyEvent& event, int db, std::string_view key, Session* by = nullptr) const;
   // Lets values be on disk. To be called before the first command runs.
-  void set_cold_gate(ColdGate* gate) { cold_gate_ = gate; }
+  void set_cold_gate(ResidencyCheck* gate) { cold_gate_ = gate; }
   // Null where all values are in memory.
-  [[nodiscard]] ColdGate* cold_gate() const { return cold_gate_; }
+  [[nodiscard]] ResidencyCheck* cold_gate() const { return cold_gate_; }
   // Shows the command to MONITOR's listeners. EXEC does so after its queued commands, which are
   // shown first.
   void show(const Context& context) const;
@@ -227,7 +227,7 @@ class Executor {
   const Limits& limits_;
   CommandObserver* observer_ = nullptr;
   EffectRecorder* recorder_ = nullptr;
-  ColdGate* cold_gate_ = nullptr;
+  ResidencyCheck* cold_gate_ = nullptr;
   int64_t (*clock_)() = nullptr;
   std::atomic<bool> monitored_{false};
   std::atomic<bool> refuses_writes_{false};

@@ -14,6 +14,8 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/keyspace/watch_state.h"
+
 namespace dyno {
 
 struct CommandSpec;
@@ -21,12 +23,6 @@ struct Waiter;
 class Draws;
 class Permissions;
 using Args = std::span<const std::string_view>;
-
-// A key under WATCH. Writers of the key set `touched` under the slot's lock; the session reads it
-// under the same lock when it executes.
-struct WatchState {
-  std::atomic<bool> touched{false};
-};
 
 struct WatchedKey {
   int db;  // As clients know it.

@@ -17,14 +17,29 @@
 #include <string>
 #include <string_view>
 
+#include "engine/keyspace/entry.h"
 #include "engine/keyspace/lost_keys.h"
 #include "engine/keyspace/unreadable_keys.h"
 #include "protocol/token.h"
 
 namespace dyno {
 
+// What the keyspace tells the pager.
+class PagedValues {
+ public:
+  virtual ~PagedValues() = default;
+
+  // The value is about to be freed.
+  virtual void forget(Entry* paged) = 0;
+  // So are all. All slots are locked.
+  virtual void forget_all() = 0;
+};
+
 class ColdKeys {
  public:
+  // How long the thread that moves values waits for a slot, which a script may hold for ever.
+  static constexpr int64_t kMoverPatienceUs = 5000;
+
   virtual ~ColdKeys() = default;
 
   // Requests the value, or of a paged one what the pager has noted. False when it has been

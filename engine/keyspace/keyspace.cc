@@ -8,13 +8,11 @@
 
 #include "engine/base/fixed_draws.h"
 #include "engine/base/stats.h"
-#include "engine/execution/blocking.h"
-#include "engine/execution/key_tracker.h"
 #include "engine/keyspace/cold_keys.h"
+#include "engine/keyspace/key_tracker.h"
 #include "engine/keyspace/reclaimer.h"
+#include "engine/keyspace/slot_side.h"
 #include "engine/keyspace/value.h"
-#include "engine/paging/pager.h"
-#include "engine/types/hash.h"
 #include "protocol/check.h"
 
 #define XXH_INLINE_ALL
@@ -194,7 +192,7 @@ void Keyspace::flush(int db, bool lazy) {
       cold_counts_[i].store(0, std::memory_order_relaxed);
     }
     if (cold_ != nullptr) cold_->forget_all();
-    if (pager_ != nullptr) pager_->forget_all();
+    if (paged_ != nullptr) paged_->forget_all();
     if (KeyTracker* tracker = this->tracker()) tracker->note_change_of_all();
     forget_counts();
     reclaimer_->give(std::move(tables), entries);
@@ -258,8 +256,11 @@ uint64_t* Keyspace::insert(Slot& slot, uint32_t position, Entry* entry) {
 
 // Has a hash swept that arrives with deadlines of fields, for example by COPY.
 void Keyspace::note_field_deadline(Slot& slot, uint64_t* word) {
-  int64_t soonest_ms = next_field_deadline(EntryTable::node(*word));
-  if (soonest_ms == kNoDeadline) return;
+  const Entry* entry = EntryTable::node(*word);
+  if (entry->type() != Type::kHash) [[likely]]
+    return;
+  const int64_t soonest_ms = kHashOps.next_deadline(entry);
+  if (soonest_ms < 0) return;
   set_deadline_flag(slot, word, true);
   note_deadline(slot, soonest_ms);
 }
@@ -322,7 +323,7 @@ void Keyspace::count_cold(const Slot& slot, int delta) {
 void Keyspace::end_cold(const Slot& slot, uint64_t* word) {
   Entry* entry = EntryTable::node(*word);
   warm(slot, word);
-  if (entry->encoding() != Encoding::kCold) return pager_->forget(entry);
+  if (entry->encoding() != Encoding::kCold) return paged_->forget(entry);
   cold_->forget(index_of(slot), entry->db(), entry->key());
 }
 

@@ -33,6 +33,7 @@ namespace dyno {
 
 class ColdKeys;
 class KeyTracker;
+class PagedValues;
 class Pager;
 class Reclaimer;
 class SlotSide;
@@ -186,7 +187,11 @@ class Keyspace {
   [[nodiscard]] bool is_all_cold(KeyHash hash, int physical_db, std::string_view name) const;
   // Null where no value is ever paged.
   [[nodiscard]] Pager* pager() const { return pager_; }
-  void set_pager(Pager* pager) { pager_ = pager; }
+  // The keyspace only hands `pager` out, and itself calls `paged`.
+  void set_pager(Pager* pager, PagedValues* paged) {
+    pager_ = pager;
+    paged_ = paged;
+  }
   // `cold` is told when cold keys cease to be cold. To be called before the first key becomes cold.
   void set_cold_keys(ColdKeys* cold) { cold_ = cold; }
   [[nodiscard]] static int64_t cold_count();
@@ -244,6 +249,7 @@ class Keyspace {
   std::vector<SteppedFlush*> flushes_;
   std::unique_ptr<Reclaimer> reclaimer_;
   Pager* pager_ = nullptr;
+  PagedValues* paged_ = nullptr;
   ColdKeys* cold_ = nullptr;
   std::atomic<bool> has_chilled_{false};
   std::atomic<bool> hides_{false};

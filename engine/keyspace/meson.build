@@ -8,6 +8,7 @@ engine_sources += files(
   'slot_deadlines.cc',
   'slot_draw.cc',
   'slot_lock.cc',
+  'slot_side.cc',
   'table.cc',
   'unreadable_keys.cc',
   'value.cc',

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string_view>
 
 #include "engine/keyspace/entry.h"
@@ -34,6 +35,13 @@ struct ValueOps {
   // Records the effects that build this value from nothing under the key's name, its deadline
   // included. The caller has recorded kErase before.
   void (*record)(Key& key);
+
+  // The rest is null for types that have no use for it.
+
+  // Prefetches what looking up these elements will read.
+  void (*prefetch)(const Entry* entry, std::span<const std::string_view> elements) = nullptr;
+  // The soonest deadline of an element; kNoDeadline if there is none.
+  int64_t (*next_deadline)(const Entry* entry) = nullptr;
 };
 
 [[nodiscard]] const ValueOps& value_ops(Type type);

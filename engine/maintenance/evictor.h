@@ -41,8 +41,7 @@ class Evictor {
   // As make_room(), for a thread that must not wait for the slots of a script.
   void go_on();
 
-  // How long the thread that moves values waits for a slot, which a script may hold for ever.
-  static constexpr int64_t kMoverPatienceUs = 5000;
+  static constexpr int64_t kMoverPatienceUs = ColdKeys::kMoverPatienceUs;
 
   struct Candidate {
     int64_t score;

@@ -9,7 +9,6 @@
 #include "engine/execution/live_key.h"
 #include "engine/keyspace/access_clock.h"
 #include "engine/keyspace/value.h"
-#include "engine/maintenance/evictor.h"
 #include "engine/paging/paged_value.h"
 #include "engine/types/list_nodes.h"
 #include "protocol/check.h"
@@ -35,11 +34,11 @@ constexpr std::string_view kTooLarge =
 
 Pager::Pager(Executor& executor, PageDisk& disk, const Options& options)
     : executor_(executor), keyspace_(executor.keyspace()), disk_(disk), options_(options) {
-  keyspace_.set_pager(this);
+  keyspace_.set_pager(this, this);
 }
 
 Pager::~Pager() {
-  keyspace_.set_pager(nullptr);
+  keyspace_.set_pager(nullptr, nullptr);
 }
 
 Pager::Figures Pager::figures() const {
@@ -126,8 +125,8 @@ void Pager::end_small() {
     lock.unlock();
     small_hand_ = id + 1;
     // A page that cannot be read stays as it is; commands that need it will say so.
-    while (with_value(id, look, Evictor::kMoverPatienceUs) && next &&
-           read(id, *next, /*dissolves=*/false, Evictor::kMoverPatienceUs).empty()) {
+    while (with_value(id, look, ColdKeys::kMoverPatienceUs) && next &&
+           read(id, *next, /*dissolves=*/false, ColdKeys::kMoverPatienceUs).empty()) {
     }
   }
 }

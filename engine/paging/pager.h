@@ -30,6 +30,7 @@
 #include <vector>
 
 #include "engine/execution/context.h"
+#include "engine/keyspace/cold_keys.h"
 #include "engine/keyspace/slot_lock.h"
 #include "engine/paging/page_disk.h"
 #include "engine/paging/page_elements.h"
@@ -39,7 +40,7 @@ namespace dyno {
 
 // Thread-safe. The key's slot is locked in all calls that take a Key, an Entry or a Reach, and no
 // slot in the others, unless they say otherwise.
-class Pager {
+class Pager final : public PagedValues {
  public:
   struct Options {
     PageSize page;
@@ -62,7 +63,7 @@ class Pager {
   // Becomes the pager of the keyspace, which must not be used by other threads yet.
   Pager(Executor& executor, PageDisk& disk, const Options& options);
   // REQUIRES: no paged value is used afterwards.
-  ~Pager();
+  ~Pager() override;
   Pager(const Pager&) = delete;
   Pager& operator=(const Pager&) = delete;
 
@@ -75,10 +76,8 @@ class Pager {
   void begin(Key& key);
   // The value is now that of this key, which does not count as cold yet.
   void rename(Key& key);
-  // The value is about to be freed.
-  void forget(Entry* paged);
-  // So are all. All slots are locked.
-  void forget_all();
+  void forget(Entry* paged) override;
+  void forget_all() override;
 
   // --- Commands and merges ---
 

@@ -8,7 +8,6 @@
 
 #include "engine/base/system_clock.h"
 #include "engine/keyspace/value.h"
-#include "engine/maintenance/evictor.h"
 #include "engine/paging/paged_value.h"
 #include "engine/paging/pager.h"
 #include "engine/types/hash.h"
@@ -93,7 +92,7 @@ void Pager::Sweep::visit(uint64_t id, const std::function<void(Entry*, Value&)>&
     std::this_thread::sleep_for(kRest);
     rested_us_ = now_us_ = monotonic_us();
   }
-  pager_.with_value(id, work, Evictor::kMoverPatienceUs);
+  pager_.with_value(id, work, ColdKeys::kMoverPatienceUs);
 }
 
 void Pager::Sweep::run(int64_t bytes) {
@@ -106,7 +105,7 @@ void Pager::Sweep::run(int64_t bytes) {
     visit(id, [&](Entry* paged, Value& value) { done = step(paged, value); });
     // A page that cannot be read stays as it is; commands that need it will say so.
     const std::optional<Absent> page = std::exchange(to_absorb_, {});
-    if (page && !pager_.read(id, *page, /*dissolves=*/true, Evictor::kMoverPatienceUs).empty()) {
+    if (page && !pager_.read(id, *page, /*dissolves=*/true, ColdKeys::kMoverPatienceUs).empty()) {
       visit(id, [&](Entry*, Value& value) {
         const std::optional<Place> place = find(value, *page, Page::State::kAway);
         if (place) value.hand = value.directory()[*place].end;

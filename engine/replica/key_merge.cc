@@ -151,7 +151,7 @@ void KeyMerge::patch_value(const Fact& fact) {
   SharedCounter* counter = state_->counter(Type::kString, {});
   Stamp old = counter != nullptr ? counter->latest() : state_->base;
   if (fact.stamp <= old) return fact.stamp < old ? lose(fact, old) : void();
-  const bool is_same = old == fact.prev || (replica_.faults.patches_anything && old != 0);
+  const bool is_same = old == fact.prev || (replica_.faults().patches_anything && old != 0);
   if (counter != nullptr || !is_same || !key().is(Type::kString)) {
     if (counter == nullptr) count_conflict(fact, old);
     refused_.push_back(fact.stamp);
@@ -357,7 +357,7 @@ void KeyMerge::apply(const std::vector<Fact>& facts) {
   TypeClaims claims;
   for (const Fact& fact : facts) {
     const bool clears = fact.kind == FactKind::kClear ||
-                        (replica_.faults.whole_key_wins && fact.stamp > state_->latest);
+                        (replica_.faults().whole_key_wins && fact.stamp > state_->latest);
     if (clears) latest_clear = std::max(latest_clear, fact.stamp);
     if (fact.kind == FactKind::kOtherType) latest_other = std::max(latest_other, fact.stamp);
     claims.note(fact);
@@ -388,7 +388,7 @@ void KeyMerge::apply(const std::vector<Fact>& facts) {
 }
 
 void KeyMerge::apply(const Fact& fact) {
-  const PlantedFaults& faults = replica_.faults;
+  const PlantedFaults faults = replica_.faults();
   if (faults.observed_by_winner && fact.kind == FactKind::kObserved && is_beaten_) return;
   state_.note(fact.stamp);
   if (fact.kind != FactKind::kField) search_.reset();

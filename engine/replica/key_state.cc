@@ -202,12 +202,12 @@ void KeyState::end_old_deadlines() {
 
 Digest KeyState::deadline_term() const {
   bool counts = record_->is_live && record_->deadline_ms >= 0 && !record_->lapsed &&
-                !replica_.faults.digest_without_deadlines;
+                !replica_.faults().digest_without_deadlines;
   return counts ? element_term(DigestHash::kDeadlinePart, record_->deadline_stamp) : Digest{};
 }
 
 Digest KeyState::field_deadline_term(ElementHash element_hash, Stamp stamp) const {
-  return replica_.faults.digest_without_deadlines
+  return replica_.faults().digest_without_deadlines
              ? Digest{}
              : element_term(element_hash.shared ^ DigestHash::kDeadlinePart, stamp);
 }

@@ -42,7 +42,7 @@ bool follow_clock(Replica& replica, Stamp latest, int64_t unix_ms, MergeOutcome*
     outcome->refused = kFromTheFuture;
     return false;
   }
-  if (!replica.faults.no_stamp_raise) replica.clock().advance_to(latest);
+  if (!replica.faults().no_stamp_raise) replica.clock().advance_to(latest);
   return true;
 }
 
@@ -200,7 +200,7 @@ void FrameMerge::merge_key(const Delta& delta, KeyHash hash) {
 
 FrameMerge::Merged FrameMerge::merge_facts(const Delta& delta, KeyHash hash) {
   KeyMerge key(replica, delta.db, delta.key, hash, origin, now_ms, &outcome);
-  if (replica.faults.observed_by_winner) key.expect(latest_stamp({&delta, 1}));
+  if (replica.faults().observed_by_winner) key.expect(latest_stamp({&delta, 1}));
   if (replica.log() != nullptr && !logged.empty()) {
     for (const Fact& fact : delta.facts) {
       if (fact.kind == FactKind::kPatch) rewrites.note_patch(delta.db, delta.key, fact);

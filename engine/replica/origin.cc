@@ -179,7 +179,7 @@ void Origin::Write::evict() {
   Stamp stamp = stamp_after(0);
   Stamp upto = state_->latest + 1;
   if (stamp_rack(upto) == 0) ++upto;
-  if (replica_.faults.eviction_deletes_now) upto = stamp_after(state_->latest);
+  if (replica_.faults().eviction_deletes_now) upto = stamp_after(state_->latest);
   const int64_t deadline_ms = state_->lapsed ? -1 : state_->deadline_ms;
   clear(upto);
   // What survives was written to a key with this deadline, and its client relies on that.

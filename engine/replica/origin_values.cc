@@ -233,7 +233,7 @@ void Origin::Write::increment(Type type, std::string_view element) {
   claim(type, stamp);
   SharedCounter& counter = known != nullptr ? *known : make_counter(type, element);
   Total total;
-  bool has_generations = !replica_.faults.no_generations;
+  bool has_generations = !replica_.faults().no_generations;
   const Amount amount = rounded_amount(type, element, counter, actor);
   state_.change_total(element, counter, actor,
                       [&] { total = counter.add(actor, stamp, amount, has_generations); });

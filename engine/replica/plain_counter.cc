@@ -43,8 +43,8 @@ PlainCounter::PlainCounter(Replica& replica, SlotIndex slot, int db, std::string
 }
 
 bool PlainCounter::is_plain(int64_t now_ms) const {
-  if (!record_.is_live || slot_.history(hash_) != nullptr || replica_.faults.no_shortcuts ||
-      replica_.faults.no_generations) {
+  if (!record_.is_live || slot_.history(hash_) != nullptr || replica_.faults().no_shortcuts ||
+      replica_.faults().no_generations) {
     return false;
   }
   const std::vector<Total>& totals = counter_.totals();

@@ -1,28 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/replica/plain_string.h"
 
-#include <algorithm>
-#include <iterator>
-
 #include "engine/execution/live_key.h"
+#include "engine/replica/delta/plain_set.h"
 #include "engine/types/string.h"
 
 namespace dyno {
-namespace {
-
-// The facts of a SET, all with one stamp; the last is optional.
-constexpr FactKind kFactsOfSet[] = {FactKind::kClear, FactKind::kValue, FactKind::kDeadline};
-
-}  // namespace
-
-bool is_plain_set(const Delta& delta) {
-  if (delta.facts.size() < 2 || delta.facts.size() > std::size(kFactsOfSet)) return false;
-  return InlineRecord::fits(delta.stamp) &&
-         std::equal(delta.facts.begin(), delta.facts.end(), kFactsOfSet,
-                    [&](const Fact& fact, FactKind kind) {
-                      return fact.kind == kind && fact.stamp == delta.stamp;
-                    });
-}
 
 PlainString::PlainString(Replica& replica, SlotIndex slot, int db, std::string_view name)
     : replica_(replica),
@@ -34,14 +17,14 @@ PlainString::PlainString(Replica& replica, SlotIndex slot, int db, std::string_v
 bool PlainString::is_plain() const {
   const bool is_stamp = ReplicaSlot::is_inline(found_.word) && !found_.has_notes();
   return (found_.word == 0 || is_stamp) && slot_.history(hash_) == nullptr &&
-         !replica_.faults.no_shortcuts;
+         !replica_.faults().no_shortcuts;
 }
 
 Digest PlainString::digest() const {
   if (found_.word == 0) return {};
   const DigestHash& hash = replica_.hash();
   const Digest value = hash.term(shared_hash_, hash.element({}), stamp());
-  if (!is_timed() || replica_.faults.digest_without_deadlines) return value;
+  if (!is_timed() || replica_.faults().digest_without_deadlines) return value;
   return value + hash.term(shared_hash_, DigestHash::kDeadlinePart, stamp());
 }
 

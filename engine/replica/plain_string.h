@@ -38,9 +38,6 @@ class PlainString {
   InlineRecord found_;
 };
 
-// Whether the delta is what SET makes of a key that has no counter.
-[[nodiscard]] bool is_plain_set(const Delta& delta);
-
 // Merges a delta if it is a SET that wins over a plain string, or makes a new key, and nothing has
 // expired. Otherwise returns false and changes nothing. `hash` is that of the delta's key;
 // `is_write`: the delta is no copied state. It says which write it replaced, and uses the key.

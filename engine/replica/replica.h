@@ -299,7 +299,13 @@ class Replica {
   // The same digest, recomputed from what the slot holds. Locks the slot.
   [[nodiscard]] Digest recomputed_digest(SlotIndex index);
 
-  PlantedFaults faults;
+  [[nodiscard]] PlantedFaults faults() const { return has_planted_ ? faults_ : PlantedFaults{}; }
+  // For tests. The server never calls it, so link-time optimisation knows that has_planted_ stays
+  // false, and removes the faults' code.
+  [[nodiscard]] PlantedFaults& plant() {
+    has_planted_ = true;
+    return faults_;
+  }
   HistoryLimits history_limits;
 
  private:
@@ -351,6 +357,8 @@ class Replica {
   FrameSink* sink_ = nullptr;
   FrameLog* log_ = nullptr;
   ConflictLog conflict_log_;
+  PlantedFaults faults_;
+  static inline bool has_planted_ = false;
 };
 
 }  // namespace dyno

@@ -13,6 +13,7 @@
 
 #include "engine/base/stats.h"
 #include "engine/keyspace/value.h"
+#include "engine/types/element_prefetch.h"
 #include "engine/types/field_search.h"
 #include "engine/types/pages.h"
 
@@ -138,7 +139,8 @@ constexpr int kExpiredAtOnceMax = 1024;
 }  // namespace
 
 const ValueOps kHashOps = {
-    length, value_bytes, destroy, destroy_some, copy, encoding_name, memory_bytes, record,
+    length,        value_bytes,  destroy, destroy_some,      copy,
+    encoding_name, memory_bytes, record,  prefetch_elements, next_field_deadline,
 };
 
 size_t Hash::away() const {

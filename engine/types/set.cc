@@ -10,6 +10,7 @@
 #include <new>
 
 #include "engine/keyspace/value.h"
+#include "engine/types/element_prefetch.h"
 #include "engine/types/pages.h"
 
 namespace dyno {
@@ -101,8 +102,8 @@ void record(Key& key) {
 }  // namespace
 
 const ValueOps kSetOps = {
-    length, value_bytes,   destroy,      SetMembers::destroy_some,
-    copy,   encoding_name, memory_bytes, record,
+    length,        value_bytes,  destroy, SetMembers::destroy_some, copy,
+    encoding_name, memory_bytes, record,  prefetch_elements,
 };
 
 size_t Set::away() const {

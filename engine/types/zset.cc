@@ -9,6 +9,7 @@
 #include "engine/keyspace/reclaimer.h"
 #include "engine/keyspace/value.h"
 #include "engine/memory/memory.h"
+#include "engine/types/element_prefetch.h"
 #include "engine/types/packed_entry.h"
 #include "engine/types/paged_zset.h"
 
@@ -455,6 +456,7 @@ const ValueOps kZSetOps{
     .encoding_name = zset_encoding_name,
     .memory_bytes = zset_memory_bytes,
     .record = zset_record,
+    .prefetch = prefetch_elements,
 };
 
 }  // namespace dyno

@@ -28,7 +28,8 @@
 #include <unordered_map>
 #include <vector>
 
-#include "engine/execution/key_tracker.h"
+#include "engine/execution/session.h"
+#include "engine/keyspace/key_tracker.h"
 #include "engine/keyspace/name_hash.h"
 
 namespace dyno {

@@ -168,7 +168,7 @@ void Migration::pack(std::string_view name) {
   bool is_refused = false;
   auto pack_value = [&](Context& context) {
     context.db = sent.db = c_.keyspace.physical_db(c_.session.db);
-    ColdGate* gate = c_.executor.cold_gate();
+    ResidencyCheck* gate = c_.executor.cold_gate();
     is_on_disk = gate != nullptr && gate->holds_key(context, name, context.db);
     is_refused = context.failed;
     if (is_on_disk) return;

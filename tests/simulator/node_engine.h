@@ -107,7 +107,7 @@ class NodeEngine {
                                     .bytes_max = bytes_max,
                                     .total_bytes_max = 100 * bytes_max};
   }
-  [[nodiscard]] PlantedFaults& faults() { return node_.replica.faults; }
+  [[nodiscard]] PlantedFaults& faults() { return node_.replica.plant(); }
 
  private:
   const Topology& topology_;

@@ -106,7 +106,7 @@ bool World::is_cut(size_t from, size_t to) const {
 void World::make_engine(size_t i) {
   nodes_[i].engine =
       std::make_unique<ReplicaNode>(static_cast<uint8_t>(i + 1), nodes_[i].incarnation);
-  nodes_[i].engine->replica.faults = faults_.node;
+  nodes_[i].engine->replica.plant() = faults_.node;
   nodes_[i].engine->slots.clear();
 }
 

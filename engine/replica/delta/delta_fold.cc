@@ -13,8 +13,8 @@
 #include "engine/replica/delta/delta_kinds.h"
 #include "engine/replica/delta/fact_order.h"
 #include "engine/replica/delta/fold_slices.h"
+#include "engine/replica/delta/plain_set.h"
 #include "engine/replica/delta/type_claims.h"
-#include "engine/replica/plain_string.h"
 #include "engine/types/raised_registers.h"
 
 namespace dyno {

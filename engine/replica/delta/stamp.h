@@ -16,6 +16,8 @@
 namespace dyno {
 
 using Stamp = uint64_t;
+// No clock gives this bit, which would mean a time after 2093.
+inline constexpr Stamp kStampTopBit = Stamp{1} << 63;
 
 inline constexpr int kStampRackBits = 8;
 inline constexpr int kStampLogicalBits = 14;

@@ -24,8 +24,7 @@
 namespace dyno {
 
 struct InlineRecord {
-  // No stamp has this bit, which would mean a time after 2093.
-  static constexpr uint64_t kTimedMark = uint64_t{1} << 63;
+  static constexpr uint64_t kTimedMark = kStampTopBit;
   static constexpr uint64_t kTypeMask = 7;
   static constexpr uint64_t kCounterType = 7;
   static_assert(kTypeCount <= kCounterType);

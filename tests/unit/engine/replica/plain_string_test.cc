@@ -53,7 +53,7 @@ const Commands kSetting = {
 struct Pair {
   explicit Pair(bool has_shortcut) {
     for (ReplicaNode& node : nodes) {
-      node.replica.faults.no_shortcuts = !has_shortcut;
+      node.replica.plant().no_shortcuts = !has_shortcut;
       node.slots = {node.client.keyspace().hash(kKeys[0]).slot()};
     }
   }

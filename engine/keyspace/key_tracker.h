@@ -5,11 +5,13 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string_view>
 
-#include "engine/execution/session.h"
-
 namespace dyno {
+
+struct CommandSpec;
+struct Session;
 
 // Thread-safe. Implementations lock no slot.
 class KeyTracker {
@@ -19,8 +21,8 @@ class KeyTracker {
   // A session that tracks_keys is about to run a command; `is_inner`: in its transaction or script.
   // The slots of the keys need not be locked yet, since the client hears of a change only after it
   // has its reply.
-  virtual void note_command(Session& session, const CommandSpec& spec, Args args,
-                            bool is_inner) = 0;
+  virtual void note_command(Session& session, const CommandSpec& spec,
+                            std::span<const std::string_view> args, bool is_inner) = 0;
   // That command has not run, since it awaits the disk, and will be noted again.
   virtual void note_postponed(Session& session) = 0;
   // A request of such a session was refused instead.

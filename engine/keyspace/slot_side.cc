@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "engine/keyspace/slot_side.h"
+
+#include <algorithm>
+
+#include "engine/keyspace/keyspace.h"
+#include "protocol/contains.h"
+
+namespace dyno {
+namespace {
+
+// The thread that reports changes also serves them, so each thread has its own counter.
+uint64_t next_order() {
+  static thread_local uint64_t order = 0;
+  return ++order;
+}
+
+// For a map by SlotSide::name().
+template <class Map>
+void swap_names(int a, int b, Map* map) {
+  Map swapped;
+  while (!map->empty()) {
+    auto entry = map->extract(map->begin());
+    char& db = entry.key()[0];
+    if (db == a || db == b) db = static_cast<char>(a + b - db);
+    swapped.insert(std::move(entry));
+  }
+  *map = std::move(swapped);
+}
+
+}  // namespace
+
+std::string SlotSide::name(int db, std::string_view key) {
+  std::string full(1, static_cast<char>(db));
+  full.append(key);
+  return full;
+}
+
+bool SlotSide::watch(int db, std::string_view key, std::shared_ptr<WatchState> watcher) {
+  auto& watchers = watchers_[name(db, key)];
+  if (contains(watchers, watcher)) return false;
+  watchers.push_back(std::move(watcher));
+  return true;
+}
+
+void SlotSide::unwatch(int db, std::string_view key, const WatchState* watcher) {
+  const auto is_it = [&](const auto& each) { return each.get() == watcher; };
+  // SWAPDB may have moved it while the slot was locked by another.
+  for (int i = 0; i < kDatabaseCount; ++i) {
+    const auto found = watchers_.find(name((db + i) % kDatabaseCount, key));
+    if (found == watchers_.end() || std::erase_if(found->second, is_it) == 0) continue;
+    if (found->second.empty()) watchers_.erase(found);
+    return;
+  }
+}
+
+void SlotSide::touch(int db, std::string_view key) {
+  if (watchers_.empty()) return;
+  auto found = watchers_.find(name(db, key));
+  if (found == watchers_.end()) return;
+  for (auto& watcher : found->second) watcher->touched.store(true);
+}
+
+void SlotSide::touch_if(const std::function<bool(int, std::string_view)>& exists) {
+  for (auto& [full, watchers] : watchers_) {
+    if (!exists(full[0], std::string_view(full).substr(1))) continue;
+    for (auto& watcher : watchers) watcher->touched.store(true);
+  }
+}
+
+void SlotSide::swap_dbs(int a, int b,
+                        const std::function<bool(int db, std::string_view key)>& exists,
+                        std::vector<Waiter*>* waiters) {
+  touch_if([&](int db, std::string_view key) {
+    return (db == a || db == b) && (exists(a, key) || exists(b, key));
+  });
+  swap_names(a, b, &watchers_);
+  swap_names(a, b, &queues_);
+  for (const auto& [full, queue] : queues_) {
+    const int db = full[0];
+    if (db != a && db != b) continue;
+    dbs_.set(static_cast<size_t>(db));
+    for (const auto& waiter : queue) waiters->push_back(waiter.get());
+    changed_.push_back({next_order(), db, full.substr(1)});
+  }
+}
+
+bool SlotSide::wait(const std::shared_ptr<Waiter>& waiter, std::string_view key) {
+  Queue& queue = queues_[name(waiter->db, key)];
+  if (!queue.empty() && queue.back() == waiter) return false;
+  queue.push_back(waiter);
+  dbs_.set(static_cast<size_t>(waiter->db));
+  if (!waiter->has_destination) return true;
+  Destination& destination = destinations_[waiter->destination];
+  destination.hash = waiter->destination_hash;
+  ++destination.waiters;
+  ++destination_slots_[destination.hash.slot()];
+  return true;
+}
+
+void SlotSide::leave(const Waiter* waiter, std::string_view key) {
+  auto found = queues_.find(name(waiter->db, key));
+  if (found == queues_.end()) return;
+  Queue& queue = found->second;
+  auto at = std::find_if(queue.begin(), queue.end(),
+                         [&](const auto& each) { return each.get() == waiter; });
+  if (at != queue.end()) remove(&queue, at);
+  if (queue.empty()) queues_.erase(found);
+}
+
+void SlotSide::changed(int db, std::string_view key) {
+  if (queues_.empty() || !queues_.contains(name(db, key))) return;
+  changed_.push_back({next_order(), db, std::string(key)});
+}
+
+SlotSide::Queue* SlotSide::waiters(int db, std::string_view key) {
+  auto found = queues_.find(name(db, key));
+  return found == queues_.end() ? nullptr : &found->second;
+}
+
+SlotSide::Queue::iterator SlotSide::remove(Queue* queue, Queue::iterator at) {
+  if ((*at)->has_destination) {
+    auto found = destinations_.find((*at)->destination);
+    const SlotIndex slot = found->second.hash.slot();
+    if (--destination_slots_[slot] == 0) destination_slots_.erase(slot);
+    if (--found->second.waiters == 0) destinations_.erase(found);
+  }
+  return queue->erase(at);
+}
+
+void SlotSide::tidy(int db, std::string_view key) {
+  auto found = queues_.find(name(db, key));
+  if (found != queues_.end() && found->second.empty()) queues_.erase(found);
+}
+
+void SlotSide::for_each_cold(const Keyspace& keyspace,
+                             const std::function<void(const std::string&, int)>& visit) const {
+  const auto has_cold = [&](const auto& each) { return keyspace.cold_count(each.first) != 0; };
+  if (std::ranges::none_of(destination_slots_, has_cold)) return;
+  for (const auto& [key, destination] : destinations_) {
+    for (int db = 0; db < kDatabaseCount; ++db) {
+      if (dbs_[static_cast<size_t>(db)] && keyspace.is_all_cold(destination.hash, db, key))
+        visit(key, db);
+    }
+  }
+}
+
+}  // namespace dyno
