@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Alerts for Prometheus, whose job for Dyno's admin ports is called "dyno". MONITORING.md explains
-# the metrics, and TROUBLESHOOTING.md what to do.
+# Prometheus alerts for a job named "dyno" that scrapes the admin ports. The metrics are explained
+# in docs/operating/monitoring.md, and the remedies in docs/operating/troubleshooting.md.
 groups:
   - name: dyno
     rules:

@@ -28,6 +28,7 @@ foreach name : [
   'clients',
   'commands_page',
   'config_cli',
+  'configuration_page',
   'console',
   'differential',
   'environment',

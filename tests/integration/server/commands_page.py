@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""docs/COMMANDS.md is what the server's command table says."""
+"""docs/reference/commands.md is what the server's command table says."""
 
 import argparse
 import pathlib
@@ -15,7 +15,7 @@ def main() -> int:
     parser.add_argument("--server", required=True)
     parser.add_argument("--rewrite", action="store_true", help="write the page")
     options = parser.parse_args()
-    page = pathlib.Path(ROOT) / "docs" / "COMMANDS.md"
+    page = pathlib.Path(ROOT) / "docs" / "reference" / "commands.md"
     made = subprocess.run(
         [options.server, "--print-commands"], check=True, capture_output=True, text=True
     ).stdout
@@ -23,7 +23,7 @@ def main() -> int:
         page.write_text(made)
     same = page.read_text() == made
     if not same:
-        print("docs/COMMANDS.md is out of step; commands_page.py --rewrite writes it")
+        print("docs/reference/commands.md is out of step; commands_page.py --rewrite writes it")
     print(f"commands_page: {int(same)} passed, {int(not same)} failed, 0 skipped")
     return 0 if same else 1
 

@@ -113,7 +113,7 @@ class MetricsTest(unittest.TestCase):
             with Ring(racks=1, options=options) as ring, ring.client(ring.nodes[0]) as client:
                 client.must("SET", "key", 1)
                 names = Page(ring.nodes[0]).names
-        for document in ("MONITORING.md", "alerts.yml"):
+        for document in ("operating/monitoring.md", "alerts.yml"):
             with open(os.path.join(DOCS, document), encoding="utf-8") as text:
                 named = set(re.findall(r"\bdyno_\w+", text.read()))
             self.assertGreater(len(named), 10)
