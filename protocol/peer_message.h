@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The messages between nodes, as bytes. docs/PROTOCOL.md is normative; this is its grammar.
+// The grammar of the messages between nodes. docs/internals/peer-protocol.md is normative.
 //
 //   link     := message*
 //   message  := size:u32 check:u32 kind:u8 flags:u8 zero:u16 id:u64 body[size]

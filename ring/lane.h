@@ -189,7 +189,7 @@ class Lane {
   [[nodiscard]] std::string describe();
 
  private:
-  // Worded as in docs/PROTOCOL.md: a process that is refused with this knows that it was replaced.
+  // Worded as the peer protocol says: a process refused with this knows that it was replaced.
   static constexpr std::string_view kHasSuccessor =
       "an incarnation of the node that has a successor";
   // A process that is refused with this may retry for a while: the other one may just have died.

@@ -38,7 +38,7 @@ bool number(std::string_view text, int64_t& value) {
   return error == std::errc() && stop == text.data() + text.size();
 }
 
-// The executor answers with the first two before a command runs; for the rest see docs/RING.md.
+// The executor gives the first two before a command runs. All are in docs/reference/errors.md.
 bool is_refusal(std::string_view error) {
   constexpr std::array<std::string_view, 6> kWords{"OOM",        "MISCONF",     "LOADING",
                                                    "NOREPLICAS", "CLUSTERDOWN", "TRYAGAIN"};

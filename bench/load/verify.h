@@ -17,8 +17,8 @@
 // a counter below the acknowledged or above the possible increments, or endpoints that differ when
 // all is quiet (disagreement).
 //
-// An unknown write may even take effect after later ones (docs/RING.md), which looks like a loss of
-// these. Such a value is *undecided*: it is counted, and fails nothing.
+// An unknown write may even take effect after later ones (docs/reference/errors.md), which looks
+// like a loss of these. Such a value is *undecided*: it is counted, and fails nothing.
 //
 // The ledger takes 16 bytes per cell and does not grow with the length of a run, except for writes
 // that were not acknowledged, which take a bounded number of ranges per cell.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Results as text for people, and as JSON, CSV and .hgrm for machines. docs/BENCHMARKING.md
+// Results as text for people, and as JSON, CSV and .hgrm for machines. docs/reference/dyno-bench.md
 // documents the formats.
 #pragma once
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The command table: one row per command, written in the file of its family. Dispatch, COMMAND and
-// COMMAND DOCS, key extraction, ACL categories, routing and docs/COMMANDS.md all read these rows.
+// COMMAND DOCS, key extraction, ACL categories, routing and the command reference all read them.
 #pragma once
 
 #include <cstdint>

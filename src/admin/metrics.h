@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The state of the server in the text format of Prometheus, version 0.0.4: every number of INFO,
-// and series with labels for what INFO sums up or cannot show. docs/MONITORING.md lists them.
+// and labelled series for what INFO sums up or cannot show. See docs/operating/monitoring.md.
 #pragma once
 
 #include <string>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// docs/COMMANDS.md, generated from the command table by `dyno-server --print-commands`.
+// docs/reference/commands.md, generated from the command table by `dyno-server --print-commands`.
 #pragma once
 
 #include <string>

@@ -236,7 +236,8 @@ void add_storage_rows(std::vector<ConfigRow>& rows, Config& config) {
         .change = ConfigChange::kLive,
         .number = bind(storage.salvage),
         .is_temporary = true,
-        .doc = "Accepts a loss of data, as docs/STORAGE.md describes: of values that a damaged "
+        .doc = "Accepts a loss of data, as docs/operating/disk-failures.md describes: of "
+               "values that a damaged "
                "file makes unreadable. At a start also of the writes behind damage in the log, of "
                "those that only absent racks have, or of what a flush apart from the ring removes "
                "there. CONFIG REWRITE does not store it."},

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What a node that runs a forwarded command must know of the client's session. It is sent in the
-// request's context (docs/PROTOCOL.md, Forward).
+// request's context (docs/internals/peer-protocol.md, Forward).
 //
 //   facts := version:u8 = 1  db:u8  protocol:u8  flags:u8  watched*
 //            flags: 1 CLIENT NO-TOUCH

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Takes the place of a node of a ring, and sends well-formed messages that no node would send.
 
-docs/PROTOCOL.md has the formats.
+docs/internals/peer-protocol.md has the formats.
 """
 
 import ctypes

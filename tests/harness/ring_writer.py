@@ -10,7 +10,7 @@ import time
 
 import resp_client
 
-# What docs/RING.md says of the first words of errors.
+# What docs/reference/errors.md says of the first words of errors.
 NOT_APPLIED = (b"LOADING", b"NOREPLICAS", b"CLUSTERDOWN", b"TRYAGAIN")
 UNKNOWN = (b"UNKNOWN", b"ERR Dynomite: Failed to achieve Quorum")
 

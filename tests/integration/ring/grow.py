@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""A data center is added to a ring in use, and the old one is retired, as docs/RING.md tells
-operators to: nodes restart one at a time, so that clients can always use the others.
+"""A data center is added to a ring in use, and the old one is retired (docs/operating/topology.md).
+Nodes restart one at a time, so that clients can always use the others.
 """
 
 import time

@@ -140,7 +140,7 @@ class RingTlsTest(unittest.TestCase):
             ring.assert_equal(["still"])
 
     def test_encryption_is_switched_on(self):
-        """One node after the other, as docs/TLS.md says. Meanwhile every write reaches all."""
+        """Node by node, as in docs/operating/security.md. Meanwhile every write reaches all."""
         with TlsRing(self.authority, "none") as ring:
             keys = ["written%d" % number for number in range(len(ring.nodes))]
             for number, node in enumerate(ring.nodes):
