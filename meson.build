@@ -7,7 +7,6 @@ project(
   default_options: [
     'cpp_std=c++20',
     'warning_level=2',
-    'werror=true',
     'buildtype=release',
     'b_ndebug=false',
     'b_staticpic=false',
@@ -19,6 +18,12 @@ project(
 )
 
 cpp = meson.get_compiler('cpp')
+if not cpp.version().version_compare({'gcc': '>=12', 'clang': '>=14'}.get(cpp.get_id(), '<0'))
+  error('Dyno needs gcc 12, clang 14 or a later one; found', cpp.get_id(), cpp.version())
+endif
+if host_machine.system() != 'linux' or cpp.sizeof('void*') != 8
+  error('Dyno needs 64-bit Linux; found', host_machine.system(), 'on', host_machine.cpu_family())
+endif
 add_project_arguments(
   '-DDYNO_VERSION="' + meson.project_version() + '"',
   # gcc 12 sees overlapping copies inside std::string where there are none (-Wrestrict).
@@ -53,8 +58,10 @@ add_project_link_arguments(string_args, language: 'cpp')
 # What no test links is spared the half that tests would need.
 only_lto_args = []
 if get_option('b_lto') and cpp.get_id() == 'gcc'
-  add_project_arguments('-ffat-lto-objects', language: 'cpp')
-  only_lto_args += '-fno-fat-lto-objects'
+  if get_option('tests')
+    add_project_arguments('-ffat-lto-objects', language: 'cpp')
+    only_lto_args += '-fno-fat-lto-objects'
+  endif
   add_project_link_arguments('-flto=auto', language: 'cpp')
 endif
 # The thread sanitizer does not understand fences. Asio's is of no use here, since one thread alone
@@ -81,12 +88,71 @@ endif
 # For files that give the same names to the same parts: those of command families and types.
 one_by_one = ['unity=off']
 
-# A dependency that a distribution lacks comes as a wrap in subprojects/.
+# Name, versions, and the Debian package that has it.
+allocator = get_option('allocator')
+needed = [
+  ['boost', ['>=1.81'], 'libboost-dev, or libboost1.81-dev on Debian 12'],
+  ['libzstd', [], 'libzstd-dev'],
+  # Only the C++ build of Lua raises errors as exceptions, which run destructors on their way to
+  # pcall; the C build jumps over them.
+  ['lua5.1-c++', [], 'liblua5.1-0-dev'],
+  ['lua5.1-cjson', [], 'lua-cjson-dev'],
+  ['openssl', ['>=3.0'], 'libssl-dev'],
+  # The store depends on how RocksDB behaves when disks fail, so a new major version is tested first.
+  ['rocksdb', ['>=7.8', '<10'], 'librocksdb-dev'],
+]
+if allocator != 'system'
+  needed += [[allocator, [], 'lib@0@-dev'.format(allocator)]]
+endif
+libraries = {}
+foreach row : needed
+  if row[0] in ['lua5.1-cjson', 'mimalloc']
+    library = cpp.find_library(row[0], required: false)
+  else
+    library = dependency(row[0], required: false)
+  endif
+  found = library.found() ? '' : 'none'
+  foreach bound : library.found() ? row[1] : []
+    if not library.version().version_compare(bound)
+      found = library.version()
+    endif
+  endforeach
+  if found != ''
+    error('Dyno needs @0@ (package @1@); found @2@'.format(' '.join([row[0]] + row[1]), row[2], found))
+  endif
+  libraries += {row[0]: library}
+endforeach
 threads_dep = dependency('threads')
-xxhash_dep = dependency('libxxhash')
-zstd_dep = dependency('libzstd')
-openssl_dep = dependency('openssl')
-boost_dep = dependency('boost', version: '>=1.81')
+boost_dep = libraries['boost']
+zstd_dep = libraries['libzstd']
+lua_deps = [libraries['lua5.1-c++'], libraries['lua5.1-cjson']]
+openssl_dep = libraries['openssl']
+rocksdb_dep = libraries['rocksdb']
+
+# These are downloaded, as subprojects/ describes, if the system lacks them.
+small = [
+  ['xxhash', 'xxhash.h', 'XXH_VERSION_NUMBER >= 800', 'xxhash >=0.8', 'libxxhash-dev'],
+  ['toml11', 'toml.hpp', 'TOML11_VERSION_MAJOR * 100 + TOML11_VERSION_MINOR >= 307', 'toml11 >=3.7', 'libtoml11-dev'],
+]
+if get_option('tests')
+  small += [['doctest', 'doctest/doctest.h', 'DOCTEST_VERSION >= 20409', 'doctest >=2.4.9', 'doctest-dev; or set -Dtests=false']]
+endif
+foreach row : small
+  trial = '#include <@0@>\n#if !(@1@)\n#error\n#endif'.format(row[1], row[2])
+  is_forced = get_option('wrap_mode') == 'forcefallback' or row[0] in get_option('force_fallback_for')
+  # -E: to compile toml11 would take seconds.
+  if not is_forced and cpp.compiles(trial, args: '-E', name: row[3])
+    library = row[0] == 'xxhash' ? dependency('libxxhash') : declare_dependency()
+  else
+    wrap = subproject(row[0], required: false)
+    if not wrap.found()
+      error('Dyno needs @0@ (package @1@); found none, and could not download it'.format(row[3], row[4]))
+    endif
+    library = wrap.get_variable('headers_dep')
+  endif
+  libraries += {row[0]: library}
+endforeach
+xxhash_dep = libraries['xxhash']
 
 subdir('protocol')
 subdir('engine')
@@ -102,19 +168,12 @@ dyno_bench = executable(
   cpp_pch: 'scripts/precompiled/standard.h',
   include_directories: root,
   implicit_include_directories: false,
-  dependencies: [threads_dep, openssl_dep],
+  dependencies: [commit_dep, threads_dep, openssl_dep],
+  install: true,
 )
 
-allocator = get_option('allocator')
-allocator_deps = []
-allocator_args = []
-if allocator == 'jemalloc'
-  allocator_deps += dependency('jemalloc')
-  allocator_args += '-DDYNO_JEMALLOC'
-elif allocator == 'mimalloc'
-  allocator_deps += cpp.find_library('mimalloc')
-endif
-
+allocator_deps = allocator == 'system' ? [] : [libraries[allocator]]
+allocator_args = allocator == 'jemalloc' ? ['-DDYNO_JEMALLOC'] : []
 dyno_server = executable(
   'dyno-server',
   dyno_server_sources,
@@ -123,9 +182,13 @@ dyno_server = executable(
   include_directories: root,
   implicit_include_directories: false,
   dependencies: [config_dep, ring_dep, threads_dep, boost_dep] + allocator_deps,
+  install: true,
 )
+subdir('packaging')
 
 # Tests are linked without it: nobody measures them. gold links them in a quarter of the time.
 without_lto = get_option('dev') ? [] : cpp.get_supported_link_arguments('-fno-lto', '-fuse-ld=gold')
 # Last, since the tests run the programs.
-subdir('tests')
+if get_option('tests')
+  subdir('tests')
+endif

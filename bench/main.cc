@@ -12,6 +12,7 @@
 #include "bench/load_run.h"
 #include "bench/report/report.h"
 #include "bench/session.h"
+#include "protocol/commit.h"
 
 namespace dyno::bench {
 
@@ -78,7 +79,7 @@ int run(const std::vector<std::string>& arguments) {
   const auto options = Options::parse(arguments, why);
   if (!options) return usage(why);
   if (options->version) {
-    std::puts("dyno-bench " DYNO_VERSION);
+    std::puts(("dyno-bench " + version_and_commit()).c_str());
     return 0;
   }
   if (!options->help.empty()) {

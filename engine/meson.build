@@ -1,5 +1,4 @@
 # Sources of engine/.
-rocksdb_dep = dependency('rocksdb')
 engine_sources = files()
 subdir('base')
 subdir('memory')

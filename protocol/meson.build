@@ -12,4 +12,14 @@ dyno_protocol = static_library(
   implicit_include_directories: false,
   dependencies: [xxhash_dep, zstd_dep],
 )
-protocol_dep = declare_dependency(link_with: dyno_protocol, include_directories: root)
+protocol_dep = declare_dependency(link_with: dyno_protocol, include_directories: root, dependencies: xxhash_dep)
+
+commit_dep = declare_dependency(
+  link_with: static_library(
+    'dyno_commit',
+    vcs_tag(command: files('../packaging/commit'), input: 'commit.cc.in', output: 'commit.cc', fallback: 'unknown'),
+    include_directories: root,
+    implicit_include_directories: false,
+    override_options: one_by_one,
+  ),
+)

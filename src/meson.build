@@ -29,5 +29,5 @@ config_dep = declare_dependency(
   link_with: dyno_config,
   include_directories: root,
   # Last: of the templates that several objects have, the linker takes the first.
-  dependencies: [engine_dep, openssl_dep, declare_dependency(link_with: dyno_config_file)],
+  dependencies: [engine_dep, commit_dep, openssl_dep, declare_dependency(link_with: dyno_config_file)],
 )

@@ -1,6 +1,3 @@
-# Debian has Lua 5.1 compiled as C and as C++. Only the C++ build raises errors as exceptions, which
-# run destructors on their way to pcall; the C build jumps over them.
-lua_deps = [dependency('lua5.1-c++'), cpp.find_library('lua5.1-cjson')]
 engine_sources += files(
   'function_registry.cc',
   'lua_bit.cc',

@@ -21,6 +21,7 @@
 #include "engine/memory/memory.h"
 #include "engine/script/lua_interpreter.h"
 #include "engine/script/script_library.h"
+#include "protocol/commit.h"
 #include "protocol/number.h"
 #include "protocol/redis_version.h"
 #include "src/acl/acl.h"
@@ -60,6 +61,7 @@ void add_server(Server& server, std::string* text) {
   s.add("redis_mode", server.config().ring.redis_cluster ? "cluster" : "standalone");
   s.add("server_name", "dyno");
   s.add("dyno_version", DYNO_VERSION);
+  s.add("dyno_commit", source_commit());
   s.add("os", std::string(system.sysname) + " " + system.release + " " + system.machine);
   s.add("arch_bits", int64_t{64});
   s.add("monotonic_clock", "POSIX clock_gettime");

@@ -15,6 +15,7 @@
 #include <cstring>
 
 #include "engine/base/replication.h"
+#include "protocol/commit.h"
 #include "protocol/number.h"
 #include "src/config/certificates.h"
 #include "src/config/config.h"
@@ -205,7 +206,7 @@ ConfigTable::LoadResult ConfigTable::load(std::span<const char* const> args,
   std::string errors;
   const CommandLine line = read_command_line(args, errors);
   if (line.help) return {.out = std::string(kHelp)};
-  if (line.version) return {.out = "dyno-server " DYNO_VERSION "\n"};
+  if (line.version) return {.out = "dyno-server " + version_and_commit() + "\n"};
   if (line.print_config) return {.out = print()};
 
   if (!line.config_path.empty()) load_file(line.config_path, errors);

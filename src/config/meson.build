@@ -19,5 +19,6 @@ dyno_config_file = static_library(
   'config_file.cc',
   include_directories: root,
   implicit_include_directories: false,
+  dependencies: libraries['toml11'],
   override_options: ['b_lto=false', 'optimization=g'],
 )

@@ -36,6 +36,7 @@ foreach name : [
   'flush_race',
   'golden',
   'grow',
+  'installed',
   'interleavings',
   'long_absence',
   'metrics',

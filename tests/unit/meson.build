@@ -164,6 +164,7 @@ program_parts = static_library(
 doctest_main = static_library(
   'doctest_main',
   '../support/doctest_main.cc',
+  dependencies: libraries['doctest'],
   build_by_default: false,
   override_options: unoptimised,
 )
@@ -172,8 +173,8 @@ unit_program = {
   'cpp_args': '-DDOCTEST_CONFIG_SUPER_FAST_ASSERTS',
   'implicit_include_directories': false,
   'link_with': [doctest_main, program_parts],
-  # Not looked for until a test needs it, like doctest: programs are built without.
-  'dependencies': tested_deps + declare_dependency(link_args: '-lrapidcheck'),
+  # Not looked for until a test needs it: programs are built without.
+  'dependencies': tested_deps + [libraries['doctest'], declare_dependency(link_args: '-lrapidcheck')],
   'link_args': without_lto,
   'build_by_default': false,
   'override_options': unoptimised,
