@@ -31,6 +31,7 @@ foreach name : [
   'configuration_page',
   'console',
   'differential',
+  'doc_commands',
   'doc_links',
   'environment',
   'flush_race',
