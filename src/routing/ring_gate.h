@@ -38,9 +38,9 @@
 #include "ring/lane.h"
 #include "src/clients/client.h"
 #include "src/os/side_thread.h"
+#include "src/peers/request_times.h"
 #include "src/peers/session_facts.h"
 #include "src/routing/alarms.h"
-#include "src/routing/request_times.h"
 
 namespace dyno {
 

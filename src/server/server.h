@@ -24,11 +24,11 @@
 #include "src/config/certificates.h"
 #include "src/config/config.h"
 #include "src/network/network_thread.h"
-#include "src/server/lasting_memory.h"
 #include "src/stats/command_stats.h"
 #include "src/stats/log.h"
 #include "src/stats/recent_rates.h"
 #include "src/storage/disk_watch.h"
+#include "src/storage/lasting_memory.h"
 
 namespace dyno {
 

@@ -138,7 +138,7 @@ unit_names = [
   'src/peers/reply_windows',
   'src/peers/request_text',
   'src/peers/ring_store',
-  'src/server/lasting_memory',
+  'src/storage/lasting_memory',
   'src/storage/disk_watch',
   'src/storage/read_failures',
   'src/storage/read_queue',

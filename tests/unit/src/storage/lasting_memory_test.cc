@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Which memory counts as lasting, and when.
-#include "src/server/lasting_memory.h"
+#include "src/storage/lasting_memory.h"
 
 #include <doctest/doctest.h>
 
