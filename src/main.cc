@@ -19,6 +19,8 @@
 #include "engine/memory/span.h"
 #include "protocol/check.h"
 #include "src/acl/acl.h"
+#include "src/admin/admin_server.h"
+#include "src/commands/all_commands.h"
 #include "src/commands/command_page.h"
 #include "src/config/config.h"
 #include "src/delta_dump.h"
@@ -119,8 +121,9 @@ int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN);  // Likewise for a file that grows too large.
   std::signal(SIGHUP, SIG_IGN);   // As in Redis: tools that rotate logs send it.
-  dyno::Server server(config, table, limits);
-  const int exit_code = server.run();
+  dyno::Server server(config, table, limits, dyno::all_commands());
+  dyno::AdminServer admin(server);
+  const int exit_code = server.run(admin);
   server.log().flush(/*patience_ms=*/1000);
   return exit_code;
 }

@@ -3,6 +3,5 @@
 // Compiled once for the files of the server: see standard.h.
 
 #include "scripts/precompiled/standard.h"
-#include "src/peers/lane_driver.h"
 #include "src/peers/ring_node.h"
 #include "src/server/server.h"

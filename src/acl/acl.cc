@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "protocol/words.h"
+#include "src/clients/client.h"
 #include "src/config/config_file.h"
 
 namespace dyno {
@@ -22,6 +23,14 @@ bool may_be_name(std::string_view name) {
 }
 
 }  // namespace
+
+void log_in(Client& client, std::shared_ptr<const AclUser> user) {
+  {
+    const std::lock_guard lock(client.facts.mutex);
+    client.facts.user = user->name();
+  }
+  client.permissions = std::move(user);
+}
 
 Acl::Acl(const CommandTable& commands, Config& config)
     : commands_(commands),

@@ -23,6 +23,11 @@
 
 namespace dyno {
 
+class Client;
+
+// From now on the client has this user's permissions.
+void log_in(Client& client, std::shared_ptr<const AclUser> user);
+
 class Acl {
  public:
   using UserPtr = std::shared_ptr<AclUser>;

@@ -74,8 +74,21 @@ int port_of(int fd) {
 
 }  // namespace
 
-AdminServer::~AdminServer() {
-  stopping_.store(true);
+std::optional<std::string> AdminServer::open() {
+  const std::string address = server_.config().admin.listen.get();
+  if (address.empty()) return std::nullopt;
+  if (auto error = start(address)) {
+    if (address != kAdminListenDefault) return "admin.listen: " + *error;
+    server_.log().write(LogLevel::kWarning, "the admin port is not open: " + *error);
+    return std::nullopt;
+  }
+  server_.log().write(LogLevel::kNotice, "the admin port is open",
+                      {{"port", std::to_string(port_)}});
+  return std::nullopt;
+}
+
+void AdminServer::close() {
+  if (stopping_.exchange(true)) return;
   if (thread_.joinable()) {
     uint64_t one = 1;
     [[maybe_unused]] ssize_t written = ::write(wake_fd_, &one, sizeof one);

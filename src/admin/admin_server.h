@@ -16,28 +16,26 @@
 #include <thread>
 #include <vector>
 
+#include "src/server/server.h"
+
 namespace dyno {
 
-class Server;
-
-class AdminServer {
+class AdminServer final : public ServerCompanion {
  public:
   static constexpr size_t kConnectionsMax = 64;
   static constexpr size_t kRequestBytesMax = 8192;
   static constexpr int64_t kDeadlineMs = 5000;
 
   explicit AdminServer(Server& server) : server_(server) {}
-  ~AdminServer();
+  ~AdminServer() { close(); }
   AdminServer(const AdminServer&) = delete;
   AdminServer& operator=(const AdminServer&) = delete;
 
-  // Binds `address`, a host name or IP address with a port, and starts to serve. Returns an error
-  // if it cannot.
-  [[nodiscard]] std::optional<std::string> start(const std::string& address);
+  // Binds admin.listen, if it is set, and starts to serve.
+  [[nodiscard]] std::optional<std::string> open() override;
   // Until this is called, it only tells that the process runs.
-  void end_loading() { is_loading_.store(false); }
-  // The port that is bound.
-  [[nodiscard]] int port() const { return port_; }
+  void end_loading() override { is_loading_.store(false); }
+  void close() override;
 
  private:
   struct Connection {
@@ -48,6 +46,8 @@ class AdminServer {
     bool answered = false;
   };
 
+  // `address` is a host name or IP address with a port.
+  [[nodiscard]] std::optional<std::string> start(const std::string& address);
   void run();
   void accept_one();
   // False when the connection is to be closed.

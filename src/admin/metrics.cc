@@ -119,7 +119,7 @@ void add_commands(Server& server, std::string* page) {
   const bool is_timed = server.config().latency.tracking.load();
   std::vector<std::pair<std::string, Sum>> used;
   for (const CommandSpec& spec : server.commands().all()) {
-    Sum sum = server.command_stats().sum(spec, is_timed);
+    Sum sum = server.reporter().stats().sum(spec, is_timed);
     if (sum.calls == 0 && sum.rejected == 0) continue;
     used.emplace_back(label("cmd", to_lower(spec.name)), std::move(sum));
   }

@@ -10,7 +10,7 @@
 #include "protocol/glob.h"
 #include "protocol/resp_reply.h"
 #include "src/clients/client.h"
-#include "src/network/network_thread.h"
+#include "src/clients/client_home.h"
 
 namespace dyno {
 namespace {
@@ -24,7 +24,7 @@ constexpr size_t kLongMatch = size_t{1} << 20;
 struct Hearing {
   ChannelKind kind;
   std::string name;
-  std::vector<std::pair<NetworkThread*, std::vector<uint64_t>>> threads;
+  std::vector<std::pair<ClientHome*, std::vector<uint64_t>>> threads;
 };
 
 std::string message_bytes(ChannelKind kind, std::string_view name, std::string_view channel,
@@ -96,7 +96,7 @@ Channels::Audience Channels::publish(ChannelKind kind, std::string_view channel,
   auto add = [&](ChannelKind heard_as, const std::string& name, const Listeners& listeners) {
     auto& threads = hearings.emplace_back(Hearing{heard_as, name, {}}).threads;
     for (const auto& [id, home] : listeners) {
-      NetworkThread* thread = home;
+      ClientHome* thread = home;
       auto known = std::find_if(threads.begin(), threads.end(),
                                 [&](const auto& each) { return each.first == thread; });
       if (known == threads.end()) known = threads.insert(known, {thread, {}});

@@ -24,7 +24,7 @@
 namespace dyno {
 
 class Client;
-class NetworkThread;
+class ClientHome;
 
 // What clients subscribe to. Each kind has its own names.
 enum class ChannelKind : uint8_t { kChannel, kPattern, kShardChannel };
@@ -49,7 +49,7 @@ class Channels {
 
   struct Audience {
     int64_t subscriptions = 0;
-    NetworkThread* late = nullptr;  // Has a long backlog: the publisher should wait for it.
+    ClientHome* late = nullptr;  // Has a long backlog: the publisher should wait for it.
   };
   // `kind` is kChannel, which also reaches pattern subscriptions, or kShardChannel.
   Audience publish(ChannelKind kind, std::string_view channel, std::string_view message);
@@ -64,7 +64,7 @@ class Channels {
   [[nodiscard]] int64_t dropped() const { return dropped_.load(); }
 
  private:
-  using Listeners = std::unordered_map<uint64_t, NetworkThread*>;  // By the client's id.
+  using Listeners = std::unordered_map<uint64_t, ClientHome*>;  // By the client's id.
   using Names = std::unordered_map<std::string, Listeners, NameHash, std::equal_to<>>;
 
   [[nodiscard]] const Names& names(ChannelKind kind) const { return names_[index_of(kind)]; }

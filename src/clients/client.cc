@@ -9,8 +9,6 @@
 
 #include "engine/base/system_clock.h"
 #include "engine/execution/blocking.h"
-#include "src/acl/acl_user.h"
-#include "src/server/server.h"
 
 namespace dyno {
 namespace {
@@ -25,9 +23,9 @@ constexpr int64_t kHandshakeMs = 5000;
 
 }  // namespace
 
-Client::Client(Server& owner, NetworkThread& home, int socket, std::string address,
-               std::string local_address, bool unix_socket)
-    : server(owner), thread(&home), reply(&out, 2) {
+Client::Client(ClientHome& home, int socket, std::string address, std::string local_address,
+               bool unix_socket)
+    : thread(&home), reply(&out, 2) {
   facts.fd = socket;
   facts.address = std::move(address);
   facts.local_address = std::move(local_address);
@@ -129,14 +127,6 @@ void Client::publish_texts() {
   facts.name = name;
   facts.library_name = library_name;
   facts.library_version = library_version;
-}
-
-void Client::set_user(std::shared_ptr<const AclUser> user) {
-  {
-    const std::lock_guard lock(facts.mutex);
-    facts.user = user->name();
-  }
-  permissions = std::move(user);
 }
 
 void Client::shrink_buffers(bool all) {

@@ -20,21 +20,20 @@
 #include <vector>
 
 #include "engine/execution/session.h"
+#include "engine/replica/delta/stamp.h"
 #include "protocol/byte_buffer.h"
 #include "protocol/resp_reply.h"
 #include "protocol/resp_request.h"
 #include "ring/core/request.h"
+#include "src/clients/awaited_value.h"
 #include "src/clients/channels.h"
 #include "src/clients/pending_replies.h"
 #include "src/os/event_loop.h"
 #include "src/os/tls_stream.h"
-#include "src/storage/value_store.h"
 
 namespace dyno {
 
-class AclUser;
-class NetworkThread;
-class Server;
+class ClientHome;
 struct CommandSpec;
 struct Tracker;
 
@@ -145,8 +144,8 @@ struct CatchUp {
 
 class Client : public LoopMember, public Session {
  public:
-  Client(Server& owner, NetworkThread& home, int socket, std::string address,
-         std::string local_address, bool unix_socket);
+  Client(ClientHome& home, int socket, std::string address, std::string local_address,
+         bool unix_socket);
   ~Client();
 
   // Reads what has arrived. False when the connection is over.
@@ -158,8 +157,6 @@ class Client : public LoopMember, public Session {
   void publish();
   // Copies the texts (name, library) into `facts`.
   void publish_texts();
-  // From now on the client has this user's permissions.
-  void set_user(std::shared_ptr<const AclUser> user);
   // The memory that this client takes.
   [[nodiscard]] int64_t memory_bytes() const;
   // Releases unused buffer memory: all of it, or else only that of buffers far larger than the
@@ -182,8 +179,7 @@ class Client : public LoopMember, public Session {
   // The client connected long ago, but has not completed the TLS handshake.
   [[nodiscard]] bool is_late(int64_t now_ms) const;
 
-  Server& server;
-  NetworkThread* thread;  // Where the client lives.
+  ClientHome* thread;  // Where the client lives.
   ClientFacts facts;
   std::unique_ptr<TlsStream> tls;  // Null: the connection is not encrypted.
   ByteBuffer in;
@@ -245,12 +241,12 @@ class Client : public LoopMember, public Session {
   }
   // Its subscriptions, by ChannelKind; only Channels changes them.
   std::array<std::set<std::string, std::less<>>, kChannelKinds> subscriptions;
-  size_t subscription_bytes = 0;            // Their approximate memory.
-  ByteBuffer confirmations;                 // Replies to (UN)SUBSCRIBE while CLIENT REPLY is off.
-  bool has_caught_up = false;               // With messages, so that it may unsubscribe.
-  NetworkThread* awaited_thread = nullptr;  // Its backlog of messages is what the client waits for.
-  std::shared_ptr<Tracker> tracker;         // If it keeps copies of values (tracking.h).
-  int64_t broadcast_ms = 0;                 // When it last published to other nodes.
+  size_t subscription_bytes = 0;         // Their approximate memory.
+  ByteBuffer confirmations;              // Replies to (UN)SUBSCRIBE while CLIENT REPLY is off.
+  bool has_caught_up = false;            // With messages, so that it may unsubscribe.
+  ClientHome* awaited_thread = nullptr;  // Its backlog of messages is what the client waits for.
+  std::shared_ptr<Tracker> tracker;      // If it keeps copies of values (tracking.h).
+  int64_t broadcast_ms = 0;              // When it last published to other nodes.
   CloseReason closing = CloseReason::kNone;
   int64_t soft_limit_since_ms = 0;
   int64_t last_use_ms = 0;  // When it last sent a request, or read some of a reply.

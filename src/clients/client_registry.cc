@@ -3,7 +3,7 @@
 
 namespace dyno {
 
-uint64_t ClientRegistry::add(ClientFacts& facts, NetworkThread& thread) {
+uint64_t ClientRegistry::add(ClientFacts& facts, ClientHome& thread) {
   std::lock_guard lock(mutex_);
   facts.id = next_id_++;
   places_.emplace(facts.id, Place{&facts, &thread});
@@ -15,7 +15,7 @@ void ClientRegistry::remove(uint64_t id) {
   places_.erase(id);
 }
 
-void ClientRegistry::move(uint64_t id, NetworkThread& thread) {
+void ClientRegistry::move(uint64_t id, ClientHome& thread) {
   std::lock_guard lock(mutex_);
   auto found = places_.find(id);
   // The client may already have closed on its new thread.
@@ -23,13 +23,13 @@ void ClientRegistry::move(uint64_t id, NetworkThread& thread) {
 }
 
 void ClientRegistry::for_each(
-    const std::function<void(const ClientFacts&, NetworkThread&)>& visit) const {
+    const std::function<void(const ClientFacts&, ClientHome&)>& visit) const {
   std::lock_guard lock(mutex_);
   for (const auto& [_, place] : places_) visit(*place.facts, *place.thread);
 }
 
-bool ClientRegistry::with(
-    uint64_t id, const std::function<void(const ClientFacts&, NetworkThread&)>& visit) const {
+bool ClientRegistry::with(uint64_t id,
+                          const std::function<void(const ClientFacts&, ClientHome&)>& visit) const {
   std::lock_guard lock(mutex_);
   auto found = places_.find(id);
   if (found == places_.end()) return false;
@@ -37,7 +37,7 @@ bool ClientRegistry::with(
   return true;
 }
 
-NetworkThread* ClientRegistry::home_of(uint64_t id) const {
+ClientHome* ClientRegistry::home_of(uint64_t id) const {
   std::lock_guard lock(mutex_);
   auto found = places_.find(id);
   return found == places_.end() ? nullptr : found->second.thread;

@@ -16,26 +16,25 @@ namespace dyno {
 class ClientRegistry {
  public:
   // Assigns the next id and stores it in the facts.
-  uint64_t add(ClientFacts& facts, NetworkThread& thread);
+  uint64_t add(ClientFacts& facts, ClientHome& thread);
   void remove(uint64_t id);
   // The client has moved to `thread`.
-  void move(uint64_t id, NetworkThread& thread);
+  void move(uint64_t id, ClientHome& thread);
 
   // Calls visit(facts, thread) for each client in order of id, under the registry's lock: it must
   // not call back into the registry.
-  void for_each(const std::function<void(const ClientFacts&, NetworkThread&)>& visit) const;
+  void for_each(const std::function<void(const ClientFacts&, ClientHome&)>& visit) const;
   // The same for one client; false when it is gone.
-  bool with(uint64_t id,
-            const std::function<void(const ClientFacts&, NetworkThread&)>& visit) const;
+  bool with(uint64_t id, const std::function<void(const ClientFacts&, ClientHome&)>& visit) const;
   // The thread that serves it at present; null when it is gone.
-  [[nodiscard]] NetworkThread* home_of(uint64_t id) const;
+  [[nodiscard]] ClientHome* home_of(uint64_t id) const;
 
   [[nodiscard]] size_t count() const;
 
  private:
   struct Place {
     ClientFacts* facts;
-    NetworkThread* thread;
+    ClientHome* thread;
   };
   mutable std::mutex mutex_;
   uint64_t next_id_ = 1;

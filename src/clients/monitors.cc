@@ -5,11 +5,11 @@
 
 #include "engine/base/system_clock.h"
 #include "protocol/quote.h"
-#include "src/network/network_thread.h"
+#include "src/clients/client_home.h"
 
 namespace dyno {
 
-void Monitors::add(uint64_t id, NetworkThread& thread) {
+void Monitors::add(uint64_t id, ClientHome& thread) {
   std::lock_guard lock(mutex_);
   monitors_.emplace_back(id, &thread);
   executor_.set_monitored(true);
@@ -21,7 +21,7 @@ void Monitors::remove(uint64_t id) {
   executor_.set_monitored(!monitors_.empty());
 }
 
-NetworkThread* Monitors::show(int db, const std::string& address, Args args) {
+ClientHome* Monitors::show(int db, const std::string& address, Args args) {
   int64_t now_us = unix_time_us();
   char head[64];
   std::snprintf(head, sizeof(head), "+%lld.%06lld [%d ", static_cast<long long>(now_us / 1000000),
@@ -29,7 +29,7 @@ NetworkThread* Monitors::show(int db, const std::string& address, Args args) {
   std::string line = head + address + "]";
   for (std::string_view arg : args) line += " " + quoted_bytes(arg);
   line += "\r\n";
-  NetworkThread* late = nullptr;
+  ClientHome* late = nullptr;
   std::lock_guard lock(mutex_);
   std::erase_if(monitors_, [&](const auto& each) {
     const auto& [id, thread] = each;

@@ -14,22 +14,22 @@
 
 namespace dyno {
 
-class NetworkThread;
+class ClientHome;
 
 class Monitors {
  public:
   explicit Monitors(Executor& executor) : executor_(executor) {}
 
-  void add(uint64_t id, NetworkThread& thread);
+  void add(uint64_t id, ClientHome& thread);
   void remove(uint64_t id);
   // Shows one command, as "<seconds>.<micros> [<db> <address>] "arg" ...". Returns a thread with a
   // long backlog, for which the client that ran the command should wait, or null.
-  [[nodiscard]] NetworkThread* show(int db, const std::string& address, Args args);
+  [[nodiscard]] ClientHome* show(int db, const std::string& address, Args args);
 
  private:
   Executor& executor_;
   std::mutex mutex_;
-  std::vector<std::pair<uint64_t, NetworkThread*>> monitors_;
+  std::vector<std::pair<uint64_t, ClientHome*>> monitors_;
 };
 
 }  // namespace dyno

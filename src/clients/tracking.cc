@@ -6,9 +6,11 @@
 #include <utility>
 
 #include "engine/execution/command.h"
+#include "engine/execution/executor.h"
 #include "protocol/words.h"
 #include "src/clients/client.h"
-#include "src/server/server.h"
+#include "src/clients/client_home.h"
+#include "src/clients/client_registry.h"
 
 namespace dyno {
 namespace {
@@ -83,7 +85,7 @@ std::string Tracking::start(Client& client, const Options& options) {
   }
   trackers_.emplace(client.id, tracker);
   show_in_facts(client.facts, *tracker);
-  server_.keyspace().set_tracker(this);
+  executor_.keyspace().set_tracker(this);
   client.tracker = std::move(tracker);
   client.tracks_keys = true;
   return {};
@@ -120,7 +122,7 @@ void Tracking::stop(Client& client) {
   remove_prefixes(tracker);
   trackers_.erase(client.id);
   if (!trackers_.empty()) return;
-  server_.keyspace().set_tracker(nullptr);
+  executor_.keyspace().set_tracker(nullptr);
   for (Shard& each : shards_) {
     const std::lock_guard shard_lock(each.mutex);
     each.keys.clear();
@@ -193,7 +195,7 @@ Tracking::ExecKeys Tracking::keys_of_exec(const Client& client, Args args) {
 void Tracking::note_read_elsewhere(Client& client, Args args, const ExecKeys& queued,
                                    bool serves_reads) {
   const std::shared_ptr<Tracker>& tracker = client.tracker;
-  const CommandSpec* spec = server_.commands().find(args);
+  const CommandSpec* spec = executor_.commands().find(args);
   if (spec == nullptr) return;
   advance(*tracker, *spec, client.in_multi);
   const bool is_broadcast = tracker->mode == Tracker::Mode::kBroadcast;
@@ -207,7 +209,7 @@ void Tracking::note_read_elsewhere(Client& client, Args args, const ExecKeys& qu
 }
 
 void Tracking::remember(const std::shared_ptr<Tracker>& tracker, std::string_view key) {
-  const int64_t keys_max = server_.config().client.tracked_keys_max.load(std::memory_order_relaxed);
+  const int64_t keys_max = keys_max_.load(std::memory_order_relaxed);
   Shard& home = shard(key);
   const std::lock_guard lock(home.mutex);
   auto found = home.keys.find(key);
@@ -294,7 +296,7 @@ namespace {
 
 // Tells the client that its copies of the key are invalid, or all its copies if there is no key. In
 // RESP2 only a subscriber that gets the messages of another client understands them.
-void send_invalidation(NetworkThread& home, Client& client, const std::string* key,
+void send_invalidation(ClientHome& home, Client& client, const std::string* key,
                        bool is_redirected) {
   ByteBuffer bytes;
   Reply message(&bytes, client.protocol);
@@ -322,11 +324,11 @@ void send_invalidation(NetworkThread& home, Client& client, const std::string* k
 void Tracking::tell(const std::shared_ptr<Tracker>& tracker, const std::string& key) {
   if (tracker->is_over.load()) return;
   const uint64_t target = tracker->target();
-  NetworkThread* home = server_.clients().home_of(target);
+  ClientHome* home = clients_.home_of(target);
   if (home == nullptr) return end_redirect(*tracker);
   if (tracker->forgetting.load() == target) return;
   const bool is_redirected = tracker->redirect.load() != 0;
-  const auto send = [key, is_redirected](NetworkThread& thread, Client& client) {
+  const auto send = [key, is_redirected](ClientHome& thread, Client& client) {
     send_invalidation(thread, client, &key, is_redirected);
   };
   // A client that is too far behind hears later that all its copies are invalid.
@@ -336,11 +338,11 @@ void Tracking::tell(const std::shared_ptr<Tracker>& tracker, const std::string& 
 void Tracking::tell_all(const std::shared_ptr<Tracker>& tracker) {
   if (tracker->is_over.load()) return;
   const uint64_t target = tracker->target();
-  NetworkThread* home = server_.clients().home_of(target);
+  ClientHome* home = clients_.home_of(target);
   if (home == nullptr) return end_redirect(*tracker);
   if (tracker->forgetting.exchange(target) == target) return;
   const bool is_redirected = tracker->redirect.load() != 0;
-  home->reach(target, [tracker, is_redirected](NetworkThread& thread, Client& client) {
+  home->reach(target, [tracker, is_redirected](ClientHome& thread, Client& client) {
     tracker->forgetting.store(0);
     send_invalidation(thread, client, nullptr, is_redirected);
   });
@@ -349,8 +351,8 @@ void Tracking::tell_all(const std::shared_ptr<Tracker>& tracker) {
 void Tracking::end_redirect(Tracker& tracker) {
   const uint64_t gone = tracker.redirect.load();
   if (gone == 0 || tracker.is_redirect_gone.exchange(true)) return;
-  server_.clients().with(tracker.id, [&](const ClientFacts&, NetworkThread& thread) {
-    thread.reach(tracker.id, [gone](NetworkThread& home, Client& client) {
+  clients_.with(tracker.id, [&](const ClientFacts&, ClientHome& thread) {
+    thread.reach(tracker.id, [gone](ClientHome& home, Client& client) {
       if (client.protocol != 3) return;
       ByteBuffer bytes;
       Reply message(&bytes, client.protocol);

@@ -35,8 +35,9 @@
 namespace dyno {
 
 class Client;
-class NetworkThread;
-class Server;
+class ClientHome;
+class ClientRegistry;
+class Executor;
 
 // One client that keeps copies. Only its own thread reads and writes what is not atomic.
 struct Tracker {
@@ -73,7 +74,9 @@ struct Tracker {
 
 class Tracking final : public KeyTracker {
  public:
-  explicit Tracking(Server& server) : server_(server) {}
+  // `keys_max` is client.tracked_keys_limit.
+  Tracking(Executor& executor, const ClientRegistry& clients, const std::atomic<int64_t>& keys_max)
+      : executor_(executor), clients_(clients), keys_max_(keys_max) {}
 
   struct Options {
     Tracker::Mode mode = Tracker::Mode::kAll;
@@ -132,7 +135,9 @@ class Tracking final : public KeyTracker {
   void tell_all(const std::shared_ptr<Tracker>& tracker);
   void end_redirect(Tracker& tracker);
 
-  Server& server_;
+  Executor& executor_;
+  const ClientRegistry& clients_;
+  const std::atomic<int64_t>& keys_max_;
   std::array<Shard, kShards> shards_;
   std::atomic<int64_t> keys_{0};
   std::atomic<int64_t> items_{0};

@@ -11,6 +11,7 @@
 #include "src/acl/acl.h"
 #include "src/acl/command_categories.h"
 #include "src/acl/secrets.h"
+#include "src/commands/all_commands.h"
 #include "src/server/server.h"
 
 namespace dyno {
@@ -24,13 +25,13 @@ constexpr std::string_view kNoFile =
     "restart";
 
 Acl& acl_of(Context& c) {
-  return client_of(c).server.acl();
+  return server_of(c).acl();
 }
 
 // Closes the clients of the users with these names.
 void close_clients(Context& c, const std::vector<std::string>& names) {
   Client& own = client_of(c);
-  own.server.clients().for_each([&](const ClientFacts& facts, NetworkThread& thread) {
+  server_of(c).clients().for_each([&](const ClientFacts& facts, ClientHome& thread) {
     if (!contains(names, facts.user_name())) return;
     if (facts.id == own.id) {
       own.close_after_reply = true;
@@ -43,7 +44,7 @@ void close_clients(Context& c, const std::vector<std::string>& names) {
 // Checks clients' subscriptions after the rules of a user, or without a name of any user, have
 // changed.
 void judge_listeners(Context& c, std::string_view user) {
-  client_of(c).server.clients().for_each([&](const ClientFacts& facts, NetworkThread& thread) {
+  server_of(c).clients().for_each([&](const ClientFacts& facts, ClientHome& thread) {
     if (user.empty() || user == facts.user_name()) thread.judge_listener(facts.id);
   });
 }
@@ -214,8 +215,7 @@ void show_log(Context& c) {
 }
 
 void load(Context& c) {
-  Client& client = client_of(c);
-  if (client.server.config().client.acl_file.empty()) return c.error(kNoFile);
+  if (server_of(c).config().client.acl_file.empty()) return c.error(kNoFile);
   Acl& acl = acl_of(c);
   const auto before = acl.users();
   if (auto error = acl.load()) return c.error("ERR " + *error);
@@ -229,7 +229,7 @@ void load(Context& c) {
 }
 
 void save_users(Context& c) {
-  if (client_of(c).server.config().client.acl_file.empty()) return c.error(kNoFile);
+  if (server_of(c).config().client.acl_file.empty()) return c.error(kNoFile);
   if (auto error = acl_of(c).save()) {
     return c.error("ERR There was an error trying to save the ACLs: " + *error);
   }

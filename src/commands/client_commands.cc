@@ -9,6 +9,7 @@
 #include "src/acl/acl.h"
 #include "src/clients/client_line.h"
 #include "src/clients/monitors.h"
+#include "src/commands/all_commands.h"
 #include "src/server/server.h"
 
 namespace dyno {
@@ -61,10 +62,10 @@ void client_list(Context& c) {
   }
   client.publish();
   std::string text;
-  auto add_line = [&](const ClientFacts& facts, NetworkThread&) {
+  auto add_line = [&](const ClientFacts& facts, ClientHome&) {
     if (has_type(facts, type)) text += client_line(facts, c.now_ms) + "\n";
   };
-  const ClientRegistry& clients = client.server.clients();
+  const ClientRegistry& clients = server_of(c).clients();
   for (uint64_t id : ids) clients.with(id, add_line);
   if (ids.empty()) clients.for_each(add_line);
   c.reply.verbatim(text);
@@ -144,7 +145,7 @@ bool read_kill_filter(Context& c, KillFilter* filter) {
     } else if (is_word(word, "LADDR")) {
       filter->local_address = value;
     } else if (is_word(word, "USER")) {
-      if (client_of(c).server.acl().find(value) == nullptr) {
+      if (server_of(c).acl().find(value) == nullptr) {
         c.error("ERR No such user '" + std::string(value.substr(0, 128)) + "'");
         return false;
       }
@@ -172,7 +173,7 @@ void client_kill(Context& c) {
     return;
   }
   int64_t killed = 0;
-  client.server.clients().for_each([&](const ClientFacts& facts, NetworkThread& thread) {
+  server_of(c).clients().for_each([&](const ClientFacts& facts, ClientHome& thread) {
     if (!filter.matches(facts, c.now_ms)) return;
     if (facts.id == client.id) {
       if (filter.skip_me) return;
@@ -198,12 +199,12 @@ void client_pause(Context& c) {
   }
   int64_t timeout_ms = 0;
   if (!read_timeout_ms(c, c.args[2], &timeout_ms)) return;
-  client_of(c).server.pause(c.now_ms + timeout_ms, all);
+  server_of(c).pause().begin(c.now_ms + timeout_ms, all);
   c.reply.ok();
 }
 
 void client_unpause(Context& c) {
-  client_of(c).server.unpause();
+  server_of(c).pause().end();
   c.reply.ok();
 }
 
@@ -235,10 +236,9 @@ void client_unblock(Context& c) {
   if (!id) return c.error(errors::kNotInteger);
   const Unblocking how = error ? Unblocking::kError : Unblocking::kTimeout;
   bool blocked = false;
-  client_of(c).server.clients().with(static_cast<uint64_t>(*id),
-                                     [&](const ClientFacts& facts, NetworkThread& thread) {
-                                       blocked = thread.unblock(facts, how);
-                                     });
+  server_of(c).clients().with(
+      static_cast<uint64_t>(*id),
+      [&](const ClientFacts& facts, ClientHome& thread) { blocked = thread.unblock(facts, how); });
   c.reply.integer(blocked ? 1 : 0);
 }
 
@@ -281,7 +281,7 @@ void monitor(Context& c) {
   if (c.in_exec) return c.error("ERR MONITOR isn't allowed for DENY BLOCKING client");
   if (!client.monitor) {
     client.monitor = true;
-    client.server.monitors().add(client.id, *client.thread);
+    server_of(c).reporter().monitors().add(client.id, *client.thread);
   }
   c.reply.ok();
 }

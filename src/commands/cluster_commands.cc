@@ -7,6 +7,7 @@
 #include <mutex>
 
 #include "protocol/number.h"
+#include "src/commands/all_commands.h"
 #include "src/peers/cluster_map.h"
 #include "src/peers/ring_node.h"
 #include "src/server/server.h"
@@ -19,7 +20,7 @@ using SharedMap = std::shared_ptr<const ClusterMap>;
 // Null after an error reply.
 SharedMap map_of(Context& c) {
   const Client& client = client_of(c);
-  Server& server = client.server;
+  Server& server = server_of(c);
   if (!server.config().ring.redis_cluster) {
     c.error("ERR This instance has cluster support disabled");
     return nullptr;

@@ -8,6 +8,7 @@
 #include "protocol/words.h"
 #include "src/acl/command_categories.h"
 #include "src/acl/key_use.h"
+#include "src/commands/all_commands.h"
 #include "src/commands/command_docs.h"
 #include "src/commands/command_tips.h"
 #include "src/server/server.h"

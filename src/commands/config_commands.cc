@@ -4,6 +4,9 @@
 
 #include "src/commands/config_commands.h"
 
+#include "engine/base/error_counts.h"
+#include "engine/base/stats.h"
+#include "src/commands/all_commands.h"
 #include "src/server/server.h"
 #include "src/stats/log.h"
 
@@ -11,7 +14,7 @@ namespace dyno {
 namespace {
 
 void config_get(Context& c) {
-  const ConfigTable& table = client_of(c).server.config_table();
+  const ConfigTable& table = server_of(c).config_table();
   const std::vector<ConfigTable::Pair> found = table.get(c.args.subspan(2));
   c.reply.map(found.size());
   for (const auto& [name, value] : found) {
@@ -28,7 +31,7 @@ void config_set(Context& c) {
 }
 
 void config_rewrite(Context& c) {
-  Server& server = client_of(c).server;
+  Server& server = server_of(c);
   if (const std::optional<std::string> error = server.config_table().rewrite()) {
     return c.error("ERR " + *error);
   }
@@ -38,7 +41,23 @@ void config_rewrite(Context& c) {
 }
 
 void config_resetstat(Context& c) {
-  client_of(c).server.reset_stats();
+  Server& server = server_of(c);
+  server.rates().clear();
+  server.reporter().stats().reset();
+  reset_error_counts();
+  for (const auto& thread : server.threads().all()) thread->reset_counts();
+  for_each_stats(
+      [](ThreadStats& s, void*) {
+        s.commands.reset();
+        s.keyspace_hits.reset();
+        s.keyspace_misses.reset();
+        s.expired_keys.reset();
+        s.expired_fields.reset();
+        s.evicted_keys.reset();
+        s.errors.reset();
+      },
+      nullptr);
+  server.client_log().reset_counts();
   c.reply.ok();
 }
 
@@ -67,7 +86,7 @@ const CommandSpec kRows[] = {
 }  // namespace
 
 void set_config(Context& c, std::span<const ConfigTable::Pair> pairs) {
-  Server& server = client_of(c).server;
+  Server& server = server_of(c);
   if (const std::optional<std::string> error = server.config_table().set(pairs)) {
     return c.error("ERR " + *error);
   }

@@ -7,6 +7,7 @@
 #include "src/clients/channels.h"
 #include "src/clients/monitors.h"
 #include "src/clients/tracking.h"
+#include "src/commands/all_commands.h"
 #include "src/server/server.h"
 
 namespace dyno {
@@ -52,7 +53,7 @@ void select(Context& c) {
 // Authenticates the session; false after an error reply.
 bool authenticate(Context& c, std::string_view user, std::string_view password) {
   Client& client = client_of(c);
-  Server& server = client.server;
+  Server& server = server_of(c);
   if (client.facts.fd < 0) {
     // On this node the client has no connection, and the users may differ.
     c.error("ERR the user cannot change in a transaction that another node runs");
@@ -61,12 +62,12 @@ bool authenticate(Context& c, std::string_view user, std::string_view password) 
   std::shared_ptr<const AclUser> known = server.acl().find(user);
   if (known != nullptr && known->rules()->accepts(password)) {
     client.authenticated = true;
-    client.set_user(std::move(known));
+    log_in(client, std::move(known));
     return true;
   }
   server.acl().log().add_failed_login(client, user);
-  server.stats().auth_failures.fetch_add(1, std::memory_order_relaxed);
-  if (server.may_warn_of_stranger()) {
+  server.client_log().counts().auth_failures.fetch_add(1, std::memory_order_relaxed);
+  if (server.client_log().may_warn_of_stranger()) {
     server.log().write(
         LogLevel::kWarning, "authentication failed",
         {{"client", client.facts.address}, {"user", std::string(user.substr(0, 64))}});
@@ -77,7 +78,7 @@ bool authenticate(Context& c, std::string_view user, std::string_view password) 
 
 void auth(Context& c) {
   if (c.args.size() > 3) return c.error(errors::kSyntax);
-  Server& server = client_of(c).server;
+  Server& server = server_of(c);
   if (c.args.size() == 2 && server.acl().default_user()->rules()->needs_no_password) {
     return c.error(
         "ERR AUTH <password> called without any password configured for the default user. Are you "
@@ -150,7 +151,7 @@ void hello(Context& c) {
   c.reply.bulk("id");
   c.reply.integer(static_cast<int64_t>(client.id));
   c.reply.bulk("mode");
-  c.reply.bulk(client.server.config().ring.redis_cluster ? "cluster" : "standalone");
+  c.reply.bulk(server_of(c).config().ring.redis_cluster ? "cluster" : "standalone");
   c.reply.bulk("role");
   c.reply.bulk("master");
   c.reply.bulk("modules");
@@ -162,10 +163,10 @@ void reset(Context& c) {
   c.executor.end_multi(client);
   if (client.monitor) {
     client.monitor = false;
-    client.server.monitors().remove(client.id);
+    server_of(c).reporter().monitors().remove(client.id);
   }
-  client.server.channels().unsubscribe_all(client);
-  client.server.tracking().stop(client);
+  server_of(c).channels().unsubscribe_all(client);
+  server_of(c).tracking().stop(client);
   client.db = 0;
   client.name.clear();
   client.protocol = 2;
@@ -174,8 +175,8 @@ void reset(Context& c) {
   client.no_evict = false;
   client.read_level.reset();
   client.write_level.reset();
-  client.authenticated = !client.server.acl().requires_password();
-  client.set_user(client.server.acl().default_user());
+  client.authenticated = !server_of(c).acl().requires_password();
+  log_in(client, server_of(c).acl().default_user());
   client.publish_texts();
   c.reply.set_version(2);
   c.reply.simple("RESET");

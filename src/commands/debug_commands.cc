@@ -8,6 +8,7 @@
 #include "engine/keyspace/access_clock.h"
 #include "engine/keyspace/value.h"
 #include "protocol/words.h"
+#include "src/commands/all_commands.h"
 #include "src/server/server.h"
 
 namespace dyno {
@@ -15,7 +16,7 @@ namespace {
 
 bool allowed(Context& c) {
   Client& client = client_of(c);
-  DebugAccess access = client.server.config().client.enable_debug_command.load();
+  DebugAccess access = server_of(c).config().client.enable_debug_command.load();
   if (access == DebugAccess::kYes) return true;
   bool local = client.facts.unix_socket || client.facts.address.starts_with("127.") ||
                client.facts.address.starts_with("[::1]");

@@ -27,6 +27,7 @@
 #include "src/acl/acl.h"
 #include "src/clients/channels.h"
 #include "src/clients/tracking.h"
+#include "src/commands/all_commands.h"
 #include "src/commands/info_section.h"
 #include "src/network/client_placement.h"
 #include "src/os/process_memory.h"
@@ -38,10 +39,17 @@
 namespace dyno {
 namespace {
 
+// maxmemory-policy as the configuration names it.
+std::string policy_name(const ConfigTable& table) {
+  constexpr std::string_view kName = "maxmemory-policy";
+  auto pairs = table.get({&kName, 1});
+  return pairs.empty() ? "noeviction" : pairs.front().second;
+}
+
 template <class Read>
 int64_t over_threads(Server& server, Read&& read) {
   int64_t sum = 0;
-  for (const auto& thread : server.threads())
+  for (const auto& thread : server.threads().all())
     sum += read(thread->stats()).load(std::memory_order_relaxed);
   return sum;
 }
@@ -80,16 +88,16 @@ void add_server(Server& server, std::string* text) {
   s.add("lru_clock", (now_us / 1000000) & 0xffffff);
   s.add("executable", std::string(path, size > 0 ? static_cast<size_t>(size) : 0));
   s.add("config_file", server.config_table().file_path());
-  s.add("io_threads_active", int64_t{server.placement().threads_in_use() > 1});
-  s.add("network_threads", server.threads().size());
-  s.add("network_threads_in_use", server.placement().threads_in_use());
+  s.add("io_threads_active", int64_t{server.threads().placement().threads_in_use() > 1});
+  s.add("network_threads", server.threads().all().size());
+  s.add("network_threads_in_use", server.threads().placement().threads_in_use());
 }
 
 void add_clients(Server& server, std::string* text) {
   int64_t input_max = 0;
   int64_t output_max = 0;
   int64_t subscribers = 0;
-  server.clients().for_each([&](const ClientFacts& facts, NetworkThread&) {
+  server.clients().for_each([&](const ClientFacts& facts, ClientHome&) {
     input_max = std::max(input_max, facts.input_bytes.load());
     output_max = std::max(output_max, facts.output_bytes.load());
     subscribers += facts.subscribed() ? 1 : 0;
@@ -112,9 +120,8 @@ void add_clients(Server& server, std::string* text) {
 
 void add_memory(Server& server, std::string* text) {
   ProcessMemory memory = read_process_memory();
-  auto& peak = server.stats().used_memory_peak;
   int64_t used = memory.allocated;
-  if (used > peak.load()) peak.store(used);
+  const int64_t peak = server.memory().note_peak(used);
   int64_t clients = over_threads(
       server, [](auto& t) -> auto& { return t.client_memory_bytes; });
   auto ratio = [](int64_t a, int64_t b) {
@@ -125,8 +132,8 @@ void add_memory(Server& server, std::string* text) {
   Section s(text, "Memory");
   s.add_bytes("used_memory", used);
   s.add_bytes("used_memory_rss", memory.resident);
-  s.add_bytes("used_memory_peak", peak.load());
-  s.add_number("used_memory_peak_perc", "%.2f%%", 100 * ratio(used, peak.load()));
+  s.add_bytes("used_memory_peak", peak);
+  s.add_number("used_memory_peak_perc", "%.2f%%", 100 * ratio(used, peak));
   s.add("used_memory_overhead", std::max<int64_t>(used - memory::used_bytes(), 0));
   s.add("used_memory_startup", int64_t{0});
   s.add("used_memory_dataset", memory::used_bytes());
@@ -141,7 +148,7 @@ void add_memory(Server& server, std::string* text) {
   s.add("number_of_functions", function_registry().current()->function_count());
   s.add("number_of_libraries", function_registry().current()->library_count());
   s.add_bytes("maxmemory", server.limits().maxmemory_bytes);
-  s.add("maxmemory_policy", server.policy_name());
+  s.add("maxmemory_policy", policy_name(server.config_table()));
   s.add_number("allocator_frag_ratio", "%.2f", ratio(memory.active, memory.allocated));
   s.add("allocator_frag_bytes", memory.active - memory.allocated);
   s.add_number("allocator_rss_ratio", "%.2f", ratio(memory.allocator_resident, memory.active));
@@ -150,7 +157,7 @@ void add_memory(Server& server, std::string* text) {
   s.add("rss_overhead_bytes", memory.resident - memory.allocator_resident);
   s.add_number("mem_fragmentation_ratio", "%.2f", ratio(memory.resident, used));
   s.add("mem_fragmentation_bytes", memory.resident - used);
-  s.add("mem_not_counted_for_evict", server.uncounted_memory_bytes());
+  s.add("mem_not_counted_for_evict", server.memory().uncounted_bytes());
   s.add("mem_clients_slaves", int64_t{0});
   s.add("mem_clients_normal", clients);
   s.add("mem_cluster_links", int64_t{0});
@@ -166,7 +173,7 @@ void add_turn_times(Server& server, Section& s) {
   int64_t count = 0;
   int64_t total_us = 0;
   int64_t longest_us = 0;
-  for (const auto& thread : server.threads()) {
+  for (const auto& thread : server.threads().all()) {
     const TurnTimes& times = thread->turn_times();
     count += times.count.load(std::memory_order_relaxed);
     total_us += times.total_us.load(std::memory_order_relaxed);
@@ -178,8 +185,8 @@ void add_turn_times(Server& server, Section& s) {
 }
 
 void add_stats(Server& server, std::string* text) {
-  ServerStats& st = server.stats();
-  const RecentRates::Rates rates = server.rates();
+  ClientCounts& st = server.client_log().counts();
+  const RecentRates::Rates rates = server.rates().get();
   int64_t errors = 0;
   for (const auto& [_, count] : error_counts()) errors += count;
   Section s(text, "Stats");
@@ -299,7 +306,7 @@ void add_cpu(std::string* text) {
 void add_commandstats(Server& server, std::string* text) {
   Section s(text, "Commandstats");
   for (const CommandSpec& spec : server.commands().all()) {
-    CommandStats::Sum sum = server.command_stats().sum(spec, false);
+    CommandStats::Sum sum = server.reporter().stats().sum(spec, false);
     if (sum.calls == 0 && sum.rejected == 0) continue;
     char line[160];
     double us = static_cast<double>(sum.ns) / 1000;
@@ -333,7 +340,7 @@ void add_latencystats(Server& server, std::string* text) {
     }
   }
   for (const CommandSpec& spec : server.commands().all()) {
-    CommandStats::Sum sum = server.command_stats().sum(spec, true);
+    CommandStats::Sum sum = server.reporter().stats().sum(spec, true);
     if (sum.calls == 0) continue;
     std::string line;
     for (const std::string& p : percentiles) {
@@ -418,7 +425,7 @@ void for_each_info_field(Server& server, const VisitField& visit) {
 namespace {
 
 void info(Context& c) {
-  c.reply.verbatim(info_text(client_of(c).server, c.args.subspan(1)));
+  c.reply.verbatim(info_text(server_of(c), c.args.subspan(1)));
 }
 
 // clang-format off

@@ -85,7 +85,7 @@ void add_scratch_values(const ScratchValues& values, Section& s) {
 }  // namespace
 
 void add_persistence(Server& server, std::string* text) {
-  Storage* storage = server.storage();
+  Storage* storage = server.disks().storage();
   Snapshots::State saved;
   WriteLog::Figures log;
   saved.saved_ms = server.started_ms();
@@ -118,11 +118,12 @@ void add_persistence(Server& server, std::string* text) {
   s.add("aof_last_write_status", log.failing_since_ms != 0 ? "err" : "ok");
   s.add("aof_last_cow_size", int64_t{0});
   if (storage != nullptr) add_storage(*storage, log, s);
-  if (server.spill() != nullptr) {
-    s.add("storage_is_stalled", server.is_disk_stalled() ? 1 : 0);
-    add_spill(*server.spill(), s);
+  if (server.disks().spill() != nullptr) {
+    s.add("storage_is_stalled", server.disks().is_stalled() ? 1 : 0);
+    add_spill(*server.disks().spill(), s);
   }
-  if (server.scratch_values() != nullptr) add_scratch_values(*server.scratch_values(), s);
+  if (server.disks().scratch_values() != nullptr)
+    add_scratch_values(*server.disks().scratch_values(), s);
 }
 
 }  // namespace dyno

@@ -6,6 +6,7 @@
 
 #include "engine/execution/subcommands.h"
 #include "protocol/number.h"
+#include "src/commands/all_commands.h"
 #include "src/server/server.h"
 #include "src/stats/latency_events.h"
 #include "src/stats/slow_log.h"
@@ -23,7 +24,7 @@ void slowlog_get(Context& c) {
   } else if (c.args.size() > 3) {
     return c.error(wrong_subcommand(c.args));
   }
-  auto items = client_of(c).server.slow_log().newest(count);
+  auto items = server_of(c).reporter().slow_log().newest(count);
   c.reply.array(items.size());
   for (const SlowLog::Item& item : items) {
     c.reply.array(6);
@@ -38,16 +39,16 @@ void slowlog_get(Context& c) {
 }
 
 void slowlog_len(Context& c) {
-  c.reply.integer(static_cast<int64_t>(client_of(c).server.slow_log().size()));
+  c.reply.integer(static_cast<int64_t>(server_of(c).reporter().slow_log().size()));
 }
 
 void slowlog_reset(Context& c) {
-  client_of(c).server.slow_log().reset();
+  server_of(c).reporter().slow_log().reset();
   c.reply.ok();
 }
 
 void latency_latest(Context& c) {
-  auto events = client_of(c).server.latency_events().all();
+  auto events = server_of(c).reporter().latency_events().all();
   c.reply.array(events.size());
   for (const auto& event : events) {
     c.reply.array(4);
@@ -59,7 +60,7 @@ void latency_latest(Context& c) {
 }
 
 void latency_history(Context& c) {
-  auto events = client_of(c).server.latency_events().all();
+  auto events = server_of(c).reporter().latency_events().all();
   for (const auto& event : events) {
     if (event.name != c.args[2]) continue;
     c.reply.array(event.samples.size());
@@ -75,12 +76,12 @@ void latency_history(Context& c) {
 
 void latency_reset(Context& c) {
   std::vector<std::string> names(c.args.begin() + 2, c.args.end());
-  c.reply.integer(static_cast<int64_t>(client_of(c).server.latency_events().reset(names)));
+  c.reply.integer(static_cast<int64_t>(server_of(c).reporter().latency_events().reset(names)));
 }
 
 void latency_graph(Context& c) {
   constexpr int64_t kRows = 4;
-  auto events = client_of(c).server.latency_events().all();
+  auto events = server_of(c).reporter().latency_events().all();
   auto event = std::find_if(events.begin(), events.end(),
                             [&](const auto& e) { return e.name == c.args[2]; });
   if (event == events.end()) {
@@ -107,8 +108,8 @@ void latency_graph(Context& c) {
 }
 
 void latency_doctor(Context& c) {
-  Server& server = client_of(c).server;
-  auto events = server.latency_events().all();
+  Server& server = server_of(c);
+  auto events = server.reporter().latency_events().all();
   std::string text;
   if (server.limits().latency_threshold_ms <= 0) {
     text =
@@ -157,7 +158,7 @@ void reply_histogram(Context& c, const CommandSpec& spec, const CommandStats::Su
 }
 
 void latency_histogram(Context& c) {
-  Server& server = client_of(c).server;
+  Server& server = server_of(c);
   std::vector<const CommandSpec*> specs;
   if (c.args.size() == 2) {
     for (const CommandSpec& spec : server.commands().all()) specs.push_back(&spec);
@@ -174,7 +175,7 @@ void latency_histogram(Context& c) {
   size_t begun = c.reply.begin();
   size_t pairs = 0;
   for (const CommandSpec* spec : specs) {
-    CommandStats::Sum sum = server.command_stats().sum(*spec, true);
+    CommandStats::Sum sum = server.reporter().stats().sum(*spec, true);
     if (sum.calls == 0) continue;
     reply_histogram(c, *spec, sum);
     ++pairs;

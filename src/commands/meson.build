@@ -1,6 +1,7 @@
 # Sources of src/commands/.
 dyno_server_sources += files(
   'acl_commands.cc',
+  'all_commands.cc',
   'client_commands.cc',
   'cluster_commands.cc',
   'command_commands.cc',

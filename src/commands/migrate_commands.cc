@@ -27,6 +27,7 @@
 #include "engine/keyspace/effect.h"
 #include "engine/types/dump.h"
 #include "protocol/words.h"
+#include "src/commands/all_commands.h"
 #include "src/commands/migration_target.h"
 #include "src/network/loop_drivers.h"
 #include "src/peers/request_text.h"
@@ -99,7 +100,7 @@ class Migration {
   Migration(Context& c, const Options& options)
       : c_(c),
         options_(options),
-        target_(std::chrono::milliseconds(options.timeout_ms), client_of(c).server.stopping()) {}
+        target_(std::chrono::milliseconds(options.timeout_ms), server_of(c).stopping()) {}
 
   // Moves all keys, and replies.
   void run();
@@ -228,7 +229,7 @@ bool Migration::greet() {
 }
 
 bool Migration::is_target_here() {
-  const RingNode* ring = client_of(c_).server.ring();
+  const RingNode* ring = server_of(c_).ring();
   if (ring == nullptr || options_.copies || options_.db != c_.session.db) return false;
   const std::string draw = std::to_string(ring->identity().claim.draw);
   std::string question;

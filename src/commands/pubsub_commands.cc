@@ -9,6 +9,7 @@
 #include "engine/execution/subcommands.h"
 #include "protocol/glob.h"
 #include "src/clients/channels.h"
+#include "src/commands/all_commands.h"
 #include "src/server/server.h"
 
 namespace dyno {
@@ -49,7 +50,7 @@ void subscribe(Context& c) {
   if (!is_connected(c)) return;
   Client& client = client_of(c);
   for (std::string_view name : c.args.subspan(1)) {
-    client.server.channels().subscribe(client, Kind, name);
+    server_of(c).channels().subscribe(client, Kind, name);
     confirm(c, kWords[index_of(Kind)], name, Kind);
   }
 }
@@ -61,7 +62,7 @@ void unsubscribe(Context& c) {
   Client& client = client_of(c);
   const std::string_view word = kWords[index_of(Kind)];
   auto leave = [&](std::string_view name) {
-    client.server.channels().unsubscribe(client, Kind, name);
+    server_of(c).channels().unsubscribe(client, Kind, name);
     confirm(c, word, name, Kind);
   };
   if (c.args.size() > 1) {
@@ -76,9 +77,9 @@ void unsubscribe(Context& c) {
 template <ChannelKind Kind>
 void publish(Context& c) {
   Client& client = client_of(c);
-  const Channels::Audience audience = client.server.channels().publish(Kind, c.args[1], c.args[2]);
+  const Channels::Audience audience = server_of(c).channels().publish(Kind, c.args[1], c.args[2]);
   if (audience.late != nullptr) client.awaited_thread = audience.late;
-  if (client.server.ring() != nullptr) {
+  if (server_of(c).ring() != nullptr) {
     client.thread->broadcast(Kind, c.args[1], c.args[2]);
     client.broadcast_ms = c.now_ms;
   }
@@ -90,7 +91,7 @@ void names(Context& c) {
   if (c.args.size() > 3) return c.error(wrong_subcommand(c.args));
   const size_t begun = c.reply.begin();
   size_t count = 0;
-  client_of(c).server.channels().for_each(Kind, [&](const std::string& name) {
+  server_of(c).channels().for_each(Kind, [&](const std::string& name) {
     if (c.args.size() == 3 && !glob_match(c.args[2], name)) return;
     c.reply.bulk(name);
     ++count;
@@ -104,12 +105,12 @@ void numbers(Context& c) {
   c.reply.array(channels.size() * 2);
   for (std::string_view name : channels) {
     c.reply.bulk(name);
-    c.reply.integer(static_cast<int64_t>(client_of(c).server.channels().listeners(Kind, name)));
+    c.reply.integer(static_cast<int64_t>(server_of(c).channels().listeners(Kind, name)));
   }
 }
 
 void pattern_count(Context& c) {
-  const size_t count = client_of(c).server.channels().count(ChannelKind::kPattern);
+  const size_t count = server_of(c).channels().count(ChannelKind::kPattern);
   c.reply.integer(static_cast<int64_t>(count));
 }
 

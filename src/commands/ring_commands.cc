@@ -10,6 +10,7 @@
 #include "engine/replica/key_export.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
+#include "src/commands/all_commands.h"
 #include "src/commands/config_commands.h"
 #include "src/peers/ring_node.h"
 #include "src/server/server.h"
@@ -20,7 +21,7 @@ namespace {
 
 // The node of a ring, or null after an error reply.
 RingNode* ring_of(Context& c) {
-  RingNode* node = client_of(c).server.ring();
+  RingNode* node = server_of(c).ring();
   if (node == nullptr) c.error("ERR this node is alone: ring.seeds is empty");
   return node;
 }
@@ -46,7 +47,8 @@ void status(Context& c) {
 // start before it has pulled that: see rule 7 of ring/repair/frontier.h.
 const char* link_state(Server& server, const View::NodeView& peer) {
   if (peer.is_being_filled()) return " loading\n";
-  const bool had_data = server.storage() != nullptr && server.storage()->kept().has_data;
+  const bool had_data =
+      server.disks().storage() != nullptr && server.disks().storage()->kept().has_data;
   return had_data && stamp_ms(peer.complete) < server.started_ms() ? " comparing\n" : " linked\n";
 }
 
@@ -60,7 +62,7 @@ void hints(Context& c) {
   for (NodeIndex index : node->topology().node(node->self()).sharers) {
     const Topology::Node& peer = node->topology().node(index);
     const LaneFigures::Peer& hint = figures.peers[index];
-    const char* linked = link_state(client_of(c).server, view->nodes[index]);
+    const char* linked = link_state(server_of(c), view->nodes[index]);
     text += peer.dc + " " + peer.rack + " " + addresses[index].text() + " writes " +
             std::to_string(hint.unacked_frames) + " bytes " +
             std::to_string(hint.unacked_bytes + hint.disk_bytes) + " slots " +
@@ -111,7 +113,7 @@ void consistency(Context& c) {
   if (c.args.size() > 4) {
     RingNode* node = ring_of(c);
     if (node == nullptr) return;
-    SharedLevels& levels = node->server().config().ring.levels;
+    SharedLevels& levels = server_of(c).config().ring.levels;
     const auto change = parse_uint64(c.args[4]);
     const bool is_good = change && (is_read ? levels.read : levels.write).merge(*change);
     return is_good ? c.reply.simple("OK") : c.error(errors::kSyntax);

@@ -9,6 +9,7 @@
 #include "engine/keyspace/value.h"
 #include "protocol/redis_version.h"
 #include "protocol/words.h"
+#include "src/commands/all_commands.h"
 #include "src/os/process_memory.h"
 #include "src/server/server.h"
 #include "src/storage/storage.h"
@@ -50,14 +51,14 @@ void shutdown(Context& c) {
   if (aborts) return c.error("ERR No shutdown in progress.");
   Client& client = client_of(c);
   // With a working disk everything is saved anyway; without one, refuse to pretend.
-  Storage* storage = client.server.storage();
+  Storage* storage = server_of(c).disks().storage();
   if (has("SAVE") && !has("FORCE") && (storage == nullptr || !storage->may_end())) {
     return c.error("ERR Errors trying to SHUTDOWN. Check logs.");
   }
-  client.server.log().write(LogLevel::kNotice, "shutdown asked for",
-                            {{"client", client.facts.address}});
+  server_of(c).log().write(LogLevel::kNotice, "shutdown asked for",
+                           {{"client", client.facts.address}});
   client.close_after_reply = true;
-  client.server.shut_down();
+  server_of(c).shut_down();
 }
 
 void wait(Context& c) {
@@ -114,9 +115,9 @@ void memory_of_db(Context& c, int64_t keys) {
 }
 
 void memory_stats(Context& c) {
-  Server& server = client_of(c).server;
+  Server& server = server_of(c);
   const ProcessMemory memory = read_process_memory();
-  const int64_t peak = std::max(server.stats().used_memory_peak.load(), memory.allocated);
+  const int64_t peak = server.memory().note_peak(memory.allocated);
   const int64_t data = memory::used_bytes();
   const size_t begun = c.reply.begin();
   size_t count = 0;
@@ -137,7 +138,7 @@ void memory_stats(Context& c) {
   add("startup.allocated", 0);
   add("replication.backlog", 0);
   add("clients.slaves", 0);
-  add("clients.normal", server.client_memory_bytes());
+  add("clients.normal", server.threads().client_memory_bytes());
   for (auto text : {"cluster.links", "aof.buffer", "lua.caches", "functions.caches"}) add(text, 0);
   int64_t keys = 0;
   for (int db = 0; db < kDatabaseCount; ++db) {

@@ -9,6 +9,7 @@
 #include "engine/execution/blocking.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
+#include "src/commands/all_commands.h"
 #include "src/peers/ring_node.h"
 #include "src/server/server.h"
 #include "src/storage/storage.h"
@@ -20,7 +21,7 @@ constexpr size_t kNameMax = 64;
 
 // Null after an error reply.
 Storage* storage_of(Context& c) {
-  Storage* storage = client_of(c).server.storage();
+  Storage* storage = server_of(c).disks().storage();
   if (storage == nullptr) c.error("ERR Nothing is kept for a restart: storage.mode is not durable");
   return storage;
 }
@@ -28,7 +29,7 @@ Storage* storage_of(Context& c) {
 // The same, but a node that is being filled has only a part of the data, which is no backup.
 Storage* storage_to_save(Context& c) {
   Storage* storage = storage_of(c);
-  const RingNode* ring = client_of(c).server.ring();
+  const RingNode* ring = server_of(c).ring();
   if (storage == nullptr || ring == nullptr) return storage;
   if (!ring->view()->lacks_data) return storage;
   c.error("LOADING Dyno is filling its memory from its replicas: a snapshot would lack data");
@@ -61,8 +62,8 @@ void bgsave(Context& c) {
 }
 
 void lastsave(Context& c) {
-  Server& server = client_of(c).server;
-  Storage* storage = server.storage();
+  Server& server = server_of(c);
+  Storage* storage = server.disks().storage();
   int64_t ms = storage == nullptr ? server.started_ms() : storage->snapshots().state().saved_ms;
   c.reply.integer(ms / 1000);
 }
@@ -105,7 +106,7 @@ void waitaof(Context& c) {
   if (!replicas || *replicas < 0) return c.error("ERR value is out of range, must be positive");
   int64_t timeout_ms = 0;
   if (!read_timeout_ms(c, c.args[3], &timeout_ms)) return;
-  Storage* storage = client_of(c).server.storage();
+  Storage* storage = server_of(c).disks().storage();
   if (*local > 0 && storage == nullptr) {
     return c.error("ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.");
   }

@@ -5,6 +5,7 @@
 
 #include "protocol/words.h"
 #include "src/clients/tracking.h"
+#include "src/commands/all_commands.h"
 #include "src/peers/ring_node.h"
 #include "src/server/server.h"
 
@@ -32,7 +33,7 @@ bool read_redirect(Context& c, std::string_view text, uint64_t* redirect) {
     c.error(errors::kNotInteger);
   } else if (*redirect != 0) {
     c.error("ERR A client can only redirect to a single other client");
-  } else if (!client_of(c).server.clients().with(static_cast<uint64_t>(*id), [](auto&, auto&) {})) {
+  } else if (!server_of(c).clients().with(static_cast<uint64_t>(*id), [](auto&, auto&) {})) {
     c.error("ERR The client ID you want redirect to does not exist");
   } else {
     *redirect = static_cast<uint64_t>(*id);
@@ -93,19 +94,19 @@ void client_tracking(Context& c) {
   Request request;
   if (!read_request(c, &request)) return;
   if (is_word(c.args[2], "OFF")) {
-    client.server.tracking().stop(client);
+    server_of(c).tracking().stop(client);
     return c.reply.ok();
   }
   if (!is_word(c.args[2], "ON")) return c.error(errors::kSyntax);
   const std::string_view refusal = conflict(client, request);
   if (!refusal.empty()) return c.error(refusal);
   // The node sees the changes of all keys only if it has them all.
-  RingNode* ring = client.server.ring();
+  RingNode* ring = server_of(c).ring();
   if (request.broadcasts && ring != nullptr && !ring->topology().owns_all(ring->self())) {
     return c.error("ERR BCAST needs a node that has all keys, but this rack has several nodes");
   }
   request.options.mode = request.mode();
-  const std::string error = client.server.tracking().start(client, request.options);
+  const std::string error = server_of(c).tracking().start(client, request.options);
   error.empty() ? c.reply.ok() : c.error(error);
 }
 

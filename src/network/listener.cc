@@ -12,9 +12,11 @@
 #include <sstream>
 #include <vector>
 
+#include "src/clients/client.h"
+#include "src/config/certificates.h"
+#include "src/config/config.h"
 #include "src/config/listen_address.h"
-#include "src/peers/ring_node.h"
-#include "src/server/server.h"
+#include "src/stats/log.h"
 
 namespace dyno {
 
@@ -44,15 +46,24 @@ std::string text_of(const asio::ip::tcp::endpoint& endpoint) {
 // Who connects to an address.
 enum class Callers : uint8_t { kClients, kTlsClients, kPeers };
 
+// What the acceptors of all addresses use.
+struct Reception {
+  Config& config;
+  const Log& log;
+  Certificates& certificates;
+  Listener::Accept accept_client;
+  Listener::Accept accept_peer;
+};
+
 // Accepts on one address of protocol `Protocol`, for ever.
 template <class Protocol>
 class Acceptor {
  public:
   using Endpoint = typename Protocol::endpoint;
 
-  Acceptor(asio::io_context& io, Server& server, typename Protocol::acceptor acceptor,
+  Acceptor(asio::io_context& io, const Reception& reception, typename Protocol::acceptor acceptor,
            Callers callers)
-      : server_(server), acceptor_(std::move(acceptor)), timer_(io), callers_(callers) {
+      : reception_(reception), acceptor_(std::move(acceptor)), timer_(io), callers_(callers) {
     accept();
   }
 
@@ -65,8 +76,8 @@ class Acceptor {
             hand_over(std::move(socket));
             return accept();
           }
-          server_.log().write(LogLevel::kWarning, "accepting a client failed",
-                              {{"error", error.message()}});
+          reception_.log.write(LogLevel::kWarning, "accepting a client failed",
+                               {{"error", error.message()}});
           timer_.expires_after(kAcceptPause);
           timer_.async_wait([this](const boost::system::error_code& stopped) {
             if (!stopped) accept();
@@ -89,7 +100,7 @@ class Acceptor {
       accepted.local_address = text_of(unmapped(socket.local_endpoint(error)));
       accepted.from_loopback = peer.address().is_loopback();
       socket.set_option(asio::ip::tcp::no_delay(true), error);
-      auto keepalive_s = static_cast<int>(server_.config().client.tcp_keepalive_s.load());
+      auto keepalive_s = static_cast<int>(reception_.config.client.tcp_keepalive_s.load());
       if (keepalive_s > 0) {
         int probe_s = std::max(keepalive_s / 3, 1);
         int probes = 3;
@@ -104,37 +115,38 @@ class Acceptor {
     accepted.fd = socket.release(error);
     if (error) return;
     if (callers_ == Callers::kPeers) {
-      return server_.ring()->accept(accepted.fd, std::move(accepted.address));
+      return reception_.accept_peer(std::move(accepted));
     }
     if (callers_ == Callers::kTlsClients) {
-      accepted.tls = std::make_unique<TlsStream>(*server_.certificates().for_clients(), accepted.fd,
-                                                 TlsStream::Side::kAccepts);
+      accepted.tls = std::make_unique<TlsStream>(*reception_.certificates.for_clients(),
+                                                 accepted.fd, TlsStream::Side::kAccepts);
     }
-    server_.accept(std::move(accepted));
+    reception_.accept_client(std::move(accepted));
   }
 
-  Server& server_;
+  const Reception& reception_;
   typename Protocol::acceptor acceptor_;
   asio::steady_timer timer_;
   const Callers callers_;
 };
 
 struct Listener::Loop {
-  explicit Loop(Server& owner) : server(owner), signals(io, SIGINT, SIGTERM), next_renewal(io) {}
+  explicit Loop(Reception given)
+      : reception(std::move(given)), signals(io, SIGINT, SIGTERM), next_renewal(io) {}
 
   void stop_on(asio::signal_set& set, asio::io_context& context) {
     set.async_wait([this, &context](const boost::system::error_code& error, int signal) {
       if (error) return;
-      server.log().write(LogLevel::kNotice, "signal received, shutting down",
-                         {{"signal", signal == SIGTERM ? "SIGTERM" : "SIGINT"}});
+      reception.log.write(LogLevel::kNotice, "signal received, shutting down",
+                          {{"signal", signal == SIGTERM ? "SIGTERM" : "SIGINT"}});
       context.stop();
     });
   }
 
   // Certificates are renewed by overwriting the same files.
   void renew_certificates() {
-    if (auto error = server.certificates().renew()) {
-      server.log().write(LogLevel::kWarning, "renewed certificates cannot be used: " + *error);
+    if (auto error = reception.certificates.renew()) {
+      reception.log.write(LogLevel::kWarning, "renewed certificates cannot be used: " + *error);
     }
     next_renewal.expires_after(kRenewalPeriod);
     next_renewal.async_wait([this](const boost::system::error_code& error) {
@@ -148,7 +160,7 @@ struct Listener::Loop {
   std::optional<std::string> listen_all(const std::string& text, Callers callers);
   std::optional<std::string> listen_unix(const ListenAddress& address);
 
-  Server& server;
+  Reception reception;
   asio::io_context io{1};
   asio::signal_set signals;
   asio::io_context early{1};  // For await(). Both sets get each signal.
@@ -175,14 +187,14 @@ std::optional<std::string> Listener::Loop::listen_tcp(const ListenAddress& addre
   if (!error && endpoint.address().is_v6() && shares_port)
     acceptor.set_option(asio::ip::v6_only(true), error);
   if (!error) acceptor.bind(endpoint, error);
-  if (!error) acceptor.listen(static_cast<int>(server.config().client.tcp_backlog.load()), error);
+  if (!error) acceptor.listen(static_cast<int>(reception.config.client.tcp_backlog.load()), error);
   if (error) return "cannot listen on " + text_of(endpoint) + ": " + error.message();
   endpoint = acceptor.local_endpoint(error);
   tcp.push_back(
-      std::make_unique<Acceptor<asio::ip::tcp>>(io, server, std::move(acceptor), callers));
+      std::make_unique<Acceptor<asio::ip::tcp>>(io, reception, std::move(acceptor), callers));
   if (callers == Callers::kPeers) return std::nullopt;
   const bool has_tls = callers == Callers::kTlsClients;
-  Config::Client& client = server.config().client;
+  Config::Client& client = reception.config.client;
   std::atomic<int64_t>& port = has_tls ? client.tls_port : client.port;
   if (port.load() == 0) port.store(endpoint.port());
   bound += (bound.empty() ? "" : " ") + std::string(has_tls ? "tls://" : "") + text_of(endpoint);
@@ -204,13 +216,13 @@ std::optional<std::string> Listener::Loop::listen_unix(const ListenAddress& addr
   }
   acceptor.open(endpoint.protocol(), error);
   if (!error) acceptor.bind(endpoint, error);
-  if (!error) acceptor.listen(static_cast<int>(server.config().client.tcp_backlog.load()), error);
+  if (!error) acceptor.listen(static_cast<int>(reception.config.client.tcp_backlog.load()), error);
   if (error) return "cannot listen on " + address.unix_path + ": " + error.message();
   ::chmod(address.unix_path.c_str(), 0770);
   socket_files.push_back(address.unix_path);
   bound += (bound.empty() ? "" : " ") + address.unix_path;
   local.push_back(std::make_unique<Acceptor<asio::local::stream_protocol>>(
-      io, server, std::move(acceptor), Callers::kClients));
+      io, reception, std::move(acceptor), Callers::kClients));
   return std::nullopt;
 }
 
@@ -234,7 +246,9 @@ std::optional<std::string> Listener::Loop::listen_all(const std::string& text, C
   return std::nullopt;
 }
 
-Listener::Listener(Server& server) : loop_(std::make_unique<Loop>(server)) {}
+Listener::Listener(Config& config, const Log& log, Certificates& certificates, Accept accept_client)
+    : loop_(
+          std::make_unique<Loop>(Reception{config, log, certificates, std::move(accept_client)})) {}
 
 Listener::~Listener() {
   for (const std::string& path : loop_->socket_files) ::unlink(path.c_str());
@@ -250,16 +264,18 @@ std::optional<std::string> Listener::listen_tls(const std::string& addresses) {
   return error ? "client.tls_listen: " + *error : error;
 }
 
-std::optional<std::string> Listener::listen_to_peers(const std::string& text) {
+std::optional<std::string> Listener::listen_to_peers(const std::string& text, Accept accept_peer) {
+  loop_->reception.accept_peer = std::move(accept_peer);
   auto address = parse_listen_address(text);
   if (!address || !address->unix_path.empty()) return "not an address to listen on: " + text;
-  const bool is_safe = loop_->server.config().peer.encrypt.load() == PeerEncrypt::kAll;
+  const bool is_safe = loop_->reception.config.peer.encrypt.load() == PeerEncrypt::kAll;
   if (!is_safe && !is_loopback_host(address->host)) {
-    loop_->server.log().write(LogLevel::kWarning,
-                              "links between nodes are not all encrypted and authenticated: set "
-                              "peer.encrypt = all, or keep the peer port inside a network that you "
-                              "trust",
-                              {{"listen", text}});
+    loop_->reception.log.write(
+        LogLevel::kWarning,
+        "links between nodes are not all encrypted and authenticated: set "
+        "peer.encrypt = all, or keep the peer port inside a network that you "
+        "trust",
+        {{"listen", text}});
   }
   auto error = loop_->listen_tcp(*address, Callers::kPeers);
   return error ? "peer.listen: " + *error : error;

@@ -11,11 +11,17 @@
 
 namespace dyno {
 
-class Server;
+class Certificates;
+class Log;
+struct AcceptedSocket;
+struct Config;
 
 class Listener {
  public:
-  explicit Listener(Server& server);
+  // Takes a socket that has connected.
+  using Accept = std::function<void(AcceptedSocket)>;
+
+  Listener(Config& config, const Log& log, Certificates& certificates, Accept accept_client);
   ~Listener();
 
   // Binds all addresses; an error says which one failed, and why. Stores the port of the first TCP
@@ -24,7 +30,8 @@ class Listener {
   // The same for clients that use TLS; there may be no address.
   [[nodiscard]] std::optional<std::string> listen_tls(const std::string& addresses);
   // The same for the address to which other nodes connect.
-  [[nodiscard]] std::optional<std::string> listen_to_peers(const std::string& address);
+  [[nodiscard]] std::optional<std::string> listen_to_peers(const std::string& address,
+                                                           Accept accept_peer);
   // Before run(): waits until `is_over` holds, and accepts nobody. False if a signal comes first.
   [[nodiscard]] bool await(const std::function<bool()>& is_over);
   // Serves until stop() or a signal. Afterwards SIGINT ends the process at once.

@@ -5,9 +5,8 @@
 #include <chrono>
 #include <utility>
 
-#include "engine/execution/executor.h"
 #include "engine/script/script_run.h"
-#include "src/clients/key_slots.h"
+#include "src/clients/long_commands.h"
 #include "src/network/client_placement.h"
 #include "src/network/network_thread.h"
 #include "src/os/named_thread.h"
@@ -24,18 +23,6 @@ constexpr int kQuietLooks = 50;
 constexpr int kTryAgainLooks = 10;
 
 }  // namespace
-
-bool may_take_long(Executor& executor, Args args, bool in_multi) {
-  const CommandSpec* spec = executor.commands().find(args);
-  if (spec == nullptr || !spec->has_arity(args)) return false;
-  if (in_multi) return spec->name == "EXEC";
-  const bool locks_all = spec->locks_all != nullptr && spec->locks_all(args);
-  if (locks_all || (spec->flags & (kLocksAll | kLocksItself | kRunsScript)) != 0) return true;
-  if (spec->name.starts_with("FUNCTION")) return (spec->flags & kWrite) != 0;
-  Keyspace& keyspace = executor.keyspace();
-  return std::ranges::any_of(key_slots(keyspace, *spec, args),
-                             [&](SlotIndex slot) { return keyspace.slot(slot).lock.is_locked(); });
-}
 
 LoopDrivers::LoopDrivers(std::span<const std::unique_ptr<NetworkThread>> loops,
                          ClientPlacement& placement)
@@ -130,7 +117,7 @@ void LoopDrivers::look_at_crowd() {
     std::lock_guard lock(mutex_);
     are_crowded = threads_.size() - idle_ >= loops_.size() + kSparesMax;
   }
-  if (!lack_threads.exchange(are_crowded)) return;
+  if (!LongCommands::set_crowded(are_crowded)) return;
   if (are_crowded && ++crowded_looks_ % kTryAgainLooks != 0) return;
   for (const auto& loop : loops_) loop->resume_paused();
 }

@@ -9,11 +9,10 @@
 // both need the same slot. Go's scheduler does the same with threads blocked in system calls.
 //
 // Most threads with a long command only wait for a slot that a script has locked. When there are
-// very many, further commands that would do so wait without a thread (Server::holds_back). So there
+// very many, further commands that would do so wait without a thread (long_commands.h). So there
 // always is one for the others, and for SCRIPT KILL.
 #pragma once
 
-#include <atomic>
 #include <condition_variable>
 #include <cstdint>
 #include <deque>
@@ -23,16 +22,10 @@
 #include <thread>
 #include <vector>
 
-#include "engine/execution/command.h"
-
 namespace dyno {
 
 class ClientPlacement;
-class Executor;
 class NetworkThread;
-
-// Whether the command may have to wait for a slot, or keep others from many, for long.
-[[nodiscard]] bool may_take_long(Executor& executor, Args args, bool in_multi);
 
 class LoopDrivers {
  public:
@@ -47,8 +40,6 @@ class LoopDrivers {
   void start();
   // Waits for all threads. Call after every loop has been told to stop.
   void join();
-  // Any thread: commands that may take long are to be held back.
-  [[nodiscard]] static bool are_crowded() { return lack_threads.load(std::memory_order_relaxed); }
 
  private:
   struct Drive {
@@ -61,14 +52,13 @@ class LoopDrivers {
   void hand_out(Drive drive);
   void drive();
   void watch();
-  // Updates `lack_threads`, and lets clients that were held back try again.
+  // Tells LongCommands, and lets clients that were held back try again.
   void look_at_crowd();
   // Until the watch notices that there are too many, each loop may begin another two.
   [[nodiscard]] size_t threads_max() const { return kSparesMax + 3 * loops_.size(); }
 
   std::span<const std::unique_ptr<NetworkThread>> loops_;
   ClientPlacement& placement_;
-  static inline std::atomic<bool> lack_threads{false};
   int crowded_looks_ = 0;  // Used by the watch only.
   std::mutex mutex_;
   std::condition_variable wake_;

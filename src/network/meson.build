@@ -10,5 +10,6 @@ dyno_server_sources += files(
   'network_thread_listeners.cc',
   'network_thread_takeover.cc',
   'network_thread_waiters.cc',
+  'network_threads.cc',
   'open_files.cc',
 )

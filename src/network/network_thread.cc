@@ -12,13 +12,14 @@
 #include "engine/memory/memory.h"
 #include "engine/types/element_prefetch.h"
 #include "protocol/words.h"
+#include "src/clients/long_commands.h"
 #include "src/clients/tracking.h"
 #include "src/network/client_placement.h"
-#include "src/network/loop_drivers.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/ring_node.h"
 #include "src/peers/written_frames.h"
-#include "src/server/server.h"
+#include "src/routing/ring_gate.h"
+#include "src/storage/disk_tier.h"
 #include "src/storage/spill.h"
 #include "src/storage/storage.h"
 #include "src/storage/write_log.h"
@@ -63,13 +64,16 @@ bool is_http(std::string_view word) {
 
 }  // namespace
 
-NetworkThread::NetworkThread(Server& server, int index, int count)
-    : server_(server),
+NetworkThread::NetworkThread(const NetworkContext& context, const ClientPlacement* placement,
+                             int index, int count)
+    : context_(context),
+      placement_(placement),
       index_(index),
+      count_(count),
       begin_slot_(share_begin(index, count)),
       end_slot_(share_begin(index + 1, count)),
-      compactor_(server.keyspace(), begin_slot_, end_slot_),
-      clock_sweep_(server.keyspace(), begin_slot_, end_slot_) {
+      compactor_(context.executor.keyspace(), begin_slot_, end_slot_),
+      clock_sweep_(context.executor.keyspace(), begin_slot_, end_slot_) {
   batch_.reserve(kBatchMax);
 }
 
@@ -77,7 +81,16 @@ NetworkThread::~NetworkThread() = default;
 
 void NetworkThread::join_ring(RingNode& node) {
   lane_ = node.make_lane(*this, loop_);
+  gate_ = std::make_unique<RingGate>(node, *this, lane_->lane());
+  lane_->set_gate(*gate_);
   has_disk_or_ring_ = true;
+}
+
+void NetworkThread::join_disks(const DiskTier& disks) {
+  replica_ = disks.replica();
+  storage_ = disks.storage();
+  spill_ = disks.spill();
+  has_disk_or_ring_ |= spill_ != nullptr;
 }
 
 void NetworkThread::drive(uint64_t taken_turn) {
@@ -192,7 +205,7 @@ int NetworkThread::on_tick(int64_t now_ms) {
     next_visit_ms_ = next_expiry_ms_ = next_compaction_ms_ = next_choice_ms_ = 0;
   now_ms_ = now_ms;
   time_out_waiters(now_ms);
-  server_.executor().clear_departed();
+  context_.executor.clear_departed();
   if (!scheduled_.empty()) {
     serving_.swap(scheduled_);
     serve();
@@ -211,18 +224,18 @@ int NetworkThread::on_tick(int64_t now_ms) {
       Compactor::choose();
       next_choice_ms_ = now_ms + kChoicePeriodMs;
     }
-    compactor_.run(server_.replica());
-    clock_sweep_.run(server_.executor().limits(), now_ms);
+    compactor_.run(replica_);
+    clock_sweep_.run(context_.executor.limits(), now_ms);
     // When processors are scarce, all threads together spend no more on it than the threads in use
     // would.
-    const size_t idle = server_.threads().size() - server_.placement().threads_in_use();
+    const size_t idle = static_cast<size_t>(count_) - threads_in_use();
     next_compaction_ms_ = now_ms + kCompactionPeriodMs * static_cast<int64_t>(1 + idle);
   }
-  bool busy = server_.keyspace().reclaimer().keep_up(kReclaimBudgetUs, &reclaimed_);
+  bool busy = context_.executor.keyspace().reclaimer().keep_up(kReclaimBudgetUs, &reclaimed_);
   if (now_ms >= next_expiry_ms_) busy |= expire(now_ms);
   if (is_of_ring()) lane_->turn();
   const int64_t deferred_ms = send_deferred();
-  if (server_.evict_on() || !scheduled_.empty()) return 0;
+  if (context_.chores.evict_on() || !scheduled_.empty()) return 0;
   if (busy) return 1;
   int64_t sleep_ms = std::min({next_visit_ms_ - now_ms, deferred_ms, int64_t{10}});
   if (!timeouts_.empty()) sleep_ms = std::min(sleep_ms, timeouts_.begin()->first + 1 - now_ms);
@@ -236,7 +249,7 @@ bool NetworkThread::expire(int64_t now_ms) {
   constexpr int64_t kBudgetUsMax = 25'000;
   const int64_t earned_us = expiry_left_us_ == 0 ? 0 : (monotonic_us() - expiry_left_us_) / 2;
   const int64_t budget_us = std::clamp(earned_us, kExpireBudgetUs, kBudgetUsMax);
-  const bool has_more = server_.expire(begin_slot_, end_slot_, now_ms, budget_us);
+  const bool has_more = context_.chores.expire(begin_slot_, end_slot_, now_ms, budget_us);
   expiry_left_us_ = has_more ? monotonic_us() : 0;
   next_expiry_ms_ = now_ms + (has_more ? 1 : 10);
   if (has_more) add_to(stats_.hurried_expiries, 1);
@@ -252,13 +265,13 @@ void NetworkThread::run_request(Request request) {
   Client& client = *request.client;
   Args args(batch_args_.data() + request.first_arg, request.arg_count);
   if (!args.empty() && is_http(args[0])) [[unlikely]] {
-    server_.log_http(client);
+    context_.client_log.log_http(client);
     return close(client, CloseReason::kProtocol);
   }
-  if (!args.empty() && server_.holds_back(client, args)) [[unlikely]]
+  if (!args.empty() && context_.pause.holds_back(client, args)) [[unlikely]]
     return postpone(client);
-  if (LoopDrivers::are_crowded() && !args.empty() &&
-      may_take_long(server_.executor(), args, client.in_multi)) [[unlikely]]
+  if (LongCommands::are_crowded() && !args.empty() &&
+      may_take_long(context_.executor, args, client.in_multi)) [[unlikely]]
     return pause(client);
   if ((client.subscribed || client.monitor) && !args.empty() && awaits_messages(client, args))
       [[unlikely]]
@@ -287,7 +300,7 @@ bool NetworkThread::ring_takes(const Request& request, Args args) {
   Tracking::ExecKeys queued;
   if (client.tracks_keys) [[unlikely]]
     queued = Tracking::keys_of_exec(client, args);
-  switch (lane_->gate().take(client, args, bytes, hash)) {
+  switch (gate_->take(client, args, bytes, hash)) {
     case RingGate::Take::kHere:
       return false;
     case RingGate::Take::kParked:
@@ -296,7 +309,7 @@ bool NetworkThread::ring_takes(const Request& request, Args args) {
       break;
   }
   if (client.tracks_keys) [[unlikely]]
-    server_.tracking().note_read_elsewhere(client, args, queued, lane_->gate().serves_reads());
+    context_.tracking.note_read_elsewhere(client, args, queued, gate_->serves_reads());
   client.in.consume(request.size);
   client.parsed -= request.size;
   return true;
@@ -305,7 +318,7 @@ bool NetworkThread::ring_takes(const Request& request, Args args) {
 void NetworkThread::execute(const Request& request, Args args) {
   Client& client = *request.client;
   client.reply_begun = client.out.size();
-  Executor& executor = server_.executor();
+  Executor& executor = context_.executor;
   const Executor::Prefetch* prefetch = request.prefetched ? &request.prefetch : nullptr;
   const int64_t now_ms = now_ms_;
   const uint64_t position = written_position_;
@@ -322,7 +335,7 @@ void NetworkThread::execute(const Request& request, Args args) {
   }
   // Earlier writes do not wait for a command that may take long.
   if (is_of_ring() && !WrittenFrames::empty()) {
-    const CommandSpec* spec = server_.commands().find(args);
+    const CommandSpec* spec = context_.executor.commands().find(args);
     constexpr uint32_t kLong = kLocksAll | kLocksItself | kRunsScript | kMovableKeys;
     if (spec != nullptr && (spec->flags & kLong) != 0) lane_->publish(WrittenFrames::take());
   }
@@ -350,11 +363,11 @@ bool NetworkThread::run_for_lane(Client& session, Args args, int64_t now_ms) {
   running_ = nullptr;
   if (is_short(args)) {
     SleepMark mark(&turn_, turn);
-    server_.executor().run(session, args, session.reply, now_ms);
+    context_.executor.run(session, args, session.reply, now_ms);
     if (!mark.is_set()) return true;
   } else {
     turn_.store(turn, std::memory_order_release);
-    server_.executor().run(session, args, session.reply, now_ms);
+    context_.executor.run(session, args, session.reply, now_ms);
   }
   return turn_.compare_exchange_strong(turn, turn + 1, std::memory_order_acq_rel);
 }
@@ -367,7 +380,7 @@ void NetworkThread::put_in_order(Client& client, std::string_view bytes) {
 
 void NetworkThread::after_command(Client& client) {
   if (client.reply.take_cut() && client.reply_mode == ReplyMode::kOn) [[unlikely]] {
-    server_.log_limit(client, "output buffer", output_limit(client).bytes_hard.load());
+    context_.client_log.log_limit(client, "output buffer", output_limit(client).bytes_hard.load());
     return close(client, CloseReason::kOutputLimit);
   }
   if (client.reply_mode != ReplyMode::kOn) [[unlikely]] {
@@ -403,7 +416,7 @@ void NetworkThread::after_command(Client& client) {
 
 void NetworkThread::fail_protocol(Client& client, const std::string& error) {
   client.reply.error("ERR " + error);
-  server_.log_protocol_error(client, error);
+  context_.client_log.log_protocol_error(client, error);
   client.close_after_reply = true;
   client.protocol_failed = false;
 }
@@ -425,9 +438,9 @@ void NetworkThread::after_requests(Client& client, bool may_defer) {
 }
 
 bool NetworkThread::over_query_limit(const Client& client) {
-  auto query_max = server_.config().client.query_buffer_bytes_max.load(std::memory_order_relaxed);
+  auto query_max = context_.config.client.query_buffer_bytes_max.load(std::memory_order_relaxed);
   if (static_cast<int64_t>(client.in.size() + client.queue_bytes) <= query_max) return false;
-  server_.log_limit(client, "query buffer", query_max);
+  context_.client_log.log_limit(client, "query buffer", query_max);
   return true;
 }
 
@@ -435,7 +448,7 @@ const OutputLimit& NetworkThread::output_limit(const Client& client) const {
   auto kind = client.subscribed ? ClientClass::kPubsub
               : client.monitor  ? ClientClass::kReplica
                                 : ClientClass::kNormal;
-  return server_.config().client.output_limits[static_cast<size_t>(kind)];
+  return context_.config.client.output_limits[static_cast<size_t>(kind)];
 }
 
 bool NetworkThread::over_limits(Client& client, int64_t now_ms) {
@@ -459,7 +472,7 @@ bool NetworkThread::over_limits(Client& client, int64_t now_ms) {
   constexpr int64_t kStrangerBytesMax = int64_t{64} << 10;
   over |= !client.authenticated && size > kStrangerBytesMax;
   if (!over) return false;
-  server_.log_limit(client, "output buffer", hard);
+  context_.client_log.log_limit(client, "output buffer", hard);
   close(client, CloseReason::kOutputLimit);
   return true;
 }
@@ -495,13 +508,13 @@ void NetworkThread::end_input(Client& client) {
   if (client.closing != CloseReason::kNone) return;
   if (!client.is_owed_replies()) return close(client, CloseReason::kPeerClosed);
   client.sent_all_us = monotonic_us();
-  if (client.pops_on_ring) lane_->gate().end_waiting(client);
+  if (client.pops_on_ring) gate_->end_waiting(client);
   watch_socket(client);
 }
 
 bool NetworkThread::refuses_late_pop(Client& client, Args args) {
   constexpr uint32_t kPop = kBlocking | kWrite;
-  const CommandSpec* spec = server_.commands().find(args);
+  const CommandSpec* spec = context_.executor.commands().find(args);
   if (spec == nullptr || (spec->flags & kPop) != kPop) return false;
   if (client.in_multi || !client.pending.empty()) return false;
   if (!client.is_gone && monotonic_us() - client.sent_all_us <= kLastPopsUs) return false;

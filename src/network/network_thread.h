@@ -34,13 +34,17 @@
 #include "src/clients/channels.h"
 #include "src/clients/client.h"
 #include "src/network/client_placement.h"
+#include "src/network/network_context.h"
 #include "src/os/event_loop.h"
+#include "src/peers/lane_host.h"
 
 namespace dyno {
 
+class DiskTier;
 class LaneDriver;
+class Replica;
 class RingNode;
-class Server;
+class RingGate;
 class Spill;
 class Storage;
 struct OutputLimit;
@@ -58,9 +62,10 @@ struct NetworkStats {
   std::atomic<int64_t> blocked_clients{0};
 };
 
-class NetworkThread {
+class NetworkThread final : public LaneHost {
  public:
-  NetworkThread(Server& server, int index, int count);
+  NetworkThread(const NetworkContext& context, const ClientPlacement* placement, int index,
+                int count);
   ~NetworkThread();
 
   // Drives the loop until stop() or until another thread takes it over. `taken_turn` is 0, or the
@@ -77,55 +82,40 @@ class NetworkThread {
   // Any thread: takes over a client that has just connected. A client with a `farewell` receives
   // only that, and is closed.
   void adopt(AcceptedSocket socket, std::string_view farewell = {});
-  // Any thread: calls act(thread, client) on the thread where the client lives, after its current
-  // command; not at all if it has left. `size`: bytes held until then; false if they are too many.
-  using Act = std::function<void(NetworkThread&, Client&)>;
-  void reach(uint64_t id, Act act);
-  [[nodiscard]] bool try_reach(uint64_t id, size_t size, Act act);
-  // A message that is no reply stands behind the replies that the client is owed.
-  void send_message(Client& client, std::string_view bytes);
-  // Any thread: closes a client, by id, after its current command.
-  void close_client(uint64_t id, CloseReason reason);
-  // Any thread: the same if the client listens to something that its user may not hear.
-  void judge_listener(uint64_t id);
-  // Any thread: delivers a message to those of these clients that still listen by then. False when
-  // it was dropped because the thread is too far behind.
-  [[nodiscard]] bool deliver(std::shared_ptr<const Publication> publication,
-                             std::vector<uint64_t> listeners);
-  // The same with a line for a monitor.
-  [[nodiscard]] bool show(uint64_t id, std::string line);
-  // Any thread: true when the backlog is so long that publishers should wait.
-  [[nodiscard]] bool is_late() const;
-  // Any thread of a ring: sends a message to listeners on other nodes.
-  void broadcast(ChannelKind kind, std::string_view channel, std::string_view message);
-  // Any thread: CLIENT KILL, and CLIENT UNBLOCK, which is false if the client does not wait. One
-  // that waits on this node takes no element after they have returned.
-  void kill(const ClientFacts& facts);
-  [[nodiscard]] bool unblock(const ClientFacts& facts, Unblocking how);
-  // The client's blocking command waits by way of the ring, until its reply is handed over.
-  void begin_ring_pop(Client& client);
   // Any thread: clients that CLIENT PAUSE held back may go on.
   void resume_paused();
-  // Any thread: the disk has finished a read or a write that clients may wait for.
-  void disk_moved();
-  // This thread only: asks to be told when the disk has progressed. After a plain store, the
-  // next look at the disk might miss progress whose disk_moved() has missed the store.
-  void await_disk() { awaits_disk_.exchange(true); }
-  // Before the thread starts: replies and requests may have to wait for the disk.
-  void join_storage(Storage& storage) { storage_ = &storage; }
-  // Before the thread starts: requests may have to wait for values on disk, or for room.
-  void join_spill(Spill& spill) {
-    spill_ = &spill;
-    has_disk_or_ring_ = true;
-  }
   // Before the thread starts: makes it serve a lane of the ring, too.
   void join_ring(RingNode& node);
-  // A place for a reply that is not ready; the bytes of all of them, and of those behind them.
-  [[nodiscard]] PendingReplies::Place make_place() {
-    return std::make_shared<PendingReply>(pending_reply_bytes_);
-  }
-  [[nodiscard]] int64_t& pending_reply_bytes() { return pending_reply_bytes_; }
-  void post(std::function<void()> task) { loop_.post(std::move(task)); }
+  // Before the thread starts, with the disks open: requests and replies may have to wait for them.
+  void join_disks(const DiskTier& disks);
+
+  // ClientHome.
+  void post(std::function<void()> task) override { loop_.post(std::move(task)); }
+  void reach(uint64_t id, Act act) override;
+  [[nodiscard]] bool try_reach(uint64_t id, size_t size, Act act) override;
+  void close_client(uint64_t id, CloseReason reason) override;
+  void judge_listener(uint64_t id) override;
+  void kill(const ClientFacts& facts) override;
+  [[nodiscard]] bool unblock(const ClientFacts& facts, Unblocking how) override;
+  [[nodiscard]] bool deliver(std::shared_ptr<const Publication> publication,
+                             std::vector<uint64_t> listeners) override;
+  [[nodiscard]] bool show(uint64_t id, std::string line) override;
+  [[nodiscard]] bool is_late() const override;
+  void broadcast(ChannelKind kind, std::string_view channel, std::string_view message) override;
+  [[nodiscard]] Client* find_client(uint64_t id) override;
+  void send_message(Client& client, std::string_view bytes) override;
+  void hand_over_pending(uint64_t id) override;
+  void begin_ring_pop(Client& client) override;
+
+  // LaneHost.
+  void disk_moved() override;
+  // After a plain store, the next look at the disk might miss progress whose disk_moved() has
+  // missed the store.
+  void await_disk() override { awaits_disk_.exchange(true); }
+  [[nodiscard]] bool run_for_lane(Client& session, Args args, int64_t now_ms) override;
+  [[noreturn]] void leave_loop(std::function<void()> hand_back) override;
+  [[nodiscard]] bool has_delivered() const override;
+  [[nodiscard]] size_t threads_in_use() const override { return placement_->threads_in_use(); }
 
   [[nodiscard]] const NetworkStats& stats() const { return stats_; }
   // Any thread: resets the counts of bytes and turns.
@@ -135,21 +125,6 @@ class NetworkThread {
     loop_.times().reset();
   }
   [[nodiscard]] const TurnTimes& turn_times() const { return loop_.times(); }
-
-  // This thread only: runs a command of the lane's (peers/remote_runs.h). False if the loop was
-  // taken over meanwhile: the caller must then touch nothing of it, and end with leave_loop().
-  [[nodiscard]] bool run_for_lane(Client& session, Args args, int64_t now_ms);
-  // For a thread whose loop was taken over: has the loop run `hand_back`, and leaves drive().
-  [[noreturn]] void leave_loop(std::function<void()> hand_back);
-
-  // This thread only: called when a client's waiter has been served.
-  void served(uint64_t id, const std::shared_ptr<Waiter>& waiter);
-  // This thread only: the client has replies from the ring.
-  void hand_over_pending(uint64_t id);
-  [[nodiscard]] Client* find_client(uint64_t id);
-  [[nodiscard]] bool has_client(uint64_t id) { return find_client(id) != nullptr; }
-  // All replies that are written have reached their clients. Takes a system call for each client.
-  [[nodiscard]] bool has_delivered() const;
 
  private:
   // Requests whose memory accesses overlap. More would gain nothing and delay the first reply.
@@ -184,6 +159,10 @@ class NetworkThread {
   // What follows a command: reply mode, blocking, a long reply.
   void after_command(Client& client);
   void put_in_order(Client& client, std::string_view bytes);
+  // Called when a client's waiter has been served.
+  void served(uint64_t id, const std::shared_ptr<Waiter>& waiter);
+  // Every home of a client is a network thread.
+  static NetworkThread& of(ClientHome& home) { return static_cast<NetworkThread&>(home); }
   // What reach() does on this thread.
   void act_at_home(uint64_t id, const Act& act);
   // Calls `act` at once, or when the client is back if its long command still runs.
@@ -245,7 +224,7 @@ class NetworkThread {
   // until now: it is paused for a moment.
   [[nodiscard]] bool awaits_messages(Client& client, Args args);
   // Pauses the client until that thread has delivered its current backlog.
-  void await_delivery(Client& client, NetworkThread& late);
+  void await_delivery(Client& client, ClientHome& late);
   void fail_protocol(Client& client, const std::string& error);
   // The last step for a client in a turn: it may have moved to another thread afterwards.
   void after_requests(Client& client, bool may_defer = false);
@@ -284,20 +263,23 @@ class NetworkThread {
   [[nodiscard]] bool is_of_ring() const { return kHasReplication && lane_ != nullptr; }
   [[nodiscard]] bool is_durable() const { return kHasReplication && storage_ != nullptr; }
 
-  Server& server_;
+  const NetworkContext context_;
+  const ClientPlacement* const placement_;
   const int index_;
+  const int count_;  // Of all network threads.
   // The slots that this thread expires and compacts.
   const uint32_t begin_slot_;
   const uint32_t end_slot_;
   Compactor compactor_;
   ClockSweep clock_sweep_;
-  int64_t pending_reply_bytes_ = 0;  // Outlives all members that hold pending replies.
   EventLoop loop_;
   std::atomic<uint64_t> turn_{0};
   // Whose command runs, null for the lane's; read by the thread that takes over.
   Client* running_ = nullptr;
   NetworkStats stats_;
   std::unique_ptr<LaneDriver> lane_;  // Null on a node without a ring.
+  std::unique_ptr<RingGate> gate_;    // Likewise.
+  Replica* replica_ = nullptr;        // Null without a ring or durable data.
   Storage* storage_ = nullptr;        // Null unless data outlives the process.
   Spill* spill_ = nullptr;            // Null if all values are in memory.
   bool has_disk_or_ring_ = false;     // One check for the requests of a node that has neither.

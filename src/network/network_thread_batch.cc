@@ -10,7 +10,7 @@
 #include "src/acl/acl.h"
 #include "src/clients/client.h"
 #include "src/peers/lane_driver.h"
-#include "src/server/server.h"
+#include "src/routing/ring_gate.h"
 #include "src/storage/write_log.h"
 
 namespace dyno {
@@ -79,13 +79,13 @@ void NetworkThread::parse(Client& client) {
   client.parsed_last_full = false;
   if (!may_run(client) || client.protocol_failed) return;
   // A password was required when the client connected, but is not any more.
-  if (!client.authenticated && !server_.acl().requires_password()) client.authenticated = true;
+  if (!client.authenticated && !context_.acl.requires_password()) client.authenticated = true;
   RequestLimits limits;
-  limits.bulk_bytes_max = server_.limits().bulk_bytes_max;
+  limits.bulk_bytes_max = context_.executor.limits().bulk_bytes_max;
   limits.authenticated = client.authenticated;
   const int64_t reply_max = output_limit(client).bytes_hard.load(std::memory_order_relaxed);
   // Even without a limit, a reply that the machine cannot hold is too much.
-  const int64_t machine_max = server_.limits().machine_bytes / 2;
+  const int64_t machine_max = context_.executor.limits().machine_bytes / 2;
   client.reply.set_bytes_max(static_cast<size_t>(reply_max == 0 ? machine_max : reply_max));
   for (size_t taken = 0; taken < kBatchMax; ++taken) {
     std::string_view unread = client.in.view().substr(client.parsed);
@@ -141,7 +141,7 @@ void NetworkThread::run_batch() {
 }
 
 void NetworkThread::prefetch_batch() {
-  Executor& executor = server_.executor();
+  Executor& executor = context_.executor;
   for (Request& r : batch_) {
     Args args(batch_args_.data() + r.first_arg, r.arg_count);
     r.prefetched = executor.prefetch_slot(*r.client, args, &r.prefetch);
@@ -169,15 +169,15 @@ void NetworkThread::prefetch_batch() {
 
 // Writes need the stamps of their keys, too.
 void NetworkThread::prefetch_stamps() {
-  KeyPrefetch prefetch(*server_.replica());
+  KeyPrefetch prefetch(*replica_);
   for (Request& r : batch_) {
     if (!r.prefetched) continue;
     const Args args(batch_args_.data() + r.first_arg, r.arg_count);
-    const CommandSpec* spec = server_.commands().find(args);
+    const CommandSpec* spec = context_.executor.commands().find(args);
     const bool writes = spec != nullptr && (spec->flags & kWrite) != 0;
     // The lane that runs such a command prefetches what it needs.
     const bool is_for_lane =
-        is_of_ring() && lane_->gate().is_for_lane(*r.client, writes, r.prefetch.hash.token);
+        is_of_ring() && gate_->is_for_lane(*r.client, writes, r.prefetch.hash.token);
     r.is_fetched = writes || is_for_lane;
     if (!writes || is_for_lane) continue;
     if (prefetch.room() == 0) prefetch.finish();
@@ -201,8 +201,8 @@ void NetworkThread::prefetch_elements() {
       elements[count++] = likely_element({batch_args_.data() + r.first_arg, r.arg_count});
     }
     if (count < 2) continue;
-    server_.executor().prefetch_elements(*first.client, first.prefetch,
-                                         batch_args_[first.first_arg + 1], {elements, count});
+    context_.executor.prefetch_elements(*first.client, first.prefetch,
+                                        batch_args_[first.first_arg + 1], {elements, count});
   }
 }
 

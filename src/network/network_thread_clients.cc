@@ -10,10 +10,12 @@
 #include "engine/execution/blocking.h"
 #include "src/acl/acl.h"
 #include "src/clients/client.h"
+#include "src/clients/monitors.h"
+#include "src/clients/tracking.h"
 #include "src/network/client_placement.h"
 #include "src/network/network_thread.h"
 #include "src/peers/lane_driver.h"
-#include "src/server/server.h"
+#include "src/routing/ring_gate.h"
 
 namespace dyno {
 namespace {
@@ -54,7 +56,7 @@ bool may_hear(const Client& client) {
 
 void NetworkThread::adopt(AcceptedSocket socket, std::string_view farewell) {
   auto client = std::make_shared<std::unique_ptr<Client>>(
-      std::make_unique<Client>(server_, *this, socket.fd, std::move(socket.address),
+      std::make_unique<Client>(*this, socket.fd, std::move(socket.address),
                                std::move(socket.local_address), socket.unix_socket));
   (*client)->tls = std::move(socket.tls);
   (*client)->out.append(farewell);
@@ -64,9 +66,9 @@ void NetworkThread::adopt(AcceptedSocket socket, std::string_view farewell) {
   stats_.clients.fetch_add(1, std::memory_order_relaxed);
   loop_.post([this, client] {
     Client& added = **client;
-    added.id = server_.clients().add(added.facts, *this);
-    added.authenticated = !server_.acl().requires_password();
-    added.set_user(server_.acl().default_user());
+    added.id = context_.clients.add(added.facts, *this);
+    added.authenticated = !context_.acl.requires_password();
+    log_in(added, context_.acl.default_user());
     settle(std::move(*client));
   });
 }
@@ -83,15 +85,15 @@ void NetworkThread::settle(std::unique_ptr<Client> client) {
 
 void NetworkThread::enter_loop(Client& client) {
   if (loop_.add(client.facts.fd, EPOLLIN, &client)) return;
-  server_.log().write(LogLevel::kWarning,
-                      "a client is disconnected, since the system watches no further socket: see "
-                      "fs.epoll.max_user_watches");
+  context_.log.write(LogLevel::kWarning,
+                     "a client is disconnected, since the system watches no further socket: see "
+                     "fs.epoll.max_user_watches");
   client.is_gone = client.has_sent_all = true;
   schedule(client);
 }
 
 void NetworkThread::give_away_surplus() {
-  surplus_ = server_.placement().surplus_of(*this);
+  surplus_ = placement_->surplus_of(*this);
   if (surplus_.clients == 0) [[likely]]
     return;
   std::vector<Client*> resting;
@@ -115,7 +117,7 @@ void NetworkThread::give_away(Client& client) {
   to.stats_.clients.fetch_add(1, std::memory_order_relaxed);
   to.post([&to, moving] { to.settle(std::move(*moving)); });
   // Only now: tasks for the client that are posted to `to` must run after its arrival.
-  server_.clients().move(id, to);
+  context_.clients.move(id, to);
 }
 
 void NetworkThread::reach(uint64_t id, Act act) {
@@ -126,17 +128,17 @@ void NetworkThread::act_at_home(uint64_t id, const Act& act) {
   if (Client* found = find_client(id)) {
     return when_back(*found, [this, act](Client& client) { act(*this, client); });
   }
-  NetworkThread* home = server_.clients().home_of(id);
+  ClientHome* home = context_.clients.home_of(id);
   if (home != nullptr && home != this) home->reach(id, act);
 }
 
 void NetworkThread::close_client(uint64_t id, CloseReason reason) {
-  reach(id, [reason](NetworkThread& home, Client& client) { home.close(client, reason); });
+  reach(id, [reason](ClientHome& home, Client& client) { of(home).close(client, reason); });
 }
 
 void NetworkThread::judge_listener(uint64_t id) {
-  reach(id, [](NetworkThread& home, Client& client) {
-    if (!may_hear(client)) home.close(client, CloseReason::kAsked);
+  reach(id, [](ClientHome& home, Client& client) {
+    if (!may_hear(client)) of(home).close(client, CloseReason::kAsked);
   });
 }
 
@@ -168,19 +170,22 @@ void NetworkThread::close(Client& client, CloseReason reason) {
   if (client.closing != CloseReason::kNone) return;
   client.closing = reason;
   if (client.tls != nullptr) [[unlikely]]
-    server_.note_end_of_tls(client);
+    context_.client_log.note_end_of_tls(client);
   if (client.waiter != nullptr) {
     // If another thread has claimed the waiter already, the element goes to a client that is gone,
     // as in Redis.
     [[maybe_unused]] bool claimed = client.waiter->claim();
-    server_.executor().leave_queues(client.waiter);
+    context_.executor.leave_queues(client.waiter);
     forget_waiter(client);
   }
-  if (client.waits_on_ring) lane_->gate().end_waiting(client);
+  if (client.waits_on_ring) gate_->end_waiting(client);
   end_ring_pop(client);
   end_postponement(client);
-  server_.executor().end_multi(client);
-  server_.forget(client);
+  context_.executor.end_multi(client);
+  context_.clients.remove(client.id);
+  if (client.monitor) context_.monitors.remove(client.id);
+  context_.channels.unsubscribe_all(client);
+  context_.tracking.stop(client);
   loop_.remove(client.facts.fd);
   std::erase(scheduled_, &client);
   std::erase(paused_, &client);
@@ -193,7 +198,7 @@ void NetworkThread::close(Client& client, CloseReason reason) {
 
 void NetworkThread::visit_clients(int64_t now_ms) {
   int64_t memory = 0;
-  int64_t timeout_ms = 1000 * server_.config().client.timeout_s.load(std::memory_order_relaxed);
+  int64_t timeout_ms = 1000 * context_.config.client.timeout_s.load(std::memory_order_relaxed);
   std::vector<Client*> idle;
   for (auto& [_, client] : clients_) {
     if (client->detached) continue;
@@ -218,7 +223,7 @@ void NetworkThread::visit_clients(int64_t now_ms) {
   closed_.clear();
   give_away_surplus();
   stats_.client_memory_bytes.store(memory, std::memory_order_relaxed);
-  if (index_ == 0) server_.tick(now_ms);
+  if (index_ == 0) context_.chores.tick(now_ms);
 }
 
 }  // namespace dyno

@@ -5,7 +5,6 @@
 
 #include "src/clients/client.h"
 #include "src/peers/lane_driver.h"
-#include "src/server/server.h"
 #include "src/storage/spill.h"
 #include "src/storage/storage.h"
 
@@ -39,7 +38,7 @@ void NetworkThread::resume_ready() {
 }
 
 void NetworkThread::ask_ahead(Client& client, Args args) {
-  server_.executor().ask_ahead(client, args);
+  context_.executor.ask_ahead(client, args);
   // Values arrive roughly in the order in which they were requested.
   client.awaited = Spill::wanted_by_thread();
 }

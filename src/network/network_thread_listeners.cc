@@ -10,7 +10,6 @@
 #include "src/clients/client.h"
 #include "src/network/network_thread.h"
 #include "src/peers/lane_driver.h"
-#include "src/server/server.h"
 
 namespace dyno {
 namespace {
@@ -120,13 +119,13 @@ bool NetworkThread::awaits_messages(Client& client, Args args) {
 }
 
 // A thread's tasks run in order: when this one runs, the backlog before it has been delivered.
-void NetworkThread::await_delivery(Client& client, NetworkThread& late) {
+void NetworkThread::await_delivery(Client& client, ClientHome& late) {
   pause(client);
   late.post([this, id = client.id] {
-    reach(id, [](NetworkThread& home, Client& publisher) {
+    reach(id, [](ClientHome& home, Client& publisher) {
       if (!publisher.paused) return;
-      std::erase(home.paused_, &publisher);
-      home.resume(publisher);
+      std::erase(of(home).paused_, &publisher);
+      of(home).resume(publisher);
     });
   });
 }

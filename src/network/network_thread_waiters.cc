@@ -8,7 +8,7 @@
 #include "engine/execution/blocking.h"
 #include "src/clients/client.h"
 #include "src/peers/lane_driver.h"
-#include "src/server/server.h"
+#include "src/routing/ring_gate.h"
 
 namespace dyno {
 
@@ -20,11 +20,11 @@ void NetworkThread::kill(const ClientFacts& facts) {
 bool NetworkThread::unblock(const ClientFacts& facts, Unblocking how) {
   const bool is_claimed = facts.claim_waiter();
   if (!is_claimed && !facts.has_unclaimed_pop.exchange(false)) return false;
-  reach(facts.id, [how, is_claimed](NetworkThread& home, Client& client) {
-    if (is_claimed) return home.answer_unblocked(client, how);
+  reach(facts.id, [how, is_claimed](ClientHome& home, Client& client) {
+    if (is_claimed) return of(home).answer_unblocked(client, how);
     if (!client.pops_on_ring) return;
     client.unblocking = how;
-    home.lane_->gate().end_waiting(client);
+    of(home).gate_->end_waiting(client);
   });
   return true;
 }
@@ -32,7 +32,7 @@ bool NetworkThread::unblock(const ClientFacts& facts, Unblocking how) {
 void NetworkThread::answer_unblocked(Client& client, Unblocking how) {
   const std::shared_ptr<Waiter> waiter = client.waiter;
   if (waiter == nullptr) return;
-  server_.executor().leave_queues(waiter);
+  context_.executor.leave_queues(waiter);
   if (how == Unblocking::kError) {
     count_error(kUnblocked);
     Reply(&waiter->reply, waiter->protocol).error(kUnblocked);
@@ -56,10 +56,10 @@ void NetworkThread::end_ring_pop(Client& client) {
 
 void NetworkThread::hand_waiter_to_ring(Client& client) {
   const std::shared_ptr<Waiter> waiter = client.waiter;
-  if (lane_->gate().may_wait_here(client) || !waiter->claim()) return;
-  server_.executor().leave_queues(waiter);
+  if (gate_->may_wait_here(client) || !waiter->claim()) return;
+  context_.executor.leave_queues(waiter);
   forget_waiter(client);
-  lane_->gate().take_waiter(client, *waiter);
+  gate_->take_waiter(client, *waiter);
   // If it was refused, the rest of its pipeline goes on.
   schedule(client);
 }
@@ -105,7 +105,7 @@ void NetworkThread::served(uint64_t id, const std::shared_ptr<Waiter>& waiter) {
   when_back(*found, [this, waiter](Client& client) {
     if (client.waiter != waiter) return;
     // A waiter for several keys is still in the queues of the others.
-    if (waiter->keys.size() > 1) server_.executor().leave_queues(waiter);
+    if (waiter->keys.size() > 1) context_.executor.leave_queues(waiter);
     finish_waiter(client, waiter);
   });
 }
@@ -135,7 +135,7 @@ void NetworkThread::time_out_waiters(int64_t now_ms) {
     if (found == clients_.end() || found->second->detached) continue;
     std::shared_ptr<Waiter> waiter = found->second->waiter;
     if (waiter == nullptr || waiter->deadline_ms != deadline_ms || !waiter->claim()) continue;
-    server_.executor().leave_queues(waiter);
+    context_.executor.leave_queues(waiter);
     waiter->answer_late();
     finish_waiter(*found->second, waiter);
   }

@@ -12,7 +12,6 @@
 #include "src/peers/lane_log.h"
 #include "src/peers/ring_node.h"
 #include "src/peers/written_frames.h"
-#include "src/server/server.h"
 #include "src/storage/storage.h"
 
 namespace dyno {
@@ -44,7 +43,7 @@ Now ring_now() {
   return {monotonic_us(), unix_time_ms()};
 }
 
-LaneDriver::LaneDriver(RingNode& node, NetworkThread& thread, EventLoop& loop, uint16_t number,
+LaneDriver::LaneDriver(RingNode& node, LaneHost& thread, EventLoop& loop, uint16_t number,
                        Steward* steward)
     : node_(node),
       thread_(thread),
@@ -52,15 +51,14 @@ LaneDriver::LaneDriver(RingNode& node, NetworkThread& thread, EventLoop& loop, u
       number_(number),
       store_(node.replica(), node.topology(), node.self(), unix_time_ms),
       collector_(node.replica(), store_, number, node.identity().lanes),
-      hint_file_(node.server().config().storage.path.get(), node.server().log(),
+      hint_file_(node.context().config.storage.path.get(), node.context().log,
                  [&loop] { loop.post([] {}); }),
-      log_(node.server().config().storage.mode.load() == StorageMode::kDurable
-               ? std::make_unique<LaneLog>(node.server(), thread)
+      log_(node.context().config.storage.mode.load() == StorageMode::kDurable
+               ? std::make_unique<LaneLog>(node.context().disks, thread)
                : nullptr),
       lane_(std::make_unique<Lane>(node.topology(), node.identity(), number,
                                    node.lane_options(hint_file_, log_.get()), store_, node.leases(),
                                    node.write_board(), steward)),
-      gate_(node, thread, *lane_),
       runs_(node, thread, loop, *lane_, store_, log_.get(),
             [this](LinkId id) { return unsent_on(id); }),
       dials_(node.topology().nodes().size()) {
@@ -104,7 +102,7 @@ void LaneDriver::watch_figures() {
 int64_t LaneDriver::sleep_ms() const {
   if (runs_.is_behind()) return 0;
   int64_t next_us =
-      std::min({lane_->next_timeout(), next_look_us_, gate_.next_look_us(), slot_retry_us_});
+      std::min({lane_->next_timeout(), next_look_us_, gate_->next_look_us(), slot_retry_us_});
   const int64_t left_us = next_us - monotonic_us();
   return std::max<int64_t>((left_us + kMicrosPerMs - 1) / kMicrosPerMs, 0);
 }
@@ -257,7 +255,7 @@ bool LaneDriver::flush_links() {
 void LaneDriver::note_trouble(NodeIndex node, const std::string& why, LogLevel level) {
   std::string address = lane_->address_of(node).text();
   if (!is_news(node, address + " " + why)) return;
-  node_.server().log().write(
+  node_.context().log.write(
       level, "no link to a node",
       {{"node", std::move(address)}, {"thread", std::to_string(number_)}, {"reason", why}});
 }
@@ -272,10 +270,10 @@ void LaneDriver::log_refusal(const Outbox::Refusal& refusal) {
   if (monotonic_us() < next_refusal_us_) return;
   next_refusal_us_ = monotonic_us() + kRefusalLogUs;
   std::vector<PeerAddress> addresses = node_.addresses();
-  node_.server().log().write(LogLevel::kWarning, "a replica cannot apply a write: it pulls the key",
-                             {{"written_by", addresses[refusal.origin].text()},
-                              {"refused_by", addresses[refusal.by].text()},
-                              {"reason", refusal.reason}});
+  node_.context().log.write(LogLevel::kWarning, "a replica cannot apply a write: it pulls the key",
+                            {{"written_by", addresses[refusal.origin].text()},
+                             {"refused_by", addresses[refusal.by].text()},
+                             {"reason", refusal.reason}});
 }
 
 void LaneDriver::hang_up(NodeIndex node, const std::string& reason) {
@@ -290,9 +288,9 @@ void LaneDriver::close_link(LinkId id, const std::string& reason) {
   if (found == accepted_.end()) return;
   std::string from = found->second->other_host();
   bool is_new = is_news(kNoNode, from + " " + reason);
-  node_.server().log().write(is_new ? level_of(reason) : LogLevel::kVerbose,
-                             "closing a link of another node",
-                             {{"from", std::move(from)}, {"reason", reason}});
+  node_.context().log.write(is_new ? level_of(reason) : LogLevel::kVerbose,
+                            "closing a link of another node",
+                            {{"from", std::move(from)}, {"reason", reason}});
   [[maybe_unused]] bool open = found->second->flush();
   drop(*found->second);
 }
@@ -320,7 +318,7 @@ std::optional<size_t> LaneDriver::unsent_on(LinkId id) const {
 void LaneDriver::broadcast(const Outbox::Publication& publication) {
   const auto unsent = [this](NodeIndex node) { return unsent_to(node); };
   Published published{publication.sharded, publication.channel, publication.message};
-  node_.server().channels().note_dropped(lane_->broadcast(published, unsent));
+  node_.context().channels.note_dropped(lane_->broadcast(published, unsent));
 }
 
 void LaneDriver::turn() {
@@ -335,13 +333,13 @@ void LaneDriver::turn() {
     renew_figures();
     if (monotonic_us() >= watched_until_us_) watched_until_us_ = 0;
   }
-  gate_.look_at_waits();
+  gate_->look_at_waits();
   // Clients that wait at a node which is leaving, or in standby, go on at another.
   const bool ends_waits = view_ && view_->nodes[node_.self()].is_resting();
   runs_.time_out(ends_waits ? INT64_MAX : unix_time_ms());
   evict_for_peers();
   if (std::exchange(are_reads_due_, false)) tell_reads();
-  gate_.begin_groups();
+  gate_->begin_groups();
   while (true) {
     publish_written();
     Now now = ring_now();
@@ -353,8 +351,8 @@ void LaneDriver::turn() {
     box_.clear();
     runs_.run_queued();
   }
-  gate_.flush_answered();
-  if (gate_.is_closed() && lane_->coordinator().owes_nothing() && thread_.has_delivered()) {
+  gate_->flush_answered();
+  if (gate_->is_closed() && lane_->coordinator().owes_nothing() && thread_.has_delivered()) {
     has_closed_.store(true);
   }
   int64_t now_us = monotonic_us();
@@ -381,11 +379,11 @@ void LaneDriver::act(Outbox& box) {
   for (uint64_t run : box.withdrawn) runs_.withdraw(run);
   runs_.queue(box.runs);
   const int64_t now_us = box.answers.empty() ? 0 : monotonic_us();
-  for (Outbox::Answer& answer : box.answers) gate_.answer(answer, now_us);
+  for (Outbox::Answer& answer : box.answers) gate_->answer(answer, now_us);
   for (const Outbox::Refusal& refusal : box.refusals) log_refusal(refusal);
   for (const Outbox::Publication& each : box.publications) {
     auto kind = each.sharded ? ChannelKind::kShardChannel : ChannelKind::kChannel;
-    node_.server().channels().publish(kind, each.channel, each.message);
+    node_.context().channels.publish(kind, each.channel, each.message);
   }
   for (const Note& note : box.notes) node_.deliver(note);
 }
@@ -426,10 +424,10 @@ void LaneDriver::renew_figures() {
   LaneFigures figures;
   figures.counts = lane_->coordinator().counts();
   figures.gateways = lane_->gateway_counts();
-  figures.request_times = gate_.request_times();
+  figures.request_times = gate_->request_times();
   figures.wan = lane_->wan_counts();
   figures.unanswered = lane_->coordinator().unanswered();
-  figures.pending_bytes = static_cast<uint64_t>(gate_.pending_bytes());
+  figures.pending_bytes = static_cast<uint64_t>(gate_->pending_bytes());
   figures.refused_frames = lane_->refused_frames();
   figures.own_refused_frames = lane_->own_refused_frames();
   figures.closed_links = lane_->closed_links() + closed_greetings_;
@@ -462,7 +460,7 @@ void LaneDriver::renew_figures() {
 
 void LaneDriver::collect_some() {
   // Data that the disk has missed may be written again from memory, including tombstones.
-  Storage* storage = node_.server().storage();
+  Storage* storage = node_.context().disks.storage();
   if (!view_ || (storage != nullptr && storage->log().is_failing())) return;
   node_.replica().set_lag_ms(node_.backlog().lag_ms(monotonic_us()));
   collector_.look(node_.horizon(), unix_time_ms());

@@ -27,15 +27,14 @@
 #include "src/config/config.h"
 #include "src/os/event_loop.h"
 #include "src/peers/collector.h"
+#include "src/peers/lane_host.h"
 #include "src/peers/peer_link.h"
 #include "src/peers/remote_runs.h"
 #include "src/peers/ring_store.h"
-#include "src/routing/ring_gate.h"
 #include "src/storage/hint_file.h"
 
 namespace dyno {
 
-class NetworkThread;
 class RingNode;
 
 // A lane's figures for INFO and RING; up to some tenths of a second old.
@@ -70,9 +69,10 @@ struct LaneFigures {
 
 class LaneDriver {
  public:
-  LaneDriver(RingNode& node, NetworkThread& thread, EventLoop& loop, uint16_t number,
-             Steward* steward);
+  LaneDriver(RingNode& node, LaneHost& thread, EventLoop& loop, uint16_t number, Steward* steward);
   ~LaneDriver();
+  // Before the thread starts.
+  void set_gate(LaneGate& gate) { gate_ = &gate; }
 
   // Any thread.
   void greet(int fd, std::string address);           // Lane 0: a socket that was just accepted.
@@ -92,7 +92,7 @@ class LaneDriver {
   // Takes no more requests of clients. has_closed(): and the replies to all others have arrived.
   // No event tells of that, so each call looks again.
   void close() {
-    run_here([this] { gate_.close(); });
+    run_here([this] { gate_->close(); });
   }
   [[nodiscard]] bool has_closed() const { return has_closed_.load(); }
 
@@ -112,7 +112,6 @@ class LaneDriver {
 
   [[nodiscard]] Lane& lane() { return *lane_; }
   [[nodiscard]] RingStore& store() { return store_; }
-  [[nodiscard]] RingGate& gate() { return gate_; }
   [[nodiscard]] RemoteRuns& runs() { return runs_; }
 
  private:
@@ -150,7 +149,7 @@ class LaneDriver {
   void tell_reads();
 
   RingNode& node_;
-  NetworkThread& thread_;
+  LaneHost& thread_;
   EventLoop& loop_;
   const uint16_t number_;
   RingStore store_;
@@ -158,7 +157,7 @@ class LaneDriver {
   HintFile hint_file_;
   const std::unique_ptr<LogDisk> log_;  // Null unless the node is durable.
   std::unique_ptr<Lane> lane_;
-  RingGate gate_;
+  LaneGate* gate_ = nullptr;
   RemoteRuns runs_;
   Outbox box_;  // Empty between turns; keeps its buffers.
   SharedView view_;

@@ -13,7 +13,6 @@
 #include "engine/base/system_clock.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/ring_node.h"
-#include "src/server/server.h"
 
 namespace dyno {
 

@@ -10,7 +10,7 @@
 #include "engine/maintenance/evictor.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/ring_node.h"
-#include "src/server/server.h"
+#include "src/storage/memory_budget.h"
 
 namespace dyno {
 namespace {
@@ -20,12 +20,14 @@ constexpr size_t kToldReadsMax = 2048;
 constexpr size_t kLaneReadsMin = 128;
 
 // Keys may soon be evicted by their use.
-bool needs_reads(Server& server) {
-  const EvictionPolicy policy = server.limits().policy();
+bool needs_reads(const RingContext& context) {
+  const EvictionPolicy policy = context.executor.limits().policy();
   const bool is_by_use = policy == EvictionPolicy::kAllKeysLru ||
-                         policy == EvictionPolicy::kVolatileLru || server.limits().policy_is_lfu();
-  const int64_t limit = server.limits().maxmemory_bytes;
-  return is_by_use && server.evicts() && limit > 0 && server.evictor().used_bytes() > limit / 2;
+                         policy == EvictionPolicy::kVolatileLru ||
+                         context.executor.limits().policy_is_lfu();
+  const int64_t limit = context.executor.limits().maxmemory_bytes;
+  return is_by_use && context.memory.evicts() && limit > 0 &&
+         context.evictor.used_bytes() > limit / 2;
 }
 
 }  // namespace
@@ -40,19 +42,19 @@ void LaneDriver::evict_for_peers() {
       node_.backlog().note_late_write(monotonic_us(), lag_ms, node_.may_write());
     }
   }
-  Server& server = node_.server();
-  const int64_t limit = server.limits().maxmemory_bytes;
-  if (limit == 0 || !server.evicts()) return;
+  const RingContext& context = node_.context();
+  const int64_t limit = context.executor.limits().maxmemory_bytes;
+  if (limit == 0 || !context.memory.evicts()) return;
   // As for a command: if nothing may be evicted, values move to disk.
-  if (server.evictor().estimated_bytes() > limit + limit / kToleratedShare) {
-    (void)server.executor().make_room();
+  if (context.evictor.estimated_bytes() > limit + limit / kToleratedShare) {
+    (void)context.executor.make_room();
   }
 }
 
 void LaneDriver::tell_reads() {
-  Server& server = node_.server();
-  const size_t share = std::max(kToldReadsMax / server.placement().threads_in_use(), kLaneReadsMin);
-  const std::vector<ReadSample::Read> sample = ReadSample::renew(needs_reads(server) ? share : 0);
+  const size_t share = std::max(kToldReadsMax / thread_.threads_in_use(), kLaneReadsMin);
+  const std::vector<ReadSample::Read> sample =
+      ReadSample::renew(needs_reads(node_.context()) ? share : 0);
   if (sample.empty()) return;
   std::vector<KeyRead> keys;
   for (const ReadSample::Read& read : sample) keys.push_back({{read.db, read.name}, read.counter});

@@ -10,7 +10,6 @@
 #include "engine/base/system_clock.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/ring_node.h"
-#include "src/server/server.h"
 
 namespace dyno {
 namespace {
@@ -90,9 +89,9 @@ void LaneDriver::note_refused(const PeerLink& link, const std::string& why) {
   const int64_t now_us = monotonic_us();
   const bool is_due = now_us >= next_warning_us_;
   if (is_due) next_warning_us_ = now_us + kWarningUs;
-  node_.server().log().write(is_due ? LogLevel::kWarning : LogLevel::kVerbose,
-                             "refused a link of another node",
-                             {{"address", link.address}, {"reason", why}});
+  node_.context().log.write(is_due ? LogLevel::kWarning : LogLevel::kVerbose,
+                            "refused a link of another node",
+                            {{"address", link.address}, {"reason", why}});
 }
 
 }  // namespace dyno

@@ -4,15 +4,15 @@
 #pragma once
 
 #include "ring/core/log_disk.h"
-#include "src/network/network_thread.h"
-#include "src/server/server.h"
+#include "src/peers/lane_host.h"
+#include "src/storage/disk_tier.h"
 #include "src/storage/storage.h"
 
 namespace dyno {
 
 class LaneLog final : public LogDisk {
  public:
-  LaneLog(Server& server, NetworkThread& thread) : server_(server), thread_(thread) {}
+  LaneLog(const DiskTier& disks, LaneHost& thread) : disks_(disks), thread_(thread) {}
 
   [[nodiscard]] LogPosition end() override { return log().replies_wait() ? log().appended() : 0; }
   [[nodiscard]] bool has(LogPosition position) override {
@@ -25,10 +25,10 @@ class LaneLog final : public LogDisk {
 
  private:
   // Lanes are made before the log is opened, and run after that.
-  [[nodiscard]] WriteLog& log() { return server_.storage()->log(); }
+  [[nodiscard]] WriteLog& log() { return disks_.storage()->log(); }
 
-  Server& server_;
-  NetworkThread& thread_;
+  const DiskTier& disks_;
+  LaneHost& thread_;
 };
 
 }  // namespace dyno

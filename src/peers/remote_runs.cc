@@ -12,12 +12,11 @@
 #include "protocol/resp_request.h"
 #include "src/acl/acl.h"
 #include "src/clients/key_slots.h"
-#include "src/network/loop_drivers.h"
-#include "src/network/network_thread.h"
+#include "src/clients/long_commands.h"
 #include "src/os/event_loop.h"
 #include "src/peers/ring_node.h"
 #include "src/peers/written_frames.h"
-#include "src/server/server.h"
+#include "src/storage/disk_tier.h"
 #include "src/storage/spill.h"
 #include "src/storage/storage.h"
 
@@ -53,7 +52,7 @@ void for_each_request(std::string_view bytes, auto visit) {
 
 }  // namespace
 
-RemoteRuns::RemoteRuns(RingNode& node, NetworkThread& thread, EventLoop& loop, Lane& lane,
+RemoteRuns::RemoteRuns(RingNode& node, LaneHost& thread, EventLoop& loop, Lane& lane,
                        RingStore& store, LogDisk* log, ReplyWindows::Unsent unsent)
     : node_(node),
       thread_(thread),
@@ -66,7 +65,7 @@ RemoteRuns::RemoteRuns(RingNode& node, NetworkThread& thread, EventLoop& loop, L
 RemoteRuns::~RemoteRuns() = default;
 
 std::unique_ptr<Client> RemoteRuns::make_session() {
-  return std::make_unique<Client>(node_.server(), thread_, -1, "ring", "ring", false);
+  return std::make_unique<Client>(thread_, -1, "ring", "ring", false);
 }
 
 // Answers each command of the run with the error, but a transaction only once.
@@ -139,7 +138,7 @@ void RemoteRuns::start(Outbox::Run& run) {
     return park_for_link(std::move(current_));
   }
   if (has_too_many_replies()) return refuse(std::exchange(current_->run, {}), kTooManyReplies);
-  if (!parked_.empty() || is_full() || is_out_of_time() || LoopDrivers::are_crowded()) {
+  if (!parked_.empty() || is_full() || is_out_of_time() || LongCommands::are_crowded()) {
     note_needs(*current_);
     if (has_to_wait(*current_)) return park(std::move(current_));
   }
@@ -162,33 +161,33 @@ void RemoteRuns::retry(std::unique_ptr<Job> job) {
     return refuse(job->run, kTooManyReplies);
   }
   AwaitedValue& awaited = job->progress.awaited;
-  if (awaited.request != 0 && !node_.server().spill()->is_reading(awaited)) awaited = {};
+  if (awaited.request != 0 && !node_.context().disks.spill()->is_reading(awaited)) awaited = {};
   if (!is_late && (awaited.request != 0 || has_to_wait(*job))) return park(std::move(job));
   current_ = std::move(job);
   try_current(is_late);
 }
 
 void RemoteRuns::note_needs(Job& job) {
-  Server& server = node_.server();
+  const RingContext& context = node_.context();
   job.slots.clear();
   job.needs_memory = false;
   for_each_request(job.run.command, [&](Args args) {
-    const CommandSpec* spec = server.commands().find(args);
+    const CommandSpec* spec = context.executor.commands().find(args);
     if (spec == nullptr) return;
     job.needs_memory |= (spec->flags & (kDenyOom | kRunsScript)) != 0;
-    std::ranges::copy(key_slots(server.keyspace(), *spec, args), std::back_inserter(job.slots));
+    std::ranges::copy(key_slots(context.keyspace, *spec, args), std::back_inserter(job.slots));
   });
 }
 
 bool RemoteRuns::is_full() const {
-  const Spill* spill = node_.server().spill();
-  Storage* storage = node_.server().storage();
+  const Spill* spill = node_.context().disks.spill();
+  Storage* storage = node_.context().disks.storage();
   return (spill != nullptr && spill->is_over()) || (storage != nullptr && storage->log().is_full());
 }
 
 bool RemoteRuns::has_too_many_replies(size_t earlier_bytes) const {
   return std::cmp_greater(earlier_bytes + reply_bytes_,
-                          node_.server().config().ring.pending_bytes_max.load());
+                          node_.context().config.ring.pending_bytes_max.load());
 }
 
 bool RemoteRuns::is_out_of_time() const {
@@ -196,11 +195,11 @@ bool RemoteRuns::is_out_of_time() const {
 }
 
 bool RemoteRuns::lacks_thread(const Job& job) const {
-  if (away_count_ < kAwayMax && !LoopDrivers::are_crowded()) return false;
-  Server& server = node_.server();
+  if (away_count_ < kAwayMax && !LongCommands::are_crowded()) return false;
+  const RingContext& context = node_.context();
   bool needs_one = false;
   for_each_request(job.run.command, [&](Args args) {
-    needs_one |= may_take_long(server.executor(), args, /*in_multi=*/false);
+    needs_one |= may_take_long(context.executor, args, /*in_multi=*/false);
   });
   return needs_one;
 }
@@ -218,11 +217,11 @@ void RemoteRuns::park_for_link(std::unique_ptr<Job> job) {
 
 bool RemoteRuns::has_to_wait(const Job& job) const {
   if (is_out_of_time()) return true;
-  const Spill* spill = node_.server().spill();
+  const Spill* spill = node_.context().disks.spill();
   // What it has waited for may be what fills memory: see Spill::holds_back().
   const bool needs_room = job.needs_memory && job.progress.attempts.disk_asks == 0;
   if (needs_room && spill != nullptr && spill->is_over()) return true;
-  Storage* storage = node_.server().storage();
+  Storage* storage = node_.context().disks.storage();
   if (job.run.write && storage != nullptr && storage->log().is_full()) return true;
   const auto is_parked = [this](SlotIndex slot) { return parked_slots_.contains(slot); };
   return std::ranges::any_of(job.slots, is_parked) || lacks_thread(job);
@@ -240,8 +239,8 @@ void RemoteRuns::park(std::unique_ptr<Job> job) {
   thread_.await_disk();
   const AwaitedValue& awaited = parked.progress.awaited;
   const bool is_coming = awaited.request == 0 ? is_behind_ || is_full() || parked_.size() > 1 ||
-                                                    LoopDrivers::are_crowded()
-                                              : node_.server().spill()->is_reading(awaited);
+                                                    LongCommands::are_crowded()
+                                              : node_.context().disks.spill()->is_reading(awaited);
   if (!is_coming) thread_.disk_moved();
 }
 
@@ -367,7 +366,7 @@ void RemoteRuns::prepare(Client& session, const SessionFacts& facts, const Outbo
   session.is_forwarded = true;
   session.takes_only_local = run.write && run.is_quorum;
   session.script_reach = facts.scripts_reach_keys ? ScriptReach::kKeys : ScriptReach::kNone;
-  session.permissions = facts.user.empty() ? nullptr : node_.server().acl().of_scripts(facts.user);
+  session.permissions = facts.user.empty() ? nullptr : node_.context().acl.of_scripts(facts.user);
   session.reply.set_version(facts.protocol);
   session.wake = [this, id = run.run](const std::shared_ptr<Waiter>& waiter) {
     loop_.post([this, id, waiter] { served(id, waiter); });
@@ -376,7 +375,7 @@ void RemoteRuns::prepare(Client& session, const SessionFacts& facts, const Outbo
 
 void RemoteRuns::run_requests(Client& session, const SessionFacts& facts, const Job& job,
                               Attempt* attempt) {
-  Executor& executor = node_.server().executor();
+  Executor& executor = node_.context().executor;
   const Outbox::Run& run = job.run;
   // Read now, since the job may be away later.
   const size_t earlier_bytes = job.progress.replies.size();
@@ -449,7 +448,7 @@ void RemoteRuns::run_command(Client& session, Args args, int64_t now_ms, Attempt
   if (attempt->has_loop && !attempt->keeps_loop) [[likely]] {
     attempt->has_loop = thread_.run_for_lane(session, args, now_ms);
   } else {
-    node_.server().executor().run(session, args, session.reply, now_ms);
+    node_.context().executor.run(session, args, session.reply, now_ms);
   }
 }
 
@@ -472,7 +471,7 @@ bool RemoteRuns::is_unchanged(const WatchedVersion& watched) {
   if (node_.topology().is_single_replica()) {
     return node_.held_watches().holds(watched.db, watched.key, watched.version);
   }
-  const RequestKey key{watched.db, watched.key, node_.server().keyspace().hash(watched.key).token};
+  const RequestKey key{watched.db, watched.key, node_.context().keyspace.hash(watched.key).token};
   return store_.version(key, false).low == watched.version.low &&
          store_.latest(key) <= watched.version.high;
 }

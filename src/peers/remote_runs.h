@@ -42,6 +42,7 @@
 
 #include "ring/lane.h"
 #include "src/clients/client.h"
+#include "src/peers/lane_host.h"
 #include "src/peers/reply_windows.h"
 #include "src/peers/ring_store.h"
 #include "src/peers/session_facts.h"
@@ -50,12 +51,11 @@
 namespace dyno {
 
 class EventLoop;
-class NetworkThread;
 class RingNode;
 
 class RemoteRuns {
  public:
-  RemoteRuns(RingNode& node, NetworkThread& thread, EventLoop& loop, Lane& lane, RingStore& store,
+  RemoteRuns(RingNode& node, LaneHost& thread, EventLoop& loop, Lane& lane, RingStore& store,
              LogDisk* log, ReplyWindows::Unsent unsent);
   ~RemoteRuns();
 
@@ -157,7 +157,7 @@ class RemoteRuns {
   void served(uint64_t run, const std::shared_ptr<Waiter>& waiter);
 
   RingNode& node_;
-  NetworkThread& thread_;
+  LaneHost& thread_;
   EventLoop& loop_;
   Lane& lane_;
   RingStore& store_;

@@ -8,7 +8,6 @@
 #include "src/peers/lane_driver.h"
 #include "src/peers/remote_runs.h"
 #include "src/peers/ring_node.h"
-#include "src/server/server.h"
 
 namespace dyno {
 
@@ -33,7 +32,7 @@ void RemoteRuns::served(uint64_t run, const std::shared_ptr<Waiter>& waiter) {
     return;
   }
   if (found->second->waiter != waiter) return;
-  if (waiter->keys.size() > 1) node_.server().executor().leave_queues(waiter);
+  if (waiter->keys.size() > 1) node_.context().executor.leave_queues(waiter);
   std::string reply(waiter->reply.view());
   reply_bytes_ += reply.size();
   forget_blocked(run);
@@ -52,7 +51,7 @@ void RemoteRuns::time_out(int64_t now_ms) {
 void RemoteRuns::end_wait(uint64_t run) {
   const std::shared_ptr<Waiter> waiter = blocked_.at(run)->waiter;
   if (!waiter->claim()) return;
-  node_.server().executor().leave_queues(waiter);
+  node_.context().executor.leave_queues(waiter);
   Reply reply(&waiter->reply, waiter->protocol);
   reply.null_array();
   forget_blocked(run);

@@ -16,7 +16,6 @@
 #include "engine/script/script_run.h"
 #include "engine/types/element_cursor.h"
 #include "protocol/check.h"
-#include "src/server/server.h"
 #include "src/storage/storage.h"
 
 namespace dyno {
@@ -74,20 +73,20 @@ bool serves_alone(const Topology& topology, NodeIndex self, const View& view) {
 
 }  // namespace
 
-RingNode::RingNode(Server& server, RingMembership membership, int lanes)
-    : server_(server),
+RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
+    : context_(std::move(context)),
       membership_(std::move(membership)),
-      identity_(make_identity(server.config(), membership_, lanes)),
-      encryption_(server.certificates(), server.config(), topology().node(self())),
-      conflict_log_(server.log(), server.config().ring.log_conflicts),
-      clock_guard_(membership_.self, server.log()),
+      identity_(make_identity(context_.config, membership_, lanes)),
+      encryption_(context_.certificates, context_.config, topology().node(self())),
+      conflict_log_(context_.log, context_.config.ring.log_conflicts),
+      clock_guard_(membership_.self, context_.log),
       leases_(topology(), self(), monotonic_us()),
       write_board_(topology(), self(), identity_.lanes),
-      replica_(server.executor(), topology().node(self()).rack_number, identity_.incarnation,
+      replica_(context_.executor, topology().node(self()).rack_number, identity_.incarnation,
                digest_secret(identity_)),
       origin_(replica_),
       sink_(topology()),
-      held_watches_(server.executor(), identity_.claim.draw) {
+      held_watches_(context_.executor, identity_.claim.draw) {
   replica_.clock().advance_to(first_stamp_of(unix_time_ms()));
   replica_.set_ranges(topology().flushed_ranges(self()));
   replica_.set_near_racks(topology().dcs()[topology().node(self()).dc_index].racks);
@@ -99,25 +98,25 @@ RingNode::RingNode(Server& server, RingMembership membership, int lanes)
   });
   // With one rack nothing is replicated, so writes are stamped and recorded only if they go to
   // disk.
-  bool is_durable = server.config().storage.mode.load() == StorageMode::kDurable;
-  if (!topology().is_single_replica() || is_durable) server.executor().set_recorder(&origin_);
+  bool is_durable = context_.config.storage.mode.load() == StorageMode::kDurable;
+  if (!topology().is_single_replica() || is_durable) context_.executor.set_recorder(&origin_);
   store_ = std::make_unique<RingStore>(replica_, topology(), self(), unix_time_ms);
   StewardOptions steward;
   steward.lanes = identity_.lanes;
   steward.claim = identity_.claim;
-  steward.may_leave_dc = may_leave_dc(server.config().ring);
-  steward.levels = &server.config().ring.levels;
+  steward.may_leave_dc = may_leave_dc(context_.config.ring);
+  steward.levels = &context_.config.ring.levels;
   steward.levels->read.set_configured();
   steward.levels->write.set_configured();
   logged_levels_ = levels();
-  steward.anti_entropy.wan_bytes_per_second = server.config().ring.wan_rate.load();
-  const int64_t window_s = server.config().ring.hint_window_s.load();
+  steward.anti_entropy.wan_bytes_per_second = context_.config.ring.wan_rate.load();
+  const int64_t window_s = context_.config.ring.hint_window_s.load();
   if (window_s != 0) steward.absence.window_us = window_s * 1000 * kMicrosPerMs;
   steward_ = std::make_unique<Steward>(topology(), self(), identity_.incarnation, steward, *store_,
                                        leases_);
   view_ = steward_->view();
   draw_cluster_map(*view_);
-  const Keyspace& keyspace = server.keyspace();
+  const Keyspace& keyspace = context_.keyspace;
   probes_.resize(topology().nodes().size());
   for (NodeIndex node = 0; node < probes_.size(); ++node) {
     for (uint64_t i = 0; probes_[node].empty() && !topology().is_retired(node); ++i) {
@@ -130,11 +129,11 @@ RingNode::RingNode(Server& server, RingMembership membership, int lanes)
 RingNode::~RingNode() = default;
 
 LaneOptions RingNode::lane_options(HintDisk& disk, LogDisk* log) const {
-  const Config::Ring& ring = server_.config().ring;
+  const Config::Ring& ring = context_.config.ring;
   LaneOptions options;
   options.stream.log_bytes_max = static_cast<size_t>(ring.hint_bytes_max.load());
   options.stream.shelf.disk_bytes_max = static_cast<size_t>(ring.hint_disk_bytes_max.load());
-  if (server_.config().storage.mode.load() != StorageMode::kOff) options.hint_disk = &disk;
+  if (context_.config.storage.mode.load() != StorageMode::kOff) options.hint_disk = &disk;
   options.log_disk = log;
   options.coordinator.hash = identity_.hash;
   options.coordinator.request_bytes_max = static_cast<size_t>(ring.pending_bytes_max.load());
@@ -146,13 +145,17 @@ LaneOptions RingNode::lane_options(HintDisk& disk, LogDisk* log) const {
   return options;
 }
 
-void RingNode::begin(Stamp known, Stamp horizon, const Lineage& lineage) {
-  steward_->begin(known, horizon, lineage);
+void RingNode::begin_with(const Storage::Kept& kept) {
+  if (kept.lacks_writes) steward_->await_all_donors();
+  if (!kept.has_data) return;
+  if (kept.has_holes) steward_->note_holes();
+  steward_->note_early_flush(kept.early_flush);
+  steward_->begin(kept.known.complete, kept.known.horizon, kept.known.lineage);
   // Peers may already wait for a welcome, which must tell them to keep their hints.
   deliver(ViewChanged{steward_->view()});
 }
 
-std::unique_ptr<LaneDriver> RingNode::make_lane(NetworkThread& thread, EventLoop& loop) {
+std::unique_ptr<LaneDriver> RingNode::make_lane(LaneHost& thread, EventLoop& loop) {
   auto number = static_cast<uint16_t>(lanes_.size());
   auto lane = std::make_unique<LaneDriver>(*this, thread, loop, number,
                                            number == 0 ? steward_.get() : nullptr);
@@ -183,50 +186,49 @@ void RingNode::note_changes(const SharedView& changed) {
     const PeerAddress& address = (*now.addresses)[node].dialed.front();
     const PeerAddress& old_address = (*before->addresses)[node].dialed.front();
     if (address != old_address) {
-      server_.log().write(
+      context_.log.write(
           LogLevel::kNotice, "a node has another address",
           {{"node", name_of(topology().node(node), address)}, {"before", old_address.text()}});
     }
     if (now.nodes[node].cannot_reach && !before->nodes[node].cannot_reach) {
-      server_.log().write(
-          LogLevel::kWarning,
-          "a node does not reach this one: look at peer.listen, and what is between",
-          {{"node", name_of(topology().node(node), address)},
-           {"listen", server_.config().peer.listen.get()}});
+      context_.log.write(LogLevel::kWarning,
+                         "a node does not reach this one: look at peer.listen, and what is between",
+                         {{"node", name_of(topology().node(node), address)},
+                          {"listen", context_.config.peer.listen.get()}});
     }
     if (now.nodes[node].is_given_up && !before->nodes[node].is_given_up) {
-      server_.log().write(LogLevel::kWarning,
-                          "a node is given up: it will copy all data if it comes back",
-                          {{"node", name_of(topology().node(node), address)}});
+      context_.log.write(LogLevel::kWarning,
+                         "a node is given up: it will copy all data if it comes back",
+                         {{"node", name_of(topology().node(node), address)}});
     }
     NodeState old_state = before->nodes[node].state;
     NodeState state = now.nodes[node].state;
     if (state == old_state) continue;
     redraws = true;
     if (node == self() && old_state == NodeState::kLeaving) refused_.store(false);
-    server_.log().write(LogLevel::kNotice, "a node has changed its state",
-                        {{"node", name_of(topology().node(node), address)},
-                         {"from", std::string(node_state_name(old_state))},
-                         {"to", std::string(node_state_name(state))}});
+    context_.log.write(LogLevel::kNotice, "a node has changed its state",
+                       {{"node", name_of(topology().node(node), address)},
+                        {"from", std::string(node_state_name(old_state))},
+                        {"to", std::string(node_state_name(state))}});
   }
   if (before->nodes[self()].state == NodeState::kLoading && serves_alone(topology(), self(), now)) {
-    server_.log().write(LogLevel::kWarning,
-                        "no other replica answers: this node serves what it has until one does");
+    context_.log.write(LogLevel::kWarning,
+                       "no other replica answers: this node serves what it has until one does");
   }
   if (now.is_superseded && !before->is_superseded) {
-    server_.log().write(LogLevel::kWarning,
-                        "another process has the place of this node; this one serves no more: end "
-                        "it");
+    context_.log.write(LogLevel::kWarning,
+                       "another process has the place of this node; this one serves no more: end "
+                       "it");
   }
   if (now.has_wrong_list && !before->has_wrong_list) {
-    server_.fail(
+    context_.fail(
         "the nodes that have the data list other racks or tokens. Correct ring.seeds, ring.dc, "
         "ring.rack or ring.tokens, and restart no other node with this list: data would be lost. "
         "A ring grows only by whole data centers",
         kExitBadConfig);
   }
   if (now.would_flush_others && !before->would_flush_others) {
-    server_.fail(Storage::kWouldFlush);
+    context_.fail(Storage::kWouldFlush, 1);
   }
   if (redraws) draw_cluster_map(now);
   // The steward's own view may be newer: several notes may arrive at once, and each must be
@@ -236,14 +238,14 @@ void RingNode::note_changes(const SharedView& changed) {
 }
 
 void RingNode::draw_cluster_map(const View& view) {
-  if (!server_.config().ring.redis_cluster) return;
+  if (!context_.config.ring.redis_cluster) return;
   auto map = std::make_shared<ClusterMap>(ClusterMap::of_ring(topology(), identity_, view));
   const Keyspace::SlotBits hidden = map->hidden();
   const std::shared_ptr<const ClusterMap> former = cluster_map();
   if (former != nullptr) {
     map->since_us = former->hidden() == hidden ? former->since_us : monotonic_us();
   }
-  server_.keyspace().hide(hidden);
+  context_.keyspace.hide(hidden);
   std::lock_guard lock(mutex_);
   cluster_map_ = std::move(map);
 }
@@ -255,7 +257,7 @@ std::shared_ptr<const ClusterMap> RingNode::cluster_map() const {
 
 void RingNode::note_superseded(const Superseded& note) {
   if (refused_.exchange(true)) return;
-  server_.log().write(
+  context_.log.write(
       LogLevel::kWarning,
       note.for_good ? "a younger process has taken the place of this node"
                     : "another process has the place of this node, and serves; unless that one "
@@ -344,21 +346,21 @@ void RingNode::hand_over_writes() {
     sum = figures();
   }
   if (const NodeIndex node = replica_being_filled(); node != kNoNode) {
-    server_.log().write(LogLevel::kWarning, "a node is still copying data, and may need this one's",
-                        {{"node", name_of(topology().node(node), addresses()[node])}});
+    context_.log.write(LogLevel::kWarning, "a node is still copying data, and may need this one's",
+                       {{"node", name_of(topology().node(node), addresses()[node])}});
   }
   for (NodeIndex node = 0; node < sum.peers.size(); ++node) {
     const LaneFigures::Peer& peer = sum.peers[node];
     if (peer.unacked_frames == 0 && peer.dirty_slots == 0) continue;
-    server_.log().write(LogLevel::kWarning, "a node has not acknowledged all writes of this one",
-                        {{"node", name_of(topology().node(node), addresses()[node])},
-                         {"writes", std::to_string(peer.unacked_frames)},
-                         {"slots", std::to_string(peer.dirty_slots)}});
+    context_.log.write(LogLevel::kWarning, "a node has not acknowledged all writes of this one",
+                       {{"node", name_of(topology().node(node), addresses()[node])},
+                        {"writes", std::to_string(peer.unacked_frames)},
+                        {"slots", std::to_string(peer.dirty_slots)}});
   }
 }
 
 std::pair<Level, Level> RingNode::levels() const {
-  const SharedLevels& levels = server_.config().ring.levels;
+  const SharedLevels& levels = context_.config.ring.levels;
   return {levels.read.get(), levels.write.get()};
 }
 
@@ -371,18 +373,18 @@ void RingNode::publish_steward() {
   constexpr int64_t kReadyAfterUs = 5 * FailureDetector::kHeartbeatUs;
   held_watches_.look(monotonic_us() / kMicrosPerMs);
   if (const auto now = levels(); std::exchange(logged_levels_, now) != now) {
-    server_.log().write(LogLevel::kNotice, "the ring has other consistency levels",
-                        {{"read", std::string(level_name(now.first))},
-                         {"write", std::string(level_name(now.second))}});
+    context_.log.write(LogLevel::kNotice, "the ring has other consistency levels",
+                       {{"read", std::string(level_name(now.first))},
+                        {"write", std::string(level_name(now.second))}});
   }
   clock_guard_.look(*steward_->view());
   const View::NodeView own = steward_->view()->nodes[self()];
   may_write_.store(own.may_write());
   ready_us_ = own.may_read() ? std::min(ready_us_.load(), monotonic_us() + kReadyAfterUs) : kNever;
   if (uint64_t drops = steward_->drops(); drops_.exchange(drops) != drops) {
-    server_.log().write(LogLevel::kWarning,
-                        "the data of this node was older than what the others have forgotten: "
-                        "it is filled anew");
+    context_.log.write(LogLevel::kWarning,
+                       "the data of this node was older than what the others have forgotten: "
+                       "it is filled anew");
   }
   marks_ahead_.store(steward_->frontier().marks_ahead());
   std::string text = steward_->describe();

@@ -30,35 +30,33 @@
 #include "src/peers/held_watches.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/link_encryption.h"
+#include "src/peers/ring_context.h"
 #include "src/peers/written_frames.h"
+#include "src/storage/ring_listener.h"
+#include "src/storage/storage.h"
 
 namespace dyno {
 
-class Server;
-
-class RingNode {
+class RingNode final : public RingListener {
  public:
   // REQUIRES: a membership of more than this node. `lanes` is the number of network threads.
-  RingNode(Server& server, RingMembership membership, int lanes);
+  RingNode(RingContext context, RingMembership membership, int lanes);
   ~RingNode();
 
   // Called for each network thread before it starts, in the order of their numbers.
-  std::unique_ptr<LaneDriver> make_lane(NetworkThread& thread, EventLoop& loop);
+  std::unique_ptr<LaneDriver> make_lane(LaneHost& thread, EventLoop& loop);
 
-  // The node starts with data: see Steward::begin(). Call before the threads start.
-  void begin(Stamp known, Stamp horizon, const Lineage& lineage);
-  // Likewise: see Bootstrap::await_all().
-  void await_all_donors() { steward_->await_all_donors(); }
-  void note_holes() { steward_->note_holes(); }
-  void note_early_flush(Stamp stamp) { steward_->note_early_flush(stamp); }
+  // Tells the steward what the data on disk is known to contain. Call before the threads start.
+  void begin_with(const Storage::Kept& kept);
 
-  [[nodiscard]] Server& server() { return server_; }
-  [[nodiscard]] const Topology& topology() const { return membership_.topology; }
-  [[nodiscard]] NodeIndex self() const { return membership_.self; }
+  [[nodiscard]] const RingContext& context() const { return context_; }
+  [[nodiscard]] const Topology& topology() const override { return membership_.topology; }
+  [[nodiscard]] NodeIndex self() const override { return membership_.self; }
   [[nodiscard]] const Identity& identity() const { return identity_; }
+  [[nodiscard]] uint32_t incarnation() const override { return identity_.incarnation; }
   [[nodiscard]] LaneOptions lane_options(HintDisk& disk, LogDisk* log) const;
   [[nodiscard]] const LinkEncryption& encryption() const { return encryption_; }
-  [[nodiscard]] Replica& replica() { return replica_; }
+  [[nodiscard]] Replica& replica() override { return replica_; }
   [[nodiscard]] Leases& leases() { return leases_; }
   [[nodiscard]] WriteBoard& write_board() { return write_board_; }
   [[nodiscard]] Backlog& backlog() { return backlog_; }
@@ -68,10 +66,12 @@ class RingNode {
   // The name of a key whose token the node owns.
   [[nodiscard]] const std::string& probe_of(NodeIndex node) const { return probes_[node]; }
 
-  // Any thread. Whether this node originates writes, or did so a moment ago.
-  [[nodiscard]] bool may_write() const { return may_write_.load(std::memory_order_relaxed); }
+  // Any thread.
+  [[nodiscard]] bool may_write() const override {
+    return may_write_.load(std::memory_order_relaxed);
+  }
   void deliver(const Note& note);
-  [[nodiscard]] SharedView view() const;
+  [[nodiscard]] SharedView view() const override;
   // Takes a socket that another node has connected.
   void accept(int fd, std::string address) { lanes_.front()->greet(fd, std::move(address)); }
   [[nodiscard]] Resolver& resolver() { return resolver_; }
@@ -81,9 +81,7 @@ class RingNode {
   // Any thread. The node has served for so long that the others count on it: the next may leave.
   [[nodiscard]] bool is_ready() const;
   [[nodiscard]] bool is_draining() const { return is_draining_.load(); }
-  // Any thread: see Steward::refuse_writes(). Writes are refused while any reason holds.
-  enum class Refusal : uint8_t { kDisk, kMemory, kStall };
-  void refuse_writes(Refusal reason, bool refuses);
+  void refuse_writes(Refusal reason, bool refuses) override;
   // An operator declares that a node that is away will not come back: Absence::forget().
   void forget(NodeIndex node);
   // Before the process ends: starts nothing more here, tells the other nodes, and gives them a
@@ -125,7 +123,7 @@ class RingNode {
   // Of reads, and of writes.
   [[nodiscard]] std::pair<Level, Level> levels() const;
 
-  Server& server_;
+  const RingContext context_;
   RingMembership membership_;
   Identity identity_;
   LinkEncryption encryption_;

@@ -13,7 +13,6 @@
 #include "src/peers/request_text.h"
 #include "src/peers/ring_node.h"
 #include "src/routing/copied_keys.h"
-#include "src/server/server.h"
 
 namespace dyno {
 namespace {
@@ -66,11 +65,11 @@ bool may_split(const CommandSpec& spec) {
 
 }  // namespace
 
-RingGate::RingGate(RingNode& node, NetworkThread& thread, Lane& lane)
+RingGate::RingGate(RingNode& node, ClientHome& thread, Lane& lane)
     : node_(node), thread_(thread), lane_(lane) {
   const Topology& topology = node.topology();
   rack_ = topology.rack(topology.node(node.self()).rack_number).nodes;
-  const CommandTable& commands = node.server().commands();
+  const CommandTable& commands = node.context().executor.commands();
   specials_.resize(commands.all().size());
   static constexpr std::pair<std::string_view, Special> kSpecials[] = {
       {"EXEC", Special::kExec},
@@ -107,7 +106,7 @@ RingGate::RingGate(RingNode& node, NetworkThread& thread, Lane& lane)
 RingGate::~RingGate() = default;
 
 RingGate::Special RingGate::special_of(const CommandSpec& spec) const {
-  return specials_[node_.server().commands().index_of(spec)];
+  return specials_[node_.context().executor.commands().index_of(spec)];
 }
 
 RingGate::Take RingGate::park(Client& client, size_t until) {
@@ -117,7 +116,7 @@ RingGate::Take RingGate::park(Client& client, size_t until) {
 }
 
 Level RingGate::level_of(const Client& client, bool write) const {
-  const SharedLevels& levels = node_.server().config().ring.levels;
+  const SharedLevels& levels = node_.context().config.ring.levels;
   const auto& own = write ? client.write_level : client.read_level;
   return own.value_or((write ? levels.write : levels.read).get());
 }
@@ -139,7 +138,7 @@ RingGate::Take RingGate::refuse(Client& client, std::string_view error) {
 std::string RingGate::redirection(const Client& client, Args args,
                                   std::span<const int> indexes) const {
   if (indexes.empty()) return {};
-  const Keyspace& keyspace = node_.server().keyspace();
+  const Keyspace& keyspace = node_.context().keyspace;
   auto slot_at = [&](int index) { return keyspace.hash(args[static_cast<size_t>(index)]).slot(); };
   const SlotIndex slot = slot_at(indexes.front());
   if (!keyspace.is_hidden(slot)) return {};
@@ -158,7 +157,7 @@ RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
                               const KeyHash* hash) {
   if (is_closed_) [[unlikely]]
     return park(client, 0);
-  const CommandSpec* spec = node_.server().commands().find(args);
+  const CommandSpec* spec = node_.context().executor.commands().find(args);
   if (spec == nullptr || !client.authenticated) return Take::kHere;
   // An EXEC that is refused ends the transaction, too.
   const auto refuse_here = [&] {
@@ -173,7 +172,7 @@ RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
                    permission_error(client, *spec, args, Permissions::When::kComes);
                !refusal.empty()) {
       // The executor would check again, and run here what the user may do by then.
-      node_.server().executor().observer()->on_rejected(*spec);
+      node_.context().executor.observer()->on_rejected(*spec);
       client.catch_up.reset();
       return refuse(client, refusal);
     }
@@ -191,7 +190,7 @@ RingGate::Take RingGate::take(Client& client, Args args, std::string_view bytes,
   static thread_local std::vector<int> indexes;
   indexes.clear();
   if (!CommandTable::key_indexes(*spec, args, &indexes)) return Take::kHere;
-  if (node_.server().config().ring.redirect && !client.in_multi) [[unlikely]] {
+  if (node_.context().config.ring.redirect && !client.in_multi) [[unlikely]] {
     const std::string moved = redirection(client, args, indexes);
     if (!moved.empty()) return refuse(client, moved);
   }
@@ -243,7 +242,7 @@ RingGate::Take RingGate::take_keyed(Client& client, const CommandSpec& spec, Arg
                                     const KeyHash* hash) {
   static thread_local std::vector<Token> tokens;
   tokens.clear();
-  const Keyspace& keyspace = node_.server().keyspace();
+  const Keyspace& keyspace = node_.context().keyspace;
   for (int index : indexes) {
     bool is_known = hash != nullptr && index == 1;
     tokens.push_back(is_known ? hash->token
@@ -415,7 +414,7 @@ bool RingGate::serves_reads() const {
 }
 
 bool RingGate::is_full() const {
-  return pending_bytes() > node_.server().config().ring.pending_bytes_max.load();
+  return pending_bytes() > node_.context().config.ring.pending_bytes_max.load();
 }
 
 // Two comparisons may end in any order, and safe reads must not go back in time.
@@ -459,8 +458,8 @@ void RingGate::send(uint64_t id, Asked asked) {
   request.only_node = asked.facts.only_node;
   request.deadline_us = kNever;
   if (asked.has_deadline) {
-    request.deadline_us = now.mono_us + asked.waits_us +
-                          node_.server().config().ring.timeout_ms.load() * kMicrosPerMs;
+    request.deadline_us =
+        now.mono_us + asked.waits_us + node_.context().config.ring.timeout_ms.load() * kMicrosPerMs;
   }
   request.keys = std::move(asked.keys);
   request.context = encode(asked.facts);

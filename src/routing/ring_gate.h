@@ -38,6 +38,7 @@
 #include "ring/lane.h"
 #include "src/clients/client.h"
 #include "src/os/side_thread.h"
+#include "src/peers/lane_host.h"
 #include "src/peers/request_times.h"
 #include "src/peers/session_facts.h"
 #include "src/routing/alarms.h"
@@ -45,11 +46,11 @@
 namespace dyno {
 
 class CopiedKeys;
-class NetworkThread;
+class ClientHome;
 class RingNode;
 struct Script;
 
-class RingGate {
+class RingGate final : public LaneGate {
  public:
   enum class Take : uint8_t {
     kHere,    // Run it here, now.
@@ -57,15 +58,15 @@ class RingGate {
     kParked,  // Not now: the client is parked until its pending replies have arrived.
   };
 
-  RingGate(RingNode& node, NetworkThread& thread, Lane& lane);
+  RingGate(RingNode& node, ClientHome& thread, Lane& lane);
   ~RingGate();
 
   // `bytes` is the request as it was sent; `hash` is the hash of args[1], or null.
   [[nodiscard]] Take take(Client& client, Args args, std::string_view bytes, const KeyHash* hash);
   // Starts the requests that this turn has grouped.
-  void begin_groups();
+  void begin_groups() override;
   // Handles the lane's answer to a request that was started here.
-  void answer(Outbox::Answer& answer, int64_t now_us);
+  void answer(Outbox::Answer& answer, int64_t now_us) override;
   // Whether the blocking command that a client waits in would still run here: the node's state or
   // the ring's level may have changed since it began.
   [[nodiscard]] bool may_wait_here(const Client& client) const;
@@ -74,14 +75,14 @@ class RingGate {
   // The client has gone or is unblocked: nothing must be taken from a queue for it any more.
   void end_waiting(const Client& client);
   // The process is about to end: no further request is taken, and blocking commands stop waiting.
-  void close();
-  [[nodiscard]] bool is_closed() const { return is_closed_; }
+  void close() override;
+  [[nodiscard]] bool is_closed() const override { return is_closed_; }
   // Hands complete replies to their clients.
-  void flush_answered();
+  void flush_answered() override;
   // Continues with waiting clients whose next look or deadline has come.
-  void look_at_waits();
+  void look_at_waits() override;
   // When look_at_waits() must be called next.
-  [[nodiscard]] int64_t next_look_us() const { return alarms_.next_us(); }
+  [[nodiscard]] int64_t next_look_us() const override { return alarms_.next_us(); }
 
   using Place = std::shared_ptr<PendingReply>;
   // Whether the client's reads, or its writes, wait for other racks.
@@ -92,8 +93,8 @@ class RingGate {
   [[nodiscard]] bool is_for_lane(const Client& client, bool write, Token token) const;
   [[nodiscard]] bool serves_reads() const;
   // The bytes of unanswered requests, and of replies that wait for earlier ones.
-  [[nodiscard]] int64_t pending_bytes() const;
-  [[nodiscard]] const RequestTimes& request_times() const { return request_times_; }
+  [[nodiscard]] int64_t pending_bytes() const override;
+  [[nodiscard]] const RequestTimes& request_times() const override { return request_times_; }
 
  private:
   static constexpr std::string_view kTooManyKeys =
@@ -341,7 +342,7 @@ class RingGate {
   [[nodiscard]] Then selecting(uint64_t client, Place place, int db);
   [[nodiscard]] bool is_wide(const QueuedCommand& queued) const;
   // False if the texts of its scripts make it too large.
-  [[nodiscard]] static bool append_transaction(const Client& client, std::string* out);
+  [[nodiscard]] bool append_transaction(const Client& client, std::string* out) const;
   [[nodiscard]] std::string why_only_here(const Client& client, const Asked& asked) const;
   [[nodiscard]] Take take_watch(Client& client, Args args);
   [[nodiscard]] std::string exec_keys(const Client& client, Asked* asked, int* db) const;
@@ -405,7 +406,7 @@ class RingGate {
   [[nodiscard]] const std::vector<RackNumber>& near_racks() const;
 
   RingNode& node_;
-  NetworkThread& thread_;
+  ClientHome& thread_;
   Lane& lane_;
   std::vector<Special> specials_;       // By the index of the command's row.
   std::vector<NodeIndex> rack_;         // The nodes of this rack.

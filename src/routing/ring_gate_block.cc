@@ -23,7 +23,6 @@
 #include "src/peers/request_text.h"
 #include "src/peers/ring_node.h"
 #include "src/routing/ring_gate.h"
-#include "src/server/server.h"
 
 namespace dyno {
 namespace {
@@ -135,7 +134,7 @@ void RingGate::wait_again(const Blocked& blocked) {
 bool RingGate::sits_out(const Blocked& blocked, std::string_view reply) {
   if (!reply.starts_with("-NOREPLICAS ") && !reply.starts_with("-CLUSTERDOWN ")) return false;
   const int64_t now_us = monotonic_us();
-  const int64_t patience_us = node_.server().config().ring.timeout_ms.load() * kMicrosPerMs;
+  const int64_t patience_us = node_.context().config.ring.timeout_ms.load() * kMicrosPerMs;
   const int64_t again_us = now_us + kRefusedPauseUs;
   blocked->refused_us = std::min(blocked->refused_us, now_us);
   if (again_us >= std::min(blocked->end_us, blocked->refused_us + patience_us)) return false;
@@ -151,7 +150,7 @@ bool RingGate::may_wait_here(const Client& client) const {
   const Waiter& waiter = *client.waiter;
   // WAITAOF waits for no key, and RING AWAIT takes nothing.
   if (waiter.keys.empty() || (waiter.spec->flags & kWrite) == 0) return true;
-  const Token token = node_.server().keyspace().hash(waiter.keys.front()).token;
+  const Token token = node_.context().keyspace.hash(waiter.keys.front()).token;
   return lane_.plan({&token, 1}, true, false, level_of(client, true)).kind == Plan::Kind::kLocal;
 }
 

@@ -21,7 +21,6 @@
 #include "src/peers/request_text.h"
 #include "src/peers/ring_node.h"
 #include "src/routing/ring_gate.h"
-#include "src/server/server.h"
 
 namespace dyno {
 namespace {
@@ -53,10 +52,9 @@ bool is_allowed(const Client& client, const QueuedCommand& queued) {
 }
 
 // The database that a SELECT names, if this node has it.
-std::optional<int> selected_db(const Client& client, const QueuedCommand& select) {
-  Server& server = client.server;
+std::optional<int> selected_db(const RingContext& context, const QueuedCommand& select) {
   const int64_t count =
-      server.keyspace().is_redis_cluster() ? 1 : int64_t{server.limits().databases};
+      context.keyspace.is_redis_cluster() ? 1 : int64_t{context.executor.limits().databases};
   const auto db = parse_int64(select.args[1]);
   return db && *db >= 0 && *db < count ? std::optional(static_cast<int>(*db)) : std::nullopt;
 }
@@ -97,14 +95,14 @@ bool RingGate::is_wide(const QueuedCommand& queued) const {
          queued.spec->group != CommandGroup::kPubSub;
 }
 
-bool RingGate::append_transaction(const Client& client, std::string* out) {
+bool RingGate::append_transaction(const Client& client, std::string* out) const {
   SentScripts sent;
   std::vector<int> indexes;
   append_request(out, {"MULTI"});
   for (const QueuedCommand& queued : client.queue) {
     // This node decides how many databases its clients have: see select().
     const auto index = queued.spec->name == "SELECT" ? parse_int64(queued.args[1]) : std::nullopt;
-    if (index && std::in_range<int32_t>(*index) && !selected_db(client, queued)) {
+    if (index && std::in_range<int32_t>(*index) && !selected_db(node_.context(), queued)) {
       append_request(out, {"SELECT", "-1"});
       continue;
     }
@@ -122,7 +120,7 @@ bool RingGate::append_transaction(const Client& client, std::string* out) {
 // Collects the keys that a transaction touches, and the database that it leaves selected. Returns
 // why it cannot run on a ring; empty if it can.
 std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) const {
-  const Keyspace& keyspace = node_.server().keyspace();
+  const Keyspace& keyspace = node_.context().keyspace;
   *db = client.db;
   std::vector<int> indexes;
   std::vector<Token> tokens;
@@ -142,7 +140,7 @@ std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) con
     }
     asked->write = asked->write || !only_reads(*queued.spec);
     if (queued.spec->name == "SELECT" && is_allowed(client, queued)) {
-      *db = selected_db(client, queued).value_or(*db);
+      *db = selected_db(node_.context(), queued).value_or(*db);
     }
     if (lacks_value(*queued.spec, queued.args)) continue;
     indexes.clear();
@@ -175,7 +173,7 @@ std::string RingGate::exec_keys(const Client& client, Asked* asked, int* db) con
 // Why no other node can run the transaction; empty if one can.
 std::string RingGate::why_only_here(const Client& client, const Asked& asked) const {
   // To clients of Redis Cluster, each node shows the keys of other slots.
-  const bool keys_differ = has_divided_rack() || node_.server().keyspace().is_redis_cluster();
+  const bool keys_differ = has_divided_rack() || node_.context().keyspace.is_redis_cluster();
   for (const QueuedCommand& queued : client.queue) {
     const std::string_view name = queued.spec->name;
     if (is_of_node(queued)) {
@@ -215,7 +213,7 @@ RingGate::Take RingGate::take_exec(Client& client) {
     if (client.in_multi) client.forget_remote_watches();
     return Take::kHere;
   }
-  Executor& executor = node_.server().executor();
+  Executor& executor = node_.context().executor;
   auto leave = [&] {
     executor.end_multi(client);
     client.forget_remote_watches();
@@ -307,7 +305,7 @@ bool RingGate::is_watched_without_reads(const Client& client, Token token) const
   const NodeIndex owner = topology.owner(topology.node(node_.self()).rack_number, token);
   if (may_ask(owner, /*write=*/false) || !may_ask(owner, /*write=*/true)) return false;
   const auto has_token = [&](std::string_view name) {
-    return node_.server().keyspace().hash(name).token == token;
+    return node_.context().keyspace.hash(name).token == token;
   };
   return std::ranges::any_of(client.watched, has_token, &WatchedKey::key) ||
          std::ranges::any_of(client.remote_watches,
@@ -317,7 +315,7 @@ bool RingGate::is_watched_without_reads(const Client& client, Token token) const
 RingGate::Take RingGate::take_watch(Client& client, Args args) {
   std::vector<Token> tokens;
   for (std::string_view name : args.subspan(1)) {
-    tokens.push_back(node_.server().keyspace().hash(name).token);
+    tokens.push_back(node_.context().keyspace.hash(name).token);
     forget_failed_watch(client, name);
   }
   Level level = level_of(client, true);

@@ -18,7 +18,6 @@
 #include "src/peers/ring_node.h"
 #include "src/routing/copied_keys.h"
 #include "src/routing/ring_gate.h"
-#include "src/server/server.h"
 
 namespace dyno {
 namespace {
@@ -100,7 +99,7 @@ RingGate::Take RingGate::gather(Client& client, const CommandSpec& spec, Args ar
   std::vector<Token> tokens;
   auto key_at = [&](int index) -> RequestKey {
     std::string name(args[static_cast<size_t>(index)]);
-    const Token token = node_.server().keyspace().hash(name).token;
+    const Token token = node_.context().keyspace.hash(name).token;
     return {static_cast<uint8_t>(client.db), std::move(name), token};
   };
   const Destination destination = find_gathered(spec)->destination;
@@ -166,7 +165,7 @@ void RingGate::add_gathered(const std::shared_ptr<Gathering>& work, size_t index
   work->bytes += bytes;
   work->total += bytes;
   if (is_full()) {
-    const int64_t most = node_.server().config().ring.pending_bytes_max.load();
+    const int64_t most = node_.context().config.ring.pending_bytes_max.load();
     answer = std::string(work->bytes > most ? kTooLarge : Coordinator::kFullReply);
   }
   work->answers[index] = std::move(answer);
@@ -179,9 +178,10 @@ void RingGate::add_gathered(const std::shared_ptr<Gathering>& work, size_t index
 }
 
 void RingGate::run_gathered(Gathering& work) {
-  Server& server = node_.server();
+  const RingContext& context = node_.context();
   if (!copies_) {
-    copies_ = std::make_unique<CopiedKeys>(server.commands(), server.keyspace().hash_rule());
+    copies_ =
+        std::make_unique<CopiedKeys>(context.executor.commands(), context.keyspace.hash_rule());
   }
   std::string& reply = work.reply;
   for (size_t i = 0; i < work.answers.size() && reply.empty(); ++i) {
@@ -197,7 +197,7 @@ void RingGate::run_gathered(Gathering& work) {
   }
   if (reply.empty()) {
     const std::vector<std::string_view> args(work.args.begin(), work.args.end());
-    reply = copies_->run(args, work.protocol, server.limits().bulk_bytes_max);
+    reply = copies_->run(args, work.protocol, context.executor.limits().bulk_bytes_max);
   }
   if (work.store.write) {
     const std::string& name = work.store.keys.front().name;

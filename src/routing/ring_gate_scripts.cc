@@ -15,7 +15,6 @@
 #include "src/peers/request_text.h"
 #include "src/peers/ring_node.h"
 #include "src/routing/ring_gate.h"
-#include "src/server/server.h"
 
 namespace dyno {
 namespace {
@@ -42,7 +41,7 @@ ScriptReach RingGate::script_reach(const Client& client, bool write) const {
 
 std::optional<RequestKey> RingGate::key_for_scripts(const Client& client, bool write) const {
   if (!scripts_reach_keys(client)) return std::nullopt;
-  const Token token = node_.server().keyspace().hash("").token;
+  const Token token = node_.context().keyspace.hash("").token;
   const Plan plan = lane_.plan({&token, 1}, write, false, level_of(client, write));
   if (plan.kind == Plan::Kind::kLocal) return std::nullopt;
   return RequestKey{static_cast<uint8_t>(client.db), "", token};
@@ -63,7 +62,7 @@ RingGate::Take RingGate::take_sort(Client& client, const CommandSpec& spec, Args
     return Take::kHere;
   }
   if (!has_pattern) return take_keyed(client, spec, args, indexes, bytes, hash);
-  const Token token = node_.server().keyspace().hash(args[1]).token;
+  const Token token = node_.context().keyspace.hash(args[1]).token;
   const auto [write, level] = route_of(client, spec, {&token, 1});
   const Plan plan = lane_.plan({&token, 1}, write, false, level);
   if (rack_.size() > 1 || (plan.kind != Plan::Kind::kLocal && has_divided_rack())) {

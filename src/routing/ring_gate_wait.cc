@@ -23,7 +23,7 @@
 #include "src/peers/request_text.h"
 #include "src/peers/ring_node.h"
 #include "src/routing/ring_gate.h"
-#include "src/server/server.h"
+#include "src/storage/disk_tier.h"
 
 namespace dyno {
 namespace {
@@ -152,7 +152,7 @@ RingGate::Take RingGate::take_wait(Client& client, Args args) {
 RingGate::Take RingGate::take_wait_for_disks(Client& client, Args args) {
   static constexpr std::string_view kSynced = "*2\r\n:1\r\n:0\r\n";
   static constexpr std::string_view kUnsynced = "*2\r\n:0\r\n:0\r\n";
-  if (node_.server().storage() == nullptr) return Take::kHere;
+  if (node_.context().disks.storage() == nullptr) return Take::kHere;
   note_losses(*node_.view(), client);
   if (std::exchange(client.waitaof_tells_loss, false)) {
     settle(client.id, add_place(client, false, {}), std::string(kUnsynced));

@@ -38,7 +38,6 @@
 #include "src/peers/request_text.h"
 #include "src/peers/ring_node.h"
 #include "src/routing/ring_gate.h"
-#include "src/server/server.h"
 
 namespace dyno {
 namespace {
@@ -174,7 +173,7 @@ std::string with_ring_cursor(const std::string& reply, const Topology& topology,
 void RingGate::address(NodeIndex node, const Client& client, Asked* asked) const {
   const std::string& probe = node_.probe_of(node);
   asked->keys.push_back(
-      {static_cast<uint8_t>(client.db), probe, node_.server().keyspace().hash(probe).token});
+      {static_cast<uint8_t>(client.db), probe, node_.context().keyspace.hash(probe).token});
   asked->facts.only_node = node;
   // A flush cannot get a new stamp, which a write at the safe levels may need.
   if (asked->write && level_of(client, true) != Level::kDcOne) asked->level = Level::kDcQuorum;
@@ -227,7 +226,7 @@ RingGate::Take RingGate::take_wide(Client& client, Special special, Args args) {
   const uint64_t cursor = special == Special::kScan ? parse_cursor(args[1]).value_or(0) : 0;
   const bool catches_up = special != Special::kFlush && cursor == 0 && needs_quorum(client, false);
   // Clients of Redis Cluster ask each node for the keys that it shows (Keyspace::is_hidden()).
-  if (node_.server().config().ring.redis_cluster && special != Special::kFlush) {
+  if (node_.context().config.ring.redis_cluster && special != Special::kFlush) {
     if (!may_ask(node_.self(), /*write=*/true)) {
       return refuse(client, "CLUSTERDOWN this node serves no slots at present");
     }
@@ -342,7 +341,7 @@ RingGate::Take RingGate::catch_up(Client& client, NodeIndex node, std::optional<
     writers.resize(node_.topology().nodes().size());
     std::iota(writers.begin(), writers.end(), NodeIndex{0});
   }
-  await_writes(client, place, writers, {&rack, 1}, node_.server().config().ring.timeout_ms,
+  await_writes(client, place, writers, {&rack, 1}, node_.context().config.ring.timeout_ms,
                [this, place, rack, id = client.id](bool have_arrived) {
                  if (Client* found = thread_.find_client(id))
                    found->catch_up = {rack, have_arrived};
@@ -353,7 +352,7 @@ RingGate::Take RingGate::catch_up(Client& client, NodeIndex node, std::optional<
 
 void RingGate::flush_at_quorum(Client& client, Args args) {
   const Place place = add_place(client, false, {});
-  const int64_t patience_ms = node_.server().config().ring.timeout_ms / 2;
+  const int64_t patience_ms = node_.context().config.ring.timeout_ms / 2;
   // A rack with a FENCED node may not acknowledge.
   std::vector<RackNumber> racks = near_racks();
   std::erase_if(racks, [this, view = node_.view()](RackNumber rack) {
@@ -378,7 +377,7 @@ void RingGate::ask_ring(Client& client, Args args, const Join& join,
   // Not through the lane, which would refuse it while this node serves no reads.
   ByteBuffer buffer;
   Reply reply(&buffer, client.protocol);
-  node_.server().executor().run(client, args, reply, unix_time_ms());
+  node_.context().executor.run(client, args, reply, unix_time_ms());
   const std::string own(buffer.view());
   const Place place = add_place(client, false, {});
   if (is_error_reply(own)) return settle(client.id, place, own, /*is_counted=*/true);
@@ -418,7 +417,7 @@ void RingGate::ask_ring(Client& client, Args args, const Join& join,
 
 RingGate::Take RingGate::take_pubsub(Client& client, Special special, Args args) {
   // Clients of Redis Cluster ask each node, and add up the answers.
-  if (node_.server().config().ring.redis_cluster) return Take::kHere;
+  if (node_.context().config.ring.redis_cluster) return Take::kHere;
   const Joining joining = special == Special::kChannels ? Joining::kUnion : Joining::kSumByName;
   ask_ring(client, args,
            [joining](const auto& replies, const auto&) { return joined(joining, replies); });
@@ -436,7 +435,7 @@ RingGate::Take RingGate::take_levels(Client& client, Args args) {
     return text + "\r\n";
   };
   ask_ring(client, args, join, [&] {
-    const SharedLevels& levels = node_.server().config().ring.levels;
+    const SharedLevels& levels = node_.context().config.ring.levels;
     return std::to_string((is_word(args[2], "READ") ? levels.read : levels.write).change());
   });
   return Take::kTaken;
@@ -494,7 +493,7 @@ NodeIndex RingGate::scanning_node(const Client& client, Args args) const {
   const Topology& topology = node_.topology();
   if (!named || *named >= topology.nodes().size()) return kNoNode;
   const auto node = static_cast<NodeIndex>(*named);
-  const Token token = node_.server().keyspace().hash(args[1]).token;
+  const Token token = node_.context().keyspace.hash(args[1]).token;
   if (route_of_read(client, {&token, 1}).write) return kNoNode;
   return topology.owns(node, token) && may_ask(node, /*write=*/false) ? node : kNoNode;
 }
@@ -502,7 +501,7 @@ NodeIndex RingGate::scanning_node(const Client& client, Args args) const {
 RingGate::Take RingGate::take_element_scan(Client& client, Args args) {
   const NodeIndex node = scanning_node(client, args);
   if (node == node_.self() && !needs_quorum(client, false)) return Take::kHere;
-  const Token token = node_.server().keyspace().hash(args[1]).token;
+  const Token token = node_.context().keyspace.hash(args[1]).token;
   Asked anywhere{.keys = {{static_cast<uint8_t>(client.db), std::string(args[1]), token}},
                  .facts = facts_of(client),
                  .level = level_of(client, false)};

@@ -1,6 +1,7 @@
 dyno_server_sources += files(
+  'command_reporter.cc',
+  'housekeeping.cc',
   'notifications.cc',
   'page_keeper.cc',
   'server.cc',
-  'server_clients.cc',
 )

@@ -1,7 +1,9 @@
 # Sources of src/storage/.
 dyno_server_sources += files(
+  'disk_tier.cc',
   'hint_file.cc',
   'kept_values.cc',
+  'memory_budget.cc',
   'page_store.cc',
   'scratch_space.cc',
   'scratch_values.cc',

@@ -3,7 +3,6 @@
 
 #include <utility>
 
-#include "src/server/server.h"
 #include "src/storage/storage.h"
 
 namespace dyno {
@@ -13,18 +12,19 @@ constexpr const char* kPagesFolder = "pages";
 
 }  // namespace
 
-void PageStore::remove_former(Server& server) {
-  ScratchSpace::remove_former(store_options(server, kPagesFolder).path);
+void PageStore::remove_former(const StorageContext& context) {
+  ScratchSpace::remove_former(store_options(context, kPagesFolder).path);
 }
 
-PageStore::PageStore(Server& server) : server_(server), space_(store_, server.log()) {
-  remove_former(server);
+PageStore::PageStore(const StorageContext& context)
+    : context_(context), space_(store_, context.log) {
+  remove_former(context);
 }
 
 RocksStore::Options PageStore::options() const {
   // This is the node's second store, and its records come in ascending order.
   constexpr size_t kBufferShare = 4;
-  RocksStore::Options options = store_options(server_, kPagesFolder);
+  RocksStore::Options options = store_options(context_, kPagesFolder);
   options.is_scratch = true;
   options.buffer_bytes /= kBufferShare;
   return options;
@@ -76,7 +76,7 @@ std::string PageStore::note(std::string failure) {
     const std::lock_guard lock(mutex_);
     if (std::exchange(write_failure_, failure).empty() == failure.empty()) return failure;
   }
-  server_.log().write(
+  context_.log.write(
       failure.empty() ? LogLevel::kNotice : LogLevel::kWarning,
       failure.empty() ? "the disk takes pages again" : "large collections cannot be moved to disk",
       {{"error", failure}});

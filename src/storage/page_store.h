@@ -16,17 +16,16 @@
 #include "engine/paging/page_disk.h"
 #include "src/storage/pending_reads.h"
 #include "src/storage/scratch_space.h"
+#include "src/storage/storage_context.h"
 
 namespace dyno {
-
-class Server;
 
 class PageStore final : public PageDisk {
  public:
   // Deletes the pages of an earlier process. REQUIRES: no other process uses storage.path.
-  static void remove_former(Server& server);
+  static void remove_former(const StorageContext& context);
   // Calls remove_former().
-  explicit PageStore(Server& server);
+  explicit PageStore(const StorageContext& context);
 
   struct Figures {
     std::string write_failure;  // Why the disk takes no pages at the moment.
@@ -49,7 +48,7 @@ class PageStore final : public PageDisk {
   // Returns its argument.
   std::string note(std::string failure);
 
-  Server& server_;
+  const StorageContext& context_;
   RocksStore store_;
   PendingReads reads_;
   std::atomic<bool> is_open_{false};

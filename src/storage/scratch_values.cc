@@ -12,7 +12,6 @@
 #include "engine/disk/cold_value.h"
 #include "engine/disk/state_loader.h"
 #include "engine/execution/live_key.h"
-#include "src/server/server.h"
 #include "src/storage/storage.h"
 
 namespace dyno {
@@ -39,15 +38,15 @@ std::string part_name(uint64_t number, uint32_t index) {
 
 }  // namespace
 
-ScratchValues::ScratchValues(Server& server, Replica* replica)
-    : ValueStore(store_), server_(server), replica_(replica), space_(store_, server.log()) {}
+ScratchValues::ScratchValues(const StorageContext& context, Replica* replica)
+    : ValueStore(store_), context_(context), replica_(replica), space_(store_, context.log) {}
 
-void ScratchValues::remove_former(Server& server) {
-  ScratchSpace::remove_former(store_options(server, kFolder).path);
+void ScratchValues::remove_former(const StorageContext& context) {
+  ScratchSpace::remove_former(store_options(context, kFolder).path);
 }
 
 std::string ScratchValues::open() {
-  RocksStore::Options options = store_options(server_, kFolder);
+  RocksStore::Options options = store_options(context_, kFolder);
   options.is_scratch = true;
   std::string why = store_.open(options);
   if (!why.empty()) return "storage: " + options.path + ": " + why;
@@ -93,7 +92,7 @@ void ScratchValues::write(std::vector<Leaving>& values) {
 // No key becomes cold meanwhile, since that is for the calling thread to do.
 void ScratchValues::give_up_copies() {
   for (uint32_t i = 0; i < kSlotCount; ++i) {
-    Slot& slot = server_.keyspace().slot(static_cast<SlotIndex>(i));
+    Slot& slot = context_.keyspace.slot(static_cast<SlotIndex>(i));
     const std::lock_guard lock(slot.lock);
     slot.table.for_each([](uint64_t* word) {
       EntryTable::node(*word)->set_has_copy(false);
@@ -163,8 +162,8 @@ std::string ScratchValues::write_parts(Leaving& value) {
   bool is_whole = false;
   std::string failure = save_parts(value.name, &parts, &is_whole);
   space_.note_written(parts.count);
-  std::lock_guard slot_lock(server_.keyspace().slot(value.name.slot).lock);
-  LiveKey live(server_.executor(), value.name.db, value.name.text, INT64_MIN);
+  std::lock_guard slot_lock(context_.keyspace.slot(value.name.slot).lock);
+  LiveKey live(context_.executor, value.name.db, value.name.text, INT64_MIN);
   const Key& key = live.key();
   const bool is_same = key.exists() && !key.is_cold() && key.entry()->has_copy();
   std::lock_guard lock(mutex_);
@@ -190,8 +189,8 @@ std::string ScratchValues::save_parts(const ColdName& name, Parts* parts, bool* 
     // up. Also, the system rarely preempts a thread that has just slept, while it holds the lock.
     std::this_thread::sleep_for(kRest);
     {
-      std::lock_guard lock(server_.keyspace().slot(name.slot).lock);
-      LiveKey live(server_.executor(), name.db, name.text, INT64_MIN);
+      std::lock_guard lock(context_.keyspace.slot(name.slot).lock);
+      LiveKey live(context_.executor, name.db, name.text, INT64_MIN);
       if (!saver.save(live.key(), &part)) return {};
     }
     records.put(part_name(parts->number, parts->count++), part);
@@ -239,8 +238,8 @@ void ScratchValues::note_write(const std::string& failure) {
     if (std::exchange(figures_.write_failure, failure).empty() == failure.empty()) return;
     figures_.failing_since_ms = failure.empty() ? 0 : unix_time_ms();
   }
-  server_.refuse_writes(failure);
-  server_.log().write(
+  context_.refuse_writes(failure);
+  context_.log.write(
       failure.empty() ? LogLevel::kNotice : LogLevel::kWarning,
       failure.empty() ? "the disk takes values again" : "values cannot be moved to disk",
       {{"error", failure}});

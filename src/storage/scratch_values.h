@@ -28,19 +28,18 @@
 #include "engine/disk/string_parts.h"
 #include "engine/replica/replica.h"
 #include "src/storage/scratch_space.h"
+#include "src/storage/storage_context.h"
 #include "src/storage/value_store.h"
 
 namespace dyno {
 
-class Server;
-
 class ScratchValues final : public ValueStore {
  public:
   // `replica` is the keys' replicated state; null if there is none.
-  ScratchValues(Server& server, Replica* replica);
+  ScratchValues(const StorageContext& context, Replica* replica);
 
   // For a node that had this mode before: deletes what is left.
-  static void remove_former(Server& server);
+  static void remove_former(const StorageContext& context);
   // Empties the directory. Returns why it cannot be used.
   [[nodiscard]] std::string open();
 
@@ -92,7 +91,7 @@ class ScratchValues final : public ValueStore {
   void forget(Forgotten forgotten);
   void note_write(const std::string& failure);
 
-  Server& server_;
+  const StorageContext& context_;
   Replica* const replica_;
   RocksStore store_;
   ScratchSpace space_;  // Used by the writing thread only, as are the next four.

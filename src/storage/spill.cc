@@ -16,8 +16,6 @@
 #include "engine/replica/missing_values.h"
 #include "src/clients/client.h"
 #include "src/os/named_thread.h"
-#include "src/peers/ring_node.h"
-#include "src/server/server.h"
 
 namespace dyno {
 namespace {
@@ -66,20 +64,21 @@ bool is_awaited(Keyspace& keyspace, const Entry* entry) {
   return disk_form(entry, &bytes) == DiskForm::kWhole && bytes <= kBytesMax;
 }
 
-// Null if writes leave no replicated state.
-Replica* recording_replica(Server& server) {
-  return server.executor().recorder() == nullptr ? nullptr : server.replica();
-}
-
 }  // namespace
 
-Spill::Spill(Server& server, ValueStore& values)
-    : server_(server),
+Spill::Spill(const StorageContext& context, ValueStore& values, Storage* storage, Replica* replica)
+    : context_(context),
+      storage_(storage),
+      replica_(replica),
       values_(values),
-      pages_(server),
-      pager_(server.executor(), pages_, {}),
-      coldest_(server.executor(), /*moves=*/true),
-      gate_(server.keyspace(), *this) {}
+      pages_(context),
+      pager_(context.executor, pages_, {}),
+      coldest_(context.executor, /*moves=*/true),
+      gate_(context.keyspace, *this) {}
+
+Replica* Spill::recording_replica() const {
+  return context_.executor.recorder() == nullptr ? nullptr : replica_;
+}
 
 Spill::~Spill() {
   stop();
@@ -89,23 +88,23 @@ Spill::~Spill() {
 
 void Spill::start() {
   coldest_.set_other_bytes(
-      [](void* argument) {
-        auto* server = static_cast<Server*>(argument);
-        return server->other_memory_bytes() - server->uncounted_memory_bytes();
+      [](void* spill) {
+        const MemoryBudget& budget = static_cast<Spill*>(spill)->context_.memory;
+        return budget.other_bytes() - budget.uncounted_bytes();
       },
-      &server_);
-  if (server_.storage() != nullptr) coldest_.leave_volatile_keys();
+      this);
+  if (storage_ != nullptr) coldest_.leave_volatile_keys();
   coldest_.leave_values([this](const Entry* entry) {
-    if (is_awaited(server_.keyspace(), entry)) return true;
-    Replica* replica = recording_replica(server_);
+    if (is_awaited(context_.keyspace, entry)) return true;
+    Replica* replica = recording_replica();
     return replica != nullptr && !may_be_cold(*replica, entry);
   });
-  server_.keyspace().set_cold_keys(this);
-  server_.executor().set_cold_gate(&gate_);
-  server_.executor().set_make_room(
+  context_.keyspace.set_cold_keys(this);
+  context_.executor.set_cold_gate(&gate_);
+  context_.executor.set_make_room(
       [](void* spill) { return static_cast<Spill*>(spill)->make_room(/*may_evict=*/true); }, this);
   mover_ = start_thread("mover", [this] { move(); });
-  int64_t count = server_.config().storage.readers.load();
+  int64_t count = context_.config.storage.readers.load();
   large_reads_max_ = static_cast<size_t>(std::max<int64_t>(count - 1, 1));
   for (int64_t i = 0; i < count; ++i) {
     readers_.push_back(start_thread("reader", [this] { read(); }));
@@ -122,13 +121,13 @@ void Spill::stop() {
   if (mover_.joinable()) mover_.join();
   for (std::thread& reader : readers_) reader.join();
   readers_.clear();
-  server_.keyspace().set_cold_keys(nullptr);
+  context_.keyspace.set_cold_keys(nullptr);
 }
 
 int64_t Spill::limit() const {
-  const bool moves =
-      !server_.evicts() || lacks_victims_.load(std::memory_order_relaxed) || sparing_.is_on();
-  return moves ? int64_t{server_.limits().maxmemory_bytes} : 0;
+  const bool moves = !context_.memory.evicts() || lacks_victims_.load(std::memory_order_relaxed) ||
+                     sparing_.is_on();
+  return moves ? int64_t{context_.executor.limits().maxmemory_bytes} : 0;
 }
 
 int64_t Spill::share_of_limit(double share) const {
@@ -142,10 +141,10 @@ bool Spill::is_beyond(double share) const {
 // --- Network threads ----------------------------------------------------------------------------
 
 bool Spill::make_room(bool may_evict) {
-  if (server_.evicts()) {
+  if (context_.memory.evicts()) {
     note_catching_up();
     if (may_evict && !spares_keys()) {
-      if (server_.make_room()) return true;
+      if (context_.make_room()) return true;
       lacks_victims_.store(true);
     }
   }
@@ -160,7 +159,7 @@ bool Spill::make_room(bool may_evict) {
 // Writes are let in again as soon as the disk works, which is before the mover has looked.
 bool Spill::is_stuck() const {
   const Stuck stuck = stuck_.load();
-  return stuck == Stuck::kByDisk ? server_.executor().refuses_writes() : stuck == Stuck::kByKeys;
+  return stuck == Stuck::kByDisk ? context_.executor.refuses_writes() : stuck == Stuck::kByKeys;
 }
 
 bool Spill::has_room() {
@@ -174,7 +173,7 @@ bool Spill::has_room() {
 // RocksDB's memory is left out: a script must not fail half done for one of its peaks.
 bool Spill::is_far_over() const {
   constexpr int64_t kExcessBytesMax = int64_t{256} << 20;
-  const int64_t used = memory::used_bytes() - server_.uncounted_memory_bytes();
+  const int64_t used = memory::used_bytes() - context_.memory.uncounted_bytes();
   return limit() > 0 && used - limit() > std::min(limit() / 2, kExcessBytesMax);
 }
 
@@ -188,8 +187,8 @@ bool Spill::holds_back(const Client& client, Args args) const {
   if (!is_over()) [[likely]]
     return false;
   // What it has waited for may be what fills memory, and would leave again.
-  if (client.awaits_disk || !server_.runs_writes()) return false;
-  const CommandSpec* spec = server_.commands().find(args);
+  if (client.awaits_disk || !context_.runs_writes()) return false;
+  const CommandSpec* spec = context_.executor.commands().find(args);
   if (spec == nullptr) return false;
   if (spec->name == "EXEC") return client.multi_needs_memory;
   return (spec->flags & (kDenyOom | kRunsScript)) != 0;
@@ -247,12 +246,12 @@ void Spill::move() {
     lock.unlock();
     memory::return_idle();
     unreadable().expire(monotonic_us() / 1000);
-    const bool disk_failed = server_.executor().refuses_writes();
+    const bool disk_failed = context_.executor.refuses_writes();
     const bool was_stuck = is_stuck();
     if (!was_stuck && stuck_.exchange(Stuck::kNo) != Stuck::kNo) full_since_us = monotonic_us();
     // The values that a script holds may go when it ends, so they are no reason to refuse commands.
     const bool may_be_stuck = was_stuck || (monotonic_us() - full_since_us > kSpillPatienceUs &&
-                                            !has_busy_slot(server_.keyspace()));
+                                            !has_busy_slot(context_.keyspace));
     bool may_move = true;
     if (is_beyond(kHighShare)) free_what_went();
     bool is_due = is_beyond(kHighShare);
@@ -323,10 +322,10 @@ bool Spill::will_have_room() const {
 // A disk that has failed may take one batch and fail again, so it has to work for a while.
 void Spill::tell_ring() {
   constexpr int64_t kTrialUs = 2'000'000;
-  if (limit() != 0 && server_.executor().refuses_writes()) tried_us_ = monotonic_us() + kTrialUs;
+  if (limit() != 0 && context_.executor.refuses_writes()) tried_us_ = monotonic_us() + kTrialUs;
   const bool lacks_room = (is_stuck() && pages_.is_failing()) || monotonic_us() < tried_us_;
-  if (server_.ring() == nullptr || std::exchange(lacks_room_, lacks_room) == lacks_room) return;
-  server_.ring()->refuse_writes(RingNode::Refusal::kMemory, lacks_room);
+  if (context_.ring == nullptr || std::exchange(lacks_room_, lacks_room) == lacks_room) return;
+  context_.ring->refuse_writes(RingListener::Refusal::kMemory, lacks_room);
 }
 
 void Spill::note_moving() {
@@ -335,7 +334,7 @@ void Spill::note_moving() {
 }
 
 void Spill::let_in() {
-  if (over_since_us_.exchange(0) != 0) server_.disk_moved();
+  if (over_since_us_.exchange(0) != 0) context_.disk_moved();
 }
 
 bool Spill::move_batch(bool moves) {
@@ -377,7 +376,7 @@ int64_t Spill::excess() const {
 bool Spill::begin_paging(Key& key) {
   size_t unused = 0;
   if (disk_form(key.entry(), &unused) != DiskForm::kPages || pages_.is_failing()) return false;
-  Replica* replica = recording_replica(server_);
+  Replica* replica = recording_replica();
   if (replica != nullptr && !prepare_paging(*replica, key.db(), key.name())) return false;
   pager_.begin(key);
   return true;
@@ -403,7 +402,7 @@ bool Spill::page_out(int64_t others_freed) {
 }
 
 void Spill::free_what_went() {
-  Reclaimer& reclaimer = server_.keyspace().reclaimer();
+  Reclaimer& reclaimer = context_.keyspace.reclaimer();
   while (reclaimer.pending() > 0 && !is_stopping()) {
     // Another thread may be freeing the last of it.
     if (!reclaimer.run(kFreeUs)) std::this_thread::sleep_for(std::chrono::microseconds(kFreeUs));
@@ -422,12 +421,12 @@ Spill::Batch Spill::gather() {
          monotonic_us() < end_us) {
     std::optional<Evictor::Candidate> worst = next_candidate(now_ms);
     if (!worst) break;
-    SlotIndex index = server_.keyspace().hash(worst->key).slot();
+    SlotIndex index = context_.keyspace.hash(worst->key).slot();
     const ColdName name{index, worst->db, worst->key};
     if (staying_names_.contains(name) || !seen.insert(name).second) continue;
-    const auto lock = server_.keyspace().slot(index).lock.guard_within(Evictor::kMoverPatienceUs);
+    const auto lock = context_.keyspace.slot(index).lock.guard_within(Evictor::kMoverPatienceUs);
     if (!lock) continue;
-    LiveKey live(server_.executor(), worst->db, worst->key, INT64_MIN);
+    LiveKey live(context_.executor, worst->db, worst->key, INT64_MIN);
     if (!live.key().exists() || live.key().is_cold()) continue;
     if (coldest_.score(live.key().entry(), now_ms) < worst->score) continue;
     if (begin_paging(live.key())) break;
@@ -471,7 +470,7 @@ void Spill::note_arrivals() {
          (staying_.front().first < since_us || staying_.size() > kArrivedMax)) {
     const ColdName& name = staying_.front().second;
     if (returned_.size() >= kReturnedMax) returned_.pop_front();
-    const uint64_t inner = server_.keyspace().hash(name.text).inner;
+    const uint64_t inner = context_.keyspace.hash(name.text).inner;
     returned_.push_back({name.slot, position_in_slot(inner, name.db)});
     staying_names_.erase(name);
     staying_.pop_front();
@@ -484,14 +483,14 @@ int64_t Spill::chill(const Batch& batch) {
   ValueStore::Leaving now;
   int64_t patience_us = Evictor::kMoverPatienceUs;
   for (const ValueStore::Leaving& each : batch) {
-    const auto lock = server_.keyspace().slot(each.name.slot).lock.guard_within(patience_us);
+    const auto lock = context_.keyspace.slot(each.name.slot).lock.guard_within(patience_us);
     if (!lock) {
       // Many of the others may be in the same slot.
       patience_us = 0;
       if (!each.mark.empty()) values_.forget(each.name);
       continue;
     }
-    LiveKey live(server_.executor(), each.name.db, each.name.text, INT64_MIN);
+    LiveKey live(context_.executor, each.name.db, each.name.text, INT64_MIN);
     Key& key = live.key();
     if (key.exists() && !key.is_cold() && values_.mark(key, &now) && now.mark == each.mark) {
       chill(key, now.memory_bytes);
@@ -509,10 +508,10 @@ int64_t Spill::chill(const Batch& batch) {
 }
 
 void Spill::chill(Key& key, size_t memory_bytes) {
-  if (Replica* replica = server_.replica()) keep_version(*replica, key.db(), key.name());
-  server_.keyspace().chill(key.slot(), key.word());
+  if (replica_ != nullptr) keep_version(*replica_, key.db(), key.name());
+  context_.keyspace.chill(key.slot(), key.word());
   if (memory_bytes < kLargeBytes) return;
-  SlotIndex slot = server_.keyspace().hash(key.name()).slot();
+  SlotIndex slot = context_.keyspace.hash(key.name()).slot();
   std::lock_guard lock(mutex_);
   large_.insert({slot, key.db(), std::string(key.name())});
 }

@@ -51,16 +51,18 @@
 #include "src/storage/read_failures.h"
 #include "src/storage/read_queue.h"
 #include "src/storage/sparing.h"
+#include "src/storage/storage_context.h"
 #include "src/storage/value_store.h"
 
 namespace dyno {
 
 class Client;
-class Server;
+class Storage;
 
 class Spill final : public ColdKeys {
  public:
-  Spill(Server& server, ValueStore& values);
+  // `storage` is null unless the node is durable, `replica` if it has neither that nor a ring.
+  Spill(const StorageContext& context, ValueStore& values, Storage* storage, Replica* replica);
   ~Spill() override;
 
   void start();
@@ -222,7 +224,12 @@ class Spill final : public ColdKeys {
   // Returns why the value cannot be restored; empty: it is restored.
   [[nodiscard]] std::string restore(Key& key, ValueStore::Returning& value);
 
-  Server& server_;
+  // Null if writes leave no replicated state.
+  [[nodiscard]] Replica* recording_replica() const;
+
+  const StorageContext& context_;
+  Storage* const storage_;
+  Replica* const replica_;
   ValueStore& values_;
   PageStore pages_;
   Pager pager_;

@@ -5,8 +5,6 @@
 #include <mutex>
 
 #include "engine/execution/live_key.h"
-#include "src/peers/ring_node.h"
-#include "src/server/server.h"
 #include "src/storage/spill.h"
 #include "src/storage/storage.h"
 
@@ -21,7 +19,7 @@ constexpr int64_t kLogWaitMs = 100;
 }  // namespace
 
 bool Spill::evict_while_reading() {
-  if (!server_.evicts()) return false;
+  if (!context_.memory.evicts()) return false;
   note_catching_up();
   if (spares_keys()) return false;
   evict_down();
@@ -31,13 +29,13 @@ bool Spill::evict_while_reading() {
 void Spill::evict_down() {
   // What a node of a ring evicts goes to the others as well, whose data may be newer than what it
   // reads here.
-  if (server_.ring() != nullptr) return;
-  Evictor& evictor = server_.evictor();
+  if (context_.ring != nullptr) return;
+  Evictor& evictor = context_.evictor;
   const auto exceeds_maxmemory = [&] {
-    const int64_t limit = server_.limits().maxmemory_bytes;  // CONFIG SET may change it.
+    const int64_t limit = context_.executor.limits().maxmemory_bytes;  // CONFIG SET may change it.
     return limit > 0 && evictor.estimated_bytes() > limit;
   };
-  WriteLog& log = server_.storage()->log();
+  WriteLog& log = storage_->log();
   while (exceeds_maxmemory()) {
     // An eviction is a write, and waits for the disk as others do.
     if (log.is_full() && !log.is_failing() && !log.drain(kLogWaitMs)) continue;
@@ -50,11 +48,11 @@ void Spill::evict_down() {
 void Spill::let_go(SlotIndex slot, int db, std::string_view name) {
   int64_t room = limit();
   if (room == 0 || coldest_.estimated_bytes() <= share_of_limit(kLowShare)) return;
-  std::unique_lock lock(server_.keyspace().slot(slot).lock);
-  LiveKey live(server_.executor(), db, name, INT64_MIN);
+  std::unique_lock lock(context_.keyspace.slot(slot).lock);
+  LiveKey live(context_.executor, db, name, INT64_MIN);
   Key& key = live.key();
   if (!key.exists() || key.is_cold()) return;
-  if (server_.evicts() && key.entry()->has_deadline()) {
+  if (context_.memory.evicts() && key.entry()->has_deadline()) {
     lock.unlock();
     // The value of another key has to go.
     return await_room();
@@ -69,12 +67,12 @@ void Spill::let_go(SlotIndex slot, int db, std::string_view name) {
 }
 
 bool Spill::is_catching_up() const {
-  return !server_.storage()->warm_up().is_done() || !server_.runs_writes();
+  return !storage_->warm_up().is_done() || !context_.runs_writes();
 }
 
 void Spill::note_catching_up() {
-  const int64_t limit = server_.limits().maxmemory_bytes;
-  if (!is_volatile(server_.limits().policy()) || limit == 0) return;
+  const int64_t limit = context_.executor.limits().maxmemory_bytes;
+  if (!is_volatile(context_.executor.limits().policy()) || limit == 0) return;
   // The estimate comes last: it is cheap only while a thread keeps asking the same evictor.
   if (!sparing_.is_in_vain() && is_catching_up() && coldest_.estimated_bytes() > limit) {
     sparing_.note_overflow();
@@ -82,8 +80,8 @@ void Spill::note_catching_up() {
 }
 
 void Spill::look_at_sparing() {
-  if (!server_.evicts()) return sparing_.stop();
-  const Limits& limits = server_.limits();
+  if (!context_.memory.evicts()) return sparing_.stop();
+  const Limits& limits = context_.executor.limits();
   const auto used = static_cast<double>(coldest_.used_bytes());
   sparing_.look({.maxmemory_bytes = limits.maxmemory_bytes,
                  .is_volatile = is_volatile(limits.policy()),

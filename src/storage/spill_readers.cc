@@ -13,7 +13,6 @@
 #include "engine/execution/live_key.h"
 #include "engine/keyspace/access_clock.h"
 #include "engine/memory/memory.h"
-#include "src/server/server.h"
 #include "src/storage/spill.h"
 
 namespace dyno {
@@ -48,7 +47,7 @@ const AwaitedValue& Spill::wanted_by_thread() {
 
 bool Spill::want(SlotIndex slot, int db, std::string_view name, uint64_t* turn) {
   const ColdName& wanted = thread_wanted.name = {slot, db, std::string(name)};
-  const Keyspace& keyspace = server_.keyspace();
+  const Keyspace& keyspace = context_.keyspace;
   const bool is_paged =
       pager_.has_values() && keyspace.find_paged(keyspace.hash(name), db, name) != nullptr;
   std::lock_guard lock(mutex_);
@@ -100,7 +99,7 @@ std::string Spill::read_now(SlotIndex slot, int db, std::string_view name) {
   lock.unlock();
   read_records({&value, 1}, is_large);
   if (value.failure.empty()) values_.make_at_once(value);
-  LiveKey live(server_.executor(), db, name, INT64_MIN);
+  LiveKey live(context_.executor, db, name, INT64_MIN);
   std::string failure = value.failure.empty() ? restore(live.key(), value) : value.failure;
   if (!failure.empty()) count_failure(value.name, failure);
   lock.lock();
@@ -169,7 +168,7 @@ void Spill::read() {
     const int64_t began_us = monotonic_us();
     is_paged ? bring_back_pages(values[0].name) : bring_back(values, is_large, &patience_ms);
     const int64_t took_us = monotonic_us() - began_us;
-    server_.disk_moved();
+    context_.disk_moved();
     memory::return_idle();
     // Commands that only read do not ask for room, and would push memory to its limit.
     if (is_beyond(kHighShare)) call_mover();
@@ -199,7 +198,7 @@ bool Spill::awaits_room() const {
 void Spill::wait_for_room(int64_t* patience_ms) {
   for (; *patience_ms > 0 && awaits_room(); --*patience_ms) {
     // Only network threads can send an eviction to the replicas (src/peers/written_frames.h).
-    (void)make_room(/*may_evict=*/server_.ring() == nullptr);
+    (void)make_room(/*may_evict=*/context_.ring == nullptr);
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
 }
@@ -239,11 +238,11 @@ void Spill::bring_back(Returning& values, bool is_large, int64_t* patience_ms) {
 }
 
 void Spill::bring_back(ValueStore::Returning& value, int64_t began_us) {
-  std::lock_guard slot_lock(server_.keyspace().slot(value.name.slot).lock);
+  std::lock_guard slot_lock(context_.keyspace.slot(value.name.slot).lock);
   const Want want = end_want(value.name);
   if (!want.is_current) return;
   // If the key has expired meanwhile, the command will notice.
-  LiveKey live(server_.executor(), value.name.db, value.name.text, INT64_MIN);
+  LiveKey live(context_.executor, value.name.db, value.name.text, INT64_MIN);
   Key& key = live.key();
   if (!key.exists() || key.entry()->encoding() != Encoding::kCold) return;
   std::string failure = value.failure.empty() ? restore(key, value) : std::move(value.failure);
@@ -260,8 +259,8 @@ void Spill::count_failure(const ColdName& name, const std::string& failure) {
   const uint64_t count = ++figures_.read_failures;
   lock.unlock();
   if (!std::has_single_bit(count)) return;
-  server_.log().write(LogLevel::kWarning, "a value cannot be read from disk",
-                      {{"error", failure}, {"failures_so_far", std::to_string(count)}});
+  context_.log.write(LogLevel::kWarning, "a value cannot be read from disk",
+                     {{"error", failure}, {"failures_so_far", std::to_string(count)}});
 }
 
 void Spill::note_failure(const ColdName& name, std::string failure, int64_t began_us) {

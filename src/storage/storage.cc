@@ -18,8 +18,6 @@
 #include "src/clients/key_slots.h"
 #include "src/os/named_thread.h"
 #include "src/os/process_memory.h"
-#include "src/peers/ring_node.h"
-#include "src/server/server.h"
 #include "src/storage/record_names.h"
 #include "src/storage/spill.h"
 
@@ -81,14 +79,14 @@ std::string keep_functions(RocksStore& store, WriteLog& log) {
   return {};
 }
 
-size_t queue_bytes_max(Server& server) {
-  return share_of_memory(server, server.config().storage.queue_bytes_max.load(), kQueueShare);
+size_t queue_bytes_max(const StorageContext& context) {
+  return share_of_memory(context, context.config.storage.queue_bytes_max.load(), kQueueShare);
 }
 
 }  // namespace
 
-size_t share_of_memory(Server& server, int64_t configured, int64_t part) {
-  int64_t limit = server.limits().maxmemory_bytes;
+size_t share_of_memory(const StorageContext& context, int64_t configured, int64_t part) {
+  int64_t limit = context.executor.limits().maxmemory_bytes;
   int64_t bytes = limit == 0 ? configured : std::min(configured, limit / part);
   return static_cast<size_t>(std::max(bytes, kShareBytesMin));
 }
@@ -99,25 +97,24 @@ bool claim_folder(const std::string& path) {
   return fd < 0 || ::flock(fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK;
 }
 
-RocksStore::Options store_options(Server& server, std::string_view folder) {
-  const Config::Storage& config = server.config().storage;
+RocksStore::Options store_options(const StorageContext& context, std::string_view folder) {
+  const Config::Storage& config = context.config.storage;
   RocksStore::Options options;
   options.path = config.path.get() + "/" + std::string(folder);
-  options.hash_rule = server.keyspace().hash_rule();
-  options.cache_bytes = share_of_memory(server, config.cache_bytes.load(), kCacheShare);
-  options.buffer_bytes = share_of_memory(server, config.buffer_bytes.load(), kBufferShare);
+  options.hash_rule = context.keyspace.hash_rule();
+  options.cache_bytes = share_of_memory(context, config.cache_bytes.load(), kCacheShare);
+  options.buffer_bytes = share_of_memory(context, config.buffer_bytes.load(), kBufferShare);
   return options;
 }
 
 // No other node counts: its counters can continue where they were, so it is always the same actor.
-Storage::Alone::Alone(Server& server)
-    : replica(server.executor(), 1, 1,
-              static_cast<uint64_t>(server.config().ring.hash_seed.load())),
+Storage::Alone::Alone(const StorageContext& context)
+    : replica(context.executor, 1, 1, static_cast<uint64_t>(context.config.ring.hash_seed.load())),
       origin(replica) {
   replica.clock().advance_to(first_stamp_of(unix_time_ms()));
 }
 
-Storage::Storage(Server& server) : server_(server) {}
+Storage::Storage(const StorageContext& context) : context_(context) {}
 
 Storage::~Storage() {
   stop();
@@ -125,30 +122,29 @@ Storage::~Storage() {
 
 // --- Start and end ------------------------------------------------------------------------------
 
-std::string Storage::open(Replica* replica) {
-  if (replica == nullptr) {
-    alone_ = std::make_unique<Alone>(server_);
-    replica = &alone_->replica;
-    server_.executor().set_recorder(&alone_->origin);
+std::string Storage::open(int64_t started_ms) {
+  if (context_.ring == nullptr) {
+    alone_ = std::make_unique<Alone>(context_);
+    context_.executor.set_recorder(&alone_->origin);
   }
-  replica_ = replica;
-  const RocksStore::Options options = store_options(server_, "db");
+  replica_ = alone_ != nullptr ? &alone_->replica : &context_.ring->replica();
+  const RocksStore::Options options = store_options(context_, "db");
   std::string why = open_store(options);
   if (why.empty()) why = check_identity();
   if (why.empty()) why = read_clock_and_flushes();
   if (why.empty() && alone_ != nullptr) why = read_heat();
   if (!why.empty()) return "storage: " + options.path + ": " + why;
-  log_ = std::make_unique<WriteLog>(*replica_, store_, server_.config().storage,
-                                    queue_bytes_max(server_), server_.log());
+  log_ = std::make_unique<WriteLog>(*replica_, store_, context_.config.storage,
+                                    queue_bytes_max(context_), context_.log);
   values_ = std::make_unique<KeptValues>(*replica_, store_, *log_);
   sync_waiters_ = std::make_unique<SyncWaiters>(*log_, store_);
-  warm_up_ = std::make_unique<WarmUp>(*replica_, store_, server_.log());
-  scrubber_ = std::make_unique<Scrubber>(*replica_, store_, *log_, server_.config().storage,
-                                         has_replicas() ? "" : damaged_path(), server_.log());
+  warm_up_ = std::make_unique<WarmUp>(*replica_, store_, context_.log);
+  scrubber_ = std::make_unique<Scrubber>(*replica_, store_, *log_, context_.config.storage,
+                                         has_replicas() ? "" : damaged_path(), context_.log);
   const auto refusal = [this] { return snapshot_refusal(); };
-  snapshots_ = std::make_unique<Snapshots>(server_.config().storage.path.get(), store_, *log_,
-                                           *scrubber_, refusal, server_.log());
-  why = snapshots_->open(server_.started_ms());
+  snapshots_ = std::make_unique<Snapshots>(context_.config.storage.path.get(), store_, *log_,
+                                           *scrubber_, refusal, context_.log);
+  why = snapshots_->open(started_ms);
   if (why.empty()) why = open_ring_records();
   if (why.empty()) why = keep_functions(store_, *log_);
   return why.empty() ? why : "storage: " + options.path + ": " + why;
@@ -156,20 +152,21 @@ std::string Storage::open(Replica* replica) {
 
 void Storage::log_unreachable_keys() {
   int64_t keys = 0;
-  for (auto db = static_cast<int>(server_.limits().databases); db < kDatabaseCount; ++db) {
-    keys += server_.keyspace().key_count(db);
+  for (auto db = static_cast<int>(context_.executor.limits().databases); db < kDatabaseCount;
+       ++db) {
+    keys += context_.keyspace.key_count(db);
   }
   if (keys == 0) return;
-  server_.log().write(LogLevel::kWarning,
-                      "there are keys in databases that clients cannot select: raise "
-                      "client.databases to reach them",
-                      {{"keys", std::to_string(keys)}});
+  context_.log.write(LogLevel::kWarning,
+                     "there are keys in databases that clients cannot select: raise "
+                     "client.databases to reach them",
+                     {{"keys", std::to_string(keys)}});
 }
 
 std::string Storage::check_identity() {
   std::string found;
   if (std::string why = store_.get(record_names::kIdentity, &found); !why.empty()) return why;
-  std::string wanted = identity_of(server_.config());
+  std::string wanted = identity_of(context_.config);
   if (found == wanted) return {};
   if (!found.empty()) return "it is of another node (" + found + "), this one is " + wanted;
   RocksStore::Batch batch;
@@ -199,10 +196,10 @@ std::string Storage::read_clock_and_flushes() {
   replica_->clock().advance_to(clock);
   if (const int64_t ahead_ms = stamp_ms(clock) - unix_time_ms();
       alone_ == nullptr && ahead_ms >= kAheadMs) {
-    server_.log().write(LogLevel::kWarning,
-                        "the clock was ahead when this directory was last used: the node may be "
-                        "on standby until that time, unless it starts with an empty one",
-                        {{"ms", std::to_string(ahead_ms)}});
+    context_.log.write(LogLevel::kWarning,
+                       "the clock was ahead when this directory was last used: the node may be "
+                       "on standby until that time, unless it starts with an empty one",
+                       {{"ms", std::to_string(ahead_ms)}});
   }
   FlushMap flushes;
   for (int db = 0; db < kDatabaseCount; ++db) {
@@ -214,33 +211,31 @@ std::string Storage::read_clock_and_flushes() {
   return {};
 }
 
-void Storage::start() {
-  auto release = [this] { server_.disk_moved(); };
+void Storage::start(Spill& spill) {
+  auto release = [this] { context_.disk_moved(); };
   log_->start(
       release,
       [this](const std::string& why) {
-        server_.refuse_writes(why);
+        context_.refuse_writes(why);
         scrubber_->note_failure(why);
       },
       [this](SlotIndex slot) { return warm_up_->has(slot); });
   replica_->set_log(log_.get());
-  if (Spill* spill = server_.spill()) {
-    const Stamp horizon = alone_ != nullptr ? replica_->clock().last() : kept_.known.horizon;
-    warm_up_->set_on_read([this, spill, horizon](SlotIndex slot, int db, std::string_view name) {
-      const int64_t now_ms = replica_->clock().now_ms(unix_time_ms());
-      const bool has_changed = replica_->collect_loaded(slot, db, name, horizon, now_ms);
-      if (spill->evict_while_reading()) return forget_evicted(slot, now_ms);
-      if (!has_changed) {
-        spill->let_go(slot, db, name);
-      } else if (!log_->is_failing()) {
-        spill->await_room();
-      }
-    });
-  }
+  const Stamp horizon = alone_ != nullptr ? replica_->clock().last() : kept_.known.horizon;
+  warm_up_->set_on_read([this, &spill, horizon](SlotIndex slot, int db, std::string_view name) {
+    const int64_t now_ms = replica_->clock().now_ms(unix_time_ms());
+    const bool has_changed = replica_->collect_loaded(slot, db, name, horizon, now_ms);
+    if (spill.evict_while_reading()) return forget_evicted(slot, now_ms);
+    if (!has_changed) {
+      spill.let_go(slot, db, name);
+    } else if (!log_->is_failing()) {
+      spill.await_room();
+    }
+  });
   warm_up_->start(heat_.order(), [this, release] {
     release();
     if (warm_up_->is_done()) store_.empty_cache();
-    if (!warm_up_->failure().empty()) server_.fail("the data on disk cannot be read");
+    if (!warm_up_->failure().empty()) context_.fail("the data on disk cannot be read");
   });
   scrubber_->start([this] { return warm_up_->is_done(); });
   tender_ = start_thread("storage", [this] { tend(); });
@@ -272,25 +267,25 @@ void Storage::stop() {
 }
 
 bool Storage::has_replicas() const {
-  return alone_ == nullptr && !server_.ring()->topology().is_single_replica();
+  return alone_ == nullptr && !context_.ring->topology().is_single_replica();
 }
 
 bool Storage::may_end() {
   if (!is_sound()) return false;
   const std::string why =
-      has_replicas() ? "" : store_.verify_files(DataFile::Cache::kAvoided, server_.stopping());
+      has_replicas() ? "" : store_.verify_files(DataFile::Cache::kAvoided, context_.stopping);
   if (why.empty()) return log_->drain(kDrainMs) && store_.sync().empty() && is_sound();
   scrubber_->note_failure(why);
-  server_.log().write(LogLevel::kWarning, "a data file cannot be read", {{"error", why}});
+  context_.log.write(LogLevel::kWarning, "a data file cannot be read", {{"error", why}});
   return false;
 }
 
 // --- Network threads ----------------------------------------------------------------------------
 
 void Storage::note_use(Args args) {
-  const CommandSpec* spec = server_.commands().find(args);
+  const CommandSpec* spec = context_.executor.commands().find(args);
   if (spec == nullptr) return;
-  for (SlotIndex slot : key_slots(server_.keyspace(), *spec, args)) heat_.add(slot);
+  for (SlotIndex slot : key_slots(context_.keyspace, *spec, args)) heat_.add(slot);
 }
 
 bool Storage::holds_back(Client& client, Args args) {
@@ -300,12 +295,12 @@ bool Storage::holds_back(Client& client, Args args) {
   bool is_full = log_->is_full();
   if (warm_up_->is_done() && !is_full) [[likely]]
     return false;
-  const CommandSpec* spec = server_.commands().find(args);
+  const CommandSpec* spec = context_.executor.commands().find(args);
   if (spec == nullptr || !spec->has_arity(args)) return false;
-  if (is_full && is_writing(client, *spec) && server_.runs_writes()) return true;
+  if (is_full && is_writing(client, *spec) && context_.runs_writes()) return true;
   if (warm_up_->is_done()) return false;
   client.awaits_warm_up = needs_all_slots(*spec, args);
-  return client.awaits_warm_up || warm_up_->want(key_slots(server_.keyspace(), *spec, args));
+  return client.awaits_warm_up || warm_up_->want(key_slots(context_.keyspace, *spec, args));
 }
 
 void Storage::let_clock_run() {
@@ -314,10 +309,10 @@ void Storage::let_clock_run() {
   const int64_t ahead_ms = replica_->clock().run_on(unix_time_ms());
   if (ahead_ms == 0) is_ahead_ = false;
   if (ahead_ms < kAheadMs || std::exchange(is_ahead_, true)) return;
-  server_.log().write(LogLevel::kWarning,
-                      "the clock was ahead when data was written: until it has caught up, times to "
-                      "live pass more slowly, and EXPIREAT is early",
-                      {{"ms", std::to_string(ahead_ms)}});
+  context_.log.write(LogLevel::kWarning,
+                     "the clock was ahead when data was written: until it has caught up, times to "
+                     "live pass more slowly, and EXPIREAT is early",
+                     {{"ms", std::to_string(ahead_ms)}});
 }
 
 // --- Background ---------------------------------------------------------------------------------
@@ -349,8 +344,8 @@ void Storage::tend() {
 
 // CONFIG SET may have changed it.
 void Storage::follow_maxmemory() {
-  store_.shrink_to(store_options(server_, "db"));
-  log_->set_queue_bytes_max(queue_bytes_max(server_));
+  store_.shrink_to(store_options(context_, "db"));
+  log_->set_queue_bytes_max(queue_bytes_max(context_));
 }
 
 // When most keys are gone, they leave the files at once if they were flushed. Otherwise compaction
@@ -360,7 +355,7 @@ bool Storage::has_much_to_reclaim(bool is_idle) {
   constexpr uint64_t kRewrittenPerWritten = 4;
   constexpr uint64_t kWorthBytes = uint64_t{1} << 20;
   int64_t keys = 0;
-  for (int db = 0; db < kDatabaseCount; ++db) keys += server_.keyspace().key_count(db);
+  for (int db = 0; db < kDatabaseCount; ++db) keys += context_.keyspace.key_count(db);
   keys_max_ = std::max(keys_max_, keys);
   // Some keys in the files may have expired while no process ran, or were flushed just before.
   if (!std::exchange(has_counted_files_, warm_up_->is_done())) {
@@ -421,7 +416,7 @@ void Storage::compact() {
   is_compacting_.store(false);
   if (why.empty() || ends()) return;
   scrubber_->note_failure(why);
-  server_.log().write(LogLevel::kWarning, "compacting the data on disk failed", {{"error", why}});
+  context_.log.write(LogLevel::kWarning, "compacting the data on disk failed", {{"error", why}});
 }
 
 // When nothing is written, the disk has time to shorten the next restart.
@@ -429,8 +424,8 @@ void Storage::shorten_log() {
   if (!warm_up_->is_done() || log_->is_failing()) return;
   std::string why = store_.shorten_log();
   if (why.empty() || ends()) return;
-  server_.log().write(LogLevel::kWarning, "writing the log's data to files failed",
-                      {{"error", why}});
+  context_.log.write(LogLevel::kWarning, "writing the log's data to files failed",
+                     {{"error", why}});
 }
 
 bool Storage::ends() const {

@@ -30,6 +30,7 @@
 #include "src/storage/scrubber.h"
 #include "src/storage/slot_heat.h"
 #include "src/storage/snapshots.h"
+#include "src/storage/storage_context.h"
 #include "src/storage/sync_waiters.h"
 #include "src/storage/warm_up.h"
 #include "src/storage/write_log.h"
@@ -37,15 +38,17 @@
 namespace dyno {
 
 class Client;
-class Server;
+class Spill;
 
 // The configured size of something besides the data, limited to 1/`part` of memory.maxmemory.
-[[nodiscard]] size_t share_of_memory(Server& server, int64_t configured, int64_t part);
+[[nodiscard]] size_t share_of_memory(const StorageContext& context, int64_t configured,
+                                     int64_t part);
 // Locks the folder for as long as this process lives. False if another one has done so; all else
 // that may be wrong with the folder shows when it is used.
 [[nodiscard]] bool claim_folder(const std::string& path);
 // The options for opening the files in that folder of storage.path.
-[[nodiscard]] RocksStore::Options store_options(Server& server, std::string_view folder);
+[[nodiscard]] RocksStore::Options store_options(const StorageContext& context,
+                                                std::string_view folder);
 
 class Storage {
  public:
@@ -54,17 +57,16 @@ class Storage {
       "this node has the data that matters, start it once with storage.salvage. If they have, move "
       "its storage.path aside";
 
-  explicit Storage(Server& server);
+  explicit Storage(const StorageContext& context);
   ~Storage();
 
   // Opens the directory. Returns why it cannot be used: in use by another process, written by
-  // another cluster, rack or newer version, or damaged. `replica` is that of the ring's node; null
-  // without a ring.
-  [[nodiscard]] std::string open(Replica* replica);
+  // another cluster, rack or newer version, or damaged.
+  [[nodiscard]] std::string open(int64_t started_ms);
   // The values that memory has no room for, which the disk has already.
   [[nodiscard]] ValueStore& values() { return *values_; }
   // Starts to write and to read back.
-  void start();
+  void start(Spill& spill);
   // Why the data does not belong to this node of a ring; empty if it does. REQUIRES: all is read.
   [[nodiscard]] std::string look_for_strangers() const;
   // Call after the network threads have ended: stops the warm-up, background work and snapshots.
@@ -136,7 +138,7 @@ class Storage {
   static constexpr int64_t kDrainMs = 10'000;
 
   struct Alone {
-    explicit Alone(Server& server);
+    explicit Alone(const StorageContext& context);
     Replica replica;
     Origin origin;
   };
@@ -179,7 +181,7 @@ class Storage {
   [[nodiscard]] Tombstones tombstones_at(int64_t now_ms) const;
   void collect(SlotIndex slot, Stamp horizon, int64_t now_ms);
 
-  Server& server_;
+  const StorageContext& context_;
   RocksStore store_;
   std::unique_ptr<Alone> alone_;
   Replica* replica_ = nullptr;

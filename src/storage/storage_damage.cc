@@ -10,8 +10,6 @@
 
 #include "engine/disk/folder.h"
 #include "src/os/process_memory.h"
-#include "src/peers/ring_node.h"
-#include "src/server/server.h"
 #include "src/storage/given_up_keys.h"
 #include "src/storage/record_names.h"
 #include "src/storage/storage.h"
@@ -32,11 +30,11 @@ bool has_kept_store(const std::string& folder) {
 }  // namespace
 
 std::string Storage::damaged_path() const {
-  return server_.config().storage.path.get() + "/damaged";
+  return context_.config.storage.path.get() + "/damaged";
 }
 
 std::string Storage::open_store(RocksStore::Options options) {
-  const bool is_asked = server_.config().storage.salvage;
+  const bool is_asked = context_.config.storage.salvage;
   if (has_replicas() || is_asked) options.salvage_path = damaged_path();
   options.replaces_damaged = has_replicas();
   options.salvages_files = is_asked;
@@ -44,7 +42,7 @@ std::string Storage::open_store(RocksStore::Options options) {
   options.note_failure = [this](const std::string& why) {
     if (scrubber_) scrubber_->note_failure(why);
   };
-  GivenUpKeys given_up(server_.log());
+  GivenUpKeys given_up(context_.log);
   // Copies must not pile up while nobody looks.
   const bool keeps = is_asked || StoreFolder(options.path).has_better_successor() ||
                      !has_kept_store(damaged_path());
@@ -72,7 +70,7 @@ std::string Storage::begin_salvage(RocksStore::Batch* added) {
 void Storage::log_repairs(const std::string& path, const std::string& keep_path,
                           uint64_t given_up) const {
   const RocksStore::Repairs& repairs = store_.repairs();
-  const Log& log = server_.log();
+  const Log& log = context_.log;
   if (!repairs.store.empty()) {
     log.write(LogLevel::kWarning,
               "the data on disk was damaged: it is set aside, and copied from the replicas",
@@ -101,7 +99,7 @@ void Storage::log_repairs(const std::string& path, const std::string& keep_path,
 // Data is as old as the oldest that it was filled from: see ring/repair/completeness.h.
 bool Storage::is_only_copy_aside() const {
   if (alone_ != nullptr) return false;
-  const RingNode& ring = *server_.ring();
+  const RingListener& ring = *context_.ring;
   const SharedView view = ring.view();
   const int64_t ended_ms = StoreFolder(damaged_path() + "/db").ended_ms();
   return ended_ms != 0 && view->nodes[ring.self()].may_read() && stamp_ms(view->born) > ended_ms;
@@ -114,13 +112,13 @@ std::string Storage::snapshot_refusal() const {
 void Storage::look_at_damaged() {
   keeps_damaged_.store(!files_in(damaged_path()).files.empty());
   if (keeps_damaged_.load() && is_only_copy_aside() && !std::exchange(has_told_only_copy_, true)) {
-    server_.log().write(LogLevel::kWarning, kOnlyCopy);
+    context_.log.write(LogLevel::kWarning, kOnlyCopy);
   }
 }
 
 // What the node has pulled, and its gaps, must be on disk before a successor may trust it.
 void Storage::look_at_repair() {
-  const RingNode& ring = *server_.ring();
+  const RingListener& ring = *context_.ring;
   if (!ring.view()->nodes[ring.self()].may_read() || log_->is_failing()) return;
   log_->append_known();
   if (!log_->drain(kDrainMs)) return;

@@ -8,8 +8,6 @@
 #include "protocol/number.h"
 #include "ring/repair/former_replicas.h"
 #include "ring/repair/prehistory.h"
-#include "src/peers/ring_node.h"
-#include "src/server/server.h"
 #include "src/storage/record_names.h"
 #include "src/storage/storage.h"
 
@@ -37,13 +35,13 @@ std::string Storage::open_ring_records() {
   std::string holes;
   if (std::string why = store_.get(record_names::kHoles, &holes); !why.empty()) return why;
   if (alone_ == nullptr) {
-    RingNode& ring = *server_.ring();
+    RingListener& ring = *context_.ring;
     if (!kept_.has_data) kept_.known.lineage.born = ring.view()->born;
     kept_.has_holes = !holes.empty() && kept_.known.complete != kBeforeAnyRing;
     if (!holes.empty() && !kept_.has_holes) batch.erase(record_names::kHoles);
     // The totals of its counters may be among what is lost.
     if (kept_.has_holes) founded.clear();
-    const uint64_t founder = parse_uint64(founded).value_or(ring.identity().incarnation);
+    const uint64_t founder = parse_uint64(founded).value_or(ring.incarnation());
     ring.replica().set_directory(founder);
     log_->begin(kept_.known);
     batch.put(record_names::kFounder, std::to_string(founder));
@@ -86,9 +84,9 @@ std::string Storage::follow_list(RocksStore::Batch* batch) {
   if (alone_ != nullptr) {
     replicas.start_alone(now, kept_.known.lineage.gaps);
   } else {
-    const RingNode& ring = *server_.ring();
+    const RingListener& ring = *context_.ring;
     const Stamp since = replicas.alone_since(ring.topology(), ring.self());
-    const Stamp flushed = server_.config().storage.salvage ? 0 : last_flush(replica_->flushes());
+    const Stamp flushed = context_.config.storage.salvage ? 0 : last_flush(replica_->flushes());
     if (now.known == kBeforeAnyRing) {
       Stamp& born = kept_.known.lineage.born;
       if (since != 0) born = birth_before_any_ring(now.clock);  // This is a second attempt.
@@ -105,7 +103,7 @@ std::string Storage::follow_list(RocksStore::Batch* batch) {
 // Keys that other nodes of the rack own would be there and never be found. A copy of another node's
 // data has them, and that of a node that was alone when its ring divides the keys.
 std::string Storage::look_for_strangers() const {
-  const RingNode& ring = *server_.ring();
+  const RingListener& ring = *context_.ring;
   const Topology& topology = ring.topology();
   const RackNumber rack = topology.node(ring.self()).rack_number;
   uint64_t count = 0;
@@ -113,12 +111,12 @@ std::string Storage::look_for_strangers() const {
     const auto slot = static_cast<SlotIndex>(index);
     const Token first = first_token_of(slot);
     if (!topology.is_whole(rack, slot) || topology.owns(ring.self(), first)) continue;
-    Slot& strange = server_.keyspace().slot(slot);
+    Slot& strange = context_.keyspace.slot(slot);
     const std::lock_guard lock(strange.lock);
     count += strange.table.size();
   }
   if (count == 0) return {};
-  return "storage: " + server_.config().storage.path.get() + ": it has " + std::to_string(count) +
+  return "storage: " + context_.config.storage.path.get() + ": it has " + std::to_string(count) +
          " keys that other nodes own, by the tokens of this rack";
 }
 

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a node's ring uses of the rest of the process. All of it outlives the RingNode.
+#pragma once
+
+#include <functional>
+#include <string_view>
+
+#include "engine/execution/executor.h"
+#include "src/config/config.h"
+#include "src/stats/log.h"
+
+namespace dyno {
+
+class Acl;
+class Certificates;
+class Channels;
+class DiskTier;
+class Evictor;
+class MemoryBudget;
+
+struct RingContext {
+  Config& config;
+  const Log& log;
+  Executor& executor;
+  Keyspace& keyspace;
+  Evictor& evictor;
+  const MemoryBudget& memory;
+  const DiskTier& disks;  // Opened after the node is made, and before its lanes run.
+  Certificates& certificates;
+  Acl& acl;
+  Channels& channels;
+  // Any thread: ends the process, for this reason.
+  std::function<void(std::string_view why, int exit_code)> fail;
+};
+
+}  // namespace dyno

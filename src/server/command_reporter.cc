@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/server/command_reporter.h"
+
+#include <string>
+
+#include "engine/base/system_clock.h"
+#include "src/clients/client.h"
+#include "src/peers/request_text.h"
+
+namespace dyno {
+
+void CommandReporter::show(Client& client, Args args, bool in_script) {
+  const std::string from = in_script                  ? "lua"
+                           : client.facts.unix_socket ? "unix:" + client.facts.local_address
+                                                      : client.facts.address;
+  client.awaited_thread = monitors_.show(client.db, from, without_passwords(args));
+}
+
+void CommandReporter::note_done(const Client& client, const CommandSpec& spec, Args args,
+                                uint64_t cycles, bool failed) {
+  bool tracking = config_.latency.tracking.load(std::memory_order_relaxed);
+  uint64_t ns = stats_.ns(cycles);
+  stats_.done(spec, cycles, ns, failed, tracking);
+  int64_t slower_us = limits_.slowlog_slower_us;
+  int64_t threshold_ms = limits_.latency_threshold_ms;
+  if (slower_us < 0 && threshold_ms <= 0) return;
+  auto us = static_cast<int64_t>(ns / 1000);
+  if (slower_us >= 0 && us >= slower_us && !(spec.flags & kNoSlowlog)) [[unlikely]] {
+    constexpr size_t kShownNameBytesMax = 128;
+    slow_log_.add(us, without_passwords(args), client.facts.address,
+                  client.name.substr(0, kShownNameBytesMax), limits_.slowlog_entries);
+  }
+  if (threshold_ms > 0 && us / 1000 >= threshold_ms) [[unlikely]] {
+    latency_events_.add(spec.flags & kFast ? "fast-command" : "command", us / 1000,
+                        unix_time_ms() / 1000);
+  }
+}
+
+}  // namespace dyno
