@@ -17,7 +17,7 @@ constexpr std::string_view kOverview =
 
   dyno-bench -c 50 -P 32 -d 32 -r 1M --duration 10s --load
   dyno-bench -t set,get -n 1M                    as redis-benchmark
-  dyno-bench --rate 50k --arrivals poisson       open loop: honest latencies
+  dyno-bench --rate 50k --arrivals poisson       open loop: no coordinated omission
   dyno-bench --staircase 1k                      find the knee
   dyno-bench --ycsb a --load --report out.html
   dyno-bench --verify -e 127.0.0.1:7001 -e 127.0.0.1:7002 --duration 30s

@@ -147,7 +147,7 @@ const CommandSpec kRows[] = {
     {"PEXPIRETIME", 2, kReadonly | kFast | kKeepsCold, kFirstKey, kGroup, "7.0.0", "O(1)",
      "Returns the millisecond of Unix time at which a key expires.", "key", pexpiretime},
     {"PERSIST", 2, kWrite | kFast, kFirstKey, kGroup, "2.2.0", "O(1)",
-     "Takes a key's deadline away.", "key", persist},
+     "Removes the TTL of a key.", "key", persist},
 };
 // clang-format on
 

@@ -273,7 +273,7 @@ const CommandSpec kRows[] = {
      "Gives a key another name, only if nothing has that name.", "key newkey", renamenx},
     {"COPY", -3, kWrite | kDenyOom, kTwoKeys, kGroup, "6.2.0",
      "O(N) with N the elements of the value, O(1) for a string",
-     "Copies a key's value and deadline to another key.",
+     "Copies a key's value and TTL to another key.",
      "source destination [DB destination-db] [REPLACE]", copy},
     {"MOVE", 3, kWrite | kFast, kFirstKey, kGroup, "1.0.0", "O(1)",
      "Moves a key to another database, only if that has no such key.", "key db", move},

@@ -214,7 +214,7 @@ void hpersist(Context& context) {
 }
 
 constexpr KeyRange kOneKey{1, 1, 1};
-constexpr std::string_view kPerField = "O(N), N fields given; O(N log M) with M deadlines set";
+constexpr std::string_view kPerField = "O(N), N fields given; O(N log M) with M TTLs set";
 constexpr std::string_view kSecondsSyntax =
     "key seconds [NX | XX | GT | LT] FIELDS numfields field [field ...]";
 constexpr std::string_view kMillisecondsSyntax =
@@ -245,7 +245,7 @@ const CommandSpec kRows[] = {
      "O(N), N fields given", "Tells when fields expire, in milliseconds.", kFieldsSyntax,
      hpexpiretime},
     {"HPERSIST", -5, kWrite | kFast, kOneKey, CommandGroup::kHash, "7.4.0", kPerField,
-     "Takes the deadlines of fields away.", kFieldsSyntax, hpersist},
+     "Removes the TTLs of fields.", kFieldsSyntax, hpersist},
 };
 // clang-format on
 

@@ -353,7 +353,7 @@ const CommandSpec kRows[] = {
     {"GET", 2, kReadonly | kFast, kFirstKey, kGroup, "1.0.0", "O(1)",
      "Returns the string value of a key.", "key", get},
     {"SET", -3, kWrite | kDenyOom, kFirstKey, kGroup, "1.0.0", "O(1)",
-     "Sets the string value of a key, whatever it held; the deadline goes unless kept.",
+     "Sets the string value of a key of any type, and removes its TTL unless KEEPTTL.",
      "key value [NX | XX] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
      "unix-time-milliseconds | KEEPTTL]", set, nullptr, nullptr, answers_nothing_old},
     {"SETNX", 3, kWrite | kDenyOom | kFast | kKeepsCold, kFirstKey, kGroup, "1.0.0", "O(1)",

@@ -38,37 +38,36 @@ void add_client_rows(std::vector<ConfigRow>& rows, Config::Client& client, Limit
         .text = &client.listen,
         .check = check_listen,
         .commit = commit_listen,
-        .doc =
-            "Addresses that serve clients: host:port, [ipv6]:port, *:port for every interface, "
-            "or the path of a unix socket. Port 0 takes a free port; the start line says which."},
+        .doc = "Addresses for clients: host:port, [ipv6]:port, *:port for every interface, or the "
+               "path of a Unix socket. Port 0 picks a free port, which the log shows at startup."},
        {.name = "client.announce",
         .shape = {.kind = ConfigKind::kText},
         .fallback = "",
         .text = &client.announce,
         .check = check_announce,
-        .doc = "Where clients reach this node, as host:port, when that is not the first address of "
-               "client.listen. Told to clients of Redis Cluster, see ring.redis_cluster."},
+        .doc = "The host:port advertised to Redis Cluster clients (ring.redis_cluster), if it is "
+               "not the first address of client.listen."},
        {.name = "client.requirepass",
         .shape = {.kind = ConfigKind::kText},
         .fallback = "",
         .change = ConfigChange::kLive,
         .text = &client.requirepass,
         .sensitive = true,
-        .doc = "Password that clients give with AUTH or HELLO. Empty: none is asked for."},
+        .doc = "Password that clients send with AUTH or HELLO. Empty: no password is required."},
        {.name = "client.acl_file",
         .alias = "aclfile",
         .shape = {.kind = ConfigKind::kText},
         .fallback = "",
         .text = &client.acl_file,
-        .doc = "File with the users of this node, as ACL SAVE writes it. Empty: there is only the "
-               "default user at the start."},
+        .doc = "ACL file with this node's users, in the format of ACL SAVE. Empty: only the "
+               "default user exists at startup."},
        {.name = "client.acl_log_length",
         .alias = "acllog-max-len",
         .shape = integer(0, 1'000'000),
         .fallback = "128",
         .change = ConfigChange::kLive,
         .number = bind(client.acl_log_entries_max),
-        .doc = "Most entries of ACL LOG."},
+        .doc = "Maximum number of entries in ACL LOG."},
        {.name = "client.protected_mode",
         .shape = flag(),
         .fallback = "yes",
@@ -80,7 +79,7 @@ void add_client_rows(std::vector<ConfigRow>& rows, Config::Client& client, Limit
         .fallback = "10000",
         .change = ConfigChange::kLive,
         .number = bind(client.maxclients),
-        .doc = "Most clients connected at once; the next one gets an error and is closed."},
+        .doc = "Maximum number of connected clients. Further clients get an error and are closed."},
        {.name = "client.timeout",
         .shape = duration(ConfigUnit::kSeconds, 0, kInt32Max),
         .fallback = "0",
@@ -91,7 +90,7 @@ void add_client_rows(std::vector<ConfigRow>& rows, Config::Client& client, Limit
         .shape = integer(1, kDatabaseCount),
         .fallback = "16",
         .number = bind(limits.databases),
-        .doc = "How many databases there are."},
+        .doc = "Number of databases."},
        {.name = "client.tcp_keepalive",
         .shape = duration(ConfigUnit::kSeconds, 0, kInt32Max),
         .fallback = "300",
@@ -121,9 +120,8 @@ void add_client_buffer_rows(std::vector<ConfigRow>& rows, Config::Client& client
         .fallback = "1000000",
         .change = ConfigChange::kLive,
         .number = bind(client.tracked_keys_max),
-        .doc =
-            "Remember at most so many keys of which clients keep copies (CLIENT TRACKING). 0: no "
-            "limit."},
+        .doc = "Maximum number of keys tracked for client-side caching (CLIENT TRACKING). 0: no "
+               "limit."},
        {.name = "client.output_buffer_limit",
         .alias = "client-output-buffer-limit",
         .shape = {.kind = ConfigKind::kText},
@@ -147,7 +145,7 @@ void add_client_buffer_rows(std::vector<ConfigRow>& rows, Config::Client& client
         .fallback = "512mb",
         .change = ConfigChange::kLive,
         .number = bind(limits.bulk_bytes_max),
-        .doc = "Longest single string that a client may send or a command may make."},
+        .doc = "Maximum length of a string that a client sends or a command creates."},
        {.name = "client.enable_debug_command",
         .shape = one_of(kDebugAccessNames),
         .fallback = "no",
@@ -188,16 +186,16 @@ void add_memory_rows(std::vector<ConfigRow>& rows, Limits& limits) {
         .fallback = "0",
         .change = ConfigChange::kLive,
         .number = bind(limits.maxmemory_bytes),
-        .doc = "Memory for data; above it keys are evicted or writes refused, as "
+        .doc = "Memory limit. Above it, keys are evicted or writes are refused, as "
                "maxmemory_policy says. 0: no limit."},
        {.name = "memory.maxmemory_policy",
         .shape = one_of(kPolicyNames),
         .fallback = "noeviction",
         .change = ConfigChange::kLive,
         .number = bind(limits.maxmemory_policy),
-        .doc = "Which keys make room: volatile-* only those with an expiry, allkeys-* all; the "
-               "least recently used, the least frequently used, random ones, or those nearest "
-               "to their expiry. noeviction refuses writes."},
+        .doc = "Eviction policy. volatile-* evicts only keys with a TTL, and allkeys-* any key: "
+               "the least recently used, the least frequently used, random ones, or those nearest "
+               "to expiry. noeviction refuses writes."},
        {.name = "memory.maxmemory_samples",
         .shape = integer(1, kInt32Max),
         .fallback = "5",
@@ -235,7 +233,7 @@ void add_encoding_rows(std::vector<ConfigRow>& rows, Limits& limits) {
   rows.insert(
       rows.end(),
       {threshold("encoding.hash_max_listpack_entries", "hash-max-ziplist-entries", count, "512",
-                 limits.hash_packed_entries, "Most fields of a hash in compact form."),
+                 limits.hash_packed_entries, "Maximum number of fields in a compact hash."),
        threshold("encoding.hash_max_listpack_value", "hash-max-ziplist-value", bytes(0), "64",
                  limits.hash_packed_value_bytes, "Longest field or value of a compact hash."),
        threshold("encoding.list_max_listpack_size", "list-max-ziplist-size",
@@ -244,13 +242,13 @@ void add_encoding_rows(std::vector<ConfigRow>& rows, Limits& limits) {
                  "Size of one block of a list: elements when positive; -1 to -5 mean 4, 8, 16, 32 "
                  "or 64 kb."),
        threshold("encoding.set_max_intset_entries", "", count, "512", limits.set_integers_entries,
-                 "Most members of a set of integers in compact form."),
+                 "Maximum number of members in a compact set of integers."),
        threshold("encoding.set_max_listpack_entries", "", count, "128", limits.set_packed_entries,
-                 "Most members of any other compact set."),
+                 "Maximum number of members in any other compact set."),
        threshold("encoding.set_max_listpack_value", "", bytes(0), "64",
                  limits.set_packed_value_bytes, "Longest member of a compact set."),
        threshold("encoding.zset_max_listpack_entries", "zset-max-ziplist-entries", count, "128",
-                 limits.zset_packed_entries, "Most members of a compact sorted set."),
+                 limits.zset_packed_entries, "Maximum number of members in a compact sorted set."),
        threshold("encoding.zset_max_listpack_value", "zset-max-ziplist-value", bytes(0), "64",
                  limits.zset_packed_value_bytes, "Longest member of a compact sorted set."),
        threshold("encoding.hll_sparse_max_bytes", "", bytes(0), "3000",
@@ -303,27 +301,27 @@ void add_log_rows(std::vector<ConfigRow>& rows, Config::Log& log) {
                             .fallback = "notice",
                             .change = ConfigChange::kLive,
                             .number = bind(log.level),
-                            .doc = "Least important lines that are written."},
+                            .doc = "Minimum severity that is logged."},
                            {.name = "log.format",
                             .alias = "log-format",
                             .shape = one_of(kLogFormatNames),
                             .fallback = "text",
                             .change = ConfigChange::kLive,
                             .number = bind(log.format),
-                            .doc = "How a line is written; all go to standard error."}});
+                            .doc = "Format of the log, which goes to standard error."}});
 }
 
 void add_notify_rows(std::vector<ConfigRow>& rows, Config::Notify& notify) {
-  rows.push_back({.name = "notify.keyspace_events",
-                  .alias = "notify-keyspace-events",
-                  .shape = {.kind = ConfigKind::kText},
-                  .fallback = "",
-                  .change = ConfigChange::kLive,
-                  .text = &notify.keyspace_events,
-                  .check = check_event_letters,
-                  .doc = "Events of keys that are published, in the letters of Redis: K or E, or "
-                         "both, for the channels, and g$lshzxe, A for all of these, n and m for "
-                         "the events. Empty: none."});
+  rows.push_back(
+      {.name = "notify.keyspace_events",
+       .alias = "notify-keyspace-events",
+       .shape = {.kind = ConfigKind::kText},
+       .fallback = "",
+       .change = ConfigChange::kLive,
+       .text = &notify.keyspace_events,
+       .check = check_event_letters,
+       .doc = "Keyspace notifications, with the flags of Redis: K or E, or both, for the channels, "
+              "and g$lshzxe (A for all of these), n and m for the events. Empty: none."});
 }
 
 std::string read_port(const Config& config) {
@@ -401,11 +399,11 @@ std::string_view config_section_doc(std::string_view section) {
       {"ring", "Which part of which ring this node is."},
       {"storage", "What is kept on disk, and how safely."},
       {"server", "The process."},
-      {"memory", "How much is kept, and what goes when it is full."},
+      {"memory", "The memory limit and eviction."},
       {"encoding", "When small collections change to their large form."},
       {"latency", "What is recorded about slow commands."},
       {"log", "The log."},
-      {"notify", "What is published of keys."},
+      {"notify", "Keyspace notifications."},
   }};
   for (const auto& [name, doc] : kDocs) {
     if (name == section) return doc;

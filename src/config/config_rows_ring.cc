@@ -55,51 +55,52 @@ void add_place_rows(std::vector<ConfigRow>& rows, Config& config) {
        ring_text("ring.cluster", "ring-cluster", ConfigKind::kText, "dyno", ring.cluster,
                  "Name of the cluster; nodes of another one are refused."),
        ring_text("ring.dc", "ring-dc", ConfigKind::kText, "dc1", ring.dc,
-                 "Data center of this node."),
+                 "Datacenter of this node."),
        ring_text("ring.rack", "ring-rack", ConfigKind::kText, "rack1", ring.rack,
-                 "Rack of this node. Every rack holds the whole data, so that a data center has "
-                 "as many copies as racks."),
+                 "Rack of this node. Every rack holds all the data, so the number of racks is the "
+                 "replication factor of a datacenter."),
        ring_text("ring.tokens", "ring-tokens", ConfigKind::kList, "0", ring.tokens,
-                 "Tokens of this node, 0 to 4294967295, ascending: it owns from each of them up to "
-                 "the next one in its rack."),
+                 "Tokens of this node, from 0 to 4294967295, in ascending order. The node owns the "
+                 "range from each token up to the next token in its rack."),
        ring_text("ring.seeds", "ring-seeds", ConfigKind::kList, "", ring.seeds,
-                 "All other nodes, as host:port:rack:dc:token; of a node with several tokens one "
-                 "entry each. This node's own entry may be among them, so that all nodes can "
-                 "share one list. Empty: this node is alone and replicates nothing."),
+                 "All nodes, as host:port:rack:dc:token, with one entry per token. This node's own "
+                 "entry is optional, so all nodes can share one list. Empty: a single node without "
+                 "replication."),
        ring_text("ring.dcs", "ring-dcs", ConfigKind::kList, "", ring.dcs,
-                 "The data centers in the order in which they came to the ring, when that is not "
-                 "the alphabet's: their racks are numbered in it, for ever."),
+                 "The datacenters in the order in which they joined, if that is not alphabetical. "
+                 "The order numbers their racks, and must never change."),
        ring_text("ring.retired", "ring-retired", ConfigKind::kList, "", ring.retired,
-                 "Data centers that are no more. Their nodes stay in ring.seeds, since the numbers "
-                 "of their racks are not given again."),
+                 "Retired datacenters. Their nodes stay in ring.seeds, because rack numbers are "
+                 "never reused."),
        {.name = "ring.hash",
         .alias = "ring-hash",
         .shape = one_of(kHashNames),
         .fallback = "xxhash",
         .number = bind(ring.hash),
-        .doc = "The hash that makes a key's token; murmur is Dynomite's, and takes no seed. The "
-               "same on all nodes, for ever."},
+        .doc = "Hash function for tokens. murmur is Dynomite's, and takes no seed. It must be "
+               "equal on all nodes, and can never change."},
        {.name = "ring.hash_seed",
         .alias = "hash-seed",
         .shape = integer(0, kInt64Max),
         .fallback = "0",
         .number = bind(ring.hash_seed),
-        .doc = "Seed of the hash that makes a key's token; the same on all nodes, for ever."},
+        .doc = "Seed of the token hash. It must be equal on all nodes, and can never change."},
        {.name = "ring.redis_cluster",
         .alias = "cluster-enabled",
         .shape = flag(),
         .fallback = "no",
         .number = bind(ring.redis_cluster),
-        .doc = "Serve the clients of Redis Cluster: keys have the slots that they have there, and "
-               "CLUSTER shows the nodes of this data center as its masters. The same on all nodes, "
-               "for ever."},
+        .doc = "Serve Redis Cluster clients: keys get the same slots as in Redis Cluster, and "
+               "CLUSTER shows this datacenter's nodes as masters. It must be equal on all nodes, "
+               "and can never change."},
        {.name = "ring.redirect",
         .shape = flag(),
         .fallback = "no",
         .change = ConfigChange::kLive,
         .number = bind(ring.redirect),
-        .doc = "With ring.redis_cluster: answer MOVED for keys that CLUSTER shows at another node, "
-               "so that clients read the map anew. Other clients take that for an error."}});
+        .doc =
+            "With ring.redis_cluster, return MOVED for keys that CLUSTER shows at another node, so "
+            "that clients reload their slot map. Standalone clients treat that as an error."}});
 }
 
 // What requests ask of other nodes, and what may wait for them.
@@ -114,9 +115,9 @@ void add_request_rows(std::vector<ConfigRow>& rows, Config& config) {
         .change = ConfigChange::kLive,
         .number = bind_level(ring.levels.read),
         .is_reapplied = true,
-        .doc = "How many racks a read asks: one; a majority of the data center's; a majority that "
-               "holds what is answered; the same in every data center. A change at run time is "
-               "for all nodes, also those that start later."},
+        .doc = "Consistency level of reads: one replica; a quorum of the datacenter's racks; a "
+               "quorum that also holds the returned value; or that in every datacenter. A change "
+               "at run time applies to all nodes, including those that start later."},
        {.name = "ring.write_consistency",
         .alias = "write-consistency",
         .shape = one_of(kLevelNames),
@@ -124,14 +125,15 @@ void add_request_rows(std::vector<ConfigRow>& rows, Config& config) {
         .change = ConfigChange::kLive,
         .number = bind_level(ring.levels.write),
         .is_reapplied = true,
-        .doc = "How many racks have applied a write before it is answered; as read_consistency."},
+        .doc = "Consistency level of writes: how many racks apply a write before it is "
+               "acknowledged. See ring.read_consistency."},
        {.name = "ring.failover",
         .alias = "ring-failover",
         .shape = one_of(kFailoverNames),
         .fallback = "datacenter",
         .number = bind(ring.failover),
-        .doc = "Where a request may run when its owner in this rack is away: in the other racks "
-               "of the data center, or in all."},
+        .doc = "Where a request fails over when its owner in this rack is down: to the other racks "
+               "of this datacenter, or to all datacenters."},
        {.name = "ring.timeout",
         .alias = "ring-timeout",
         .shape = duration(ConfigUnit::kMilliseconds, 10, 600'000),
@@ -144,33 +146,32 @@ void add_request_rows(std::vector<ConfigRow>& rows, Config& config) {
         .shape = bytes(1 << 20, int64_t{1} << 40),
         .fallback = "64mb",
         .number = bind(ring.hint_bytes_max),
-        .doc = "What each thread keeps in memory of the writes that a peer has not "
-               "acknowledged, as while it is away. Beyond it, and ring.hint_disk_limit, only the "
-               "slots to be compared are kept, and the peer counts for no quorum of those writes."},
+        .doc = "Memory for hinted handoff, per thread and peer: the writes that the peer has not "
+               "acknowledged. Beyond this and ring.hint_disk_limit, anti-entropy delivers the "
+               "writes, and the peer counts for no quorum on them."},
        {.name = "ring.hint_disk_limit",
         .alias = "ring-hint-disk-limit",
         .shape = bytes(0, int64_t{1} << 40),
         .fallback = "256mb",
         .number = bind(ring.hint_disk_bytes_max),
-        .doc = "What each thread keeps in storage.path for a peer that is away, beyond "
-               "ring.hint_limit. Nothing if storage.mode is off."},
+        .doc = "Disk space in storage.path for hints beyond ring.hint_limit, per thread and peer. "
+               "Unused if storage.mode is off."},
        {.name = "ring.hint_window",
         .alias = "ring-hint-window",
         .shape = duration(ConfigUnit::kSeconds, 0, kInt32Max),
         .fallback = "10800",
         .number = bind(ring.hint_window_s),
-        .doc = "How long a majority of the racks waits for a node that is away. Then it is given "
-               "up: the others forget what was removed, and when it comes back it copies all "
-               "data anew. A minute at most when tombstones take an eighth of maxmemory. "
-               "0: it is never given up."},
+        .doc = "How long a majority of racks waits for a down node. It is then given up: "
+               "tombstones are purged, and it bootstraps when it returns. The window is at most a "
+               "minute while tombstones take an eighth of maxmemory. 0: wait forever."},
        {.name = "ring.pending_limit",
         .alias = "ring-pending-limit",
         .shape = bytes(1 << 20, int64_t{1} << 40),
         .fallback = "256mb",
         .number = bind(ring.pending_bytes_max),
-        .doc = "What each thread keeps of requests that wait for other nodes, and of replies that "
-               "wait behind theirs. Beyond it a pipeline waits for its replies, and when requests "
-               "alone are more, further ones are refused with TRYAGAIN."},
+        .doc = "Memory per thread for requests that wait for other nodes, and for replies queued "
+               "behind them. At the limit, pipelines pause. If the requests alone exceed it, "
+               "further ones get TRYAGAIN."},
        {.name = "ring.log_conflicts",
         .alias = "ring-log-conflicts",
         .shape = flag(),
@@ -184,23 +185,22 @@ void add_request_rows(std::vector<ConfigRow>& rows, Config& config) {
 // Between data centers.
 void add_wan_rows(std::vector<ConfigRow>& rows, Config& config) {
   Config::Ring& ring = config.ring;
-  rows.insert(
-      rows.end(),
-      {{.name = "ring.wan_compression",
-        .alias = "ring-wan-compression",
-        .shape = flag(),
-        .fallback = "yes",
-        .number = bind(ring.wan_compression),
-        .doc = "Compress what is sent to nodes of other data centers."},
-       {.name = "ring.wan_rate",
-        .alias = "ring-wan-rate",
-        .shape = bytes(0, int64_t{1} << 40),
-        .fallback = "0",
-        .number = bind(ring.wan_rate),
-        .doc = "Bytes per second that this node sends to each other data center, after "
-               "compression. Writes wait for their turn, within ring.hint_limit; heartbeats, "
-               "requests and answers do not wait, and take up to half of it from writes. It pulls "
-               "states from each node there no faster either. 0: no limit."}});
+  rows.insert(rows.end(),
+              {{.name = "ring.wan_compression",
+                .alias = "ring-wan-compression",
+                .shape = flag(),
+                .fallback = "yes",
+                .number = bind(ring.wan_compression),
+                .doc = "Compress cross-datacenter traffic."},
+               {.name = "ring.wan_rate",
+                .alias = "ring-wan-rate",
+                .shape = bytes(0, int64_t{1} << 40),
+                .fallback = "0",
+                .number = bind(ring.wan_rate),
+                .doc = "Bandwidth limit from this node to each other datacenter, in compressed "
+                       "bytes per second. Throttled writes wait as hints. Heartbeats, requests and "
+                       "replies never wait, and take up to half of the rate from writes. Repair "
+                       "from each remote node has the same limit. 0: no limit."}});
 }
 
 void add_storage_rows(std::vector<ConfigRow>& rows, Config& config) {
@@ -211,65 +211,63 @@ void add_storage_rows(std::vector<ConfigRow>& rows, Config& config) {
         .shape = one_of(kStorageModeNames),
         .fallback = "off",
         .number = bind(storage.mode),
-        .doc = "off: the data lives in memory alone. spill: what memory.maxmemory has no room for "
-               "moves to disk and comes back when it is used. durable: all of it is on disk too, "
-               "and there again after a restart; with memory.maxmemory_policy = noeviction, what "
-               "memory.maxmemory has no room for is there alone until it is used."},
+        .doc = "off: data is in memory only. spill: values beyond memory.maxmemory move to disk, "
+               "and return when used. durable: all data is on disk and survives a restart; with "
+               "memory.maxmemory_policy = noeviction, it can also exceed memory.maxmemory."},
        {.name = "storage.path",
         .alias = "dir",
         .shape = {.kind = ConfigKind::kText},
         .fallback = "data",
         .text = &storage.path,
-        .doc = "Directory of the data on disk; made when it is not there. Of one node alone."},
+        .doc = "Data directory, created if it is missing. Each node needs its own."},
        {.name = "storage.fsync",
         .alias = "appendfsync",
         .shape = one_of(kFsyncNames),
         .fallback = "everysec",
         .change = ConfigChange::kLive,
         .number = bind(storage.fsync),
-        .doc = "What a write that was answered survives. always: the loss of power; the answer "
-               "waits for the disk, many clients for one sync. everysec: the loss of power, but "
-               "for the last second. no: the end of the process."},
+        .doc = "What an acknowledged write survives. always: a power loss; the reply waits for a "
+               "sync, which clients share. everysec: a power loss, except for the last second. no: "
+               "a crash of the process."},
        {.name = "storage.salvage",
         .shape = flag(),
         .fallback = "no",
         .change = ConfigChange::kLive,
         .number = bind(storage.salvage),
         .is_temporary = true,
-        .doc = "Accepts a loss of data, as docs/operating/disk-failures.md describes: of "
-               "values that a damaged "
-               "file makes unreadable. At a start also of the writes behind damage in the log, of "
-               "those that only absent racks have, or of what a flush apart from the ring removes "
-               "there. CONFIG REWRITE does not store it."},
+        .doc = "Accept data loss, as docs/operating/disk-failures.md describes: of values in "
+               "corrupt files, and at startup also of writes after corruption in the log, of "
+               "writes that only down racks have, and of data removed by a flush that ran outside "
+               "the ring. CONFIG REWRITE does not store it."},
        {.name = "storage.scrub_interval",
         .shape = duration(ConfigUnit::kSeconds, 0, kInt32Max),
         .fallback = "86400",
         .change = ConfigChange::kLive,
         .number = bind(storage.scrub_interval_s),
         .doc =
-            "With durable, how often all data files are read, so that damage is found and mended "
-            "while memory still has the data. 0: only a file is read of which a failure is known."},
+            "In durable mode, how often all data files are checked, so that corruption is repaired "
+            "while memory still has the data. 0: check a file only after a failure on it."},
        {.name = "storage.queue_limit",
         .shape = bytes(1 << 20, int64_t{1} << 36),
         .fallback = "64mb",
         .number = bind(storage.queue_bytes_max),
-        .doc = "Writes on their way to the disk; beyond it commands that write wait."},
+        .doc = "Memory for writes queued for the disk. Beyond it, write commands wait."},
        {.name = "storage.cache",
         .shape = bytes(1 << 20, int64_t{1} << 40),
         .fallback = "64mb",
         .number = bind(storage.cache_bytes),
-        .doc = "Memory for blocks read from disk."},
+        .doc = "Size of the block cache."},
        {.name = "storage.buffer",
         .shape = bytes(1 << 20, int64_t{1} << 32),
         .fallback = "16mb",
         .number = bind(storage.buffer_bytes),
-        .doc = "Memory in which writes are gathered before they become a file; up to three of "
-               "them. The log, which a start after a crash reads again, grows to about as much."},
+        .doc = "Size of each of up to three write buffers. The log that is replayed after a crash "
+               "grows to about as much."},
        {.name = "storage.readers",
         .shape = integer(1, 64),
         .fallback = "4",
         .number = bind(storage.readers),
-        .doc = "Threads that read values back from disk that memory had no room for."}});
+        .doc = "Threads that read cold values from disk."}});
 }
 
 }  // namespace

@@ -36,23 +36,22 @@ void add_client_tls_rows(std::vector<ConfigRow>& rows, Config::Client& client) {
         .text = &client.tls_listen,
         .check = check_tls_listen,
         .commit = commit_tls_listen,
-        .doc = "Addresses that serve clients over TLS, beside those of client.listen: host:port, "
-               "[ipv6]:port or *:port. Port 0 takes a free port; the start line says which. "
-               "Empty: none."},
+        .doc = "Addresses for TLS clients, in addition to client.listen: host:port, [ipv6]:port or "
+               "*:port. Port 0 picks a free port, which the log shows at startup. Empty: none."},
        file("client.tls_cert_file", "tls-cert-file", client.tls_cert_file,
-            "Certificate for client.tls_listen, in PEM form, followed by those between it and the "
-            "authority. CONFIG SET reads the file again, also when its name stays the same."),
+            "PEM certificate for client.tls_listen, followed by any intermediates. CONFIG SET "
+            "reloads the file, even if its name is unchanged."),
        file("client.tls_key_file", "tls-key-file", client.tls_key_file,
             "Private key of that certificate, in PEM form and without a passphrase."),
        file("client.tls_ca_file", "tls-ca-cert-file", client.tls_ca_file,
-            "Authorities, in PEM form, whose certificates clients may show."),
+            "PEM file with the CAs that sign client certificates."),
        {.name = "client.tls_auth_clients",
         .shape = one_of(kAuthClientsNames),
         .fallback = "auto",
         .change = ConfigChange::kLive,
         .number = bind(client.tls_auth_clients),
-        .doc = "Whether clients of client.tls_listen have to show a certificate. optional: they "
-               "may, and it is checked. auto: yes with client.tls_ca_file, no without."}});
+        .doc = "Whether TLS clients must present a certificate. optional: it is verified if "
+               "present. auto: yes if client.tls_ca_file is set."}});
 }
 
 void add_peer_rows(std::vector<ConfigRow>& rows, Config::Peer& peer) {
@@ -70,25 +69,24 @@ void add_peer_rows(std::vector<ConfigRow>& rows, Config::Peer& peer) {
         .shape = one_of(kEncryptNames),
         .fallback = "none",
         .number = bind(peer.encrypt),
-        .doc = "Which links between nodes are encrypted, with certificates shown by both sides: "
-               "none, those between data centers, those between racks, or all. A node refuses "
-               "others that do not encrypt these. The same on all nodes."},
+        .doc = "Which links between nodes use mutual TLS: none, those between datacenters, those "
+               "between racks, or all. Plaintext connections are refused on these links. Set it "
+               "equally on all nodes."},
        file("peer.tls_cert_file", "peer-tls-cert-file", peer.tls_cert_file,
-            "Certificate of this node for such links, in PEM form, followed by those between it "
-            "and the authority. It serves on both sides of a link. CONFIG SET reads the file "
-            "again, also when its name stays the same."),
+            "This node's PEM certificate for incoming and outgoing peer links, followed by any "
+            "intermediates. CONFIG SET reloads the file, even if its name is unchanged."),
        file("peer.tls_key_file", "peer-tls-key-file", peer.tls_key_file,
             "Private key of that certificate, in PEM form and without a passphrase."),
        file("peer.tls_ca_file", "peer-tls-ca-file", peer.tls_ca_file,
-            "The authority of the ring, in PEM form: whoever has a certificate of it is taken for "
-            "a node, but only for one that the certificate names, if it names any."),
+            "PEM file with the ring's CA. Any certificate that it signs is accepted as a node, "
+            "restricted to the nodes that the certificate names, if any."),
        {.name = "peer.tls_require_name",
         .shape = flag(),
         .fallback = "no",
         .change = ConfigChange::kLive,
         .number = bind(peer.tls_require_name),
         .doc = "Refuse new links whose certificate has no URI dyno://CLUSTER[/DC[/RACK[/TOKEN]]]. "
-               "For an authority that signs other certificates, too."}});
+               "Set it if the CA also signs other certificates."}});
 }
 
 }  // namespace dyno
