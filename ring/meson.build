@@ -9,9 +9,6 @@ ring_sources += files(
   'lane_accepted.cc',
   'lane_greeting.cc',
   'steward.cc',
-  'steward_clocks.cc',
-  'steward_messages.cc',
-  'steward_repair.cc',
 )
 dyno_ring = static_library(
   'dyno_ring',

@@ -2,11 +2,14 @@
 #include "ring/steward.h"
 
 #include <algorithm>
+#include <optional>
+#include <utility>
 #include <variant>
 
-#include "protocol/check.h"
-#include "protocol/contains.h"
 #include "ring/core/planted_fault.h"
+#include "ring/membership/full_heartbeat.h"
+#include "ring/repair/prehistory.h"
+#include "ring/repair/repair_exchange.h"
 
 namespace dyno {
 
@@ -17,476 +20,354 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
       store_(store),
       leases_(leases),
       levels_(options.levels),
-      may_leave_dc_(options.may_leave_dc),
-      detector_(topology, self),
-      absence_(topology, self, options.absence),
-      frontier_(topology, self, options.anti_entropy.age),
-      anti_entropy_(topology, self, options.anti_entropy, store, outbox_),
-      restoration_(topology.node(self), store, anti_entropy_,
-                   [this](NodeIndex node) { return as_restorer(node); }),
-      bootstrap_(topology, self),
-      completeness_(topology, self, store.clock()),
-      gaps_(topology, self),
-      processes_(topology.nodes().size()),
-      survives_(topology.nodes().size()),
-      formers_(topology.nodes().size()),
-      completes_(topology.nodes().size()),
-      knowns_(topology.nodes().size()),
-      clocks_(topology.nodes().size()),
-      lacks_dcs_(topology.nodes().size()),
-      watermarks_(options.lanes),
-      book_(topology, self, {incarnation, options.claim.draw}, options.claim),
-      told_(topology.nodes().size()),
-      contradicts_(topology.nodes().size()) {
-  processes_[self] = {incarnation, options.claim.draw};
+      members_(topology, self, {incarnation, options.claim.draw}, options.absence),
+      addresses_(topology, self, {incarnation, options.claim.draw}, options.claim),
+      clocks_(topology, self, options.may_leave_dc, members_),
+      data_(topology, self, options.anti_entropy.age, store.clock(), members_),
+      claims_(topology, self, options.lanes, store, members_, data_),
+      purge_(topology, self, store, members_, data_, claims_),
+      repairs_(topology, self, options.anti_entropy, store, outbox_, members_, data_, purge_),
+      own_state_(topology, self, options.may_leave_dc,
+                 [&data = data_](NodeIndex node) { return data.state_of(node); }) {
   make_view();
 }
 
-void Steward::note_holes() {
-  if (is_planted(PlantedFault::kHolesComplete)) return;
-  completeness_.note_holes();
-  bootstrap_.note_holes();
-}
-
 void Steward::begin(Stamp known, Stamp horizon, const Lineage& lineage) {
-  completeness_.begin(known, lineage.born);
-  stored_known_ = known;
-  dropped_known_ = lineage.dropped;
-  was_stale_ = lineage.was_stale && known <= lineage.dropped;
-  if (was_stale_ && !is_planted(PlantedFault::kForgetsDrop)) bootstrap_.note_dropped();
-  if (known != 0 && known <= lineage.dropped && !is_planted(PlantedFault::kForgetsDrop)) {
-    completeness_.disclaim();
-    known = horizon = 0;
-  }
-  if (completeness_.has_holes()) completeness_.disclaim();
-  gaps_.begin(completeness_.complete() != 0, lineage.gaps);
-  bootstrap_.begin_with_data(known != 0);
-  frontier_.begin(horizon);
-  completeness_.set_horizon(horizon, 0);
-  anti_entropy_.take_hints(true);
+  claims_.begin(known, horizon, lineage);
+  repairs_.anti_entropy.take_hints(true);
   outbox_.notes.clear();  // The first view, which no lane has got yet.
   make_view();
 }
 
 void Steward::link_up(Now now, NodeIndex node, uint64_t features) {
-  ++links_;
-  contradicts_[node] = false;
-  detector_.link_up(now, node);
-  anti_entropy_.allow(node, may_pull_from(node));
-  anti_entropy_.link_up(now, node, features);
-  bootstrap_.greeted(node, (features & kTakesHints) != 0);
-  absence_.greeted(node, (features & kDropsOld) != 0);
+  admission_.link_up(node);
+  members_.detector.link_up(now, node);
+  repairs_.allow_pulls_from(node);
+  repairs_.anti_entropy.link_up(now, node, features);
+  data_.bootstrap.greeted(node, (features & kTakesHints) != 0);
+  members_.absence.greeted(node, (features & kDropsOld) != 0);
 }
 
 void Steward::link_down(Now now, NodeIndex node) {
-  --links_;
-  detector_.link_down(now, node);
-  anti_entropy_.link_down(node);
-  completes_[node] = knowns_[node] = 0;
+  admission_.link_down();
+  members_.detector.link_down(now, node);
+  members_.reports.link_down(node);
+  repairs_.anti_entropy.link_down(node);
 }
 
 void Steward::dial_failed(NodeIndex node) {
-  bootstrap_.unreachable(node);
-  contradicts_[node] = false;
+  data_.bootstrap.unreachable(node);
+  admission_.set_contradicts(node, false);
 }
 
 void Steward::handle_note(const Note& note) {
   if (const auto* seen = std::get_if<PeerSeen>(&note)) {
-    const ProcessId process{seen->incarnation, seen->claim.draw};
-    if (process < processes_[seen->node]) return;
-    lacks_dcs_[seen->node] = seen->lacks_dcs;
-    absence_.came_back(seen->node);
-    count_awaited();
-    // Lowers what is published if the peer was given up: it may have writes that this node lacks.
-    publish();
-    book_.said(seen->node, process, seen->claim);
-    if (seen->reached.port != 0) book_.reached(seen->node, process, seen->reached);
-    if (process == processes_[seen->node]) {
-      if (view_->addresses != book_.shared() || view_->horizon > frontier_.droppable()) make_view();
-      return;
-    }
-    formers_[seen->node] = {processes_[seen->node].incarnation,
-                            std::exchange(survives_[seen->node], 0)};
-    processes_[seen->node] = process;
-    frontier_.peer_seen(seen->node, seen->incarnation, seen->lanes, store_.clock());
-    completeness_.peer_seen(seen->node);
-    actor_lease_.peer_restarted();
-    anti_entropy_.allow(seen->node, may_pull_from(seen->node));
-    anti_entropy_.peer_seen(seen->node, seen->incarnation);
-    publish();
-    make_view();
+    peer_seen(*seen);
   } else if (const auto* mark = std::get_if<MarkSeen>(&note)) {
     if (mark->node == self_) {
-      watermarks_[mark->lane] = mark->watermark;
+      claims_.lane_reached(mark->lane, mark->watermark);
     } else {
-      // The peer does not know what is written in data centers that it lacks.
-      Stamp published = lacks_dcs_[mark->node] ? 0 : mark->published;
-      frontier_.mark(mark->node, mark->incarnation, mark->lane, mark->watermark, published,
-                     store_.clock());
+      data_.mark(*mark, store_.clock());
     }
   } else if (const auto* dirty = std::get_if<SlotsDirty>(&note)) {
-    anti_entropy_.demand_dirty(*dirty);
+    repairs_.anti_entropy.demand_dirty(*dirty);
   } else if (const auto* superseded = std::get_if<Superseded>(&note)) {
-    (superseded->for_good ? is_superseded_ : is_refused_) = true;
+    admission_.place_taken(superseded->for_good);
     make_view();
   }
 }
 
-bool Steward::is_of_last_dc(NodeIndex node) const {
-  return topology_.node(node).dc_index + 1U == topology_.dcs().size();
-}
-
-bool Steward::has_last_dc() const {
-  for (NodeIndex node = 0; node < processes_.size(); ++node) {
-    if (is_of_last_dc(node) && processes_[node].incarnation != 0) return true;
+void Steward::peer_seen(const PeerSeen& seen) {
+  const ProcessId process{seen.incarnation, seen.claim.draw};
+  const ProcessId known = members_.reports.of(seen.node).process;
+  if (process < known) return;
+  members_.reports.set_lacks_dcs(seen.node, seen.lacks_dcs);
+  members_.absence.came_back(seen.node);
+  data_.count_awaited(store_.clock());
+  // Lowers what is published if the peer was given up: it may have writes that this node lacks.
+  publish();
+  addresses_.peer_seen(seen);
+  if (process == known) {
+    const bool is_outdated =
+        view_->addresses != addresses_.shared() || view_->horizon > data_.frontier.droppable();
+    if (is_outdated) make_view();
+    return;
   }
-  return false;
+  members_.reports.replace_process(seen.node, process);
+  data_.peer_seen(seen, store_.clock());
+  actor_lease_.peer_restarted();
+  repairs_.allow_pulls_from(seen.node);
+  repairs_.anti_entropy.peer_seen(seen.node, seen.incarnation);
+  publish();
+  make_view();
 }
 
-// The last data center is started when all nodes have it in their lists. Before that, none of its
-// nodes has written anything, or waits to hear of removals.
-bool Steward::is_awaited(NodeIndex node) const {
-  if (absence_.is_given_up(node)) return false;
-  return !is_of_last_dc(node) || processes_[node].incarnation != 0 || !contains(lacks_dcs_, true);
+bool Steward::is_answer(MessageKind kind) {
+  return kind == MessageKind::kHeartbeatAnswer || kind == MessageKind::kRangesAnswer ||
+         kind == MessageKind::kDigestsAnswer || kind == MessageKind::kListAnswer ||
+         kind == MessageKind::kPullAnswer || kind == MessageKind::kLease ||
+         kind == MessageKind::kAddresses;
 }
 
-void Steward::count_awaited() {
-  for (NodeIndex node = 0; node < processes_.size(); ++node) {
-    if (absence_.is_given_up(node)) {
-      frontier_.give_up(node, store_.clock());
-    } else {
-      is_awaited(node) ? frontier_.remember(node, store_.clock()) : frontier_.forget(node);
+Handled Steward::handle_answer(Now now, NodeIndex from, const PeerMessage& message) {
+  members_.detector.heard(now, from);
+  note_presence(now, from);
+  switch (message.kind) {
+    case MessageKind::kHeartbeatAnswer:
+      return take_heartbeat_answer(now, from, message);
+    case MessageKind::kLease: {
+      if (!message.body.empty()) return Handled::kBroken;
+      auto sent_us = static_cast<int64_t>(message.id);
+      if (View::may_write(own_state())) leases_.hold(now, from, sent_us, store_.clock());
+      return Handled::kDone;
     }
+    case MessageKind::kAddresses:
+      if (!addresses_.take(message.body)) return Handled::kBroken;
+      make_view();
+      return Handled::kDone;
+    default:
+      return take_repair_answer(now, from, message, repairs_.anti_entropy);
   }
 }
 
-void Steward::look_at_absent(Now now) {
-  std::vector<bool> is_there(processes_.size());
-  for (NodeIndex node = 0; node < is_there.size(); ++node) {
-    is_there[node] = detector_.state_of(node) != NodeState::kDown;
+bool Steward::is_question(MessageKind kind) {
+  return kind == MessageKind::kHeartbeat || kind == MessageKind::kRanges ||
+         kind == MessageKind::kDigests || kind == MessageKind::kList || kind == MessageKind::kPull;
+}
+
+Handled Steward::handle_question(Now now, LinkId link, NodeIndex from, const PeerMessage& message) {
+  std::string* out = &outbox_.to_links[link];
+  if (message.kind == MessageKind::kHeartbeat) return answer_heartbeat(now, from, message, out);
+  return answer_repair_question(now, from, message, repairs_.anti_entropy, store_, members_.reports,
+                                out);
+}
+
+// No view may say that the peer is awaited, and publish a stamp that passes over its writes.
+void Steward::note_presence(Now now, NodeIndex node) {
+  const bool was_given_up = members_.absence.is_given_up(node);
+  members_.absence.heard(now, node);
+  if (!was_given_up) return;
+  data_.count_awaited(store_.clock());
+  publish();
+}
+
+Handled Steward::take_heartbeat_answer(Now now, NodeIndex from, const PeerMessage& message) {
+  FullHeartbeat answer;
+  if (!answer.read(message.body)) return Handled::kBroken;
+  if (levels_ != nullptr &&
+      !(levels_->read.merge(answer.levels.read) && levels_->write.merge(answer.levels.write))) {
+    return Handled::kBroken;
   }
-  absence_.look(now, is_there, store_.is_crowded());
-  missing_.clear();
-  Missing missing = absence_.missing();
-  if (!missing.nodes.empty()) {
-    append_extension(kMissingTag, missing, &missing_);
-    gaps_.misses_node();
+  const Heartbeat& head = answer.head;
+  admission_.met_data(in_ring_since_ms(answer.birth.stamp));
+  if (admission_.would_flush_others() || members_.absence.is_outdated(now, from, head.sent_us)) {
+    return Handled::kDone;
   }
-  count_awaited();
+  members_.absence.said(from, answer.missing);
+  members_.detector.handle_answer(now, from, head);
+  members_.reports.heard(from, head.stamp, head.complete, answer.known.stamp);
+  // A clock that is too far ahead is not followed; the detector measures by how much.
+  (void)store_.observe(head.stamp);
+  if (!data_.heard(now, from, answer, store_.clock())) return Handled::kDone;
+  repairs_.allow_pulls_from(from);
+  data_.rate_donor(from);
+  repairs_.note_supply(from);
+  return Handled::kDone;
+}
+
+Handled Steward::answer_heartbeat(Now now, NodeIndex from, const PeerMessage& message,
+                                  std::string* out) {
+  FullHeartbeat heartbeat;
+  if (!heartbeat.read(message.body)) return Handled::kBroken;
+  note_presence(now, from);
+  members_.detector.asked(now, from);
+  data_.called(now, from, heartbeat, store_.clock());
+  Heartbeat& head = heartbeat.head;
+  (void)store_.observe(head.stamp);
+  head.unix_ms = now.unix_ms;
+  write_heartbeat(MessageKind::kHeartbeatAnswer, message.id, from, head, out);
+  addresses_.tell(from, out);
+  if (!leases_.is_near(from)) return Handled::kDone;
+  if (!View::may_write(static_cast<NodeState>(head.state))) {
+    leases_.release(from);
+    return Handled::kDone;
+  }
+  // Others will soon stand in for a node that is not seen to run writes, so it gets no lease.
+  if (View::may_write(data_.state_of(from)) && leases_.grant(now, from)) {
+    write_message_bytes(MessageKind::kLease, kSkip, static_cast<uint64_t>(head.sent_us), {}, out);
+  }
+  return Handled::kDone;
+}
+
+void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, const Heartbeat& head,
+                              std::string* out) const {
+  const Completeness& completeness = data_.completeness;
+  FullHeartbeat own{
+      .head = head,
+      .missing = members_.absence.missing(),
+      // A horizon says that its node has everything that is alive up to there.
+      .horizons = purge_.is_erasing() ? Horizons{{{self_, 0}}} : completeness.horizons_for(to),
+      .birth = {completeness.born()},
+      .until = {completeness.sound_until()},
+      .known = {claims_.known_near()},
+      .gaps = view_->gaps,
+      .levels = {}};
+  if (levels_ != nullptr) own.levels = {levels_->read.change(), levels_->write.change()};
+  own.head.stamp = store_.clock();
+  own.head.state = static_cast<uint8_t>(own_state());
+  own.head.complete = clocks_.is_far_ahead() ? 0 : completeness.complete();
+  own.head.sound = completeness.sound();
+  own.head.horizon = Completeness::largest(own.horizons);
+  own.write(kind, id, leases_.is_near(to), out);
 }
 
 void Steward::handle_timeout(Now now) {
-  if (now.mono_us >= detector_.next_timeout()) {
-    detector_.handle_timeout(now);
-    // Watermarks advance with time even when nothing is written.
-    (void)store_.observe(first_stamp_of(now.unix_ms));
-    look_at_clocks(now);
-    look_at_absent(now);
-    look_at_place(now);
-    look_at_list(now);
-    look_at_peers(now);
-    if (drop_if_stale(now)) {
-      bootstrap_.handle_timeout(now);
-      allow_pulls();
-    }
-    if (bootstrap_.is_filled()) anti_entropy_.take_hints(false);
-    publish();
-    frontier_.handle_timeout(now, store_.clock(), published_, absence_.awaits_majority());
-    completeness_.set_horizon(frontier_.horizon(), frontier_.known_by_all());
-    renew_actor_lease();
-    demand_pulls(now);
-    make_view();
-  }
-  anti_entropy_.handle_timeout(now);
+  if (now.mono_us >= members_.detector.next_timeout()) look_at_all(now);
+  repairs_.anti_entropy.handle_timeout(now);
 }
 
-// While all peers that are up refuse this node, it does not begin to serve: they have what it
-// lacks. Nor does it begin together with others that lack the same: their lists may be wrong, too.
-void Steward::look_at_place(Now now) {
-  // More than the pause between two attempts.
-  constexpr int64_t kSilenceUs = 5000 * kMicrosPerMs;
-  auto is_recent = [&](int64_t at_us) {
-    return at_us != kNever && now.mono_us - at_us <= kSilenceUs;
-  };
-  if (links_ == 0 && is_recent(turned_away_us_)) bootstrap_.postpone(now);
-  if (is_recent(kept_out_us_)) bootstrap_.keep_out(now);
-  if (std::exchange(is_refused_, false)) {
-    refused_last_us_ = now.mono_us;
-    if (refused_since_us_ < 0) refused_since_us_ = now.mono_us;
-  }
-  if (links_ > 0 || now.mono_us - refused_last_us_ > kSilenceUs) refused_since_us_ = -1;
-  if (refused_since_us_ < 0) return;
-  bootstrap_.postpone(now);
-  if (refused_last_us_ - refused_since_us_ > kRefusedUs) is_superseded_ = true;
+int64_t Steward::next_timeout() const {
+  return std::min(members_.detector.next_timeout(), repairs_.anti_entropy.next_timeout());
 }
 
-// An operator who overlooks that this node stays kLoading would restart the next one with the same
-// list, until no node has the data. So the process gives up, unless the mistake may well be that of
-// the others: it has joined a ring, or more nodes have its list than contradict it.
-void Steward::look_at_list(Now now) {
-  if (has_joined_) return;
-  has_joined_ = bootstrap_.is_filled();
-  for (NodeIndex node = 0; node < contradicts_.size(); ++node) {
-    has_joined_ |= node != self_ && detector_.state_of(node) > NodeState::kLoading;
+void Steward::look_at_all(Now now) {
+  members_.detector.handle_timeout(now);
+  // Watermarks advance with time even when nothing is written.
+  (void)store_.observe(first_stamp_of(now.unix_ms));
+  look_at_clocks(now);
+  members_.look_at_absent(now, store_.is_crowded());
+  if (!members_.absence.missing().nodes.empty()) data_.gaps.misses_node();
+  data_.count_awaited(store_.clock());
+  look_at_admission(now);
+  look_at_peers(now);
+  if (purge_if_stale(now)) {
+    data_.bootstrap.handle_timeout(now);
+    repairs_.allow_pulls();
   }
-  if (has_joined_ || std::count(contradicts_.begin(), contradicts_.end(), true) <= links_) {
-    outvoted_since_us_ = kNever;
-    return;
-  }
-  outvoted_since_us_ = std::min(outvoted_since_us_, now.mono_us);
-  has_wrong_list_ |= now.mono_us - outvoted_since_us_ >= kOutvotedUs;
+  if (data_.bootstrap.is_filled()) repairs_.anti_entropy.take_hints(false);
+  publish();
+  data_.frontier.handle_timeout(now, store_.clock(), claims_.published(),
+                                members_.absence.awaits_majority());
+  data_.completeness.set_horizon(data_.frontier.horizon(), data_.frontier.known_by_all());
+  renew_actor_lease();
+  repairs_.demand_pulls(now);
+  make_view();
 }
 
-void Steward::pass_on_state(NodeIndex node) {
-  const NodeState state = detector_.state_of(node);
-  const bool is_unborn = !is_awaited(node) && !absence_.is_given_up(node);
-  bootstrap_.heard(node, {.state = state,
-                          .is_complete = completes_[node] != 0,
-                          .is_trusted = completeness_.trusts(node),
-                          .can_fill = completeness_.can_fill(node),
-                          .is_stale = completeness_.is_stale(node),
-                          .is_forgotten = absence_.is_forgotten(node) || is_unborn});
-  const Supply supply{state != NodeState::kLoading, completes_[node], completeness_.born_of(node)};
-  anti_entropy_.heard(node, state == NodeState::kDown ? std::nullopt : std::optional(supply),
-                      detector_.least_round_trip_us(node));
+void Steward::look_at_clocks(Now now) {
+  clocks_.look(now, own_state(), store_.clock());
+  if (!clocks_.is_fenced()) return;
+  // Otherwise no node would drop a tombstone until the others had reached this node's time.
+  if (const std::optional<Stamp> clock = clocks_.latest_peer_clock(now)) {
+    data_.frontier.peers_are_at(*clock);
+  }
+}
+
+void Steward::look_at_admission(Now now) {
+  const bool is_in_ring = data_.bootstrap.is_filled() || members_.has_serving_peer();
+  const Admission::Delay delay = admission_.look(now, is_in_ring);
+  if (delay.is_postponed) data_.bootstrap.postpone(now);
+  if (delay.is_kept_out) data_.bootstrap.keep_out(now);
 }
 
 void Steward::look_at_peers(Now now) {
   if (!View::may_write(own_state())) leases_.drop(now);
   for (NodeIndex node = 0; node < topology_.nodes().size(); ++node) {
     if (node == self_) continue;
-    if (absence_.is_given_up(node) && detector_.state_of(node) == NodeState::kDown) {
-      // What it said of its data no longer holds, and it may answer pulls before it says more.
-      completeness_.peer_seen(node);
-      gaps_.given_up(node);
-    }
-    pass_on_state(node);
-    if (!detector_.is_due(now, node)) continue;
-    write_heartbeat(MessageKind::kHeartbeat, 0, node, detector_.heartbeat(now, node),
+    data_.forget_if_gone(node);
+    data_.rate_donor(node);
+    repairs_.note_supply(node);
+    if (!members_.detector.is_due(now, node)) continue;
+    write_heartbeat(MessageKind::kHeartbeat, 0, node, members_.detector.heartbeat(now, node),
                     &outbox_.to_nodes[node]);
   }
 }
 
-void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, Heartbeat heartbeat,
-                              std::string* out) const {
-  // A horizon says that its node has everything that is alive up to there.
-  Horizons horizons = has_begun_drop() ? Horizons{{{self_, 0}}} : completeness_.horizons_for(to);
-  std::string extensions = missing_;
-  if (horizons.nodes.size() > 1) append_extension(kHorizonsTag, horizons, &extensions);
-  Birth birth{completeness_.born()};
-  append_extension(kBirthTag, birth, &extensions);
-  SoundUntil until{completeness_.sound_until()};
-  if (kind == MessageKind::kHeartbeatAnswer) append_extension(kSoundUntilTag, until, &extensions);
-  KnownNear known{knowns_[self_]};
-  if (leases_.is_near(to)) append_extension(kKnownNearTag, known, &extensions);
-  GapList list = view_->gaps;
-  if (!list.gaps.empty()) append_extension(kGapsTag, list, &extensions);
-  if (levels_ != nullptr) {
-    LevelChanges levels{levels_->read.change(), levels_->write.change()};
-    if (levels.read != 0 || levels.write != 0) append_extension(kLevelsTag, levels, &extensions);
-  }
-  heartbeat.stamp = store_.clock();
-  heartbeat.state = static_cast<uint8_t>(own_state());
-  heartbeat.complete = is_far_ahead_ ? 0 : completeness_.complete();
-  heartbeat.sound = completeness_.sound();
-  heartbeat.horizon = Completeness::largest(horizons);
-  heartbeat.extensions = extensions;
-  write_message(kind, id, heartbeat, out);
-}
-
-// A peer that may hold data that is forgotten here counts as loading: nothing is requested from it.
-NodeState Steward::state_of(NodeIndex node) const {
-  NodeState state = detector_.state_of(node);
-  return state == NodeState::kDown || completeness_.trusts(node) ? state : NodeState::kLoading;
-}
-
-void Steward::publish() {
-  const Stamp claims_max = restoration_.limit_claims(received_);
-  published_ = received_ = knowns_[self_] = 0;
-  // Neither the peers nor the disk may take a node for complete that is about to drop its data.
-  if (!bootstrap_.is_filled() || completeness_.stale_until() != 0) return;
-  if (completeness_.has_holes()) close_holes();
-  if (completeness_.complete() != 0) gaps_.filled(store_.clock());
-  for (const NodeIndex node : absence_.missing().nodes) {
-    if (absence_.may_go_on_apart(node)) gaps_.parted(node, parted_at(node));
-  }
-  gaps_.serves(completeness_.known());
-  // A restart that found the data complete without its gaps would forget them.
-  keep_lineage();
-  // The store has every write of a lane up to the lane's watermark.
-  const Stamp own = std::min(std::ranges::min(watermarks_), claims_max);
-  knowns_[self_] = frontier_.known_near(own);
-  received_ = frontier_.published(own);
-  passed_over_ = frontier_.passed_over();
-  const auto [complete, horizon] = completeness_.inheritance();
-  if (complete != 0) (void)store_.keep_known(complete, horizon);
-  published_ = store_.keep_known(received_, frontier_.horizon());
-  stored_known_ = std::max({stored_known_, complete, received_});
-  completeness_.published(published_);
-  // Data that has returned under rule 11 of completeness.h, or fills a gap, has old writes that no
-  // stream brings.
-  const auto is_older = [this](NodeIndex node) {
-    return completeness_.is_born_before(node) || gaps_.has_gap_towards(node);
-  };
-  if (std::ranges::any_of(frontier_.unpulled(), is_older)) received_ = 0;
-}
-
-void Steward::keep_lineage() {
-  if (bootstrap_.is_short()) dropped_known_ = std::max<Stamp>(dropped_known_, 1);
-  store_.keep_lineage({completeness_.born(), gaps_.to_store(), dropped_known_, was_stale_});
+bool Steward::purge_if_stale(Now now) {
+  purge_.look(now);
+  if (!purge_.is_active()) return true;
+  repairs_.allow_pulls();  // None, from now on.
+  if (!purge_.advance(now, /*may_erase=*/!admission_.would_flush_others())) return false;
+  repairs_.discard_pulled();
+  return true;
 }
 
 void Steward::renew_actor_lease() {
   const Stamp clock = store_.clock();
-  const Stamp born = completeness_.born();
-  const auto [earliest, latest] = frontier_.watermark_range(clock);
-  const Stamp until = actor_lease_.look({clock, earliest, latest, frontier_.known_by_all(), born});
+  const Stamp born = data_.completeness.born();
+  const auto [earliest, latest] = data_.frontier.watermark_range(clock);
+  const Stamp until =
+      actor_lease_.look({clock, earliest, latest, data_.frontier.known_by_all(), born});
   if (until != 0) store_.lease_actor(born, until);
 }
 
-int64_t Steward::next_timeout() const {
-  return std::min(detector_.next_timeout(), anti_entropy_.next_timeout());
-}
-
 void Steward::wish(NodeState state) {
-  DYNO_CHECK(state == NodeState::kNormal || state == NodeState::kLeaving ||
-             state == NodeState::kStandby || state == NodeState::kWritesOnly);
-  wished_ = state;
-  if (state == NodeState::kNormal && is_far_ahead_ && are_sharers_down()) {
-    // The operator knows better whether the others will come back.
-    vote_ = {};
-    is_far_ahead_ = false;
-  }
+  own_state_.wish(state);
+  if (state == NodeState::kNormal) clocks_.overrule();
   make_view();
 }
 
 void Steward::refuse_writes(bool refuses) {
   // The disk is tried again and again, and a new view costs all lanes something.
-  if (std::exchange(refuses_writes_, refuses) != refuses) make_view();
-}
-
-bool Steward::others_write() const {
-  const Topology::Node& own = topology_.node(self_);
-  const auto writes = [&](NodeIndex node) {
-    const NodeState state = state_of(node);
-    return View::may_write(state) || (state == NodeState::kFenced && node < self_);
-  };
-  return std::ranges::any_of(topology_.racks(), [&](const Topology::Rack& rack) {
-    return rack.number != own.rack_number && (may_leave_dc_ || rack.dc_index == own.dc_index) &&
-           std::ranges::all_of(own.sharers, [&](NodeIndex node) {
-             return topology_.node(node).rack_number != rack.number || writes(node);
-           });
-  });
+  if (own_state_.refuse_writes(refuses)) make_view();
 }
 
 NodeState Steward::own_state() const {
-  bool may_begin = wished_ == NodeState::kNormal || wished_ == NodeState::kWritesOnly;
-  // The writes of a process that has a successor would reach no other node.
-  if (is_superseded_ || refused_since_us_ >= 0) return NodeState::kLeaving;
-  // Comes before any wish: others would assume that a leaving node has its data.
-  if (!bootstrap_.is_filled()) {
-    return bootstrap_.is_refilling() ? NodeState::kRefilling : NodeState::kLoading;
-  }
-  const bool lags = vote_.own_offset_ms() < -ClockVote::kFarBehindMs && others_write();
-  if (may_begin && (is_far_ahead_ || lags)) return NodeState::kStandby;
-  const bool is_fenced = vote_.is_fenced() || is_ahead_ || (refuses_writes_ && others_write());
-  if (!may_begin || !is_fenced) return wished_;
-  // A node that takes only writes, and may not originate any, runs nothing.
-  return wished_ == NodeState::kNormal ? NodeState::kFenced : NodeState::kStandby;
+  return own_state_.decide({.is_displaced = admission_.is_displaced(),
+                            .is_filled = data_.bootstrap.is_filled(),
+                            .is_refilling = data_.bootstrap.is_refilling(),
+                            .is_fenced = clocks_.is_fenced(),
+                            .is_far_ahead = clocks_.is_far_ahead(),
+                            .is_far_behind = clocks_.is_far_behind()});
 }
 
-std::vector<KnownNode> Steward::known() const {
-  std::vector<KnownNode> nodes;
-  for (NodeIndex node = 0; node < processes_.size(); ++node) {
-    uint32_t incarnation = processes_[node].incarnation;
-    if (incarnation != 0) nodes.push_back({node, incarnation});
-  }
-  return nodes;
-}
-
-Stamp Steward::complete_beside(const Topology::Rack& own) const {
-  Stamp best = 0;
-  for (RackNumber rack : topology_.dcs()[own.dc_index].racks) {
-    if (rack == own.number) continue;
-    Stamp least = Completeness::kAll;
-    for (NodeIndex each : topology_.rack(rack).nodes) {
-      least = std::min(least, view_->nodes[each].complete);
-    }
-    best = std::max(best, least);
-  }
-  return best;
-}
-
-// Claims stop at the last write that came from a process which has died. They go further only by
-// passing over what it never sent, when it was given up or has a successor.
-void Steward::look_at_survival() {
-  for (const Topology::Rack& rack : topology_.racks()) {
-    const Stamp claimed = complete_beside(rack);
-    for (NodeIndex node : rack.nodes) {
-      if (clocks_[node] == 0 || absence_.is_given_up(node)) continue;
-      if (claimed > HybridClock::furthest_ahead(clocks_[node])) continue;
-      survives_[node] = std::max(survives_[node], claimed);
-    }
-  }
+void Steward::publish() {
+  claims_.publish(repairs_.restoration.limit_claims(claims_.received()));
 }
 
 void Steward::make_view() {
-  if (bootstrap_.is_filled()) completeness_.serves(store_.clock());
-  if (view_ != nullptr) look_at_survival();
+  Completeness& completeness = data_.completeness;
+  if (data_.bootstrap.is_filled()) completeness.serves(store_.clock());
+  if (view_ != nullptr) members_.reports.note_survivals(*view_, members_.absence);
+  claims_.keep_horizon();
   auto view = std::make_shared<View>();
-  for (NodeIndex node = 0; node < processes_.size(); ++node) {
-    View::NodeView seen;
-    seen.state = node == self_ ? own_state() : state_of(node);
-    seen.incarnation = processes_[node].incarnation;
-    seen.draw = processes_[node].draw;
-    seen.cannot_reach = detector_.cannot_reach(node);
-    seen.lacks_dcs = lacks_dcs_[node];
-    seen.is_awaited = is_awaited(node);
-    seen.is_given_up = absence_.is_given_up(node);
-    if (node != self_) seen.clock_offset_ms = detector_.clock_offset_ms(node);
-    seen.epoch_ms = detector_.epoch_ms(node);
-    seen.complete = node == self_ ? completeness_.complete() : completes_[node];
-    seen.survives = survives_[node];
-    seen.former = formers_[node];
-    seen.round_trip_us = detector_.least_round_trip_us(node);
-    if (!completeness_.trusts(node)) {
-      seen.untold_horizon = Completeness::largest(completeness_.horizons_for(node));
-    }
-    view->nodes.push_back(seen);
+  for (NodeIndex node = 0; node < topology_.nodes().size(); ++node) {
+    View::NodeView& seen = view->nodes.emplace_back(members_.view_of(node));
+    if (completeness.trusts(node)) continue;
+    seen.state = data_.state_of(node);
+    seen.untold_horizon = Completeness::largest(completeness.horizons_for(node));
   }
-  view->published = restoration_.needs_tombstones() ? 0 : published_;
-  view->horizon = frontier_.droppable();
-  // Lanes drop tombstones up to there. A restart that misses them must find the horizon, too.
-  (void)store_.keep_known(0, frontier_.horizon());
-  keep_lineage();
-  view->received = received_;
-  view->passed_over = passed_over_;
-  view->known = knowns_[self_];
+  view->nodes[self_].state = own_state();
+  view->nodes[self_].complete = completeness.complete();
+  view->published = repairs_.restoration.needs_tombstones() ? 0 : claims_.published();
+  view->horizon = data_.frontier.droppable();
+  view->received = claims_.received();
+  view->passed_over = claims_.passed_over();
+  view->known = claims_.known_near();
   for (const NodeIndex node : topology_.node(self_).sharers) {
     if (!leases_.is_near(node) || is_planted(PlantedFault::kSettlesAlone)) continue;
-    view->known = std::min(view->known, knowns_[node]);
+    view->known = std::min(view->known, members_.reports.of(node).known_near);
   }
-  view->born = completeness_.born();
-  view->sound = completeness_.sound_until();
-  view->gaps = gaps_.list();
-  view->addresses = book_.shared();
-  view->lacks_data =
-      !bootstrap_.is_filled() || (dropped_known_ != 0 && completeness_.complete() == 0);
-  view->is_superseded = is_superseded_;
-  view->has_wrong_list = has_wrong_list_;
-  view->would_flush_others = would_flush_others_;
-  view->takes_hints = anti_entropy_.takes_hints();
+  view->born = completeness.born();
+  view->sound = completeness.sound_until();
+  view->gaps = data_.gaps.list();
+  view->addresses = addresses_.shared();
+  view->lacks_data = claims_.lacks_data();
+  view->is_superseded = admission_.is_superseded();
+  view->has_wrong_list = admission_.has_wrong_list();
+  view->would_flush_others = admission_.would_flush_others();
+  view->takes_hints = repairs_.anti_entropy.takes_hints();
   view_ = std::move(view);
   outbox_.notes.emplace_back(ViewChanged{view_});
 }
 
 std::string Steward::describe() const {
-  const bool waits = is_dropping() && !has_begun_drop() && is_cut_off();
+  const bool waits = purge_.awaits_absent();
   return "state " + std::string(node_state_name(own_state())) +
-         (is_superseded_ ? ", another process has taken its place\n" : "\n") +
+         (admission_.is_superseded() ? ", another process has taken its place\n" : "\n") +
          (waits ? "stale, keeps its data until absent nodes are back or forgotten\n" : "") +
-         detector_.describe() + completeness_.describe() + gaps_.describe() + frontier_.describe() +
-         anti_entropy_.describe() + bootstrap_.describe();
+         members_.detector.describe() + data_.completeness.describe() + data_.gaps.describe() +
+         data_.frontier.describe() + repairs_.anti_entropy.describe() + data_.bootstrap.describe();
 }
 
 }  // namespace dyno

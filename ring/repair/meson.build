@@ -4,8 +4,13 @@ ring_sources += files(
   'anti_entropy_steps.cc',
   'bootstrap.cc',
   'completeness.cc',
+  'data_claims.cc',
+  'data_status.cc',
   'former_replicas.cc',
   'frontier.cc',
   'gaps.cc',
+  'repair_exchange.cc',
+  'repair_scheduler.cc',
   'restoration.cc',
+  'stale_data_purge.cc',
 )

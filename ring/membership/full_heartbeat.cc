@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ring/membership/full_heartbeat.h"
+
+#include "ring/core/topology.h"
+
+namespace dyno {
+
+bool FullHeartbeat::read(std::string_view body) {
+  if (!read_body(body, &head)) return false;
+  const auto take = [this](uint8_t tag, auto* value) {
+    return read_extension(head.extensions, tag, value);
+  };
+  return take(kMissingTag, &missing) && take(kHorizonsTag, &horizons) && take(kBirthTag, &birth) &&
+         take(kSoundUntilTag, &until) && take(kKnownNearTag, &known) && take(kGapsTag, &gaps) &&
+         take(kLevelsTag, &levels) && gaps.gaps.size() <= kNodesMax &&
+         horizons.nodes.size() <= kNodesMax + 1 && missing.nodes.size() <= kNodesMax &&
+         missing.ordered.size() <= kNodesMax;
+}
+
+void FullHeartbeat::write(MessageKind kind, uint64_t id, bool is_near, std::string* out) {
+  std::string extensions;
+  if (!missing.nodes.empty()) append_extension(kMissingTag, missing, &extensions);
+  if (horizons.nodes.size() > 1) append_extension(kHorizonsTag, horizons, &extensions);
+  append_extension(kBirthTag, birth, &extensions);
+  if (kind == MessageKind::kHeartbeatAnswer) append_extension(kSoundUntilTag, until, &extensions);
+  if (is_near) append_extension(kKnownNearTag, known, &extensions);
+  if (!gaps.gaps.empty()) append_extension(kGapsTag, gaps, &extensions);
+  if (levels.read != 0 || levels.write != 0) append_extension(kLevelsTag, levels, &extensions);
+  Heartbeat body = head;
+  body.extensions = extensions;
+  write_message(kind, id, body, out);
+}
+
+}  // namespace dyno

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Which process each node is, and what it has last reported about itself. Part of the steward.
+#pragma once
+
+#include <vector>
+
+#include "engine/replica/delta/stamp.h"
+#include "protocol/peer_message.h"
+#include "ring/core/address_book.h"
+#include "ring/core/topology.h"
+#include "ring/core/view.h"
+#include "ring/membership/absence.h"
+
+namespace dyno {
+
+class PeerReports {
+ public:
+  struct Report {
+    ProcessId process;  // Incarnation 0: never heard from.
+    Stamp clock = 0;    // Its latest hybrid clock.
+    // Completeness::complete() and Frontier::known_near() there, while its link is up.
+    Stamp complete = 0;
+    Stamp known_near = 0;
+    // See View::NodeView for these.
+    bool lacks_dcs = false;
+    Stamp survives = 0;
+    FormerProcess former;
+  };
+
+  // Of this node, only the process and `survives` are kept.
+  PeerReports(const Topology& topology, NodeIndex self, const ProcessId& own);
+
+  void set_lacks_dcs(NodeIndex node, bool lacks) { reports_[node].lacks_dcs = lacks; }
+  // REQUIRES: the process is younger than the one that had the place.
+  void replace_process(NodeIndex node, const ProcessId& process);
+  // From the answer to a heartbeat.
+  void heard(NodeIndex node, Stamp clock, Stamp complete, Stamp known_near);
+  void link_down(NodeIndex node);
+  // Raises `survives` to what the other racks claim in the view.
+  void note_survivals(const View& view, const Absence& absence);
+
+  [[nodiscard]] const Report& of(NodeIndex node) const { return reports_[node]; }
+  // The nodes that were ever heard from, including this one.
+  [[nodiscard]] std::vector<KnownNode> known() const;
+  // Some node of the last data center was heard from.
+  [[nodiscard]] bool has_last_dc() const;
+  // The last data center is started when all nodes have it in their lists. Before that, none of its
+  // nodes has written anything, or waits to hear of removals.
+  [[nodiscard]] bool is_unborn(NodeIndex node) const;
+
+ private:
+  [[nodiscard]] bool is_of_last_dc(NodeIndex node) const;
+  // Up to where some other rack of its data center has all writes.
+  [[nodiscard]] Stamp complete_beside(const Topology::Rack& own, const View& view) const;
+
+  const Topology& topology_;
+  std::vector<Report> reports_;  // By node.
+};
+
+}  // namespace dyno

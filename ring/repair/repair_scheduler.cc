@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ring/repair/repair_scheduler.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <vector>
+
+namespace dyno {
+
+RepairScheduler::RepairScheduler(const Topology& topology, NodeIndex self,
+                                 const AntiEntropyOptions& options, Store& store, Outbox& outbox,
+                                 const Membership& members, DataStatus& data,
+                                 const StaleDataPurge& purge)
+    : anti_entropy(topology, self, options, store, outbox),
+      restoration(topology.node(self), store, anti_entropy,
+                  [this](NodeIndex node) { return as_restorer(node); }),
+      topology_(topology),
+      self_(self),
+      store_(store),
+      members_(members),
+      data_(data),
+      purge_(purge) {}
+
+// A crowded store drops tombstones early. A peer that is still taking the writes that it has missed
+// has some keys without their removal, and would bring them back.
+bool RepairScheduler::may_pull_from(NodeIndex node) const {
+  const Bootstrap& bootstrap = data_.bootstrap;
+  if (data_.state_of(node) == NodeState::kLoading && bootstrap.is_filled() && store_.is_crowded()) {
+    return false;
+  }
+  return !purge_.is_active() && bootstrap.may_pull() && !bootstrap.defers(node) &&
+         data_.completeness.trusts(node);
+}
+
+// The same goes for a peer that serves, but gets some node's writes late. What is demanded of it is
+// still pulled: it may lag for good, and have writes that no other node has.
+bool RepairScheduler::may_lack_removals(NodeIndex node) const {
+  constexpr int64_t kBehindMs = 5000;  // Half of what tombstones last: Replica::early_horizon().
+  const int64_t complete_ms = stamp_ms(members_.reports.of(node).complete);
+  return complete_ms + kBehindMs < stamp_ms(data_.completeness.complete()) && store_.is_crowded();
+}
+
+void RepairScheduler::allow_pulls() {
+  for (NodeIndex node : topology_.node(self_).sharers) {
+    allow_pulls_from(node);
+    anti_entropy.allow_background(node, !may_lack_removals(node));
+  }
+}
+
+void RepairScheduler::note_supply(NodeIndex node) {
+  std::optional<Supply> supply;
+  if (!members_.is_down(node)) {
+    supply = Supply{.serves = members_.detector.state_of(node) != NodeState::kLoading,
+                    .complete = members_.reports.of(node).complete,
+                    .born = data_.completeness.born_of(node)};
+  }
+  anti_entropy.heard(node, supply, members_.detector.least_round_trip_us(node));
+}
+
+bool RepairScheduler::is_lagging() const {
+  constexpr int64_t kLagMs = 2000;
+  return std::ranges::any_of(topology_.node(self_).sharers, [this](NodeIndex node) {
+    // A watermark of 0 is that of a stream which has only just begun.
+    const Stamp watermark = data_.frontier.watermark_of(node);
+    return View::may_write(data_.state_of(node)) && !members_.detector.cannot_reach(node) &&
+           watermark != 0 && stamp_ms(watermark) + kLagMs < stamp_ms(store_.clock());
+  });
+}
+
+// A peer that is complete up to just now gets the writes of every node that shares its keys.
+void RepairScheduler::look_at_cut_streams() {
+  constexpr int64_t kRecentMs = 5000;
+  const int64_t recent_ms = stamp_ms(store_.clock()) - kRecentMs;
+  const auto is_recent = [recent_ms](Stamp stamp) { return stamp_ms(stamp) > recent_ms; };
+  const std::vector<NodeIndex>& sharers = topology_.node(self_).sharers;
+  for (NodeIndex silent : sharers) {
+    if (!members_.is_awaited(silent) || is_recent(data_.frontier.watermark_of(silent))) continue;
+    for (NodeIndex node : sharers) {
+      const bool gets_its_writes = node != silent &&
+                                   is_recent(members_.reports.of(node).complete) &&
+                                   topology_.overlap(node, silent);
+      if (gets_its_writes) anti_entropy.lacks_stream(node);
+    }
+  }
+}
+
+void RepairScheduler::count_pulled() {
+  // It drops what was pulled, too.
+  if (purge_.is_active()) return discard_pulled();
+  for (const AntiEntropy::Pulled& pulled : anti_entropy.take_pulled()) {
+    data_.frontier.pulled(pulled.node, pulled.watermark, pulled.known);
+    if (!data_.bootstrap.is_filled()) data_.completeness.filled_from(pulled.node, pulled.supply);
+    data_.completeness.pulled(pulled.node, pulled.supply);
+    data_.gaps.pulled(pulled.node);
+    data_.bootstrap.pulled(pulled.node, pulled.supply);
+  }
+}
+
+void RepairScheduler::demand_pulls(Now now) {
+  if (is_lagging()) anti_entropy.put_off(now);
+  look_at_cut_streams();
+  count_pulled();
+  restoration.advance(now);
+  anti_entropy.set_watermark(data_.frontier.watermark(store_.clock()));
+  // A pull that is under way suffices.
+  for (NodeIndex node : data_.bootstrap.wanted()) anti_entropy.demand_since(node, 0);
+  std::map<NodeIndex, Stamp> wanted = data_.frontier.wanted(store_.clock());
+  for (NodeIndex node : data_.frontier.unpulled()) {
+    // While it fills its memory, most slots would differ.
+    if (data_.state_of(node) > NodeState::kLoading) wanted.try_emplace(node, 0);
+  }
+  for (auto [node, since] : wanted) {
+    // A peer that does not know all nodes would be asked again and again.
+    if (members_.reports.of(node).lacks_dcs && members_.reports.has_last_dc()) continue;
+    anti_entropy.demand_since(node, since);
+  }
+}
+
+void RepairScheduler::demand_all() {
+  for (NodeIndex node : topology_.node(self_).sharers) anti_entropy.demand(node);
+}
+
+// Other data centers are waited for only if this one has no further rack.
+Restoration::Peer RepairScheduler::as_restorer(NodeIndex node) const {
+  const bool has_near = topology_.dcs()[topology_.node(self_).dc_index].racks.size() > 1;
+  const PeerReports::Report& report = members_.reports.of(node);
+  return {.state = data_.state_of(node),
+          .is_needed = members_.is_awaited(node) && (topology_.same_dc(node, self_) || !has_near),
+          .known = std::max(report.known_near, report.complete)};
+}
+
+}  // namespace dyno
