@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Links, anchors and source paths in the manual exist, and so do the pages that sources name."""
+"""The links, anchors, paths and functions that pages name exist, and so do pages named in code."""
 
 import collections
 import pathlib
@@ -66,6 +66,26 @@ def source_paths_exist():
     require_none(faults, "paths that do not exist")
 
 
+def missing_members(text, sources):
+    """Those of the form `Class::member` that no source defines or uses."""
+    missing = []
+    for owner, member in re.findall(r"`(\w+)::(\w+)`", text):
+        declared = re.compile(rf"\b(?:class|struct) {owner}\b.*\b{member}\b", re.DOTALL)
+        used = re.compile(rf"\b{owner}::{member}\b")
+        candidates = (source for source in sources if owner in source)
+        if not any(used.search(source) or declared.search(source) for source in candidates):
+            missing.append(f"{owner}::{member}")
+    return missing
+
+
+def functions_exist():
+    files = [file for folder in SOURCE_FOLDERS for file in (ROOT / folder).rglob("*")]
+    sources = [file.read_text("utf-8") for file in files if file.suffix in (".h", ".cc")]
+    texts = {page: page.read_text("utf-8") for page in PAGES}
+    faults = [(page, name) for page in PAGES for name in missing_members(texts[page], sources)]
+    require_none(faults, "functions that do not exist")
+
+
 def sources_name_existing_pages():
     faults = []
     for folder in SOURCE_FOLDERS:
@@ -82,12 +102,14 @@ def faults_are_noticed():
     broken = [link for link in links(text) if not resolves(link, readme)]
     tally.same(broken, ["absent.md", "#absent"])
     tally.same(missing_paths(text), ["ring/absent.h"])
+    tally.same(missing_members("`A::b` `A::c`", ["class A { void b(); };"]), ["A::c"])
 
 
 def main():
     tally.arguments(__doc__).parse_args()
     results = tally.Tally("doc_links")
-    for case in links_resolve, source_paths_exist, sources_name_existing_pages, faults_are_noticed:
+    cases = links_resolve, source_paths_exist, functions_exist, sources_name_existing_pages
+    for case in (*cases, faults_are_noticed):
         results.run(case.__name__, case)
     results.finish()
 
