@@ -30,7 +30,7 @@ sys.path.insert(0, HERE)
 import resp_client
 import tally
 from server_process import ServerProcess
-from tally import PATIENCE, Skip, in_time, require, same
+from tally import PATIENCE, Skip, require, same
 
 PROGRAMS = HERE
 
@@ -222,7 +222,8 @@ def cli_resetstat(tools):
 def cli_latency(tools):
     numbers = tools.cli("--latency", "--raw", "-i", "1").split()
     same(len(numbers), 4, "what --latency printed")
-    in_time(int(numbers[3]) > 10, "--latency printed %r" % numbers)
+    least, most, mean, count = map(float, numbers)
+    require(count > 0 and least <= mean <= most, "--latency printed %r" % numbers)
     for option in ("--latency", "--latency-history"):
         pattern = r"min: \d+, max: \d+, avg: \d"
         text = tools.cli_until(pattern, option, "-i", "1")

@@ -23,6 +23,7 @@ import resp_client
 from durable_node import is_orderly_end
 from server_process import free_port
 from tally import PATIENCE, Stopwatch, Tally, forget_thread_errors, raise_thread_error
+from waits import Waits
 
 SERVER = []
 TOKENS = 1 << 32
@@ -55,6 +56,8 @@ class Ring:
     `nodes` is their number in each rack, or a function of the numbers of data center and rack.
     `route`, given a node that dials and the one dialed, may start a HeldLink between them, or not.
     """
+
+    patience = PATIENCE
 
     def __init__(
         self,
@@ -193,8 +196,12 @@ class Ring:
         place = b":%d " % self.peer_port(observer, node)
         return next(line for line in lines if place in line)
 
+    def waits(self):
+        """For requests that any of the nodes may have a part in."""
+        return Waits(*(node.process.pid for node in self.nodes))
+
     def await_true(self, what, judge):
-        deadline = time.monotonic() + PATIENCE
+        deadline = time.monotonic() + self.patience
         while True:
             try:
                 if judge():

@@ -20,8 +20,6 @@ ALLOWANCE = float(os.environ.get("DYNO_TEST_ALLOWANCE", "1"))
 # Seconds to wait for what takes a moment: on a machine that is busy with others it may take long,
 # and nothing is lost by waiting when all is well.
 PATIENCE = 60 * ALLOWANCE
-# So often a case may be late before that counts as a failure.
-ATTEMPTS = 3
 # A case that takes longer is named in the output.
 SLOW_SECONDS = 8
 # Set by scripts/test when it has no arguments, which must end within 25 minutes on two cores.
@@ -104,7 +102,7 @@ class Tally:
         forget_thread_errors()
         stopwatch = Stopwatch()
         try:
-            attempt(case, function, *args)
+            function(*args)
             raise_thread_error()
         except Skip as skip:
             self.skip(case, str(skip))
@@ -147,21 +145,6 @@ def heavy(case):
     return skipped if IS_QUICK else case
 
 
-class Late(AssertionError):
-    """Something took too long: the server was slow, or the machine stood still for a moment."""
-
-
-def attempt(case, function, *args):
-    """Run a case, and again while it is late: what is slow by itself is so each time."""
-    for _ in range(ATTEMPTS - 1):
-        try:
-            return function(*args)
-        except Late as late:
-            print("again, since it was late: %s: %s" % (case, late), flush=True)
-            forget_thread_errors()
-    return function(*args)
-
-
 def same(got, expected, what=""):
     """Assert equality with a message that shows both."""
     if got != expected:
@@ -172,28 +155,6 @@ def require(condition, text):
     """Assert with a message."""
     if not condition:
         raise AssertionError(text)
-
-
-def in_time(condition, text):
-    """Like require, for limits that a busy machine may break, too (see attempt)."""
-    if not condition:
-        raise Late(text)
-
-
-def timed(case, *words):
-    """Runs a case in which everything depends on time: whatever fails there counts as late."""
-    try:
-        return case(*words)
-    except AssertionError as error:
-        raise Late(str(error)).with_traceback(error.__traceback__) from None
-
-
-def require_below(limit, measure, what):
-    """What `measure()` returns is below the limit, in one of a few calls; see attempt()."""
-    found = [measure()]
-    while found[-1] >= limit:
-        require(len(found) < ATTEMPTS, "%s: %s, but the limit is %.2f" % (what, found, limit))
-        found.append(measure())
 
 
 def until(judge, what, seconds=PATIENCE):

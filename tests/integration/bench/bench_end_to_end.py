@@ -10,13 +10,14 @@ import json
 import os
 import re
 import shutil
+import statistics
 import subprocess
 
 import bench_tool
 from bench_png import pixels_of
 from bench_tool import FOLDER, bench, measured
 from server_process import ServerProcess, free_port
-from tally import ALLOWANCE, PATIENCE, ROOT, Skip, heavy, in_time, require, same, timed
+from tally import ALLOWANCE, PATIENCE, ROOT, Skip, heavy, require, same
 
 # Against redis-server.
 
@@ -121,7 +122,7 @@ def stops_at_an_error_inside_a_reply(redis):
 
 def errors_of_the_warm_up_do_not_count(redis):
     (run,) = measured(
-        *("-p", redis.port, "--command", "NOSUCH", "--rate", 500, "--duration", "0.5s"),
+        *("-p", redis.port, "--command", "NOSUCH", "--rate", 500, "--duration", "2s"),
         *("--warmup", "0.5s"),
         code=3,
     )
@@ -132,9 +133,9 @@ def errors_of_the_warm_up_do_not_count(redis):
 
 def short_runs_are_timed(redis):
     """To their last reply: they take hardly longer than their requests."""
-    runs = (measured("-p", redis.port, "-n", 50, "-c", 1)[0] for _ in range(50))
-    rests = (run["seconds"] - 50 * run["service_us"]["mean"] / 1e6 for run in runs)
-    require(any(rest < 0.005 for rest in rests), "fifty requests always take long")
+    runs = (measured("-p", redis.port, "-n", 5, "-c", 1)[0] for _ in range(21))
+    rest = statistics.median(run["seconds"] - 5 * run["service_us"]["mean"] / 1e6 for run in runs)
+    require(rest < 0.005, "a run takes %.1f ms longer than its requests" % (rest * 1000))
 
 
 def commands_with_weights(redis):
@@ -214,7 +215,7 @@ def open_loop_keeps_its_rate(redis):
 
 def staircase_finds_a_knee(redis):
     (run,) = measured("-p", redis.port, "--staircase", 2000, "--step", "0.3s", "--knee-p99", "50ms")
-    in_time(run["knee"] > 0, "no step held")
+    require(run["knee"] > 0, "no step held")
     same(run["settings"]["warm-up"], "0.03 s")
     require(any(not step["held"] for step in run["staircase"]), "it climbed until it broke")
 
@@ -265,7 +266,12 @@ def compare_two(_):
         require(target["median"]["server_cpu_us"] > 0, "server CPU was measured")
         done = bench("-e", target["where"], "-n", 1, code=3)
         require("refused" in done.stderr, "the server was stopped")
-    in_time(0.1 < result["targets"][1]["ratio"]["throughput"]["median"] < 10, "ratios")
+    first, second = ([each["throughput"] for each in one["rounds"]] for one in result["targets"])
+    ratios = [mine / base for base, mine in zip(first, second)]
+    told = result["targets"][1]["ratio"]["throughput"]
+    for name, ratio in ("min", min(ratios)), ("max", max(ratios)):
+        require(abs(told[name] / ratio - 1) < 0.01, "%s of the ratios %s" % (told, ratios))
+    require(told["min"] <= told["median"] <= told["max"], str(told))
     bench("compare", "--json=" + path, "--rounds=1", "--memory=20k", "-r", "20k", *targets)
     with open(path, encoding="utf-8") as file:
         element = json.load(file)["targets"][0]["median"]["bytes_per_element"]
@@ -439,15 +445,12 @@ def redis_cases(count, redis):
         endpoints_are_named_in_full,
         unusable_commands,
         looked_at_in_chromium,
-    ):
-        count.run(case.__name__, case, redis)
-    for case in (
         errors_of_the_warm_up_do_not_count,
         open_loop_keeps_its_rate,
         staircase_finds_a_knee,
         files_for_machines,
     ):
-        count.run(case.__name__, timed, case, redis)
+        count.run(case.__name__, case, redis)
     for case in (protocols_and_access, over_tls, compare_two):
         count.run(case.__name__, case, redis)
 
@@ -459,7 +462,7 @@ def dyno_cases(count):
     with ServerProcess(bench_tool.OPTIONS.server) as dyno:
         count.run("closed_loop_counts Dyno", closed_loop_counts, dyno)
         count.run("every_named_test Dyno", every_named_test, dyno)
-        count.run("open_loop_keeps_its_rate Dyno", timed, open_loop_keeps_its_rate, dyno)
+        count.run("open_loop_keeps_its_rate Dyno", open_loop_keeps_its_rate, dyno)
 
 
 def main():

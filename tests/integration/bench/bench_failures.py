@@ -12,7 +12,7 @@ import bench_tool
 from bench_faulty_server import NOTHING, FaultyServer, OutageServer
 from bench_tool import bench, measured
 from server_process import ServerProcess, free_port
-from tally import ALLOWANCE, in_time, require, same, timed
+from tally import ALLOWANCE, require, same
 
 
 def errors_of(run):
@@ -27,16 +27,17 @@ def fails_over():
             *("-e", "127.0.0.1:%d,dc=a,rack=r1" % stays.port),
             *("-e", "127.0.0.1:%d,dc=a,rack=r2" % dies.port),
             *("--rate", 2000, "--duration", "4s", "--warmup", "0.25s", "-c", 10),
-            *("--at", "2s:exec:kill -9 %d" % dies.process.pid),
+            *("--at", "1s:exec:kill -9 %d" % dies.process.pid),
         )
         same(run["failovers"] >= 5, True)
         first, second = run["endpoints"]
         same((second["dc"], second["rack"]), ("a", "r2"))
-        in_time(first["requests"] > second["requests"] * 1.5, "the survivor took over")
+        require(first["requests"] > second["requests"] * 1.5, "the survivor took over")
         series = run["series"]
-        in_time(series[0]["endpoints"][1][0] > 500, "both were used at first")
-        in_time(series[3]["endpoints"][1][0] == 0, "none of the dead one's in the last second")
-        in_time(series[3]["answered"] > 1500, "and the rate is back: %s" % series[3])
+        require(series[0]["endpoints"][1][0] > 0, "both were used at first")
+        require(series[3]["endpoints"][1][0] == 0, "none of the dead one's in the last second")
+        # Of 8,000 that are due; without the clients of the dead one it would be 5,000.
+        require(run["requests"] > 6000, "and the rate is back: %s" % series)
         same(len(run["events"]), 1)
         dies.process.wait()
         dies.process.returncode = 0
@@ -53,13 +54,13 @@ def sleep_shows_in_intended_latency():
     require(intended["max"] >= 900_000, "intended max %s" % intended)
     require(intended["p90"] >= 500_000, "intended p90 %s" % intended)
     require(intended["p75"] >= 150_000, "intended p75 %s" % intended)
-    in_time(service["p90"] < 200_000, "service p90 %s" % service)
+    require(service["p90"] < 200_000, "service p90 %s" % service)
     require(run["requests"] + run["not_sent"] + run["unanswered"] >= 2950, "none is left out")
 
 
 def what_is_open_at_the_end():
     """Counts in the last second, and what was never sent for no operation."""
-    with FaultyServer("stall", after=50) as server:
+    with FaultyServer("stall", after=4) as server:
         (run,) = measured(
             *("-p", server.port, "--rate", 500, "--duration", "1s", "--warmup", "0s", "-c", 4),
             *("--timeout", "10s"),
@@ -71,8 +72,9 @@ def what_is_open_at_the_end():
 
 
 def fault_is_counted(fault, kind, shown, closed_loop):
-    with FaultyServer(fault, after=200) as server:
+    with FaultyServer(fault, after=20) as server:
         flags = ["-p", server.port, "--duration", "1.5s", "--timeout", "0.5s", "-c", 4]
+        flags += ["--warmup", "0s"]
         flags += [] if closed_loop else ["--rate", 500]
         (run,) = measured(*flags, code=None)
         require(server.faults > 0, "the fault showed")
@@ -120,23 +122,22 @@ def kinds_found(run):
 
 
 def verify_passes(port):
-    (run,) = measured("-p", port, *VERIFY, "-P", 4, "--threads", 2)
+    flags = ("--verify", "-n", 6000, "-r", 600, "-c", 6, "-P", 4, "--threads", 2)
+    (run,) = measured("-p", port, *flags)
     same(sum(findings(run).values()), 0)
     verify = run["verify"]
-    in_time(verify["reads_checked"] > 500 and verify["writes_acknowledged"] > 500, "it did work")
-    in_time(verify["read_back"] > 400, "read back %d" % verify["read_back"])
+    require(verify["reads_checked"] > 500 and verify["writes_acknowledged"] > 500, "it did work")
+    require(verify["read_back"] > 400, "read back %d" % verify["read_back"])
     same(run["errors"], [])
     (run,) = measured("-p", port, "--verify", "-n", 100)
     same(run["settings"]["keys"], "10000 uniform")
 
 
 def verify_catches(fault, name):
-    # What the fault left behind may be overwritten before all is read back; hardly three times.
-    for _ in range(3):
-        with FaultyServer(fault, after=300) as server:
-            (run,) = measured("-p", server.port, *VERIFY, code=None)
-        if findings(run)[name] > 0:
-            break
+    with FaultyServer(fault, after=300) as server:
+        # As with COUNTED, each run sends the same.
+        flags = ("--verify", "-n", 6000, "-r", 600, "-c", 1, "-P", 8)
+        (run,) = measured("-p", server.port, *flags, code=None)
     require(server.faults > 0, "the fault showed")
     require(findings(run)[name] > 0, "%s in %s" % (name, findings(run)))
     require(run["verify"]["findings"][name]["first"], "they are listed")
@@ -252,7 +253,7 @@ def verify_names_endpoints_that_are_gone():
 
 def faulty_cases(count):
     for case in (sleep_shows_in_intended_latency, what_is_open_at_the_end):
-        count.run(case.__name__, timed, case)
+        count.run(case.__name__, case)
     for fault, kind, shown in (
         ("close", "closed", "closed by the server"),
         ("stall", "timeout", "no answer within the timeout"),
@@ -264,7 +265,7 @@ def faulty_cases(count):
     ):
         for closed_loop in (True, False):
             name = "%s is counted, %s loop" % (fault, "closed" if closed_loop else "open")
-            count.run(name, timed, fault_is_counted, fault, kind, shown, closed_loop)
+            count.run(name, fault_is_counted, fault, kind, shown, closed_loop)
     count.run("stops_at_the_first_error", stops_at_the_first_error)
     count.run("requests_against_a_dead_server_end", requests_against_a_dead_server_end)
     count.run("compare_tells_of_a_mute_server", compare_tells_of_a_server_that_answers_nothing)
@@ -297,7 +298,7 @@ def main():
     bench_tool.read_options(__doc__)
     count = bench_tool.counting("bench_failures")
     faulty_cases(count)
-    count.run("fails_over", timed, fails_over)
+    count.run("fails_over", fails_over)
     for case in (verify_sees_disagreement, verify_names_endpoints_that_are_gone):
         count.run(case.__name__, case)
     for name, command in (

@@ -184,13 +184,14 @@ class FaultTest(unittest.TestCase):
             with ring.client(ring.nodes[0]) as client:
                 for level, is_far in (("DC_QUORUM", False), ("DC_EACH_SAFE_QUORUM", True)):
                     client.must("CLIENT", "CONSISTENCY", "WRITE", level)
-                    taken = []
-                    for i in range(5):
-                        began = time.monotonic()
-                        client.must("SET", "k%d" % i, level)
-                        taken.append(time.monotonic() - began)
-                    # Others may keep the machine busy: the fastest tells how far it went.
-                    self.assertEqual(min(taken) >= 2 * delay_seconds, is_far, taken)
+                    began, waits = time.monotonic(), ring.waits()
+                    with waits.measure():
+                        for i in range(5):
+                            client.must("SET", "k%d" % i, level)
+                    if is_far:
+                        self.assertGreaterEqual(time.monotonic() - began, 5 * 2 * delay_seconds)
+                    else:
+                        waits.require_under(5 * delay_seconds, "five writes nearby")
             ring.assert_equal(["k%d" % i for i in range(5)])
 
     def test_one_copy_crosses(self):

@@ -11,12 +11,14 @@ import signal
 import threading
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 import local_ring
 from held_link import HeldLink, Line
 from local_ring import Ring
 from resp_client import encode
-from tally import heavy, require_below, until
+from tally import heavy, until
+from waits import Waits, cpu_clock
 
 QUORUM = ["--ring-read-consistency=dc_quorum", "--ring-write-consistency=dc_quorum"]
 FIELDS = 100_000
@@ -26,7 +28,7 @@ BATCH = 1000
 TOMBSTONE_SECONDS = 13
 AWAITED = "ring_read_repairs_awaited"
 READ_SECONDS = 2
-# Of reads of a small hash in the same time.
+# Of the reads of a small hash that the same processor time serves.
 SHARE_LEAST = 0.2
 # While another node copies the collection, which takes a second to walk through.
 PAUSE_SECONDS_MOST = 0.5
@@ -82,13 +84,15 @@ class LargeTest(unittest.TestCase):
         self.assertEqual(len(seen), 1)
 
     def reads(self, ring, write, read):
-        """How often two clients read while two others write."""
+        """How often two clients read while two others write, per second of the nodes' CPU."""
+        clocks = [cpu_clock(node.process.pid) for node in ring.nodes]
+        began = sum(map(time.clock_gettime, clocks))
         loads = [Load(ring, ring.nodes[0], write), Load(ring, ring.nodes[1], write)]
         reading = [Load(ring, ring.nodes[1], read), Load(ring, ring.nodes[2], read)]
         time.sleep(READ_SECONDS)
         for load in loads + reading:
             load.end()
-        return sum(load.count for load in reading)
+        return sum(load.count for load in reading) / (sum(map(time.clock_gettime, clocks)) - began)
 
     def test_reads_at_a_quorum_cost_what_differs(self):
         with Ring(options=QUORUM) as ring:
@@ -104,10 +108,7 @@ class LargeTest(unittest.TestCase):
                     lambda: ("HGET", key, random.randrange(fields)),
                 )
 
-            def times_slower():
-                return of_hash("small", 10) / max(of_hash("large", FIELDS), 1)
-
-            require_below(1 / SHARE_LEAST, times_slower, "reads of the large one are slower")
+            self.assertGreater(of_hash("large", FIELDS), of_hash("small", 10) * SHARE_LEAST)
             self.assert_equal(ring, "large")
 
     def read_while_fields_come_and_go(self, ring, key, before):
@@ -202,15 +203,16 @@ class LargeTest(unittest.TestCase):
             with ring.client(ring.nodes[0]) as client:
                 fill(client, "large", 8 * FIELDS)
             ring.await_settled()
-
-            def longest_pause():
-                ring.kill(ring.nodes[2])
-                load = Load(ring, ring.nodes[0], lambda: ("PING",))
+            ring.kill(ring.nodes[2])
+            waits = Waits(ring.nodes[0].process.pid)
+            with ring.client(ring.nodes[0]) as client, ThreadPoolExecutor() as pool:
                 ring.start(ring.nodes[2])
-                ring.await_normal(ring.nodes)
-                return load.end().longest
-
-            require_below(PAUSE_SECONDS_MOST, longest_pause, "seconds for a PING")
+                filled = pool.submit(ring.await_normal, ring.nodes)
+                while not filled.done():
+                    with waits.measure():
+                        client.must("PING")
+                filled.result()
+            waits.require_under(PAUSE_SECONDS_MOST, "a PING")
             self.assert_equal(ring, "large")
 
     def assert_nobody_is_missed(self, ring, work):

@@ -18,7 +18,7 @@ import local_ring
 from held_link import HeldLink
 from local_ring import Ring
 from resp_client import Closed, Error, blocked_clients, encode
-from tally import ALLOWANCE, heavy, require_below
+from tally import ALLOWANCE, heavy, until
 
 QUORUM = ["--ring-read-consistency=dc_quorum", "--ring-write-consistency=dc_quorum"]
 QUEUES = ["q%d" % i for i in range(6)]
@@ -85,44 +85,40 @@ class QueueTest(unittest.TestCase):
         time.sleep(0.2)
 
     def test_a_worker_that_has_gone_is_not_woken_in_place_of_another(self):
-        def wait():
-            node, request = self.ring.nodes[0], ("BRPOP", *OWN, SHARED, 0)
-            with self.ring.client(node) as gone, self.ring.client(node) as worker:
-                for each in gone, worker:
-                    each.send(*request)
-                    time.sleep(0.05)
-                gone.close()
-                time.sleep(0.05)
-                began = time.monotonic()
+        node, request = self.ring.nodes[0], ("BRPOP", *OWN, SHARED, 0)
+        until(lambda: blocked_clients(self.client) == 0, "earlier workers have gone")
+        with self.ring.client(node) as gone, self.ring.client(node) as worker:
+            for count, each in enumerate((gone, worker), 1):
+                each.send(*request)
+                until(lambda count=count: blocked_clients(self.client) == count, "it waits")
+            gone.close()
+            until(lambda: blocked_clients(self.client) == 1, "it has gone")
+            waits = self.ring.waits()
+            with waits.measure():
                 self.client.must("LPUSH", SHARED, "job")
                 self.assertEqual(worker.read_reply(), [SHARED.encode(), b"job"])
-                return time.monotonic() - began
-
-        require_below(0.3, wait, "seconds until the job is taken")
+        waits.require_under(0.3, "taking the job")
 
     def move_jobs(self, number):
-        """The reliable queue of Redis's manual.  Gives the longest time to finish a job."""
-        longest = 0
+        """The reliable queue of Redis's manual.  Gives the waits to finish a job."""
+        waits = self.ring.waits()
         with self.ring.client(self.ring.nodes[number % 3]) as client:
             while True:
                 job = client.must("BLMOVE", *OWN, "RIGHT", "LEFT", 1)
                 if job is None:
                     continue
-                began = time.monotonic()
-                self.assertEqual(client.must("LREM", OWN[1], 1, job), 1)
-                longest = max(longest, time.monotonic() - began)
+                with waits.measure():
+                    self.assertEqual(client.must("LREM", OWN[1], 1, job), 1)
                 if job.startswith(b"end"):
-                    return longest
+                    return waits
 
     def test_a_waiting_move_does_not_hold_its_destination(self):
-        def longest_removal():
-            workers = [self.pool.submit(self.move_jobs, number) for number in range(4)]
-            for job in list(range(30)) + ["end%d" % i for i in range(len(workers))]:
-                time.sleep(0.02)
-                self.client.must("LPUSH", OWN[0], job)
-            return max(worker.result() for worker in workers)
-
-        require_below(0.2, longest_removal, "seconds for a write of the destination")
+        workers = [self.pool.submit(self.move_jobs, number) for number in range(4)]
+        for job in list(range(30)) + ["end%d" % i for i in range(len(workers))]:
+            time.sleep(0.02)
+            self.client.must("LPUSH", OWN[0], job)
+        for worker in workers:
+            worker.result().require_under(0.2, "a write of the destination")
         self.assertEqual(self.client.must("EXISTS", *OWN), 0)
 
     def test_a_worker_that_has_gone_takes_no_job(self):

@@ -38,19 +38,12 @@ def value_of(number, turn=0):
 
 
 class ColdRing(DiskRing):
+    patience = 3 * DiskRing.patience  # A node copies much, from disks, and beside a load.
+
     def __init__(self, mode, more=(), **layout):
         options = ["--storage-mode=" + mode, "--memory-maxmemory=%d" % MEMORY, *more]
         options += ["--storage-fsync=no"] if mode == "durable" else []
         super().__init__(options=options, **layout)
-
-    def await_normal(self, nodes):
-        """With more patience: a node copies much, from disks, and beside a load."""
-        for _ in range(2):
-            try:
-                return super().await_normal(nodes)
-            except AssertionError:
-                pass
-        return super().await_normal(nodes)
 
     def cold_keys(self, node):
         return self.figure(node, "storage_cold_keys")

@@ -24,7 +24,8 @@ import resp_client
 import tally
 from bad_row import MIB
 from server_process import ServerProcess
-from tally import ALLOWANCE, PATIENCE, in_time, require
+from tally import ALLOWANCE, PATIENCE, require
+from waits import Waits
 
 LEFT_OUT = {
     "R25": "pubsub.py has it",
@@ -72,15 +73,15 @@ def run_row(row, server, long):
     """One row with everything that has to hold around it."""
     scene = Scene(server, long)
     bystander = server.client()
-    bystander.must("FLUSHALL")  # The row may have been late before.
+    bystander.must("FLUSHALL")  # A row that has failed leaves its keys.
     before, rss_before = used_memory(bystander, server), server.rss()
     try:
         row.function(scene)
-        began = time.monotonic()
-        bystander.must("SET", "bystander", row.id)
-        require(bystander.must("GET", "bystander") == row.id.encode(), "another client's key")
-        waited = time.monotonic() - began
-        in_time(waited < 5 * ALLOWANCE, "another client waited %.1f s" % waited)
+        waits = Waits(server.process.pid)
+        with waits.measure():
+            bystander.must("SET", "bystander", row.id)
+            require(bystander.must("GET", "bystander") == row.id.encode(), "another client's key")
+        waits.require_under(5 * ALLOWANCE, "another client's write and read")
     finally:
         scene.close()
     require(server.alive(), "the server ended")

@@ -6,7 +6,8 @@ import time
 from bad_protocol import until_blocked
 from bad_row import HIGH, LOW, MIB, NOT_FLOAT, NOT_INT, SYNTAX, WRONG_TYPE, expect, row
 from resp_client import Error
-from tally import ALLOWANCE, in_time, require, same
+from tally import ALLOWANCE, require, same
+from waits import Waits
 
 ROWS = []
 
@@ -49,21 +50,21 @@ def glob_patterns(scene):
     client.must("SET", b"a" * 5000, "v")
     for pattern in (b"a*" * 1000 + b"b", b"*?" * 1000 + b"z", b"[a-z]*" * 500 + b"!",
             b"a*?" * 1000):
-        began = time.monotonic()
+        began = scene.server.cpu_seconds()
         client.call("KEYS", pattern)
         client.call("SCAN", "0", "MATCH", pattern, "COUNT", "1000")
-        spent = time.monotonic() - began
-        in_time(spent < 10 * ALLOWANCE, "%r took %.1f s" % (pattern[:12], spent))
+        spent = scene.server.cpu_seconds() - began
+        require(spent < 10 * ALLOWANCE, "%r took %.1f s of CPU" % (pattern[:12], spent))
     for pattern in ("[", "[^", "[a", "[a-", "\\", "a\\", "[\\", "[]", "[^]", "*[", "["):
         require(isinstance(client.call("KEYS", pattern), list), "KEYS %r" % pattern)
     same(client.call("KEYS", b"x" * (2 * MIB)), [])
     listener = scene.client()
     listener.must("PSUBSCRIBE", b"a*" * 1000 + b"b")
     listener.must("PSUBSCRIBE", b"*?" * 1000 + b"z")
-    began = time.monotonic()
+    began = scene.server.cpu_seconds()
     same(client.must("PUBLISH", b"a" * 5000, "v"), 0)
-    spent = time.monotonic() - began
-    in_time(spent < 10 * ALLOWANCE, "PUBLISH past two patterns took %.1f s" % spent)
+    spent = scene.server.cpu_seconds() - began
+    require(spent < 10 * ALLOWANCE, "PUBLISH past two patterns took %.1f s of CPU" % spent)
 
 
 @rows("C23")
@@ -174,10 +175,11 @@ def dangerous_commands(scene):
         ["SHUTDOWN", "NOSAVE", "SAVE"],
         ["SLAVEOF", "127.0.0.1", "x"],
     ):
-        began = time.monotonic()
-        reply = client.call(*words)
+        waits = Waits(scene.server.process.pid)
+        with waits.measure():
+            reply = client.call(*words)
         require(isinstance(reply, Error), "%r answered %r" % (words, reply))
-        in_time(time.monotonic() - began < 10, "%r took long" % words)
+        waits.require_under(10, repr(words))
     same(client.call("PING"), b"PONG")
 
 
@@ -330,15 +332,15 @@ def names_that_collide(scene):
     listener.send("SUBSCRIBE", *names)
     listener.read_all(len(names))
     took = scene.server.cpu_seconds() - began
-    in_time(took < 2 * ALLOWANCE, "it took %.1f s of CPU" % took)
+    require(took < 2 * ALLOWANCE, "it took %.1f s of CPU" % took)
 
 
 @rows("C32")
 def transactions(scene):
     client, other = scene.client(), scene.client()
-    replies = client.pipeline([["SET", "k", "v", "PX", "20"], ["WATCH", "k"], ["EXISTS", "k"]])
-    in_time(replies[-1] == 1, "the key may have expired before WATCH")
-    time.sleep(0.05)
+    replies = client.pipeline([["SET", "k", "v", "PX", "1000"], ["WATCH", "k"], ["EXISTS", "k"]])
+    require(replies[-1] == 1, "the key has expired before WATCH")
+    time.sleep(1.05)
     client.must("MULTI")
     client.must("PING")
     same(client.call("EXEC"), None)
@@ -466,13 +468,12 @@ def large_deletes(scene):
         client.must("SADD", "big", *["member:%d" % n for n in range(start, start + 10000)])
     same(len(client.must("SMEMBERS", "big")), count)
     client.send("UNLINK", "big")
-    worst = 0
+    waits = Waits(scene.server.process.pid)
     for _ in range(200):
-        began = time.monotonic()
-        other.must("PING")
-        worst = max(worst, time.monotonic() - began)
+        with waits.measure():
+            other.must("PING")
     same(client.read(), 1)
-    in_time(worst < ALLOWANCE, "another client waited %.0f ms" % (worst * 1000))
+    waits.require_under(ALLOWANCE, "another client's PING")
 
 
 NEVER = {

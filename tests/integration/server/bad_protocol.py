@@ -12,7 +12,8 @@ import time
 import resp_client
 from bad_row import MIB, expect, refused, row
 from resp_client import Closed, Error, Map, encode
-from tally import ALLOWANCE, PATIENCE, in_time, require, same, until
+from tally import ALLOWANCE, PATIENCE, require, same, until
+from waits import Waits
 
 ROWS = []
 
@@ -228,15 +229,14 @@ def slow_reader(scene):
     admin.must("SET", "big", b"x" * (64 * MIB))
     slow = scene.client()
     slow.send("GET", "big")
-    worst = 0
+    waits = Waits(scene.server.process.pid)
     for _ in range(300):
-        began = time.monotonic()
-        admin.must("PING")
-        worst = max(worst, time.monotonic() - began)
+        with waits.measure():
+            admin.must("PING")
         if _ % 30 == 0:
             slow.sock.recv(1)
         time.sleep(0.001)
-    in_time(worst < 2 * ALLOWANCE, "another client waited %.0f ms" % (worst * 1000))
+    waits.require_under(2 * ALLOWANCE, "another client's PING")
     slow_reader_is_not_idle(scene)
     gone_during_a_pause(scene)
     buffers_are_given_back(scene, admin)

@@ -19,9 +19,16 @@ import time
 import resp_client
 import tally
 from server_process import Started
-from tally import PATIENCE, in_time, require, same
+from tally import PATIENCE, require, same, until
 
 LISTEN = ["--client-listen", "127.0.0.1:0"]
+
+
+def has_read_all(port, client):
+    """Whether the server on this port has taken from its socket all that the client has sent."""
+    ends = ":%04X \\w+:%04X \\w+ " % (port, client.sock.getsockname()[1])
+    with open("/proc/net/tcp", encoding="ascii") as sockets:
+        return re.search(ends + r"\w+:0+ ", sockets.read()) is not None
 
 
 class Cases:
@@ -310,11 +317,13 @@ class Cases:
         server = Started(self.server + LISTEN + ["--client-enable-debug-command=yes"])
         try:
             with resp_client.Client(server.port) as client:
-                client.send("DEBUG", "SLEEP", "30")
-                for _ in range(2):
-                    time.sleep(0.5)
-                    in_time(server.process.poll() is None, "it has ended too early")
-                    server.process.send_signal(signal.SIGINT)
+                client.send("DEBUG", "SLEEP", "600")
+                until(lambda: has_read_all(server.port, client), "the server runs the command")
+                server.process.send_signal(signal.SIGINT)
+                until(lambda: "signal received" in server.process.stdout.readline(), "it says so")
+                time.sleep(0.5)
+                require(server.process.poll() is None, "it has ended too early")
+                server.process.send_signal(signal.SIGINT)
                 same(server.process.wait(PATIENCE), -signal.SIGINT)
         finally:
             server.process.kill()

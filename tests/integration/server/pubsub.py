@@ -16,7 +16,8 @@ import local_ring
 import resp_client
 from local_ring import SERVER, Ring
 from server_process import ServerProcess
-from tally import ALLOWANCE, require_below, until
+from tally import ALLOWANCE, until
+from waits import Waits
 
 PUBLISHERS = 4
 MESSAGES = 3000
@@ -182,10 +183,10 @@ class PubSubTest(unittest.TestCase):
     def test_monitor(self):
         """It sees every command, and others are served meanwhile, however fast commands run."""
         with ServerProcess(SERVER[0], dyno_options={"server-threads": "2"}) as server:
-            require_below(0.5 * ALLOWANCE, lambda: self.monitor_all(server), "a PING")
+            self.monitor_all(server).require_under(0.5 * ALLOWANCE, "a PING")
 
     def monitor_all(self, server):
-        """Returns how long others waited at most, in seconds."""
+        """Returns the waits of the others."""
         rounds, batch = 100, 1000
         wire = resp_client.encode(["SET", "k", "v"]) * batch
         monitor = self.connect(server)
@@ -208,17 +209,16 @@ class PubSubTest(unittest.TestCase):
         watcher = threading.Thread(target=watch)
         for thread in [watcher] + writers:
             thread.start()
-        pings, worst = 0, 0
+        pings, waits = 0, Waits(server.process.pid)
         while any(thread.is_alive() for thread in writers):
             for other in others:
-                began = time.monotonic()
-                other.must("PING")
-                worst = max(worst, time.monotonic() - began)
+                with waits.measure():
+                    other.must("PING")
                 pings += 1
         until(lambda: seen[0] >= 4 * rounds * batch + pings, "it saw all")
         monitor.sock.shutdown(socket.SHUT_RDWR)
         watcher.join()
-        return worst
+        return waits
 
     def test_many_subscriptions(self):
         """They count as the client's memory."""

@@ -16,7 +16,8 @@ import tally
 from resp_client import Error
 from scripts import require_end
 from server_process import ServerProcess
-from tally import ALLOWANCE, require, require_below, same
+from tally import ALLOWANCE, require, same
+from waits import Waits
 
 # Returns what it gets as text that tells everything: types, nil, all digits.
 SHOWN = """
@@ -232,20 +233,20 @@ def harm_ends(server):
 
 def long_calls_are_killed(server):
     for call in ("cmsgpack.pack(a)", "cjson.encode(a)"):
-        require_below(2 * ALLOWANCE, lambda call=call: end_of_killed(server, call), call)
+        end_of_killed(server, call).require_under(2 * ALLOWANCE, call)
 
 
 def end_of_killed(server, call):
-    """Seconds from its kill."""
+    """The wait for it after its kill."""
     with server.client() as looking, server.client() as client:
         client.send("EVAL", HOLLOW + "return #" + call, 0)
         time.sleep(2 * ALLOWANCE)  # The tables are made by then.
         tally.until(lambda: looking.call("SCRIPT", "KILL") == b"OK", "nothing to kill")
-        began = time.monotonic()
-        reply = client.read()
-        took = time.monotonic() - began
+        waits = Waits(server.process.pid)
+        with waits.measure():
+            reply = client.read()
         require(isinstance(reply, Error) and b"SCRIPT KILL" in reply, "%s: %r" % (call, reply))
-    return took
+    return waits
 
 
 def main():

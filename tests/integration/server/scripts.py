@@ -13,7 +13,8 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import tally
 from resp_client import Error
 from server_process import ServerProcess
-from tally import ALLOWANCE, PATIENCE, heavy, require, require_below, same, until
+from tally import ALLOWANCE, PATIENCE, heavy, require, same, until
+from waits import Waits
 
 ENDLESS = "while true do end"
 
@@ -108,27 +109,25 @@ def endless_is_killed(server):
         "local function f() while true do end end xpcall(f, f)",
     ]
     for text in texts:
-        require_below(2 * ALLOWANCE, lambda text=text: longest_wait(server, text), text)
+        waits_around(server, text).require_under(2 * ALLOWANCE, text)
 
 
-def longest_wait(server, text):
+def waits_around(server, text):
     """Of another client while the script runs, and for its end after the kill."""
-    longest = 0
+    waits = Waits(server.process.pid)
     with server.client() as looking, server.client() as client:
         client.must("SET", "held", "x", "PX", 200)
         client.send("EVAL", text, 1, "held")
         until = time.monotonic() + 0.8
         while time.monotonic() < until:
-            began = time.monotonic()
-            looking.must("SET", "free", "x", "PX", 1)
-            longest = max(longest, time.monotonic() - began)
+            with waits.measure():
+                looking.must("SET", "free", "x", "PX", 1)
         require(kill_until_dead(looking) == b"OK", text)
-        began = time.monotonic()
-        reply = client.read()
-        longest = max(longest, time.monotonic() - began)
+        with waits.measure():
+            reply = client.read()
         require(isinstance(reply, Error) and b"SCRIPT KILL" in reply, "%r" % reply)
         client.must("SET", "held", "y")
-    return longest
+    return waits
 
 
 def many_wait_for_a_script(server):

@@ -6,16 +6,20 @@ A probe process sends PING (and EXISTS of a small key) one after another on its 
 notes the slowest answers, while this process grows the table, deletes a large sorted set, lets
 many keys expire at once, or flushes.  The machine's own noise is measured first with an idle
 server, since a shared machine may stop any process for milliseconds; a limit counts from there.
-What the server itself says is judged beside it: the longest turn of its loops, which is the longest
-that it looked at nobody.  The server and the probe get real-time priority, where the system allows
-it, so that they wait for each other and not for what else wants the processors.
+The server and the probe get real-time priority, where the system allows it, so that they wait for
+each other and not for what else wants the processors.
 
-Short runs use small sizes and wide limits, so that they fail only for a stall of the kind that
-grows with the data; and since such a one comes each time, a case fails when it failed three times.
-They do not count the time in which the machine itself stood still (machine_pauses.py).
---long uses the sizes and prints the figures that the goals are stated for, with nothing taken off.
+Short runs bound the work that the server does before it turns to another client: a wait counts as
+the processor time that the server has used during it, without the time in which the machine itself
+stood still (machine_pauses.py). The server has one thread, so that the probe sees all of its work.
+Sizes are small and limits wide, so that they fail only for work that grows with the data.
+
+--long uses the sizes and prints the figures that the goals are stated for: the time on the clock,
+with nothing taken off, and beside it the longest turn of the server's loops.
 """
 
+import gc
+import math
 import multiprocessing
 import os
 import sys
@@ -29,7 +33,8 @@ import tally
 from machine_pauses import MachinePauses
 from resp_client import Client, encode, info
 from server_process import ServerProcess
-from tally import heavy, in_time, require, until
+from tally import heavy, require, until
+from waits import cpu_clock, stolen_seconds
 
 BATCH = 500
 STOLEN_AT_ONCE_MS = 10
@@ -49,8 +54,10 @@ def hurry(pid, priority, but=()):
     return True
 
 
-def probe(port, stop, started, waits, hurried):
-    """Ask and note when each request began and ended, until told to stop."""
+def probe(port, clock, stop, started, waits, hurried):
+    """Ask and note when each request began and ended, and what the server's `clock` counted
+    meanwhile, until told to stop."""
+    gc.disable()
     if hurried:
         hurry(os.getpid(), 2)
     client = Client(port)
@@ -59,35 +66,30 @@ def probe(port, stop, started, waits, hurried):
     started.set()
     while not stop.is_set():
         for request, size in ((ping, 7), (get, 4)):
+            used = time.clock_gettime(clock)
             began = time.perf_counter()
             client.sock.sendall(request)
             got = 0
             while got < size:
                 got += len(client.sock.recv(64))
-            found.append((began, time.perf_counter()))
+            found.append((began, time.perf_counter(), time.clock_gettime(clock) - used))
         time.sleep(0.0002)
     waits.put(found)
-
-
-def stolen_ms():
-    """How long a hypervisor has kept all processors from running this system, as far as it says."""
-    with open("/proc/stat", encoding="ascii") as stat:
-        ticks = stat.readline().split()
-    return int(ticks[8]) * 1000 / os.sysconf("SC_CLK_TCK")
 
 
 class Probe:
     """Runs the probe process around a block; then has the waits."""
 
     def __init__(self, server, hurried, is_net):
-        """With `is_net`, waits and turn are without the pauses of the machine."""
+        """With `is_net`, waits are the server's work, without the pauses of the machine."""
         self.server = server
         self.is_net = is_net
         self.pauses = MachinePauses()
         self.stop = multiprocessing.Event()
         self.started = multiprocessing.Event()
         self.queue = multiprocessing.Queue()
-        words = (server.port, self.stop, self.started, self.queue, hurried)
+        clock = cpu_clock(server.process.pid)
+        words = (server.port, clock, self.stop, self.started, self.queue, hurried)
         self.process = multiprocessing.Process(target=probe, args=words)
         self.waits = []
         self.turn = 0.0  # The server's longest turn, in milliseconds.
@@ -98,7 +100,7 @@ class Probe:
             self.pauses.start()
         with self.server.client() as client:
             client.must("CONFIG", "RESETSTAT")
-        self.stolen = stolen_ms()
+        self.stolen = stolen_seconds() * 1000
         self.process.start()
         self.started.wait(tally.PATIENCE)
         return self
@@ -107,14 +109,14 @@ class Probe:
         self.stop.set()
         requests = self.queue.get(timeout=tally.PATIENCE)
         self.process.join()
-        self.stolen = stolen_ms() - self.stolen
+        self.stolen = stolen_seconds() * 1000 - self.stolen
         with self.server.client() as client:
-            turn = int(info(client, "stats").get("eventloop_duration_max", 0)) / 1e6
+            self.turn = int(info(client, "stats").get("eventloop_duration_max", 0)) / 1000
         self.pauses.stop()
-        self.turn = max(turn - self.pauses.most_within(turn), 0) * 1000
-        self.waits = sorted(
-            (end - began - self.pauses.between(began, end)) * 1000 for began, end in requests
-        )
+        self.waits = sorted(1000 * self.counted(*request) for request in requests)
+
+    def counted(self, began, end, used):
+        return min(end - began - self.pauses.between(began, end), used if self.is_net else math.inf)
 
     def at(self, share):
         return self.waits[min(len(self.waits) - 1, int(len(self.waits) * share))]
@@ -150,18 +152,27 @@ class Stage:
     def sized(self, short, long):
         return long if self.long else short
 
-    def judge(self, name, found, p999, worst):
-        """Limits in milliseconds; short runs get room for a busy machine."""
+    def breaches(self, name, found, p999, worst):
+        """Limits in milliseconds; short runs get room for a slower machine."""
         print("%-34s %s" % (name, found.text()), flush=True)
         room = (1 if self.long else 8) * tally.ALLOWANCE
-        limit = p999 * room + self.noise_p999
-        in_time(found.at(0.999) <= limit, "p99.9 %.2f ms, limit %.2f" % (found.at(0.999), limit))
         # A hypervisor takes a processor for some milliseconds at a time.
         stolen = min(found.stolen, STOLEN_AT_ONCE_MS)
-        limit = worst * room + max(self.noise_worst, stolen)
-        in_time(found.waits[-1] <= limit, "worst %.2f ms, limit %.2f" % (found.waits[-1], limit))
-        limit = worst * room + max(self.noise_turn, stolen)
-        in_time(found.turn <= limit, "turn of %.2f ms, limit %.2f" % (found.turn, limit))
+        limits = [
+            ("p99.9", found.at(0.999), p999 * room + self.noise_p999),
+            ("worst", found.waits[-1], worst * room + max(self.noise_worst, stolen)),
+        ]
+        if self.long:
+            limits.append(("turn", found.turn, worst * room + max(self.noise_turn, stolen)))
+        return ["%s %.2f ms, limit %.2f" % row for row in limits if row[1] > row[2]]
+
+    def judge(self, name, found, p999, worst):
+        breaches = self.breaches(name, found, p999, worst)
+        require(not breaches, "%s: %s" % (name, "; ".join(breaches)))
+
+
+def thread_options(long):
+    return {} if long else {"server-threads": 1}
 
 
 def fill(client, first, count, words_of):
@@ -196,11 +207,7 @@ def a_stall_is_seen(stage):
         while now() < over do end"""
     with stage.probe() as found, stage.server.client() as client:
         client.must("EVAL", busy, 1, "probe", 0.2 * tally.ALLOWANCE)
-    try:
-        stage.judge("a script that stalls on purpose", found, 1, 1)
-    except tally.Late:
-        return
-    raise tally.Late("the stall has passed unseen")
+    require(stage.breaches("a script that stalls on purpose", found, 1, 1), "it has passed unseen")
 
 
 def table_growth(stage):
@@ -248,8 +255,9 @@ def mass_expiry(stage):
     count = stage.sized(100000, 10000000)
     at = int((time.time() + max(stage.sized(6, 150), 3 * stage.fill_seconds)) * 1000)
     fill(client, 0, count, lambda n: ["SET", "expiring:%d" % n, "v", "PXAT", str(at)])
-    in_time(time.time() * 1000 < at - 500, "filling took too long for the moment of expiry")
     size = client.must("DBSIZE")
+    if time.time() * 1000 > at - 500:
+        raise tally.Skip("this machine could not store the keys before their time")
     while time.time() * 1000 < at - 300:
         time.sleep(0.01)
     with stage.probe() as found:
@@ -317,8 +325,9 @@ def long_pipeline(stage):
         client.sock.sendall(encode(["BITCOUNT", "bits"]) * count)
         client.read_all(count)
         took = (time.perf_counter() - began) * 1000
-    print("  %d requests at once took %.1f ms, the longest turn %.2f" % (count, took, found.turn))
-    in_time(found.turn < max(took / 4, 5 * tally.ALLOWANCE), "most of it was one turn")
+    worst = found.waits[-1]
+    print("  %d requests at once took %.1f ms, the longest wait %.2f" % (count, took, worst))
+    require(worst < max(took / 4, 8 * tally.ALLOWANCE), "the probe waited for most of them")
     client.must("DEL", "bits")
 
 
@@ -328,6 +337,7 @@ def large_values_move(outer, mode):
         raise tally.Skip("redis-server keeps all values in memory")
     count = outer.sized(200000, 1000000)
     options = {"storage-mode": mode, "storage-path": "data", "memory-maxmemory": "8gb"}
+    options |= thread_options(outer.long)
     with ServerProcess(" ".join(outer.server.words), options) as server, server.client() as client:
         stage = Stage(server, outer.long)
         client.must("SET", "probe", "p")
@@ -356,22 +366,11 @@ def large_values_move(outer, mode):
             stage.judge("a hash comes back (%s)" % mode, found, 1, 2)
 
 
-def cleared_if_late(case, stage, *words):
-    """Runs a case so that its next attempt, if it needs one, finds an empty data set."""
-    try:
-        case(stage, *words)
-    except tally.Late:
-        with stage.server.client() as client:
-            client.must("FLUSHALL")
-            client.must("SET", "probe", "p")
-        raise
-
-
 def main():
     parser = tally.arguments(__doc__)
     options = parser.parse_args()
     result = tally.Tally("stalls")
-    with ServerProcess(options.server) as server:
+    with ServerProcess(options.server, dyno_options=thread_options(options.long)) as server:
         stage = Stage(server, options.long)
         with server.client() as client:
             client.must("SET", "probe", "p")
@@ -386,12 +385,12 @@ def main():
             if case.__name__ in known and options.long:
                 result.skip(case.__name__, "redis-server is known to stall here")
                 continue
-            result.run(case.__name__, cleared_if_late, case, stage)
+            result.run(case.__name__, case, stage)
             if not server.alive():
                 result.fail(case.__name__, "the server ended")
                 break
         for mode, case in ("spill", heavy(large_values_move)), ("durable", large_values_move):
-            result.run("large_values_move", cleared_if_late, case, stage, mode)
+            result.run("large_values_move", case, stage, mode)
     result.finish()
 
 

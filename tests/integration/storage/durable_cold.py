@@ -15,7 +15,7 @@ from durable_data import fill_collections, fill_moves, fill_strings
 from durable_node import Node, differences, everything
 from durable_snapshot import limit_files
 from slow_disk import slow_syncs
-from tally import ALLOWANCE, PATIENCE, heavy, in_time, require, same
+from tally import ALLOWANCE, PATIENCE, heavy, require, same
 
 MEMORY = 40 << 20
 LIMIT = ("--memory-maxmemory", str(MEMORY))
@@ -220,14 +220,21 @@ def eviction_takes_keys():
             same(int(node.info()["storage_cold_keys"]), 0)
             left = set(client.must("KEYS", "*"))
             require(len(left) < 12000, "%d keys are left" % len(left))
-        node.crash()
-        with node.client() as client:
+
+        def keys_after_a_crash(limit):
+            node.kill()
+            node.start(options=["--memory-maxmemory", str(limit)])
             node.await_read()
-            found = set(client.must("KEYS", "*"))
-            same(found - left, set())
-            # A new process' memory is laid out anew, so that a few more may have to go; how
-            # many depends on the moment.
-            in_time(len(found) > len(left) * 0.98, "%d of %d are back" % (len(found), len(left)))
+            with node.client() as client:
+                return set(client.must("KEYS", "*")), resp_client.info(client)
+
+        found, _ = keys_after_a_crash(2 * MEMORY)
+        same(found ^ left, set(), "with room for all, the keys that differ")
+        # The buffers of reading count as used, so that at the limit a few more may have to go.
+        found, figures = keys_after_a_crash(MEMORY)
+        same(found - left, set())
+        same(len(left - found), int(figures["evicted_keys"]), "keys that are not back")
+        require(len(left - found) * VALUE < MEMORY / 8, "%d are evicted" % len(left - found))
 
 
 def an_overlong_name_is_refused():
@@ -303,7 +310,7 @@ def keys_are_evicted_while_reading_if_no_value_can_move():
         earlier = max((count for when, count in evicted if when < long_ago), default=0)
         lately = int(figures["evicted_keys"]) - earlier
         kept = int(figures["mem_not_counted_for_evict"])
-        in_time(kept < 120 * lately + MEMORY / 8, "%d bytes for %d evictions" % (kept, lately))
+        require(kept < 120 * lately + MEMORY / 8, "%d bytes for %d evictions" % (kept, lately))
 
 
 def a_cache_beside_values_on_disk_is_still_evicted():
@@ -402,7 +409,7 @@ def eviction_while_a_large_tag_is_read():
                 kept = max(kept, int(figures["mem_not_counted_for_evict"]))
                 time.sleep(0.02)
         evicted = int(figures["evicted_keys"])  # Each leaves some 80 bytes.
-        in_time(0 < kept < 40 * evicted, "%d bytes for %d evictions" % (kept, evicted))
+        require(0 < kept < 40 * evicted, "%d bytes for %d evictions" % (kept, evicted))
 
 
 @contextlib.contextmanager
@@ -424,7 +431,7 @@ def eviction_of_long_keys_while_a_slow_disk_is_read():
     limit, key_bytes = 16 << 20, 2000
     with reading_long_keys(key_bytes, limit) as (node, _), node.client() as client:
         left = client.must("DBSIZE")
-        in_time(limit / 2 < left * key_bytes < limit * 1.2, "%d keys are left" % left)
+        require(limit / 2 < left * key_bytes < limit * 1.2, "%d keys are left" % left)
 
 
 def eviction_while_the_disk_hangs():

@@ -13,7 +13,7 @@ import time
 import resp_client
 from durable_node import Node
 from slow_disk import lose_power, volatile_logs
-from tally import in_time, require
+from tally import require
 
 GONE = (OSError, resp_client.Closed)
 GROUP = 12  # Keys of one MSET or MULTI.
@@ -189,21 +189,23 @@ def everysec_loses_little():
             try:
                 with node.client() as client:
                     while not stop.is_set():
+                        sent = time.monotonic()
                         number = client.must("INCR", "n")
-                        stamps.append((number, time.monotonic()))
+                        stamps.append((number, sent, time.monotonic()))
             except GONE:
                 pass
 
         thread = threading.Thread(target=write)
         thread.start()
         time.sleep(2.5)
-        killed = time.monotonic()
         node.kill()
         stop.set()
         thread.join()
         node.start()
         with node.client() as client:
             found = int(client.must("GET", "n"))
-        lost_s = max((killed - at for number, at in stamps if number > found), default=0)
-        in_time(lost_s < 1.5, "writes of %.2f s are lost" % lost_s)
+        # From the answer to the first until the last was sent: no delay of this test adds to it.
+        lost = [(sent, answered) for number, sent, answered in stamps if number > found]
+        lost_s = max(lost[-1][0] - lost[0][1], 0) if lost else 0
+        require(lost_s < 1.5, "writes of %.2f s are lost" % lost_s)
         print("everysec: a kill lost the last %.0f ms of writes" % (1000 * lost_s))

@@ -16,7 +16,7 @@ import resp_client
 from durable_node import Node
 from server_process import free_port
 from slow_disk import slow_syncs
-from tally import in_time, require, same
+from tally import require, same
 
 
 def records(path):
@@ -361,10 +361,11 @@ def hanging_disk():
     with Node(fsync="everysec") as node, node.client() as client, node.client() as reader:
         client.must("SET", "k", "before")
         time.sleep(1.5)
-        answered = []
+        sent, answered = [], []
 
         def write():
             for i in range(200):
+                sent.append(time.monotonic())
                 client.must("SET", "k", "value%d" % i)
                 answered.append(time.monotonic())
                 time.sleep(0.02)
@@ -375,16 +376,20 @@ def hanging_disk():
             writer.start()
             time.sleep(3)
             require(reader.must("GET", "k").startswith(b"value"), "reads go on")
-            late = answered[-1] - began
-            in_time(0.5 < late < 2, "writes were taken for %.1f s" % late)
+            # Both bounds are taken so that a delay of this test cannot break them.
+            count = len(answered)
+            taken_s = sent[count - 1] - answered[0]
+            require(taken_s < 2, "writes were taken for %.1f s" % taken_s)
+            require(sent[-1] - began > 0.5, "a write waited after %.1f s" % (sent[-1] - began))
         writer.join()
         same(reader.must("GET", "k"), b"value199")
 
 
 def slow_disk():
     """At always one sync serves all who wait, and not every other one half of them."""
-    clients, writes = 10, 40
-    with slow_syncs(20), Node() as node:
+    clients, writes = 10, 20
+    # The log waits a quarter of a sync for the others: here longer than a busy machine delays them.
+    with slow_syncs(120), Node() as node:
 
         def count_syncs():
             with node.client() as looking:
@@ -403,4 +408,4 @@ def slow_disk():
             thread.join()
         syncs = count_syncs() - before
         require(writes <= syncs, "%d syncs for %d" % (syncs, writes))
-        in_time(syncs < 1.5 * writes, "%d syncs for %d" % (syncs, writes))
+        require(syncs < 1.5 * writes, "%d syncs for %d" % (syncs, writes))

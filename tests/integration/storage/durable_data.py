@@ -6,7 +6,7 @@ import random
 import time
 
 from durable_node import Node, content, differences, everything
-from tally import in_time, require, same
+from tally import require, same
 
 MIB = 1 << 20
 
@@ -256,11 +256,14 @@ def idle_log(count=20000):
     with Node("everysec") as node:
         rng = random.Random(3)
         with node.client() as client:
+            longest = 0
             for start in range(0, count, 1000):
+                longest = max(longest, log_bytes())
                 client.pipeline([("SET", "k%d" % i, rng.randbytes(100))
                                  for i in range(start, start + 1000)])
             client.must("WAITAOF", 1, 0, 0)
-            in_time(log_bytes() > MIB, "the log has only %d bytes" % log_bytes())
+            longest = max(longest, log_bytes())
+            require(longest > MIB, "the log had only %d bytes" % longest)
             node.await_true("the log is short", lambda: log_bytes() < MIB / 20)
             before = everything(client)
         node.crash()
@@ -286,6 +289,7 @@ def space_comes_back():
         rng = random.Random(2)
         value = rng.randbytes(1000)
         with node.client() as client:
+            full = 0
             for start in range(0, 12000, 1000):
                 numbers = range(start, start + 1000)
                 client.pipeline(
@@ -293,9 +297,11 @@ def space_comes_back():
                 )
                 client.pipeline([("SET", "del%d" % i, rng.randbytes(1000)) for i in numbers])
                 client.pipeline([("SET", "one", rng.randbytes(1000)) for _ in range(300)])
+                full = max(full, used_bytes(node))
             client.must("SET", "stays", value)
-            full = used_bytes(node)
-            in_time(full > 12 * MIB, "only %d bytes were written" % full)
+            full = max(full, used_bytes(node))
+            # The keys that expire may be gone by now.
+            require(full > 11 * MIB, "only %d bytes were written" % full)
             client.pipeline([("UNLINK", "del%d" % i) for i in range(12000)])
             node.await_true("keys end", lambda: client.must("DBSIZE") == 2)
             node.await_true("space comes back", lambda: used_bytes(node) < full / 20)

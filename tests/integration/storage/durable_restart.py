@@ -14,7 +14,7 @@ import resp_client
 from durable_node import Node
 from server_process import status_kb
 from slow_disk import slow_reads
-from tally import ALLOWANCE, heavy, in_time, require, same
+from tally import ALLOWANCE, heavy, require, same
 
 KEYS = 60000
 
@@ -296,7 +296,7 @@ def a_long_list_is_read_in_parts(count=1_000_000):
         with node.client() as client:
             same(client.must("LLEN", "list"), count)
         peak_kb = status_kb(node.process, "VmHWM:")
-        in_time(peak_kb < 200_000 * ALLOWANCE, "it took %d KB" % peak_kb)
+        require(peak_kb < 200_000 * ALLOWANCE, "it took %d KB" % peak_kb)
 
 
 def small_files_are_read_once():

@@ -3,9 +3,11 @@
 
 import glob
 import os
+import pathlib
 import random
 import re
 import resource
+import select
 import tempfile
 import threading
 import time
@@ -15,7 +17,7 @@ import resp_client
 from durable_damage import flip_value
 from durable_node import Node, differences, everything
 from slow_disk import preloaded, slow_syncs
-from tally import PATIENCE, in_time, require, same
+from tally import PATIENCE, require, same
 
 
 def snapshots():
@@ -252,18 +254,19 @@ def functions_stay():
             same(client.call("FCALL", "gone", 0), b"ERR Function not found")
 
 
-def functions_on_a_slow_disk(sync_ms=400):
+def functions_on_a_slow_disk():
     """While a change of libraries waits for its sync, the other clients of its thread go on."""
     code = "#!lua name=a\nredis.register_function('a', function() return 7 end)"
-    with slow_syncs(sync_ms), Node(fsync="no", options=["--server-threads=1"]) as node:
+    with slow_syncs(1) as stall, Node(fsync="no", options=["--server-threads=1"]) as node:
         with node.client() as loading, node.client() as other:
-            began = time.monotonic()
+            pathlib.Path(stall).touch()
             loading.send("FUNCTION", "LOAD", code)
-            time.sleep(0.05)
-            other.must("PING")
-            in_time(time.monotonic() - began < sync_ms / 1000, "PING waited for the disk")
+            for _ in range(10):
+                time.sleep(0.02)
+                other.must("PING")
+            same(select.select([loading.sock], [], [], 0)[0], [], "answered before the sync")
+            os.remove(stall)
             same(loading.read(), b"a")
-            require(time.monotonic() - began >= sync_ms / 1000, "the library was not synced")
 
 
 def removals_before_a_full_disk(count=200000):

@@ -5,14 +5,18 @@
 #include "engine/replica/delta/delta_fold.h"
 
 #include <doctest/doctest.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <atomic>
+#include <chrono>
+#include <csignal>
+#include <future>
 #include <span>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -403,28 +407,55 @@ TEST_CASE("the shortcut for SETs gives the bytes that the long way gives") {
   }
 }
 
+// Stops the thread that reads a page of memory, until open().
+class ReadTrap {
+ public:
+  explicit ReadTrap(std::string_view within) {
+    const auto middle = reinterpret_cast<uintptr_t>(within.data() + within.size() / 2);
+    page_ = const_cast<char*>(within.data()) + within.size() / 2 - middle % page_bytes_;
+    struct sigaction stop {};
+    stop.sa_handler = [](int) {
+      has_caught = true;
+      while (!is_open) ::usleep(1000);
+    };
+    REQUIRE(::sigaction(SIGSEGV, &stop, &before_) == 0);
+    REQUIRE(::mprotect(page_, page_bytes_, PROT_NONE) == 0);
+  }
+  ~ReadTrap() { ::sigaction(SIGSEGV, &before_, nullptr); }
+
+  void open() {
+    CHECK(::mprotect(page_, page_bytes_, PROT_READ | PROT_WRITE) == 0);
+    is_open = true;
+  }
+
+  static inline std::atomic<bool> has_caught{false};
+
+ private:
+  static inline std::atomic<bool> is_open{false};
+  const size_t page_bytes_ = static_cast<size_t>(::sysconf(_SC_PAGESIZE));
+  char* page_ = nullptr;
+  struct sigaction before_ {};
+};
+
 TEST_CASE("a fold does not wait for a far larger one") {
   ReplicaNode node(1);
-  for (int i = 0; i < 1000; ++i) node.run({"RPUSH", "list", std::string(100'000, 'v')});
+  for (int i = 0; i < 50; ++i) node.run({"RPUSH", "list", std::string(200'000, 'v')});
   std::vector<std::string_view> entries;
   for (const auto& written : node.written) entries.push_back(written.frame);
   auto fold_first = [&](size_t count) {
     std::string out;
     CHECK(fold(std::span(entries).first(count), {}, &out) == "");
   };
-  // The machine may stop this thread until the large fold is over.
-  bool has_passed = false;
-  for (int attempt = 0; attempt < 10 && !has_passed; ++attempt) {
-    std::atomic<bool> has_ended{false};
-    const std::jthread large([&] {
-      fold_first(entries.size());
-      has_ended = true;
-    });
-    while (folding_bytes() == 0 && !has_ended) std::this_thread::yield();
-    fold_first(12);
-    has_passed = folding_bytes() != 0;
+  constexpr auto kPatience = std::chrono::seconds(60);
+  ReadTrap trap(entries.back());
+  const auto large = std::async(std::launch::async, fold_first, entries.size());
+  while (!ReadTrap::has_caught) {
+    if (large.wait_for(std::chrono::milliseconds(1)) == std::future_status::ready) break;
   }
-  CHECK(has_passed);
+  CHECK(folding_bytes() != 0);
+  const auto small = std::async(std::launch::async, fold_first, 6);
+  CHECK(small.wait_for(kPatience) == std::future_status::ready);
+  trap.open();
 }
 
 TEST_CASE("frames that do not belong together are refused") {
