@@ -21,6 +21,7 @@
 #include <string>
 #include <vector>
 
+#include "ring/core/incarnation.h"
 #include "ring/core/topology.h"
 
 namespace dyno {
@@ -31,7 +32,12 @@ struct ProcessId {
   uint32_t incarnation = 0;
   uint64_t draw = 0;
 
-  friend auto operator<=>(const ProcessId&, const ProcessId&) = default;
+  friend bool operator==(const ProcessId&, const ProcessId&) = default;
+  friend std::strong_ordering operator<=>(const ProcessId& a, const ProcessId& b) {
+    if (a.incarnation == b.incarnation) return a.draw <=> b.draw;
+    return is_later_incarnation(a.incarnation, b.incarnation) ? std::strong_ordering::greater
+                                                              : std::strong_ordering::less;
+  }
 };
 
 // Where a process serves clients.

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "ring/core/incarnation.h"
 #include "ring/core/planted_fault.h"
 
 namespace dyno {
@@ -73,7 +74,8 @@ void AntiEntropy::demand_since(NodeIndex node, Stamp since) {
 
 void AntiEntropy::demand_dirty(const SlotsDirty& dirty) {
   auto found = peers_.find(dirty.node);
-  if (found == peers_.end() || dirty.incarnation < found->second.incarnation) return;
+  if (found == peers_.end()) return;
+  if (is_later_incarnation(found->second.incarnation, dirty.incarnation)) return;
   found->second.wants_dirty[dirty.lane] = dirty;
 }
 
@@ -87,11 +89,13 @@ uint64_t AntiEntropy::fetch(NodeIndex node, const SlotSet& slots) {
 
 void AntiEntropy::peer_seen(NodeIndex node, uint32_t incarnation) {
   auto found = peers_.find(node);
-  if (found == peers_.end() || incarnation <= found->second.incarnation) return;
+  if (found == peers_.end() || !is_later_incarnation(incarnation, found->second.incarnation))
+    return;
   Peer& peer = found->second;
   peer.incarnation = incarnation;
-  std::erase_if(peer.wants_dirty,
-                [&](const auto& entry) { return entry.second.incarnation < incarnation; });
+  std::erase_if(peer.wants_dirty, [&](const auto& entry) {
+    return is_later_incarnation(incarnation, entry.second.incarnation);
+  });
   if (!peer.round) return;
   peer.round->dirty.clear();
   abort({}, peer);

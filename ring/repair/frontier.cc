@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "ring/core/incarnation.h"
 #include "ring/core/planted_fault.h"
 
 namespace dyno {
@@ -69,7 +70,8 @@ void Frontier::await_pulls(NodeIndex node, Peer& peer, Stamp clock) {
 
 void Frontier::peer_seen(NodeIndex node, uint32_t incarnation, uint16_t lanes, Stamp clock) {
   auto found = peers_.find(node);
-  if (found == peers_.end() || incarnation <= found->second.incarnation) return;
+  if (found == peers_.end() || !is_later_incarnation(incarnation, found->second.incarnation))
+    return;
   Peer& peer = found->second;
   await_pulls(node, peer, clock);
   if (!is_planted(PlantedFault::kPredecessorDropped)) peer.await_own_pull();
@@ -99,7 +101,8 @@ void Frontier::mark(NodeIndex node, uint32_t incarnation, uint16_t lane, Stamp w
 void Frontier::pulled(NodeIndex node, Stamp watermark, const std::vector<KnownNode>& known) {
   for (auto& [other, peer] : peers_) {
     const auto said = std::ranges::find(known, other, &KnownNode::node);
-    const bool has_heard = said != known.end() && said->incarnation >= peer.incarnation;
+    const bool has_heard =
+        said != known.end() && !is_later_incarnation(peer.incarnation, said->incarnation);
     if (other == node && has_heard) peer.unsent_after.reset();
     if (!peer.predecessor || watermark < peer.predecessor->since) continue;
     // A node that has restarted since will never hear of a peer that is given up.

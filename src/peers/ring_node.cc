@@ -23,13 +23,13 @@ namespace {
 
 constexpr int64_t kIncarnationMs = 100;
 
-// Tenths of a second since 2024. Waits for the end of the current one, so that a process started
+// See ring/core/incarnation.h. Waits for the end of the current tenth, so that a process started
 // right after another was killed never gets the same number.
 uint32_t new_incarnation() {
   int64_t now_ms = unix_time_ms();
   int64_t tenths = (now_ms - kStampEpochMs) / kIncarnationMs;
   std::this_thread::sleep_for(std::chrono::milliseconds(kIncarnationMs - now_ms % kIncarnationMs));
-  return tenths < 1 ? 1 : static_cast<uint32_t>(tenths);
+  return std::max(static_cast<uint32_t>(tenths), 1U);
 }
 
 bool may_leave_dc(const Config::Ring& ring) {

@@ -61,7 +61,8 @@ bool survives(const View& view, const ClientWriter& writer) {
 void note_losses(const View& view, Client& client) {
   const auto may_be_lost = [&](const ClientWriter& writer) {
     const View::NodeView& seen = view.nodes[writer.node];
-    return (seen.incarnation > writer.incarnation || seen.is_given_up) && !survives(view, writer);
+    return (is_later_incarnation(seen.incarnation, writer.incarnation) || seen.is_given_up) &&
+           !survives(view, writer);
   };
   for (const ClientWriter& writer : client.writers) {
     client.wait_tells_loss |= !writer.is_replicated && may_be_lost(writer);

@@ -11,8 +11,10 @@ import unittest
 import local_ring
 from local_ring import DiskRing, Ring
 from slow_disk import preloaded
+from tally import ALLOWANCE
 
 HOUR = 3600
+INCARNATIONS_WRAP = 1704067200 + (1 << 32) // 10 + 1  # Tenths of a second since 2024, in 32 bits.
 # The file that CLOCK_FILE names has the seconds to add to the machine's clock, and the nanoseconds
 # at which that stands still, or 0.
 CLOCK = """
@@ -113,6 +115,21 @@ class ClockTest(unittest.TestCase):
                     self.assertIn("cannot start: expected the machine's clock", ring.log(node))
                     self.restart(ring, node, 0)
                 ring.await_true("it serves", lambda: ring.log(node).count("ready to accept") == 2)
+
+    def test_nodes_accept_each_other_after_august_2037(self):
+        """Incarnations wrap then. A ring that was started before is restarted node by node."""
+        ahead = INCARNATIONS_WRAP - int(time.time() + 5 * ALLOWANCE)
+        with Ring(place=lambda node, _: self.set_clock(node, ahead)) as ring:
+            self.assertGreater(ring.figure(ring.nodes[0], "ring_incarnation"), 1 << 31)
+            time.sleep(max(INCARNATIONS_WRAP - ahead - time.time(), 0))
+            for count, node in enumerate(ring.nodes, 1):
+                self.restart(ring, node, ahead)
+                ring.await_normal(ring.nodes)
+                self.assertLess(ring.figure(node, "ring_incarnation"), 1 << 31)
+                with ring.client(node) as client:
+                    self.assertEqual(client.must("INCR", "restarts"), count)
+                    self.assertEqual(client.must("WAIT", 2, 0), 2)
+            ring.assert_equal(["restarts"])
 
     def test_a_correction_is_followed(self):
         with self.ring() as ring:

@@ -29,6 +29,18 @@ struct Example {
   AddressBook book{topology, 0, {5, 50}, {50, {"", 9}, {"own", 9}}};
 };
 
+TEST_CASE("processes keep their order when incarnations wrap") {
+  constexpr uint32_t kHalf = uint32_t{1} << 31;
+  const std::pair<uint32_t, uint32_t> older_and_younger[] = {
+      {1, 2}, {UINT32_MAX, 1}, {UINT32_MAX - 1000, 1000}, {kHalf - 1, kHalf + 1}, {1, kHalf + 1},
+      {0, 1}, {0, UINT32_MAX}};
+  for (const auto& [older, younger] : older_and_younger) {
+    CHECK(ProcessId{older, 2} < ProcessId{younger, 1});
+    CHECK(ProcessId{younger, 1} > ProcessId{older, 2});
+    CHECK(ProcessId{younger, 1} < ProcessId{younger, 2});
+  }
+}
+
 TEST_CASE("a node is dialed where the configuration has it, and only there once it was reached") {
   Example e;
   CHECK(e.dialed() == Dialed{kOld});
@@ -75,9 +87,9 @@ TEST_CASE("others tell where a node has moved to") {
   e.book.said(1, {3, 1}, {1, kNew, {}});
   e.book.reached(1, {3, 1}, kNew);
   // One who lies makes it be looked for elsewhere, after the right place.
-  e.book.told({1, {~0u, 1}, kOther, kOther});
+  e.book.told({1, {1U << 30, 1}, kOther, kOther});
   CHECK(e.dialed() == Dialed{kNew, kOld, kOther});
-  for (uint16_t port = 1; port < 100; ++port) e.book.told({1, {~0u, 1}, {"lie", port}, {}});
+  for (uint16_t port = 1; port < 100; ++port) e.book.told({1, {1U << 30, 1}, {"lie", port}, {}});
   CHECK(e.dialed().size() == AddressBook::kAddressesMax + 2);
   e.book.reached(1, {3, 1}, kNew);
   CHECK(e.dialed() == Dialed{kNew});
