@@ -2,12 +2,10 @@
 #include "src/network/client_placement.h"
 
 #include <time.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <cinttypes>
-#include <cstdio>
 #include <optional>
+#include <utility>
 
 #include "src/network/network_thread.h"
 
@@ -28,19 +26,6 @@ double own_seconds() {
   return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_nsec) / 1e9;
 }
 
-// How long all processors together have been idle since the machine started; nothing if the system
-// does not say.
-std::optional<double> idle_seconds() {
-  const std::unique_ptr<FILE, int (*)(FILE*)> file(std::fopen("/proc/stat", "re"), std::fclose);
-  uint64_t idle = 0;
-  uint64_t waiting = 0;  // Idle while waiting for a disk.
-  const bool is_told =
-      file != nullptr &&
-      std::fscanf(file.get(), "cpu %*u %*u %*u %" SCNu64 " %" SCNu64, &idle, &waiting) == 2;
-  if (!is_told) return std::nullopt;
-  return static_cast<double>(idle + waiting) / static_cast<double>(::sysconf(_SC_CLK_TCK));
-}
-
 size_t clients_of(const NetworkThread& thread) {
   return static_cast<size_t>(
       std::max<int64_t>(thread.stats().clients.load(std::memory_order_relaxed), 0));
@@ -52,23 +37,24 @@ ClientPlacement::ClientPlacement(std::span<const std::unique_ptr<NetworkThread>>
                                  bool adapts)
     : threads_(threads),
       // Without this figure nothing can be measured: all threads serve clients.
-      adapts_(adapts && threads.size() > 1 && idle_seconds().has_value()),
+      adapts_(adapts && threads.size() > 1 && read_spare_time().has_value()),
       in_use_(threads.size()),
       free_(static_cast<double>(threads.size())) {}
 
 void ClientPlacement::measure() {
   const Clock::time_point now = Clock::now();
   if (!adapts_ || now - measured_at_ < kPeriod) return;
-  const std::optional<double> idle_s = idle_seconds();
-  if (!idle_s) return;
+  std::optional<SpareTime> spare = read_spare_time();
+  if (!spare) return;
   const double own_s = own_seconds();
   const double took_s = std::chrono::duration<double>(now - measured_at_).count();
-  const double free = (own_s - own_s_ + *idle_s - idle_s_) / took_s;
-  const bool is_first = measured_at_ == Clock::time_point();
+  // This process' own niced threads count twice, which errs towards more threads.
+  const double free = (own_s - own_s_ + spare->seconds - spare_.seconds) / took_s;
+  const bool is_comparable = spare->scope == spare_.scope;
   measured_at_ = now;
   own_s_ = own_s;
-  idle_s_ = *idle_s;
-  if (is_first) return;
+  spare_ = std::move(*spare);
+  if (!is_comparable) return;
   free_ += kWeight * (free - free_);
   const size_t in_use = threads_in_use();
   const auto used = static_cast<double>(in_use);

@@ -4,9 +4,9 @@
 //
 // Threads that share a processor, with each other or with another process, hinder each other: each
 // wake-up finds fewer requests, so there are more wake-ups. Clients therefore live on as many
-// threads as there are processors for this process: those that it uses and those that are idle.
-// When that number changes, clients at rest move. If the operator has set the number of threads,
-// all of them serve clients.
+// threads as there are processors for this process: those that it uses and those that are spare
+// (src/os/spare_time.h). When that number changes, clients at rest move. If the operator has set
+// the number of threads, all of them serve clients.
 //
 // measure() is called by one thread, everything else by any.
 #pragma once
@@ -16,6 +16,8 @@
 #include <cstddef>
 #include <memory>
 #include <span>
+
+#include "src/os/spare_time.h"
 
 namespace dyno {
 
@@ -50,7 +52,7 @@ class ClientPlacement {
   double free_;  // Recent average of the processors that this process uses or could use.
   Clock::time_point measured_at_;
   double own_s_ = 0;  // Processor time of this process, as of measured_at_.
-  double idle_s_ = 0;
+  SpareTime spare_;
 };
 
 }  // namespace dyno

@@ -4,5 +4,6 @@ dyno_server_sources += files(
   'process_memory.cc',
   'resolver.cc',
   'side_thread.cc',
+  'spare_time.cc',
 )
 dyno_config_sources += files('tls_stream.cc')

@@ -37,8 +37,11 @@ def await_threads(client, wanted):
 class Busy:
     """Processes that keep all processors busy."""
 
+    def __init__(self, nice=0):
+        self.nice = nice
+
     def __enter__(self):
-        loop = [sys.executable, "-c", "while True: pass"]
+        loop = ["nice", "-n", str(self.nice), sys.executable, "-c", "while True: pass"]
         self.processes = [subprocess.Popen(loop) for _ in range(2 * PROCESSORS)]
 
     def __exit__(self, *_):
@@ -48,12 +51,12 @@ class Busy:
 
 
 def idle_processors(seconds=1.0):
-    """How many processors had nothing to do for so long from now on."""
+    """How many processors had nothing to do, or only niced work, for so long from now on."""
 
     def idle():
         with open("/proc/stat", encoding="ascii") as stat:
             words = stat.readline().split()
-        return (int(words[4]) + int(words[5])) / os.sysconf("SC_CLK_TCK")
+        return (int(words[2]) + int(words[4]) + int(words[5])) / os.sysconf("SC_CLK_TCK")
 
     before = idle()
     time.sleep(seconds)
@@ -114,8 +117,10 @@ def clients_gather(server):
 
 
 def clients_spread(server):
-    """Over all threads again, once the processors are free."""
-    with server.client() as client:
+    """Over all threads again, once the processors have only niced work."""
+    if os.getpriority(os.PRIO_PROCESS, 0) > 0:
+        raise tally.Skip("the server is niced itself")
+    with Busy(nice=19), server.client() as client:
         if threads_in_use(client) == PROCESSORS:
             raise tally.Skip("they had not gathered")
         deadline = time.monotonic() + tally.PATIENCE
