@@ -4,6 +4,8 @@
 
 #include <csignal>
 #include <cstdio>
+#include <cstring>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -91,6 +93,20 @@ int run(const std::vector<std::string>& arguments) {
   return run_session(*options);
 }
 
+// Other users of the machine can read the arguments of a process.
+void hide_password(std::span<char*> arguments) {
+  constexpr std::string_view kJoined = "--pass=";
+  for (size_t i = 0; i < arguments.size(); ++i) {
+    const std::string_view name = arguments[i];
+    char* secret = name.starts_with(kJoined) ? arguments[i] + kJoined.size() : nullptr;
+    if (Options::takes_value(name) && ++i < arguments.size() &&
+        (name == "-a" || name == "--pass")) {
+      secret = arguments[i];
+    }
+    if (secret != nullptr) std::memset(secret, '*', std::strlen(secret));
+  }
+}
+
 extern "C" void on_signal(int) {
   // A second signal ends the process at once.
   if (LoadRun::interrupted.exchange(true)) std::_Exit(130);
@@ -105,5 +121,7 @@ int main(int count, char** values) {
   std::signal(SIGTERM, dyno::bench::on_signal);
   std::signal(SIGPIPE, SIG_IGN);
   dyno::bench::raise_descriptor_limit();
-  return dyno::bench::run({values + 1, values + count});
+  const std::vector<std::string> arguments(values + 1, values + count);
+  dyno::bench::hide_password({values + 1, values + count});
+  return dyno::bench::run(arguments);
 }

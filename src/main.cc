@@ -10,6 +10,7 @@
 #include <cstdlib>
 #include <exception>
 #include <new>
+#include <span>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -89,6 +90,13 @@ bool are_users_sound(dyno::Config& config, dyno::ConfigTable& table) {
   return !error;
 }
 
+// The kernel shows the memory in which a process got its arguments and its environment.
+void hide_from_process_list(std::span<const std::string_view> secrets) {
+  for (const std::string_view secret : secrets) {
+    std::fill_n(const_cast<char*>(secret.data()), secret.size(), '*');
+  }
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -106,6 +114,7 @@ int main(int argc, char** argv) {
   for (char** entry = ::environ; *entry != nullptr; ++entry) environment.push_back(*entry);
   const dyno::ConfigTable::LoadResult loaded =
       table.load({argv + 1, static_cast<size_t>(argc - 1)}, environment);
+  hide_from_process_list(loaded.secrets);
   if (loaded.is_checked && !are_users_sound(config, table)) return dyno::kExitBadConfig;
   std::fputs(loaded.out.c_str(), stdout);
   std::fputs(loaded.err.c_str(), stderr);

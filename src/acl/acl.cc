@@ -7,6 +7,7 @@
 #include "protocol/words.h"
 #include "src/clients/client.h"
 #include "src/config/config_file.h"
+#include "src/config/text_file.h"
 
 namespace dyno {
 namespace {
@@ -20,6 +21,15 @@ constexpr size_t kFileBytesMax = size_t{256} << 20;
 
 bool may_be_name(std::string_view name) {
   return !name.empty() && name.find_first_of(std::string_view(" \t\r\n\0", 5)) == name.npos;
+}
+
+// A password may have these, so they are only named when a line is refused.
+std::string unseen_in(std::string_view line) {
+  for (line = without_margins(line); !line.empty(); line.remove_prefix(1)) {
+    if (line.front() == '\r') return "; expected lines that end with LF or CR LF, found CR alone";
+    if (blank_length(line) > 1) return "; the line has a no-break space or another unusual blank";
+  }
+  return "";
 }
 
 }  // namespace
@@ -115,20 +125,24 @@ bool Acl::erase(std::string_view name) {
 
 std::optional<std::string> Acl::read(const std::string& text,
                                      std::map<std::string, AclRules>* found) const {
+  if (is_utf16(text)) return config_.client.acl_file.get() + ": " + std::string(kSaveAsUtf8);
   std::string_view rest = text;
   for (size_t number = 1; !rest.empty(); ++number) {
+    // Files that were joined have one each.
+    if (rest.starts_with(kByteOrderMark)) rest.remove_prefix(kByteOrderMark.size());
     const size_t end = std::min(rest.find('\n'), rest.size());
-    const std::vector<std::string_view> words = plain_words(rest.substr(0, end), kBlanks);
+    const std::string_view line = rest.substr(0, end);
+    const std::vector<std::string_view> words = plain_words(line, kBlanks);
     rest.remove_prefix(std::min(end + 1, rest.size()));
     if (words.empty() || words.front().starts_with('#')) continue;
     const std::string where = config_.client.acl_file.get() + ":" + std::to_string(number) + ": ";
     if (words.front() != "user" || words.size() < 2 || !may_be_name(words[1])) {
-      return where + "expected a line as ACL LIST has them, 'user name rule ...'";
+      return where + "expected a line as ACL LIST has them, 'user name rule ...'" + unseen_in(line);
     }
     const auto [at, is_new] = found->emplace(words[1], AclRules(commands_));
     if (!is_new) return where + "user '" + at->first + "' was defined before";
     const std::string why = at->second.apply(std::span(words).subspan(2));
-    if (!why.empty()) return where + why;
+    if (!why.empty()) return where + why + unseen_in(line);
   }
   return std::nullopt;
 }

@@ -88,6 +88,7 @@ struct Config {
     ConfigText acl_file;
     std::atomic<int64_t> acl_log_entries_max{0};
     std::atomic<int64_t> port{0};  // of the first TCP address; the server stores what it was given
+    std::atomic<int64_t> unixsocketperm{0};  // 0: as the umask leaves it
     std::atomic<int64_t> maxclients{0};
     std::atomic<int64_t> timeout_s{0};        // 0: never
     std::atomic<int64_t> tcp_keepalive_s{0};  // 0: off
@@ -117,8 +118,13 @@ struct Config {
   } peer;
 
   struct Admin {
-    ConfigText listen;  // empty: none
+    ConfigText listen;    // empty: none
+    ConfigText password;  // empty: none
   } admin;
+
+  struct Monitor {
+    ConfigText listen;  // empty: none
+  } monitor;
 
   struct Ring {
     ConfigText cluster;
@@ -182,6 +188,7 @@ struct Config {
 struct ConfigRow;
 struct ConfigView;
 struct ConfigSource;
+struct ConfigLoad;
 struct Limits;
 
 class ConfigTable {
@@ -201,11 +208,14 @@ class ConfigTable {
     std::string out;
     std::string err;
     std::vector<std::string> warnings;
+    // The parts of the arguments and of the environment that others must not see.
+    std::vector<std::string_view> secrets;
   };
 
   // Reads the file named by --config, the environment (DYNO_CLIENT_LISTEN ...) and the flags, and
-  // answers --help, --version, --print-config and --check-config. Every error is collected; any
-  // leaves the values unspecified and exits with 2. REQUIRES: before any other thread reads.
+  // answers --help, --version, --print-config, --show-config and --check-config. Every error is
+  // collected; any leaves the values unspecified and exits with 2. REQUIRES: before any other
+  // thread reads.
   [[nodiscard]] LoadResult load(std::span<const char* const> args,
                                 std::span<const char* const> env);
 
@@ -262,11 +272,14 @@ class ConfigTable {
   // The line about it, without its end.
   [[nodiscard]] std::string unknown(const ConfigSource& source) const;
 
-  void load_file(const std::string& path, std::string& errors);
-  void load_environment(std::span<const char* const> env, std::string& errors,
-                        std::vector<std::string>& warnings);
+  void load_file(const std::string& path, ConfigLoad& load);
+  void load_environment(std::span<const char* const> env, ConfigLoad& load);
   [[nodiscard]] std::optional<std::string> warn_of_loneliness() const;
-  void load_setting(const ConfigSource& source, std::string& errors);
+  void load_setting(const ConfigSource& source, ConfigLoad& load);
+  // What is wrong with a value that is written in a form that its row does not take.
+  [[nodiscard]] std::string miswritten(const ConfigRow& row, const ConfigSource& source) const;
+  // The values in force as a TOML file, each with its origin.
+  [[nodiscard]] std::string show_in_force(const ConfigLoad& load) const;
 
   Config& config_;
   std::vector<ConfigRow> rows_;

@@ -36,10 +36,23 @@ struct OutputLimits {
   std::array<std::array<int64_t, 3>, 3> classes{};  // hard, soft, seconds by ClientClass
 };
 
+// The words of `text`, of which "32 mb" and "60 s" are one each.
+std::vector<std::string> words_with_units(const std::string& text) {
+  std::vector<std::string> words;
+  for (std::string& word : split_config_list(text)) {
+    if (!words.empty() && is_config_unit(word)) {
+      words.back() += word;
+    } else {
+      words.push_back(std::move(word));
+    }
+  }
+  return words;
+}
+
 // Reads "class hard soft seconds ..." into `limits`, leaving classes that are not named as they
 // are.
 std::optional<std::string> parse_output_limits(const std::string& text, OutputLimits& limits) {
-  const std::vector<std::string> words = split_config_list(text);
+  const std::vector<std::string> words = words_with_units(text);
   if (words.empty() || words.size() % 4 != 0) {
     return "Wrong number of arguments in buffer limit configuration.";
   }
@@ -88,6 +101,13 @@ std::optional<ConfigRefusal> check_announce(const std::string&, std::string& tex
   if (is_valid) return std::nullopt;
   return refusal("argument must be an address",
                  "one address such as 192.0.2.7:6379, with a port from 1 to 65535");
+}
+
+std::optional<ConfigRefusal> check_monitor_listen(const std::string&, std::string& text) {
+  const std::optional<ListenAddress> address = parse_listen_address(text);
+  if (text.empty() || (address && address->unix_path.empty())) return std::nullopt;
+  return refusal("argument must be an address",
+                 "one address such as 127.0.0.1:9121, [::1]:9121 or *:9121");
 }
 
 std::optional<ConfigRefusal> check_tls_listen(const std::string& current, std::string& text) {

@@ -15,6 +15,7 @@ namespace dyno {
 // `current` is what a text that names only some parts is laid over; `text` comes back canonical.
 std::optional<ConfigRefusal> check_listen(const std::string& current, std::string& text);
 std::optional<ConfigRefusal> check_announce(const std::string& current, std::string& text);
+std::optional<ConfigRefusal> check_monitor_listen(const std::string& current, std::string& text);
 std::optional<ConfigRefusal> check_tls_listen(const std::string& current, std::string& text);
 std::optional<ConfigRefusal> check_percentiles(const std::string& current, std::string& text);
 std::optional<ConfigRefusal> check_event_letters(const std::string& current, std::string& text);

@@ -21,6 +21,8 @@
 
 #include "engine/disk/folder.h"
 #include "protocol/utf8.h"
+#include "src/config/text_file.h"
+#include "src/config/toml_text.h"
 
 namespace dyno {
 namespace {
@@ -28,7 +30,6 @@ namespace {
 constexpr size_t kFileLineBytesMax = 16 << 10;
 constexpr size_t kDepthMax = 8;
 constexpr size_t kDotsMax = 64;  // on one line
-constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
 
 // Places in the text, counted as editors do: lines and columns from 1.
 class LineIndex {
@@ -59,11 +60,15 @@ std::optional<FileError> check_encoding(const std::string& source, const LineInd
     const auto [line, column] = lines.place(at);
     return FileError{line, column, what};
   };
+  if (is_utf16(source)) return FileError{0, 0, std::string(kSaveAsUtf8)};
   size_t line_start = 0;
   for (size_t i = 0; i < source.size();) {
     const auto byte = static_cast<unsigned char>(source[i]);
     if (i - line_start > kFileLineBytesMax) return error(i, "expected a line shorter than 16 kb");
     if (byte == '\n') line_start = i + 1;
+    if (byte == '\r' && source[i + 1] != '\n') {
+      return error(i, "expected lines that end with LF or CR LF, found CR alone");
+    }
     if (byte == 0x7f || (byte < 0x20 && byte != '\n' && byte != '\t' && byte != '\r')) {
       return error(i, "expected text, found a control character");
     }
@@ -74,33 +79,13 @@ std::optional<FileError> check_encoding(const std::string& source, const LineInd
   return std::nullopt;
 }
 
-// The offset behind a string that begins at `at`; the end of the source when it is not closed.
-size_t skip_string(std::string_view source, size_t at) {
-  const char quote = source[at];
-  const std::string triple(3, quote);
-  const bool multi = source.substr(at, 3) == triple;
-  size_t i = at + (multi ? 3 : 1);
-  while (i < source.size()) {
-    if (source[i] == '\\' && quote == '"') {
-      i += 2;
-    } else if (multi ? source.substr(i, 3) == triple : source[i] == quote) {
-      return i + (multi ? 3 : 1);
-    } else if (source[i] == '\n' && !multi) {
-      return i;
-    } else {
-      ++i;
-    }
-  }
-  return source.size();
-}
-
 std::optional<FileError> check_depth(const std::string& source, const LineIndex& lines) {
   size_t depth = 0;
   size_t dots = 0;
   for (size_t i = 0; i < source.size();) {
     const char c = source[i];
     if (c == '"' || c == '\'') {
-      i = skip_string(source, i);
+      i = skip_toml_string(source, i);
       continue;
     }
     if (c == '#') {
@@ -234,6 +219,7 @@ class Walker {
     setting.offset = lines_.offset(at.line, at.column);
     setting.length = std::min<size_t>(at.length, source_.size() - setting.offset);
     setting.name_column = name_column(setting);
+    setting.key = key_of(setting);
     setting.text = text_of(value, kind);
     out_.push_back(std::move(setting));
   }
@@ -272,6 +258,14 @@ class Walker {
     const std::string_view line = source.substr(start, setting.offset - start);
     const size_t at = line.rfind(setting.name.substr(setting.name.rfind('.') + 1));
     return at == std::string_view::npos ? setting.column : at + 1;
+  }
+
+  // With its section only where the line has that, too.
+  [[nodiscard]] std::string key_of(const FileSetting& setting) const {
+    const size_t start = lines_.line_start(setting.line);
+    const bool is_dotted =
+        source_.substr(start, setting.offset - start).find(setting.name) != std::string::npos;
+    return is_dotted ? setting.name : setting.name.substr(setting.name.rfind('.') + 1);
   }
 
   const std::string& source_;
@@ -327,7 +321,8 @@ std::optional<Splice> add_to_section(const std::string& source, const ConfigDocu
 
 }  // namespace
 
-ConfigDocument parse_config_document(const std::string& source) {
+ConfigDocument parse_config_document(const std::string& typed) {
+  const std::string source = with_plain_blanks(typed);
   ConfigDocument document;
   const LineIndex lines(source);
   for (const auto check : {check_encoding, check_depth}) {
@@ -341,6 +336,7 @@ ConfigDocument parse_config_document(const std::string& source) {
     Walker(source, lines, document.settings).walk(root, "", 0);
   } catch (const toml::syntax_error& exception) {
     document.errors.push_back(syntax_error(exception, source, lines));
+    document.errors.back().is_of_syntax = true;
   } catch (const std::exception& exception) {
     document.errors.push_back({0, 0, std::string("expected TOML: ") + exception.what()});
   }

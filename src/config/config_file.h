@@ -14,10 +14,12 @@
 namespace dyno {
 
 // How a value is written; what it means is the table's business.
-enum class FileValueKind : unsigned char { kText, kBare, kList, kTable };
+// kMistyped is not TOML: see config_typos.h.
+enum class FileValueKind : unsigned char { kText, kBare, kList, kTable, kMistyped };
 
 struct FileSetting {
   std::string name;  // dotted: "client.listen"
+  std::string key;   // as its line has it: "listen"
   FileValueKind kind = FileValueKind::kBare;
   std::string text;  // decoded text; a bare value as it stands; items of a list joined with spaces
   size_t line = 0;   // of the value, from 1
@@ -31,6 +33,7 @@ struct FileError {
   size_t line = 0;  // 0: of the file as a whole
   size_t column = 0;
   std::string what;
+  bool is_of_syntax = false;  // The text is sound, but not TOML.
 };
 
 struct ConfigDocument {
@@ -38,8 +41,9 @@ struct ConfigDocument {
   std::vector<FileError> errors;      // when not empty, settings may be incomplete
 };
 
-// Never fails otherwise than through `errors`, whatever the bytes are.
-[[nodiscard]] ConfigDocument parse_config_document(const std::string& source);
+// Never fails otherwise than through `errors`, whatever the bytes are. A no-break space or the like
+// counts as a space outside strings.
+[[nodiscard]] ConfigDocument parse_config_document(const std::string& typed);
 
 struct ConfigEdit {
   std::string name;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // How a process gets its settings at the start: the command line, the environment, the file; and
-// the texts for operators: errors with their place, --help, --print-config.
+// the texts for operators: errors with their place, --help, --print-config, --show-config.
 //
 // Every error is printed, one per line, as
 //   dyno.toml:3:10: client.timeout: expected a duration ...; got "soon"
@@ -13,26 +13,40 @@
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
+#include <map>
 
 #include "engine/base/replication.h"
 #include "protocol/commit.h"
 #include "protocol/number.h"
+#include "protocol/utf8.h"
 #include "src/config/certificates.h"
 #include "src/config/config.h"
 #include "src/config/config_file.h"
 #include "src/config/config_rows.h"
+#include "src/config/config_typos.h"
+#include "src/config/listen_address.h"
 #include "src/config/ring_membership.h"
+#include "src/config/text_file.h"
 
 namespace dyno {
 
 // One setting as it was found, and the words that say where.
 struct ConfigSource {
-  std::string place;  // "dyno.toml:3:10", "flag --client-listen"
-  std::string key;    // any spelling that ConfigTable::find knows
-  std::string text;
+  std::string place;          // "dyno.toml:3:10", "flag --client-listen"
+  std::string key;            // any spelling that ConfigTable::find knows
+  std::string_view text;      // within the arguments, the environment or the file's document
+  std::string_view line_key;  // as a file's line has it
   FileValueKind kind = FileValueKind::kText;
   bool quoted = true;  // from a flag, the environment or a quoted text: may hold any kind
   enum class Origin : uint8_t { kFile, kFlag, kEnvironment } origin = Origin::kFile;
+};
+
+// What is learnt while the sources are read.
+struct ConfigLoad {
+  std::string errors;  // one per line
+  std::vector<std::string> warnings;
+  std::vector<std::string_view> secrets;
+  std::map<std::string_view, std::string> places;  // by the name of a row: where it was last set
 };
 
 namespace {
@@ -48,6 +62,7 @@ constexpr std::string_view kHelp =
     "                   --client-listen 127.0.0.1:7000 --memory-maxmemory 2gb\n"
     "                   lists with commas; --KEY=VALUE too\n"
     "  --check-config   print every error of the configuration, or that there is none, and exit\n"
+    "  --show-config    print the settings in force and where each comes from, and exit\n"
     "  --print-config   print all keys with their docs and defaults as a TOML file, and exit\n"
     "  --print-commands print all commands as a Markdown page, and exit\n"
     "  --dump-delta FILE\n"
@@ -65,6 +80,7 @@ struct CommandLine {
   bool help = false;
   bool version = false;
   bool print_config = false;
+  bool show_config = false;
   bool check_config = false;
 };
 
@@ -81,6 +97,7 @@ bool* find_switch(CommandLine& line, std::string_view name) {
   if (name == "help") return &line.help;
   if (name == "version") return &line.version;
   if (name == "print-config") return &line.print_config;
+  if (name == "show-config") return &line.show_config;
   if (name == "check-config") return &line.check_config;
   return nullptr;
 }
@@ -91,7 +108,9 @@ CommandLine read_command_line(std::span<const char* const> args, std::string& er
     std::string_view arg = args[i];
     if (arg == "-h" || arg == "-v") arg = arg == "-h" ? "--help" : "--version";
     if (!arg.starts_with("--") || arg.size() == 2) {
-      errors += "unexpected argument " + show(arg) + "; a file is given as --config FILE\n";
+      errors += "unexpected argument " + show(arg) +
+                (is_config_unit(arg) ? "; a value with a space needs quotes\n"
+                                     : "; a file is given as --config FILE\n");
       continue;
     }
     const size_t equals = arg.find('=');
@@ -101,7 +120,7 @@ CommandLine read_command_line(std::span<const char* const> args, std::string& er
       *on = true;
       continue;
     }
-    std::string value;
+    std::string_view value;
     if (equals != arg.npos) {
       value = arg.substr(equals + 1);
     } else if (i + 1 < args.size()) {
@@ -111,9 +130,9 @@ CommandLine read_command_line(std::span<const char* const> args, std::string& er
       continue;
     }
     if (name == "config") {
-      line.config_path = std::move(value);
+      line.config_path = value;
     } else {
-      ConfigSource setting{.place = "flag --" + name, .key = name, .text = std::move(value)};
+      ConfigSource setting{.place = "flag --" + name, .key = name, .text = value};
       setting.origin = ConfigSource::Origin::kFlag;
       line.settings.push_back(std::move(setting));
     }
@@ -134,11 +153,31 @@ bool is_tool_variable(std::string_view name) {
 }
 
 bool accepts(const ConfigShape& shape, const ConfigSource& source) {
-  if (source.kind == FileValueKind::kTable) return false;
+  if (source.kind == FileValueKind::kTable || source.kind == FileValueKind::kMistyped) return false;
   if (source.kind == FileValueKind::kList) return shape.kind == ConfigKind::kList;
   if (source.quoted) return true;
   return shape.kind != ConfigKind::kText && shape.kind != ConfigKind::kList &&
          shape.kind != ConfigKind::kEnum;
+}
+
+// "; got ...", unless that would tell a secret.
+std::string what_was_given(const ConfigRow& row, const ConfigSource& source) {
+  if (source.kind == FileValueKind::kTable) return "; got a section";
+  if (source.kind == FileValueKind::kList && row.shape.kind != ConfigKind::kList) {
+    return "; got a list";
+  }
+  if (row.sensitive) return "";
+  if (source.quoted) return "; got " + show(source.text);
+  return "; got " +
+         (source.text.empty() ? "nothing" : as_utf8(source.text.substr(0, kShownBytesMax)));
+}
+
+std::optional<std::string> warn_of_open_admin_port(const Config::Admin& admin) {
+  const std::optional<ListenAddress> address = parse_listen_address(admin.listen.get());
+  if (!address || address->host.empty() || is_loopback_host(address->host)) return std::nullopt;
+  if (!admin.password.empty()) return std::nullopt;
+  return "admin.listen is open beyond loopback without admin.password: whoever reaches it can stop "
+         "this node from serving; set the password, or use monitor.listen for monitoring";
 }
 
 std::string_view section_of(std::string_view name) {
@@ -203,26 +242,34 @@ std::string check_together(const Config& config) {
 ConfigTable::LoadResult ConfigTable::load(std::span<const char* const> args,
                                           std::span<const char* const> env) {
   const std::lock_guard lock(mutex_);
-  std::string errors;
-  const CommandLine line = read_command_line(args, errors);
+  ConfigLoad load;
+  const CommandLine line = read_command_line(args, load.errors);
   if (line.help) return {.out = std::string(kHelp)};
   if (line.version) return {.out = "dyno-server " + version_and_commit() + "\n"};
   if (line.print_config) return {.out = print()};
 
-  if (!line.config_path.empty()) load_file(line.config_path, errors);
-  std::vector<std::string> warnings;
-  load_environment(env, errors, warnings);
-  for (const ConfigSource& setting : line.settings) load_setting(setting, errors);
+  if (!line.config_path.empty()) load_file(line.config_path, load);
+  load_environment(env, load);
+  for (const ConfigSource& setting : line.settings) load_setting(setting, load);
 
-  if (errors.empty()) errors = check_together(config_);
-  if (auto warning = warn_of_loneliness()) warnings.push_back(std::move(*warning));
-  if (errors.empty() && !line.check_config) return {.serve = true, .warnings = std::move(warnings)};
-  std::string told;
-  for (const std::string& warning : warnings) told += "warning: " + warning + "\n";
-  if (errors.empty()) {
-    return {.is_checked = true, .out = "configuration ok\n", .err = std::move(told)};
+  LoadResult result{.secrets = std::move(load.secrets)};
+  // Settings that contradict each other are shown too: their origins help to mend them.
+  if (load.errors.empty() && line.show_config) result.out = show_in_force(load);
+  if (load.errors.empty()) load.errors = check_together(config_);
+  for (const auto& warning : {warn_of_loneliness(), warn_of_open_admin_port(config_.admin)}) {
+    if (warning) load.warnings.push_back(*warning);
   }
-  return {.exit_code = kExitBadConfig, .err = errors + told};
+  result.serve = load.errors.empty() && !line.check_config && !line.show_config;
+  if (result.serve) {
+    result.warnings = std::move(load.warnings);
+    return result;
+  }
+  result.err = load.errors;
+  for (const std::string& warning : load.warnings) result.err += "warning: " + warning + "\n";
+  result.exit_code = load.errors.empty() ? 0 : kExitBadConfig;
+  result.is_checked = load.errors.empty() && line.check_config;
+  if (result.is_checked && !line.show_config) result.out = "configuration ok\n";
+  return result;
 }
 
 // A node of a ring whose list was forgotten serves like any other, and replicates nothing.
@@ -236,33 +283,44 @@ std::optional<std::string> ConfigTable::warn_of_loneliness() const {
   return std::nullopt;
 }
 
-void ConfigTable::load_file(const std::string& path, std::string& errors) {
+void ConfigTable::load_file(const std::string& path, ConfigLoad& load) {
   std::string why;
   const std::optional<std::string> source = read_config_file(path, why);
   if (!source) {
-    errors += path + ": cannot read the configuration: " + why + "\n";
+    load.errors += path + ": cannot read the configuration: " + why + "\n";
     return;
   }
   const auto place = [&path](size_t line, size_t column) {
     return path + ":" + std::to_string(line) + ":" + std::to_string(column);
   };
-  const ConfigDocument document = parse_config_document(*source);
+  ConfigDocument document = parse_config_document(*source);
+  if (!document.errors.empty() && document.errors.front().is_of_syntax) {
+    std::vector<FileSetting> mistyped = find_mistyped_settings(*source);
+    if (!mistyped.empty()) document = {.settings = std::move(mistyped)};
+  }
   for (const FileError& error : document.errors) {
-    errors += (error.line == 0 ? path : place(error.line, error.column)) + ": " + error.what + "\n";
+    load.errors +=
+        (error.line == 0 ? path : place(error.line, error.column)) + ": " + error.what + "\n";
   }
   for (const FileSetting& setting : document.settings) {
     // --print-config writes sections in which every key is a comment.
     if (setting.kind == FileValueKind::kTable && is_section(rows_, setting.name)) continue;
-    ConfigSource found{.key = setting.name, .text = setting.text, .kind = setting.kind};
+    ConfigSource found{
+        .key = setting.name, .text = setting.text, .line_key = setting.key, .kind = setting.kind};
     found.quoted = setting.kind == FileValueKind::kText;
     const bool known = std::any_of(rows_.begin(), rows_.end(), [&](const ConfigRow& row) {
       return row.name == setting.name && row.change != ConfigChange::kFixed;
     });
     found.place = place(setting.line, known ? setting.column : setting.name_column);
     if (known) {
-      load_setting(found, errors);
+      load_setting(found, load);
+    } else if (setting.kind == FileValueKind::kMistyped && setting.key.empty()) {
+      load.errors += found.place + ": expected TOML: key = value, [section] or # comment\n";
+    } else if (setting.kind == FileValueKind::kMistyped && is_section(rows_, setting.key)) {
+      load.errors += found.place + ": expected TOML, in which this section begins with [" +
+                     setting.key + "]\n";
     } else {
-      errors += unknown(found) + "\n";
+      load.errors += unknown(found) + "\n";
     }
   }
   if (char* const absolute = ::realpath(path.c_str(), nullptr)) {
@@ -271,8 +329,7 @@ void ConfigTable::load_file(const std::string& path, std::string& errors) {
   }
 }
 
-void ConfigTable::load_environment(std::span<const char* const> env, std::string& errors,
-                                   std::vector<std::string>& warnings) {
+void ConfigTable::load_environment(std::span<const char* const> env, ConfigLoad& load) {
   static constexpr std::string_view kPrefix = "DYNO_";
   for (const std::string_view variable : env) {
     const size_t equals = variable.find('=');
@@ -288,38 +345,64 @@ void ConfigTable::load_environment(std::span<const char* const> env, std::string
     // Other programs may have variables with this prefix, but hardly with that of a section too.
     const size_t line = key.find('_');
     if (is_known || (line != key.npos && is_section(rows_, key.substr(0, line)))) {
-      load_setting(setting, errors);
+      load_setting(setting, load);
     } else {
-      warnings.push_back(unknown(setting));
+      load.warnings.push_back(unknown(setting));
     }
   }
 }
 
-void ConfigTable::load_setting(const ConfigSource& source, std::string& errors) {
+void ConfigTable::load_setting(const ConfigSource& source, ConfigLoad& load) {
   const ConfigRow* const row = find(source.key);
   if (row == nullptr) {
-    errors += unknown(source) + "\n";
+    load.errors += unknown(source) + "\n";
     return;
   }
-  std::string expected;
+  if (row->sensitive && source.origin != ConfigSource::Origin::kFile) {
+    load.secrets.push_back(source.text);
+  }
+  const std::string start = source.place + ": " + std::string(row->name) + ": ";
   if (!accepts(row->shape, source)) {
-    expected = describe_config_shape(row->shape);
-    if (row->shape.kind == ConfigKind::kEnum) expected += ", in quotes";
-  } else {
-    const ParsedConfigValue parsed = parse(*row, source.text, read(*row).text);
-    if (!parsed.refusal) return write(*row, parsed.value);
-    expected = parsed.refusal->expected;
+    load.errors += start + miswritten(*row, source) + "\n";
+    return;
   }
-  errors += source.place + ": " + std::string(row->name) + ": expected " + expected;
-  if (source.kind == FileValueKind::kTable) {
-    errors += "; got a section";
-  } else if (source.kind == FileValueKind::kList && row->shape.kind != ConfigKind::kList) {
-    errors += "; got a list";
-  } else if (!row->sensitive) {
-    errors +=
-        "; got " + (source.quoted ? show(source.text) : source.text.substr(0, kShownBytesMax));
+  // Files of variables and templates leave blanks and ends of lines; only a text may mean them.
+  const bool is_text = row->shape.kind == ConfigKind::kText;
+  const ParsedConfigValue parsed =
+      parse(*row, is_text ? source.text : without_margins(source.text), read(*row).text);
+  if (parsed.refusal) {
+    load.errors +=
+        start + "expected " + parsed.refusal->expected + what_was_given(*row, source) + "\n";
+    return;
   }
-  errors += "\n";
+  write(*row, parsed.value);
+  load.places[row->name] = source.place;
+}
+
+std::string ConfigTable::miswritten(const ConfigRow& row, const ConfigSource& source) const {
+  const ConfigShape& shape = row.shape;
+  const std::string given = what_was_given(row, source);
+  std::string expected =
+      shape.kind == ConfigKind::kBool ? "true or false" : describe_config_shape(shape);
+  if (shape.kind == ConfigKind::kEnum) expected += ", in quotes";
+  if (source.kind == FileValueKind::kTable) return "expected " + expected + given;
+  if (source.text.starts_with('[') && source.text.find(']') == source.text.npos &&
+      shape.kind == ConfigKind::kList) {
+    return "expected a list that ends with ]";
+  }
+  const std::string line = std::string(source.line_key) + " = ";
+  if (row.sensitive) return "expected " + expected + given + "; write: " + line + "\"...\"";
+  const std::string meant = meant_value(shape, source.text);
+  const ParsedConfigValue parsed = parse(row, meant, read(row).text);
+  if (!parsed.refusal && source.kind != FileValueKind::kList) {
+    if (shape.kind == ConfigKind::kBytes || shape.kind == ConfigKind::kDuration) {
+      expected = "a whole number, or one with its unit in quotes";
+    }
+    return "expected " + expected + given + "; write: " + line + toml_as_typed(shape, meant);
+  }
+  if (parsed.refusal && row.check != nullptr) expected = parsed.refusal->expected;
+  return "expected " + expected + given + "; the default is written: " + line +
+         toml_as_typed(shape, row.fallback);
 }
 
 std::string ConfigTable::unknown(const ConfigSource& source) const {
@@ -373,6 +456,27 @@ std::string_view ConfigTable::nearest_key(std::string_view name) const {
     if (!key.empty() && key.data() == keys[i].data()) return names[i];
   }
   return {};
+}
+
+std::string ConfigTable::show_in_force(const ConfigLoad& load) const {
+  std::string out = "# The settings in force, each with its origin. Secrets are left out.\n";
+  std::string_view section;
+  for (const ConfigRow& row : rows_) {
+    if (row.change == ConfigChange::kFixed) continue;
+    if (section_of(row.name) != section) {
+      section = section_of(row.name);
+      out += "\n[" + std::string(section) + "]\n";
+    }
+    const std::string key(row.name.substr(section.size() + 1));
+    const ConfigValue value = read(row);
+    // As a comment, so that a copy of this text does not make the mask a password.
+    const bool is_masked = row.sensitive && !value.text.empty();
+    out +=
+        is_masked ? "# " + key + " = (hidden)" : key + " = " + format_config_toml(row.shape, value);
+    const auto place = load.places.find(row.name);
+    out += "  # " + (place == load.places.end() ? "default" : place->second) + "\n";
+  }
+  return out;
 }
 
 std::string ConfigTable::print() const {

@@ -40,6 +40,11 @@ void add_client_rows(std::vector<ConfigRow>& rows, Config::Client& client, Limit
         .commit = commit_listen,
         .doc = "Addresses for clients: host:port, [ipv6]:port, *:port for every interface, or the "
                "path of a Unix socket. Port 0 picks a free port, which the log shows at startup."},
+       {.name = "client.unixsocketperm",
+        .shape = {.kind = ConfigKind::kFileMode, .max = 0777},
+        .fallback = "770",
+        .number = bind(client.unixsocketperm),
+        .doc = "Permissions of the Unix sockets in client.listen. 0: as the umask leaves them."},
        {.name = "client.announce",
         .shape = {.kind = ConfigKind::kText},
         .fallback = "",
@@ -163,7 +168,8 @@ void add_server_rows(std::vector<ConfigRow>& rows, Config::Server& server, Limit
         .number = bind(server.threads),
         .doc =
             "Network threads; each reads requests and runs them. 0: one per core that the process "
-            "may use, of which as many serve clients as other processes leave processors free."},
+            "may use, of which as many serve clients as other processes leave processors free. "
+            "Niced work leaves a processor free."},
        {.name = "server.hz",
         .shape = {.kind = ConfigKind::kInt, .min = 1, .max = 500, .lowers = true},
         .fallback = "10",
@@ -392,10 +398,11 @@ std::vector<ConfigView> config_views() {
 }
 
 std::string_view config_section_doc(std::string_view section) {
-  static constexpr std::array<std::pair<std::string_view, std::string_view>, 11> kDocs = {{
+  static constexpr std::array<std::pair<std::string_view, std::string_view>, 12> kDocs = {{
       {"client", "Connections from clients."},
       {"peer", "Connections from the other nodes of the ring."},
       {"admin", "Figures and states for people and monitoring, over HTTP."},
+      {"monitor", "The same without the paths that change anything."},
       {"ring", "Which part of which ring this node is."},
       {"storage", "What is kept on disk, and how safely."},
       {"server", "The process."},

@@ -71,7 +71,7 @@ struct ConfigView {
 // Those of client.tls_listen, and of the section peer.
 void add_client_tls_rows(std::vector<ConfigRow>& rows, Config::Client& client);
 void add_peer_rows(std::vector<ConfigRow>& rows, Config::Peer& peer);
-// Those of the sections admin, ring and storage.
+// Those of the sections admin, monitor, ring and storage.
 void add_ring_config_rows(std::vector<ConfigRow>& rows, Config& config);
 // Those that only Redis has, which are all fixed.
 void add_redis_rows(std::vector<ConfigRow>& rows);

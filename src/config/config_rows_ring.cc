@@ -41,18 +41,43 @@ ConfigRow ring_text(std::string_view name, std::string_view alias, ConfigKind ki
           .doc = doc};
 }
 
+void add_http_rows(std::vector<ConfigRow>& rows, Config& config) {
+  rows.insert(
+      rows.end(),
+      {{.name = "admin.listen",
+        .alias = "admin-listen",
+        .shape = {.kind = ConfigKind::kText},
+        .fallback = kAdminListenDefault,
+        .text = &config.admin.listen,
+        .doc = "Address of the admin port: HTTP with /info, /metrics, /healthz, /readyz, "
+               "/cluster_describe, /state and more; /help has all paths. Empty: none. When another "
+               "process has the port of the default, a warning says so and this process serves "
+               "without."},
+       {.name = "admin.password",
+        .alias = "admin-password",
+        .shape = {.kind = ConfigKind::kText},
+        .fallback = "",
+        .change = ConfigChange::kLive,
+        .text = &config.admin.password,
+        .sensitive = true,
+        .doc = "Password for the paths of the admin port that change something, sent as a bearer "
+               "token or by basic authentication with any user name. Empty: none is asked for."},
+       {.name = "monitor.listen",
+        .alias = "monitor-listen",
+        .shape = {.kind = ConfigKind::kText},
+        .fallback = "",
+        .text = &config.monitor.listen,
+        .check = check_monitor_listen,
+        .doc = "Address of the read-only HTTP port for metrics, health checks and the console, "
+               "such as *:9121. Empty: none."}});
+}
+
 // Which node of which ring this is.
 void add_place_rows(std::vector<ConfigRow>& rows, Config& config) {
   Config::Ring& ring = config.ring;
   rows.insert(
       rows.end(),
-      {ring_text("admin.listen", "admin-listen", ConfigKind::kText, kAdminListenDefault,
-                 config.admin.listen,
-                 "Address of the admin port: HTTP with /info, /metrics, /healthz, /readyz, "
-                 "/cluster_describe, /state and more; /help has all paths. It asks for no "
-                 "password. Empty: none. When another process has the port of the default, a "
-                 "warning says so and this process serves without."),
-       ring_text("ring.cluster", "ring-cluster", ConfigKind::kText, "dyno", ring.cluster,
+      {ring_text("ring.cluster", "ring-cluster", ConfigKind::kText, "dyno", ring.cluster,
                  "Name of the cluster; nodes of another one are refused."),
        ring_text("ring.dc", "ring-dc", ConfigKind::kText, "dc1", ring.dc,
                  "Datacenter of this node."),
@@ -273,6 +298,7 @@ void add_storage_rows(std::vector<ConfigRow>& rows, Config& config) {
 }  // namespace
 
 void add_ring_config_rows(std::vector<ConfigRow>& rows, Config& config) {
+  add_http_rows(rows, config);
   add_place_rows(rows, config);
   add_request_rows(rows, config);
   add_wan_rows(rows, config);

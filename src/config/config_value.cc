@@ -5,10 +5,12 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <numeric>
 #include <utility>
 
 #include "protocol/number.h"
+#include "src/config/text_file.h"
 
 namespace dyno {
 namespace {
@@ -18,20 +20,24 @@ struct UnitName {
   int64_t factor;
 };
 
-constexpr std::array<UnitName, 14> kByteUnits = {{
+constexpr std::array<UnitName, 18> kByteUnits = {{
     {"", 1},
     {"b", 1},
     {"k", 1000},
     {"kb", 1LL << 10},
+    {"ki", 1LL << 10},
     {"kib", 1LL << 10},
     {"m", 1000 * 1000},
     {"mb", 1LL << 20},
+    {"mi", 1LL << 20},
     {"mib", 1LL << 20},
     {"g", 1000LL * 1000 * 1000},
     {"gb", 1LL << 30},
+    {"gi", 1LL << 30},
     {"gib", 1LL << 30},
     {"t", 1000LL * 1000 * 1000 * 1000},
     {"tb", 1LL << 40},
+    {"ti", 1LL << 40},
     {"tib", 1LL << 40},
 }};
 
@@ -80,13 +86,6 @@ std::string_view unit_suffix(ConfigUnit unit) {
   return "";
 }
 
-// Splits "64mb" into its digits (with a sign) and a lower-case suffix.
-std::pair<std::string_view, std::string> split_unit(std::string_view text) {
-  size_t digits = text.starts_with('-') ? 1 : 0;
-  while (digits < text.size() && text[digits] >= '0' && text[digits] <= '9') ++digits;
-  return {text.substr(0, digits), to_lower(text.substr(digits))};
-}
-
 // Digits of any length with leading zeros allowed, as strtoll reads them; no value on overflow.
 std::optional<int64_t> parse_digits(std::string_view text) {
   const bool negative = text.starts_with('-');
@@ -100,6 +99,49 @@ std::optional<int64_t> parse_digits(std::string_view text) {
     if (__builtin_add_overflow(value, digit, &value)) return std::nullopt;
   }
   return value;
+}
+
+// "1.5 GB" is 15 / 10 of "gb".
+struct Quantity {
+  int64_t numerator = 0;
+  int64_t denominator = 1;
+  std::string unit;
+};
+
+std::optional<Quantity> parse_quantity(std::string_view text) {
+  const std::string_view number = text.substr(0, text.find_first_not_of("-.0123456789"));
+  std::string_view unit = text.substr(number.size());
+  while (blank_length(unit) > 0) unit.remove_prefix(blank_length(unit));
+  if (unit.empty() && number != text) return std::nullopt;
+  Quantity quantity{.unit = to_lower(unit)};
+  std::string digits(number);
+  if (const size_t point = number.find('.'); point != number.npos) {
+    const size_t decimals = number.size() - point - 1;
+    // Without a unit, the point of "1.000" may as well set off thousands.
+    if (unit.empty() || decimals == 0 || decimals > 9) return std::nullopt;
+    if (number.find('-', point) != number.npos) return std::nullopt;
+    digits.erase(point, 1);
+    for (size_t i = 0; i < decimals; ++i) quantity.denominator *= 10;
+  }
+  const std::optional<int64_t> numerator = parse_digits(digits);
+  if (!numerator) return std::nullopt;
+  quantity.numerator = *numerator;
+  return quantity;
+}
+
+struct ScaledQuantity {
+  int64_t number = 0;  // Rounded towards 0.
+  bool is_exact = false;
+};
+
+// The quantity times `factor`, divided by `divisor`; no value if that does not fit.
+std::optional<ScaledQuantity> scale(const Quantity& quantity, int64_t factor, int64_t divisor) {
+  __extension__ using Wide = __int128;
+  const Wide above = Wide{quantity.numerator} * factor;
+  const Wide below = Wide{quantity.denominator} * divisor;
+  const auto number = static_cast<int64_t>(above / below);
+  if (number != above / below) return std::nullopt;
+  return ScaledQuantity{number, above % below == 0};
 }
 
 std::string join(std::span<const std::string_view> words) {
@@ -137,35 +179,44 @@ ParsedConfigValue parse_int(const ConfigShape& shape, std::string_view text) {
 ParsedConfigValue parse_bytes(const ConfigShape& shape, std::string_view text) {
   const char* const what = shape.percent ? "argument must be a memory or percent value"
                                          : "argument must be a memory value";
-  const auto [digits, suffix] = split_unit(text);
-  std::optional<int64_t> number = parse_digits(digits);
-  if (!number || digits.starts_with('-')) return refuse(shape, what);
-  if (suffix == "%" && shape.percent) {
-    if (*number <= 100) return {{-*number, {}}, std::nullopt};
+  const std::optional<Quantity> size = parse_quantity(text);
+  if (!size || text.starts_with('-')) return refuse(shape, what);
+  if (size->unit == "%" && shape.percent && size->denominator == 1) {
+    if (size->numerator <= 100) return {{-size->numerator, {}}, std::nullopt};
     return refuse(shape, "percentage argument must be less or equal to 100");
   }
-  const std::optional<int64_t> factor = find_factor(kByteUnits, suffix);
-  if (!factor || __builtin_mul_overflow(*number, *factor, &*number)) return refuse(shape, what);
-  return in_range(shape, *number);
+  const std::optional<int64_t> factor = find_factor(kByteUnits, size->unit);
+  const std::optional<ScaledQuantity> bytes = factor ? scale(*size, *factor, 1) : std::nullopt;
+  // 0 often means no limit, so nothing is rounded to it.
+  if (!bytes || (bytes->number == 0 && !bytes->is_exact)) return refuse(shape, what);
+  return in_range(shape, bytes->number);
 }
 
 ParsedConfigValue parse_duration(const ConfigShape& shape, std::string_view text) {
   const char* const what = "argument couldn't be parsed into an integer";
-  const auto [digits, suffix] = split_unit(text);
-  std::optional<int64_t> number = parse_digits(digits);
-  if (!number) return refuse(shape, what);
-  if (suffix.empty()) return in_range(shape, *number);
-  const std::optional<int64_t> factor = find_factor(kDurationUnits, suffix);
+  const std::optional<Quantity> time = parse_quantity(text);
+  if (!time) return refuse(shape, what);
+  if (time->unit.empty()) return in_range(shape, time->numerator);
+  const std::optional<int64_t> factor = find_factor(kDurationUnits, time->unit);
   if (!factor) return refuse(shape, what);
-  // The factors are multiples of each other. In microseconds, a large number might not fit.
-  const int64_t row_unit = unit_microseconds(shape.unit);
-  const int64_t common = std::min(*factor, row_unit);
-  const int64_t divisor = row_unit / common;
-  if (*number % divisor != 0) return refuse(shape, what);
-  if (__builtin_mul_overflow(*number / divisor, *factor / common, &*number)) {
-    return refuse(shape, what);
-  }
-  return in_range(shape, *number);
+  const std::optional<ScaledQuantity> scaled = scale(*time, *factor, unit_microseconds(shape.unit));
+  if (!scaled || !scaled->is_exact) return refuse(shape, what);
+  return in_range(shape, scaled->number);
+}
+
+// Octal, as for chmod; TOML spells that 0o770.
+ParsedConfigValue parse_file_mode(const ConfigShape& shape, std::string_view text) {
+  if (text.starts_with("0o")) text.remove_prefix(2);
+  uint32_t mode = 0;
+  const char* const end = text.data() + text.size();
+  const std::from_chars_result read = std::from_chars(text.data(), end, mode, 8);
+  if (read.ec == std::errc() && read.ptr == end) return in_range(shape, mode);
+  return refuse(shape, "argument couldn't be parsed as an octal number");
+}
+
+std::string format_file_mode(int64_t mode) {
+  std::array<char, 24> digits{};
+  return {digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), mode, 8).ptr};
 }
 
 ParsedConfigValue parse_enum(const ConfigShape& shape, std::string_view text) {
@@ -227,6 +278,8 @@ ParsedConfigValue parse_config_value(const ConfigShape& shape, std::string_view 
       return parse_duration(shape, text);
     case ConfigKind::kEnum:
       return parse_enum(shape, text);
+    case ConfigKind::kFileMode:
+      return parse_file_mode(shape, text);
     case ConfigKind::kText:
       break;
     case ConfigKind::kList: {
@@ -241,6 +294,11 @@ ParsedConfigValue parse_config_value(const ConfigShape& shape, std::string_view 
   return {{0, std::string(text)}, std::nullopt};
 }
 
+bool is_config_unit(std::string_view word) {
+  const std::string unit = to_lower(word);
+  return !unit.empty() && (find_factor(kByteUnits, unit) || find_factor(kDurationUnits, unit));
+}
+
 std::string format_config_value(const ConfigShape& shape, const ConfigValue& value) {
   switch (shape.kind) {
     case ConfigKind::kBool:
@@ -253,6 +311,8 @@ std::string format_config_value(const ConfigShape& shape, const ConfigValue& val
       return std::to_string(value.number);
     case ConfigKind::kEnum:
       return std::string(shape.choices[static_cast<size_t>(value.number)]);
+    case ConfigKind::kFileMode:
+      return format_file_mode(value.number);
     case ConfigKind::kText:
     case ConfigKind::kList:
       break;
@@ -286,6 +346,7 @@ std::string format_config_toml(const ConfigShape& shape, const ConfigValue& valu
       return out + "]";
     }
     case ConfigKind::kEnum:
+    case ConfigKind::kFileMode:
     case ConfigKind::kText:
       break;
   }
@@ -311,6 +372,8 @@ std::string describe_config_shape(const ConfigShape& shape) {
              (shape.unit == ConfigUnit::kSeconds ? ", such as 30s or 5m" : ", such as 250ms or 5s");
     case ConfigKind::kEnum:
       return "one of " + join(shape.choices);
+    case ConfigKind::kFileMode:
+      return "permissions in octal, such as 770";
     case ConfigKind::kText:
       return "text in quotes";
     case ConfigKind::kList:

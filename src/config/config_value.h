@@ -4,9 +4,10 @@
 // and what stands in the TOML file. Everything here is a pure function; nothing wraps or saturates:
 // a number that does not fit its range is refused, whatever its unit.
 //
-// Units. Bytes follow Redis: 1k is 1000, 1kb is 1024 (so m, mb, g, gb, t, tb), and 1KiB is 1024
-// too. Durations take us, ms, s, m, h, d and must be whole in the unit of their row. A plain number
-// is in the row's unit. Case does not matter, spaces are refused.
+// Units. Bytes follow Redis: 1k is 1000, 1kb is 1024 (so m, mb, g, gb, t, tb), and 1KiB and 1Ki are
+// 1024 too. Durations take us, ms, s, m, h, d and must be whole in the unit of their row. A plain
+// number is in the row's unit. Before a unit may stand a decimal fraction and a space: "1.5 gb".
+// Sizes are rounded down to whole bytes. Case does not matter.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +20,7 @@
 
 namespace dyno {
 
-enum class ConfigKind : uint8_t { kBool, kInt, kBytes, kDuration, kEnum, kText, kList };
+enum class ConfigKind : uint8_t { kBool, kInt, kBytes, kDuration, kEnum, kText, kList, kFileMode };
 enum class ConfigUnit : uint8_t { kNone, kMicroseconds, kMilliseconds, kSeconds };
 
 struct ConfigShape {
@@ -53,6 +54,9 @@ struct ParsedConfigValue {
 };
 
 [[nodiscard]] ParsedConfigValue parse_config_value(const ConfigShape& shape, std::string_view text);
+
+// Of a size or a duration: "mb", "s".
+[[nodiscard]] bool is_config_unit(std::string_view word);
 
 // As CONFIG GET prints it: plain numbers, yes and no.
 [[nodiscard]] std::string format_config_value(const ConfigShape& shape, const ConfigValue& value);

@@ -32,7 +32,8 @@ std::string read_self(const Config& config, NodeSpec* self) {
            listen + "'";
   }
   for (const auto& [name, others] : {std::pair("client.listen", config.client.listen.get()),
-                                     std::pair("admin.listen", config.admin.listen.get())}) {
+                                     std::pair("admin.listen", config.admin.listen.get()),
+                                     std::pair("monitor.listen", config.monitor.listen.get())}) {
     if (!is_taken(*address, others)) continue;
     return std::string("peer.listen: expected another port than ") + name + " has; got '" + listen +
            "'";

@@ -216,9 +216,14 @@ std::optional<std::string> Listener::Loop::listen_unix(const ListenAddress& addr
   }
   acceptor.open(endpoint.protocol(), error);
   if (!error) acceptor.bind(endpoint, error);
+  // Nobody can connect before listen(), whatever the umask has allowed.
+  const auto mode = static_cast<mode_t>(reception.config.client.unixsocketperm.load());
+  if (!error && mode != 0 && ::chmod(address.unix_path.c_str(), mode) != 0) {
+    reception.log.write(LogLevel::kWarning, "client.unixsocketperm cannot be applied",
+                        {{"path", address.unix_path}, {"error", std::strerror(errno)}});
+  }
   if (!error) acceptor.listen(static_cast<int>(reception.config.client.tcp_backlog.load()), error);
   if (error) return "cannot listen on " + address.unix_path + ": " + error.message();
-  ::chmod(address.unix_path.c_str(), 0770);
   socket_files.push_back(address.unix_path);
   bound += (bound.empty() ? "" : " ") + address.unix_path;
   local.push_back(std::make_unique<Acceptor<asio::local::stream_protocol>>(

@@ -17,7 +17,8 @@ class Authority:
 
     def __init__(self, name):
         self.folder = tempfile.mkdtemp(prefix="dyno-tls-")
-        self.cert, self.key = self._make(name, "basicConstraints=critical,CA:TRUE", [])
+        usage = "-addext", "keyUsage=critical,keyCertSign,cRLSign"
+        self.cert, self.key = self._make(name, "basicConstraints=critical,CA:TRUE", [], *usage)
 
     def __enter__(self):
         return self
@@ -45,6 +46,7 @@ class Authority:
     def context(self, shown=None):
         """For a client that trusts this authority, and shows a certificate if it has one."""
         context = ssl.create_default_context(cafile=self.cert)
+        context.verify_flags |= ssl.VERIFY_X509_STRICT  # The default since Python 3.13.
         if shown:
             context.load_cert_chain(*shown)
         return context

@@ -165,7 +165,12 @@ def protocols_and_access(_):
         with redis.client() as client:
             client.call("CONFIG", "SET", "requirepass", password)
         with_pass = ("-a", password, "-n", 500, "-t", "set")
-        measured("-p", redis.port, *with_pass)
+        seen = os.path.join(FOLDER, "cmdline")
+        look = "--at", "0s:exec:cat /proc/$PPID/cmdline > '%s'" % seen
+        measured("-p", redis.port, *look, "--pass=" + password, "-a", password, "--duration", "1s")
+        with open(seen, encoding="utf-8") as file:
+            shown = file.read()
+        require("--pass=" in shown and password not in shown, "the process list has %r" % shown)
         measured("-h", "localhost", "-p", redis.port, *with_pass)
         measured("-p", redis.port, "-3", "--db", 3, *with_pass)
         measured("-s", extra["unixsocket"], "--user", "default", *with_pass)

@@ -142,7 +142,7 @@ class Cases:
         self.refused_file('[client]\nmaxclients = "many"\n', "a whole number from 1 to 4294967295")
 
     def case_wrong_unit(self):
-        self.refused_file('[memory]\nmaxmemory = "64 mb"\n', ":2:13:", "such as 100, 64mb or 10GiB")
+        self.refused_file('[memory]\nmaxmemory = "64mob"\n', ":2:13:", "such as 100, 64mb or 10GiB")
         self.refused_file('[client]\ntimeout = "250ms"\n', "in whole s")
 
     def case_duplicate_key(self):
@@ -154,7 +154,7 @@ class Cases:
         same(len(text.strip().splitlines()), 3, "lines of errors")
 
     def case_limits_at_their_ends(self):
-        for value in ("-1", "9223372036854775808", "18446744073709551616", "1e9", '"10 mib"', "0x"):
+        for value in ("-1", "9223372036854775808", "18446744073709551616", "1e9", '"10 mob"', "0x"):
             self.refused_file("[memory]\nmaxmemory = %s\n" % value, self.path + ":2:")
         for value, bytes_count in (("0", "0"), ('"10MiB"', "10485760"), ("1_000", "1000")):
             self.write("[memory]\nmaxmemory = %s\n" % value)

@@ -380,12 +380,13 @@ TEST_CASE("wrong files are refused with place, expectation and nearest name") {
         std::string::npos);
   CHECK(load_error("[client]\nmaxclients = [1, 2]\n").find("; got a list") != std::string::npos);
   CHECK(load_error("[client.maxclients]\na = 1\n").find("; got a section") != std::string::npos);
-  CHECK(load_error("[client]\nlisten = 6379\n").find("a list; got 6379") != std::string::npos);
+  CHECK(load_error("[client]\nlisten = 6379\n")
+            .ends_with("got 6379; the default is written: listen = [\"127.0.0.1:6379\"]\n"));
   CHECK(load_error("[client]\nrequirepass = 1234\n") ==
-        ":2:15: client.requirepass: expected text in quotes\n");
+        ":2:15: client.requirepass: expected text in quotes; write: requirepass = \"...\"\n");
   CHECK(load_error("[log]\nlevel = \"loud\"\n").find("one of debug, verbose, notice, warning") !=
         std::string::npos);
-  CHECK(load_error("[memory]\nmaxmemory = \"10 mib\"\n").find("such as 100, 64mb or 10GiB") !=
+  CHECK(load_error("[memory]\nmaxmemory = \"10 mob\"\n").find("such as 100, 64mb or 10GiB") !=
         std::string::npos);
 }
 

@@ -42,12 +42,36 @@ TEST_CASE("bytes follow Redis' units, and KiB is there too") {
   CHECK(number_of(kBytes, "1tib") == 1LL << 40);
 }
 
+TEST_CASE("sizes and durations may have a fraction, a space, and the units of Kubernetes") {
+  CHECK(number_of(kBytes, "4 gb") == 4LL << 30);
+  CHECK(number_of(kBytes, "4\u00a0GB") == 4LL << 30);
+  CHECK(number_of(kBytes, "1.5gb") == 3LL << 29);
+  CHECK(number_of(kBytes, ".5 GiB") == 1LL << 29);
+  CHECK(number_of(kBytes, "1.1kb") == 1126);
+  CHECK(number_of(kBytes, "512Mi") == 512 << 20);
+  CHECK(number_of(kBytes, "0.25Ti") == 1LL << 38);
+  CHECK(number_of(kSeconds, "1 s") == 1);
+  CHECK(number_of(kSeconds, "1.5 min") == 90);
+  CHECK(number_of(kMicroseconds, "0.25ms") == 250);
+  for (const char* text : {"1.5", "1.000", "1,5gb", "1.gb", "1.2.3gb", ".gb", "1 000", "4 g b",
+                           "-0.5gb", ".-5gb", "0.0001kb", "8589934592.0gb"}) {
+    CHECK_MESSAGE(refused(kBytes, text), text);
+  }
+}
+
+TEST_CASE("permissions are octal") {
+  const ConfigShape mode{.kind = ConfigKind::kFileMode, .max = 0777};
+  for (const char* text : {"660", "0660", "0o660"}) CHECK(number_of(mode, text) == 0660);
+  for (const char* text : {"", "680", "1777", "-1", "rw"}) CHECK_MESSAGE(refused(mode, text), text);
+  CHECK(format_config_value(mode, {0660, {}}) == "660");
+}
+
 TEST_CASE("bytes that do not fit or make no sense are refused, never wrapped") {
   CHECK(number_of(kBytes, "9223372036854775807") == kInt64Max);
   CHECK(number_of(kBytes, "8589934591gb") == 8589934591LL << 30);
-  for (const char* text : {"9223372036854775808", "8589934592gb", "18446744073709551616", "-1",
-                           "1e9", "10 mib", " 1", "1 ", "", "mb", "1.5gb", "0x10", "1zb", "1bb",
-                           "99999999999999999999999999999999kb", "+1"}) {
+  for (const char* text :
+       {"9223372036854775808", "8589934592gb", "18446744073709551616", "-1", "1e9", " 1", "1 ", "",
+        "mb", "0x10", "1zb", "1bb", "99999999999999999999999999999999kb", "+1"}) {
     CHECK_MESSAGE(refused(kBytes, text), text);
   }
 }
@@ -73,7 +97,7 @@ TEST_CASE("durations are whole in the unit of their row") {
   ConfigShape unbounded = kSeconds;
   unbounded.max = INT64_MAX;
   CHECK(number_of(unbounded, "9223372036854775807s") == INT64_MAX);
-  for (const char* text : {"250ms", "101", "2m", "-1", "1 s", "s", "1.5s", "1h30m", "1fortnight",
+  for (const char* text : {"250ms", "101", "2m", "-1", "s", "1.5s", "1h30m", "1fortnight",
                            "9223372036854775807d", "99999999999999999999s"}) {
     CHECK_MESSAGE(refused(kSeconds, text), text);
   }
