@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Prometheus alerts for a job named "dyno" that scrapes the admin ports. The metrics are explained
+# Prometheus alerts for a job named "dyno" that scrapes monitor.listen. The metrics are explained
 # in docs/operating/monitoring.md, and the remedies in docs/operating/troubleshooting.md.
 groups:
   - name: dyno

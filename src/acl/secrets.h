@@ -3,6 +3,7 @@
 // Passwords: how they are kept, compared and made.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -12,6 +13,8 @@ namespace dyno {
 [[nodiscard]] std::string sha256_hex(std::string_view text);
 // Takes as long whatever they have in common; texts of different sizes are different.
 [[nodiscard]] bool is_same_secret(std::string_view a, std::string_view b);
+// As HTTP's basic authentication sends passwords; nothing if it is not Base64.
+[[nodiscard]] std::optional<std::string> decode_base64(std::string_view text);
 // From the system's source of randomness; in lower case.
 [[nodiscard]] std::string random_hex(size_t digits);
 

@@ -116,19 +116,20 @@ AdminPage ring_json_page(const RingNode& ring) {
   return json_page(body + "]");
 }
 
-AdminPage browser_page() {
-  return {.status = 403, .body = "not from a web page\n"};
+AdminPage help_page(bool is_read_only) {
+  const std::string reading =
+      "/\n/ping\n/healthz\n/readyz\n/info\n/metrics\n/cluster_describe\n/ring\n/ring.json\n"
+      "/get_consistency\n";
+  if (is_read_only) return {.body = reading + "/state/get_state\n"};
+  return {.body = reading +
+                  "/set_consistency/<read|write>/<dc_one|dc_quorum|dc_safe_quorum|"
+                  "dc_each_safe_quorum>\n"
+                  "/state/<get_state|standby|writes_only|resuming|normal>\n"};
 }
 
-AdminPage help_page() {
-  return {.body =
-              "/\n/ping\n/healthz\n/readyz\n/info\n/metrics\n/cluster_describe\n/ring\n"
-              "/ring.json\n"
-              "/get_consistency\n"
-              "/set_consistency/<read|write>/<dc_one|dc_quorum|dc_safe_quorum|"
-              "dc_each_safe_quorum>\n"
-              "/state/<get_state|standby|writes_only|resuming|normal>\n"};
-}
+constexpr std::string_view kSetConsistencyPath = "/set_consistency/";
+constexpr std::string_view kStatePath = "/state/";
+constexpr std::string_view kGetStatePath = "/state/get_state";
 
 struct StateName {
   std::string_view name;
@@ -140,14 +141,14 @@ constexpr StateName kStates[] = {{"standby", NodeState::kStandby},
                                  {"resuming", NodeState::kWritesOnly},
                                  {"normal", NodeState::kNormal}};
 
-AdminPage state_page(Server& server, std::string_view what, bool from_browser) {
+AdminPage state_page(Server& server) {
   RingNode* ring = server.ring();
-  if (what == "get_state") {
-    NodeState state =
-        ring == nullptr ? NodeState::kNormal : ring->view()->nodes[ring->self()].state;
-    return {.body = "State: " + std::string(node_state_name(state)) + "\n"};
-  }
-  if (from_browser) return browser_page();
+  NodeState state = ring == nullptr ? NodeState::kNormal : ring->view()->nodes[ring->self()].state;
+  return {.body = "State: " + std::string(node_state_name(state)) + "\n"};
+}
+
+AdminPage set_state(Server& server, std::string_view what) {
+  RingNode* ring = server.ring();
   for (const StateName& each : kStates) {
     if (each.name != what) continue;
     if (ring == nullptr) return alone_page();
@@ -162,16 +163,14 @@ AdminPage state_page(Server& server, std::string_view what, bool from_browser) {
 }  // namespace
 
 AdminPage admin_page(Server& server, const AdminRequest& request) {
-  constexpr std::string_view kSetConsistency = "/set_consistency/";
-  constexpr std::string_view kState = "/state/";
-  std::string_view path = request.path.substr(0, request.path.find('?'));
+  const std::string_view path = request.path;
   if (path == "/" && request.wants_html) {
     return {.type = "text/html; charset=utf-8",
             .body = std::string(kConsolePage),
-            .policy = kConsolePolicy};
+            .headers = {{"Content-Security-Policy", kConsolePolicy}}};
   }
   if (path == "/ping") return {.body = "OK\n"};
-  if (path == "/help") return help_page();
+  if (path == "/help") return help_page(request.is_read_only);
   if (path == "/healthz") return {.body = "ok\n"};
   if (request.is_loading) return {.status = 503, .body = "LOADING\n"};
   if (path == "/readyz") return ready_page(server);
@@ -191,14 +190,18 @@ AdminPage admin_page(Server& server, const AdminRequest& request) {
   if (path == "/ring.json") {
     return server.ring() == nullptr ? alone_page() : ring_json_page(*server.ring());
   }
-  if (path.starts_with(kSetConsistency)) {
-    if (request.from_browser) return browser_page();
-    return set_level(server, path.substr(kSetConsistency.size()));
-  }
-  if (path.starts_with(kState)) {
-    return state_page(server, path.substr(kState.size()), request.from_browser);
-  }
+  if (path == kGetStatePath) return state_page(server);
   return {.status = 404, .body = "no such path; /help has them\n"};
+}
+
+bool is_changing_path(std::string_view path) {
+  return path.starts_with(kSetConsistencyPath) ||
+         (path.starts_with(kStatePath) && path != kGetStatePath);
+}
+
+AdminPage admin_change(Server& server, std::string_view path) {
+  if (path.starts_with(kStatePath)) return set_state(server, path.substr(kStatePath.size()));
+  return set_level(server, path.substr(kSetConsistencyPath.size()));
 }
 
 }  // namespace dyno

@@ -18,8 +18,9 @@
 //   /help                  these paths
 #pragma once
 
-#include <string>
 #include <string_view>
+
+#include "src/admin/http_server.h"
 
 namespace dyno {
 
@@ -27,18 +28,18 @@ class Server;
 
 struct AdminRequest {
   std::string_view path;
-  bool from_browser = false;  // May come from another origin's web page: it must change nothing.
   bool wants_html = false;
-  bool is_loading = false;  // The server has not started its threads yet.
+  bool is_loading = false;    // The server has not started its threads yet.
+  bool is_read_only = false;  // The port refuses changes, so /help leaves them out.
 };
 
-struct AdminPage {
-  int status = 200;
-  std::string_view type = "text/plain; charset=utf-8";
-  std::string body;
-  std::string_view policy = {};  // The page's Content-Security-Policy header.
-};
+using AdminPage = HttpResponse;
 
+// Changes nothing, whatever the path.
 [[nodiscard]] AdminPage admin_page(Server& server, const AdminRequest& request);
+
+[[nodiscard]] bool is_changing_path(std::string_view path);
+// The status is 200 if the change is made. REQUIRES: is_changing_path(path); the server has loaded.
+[[nodiscard]] AdminPage admin_change(Server& server, std::string_view path);
 
 }  // namespace dyno

@@ -1,219 +1,123 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/admin/admin_server.h"
 
-#include <netdb.h>
-#include <netinet/in.h>
-#include <poll.h>
-#include <sys/eventfd.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
-#include <cerrno>
-#include <chrono>
-#include <cstring>
 #include <string_view>
-#include <utility>
 
-#include "engine/base/system_clock.h"
+#include "protocol/number.h"
 #include "protocol/words.h"
+#include "src/acl/secrets.h"
 #include "src/admin/admin_pages.h"
-#include "src/config/listen_address.h"
-#include "src/os/named_thread.h"
+#include "src/config/text_file.h"
 
 namespace dyno {
 namespace {
 
-constexpr int kPollMs = 500;
-// Without free descriptors, accept() fails while poll() keeps reporting the connection as ready:
-// this pause avoids a busy loop.
-constexpr auto kAdminAcceptPause = std::chrono::milliseconds(50);
-
-std::string_view status_text(int status) {
-  switch (status) {
-    case 200:
-      return "200 OK";
-    case 400:
-      return "400 Bad Request";
-    case 403:
-      return "403 Forbidden";
-    case 404:
-      return "404 Not Found";
-    case 405:
-      return "405 Method Not Allowed";
-    default:
-      return "503 Service Unavailable";
-  }
-}
+constexpr std::string_view kReadMethods = "GET, HEAD, OPTIONS, POST";
+constexpr std::string_view kChangeMethods = "GET, POST";
 
 // A request for an image names no origin. But all browsers call themselves Mozilla, and a page
 // cannot change that in a request to another origin.
-bool is_from_browser(std::string_view head) {
-  std::string lower = to_lower(head);
-  return lower.find("\r\norigin:") != std::string::npos ||
-         lower.find("\r\nuser-agent: mozilla/") != std::string::npos;
+bool is_from_browser(const HttpRequest& request) {
+  return request.header("Origin") ||
+         to_lower(request.header("User-Agent").value_or("")).starts_with("mozilla/");
 }
 
 // Browsers accept HTML when a user opens a page; programs that read metrics do not ask for it.
-bool wants_html(std::string_view head) {
-  std::string lower = to_lower(head);
-  size_t accept = lower.find("\r\naccept:");
-  return accept != std::string::npos &&
-         lower.substr(accept, lower.find("\r\n", accept + 2) - accept).find("text/html") !=
-             std::string::npos;
+bool wants_html(const HttpRequest& request) {
+  return to_lower(request.header("Accept").value_or("")).find("text/html") != std::string::npos;
 }
 
-int port_of(int fd) {
-  sockaddr_storage address{};
-  socklen_t size = sizeof address;
-  if (::getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size) != 0) return 0;
-  if (address.ss_family == AF_INET6) {
-    return ntohs(reinterpret_cast<const sockaddr_in6*>(&address)->sin6_port);
-  }
-  return ntohs(reinterpret_cast<const sockaddr_in*>(&address)->sin_port);
+// A bearer token, or the password of basic authentication.
+std::optional<std::string> password_of(const HttpRequest& request) {
+  const std::string_view value = request.header("Authorization").value_or("");
+  const std::string_view scheme = value.substr(0, value.find(' '));
+  const std::string_view credentials = without_margins(value.substr(scheme.size()));
+  if (is_word(scheme, "Bearer")) return std::string(credentials);
+  const std::optional<std::string> pair =
+      is_word(scheme, "Basic") ? decode_base64(credentials) : std::nullopt;
+  const size_t colon = pair ? pair->find(':') : std::string::npos;
+  return colon == std::string::npos ? std::nullopt : std::optional(pair->substr(colon + 1));
+}
+
+bool shows_password(const HttpRequest& request, const std::string& password) {
+  const std::optional<std::string> given = password_of(request);
+  // Digests have one length, so that the time tells nothing of the password's.
+  return given && is_same_secret(sha256_hex(*given), sha256_hex(password));
+}
+
+HttpResponse wrong_method(std::string_view allowed) {
+  return {.status = 405,
+          .body = "expected one of " + std::string(allowed) + "\n",
+          .headers = {{"Allow", allowed}}};
 }
 
 }  // namespace
 
+AdminServer::AdminServer(Server& server)
+    : server_(server),
+      admin_("admin", [this](const HttpRequest& request) { return answer(request, false); }),
+      monitor_("monitor", [this](const HttpRequest& request) { return answer(request, true); }) {}
+
 std::optional<std::string> AdminServer::open() {
+  const Log& log = server_.log();
+  if (const std::string address = server_.config().monitor.listen.get(); !address.empty()) {
+    if (auto error = monitor_.start(address)) return "monitor.listen: " + *error;
+    log.write(LogLevel::kNotice, "the monitoring port is open",
+              {{"port", std::to_string(monitor_.port())}});
+  }
   const std::string address = server_.config().admin.listen.get();
   if (address.empty()) return std::nullopt;
-  if (auto error = start(address)) {
+  if (auto error = admin_.start(address)) {
     if (address != kAdminListenDefault) return "admin.listen: " + *error;
-    server_.log().write(LogLevel::kWarning, "the admin port is not open: " + *error);
+    log.write(LogLevel::kWarning, "the admin port is not open: " + *error);
     return std::nullopt;
   }
-  server_.log().write(LogLevel::kNotice, "the admin port is open",
-                      {{"port", std::to_string(port_)}});
+  log.write(LogLevel::kNotice, "the admin port is open", {{"port", std::to_string(admin_.port())}});
   return std::nullopt;
 }
 
 void AdminServer::close() {
-  if (stopping_.exchange(true)) return;
-  if (thread_.joinable()) {
-    uint64_t one = 1;
-    [[maybe_unused]] ssize_t written = ::write(wake_fd_, &one, sizeof one);
-    thread_.join();
-  }
-  for (Connection& each : connections_) ::close(each.fd);
-  if (listen_fd_ >= 0) ::close(listen_fd_);
-  if (wake_fd_ >= 0) ::close(wake_fd_);
+  admin_.close();
+  monitor_.close();
 }
 
-std::optional<std::string> AdminServer::start(const std::string& text) {
-  auto address = parse_listen_address(text);
-  if (!address || !address->unix_path.empty()) return "expected host:port, not " + text;
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  hints.ai_flags = AI_PASSIVE;
-  addrinfo* found = nullptr;
-  const std::string host = address->bound_host();
-  int failed = ::getaddrinfo(host.c_str(), std::to_string(address->port).c_str(), &hints, &found);
-  if (failed != 0) return "cannot resolve " + address->host + ": " + ::gai_strerror(failed);
-  listen_fd_ = ::socket(found->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  int on = 1;
-  ::setsockopt(listen_fd_, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-  bool listens = listen_fd_ >= 0 && ::bind(listen_fd_, found->ai_addr, found->ai_addrlen) == 0 &&
-                 ::listen(listen_fd_, static_cast<int>(kConnectionsMax)) == 0;
-  std::string why = std::strerror(errno);
-  ::freeaddrinfo(found);
-  if (!listens) return "cannot listen on " + text + ": " + why;
-  wake_fd_ = ::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-  if (wake_fd_ < 0) return "cannot serve on " + text + ": " + std::strerror(errno);
-  port_ = port_of(listen_fd_);
-  thread_ = start_thread("admin", [this] { run(); });
-  return std::nullopt;
+HttpResponse AdminServer::answer(const HttpRequest& request, bool is_read_only) const {
+  const std::string_view method = request.method;
+  const bool may_change = method == "GET" || method == "POST";
+  if (is_changing_path(request.path)) {
+    if (is_read_only) return {.status = 403, .body = "this port is read-only: see admin.listen\n"};
+    return may_change ? change(request) : wrong_method(kChangeMethods);
+  }
+  if (!may_change && method != "HEAD" && method != "OPTIONS") return wrong_method(kReadMethods);
+  // Balancers check with OPTIONS, so it has the status of GET.
+  const bool is_of_server = method == "OPTIONS" && request.path == "*";
+  HttpResponse page = admin_page(server_, {.path = is_of_server ? "/healthz" : request.path,
+                                           .wants_html = wants_html(request),
+                                           .is_loading = is_loading_.load(),
+                                           .is_read_only = is_read_only});
+  if (method == "OPTIONS") page.headers.emplace_back("Allow", kReadMethods);
+  return page;
 }
 
-void AdminServer::run() {
-  std::vector<pollfd> polled;
-  while (!stopping_.load()) {
-    polled.clear();
-    polled.push_back({wake_fd_, POLLIN, 0});
-    bool has_room = connections_.size() < kConnectionsMax;
-    polled.push_back({listen_fd_, static_cast<short>(has_room ? POLLIN : 0), 0});
-    for (const Connection& each : connections_) {
-      polled.push_back({each.fd, static_cast<short>(each.answered ? POLLOUT : POLLIN), 0});
-    }
-    ::poll(polled.data(), polled.size(), connections_.empty() ? -1 : kPollMs);
-    int64_t now_ms = monotonic_us() / 1000;
-    std::vector<Connection> kept;
-    for (size_t i = 0; i < connections_.size(); ++i) {
-      Connection& each = connections_[i];
-      bool goes_on = now_ms < each.until_ms;
-      if (goes_on && polled[i + 2].revents != 0) {
-        goes_on = each.answered ? write_some(each) : read_some(each);
-      }
-      if (goes_on) {
-        kept.push_back(std::move(each));
-      } else {
-        ::close(each.fd);
-      }
-    }
-    connections_.swap(kept);
-    if (polled[1].revents != 0) accept_one();
+HttpResponse AdminServer::change(const HttpRequest& request) const {
+  if (is_loading_.load()) return {.status = 503, .body = "LOADING\n"};
+  const auto log = [&](LogLevel level, std::string_view message) {
+    server_.log().write(
+        level, message,
+        {{"path", std::string(request.path)}, {"caller", std::string(request.caller)}});
+  };
+  // It may be another origin's web page that asks.
+  if (is_from_browser(request)) return {.status = 403, .body = "not from a web page\n"};
+  const std::string password = server_.config().admin.password.get();
+  if (!password.empty() && !shows_password(request, password)) {
+    log(LogLevel::kWarning, "a change without the right admin.password is refused");
+    return {.status = 401,
+            .body = "expected admin.password, as a bearer token or by basic authentication\n",
+            .headers = {{"WWW-Authenticate", "Basic realm=\"dyno\", charset=\"UTF-8\""}}};
   }
-}
-
-void AdminServer::accept_one() {
-  int fd = ::accept4(listen_fd_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
-  if (fd >= 0) {
-    connections_.push_back({fd, monotonic_us() / 1000 + kDeadlineMs, {}, {}, false});
-  } else if (errno != EAGAIN && errno != EINTR && errno != ECONNABORTED) {
-    std::this_thread::sleep_for(kAdminAcceptPause);
-  }
-}
-
-bool AdminServer::read_some(Connection& connection) {
-  char bytes[2048];
-  ssize_t got = ::recv(connection.fd, bytes, sizeof bytes, 0);
-  if (got < 0) return errno == EAGAIN || errno == EINTR;
-  if (got == 0) return false;
-  connection.in.append(bytes, static_cast<size_t>(got));
-  if (connection.in.find("\r\n\r\n") == std::string::npos) {
-    return connection.in.size() <= kRequestBytesMax;
-  }
-  answer(connection);
-  return write_some(connection);
-}
-
-void AdminServer::answer(Connection& connection) {
-  std::string_view head = connection.in;
-  std::string_view line = head.substr(0, head.find("\r\n"));
-  size_t first = line.find(' ');
-  size_t second = first == std::string_view::npos ? first : line.find(' ', first + 1);
-  AdminPage page;
-  if (second == std::string_view::npos || !line.substr(second + 1).starts_with("HTTP/1.")) {
-    page = {.status = 400, .body = "expected an HTTP/1 request\n"};
-  } else if (line.substr(0, first) != "GET" && line.substr(0, first) != "POST") {
-    page = {.status = 405, .body = "expected GET or POST\n"};
-  } else {
-    page = admin_page(server_, {.path = line.substr(first + 1, second - first - 1),
-                                .from_browser = is_from_browser(head),
-                                .wants_html = wants_html(head),
-                                .is_loading = is_loading_.load()});
-  }
-  connection.out = "HTTP/1.1 " + std::string(status_text(page.status)) +
-                   "\r\nContent-Type: " + std::string(page.type) +
-                   "\r\nContent-Length: " + std::to_string(page.body.size()) +
-                   "\r\nConnection: close\r\nCache-Control: no-store"
-                   "\r\nX-Content-Type-Options: nosniff\r\n";
-  if (!page.policy.empty()) {
-    connection.out += "Content-Security-Policy: " + std::string(page.policy) + "\r\n";
-  }
-  connection.out += "\r\n" + page.body;
-  connection.answered = true;
-}
-
-bool AdminServer::write_some(Connection& connection) {
-  while (!connection.out.empty()) {
-    ssize_t sent =
-        ::send(connection.fd, connection.out.data(), connection.out.size(), MSG_NOSIGNAL);
-    if (sent < 0) return errno == EAGAIN || errno == EINTR;
-    connection.out.erase(0, static_cast<size_t>(sent));
-  }
-  // The client reads to the end, then closes. Anything that it still sends is not read.
-  ::shutdown(connection.fd, SHUT_WR);
-  return false;
+  HttpResponse page = admin_change(server_, request.path);
+  if (page.status == 200) log(LogLevel::kNotice, "changed through the admin port");
+  return page;
 }
 
 }  // namespace dyno

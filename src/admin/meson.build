@@ -1,6 +1,7 @@
 dyno_server_sources += files(
   'admin_pages.cc',
   'admin_server.cc',
+  'http_server.cc',
   'metrics.cc',
 )
 dyno_server_sources += custom_target(

@@ -11,6 +11,7 @@ namespace dyno {
 
 int64_t own_files(const Config& config, int threads) {
   constexpr int64_t kAlways = 96;    // Listeners, the admin port, and what libraries open.
+  constexpr int64_t kMonitor = 66;   // The monitoring port and its connections.
   constexpr int64_t kStorage = 256;  // RocksDB keeps its files open: enough for some gigabytes.
   constexpr int64_t kPerThread = 3;  // Its event loop, and its hints.
   RingMembership ring;
@@ -18,7 +19,8 @@ int64_t own_files(const Config& config, int threads) {
   // Each thread dials each node, and is dialed by it.
   const int64_t links = has_peers ? 2 * (std::ssize(ring.topology.nodes()) - 1) : 0;
   const bool has_storage = config.storage.mode.load() != StorageMode::kOff;
-  return kAlways + threads * (kPerThread + links) + (has_storage ? kStorage : 0);
+  return kAlways + threads * (kPerThread + links) + (has_storage ? kStorage : 0) +
+         (config.monitor.listen.empty() ? 0 : kMonitor);
 }
 
 int64_t raise_open_files(int64_t maxclients, int64_t own_files) {

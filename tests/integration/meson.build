@@ -24,11 +24,13 @@ process_tests = [
 ]
 foreach name : [
   'acl',
+  'admin_access',
   'atomicity',
   'clients',
   'commands_page',
   'config_cli',
   'configuration_page',
+  'config_as_typed',
   'console',
   'differential',
   'doc_commands',
