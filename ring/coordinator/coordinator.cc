@@ -2,304 +2,127 @@
 #include "ring/coordinator/coordinator.h"
 
 #include <algorithm>
+#include <memory>
+#include <optional>
 #include <utility>
 
 #include "protocol/check.h"
 #include "ring/core/planted_fault.h"
 
 namespace dyno {
-namespace {
-
-// How long a command that had no deadline, or ran past it, may wait for acknowledgements.
-constexpr int64_t kAfterRunUs = 500 * kMicrosPerMs;
-
-constexpr std::string_view kUnknownText =
-    "UNKNOWN write applied on 0 or more replicas; outcome unknown";
-constexpr std::string_view kNoReplicasText = "NOREPLICAS Not enough good replicas to write.";
-
-}  // namespace
 
 Coordinator::Coordinator(const Topology& topology, NodeIndex self, uint16_t lane,
                          const CoordinatorOptions& options, Store& store, Leases& leases,
                          WriteBoard& board, Streams& streams, LogDisk* log, Outbox& outbox)
-    : topology_(topology),
-      self_(self),
-      lane_(lane),
-      options_(options),
-      store_(store),
-      leases_(leases),
-      board_(board),
-      streams_(streams),
-      log_(log),
+    : streams_(streams),
       outbox_(outbox),
-      linked_(topology.nodes().size()),
-      met_(topology.nodes().size()),
-      comparisons_(topology.nodes().size(), {CompareWindow(options.slow_state_bytes)}),
-      unawaited_pulls_(topology.nodes().size()),
-      awaited_(topology.nodes().size()) {
-  for (uint8_t level = 0; level < kLevelCount; ++level) {
-    quorums_.emplace_back(topology, static_cast<Level>(level), topology.node(self).dc_index);
-  }
-  auto view = std::make_shared<View>();
-  view->nodes.resize(topology.nodes().size());
-  view_ = std::move(view);
-}
+      replicas_(topology, self, options, streams),
+      operations_(options),
+      replies_(operations_, log, outbox),
+      forwarder_(replicas_, outbox, counts_),
+      throttle_(options.writes, replicas_, operations_, counts_),
+      arbiter_(replicas_, store, leases, outbox, counts_),
+      acks_(replicas_, operations_, store, streams),
+      dependencies_(lane, replicas_, operations_, store, board, streams, outbox, counts_),
+      repair_(options.slow_state_bytes, replicas_, operations_, store, outbox, counts_),
+      responder_(replicas_, arbiter_, replies_, store, board, outbox, counts_),
+      fetcher_(replicas_, operations_, repair_, replies_, store, board, outbox, counts_),
+      quorums_(replicas_, operations_, arbiter_, repair_, acks_, dependencies_, store, log,
+               counts_) {}
 
-std::string Coordinator::error(std::string_view text) {
-  return "-" + std::string(text) + "\r\n";
-}
-
-void Coordinator::Operation::reset() {
-  constexpr size_t kKept = 64;
-  // Assigning an empty string keeps the memory, so the old facts are moved out as a whole.
-  (void)std::exchange(static_cast<OperationFacts&>(*this), {});
-  auto empty = [](auto& buffer) {
-    buffer.clear();
-    if (buffer.capacity() > kKept) buffer.shrink_to_fit();
-  };
-  empty(tokens);
-  empty(racks);
-  empty(owed);
-  empty(answered);
-  empty(tried);
-  empty(pending);
-  empty(frames);
-  empty(stands_in);
-  empty(waits);
-  empty(outrun);
-  empty(later);
-  empty(postponed);
-  empty(turns);
-  empty(equal);
-  empty(doubted);
-  empty(shown);
-  empty(latest);
-  basis.reset();
-}
-
-Coordinator::Operation& Coordinator::add(Now now, uint64_t id, Request request, Asker asker) {
-  Operation& op = *operations_.find(id);
-  op.request = std::move(request);
-  op.asker = asker;
-  if (op.request.is_withdrawable) withdrawable_[asker] = id;
-  charge(op, op.request.command.size() + op.request.context.size());
-  for (const RequestKey& key : op.request.keys) {
-    op.tokens.push_back(key.token);
-    charge(op, key.name.size());
-  }
-  if (op.request.deadline_us != kNever) deadlines_.add(op.request.deadline_us, id);
-  if (!op.request.runs_once()) hedge_later(now, id, op);
-  return op;
-}
-
-int64_t Coordinator::hedge_time_us(Now now, const Operation& op) const {
-  return now.mono_us + (op.request.deadline_us - now.mono_us) * options_.hedge_percent / 100;
-}
-
-void Coordinator::hedge_later(Now now, uint64_t id, Operation& op) {
-  if (op.request.deadline_us == kNever) return;
-  op.hedge_us = std::min(hedge_time_us(now, op), now.mono_us + patience_max_us());
-  hedges_.add(op.hedge_us, id);
-}
-
-void Coordinator::charge(Operation& op, size_t bytes) {
-  op.bytes += bytes;
-  bytes_ += bytes;
-}
-
-void Coordinator::erase(uint64_t id, Operation& op) {
-  bytes_ -= op.bytes;
-  if (op.request.is_withdrawable) withdrawable_.erase(op.asker);
-  leave_window(op);
-  end_standing_in(op);
-  if (op.has_asked) (void)leases_.reservations().ended(op.tokens, op.asked_us);
-  operations_.erase(id);
-  auto is_alive = [this](uint64_t each) { return operations_.contains(each); };
-  deadlines_.forget(operations_.size(), is_alive);
-  hedges_.forget(operations_.size(), is_alive);
-}
+// --- The way of a request -----------------------------------------------------------------------
 
 void Coordinator::begin(Now now, Request request) {
   DYNO_CHECK(!request.keys.empty());
-  if (is_full()) {
+  if (operations_.is_full()) {
     outbox_.answers.push_back({request.id, Outcome::kNotApplied, std::string(kFullReply)});
     ++counts_.refused;
     return;
   }
-  const uint64_t id = operations_.add();
-  const Asker asker{.id = request.id};
-  Operation& op = add(now, id, std::move(request), asker);
+  const Requester client{.id = request.id};
+  Operation& op = operations_.add(now, std::move(request), client);
   // The other node would take a larger message for a broken link.
   constexpr size_t kFramingBytes = 64;
   if (op.bytes + (op.tokens.size() + 1) * kFramingBytes > kBodyBytesMax) {
-    return finish(id, Outcome::kNotApplied,
-                  error("ERR a request and its keys take more than 1 GiB, too much for the ring"));
+    const auto refusal = "ERR a request and its keys take more than 1 GiB, too much for the ring";
+    return proceed(now, op, op.conclude(Outcome::kNotApplied, resp_error(refusal)));
   }
-  start(now, id, op);
-}
-
-void Coordinator::start(Now now, uint64_t id, Operation& op) {
-  if (op.is_withdrawn) return end_withdrawn(id);
-  if (!op.asker.is_client) {
-    if (accepts(self_, op.request)) return dispatch(now, id, op, self_);
-    return finish(id, Outcome::kElsewhere, refusal_for(op.tokens));
-  }
-  NodeIndex node = next_node(op);
-  if (node == kNoNode) return finish(id, Outcome::kNotApplied, refusal_for(op.tokens));
-  dispatch(now, id, op, node);
-}
-
-void Coordinator::dispatch(Now now, uint64_t id, Operation& op, NodeIndex node) {
-  DYNO_CHECK(!op.has_asked);
-  if (!enter_window(now, id, op, node)) return;
-  node == self_ ? run_here(now, id, op) : forward(now, id, op, node);
-}
-
-void Coordinator::forward(Now now, uint64_t id, Operation& op, NodeIndex node) {
-  op.phase = Phase::kForwarded;
-  op.asked_us = now.mono_us;
-  op.tried.push_back(node);
-  op.pending.push_back(node);
-  Forward body;
-  body.hops = static_cast<uint8_t>(op.request.hops + 1);
-  body.level = static_cast<uint8_t>(op.request.level);
-  body.write = op.request.write;
-  if (op.request.deadline_us != kNever) {
-    int64_t left = (op.request.deadline_us - now.mono_us) / kMicrosPerMs;
-    // The owner should give up first: it knows better what has happened.
-    left -= left / 16;
-    body.timeout_ms = static_cast<uint32_t>(std::clamp<int64_t>(left, 1, 1 << 30));
-  }
-  body.keys.reserve(op.request.keys.size());
-  for (const RequestKey& key : op.request.keys) body.keys.push_back({key.db, key.name});
-  body.context = op.request.context;
-  body.command = op.request.command;
-  std::string extensions;
-  Pinned pinned{op.request.only_node != kNoNode};
-  if (pinned.is_pinned) append_extension(kPinnedTag, pinned, &extensions);
-  Withdrawable withdrawable{op.request.is_withdrawable};
-  if (withdrawable.is_withdrawable) append_extension(kWithdrawableTag, withdrawable, &extensions);
-  Inquiry inquiry{op.request.is_inquiry};
-  if (inquiry.is_inquiry) append_extension(kInquiryTag, inquiry, &extensions);
-  const std::optional<int64_t> epoch_ms = view_->nodes[node].epoch_ms;
-  if (op.request.write && op.request.deadline_us != kNever && epoch_ms) {
-    Expiry expiry{*epoch_ms + op.request.deadline_us / kMicrosPerMs};
-    append_extension(kExpiryTag, expiry, &extensions);
-  }
-  body.extensions = extensions;
-  write_message(MessageKind::kForward, id, body, &outbox_.to_nodes[node]);
-  ++counts_.forwarded;
-  if (op.tried.size() > 1) ++counts_.failed_over;
+  proceed(now, op, NextStep::kRoute);
 }
 
 void Coordinator::handle_forward(Now now, LinkId link, uint64_t id, const Forward& forward) {
-  Request request;
-  request.write = forward.write;
-  request.level = static_cast<Level>(forward.level);
-  request.hops = forward.hops;
-  request.deadline_us =
-      forward.timeout_ms == 0 ? kNever : now.mono_us + forward.timeout_ms * kMicrosPerMs;
-  request.keys.reserve(forward.keys.size());
-  for (const KeyName& name : forward.keys) request.keys.push_back(key_of(name));
-  request.context = forward.context;
-  request.command = forward.command;
-  Pinned pinned;
-  if (read_extension(forward.extensions, kPinnedTag, &pinned) && pinned.is_pinned) {
-    request.only_node = self_;
-    Inquiry marked;
-    request.is_inquiry =
-        read_extension(forward.extensions, kInquiryTag, &marked) && marked.is_inquiry;
+  Request request = forwarder_.request_of(now, forward);
+  std::string refusal = operations_.is_full() ? std::string(kFullReply)
+                                              : Forwarder::check_arrival(now, forward, &request);
+  Operation& op = operations_.add(now, std::move(request), {false, link, id});
+  if (refusal.empty() &&
+      replicas_.owner_of_all(replicas_.own().rack_number, op.tokens) != replicas_.self()) {
+    refusal = resp_error("TRYAGAIN this node does not own the keys");
   }
-  if (Withdrawable marked; read_extension(forward.extensions, kWithdrawableTag, &marked)) {
-    request.is_withdrawable = marked.is_withdrawable;
-  }
-  std::string refusal;
-  if (is_full()) {
-    refusal = kFullReply;
-  } else if (request.hops != 1 || request.keys.empty()) {
-    refusal = error("TRYAGAIN the request was forwarded too often");
-  } else if (Expiry expiry; read_extension(forward.extensions, kExpiryTag, &expiry)) {
-    // Later its client has gone on, and this would undo what it has written since.
-    if (now.unix_ms > expiry.unix_ms) {
-      refusal = error("TRYAGAIN the request has arrived too late");
-    } else if (expiry.unix_ms - now.unix_ms < forward.timeout_ms) {
-      request.deadline_us = now.mono_us + (expiry.unix_ms - now.unix_ms) * kMicrosPerMs;
+  proceed(
+      now, op,
+      refusal.empty() ? NextStep::kRoute : op.conclude(Outcome::kNotApplied, std::move(refusal)));
+}
+
+void Coordinator::proceed(Now now, Operation& op, NextStep step) {
+  while (true) {
+    switch (step) {
+      case NextStep::kWait:
+        return;
+      case NextStep::kRoute:
+        step = route(now, op);
+        break;
+      case NextStep::kTryElsewhere:
+        step = try_elsewhere(now, op);
+        break;
+      case NextStep::kRun:
+        return run(op);
+      case NextStep::kFinish:
+        return finish(op);
     }
   }
-  uint64_t op_id = operations_.add();
-  Operation& op = add(now, op_id, std::move(request), {false, link, id});
-  if (refusal.empty() && owner_of_all(topology_.node(self_).rack_number, op.tokens) != self_) {
-    refusal = error("TRYAGAIN this node does not own the keys");
+}
+
+NextStep Coordinator::route(Now now, Operation& op) {
+  if (op.is_withdrawn) return op.conclude_withdrawn();
+  if (!op.requester.is_client) {
+    if (replicas_.accepts(replicas_.self(), op.request)) return dispatch(now, op, replicas_.self());
+    return op.conclude(Outcome::kElsewhere, replicas_.refusal_for(op.tokens));
   }
-  if (!refusal.empty()) return finish(op_id, Outcome::kNotApplied, std::move(refusal));
-  start(now, op_id, op);
+  const NodeIndex node = replicas_.next_node(op.request, op.tokens, op.forward.tried);
+  if (node == kNoNode) return op.conclude(Outcome::kNotApplied, replicas_.refusal_for(op.tokens));
+  return dispatch(now, op, node);
 }
 
-void Coordinator::handle_reply(Now now, NodeIndex from, uint64_t id, const ForwardReply& reply) {
-  Operation* found = operations_.find(id);
-  if (found == nullptr) return;
-  Operation& op = *found;
-  auto pending = std::find(op.pending.begin(), op.pending.end(), from);
-  // This node may be about to run a repeatable request itself, since the other one took long.
-  if (pending == op.pending.end() || (op.phase != Phase::kForwarded && !is_preparing(op))) return;
-  op.pending.erase(pending);
-  auto outcome = static_cast<Outcome>(reply.outcome);
-  if (outcome != Outcome::kDone && is_preparing(op)) {
-    op.maybe_applied |= outcome == Outcome::kUnknown;
-    return;
+NextStep Coordinator::try_elsewhere(Now now, Operation& op) {
+  if (op.is_withdrawn) return op.conclude_withdrawn();
+  if (now.mono_us < op.request.deadline_us) {
+    const NodeIndex node = replicas_.next_node(op.request, op.tokens, op.forward.tried);
+    if (node != kNoNode) return dispatch(now, op, node);
   }
-  bool has_run = outcome == Outcome::kDone || outcome == Outcome::kUnknown;
-  if (op.request.runs_once() && has_run) op.writer = from;
-  if (outcome == Outcome::kDone) return finish(id, outcome, std::string(reply.bytes));
-  op.reply = reply.bytes;
-  if (outcome == Outcome::kUnknown) op.maybe_applied = true;
-  if (outcome == Outcome::kUnknown && op.request.runs_once()) {
-    return finish(id, outcome, std::string(reply.bytes));
+  // The last node's refusal tells more, if there is one.
+  if (op.reply.empty()) op.reply = replicas_.refusal_for(op.tokens);
+  return op.conclude(Outcome::kNotApplied);
+}
+
+NextStep Coordinator::dispatch(Now now, Operation& op, NodeIndex node) {
+  DYNO_CHECK(!op.write.permit.has_asked);
+  if (!throttle_.admit(now, op, node)) return NextStep::kWait;
+  if (node == replicas_.self()) {
+    return is_quorum(op.request.level) ? quorums_.begin(now, op) : NextStep::kRun;
   }
-  if (!op.pending.empty()) return;
-  if (may_pass_over(op, from, outcome)) return try_elsewhere(now, id, op);
-  finish(id, Outcome::kNotApplied, std::move(op.reply));
+  forwarder_.send(now, op, node);
+  return NextStep::kWait;
 }
 
-// Standing in for an origin that still writes would only make both wait for each other.
-bool Coordinator::may_pass_over(const Operation& op, NodeIndex node, Outcome outcome) const {
-  return !op.request.runs_once() || !is_quorum(op.request.level) || !can_run(node, true) ||
-         outcome == Outcome::kElsewhere;
-}
-
-void Coordinator::try_elsewhere(Now now, uint64_t id, Operation& op) {
-  if (op.is_withdrawn) return end_withdrawn(id);
-  NodeIndex node = kNoNode;
-  if (now.mono_us < op.request.deadline_us) node = next_node(op);
-  if (node != kNoNode) return dispatch(now, id, op, node);
-  std::string bytes = op.reply.empty() ? refusal_for(op.tokens) : std::move(op.reply);
-  finish(id, Outcome::kNotApplied, std::move(bytes));
-}
-
-void Coordinator::run_here(Now now, uint64_t id, Operation& op) {
-  if (!is_quorum(op.request.level)) return run(id, op);
-  if (!op.request.write) return begin_comparing(now, id, op);
-  begin_quorum(op, true);
-  if (!op.quorum.possible()) {
-    // The node that has sent it may reach racks that this one does not.
-    return finish(id, op.asker.is_client ? Outcome::kNotApplied : Outcome::kElsewhere,
-                  error(kNoReplicasText));
-  }
-  const bool may_run = op.request.is_flush() || is_settled(now, op.tokens);
-  if (!may_run && !is_planted(PlantedFault::kBlindWrites)) return stand_in(now, id, op);
-  op.asked_us = now.mono_us;
-  op.turns.clear();
-  run(id, op);
-}
-
-void Coordinator::run(uint64_t id, Operation& op) {
-  op.phase = Phase::kRunning;
+void Coordinator::run(Operation& op) {
+  op.enter(Operation::Phase::kRunning);
   Outbox::Run& run = outbox_.runs.emplace_back();
-  run.run = id;
-  run.link = op.asker.link;
+  run.run = op.id;
+  run.link = op.requester.link;
   run.write = op.request.write;
   run.is_quorum = is_quorum(op.request.level);
-  if (!op.asker.is_client) run.begins_by_us = op.request.deadline_us;
+  if (!op.requester.is_client) run.begins_by_us = op.request.deadline_us;
   run.keeps_frames = is_safe(op.request.level);
   run.keys = op.request.keys;
   // A write runs once; a read may run again.
@@ -312,16 +135,21 @@ void Coordinator::run(uint64_t id, Operation& op) {
   }
 }
 
+// It takes only what another write adds here, and must not keep other racks from writing meanwhile.
+void Coordinator::blocked(uint64_t run) {
+  paused(run);
+  arbiter_.let_go(*operations_.find(run));
+}
+
 void Coordinator::ran(Now now, uint64_t run, std::string reply, std::vector<Frame> frames,
                       LogPosition logged) {
   Operation* found = operations_.find(run);
-  DYNO_CHECK(found != nullptr && found->phase == Phase::kRunning);
+  DYNO_CHECK(found != nullptr && found->phase() == Operation::Phase::kRunning);
   Operation& op = *found;
-  op.has_rival = op.request.write && is_quorum(op.request.level) && has_rival_here(now, op);
-  if (std::exchange(op.has_reserved, false)) leases_.reservations().ran(op.tokens);
+  arbiter_.ran(now, op);
   op.reply = std::move(reply);
   op.logged = is_planted(PlantedFault::kRepliesBeforeSync) ? 0 : logged;
-  charge(op, op.reply.size());
+  operations_.charge(op, op.reply.size());
   for (Frame& frame : frames) {
     auto shared = std::make_shared<const Frame>(std::move(frame));
     // Whoever else writes an evicted key is no rival of the command.
@@ -331,209 +159,198 @@ void Coordinator::ran(Now now, uint64_t run, std::string reply, std::vector<Fram
       op.frames.push_back(std::move(shared));
     }
   }
-  find_basis(run, op);
+  dependencies_.find_basis(op);
   // It was admitted before this node began to drop its data, and may have found only a part.
-  const bool is_void = view_->nodes[self_].state == NodeState::kLoading;
+  const bool is_void = replicas_.view().nodes[replicas_.self()].state == NodeState::kLoading;
   const bool has_quorum = is_quorum(op.request.level);
   // Even a command that only reads may have removed expired keys.
   if (is_void || !has_quorum || !op.request.write) {
     for (const SharedFrame& frame : op.frames) streams_.publish(frame, nullptr);
   }
-  if (is_void && op.request.write) return finish(run, Outcome::kUnknown, error(kUnknownText));
-  if (is_void) return finish(run, Outcome::kNotApplied, refusal_for(op.tokens));
-  if (!has_quorum) return finish(run, Outcome::kDone, std::move(op.reply));
-  if (op.request.deadline_us == kNever || op.request.deadline_us <= now.mono_us) {
-    op.request.deadline_us = now.mono_us + kAfterRunUs;
-    deadlines_.add(op.request.deadline_us, run);
-  }
-  op.request.write ? write_ran(now, run, op) : read_ran(now, run, op);
-}
-
-void Coordinator::finish(uint64_t id, Outcome outcome, std::string bytes) {
-  Operation& op = *operations_.find(id);
-  if (outcome == Outcome::kNotApplied && op.request.write &&
-      (op.maybe_applied || !op.pending.empty())) {
-    // It was refused here, but another node may have run it.
-    outcome = Outcome::kUnknown;
-    bytes = error(kUnknownText);
-  }
-  if (outcome == Outcome::kNotApplied || outcome == Outcome::kElsewhere) ++counts_.refused;
-  if (outcome == Outcome::kUnknown) ++counts_.unknown;
-  if (outcome != Outcome::kUnknown) unreserve(op);
-  if (outcome == Outcome::kDone && op.logged != 0 && !log_->has(op.logged)) {
-    bytes_ += bytes.size();
-    unlogged_.emplace(op.logged, HeldReply{op.asker, std::move(bytes), op.writer});
+  if (!is_void) {
+    proceed(now, op, has_quorum ? quorums_.ran(now, op) : op.conclude(Outcome::kDone));
+  } else if (op.request.write) {
+    proceed(now, op, op.conclude_unknown());
   } else {
-    answer(op.asker, outcome, std::move(bytes), op.writer);
-  }
-  erase(id, op);
-}
-
-void Coordinator::answer_logged() {
-  while (!unlogged_.empty() && log_->has(unlogged_.begin()->first)) {
-    HeldReply held = std::move(unlogged_.extract(unlogged_.begin()).mapped());
-    bytes_ -= held.reply.size();
-    answer(held.asker, Outcome::kDone, std::move(held.reply), held.writer);
-  }
-  while (!confirmations_.empty() && log_->has(confirmations_.front().logged)) {
-    outbox_.to_links[confirmations_.front().link] += confirmations_.front().message;
-    confirmations_.pop_front();
+    proceed(now, op, op.conclude(Outcome::kNotApplied, replicas_.refusal_for(op.tokens)));
   }
 }
 
-void Coordinator::answer(const Asker& asker, Outcome outcome, std::string bytes, NodeIndex writer) {
-  if (asker.is_client) {
-    outbox_.answers.push_back({asker.id, outcome, std::move(bytes), writer});
-  } else {
-    ForwardReply reply{static_cast<uint8_t>(outcome), bytes};
-    write_message(MessageKind::kReply, asker.id, reply, &outbox_.to_links[asker.link]);
+void Coordinator::finish(Operation& op) {
+  if (op.outcome == Outcome::kNotApplied || op.outcome == Outcome::kElsewhere) ++counts_.refused;
+  if (op.outcome == Outcome::kUnknown) ++counts_.unknown;
+  arbiter_.finish(op);
+  throttle_.leave(op);
+  replies_.answer(op);
+  operations_.erase(op);
+}
+
+// --- Withdrawals --------------------------------------------------------------------------------
+//
+// A blocking pop may wait for an element, and before that for a lease; what it takes after its
+// client has gone is lost. A client that has only finished sending looks the same, and is owed what
+// is there. So a withdrawn request goes on until it has to wait, or to be sent elsewhere.
+
+void Coordinator::withdraw(uint64_t request) {
+  pass_on_withdrawal(operations_.withdraw({.id = request}));
+}
+
+void Coordinator::handle_withdraw(LinkId link, uint64_t id) {
+  pass_on_withdrawal(operations_.withdraw({false, link, id}));
+}
+
+void Coordinator::withdraw_all_of(LinkId link) {
+  if (is_planted(PlantedFault::kOutlivesLink)) return;
+  while (const Operation* op = operations_.withdraw_one_of(link)) pass_on_withdrawal(op);
+}
+
+void Coordinator::pass_on_withdrawal(const Operation* op) {
+  if (op == nullptr) return;
+  forwarder_.send_withdrawal(*op);
+  if (op->phase() == Operation::Phase::kRunning) outbox_.withdrawn.push_back(op->id);
+}
+
+bool Coordinator::is_withdrawn(uint64_t run) const {
+  const Operation* op = operations_.find(run);
+  return op != nullptr && op->is_withdrawn;
+}
+
+// --- Other nodes --------------------------------------------------------------------------------
+
+void Coordinator::handle_reply(Now now, NodeIndex from, uint64_t id, const ForwardReply& reply) {
+  Operation* op = operations_.find(id);
+  if (op != nullptr) proceed(now, *op, forwarder_.handle_reply(*op, from, reply));
+}
+
+Handled Coordinator::handle_compare_answer(Now now, NodeIndex from, uint64_t id,
+                                           const CompareAnswer& answer) {
+  Operation* op = repair_.asker_of(from, id);
+  if (op != nullptr && op->kind() == Operation::Kind::kPull) {
+    if (fetcher_.handle_answer(now, *op, answer) == Handled::kNotYet) return Handled::kNotYet;
+  } else if (op != nullptr) {
+    const std::optional<NextStep> step = quorums_.handle_answer(now, *op, from, answer);
+    if (!step) return Handled::kNotYet;
+    proceed(now, *op, *step);
   }
+  repair_.note_answer(now, from, id, answer);
+  return Handled::kDone;
+}
+
+void Coordinator::handle_held(Now now, NodeIndex from, uint64_t id, const Held& held) {
+  if (DependencyTracker::is_own_pull(id)) {
+    for (const uint64_t write : dependencies_.handle_held(now, from, id, held.held)) {
+      Operation& op = *operations_.find(write);
+      proceed(now, op, quorums_.look_at_basis(now, op));
+    }
+  } else if (Operation* op = operations_.find(id)) {
+    proceed(now, *op, quorums_.handle_held(now, *op, from, held.held));
+  }
+}
+
+void Coordinator::handle_acknowledged(Now now, NodeIndex from,
+                                      const StreamSender::Acknowledged& acks) {
+  dependencies_.note_acknowledged(from, acks);
+  while (const std::optional<AckTracker::Acked> acked = acks_.take(from, acks.through)) {
+    proceed(now, *acked->op, quorums_.handle_ack(now, *acked, acks));
+  }
+}
+
+void Coordinator::set_view(Now now, SharedView view) {
+  replicas_.set_view(std::move(view));
+  fetcher_.pull_lacking(now);
 }
 
 void Coordinator::link_up(Now now, NodeIndex node, uint32_t incarnation) {
-  linked_[node] = true;
-  board_.note_lost_acks(node);
-  if (met_[node].incarnation != incarnation) met_[node] = {incarnation, now.mono_us};
+  replicas_.link_up(now, node, incarnation);
+  dependencies_.link_up(node);
 }
 
 void Coordinator::link_down(Now now, NodeIndex node) {
-  linked_[node] = false;
-  std::erase_if(basis_pulls_, [node](const auto& each) { return each.first.first == node; });
-  comparisons_[node] = {CompareWindow(options_.slow_state_bytes)};
-  std::vector<uint64_t> ids;
-  operations_.each([&](uint64_t id, const Operation&) { ids.push_back(id); });
-  for (uint64_t id : ids) {
-    Operation* found = operations_.find(id);
-    if (found != nullptr) lose(now, id, *found, node);
-  }
+  replicas_.link_down(node);
+  dependencies_.link_down(node);
+  repair_.link_down(node);
+  lose(now, operations_.ids(), node);
 }
 
 void Coordinator::node_silent(Now now, NodeIndex node) {
-  std::vector<uint64_t> ids;
-  operations_.each([&](uint64_t id, const Operation& op) {
-    if (op.request.deadline_us == kNever) ids.push_back(id);
-  });
-  for (uint64_t id : ids) {
-    Operation* found = operations_.find(id);
-    if (found != nullptr) lose(now, id, *found, node);
+  lose(now, operations_.ids_without_deadline(), node);
+}
+
+void Coordinator::lose(Now now, const std::vector<uint64_t>& ids, NodeIndex node) {
+  for (const uint64_t id : ids) {
+    Operation* op = operations_.find(id);
+    if (op == nullptr) continue;
+    if (op->kind() == Operation::Kind::kPull) {
+      fetcher_.lose(now, *op, node);
+      continue;
+    }
+    // One that is forwarded by now may have compared before.
+    NextStep step = quorums_.lose(now, *op, node);
+    if (op->phase() == Operation::Phase::kForwarded) step = forwarder_.lose(*op, node);
+    proceed(now, *op, step);
   }
 }
 
-void Coordinator::lose(Now now, uint64_t id, Operation& op, NodeIndex node) {
-  // An answer to a pull is lost, or was that of a process which may have ended.
-  if (Basis::Replica* replica = op.basis.find(node)) {
-    needs_basis(op) ? op.basis.set_behind(node) : replica->merges.reset();
-  }
-  if (revoke(op, node)) return go_on(now, id, op);
-  if (op.phase == Phase::kComparing || op.phase == Phase::kHolding) {
-    return rack_failed(now, id, op, node);
-  }
-  auto pending = std::find(op.pending.begin(), op.pending.end(), node);
-  if (op.phase == Phase::kPulling && pending != op.pending.end()) {
-    return end_pull(now, id, op, false);
-  }
-  if (op.phase != Phase::kForwarded || pending == op.pending.end()) return;
-  op.pending.erase(pending);
-  op.maybe_applied = true;
-  if (is_planted(PlantedFault::kRefusesLate)) {
-    op.maybe_applied = false;
-    return finish(id, Outcome::kNotApplied, refusal_for(op.tokens));
-  }
-  if (op.request.runs_once() && !is_planted(PlantedFault::kRetriesWrites)) {
-    return finish(id, Outcome::kUnknown, error(kUnknownText));
-  }
-  if (op.pending.empty()) try_elsewhere(now, id, op);
+// --- Time ---------------------------------------------------------------------------------------
+
+int64_t Coordinator::next_timeout() const {
+  return throttle_.has_vacated() || dependencies_.has_moved() ? 0 : operations_.next_timer_us();
 }
 
 void Coordinator::handle_timeout(Now now) {
   while (next_timeout() <= now.mono_us) {
-    if (!vacated_.empty()) {
-      begin_queued(now);
-      continue;
-    }
-    if (have_bases_moved_) {
-      look_at_bases(now);
-      continue;
-    }
-    TimerQueue& timers = hedges_.next_us() < deadlines_.next_us() ? hedges_ : deadlines_;
-    uint64_t id = timers.take_next();
-    Operation* found = operations_.find(id);
-    if (found == nullptr) continue;
-    Operation& op = *found;
-    if (op.request.deadline_us <= now.mono_us) {
-      expire(now, id, op);
-    } else if (op.is_withdrawn && is_preparing(op) && !op.is_confirming) {
-      end_withdrawn(id);
-    } else if (op.phase == Phase::kWaiting && op.free_us <= now.mono_us) {
-      begin_comparing(now, id, op);
-    } else if (op.phase == Phase::kPulling && op.free_us <= now.mono_us) {
-      rested(now, id, op);
-    } else if (op.again_us <= now.mono_us) {
-      ask_again(now, id, op);
-    } else if (op.hedge_us <= now.mono_us) {
-      op.hedge_us = kNever;
-      hedge(now, id, op);
-    } else if (needs_basis(op)) {
-      look_at_basis(now, id, op);
+    if (throttle_.has_vacated()) {
+      throttle_.hand_on(now, [&](Operation& op) { proceed(now, op, NextStep::kRoute); });
+    } else if (dependencies_.has_moved()) {
+      dependencies_.take_watched(
+          [&](Operation& op) { proceed(now, op, quorums_.look_at_basis(now, op)); });
+    } else if (Operation* due = operations_.take_timer()) {
+      const bool is_pull = due->kind() == Operation::Kind::kPull;
+      is_pull ? fetcher_.handle_timer(now, *due) : proceed(now, *due, handle_timer(now, *due));
     }
   }
 }
 
-int64_t Coordinator::next_timeout() const {
-  if (!vacated_.empty() || have_bases_moved_) return 0;
-  return std::min(deadlines_.next_us(), hedges_.next_us());
-}
-
-void Coordinator::hedge(Now now, uint64_t id, Operation& op) {
-  if (op.phase == Phase::kComparing) return compare_more(now, id, op, true);
-  if (op.phase != Phase::kForwarded) return;
-  if (const NodeIndex node = next_node(op); node != kNoNode) dispatch(now, id, op, node);
-}
-
-void Coordinator::expire(Now now, uint64_t id, Operation& op) {
-  switch (op.phase) {
-    case Phase::kQueued:
-      return finish(id, Outcome::kNotApplied,
-                    error("TRYAGAIN too many large writes wait for other nodes"));
-    case Phase::kForwarded:
-      // A pop that has arrived late may wait there for longer, and take what nobody would get.
-      withdraw(op.asker);
-      if (op.request.write) return finish(id, Outcome::kUnknown, error(kUnknownText));
-      return finish(id, Outcome::kNotApplied, error("TRYAGAIN no replica answered in time"));
-    case Phase::kRunning:
-      // A running command is not stopped. Its time for acknowledgements begins when it has run.
-      return leave_window(op);
-    case Phase::kPulling:
-      return end_pull(now, id, op, false);
-    case Phase::kWaiting:
-    case Phase::kComparing:
-    case Phase::kHolding:
-    case Phase::kAcking:
-      return give_up(id, op);
+NextStep Coordinator::handle_timer(Now now, Operation& op) {
+  if (op.request.deadline_us <= now.mono_us) return expire(op);
+  if (op.is_withdrawn && op.is_preparing() && !op.is_confirming()) return op.conclude_withdrawn();
+  if (op.phase() == Operation::Phase::kWaiting && op.write.permit.free_us <= now.mono_us) {
+    return quorums_.begin_comparing(now, op);
   }
-}
-
-void Coordinator::give_up(uint64_t id, const Operation& op) {
-  const Level level = op.request.level;
-  if (op.phase == Phase::kAcking || op.is_confirming) {
-    if (op.has_rival && !op.is_confirming) ++counts_.overtaken;
-    return finish(id, Outcome::kUnknown, error(op.quorum.doubt_of_write(level)));
+  if (op.compare.again_us <= now.mono_us) {
+    if (const std::optional<NextStep> step = quorums_.reconsider(now, op)) return *step;
+    fetcher_.ask_again(now, op);
+    return NextStep::kWait;
   }
-  if (op.request.write) return finish(id, Outcome::kNotApplied, error(kNoReplicasText));
-  finish(id, Outcome::kNotApplied, error(op.quorum.refusal_of_read(level)));
+  if (op.hedge_us <= now.mono_us) return hedge(now, op);
+  return op.needs_basis() ? quorums_.look_at_basis(now, op) : NextStep::kWait;
 }
 
-std::string Coordinator::describe() const {
-  static constexpr std::string_view kPhases[] = {"queued",  "forwarded", "waiting", "comparing",
-                                                 "running", "holding",   "acking",  "pulling"};
-  std::string text;
-  operations_.each([&](uint64_t id, const Operation& op) {
-    text += std::to_string(id) + " " + std::string(kPhases[static_cast<size_t>(op.phase)]) +
-            (op.request.write ? " write " : " read ") + std::string(level_name(op.request.level));
-    for (NodeIndex node : op.pending) text += " at " + std::to_string(node);
-    text += "\n";
-  });
-  return text;
+NextStep Coordinator::hedge(Now now, Operation& op) {
+  op.hedge_us = kNever;
+  if (op.phase() == Operation::Phase::kComparing) repair_.ask_more(now, op, /*all=*/true);
+  if (op.phase() != Operation::Phase::kForwarded) return NextStep::kWait;
+  const NodeIndex node = replicas_.next_node(op.request, op.tokens, op.forward.tried);
+  return node == kNoNode ? NextStep::kWait : dispatch(now, op, node);
+}
+
+NextStep Coordinator::expire(Operation& op) {
+  if (op.phase() == Operation::Phase::kQueued) {
+    return op.conclude(Outcome::kNotApplied,
+                       resp_error("TRYAGAIN too many large writes wait for other nodes"));
+  }
+  if (op.phase() == Operation::Phase::kForwarded) {
+    // A pop that has arrived late may wait there for longer, and take what nobody would get.
+    pass_on_withdrawal(operations_.withdraw(op.requester));
+    if (op.request.write) return op.conclude_unknown();
+    return op.conclude(Outcome::kNotApplied, resp_error("TRYAGAIN no replica answered in time"));
+  }
+  if (op.phase() == Operation::Phase::kRunning) {
+    // A running command is not stopped. Its time for acknowledgements begins when it has run.
+    throttle_.leave(op);
+    return NextStep::kWait;
+  }
+  return quorums_.give_up(op);
 }
 
 }  // namespace dyno

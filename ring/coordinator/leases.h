@@ -13,7 +13,7 @@
 //             first, whatever the clocks show and however long the messages take, provided that the
 //             two clocks run at nearly the same speed
 //   standing  A node that is to run such a write for another grants it no more leases, and waits
-//   in        until the last one has ended; then it compares (coordinator.h). It grants none for
+//   in        until the last one has ended; then it compares (quorum_runner.h). It grants none for
 //             another kPassedOverUs, so that the next write need not wait; if one had to wait again
 //             soon, for kPassedOverMaxUs. Transactions and scripts on keys with different origins
 //             stand in all the time

@@ -3,7 +3,7 @@
 // Which rack runs a data center's quorum writes of a slot while the usual origin lacks a lease
 // (leases.h). One per node, shared by its lanes.
 //
-// A node without leases asks the other racks what they know before it writes (coordinator.h). Two
+// A node without leases asks the other racks what they know before it writes (quorum_runner.h). Two
 // nodes that do so at the same time would not learn of each other's write. So whoever answers also
 // reserves the slot for the asker's rack, and tells everyone else to ask again. Any two quorums
 // share a rack, so only one of the nodes is answered by enough of them (Maekawa 1985: "A sqrt(N)

@@ -18,6 +18,14 @@
 
 namespace dyno {
 
+// For T::reset(): empties vectors, and keeps the memory of the small ones.
+template <class... Vectors>
+void clear_for_reuse(Vectors&... vectors) {
+  constexpr size_t kKept = 64;
+  (vectors.clear(), ...);
+  ((vectors.capacity() > kKept ? vectors.shrink_to_fit() : void()), ...);
+}
+
 template <class T>
 class Pool {
  public:

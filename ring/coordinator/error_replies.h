@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The errors that several parts of the coordinator give, in RESP.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace dyno {
+
+inline constexpr std::string_view kWithdrawnError = "-TRYAGAIN the request was withdrawn\r\n";
+inline constexpr std::string_view kUnknownOutcomeError =
+    "-UNKNOWN write applied on 0 or more replicas; outcome unknown\r\n";
+
+[[nodiscard]] inline std::string resp_error(std::string_view text) {
+  return "-" + std::string(text) + "\r\n";
+}
+
+}  // namespace dyno

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ring/coordinator/forwarder.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "protocol/check.h"
+#include "ring/coordinator/error_replies.h"
+#include "ring/core/planted_fault.h"
+
+namespace dyno {
+
+void Forwarder::send(Now now, Operation& op, NodeIndex node) {
+  op.enter(Operation::Phase::kForwarded);
+  op.asked_us = now.mono_us;
+  op.forward.tried.push_back(node);
+  op.forward.pending.push_back(node);
+  Forward body;
+  body.hops = static_cast<uint8_t>(op.request.hops + 1);
+  body.level = static_cast<uint8_t>(op.request.level);
+  body.write = op.request.write;
+  if (op.request.deadline_us != kNever) {
+    int64_t left = (op.request.deadline_us - now.mono_us) / kMicrosPerMs;
+    // The owner should give up first: it knows better what has happened.
+    left -= left / 16;
+    body.timeout_ms = static_cast<uint32_t>(std::clamp<int64_t>(left, 1, 1 << 30));
+  }
+  body.keys.reserve(op.request.keys.size());
+  for (const RequestKey& key : op.request.keys) body.keys.push_back({key.db, key.name});
+  body.context = op.request.context;
+  body.command = op.request.command;
+  std::string extensions;
+  Pinned pinned{op.request.only_node != kNoNode};
+  if (pinned.is_pinned) append_extension(kPinnedTag, pinned, &extensions);
+  Withdrawable withdrawable{op.request.is_withdrawable};
+  if (withdrawable.is_withdrawable) append_extension(kWithdrawableTag, withdrawable, &extensions);
+  Inquiry inquiry{op.request.is_inquiry};
+  if (inquiry.is_inquiry) append_extension(kInquiryTag, inquiry, &extensions);
+  const std::optional<int64_t> epoch_ms = replicas_.view().nodes[node].epoch_ms;
+  if (op.request.write && op.request.deadline_us != kNever && epoch_ms) {
+    Expiry expiry{*epoch_ms + op.request.deadline_us / kMicrosPerMs};
+    append_extension(kExpiryTag, expiry, &extensions);
+  }
+  body.extensions = extensions;
+  write_message(MessageKind::kForward, op.id, body, &outbox_.to_nodes[node]);
+  ++counts_.forwarded;
+  if (op.forward.tried.size() > 1) ++counts_.failed_over;
+}
+
+void Forwarder::send_withdrawal(const Operation& op) {
+  for (const NodeIndex node : op.forward.pending) {
+    write_message_bytes(MessageKind::kWithdraw, kSkip, op.id, {}, &outbox_.to_nodes[node]);
+  }
+}
+
+NextStep Forwarder::handle_reply(Operation& op, NodeIndex from, const ForwardReply& reply) const {
+  ForwardState& state = op.forward;
+  const auto pending = std::ranges::find(state.pending, from);
+  // This node may be about to run a repeatable request itself, since the other one took long.
+  const bool is_open = op.phase() == Operation::Phase::kForwarded || op.is_preparing();
+  if (pending == state.pending.end() || !is_open) return NextStep::kWait;
+  state.pending.erase(pending);
+  const auto outcome = static_cast<Outcome>(reply.outcome);
+  state.maybe_applied |= outcome == Outcome::kUnknown;
+  if (outcome != Outcome::kDone && op.is_preparing()) return NextStep::kWait;
+  op.reply = std::string(reply.bytes);
+  if (outcome == Outcome::kDone || (outcome == Outcome::kUnknown && op.request.runs_once())) {
+    if (op.request.runs_once()) state.writer = from;
+    return op.conclude(outcome);
+  }
+  if (!state.pending.empty()) return NextStep::kWait;
+  return may_pass_over(op, from, outcome) ? NextStep::kTryElsewhere
+                                          : op.conclude(Outcome::kNotApplied);
+}
+
+// Standing in for an origin that still writes would only make both wait for each other.
+bool Forwarder::may_pass_over(const Operation& op, NodeIndex node, Outcome outcome) const {
+  return !op.request.runs_once() || !replicas_.is_quorum(op.request.level) ||
+         !replicas_.can_run(node, true) || outcome == Outcome::kElsewhere;
+}
+
+NextStep Forwarder::lose(Operation& op, NodeIndex node) const {
+  DYNO_CHECK(op.phase() == Operation::Phase::kForwarded);
+  const auto pending = std::ranges::find(op.forward.pending, node);
+  if (pending == op.forward.pending.end()) return NextStep::kWait;
+  op.forward.pending.erase(pending);
+  op.forward.maybe_applied = true;
+  if (is_planted(PlantedFault::kRefusesLate)) {
+    op.forward.maybe_applied = false;
+    return op.conclude(Outcome::kNotApplied, replicas_.refusal_for(op.tokens));
+  }
+  if (op.request.runs_once() && !is_planted(PlantedFault::kRetriesWrites)) {
+    return op.conclude_unknown();
+  }
+  return op.forward.pending.empty() ? NextStep::kTryElsewhere : NextStep::kWait;
+}
+
+Request Forwarder::request_of(Now now, const Forward& forward) const {
+  Request request;
+  request.write = forward.write;
+  request.level = static_cast<Level>(forward.level);
+  request.hops = forward.hops;
+  request.deadline_us =
+      forward.timeout_ms == 0 ? kNever : now.mono_us + forward.timeout_ms * kMicrosPerMs;
+  request.keys.reserve(forward.keys.size());
+  for (const KeyName& name : forward.keys) request.keys.push_back(replicas_.key_of(name));
+  request.context = forward.context;
+  request.command = forward.command;
+  Pinned pinned;
+  if (read_extension(forward.extensions, kPinnedTag, &pinned) && pinned.is_pinned) {
+    request.only_node = replicas_.self();
+    Inquiry marked;
+    request.is_inquiry =
+        read_extension(forward.extensions, kInquiryTag, &marked) && marked.is_inquiry;
+  }
+  if (Withdrawable marked; read_extension(forward.extensions, kWithdrawableTag, &marked)) {
+    request.is_withdrawable = marked.is_withdrawable;
+  }
+  return request;
+}
+
+std::string Forwarder::check_arrival(Now now, const Forward& forward, Request* request) {
+  if (request->hops != 1 || request->keys.empty()) {
+    return resp_error("TRYAGAIN the request was forwarded too often");
+  }
+  Expiry expiry;
+  if (!read_extension(forward.extensions, kExpiryTag, &expiry)) return {};
+  // Later its client has gone on, and this would undo what it has written since.
+  if (now.unix_ms > expiry.unix_ms) return resp_error("TRYAGAIN the request has arrived too late");
+  if (expiry.unix_ms - now.unix_ms < forward.timeout_ms) {
+    request->deadline_us = now.mono_us + (expiry.unix_ms - now.unix_ms) * kMicrosPerMs;
+  }
+  return {};
+}
+
+}  // namespace dyno

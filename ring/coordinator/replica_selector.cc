@@ -1,0 +1,220 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ring/coordinator/replica_selector.h"
+
+#include <algorithm>
+#include <memory>
+
+#include "protocol/contains.h"
+#include "ring/coordinator/error_replies.h"
+
+namespace dyno {
+namespace {
+
+constexpr std::string_view kCrossSlot =
+    "CROSSSLOT Keys in request don't hash to the same slot, and no node owns all of them";
+
+}  // namespace
+
+ReplicaSelector::ReplicaSelector(const Topology& topology, NodeIndex self,
+                                 const CoordinatorOptions& options, Streams& streams)
+    : topology_(topology),
+      self_(self),
+      hash_(options.hash),
+      may_leave_dc_(options.may_leave_dc),
+      streams_(streams),
+      links_(topology.nodes().size()) {
+  for (uint8_t level = 0; level < kLevelCount; ++level) {
+    quorums_.emplace_back(topology, static_cast<Level>(level), topology.node(self).dc_index);
+  }
+  auto view = std::make_shared<View>();
+  view->nodes.resize(topology.nodes().size());
+  view_ = std::move(view);
+}
+
+void ReplicaSelector::link_up(Now now, NodeIndex node, uint32_t incarnation) {
+  Link& link = links_[node];
+  link.is_up = true;
+  if (std::exchange(link.incarnation, incarnation) != incarnation) link.since_us = now.mono_us;
+}
+
+bool ReplicaSelector::can_run(NodeIndex node, bool write) const {
+  const View::NodeView& seen = view_->nodes[node];
+  if (node != self_ && !links_[node].is_up) return false;
+  return write ? seen.may_write() : seen.may_read();
+}
+
+bool ReplicaSelector::is_resting(NodeIndex node) const {
+  return (node == self_ || links_[node].is_up) && view_->nodes[node].is_resting();
+}
+
+bool ReplicaSelector::accepts(NodeIndex node, const Request& request) const {
+  return can_run(node, request.write) || (request.is_inquiry && !request.write && is_resting(node));
+}
+
+bool ReplicaSelector::takes_part(NodeIndex node, bool write) const {
+  if (!write) return can_run(node, false);
+  if (can_run(node, true)) return true;
+  // A node whose disk fails serves reads, but its acks count for nothing.
+  const StreamSender* sender = streams_.to(node);
+  return can_run(node, false) && (sender == nullptr || !sender->is_unlogged());
+}
+
+bool ReplicaSelector::is_quorum(Level level) const {
+  if (level == Level::kDcOne) return false;
+  if (level == Level::kDcEachSafeQuorum) return topology_.racks().size() > 1;
+  return topology_.dcs()[own().dc_index].racks.size() > 1;
+}
+
+NodeIndex ReplicaSelector::origin(Token token) const {
+  uint16_t dc_index = own().dc_index;
+  return topology_.owner(topology_.preferred_rack(dc_index, slot_of(token)), token);
+}
+
+std::vector<size_t> ReplicaSelector::owned_by(NodeIndex node, std::span<const Token> tokens) const {
+  std::vector<size_t> indexes;
+  indexes.reserve(tokens.size());
+  for (size_t i = 0; i < tokens.size(); ++i) {
+    if (topology_.owns(node, tokens[i])) indexes.push_back(i);
+  }
+  return indexes;
+}
+
+NodeIndex ReplicaSelector::owner_of_all(RackNumber rack, std::span<const Token> tokens) const {
+  NodeIndex owner = topology_.owner(rack, tokens.front());
+  for (Token token : tokens.subspan(1)) {
+    if (topology_.owner(rack, token) != owner) return kNoNode;
+  }
+  return owner;
+}
+
+NodeIndex ReplicaSelector::choose_in(uint16_t dc_index, std::span<const Token> tokens, bool write,
+                                     std::span<const NodeIndex> but, Token by) const {
+  RackSet healthy;
+  for (RackNumber rack : topology_.dcs()[dc_index].racks) {
+    NodeIndex owner = owner_of_all(rack, tokens);
+    if (owner != kNoNode && can_run(owner, write) && !contains(but, owner)) healthy.insert(rack);
+  }
+  RackNumber rack = topology_.preferred_rack(dc_index, slot_of(by), healthy);
+  return rack == 0 ? kNoNode : owner_of_all(rack, tokens);
+}
+
+NodeIndex ReplicaSelector::runner(Token token) const {
+  const NodeIndex usual = origin(token);
+  if (can_run(usual, true)) return usual;
+  return choose_in(own().dc_index, {&token, 1}, true, {}, token);
+}
+
+NodeIndex ReplicaSelector::choose(std::span<const Token> tokens, bool write, Level level,
+                                  std::span<const NodeIndex> but) const {
+  const bool has_origin = write && is_quorum(level);
+  Token by = tokens.front();
+  if (const NodeIndex near = has_origin ? kNoNode : owner_of_all(own().rack_number, tokens);
+      near != kNoNode) {
+    if (can_run(near, write) && !contains(but, near)) return near;
+    // One rack stands in for all its keys, so that a command on several sees what those on each of
+    // them have written.
+    by = topology_.node(near).tokens.front();
+  }
+  const bool is_usual = has_origin && tokens.size() == 1 && but.empty();
+  NodeIndex node = is_usual ? runner(by) : choose_in(own().dc_index, tokens, write, but, by);
+  if (node != kNoNode || !may_leave_dc_) return node;
+  // While any of the keys is served here, another data center would run the request without knowing
+  // of that. A quorum request that was refused here is not served there either.
+  const auto failed = is_quorum(level) ? std::span<const NodeIndex>() : but;
+  for (size_t i = 0; i < tokens.size(); ++i) {
+    if (choose_in(own().dc_index, tokens.subspan(i, 1), write, failed, by) != kNoNode)
+      return kNoNode;
+  }
+  for (uint16_t dc = 0; dc < topology_.dcs().size() && node == kNoNode; ++dc) {
+    if (dc != own().dc_index) node = choose_in(dc, tokens, write, but, by);
+  }
+  return node;
+}
+
+NodeIndex ReplicaSelector::next_node(const Request& request, std::span<const Token> tokens,
+                                     std::span<const NodeIndex> tried) const {
+  const NodeIndex only = request.only_node;
+  if (only == kNoNode) return choose(tokens, request.write, request.level, tried);
+  return accepts(only, request) && !contains(tried, only) ? only : kNoNode;
+}
+
+NodeIndex ReplicaSelector::other_replica(Token token) const {
+  return choose_in(own().dc_index, {&token, 1}, /*write=*/false, {&self_, 1}, token);
+}
+
+uint32_t ReplicaSelector::companions(Token token, bool write, Level level) const {
+  const uint32_t owners = topology_.owner_set(slot_of(token));
+  // At the safe levels, one write that meets a later one fails the whole request.
+  if (owners == 0 || (write && is_safe(level))) return 0;
+  const bool has_origin = write && is_quorum(level);
+  const NodeIndex node = has_origin ? runner(token) : self_;
+  return node == kNoNode ? 0 : owners << 16 | node;
+}
+
+Plan ReplicaSelector::plan(std::span<const Token> tokens, bool write, bool may_split,
+                           Level level) const {
+  Plan plan;
+  if (tokens.empty()) {
+    plan.kind = Plan::Kind::kLocal;
+    return plan;
+  }
+  bool quorum = is_quorum(level);
+  if (!quorum && can_run(self_, write) && owner_of_all(own().rack_number, tokens) == self_) {
+    plan.kind = Plan::Kind::kLocal;
+    return plan;
+  }
+  if (quorum && tokens.size() == 1) {
+    // It waits for other nodes wherever it runs, so begin() chooses the node, or refuses.
+    plan.kind = Plan::Kind::kBegin;
+    return plan;
+  }
+  if (may_split && tokens.size() > 1) return split(tokens, write, level);
+  NodeIndex node = choose(tokens, write, level, {});
+  if (node == kNoNode) {
+    auto has_owner = [&](RackNumber rack) { return owner_of_all(rack, tokens) != kNoNode; };
+    const auto& racks = topology_.dcs()[own().dc_index].racks;
+    plan.refusal =
+        std::ranges::any_of(racks, has_owner) ? refusal_for(tokens) : resp_error(kCrossSlot);
+  } else {
+    plan.kind = node == self_ && !quorum ? Plan::Kind::kLocal : Plan::Kind::kBegin;
+  }
+  return plan;
+}
+
+Plan ReplicaSelector::split(std::span<const Token> tokens, bool write, Level level) const {
+  Plan plan;
+  std::vector<NodeIndex> nodes;
+  for (uint32_t i = 0; i < tokens.size(); ++i) {
+    NodeIndex node = choose(tokens.subspan(i, 1), write, level, {});
+    if (node == kNoNode) {
+      plan.groups.clear();
+      plan.refusal = refusal_for(tokens.subspan(i, 1));
+      return plan;
+    }
+    auto found = std::find(nodes.begin(), nodes.end(), node);
+    auto group = static_cast<size_t>(found - nodes.begin());
+    if (found == nodes.end()) {
+      nodes.push_back(node);
+      plan.groups.emplace_back();
+    }
+    plan.groups[group].push_back(i);
+  }
+  plan.kind = nodes.size() > 1 ? Plan::Kind::kScatter : Plan::Kind::kBegin;
+  return plan;
+}
+
+std::string ReplicaSelector::refusal_for(std::span<const Token> tokens) const {
+  const View::NodeView& seen = view_->nodes[self_];
+  if (seen.is_being_filled()) {
+    return resp_error("LOADING Dyno is filling its memory from its replicas");
+  }
+  if (seen.state == NodeState::kFenced) {
+    return resp_error(
+        "TRYAGAIN this node writes nothing: its clock is too far off, or its disk is full");
+  }
+  return resp_error("CLUSTERDOWN no live owner for slot " +
+                    std::to_string(slot_of(tokens.front())) + " in " +
+                    topology_.dcs()[own().dc_index].name);
+}
+
+}  // namespace dyno

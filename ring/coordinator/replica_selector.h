@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Which nodes a request involves, by the topology, the latest view and this lane's links. The other
+// parts of the coordinator learn of all three from here.
+//
+// Reads, and writes at DC_ONE, run at the owner of the keys in this rack. When that node is down or
+// not filled, they run at the owner in another rack of the data center, then in another data center
+// if that is allowed and none of the keys is served in this one. A write at a quorum level runs at
+// the owner in the slot's preferred rack, so that one node normally originates all quorum writes of
+// a key.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "protocol/peer_message.h"
+#include "ring/coordinator/options.h"
+#include "ring/coordinator/quorum.h"
+#include "ring/core/machine.h"
+#include "ring/core/request.h"
+#include "ring/core/topology.h"
+#include "ring/core/view.h"
+#include "ring/replication/streams.h"
+
+namespace dyno {
+
+// What to do with a request, before it begins.
+struct Plan {
+  enum class Kind : uint8_t {
+    kLocal,    // Run it here, and pass its frames to Lane::publish(): nothing to wait for.
+    kBegin,    // Pass it to Lane::begin().
+    kScatter,  // Begin each group as a request of its own, and gather the answers.
+    kRefuse,   // Answer with `refusal`.
+  };
+  Kind kind = Kind::kRefuse;
+  std::vector<std::vector<uint32_t>> groups;  // For each node, the indexes of its keys.
+  std::string refusal;                        // RESP
+};
+
+class ReplicaSelector {
+ public:
+  // This lane's own link to a node.
+  struct Link {
+    bool is_up = false;
+    uint32_t incarnation = 0;  // Of the process that was last at its other end,
+    int64_t since_us = 0;      // and when that was first met.
+  };
+
+  ReplicaSelector(const Topology& topology, NodeIndex self, const CoordinatorOptions& options,
+                  Streams& streams);
+
+  void set_view(SharedView view) { view_ = std::move(view); }
+  void link_up(Now now, NodeIndex node, uint32_t incarnation);
+  void link_down(NodeIndex node) { links_[node].is_up = false; }
+
+  [[nodiscard]] const Topology& topology() const { return topology_; }
+  [[nodiscard]] NodeIndex self() const { return self_; }
+  [[nodiscard]] const Topology::Node& own() const { return topology_.node(self_); }
+  [[nodiscard]] RackNumber rack_of(NodeIndex node) const {
+    return topology_.node(node).rack_number;
+  }
+  [[nodiscard]] const View& view() const { return *view_; }
+  [[nodiscard]] const Link& link(NodeIndex node) const { return links_[node]; }
+
+  [[nodiscard]] Token token(std::string_view key) const { return token_of(key, hash_); }
+  [[nodiscard]] RequestKey key_of(const KeyName& name) const {
+    return {name.db, std::string(name.key), token(name.key)};
+  }
+  // The indexes of the tokens that the node owns.
+  [[nodiscard]] std::vector<size_t> owned_by(NodeIndex node, std::span<const Token> tokens) const;
+  // kNoNode: the rack has no single owner for them.
+  [[nodiscard]] NodeIndex owner_of_all(RackNumber rack, std::span<const Token> tokens) const;
+  // The owner that normally runs this data center's quorum writes on the token.
+  [[nodiscard]] NodeIndex origin(Token token) const;
+
+  // Whether requests at this level involve other racks.
+  [[nodiscard]] bool is_quorum(Level level) const;
+  // What the level requires, with nothing done yet.
+  [[nodiscard]] const Quorum& quorum(Level level) const {
+    return quorums_[static_cast<size_t>(level)];
+  }
+
+  // Whether this node would now let that one run a read, or a write.
+  [[nodiscard]] bool can_run(NodeIndex node, bool write) const;
+  [[nodiscard]] bool accepts(NodeIndex node, const Request& request) const;
+  // It runs no commands for now, but is there, and applies and acknowledges writes.
+  [[nodiscard]] bool is_resting(NodeIndex node) const;
+  // Whether its answer would count towards a quorum.
+  [[nodiscard]] bool takes_part(NodeIndex node, bool write) const;
+
+  // Whether and where a command on keys with these tokens can run. `may_split`: it can run key by
+  // key. A command without keys runs here. Does not allocate if the answer is kLocal.
+  [[nodiscard]] Plan plan(std::span<const Token> tokens, bool write, bool may_split,
+                          Level level) const;
+  // Requests on one key each may be begun as one request with all their keys if this returns the
+  // same number for them: they run at the same node, and involve the same others. 0: begin the
+  // request alone. Valid until the view or a link changes.
+  [[nodiscard]] uint32_t companions(Token token, bool write, Level level) const;
+  // Where the request may run next; kNoNode: nowhere.
+  [[nodiscard]] NodeIndex next_node(const Request& request, std::span<const Token> tokens,
+                                    std::span<const NodeIndex> tried) const;
+  // Another node of this data center that serves reads of the token; kNoNode: there is none.
+  [[nodiscard]] NodeIndex other_replica(Token token) const;
+  // Why no node runs a request, in RESP.
+  [[nodiscard]] std::string refusal_for(std::span<const Token> tokens) const;
+
+ private:
+  [[nodiscard]] NodeIndex choose(std::span<const Token> tokens, bool write, Level level,
+                                 std::span<const NodeIndex> but) const;
+  // choose() for a quorum write on one key.
+  [[nodiscard]] NodeIndex runner(Token token) const;
+  // Prefers racks as the slot of `by` does.
+  [[nodiscard]] NodeIndex choose_in(uint16_t dc_index, std::span<const Token> tokens, bool write,
+                                    std::span<const NodeIndex> but, Token by) const;
+  [[nodiscard]] Plan split(std::span<const Token> tokens, bool write, Level level) const;
+
+  const Topology& topology_;
+  const NodeIndex self_;
+  const HashRule hash_;
+  const bool may_leave_dc_;
+  Streams& streams_;
+  SharedView view_;
+  std::vector<Link> links_;      // By node.
+  std::vector<Quorum> quorums_;  // By level.
+};
+
+}  // namespace dyno

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ring/coordinator/reply_sender.h"
+
+#include <utility>
+
+namespace dyno {
+
+void ReplySender::answer(Operation& op) {
+  if (op.outcome != Outcome::kDone || op.logged == 0 || log_->has(op.logged)) {
+    return send(op.requester, op.outcome, std::move(op.reply), op.forward.writer);
+  }
+  operations_.note_reply_held(op.reply.size());
+  unlogged_.emplace(op.logged, HeldReply{op.requester, std::move(op.reply), op.forward.writer});
+}
+
+bool ReplySender::can_confirm() const {
+  constexpr size_t kConfirmationsMax = 4096;
+  return confirmations_.size() < kConfirmationsMax && (log_ == nullptr || !log_->is_failing());
+}
+
+std::string* ReplySender::once_logged(LinkId link) {
+  const LogPosition logged = log_ == nullptr ? 0 : log_->end();
+  if (logged == 0 || log_->has(logged)) return &outbox_.to_links[link];
+  confirmations_.push_back({logged, link, {}});
+  return &confirmations_.back().message;
+}
+
+void ReplySender::send_logged() {
+  while (!unlogged_.empty() && log_->has(unlogged_.begin()->first)) {
+    HeldReply held = std::move(unlogged_.extract(unlogged_.begin()).mapped());
+    operations_.note_reply_given(held.reply.size());
+    send(held.requester, Outcome::kDone, std::move(held.reply), held.writer);
+  }
+  while (!confirmations_.empty() && log_->has(confirmations_.front().logged)) {
+    outbox_.to_links[confirmations_.front().link] += confirmations_.front().message;
+    confirmations_.pop_front();
+  }
+}
+
+void ReplySender::send(const Requester& to, Outcome outcome, std::string bytes, NodeIndex writer) {
+  if (to.is_client) {
+    outbox_.answers.push_back({to.id, outcome, std::move(bytes), writer});
+  } else {
+    ForwardReply reply{static_cast<uint8_t>(outcome), bytes};
+    write_message(MessageKind::kReply, to.id, reply, &outbox_.to_links[to.link]);
+  }
+}
+
+}  // namespace dyno
