@@ -1,4 +1,5 @@
 engine_sources += files(
   'memory.cc',
   'span.cc',
+  'system_pages.cc',
 )

@@ -14,6 +14,8 @@
 #include <utility>
 #include <vector>
 
+#include "engine/memory/system_pages.h"
+
 namespace dyno::memory {
 namespace {
 
@@ -29,6 +31,10 @@ constexpr size_t kPreparingSpansMin = (8u << 20) / kSpanBytes;
 constexpr size_t kAheadSpansMin = kSpansPerHugePage / 2;
 constexpr size_t kAheadSpansMax = 4 * kSpansPerHugePage;
 constexpr size_t kAheadShare = 64;
+// How much is committed beyond an area's end: a share of its size, and at least this. It is renewed
+// when half is left, which is more than is ever prepared.
+constexpr size_t kCommittedSpansMin = 3 * kAheadSpansMax;
+constexpr size_t kCommittedShare = 32;
 // An area that has not grown for so many calls of return_spare_spans() lets go of what it prepared.
 constexpr int kRestCalls = 10;
 
@@ -80,6 +86,7 @@ class LowestFirst {
 struct Area {
   size_t begin = 0;
   size_t end = 0;            // Spans from here on have never been used.
+  size_t committed_end = 0;  // Nor may those from here on be touched, or their descriptions.
   size_t prepared_end = 0;   // Those from `end` to here lie on huge pages already.
   size_t preparing = kNone;  // The first of a huge page that is being made beyond `end`.
   size_t seen_end = 0;       // Where prepare_pages_of_spans() saw it end.
@@ -102,20 +109,13 @@ struct Spans {
   std::mutex pages_mutex;
 };
 
-// Reserves address space only; null when the system does not grant so much.
-void* reserve(size_t bytes) {
-  void* at = ::mmap(nullptr, bytes, PROT_READ | PROT_WRITE,
-                    MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-  return at == MAP_FAILED ? nullptr : at;
-}
-
 Spans* reserve_spans() {
   constexpr size_t kRangeBytesMin = size_t{1} << 29;
   auto* made = new Spans;
   for (size_t bytes = size_t{1} << 42; bytes >= kRangeBytesMin;
        bytes -= std::bit_floor(bytes - 1) / 8) {
     // Under a limit such as `ulimit -v`, large values, buffers and stacks need room, too.
-    void* at = reserve(bytes + bytes / 2);
+    void* at = reserve_addresses(bytes + bytes / 2);
     if (at == nullptr) continue;
     ::munmap(static_cast<char*>(at) + bytes, bytes / 2);
     uintptr_t aligned =
@@ -123,17 +123,17 @@ Spans* reserve_spans() {
     span_range.begin = reinterpret_cast<char*>(aligned);
     size_t range_bytes = bytes - 2 * kHugePageBytes;  // Halves of whole huge pages.
     size_t count = range_bytes / kSpanBytes;
-    span_range.class_of_span = static_cast<uint8_t*>(reserve(count));
-    span_range.spans = static_cast<Span*>(reserve(count * sizeof(Span)));
+    span_range.class_of_span = static_cast<uint8_t*>(reserve_addresses(count));
+    span_range.spans = static_cast<Span*>(reserve_addresses(count * sizeof(Span)));
     made->huge_pages =
-        static_cast<HugePage*>(reserve(count / kSpansPerHugePage * sizeof(HugePage)));
+        static_cast<HugePage*>(reserve_addresses(count / kSpansPerHugePage * sizeof(HugePage)));
     if (span_range.class_of_span == nullptr || span_range.spans == nullptr ||
         made->huge_pages == nullptr) {
       out_of_memory(count * sizeof(Span));
     }
     ::madvise(span_range.begin, range_bytes, MADV_NOHUGEPAGE);
     made->spans_per_area = count / 2;
-    made->areas[1].begin = made->areas[1].end = made->spans_per_area;
+    made->areas[1].begin = made->areas[1].end = made->areas[1].committed_end = made->spans_per_area;
     span_range.bytes = range_bytes;
     return made;
   }
@@ -191,6 +191,30 @@ size_t round_up_to_huge_page(size_t span) {
   return (span + kSpansPerHugePage - 1) / kSpansPerHugePage * kSpansPerHugePage;
 }
 
+// Commits the spans from `first` up to `end`, with all that describes them.
+bool commit_spans(const Spans& all, size_t first, size_t end) {
+  const size_t count = end - first;
+  return commit_addresses(span_range.class_of_span + first, count) &&
+         commit_addresses(span_range.spans + first, count * sizeof(Span)) &&
+         commit_addresses(all.huge_pages + first / kSpansPerHugePage,
+                          count / kSpansPerHugePage * sizeof(HugePage)) &&
+         commit_addresses(span_range.begin + first * kSpanBytes, count * kSpanBytes);
+}
+
+// Keeps take_span() from having to commit. If the system refuses, that will try for less.
+void commit_ahead(Spans& all, Area& area) {
+  std::unique_lock lock(all.mutex);
+  const size_t ahead = std::max(kCommittedSpansMin, (area.end - area.begin) / kCommittedShare);
+  const size_t first = area.committed_end;
+  const size_t end =
+      std::min(round_up_to_huge_page(area.end + ahead), area.begin + all.spans_per_area);
+  if (first >= std::min(area.end + ahead / 2, end)) return;
+  lock.unlock();
+  if (!commit_spans(all, first, end)) return;
+  lock.lock();
+  area.committed_end = std::max(area.committed_end, end);
+}
+
 // Gives back the huge pages that were prepared for an area and are still unused.
 void drop_prepared(Area& area, Spans& all) {
   size_t first = round_up_to_huge_page(area.end);
@@ -205,14 +229,14 @@ void drop_prepared(Area& area, Spans& all) {
 }
 
 // Where the area's next huge page should be made; kNone when it has enough or does not grow.
-size_t next_to_prepare(Area& area, size_t spans_per_area) {
+size_t next_to_prepare(Area& area) {
   if (std::exchange(area.seen_end, area.end) == area.end) return kNone;
   size_t used = area.end - area.begin;
   if (used < kPreparingSpansMin) return kNone;
   size_t next = std::max(area.prepared_end, round_up_to_huge_page(area.end));
   if (next - area.end >= std::clamp(used / kAheadShare, kAheadSpansMin, kAheadSpansMax))
     return kNone;
-  return next + kSpansPerHugePage <= area.begin + spans_per_area ? next : kNone;
+  return next + kSpansPerHugePage <= area.committed_end ? next : kNone;
 }
 
 }  // namespace
@@ -249,6 +273,11 @@ Span* take_span(SpanArea wanted, uint8_t size_class) {
     // Skips a huge page that is being made, rather than wait for it.
     if (area.end == area.preparing) area.end += kSpansPerHugePage;
     if (area.end >= area.begin + all.spans_per_area) out_of_memory(kSpanBytes);
+    if (area.end >= area.committed_end) {
+      const size_t end = round_up_to_huge_page(area.end + 1);
+      if (!commit_spans(all, area.committed_end, end)) out_of_memory(kHugePageBytes);
+      area.committed_end = end;
+    }
     span = span_range.spans + area.end++;
   }
   all.bytes.fetch_add(kSpanBytes, std::memory_order_relaxed);
@@ -283,11 +312,12 @@ bool prepare_pages_of_spans() {
   std::lock_guard tending(all.pages_mutex);
   bool grows = false;
   for (Area& area : all.areas) {
+    commit_ahead(all, area);
     size_t first;
     {
       std::lock_guard lock(all.mutex);
       grows |= area.seen_end != area.end;
-      first = next_to_prepare(area, all.spans_per_area);
+      first = next_to_prepare(area);
       area.preparing = first;
     }
     if (first == kNone) continue;
@@ -328,7 +358,7 @@ bool make_huge_page_of_spans() {
   }
   ::madvise(begin, kHugePageBytes, MADV_HUGEPAGE);
   // If this fails, the kernel's own search for huge pages may find the stretch later.
-  ::madvise(begin, kHugePageBytes, kCollapse);
+  if (are_huge_pages_allowed()) ::madvise(begin, kHugePageBytes, kCollapse);
   return true;
 }
 

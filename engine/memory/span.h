@@ -14,7 +14,8 @@
 // faults wait for that.
 //
 // A span's owner guards its fields with its own lock; any thread may call the functions. Those that
-// memory.cc calls to allocate and free never wait for the kernel.
+// memory.cc calls to allocate and free wait for the kernel only if an area outgrows what
+// prepare_pages_of_spans() has committed for it (system_pages.h).
 #pragma once
 
 #include <cstddef>
@@ -91,7 +92,7 @@ void give_back_span(Span* span, bool carved);
 
 // Bytes of the spans that are taken.
 [[nodiscard]] int64_t taken_span_bytes();
-// Prepares huge pages for what growing areas will use next; false when none has grown since the
+// Commits addresses and prepares huge pages for what growing areas will use next; false when none has grown since the
 // last call. To be called every few milliseconds by a thread that no request waits for.
 bool prepare_pages_of_spans();
 // Turns one full stretch into a huge page; false when none is left. Takes up to some milliseconds,
