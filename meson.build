@@ -125,7 +125,15 @@ endforeach
 threads_dep = dependency('threads')
 boost_dep = libraries['boost']
 zstd_dep = libraries['libzstd']
-lua_deps = [libraries['lua5.1-c++'], libraries['lua5.1-cjson']]
+# Lua is linked statically, to redirect one of its inner calls (engine/script/lua_string_hash.h).
+lua_dep = declare_dependency(
+  dependencies: [
+    libraries['lua5.1-c++'].partial_dependency(compile_args: true, includes: true),
+    cpp.find_library('lua5.1-c++', static: true),
+  ],
+  link_args: '-Wl,--wrap=_Z12luaS_newlstrP9lua_StatePKcm',
+)
+lua_deps = [lua_dep, libraries['lua5.1-cjson']]
 openssl_dep = libraries['openssl']
 rocksdb_dep = libraries['rocksdb']
 

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "engine/keyspace/keyspace.h"
+#include "engine/script/lua_string_hash.h"
 #include "engine/script/lua_values.h"
 #include "engine/script/sha1.h"
 #include "engine/script/shebang.h"
@@ -172,6 +173,7 @@ void LuaInterpreter::push_basic_api(lua_State* lua) {
 
 int LuaInterpreter::open(lua_State* lua) {
   auto& self = *static_cast<LuaInterpreter*>(lua_touserdata(lua, 1));
+  check_string_hash(lua);
   static constexpr luaL_Reg kFunctions[] = {
       {"call", redis_call},
       {"pcall", redis_pcall},

@@ -7,6 +7,7 @@ engine_sources += files(
   'lua_json.cc',
   'lua_msgpack.cc',
   'lua_sandbox.cc',
+  'lua_string_hash.cc',
   'lua_struct.cc',
   'lua_values.cc',
   'script_library.cc',
