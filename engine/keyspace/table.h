@@ -271,15 +271,31 @@ class Table {
     root_ = other.root_;
     other.root_ = TableSegment();
   }
-  // Moves the table's own memory out of spans that are to be emptied. Invalidates pointers to
-  // words.
-  void leave_thin_spans() {
-    for_each_segment([](TableSegment& segment) {
-      if (memory::in_thin_span(segment.words)) {
-        segment.words = static_cast<uint64_t*>(memory::move(segment.words));
-      }
-      return true;
+  // As scan(), but moves that stretch of the table and its nodes out of spans that are to be
+  // emptied (memory.h), and calls visit(Node*) with each node's present address. Invalidates
+  // pointers to words.
+  template <class Visit>
+  uint64_t leave_thin_spans(uint32_t from, uint32_t wanted, Visit&& visit) {
+    move_segment(from);
+    return scan(from, wanted, [&](uint64_t* word) {
+      set_node(word, memory::out_of_thin_span(node(*word)));
+      visit(node(*word));
     });
+  }
+  // The same without the nodes, for a whole segment. Returns where the next one begins, or 2^32.
+  uint64_t move_segment(uint32_t position) {
+    TableSegment* segment = &segment_for(position);
+    if (is_directory()) {
+      root_.words = memory::out_of_thin_span(root_.words);
+      if (memory::in_thin_span(segment)) {
+        segment = static_cast<TableSegment*>(memory::move(segment));
+        Directory* d = directory();
+        const uint32_t span = 1u << (d->depth - segment->depth);
+        std::fill_n(d->segments + ((position >> (32 - d->depth)) & ~(span - 1)), span, segment);
+      }
+    }
+    segment->words = memory::out_of_thin_span(segment->words);
+    return (position | ((uint64_t{1} << (32 - segment->depth)) - 1)) + 1;
   }
   // Frees the table's own memory, not the nodes.
   void release() {

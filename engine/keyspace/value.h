@@ -15,6 +15,9 @@ namespace dyno {
 
 class Key;
 
+// Elements that one call of ValueOps::compact looks at, roughly.
+inline constexpr uint32_t kCompactedAtOnce = 32;
+
 struct ValueOps {
   // Elements in memory (bytes for a string).
   size_t (*length)(const Entry* entry);
@@ -40,7 +43,11 @@ struct ValueOps {
 
   // Prefetches what looking up these elements will read.
   void (*prefetch)(const Entry* entry, std::span<const std::string_view> elements) = nullptr;
-  // The soonest deadline of an element; kNoDeadline if there is none.
+  // Moves the next few dozen allocations of a kLarge value out of thin spans (memory.h). `cursor`
+  // is 0, or what the last call returned; 0 is returned at the end. The value may have changed in
+  // between, or be another.
+  uint64_t (*compact)(Entry* entry, uint64_t cursor) = nullptr;
+  // The soonest deadline of an element; negative if there is none.
   int64_t (*next_deadline)(const Entry* entry) = nullptr;
 };
 

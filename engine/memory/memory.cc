@@ -87,6 +87,8 @@ constexpr size_t class_bytes(size_t index) {
 
 // Spans are emptied only when that saves their class at least this many.
 constexpr size_t kThinSpansMin = 2;
+// So much of them is free, at least.
+constexpr size_t kThinPart = 8;
 // The most spans of one class that a choice looks at.
 constexpr size_t kSpansSortedMax = 1024;
 
@@ -97,8 +99,10 @@ class SizeClass {
   // Takes up to `wanted` objects, at least one.
   size_t take(size_t index, size_t wanted, FreeObject** list) {
     std::lock_guard lock(mutex_);
-    // A stray span is not refilled: a new span fills a hole instead, which is the purpose.
-    if (spans_ == nullptr && thin_ != nullptr && thin_->fate == Span::kThin) {
+    // A stray span is not refilled: a new span fills a hole instead, which is the purpose. But it
+    // must not hide so many thin ones that the next choice leaves them marked.
+    if (spans_ == nullptr && thin_ != nullptr &&
+        (thin_->fate == Span::kThin || thin_count_ > kSpansSortedMax)) {
       set_fate(thin_, Span::kStays);
     }
     if (spans_ == nullptr) link(take_span(area_of_class(index), static_cast<uint8_t>(index)));
@@ -156,35 +160,41 @@ class SizeClass {
     return 1;
   }
   // Marks the emptiest spans as thin: as many as the others have room for, or none if that would
-  // gain little. Returns how many.
+  // gain little. Returns how many there are. A class with very many spans takes several calls,
+  // whose choices add up; if that marks too many, take() uses them again.
   size_t choose_thin(size_t index) {
     std::lock_guard lock(mutex_);
-    while (thin_ != nullptr) set_fate(thin_, Span::kStays);
+    if (unseen_ == nullptr && thin_count_ <= kSpansSortedMax) {
+      while (thin_ != nullptr) set_fate(thin_, Span::kStays);
+    }
     size_t bytes = class_bytes(index);
     size_t capacity = kSpanBytes / bytes;
     auto live = [bytes](const Span* span) { return span->carved_bytes / bytes - span->free_count; };
     std::vector<Span*> spans;
     size_t room = 0;
-    for (Span* span = spans_; span != nullptr && spans.size() < kSpansSortedMax;
-         span = span->next) {
-      spans.push_back(span);
-      room += capacity - live(span);
+    if (unseen_ == nullptr) unseen_ = spans_;
+    for (; unseen_ != nullptr && spans.size() < kSpansSortedMax; unseen_ = unseen_->next) {
+      spans.push_back(unseen_);
+      room += capacity - live(unseen_);
     }
-    if (room < kThinSpansMin * capacity || room < spans.size() * capacity / 8) return 0;
+    if (room < kThinSpansMin * capacity || room < spans.size() * capacity / kThinPart)
+      return thin_count_;
     std::sort(spans.begin(), spans.end(),
               [&](const Span* a, const Span* b) { return live(a) < live(b); });
     size_t moving = 0;
     size_t chosen = 0;
     for (const Span* span : spans) {
       size_t objects = live(span);
-      if (objects > capacity / 2 || moving + objects > room - (capacity - objects)) break;
+      if (objects > capacity - capacity / kThinPart ||
+          moving + objects > room - (capacity - objects))
+        break;
       moving += objects;
       room -= capacity - objects;
       ++chosen;
     }
-    if (chosen < kThinSpansMin) return 0;
+    if (chosen < kThinSpansMin) return thin_count_;
     for (size_t i = 0; i < chosen; ++i) set_fate(spans[i], Span::kThin);
-    return chosen;
+    return thin_count_;
   }
 
  private:
@@ -198,8 +208,11 @@ class SizeClass {
     span->next = first;
     if (first != nullptr) first->previous = span;
     first = span;
+    if (span->fate != Span::kStays) ++thin_count_;
   }
   void unlink(Span* span) {
+    if (span == unseen_) unseen_ = span->next;
+    if (span->fate != Span::kStays) --thin_count_;
     (span->previous != nullptr ? span->previous->next : list_of(span)) = span->next;
     if (span->next != nullptr) span->next->previous = span->previous;
   }
@@ -212,6 +225,8 @@ class SizeClass {
   std::mutex mutex_;
   Span* spans_ = nullptr;
   Span* thin_ = nullptr;
+  size_t thin_count_ = 0;
+  Span* unseen_ = nullptr;  // Where in `spans_` the last choice has stopped.
 };
 
 SizeClass& size_class(size_t index) {

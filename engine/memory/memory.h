@@ -45,15 +45,20 @@ void release(void* object);
 // Bytes of spans, whether their objects are live or not.
 [[nodiscard]] int64_t span_bytes();
 
-// Thin spans, which have lost most of their objects, are emptied by moving the rest. Chooses them
-// anew and returns their number; for the time being they get no new objects. Takes some ten
-// microseconds if there are none. With `strays`, also chooses spans that could move into holes at
-// lower addresses.
+// Thin spans, which have lost an eighth of their objects or more, are emptied by moving the rest.
+// Chooses them anew and returns their number; for the time being they get no new objects. Takes
+// some ten microseconds if there are none. With `strays`, also chooses spans that could move into
+// holes at lower addresses.
 size_t choose_thin_spans(bool strays = true);
 // The object is in such a span: its owner should move() it.
 [[nodiscard]] bool in_thin_span(const void* object);
 // Moves the object to another span, with the same alignment; returns its new address.
 [[nodiscard]] void* move(void* object);
+// Where the object is after a move() out of a thin span, if it was in one. It may be null.
+template <class T>
+[[nodiscard]] T* out_of_thin_span(T* object) {
+  return in_thin_span(object) ? static_cast<T*>(move(object)) : object;
+}
 // Objects moved since the process started.
 [[nodiscard]] uint64_t moved_objects();
 

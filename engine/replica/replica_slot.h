@@ -189,13 +189,19 @@ class ReplicaSlot {
     if (histories_->empty()) histories_.reset();
   }
 
-  // Moves the records of one part of the slot's keys out of thin spans (memory.h). Parts are
-  // numbered from 0. Returns false if this was the last one.
-  bool leave_thin_spans(uint32_t part) {
-    return keys_.leave_thin_spans(part * kPartBlocks, kPartBlocks, [](uint64_t word) {
-      if (!is_brief(word)) return word;
-      return ReplicaSlot::word(BriefRecord::leave_thin_spans(brief(word)));
+  // Moves the records of about 60 keys out of thin spans (memory.h), from a cursor that begins and
+  // ends as 0. Adds the hashes of those that have large parts to `large`: these are left to the
+  // caller.
+  [[nodiscard]] uint32_t leave_thin_spans(uint32_t cursor, std::vector<uint64_t>* large) {
+    return keys_.leave_thin_spans(cursor, [&](uint64_t key_hash, uint64_t word) {
+      if (is_brief(word)) word = ReplicaSlot::word(BriefRecord::leave_thin_spans(brief(word)));
+      if (large_parts(word) != RecordParts{}) large->push_back(key_hash);
+      return word;
     });
+  }
+  [[nodiscard]] static RecordParts large_parts(uint64_t word) {
+    if (is_record(word)) return RecordParts::of(*record(word));
+    return is_brief(word) ? brief(word)->large_parts() : RecordParts{};
   }
 
   // Forgets everything.
@@ -231,8 +237,6 @@ class ReplicaSlot {
   Stamp latest_near = 0;  // See Replica::note_write().
 
  private:
-  static constexpr uint32_t kPartBlocks = 3;  // About 60 keys.
-
   using Histories = std::map<uint64_t, KeyHistory>;
 
   KeyMap keys_;

@@ -197,6 +197,28 @@ void BTree::set_first(const Path& path, int level, const Member* first, double s
   }
 }
 
+uint64_t BTree::leave_thin_spans(uint64_t rank, const std::function<Member*(Member*)>& relocate) {
+  if (rank >= size_) return 0;
+  Path path;
+  const uint32_t index = descend_to_rank(rank, &path);
+  void* node = root_ = memory::out_of_thin_span(root_);
+  for (int level = 0; level < height_; ++level) {
+    Path::Step& step = path.steps[level];
+    step.node = static_cast<Inner*>(node);
+    void*& child = step.node->children[step.index];
+    node = child = memory::out_of_thin_span(child);
+  }
+  Leaf* leaf = static_cast<Leaf*>(node);
+  for (uint32_t i = 0; i < leaf->count; ++i) {
+    if (!memory::in_thin_span(leaf->at(i))) continue;
+    const Member* moved = relocate(leaf->at(i));
+    leaf->words[i] = leaf->word_for(moved, moved->score);
+    if (i == 0) set_first(path, height_, moved, moved->score);
+  }
+  const uint64_t next = rank - index + leaf->count;
+  return next < size_ ? next : 0;
+}
+
 // --- Insertion ----------------------------------------------------------------------------------
 
 void BTree::insert(Member* member) {

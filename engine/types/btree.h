@@ -23,6 +23,7 @@
 
 #include <bit>
 #include <cstdint>
+#include <functional>
 #include <string_view>
 
 #include "engine/base/prefetch.h"
@@ -125,6 +126,10 @@ class BTree {
   // Frees about `budget` members together with the tree's nodes; true when nothing is left. After
   // the first call nothing else may be called.
   bool free_some(size_t budget);
+
+  // Moves the leaf of `rank`, the nodes above it and its members out of thin spans (memory.h);
+  // relocate() moves a member. Returns the first rank of the next leaf, or 0 if there is none.
+  uint64_t leave_thin_spans(uint64_t rank, const std::function<Member*(Member*)>& relocate);
 
   // Scores as integers of the same order.
   [[nodiscard]] static uint64_t ordered(double score) {

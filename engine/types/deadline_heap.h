@@ -48,6 +48,7 @@ class DeadlineHeap {
     if (size_ == 0) return release();
     if (size_ < capacity_ / 4) resize(capacity_ / 2);
   }
+  void leave_thin_span() { items_ = memory::out_of_thin_span(items_); }
   void release() {
     memory::release(items_);
     items_ = nullptr;

@@ -110,6 +110,18 @@ size_t memory_bytes(const Entry* entry, size_t samples) {
   return seen == 0 ? bytes : bytes + node_bytes * hash->fields.size() / seen;
 }
 
+uint64_t compact(Entry* entry, uint64_t cursor) {
+  LargeHash* hash = memory::out_of_thin_span(entry->large<LargeHash>());
+  entry->set_large(hash);
+  if (cursor > UINT32_MAX) return 0;
+  hash->deadlines.leave_thin_span();
+  const bool has_deadlines = hash->deadlines.size() != 0;
+  return static_cast<uint32_t>(hash->fields.leave_thin_spans(
+      static_cast<uint32_t>(cursor), kCompactedAtOnce, [&](FieldNode* node) {
+        if (has_deadlines && node->is_timed()) hash->deadlines.moved(node->heap_index(), node);
+      }));
+}
+
 [[gnu::cold]] void record_field(Key& key, std::string_view field, std::string_view value,
                                 bool is_new) {
   key.record({.kind = EffectKind::kField, .element = field, .value = value, .is_new = is_new});
@@ -139,8 +151,8 @@ constexpr int kExpiredAtOnceMax = 1024;
 }  // namespace
 
 const ValueOps kHashOps = {
-    length,        value_bytes,  destroy, destroy_some,      copy,
-    encoding_name, memory_bytes, record,  prefetch_elements, next_field_deadline,
+    length, value_bytes,       destroy, destroy_some,        copy, encoding_name, memory_bytes,
+    record, prefetch_elements, compact, next_field_deadline,
 };
 
 size_t Hash::away() const {

@@ -80,6 +80,12 @@ size_t memory_bytes(const Entry* entry, size_t samples) {
   return is_packed(entry) ? bytes : bytes + entry->large<ListNodes>()->memory_bytes(samples);
 }
 
+uint64_t compact(Entry* entry, uint64_t cursor) {
+  ListNodes* list = memory::out_of_thin_span(entry->large<ListNodes>());
+  entry->set_large(list);
+  return list->leave_thin_spans(cursor, kCompactedAtOnce);
+}
+
 void record(Key& key) {
   List list(key);
   list.for_each(0, list.size(), [&](size_t index, const packed::Item& item) {
@@ -94,8 +100,8 @@ void record(Key& key) {
 
 }  // namespace
 
-const ValueOps kListOps = {length, value_bytes,   destroy,      destroy_some,
-                           copy,   encoding_name, memory_bytes, record};
+const ValueOps kListOps = {length,        value_bytes,  destroy, destroy_some,         copy,
+                           encoding_name, memory_bytes, record,  /*prefetch=*/nullptr, compact};
 
 // --- Reading
 

@@ -39,6 +39,13 @@ void ListNodes::rearrange_directory(bool toward_front) {
   if (!reuse) memory::release(old_directory);
 }
 
+uint64_t ListNodes::leave_thin_spans(uint64_t first, uint32_t count) {
+  directory_ = memory::out_of_thin_span(directory_);
+  const uint64_t end = std::min<uint64_t>(first + count, node_count_);
+  for (uint64_t n = first; n < end; ++n) nodes()[n] = memory::out_of_thin_span(nodes()[n]);
+  return end < node_count_ ? end : 0;
+}
+
 void ListNodes::open_place(uint32_t n, bool toward_front) {
   if (toward_front ? first_ == 0 : first_ + node_count_ == capacity_) {
     rearrange_directory(toward_front);

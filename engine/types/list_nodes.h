@@ -112,6 +112,10 @@ class ListNodes {
   // Bytes of this object and all it owns; with `samples` not 0 an estimate from that many nodes.
   [[nodiscard]] size_t memory_bytes(size_t samples) const;
 
+  // Moves the directory and up to `count` nodes from node `first` on out of thin spans (memory.h).
+  // Returns the next node, or 0 at the end.
+  uint64_t leave_thin_spans(uint64_t first, uint32_t count);
+
   // Items by index, which is less than size().
   [[nodiscard]] const uint8_t* at(size_t index) const;
   [[nodiscard]] const uint8_t* front() const { return nodes()[0]->first(); }

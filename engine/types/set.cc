@@ -84,6 +84,14 @@ size_t memory_bytes(const Entry* entry, size_t samples) {
   return seen == 0 ? bytes : bytes + node_bytes * members.size() / seen;
 }
 
+uint64_t compact(Entry* entry, uint64_t cursor) {
+  LargeSet* set = memory::out_of_thin_span(entry->large<LargeSet>());
+  entry->set_large(set);
+  if (cursor > UINT32_MAX) return 0;
+  return static_cast<uint32_t>(set->members.leave_thin_spans(static_cast<uint32_t>(cursor),
+                                                             kCompactedAtOnce, [](MemberNode*) {}));
+}
+
 [[gnu::cold]] void record_member(Key& key, std::string_view member, bool is_new) {
   key.record({.kind = EffectKind::kMember, .element = member, .is_new = is_new});
 }
@@ -103,7 +111,7 @@ void record(Key& key) {
 
 const ValueOps kSetOps = {
     length,        value_bytes,  destroy, SetMembers::destroy_some, copy,
-    encoding_name, memory_bytes, record,  prefetch_elements,
+    encoding_name, memory_bytes, record,  prefetch_elements,        compact,
 };
 
 size_t Set::away() const {

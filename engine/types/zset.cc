@@ -435,6 +435,21 @@ size_t zset_memory_bytes(const Entry* entry, size_t samples) {
   return bytes + (seen == 0 ? 0 : seen_bytes * size / seen);
 }
 
+// The cursor is a position in the table and after those, from 2^32 on, a rank in the tree.
+uint64_t zset_compact(Entry* entry, uint64_t cursor) {
+  constexpr uint64_t kRanks = uint64_t{1} << 32;
+  LargeZSet* large = memory::out_of_thin_span(entry->large<LargeZSet>());
+  entry->set_large(large);
+  if (cursor < kRanks) return large->table.move_segment(static_cast<uint32_t>(cursor));
+  const uint64_t rank = large->tree.leave_thin_spans(cursor - kRanks, [large](Member* member) {
+    uint64_t* word = large->table.find(ZSetTraits::position(member), member->text());
+    member = static_cast<Member*>(memory::move(member));
+    Table<ZSetTraits>::set_node(word, member);
+    return member;
+  });
+  return rank == 0 ? 0 : kRanks + rank;
+}
+
 void zset_record(Key& key) {
   ZSetView(key).for_all([&](std::string_view text, double score) {
     record_score(key, text, score, true);
@@ -457,6 +472,7 @@ const ValueOps kZSetOps{
     .memory_bytes = zset_memory_bytes,
     .record = zset_record,
     .prefetch = prefetch_elements,
+    .compact = zset_compact,
 };
 
 }  // namespace dyno

@@ -42,6 +42,7 @@ foreach name : [
   'installed',
   'interleavings',
   'long_absence',
+  'memory_return',
   'metrics',
   'migrate',
   'notifications',

@@ -492,6 +492,26 @@ BriefRecord* BriefRecord::leave_thin_spans(BriefRecord* brief) {
   return brief;
 }
 
+RecordParts BriefRecord::large_parts() const {
+  const uint32_t head = this->head();
+  if (!owns_parts(head)) return {};
+  KeyRecord unused;
+  const uint8_t* at = read_numbers(&unused);
+  RecordParts parts;
+  const uint32_t stamps = head >> kStampsShift & kFormMask;
+  if (stamps == kSmall) at += kAddressBytes;
+  if (stamps == kObject) parts.stamps = take_address<StampMap>(&at);
+  if ((head & kHasFieldDeadlines) != 0) parts.field_deadlines = take_address<StampMap>(&at);
+  const uint32_t list = head >> kListShift & kFormMask;
+  uint64_t size;
+  if (list == kSmall) at = read_varint(at + kAddressBytes, &size);
+  if (list == kObject) parts.list = take_address<ListRecord>(&at);
+  if ((head & kHasCounters) != 0 && !is_string(head) && *at++ == 0) {
+    parts.counters = take_address<CounterMap>(&at);
+  }
+  return parts;
+}
+
 uint32_t BriefRecord::head() const {
   const auto head = static_cast<uint32_t>(load_short_word<kBitsBytes>(bytes()));
   if ((head >> kListShift & kFormMask) != kInNotes) return head;

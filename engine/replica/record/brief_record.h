@@ -36,6 +36,7 @@
 #include <string_view>
 
 #include "engine/replica/record/key_record.h"
+#include "engine/replica/record/record_parts.h"
 
 namespace dyno {
 
@@ -70,6 +71,8 @@ class BriefRecord {
   static void release(BriefRecord* brief);
   // Moves the record and its small parts out of thin spans (memory.h). Returns its new address.
   [[nodiscard]] static BriefRecord* leave_thin_spans(BriefRecord* brief);
+  // The other parts.
+  [[nodiscard]] RecordParts large_parts() const;
   // Prefetches the block or the map that has the stamps of its elements. Returns the tables that
   // take further steps, as far as they are found at little cost.
   [[nodiscard]] RecordTables prefetch_stamps() const;

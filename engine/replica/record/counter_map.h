@@ -45,6 +45,8 @@ class CounterMap {
   [[nodiscard]] size_t memory_bytes() const;
   // For prefetching.
   [[nodiscard]] const NameTable& table() const { return packed_; }
+  // As that of NameTable.
+  uint32_t leave_thin_spans(uint32_t from) { return packed_.leave_thin_spans(from); }
 
   // The counter, for changes; null if there is none. Valid until pack().
   [[nodiscard]] SharedCounter* find(std::string_view name);

@@ -25,6 +25,8 @@ class GoneElements {
   [[nodiscard]] size_t memory_bytes() const { return sizeof(*this) + stamps_.memory_bytes(); }
   // For prefetching.
   [[nodiscard]] const NameTable& table() const { return stamps_; }
+  // As that of NameTable.
+  uint32_t leave_thin_spans(uint32_t from) { return stamps_.leave_thin_spans(from); }
   // 0 if the element is not among them.
   [[nodiscard]] Stamp find(std::string_view name) const;
   // As NameTable::scan(), with visit(name, stamp).

@@ -52,6 +52,13 @@ void* ItemIds::release_chunk() {
   return chunk;
 }
 
+uint32_t ItemIds::leave_thin_spans(uint32_t first) {
+  constexpr size_t kMovedChunks = 16;
+  const size_t end = std::min(first + kMovedChunks, chunks_.size());
+  for (size_t i = first; i < end; ++i) chunks_[i].rows.leave_thin_span();
+  return end < chunks_.size() ? static_cast<uint32_t>(end) : 0;
+}
+
 uint32_t ItemIds::Run::count_before(const ItemId& id) const {
   if (inserted != 0) return id == this->id(0) ? 0 : 1;
   // Within the run only the index differs, if the identity belongs to its command at all.

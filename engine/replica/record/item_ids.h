@@ -102,6 +102,9 @@ class ItemIds {
     }
   }
   [[nodiscard]] size_t memory_bytes() const;
+  // Moves a few chunks, from `first` on, out of thin spans (memory.h). Returns the next chunk, or 0
+  // at the end.
+  uint32_t leave_thin_spans(uint32_t first);
 
  private:
   static constexpr size_t kChunkRuns = 128;

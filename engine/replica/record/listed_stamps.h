@@ -44,6 +44,7 @@ class ListedStamps {
 
   // Null unless the map has the stamps.
   [[nodiscard]] const StampMap* as_map() const { return map_.empty() ? nullptr : &map_; }
+  uint32_t leave_thin_spans(uint32_t first) { return map_.leave_thin_spans(first); }
   // Moves all stamps into the map, which is smaller than the array, and returns it.
   StampMap& pack();
 

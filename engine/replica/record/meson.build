@@ -13,6 +13,7 @@ engine_sources += files(
   'item_ids.cc',
   'listed_stamps.cc',
   'name_table.cc',
+  'record_parts.cc',
   'shared_counter.cc',
   'shelved_deadlines.cc',
   'slot_digest.cc',

@@ -54,6 +54,10 @@ void NameTable::erase(Row row) {
   if (empty()) next_ = 0;
 }
 
+uint32_t NameTable::leave_thin_spans(uint32_t from) {
+  return static_cast<uint32_t>(nodes_.leave_thin_spans(from, kStretchRows, [](Node*) {}));
+}
+
 NameTable::Node* NameTable::make_node(std::string_view name, Value value) {
   void* const node = memory::allocate_tight(node_bytes(name, value));
   node_bytes_ += memory::usable_bytes(node);

@@ -25,7 +25,7 @@ class NameTable {
  public:
   using Value = std::span<const uint8_t>;
 
-  // The object is its bytes. It stays where it is until its row is put or erased.
+  // The object is its bytes. It stays where it is until its row is put, erased or compacted.
   struct Node {
     [[nodiscard]] std::string_view name() const {
       uint64_t size;
@@ -89,6 +89,9 @@ class NameTable {
     if (empty()) return 0;
     return static_cast<uint32_t>(nodes_.scan(from, wanted, [&](uint64_t* at) { visit(Row(at)); }));
   }
+
+  // Moves a stretch out of thin spans (memory.h). Positions are those of scan().
+  uint32_t leave_thin_spans(uint32_t from);
 
   // Goes round in steps, so that nobody waits for a million rows: calls visit(const Node&) for
   // about `wanted` more, or for all if there are no more than that. visit() may put or erase

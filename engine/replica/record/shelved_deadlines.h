@@ -40,6 +40,8 @@ class ShelvedDeadlines {
   [[nodiscard]] size_t memory_bytes() const {
     return sizeof(*this) + few_.memory_bytes() + rows_.memory_bytes();
   }
+  // As that of NameTable.
+  uint32_t leave_thin_spans(uint32_t from) { return rows_.leave_thin_spans(from); }
   // Null unless these are all deadlines.
   [[nodiscard]] const FewDeadlines* as_few() const { return few_.empty() ? nullptr : &few_; }
   [[nodiscard]] std::optional<Deadline> find(std::string_view field) const;

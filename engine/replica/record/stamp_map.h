@@ -83,8 +83,7 @@ class WordMap {
       const Rows& rows = block(i);
       for (size_t at = 0; at < rows.size(); ++at) {
         const Row row = rows.usual_at(at);
-        const uint64_t lowest = i % (uint64_t{1} << known_bits(i));
-        visit(row[kTag] << kTagShift | row[kRest] << known_bits(i) | lowest, word_of(row));
+        visit(hash_of(row, i), word_of(row));
       }
     }
   }
@@ -102,26 +101,32 @@ class WordMap {
     return false;
   }
 
-  // Moves `count` blocks from `first` on out of thin spans (memory.h), and replaces each of their
-  // words that has neither a rack nor the highest bit by move(word). Returns false if these were
-  // the last blocks.
+  // Moves a few blocks, from `first` on, out of thin spans (memory.h). Returns the next block, or 0
+  // at the end.
+  uint32_t leave_thin_spans(uint32_t first) {
+    const uint32_t end = std::min(first + kMovedBlocks, block_count_);
+    for (uint32_t i = first; i < end; ++i) block(i).leave_thin_span();
+    return end < block_count_ ? end : 0;
+  }
+  // The same, and replaces each of their words that has neither a rack nor the highest bit by
+  // move(hash, word).
   template <class Move>
-  bool leave_thin_spans(uint32_t first, uint32_t count, Move&& move) {
-    for (uint32_t i = first; i < block_count_ && i - first < count; ++i) {
+  uint32_t leave_thin_spans(uint32_t first, Move&& move) {
+    for (uint32_t i = first; i < block_count_ && i - first < kMovedBlocks; ++i) {
       Rows& rows = block(i);
-      rows.leave_thin_span();
       for (size_t at = 0; at < rows.size(); ++at) {
         if (rows.at(at, kRackAndTop) != 0) continue;
         const Row row = rows.at(at);
         const uint64_t word = word_of(row);
-        const uint64_t moved = move(word);
+        const uint64_t moved = move(hash_of(row, i), word);
         if (moved != word) rows.set(at, row_of(moved, notes_of(row), row[kRest], row[kTag]));
       }
     }
-    return first < block_count_ && block_count_ - first > count;
+    return leave_thin_spans(first);
   }
 
  private:
+  static constexpr uint32_t kMovedBlocks = 3;
   // Average rows per block.
   static constexpr size_t kBlockRows = 20;
 
@@ -177,6 +182,10 @@ class WordMap {
   }
   [[nodiscard]] uint64_t rest(uint64_t hash, uint32_t i) const {
     return (hash & ((uint64_t{1} << kTagShift) - 1)) >> known_bits(i);
+  }
+  [[nodiscard]] uint64_t hash_of(const Row& row, uint32_t i) const {
+    const uint64_t lowest = i % (uint64_t{1} << known_bits(i));
+    return row[kTag] << kTagShift | row[kRest] << known_bits(i) | lowest;
   }
   [[nodiscard]] static uint8_t tag(uint64_t hash) {
     return static_cast<uint8_t>(hash >> kTagShift);
