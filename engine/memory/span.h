@@ -92,8 +92,9 @@ void give_back_span(Span* span, bool carved);
 
 // Bytes of the spans that are taken.
 [[nodiscard]] int64_t taken_span_bytes();
-// Commits addresses and prepares huge pages for what growing areas will use next; false when none has grown since the
-// last call. To be called every few milliseconds by a thread that no request waits for.
+// Commits addresses and prepares huge pages for what growing areas will use next; false when none
+// has grown since the last call. To be called every few milliseconds by a thread that no request
+// waits for.
 bool prepare_pages_of_spans();
 // Turns one full stretch into a huge page; false when none is left. Takes up to some milliseconds,
 // during which other threads' page faults wait.

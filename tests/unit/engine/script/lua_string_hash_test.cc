@@ -4,9 +4,7 @@
 // ones cost no more than others.
 #include <doctest/doctest.h>
 
-#include <span>
 #include <string>
-#include <vector>
 
 #include "tests/support/cpu_time.h"
 #include "tests/support/engine_client.h"
@@ -15,13 +13,8 @@
 namespace dyno::lua_string_hash_test {
 namespace {
 
-EngineClient make_client() {
-  return EngineClient(std::vector<std::span<const CommandSpec>>(std::begin(kEngineFamilies),
-                                                                std::end(kEngineFamilies)));
-}
-
 TEST_CASE("texts that differ in a few bytes cost about as much as unlike ones") {
-  EngineClient client = make_client();
+  EngineClient client(engine_families_and_scripts());
   // Lua itself would hash every eighth byte, and none of these ids.
   for (int id = 100'000; id < 120'000; ++id) {
     client.run({"RPUSH", "texts", std::string(225, '.').replace(9, 6, std::to_string(id))});
@@ -44,7 +37,7 @@ TEST_CASE("texts that differ in a few bytes cost about as much as unlike ones") 
 }
 
 TEST_CASE("equal texts are one string while the collector frees and revives them") {
-  EngineClient client = make_client();
+  EngineClient client(engine_families_and_scripts());
   // Of every size around that from which all bytes are hashed; made in several ways.
   const std::string script = R"(
     local function text(n) return string.rep('x', 20 + n % 50) .. n end
