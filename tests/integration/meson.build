@@ -49,6 +49,7 @@ foreach name : [
   'placement',
   'pubsub',
   'redis_cluster',
+  'release_data',
   'replace',
   'ring_basis',
   'ring_cache',

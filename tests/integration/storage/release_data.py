@@ -1,0 +1,103 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The data directories of earlier releases open, and every value in them is as it was.
+
+They are in releases/, each with the replies that its release gave. See write_release_data.py.
+"""
+
+import ast
+import glob
+import os
+import shutil
+import subprocess
+import tempfile
+
+import durable_node
+import local_ring
+import tally
+from durable_node import Node
+from ring_mixed import words_of
+from tally import require, same
+
+RELEASES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "releases")
+RING_OPTIONS = ["--storage-mode=durable", "--storage-fsync=always"]
+
+
+def ask(client, words):
+    """The reply, sorted if its order is arbitrary."""
+    reply = client.must(*words)
+    if words[0] == "HGETALL":
+        return sorted(zip(reply[::2], reply[1::2]))
+    return sorted(reply) if words[0] in ("KEYS", "SMEMBERS", "FUNCTION") else reply
+
+
+def unpack(archive, directory):
+    """Returns the commands, each with its reply."""
+    with tempfile.TemporaryDirectory(prefix="dyno-release-") as folder:
+        subprocess.run(["tar", "-xf", archive, "-C", folder], check=True)
+        shutil.move(folder + "/data", directory)
+        with open(folder + "/replies.txt", encoding="ascii") as file:
+            return [ast.literal_eval(line) for line in file]
+
+
+def require_replies(client, replies):
+    require(replies, "there is nothing to compare")
+    for words, expected in replies:
+        got = ask(client, words)
+        require(got == expected, "%.100r: got %.300r, expected %.300r" % (words, got, expected))
+
+
+def require_counts_on(client):
+    before = int(client.must("GET", "counter"))
+    same(client.must("INCR", "counter"), before + 1)
+
+
+def single_node_opens(archive):
+    node = Node()
+    replies = unpack(archive, node.path)
+    with node:
+        with node.client() as client:
+            require_replies(client, replies)
+            client.must("BGREWRITEAOF")
+        node.await_compacted()
+        node.crash()
+        with node.client() as client:
+            require_replies(client, replies)
+            require_counts_on(client)
+
+
+class RestoredRing(local_ring.DiskRing):
+    """The first node has data. The others start empty once it serves, as after any restore."""
+
+    def start(self, node):
+        super().start(node)
+        if node is self.nodes[0]:
+            self.await_true("it serves", lambda: self.ring_info(node)["ring_state"] == "NORMAL")
+
+
+def node_fills_its_ring(archive):
+    ring = RestoredRing(options=RING_OPTIONS)
+    replies = unpack(archive, ring.path(ring.nodes[0]))
+    # Functions are not copied to other nodes.
+    of_keys = [each for each in replies if each[0][0] not in ("FUNCTION", "FCALL_RO")]
+    with ring:
+        for node in ring.nodes:
+            with ring.client(node) as client:
+                require_replies(client, replies if node is ring.nodes[0] else of_keys)
+        with ring.client(ring.nodes[0]) as client:
+            require_counts_on(client)
+        ring.assert_equal(["counter"])
+
+
+def main():
+    given = tally.arguments(__doc__).parse_args()
+    durable_node.SERVER[:] = local_ring.SERVER[:] = words_of(given.server)
+    count = tally.Tally("release_data")
+    for kind, case in ("single", single_node_opens), ("ring", node_fills_its_ring):
+        for archive in sorted(glob.glob("%s/*-%s.tar.xz" % (RELEASES, kind))):
+            count.run(os.path.basename(archive), case, archive)
+    count.finish()
+
+
+if __name__ == "__main__":
+    main()
