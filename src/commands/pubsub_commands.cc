@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The commands of publish and subscribe. On a ring a message reaches the subscribers of every node.
-// Counts and lists cover this node; src/routing/ring_gate_wide.cc joins those of all nodes.
+// Counts and lists cover this node; ClusterWideCommands joins those of all nodes.
 //
 // Confirmations are not replies but messages to the subscriber: CLIENT REPLY does not silence them.
 #include <optional>

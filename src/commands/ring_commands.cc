@@ -105,7 +105,7 @@ void forget(Context& c) {
   c.error("ERR no such node: give its address as RING STATUS shows it, host:port");
 }
 
-// On a ring every node gets this command (peers/ring_gate_wide.cc). The others get it with the
+// On a ring every node gets this command (ClusterWideCommands). The others get it with the
 // change that it has made, so that it does not win over a later one by arriving late.
 void consistency(Context& c) {
   const bool is_read = is_word(c.args[2], "READ");
@@ -153,7 +153,7 @@ void name_key(Context& c, std::string_view name) {
   c.reply.bulk(name);
 }
 
-// For a blocking command whose keys have several origins (peers/ring_gate_block.cc).
+// For a blocking command whose keys have several origins (src/routing/blocking_pops.h).
 void await_key(Context& c) {
   const bool is_list = is_word(c.args[2], "LIST");
   if (!is_list && !is_word(c.args[2], "ZSET")) return c.error(errors::kSyntax);

@@ -81,7 +81,8 @@ NetworkThread::~NetworkThread() = default;
 
 void NetworkThread::join_ring(RingNode& node) {
   lane_ = node.make_lane(*this, loop_);
-  gate_ = std::make_unique<RingGate>(node, *this, lane_->lane());
+  gate_ = std::make_unique<RingGate>(node, node.replica(), context_.executor, context_.config,
+                                     lane_->lane(), *this);
   lane_->set_gate(*gate_);
   has_disk_or_ring_ = true;
 }

@@ -31,13 +31,14 @@
 #include "src/peers/lane_driver.h"
 #include "src/peers/link_encryption.h"
 #include "src/peers/ring_context.h"
+#include "src/peers/ring_state.h"
 #include "src/peers/written_frames.h"
 #include "src/storage/ring_listener.h"
 #include "src/storage/storage.h"
 
 namespace dyno {
 
-class RingNode final : public RingListener {
+class RingNode final : public RingListener, public RingState {
  public:
   // REQUIRES: a membership of more than this node. `lanes` is the number of network threads.
   RingNode(RingContext context, RingMembership membership, int lanes);
@@ -63,8 +64,7 @@ class RingNode final : public RingListener {
   // Used only if the ring has no replicas.
   [[nodiscard]] HeldWatches& held_watches() { return held_watches_; }
   [[nodiscard]] LaneDriver& lane_of(uint16_t number) { return *lanes_[number % lanes_.size()]; }
-  // The name of a key whose token the node owns.
-  [[nodiscard]] const std::string& probe_of(NodeIndex node) const { return probes_[node]; }
+  [[nodiscard]] const std::string& probe_of(NodeIndex node) const override { return probes_[node]; }
 
   // Any thread.
   [[nodiscard]] bool may_write() const override {
@@ -97,13 +97,9 @@ class RingNode final : public RingListener {
   // Up to which stamp tombstones may go: the least horizon that the lanes have heard of. A lane may
   // find a state recent enough, and then wait long for the lock of its slot (frontier.h, rule 1).
   [[nodiscard]] Stamp horizon() const;
-  // The racks, including this node's own, known to have applied all that this node wrote before its
-  // clock showed this stamp. Also makes the lanes look again, so ask repeatedly.
-  [[nodiscard]] RackSet racks_with(Stamp stamp) const;
-  // The nodes' addresses, as far as this node knows.
-  [[nodiscard]] std::vector<PeerAddress> addresses() const;
-  // What clients of Redis Cluster see; null unless ring.redis_cluster is set.
-  [[nodiscard]] std::shared_ptr<const ClusterMap> cluster_map() const;
+  [[nodiscard]] RackSet racks_with(Stamp stamp) const override;
+  [[nodiscard]] std::vector<PeerAddress> addresses() const override;
+  [[nodiscard]] std::shared_ptr<const ClusterMap> cluster_map() const override;
   // For RING STATUS: by node.
   [[nodiscard]] std::vector<NodeStatus> statuses() const;
   // What the steward knows, as text; up to a tenth of a second old.

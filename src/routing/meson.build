@@ -1,11 +1,20 @@
-dyno_server_sources += files(
+dyno_routing_sources = files(
+  'blocking_pops.cc',
+  'client_replies.cc',
+  'client_writers.cc',
+  'cluster_wide_commands.cc',
   'copied_keys.cc',
+  'in_flight_requests.cc',
+  'merged_replies.cc',
+  'replica_waits.cc',
+  'request_batcher.cc',
+  'request_router.cc',
+  'ring_cursor.cc',
   'ring_gate.cc',
-  'ring_gate_block.cc',
-  'ring_gate_exec.cc',
-  'ring_gate_gather.cc',
-  'ring_gate_group.cc',
-  'ring_gate_scripts.cc',
-  'ring_gate_wait.cc',
-  'ring_gate_wide.cc',
+  'route_planner.cc',
+  'routed_request.cc',
+  'scatter_gather.cc',
+  'special_commands.cc',
+  'transaction_router.cc',
 )
+dyno_server_sources += dyno_routing_sources

@@ -7,6 +7,7 @@
 #include <doctest/doctest.h>
 
 #include <array>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -200,9 +201,9 @@ class RegisterStore : public Store {
 
 class SmallRing {
  public:
-  explicit SmallRing(LaneOptions options = {}) {
-    std::vector<NodeSpec> specs;
-    for (uint16_t i = 0; i < kNodes; ++i) {
+  // `specs` gives the three nodes other places.
+  explicit SmallRing(LaneOptions options = {}, std::vector<NodeSpec> specs = {}) {
+    for (auto i = static_cast<uint16_t>(specs.size()); i < kNodes; ++i) {
       specs.push_back({"dc", "r" + std::to_string(i), {0}, "h", static_cast<uint16_t>(i + 1)});
     }
     REQUIRE(Topology::make(specs, &topology).empty());
@@ -328,6 +329,8 @@ class SmallRing {
   std::vector<std::string> more_keys;  // Of every request.
   std::vector<std::string> answers;
   std::vector<std::string> heard;  // Node, channel and message of what others published.
+  std::function<std::string(NodeIndex, const Outbox::Run&)> on_run;  // In place of the store.
+  std::function<void(Outbox::Answer&)> on_answer;
 
  private:
   void carry(NodeIndex from, LinkId link, const std::string& bytes) {
@@ -372,11 +375,12 @@ class SmallRing {
     for (auto& [link, bytes] : box.to_links) send(node, link, bytes);
     for (const Outbox::Run& run : box.runs) {
       std::vector<Frame> frames;
-      std::string reply = stores[node]->run(run.command, &frames);
+      std::string reply = on_run ? on_run(node, run) : stores[node]->run(run.command, &frames);
       lanes[node]->ran(now, run.run, reply, std::move(frames));
     }
-    for (const Outbox::Answer& answer : box.answers) {
+    for (Outbox::Answer& answer : box.answers) {
       answers.push_back(std::to_string(static_cast<int>(answer.outcome)) + " " + answer.bytes);
+      if (on_answer) on_answer(answer);
     }
     for (const Outbox::Publication& each : box.publications) {
       heard.push_back(std::to_string(node) + " " + each.channel + " " + each.message);

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Blocking commands of a ring's clients. They wait for one slice of their timeout at a time, so
+// that they follow the keys to another node. When a client goes or is unblocked, its slice is
+// withdrawn. A slice that finds too few nodes has taken nothing, and is repeated for ring.timeout:
+// a short stall must not fail all idle workers, but those of a node that is cut off must learn it.
+//
+// As a rule a command waits where it would run, and takes there what arrives. At a quorum level
+// only a key's origin may do that: clients that waited at two replicas would both get the same
+// element, and one that waited in an origin's place would keep it from writing. So a command whose
+// keys have several origins tries each source in turn without waiting. In between it waits at a
+// replica of all sources with RING AWAIT, which takes nothing. A command may still wait at another
+// node than the origin, just after a failure: there it takes nothing that the origin has sent, but
+// ends its slice (Waiter::takes_only_local).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "src/routing/alarms.h"
+#include "src/routing/in_flight_requests.h"
+
+namespace dyno {
+
+// Network thread only.
+class BlockingPops {
+ public:
+  BlockingPops(ClientHome& home, const Lane& lane, const Config& config,
+               const RoutePlanner& planner, ClientReplies& replies, InFlightRequests& in_flight)
+      : home_(home),
+        lane_(lane),
+        config_(config),
+        planner_(planner),
+        replies_(replies),
+        in_flight_(in_flight) {}
+
+  // `request` is the whole command. REQUIRES: nothing else of the client is pending.
+  void begin(Client& client, const CommandSpec& spec, Args args, RoutedRequest request);
+  // The client has gone or is unblocked: nothing must be taken from a queue for it any more.
+  void end_waiting(const Client& client);
+  // The process is about to end: all commands stop waiting.
+  void close();
+
+  // Whether the blocking command that a client waits in would still run here: the node's state or
+  // the ring's level may have changed since it began.
+  [[nodiscard]] bool may_wait_here(const Client& client) const;
+  // Such a command, with the time that is left as its timeout.
+  [[nodiscard]] static std::vector<std::string> rest_of(const Waiter& waiter);
+
+  // Commands that the ring has refused go on when their alarm is called.
+  [[nodiscard]] Alarms& alarms() { return alarms_; }
+  [[nodiscard]] const Alarms& alarms() const { return alarms_; }
+
+ private:
+  struct Blocking;
+  using Blocked = std::shared_ptr<Blocking>;
+
+  // Whether it must not take an element as part of the write that brings it.
+  [[nodiscard]] bool waits_apart(const Blocking& blocking) const;
+  // Begins a slice, at the level that the client has now.
+  void begin_slice(const Client& client, const Blocked& blocked);
+  void wait_again(const Blocked& blocked);
+  // False if the client is to get the reply. Otherwise the command goes on after a pause.
+  [[nodiscard]] bool sits_out(const Blocked& blocked, std::string_view reply);
+  void wait_at_owner(const Blocked& blocked);
+  // Begins a request that may take an element or wait for one, and is withdrawn if the client goes.
+  void begin_taking(const Blocked& blocked, RoutedRequest request, InFlightRequests::Then then);
+  // Those from `first` up to, not including, `end`; then it waits.
+  void try_sources(const Blocked& blocked, size_t first, size_t end);
+  void wait_for_source(const Blocked& blocked);
+  // False: the client has left, may no longer use the keys, or has waited long enough, and has been
+  // answered.
+  [[nodiscard]] bool waits_on(Blocking& blocking);
+  void answer(Blocking& blocking, std::string reply);
+
+  ClientHome& home_;
+  const Lane& lane_;
+  const Config& config_;
+  const RoutePlanner& planner_;
+  ClientReplies& replies_;
+  InFlightRequests& in_flight_;
+  std::unordered_map<uint64_t, uint64_t> taking_;  // The requests of begin_taking(), by client.
+  Alarms alarms_;                                  // One for each paused command.
+  bool is_closed_ = false;
+};
+
+}  // namespace dyno

@@ -1,0 +1,333 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/routing/cluster_wide_commands.h"
+
+#include <algorithm>
+#include <numeric>
+#include <utility>
+
+#include "engine/base/errors.h"
+#include "engine/base/system_clock.h"
+#include "engine/types/element_cursor.h"
+#include "engine/types/scan_cursor.h"
+#include "protocol/words.h"
+#include "ring/coordinator/quorum.h"
+#include "src/peers/request_text.h"
+#include "src/routing/merged_replies.h"
+#include "src/routing/ring_cursor.h"
+
+namespace dyno {
+namespace {
+
+constexpr std::string_view kBehind =
+    "TRYAGAIN this rack is not known to have all writes: ask another one, or read at DC_ONE";
+
+}  // namespace
+
+// A command over the whole data set, which may have to be repeated in another rack.
+struct ClusterWideCommands::Wide {
+  [[nodiscard]] std::vector<std::string_view> words() const { return {args.begin(), args.end()}; }
+
+  uint64_t client = 0;
+  ReplyPlace place;
+  Special special = Special::kNone;
+  std::vector<std::string> args;
+  std::vector<NodeIndex> away = {};  // They have said so.
+};
+
+Take ClusterWideCommands::take_wide(Client& client, Special special, Args args) {
+  const std::optional<CatchUp> last = std::exchange(client.catch_up, std::nullopt);
+  const uint64_t cursor = special == Special::kScan ? parse_cursor(args[1]).value_or(0) : 0;
+  const bool catches_up =
+      special != Special::kFlush && cursor == 0 && planner_.needs_quorum(client, false);
+  // Clients of Redis Cluster ask each node for the keys that it shows (Keyspace::is_hidden()).
+  if (config_.ring.redis_cluster && special != Special::kFlush) {
+    if (!planner_.may_ask(ring_.self(), /*write=*/true)) {
+      return replies_.refuse(client, "CLUSTERDOWN this node serves no slots at present");
+    }
+    return catches_up ? catch_up(client, ring_.self(), last) : Take::kHere;
+  }
+  const NodeSpan rack = rack_to_ask(special);
+  const bool is_all_here = rack.size() == 1 && rack.front() == ring_.self();
+  if (rack.empty()) {
+    return replies_.refuse(client,
+                           "CLUSTERDOWN a node of this rack is away, and the command needs all");
+  }
+  if (catches_up) {
+    if (const Take taken = catch_up(client, rack.front(), last); taken != Take::kHere) return taken;
+  }
+  if (special == Special::kFlush && planner_.level_of(client, true) != Level::kDcOne) {
+    flush_at_quorum(client, args);
+  } else {
+    if (is_all_here && cursor <= kNodeCursorMask) return Take::kHere;
+    ask_rack(
+        client, rack,
+        {client.id, replies_.add_place(client, false, {}), special, {args.begin(), args.end()}});
+  }
+  // The rest of the client's pipeline might run here at once, ahead of this node's part.
+  hold_pipeline(client);
+  return Take::kTaken;
+}
+
+// A flush stays here: the client's next write must not get an earlier stamp.
+NodeSpan ClusterWideCommands::rack_to_ask(Special special, NodeSpan away) const {
+  const auto serves = [&](NodeIndex node) {
+    return planner_.may_ask(node, special == Special::kFlush, away);
+  };
+  if (std::ranges::all_of(planner_.own_rack(), serves)) return planner_.own_rack();
+  if (special == Special::kFlush) return {};
+  for (RackNumber number : planner_.near_racks()) {
+    const NodeSpan other = ring_.topology().rack(number).nodes;
+    if (std::ranges::all_of(other, serves)) return other;
+  }
+  return {};
+}
+
+void ClusterWideCommands::ask_rack(const Client& client, NodeSpan rack, Wide wide) {
+  if (wide.special == Special::kScan) return scan(client, rack, std::move(wide));
+  const Merging merging = wide.special == Special::kCount    ? Merging::kSum
+                          : wide.special == Special::kNames  ? Merging::kConcatenate
+                          : wide.special == Special::kRandom ? Merging::kFirstFound
+                                                             : Merging::kAllOk;
+  // RANDOMKEY takes the first reply with a key: start with a different node each time.
+  std::vector<NodeIndex> nodes(rack.begin(), rack.end());
+  const auto first = static_cast<ptrdiff_t>(racks_asked_++ % rack.size());
+  std::rotate(nodes.begin(), nodes.begin() + first, nodes.end());
+  std::vector<RoutedRequest> requests;
+  for (NodeIndex node : nodes) {
+    requests.push_back(
+        planner_.request_for(node, client, wide.words(), wide.special == Special::kFlush));
+  }
+  in_flight_.ask_all(client.id, std::move(requests),
+                     [this, wide, nodes, merging](const std::vector<std::string>& replies) {
+                       for (size_t i = 0; i < replies.size(); ++i) {
+                         if (says_away(replies[i]))
+                           return ask_other_rack(wide, nodes[i], replies[i]);
+                       }
+                       replies_.settle(wide.client, wide.place, merged_reply(merging, replies));
+                     });
+}
+
+void ClusterWideCommands::ask_other_rack(Wide wide, NodeIndex away, std::string refusal) {
+  wide.away.push_back(away);
+  const Client* client = replies_.find_client(wide.client);
+  const NodeSpan rack = rack_to_ask(wide.special, wide.away);
+  if (client == nullptr || rack.empty())
+    return replies_.settle(wide.client, wide.place, std::move(refusal));
+  ask_rack(*client, rack, std::move(wide));
+}
+
+void ClusterWideCommands::scan(const Client& client, NodeSpan rack, Wide wide) {
+  auto cursor = parse_cursor(wide.args[1]);
+  if (!cursor) return replies_.settle(client.id, wide.place, "-ERR invalid cursor\r\n");
+  // SCAN may repeat keys, but must not leave any out.
+  if (is_cursor_of_retired(ring_.topology(), *cursor)) cursor = 0;
+  NodeIndex node = node_of_cursor(rack, *cursor);
+  if (node == kNoNode && !is_cursor_of_whole_rack(ring_.topology(), *cursor)) {
+    // No node has given it, so it counts as past the end. The last one still checks the options.
+    cursor = kNodeCursorMask;
+    node = rack.back();
+  }
+  if (node == kNoNode || !planner_.may_ask(node, /*write=*/false, wide.away)) {
+    cursor = 0;
+    node = rack.front();
+  }
+  const std::string own = std::to_string(*cursor & kNodeCursorMask);
+  std::vector<std::string_view> words = wide.words();
+  words[1] = own;
+  in_flight_.ask(client.id, planner_.request_for(node, client, words, false),
+                 [this, wide, node](std::string reply) {
+                   if (says_away(reply)) return ask_other_rack(wide, node, std::move(reply));
+                   replies_.settle(wide.client, wide.place,
+                                   with_ring_cursor(reply, ring_.topology(), node));
+                 });
+}
+
+NodeIndex ClusterWideCommands::node_of_cursor(NodeSpan rack, uint64_t cursor) const {
+  const Topology& topology = ring_.topology();
+  if (cursor <= kNodeCursorMask) {
+    if (cursor == 0 || rack.size() == 1) return rack.front();
+    for (RackNumber number : planner_.near_racks()) {
+      const NodeSpan other = topology.rack(number).nodes;
+      if (other.size() == 1 && planner_.may_ask(other.front(), /*write=*/false))
+        return other.front();
+    }
+    return kNoNode;
+  }
+  const uint64_t index = (cursor >> kNodeCursorBits) - 1;
+  if (index >= topology.nodes().size()) return kNoNode;
+  const auto named = static_cast<NodeIndex>(index);
+  const std::vector<NodeIndex>& theirs = topology.rack(topology.node(named).rack_number).nodes;
+  const auto rank = static_cast<size_t>(std::ranges::find(theirs, named) - theirs.begin());
+  if (rank == theirs.size()) return kNoNode;
+  const auto tokens_of = [&](NodeIndex node) -> const auto& {
+    return topology.node(node).tokens;
+  };
+  return std::ranges::equal(theirs, rack, {}, tokens_of, tokens_of) ? rack[rank] : named;
+}
+
+NodeIndex ClusterWideCommands::scanning_node(const Client& client, Args args) const {
+  const auto named = ElementCursor::node_of(parse_cursor(args[2]).value_or(0));
+  const Topology& topology = ring_.topology();
+  if (!named || *named >= topology.nodes().size()) return kNoNode;
+  const auto node = static_cast<NodeIndex>(*named);
+  const Token token = planner_.token_of(args[1]);
+  if (planner_.route_of_read(client, {&token, 1}).write) return kNoNode;
+  return topology.owns(node, token) && planner_.may_ask(node, /*write=*/false) ? node : kNoNode;
+}
+
+Take ClusterWideCommands::take_element_scan(Client& client, Args args) {
+  const NodeIndex node = scanning_node(client, args);
+  if (node == ring_.self() && !planner_.needs_quorum(client, false)) return Take::kHere;
+  const Token token = planner_.token_of(args[1]);
+  RoutedRequest anywhere{.keys = {{static_cast<uint8_t>(client.db), std::string(args[1]), token}},
+                         .facts = planner_.facts_of(client),
+                         .level = planner_.level_of(client, false)};
+  append_request(&anywhere.command, {args.begin(), args.end()});
+  RoutedRequest there = anywhere;
+  there.facts.only_node = node;
+  const ReplyPlace place = replies_.add_place(client, false, {&token, 1});
+  in_flight_.ask(client.id, std::move(there),
+                 [this, place, anywhere = std::move(anywhere), id = client.id](std::string reply) {
+                   if (!says_away(reply) && !reply.starts_with("-TRYAGAIN")) {
+                     return replies_.settle(id, place, std::move(reply));
+                   }
+                   in_flight_.forward(id, place, anywhere);
+                 });
+  return Take::kTaken;
+}
+
+std::string ClusterWideCommands::why_no_quorum(Level level) const {
+  const Topology& topology = ring_.topology();
+  const Quorum none_yet(topology, level, topology.node(ring_.self()).dc_index);
+  // The fewest owners are left where the range of a node that is away begins.
+  for (NodeIndex node = 0; node < topology.nodes().size(); ++node) {
+    if (planner_.may_ask(node, /*write=*/false)) continue;
+    for (const TokenRange& range : topology.node(node).ranges) {
+      Quorum quorum = none_yet;
+      for (const Topology::Rack& rack : topology.racks()) {
+        if (planner_.may_ask(topology.owner(rack.number, range.first), false))
+          quorum.done(rack.number);
+      }
+      if (!quorum.reached()) return quorum.refusal_of_read(level);
+    }
+  }
+  return "";
+}
+
+Take ClusterWideCommands::catch_up(Client& client, NodeIndex node, std::optional<CatchUp> last) {
+  const RackNumber rack = ring_.topology().node(node).rack_number;
+  const Level level = planner_.level_of(client, /*write=*/false);
+  if (const std::string why = why_no_quorum(level); !why.empty())
+    return replies_.refuse(client, why);
+  if (last && !last->is_done) return replies_.refuse(client, kBehind);
+  // The rack that it has waited for may have lost a node meanwhile.
+  if (last && last->rack == rack) return Take::kHere;
+  const ReplyPlace place = replies_.add_barrier(client);
+  std::vector<NodeIndex> writers = planner_.near_nodes();
+  if (level == Level::kDcEachSafeQuorum) {
+    writers.resize(ring_.topology().nodes().size());
+    std::iota(writers.begin(), writers.end(), NodeIndex{0});
+  }
+  waits_.await_writes(client, writers, {&rack, 1}, config_.ring.timeout_ms,
+                      [this, place, rack, id = client.id](bool have_arrived) {
+                        if (Client* found = replies_.find_client(id))
+                          found->catch_up = {rack, have_arrived};
+                        replies_.settle(id, place, {});
+                      });
+  return park(client);
+}
+
+void ClusterWideCommands::flush_at_quorum(Client& client, Args args) {
+  const ReplyPlace place = replies_.add_place(client, false, {});
+  const int64_t patience_ms = config_.ring.timeout_ms / 2;
+  // A rack with a FENCED node may not acknowledge.
+  std::vector<RackNumber> racks = planner_.near_racks();
+  std::erase_if(racks, [this, view = ring_.view()](RackNumber rack) {
+    return !std::ranges::all_of(ring_.topology().rack(rack).nodes,
+                                [&](NodeIndex node) { return view->nodes[node].may_write(); });
+  });
+  const auto flushed = [=, this, id = client.id](const std::vector<std::string>& replies) {
+    const std::string reply = merged_reply(Merging::kAllOk, replies);
+    const Client* found = replies_.find_client(id);
+    if (found == nullptr || is_error_reply(reply)) return replies_.settle(id, place, reply);
+    waits_.await_writes(*found, planner_.own_rack(), racks, patience_ms,
+                        [this, id, place, reply](bool) { replies_.settle(id, place, reply); });
+  };
+  std::vector<RoutedRequest> flushes;
+  for (NodeIndex node : planner_.own_rack())
+    flushes.push_back(planner_.request_for(node, client, args, true));
+  waits_.await_writes(
+      client, planner_.near_nodes(), racks, patience_ms,
+      [=, this, id = client.id](bool) { in_flight_.ask_all(id, flushes, flushed); });
+}
+
+void ClusterWideCommands::ask_ring(Client& client, Args args, const Join& join,
+                                   const std::function<std::string()>& last_word) {
+  // Not through the lane, which would refuse it while this node serves no reads.
+  ByteBuffer buffer;
+  Reply reply(&buffer, client.protocol);
+  executor_.run(client, args, reply, unix_time_ms());
+  const std::string own(buffer.view());
+  const ReplyPlace place = replies_.add_place(client, false, {});
+  if (is_error_reply(own)) return replies_.settle(client.id, place, own, /*is_counted=*/true);
+  const SharedView view = ring_.view();
+  std::vector<NodeIndex> others;
+  std::vector<NodeIndex> away;
+  std::vector<RoutedRequest> requests;
+  for (NodeIndex node = 0; node < view->nodes.size(); ++node) {
+    if (node == ring_.self() || ring_.topology().is_retired(node)) continue;
+    (view->nodes[node].may_read() ? others : away).push_back(node);
+  }
+  if (others.empty()) return replies_.settle(client.id, place, join({own}, away));
+  std::vector<std::string_view> words(args.begin(), args.end());
+  const std::string last = last_word ? last_word() : std::string();
+  if (last_word) words.push_back(last);
+  for (NodeIndex node : others) {
+    requests.push_back(planner_.request_for(node, client, words, false));
+    requests.back().blocks_us = 0;
+  }
+  in_flight_.ask_all(client.id, std::move(requests),
+                     [=, this, id = client.id](const std::vector<std::string>& replies) {
+                       std::vector<std::string> given = {own};
+                       std::vector<NodeIndex> left_out = away;
+                       for (size_t i = 0; i < replies.size(); ++i) {
+                         // A node that is merely busy is not left out.
+                         const bool is_away =
+                             says_away(replies[i]) || !ring_.view()->nodes[others[i]].may_read();
+                         if (is_away && is_error_reply(replies[i])) {
+                           left_out.push_back(others[i]);
+                         } else {
+                           given.push_back(replies[i]);
+                         }
+                       }
+                       replies_.settle(id, place, join(std::move(given), std::move(left_out)));
+                     });
+}
+
+Take ClusterWideCommands::take_pubsub(Client& client, Special special, Args args) {
+  // Clients of Redis Cluster ask each node, and add up the answers.
+  if (config_.ring.redis_cluster) return Take::kHere;
+  const Merging merging = special == Special::kChannels ? Merging::kUnion : Merging::kSumByName;
+  ask_ring(client, args,
+           [merging](const auto& replies, const auto&) { return merged_reply(merging, replies); });
+  return Take::kTaken;
+}
+
+Take ClusterWideCommands::take_levels(Client& client, Args args) {
+  if (args.size() > 4) return replies_.refuse(client, errors::kSyntax);
+  const auto join = [this](const auto& replies, const auto& left_out) {
+    std::string reply = merged_reply(Merging::kAllOk, replies);
+    if (left_out.empty() || is_error_reply(reply)) return reply;
+    const std::vector<PeerAddress> addresses = ring_.addresses();
+    std::string text = "-CLUSTERDOWN the level was set, but not yet on the nodes that are away:";
+    for (NodeIndex node : left_out) text += " " + addresses[node].text();
+    return text + "\r\n";
+  };
+  ask_ring(client, args, join, [&] {
+    const SharedLevels& levels = config_.ring.levels;
+    return std::to_string((is_word(args[2], "READ") ? levels.read : levels.write).change());
+  });
+  return Take::kTaken;
+}
+
+}  // namespace dyno

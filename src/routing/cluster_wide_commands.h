@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Commands over the whole data set: every node of this rack is asked, since a rack holds
+// everything. All of them must answer: a part of the keys would be a silently wrong result.
+//
+// PUBSUB asks the whole ring, since subscribers may be anywhere. It leaves out nodes that are away:
+// messages do not reach their subscribers either. RING CONSISTENCY names the nodes that it missed.
+//
+// A read at a quorum level still asks one rack, but first waits until that has *caught up*: it has
+// applied all that the nodes of the data center had written when the command came. A scan does so
+// when it begins, since it promises nothing about keys that are written later. It fails if some
+// keys have no quorum.
+//
+// A flush at a quorum level waits until the racks that are up have all earlier writes of the data
+// center, and its reply until they have the flush. So it comes after every acknowledged write and
+// before every later one, whatever the clocks say. It runs in this rack only: a copy for another
+// could be held up, and run after later writes.
+//
+// A scan asks one node at a time: the one that its cursor names (ring_cursor.h).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "engine/execution/executor.h"
+#include "src/routing/in_flight_requests.h"
+#include "src/routing/replica_waits.h"
+#include "src/routing/special_commands.h"
+
+namespace dyno {
+
+// Network thread only. Each take_...() REQUIRES that all earlier requests of the client are
+// answered.
+class ClusterWideCommands {
+ public:
+  ClusterWideCommands(const RingState& ring, Executor& executor, const Config& config,
+                      const RoutePlanner& planner, ClientReplies& replies,
+                      InFlightRequests& in_flight, ReplicaWaits& waits)
+      : ring_(ring),
+        executor_(executor),
+        config_(config),
+        planner_(planner),
+        replies_(replies),
+        in_flight_(in_flight),
+        waits_(waits) {}
+
+  // DBSIZE, KEYS, SCAN, RANDOMKEY and the flushes.
+  [[nodiscard]] Take take_wide(Client& client, Special special, Args args);
+  [[nodiscard]] Take take_pubsub(Client& client, Special special, Args args);
+  // RING CONSISTENCY.
+  [[nodiscard]] Take take_levels(Client& client, Args args);
+  // For HSCAN and its kin: the node that gave the cursor, if it can go on with it; else kNoNode.
+  [[nodiscard]] NodeIndex scanning_node(const Client& client, Args args) const;
+  // REQUIRES: there is such a node.
+  [[nodiscard]] Take take_element_scan(Client& client, Args args);
+
+ private:
+  struct Wide;
+
+  // This rack, or for a read another one of the data center, whose nodes all serve; empty: none.
+  [[nodiscard]] NodeSpan rack_to_ask(Special special, NodeSpan away = {}) const;
+  void ask_rack(const Client& client, NodeSpan rack, Wide wide);
+  // `refusal` is the reply if there is none.
+  void ask_other_rack(Wide wide, NodeIndex away, std::string refusal);
+  void scan(const Client& client, NodeSpan rack, Wide wide);
+  // The node that goes on with a cursor of the ring; kNoNode: none can.
+  [[nodiscard]] NodeIndex node_of_cursor(NodeSpan rack, uint64_t cursor) const;
+
+  // Why a read of all keys at this level must fail, since some have no quorum; empty if all have.
+  [[nodiscard]] std::string why_no_quorum(Level level) const;
+  // kHere: the rack of `node` has caught up for the client's request. Otherwise the request is
+  // refused, or taken again later.
+  [[nodiscard]] Take catch_up(Client& client, NodeIndex node, std::optional<CatchUp> last);
+  void flush_at_quorum(Client& client, Args args);
+
+  // Runs the command here, and unless that fails at all other nodes that serve reads. `join` gets
+  // their replies, this node's first, and the nodes that were left out.
+  using Join = std::function<std::string(std::vector<std::string>, std::vector<NodeIndex>)>;
+  // `last_word` is asked when the command has run here, for a further argument for the others.
+  void ask_ring(Client& client, Args args, const Join& join,
+                const std::function<std::string()>& last_word = {});
+
+  const RingState& ring_;
+  Executor& executor_;
+  const Config& config_;
+  const RoutePlanner& planner_;
+  ClientReplies& replies_;
+  InFlightRequests& in_flight_;
+  ReplicaWaits& waits_;
+  size_t racks_asked_ = 0;
+};
+
+}  // namespace dyno

@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/routing/request_router.h"
+
+#include <utility>
+
+#include "engine/execution/permissions.h"
+#include "protocol/words.h"
+
+namespace dyno {
+namespace {
+
+// The number of replies that one client may wait for; the rest of a longer pipeline waits.
+constexpr size_t kPendingMax = 512;
+
+// Of SORT. The word may also be the name of a key or a pattern.
+bool has_get_option(Args args) {
+  for (size_t i = 2; i + 1 < args.size(); ++i) {
+    if (is_word(args[i], "GET")) return true;
+    if (is_word(args[i], "STORE") || is_word(args[i], "BY")) ++i;
+  }
+  return false;
+}
+
+}  // namespace
+
+Take RequestRouter::take(Client& client, const KeyedCommand& command) {
+  const uint32_t flags = command.spec.flags;
+  if ((flags & kBlocking) != 0 && !client.pending.empty()) return park(client);
+  return (flags & kRunsScript) != 0 && planner_.scripts_reach_keys(client)
+             ? take_on_any_key(client, command)
+             : take_on_named_keys(client, command);
+}
+
+// With a BY or GET pattern, SORT may read any key.
+Take RequestRouter::take_sort(Client& client, const KeyedCommand& command) {
+  const CommandSpec& spec = command.spec;
+  const Args args = command.args;
+  const bool has_pattern = spec.locks_all(args);
+  // The command refuses this itself, but another node does not know the user.
+  if (is_limited(client) && (has_pattern || has_get_option(args)) &&
+      !client.permissions->reads_all(spec, args)) {
+    return Take::kHere;
+  }
+  if (!has_pattern) return take_on_named_keys(client, command);
+  const Token token = planner_.token_of(args[1]);
+  const auto [write, level] = planner_.route_of(client, spec, {&token, 1});
+  const bool is_here = planner_.runs_here({&token, 1}, write, level);
+  if (planner_.own_rack().size() > 1 || (!is_here && planner_.has_divided_rack())) {
+    return replies_.refuse(client,
+                           "ERR BY and GET patterns of SORT need keys that other nodes own");
+  }
+  return take_on_any_key(client, command);
+}
+
+Take RequestRouter::take_keyless_script(Client& client, const KeyedCommand& command) {
+  if (client.script_reach != ScriptReach::kNone) return Take::kHere;
+  const bool write = (command.spec.flags & kWrite) != 0;
+  const std::optional<RequestKey> key = planner_.key_for_scripts(client, write);
+  if (!key) return Take::kHere;
+  hold_pipeline(client);
+  RoutedRequest request{.keys = {*key}, .level = planner_.level_of(client, write), .write = write};
+  begin_alone(client, command, {&key->token, 1}, std::move(request));
+  return Take::kTaken;
+}
+
+Take RequestRouter::take_on_any_key(Client& client, const KeyedCommand& command) {
+  if (!client.pending.empty()) return park(client);
+  const Take taken = take_on_named_keys(client, command);
+  if (taken == Take::kTaken) hold_pipeline(client);
+  return taken;
+}
+
+Take RequestRouter::take_on_named_keys(Client& client, const KeyedCommand& command) {
+  const CommandSpec& spec = command.spec;
+  const Args args = command.args;
+  const std::vector<int>& indexes = command.indexes;
+  tokens_.clear();
+  for (int index : indexes) {
+    const bool is_known = command.hash != nullptr && index == 1;
+    tokens_.push_back(is_known ? command.hash->token
+                               : planner_.token_of(args[static_cast<size_t>(index)]));
+  }
+  const std::span<const Token> tokens = tokens_;
+  // A command that will fail as a whole runs here, too, since its parts might succeed.
+  if (lacks_last_value(spec, args)) return Take::kHere;
+  const auto [write, level] = planner_.route_of(client, spec, tokens);
+  Plan plan = planner_.plan_of(tokens, write, ScatterGather::may_scatter(spec), level);
+  if (client.pending.size() >= kPendingMax) return park(client, kPendingMax / 2);
+  RequestBatcher::Member member{0, 0, write, level, &spec, args, indexes, tokens, command.bytes};
+  if (plan.kind == Plan::Kind::kBegin) batcher_.find_companions(client, &member);
+  PendingReplies::Meeting meeting = batcher_.meeting_of(client, member);
+  if (meeting == PendingReplies::Meeting::kElsewhere && !write && level == Level::kDcOne) {
+    // As a write, a read can go in the group of the write before it.
+    member.write = true;
+    meeting = batcher_.meeting_of(client, member);
+  }
+  // Not even one link keeps the order: the earlier request may be tried again in another rack.
+  if (meeting == PendingReplies::Meeting::kElsewhere) {
+    client.pending.hold_up();
+    return park(client);
+  }
+  // An earlier read of one of its keys may still wait in a group, or be this node's part of an
+  // MGET, which runs at the end of the turn. An exclusive request has waited for those already.
+  const bool is_local = plan.kind == Plan::Kind::kLocal;
+  const bool may_overtake = is_local ? client.pending.has_several_keys() : member.companions == 0;
+  if (may_overtake && !planner_.is_exclusive(client, member.write) &&
+      client.pending.has_any(tokens)) {
+    batcher_.begin_groups();
+  } else if (is_local) {
+    return Take::kHere;
+  }
+  if (plan.kind == Plan::Kind::kRefuse) {
+    return take_without_owner(client, command, tokens, {write, level}, std::move(plan.refusal));
+  }
+  if (!write && planner_.is_too_much_to_compare(plan, tokens.size(), level)) {
+    return replies_.refuse(client, RoutePlanner::kTooManyKeys);
+  }
+  if (plan.kind == Plan::Kind::kScatter) {
+    scatter_gather_.scatter(client, spec, args, indexes, tokens, plan, {write, level});
+  } else if (member.companions != 0) {
+    batcher_.join(client, member, meeting == PendingReplies::Meeting::kInGroup);
+  } else {
+    RoutedRequest request{.level = level, .write = write};
+    request.add_keys(spec, args, indexes, tokens, client.db);
+    begin_alone(client, command, tokens, std::move(request));
+  }
+  return Take::kTaken;
+}
+
+Take RequestRouter::take_without_owner(Client& client, const KeyedCommand& command,
+                                       std::span<const Token> tokens, Route route,
+                                       std::string refusal) {
+  // The one node that has all keys may be away, while others have each of them.
+  const bool gathers = ScatterGather::may_gather(command.spec, command.args, command.indexes) &&
+                       (refusal.starts_with("-CROSSSLOT") ||
+                        planner_.plan_in_any_rack(tokens, route.write, true, route.level).kind !=
+                            Plan::Kind::kRefuse);
+  if (gathers) return scatter_gather_.gather(client, command.spec, command.args, command.indexes);
+  replies_.settle(client.id, replies_.add_place(client, route.write, tokens), std::move(refusal));
+  return Take::kTaken;
+}
+
+void RequestRouter::begin_alone(Client& client, const KeyedCommand& command,
+                                std::span<const Token> tokens, RoutedRequest request) {
+  request.facts = planner_.facts_of(client);
+  request.only_reads = is_read_only(command.spec);
+  request.add_command(client, command.spec, command.args, command.bytes);
+  if ((command.spec.flags & kBlocking) != 0) {
+    return pops_.begin(client, command.spec, command.args, std::move(request));
+  }
+  ReplyPlace place = replies_.add_place(client, request.write, tokens);
+  in_flight_.forward(client.id, std::move(place), std::move(request));
+}
+
+}  // namespace dyno

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Sends a command to the owners of its keys, or lets it run here. It goes in a group with others if
+// it can (request_batcher.h), and is split or gathered if it has several owners (scatter_gather.h).
+//
+// A pipeline continues meanwhile, except where order could show. A request for a key of a pending
+// one waits, unless both go in one group, or only read at a level that is not safe. Blocking
+// commands wait until nothing is pending. So do commands that may use keys which they do not name:
+// scripts, and SORT with patterns. These reach such keys only on a node that has all.
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "src/routing/blocking_pops.h"
+#include "src/routing/in_flight_requests.h"
+#include "src/routing/request_batcher.h"
+#include "src/routing/scatter_gather.h"
+
+namespace dyno {
+
+// A client's command, and where its keys are.
+struct KeyedCommand {
+  const CommandSpec& spec;
+  Args args;
+  const std::vector<int>& indexes;  // Of its keys among `args`.
+  std::string_view bytes;           // The request as it was sent, or empty.
+  const KeyHash* hash;              // Of args[1], or null.
+};
+
+// Network thread only.
+class RequestRouter {
+ public:
+  RequestRouter(const RoutePlanner& planner, ClientReplies& replies, InFlightRequests& in_flight,
+                RequestBatcher& batcher, BlockingPops& pops, ScatterGather& scatter_gather)
+      : planner_(planner),
+        replies_(replies),
+        in_flight_(in_flight),
+        batcher_(batcher),
+        pops_(pops),
+        scatter_gather_(scatter_gather) {}
+
+  // REQUIRES: the command has keys.
+  [[nodiscard]] Take take(Client& client, const KeyedCommand& command);
+  // Both REQUIRE that all earlier requests of the client are answered.
+  [[nodiscard]] Take take_sort(Client& client, const KeyedCommand& command);
+  [[nodiscard]] Take take_keyless_script(Client& client, const KeyedCommand& command);
+
+ private:
+  // For a command that may use keys which it does not name: nothing else is pending meanwhile.
+  [[nodiscard]] Take take_on_any_key(Client& client, const KeyedCommand& command);
+  [[nodiscard]] Take take_on_named_keys(Client& client, const KeyedCommand& command);
+  // No one node can run the command, for the reason that `refusal` gives.
+  [[nodiscard]] Take take_without_owner(Client& client, const KeyedCommand& command,
+                                        std::span<const Token> tokens, Route route,
+                                        std::string refusal);
+  // `request` has the keys and the route.
+  void begin_alone(Client& client, const KeyedCommand& command, std::span<const Token> tokens,
+                   RoutedRequest request);
+
+  const RoutePlanner& planner_;
+  ClientReplies& replies_;
+  InFlightRequests& in_flight_;
+  RequestBatcher& batcher_;
+  BlockingPops& pops_;
+  ScatterGather& scatter_gather_;
+  std::vector<Token> tokens_;  // Of the command that is being taken; keeps its capacity.
+};
+
+}  // namespace dyno

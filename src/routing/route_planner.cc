@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/routing/route_planner.h"
+
+#include <algorithm>
+
+#include "protocol/contains.h"
+#include "src/peers/request_text.h"
+
+namespace dyno {
+namespace {
+
+constexpr std::string_view kNoNearOwner =
+    "-CROSSSLOT Keys in request don't hash to the same slot, and no node of this rack owns all of "
+    "them\r\n";
+
+// The most keys that one node gets.
+size_t largest_part(const Plan& plan, size_t keys) {
+  if (plan.kind != Plan::Kind::kScatter) return keys;
+  return std::ranges::max(plan.groups, {}, &std::vector<uint32_t>::size).size();
+}
+
+}  // namespace
+
+RoutePlanner::RoutePlanner(const RingState& ring, const Lane& lane, const Keyspace& keyspace,
+                           const SharedLevels& levels)
+    : ring_(ring),
+      lane_(lane),
+      keyspace_(keyspace),
+      levels_(levels),
+      topology_(ring.topology()),
+      self_(ring.self()),
+      rack_(topology_.rack(topology_.node(self_).rack_number).nodes) {}
+
+// Some reads would lose their quorum: a write does not ask other data centers, and one at DC_ONE
+// asks nobody.
+bool RoutePlanner::may_read_as_write(const Client& client) const {
+  return !needs_quorum(client, false) ||
+         (needs_quorum(client, true) && level_of(client, false) != Level::kDcEachSafeQuorum);
+}
+
+// A read must not be older than the watched version, so it runs where the transaction will. Those
+// that may not, see that version anyway.
+Route RoutePlanner::route_after_watch(const Client& client, std::span<const Token> tokens) const {
+  const Level read = level_of(client, false);
+  const Level write = level_of(client, true);
+  if (may_read_as_write(client) && !client.remote_watches.empty())
+    return {true, std::max(read, write)};
+  if (needs_quorum(client, true)) return {false, read};
+  const auto is_unseen = [&](Token token) { return is_watched_without_reads(client, token); };
+  return std::ranges::any_of(tokens, is_unseen) ? Route{true, write} : Route{false, read};
+}
+
+// Whether the client watches a key of the token at an owner that runs writes, but no reads.
+bool RoutePlanner::is_watched_without_reads(const Client& client, Token token) const {
+  const NodeIndex owner = topology_.owner(topology_.node(self_).rack_number, token);
+  if (may_ask(owner, /*write=*/false) || !may_ask(owner, /*write=*/true)) return false;
+  const auto has_token = [&](std::string_view name) { return token_of(name) == token; };
+  return std::ranges::any_of(client.watched, has_token, &WatchedKey::key) ||
+         std::ranges::any_of(client.remote_watches,
+                             [&](const auto& watch) { return has_token(watch.first.second); });
+}
+
+Plan RoutePlanner::plan_of(std::span<const Token> tokens, bool write, bool may_split,
+                           Level level) const {
+  Plan plan = lane_.plan(tokens, write, may_split, level);
+  // Another rack may have a node that owns all keys, but may lack this client's latest writes.
+  const bool needs_one_owner = !may_split && plan.kind != Plan::Kind::kLocal;
+  if (level == Level::kDcOne && needs_one_owner && !has_near_owner(tokens)) {
+    plan.kind = Plan::Kind::kRefuse;
+    plan.refusal = kNoNearOwner;
+  }
+  return plan;
+}
+
+bool RoutePlanner::has_near_owner(std::span<const Token> tokens) const {
+  const RackNumber rack = topology_.node(self_).rack_number;
+  const NodeIndex owner = topology_.owner(rack, tokens.front());
+  return std::all_of(tokens.begin(), tokens.end(),
+                     [&](Token token) { return topology_.owner(rack, token) == owner; });
+}
+
+bool RoutePlanner::is_too_much_to_compare(const Plan& plan, size_t keys, Level level) const {
+  return lane_.coordinator().is_quorum(level) &&
+         largest_part(plan, keys) > Coordinator::kCompareKeysMax;
+}
+
+SessionFacts RoutePlanner::facts_of(const Client& client) const {
+  SessionFacts facts;
+  facts.db = static_cast<uint8_t>(client.db);
+  facts.protocol = static_cast<uint8_t>(client.protocol);
+  facts.no_touch = client.no_touch;
+  facts.scripts_reach_keys = scripts_reach_keys(client);
+  return facts;
+}
+
+ScriptReach RoutePlanner::script_reach(const Client& client, bool write) const {
+  // If the rack has one node, whatever may run here on one key may do so on all.
+  constexpr Token kAny = 0;
+  const bool is_free = rack_.size() == 1 && !needs_quorum(client, true) &&
+                       !needs_quorum(client, false) &&
+                       runs_here({&kAny, 1}, write, level_of(client, write));
+  return is_free ? ScriptReach::kKeys : ScriptReach::kNone;
+}
+
+bool RoutePlanner::scripts_reach_keys(const Client& client) const {
+  return !needs_quorum(client, true) && !needs_quorum(client, false) && !has_divided_rack();
+}
+
+std::optional<RequestKey> RoutePlanner::key_for_scripts(const Client& client, bool write) const {
+  if (!scripts_reach_keys(client)) return std::nullopt;
+  const Token token = token_of("");
+  if (runs_here({&token, 1}, write, level_of(client, write))) return std::nullopt;
+  return RequestKey{static_cast<uint8_t>(client.db), "", token};
+}
+
+bool RoutePlanner::may_ask(NodeIndex node, bool write, NodeSpan away) const {
+  const SharedView view = ring_.view();
+  const View::NodeView& seen = view->nodes[node];
+  return (write ? seen.may_write() : seen.may_read()) && (node == self_ || lane_.is_linked(node)) &&
+         !contains(away, node);
+}
+
+void RoutePlanner::address(NodeIndex node, const Client& client, RoutedRequest* request) const {
+  const std::string& probe = ring_.probe_of(node);
+  request->keys.push_back({static_cast<uint8_t>(client.db), probe, token_of(probe)});
+  request->facts.only_node = node;
+  // A flush cannot get a new stamp, which a write at the safe levels may need.
+  if (request->write && level_of(client, true) != Level::kDcOne) request->level = Level::kDcQuorum;
+}
+
+RoutedRequest RoutePlanner::request_for(NodeIndex node, const Client& client, Args args,
+                                        bool write) const {
+  RoutedRequest request{.facts = facts_of(client), .write = write};
+  append_request(&request.command, {args.begin(), args.end()});
+  address(node, client, &request);
+  // Looking through a node may take long.
+  if (!write) request.blocks_us = kNever;
+  return request;
+}
+
+const std::vector<RackNumber>& RoutePlanner::near_racks() const {
+  return topology_.dcs()[topology_.node(self_).dc_index].racks;
+}
+
+std::vector<NodeIndex> RoutePlanner::near_nodes() const {
+  std::vector<NodeIndex> all;
+  for (RackNumber rack : near_racks()) {
+    const std::vector<NodeIndex>& nodes = topology_.rack(rack).nodes;
+    all.insert(all.end(), nodes.begin(), nodes.end());
+  }
+  return all;
+}
+
+bool RoutePlanner::has_divided_rack() const {
+  return std::ranges::any_of(topology_.racks(),
+                             [](const Topology::Rack& rack) { return rack.nodes.size() > 1; });
+}
+
+}  // namespace dyno

@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Where a client's requests run, and at which consistency level. The lane knows which owners can
+// run a request; this adds what depends on the client: its levels, its watched keys, its scripts.
+// It starts nothing. Network thread only.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "engine/execution/command.h"
+#include "engine/keyspace/keyspace.h"
+#include "ring/core/shared_level.h"
+#include "ring/lane.h"
+#include "src/clients/client.h"
+#include "src/peers/ring_state.h"
+#include "src/routing/routed_request.h"
+
+namespace dyno {
+
+// Whether a request goes where writes run, and at which level.
+struct Route {
+  bool write;
+  Level level;
+};
+
+using NodeSpan = std::span<const NodeIndex>;
+
+class RoutePlanner {
+ public:
+  // The error for a read that is_too_much_to_compare().
+  static constexpr std::string_view kTooManyKeys =
+      "ERR a read at a quorum level takes at most 65536 keys of one owner";
+
+  RoutePlanner(const RingState& ring, const Lane& lane, const Keyspace& keyspace,
+               const SharedLevels& levels);
+
+  // Levels.
+  [[nodiscard]] Level level_of(const Client& client, bool write) const {
+    const std::optional<Level>& own = write ? client.write_level : client.read_level;
+    return own.value_or((write ? levels_.write : levels_.read).get());
+  }
+  // Whether requests at this level involve other racks.
+  [[nodiscard]] bool is_quorum(Level level) const { return lane_.coordinator().is_quorum(level); }
+  // Whether the client's reads, or its writes, wait for other racks.
+  [[nodiscard]] bool needs_quorum(const Client& client, bool write) const {
+    return is_quorum(level_of(client, write));
+  }
+  // Whether the request must not run beside another one of its client on the same key. Two
+  // comparisons may end in any order, and safe reads must not go back in time.
+  [[nodiscard]] bool is_exclusive(const Client& client, bool write) const {
+    return write || is_safe(level_of(client, false));
+  }
+  // Whether the client's reads keep their level if they go where its writes run.
+  [[nodiscard]] bool may_read_as_write(const Client& client) const;
+
+  // Requests on keys.
+  [[nodiscard]] Token token_of(std::string_view key) const { return keyspace_.hash(key).token; }
+  [[nodiscard]] Route route_of_read(const Client& client, std::span<const Token> tokens) const {
+    if (client.watched.empty() && client.remote_watches.empty()) {
+      return {false, level_of(client, false)};
+    }
+    return route_after_watch(client, tokens);
+  }
+  [[nodiscard]] Route route_of(const Client& client, const CommandSpec& spec,
+                               std::span<const Token> tokens) const {
+    return (spec.flags & kWrite) != 0 ? Route{true, level_of(client, true)}
+                                      : route_of_read(client, tokens);
+  }
+  // The lane's plan, which at DC_ONE stays in this rack.
+  [[nodiscard]] Plan plan_of(std::span<const Token> tokens, bool write, bool may_split,
+                             Level level) const;
+  // The lane's plan as it is.
+  [[nodiscard]] Plan plan_in_any_rack(std::span<const Token> tokens, bool write, bool may_split,
+                                      Level level) const {
+    return lane_.plan(tokens, write, may_split, level);
+  }
+  // Whether a command on these keys runs on this node at once.
+  [[nodiscard]] bool runs_here(std::span<const Token> tokens, bool write, Level level) const {
+    return lane_.plan(tokens, write, false, level).kind == Plan::Kind::kLocal;
+  }
+  [[nodiscard]] bool is_too_much_to_compare(const Plan& plan, size_t keys, Level level) const;
+  // Whether such a request usually goes through the lane, instead of running at once.
+  [[nodiscard]] bool is_for_lane(const Client& client, bool write, Token token) const {
+    return needs_quorum(client, write) || (rack_.size() > 1 && !topology_.owns(self_, token));
+  }
+  [[nodiscard]] SessionFacts facts_of(const Client& client) const;
+
+  // Scripts reach keys that they do not name only on a node that has all.
+  // What a script of this client may use here at present: other nodes know nothing of it.
+  [[nodiscard]] ScriptReach script_reach(const Client& client, bool write) const;
+  // Whether its scripts may use undeclared keys on the node that they are forwarded to.
+  [[nodiscard]] bool scripts_reach_keys(const Client& client) const;
+  // Scripts that name no keys may use any. If this node does not serve keys and another has them
+  // all, returns a key by which they get there.
+  [[nodiscard]] std::optional<RequestKey> key_for_scripts(const Client& client, bool write) const;
+
+  // Requests for one node.
+  // Whether the node serves, and is linked and not among those that are `away`.
+  [[nodiscard]] bool may_ask(NodeIndex node, bool write, NodeSpan away = {}) const;
+  // Makes it a request for this very node, which runs nowhere else.
+  void address(NodeIndex node, const Client& client, RoutedRequest* request) const;
+  // A read of this kind has no deadline.
+  [[nodiscard]] RoutedRequest request_for(NodeIndex node, const Client& client, Args args,
+                                          bool write) const;
+
+  // The shape of the ring around this node.
+  [[nodiscard]] NodeSpan own_rack() const { return rack_; }
+  // The racks of this data center, and their nodes.
+  [[nodiscard]] const std::vector<RackNumber>& near_racks() const;
+  [[nodiscard]] std::vector<NodeIndex> near_nodes() const;
+  // Some rack of the ring has several nodes.
+  [[nodiscard]] bool has_divided_rack() const;
+
+ private:
+  [[nodiscard]] Route route_after_watch(const Client& client, std::span<const Token> tokens) const;
+  [[nodiscard]] bool is_watched_without_reads(const Client& client, Token token) const;
+  // Whether some node of this rack owns all keys.
+  [[nodiscard]] bool has_near_owner(std::span<const Token> tokens) const;
+
+  const RingState& ring_;
+  const Lane& lane_;
+  const Keyspace& keyspace_;
+  const SharedLevels& levels_;
+  const Topology& topology_;
+  const NodeIndex self_;
+  const std::vector<NodeIndex> rack_;  // The nodes of this rack.
+};
+
+}  // namespace dyno

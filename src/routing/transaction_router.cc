@@ -1,0 +1,314 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/routing/transaction_router.h"
+
+#include <algorithm>
+#include <mutex>
+#include <utility>
+#include <vector>
+
+#include "engine/execution/blocking.h"
+#include "engine/replica/key_export.h"
+#include "engine/replica/replica.h"
+#include "protocol/number.h"
+#include "src/acl/acl.h"
+#include "src/peers/request_text.h"
+
+namespace dyno {
+namespace {
+
+// What the texts of scripts and libraries may add to a transaction.
+constexpr size_t kScriptBytesMax = size_t{64} << 20;
+// Each key of a WATCH is a request to its owner.
+constexpr size_t kWatchKeysMax = 4096;
+
+// The command only concerns the node or the connection that it is sent to. AUTH refuses this
+// itself.
+bool is_of_node(const QueuedCommand& queued) {
+  const std::string_view name = queued.spec->name;
+  const bool is_anywhere = name == "SELECT" || name == "PING" || name == "ECHO" || name == "AUTH";
+  // A script that is loaded elsewhere is learnt here too: see append_for_others().
+  const bool is_of_scripts =
+      name.starts_with("FUNCTION") || (name.starts_with("SCRIPT") && name != "SCRIPT|LOAD");
+  return (queued.spec->flags & kAdmin) != 0 || is_of_scripts || name == "ACL|WHOAMI" ||
+         name == "LASTSAVE" || (queued.spec->group == CommandGroup::kConnection && !is_anywhere);
+}
+
+bool runs_script(const QueuedCommand& queued) {
+  return (queued.spec->flags & kRunsScript) != 0;
+}
+
+// The user's rules may have changed since the command was queued.
+bool is_allowed(const Client& client, const QueuedCommand& queued) {
+  return !is_limited(client) || client.permissions->allows(*queued.spec, queued.args);
+}
+
+// The first version of a key counts.
+void add_watch(Client& client, int db, const std::string& name, RemoteWatch version) {
+  if (client.remote_watches.try_emplace({db, name}, version).second) {
+    client.watched_bytes += kWatchBytes + name.size();
+  }
+}
+
+void add_failed_watch(Client& client, int db, const std::string& name) {
+  if (client.failed_watches.emplace(db, name).second)
+    client.watched_bytes += kWatchBytes + name.size();
+}
+
+void forget_failed_watch(Client& client, std::string_view name) {
+  if (client.failed_watches.empty()) return;
+  if (client.failed_watches.erase({client.db, std::string(name)}) == 0) return;
+  client.watched_bytes -= std::min(client.watched_bytes, kWatchBytes + name.size());
+}
+
+bool lacks_watch(const Client& client, std::span<const RequestKey> keys) {
+  return !client.failed_watches.empty() && std::ranges::any_of(keys, [&](const RequestKey& key) {
+    return client.failed_watches.contains({key.db, key.name});
+  });
+}
+
+}  // namespace
+
+std::optional<int> TransactionRouter::selected_db(const QueuedCommand& select) const {
+  const int64_t count =
+      replica_.keyspace().is_redis_cluster() ? 1 : int64_t{executor_.limits().databases};
+  const auto db = parse_int64(select.args[1]);
+  return db && *db >= 0 && *db < count ? std::optional(static_cast<int>(*db)) : std::nullopt;
+}
+
+bool TransactionRouter::append_transaction(const Client& client, std::string* out) const {
+  SentScripts sent;
+  std::vector<int> indexes;
+  append_request(out, {"MULTI"});
+  for (const QueuedCommand& queued : client.queue) {
+    // This node decides how many databases its clients have: see select().
+    const auto index = queued.spec->name == "SELECT" ? parse_int64(queued.args[1]) : std::nullopt;
+    if (index && std::in_range<int32_t>(*index) && !selected_db(queued)) {
+      append_request(out, {"SELECT", "-1"});
+      continue;
+    }
+    // With a wrong number of keys, EVAL fails before it learns its script.
+    indexes.clear();
+    const bool learns =
+        runs_script(queued) && CommandTable::key_indexes(*queued.spec, queued.args, &indexes);
+    append_for_others(out, queued.args, learns ? &sent : nullptr);
+    if (out->size() > client.queue_bytes + kScriptBytesMax) return false;
+  }
+  append_request(out, {"EXEC"});
+  return true;
+}
+
+// Collects the keys that a transaction touches, and the database that it leaves selected. Returns
+// why it cannot run on a ring; empty if it can.
+std::string TransactionRouter::exec_keys(const Client& client, RoutedRequest* request,
+                                         int* db) const {
+  *db = client.db;
+  std::vector<int> indexes;
+  std::vector<Token> tokens;
+  for (const QueuedCommand& queued : client.queue) {
+    // The owner checks all other commands again, but gets any script as EVAL.
+    if (runs_script(queued) && !is_allowed(client, queued)) {
+      return permission_error(client, *queued.spec, queued.args, Permissions::When::kInExec);
+    }
+    Special special = specials_.of(*queued.spec);
+    if (is_wide(queued) && (planner_.own_rack().size() > 1 || special == Special::kSwap)) {
+      return std::string(queued.spec->name) + " needs other nodes";
+    }
+    // SORT has a key, by which it finds another rack.
+    const bool runs_here = is_wide(queued) && special != Special::kSort;
+    if (runs_here && !planner_.may_ask(ring_.self(), special == Special::kFlush)) {
+      return "a node of this rack is away";
+    }
+    request->write = request->write || !is_read_only(*queued.spec);
+    if (queued.spec->name == "SELECT" && is_allowed(client, queued)) {
+      *db = selected_db(queued).value_or(*db);
+    }
+    if (lacks_last_value(*queued.spec, queued.args)) continue;
+    indexes.clear();
+    if (!CommandTable::key_indexes(*queued.spec, queued.args, &indexes)) continue;
+    tokens.clear();
+    for (int at : indexes)
+      tokens.push_back(planner_.token_of(queued.args[static_cast<size_t>(at)]));
+    request->add_keys(*queued.spec, queued.args, indexes, tokens, *db);
+  }
+  if (lacks_watch(client, request->keys)) return "the WATCH of one of its keys has failed";
+  request->only_reads = !request->write;
+  // It runs where writes of the watched keys run, unless its reads would lose their quorum.
+  const bool watches = !client.watched.empty() || !client.remote_watches.empty();
+  request->write |= watches && (request->keys.empty() || planner_.may_read_as_write(client));
+  for (const WatchedKey& watched : client.watched) {
+    request->keys.push_back(
+        {static_cast<uint8_t>(watched.db), watched.key, planner_.token_of(watched.key)});
+  }
+  for (const auto& [key, watched] : client.remote_watches) {
+    const auto key_db = static_cast<uint8_t>(key.first);
+    request->keys.push_back({key_db, key.second, planner_.token_of(key.second)});
+    request->facts.watched.push_back({key_db, {watched.low, watched.high}, key.second});
+  }
+  const auto fits = [&] { return request->keys.size() <= Coordinator::kCompareKeysMax; };
+  if (request->write || !planner_.needs_quorum(client, false) || fits()) return "";
+  name_once(&request->keys);
+  return fits() ? "" : "a read at a quorum level takes at most 65536 keys";
+}
+
+// Why no other node can run the transaction; empty if one can.
+std::string TransactionRouter::why_only_here(const Client& client,
+                                             const RoutedRequest& request) const {
+  // To clients of Redis Cluster, each node shows the keys of other slots.
+  const bool keys_differ = planner_.has_divided_rack() || replica_.keyspace().is_redis_cluster();
+  for (const QueuedCommand& queued : client.queue) {
+    const std::string_view name = queued.spec->name;
+    if (is_of_node(queued)) {
+      return std::string(name) + " is for this node and connection, and the ring runs the rest";
+    }
+    if (keys_differ && request.facts.only_node == kNoNode && is_wide(queued)) {
+      return std::string(name) + " needs other nodes";
+    }
+  }
+  return "";
+}
+
+InFlightRequests::Then TransactionRouter::selecting(uint64_t client, ReplyPlace place, int db) {
+  return [this, client, place, db](std::string reply) {
+    const bool has_run = reply.starts_with('*') && !is_null_reply(reply);
+    Client* found = replies_.find_client(client);
+    if (has_run && found != nullptr) found->db = db;
+    replies_.settle(client, place, std::move(reply));
+  };
+}
+
+// A quorum read runs in another session, which gets the versions as RING WATCH gives them. False:
+// one of the keys has changed already.
+bool TransactionRouter::pass_watches(const Client& client, RoutedRequest* request) const {
+  Keyspace& keyspace = replica_.keyspace();
+  for (const auto& [db, name] : client.watched) {
+    const std::lock_guard lock(keyspace.slot(keyspace.hash(name).slot()).lock);
+    const Version version{key_version(replica_, db, name).low, replica_.clock().last()};
+    request->facts.watched.push_back({static_cast<uint8_t>(db), version, name});
+  }
+  return !client.watch->touched.load();
+}
+
+Take TransactionRouter::take_exec(Client& client) {
+  if (!client.in_multi || client.multi_failed) {
+    if (client.in_multi) client.forget_remote_watches();
+    return Take::kHere;
+  }
+  auto leave = [&] {
+    executor_.end_multi(client);
+    client.forget_remote_watches();
+  };
+  auto discard = [&](const std::string& why) {
+    leave();
+    return replies_.refuse(client, "EXECABORT Transaction discarded because of: " + why);
+  };
+  RoutedRequest request;
+  request.facts = planner_.facts_of(client);
+  request.facts.is_transaction = true;
+  request.facts.user = Acl::describe_for(client);
+  int db = 0;
+  if (const std::string why = exec_keys(client, &request, &db); !why.empty()) return discard(why);
+  client.failed_watches.clear();  // The executor, which may run it, knows nothing of them.
+  const bool has_all_keys =
+      std::ranges::any_of(client.queue, [this](const auto& queued) { return is_wide(queued); });
+  request.level = planner_.level_of(client, request.write);
+  if (request.only_reads && planner_.may_read_as_write(client) &&
+      planner_.needs_quorum(client, true)) {
+    request.level = std::max(request.level, planner_.level_of(client, false));
+  }
+  const bool has_script = std::ranges::any_of(client.queue, runs_script);
+  if (has_script) client.script_reach = planner_.script_reach(client, request.write);
+  if (request.keys.empty() && has_script && !has_all_keys &&
+      std::ranges::none_of(client.queue, is_of_node)) {
+    if (auto key = planner_.key_for_scripts(client, request.write))
+      request.keys.push_back(std::move(*key));
+  }
+  if (request.keys.empty()) {
+    // A flush is a write without keys.
+    if (!has_all_keys || !request.write || !planner_.needs_quorum(client, true)) return Take::kHere;
+    planner_.address(ring_.self(), client, &request);
+  }
+  std::vector<Token> tokens;
+  for (const RequestKey& key : request.keys) tokens.push_back(key.token);
+  Plan plan = planner_.plan_of(tokens, request.write, false, request.level);
+  bool is_here = plan.kind == Plan::Kind::kLocal;
+  if (is_here && client.remote_watches.empty()) return Take::kHere;
+  if (plan.kind == Plan::Kind::kRefuse) {
+    leave();
+    replies_.settle(client.id, replies_.add_place(client, request.write, tokens),
+                    std::move(plan.refusal));
+    return Take::kTaken;
+  }
+  if (const std::string why = is_here ? "" : why_only_here(client, request); !why.empty())
+    return discard(why);
+  if (!append_transaction(client, &request.command)) {
+    return discard("the ring would have to carry more than 64 MiB of scripts and libraries");
+  }
+  ReplyPlace place = replies_.add_place(client, request.write, tokens);
+  // The keys were watched at one owner, and the transaction would run at another: whether they have
+  // changed is unknown.
+  if (is_here || (!client.watched.empty() && (request.write || !pass_watches(client, &request)))) {
+    leave();
+    replies_.settle(client.id, place, client.protocol == 3 ? "_\r\n" : "*-1\r\n");
+    return Take::kTaken;
+  }
+  // The rest of the client's pipeline comes after a FLUSHDB or a script in the transaction,
+  // whatever its keys, and is meant for the database that SELECT chooses there.
+  const bool reaches_keys = has_script && request.facts.scripts_reach_keys;
+  if (db != client.db || has_all_keys || reaches_keys) hold_pipeline(client);
+  leave();
+  if (db == client.db) {
+    in_flight_.forward(client.id, place, std::move(request));
+  } else {
+    in_flight_.ask(client.id, std::move(request), selecting(client.id, place, db));
+  }
+  return Take::kTaken;
+}
+
+Take TransactionRouter::take_watch(Client& client, Args args) {
+  std::vector<Token> tokens;
+  for (std::string_view name : args.subspan(1)) {
+    tokens.push_back(planner_.token_of(name));
+    forget_failed_watch(client, name);
+  }
+  Level level = planner_.level_of(client, true);
+  if (planner_.runs_here(tokens, true, level)) return Take::kHere;
+  if (tokens.size() > kWatchKeysMax) {
+    return replies_.refuse(client,
+                           "ERR WATCH takes at most 4096 keys at once when it needs other nodes");
+  }
+  ReplyPlace place = replies_.add_place(client, false, tokens);
+  // Later reads must be newer than the version.
+  hold_pipeline(client);
+  const std::vector<std::string> names(args.begin() + 1, args.end());
+  std::vector<RoutedRequest> questions(names.size());
+  for (size_t i = 0; i < names.size(); ++i) {
+    RoutedRequest& request = questions[i];
+    request.keys.push_back({static_cast<uint8_t>(client.db), names[i], tokens[i]});
+    append_request(&request.command, {"RING", "WATCH", names[i]});
+    request.facts = planner_.facts_of(client);
+    request.level = level;
+    // As a write, it goes to the node that will run the transaction.
+    request.write = request.only_reads = true;
+  }
+  in_flight_.ask_all(client.id, std::move(questions),
+                     [this, place, names, db = client.db, id = client.id](const auto& replies) {
+                       Client* watcher = replies_.find_client(id);
+                       std::string reply = "+OK\r\n";
+                       for (size_t i = 0; i < names.size(); ++i) {
+                         const auto bulk = bulk_of_reply(replies[i]);
+                         const size_t space = bulk ? bulk->find(' ') : std::string_view::npos;
+                         if (watcher == nullptr || space == std::string_view::npos) {
+                           reply = replies[i];
+                           if (watcher != nullptr) add_failed_watch(*watcher, db, names[i]);
+                           continue;
+                         }
+                         const auto low = parse_uint64(bulk->substr(0, space));
+                         const auto high = parse_uint64(bulk->substr(space + 1));
+                         if (low && high) add_watch(*watcher, db, names[i], {*low, *high});
+                       }
+                       replies_.settle(id, place, reply);
+                     });
+  return Take::kTaken;
+}
+
+}  // namespace dyno

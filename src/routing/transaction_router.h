@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Transactions of a ring. Commands are queued on the node where the client is connected. EXEC needs
+// one owner for all their keys: if that is this node, the transaction runs here; otherwise it is
+// forwarded as a whole.
+//
+// WATCH of a key that another node owns stores the key's version there. EXEC sends it along, and
+// the owner runs nothing if the key's version has changed.
+//
+// Unlike in Redis, a WATCH may fail for a moment, and some clients do not look at its reply. So
+// EXEC then refuses a transaction on that key. Others run: a pool may have passed the connection
+// on.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "engine/execution/executor.h"
+#include "src/routing/in_flight_requests.h"
+#include "src/routing/special_commands.h"
+
+namespace dyno {
+
+class Replica;
+
+// The queue and the watched keys are those of the client. Network thread only.
+class TransactionRouter {
+ public:
+  TransactionRouter(const RingState& ring, Executor& executor, Replica& replica,
+                    const SpecialCommands& specials, const RoutePlanner& planner,
+                    ClientReplies& replies, InFlightRequests& in_flight)
+      : ring_(ring),
+        executor_(executor),
+        replica_(replica),
+        specials_(specials),
+        planner_(planner),
+        replies_(replies),
+        in_flight_(in_flight) {}
+
+  // Both REQUIRE that all earlier requests of the client are answered.
+  [[nodiscard]] Take take_watch(Client& client, Args args);
+  [[nodiscard]] Take take_exec(Client& client);
+
+ private:
+  [[nodiscard]] bool is_wide(const QueuedCommand& queued) const {
+    return specials_.is_wide(*queued.spec, queued.args);
+  }
+  // The database that a SELECT names, if this node has it.
+  [[nodiscard]] std::optional<int> selected_db(const QueuedCommand& select) const;
+  [[nodiscard]] std::string exec_keys(const Client& client, RoutedRequest* request, int* db) const;
+  [[nodiscard]] std::string why_only_here(const Client& client, const RoutedRequest& request) const;
+  // False if the texts of its scripts make it too large.
+  [[nodiscard]] bool append_transaction(const Client& client, std::string* out) const;
+  [[nodiscard]] bool pass_watches(const Client& client, RoutedRequest* request) const;
+  // Passes the reply on, and leaves the client in the database that its transaction has selected.
+  [[nodiscard]] InFlightRequests::Then selecting(uint64_t client, ReplyPlace place, int db);
+
+  const RingState& ring_;
+  Executor& executor_;
+  Replica& replica_;
+  const SpecialCommands& specials_;
+  const RoutePlanner& planner_;
+  ClientReplies& replies_;
+  InFlightRequests& in_flight_;
+};
+
+}  // namespace dyno
