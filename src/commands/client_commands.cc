@@ -327,7 +327,7 @@ const CommandSpec kRows[] = {
     {"CLIENT|NO-TOUCH", 3, kPlain, {}, kGroup, "7.2.0", "O(1)",
      "Keeps the connection's commands from counting as use.", "<ON | OFF>", client_no_touch},
     {"CLIENT|CONSISTENCY", 4, kPlain, {}, kGroup, "7.2.0", "O(1)",
-     "Sets how many racks the connection's reads or writes ask.",
+     "Sets the consistency level of the connection's reads or writes.",
      "<READ | WRITE> <DC_ONE | DC_QUORUM | DC_SAFE_QUORUM | DC_EACH_SAFE_QUORUM | DEFAULT>",
      client_consistency},
     {"MONITOR", 1, kAdmin | kNoScript | kLoading | kStale | kDangerous, {}, CommandGroup::kServer,

@@ -166,10 +166,9 @@ void add_server_rows(std::vector<ConfigRow>& rows, Config::Server& server, Limit
         .shape = {.kind = ConfigKind::kInt, .min = 0, .max = kNetworkThreadsMax, .lowers = true},
         .fallback = "0",
         .number = bind(server.threads),
-        .doc =
-            "Network threads; each reads requests and runs them. 0: one per core that the process "
-            "may use, of which as many serve clients as other processes leave processors free. "
-            "Niced work leaves a processor free."},
+        .doc = "Network threads, each of which reads and runs requests. 0: one per available CPU, "
+               "of which as many serve clients as other processes leave CPUs idle. Niced work "
+               "counts as idle."},
        {.name = "server.hz",
         .shape = {.kind = ConfigKind::kInt, .min = 1, .max = 500, .lowers = true},
         .fallback = "10",
@@ -401,10 +400,10 @@ std::string_view config_section_doc(std::string_view section) {
   static constexpr std::array<std::pair<std::string_view, std::string_view>, 12> kDocs = {{
       {"client", "Connections from clients."},
       {"peer", "Connections from the other nodes of the ring."},
-      {"admin", "Figures and states for people and monitoring, over HTTP."},
+      {"admin", "Monitoring and state changes over HTTP."},
       {"monitor", "The same without the paths that change anything."},
-      {"ring", "Which part of which ring this node is."},
-      {"storage", "What is kept on disk, and how safely."},
+      {"ring", "This node's position in the ring, and replication."},
+      {"storage", "Persistence, and more data than memory."},
       {"server", "The process."},
       {"memory", "The memory limit and eviction."},
       {"encoding", "When small collections change to their large form."},
