@@ -31,6 +31,7 @@
 #include "src/commands/info_section.h"
 #include "src/network/client_placement.h"
 #include "src/os/process_memory.h"
+#include "src/os/systemd.h"
 #include "src/peers/ring_node.h"
 #include "src/server/server.h"
 #include "src/stats/slow_log.h"
@@ -77,7 +78,7 @@ void add_server(Server& server, std::string* text) {
   s.add("atomicvar_api", "c11-builtin");
   s.add("gcc_version", __VERSION__);
   s.add("process_id", ::getpid());
-  s.add("process_supervised", "no");
+  s.add("process_supervised", Systemd::supervises() ? "systemd" : "no");
   s.add("run_id", server.run_id());
   s.add("tcp_port", server.port());
   s.add("server_time_usec", now_us);

@@ -5,5 +5,6 @@ dyno_server_sources += files(
   'resolver.cc',
   'side_thread.cc',
   'spare_time.cc',
+  'systemd.cc',
 )
 dyno_config_sources += files('tls_stream.cc')

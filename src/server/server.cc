@@ -21,6 +21,15 @@ namespace {
 
 // The node was told to end while its disk lacked writes, or had a damaged file.
 constexpr int kExitNotSaved = 3;
+// For handing over writes and closing the data.
+constexpr std::chrono::minutes kStopPatience{1};
+
+// Empty when /readyz answers 200.
+std::string obstacle_of(const RingNode* ring) {
+  if (ring == nullptr || ring->is_ready()) return "";
+  const NodeState state = ring->view()->nodes[ring->self()].state;
+  return "waiting for the ring, in state " + std::string(node_state_name(state));
+}
 
 // The seed determines where keys lie, so an attacker who knows it can choose thousands of keys that
 // collide and are slow to find. A node that neither shares its data nor stores it for a later
@@ -77,7 +86,10 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits, Comman
       threads_({config, log_, executor_, acl_, clients_, client_log_, pause_, channels_,
                 reporter_.monitors(), tracking_, housekeeping_}),
       listener_(config, log_, certificates_,
-                [this](AcceptedSocket socket) { threads_.accept(std::move(socket)); }) {
+                [this](AcceptedSocket socket) { threads_.accept(std::move(socket)); }),
+      systemd_([this](const std::string& why) {
+        log_.write(LogLevel::kWarning, "cannot notify systemd: " + why);
+      }) {
   limits_.machine_bytes = usable_memory_bytes();
   executor_.set_observer(this);
   executor_.set_clock(unix_time_ms);
@@ -109,6 +121,7 @@ int Server::run(ServerCompanion& companion) {
                "client.requirepass has no effect: the default user of client.acl_file is off, "
                "or has nopass or other passwords");
   }
+  systemd_.await([] { return "opening the data"; });
   auto error = judge_clock(config_);
   if (!error) error = join_ring();
   // Other nodes will ask for digests, so a node of a ring reads all its data first.
@@ -118,6 +131,8 @@ int Server::run(ServerCompanion& companion) {
   if (!error && reads_first) {
     const Storage& storage = *disks_.storage();
     const WarmUp& data = storage.warm_up();
+    systemd_.await(
+        [&data] { return "loading, " + std::to_string(data.keys_read()) + " keys so far"; });
     if (!listener_.await([&] { return data.is_done() || !data.failure().empty(); })) return 0;
     const std::string why = data.is_done() ? storage.look_for_strangers() : data.failure();
     if (!why.empty()) error = why;
@@ -142,8 +157,10 @@ int Server::serve(ServerCompanion& companion) {
                 {"threads", std::to_string(threads_.all().size())},
                 {"version", DYNO_VERSION},
                 {"pid", std::to_string(::getpid())}});
+    systemd_.await([this] { return obstacle_of(ring_.get()); });
   }
   listener_.run();
+  systemd_.stop(kStopPatience);
   if (ring_) {
     ring_->drain();
     ring_->resolver().stop();

@@ -27,6 +27,7 @@
 #include "src/config/config.h"
 #include "src/network/listener.h"
 #include "src/network/network_threads.h"
+#include "src/os/systemd.h"
 #include "src/server/command_reporter.h"
 #include "src/server/housekeeping.h"
 #include "src/server/notifications.h"
@@ -133,6 +134,7 @@ class Server final : public CommandObserver {
   DiskTier disks_;
   NetworkThreads threads_;
   Listener listener_;
+  Systemd systemd_;
 };
 
 // The connection that runs a command, and its server.

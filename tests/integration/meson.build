@@ -78,6 +78,7 @@ foreach name : [
   'script_libraries',
   'scrub',
   'stalls',
+  'systemd',
   'takeover',
   'tracking',
   'undeclared',
