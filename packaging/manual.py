@@ -8,8 +8,9 @@ Usage: manual.py DYNO_SERVER DYNO_BENCH SYSCONFDIR OUTPUT_DIRECTORY
 import re
 import subprocess
 import sys
-from dataclasses import dataclass, field
 from pathlib import Path
+
+from settings import Section, read_sections
 
 EXIT_CODES = {
     0: "The server was told to stop.",
@@ -35,50 +36,8 @@ complete -o default -F _dyno_server dyno-server
 """
 
 
-@dataclass
-class Setting:
-    name: str
-    doc: str
-    values: str
-    default: str
-    live_name: str
-
-    @property
-    def flag(self) -> str:
-        return "--" + re.sub(r"[._]", "-", self.name)
-
-    @property
-    def choices(self) -> list[str]:
-        if self.values == "yes or no":
-            return ["yes", "no"]
-        return self.values[7:].split(", ") if self.values.startswith("one of ") else []
-
-
-@dataclass
-class Section:
-    name: str
-    doc: str
-    settings: list[Setting] = field(default_factory=list)
-
-
 def output(*words: str) -> str:
     return subprocess.run(words, check=True, stdout=subprocess.PIPE, encoding="utf-8").stdout
-
-
-def read_sections(server: str) -> list[Section]:
-    sections: list[Section] = []
-    for paragraph in output(server, "--print-config").strip().split("\n\n")[1:]:
-        *comments, last = (line.removeprefix("# ") for line in paragraph.splitlines())
-        if last.startswith("["):
-            sections.append(Section(last.strip("[]"), " ".join(comments)))
-            continue
-        key, _, default = last.partition(" = ")
-        start = max(at for at, line in enumerate(comments) if line.startswith("("))
-        values, _, live_name = " ".join(comments[start:])[1:-1].partition("; CONFIG SET ")
-        name = f"{sections[-1].name}.{key}"
-        doc = " ".join(comments[:start])
-        sections[-1].settings.append(Setting(name, doc, values, default, live_name))
-    return sections
 
 
 def read_options(server: str) -> list[tuple[str, str, str]]:
@@ -149,7 +108,7 @@ def settings_page(sections: list[Section], version: str, config: str) -> str:
     for section in sections:
         body = roff(section.doc + "\n")
         for setting in section.settings:
-            names = [setting.flag, "DYNO_" + setting.name.replace(".", "_").upper()]
+            names = [setting.flag, setting.variable]
             names += ["CONFIG SET " + setting.live_name] if setting.live_name else []
             body += item(f"{setting.name.partition('.')[2]} = {setting.default}", setting.doc)
             body += f".br\nValue: {roff(setting.values)}.\n.br\nAlso: {roff(', '.join(names))}.\n"
@@ -189,7 +148,7 @@ def main() -> None:
     server, bench, sysconfdir, directory = (str(Path(word).absolute()) for word in sys.argv[1:])
     version = output(server, "--version").split()[1]
     config = f"{sysconfdir}/dyno/dyno.toml"
-    sections = read_sections(server)
+    sections = read_sections(output(server, "--print-config"))
     for name, text in {
         "dyno-server.1": server_page(server, version, config),
         "dyno.toml.5": settings_page(sections, version, config),

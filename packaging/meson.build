@@ -26,6 +26,7 @@ custom_target(
   'manual',
   command: [find_program('manual.py'), dyno_server, dyno_bench, paths['sysconfdir'], '@OUTDIR@'],
   output: ['dyno-server.1', 'dyno-bench.1', 'dyno.toml.5', 'dyno-server'],
+  depend_files: 'settings.py',
   install: true,
   install_dir: [man1, man1, get_option('mandir') / 'man5', completions],
 )

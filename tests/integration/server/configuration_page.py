@@ -8,6 +8,7 @@ import shlex
 import subprocess
 
 import tally
+from settings import read_sections
 
 PAGE = pathlib.Path(tally.ROOT) / "docs" / "reference" / "configuration.md"
 HEAD = """# Configuration reference
@@ -17,36 +18,24 @@ This page is generated from `dyno-server --print-config`; do not edit it.
 A setting that has a `CONFIG SET` name can change at run time. All others need a restart.
 """
 COLUMNS = "| Setting | Default | `CONFIG SET` | Description |\n|---|---|---|---|"
-SECTION = re.compile(r"\[(\w+)\]")
-SETTING = re.compile(r"# (\w+) = (.*)")
-# The description, and in brackets on lines of their own the valid values and the run-time name.
-COMMENT = re.compile(r"(.*)\n\((.*?)(?:;\sCONFIG\sSET\s(\S+))?\)", re.DOTALL)
 
 
 def cell(text):
     return re.sub(r"([|*<$])", r"\\\1", " ".join(text.split()))
 
 
-def row(section, comment, line):
-    setting, parts = SETTING.fullmatch(line), COMMENT.fullmatch(comment)
-    tally.require(setting and parts, f"expected a description, values and a default: {line}")
-    description, values, live_name = parts.groups()
-    live = f"`{live_name}`" if live_name else ""
-    text = cell(f"{description} Value: {values}.")
-    return f"| `{section}.{setting[1]}` | `{setting[2]}` | {live} | {text} |"
+def row(setting):
+    live = f"`{setting.live_name}`" if setting.live_name else ""
+    text = cell(f"{setting.doc} Value: {setting.values}.")
+    return f"| `{setting.name}` | `{setting.default}` | {live} | {text} |"
 
 
 def page_of(printed):
-    sections, lines = [], []
-    for block in printed.strip().split("\n\n")[1:]:
-        *above, last = block.split("\n")
-        comment = "\n".join(line.removeprefix("# ") for line in above)
-        if heading := SECTION.fullmatch(last):
-            sections.append(heading[1])
-            lines += ["", f"## {heading[1]}", "", cell(comment), "", COLUMNS]
-        else:
-            lines.append(row(sections[-1], comment, last))
-    contents = ", ".join(f"[{name}](#{name})" for name in sections)
+    sections, lines = read_sections(printed), []
+    for section in sections:
+        lines += ["", f"## {section.name}", "", cell(section.doc), "", COLUMNS]
+        lines += map(row, section.settings)
+    contents = ", ".join(f"[{section.name}](#{section.name})" for section in sections)
     return "\n".join([HEAD, f"Sections: {contents}.", *lines, ""])
 
 
