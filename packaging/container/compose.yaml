@@ -1,0 +1,46 @@
+# A ring of three racks on one machine, for clients at 127.0.0.1:7000 to 7002:
+#   PASSWORD=secret docker compose -f packaging/container/compose.yaml up --build --wait
+name: dyno
+
+x-node: &node
+  build:
+    context: ../..
+    dockerfile: packaging/container/Dockerfile
+  restart: unless-stopped
+  # A stopping node may wait for ring.shutdown_wait.
+  stop_grace_period: 6m
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+
+x-ring: &ring
+  DYNO_CLIENT_REQUIREPASS: "${PASSWORD:?expected the password for clients}"
+  DYNO_RING_SEEDS: node1:8101:rack1:dc1:0,node2:8101:rack2:dc1:0,node3:8101:rack3:dc1:0
+
+services:
+  node1:
+    <<: *node
+    environment:
+      <<: *ring
+      DYNO_RING_RACK: rack1
+    ports: ["127.0.0.1:7000:6379", "127.0.0.1:9000:9121"]
+    volumes: ["node1:/var/lib/dyno"]
+  node2:
+    <<: *node
+    environment:
+      <<: *ring
+      DYNO_RING_RACK: rack2
+    ports: ["127.0.0.1:7001:6379", "127.0.0.1:9001:9121"]
+    volumes: ["node2:/var/lib/dyno"]
+  node3:
+    <<: *node
+    environment:
+      <<: *ring
+      DYNO_RING_RACK: rack3
+    ports: ["127.0.0.1:7002:6379", "127.0.0.1:9002:9121"]
+    volumes: ["node3:/var/lib/dyno"]
+
+volumes:
+  node1:
+  node2:
+  node3:

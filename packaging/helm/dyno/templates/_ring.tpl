@@ -1,0 +1,54 @@
+{{/* What all nodes must agree on. Volumes record it, so its wording must not change. */}}
+{{- define "dyno.layout" -}}
+{{- $racks := list }}
+{{- range .Values.racks }}{{ $racks = append $racks .name }}{{ end -}}
+cluster={{ .Values.cluster }} datacenter={{ .Values.datacenter }} racks={{ sortAlpha $racks | join "," }} replicas={{ int .Values.replicas }}
+{{- end }}
+
+{{/* Every pod by its name in DNS. The pods of a rack divide the tokens evenly. */}}
+{{- define "dyno.seeds" -}}
+{{- $name := include "dyno.name" . }}
+{{- $seeds := list }}
+{{- range $rack := .Values.racks }}
+{{- range $ordinal := until (int $.Values.replicas) }}
+{{- $host := printf "%s-%s-%d.%s-peers.%s.svc" $name $rack.name $ordinal $name $.Release.Namespace }}
+{{- $token := div (mul $ordinal 4294967296) $.Values.replicas }}
+{{- $seeds = append $seeds (printf "%s:8101:%s:%s:%d" $host $rack.name $.Values.datacenter $token) }}
+{{- end }}
+{{- end }}
+{{- join " " $seeds }}
+{{- end }}
+
+{{/* Refuses what the schema cannot. */}}
+{{- define "dyno.check" -}}
+{{- $name := include "dyno.name" . }}
+{{- if eq (empty .Values.auth.password) (empty .Values.auth.existingSecret) }}
+{{- fail "expected either auth.password or auth.existingSecret: a node without a password refuses clients of other pods" }}
+{{- end }}
+
+{{- $seen := list }}
+{{- range .Values.racks }}
+{{- if has .name $seen }}{{ fail (printf "racks: expected different names; got %s twice" .name) }}{{ end }}
+{{- $seen = append $seen .name }}
+{{- if gt (len (printf "%s-%s" $name .name)) 52 }}
+{{- fail (printf "expected shorter names of release and rack: %s-%s has more than 52 characters" $name .name) }}
+{{- end }}
+{{- end }}
+
+{{- $own := dict "ring.cluster" "cluster" "ring.dc" "datacenter" "ring.rack" "racks" "ring.seeds" "racks" "ring.tokens" "replicas" "ring.shutdown_wait" "shutdownWaitSeconds" "client.requirepass" "auth" }}
+{{- range $setting, $_ := .Values.settings }}
+{{- if hasKey $own $setting }}
+{{- fail (printf "settings: %s follows from the value %s; set that instead" $setting (get $own $setting)) }}
+{{- else if has $setting (list "client.listen" "peer.listen" "monitor.listen" "storage.path") }}
+{{- fail (printf "settings: %s cannot be changed, since services, probes and volumes depend on it" $setting) }}
+{{- end }}
+{{- end }}
+
+{{- $layout := include "dyno.layout" . }}
+{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+{{- $running := dig "metadata" "annotations" "dyno/layout" $layout . }}
+{{- if and (eq (dig "metadata" "labels" "app.kubernetes.io/instance" "" .) $.Release.Name) (ne $running $layout) }}
+{{- fail (printf "the ring has %s, and cannot be changed to %s: nodes cannot join or leave a running ring. Give the nodes more resources, or move the data to a new release" $running $layout) }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,31 @@
+# For clients: any node that is ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "dyno.name" . }}
+  labels: {{- include "dyno.labels" . | nindent 4 }}
+  {{- with .Values.service.annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  type: {{ .Values.service.type }}
+  selector: {{- include "dyno.selector" . | nindent 4 }}
+  ports:
+    - {name: client, port: 6379, targetPort: client}
+    {{- with include "dyno.tlsPort" . }}
+    - {name: client-tls, port: {{ . }}}
+    {{- end }}
+---
+# Gives each pod its name in DNS, also before it is ready: it needs its peers to become ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "dyno.name" . }}-peers
+  labels: {{- include "dyno.labels" . | nindent 4 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{- include "dyno.selector" . | nindent 4 }}
+  ports:
+    - {name: peer, port: 8101, targetPort: peer}
+    - {name: monitor, port: 9121, targetPort: monitor}

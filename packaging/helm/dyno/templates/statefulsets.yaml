@@ -1,0 +1,141 @@
+{{- include "dyno.check" . }}
+{{- $name := include "dyno.name" . }}
+{{- range $rack := .Values.racks }}
+{{- with $ }}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}-{{ $rack.name }}
+  labels:
+    {{- include "dyno.labels" . | nindent 4 }}
+    dyno/rack: {{ $rack.name | quote }}
+  annotations:
+    dyno/layout: {{ include "dyno.layout" . | quote }}
+spec:
+  replicas: {{ int .Values.replicas }}
+  serviceName: {{ $name }}-peers
+  # A new node is not ready until it has met the others.
+  podManagementPolicy: Parallel
+  # Rolling updates of several StatefulSets run at once, and would stop all replicas of a key.
+  updateStrategy:
+    type: OnDelete
+  selector:
+    matchLabels:
+      {{- include "dyno.selector" . | nindent 6 }}
+      dyno/rack: {{ $rack.name | quote }}
+  template:
+    metadata:
+      labels:
+        {{- include "dyno.labels" . | nindent 8 }}
+        dyno/rack: {{ $rack.name | quote }}
+      {{- with .Values.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: {{ add .Values.shutdownWaitSeconds 60 }}
+      securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
+      {{- with .Values.image.pullSecrets }}
+      imagePullSecrets: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.priorityClassName }}
+      priorityClassName: {{ quote . }}
+      {{- end }}
+      {{- with .Values.tolerations }}
+      tolerations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- if or $rack.zone $rack.nodeSelector }}
+      nodeSelector:
+        {{- with $rack.zone }}
+        topology.kubernetes.io/zone: {{ quote . }}
+        {{- end }}
+        {{- with $rack.nodeSelector }}{{ toYaml . | nindent 8 }}{{ end }}
+      {{- end }}
+      {{- $others := dict "key" "dyno/rack" "operator" "NotIn" "values" (list $rack.name) }}
+      {{- $pods := dict "matchLabels" (include "dyno.selector" . | fromYaml) "matchExpressions" (list $others) }}
+      {{- $apart := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $pods }}
+      affinity:
+        podAntiAffinity:
+          {{- if eq .Values.antiAffinity "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution: {{- list $apart | toYaml | nindent 12 }}
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm: {{- toYaml $apart | nindent 16 }}
+          {{- end }}
+      containers:
+        - name: dyno
+          image: {{ printf "%s:%v" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          command:
+            - /bin/sh
+            - -c
+            - | {{- .Files.Get "start.sh" | trim | nindent 14 }}
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+            - name: RING_LAYOUT
+              value: {{ include "dyno.layout" . | quote }}
+            - name: DYNO_CLIENT_REQUIREPASS
+              valueFrom:
+                secretKeyRef: {name: {{ include "dyno.secret" . | quote }}, key: password}
+            {{- $ring := dict "ring.cluster" .Values.cluster "ring.dc" .Values.datacenter "ring.rack" $rack.name }}
+            {{- $_ := set $ring "ring.seeds" (include "dyno.seeds" .) }}
+            {{- range $setting, $value := merge $ring (.Values.settings | default dict) }}
+            - name: DYNO_{{ replace "." "_" $setting | upper }}
+              {{- if kindIs "slice" $value }}
+              value: {{ join "," $value | quote }}
+              {{- else if kindIs "float64" $value }}
+              value: {{ int64 $value | quote }}
+              {{- else }}
+              value: {{ quote $value }}
+              {{- end }}
+            {{- end }}
+            {{- with .Values.extraEnv }}{{ toYaml . | nindent 12 }}{{ end }}
+          ports:
+            - {name: client, containerPort: 6379}
+            - {name: peer, containerPort: 8101}
+            - {name: monitor, containerPort: 9121}
+          # /healthz answers while the node loads its data, which may take long.
+          startupProbe:
+            httpGet: {path: /healthz, port: monitor}
+            periodSeconds: 2
+            failureThreshold: 300
+          livenessProbe:
+            httpGet: {path: /healthz, port: monitor}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: monitor}
+            periodSeconds: 2
+            timeoutSeconds: 2
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/dyno}
+            {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
+      {{- with .Values.extraVolumes }}
+      volumes: {{- toYaml . | nindent 8 }}
+      {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.persistence.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.persistence.size }}
+{{- end }}
+{{- end }}

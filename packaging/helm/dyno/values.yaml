@@ -1,0 +1,75 @@
+image:
+  # Where you have pushed the image of packaging/container/Dockerfile.
+  repository: dyno
+  # Empty: the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# The password of clients: either itself, or the name of a Secret with the key "password".
+auth:
+  password: ""
+  existingSecret: ""
+
+# These four cannot be changed once the ring exists.
+cluster: dyno
+datacenter: dc1
+# Each rack is a StatefulSet, and holds a copy of all data. A rack may have a zone, which is matched
+# with topology.kubernetes.io/zone, and a nodeSelector.
+racks:
+  - name: a
+  - name: b
+  - name: c
+# The nodes in each rack, which divide the keys among them.
+replicas: 1
+
+# Any other settings of dyno.toml, by their full names.
+settings:
+  # Leave room below the memory limit.
+  memory.maxmemory: 1400mb
+
+# ring.shutdown_wait: how long a stopping node waits for a replica that bootstraps from it. Pods get
+# a minute more to stop.
+shutdownWaitSeconds: 300
+
+resources:
+  requests:
+    cpu: "1"
+    memory: 2Gi
+  limits:
+    memory: 2Gi
+
+persistence:
+  size: 10Gi
+  # Empty: the cluster's default.
+  storageClass: ""
+
+# Whether pods of different racks must be on different machines (required), or should be (preferred).
+antiAffinity: preferred
+tolerations: []
+priorityClassName: ""
+
+service:
+  type: ClusterIP
+  annotations: {}
+
+# Admits only this ring's pods to the peer port, which asks for no password.
+networkPolicy: true
+
+podAnnotations:
+  prometheus.io/scrape: "true"
+  prometheus.io/port: "9121"
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+
+# For certificates, an ACL file, and settings that come from Secrets.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []

@@ -1,0 +1,379 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The image, the compose file and the Helm chart, without a container engine.
+
+Each container is a real process with the rendered command and environment: in the image's files,
+which are read-only, as its user, and with an address of its own. A shared /etc/hosts stands in for
+DNS. scripts/test_packages builds the image and runs this.
+"""
+
+import argparse
+import base64
+import contextlib
+import itertools
+import json
+import os
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+import urllib.request
+from pathlib import Path
+
+import network
+import resp_client
+import tally
+import yaml
+from tally import PATIENCE, ROOT, require, same, until
+
+CHART = f"{ROOT}/packaging/helm/dyno"
+PASSWORD = "long and secret"
+WITH_PASSWORD = ["--set", f"auth.password={PASSWORD}"]
+KEYS = [f"key:{number}" for number in range(200)]
+ENTER = """set -e; root=$1 volume=$2 hosts=$3 user=$4; shift 4
+mount --bind -o ro "$root" "$root"; mount -t proc proc "$root/proc"; mount --rbind /dev "$root/dev"
+mount --bind "$volume" "$root/var/lib/dyno"; mount --bind "$hosts" "$root/etc/hosts"
+exec chroot --userspec="$user" "$root" env -i -C /var/lib/dyno PATH=/usr/local/bin:/usr/bin "$@"
+"""
+NUMBERS = itertools.count(2)
+
+
+def run(*words, **options):
+    return subprocess.run(words, capture_output=True, text=True, check=False, **options)
+
+
+def output(*words, **options):
+    done = run(*words, **options)
+    require(done.returncode == 0, f"{words}: {done.stdout}{done.stderr}")
+    return done.stdout
+
+
+def render(*arguments):
+    text = output("helm", "template", "shop", CHART, *WITH_PASSWORD, *arguments)
+    return [each for each in yaml.safe_load_all(text) if each]
+
+
+def pods_of(manifests):
+    """Name in DNS -> command, environment and user, as Kubernetes would make them."""
+    secrets = {m["metadata"]["name"]: m["data"] for m in manifests if m["kind"] == "Secret"}
+
+    def value(variable, pod):
+        source = variable.get("valueFrom", {})
+        if reference := source.get("secretKeyRef"):
+            return base64.b64decode(secrets[reference["name"]][reference["key"]]).decode()
+        return pod if "fieldRef" in source else variable["value"]
+
+    pods = {}
+    for rack in (m for m in manifests if m["kind"] == "StatefulSet"):
+        spec = rack["spec"]["template"]["spec"]
+        (container,) = spec["containers"]
+        for ordinal in range(rack["spec"]["replicas"]):
+            pod = f"{rack['metadata']['name']}-{ordinal}"
+            pods[f"{pod}.{rack['spec']['serviceName']}.default.svc"] = (
+                container["command"],
+                {variable["name"]: value(variable, pod) for variable in container["env"]},
+                "{runAsUser}:{runAsGroup}".format(**spec["securityContext"]),
+            )
+    return pods
+
+
+class Engine(contextlib.ExitStack):
+    """Runs containers. A volume outlives its container, and an address does not."""
+
+    def __init__(self, image):
+        super().__init__()
+        self.image = image
+        self.folder = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="dyno-test-")))
+        self.addresses, self.processes, self.entries = {}, {}, {}
+
+    def start(self, name, command, environment, user):
+        number = next(NUMBERS)
+        space = f"c{number}"
+        self.addresses[name] = f"10.79.0.{number}"
+        inside = ["nsenter", f"--net=/run/netns/{space}"]
+        output("ip", "netns", "add", space)
+        output("ip", "link", "add", space, "type", "veth", "peer", "name", "eth0", "netns", space)
+        output("ip", "link", "set", space, "master", "containers", "up")
+        output(*inside, "ip", "address", "add", self.addresses[name] + "/24", "dev", "eth0")
+        for device in "lo", "eth0":
+            output(*inside, "ip", "link", "set", device, "up")
+        hosts, volume = self.folder / "hosts", self.folder / name
+        hosts.write_text("".join(f"{at} {host}\n" for host, at in self.addresses.items()))
+        (volume / "lost+found").mkdir(mode=0o700, parents=True, exist_ok=True)
+        os.chown(volume, *map(int, user.split(":")))
+        self.entries[name] = [*inside, "unshare", "--mount", "sh", "-c", ENTER, "enter"]
+        self.entries[name] += [self.image.root, volume, hosts, user]
+        self.entries[name] += [f"{key}={value}" for key, value in environment.items()]
+        with open(self.folder / f"{name}.log", "w") as log:
+            process = subprocess.Popen(self.entries[name] + command, stdout=log, stderr=log)
+        self.processes[name] = self.enter_context(process)
+        self.callback(process.kill)
+
+    def stop(self, name):
+        self.processes[name].terminate()
+        same(self.processes[name].wait(PATIENCE), 0, self.log(name))
+        output("ip", "link", "delete", "c" + self.addresses[name].rpartition(".")[2])
+
+    def log(self, name):
+        return (self.folder / f"{name}.log").read_text()
+
+    def is_healthy(self, name):
+        require(self.processes[name].poll() is None, self.log(name))
+        return run(*self.entries[name], *self.image.health_check).returncode == 0
+
+    def await_healthy(self):
+        for name in self.processes:
+            until(lambda: self.is_healthy(name) or time.sleep(0.2), f"{name} is healthy")
+
+    def client(self, name, password=PASSWORD):
+        client = resp_client.Client(6379, host=self.addresses[name])
+        if password:
+            client.must("AUTH", password)
+        return client
+
+    def write(self, name, value):
+        with self.client(name) as client:
+            client.must("CLIENT", "CONSISTENCY", "WRITE", "dc_quorum")
+            for key in KEYS:
+                client.must("SET", key, value)
+
+    def await_everywhere(self, value):
+        for name in self.processes:
+            with self.client(name) as client:
+                until(lambda: set(client.must("MGET", *KEYS)) == {value}, f"{name} has {value}")
+
+
+class Image:
+    def __init__(self, root, description):
+        config = json.loads(Path(description).read_text())["Docker"]["config"]
+        self.root, self.user, self.command = root, config["User"], config["Entrypoint"]
+        self.health_check = config["Healthcheck"]["Test"][1:]
+
+
+def the_image_runs_a_node_that_keeps_its_data(engine):
+    require(int(engine.image.user.partition(":")[0]) != 0, "the user is not root")
+    engine.start("alone", engine.image.command, {}, engine.image.user)
+    engine.await_healthy()
+    with engine.client("alone", password="") as client:
+        require("DENIED" in str(client.call("PING")), "others need a password")
+    environment = {"DYNO_CLIENT_REQUIREPASS": PASSWORD}
+    for words in ("SET", "kept", "1"), ("GET", "kept"):
+        engine.stop("alone")
+        engine.start("alone", engine.image.command, environment, engine.image.user)
+        engine.await_healthy()
+        with engine.client("alone") as client:
+            reply = client.must(*words)
+    same(reply, b"1")
+
+
+def the_compose_file_makes_a_ring(engine):
+    words = ["docker-compose", "-f", f"{ROOT}/packaging/container/compose.yaml", "config"]
+    require("expected the password" in run(*words).stderr, "a password is asked for")
+    services = yaml.safe_load(output(*words, env={**os.environ, "PASSWORD": PASSWORD}))["services"]
+    for name, service in services.items():
+        engine.start(name, engine.image.command, service["environment"], engine.image.user)
+        if len(engine.processes) == 1:
+            until(lambda: "ready to accept" in engine.log(name), "the first node listens")
+            require(not engine.is_healthy(name), "a new node is not healthy without the others")
+    engine.await_healthy()
+    engine.write("node1", "first")
+    engine.await_everywhere(b"first")
+
+
+def the_chart_makes_a_ring_whose_pods_change_addresses(engine):
+    manifests = render("--set", "replicas=2", "--set", r"settings.server\.threads=1")
+    pods = pods_of(manifests)
+    same(len(pods), 6)
+    for name, pod in pods.items():
+        engine.start(name, *pod)
+    engine.await_healthy()
+    first, *_, last = pods
+    container = manifests[-1]["spec"]["template"]["spec"]["containers"][0]
+    ports = {port["name"]: port["containerPort"] for port in container["ports"]}
+    for kind in "startupProbe", "livenessProbe", "readinessProbe":
+        probe = container[kind]["httpGet"]
+        address = f"http://{engine.addresses[first]}:{ports[probe['port']]}{probe['path']}"
+        with urllib.request.urlopen(address) as page:
+            same(page.status, 200)
+    engine.write(first, "first")
+    engine.await_everywhere(b"first")
+
+    # One at a time, as after an upgrade; the last loses its volume. Then all at once.
+    for name, pod in pods.items():
+        engine.stop(name)
+        if name == last:
+            engine.write(first, "second")
+            shutil.rmtree(engine.folder / name)
+        engine.start(name, *pod)
+        engine.await_healthy()
+    engine.await_everywhere(b"second")
+    for name in pods:
+        engine.stop(name)
+    for name, pod in pods.items():
+        engine.start(name, *pod)
+    engine.await_healthy()
+    engine.await_everywhere(b"second")
+    engine.write(last, "third")
+    engine.await_everywhere(b"third")
+
+
+def a_pod_refuses_another_layout(engine):
+    def layout(replicas):
+        return pods_of(render("--set", f"racks[0].name=a,replicas={replicas}"))
+
+    ((name, pod),) = layout(1).items()
+    engine.start(name, *pod)
+    engine.await_healthy()
+    engine.stop(name)
+    engine.start(name, *layout(2)[name])
+    same(engine.processes[name].wait(PATIENCE), 2)
+    require("replicas=1, but the chart has" in engine.log(name), engine.log(name))
+    # As after kubectl scale.
+    engine.start("scaled", pod[0], {**pod[1], "POD_NAME": "shop-dyno-a-1"}, pod[2])
+    same(engine.processes["scaled"].wait(PATIENCE), 2)
+    require("is no node of the ring" in engine.log("scaled"), engine.log("scaled"))
+
+
+def the_chart_checks_its_values(_):
+    output("helm", "lint", "--strict", CHART, *WITH_PASSWORD)
+    for values, message in (
+        ("auth.password=", "expected either auth.password or auth.existingSecret"),
+        ("replicas=0", "replicas"),
+        ("replica=2", "replica"),
+        ("racks[0].name=a,racks[1].name=a", "got a twice"),
+        (r"settings.ring\.tokens=5", "follows from the value replicas"),
+        (r"settings.storage\.path=/data", "cannot be changed"),
+    ):
+        done = run("helm", "template", "shop", CHART, *WITH_PASSWORD, "--set", values)
+        require(done.returncode != 0 and message in done.stderr, f"{values}: {done.stderr}")
+    settings = {"client.maxclients": 2000000, "ring.redirect": False}
+    settings["client.tls_listen"] = ["*:6380"]
+    manifests = render("--set-json", "settings=" + json.dumps(settings))
+    _, environment, _ = next(iter(pods_of(manifests).values()))
+    names = "DYNO_CLIENT_MAXCLIENTS", "DYNO_RING_REDIRECT", "DYNO_CLIENT_TLS_LISTEN"
+    same([environment[name] for name in names], ["2000000", "false", "*:6380"])
+    service = next(m for m in manifests if m["kind"] == "Service")
+    same([port["port"] for port in service["spec"]["ports"]], [6379, 6380])
+
+
+def start_api_server(engine):
+    """Returns the environment with which helm uses it. Nothing runs the pods."""
+    folder = engine.folder
+    output("openssl", "genrsa", "-out", folder / "key", "2048")
+    (folder / "tokens").write_text("test,test,1,system:masters\n")
+    api_server = [
+        "kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", f"--cert-dir={folder}",
+        "--bind-address=10.79.0.1", "--advertise-address=10.79.0.1", "--authorization-mode=RBAC",
+        f"--token-auth-file={folder}/tokens", "--service-account-issuer=test",
+        f"--service-account-key-file={folder}/key", "--service-cluster-ip-range=10.80.0.0/24",
+        f"--service-account-signing-key-file={folder}/key",
+    ]
+    for words in ["etcd", f"--data-dir={folder}/etcd"], api_server:
+        process = engine.enter_context(subprocess.Popen(words, stderr=subprocess.DEVNULL))
+        engine.callback(process.kill)
+    cluster = {"server": "https://10.79.0.1:6443", "certificate-authority": "apiserver.crt"}
+    config = {
+        "clusters": [{"name": "test", "cluster": cluster}],
+        "users": [{"name": "test", "user": {"token": "test"}}],
+        "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}],
+        "current-context": "test",
+    }
+    (folder / "config").write_text(json.dumps(config))
+    environment = {**os.environ, "KUBECONFIG": str(folder / "config"), "HOME": str(folder)}
+    words = ["kubectl", "get", "namespace", "default"]
+    until(lambda: run(*words, env=environment).returncode == 0 or time.sleep(1), "the API server")
+    words = ["kube-controller-manager", f"--kubeconfig={folder}/config", "--leader-elect=false"]
+    words += ["--secure-port=0", "--controllers=statefulset,serviceaccount,disruption"]
+    process = engine.enter_context(subprocess.Popen(words, stderr=subprocess.DEVNULL))
+    engine.callback(process.kill)
+    return environment
+
+
+class Cluster:
+    """The pods of the API server, which become ready only when the test says so."""
+
+    def __init__(self, environment):
+        self.environment = environment
+
+    def kubectl(self, *words):
+        return output("kubectl", *words, env=self.environment)
+
+    def pods(self):
+        return json.loads(self.kubectl("get", "pods", "-o", "json"))["items"]
+
+    def images(self):
+        return [pod["spec"]["containers"][0]["image"] for pod in self.pods()]
+
+    def make_ready(self):
+        """Returns how many were not."""
+        ready = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
+        names = [p["metadata"]["name"] for p in self.pods() if p["status"]["phase"] == "Pending"]
+        for name in names:
+            patch = json.dumps({"status": ready})
+            self.kubectl("patch", "pod", name, "--subresource=status", "--patch", patch)
+        return len(names)
+
+
+def the_chart_installs_and_upgrades_but_does_not_resize(engine):
+    programs = "etcd", "kube-apiserver", "kube-controller-manager", "kubectl"
+    if not all(map(shutil.which, programs)):
+        raise tally.Skip("needs " + ", ".join(programs))
+    environment = start_api_server(engine)
+    cluster = Cluster(environment)
+    restricted = "pod-security.kubernetes.io/enforce=restricted"
+    cluster.kubectl("label", "namespace", "default", restricted)
+    upgrade = ["helm", "upgrade", "--install", "shop", CHART, *WITH_PASSWORD]
+    output(*upgrade, "--set", "image.tag=first", env=environment)
+    until(lambda: len(cluster.pods()) == 3, "the pods are admitted")
+    cluster.make_ready()
+    allowed = ["get", "pdb", "shop-dyno", "-o", "jsonpath={.status.disruptionsAllowed}"]
+    until(lambda: cluster.kubectl(*allowed) == "1", "one pod may be evicted")
+
+    notes = output(*upgrade, "--set", "antiAffinity=required,image.tag=next", env=environment)
+    same(cluster.images(), ["dyno:first"] * 3)
+    loop = notes[notes.index("for pod in") :]
+    with subprocess.Popen(["sh", "-c", loop], env=environment, stdout=subprocess.DEVNULL) as shell:
+        while shell.poll() is None:
+            time.sleep(1)
+            require(cluster.make_ready() <= 1, "one pod restarts at a time")
+    same(cluster.images(), ["dyno:next"] * 3)
+
+    for values in "replicas=2", "racks[0].name=a", "datacenter=other":
+        done = run(*upgrade, "--set", values, env=environment)
+        require(done.returncode != 0 and "cannot join or leave" in done.stderr, done.stderr)
+    output("helm", "install", "other", CHART, *WITH_PASSWORD, "--set=replicas=2", env=environment)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("root", help="the image's files")
+    parser.add_argument("description", help="a file with the output of buildah inspect")
+    parser.add_argument("--only", default="", help="a part of the names of the cases to run")
+    options = parser.parse_args()
+    if why := network.enter():
+        sys.exit(f"containers: cannot make namespaces: {why}")
+    socket.setdefaulttimeout(PATIENCE)
+    # Else the bridge takes the address of one of its ports, which come and go.
+    output("ip", "link", "add", "containers", "address", "02:00:00:00:00:01", "type", "bridge")
+    output("ip", "address", "add", "10.79.0.1/24", "dev", "containers")
+    for device in "lo", "containers":
+        output("ip", "link", "set", device, "up")
+    count = tally.Tally("containers")
+    for case in (
+        the_chart_checks_its_values,
+        the_image_runs_a_node_that_keeps_its_data,
+        the_compose_file_makes_a_ring,
+        the_chart_makes_a_ring_whose_pods_change_addresses,
+        a_pod_refuses_another_layout,
+        the_chart_installs_and_upgrades_but_does_not_resize,
+    ):
+        if options.only in case.__name__:
+            with Engine(Image(options.root, options.description)) as engine:
+                count.run(case.__name__, case, engine)
+    count.finish()
+
+
+if __name__ == "__main__":
+    main()
