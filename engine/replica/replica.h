@@ -299,11 +299,11 @@ class Replica {
   // The same digest, recomputed from what the slot holds. Locks the slot.
   [[nodiscard]] Digest recomputed_digest(SlotIndex index);
 
-  [[nodiscard]] PlantedFaults faults() const { return has_planted_ ? faults_ : PlantedFaults{}; }
-  // For tests. The server never calls it, so link-time optimisation knows that has_planted_ stays
+  [[nodiscard]] PlantedFaults faults() const { return has_planted ? faults_ : PlantedFaults{}; }
+  // For tests. The server never calls it, so link-time optimisation knows that has_planted stays
   // false, and removes the faults' code.
   [[nodiscard]] PlantedFaults& plant() {
-    has_planted_ = true;
+    has_planted = true;
     return faults_;
   }
   HistoryLimits history_limits;
@@ -358,7 +358,7 @@ class Replica {
   FrameLog* log_ = nullptr;
   ConflictLog conflict_log_;
   PlantedFaults faults_;
-  static inline bool has_planted_ = false;
+  static inline bool has_planted = false;
 };
 
 }  // namespace dyno
