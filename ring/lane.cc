@@ -324,12 +324,12 @@ void Lane::handle_note(Now now, const Note& note) {
 // The kernel keeps the connections of a process that is stopped or hangs. Where no other rack can
 // answer instead, it is worth waiting for longer.
 void Lane::look_at_silence(Now now, NodeIndex node, OwnLink& link) {
-  constexpr int64_t kPatienceUs = 1000 * kMicrosPerMs;
+  constexpr int64_t kSilenceUs = 1000 * kMicrosPerMs;
   constexpr int64_t kSolePatienceUs = 10'000 * kMicrosPerMs;
   const bool is_sole = topology_.dcs()[topology_.node(node).dc_index].racks.size() == 1;
   const bool is_down = view_->nodes[node].state == NodeState::kDown;
   if (!is_down || link.silent_us < 0) link.silent_us = is_down ? now.mono_us : -1;
-  if (!is_down || now.mono_us - link.silent_us < (is_sole ? kSolePatienceUs : kPatienceUs)) return;
+  if (!is_down || now.mono_us - link.silent_us < (is_sole ? kSolePatienceUs : kSilenceUs)) return;
   link.silent_us = now.mono_us;
   coordinator_.node_silent(now, node);
 }
