@@ -24,6 +24,8 @@ enum Feature : uint64_t {
   kDropsOld = 16,       // Drops its data when that is older than what other nodes have forgotten.
   kTakesHints = 32,     // Has started with data, and does not serve yet.
   kTellsDamage = 64,    // Keeps a key that it cannot send, and says so (kDamagedTag).
+  kKnowsStreams = 128,  // Merges the facts of streams.
+  kHasStreams = 256,    // Has had such facts, so all nodes have known them.
 };
 
 // The dialer's first message on a link. The acceptor answers with the same struct as a kWelcome, or

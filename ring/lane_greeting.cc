@@ -99,6 +99,7 @@ Hello Lane::own_hello(uint16_t lane, uint64_t next) const {
   hello.lanes = identity_.lanes;
   hello.topology = topology_.fingerprint();
   hello.features = kRelays | kSumsRanges | kRestores | kTellsAddresses | kDropsOld | kTellsDamage;
+  hello.features |= store_.has_had_stream() ? kKnowsStreams | kHasStreams : kKnowsStreams;
   if (view_->takes_hints) hello.features |= kTakesHints;
   hello.next = next;
   hello.extensions = extensions_;
@@ -209,7 +210,7 @@ bool Lane::handle_welcome(Now now, NodeIndex node, OwnLink& link, const PeerMess
   link.pause_us = options_.dial_again_first_us;
   link.process = {hello.incarnation, claim.draw};
   outbox_.notes.push_back(PeerSeen{node, hello.incarnation, hello.lanes, std::move(claim),
-                                   link.address, lacks_dcs(topology_, hello)});
+                                   link.address, lacks_dcs(topology_, hello), hello.features});
   coordinator_.link_up(now, node, hello.incarnation);
   gateways_.link_up(node, hello);
   link.compresses = options_.compresses_wan && is_far(node) && (hello.features & kRestores) != 0;
@@ -256,8 +257,13 @@ std::string Lane::handle_hello(LinkId id, AcceptedLink& link, const PeerMessage&
   // It is up, so the long pause is pointless.
   auto own = own_links_.find(node);
   if (own != own_links_.end() && own->second.state == LinkState::kIdle) own->second.again_us = 0;
-  outbox_.notes.push_back(PeerSeen{
-      node, hello.incarnation, hello.lanes, std::move(claim), {}, lacks_dcs(topology_, hello)});
+  outbox_.notes.push_back(PeerSeen{node,
+                                   hello.incarnation,
+                                   hello.lanes,
+                                   std::move(claim),
+                                   {},
+                                   lacks_dcs(topology_, hello),
+                                   hello.features});
   if (steward_ != nullptr) steward_->greeted(node);
   return "";
 }

@@ -9,6 +9,7 @@
 
 #include "engine/commands/geo_arguments.h"
 #include "engine/commands/set_source.h"
+#include "engine/commands/stream_reach.h"
 #include "engine/commands/zset_query.h"
 #include "engine/paging/draws.h"
 #include "engine/types/element_scan.h"
@@ -49,6 +50,8 @@ bool may_read(const CommandSpec& spec, Type type) {
     case CommandGroup::kSortedSet:
     case CommandGroup::kGeo:
       return type == Type::kZSet || (type == Type::kSet && combines(spec.name));
+    case CommandGroup::kStream:
+      return type == Type::kStream;
     default:
       return true;
   }
@@ -355,6 +358,7 @@ void add_command(const CommandKey& key, Reach* reach) {
   // The commands of a script come here one by one.
   if ((key.spec.flags & kRunsScript) != 0) return;
   if (!may_read(key.spec, reach->entry()->type())) return;
+  if (key.spec.group == CommandGroup::kStream) return add_stream_command(key, reach);
   const auto rule = kRules.find(key.spec.name);
   rule == kRules.end() ? reach->add_all() : rule->second(key, reach);
 }

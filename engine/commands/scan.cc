@@ -17,6 +17,7 @@
 #include "engine/execution/blocking.h"
 #include "engine/execution/command.h"
 #include "engine/execution/context.h"
+#include "engine/execution/executor.h"
 #include "engine/keyspace/reclaimer.h"
 #include "engine/keyspace/slot_draw.h"
 #include "engine/types/scan_cursor.h"
@@ -103,8 +104,8 @@ struct ScanOptions {
 };
 
 std::optional<Type> read_type(std::string_view name) {
-  for (int i = 0; i < kTypeCount; ++i) {
-    if (is_word(name, type_name(static_cast<Type>(i)))) return static_cast<Type>(i);
+  for (const Type type : kEntryTypes) {
+    if (is_word(name, type_name(type))) return type;
   }
   return std::nullopt;
 }
@@ -330,6 +331,18 @@ void flush_whole(Context& c, int db) {
   c.keyspace.unlock_all();
 }
 
+// Answers the consumers that wait for a stream which is gone.
+void serve_after_flush(Context& c) {
+  std::vector<SlotIndex> changed;
+  for (SlotIndex i = 0; i < kSlotCount; ++i) {
+    Slot& slot = c.keyspace.slot(i);
+    const SlotLock::Guard lock(slot.lock);
+    if (slot.side != nullptr && slot.side->has_changed()) changed.push_back(i);
+  }
+  if (changed.empty()) return;
+  c.executor.run_under_locks(std::move(changed), /*all=*/false, c.now_ms, [] {});
+}
+
 // Flushes a database, or all with -1. SYNC replies when the memory is free; without an option, the
 // command frees memory for about a millisecond.
 void flush(Context& c, int db) {
@@ -341,6 +354,7 @@ void flush(Context& c, int db) {
   at_once ? flush_whole(c, db) : c.keyspace.flush_in_steps(db);
   stats().changes.add();
   if (!c.holds_all) {
+    serve_after_flush(c);
     if (mode == FlushMode::kSync) c.keyspace.reclaimer().finish();
     if (mode == FlushMode::kUnsaid) static_cast<void>(c.keyspace.reclaimer().run(kUnsaidUs));
   }

@@ -9,6 +9,8 @@
 #include "engine/types/hash.h"
 #include "engine/types/rdb_load.h"
 #include "engine/types/rdb_save.h"
+#include "engine/types/rdb_stream.h"
+#include "engine/types/stream.h"
 
 namespace dyno {
 namespace {
@@ -23,6 +25,13 @@ constexpr size_t kWorthBytes = 24;
 constexpr size_t kCopiedBytesMax = size_t{1} << 20;
 constexpr size_t kCopiedElementsMax = 4096;
 constexpr size_t kColdSamples = 5;
+
+// Only entries are paged, and only plain groups can be saved.
+DiskForm form_of_short(const StreamData& stream, size_t memory_bytes) {
+  if (stream.entries().memory_bytes() > kCopiedBytesMax) return DiskForm::kPages;
+  return memory_bytes <= 2 * kCopiedBytesMax && stream.is_plain() ? DiskForm::kWhole
+                                                                  : DiskForm::kNone;
+}
 
 bool restore_as_it_lies(Key& key, std::string_view bytes) {
   if (bytes.size() < kValueHeadBytes) return false;
@@ -68,6 +77,7 @@ DiskForm disk_form(const Entry* entry, size_t* memory_bytes, Scrutiny scrutiny) 
   const size_t length = ops.length(entry);
   *memory_bytes = ops.memory_bytes(entry, kColdSamples);
   if (length > kCopiedElementsMax) return DiskForm::kPages;
+  if (entry->type() == Type::kStream) return form_of_short(stream_of(entry), *memory_bytes);
   // One long element may mislead the estimate, and the pager would bring a small value back.
   if (scrutiny == Scrutiny::kExact || *memory_bytes > kCopiedBytesMax) {
     *memory_bytes = ops.memory_bytes(entry, /*samples=*/0);
@@ -81,7 +91,11 @@ bool save_cold_value(Key& key, std::string* out) {
   if (disk_form(entry, &unused) != DiskForm::kWhole) return false;
   if (entry->encoding() == Encoding::kLarge) {
     out->push_back(kAsObject);
-    (void)save_rdb_value(key, out);
+    if (key.is(Type::kStream)) {
+      save_rdb_stream(stream_of(entry), kRdbStreamActive, out);
+    } else {
+      (void)save_rdb_value(key, out);
+    }
     return true;
   }
   out->push_back(kAsItLies);

@@ -53,7 +53,8 @@ void block(Context& context, const BlockRequest& request) {
     return;
   }
   auto waiter = std::make_shared<Waiter>();
-  waiter->storage.assign(context.args.begin(), context.args.end());
+  const Args args = request.args.empty() ? context.args : request.args;
+  waiter->storage.assign(args.begin(), args.end());
   waiter->args.assign(waiter->storage.begin(), waiter->storage.end());
   waiter->spec = context.spec;
   waiter->type = request.type;
@@ -64,6 +65,7 @@ void block(Context& context, const BlockRequest& request) {
   waiter->destination = request.destination;
   waiter->destination_hash = context.hash(request.destination);
   waiter->serve = request.serve;
+  waiter->is_ready = request.is_ready;
   waiter->wake = context.session.wake;
   waiter->takes_only_local = context.session.takes_only_local;
   if (request.timeout_s > 0) {

@@ -30,6 +30,8 @@ struct BlockRequest {
   bool has_destination = false;
   bool null_is_bulk = false;  // Inside EXEC: null, not a null array.
   void (*serve)(Context& context, std::string_view key);
+  decltype(Waiter::is_ready) is_ready = nullptr;
+  Args args = {};  // If not empty, the waiter gets these in place of the command's.
 };
 void block(Context& context, const BlockRequest& request);
 

@@ -61,6 +61,7 @@ enum class CommandGroup : uint8_t {
   kPubSub,
   kConnection,
   kServer,
+  kStream,
 };
 [[nodiscard]] std::string_view group_name(CommandGroup group);
 
@@ -168,6 +169,7 @@ extern const std::span<const CommandSpec> kZSetAlgebraCommands;
 extern const std::span<const CommandSpec> kZSetPopCommands;
 extern const std::span<const CommandSpec> kHyperLogLogCommands;
 extern const std::span<const CommandSpec> kGeoCommands;
+extern const std::span<const CommandSpec> kStreamCommands;
 extern const std::span<const CommandSpec> kGenericCommands;
 extern const std::span<const CommandSpec> kExpiryCommands;
 extern const std::span<const CommandSpec> kScanCommands;

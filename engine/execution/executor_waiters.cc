@@ -12,6 +12,14 @@
 #include "engine/execution/permissions.h"
 
 namespace dyno {
+namespace {
+
+bool is_ready_for(const Waiter& waiter, const Key& key) {
+  if (waiter.is_ready == nullptr) return key.is(waiter.type);
+  return waiter.is_ready(waiter, key.name(), key.exists() ? key.entry() : nullptr);
+}
+
+}  // namespace
 
 // Serving a waiter may need slots that the command itself does not: the destinations of BLMOVE and
 // its kin, and from there further ones. The slots in the set are locked. Those that this adds are
@@ -90,7 +98,7 @@ std::string_view Executor::first_ready_key(Context& serving, const Waiter& waite
                                            const std::vector<SlotIndex>& slots) const {
   for (const std::string& name : waiter.keys) {
     bool locked = std::binary_search(slots.begin(), slots.end(), keyspace_.hash(name).slot());
-    if (locked && Key(serving, name, Key::Use::kPeek).is(waiter.type)) return name;
+    if (locked && is_ready_for(waiter, Key(serving, name, Key::Use::kPeek))) return name;
   }
   return {};
 }
@@ -106,7 +114,7 @@ void Executor::serve_key(Context& context, const std::vector<SlotIndex>& slots, 
   for (auto at = queue->begin(); at != queue->end();) {
     // Usually the first waiter takes everything, and the others go on waiting.
     Key ready(context, key, Key::Use::kPeek, db);
-    if (!ready.exists()) break;
+    if (!ready.exists() && (*at)->is_ready == nullptr) break;
     std::shared_ptr<Waiter> waiter = *at;
     if (waiter->state.load() != Waiter::kWaiting) {
       at = slot.side->remove(queue, at);
@@ -115,10 +123,13 @@ void Executor::serve_key(Context& context, const std::vector<SlotIndex>& slots, 
     // After a pause of the process, another node may have given up a wait that is long overdue.
     constexpr int64_t kOverdueMs = 1000;
     const bool is_overdue = waiter->deadline_ms != 0 && now_ms - kOverdueMs > waiter->deadline_ms;
-    if (is_merge && waiter->takes_only_local) waiter->has_to_ask_again.store(true);
+    const bool takes = (waiter->spec->flags & kWrite) != 0;
+    // Readers of a stream leave its entries to the others.
+    const bool only_reads = !takes && waiter->is_ready != nullptr;
+    if (is_merge && waiter->takes_only_local && !only_reads) waiter->has_to_ask_again.store(true);
     const bool asks_again = waiter->has_to_ask_again.load();
-    const bool takes_later = asks_again || (waiter->spec->flags & kWrite) == 0;
-    if (is_overdue || !ready.is(waiter->type) || (takes_later && has_asker)) {
+    const bool takes_later = waiter->is_ready == nullptr && (asks_again || !takes);
+    if (is_overdue || !is_ready_for(*waiter, ready) || (takes_later && has_asker)) {
       ++at;
       continue;
     }

@@ -29,8 +29,8 @@ enum KeyEventClass : uint32_t {
   kZSetEvent = 1u << 5,
   kExpiredEvent = 1u << 6,
   kEvictedEvent = 1u << 7,
-  kStreamEvent = 1u << 8,  // Never happens, nor does the next.
-  kModuleEvent = 1u << 9,
+  kStreamEvent = 1u << 8,
+  kModuleEvent = 1u << 9,  // Never happens.
   kNewEvent = 1u << 10,
   kByKey = 1u << 11,
   kByEvent = 1u << 12,

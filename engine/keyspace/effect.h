@@ -15,6 +15,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "engine/base/amount.h"
@@ -78,6 +79,14 @@ enum class EffectKind : uint8_t {
   kListInsert,
   kListSet,    // After: element replaced the one at `position`.
   kListErase,  // Before: the `count` elements from `position` on.
+
+  // --- Streams. element = the name of a part (types/stream_part.h). All are recorded after the
+  // change, or while the part is being removed.
+  // value: the part's, which creates the key if it is missing. is_new, for a group's position: the
+  // group begins anew there. Otherwise it has been given all entries up to that ID.
+  kStreamPart,
+  kStreamPartErase,
+  kStreamTrim,  // That entry and all before it are removed.
 };
 
 struct Effect {
@@ -125,6 +134,10 @@ class EffectRecorder {
 
   // True when SWAPDB is refused: it records no effects, so replicas would not learn of it.
   [[nodiscard]] virtual bool refuses_swap() const { return false; }
+  // The error for a command that would create a stream; empty if it may.
+  [[nodiscard]] virtual std::string stream_refusal() const { return {}; }
+  // The number of this node's rack if other racks may write the same keys, else 0.
+  [[nodiscard]] virtual uint8_t ring_rack() const { return 0; }
 };
 
 }  // namespace dyno

@@ -8,7 +8,8 @@
 namespace dyno {
 
 std::string_view type_name(Type type) {
-  static constexpr std::string_view kNames[kTypeCount] = {"string", "list", "set", "zset", "hash"};
+  static constexpr std::string_view kNames[kTypeLimit] = {"string", "list", "set",   "zset",
+                                                          "hash",   "",     "stream"};
   return kNames[static_cast<int>(type)];
 }
 

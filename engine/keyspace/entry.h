@@ -27,8 +27,12 @@
 
 namespace dyno {
 
-enum class Type : uint8_t { kString = 0, kList = 1, kSet = 2, kZSet = 3, kHash = 4 };
-inline constexpr int kTypeCount = 5;
+// The numbers are stored and replicated. There, 5 stands for a HyperLogLog (kSketchType).
+enum class Type : uint8_t { kString = 0, kList = 1, kSet = 2, kZSet = 3, kHash = 4, kStream = 6 };
+inline constexpr Type kEntryTypes[] = {Type::kString, Type::kList, Type::kSet,
+                                       Type::kZSet,   Type::kHash, Type::kStream};
+// The numbers of all types are below this one.
+inline constexpr int kTypeLimit = 7;
 
 // What TYPE answers.
 [[nodiscard]] std::string_view type_name(Type type);

@@ -180,6 +180,7 @@ void Keyspace::flush(int db, bool lazy) {
     for (uint32_t i = 0; i < kSlotCount; ++i) {
       Slot& slot = slots_[i];
       if (slot.side != nullptr) {
+        slot.side->note_flush();
         slot.side->touch_if([&](int watched_db, std::string_view key) {
           uint32_t position = position_in_slot(hash(key).inner, watched_db);
           return slot.table.find(position, {key, watched_db}) != nullptr;
@@ -223,6 +224,7 @@ void Keyspace::flush_slot(Slot& slot, int physical_db,
                           const std::function<bool(const Entry&)>& spares) {
   DYNO_CHECK(slot.lock.is_locked());
   if (physical_db >= 0 && !databases_->may_have(index_of(slot), physical_db)) return;
+  if (slot.side != nullptr) slot.side->note_flush();
   if (physical_db >= 0 && spares == nullptr) databases_->note_none(index_of(slot), physical_db);
   std::vector<Entry*> going;
   slot.table.for_each([&](uint64_t* word) {

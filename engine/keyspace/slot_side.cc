@@ -68,6 +68,14 @@ void SlotSide::touch_if(const std::function<bool(int, std::string_view)>& exists
   }
 }
 
+void SlotSide::note_flush() {
+  const auto asks = [](const auto& waiter) { return waiter->is_ready != nullptr; };
+  for (const auto& [full, queue] : queues_) {
+    if (std::ranges::any_of(queue, asks))
+      changed_.push_back({next_order(), full[0], full.substr(1)});
+  }
+}
+
 void SlotSide::swap_dbs(int a, int b,
                         const std::function<bool(int db, std::string_view key)>& exists,
                         std::vector<Waiter*>* waiters) {

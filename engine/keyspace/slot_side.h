@@ -52,9 +52,12 @@ struct Waiter {
   std::string destination;
   KeyHash destination_hash{};
   bool has_destination = false;
-  // Answers the command with what `key` now holds; the key exists and is of `type`. The context is
+  // Answers the command with what `key` now holds; the key is ready. The context is
   // made for the waiter: its args, its session's protocol, its reply.
   void (*serve)(Context& context, std::string_view key) = nullptr;
+  // If not null, it alone says whether a key is ready. `entry` is null for a missing key, and may
+  // be cold.
+  bool (*is_ready)(const Waiter& waiter, std::string_view key, const Entry* entry) = nullptr;
   // Answers the command when its time is up; null: it gets a null array.
   void (*give_up)(Reply& reply) = nullptr;
 
@@ -111,6 +114,8 @@ class SlotSide {
   // Notes that a key changed and may be ready; the executor serves its waiters at the end of the
   // command.
   void changed(int db, std::string_view key);
+  // The same for all keys whose removal may make a waiter ready.
+  void note_flush();
   // Null when nobody waits for the key.
   [[nodiscard]] Queue* waiters(int db, std::string_view key);
   // Removes a waiter from its queue; returns the position of the next one.

@@ -17,8 +17,10 @@ const ValueOps& value_ops(Type type) {
       return kZSetOps;
     case Type::kHash:
       return kHashOps;
+    case Type::kStream:
+      return kStreamOps;
   }
-  DYNO_CHECK(!"an entry has one of the five types");
+  DYNO_CHECK(!"an entry has one of the six types");
   __builtin_unreachable();
 }
 

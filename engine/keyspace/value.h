@@ -58,6 +58,7 @@ extern const ValueOps kListOps;
 extern const ValueOps kSetOps;
 extern const ValueOps kZSetOps;
 extern const ValueOps kHashOps;
+extern const ValueOps kStreamOps;
 
 [[nodiscard]] inline const ValueOps& value_ops(const Entry* entry) {
   return value_ops(entry->type());

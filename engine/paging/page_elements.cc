@@ -10,11 +10,13 @@
 #include <utility>
 #include <vector>
 
+#include "engine/paging/stream_pages.h"
 #include "engine/types/hash_fields.h"
 #include "engine/types/list_nodes.h"
 #include "engine/types/paged_zset.h"
 #include "engine/types/reach.h"
 #include "engine/types/set_members.h"
+#include "engine/types/stream.h"
 #include "protocol/check.h"
 
 namespace dyno {
@@ -182,6 +184,7 @@ uint64_t index_of(const Pages& pages, const Page& page) {
 }  // namespace
 
 CutPage cut_page(Entry* entry, const Boundary& from, const Boundary& to, PageSize size) {
+  if (entry->type() == Type::kStream) return cut_stream_page(stream_of(entry), from, to, size);
   const Stretch stretch(entry, from, to, {2 * size.elements, 2 * size.bytes});
   const std::vector<Element>& elements = stretch.elements();
   CutPage cut;
@@ -236,6 +239,7 @@ std::string_view draw_in_memory(Entry* entry, const std::function<uint64_t()>& r
 }
 
 void send_away(Entry* entry, PageDirectory::Place place) {
+  if (entry->type() == Type::kStream) return send_entries_away(stream_of(entry), place);
   Pages& pages = *pages_of(entry);
   Page& page = pages.directory()[place];
   if (entry->type() == Type::kList) {
@@ -264,6 +268,7 @@ bool has_strays(Entry* entry, const Page& page) {
 
 bool bring_back(Entry* entry, PageDirectory::Place place, std::string_view record,
                 const Limits& limits) {
+  if (entry->type() == Type::kStream) return bring_entries_back(stream_of(entry), place, record);
   Pages& pages = *pages_of(entry);
   const Page& page = pages.directory()[place];
   const std::vector<Element> elements = read_record(record, entry->type());

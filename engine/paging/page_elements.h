@@ -8,6 +8,8 @@
 //                                          list's item, which has no name
 //   bytes   := size:varint byte[size]
 //
+// Streams have records of their own (stream_pages.h).
+//
 // All functions take the entry of a paged value, whose slot is locked.
 #pragma once
 

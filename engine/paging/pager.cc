@@ -54,7 +54,8 @@ void Pager::begin(Key& key) {
   value->db = key.db();
   value->name = key.name();
   const ValueOps& ops = value_ops(entry);
-  value->measured_bytes = ops.memory_bytes(entry, kElementSamples) / ops.length(entry);
+  const size_t length = std::max<size_t>(ops.length(entry), 1);  // A stream may be empty.
+  value->measured_bytes = ops.memory_bytes(entry, kElementSamples) / length;
   // Its size as one of Redis' listpacks cannot be kept up.
   if (entry->type() == Type::kList) entry->large<ListNodes>()->is_quicklist = true;
   pages_of(entry) = value.get();

@@ -40,6 +40,8 @@ struct StatePlace {
   uint64_t stamp = 0;
   int64_t offset = 0;
   uint64_t inserted = 0;
+  // A stream goes on at the entry {stamp, inserted}, or with is_head at `position` of its other
+  // parts.
   // A paged table is written in the order of its pages: up to {position, name}, or for a sorted set
   // {stamp, name}. The position of a sorted set is then 1, and is_head is set.
   std::string_view name;
@@ -100,6 +102,10 @@ class KeyFacts {
   [[nodiscard]] std::optional<Boundary> boundary_of(const StatePlace& place);
   [[nodiscard]] size_t index_of(const StatePlace& place) const;
   [[nodiscard]] bool items(size_t bytes_max, StatePlace* place);
+  // Streams (key_stream.cc): first their entries, then the other parts.
+  [[nodiscard]] bool stream_parts(size_t bytes_max, StatePlace* place);
+  [[nodiscard]] bool stream_entries(size_t bytes_max, StatePlace* place);
+  void stream_part(std::string_view name);
   void field(const FieldView& view);
   void member(std::string_view name);
   void scored(std::string_view name, double score);

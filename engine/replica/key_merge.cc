@@ -261,6 +261,7 @@ bool KeyMerge::has_live(Type type, std::string_view element, SharedCounter::Base
     case Type::kSet:
       return Set(key()).contains(element);
     case Type::kList:
+    case Type::kStream:
       break;
   }
   return false;
@@ -364,6 +365,7 @@ void KeyMerge::apply(const std::vector<Fact>& facts) {
   }
   const Stamp floor_before = state_.floor();
   clear(latest_clear);
+  if (claims.of(Type::kStream) != 0) replica_.note_stream();
   if (latest_other != 0) {
     const bool rises = latest_other > state_->other_stamp;
     state_.set_other_stamp(latest_other);
@@ -426,6 +428,10 @@ void KeyMerge::apply(const Fact& fact) {
       return erase_element(fact, Type::kZSet);
     case FactKind::kItem:
       return put_item(fact);
+    case FactKind::kStreamPart:
+      return put_stream_part(fact);
+    case FactKind::kStreamPartGone:
+      return erase_stream_part(fact);
     case FactKind::kFlush:
       break;
   }

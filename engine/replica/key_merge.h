@@ -102,6 +102,11 @@ class KeyMerge {
   [[nodiscard]] bool removes_items(const Fact& fact);
   void erase_items(const std::vector<Fact>& facts);
 
+  // Streams (key_stream.cc).
+  void put_stream_part(const Fact& fact);
+  void erase_stream_part(const Fact& fact);
+  void purge_stream(Stamp floor);
+
   struct CounterFact {
     Type type;
     const Fact* fact;

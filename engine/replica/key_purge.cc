@@ -62,6 +62,8 @@ void KeyMerge::purge() {
       return purge_zset(floor);
     case Type::kList:
       return purge_list(floor);
+    case Type::kStream:
+      return purge_stream(floor);
   }
 }
 

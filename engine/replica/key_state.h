@@ -33,6 +33,8 @@ struct Collected {
   FrameWriter gone_fields;         // The removals of fields whose deadlines are forgotten.
 };
 
+struct StreamPart;
+
 struct ElementHash {
   uint64_t local;   // Finds the element's stamp: Replica::element_hash().
   uint64_t shared;  // Stands for the element in digests: DigestHash::element().
@@ -152,6 +154,14 @@ class KeyState {
   [[nodiscard]] bool is_dead(const ItemId& id) const;
   // Keeps tombstones of `count` items of one command, with indexes from that of `first` on.
   void bury_items(const ItemId& first, uint32_t count, Stamp stamp);
+
+  // --- Streams (key_stream.cc). `name` is the part's, and `old` its former stamp or 0.
+  StreamRecord& make_stream();
+  void put_stream_part(const StreamPart& part, std::string_view name, std::string_view value,
+                       Stamp old, Stamp stamp);
+  void drop_stream_part(const StreamPart& part, std::string_view name, Stamp old);
+  // Changes only the digest: the caller takes the part out of the record.
+  void drop_stream_term(std::string_view name, Stamp old);
 
   // --- The key.
 

@@ -10,6 +10,7 @@
 #include "engine/keyspace/value.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/record/element_stamps.h"
+#include "engine/replica/record/stream_record.h"
 #include "engine/replica/replica_sketch.h"
 #include "engine/types/element_walk.h"
 #include "engine/types/string.h"
@@ -54,8 +55,9 @@ void KeyState::settle_version() {
   const bool is_list = record.type == Type::kList && record.list != nullptr;
   const size_t count = is_list ? record.list->ids.size() : ElementStamps(*record_).count();
   const size_t counters = record.counters == nullptr ? 0 : record.counters->size();
-  const bool is_cheap =
-      count + kElementsPerCounter * counters <= kFewElements && slot_.history(hash_) == nullptr;
+  const bool is_cheap = record.stream == nullptr &&
+                        count + kElementsPerCounter * counters <= kFewElements &&
+                        slot_.history(hash_) == nullptr;
   if (!is_cheap) keep_version();
 }
 
@@ -87,6 +89,12 @@ Digest KeyState::recomputed_version() {
       const ItemId id = record.list->ids.at(i);
       sum += item_term(id, item_stamp(id));
     }
+    return sum;
+  }
+  if (record.stream != nullptr) {
+    record.stream->for_each([&](std::string_view name, Stamp stamp) {
+      sum += element_term(replica_.hash().element(name), stamp);
+    });
     return sum;
   }
   LiveKey live(replica_.executor(), record.db, name_, INT64_MIN);

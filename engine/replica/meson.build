@@ -11,6 +11,7 @@ engine_sources += files(
   'key_prefetch.cc',
   'key_purge.cc',
   'key_state.cc',
+  'key_stream.cc',
   'key_value.cc',
   'log_rewrites.cc',
   'merge.cc',
@@ -23,6 +24,8 @@ engine_sources += files(
   'replica_flush.cc',
   'replica_sketch.cc',
   'slot_drop.cc',
+  'stream_merge.cc',
+  'stream_write.cc',
   'tombstone_digest.cc',
   'waiting_frames.cc',
 )

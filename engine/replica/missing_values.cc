@@ -11,6 +11,7 @@
 #include "engine/replica/key_export.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/record/gone_items.h"
+#include "engine/replica/record/stream_record.h"
 
 namespace dyno {
 namespace {
@@ -121,6 +122,9 @@ void add_fact(const KeyState& state, const Fact& fact, int64_t now_ms, Reach* re
     case FactKind::kScore:
     case FactKind::kScoreGone:
       return add_element(Type::kZSet);
+    case FactKind::kStreamPart:
+    case FactKind::kStreamPartGone:
+      return add_element(Type::kStream);
     case FactKind::kItem:
     case FactKind::kItemGone:
       break;
@@ -209,6 +213,10 @@ bool waiters_lack_values(Replica& replica, const std::vector<SlotIndex>& held,
 
 bool is_whole_above(const KeyRecord& record, Stamp floor) {
   bool is_whole = true;
+  if (record.stream != nullptr) {
+    record.stream->for_each([&](std::string_view, Stamp stamp) { is_whole &= stamp >= floor; });
+    return is_whole;
+  }
   if (record.type == Type::kList) {
     if (record.list == nullptr || record.list->ids.empty()) return false;
     const ItemIds& ids = record.list->ids;
@@ -223,6 +231,9 @@ bool is_whole_above(const KeyRecord& record, Stamp floor) {
 
 bool is_whole_below(const KeyRecord& record, Stamp floor) {
   bool is_whole = record.base < floor;
+  if (record.stream != nullptr) {
+    record.stream->for_each([&](std::string_view, Stamp stamp) { is_whole &= stamp < floor; });
+  }
   record.stamps.for_each([&](uint64_t, uint64_t stamp) { is_whole &= stamp < floor; });
   return is_whole;
 }

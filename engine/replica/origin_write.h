@@ -126,6 +126,7 @@ class Origin::Write {
   // Gives the fact for each run of the items to `tell`.
   void erase_items(size_t position, size_t count, Stamp stamp, const KeyState::Tell& tell);
   void set_item();
+  void write_stream();
   void end_deadline();
   void come_alive();
   void revive();

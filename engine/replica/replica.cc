@@ -15,7 +15,9 @@
 #include "engine/replica/key_state.h"
 #include "engine/replica/merge.h"
 #include "engine/replica/record/inline_counter.h"
+#include "engine/replica/stream_write.h"
 #include "engine/types/element_walk.h"
+#include "engine/types/stream.h"
 
 namespace dyno {
 namespace {
@@ -43,6 +45,12 @@ void adopt_key(Replica& replica, SlotIndex index, const NamedKey& named, Stamp s
       (void)state->make_list().ids.insert(id);
       state.put_item(id, stamp);
     }
+  }
+  if (key.type() == Type::kStream) {
+    StreamWrite write(
+        replica, state, [stamp](Stamp) { return stamp; }, [](const Fact&) {});
+    for_each_effect(stream_of(key.entry()),
+                    [&](const Effect& effect) { write.put(effect, [](Stamp) {}); });
   }
   state.set_live(true);
   if (key.deadline() >= 0) state.set_deadline(stamp, key.deadline());
@@ -175,6 +183,7 @@ Stamp Replica::early_horizon(int64_t share, Stamp horizon, int64_t unix_ms) cons
 }
 
 bool Replica::collect(SlotIndex index, Stamp horizon, int64_t unix_ms) {
+  if (horizon_.load() != horizon) horizon_.store(horizon);
   ReplicaSlot& slot = slots_[index];
   std::lock_guard lock(keyspace().slot(index).lock);
   if (slot.awaiting.empty()) return false;

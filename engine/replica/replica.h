@@ -90,7 +90,7 @@ struct PlantedFaults {
 class Replica {
  public:
   struct Counts {
-    std::array<std::atomic<int64_t>, kTypeCount> conflicts{};  // By the type of the lost write.
+    std::array<std::atomic<int64_t>, kTypeLimit> conflicts{};  // By the type of the lost write.
     std::atomic<int64_t> type_conflicts{0};
     std::atomic<int64_t> element_tombstones{0};
     std::atomic<int64_t> gone_keys{0};     // Keys of which only a tombstone is left.
@@ -202,6 +202,16 @@ class Replica {
   void set_log(FrameLog* log) { log_ = log; }
   // Null if nothing is persisted.
   [[nodiscard]] FrameLog* log() { return log_; }
+  // The replica has, or has had, a stream: older releases cannot read its log. Any thread.
+  void note_stream() {
+    if (!has_had_stream()) has_had_stream_.store(true);
+  }
+  [[nodiscard]] bool has_had_stream() const { return has_had_stream_.load(); }
+  // Returns the error for a command that would create a stream, or nothing. It is called on any
+  // thread, with slots locked. Set before the first command.
+  std::function<std::string()> stream_refusal;
+  // The last that collect() was given: no write up to it is on its way. Any thread.
+  [[nodiscard]] Stamp horizon() const { return sink_ == nullptr ? UINT64_MAX : horizon_.load(); }
   void set_conflict_log(ConflictLog log) { conflict_log_ = std::move(log); }
   void conflict(std::string_view key, Type type, Stamp lost) {
     if (type == kSketchType) type = Type::kString;
@@ -347,6 +357,8 @@ class Replica {
   std::atomic<uint32_t> last_history_{0};
   std::atomic<uint32_t> losses_{0};
   std::atomic<Stamp> collected_{0};
+  std::atomic<Stamp> horizon_{0};
+  std::atomic<bool> has_had_stream_{false};
   std::atomic<Stamp> latest_near_flush_{0};
   std::atomic<int64_t> lag_ms_{0};
   std::vector<TokenRange> ranges_ = {kAllTokens};

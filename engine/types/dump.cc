@@ -21,6 +21,7 @@
 #include "engine/types/rdb_load.h"
 #include "engine/types/rdb_save.h"
 #include "engine/types/set.h"
+#include "engine/types/stream.h"
 #include "engine/types/string.h"
 #include "engine/types/zset.h"
 #include "protocol/words.h"
@@ -137,6 +138,7 @@ void restore(Context& c) {
   if (!object) return c.error("ERR DUMP payload version or checksum are wrong");
   auto value = load_rdb_value(*object, static_cast<uint64_t>(int64_t{c.limits.bulk_bytes_max}));
   if (!value) return c.error("ERR Bad data format");
+  if (value->type == Type::kStream && !may_create_stream(c)) return;
 
   int64_t deadline_ms = *ttl_ms;
   if (deadline_ms != 0 && !options.absolute &&
@@ -186,6 +188,8 @@ void build_value(Key& key, const RdbValue& value) {
       return build_zset(key, value);
     case Type::kHash:
       return build_hash(key, value);
+    case Type::kStream:
+      return Stream(key).assign(std::move(*value.stream));
   }
 }
 

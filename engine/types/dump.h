@@ -20,7 +20,7 @@ void seal_payload(std::string* object, uint16_t version);
 [[nodiscard]] std::optional<std::string> dump_payload(Key& key);
 
 // Creates the value under a missing key, unless it is a hash whose fields are all past their
-// deadlines. The key's slot is locked.
+// deadlines. A stream is moved out of `value`. The key's slot is locked.
 void build_value(Key& key, const RdbValue& value);
 
 }  // namespace dyno

@@ -80,6 +80,11 @@ class PageDirectory {
     const bool is_last = place.index + 1 == runs_[place.run].pages.size();
     return is_last ? Place{place.run + 1, 0} : Place{place.run, place.index + 1};
   }
+  // REQUIRES: it is not the first.
+  [[nodiscard]] Place previous(Place place) const {
+    if (place.index != 0) return {place.run, place.index - 1};
+    return {place.run - 1, runs_[place.run - 1].pages.size() - 1};
+  }
   template <class Visit>
   void for_each(Span span, Visit&& visit) {
     for (Place at = span.begin; at != span.end; at = next(at)) visit((*this)[at]);

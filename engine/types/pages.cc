@@ -40,6 +40,11 @@ void Pages::drop(Span span) {
   directory_.erase(span);
 }
 
+void Pages::erase_before(const Boundary& boundary) {
+  dissolve(directory_.overlapping(boundary, boundary));
+  drop({{}, directory_.at_or_after(boundary)});
+}
+
 uint64_t Pages::locate(RankRange items) const {
   const Span span = span_of(items);
   DYNO_CHECK(directory_.away_in(span) == 0);

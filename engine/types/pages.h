@@ -10,7 +10,8 @@
 // The types' mutators report every change here. That ends the page in which it lies: its record is
 // obsolete, and the pager will cut the stretch anew. A change of what is away is a broken
 // invariant, with two exceptions that need no read. A member of a sorted set may get a score within
-// a page that is away; it is a *stray* until the page comes back. And a list may lose whole pages.
+// a page that is away; it is a *stray* until the page comes back. And a list or a stream may lose
+// whole pages.
 //
 // The items of a list are numbered, so that pushes and pops leave its pages as they are.
 #pragma once
@@ -74,6 +75,11 @@ class Pages {
   // These items are about to be removed. Returns those among them that are in memory. REQUIRES: no
   // page that is away loses only some of its items.
   [[nodiscard]] RankRange close(RankRange items, uint64_t size);
+
+  // --- Streams ---
+
+  // All entries before the boundary are removed. REQUIRES: it divides no page that is away.
+  void erase_before(const Boundary& boundary);
 
   uint64_t id = 0;  // No other paged value of the process ever has it.
 

@@ -11,6 +11,7 @@
 #include "engine/keyspace/name_hash.h"
 #include "engine/types/lzf.h"
 #include "engine/types/rdb_blob.h"
+#include "engine/types/rdb_stream.h"
 #include "protocol/number.h"
 
 namespace dyno {
@@ -30,7 +31,8 @@ class Loader {
     uint64_t type;
     if (!number(1, false, &type) || !body(static_cast<uint8_t>(type))) return std::nullopt;
     if (has_runs_) value_.packed_list = object;
-    if (!rest_.empty() || (value_.elements.empty() && !has_runs_)) return std::nullopt;
+    const bool is_empty = value_.elements.empty() && !has_runs_ && value_.stream == nullptr;
+    if (!rest_.empty() || is_empty) return std::nullopt;
     if (value_.type == Type::kHash && value_.elements.size() % 2 != 0) return std::nullopt;
     return std::move(value_);
   }
@@ -40,6 +42,13 @@ class Loader {
     if (!string(&text)) return std::nullopt;
     *rest = rest_;
     return std::string(text);
+  }
+
+  [[nodiscard]] std::optional<uint64_t> load_length(std::string_view* rest) {
+    uint64_t value = 0;
+    if (!plain_length(&value)) return std::nullopt;
+    *rest = rest_;
+    return value;
   }
 
  private:
@@ -199,8 +208,14 @@ class Loader {
       case kRdbHashTimedListpack:
         return timed_listpack();
       default:
-        return false;
+        return is_rdb_stream(type) && stream(type);
     }
+  }
+
+  bool stream(uint8_t type) {
+    value_.type = Type::kStream;
+    value_.stream = take_rdb_stream(type, &rest_, string_bytes_max_);
+    return value_.stream != nullptr;
   }
 
   // Reads how many elements follow, each of which takes at least a byte.
@@ -361,6 +376,10 @@ std::optional<RdbValue> load_rdb_value(std::string_view object, uint64_t string_
 
 std::optional<std::string> take_rdb_string(std::string_view* bytes, uint64_t bytes_max) {
   return Loader(*bytes, bytes_max).load_string(bytes);
+}
+
+std::optional<uint64_t> take_rdb_length(std::string_view* bytes) {
+  return Loader(*bytes, 0).load_length(bytes);
 }
 
 void for_each_run(const RdbValue& list, const VisitRun& visit) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A value as RESTORE reads it: the object format of Redis' RDB files, versions 1 to 14, and of
-// Valkey's version 80: every encoding of the five types that Redis 2.6 or a later one writes.
+// Valkey's version 80: every encoding of the six types that Redis 2.6 or a later one writes.
 //
 //   object   := type:u8 body
 //   string   := length byte[length] | c0 i8 | c1 i16 | c2 i32 | c3 packed:length size:length lzf
@@ -18,6 +18,7 @@
 //             | minimum:u64 length (ttl:length string string)*
 //                                                     type 24; ttl - 1 ms after minimum
 //             | minimum:u64 blob                      type 25; field value deadline-or-0 ...
+//             | see rdb_stream.h                      types 15, 19, 21, 26, 27
 //
 // Anything else is refused: nothing is read past the payload, every length is checked against what
 // is left before it is used, members are distinct, scores are numbers.
@@ -26,6 +27,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -33,6 +35,7 @@
 #include <vector>
 
 #include "engine/keyspace/entry.h"
+#include "engine/types/stream_data.h"
 
 namespace dyno {
 
@@ -47,6 +50,7 @@ struct RdbValue {
   // For a list that came as blobs, its object, a view into the payload: all its elements at once
   // might take thousands of times the payload's memory.
   std::string_view packed_list;
+  std::unique_ptr<StreamData> stream;
 };
 
 inline constexpr uint8_t kRdbString = 0;
@@ -75,6 +79,9 @@ inline constexpr uint8_t kRdbHashTimedListpack = 25;
 // Takes a string from the front of `bytes`. Nothing when it is malformed or too long.
 [[nodiscard]] std::optional<std::string> take_rdb_string(std::string_view* bytes,
                                                          uint64_t bytes_max);
+
+// The same for a length.
+[[nodiscard]] std::optional<uint64_t> take_rdb_length(std::string_view* bytes);
 
 // Visits the elements of a list in their order, in runs of some thousands if it came packed.
 using VisitRun = std::function<void(std::span<const std::string_view>)>;

@@ -8,7 +8,9 @@
 #include "engine/types/hash.h"
 #include "engine/types/list.h"
 #include "engine/types/rdb_load.h"
+#include "engine/types/rdb_stream.h"
 #include "engine/types/set.h"
+#include "engine/types/stream.h"
 #include "engine/types/string.h"
 #include "engine/types/zset.h"
 #include "protocol/check.h"
@@ -123,6 +125,10 @@ uint16_t save_hash(Key& key, std::string* out) {
 
 }  // namespace
 
+void save_rdb_length(uint64_t length, std::string* out) {
+  put_length(out, length);
+}
+
 void save_rdb_string(std::string_view text, std::string* out) {
   put_text(out, text);
 }
@@ -143,6 +149,10 @@ uint16_t save_rdb_value(Key& key, std::string* out) {
       break;
     case Type::kHash:
       return save_hash(key, out);
+    case Type::kStream:
+      // Redis 7.0 reads no later form. This one lacks only when consumers were last active.
+      save_rdb_stream(stream_of(key.entry()), kRdbStreamCounted, out);
+      return kRdbVersionStream;
   }
   return kRdbVersion;
 }

@@ -8,6 +8,7 @@
 #include "engine/types/list_nodes.h"
 #include "engine/types/paged_zset.h"
 #include "engine/types/set_members.h"
+#include "engine/types/stream_part.h"
 #include "protocol/check.h"
 
 namespace dyno {
@@ -31,6 +32,8 @@ Pages*& pages_of(const Entry* large) {
       return large->large<LargeSet>()->pages;
     case Type::kZSet:
       return large->large<LargeZSet>()->pages;
+    case Type::kStream:
+      return large->large<StreamData>()->pages;
     default:
       return large->large<ListNodes>()->pages;
   }
@@ -71,6 +74,11 @@ void Reach::add_members(uint32_t first, uint64_t end) {
 }
 
 void Reach::add_element(std::string_view name) {
+  if (entry_->type() == Type::kStream) {
+    const std::optional<StreamPart> part = StreamPart::read(name);
+    if (!part || part->kind != StreamPart::Kind::kEntry) return;
+    return add(pages_.directory().holding(StreamData::boundary_at(part->id)));
+  }
   if (entry_->type() != Type::kZSet) {
     return add(pages_.directory().holding(Pages::of_element(name)));
   }

@@ -29,7 +29,7 @@ class Reach {
 
   // Everything. The value then stops being paged, so that any code may use it.
   void add_all() { is_all_ = true; }
-  // A field or member, which need not exist.
+  // A field, a member or a part of a stream, which need not exist.
   void add_element(std::string_view name);
   // Those with positions from `first` up to, not including, `end`.
   void add_positions(uint32_t first, uint64_t end);

@@ -22,6 +22,7 @@ struct PeerSeen {
   PlaceClaim claim;
   PeerAddress reached;     // Where this node dialed the peer; port 0: the peer dialed.
   bool lacks_dcs = false;  // See View.
+  uint64_t features = 0;   // Bits of Feature.
 };
 // A stream brought a mark. For this node itself: a lane has handed over all its writes up to
 // `watermark`; `published` is unused. To the steward.

@@ -14,10 +14,7 @@ constexpr std::string_view kNames[] = {
     "cluster|failover", "cluster|flushslots", "cluster|forget", "cluster|links", "cluster|meet",
     "cluster|replicate", "cluster|reset", "cluster|saveconfig", "cluster|set-config-epoch",
     "cluster|setslot", "failover", "module|load", "module|loadex", "module|unload", "psync",
-    "replconf", "script|debug", "sync", "xack", "xadd", "xautoclaim", "xclaim", "xdel", "xgroup",
-    "xgroup|create", "xgroup|createconsumer", "xgroup|delconsumer", "xgroup|destroy", "xgroup|help",
-    "xgroup|setid", "xinfo", "xinfo|consumers", "xinfo|groups", "xinfo|help", "xinfo|stream",
-    "xlen", "xpending", "xrange", "xread", "xreadgroup", "xrevrange", "xsetid", "xtrim",
+    "replconf", "script|debug", "sync",
 };
 // clang-format on
 static_assert(std::is_sorted(std::begin(kNames), std::end(kNames)));

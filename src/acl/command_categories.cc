@@ -34,8 +34,9 @@ constexpr std::pair<std::string_view, std::string_view> kFurther[] = {
 
 std::vector<std::string> categories_of(const CommandSpec& spec) {
   static constexpr std::string_view kGroupCategories[] = {
-      "string", "bitmap",   "hash",        "list",      "set",    "sortedset",  "hyperloglog",
-      "geo",    "keyspace", "transaction", "scripting", "pubsub", "connection", "",
+      "string",    "bitmap",      "hash",       "list",     "set",
+      "sortedset", "hyperloglog", "geo",        "keyspace", "transaction",
+      "scripting", "pubsub",      "connection", "",         "stream",
   };
   std::vector<std::string> names;
   auto add_if = [&](bool wanted, std::string_view name) {

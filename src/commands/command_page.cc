@@ -7,13 +7,14 @@
 namespace dyno {
 namespace {
 
-constexpr std::array<std::pair<CommandGroup, std::string_view>, 14> kSections{{
+constexpr std::array<std::pair<CommandGroup, std::string_view>, 15> kSections{{
     {CommandGroup::kString, "Strings"},
     {CommandGroup::kBitmap, "Bitmaps"},
     {CommandGroup::kHash, "Hashes"},
     {CommandGroup::kList, "Lists"},
     {CommandGroup::kSet, "Sets"},
     {CommandGroup::kSortedSet, "Sorted sets"},
+    {CommandGroup::kStream, "Streams"},
     {CommandGroup::kHyperLogLog, "HyperLogLog"},
     {CommandGroup::kGeo, "Places"},
     {CommandGroup::kGeneric, "Keys of any type"},

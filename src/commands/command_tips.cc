@@ -18,6 +18,7 @@ constexpr Tips kTips[] = {
      "CLUSTER|NODES CLUSTER|REPLICAS CLUSTER|SHARDS CLUSTER|SLAVES CLUSTER|SLOTS DUMP "
      "HRANDFIELD HSCAN LASTSAVE MIGRATE OBJECT|ENCODING OBJECT|FREQ OBJECT|IDLETIME "
      "OBJECT|REFCOUNT PTTL SPOP SRANDMEMBER SSCAN TIME TTL ZRANDMEMBER ZSCAN"},
+    {"nondeterministic_output", "XADD XAUTOCLAIM XCLAIM XINFO|CONSUMERS XPENDING XTRIM"},
     {"nondeterministic_output request_policy:all_nodes", "SLOWLOG|GET"},
     {"nondeterministic_output request_policy:all_nodes response_policy:agg_sum", "SLOWLOG|LEN"},
     {"nondeterministic_output request_policy:all_nodes response_policy:special",

@@ -17,9 +17,9 @@ void add_conflicts(Replica& replica, Section* s) {
   int64_t conflicts = counts.type_conflicts.load();
   for (const auto& count : counts.conflicts) conflicts += count.load();
   s->add("ring_conflicts", conflicts);
-  for (size_t type = 0; type < counts.conflicts.size(); ++type) {
+  for (const Type type : kEntryTypes) {
     std::string name("ring_conflicts_");
-    s->add(name.append(type_name(static_cast<Type>(type))), counts.conflicts[type].load());
+    s->add(name.append(type_name(type)), counts.conflicts[static_cast<size_t>(type)].load());
   }
   s->add("ring_conflicts_type", counts.type_conflicts.load());
 }

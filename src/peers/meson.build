@@ -18,5 +18,6 @@ dyno_server_sources += files(
   'ring_store.cc',
   'ring_store_repair.cc',
   'session_facts.cc',
+  'stream_support.cc',
   'written_frames.cc',
 )

@@ -91,6 +91,9 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
   replica_.set_ranges(topology().flushed_ranges(self()));
   replica_.set_near_racks(topology().dcs()[topology().node(self()).dc_index].racks);
   replica_.set_sink(&sink_);
+  replica_.stream_refusal = [this] {
+    return stream_support_.refusal(*view(), replica_.has_had_stream());
+  };
   static_assert(kNodesMax <= 1 << ElementCursor::kNodeBits);
   ElementCursor::sign_as(self(), identity_.claim.draw);
   replica_.set_conflict_log([this](std::string_view key, Type type, Stamp lost) {
@@ -173,6 +176,9 @@ void RingNode::deliver(const Note& note) {
     lane_of(moved->lane).tell(note);
   } else {
     if (const auto* superseded = std::get_if<Superseded>(&note)) note_superseded(*superseded);
+    if (const auto* seen = std::get_if<PeerSeen>(&note)) {
+      stream_support_.greeted(seen->node, seen->features);
+    }
     lanes_.front()->run_here([this, note] { steward_->handle_note(note); });
   }
 }

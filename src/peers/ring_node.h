@@ -32,6 +32,7 @@
 #include "src/peers/link_encryption.h"
 #include "src/peers/ring_context.h"
 #include "src/peers/ring_state.h"
+#include "src/peers/stream_support.h"
 #include "src/peers/written_frames.h"
 #include "src/storage/ring_listener.h"
 #include "src/storage/storage.h"
@@ -132,6 +133,7 @@ class RingNode final : public RingListener, public RingState {
   WrittenFrames sink_;
   Backlog backlog_;
   HeldWatches held_watches_;
+  StreamSupport stream_support_{topology(), self()};
   std::pair<Level, Level> logged_levels_;
   std::unique_ptr<RingStore> store_;
   std::unique_ptr<Steward> steward_;

@@ -42,7 +42,7 @@ constexpr int64_t kImpatientUs = 80'000;
 bool may_be_restamped(FactKind kind) {
   return kind != FactKind::kTotal && kind != FactKind::kObserved && kind != FactKind::kPatch &&
          kind != FactKind::kRegisters && kind != FactKind::kFlush && kind != FactKind::kType &&
-         kind != FactKind::kOtherType && kind != FactKind::kItem;
+         kind != FactKind::kOtherType && kind != FactKind::kItem && kind != FactKind::kStreamPart;
 }
 
 // New data and flushes have stamps of the rack that writes them. Other facts may have the stamps of
@@ -58,6 +58,7 @@ bool may_have_written(RackNumber writer, const Fact& fact) {
     case FactKind::kMember:
     case FactKind::kScore:
     case FactKind::kItem:
+    case FactKind::kStreamPart:
     case FactKind::kFlush:
       return stamp_rack(fact.stamp) == writer;
     default:

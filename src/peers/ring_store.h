@@ -106,6 +106,7 @@ class RingStore : public Store {
   void lease_actor(Stamp born, Stamp until) override { replica_.lease_actor(born, until); }
   bool drop_until(Stamp limit, const SlotSet& spared) override;
   [[nodiscard]] bool is_crowded() const override;
+  [[nodiscard]] bool has_had_stream() const override { return replica_.has_had_stream(); }
   void note_written_at(Stamp stamp) override { oldest_write_ = std::min(oldest_write_, stamp); }
   [[nodiscard]] Stamp clock() override { return replica_.clock().last(); }
 

@@ -24,7 +24,9 @@
 namespace dyno {
 namespace {
 
-constexpr int kFormatVersion = 1;
+constexpr std::string_view kFormat = "format 1";
+// A directory gets this one with its first stream, so that releases without streams refuse it.
+constexpr std::string_view kFormatWithStreams = "format 2 (with streams)";
 // How often tombstones are collected.
 constexpr auto kTendEvery = std::chrono::milliseconds(1000);
 // A node that writes no more in that time counts as idle when space is to be reclaimed: compaction
@@ -45,10 +47,10 @@ constexpr int64_t kBufferShare = 16;
 constexpr int64_t kQueueShare = 16;
 constexpr int64_t kShareBytesMin = int64_t{1} << 20;
 
-std::string identity_of(const Config& config) {
+std::string identity_of(const Config& config, std::string_view format) {
   const Config::Ring& ring = config.ring;
-  return "format " + std::to_string(kFormatVersion) + ", cluster " + ring.cluster.get() +
-         ", data center " + ring.dc.get() + ", rack " + ring.rack.get() + ", hash seed " +
+  return std::string(format) + ", cluster " + ring.cluster.get() + ", data center " +
+         ring.dc.get() + ", rack " + ring.rack.get() + ", hash seed " +
          std::to_string(ring.hash_seed.load()) + (ring.redis_cluster ? ", redis_cluster" : "") +
          (ring.hash == RingHash::kMurmur ? ", murmur" : "");
 }
@@ -136,6 +138,7 @@ std::string Storage::open(int64_t started_ms) {
   if (!why.empty()) return "storage: " + options.path + ": " + why;
   log_ = std::make_unique<WriteLog>(*replica_, store_, context_.config.storage,
                                     queue_bytes_max(context_), context_.log);
+  log_->set_identity_with_streams(identity_of(context_.config, kFormatWithStreams));
   values_ = std::make_unique<KeptValues>(*replica_, store_, *log_);
   sync_waiters_ = std::make_unique<SyncWaiters>(*log_, store_);
   warm_up_ = std::make_unique<WarmUp>(*replica_, store_, context_.log);
@@ -166,8 +169,12 @@ void Storage::log_unreachable_keys() {
 std::string Storage::check_identity() {
   std::string found;
   if (std::string why = store_.get(record_names::kIdentity, &found); !why.empty()) return why;
-  std::string wanted = identity_of(context_.config);
+  std::string wanted = identity_of(context_.config, kFormat);
   if (found == wanted) return {};
+  if (found == identity_of(context_.config, kFormatWithStreams)) {
+    replica_->note_stream();
+    return {};
+  }
   if (!found.empty()) return "it is of another node (" + found + "), this one is " + wanted;
   RocksStore::Batch batch;
   batch.put(record_names::kIdentity, wanted);

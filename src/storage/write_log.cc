@@ -386,6 +386,8 @@ bool WriteLog::write_batches(const FrameQueue& queue, const Known& known, bool s
   RocksStore::Batch batch;
   add_horizon(known.horizon, &batch);
   add_dropped(&batch);
+  const bool has_had_stream = replica_.has_had_stream();
+  add_identity(&batch);
   const size_t count = std::max<size_t>(queue.batch_count(), 1);
   for (size_t i = 0; i < count; ++i) {
     const FrameQueue::Batch next = queue.empty() ? FrameQueue::Batch{} : queue.batch(i);
@@ -408,6 +410,7 @@ bool WriteLog::write_batches(const FrameQueue& queue, const Known& known, bool s
     fail(why, queue, i);
     return false;
   }
+  has_written_identity_ = has_had_stream;
   return true;
 }
 
@@ -513,6 +516,11 @@ void WriteLog::add_dropped(RocksStore::Batch* batch) const {
   if (dropped == 0 || dropped < safe_known_.load()) return;
   batch->put(record_names::kDropped, bytes_of(dropped));
   batch->put(record_names::kWasStale, was_stale_.load() ? "1" : "");
+}
+
+void WriteLog::add_identity(RocksStore::Batch* batch) const {
+  if (has_written_identity_ || !replica_.has_had_stream()) return;
+  batch->put(record_names::kIdentity, identity_with_streams_);
 }
 
 void WriteLog::add_known(const Known& known, RocksStore::Batch* batch) const {

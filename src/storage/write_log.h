@@ -71,6 +71,11 @@ class WriteLog final : public FrameLog {
            size_t queue_bytes_max, const Log& log);
   ~WriteLog() override;
 
+  // It becomes the directory's identity no later than the first stream is written. Before start().
+  void set_identity_with_streams(std::string identity) {
+    identity_with_streams_ = std::move(identity);
+  }
+
   // The writing thread calls `on_progress` whenever safe() has grown or the queue has room again,
   // and `on_state` with the reason when the disk fails, or with nothing when it works again.
   // `is_read` says whether memory has all that the disk has of a slot, after a restart.
@@ -180,6 +185,7 @@ class WriteLog final : public FrameLog {
   void add_flushes(const FlushMap& more, RocksStore::Batch* batch);
   void add_horizon(Stamp horizon, RocksStore::Batch* batch);
   void add_dropped(RocksStore::Batch* batch) const;
+  void add_identity(RocksStore::Batch* batch) const;
   void add_known(const Known& known, RocksStore::Batch* batch) const;
   void add_clock(RocksStore::Batch* batch);
   [[nodiscard]] std::string find_failure() const;
@@ -252,7 +258,9 @@ class WriteLog final : public FrameLog {
   Known written_known_;
   Stamp safe_horizon_ = 0;
   bool is_unsynced_ = false;
-  Slots unsynced_;  // Those that a failing disk may lose although it took them.
+  std::string identity_with_streams_;
+  bool has_written_identity_ = false;  // That one, and the disk has not failed since.
+  Slots unsynced_;                     // Those that a failing disk may lose although it took them.
   int64_t last_sync_ms_ = 0;
   size_t writing_appends_ = 0;
   size_t group_ = 0;           // Appends that clients are likely to make until the next sync.

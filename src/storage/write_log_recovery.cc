@@ -33,6 +33,7 @@ bool WriteLog::keeps_missed() {
 
 void WriteLog::fail(const std::string& reason, const FrameQueue& unwritten, size_t first) {
   failures_.fetch_add(1, std::memory_order_relaxed);
+  has_written_identity_ = false;
   bool is_new = false;
   {
     std::lock_guard lock(mutex_);
@@ -134,6 +135,7 @@ std::string WriteLog::write_dirty(RocksStore& store, const Slots& slots, Stamp h
         SlotRecords(replica_, slot).add_from_memory(store, slots.erased[slot], &batch);
     // A drop may begin at any time.
     add_dropped(&batch);
+    add_identity(&batch);
     if (why.empty() && batch.is_large()) why = store.write(batch, false);
     if (!why.empty()) return why;
   }
@@ -145,6 +147,7 @@ void WriteLog::add_flushes_and_clock(RocksStore::Batch* batch) {
   const std::lock_guard lock(replica_.keyspace().slot(0).lock);
   add_flushes(replica_.flushes(), batch);
   add_clock(batch);
+  add_identity(batch);
 }
 
 // --- Damage -------------------------------------------------------------------------------------

@@ -75,6 +75,10 @@ PATS = [b"%d" % ((NOW_S + n) * 1000 + 7) for n in (0, 1000, 100000, 10**8)] * 4 
     b"0", b"1", b"-1", b"1000000000000", b"9223372036854775807", b"9223372036854775808", b"x",
 ]  # fmt: skip
 
+XIDS = [b"1-%d" % (n % (8 if n < 60 else 30)) for n in range(120)] + [
+    b"0", b"0-0", b"0-1", b"1", b"01-002", b"-", b"1-x", b"1-2-3", b"", b"18446744073709551616",
+]  # fmt: skip
+
 POOLS = {
     "v": VALUES,
     "i": SMALL_INTS + INTS + WIDE_INTS + NOT_INTS,
@@ -136,6 +140,15 @@ POOLS = {
     "db": [b"0", b"1", b"15", b"16", b"-1", b"abc", b"", b"2147483648"],
     # On a ring, the client's node owns this tag (see ring_side.py).
     "near": [b"{near1589}%d" % n for n in range(3)],
+    "xid": XIDS,
+    "newid": XIDS + [b"2-*", b"0-*", b"1-", b"*-1"],
+    "xbound": [b"-", b"+"] * 30 + XIDS[::3] + [b"(" + text for text in XIDS[::7]]
+    + [b"(-", b"(+", b"(", b"(0-0", b"(18446744073709551615-18446744073709551615"],
+    "xlen": [b"%d" % n for n in (0, 1, 3, 10, 20, 40, 1000)] * 4 + [b"-1", b"abc", b""],
+    "about": [b"~"],
+    "group": [b"g"] * 6 + [b"other", b""],
+    "consumer": [b"ann", b"bob", b"bob", b""],
+    "idle": [b"0"] * 8 + [b"1000000"] * 3 + [b"-1", b"abc"],
     "hll": MEMBERS + [b"u%d" % i for i in range(3000)],
     "odd": [b"", b"FOO", b"NX", b"XX", b"GET", b"LIMIT", b"-1", b"0", b"abc", b"WITHSCORES",
         b"\x00",

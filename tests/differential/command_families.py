@@ -328,3 +328,51 @@ SWAPDB (0 | 17 | a) (0 | -1 | b)
 DUMP nokey
 RESTORE <K> 0 garbage
 """
+
+# No ID is left to the clock, and no trim is approximate unless it is too small to remove anything.
+FAMILIES["stream"] = r"""
+14* XADD <k> 1-* {<field> <v>}
+2* XADD <k> [NOMKSTREAM] <newid> <field> <v>
+2* XADD <k> [NOMKSTREAM] (MAXLEN [=] <xlen> | MINID [=] <xid>) [LIMIT <cnt>] 1-* f <v>
+XADD <k> MAXLEN <xlen> MINID <xid> 1-* f v
+XTRIM <k> (MAXLEN [=] <xlen> | MINID [=] <xid>) [LIMIT <cnt>]
+XTRIM <k> (MAXLEN | LIMIT | FOO) <xlen>
+XTRIM <k> MAXLEN <about> 100000 [LIMIT <cnt>]
+XLEN <k>
+2* XRANGE <k> <xbound> <xbound> [COUNT <cnt>]
+2* XREVRANGE <k> <xbound> <xbound> [COUNT <cnt>]
+2* XDEL <k> {<xid>}
+XSETID <k> <xid> [ENTRIESADDED <xlen>] [MAXDELETEDID <xid>]
+2* XREAD [COUNT <cnt>] STREAMS <k> (<xid> | $)
+XREAD [COUNT <cnt>] STREAMS <k> <k> <xid> (<xid> | >)
+XREAD (NOACK | GROUP g c | BLOCK -1 | BLOCK x) STREAMS <k> 0
+5* XREADGROUP GROUP <group> <consumer> [COUNT <few>] STREAMS <k> >
+XREADGROUP GROUP <group> <consumer> COUNT <cnt> NOACK STREAMS <k> >
+2* XREADGROUP GROUP <group> <consumer> [COUNT <cnt>] STREAMS <k> (<xid> | 0 | $)
+XREADGROUP GROUP <group> <consumer> COUNT <few> STREAMS <k> <k> > (> | 0)
+3* XACK <k> <group> {<xid>}
+XPENDING <k> <group>
+2* XPENDING <k> <group> [IDLE <idle>] <xbound> <xbound> <cnt> [<consumer>] ~ pending
+3* XCLAIM <k> <group> <consumer> <idle> {<xid>} [IDLE 2000000] [RETRYCOUNT <cnt>] [FORCE] [JUSTID]
+XCLAIM <k> <group> <consumer> 0 <xid> (TIME 5 | LASTID <xid> | IDLE x | FOO)
+2* XAUTOCLAIM <k> <group> <consumer> <idle> <xbound> [COUNT <cnt>] [JUSTID]
+4* XGROUP CREATE <k> <group> (0 | $ | <xid>) [MKSTREAM] [ENTRIESREAD <cnt>]
+XGROUP SETID <k> <group> (0 | $ | <xbound>) [ENTRIESREAD <cnt>]
+XGROUP (DESTROY | FOO) <k> <group>
+XGROUP CREATECONSUMER <k> <group> <consumer> ~ consumer
+XGROUP DELCONSUMER <k> <group> <consumer>
+XINFO STREAM <k> [FULL [COUNT <cnt>]] ~ xinfo
+2* XINFO GROUPS <k> ~ xinfo
+XINFO CONSUMERS <k> <group> ~ xinfo
+"""
+
+FAMILIES["stream_deletes"] = (
+    FAMILIES["stream"]
+    + r"""
+3* XDELEX <k> [KEEPREF | DELREF | ACKED] IDS 2 <xid> <xid>
+3* XACKDEL <k> <group> [KEEPREF | DELREF | ACKED] IDS 3 <xid> <xid> <xid>
+XDELEX <k> IDS <cnt> {<xid>} [ACKED] [DELREF]
+XACKDEL <k> <group> [ACKED] (IDS | KEEPREF) <cnt> {<xid>}
+XREAD STREAMS <k> +
+"""
+)

@@ -27,6 +27,26 @@ LRANGE to 0 -1
 DEL l s z to w0 w1 w2 w3 h0 h1 h2 h3
 """
 
+SCENES["stream"] = r"""
+XGROUP CREATE x g 0 MKSTREAM
+XADD x 1-1 f 1
+XADD x 1-2 f 2 g 3
+XADD x 1-3 f <v>
+XADD x 1-5 f <v>
+
+2* XREADGROUP GROUP g <consumer> COUNT <few> [BLOCK 1] STREAMS x (> | > | 0)
+XREAD [BLOCK 1] STREAMS x none ($ | 1-2) $
+XADD x [MAXLEN 3] 1-* f <v>
+XDEL x (1-1 | 1-2 | 1-5)
+XACK x g 1-1 1-3
+XAUTOCLAIM x g <consumer> 0 - [COUNT 1] [JUSTID]
+XCLAIM x g <consumer> 0 1-2 1-3 1-4 [FORCE]
+XINFO GROUPS x ~ xinfo
+
+XINFO STREAM x FULL ~ xinfo
+DEL x
+"""
+
 SCENES["list"] = r"""
 RPUSH l {<few> <few> <few>} [<elements>] {<few> <few> <few>}
 

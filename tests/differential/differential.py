@@ -6,7 +6,8 @@ Replies are compared byte for byte (unordered ones as sets, random ones by membe
 each sequence the whole state is read back and compared.  A difference is printed with its seed and
 the shortest sequence of commands found that shows it.  The named differences between Redis 7.0 and
 7.2 are in differential/reply_comparison.py; the commands in differential/command_families.py.
-`--families field_expiry,transaction` needs Redis 7.4 as the reference.
+`--families field_expiry,transaction` needs Redis 7.4 as the reference, and
+`--families stream_deletes,transaction` Redis 8.2.
 With `--ring` the server under test is a ring, whose replicas must be equal after each sequence;
 differential/ring_side.py names the commands that are left out then.
 """
@@ -34,7 +35,7 @@ from server_process import ServerProcess
 SEQUENCE = 2500
 CHUNK = 250
 SHOWN = 60
-ALL = [name for name in command_families.FAMILIES if name != "field_expiry"]
+ALL = [name for name in command_families.FAMILIES if name not in ("field_expiry", "stream_deletes")]
 ALL += ["transaction", "scenes"]
 
 
@@ -231,6 +232,7 @@ def main():
     tested = ServerProcess(options.server)
     if options.ring:
         tested = RingSide(options.server, options.ring)
+        reply_comparison.allow_ring()
         if options.ring.lower() != "dc_one":
             reply_comparison.allow_other_replicas()
     with tested as server, ServerProcess(options.reference) as reference:

@@ -14,6 +14,9 @@ The modes a command can have:
     sort       exact; in any order where BY or a NUL byte (strcoll stops there) leaves it open
     encoding   OBJECT ENCODING, with the names that 7.2 changed
     sorted     likewise, of a key that SORT has read or SDIFFSTORE has written
+    pending    XPENDING, without the idle times
+    xinfo      XINFO, without what stream_replies.py names
+    consumer   XGROUP CREATECONSUMER, for a consumer that may have been made by asking in vain
     a list     EXEC: one mode for each queued command
 
 DELIBERATE is where we differ from Redis 7.2 on purpose. OF_7_0 is where Redis 7.0.15 differs from
@@ -23,6 +26,7 @@ level, where a read may be answered by another replica than the one that ran the
 
 import math
 
+import stream_replies
 from resp_client import Double, Error, Map, Push, Set
 
 TOLERANCE_MS = 5000
@@ -32,10 +36,12 @@ DELIBERATE = {
     "sort-skiplist": "SORT and SORT_RO turn a sorted set into a skiplist for good in Redis; here "
     "reading changes nothing",
     "getkeys-pfmerge": "Redis finds no keys in a PFMERGE without sources, which is a valid command",
+    "getkeys-xread": "Redis finds keys in some XREADs whose options it would refuse",
     "listpackex": "7.4 changes the encoding even when HEXPIRE sets no deadline",
     "list-listpack": "in 7.2 a list's encoding also depends on how its nodes were split, and on "
     "insertions that failed; in 7.0 it is always a quicklist",
     "sdiffstore": "in Redis the result keeps the encoding that its first source needed",
+    "unbalanced": "each version of Redis words this error of XREAD in its own way",
 }
 OF_7_0 = {
     "double-text": "7.2 prints doubles in their shortest form, 7.0 with 17 digits",
@@ -44,7 +50,10 @@ OF_7_0 = {
     "timeout-range": "7.2 says that an infinite timeout is out of range, 7.0 that it is negative",
     "zrank-withscore": "7.2 has ZRANK ... WITHSCORE, 7.0 takes no third argument",
     "lpos-rank": "7.2 refuses the smallest integer as the RANK of LPOS, 7.0 takes it",
+    "idle-consumer": "in 7.2 a consumer exists once it has asked, in 7.0 once it has got something",
 }
+OF_7 = {"stream-counts": "Redis 8 has corrected how entries-read and lag are counted"}
+OF_RING = {"stream-counts": "a group that has read the last entry has read all, whatever was set"}
 OF_QUORUM = {
     "replica-encoding": "a replica chooses the encoding by the value, not by how that came about",
     "cached-count": "each replica of a HyperLogLog caches the count for itself",
@@ -57,6 +66,12 @@ def set_reference(version):
     if version >= (7, 2):
         for name in OF_7_0:
             del seen[name]
+    if version < (8, 0):
+        seen.update(dict.fromkeys(OF_7, 0))
+
+
+def allow_ring():
+    seen.update(dict.fromkeys(OF_RING, 0))
 
 
 def allow_other_replicas():
@@ -248,11 +263,23 @@ def sorted_encoding(mine, reference):
     return encoding(mine, reference)
 
 
+def xinfo(mine, reference):
+    def are_equal(*leeway):
+        left, right = (stream_replies.described(reply, *leeway) for reply in (mine, reference))
+        return type(mine) is type(reference) and left == right
+
+    if are_equal() or (are_equal(stream_replies.COUNTS) and deliberate("stream-counts")):
+        return True
+    return are_equal(stream_replies.COUNTS, False) and deliberate("idle-consumer")
+
+
 def is_named(command, mine, reference):
     """The named differences that depend on the whole command."""
     args = command.args()
     if mine == Error(b"ERR timeout is out of range"):
         return reference == Error(b"ERR timeout is negative") and deliberate("timeout-range")
+    if all(isinstance(e, Error) and e.startswith(b"ERR Unbalanced") for e in (mine, reference)):
+        return deliberate("unbalanced")
     if args[0].upper() in (b"ZRANK", b"ZREVRANK") and len(args) == 4:
         return deliberate("zrank-withscore")
     if args[0].upper() == b"LPOS" and isinstance(mine, Error) and b"out of range" in mine:
@@ -267,6 +294,8 @@ def is_named(command, mine, reference):
         return len(args) > 5 and deliberate("zrank-withscore")
     if [arg.upper() for arg in args[:3]] == [b"COMMAND", b"GETKEYS", b"PFMERGE"]:
         return len(args) == 4 and deliberate("getkeys-pfmerge")
+    if args[:2] == [b"COMMAND", b"GETKEYS"] and args[2].upper().startswith(b"XREAD"):
+        return isinstance(mine, Error) and deliberate("getkeys-xread")
     return False
 
 
@@ -304,6 +333,14 @@ def equal(command, mine, reference, neighbour=None, mode=None):
         same = encoding(mine, reference)
     elif mode == "sorted":
         same = sorted_encoding(mine, reference)
+    elif mode == "pending":
+        same = exact(*map(stream_replies.without_times, (mine, reference)), name)
+    elif mode == "xinfo":
+        same = xinfo(mine, reference)
+    elif mode == "consumer":
+        same = exact(mine, reference, name) or (
+            (mine, reference) == (0, 1) and deliberate("idle-consumer")
+        )
     else:
         raise ValueError(mode)
     return same or is_named(command, mine, reference)

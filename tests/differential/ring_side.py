@@ -28,6 +28,8 @@ def is_left_out(command, is_queued):
     if command.name == b"SCAN":
         # A call ends with the keys of one node, whatever COUNT is. Whole scans are checked apart.
         return command.mode == "scan"
+    if command.name in (b"XREAD", b"XREADGROUP"):
+        return True  # They are not forwarded yet.
     # No ring has SWAPDB, and WAIT counts the other racks, where the reference has no replicas.
     return command.name in (b"SWAPDB", b"WAIT")
 

@@ -10,6 +10,7 @@
 // promise that, and a peer that breaks the promise harms only its own writes.
 #include <algorithm>
 #include <cstdint>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,6 +19,7 @@
 #include "engine/replica/delta/flush_map.h"
 #include "engine/types/raised_registers.h"
 #include "protocol/check.h"
+#include "tests/support/drawn_stream_parts.h"
 #include "tests/support/replica_node.h"
 
 namespace dyno {
@@ -71,6 +73,14 @@ void draw_item(Draws& draws, Fact* fact) {
   }
 }
 
+void draw_stream_part(Draws& draws, Fact* fact) {
+  static std::set<std::string> values;  // Facts point into it.
+  const std::vector<std::string>& names = stream_part_names();
+  fact->element = names[draws(static_cast<uint32_t>(names.size()))];
+  if (fact->kind != FactKind::kStreamPart) return;
+  fact->value = *values.insert(stream_part_value(fact->element, said(*fact, 1024))).first;
+}
+
 Fact draw_fact(Draws& draws) {
   static constexpr std::string_view kElements[] = {"a", "b", "c"};
   static constexpr std::string_view kValues[] = {"", "1", "22", "x", "yyyyyyyyyy"};
@@ -88,11 +98,13 @@ Fact draw_fact(Draws& draws) {
   if ((parts & kPartElement) != 0) fact.element = kElements[draws(3)];
   if ((parts & kPartSum) != 0) draw_total(draws, &fact);
   if ((parts & kPartItem) != 0) draw_item(draws, &fact);
-  if (fact.kind == FactKind::kType) fact.type = static_cast<Type>(draws(kTypeCount));
+  if (fact.kind == FactKind::kType) fact.type = static_cast<Type>(draws(kTypeLimit));
   if ((parts & kPartDeadline) != 0) fact.number = kDeadlines[said(fact, 4)];
   if ((parts & kPartOffset) != 0) fact.number = said(fact, 12);
   if ((parts & kPartScore) != 0) fact.score = kScores[said(fact, 4)];
-  if (fact.kind == FactKind::kRegisters) {
+  if (is_of_stream(fact)) {
+    draw_stream_part(draws, &fact);
+  } else if (fact.kind == FactKind::kRegisters) {
     fact.value = kRaised[said(fact, kRegisters)];
   } else if ((parts & kPartValue) != 0) {
     fact.value = kValues[said(fact, 5)];

@@ -339,6 +339,10 @@ def content(client, key):
         return sorted(zip(flat[::2], flat[1::2]))
     if kind == b"zset":
         return client.must("ZRANGE", key, 0, -1, "WITHSCORES")
+    if kind == b"stream":
+        groups = client.must("XINFO", "GROUPS", key)
+        pending = [client.must("XPENDING", key, group[1]) for group in groups]
+        return client.must("XRANGE", key, "-", "+"), groups, pending
     return None
 
 

@@ -54,12 +54,13 @@ inline bool is_comparable(const CommandSpec& spec) {
                                                      "GEORADIUSBYMEMBER_RO",
                                                      "GEOSEARCH",
                                                      "GEOSEARCHSTORE",
-                                                     "OBJECT|ENCODING"};
-  constexpr uint32_t kUnfit = kBlocking | kLocksItself | kControlsMulti;
+                                                     "OBJECT|ENCODING",
+                                                     "XINFO|CONSUMERS"};
+  constexpr uint32_t kUnfit = kLocksItself | kControlsMulti;
   // Ranges by member have no defined order when scores differ.
   bool is_by_member = spec.name.find("LEX") != std::string_view::npos;
-  return CommandStorm::takes(spec) && !(spec.flags & kUnfit) && !is_by_member &&
-         !kOthers.contains(spec.name);
+  return CommandStorm::takes(spec) && !CommandStorm::may_wait(spec) && !(spec.flags & kUnfit) &&
+         !is_by_member && !kOthers.contains(spec.name);
 }
 
 inline std::vector<const CommandSpec*> comparable_commands() {

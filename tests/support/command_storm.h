@@ -114,6 +114,11 @@ class CommandStorm {
     return spec.body != nullptr && spec.name != "SWAPDB" && spec.name != "PFSELFTEST";
   }
 
+  // Whether RandomCommand may make it wait.
+  [[nodiscard]] static bool may_wait(const CommandSpec& spec) {
+    return (spec.flags & kBlocking) != 0 && spec.group != CommandGroup::kStream;
+  }
+
   // Runs one command of one of the sessions.
   void step() {
     // Half of the commands create data, so that the other half finds some.
@@ -230,6 +235,13 @@ class CommandStorm {
       describe_registers(&elements[0]);
     }
     if (type == "list") elements = ask(engine, {"LRANGE", key, "0", "-1"});
+    if (type == "stream") {
+      elements = ask(engine, {"XINFO", "STREAM", key, "FULL", "COUNT", "0"});
+      // Each node has its own times of consumers.
+      for (size_t i = 1; i < elements.size(); ++i) {
+        if (elements[i - 1] == "seen-time" || elements[i - 1] == "active-time") elements[i].clear();
+      }
+    }
     if (type == "zset") {
       elements = ask(engine, {"ZRANGE", key, "0", "-1", "WITHSCORES"});
       // A packed set does not tell 0 from -0, and when a set stops being packed is not defined.
@@ -264,8 +276,9 @@ class CommandStorm {
 
   static bool makes(std::string_view name) {
     constexpr std::string_view kNames[] = {
-        "SET",  "APPEND", "SETBIT", "HSET",   "HSETNX",  "LPUSH",   "RPUSH",   "SADD",
-        "ZADD", "GEOADD", "PFADD",  "INCRBY", "HINCRBY", "LINSERT", "ZINCRBY", "HEXPIRE"};
+        "SET",     "APPEND",  "SETBIT",  "HSET",    "HSETNX", "LPUSH",
+        "RPUSH",   "SADD",    "ZADD",    "GEOADD",  "PFADD",  "INCRBY",
+        "HINCRBY", "LINSERT", "ZINCRBY", "HEXPIRE", "XADD",   "XGROUP|CREATE"};
     return std::find(std::begin(kNames), std::end(kNames), name) != std::end(kNames);
   }
 

@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "engine/replica/delta/delta.h"
+#include "tests/support/drawn_stream_parts.h"
 
 namespace dyno {
 
@@ -87,6 +88,7 @@ inline std::vector<FactKind> kinds_of_keys() {
   for (int kind = 1; kind < static_cast<int>(FactKind::kFlush); ++kind) {
     kinds.push_back(static_cast<FactKind>(kind));
   }
+  kinds.insert(kinds.end(), {FactKind::kStreamPart, FactKind::kStreamPartGone});
   return kinds;
 }
 
@@ -208,6 +210,7 @@ class FactDraw {
     owned_.parts.kind = kind;
     owned_.parts.stamp = *domain.stamp;
     if (has_element(kind)) owned_.element = *domain.element;
+    if (kind >= FactKind::kStreamPart) owned_.element = *rc::gen::elementOf(stream_part_names());
     random_ = rc::Random(seed());
   }
 
@@ -241,8 +244,11 @@ class FactDraw {
       case FactKind::kItemGone:
         draw_item();
         break;
+      case FactKind::kStreamPart:
+        owned_.value = stream_part_value(owned_.element, of(rc::gen::inRange(0U, 1024U)));
+        break;
       case FactKind::kType:
-        parts.type = static_cast<Type>(*rc::gen::inRange(0, kTypeCount));
+        parts.type = static_cast<Type>(*rc::gen::inRange(0, kTypeLimit));
         break;
       default:
         break;
@@ -256,7 +262,7 @@ class FactDraw {
   }
   static bool has_prev(FactKind kind) {
     return (kind >= FactKind::kValue && kind <= FactKind::kRegisters) || kind == FactKind::kField ||
-           kind == FactKind::kScore;
+           kind == FactKind::kScore || kind == FactKind::kStreamPart;
   }
 
   void draw_total() {

@@ -13,6 +13,8 @@
 #include "engine/types/list.h"
 #include "engine/types/set.h"
 #include "engine/types/sketch.h"
+#include "engine/types/stream.h"
+#include "engine/types/stream_part.h"
 #include "engine/types/string.h"
 #include "engine/types/zset.h"
 #include "tests/support/engine_client.h"
@@ -155,6 +157,16 @@ class EffectLog : public EffectRecorder {
       case EffectKind::kListErase:
         apply_to_list(key, effect);
         break;
+      case EffectKind::kStreamPart:
+        if (!key.exists()) Stream(key).create();
+        put_stream_part(Stream(key).data(), effect);
+        break;
+      case EffectKind::kStreamPartErase:
+        erase_stream_part(Stream(key).data(), *StreamPart::read(effect.element));
+        break;
+      case EffectKind::kStreamTrim:
+        Stream(key).data().erase_through(StreamPart::read(effect.element)->id);
+        break;
       case EffectKind::kFlush:
         break;
     }
@@ -182,6 +194,43 @@ class EffectLog : public EffectRecorder {
     } else {
       DYNO_CHECK(at == 0);
       list.push(ListEnd::kTail, effect.element);
+    }
+  }
+
+  static void put_stream_part(StreamData& data, const Effect& effect) {
+    const StreamPart part = *StreamPart::read(effect.element);
+    StreamGroup* group = data.find_group(part.group);
+    if (part.kind == StreamPart::Kind::kHead) {
+      data.head = *read_stream_head(effect.value);
+    } else if (part.kind == StreamPart::Kind::kEntry) {
+      FieldsBuilder fields;
+      DYNO_CHECK(read_entry_fields(effect.value, &fields));
+      data.put(fields.item(part.id));
+    } else if (part.kind == StreamPart::Kind::kPosition) {
+      DYNO_CHECK(group != nullptr || effect.is_new);
+      if (group == nullptr) group = &data.add_group(part.group);
+      group->position = *read_group_position(effect.value);
+    } else if (part.kind == StreamPart::Kind::kConsumer) {
+      if (group->find_consumer(part.consumer) == nullptr) group->add_consumer(part.consumer, 0);
+    } else {
+      const auto [at_ms, deliveries, consumer] = *read_pending_value(effect.value);
+      group->put_pending(part.id, {group->find_consumer(consumer), at_ms, deliveries});
+    }
+  }
+
+  static void erase_stream_part(StreamData& data, const StreamPart& part) {
+    if (part.kind == StreamPart::Kind::kEntry) {
+      DYNO_CHECK(data.erase(part.id));
+      return;
+    }
+    StreamGroup& group = *data.find_group(part.group);
+    if (part.kind == StreamPart::Kind::kPending) {
+      DYNO_CHECK(group.erase_pending(part.id) != nullptr);
+    } else if (part.kind == StreamPart::Kind::kConsumer) {
+      group.erase_consumer(*group.find_consumer(part.consumer));
+    } else {
+      DYNO_CHECK(group.consumers().empty());
+      data.erase_group(group);
     }
   }
 

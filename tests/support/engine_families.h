@@ -16,7 +16,7 @@ inline const std::span<const CommandSpec> kEngineFamilies[] = {
     kHashExpiryCommands,  kListCommands,        kSetCommands,     kZSetCommands,
     kZSetRangeCommands,   kZSetAlgebraCommands, kZSetPopCommands, kGeoCommands,
     kHyperLogLogCommands, kGenericCommands,     kExpiryCommands,  kScanCommands,
-    kTransactionCommands, kSortCommands,        kDumpCommands,
+    kTransactionCommands, kSortCommands,        kDumpCommands,    kStreamCommands,
 };
 
 inline std::vector<std::span<const CommandSpec>> engine_families_and_scripts() {

@@ -15,6 +15,7 @@
 
 #include "engine/execution/command.h"
 #include "protocol/number.h"
+#include "tests/support/random_stream_command.h"
 
 namespace dyno {
 
@@ -30,9 +31,15 @@ class RandomCommand {
     size_t bar = spec_.name.find('|');
     words_.emplace_back(spec_.name.substr(0, bar));
     if (bar != std::string_view::npos) words_.emplace_back(spec_.name.substr(bar + 1));
-    split();
-    size_t at = 0;
-    write_sequence(&at, true);
+    if (spec_.group == CommandGroup::kStream) {
+      RandomStreamCommand stream(
+          draw_, [this] { return key(); }, [this] { return element(); });
+      stream.write(spec_.name, &words_);
+    } else {
+      split();
+      size_t at = 0;
+      write_sequence(&at, true);
+    }
     count_keys();
     if (draw_(40) == 0 && words_.size() > 1) disturb();
     return std::move(words_);
@@ -161,6 +168,7 @@ class RandomCommand {
     auto group = static_cast<uint32_t>(spec_.group);
     if (spec_.group == CommandGroup::kBitmap) group = static_cast<uint32_t>(CommandGroup::kString);
     if (spec_.group == CommandGroup::kGeo) group = static_cast<uint32_t>(CommandGroup::kSortedSet);
+    if (spec_.group == CommandGroup::kStream) group = static_cast<uint32_t>(CommandGroup::kGeo);
     if (draw_(12) == 0 || spec_.group == CommandGroup::kGeneric) group = draw_(8);
     return "k" + std::to_string(group) + ":" + std::to_string(draw_(3));
   }

@@ -115,6 +115,12 @@ class RecordedEffects : public EffectRecorder {
         return "list-set";
       case EffectKind::kListErase:
         return "list-erase";
+      case EffectKind::kStreamPart:
+        return "stream-part";
+      case EffectKind::kStreamPartErase:
+        return "stream-part-erase";
+      case EffectKind::kStreamTrim:
+        return "stream-trim";
     }
     return "?";
   }

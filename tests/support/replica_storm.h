@@ -129,7 +129,7 @@ class ReplicaStorm {
       std::vector<const CommandSpec*> all;
       for (std::span<const CommandSpec> family : kEngineFamilies) {
         for (const CommandSpec& spec : family) {
-          bool writes = (spec.flags & kWrite) != 0 && (spec.flags & kBlocking) == 0;
+          bool writes = (spec.flags & kWrite) != 0 && !CommandStorm::may_wait(spec);
           // All nodes share the process' counts of keys, so they use only one database.
           bool moves = spec.name == "MOVE" || spec.name == "COPY";
           if (writes && !moves && CommandStorm::takes(spec)) all.push_back(&spec);

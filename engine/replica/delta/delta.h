@@ -32,6 +32,8 @@
 //   kind 17 type            type:u8
 //   kind 18 other type      -
 //   kind 19 flush           -                   the delta's key names tokens (flush_map.h)
+//   kind 20 part            prev element:bytes value:bytes      of a stream (types/stream_part.h)
+//   kind 21 part gone       element:bytes
 //   prev     := 0:u8 | 1:u8 age:svarint         none, or the delta's stamp minus the previous one
 //   sum      := actor:u32 generation:u64 whole:i128 part:long_double       the fact's stamp is the
 //                                                                          total's own
@@ -83,6 +85,10 @@ enum class FactKind : uint8_t {
   kType = 17,           // The stamp of the latest fact that gave the key this type.
   kOtherType = 18,      // The stamp of the latest fact of any other type.
   kFlush = 19,          // Everything with these tokens that is older than the stamp is gone.
+  // A stream's part `element` is `value`. For an entry, `prev` is the stamp of an earlier entry of
+  // the same rack, and all that the rack has added in between is gone.
+  kStreamPart = 20,
+  kStreamPartGone = 21,  // element
 };
 
 // The identity of a list's element, which also determines the order: elements pushed at the head
@@ -119,7 +125,7 @@ struct ItemId {
 
 // Clients see a HyperLogLog as a string, but for replication it is a type of its own: its registers
 // cannot be merged with the write of an ordinary string.
-inline constexpr auto kSketchType = static_cast<Type>(kTypeCount);
+inline constexpr auto kSketchType = static_cast<Type>(5);
 
 // What one actor has added to a counter. Totals of an actor are ordered by generation, then stamp.
 // A generation is the stamp at which the actor began to count from nothing.

@@ -66,9 +66,11 @@ inline constexpr KindRow kFactKinds[] = {
     {"type", kPartType},
     {"other-type", 0},
     {"flush", 0},
+    {"part", kPartPrev | kPartElement | kPartValue},
+    {"part-gone", kPartElement},
 };
 inline constexpr uint8_t kFactKindLast = std::size(kFactKinds) - 1;
-static_assert(kFactKindLast == static_cast<uint8_t>(FactKind::kFlush));
+static_assert(kFactKindLast == static_cast<uint8_t>(FactKind::kStreamPartGone));
 
 [[nodiscard]] inline const KindRow& row_of(FactKind kind) {
   const auto index = static_cast<uint8_t>(kind);
@@ -78,11 +80,16 @@ static_assert(kFactKindLast == static_cast<uint8_t>(FactKind::kFlush));
 
 [[nodiscard]] inline bool is_removal(FactKind kind) {
   return kind == FactKind::kFieldGone || kind == FactKind::kMemberGone ||
-         kind == FactKind::kScoreGone || kind == FactKind::kItemGone;
+         kind == FactKind::kScoreGone || kind == FactKind::kItemGone ||
+         kind == FactKind::kStreamPartGone;
 }
 
 [[nodiscard]] inline bool is_of_item(const Fact& fact) {
   return fact.kind == FactKind::kItem || fact.kind == FactKind::kItemGone;
+}
+
+[[nodiscard]] inline bool is_of_stream(const Fact& fact) {
+  return fact.kind == FactKind::kStreamPart || fact.kind == FactKind::kStreamPartGone;
 }
 
 // Low half of the XXH3 of a frame's body.

@@ -10,6 +10,7 @@
 #include "engine/replica/delta/delta.h"
 #include "engine/replica/delta/delta_kinds.h"
 #include "engine/replica/delta/flush_map.h"
+#include "engine/replica/delta/rack_position.h"
 #include "engine/types/raised_registers.h"
 #include "protocol/extended.h"
 
@@ -244,12 +245,21 @@ double read_score(PartReader& in) {
   return score;
 }
 
+[[gnu::noinline]] void check_stream_part(PartReader& in, const Fact& fact) {
+  if (!in.ok()) return;
+  if (!is_stream_part_name(fact.element)) {
+    in.refuse(fact.element.data(), "the name of a stream's part", "another");
+  } else if (fact.kind == FactKind::kStreamPart && !is_stream_part(fact.element, fact.value)) {
+    in.refuse(fact.value.data(), "the value of a stream's part", "another");
+  }
+}
+
 void read_fact(PartReader& in, const Delta& delta, Fact& fact) {
-  fact.kind = FactKind{in.byte("a fact's kind from 1 to 19", 1, kFactKindLast)};
+  fact.kind = FactKind{in.byte("a fact's kind from 1 to 21", 1, kFactKindLast)};
   if (!in.ok()) return;
   const uint16_t parts = row_of(fact.kind).parts;
   fact.stamp = in.age(delta.stamp);
-  if (parts & kPartType) fact.type = Type{in.byte("a type from 0 to 5", 0, kTypeCount)};
+  if (parts & kPartType) fact.type = Type{in.byte("a type from 0 to 6", 0, kTypeLimit - 1)};
   if (parts & kPartPrev) {
     const bool has_prev = in.byte("0 or 1: whether there is a previous stamp", 0, 1) == 1;
     if (has_prev) fact.prev = in.age(delta.stamp);
@@ -266,6 +276,7 @@ void read_fact(PartReader& in, const Delta& delta, Fact& fact) {
     in.refuse(start, "a patch that ends within 512 MB", fact.number + fact.value.size());
   }
   if (fact.kind == FactKind::kRegisters) read_registers(in, fact.value);
+  if (is_of_stream(fact)) check_stream_part(in, fact);
   if (parts & kPartScore) fact.score = read_score(in);
   if (parts & kPartCount) {
     start = in.at();

@@ -26,6 +26,7 @@ enum class FactGroup : uint8_t {
   kScore,
   kItem,
   kItemGone,
+  kStreamPart,
   kFieldDeadline,
   kDeadline,
 };

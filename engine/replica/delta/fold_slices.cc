@@ -18,6 +18,8 @@ constexpr size_t kSlicesMax = 16;
 }  // namespace
 
 void FoldSlices::note(const Fact& fact) {
+  constexpr size_t kFactsPerName = 61;
+  if (is_of_stream(fact) && facts_ % kFactsPerName == 0) names_.push_back(fact.element);
   ++facts_;
   if (is_of_item(fact)) last_index_ = std::max<uint64_t>(last_index_, fact.item.index);
 }
@@ -26,6 +28,11 @@ void FoldSlices::divide(size_t bytes, size_t facts_at_once) {
   const size_t by_memory = facts_ * sizeof(Fact) / (kTimesTheFrames * bytes + 1) + 1;
   slices_ = std::min({facts_ / facts_at_once + 1, by_memory, kSlicesMax});
   band_ = std::max<uint64_t>(facts_at_once, last_index_ / slices_ + 1);
+  if (names_.empty()) return;
+  std::ranges::sort(names_);
+  std::vector<std::string_view> firsts;
+  for (size_t i = 1; i < slices_; ++i) firsts.push_back(names_[i * names_.size() / slices_]);
+  names_ = std::move(firsts);
 }
 
 size_t FoldSlices::facts_each() const {
@@ -34,6 +41,10 @@ size_t FoldSlices::facts_each() const {
 
 std::optional<Fact> FoldSlices::part_of(const Fact& fact, size_t slice) const {
   if (slices_ == 1) return fact;
+  if (is_of_stream(fact)) {
+    const auto own = std::ranges::upper_bound(names_, fact.element) - names_.begin();
+    return static_cast<size_t>(own) == slice ? std::optional(fact) : std::nullopt;
+  }
   if (!is_of_item(fact)) {
     const size_t own = fact.element.empty() ? 0 : NameHash()(fact.element) % slices_;
     return own == slice ? std::optional(fact) : std::nullopt;

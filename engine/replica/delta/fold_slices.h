@@ -4,12 +4,15 @@
 // (delta_fold.h): all facts at once would take up to 25 times the record's size.
 //
 // Facts that compete share a slice. Elements go by their hash. Items go by their stamp and, since
-// one command may have pushed millions, by bands of their indexes.
+// one command may have pushed millions, by bands of their indexes. The parts of a stream go by
+// bands of their names, so that its entries are read back in their order.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string_view>
+#include <vector>
 
 #include "engine/replica/delta/delta.h"
 
@@ -33,6 +36,8 @@ class FoldSlices {
   uint64_t last_index_ = 0;  // Of an item.
   size_t slices_ = 1;
   uint64_t band_ = 0;  // Indexes in a band. There are as many bands as slices; the last has no end.
+  // Some names of a stream's parts; after divide(), the first of each band but the first.
+  std::vector<std::string_view> names_;
 };
 
 }  // namespace dyno

@@ -52,6 +52,8 @@ class TypeClaims {
         return Type::kZSet;
       case FactKind::kItem:
         return Type::kList;
+      case FactKind::kStreamPart:
+        return Type::kStream;
       case FactKind::kTotal:
       case FactKind::kType:
         return fact.type;
@@ -60,7 +62,7 @@ class TypeClaims {
     }
   }
 
-  std::array<Stamp, kTypeCount + 1> stamps_{};  // The last is that of kSketchType.
+  std::array<Stamp, kTypeLimit> stamps_{};
 };
 
 }  // namespace dyno

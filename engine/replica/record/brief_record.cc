@@ -23,7 +23,7 @@ namespace {
 constexpr uint32_t kDbMask = 15;
 constexpr unsigned kTypeShift = 4;
 constexpr uint32_t kTypeMask = 7;
-static_assert(kTypeCount <= kTypeMask + 1);
+static_assert(kTypeLimit <= kTypeMask + 1);
 constexpr unsigned kCodesShift = 7;
 constexpr size_t kStampCount = 5;
 constexpr uint32_t kHasDeadline = 1U << 17;
@@ -308,7 +308,7 @@ void leave_thin_span(uint8_t* at) {
 
 bool BriefRecord::can_tell(const KeyRecord& record, std::string_view name) {
   if (record.gone != nullptr || record.sketch != nullptr || !can_tell_shelved(record) ||
-      record.deadline_ms < -1) {
+      record.deadline_ms < -1 || record.stream != nullptr) {
     return false;
   }
   const ListRecord* list = record.list.get();

@@ -27,7 +27,7 @@ struct InlineRecord {
   static constexpr uint64_t kTimedMark = kStampTopBit;
   static constexpr uint64_t kTypeMask = 7;
   static constexpr uint64_t kCounterType = 7;
-  static_assert(kTypeCount <= kCounterType);
+  static_assert(kTypeLimit <= kCounterType);
 
   // Whether a word can hold the stamp.
   [[nodiscard]] static bool fits(Stamp stamp) { return stamp < kTimedMark; }

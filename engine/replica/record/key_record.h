@@ -42,6 +42,11 @@
 
 namespace dyno {
 
+class StreamRecord;
+struct StreamRecordDelete {
+  void operator()(StreamRecord* record) const;
+};
+
 // A list's replicated state, beside its elements.
 struct ListRecord {
   ItemIds ids;       // Identities of the elements, in order.
@@ -110,6 +115,7 @@ struct KeyRecord {
   std::unique_ptr<ShelvedDeadlines> shelved_deadlines;
   std::unique_ptr<ListRecord> list;
   std::unique_ptr<SketchRecord> sketch;
+  std::unique_ptr<StreamRecord, StreamRecordDelete> stream;  // Null unless a stream exists.
 
   [[nodiscard]] Stamp gone_stamp(Type element_type, std::string_view element) const {
     return gone == nullptr ? 0 : gone->find(ElementName(element_type, element));

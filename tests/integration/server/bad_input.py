@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Bad input: the rows of the catalogue that concern one node, without streams.
+"""Bad input: the rows of the catalogue that concern one node.
 
 Each row is one case with its id: R1 ... for the protocol in bad_protocol.py, C1 ... for commands in
 bad_commands.py and bad_keys.py.  Around every row: the server lives on, another client is answered
@@ -29,7 +29,7 @@ from waits import Waits
 
 LEFT_OUT = {
     "R25": "pubsub.py has it",
-    "C29 (streams)": "streams do not exist yet",
+    "C29 (streams)": "streams.py has it",
     "C30": "tests/golden/scripts.txt has undeclared keys and what else a script is refused",
     "C31": "tests/integration/server/scripts.py",
     "C34": "slots and CROSSSLOT belong to the ring",

@@ -66,7 +66,8 @@ class Storm {
   Words command() {
     for (;;) {
       const CommandSpec& spec = *specs_[draw_(static_cast<uint32_t>(specs_.size()))];
-      const bool is_typed = spec.group >= CommandGroup::kHash && spec.group <= CommandGroup::kGeo;
+      const bool is_typed = spec.group == CommandGroup::kStream ||
+                            (spec.group >= CommandGroup::kHash && spec.group <= CommandGroup::kGeo);
       if (!is_typed && draw_(4) != 0) continue;
       Words words = RandomCommand(spec, plain_.now_ms, draw_).write();
       if (std::find(words.begin(), words.end(), "BYLEX") == words.end()) return words;
@@ -74,8 +75,8 @@ class Storm {
   }
 
   void grow() {
-    static const char* const kNames[] = {"HSET", "RPUSH", "LPUSH", "SADD", "ZADD"};
-    const CommandSpec& spec = *plain_.executor().commands().find_name(kNames[draw_(5)]);
+    static const char* const kNames[] = {"HSET", "RPUSH", "LPUSH", "SADD", "ZADD", "XADD"};
+    const CommandSpec& spec = *plain_.executor().commands().find_name(kNames[draw_(6)]);
     same(RandomCommand(spec, plain_.now_ms, draw_).write());
   }
 
@@ -86,7 +87,8 @@ class Storm {
     const std::string found = paged_.run(words);
     const std::string expected = plain_.run(words);
     // Only tables that grew differently may differ in order.
-    const bool has_order = words[0].starts_with('L') || words[0].find("RANGE") != std::string::npos;
+    const bool has_order = words[0].starts_with('L') || words[0].starts_with('X') ||
+                           words[0].find("RANGE") != std::string::npos;
     REQUIRE((has_order ? found == expected : leaves_of(found) == leaves_of(expected)));
   }
 
@@ -170,11 +172,36 @@ TEST_CASE("elements and short ranges read only their pages") {
         "ZRANGE words [w17 + BYLEX LIMIT 0 5", "ZRANGESTORE some zset 50 60"}) {
     CAPTURE(std::string(line));
     const uint64_t pages = both.pages_for(line);
+    CAPTURE(pages);
     CHECK((pages >= 1 && pages <= 5));
   }
   CHECK(both.paged.figures().values == 5);
   CHECK(both.paged.figures().read_under_lock == 0);
   both.check_equal();
+}
+
+TEST_CASE("a stream reads only the pages of the entries that a command returns") {
+  PagedCollections both;
+  for (int i = 1; i <= 3000; ++i) both.same("XADD stream " + std::to_string(i) + " f v");
+  REQUIRE(both.paged.cold.page("stream"));
+  for (const char* line :
+       {"XLEN stream", "XADD stream 5000 f v", "XGROUP CREATE stream g 1000", "XINFO GROUPS stream",
+        "XREAD STREAMS stream $", "XPENDING stream g", "XSETID stream 6000"}) {
+    CAPTURE(std::string(line));
+    CHECK(both.pages_for(line) == 0);
+  }
+  for (const char* line :
+       {"XRANGE stream 700 + COUNT 5", "XREVRANGE stream 900 - COUNT 5", "XRANGE stream 20 25",
+        "XREAD COUNT 3 STREAMS stream 77", "XREADGROUP GROUP g c COUNT 4 STREAMS stream >",
+        "XREADGROUP GROUP g c STREAMS stream 0", "XCLAIM stream g d 0 1002", "XINFO STREAM stream",
+        "XAUTOCLAIM stream g e 0 -", "XDEL stream 2000"}) {
+    CAPTURE(std::string(line));
+    const uint64_t pages = both.pages_for(line);
+    CAPTURE(pages);
+    CHECK((pages >= 1 && pages <= 3));
+  }
+  CHECK(both.paged.figures().values == 6);
+  both.same("XRANGE stream - +");
 }
 
 TEST_CASE("intersections and differences read the pages in which the small set's members lie") {
@@ -242,6 +269,7 @@ TEST_CASE("pops read ahead") {
         "BLMOVE list to LEFT RIGHT 0", "BRPOPLPUSH list to 0"}) {
     CAPTURE(std::string(line));
     const uint64_t pages = both.pages_for(line);
+    CAPTURE(pages);
     CHECK((pages > 8 && pages < 70));
     const uint64_t before = both.paged.figures().read;
     for (int i = 0; i < 5; ++i) both.same(line);

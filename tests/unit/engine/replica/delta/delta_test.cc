@@ -140,7 +140,7 @@ std::vector<Fact> edge_facts() {
       facts.back().count = UINT32_MAX - index;
     }
   }
-  for (int type = 0; type < kTypeCount; ++type) {
+  for (int type = 0; type < kTypeLimit; ++type) {
     facts.push_back(fact_of(FactKind::kType));
     facts.back().type = static_cast<Type>(type);
   }

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Whether a ring may have streams. A node of a release without them would refuse their frames, and
+// every write behind those. So none is created while such a node may be in the ring.
+//
+// A node that this process has not met counts as such a node, unless the ring has streams already,
+// or no writes are kept for it.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "ring/core/topology.h"
+#include "ring/core/view.h"
+
+namespace dyno {
+
+// Thread-safe.
+class StreamSupport {
+ public:
+  StreamSupport(const Topology& topology, NodeIndex self);
+
+  // The node has said hello, with these bits of Feature.
+  void greeted(NodeIndex node, uint64_t features);
+
+  // The error for a command that would create a stream; empty if it may.
+  [[nodiscard]] std::string refusal(const View& view, bool has_had_stream) const;
+
+ private:
+  enum class Release : uint8_t { kUnknown, kWithout, kWith };
+
+  const Topology& topology_;
+  std::vector<std::atomic<Release>> releases_;  // By node.
+  std::atomic<bool> peer_has_streams_{false};
+};
+
+}  // namespace dyno
