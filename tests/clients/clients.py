@@ -286,9 +286,13 @@ def benchmark(tools, *options):
 
 
 def lines_of(tools, words, environment=None, seconds=200):
+    return cases_of(words + [str(tools.server.port)], environment, seconds)
+
+
+def cases_of(words, environment=None, seconds=200):
     """Run a program of tests/clients and give its cases to the tally."""
     done = subprocess.run(
-        words + [str(tools.server.port)],
+        words,
         capture_output=True,
         timeout=seconds,
         check=False,

@@ -1,0 +1,46 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""BullMQ and RQ, unmodified, with producers and workers on connections of their own.
+
+What is not installed on this machine is skipped, and counted so.
+"""
+
+import os
+import subprocess
+
+import tally
+from clients import cases_of, library, npm_modules
+from server_process import ServerProcess
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+DEBIAN_PYTHON = "/usr/bin/python3"
+
+
+def bullmq(ports):
+    words = ["node", os.path.join(HERE, "bullmq.mjs"), *ports]
+    return cases_of(words, {"CLIENT_MODULES": npm_modules()})
+
+
+def rq(ports):
+    if subprocess.run([DEBIAN_PYTHON, "-c", "import rq"], capture_output=True).returncode != 0:
+        raise tally.Skip("python3-rq is not installed")
+    return cases_of([DEBIAN_PYTHON, os.path.join(HERE, "rq_jobs.py"), *ports])
+
+
+def run_all(result, place, ports):
+    """The ports are those of the producer's node and of two workers' nodes."""
+    words = [str(port) for port in ports]
+    library(result, "BullMQ on " + place, lambda: bullmq(words))
+    library(result, "RQ on " + place, lambda: rq(words))
+
+
+def main():
+    options = tally.arguments(__doc__).parse_args()
+    result = tally.Tally("job_queues")
+    with ServerProcess(options.server) as server:
+        run_all(result, "one node", [server.port] * 3)
+    result.finish()
+
+
+if __name__ == "__main__":
+    main()
