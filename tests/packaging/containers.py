@@ -174,12 +174,12 @@ def the_compose_file_makes_a_ring(engine):
     services = yaml.safe_load(output(*words, env={**os.environ, "PASSWORD": PASSWORD}))["services"]
     for name, service in services.items():
         engine.start(name, engine.image.command, service["environment"], engine.image.user)
-        if len(engine.processes) == 1:
-            until(lambda: "ready to accept" in engine.log(name), "the first node listens")
-            require(not engine.is_healthy(name), "a new node is not healthy without the others")
     engine.await_healthy()
     engine.write("node1", "first")
     engine.await_everywhere(b"first")
+    with engine.client("node1") as client:
+        client.must("RING", "DRAIN")
+    until(lambda: not engine.is_healthy("node1"), "a drained node is not healthy")
 
 
 def the_chart_makes_a_ring_whose_pods_change_addresses(engine):

@@ -58,7 +58,7 @@ start
 [ "$(call GET kept) $(call CONFIG GET maxmemory)" = "value $((123 << 20))" ]
 
 if [ -d /run/systemd/system ]; then
-  echo "debian_package: a crash, a wrong setting, and a ring that does not answer"
+  echo "debian_package: a crash, a wrong setting, and a start that takes long"
   kill -KILL "$(server_pid)"
   timeout 60 sh -c 'until systemctl show -p NRestarts dyno | grep -q =1; do sleep 1; done'
   start
@@ -70,14 +70,20 @@ if [ -d /run/systemd/system ]; then
   systemctl daemon-reload
   start || true
   [ "$(property ActiveState) $(property ExecMainStatus)" = "failed 2" ]
+  # A node keeps loading for as long as a replica with data refuses it.
+  dyno-server --client-listen 127.0.0.1:7000 --admin-listen '' --peer-listen 127.0.0.1:8102 \
+    --ring-cluster other --ring-rack rack2 --ring-seeds 127.0.0.1:8101:rack1:dc1:0 2>/trial/log &
+  stranger=$!
+  timeout 60 sh -c 'until grep -qs "to=.NORMAL" /trial/log; do sleep 1; done'
   printf '%s\n' '[Service]' TimeoutStartSec=10 Environment=DYNO_STORAGE_PATH=/var/lib/dyno/ring \
-    Environment=DYNO_RING_SEEDS=localhost:8102:rack2:dc1:0 >$dropin/trial.conf
+    Environment=DYNO_RING_SEEDS=127.0.0.1:8102:rack2:dc1:0 >$dropin/trial.conf
   systemctl daemon-reload
   systemctl start --no-block dyno
   sleep 15
   [ "$(property SubState) $(property StatusText)" = "start waiting for the ring, in state LOADING" ]
   [ "$(property NRestarts)" = 0 ]
   stop
+  kill $stranger
   rm -r $dropin
   systemctl daemon-reload
   start

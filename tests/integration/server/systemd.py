@@ -3,11 +3,11 @@
 """What a node tells systemd, for which a socket of this test stands in."""
 
 import contextlib
+import http.client
 import os
 import socket
 import subprocess
 import tempfile
-import urllib.request
 
 import resp_client
 import tally
@@ -61,22 +61,29 @@ def a_ring_node_is_ready_when_readyz_says_so(server):
     ports = [free_port(), free_port()]
     seeds = ",".join(f"127.0.0.1:{port}:r{port}:dc1:0" for port in ports)
 
-    def node(port):
+    def node(port, *flags):
         place = [f"--peer-listen=127.0.0.1:{port}", f"--ring-rack=r{port}", f"--ring-seeds={seeds}"]
-        return Service(server, "--storage-mode=durable", *place)
+        return Service(server, "--storage-mode=durable", *place, *flags)
 
-    with node(ports[0]) as first:
-        reports = 0
-        while reports < 2:
-            message = first.receive()
-            same(sorted(message), ["EXTEND_TIMEOUT_USEC", "STATUS"])
-            reports += message["STATUS"] == "waiting for the ring, in state LOADING"
-        with node(ports[1]) as second:
-            for service in first, second:
+    def readyz(service):
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", service.admin_port)) as web:
+            web.request("GET", "/readyz")
+            return web.getresponse().status
+
+    # A node keeps loading for as long as a replica with data refuses it.
+    with node(ports[0], "--ring-cluster=other") as stranger:
+        stranger.await_field("READY")
+        with node(ports[1]) as service:
+            reports = 0
+            while reports < 5:
+                message = service.receive()
+                same(sorted(message), ["EXTEND_TIMEOUT_USEC", "STATUS"])
+                reports += message["STATUS"] == "waiting for the ring, in state LOADING"
+            same(readyz(service), 503)
+            stranger.close()
+            with node(ports[0]):
                 service.await_field("READY")
-                address = f"http://127.0.0.1:{service.admin_port}/readyz"
-                with urllib.request.urlopen(address) as page:
-                    same(page.status, 200)
+                same(readyz(service), 200)
 
 
 def a_node_that_cannot_start_is_never_ready(server):

@@ -16,7 +16,7 @@ spec:
     - {name: client-tls, port: {{ . }}}
     {{- end }}
 ---
-# Gives each pod its name in DNS, also before it is ready: it needs its peers to become ready.
+# Gives each pod its name in DNS, also before it is ready: its peers dial it while it bootstraps.
 apiVersion: v1
 kind: Service
 metadata:

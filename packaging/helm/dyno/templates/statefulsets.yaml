@@ -15,7 +15,7 @@ metadata:
 spec:
   replicas: {{ int .Values.replicas }}
   serviceName: {{ $name }}-peers
-  # A new node is not ready until it has met the others.
+  # Nodes start in any order, and one that bootstraps must not hold up the rest of its rack.
   podManagementPolicy: Parallel
   # Rolling updates of several StatefulSets run at once, and would stop all replicas of a key.
   updateStrategy:
