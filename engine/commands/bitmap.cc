@@ -244,7 +244,18 @@ void bitpos(Context& c) {
 
 // --- Operations on whole strings ----------------------------------------------------------------
 
-enum class BitOperation { kAnd, kOr, kXor, kNot };
+// With X the first source and Y the union of the others, kDiff is X without Y, kDiff1 is Y without
+// X, and kAndOr is what both have. kOne has the bits that are set in exactly one source.
+enum class BitOperation { kAnd, kOr, kXor, kNot, kDiff, kDiff1, kAndOr, kOne };
+constexpr std::string_view kBitOperationNames[] = {"AND",  "OR",    "XOR",   "NOT",
+                                                   "DIFF", "DIFF1", "ANDOR", "ONE"};
+// A block stays in the cache while all sources pass over it.
+constexpr size_t kBitBlockBytes = 16 * 1024;
+
+bool sets_first_apart(BitOperation operation) {
+  return operation == BitOperation::kDiff || operation == BitOperation::kDiff1 ||
+         operation == BitOperation::kAndOr;
+}
 
 void combine_into(uint8_t* out, const uint8_t* with, size_t size, BitOperation operation) {
   auto each = [&](auto&& operate) {
@@ -257,36 +268,82 @@ void combine_into(uint8_t* out, const uint8_t* with, size_t size, BitOperation o
   };
   switch (operation) {
     case BitOperation::kAnd:
+    case BitOperation::kAndOr:
       return each([](uint64_t a, uint64_t b) { return a & b; });
     case BitOperation::kOr:
       return each([](uint64_t a, uint64_t b) { return a | b; });
     case BitOperation::kXor:
+    case BitOperation::kOne:
       return each([](uint64_t a, uint64_t b) { return a ^ b; });
     case BitOperation::kNot:
       return each([](uint64_t, uint64_t b) { return ~b; });
+    case BitOperation::kDiff:
+      return each([](uint64_t a, uint64_t b) { return a & ~b; });
+    case BitOperation::kDiff1:
+      return each([](uint64_t a, uint64_t b) { return ~a & b; });
+  }
+}
+
+// The bytes from `begin` on of a result, and of its sources, each continued with zeros.
+struct BitBlock {
+  size_t begin;
+  size_t size;
+
+  // What the source has of it, without the zeros.
+  [[nodiscard]] std::string_view of(std::string_view source) const {
+    return source.substr(std::min(begin, source.size()), size);
+  }
+};
+using BitSources = std::span<const std::string_view>;
+
+// For AND, OR, XOR and NOT.
+void fold_block(uint8_t* out, BitBlock block, BitSources sources, BitOperation operation) {
+  for (size_t i = 0; i < sources.size(); ++i) {
+    const std::string_view given = block.of(sources[i]);
+    if (i != 0 || operation == BitOperation::kNot) {
+      combine_into(out, as_bytes(given), given.size(), operation);
+    } else if (!given.empty()) {
+      std::memcpy(out, given.data(), given.size());
+    }
+    // Zeros matter only for the first source and for AND.
+    if (i == 0 || operation == BitOperation::kAnd) {
+      std::memset(out + given.size(), 0, block.size - given.size());
+    }
+  }
+}
+
+void combine_first_with_others(uint8_t* out, BitBlock block, BitSources sources,
+                               BitOperation operation) {
+  uint8_t others[kBitBlockBytes];
+  fold_block(out, block, sources.first(1), BitOperation::kOr);
+  fold_block(others, block, sources.subspan(1), BitOperation::kOr);
+  combine_into(out, others, block.size, operation);
+}
+
+void keep_single_bits(uint8_t* out, BitBlock block, BitSources sources) {
+  uint8_t seen[kBitBlockBytes];
+  std::memset(seen, 0, block.size);
+  std::memset(out, 0, block.size);
+  for (const std::string_view source : sources) {
+    const std::string_view given = block.of(source);
+    const uint8_t* bits = as_bytes(given);
+    for (size_t i = 0; i < given.size(); ++i) {
+      out[i] = static_cast<uint8_t>((out[i] & ~bits[i]) | (bits[i] & ~seen[i]));
+      seen[i] |= bits[i];
+    }
   }
 }
 
 // Writes the combination of all sources, each continued with zeros to `size` bytes.
-void combine(uint8_t* out, size_t size, const std::vector<std::string_view>& sources,
-             BitOperation operation) {
-  constexpr size_t kBlockBytes = 16 * 1024;  // Stays in the cache while all sources pass over it.
-  for (size_t begin = 0; begin < size; begin += kBlockBytes) {
-    size_t block = std::min(kBlockBytes, size - begin);
-    for (size_t i = 0; i < sources.size(); ++i) {
-      std::string_view source = sources[i];
-      size_t given = source.size() <= begin ? 0 : std::min(block, source.size() - begin);
-      const uint8_t* from = given == 0 ? nullptr : as_bytes(source) + begin;
-      bool copies = i == 0 && operation != BitOperation::kNot;
-      if (copies && given != 0) {
-        std::memcpy(out + begin, from, given);
-      } else if (!copies) {
-        combine_into(out + begin, from, given, operation);
-      }
-      // Zeros matter only for the first source and for AND.
-      if (i == 0 || operation == BitOperation::kAnd) {
-        std::memset(out + begin + given, 0, block - given);
-      }
+void combine(uint8_t* out, size_t size, BitSources sources, BitOperation operation) {
+  for (size_t begin = 0; begin < size; begin += kBitBlockBytes) {
+    const BitBlock block{begin, std::min(kBitBlockBytes, size - begin)};
+    if (operation == BitOperation::kOne) {
+      keep_single_bits(out + begin, block, sources);
+    } else if (sets_first_apart(operation)) {
+      combine_first_with_others(out + begin, block, sources, operation);
+    } else {
+      fold_block(out + begin, block, sources, operation);
     }
   }
 }
@@ -302,9 +359,8 @@ void put_result(Key& key, Entry* fresh) {
 }
 
 bool read_operation(std::string_view word, BitOperation* operation) {
-  constexpr std::string_view kNames[] = {"AND", "OR", "XOR", "NOT"};
-  for (size_t i = 0; i < std::size(kNames); ++i) {
-    if (!is_word(word, kNames[i])) continue;
+  for (size_t i = 0; i < std::size(kBitOperationNames); ++i) {
+    if (!is_word(word, kBitOperationNames[i])) continue;
     *operation = static_cast<BitOperation>(i);
     return true;
   }
@@ -316,6 +372,10 @@ void bitop(Context& c) {
   if (!read_operation(c.args[1], &operation)) return c.error(errors::kSyntax);
   if (operation == BitOperation::kNot && c.args.size() != 4) {
     return c.error("ERR BITOP NOT must be called with a single source key.");
+  }
+  if (sets_first_apart(operation) && c.args.size() < 5) {
+    return c.error("ERR BITOP " + to_upper(c.args[1]) +
+                   " must be called with at least two source keys.");
   }
   Args names = c.args.subspan(3);
   std::vector<String::Buffer> buffers(names.size());
@@ -364,7 +424,7 @@ const CommandSpec kRows[] = {
      "2.6.0",
      "O(N) with N the bytes of the longest source",
      "Combines string values bit by bit and stores the result.",
-     "(AND | OR | XOR | NOT) destkey key [key ...]",
+     "(AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE) destkey key [key ...]",
      bitop},
     {"BITFIELD", -2, kWrite | kDenyOom, kFirstKey, kGroup, "3.2.0", "O(1) for each operation",
      "Reads, sets and increments integers of any width inside a string value.",

@@ -7,6 +7,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "engine/commands/field_options.h"
 #include "engine/commands/geo_arguments.h"
 #include "engine/commands/set_source.h"
 #include "engine/commands/stream_reach.h"
@@ -100,6 +101,22 @@ template <size_t kStep>
 void last_elements(const CommandKey& key, Reach* reach) {
   for (size_t past = key.args.size(); past > kStep + 1; past -= kStep) {
     reach->add_element(key.args[past - 1]);
+  }
+}
+
+// key FIELDS numfields field [field ...]
+void listed_fields(const CommandKey& key, Reach* reach) {
+  for (const std::string_view field : key.args.subspan(4)) reach->add_element(field);
+}
+
+template <FieldOptions::Command kCommand>
+void fields_with_options(const CommandKey& key, Reach* reach) {
+  FieldOptions options{kCommand};
+  if (!options.read(key.args, /*now_ms=*/0).empty()) return;
+  // Pages hold no deadlines.
+  if (options.deadline == FieldOptions::Deadline::kAt) return reach->add_all();
+  for (size_t i = 0; i < options.items.size(); i += options.step()) {
+    reach->add_element(options.items[i]);
   }
 }
 
@@ -305,7 +322,9 @@ const std::unordered_map<std::string_view, Rule> kRules = {
     {"HGET", element<2>}, {"HEXISTS", element<2>}, {"HSTRLEN", element<2>},
     {"HMGET", elements<1>}, {"HDEL", elements<1>},
     {"HSET", growing<elements<2>>}, {"HMSET", growing<elements<2>>},
-    {"HSETNX", growing<element<2>>},
+    {"HSETNX", growing<element<2>>}, {"HGETDEL", listed_fields},
+    {"HGETEX", fields_with_options<FieldOptions::Command::kGet>},
+    {"HSETEX", growing<fields_with_options<FieldOptions::Command::kSet>>},
     {"HINCRBY", growing<element<2>>}, {"HINCRBYFLOAT", growing<element<2>>},
 
     {"SCARD", nothing}, {"SSCAN", scanned}, {"SPOP", drawn}, {"SRANDMEMBER", drawn},

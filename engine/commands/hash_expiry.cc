@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Deadlines of hash fields, as in Redis 7.4. Every command lists its fields after FIELDS and a
-// count, and replies with one integer per field.
+// Deadlines of hash fields, as in Redis 7.4, and HGETEX, HSETEX and HGETDEL of Redis 8. Every
+// command lists its fields after FIELDS and a count.
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "engine/base/errors.h"
+#include "engine/commands/field_options.h"
+#include "engine/commands/item_reply.h"
 #include "engine/execution/command.h"
 #include "engine/execution/key_events.h"
 #include "engine/types/hash.h"
@@ -14,8 +18,6 @@
 namespace dyno {
 namespace {
 
-// Redis accepts deadlines of 46 bits.
-constexpr int64_t kDeadlineMsMax = (int64_t{1} << 46) - 1;
 constexpr KeyEvent kRemoved{"hdel", kHashEvent, KeyEvent::Gone::kAlsoDel};
 
 // Replies for one field.
@@ -61,23 +63,11 @@ struct TimeForm {
 enum class Condition : uint8_t { kNone, kNx, kXx, kGt, kLt };
 
 bool read_deadline(Context& context, const TimeForm& form, int64_t* deadline_ms) {
-  std::optional<int64_t> given = parse_int64(context.args[2]);
-  if (!given) {
-    context.error(errors::kNotInteger);
-    return false;
-  }
-  if (*given < 0) {
-    context.error("ERR invalid expire time, must be >= 0");
-    return false;
-  }
-  int64_t base_ms = form.is_relative ? context.now_ms : 0;
-  int64_t unit_ms = form.in_seconds ? 1000 : 1;
-  if (*given > kDeadlineMsMax / unit_ms || *given * unit_ms > kDeadlineMsMax - base_ms) {
-    context.error("ERR invalid expire time in '" + std::string(form.name) + "' command");
-    return false;
-  }
-  *deadline_ms = *given * unit_ms + base_ms;
-  return true;
+  const std::string error =
+      read_field_deadline(form.name, context.args[2], {form.in_seconds, !form.is_relative},
+                          context.now_ms, deadline_ms);
+  if (!error.empty()) context.error(error);
+  return error.empty();
 }
 
 Condition read_condition(std::string_view arg) {
@@ -213,6 +203,109 @@ void hpersist(Context& context) {
   if (any_done) key.changed();
 }
 
+// --- Values and deadlines in one command --------------------------------------------------------
+
+using DeadlineOption = FieldOptions::Deadline;
+
+// False after an error reply.
+bool read_field_options(Context& context, FieldOptions* options) {
+  const std::string error = options->read(context.args, context.now_ms);
+  if (!error.empty()) context.error(error);
+  return error.empty();
+}
+
+// Replies with the field's value.
+FieldPlace reply_field(Key& key, std::string_view field) {
+  const FieldPlace found = Hash(key).find(field);
+  found ? reply_item(key.context().reply, found.value()) : key.context().reply.null();
+  return found;
+}
+
+// Reports that fields have got this deadline, or have gone because it has passed.
+void note_deadlines(Key& key, int64_t deadline_ms) {
+  constexpr KeyEvent kTimed{"hexpire", kHashEvent};
+  key.changed(deadline_ms <= key.context().now_ms ? kRemoved : kTimed);
+}
+
+void hgetdel(Context& context) {
+  Key key(context, context.args[1], Key::Use::kWrite);
+  if (!key.allows(Type::kHash)) return;
+  const Args fields = read_fields(context, 2, kCountError);
+  if (fields.empty()) return;
+  Hash(key).drop_due();
+  bool any_done = false;
+  context.reply.array(fields.size());
+  for (std::string_view field : fields) {
+    if (reply_field(key, field)) any_done |= Hash(key).erase(field);
+  }
+  if (any_done) key.changed(kRemoved);
+}
+
+void hgetex(Context& context) {
+  constexpr KeyEvent kPersisted{"hpersist", kHashEvent};
+  Key key(context, context.args[1], Key::Use::kWrite);
+  FieldOptions options{FieldOptions::Command::kGet};
+  if (!key.allows(Type::kHash) || !read_field_options(context, &options)) return;
+  Hash(key).drop_due();
+  const bool persists = options.deadline == DeadlineOption::kPersist;
+  bool any_done = false;
+  context.reply.array(options.items.size());
+  for (std::string_view field : options.items) {
+    const FieldPlace found = reply_field(key, field);
+    if (found && options.deadline == DeadlineOption::kAt) {
+      expire_field(key, field, Condition::kNone, options.deadline_ms);
+      any_done = true;
+    } else if (found && persists && found.deadline_ms != kNoDeadline) {
+      Hash(key).set_deadline(field, kNoDeadline);
+      any_done = true;
+    }
+  }
+  if (any_done) persists ? key.changed(kPersisted) : note_deadlines(key, options.deadline_ms);
+}
+
+bool meets_condition(const Hash& hash, const FieldOptions& options) {
+  if (options.condition == FieldOptions::Condition::kNone) return true;
+  const bool must_exist = options.condition == FieldOptions::Condition::kAllExist;
+  for (size_t i = 0; i < options.items.size(); i += 2) {
+    if (static_cast<bool>(hash.find(options.items[i])) != must_exist) return false;
+  }
+  return true;
+}
+
+void set_keeping_deadlines(Hash& hash, Args pairs) {
+  std::vector<std::pair<std::string_view, int64_t>> kept;
+  for (size_t i = 0; i < pairs.size(); i += 2) {
+    const FieldPlace found = hash.find(pairs[i]);
+    if (found && found.deadline_ms != kNoDeadline) kept.emplace_back(pairs[i], found.deadline_ms);
+  }
+  hash.set_all(pairs);
+  for (const auto& [field, deadline_ms] : kept) hash.set_deadline(field, deadline_ms);
+}
+
+void hsetex(Context& context) {
+  constexpr KeyEvent kWritten{"hset", kHashEvent};
+  FieldOptions options{FieldOptions::Command::kSet};
+  if (!read_field_options(context, &options)) return;
+  Key key(context, context.args[1], Key::Use::kWrite);
+  if (!key.allows(Type::kHash)) return;
+  Hash hash(key);
+  hash.drop_due();
+  if (!meets_condition(hash, options)) return context.reply.integer(0);
+  if (options.deadline == DeadlineOption::kKeep) {
+    set_keeping_deadlines(hash, options.items);
+  } else {
+    hash.set_all(options.items);
+  }
+  key.changed(kWritten);
+  if (options.deadline == DeadlineOption::kAt) {
+    for (size_t i = 0; i < options.items.size(); i += 2) {
+      expire_field(key, options.items[i], Condition::kNone, options.deadline_ms);
+    }
+    note_deadlines(key, options.deadline_ms);
+  }
+  context.reply.integer(1);
+}
+
 constexpr KeyRange kOneKey{1, 1, 1};
 constexpr std::string_view kPerField = "O(N), N fields given; O(N log M) with M TTLs set";
 constexpr std::string_view kSecondsSyntax =
@@ -246,6 +339,16 @@ const CommandSpec kRows[] = {
      hpexpiretime},
     {"HPERSIST", -5, kWrite | kFast, kOneKey, CommandGroup::kHash, "7.4.0", kPerField,
      "Removes the TTLs of fields.", kFieldsSyntax, hpersist},
+    {"HGETDEL", -5, kWrite | kFast, kOneKey, CommandGroup::kHash, "8.0.0", "O(N), N fields given",
+     "Returns the values of fields and deletes the fields.", kFieldsSyntax, hgetdel},
+    {"HGETEX", -5, kWrite | kFast, kOneKey, CommandGroup::kHash, "8.0.0", kPerField,
+     "Returns the values of fields and changes when they expire.",
+     "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | "
+     "PERSIST] FIELDS numfields field [field ...]", hgetex},
+    {"HSETEX", -6, kWrite | kDenyOom | kFast, kOneKey, CommandGroup::kHash, "8.0.0", kPerField,
+     "Sets the values of fields and when they expire, all at once or none.",
+     "key [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
+     "unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]", hsetex},
 };
 // clang-format on
 

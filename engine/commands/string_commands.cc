@@ -5,6 +5,7 @@
 #include <climits>
 #include <cmath>
 
+#include "engine/commands/value_condition.h"
 #include "engine/execution/command.h"
 #include "engine/execution/deadline.h"
 #include "engine/keyspace/value.h"
@@ -29,7 +30,7 @@ void get(Context& c) {
   if (key.allows(Type::kString)) reply_string(c, key);
 }
 
-// SET's options, checked before anything is changed.
+// The options of SET and MSETEX, checked before anything is changed.
 struct SetOptions {
   bool nx = false;
   bool xx = false;
@@ -37,6 +38,9 @@ struct SetOptions {
   bool keep = false;
   std::optional<TimeUnit> unit;
   std::string_view time;
+  int64_t at_ms = 0;  // With a unit.
+  std::optional<ValueCondition> condition;
+  std::string_view operand;
 };
 
 // As in Redis, a time may be repeated in the same unit; the last one counts.
@@ -44,15 +48,21 @@ bool may_follow(const std::optional<TimeUnit>& before, TimeUnit unit) {
   return !before || *before == unit;
 }
 
-bool read_set_options(Context& c, SetOptions* options) {
-  for (size_t i = 3; i < c.args.size(); ++i) {
+// So may a condition. Redis accepts NX and XX after one, but not before.
+bool may_follow(const SetOptions& before, ValueCondition condition) {
+  return !before.nx && !before.xx && before.condition.value_or(condition) == condition;
+}
+
+// Reads from args[first] on. Those that read the old value are only for SET, not `for_many` keys.
+bool read_set_options(Context& c, size_t first, bool for_many, SetOptions* options) {
+  for (size_t i = first; i < c.args.size(); ++i) {
     std::string_view word = c.args[i];
     auto unit = time_option(word);
     if (is_word(word, "NX") && !options->xx) {
       options->nx = true;
     } else if (is_word(word, "XX") && !options->nx) {
       options->xx = true;
-    } else if (is_word(word, "GET")) {
+    } else if (is_word(word, "GET") && !for_many) {
       options->get = true;
     } else if (is_word(word, "KEEPTTL") && !options->unit) {
       options->keep = true;
@@ -60,12 +70,31 @@ bool read_set_options(Context& c, SetOptions* options) {
                i + 1 < c.args.size()) {
       options->unit = unit;
       options->time = c.args[++i];
+    } else if (const auto condition = ValueCondition::named(word);
+               condition && !for_many && may_follow(*options, *condition) &&
+               i + 1 < c.args.size()) {
+      options->condition = condition;
+      options->operand = c.args[++i];
     } else {
       c.error(errors::kSyntax);
       return false;
     }
   }
-  return true;
+  if (!options->unit) return true;
+  const auto at_ms = read_deadline(c, options->time, *options->unit, /*positive=*/true);
+  options->at_ms = at_ms.value_or(0);
+  return at_ms.has_value();
+}
+
+// Nothing after an error reply. The key is missing or a string.
+std::optional<bool> test_value(Key& key, ValueCondition condition, std::string_view operand) {
+  if (!key.exists()) return !condition.wants_equal;
+  if (const std::string_view error = condition.error_for(operand); !error.empty()) {
+    key.context().error(error);
+    return std::nullopt;
+  }
+  String::Buffer buffer;
+  return condition.holds(String(key).view(&buffer), operand);
 }
 
 // A deadline that has already passed deletes the key at once.
@@ -80,6 +109,12 @@ void assign_until(Key& key, std::string_view bytes, int64_t at_ms) {
   if (!key.exists()) key.tell(events::kExpired);
 }
 
+void assign_with(Key& key, std::string_view bytes, const SetOptions& options) {
+  if (options.unit) return assign_until(key, bytes, options.at_ms);
+  String(key).assign(bytes, options.keep ? kKeepDeadline : kWithoutDeadline);
+  key.changed();
+}
+
 void set(Context& c) {
   if (c.args.size() == 3) [[likely]] {
     Key key(c, c.args[1], Key::Use::kWrite);
@@ -88,35 +123,24 @@ void set(Context& c) {
     return c.reply.ok();
   }
   SetOptions options;
-  if (!read_set_options(c, &options)) return;
-  int64_t at_ms = 0;
-  if (options.unit) {
-    auto read = read_deadline(c, options.time, *options.unit, /*positive=*/true);
-    if (!read) return;
-    at_ms = *read;
-  }
+  if (!read_set_options(c, 3, /*for_many=*/false, &options)) return;
   Key key(c, c.args[1], options.get ? Key::Use::kRead : Key::Use::kWrite);
-  if (options.get) {
-    if (!key.allows(Type::kString)) return;
-    reply_string(c, key);
+  if ((options.get || options.condition) && !key.allows(Type::kString)) return;
+  bool may_set = key.exists() ? !options.nx : !options.xx;
+  if (may_set && options.condition) {
+    const std::optional<bool> holds = test_value(key, *options.condition, options.operand);
+    if (!holds) return;
+    may_set = *holds;
   }
-  if ((options.nx && key.exists()) || (options.xx && !key.exists())) {
-    if (!options.get) c.reply.null();
-    return;
-  }
-  if (options.unit) {
-    assign_until(key, c.args[2], at_ms);
-  } else {
-    String(key).assign(c.args[2], options.keep ? kKeepDeadline : kWithoutDeadline);
-    key.changed();
-  }
-  if (!options.get) c.reply.ok();
+  if (options.get) reply_string(c, key);
+  if (may_set) assign_with(key, c.args[2], options);
+  if (!options.get) may_set ? c.reply.ok() : c.reply.null();
 }
 
-// Whether SET has no GET option, so that the old value may stay on disk.
-bool answers_nothing_old(Args args) {
+// Whether SET has neither GET nor a condition on the old value, which may then stay on disk.
+bool reads_nothing_old(Args args) {
   return args.size() == 3 || std::none_of(args.begin() + 3, args.end(), [](std::string_view word) {
-           return is_word(word, "GET");
+           return is_word(word, "GET") || ValueCondition::named(word);
          });
 }
 
@@ -158,6 +182,49 @@ void getdel(Context& c) {
   if (!key.exists()) return;
   key.erase();
   key.changed();
+}
+
+void delete_and_count(Key& key, bool is_wanted) {
+  const bool deletes = is_wanted && key.exists();
+  if (deletes) {
+    key.erase();
+    key.changed(events::kDel);
+  }
+  key.context().reply.integer(deletes ? 1 : 0);
+}
+
+bool has_no_condition(Args args) {
+  return args.size() != 4;
+}
+
+void delex(Context& c) {
+  if (c.args.size() == 2) {
+    Key key(c, c.args[1], Key::Use::kWrite);
+    return delete_and_count(key, true);
+  }
+  if (c.args.size() != 4) return c.error("ERR wrong number of arguments for 'delex' command");
+  Key key(c, c.args[1], Key::Use::kRead);
+  if (!key.exists()) return c.reply.integer(0);
+  if (!key.is(Type::kString)) {
+    return c.error("ERR Key should be of string type if conditions are specified");
+  }
+  const std::optional<ValueCondition> condition = ValueCondition::named(c.args[2]);
+  if (!condition) return c.error("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
+  if (const auto holds = test_value(key, *condition, c.args[3])) delete_and_count(key, *holds);
+}
+
+void delifeq(Context& c) {
+  Key key(c, c.args[1], Key::Use::kWrite);
+  if (!key.allows(Type::kString)) return;
+  String::Buffer buffer;
+  delete_and_count(key, String(key).view(&buffer) == c.args[2]);
+}
+
+void digest_command(Context& c) {
+  Key key(c, c.args[1], Key::Use::kRead);
+  if (!key.allows(Type::kString)) return;
+  String::Buffer buffer;
+  key.exists() ? c.reply.bulk(value_digest(String(key).view(&buffer))) : c.reply.null();
 }
 
 void getex(Context& c) {
@@ -231,6 +298,37 @@ void msetnx(Context& c) {
     if (Key(c, c.args[i], Key::Use::kWrite).exists()) return c.reply.integer(0);
   }
   assign_pairs(c);
+  c.reply.integer(1);
+}
+
+// Finds where the pairs of "MSETEX numkeys key value ..." end. Returns the error, if there is one.
+std::string_view find_end_of_pairs(Args args, size_t* end) {
+  const int64_t count = parse_int64(args[1]).value_or(0);
+  if (count < 1 || count > INT_MAX) return "ERR invalid numkeys value";
+  *end = 2 + 2 * static_cast<size_t>(count);
+  return *end > args.size() ? "ERR wrong number of key-value pairs" : "";
+}
+
+bool keys_of_counted_pairs(Args args, std::vector<int>* indexes) {
+  size_t end = 0;
+  if (!find_end_of_pairs(args, &end).empty()) return false;
+  for (size_t i = 2; i < end; i += 2) indexes->push_back(static_cast<int>(i));
+  return true;
+}
+
+void msetex(Context& c) {
+  size_t end = 0;
+  const std::string_view error = find_end_of_pairs(c.args, &end);
+  if (!error.empty()) return c.error(error);
+  SetOptions options;
+  if (!read_set_options(c, end, /*for_many=*/true, &options)) return;
+  for (size_t i = 2; (options.nx || options.xx) && i < end; i += 2) {
+    if (Key(c, c.args[i], Key::Use::kWrite).exists() == options.nx) return c.reply.integer(0);
+  }
+  for (size_t i = 2; i < end; i += 2) {
+    Key key(c, c.args[i], Key::Use::kWrite);
+    assign_with(key, c.args[i + 1], options);
+  }
   c.reply.integer(1);
 }
 
@@ -354,8 +452,9 @@ const CommandSpec kRows[] = {
      "Returns the string value of a key.", "key", get},
     {"SET", -3, kWrite | kDenyOom, kFirstKey, kGroup, "1.0.0", "O(1)",
      "Sets the string value of a key of any type, and removes its TTL unless KEEPTTL.",
-     "key value [NX | XX] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
-     "unix-time-milliseconds | KEEPTTL]", set, nullptr, nullptr, answers_nothing_old},
+     "key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE "
+     "ifdne-digest] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
+     "unix-time-milliseconds | KEEPTTL]", set, nullptr, nullptr, reads_nothing_old},
     {"SETNX", 3, kWrite | kDenyOom | kFast | kKeepsCold, kFirstKey, kGroup, "1.0.0", "O(1)",
      "Sets the string value of a key only if the key does not exist.", "key value", setnx},
     {"SETEX", 4, kWrite | kDenyOom | kKeepsCold, kFirstKey, kGroup, "2.0.0", "O(1)",
@@ -367,6 +466,17 @@ const CommandSpec kRows[] = {
      "Sets the string value of a key and returns the one before.", "key value", getset},
     {"GETDEL", 2, kWrite | kFast, kFirstKey, kGroup, "6.2.0", "O(1)",
      "Returns the string value of a key and deletes the key.", "key", getdel},
+    {"DELEX", -2, kWrite | kFast, kFirstKey, kGroup, "8.4.0",
+     "O(1), or O(N) with N the bytes compared",
+     "Deletes a key, or only a string whose value or digest meets a condition.",
+     "key [IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest]", delex,
+     nullptr, nullptr, has_no_condition},
+    {"DELIFEQ", 3, kWrite | kFast, kFirstKey, kGroup, "9.0.0", "O(N) with N the bytes compared",
+     "Deletes a key if its string value is the given one. A command of Valkey.", "key value",
+     delifeq},
+    {"DIGEST", 2, kReadonly | kFast, kFirstKey, kGroup, "8.4.0",
+     "O(N) with N the bytes of the value",
+     "Returns the XXH3 hash of a string value, for IFDEQ and IFDNE.", "key", digest_command},
     {"GETEX", -2, kWrite | kFast, kFirstKey, kGroup, "6.2.0", "O(1)",
      "Returns the string value of a key and changes when it expires.",
      "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | "
@@ -381,6 +491,11 @@ const CommandSpec kRows[] = {
      "O(N) with N the number of keys",
      "Sets the string values of keys, all at once, only if none of them exists.",
      "key value [key value ...]", msetnx},
+    {"MSETEX", -4, kWrite | kDenyOom | kMovableKeys | kKeepsCold, {}, kGroup, "8.4.0",
+     "O(N) with N the number of keys",
+     "Sets the string values of keys and when they expire, all at once or none.",
+     "numkeys key value [key value ...] [NX | XX] [EX seconds | PX milliseconds | EXAT "
+     "unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]", msetex, keys_of_counted_pairs},
     {"APPEND", 3, kWrite | kDenyOom | kFast, kFirstKey, kGroup, "2.0.0", "O(1) amortized",
      "Appends to the string value of a key, creating it if needed.", "key value", append},
     {"STRLEN", 2, kReadonly | kFast, kFirstKey, kGroup, "2.2.0", "O(1)",

@@ -62,6 +62,7 @@ constexpr Row kRows[] = {  // Sorted by name.
     {"LSET", {"lset", kListEvent}},
     {"LTRIM", {"ltrim", kListEvent, kAlsoDel}},
     {"MSET", kSet},
+    {"MSETEX", kSet},
     {"MSETNX", kSet},
     {"PERSIST", events::kPersist},
     {"PEXPIRE", events::kExpire},

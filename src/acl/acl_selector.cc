@@ -203,10 +203,11 @@ AclDenial AclSelector::check_keys(const CommandSpec& spec, Args args) const {
   std::vector<int> indexes;
   // Arguments that make no sense are for the command to refuse.
   if (!CommandTable::key_indexes(spec, args, &indexes)) return {};
-  const KeyUses uses = key_uses(spec);
+  KeyUse use;
   for (size_t nth = 0; nth < indexes.size(); ++nth) {
     const auto argument = static_cast<size_t>(indexes[nth]);
-    if (!may_use(args[argument], key_use(uses, args, nth))) {
+    if (nth < 2) use = key_use(key_flags(spec, args, nth));
+    if (!may_use(args[argument], use)) {
       return {AclDenial::What::kKey, argument};
     }
   }

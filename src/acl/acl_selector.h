@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "engine/execution/command.h"
-#include "src/acl/key_use.h"
+#include "src/acl/key_specs.h"
 
 namespace dyno {
 

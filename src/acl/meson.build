@@ -6,6 +6,6 @@ dyno_server_sources += files(
   'acl_selector.cc',
   'acl_user.cc',
   'command_categories.cc',
-  'key_use.cc',
+  'key_specs.cc',
   'secrets.cc',
 )

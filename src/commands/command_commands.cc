@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // COMMAND: the command table, shown to clients.
-#include <algorithm>
+#include <bit>
 
 #include "protocol/contains.h"
 #include "protocol/glob.h"
 #include "protocol/words.h"
 #include "src/acl/command_categories.h"
-#include "src/acl/key_use.h"
+#include "src/acl/key_specs.h"
 #include "src/commands/all_commands.h"
 #include "src/commands/command_docs.h"
 #include "src/commands/command_tips.h"
@@ -55,19 +55,11 @@ std::vector<const CommandSpec*> subcommands(const CommandTable& table, const Com
   return found;
 }
 
-// Whether the command replaces the key's value, whatever it is.
-bool overwrites_key(const CommandSpec& spec, KeyUses uses, size_t nth) {
-  static constexpr std::string_view kNames[] = {"SET", "SETEX", "PSETEX", "MSET"};
-  if (uses == KeyUses::kIntoFirst) return nth == 0;
-  if (uses == KeyUses::kCopiesToSecond || uses == KeyUses::kMayStore) return nth == 1;
-  return std::find(std::begin(kNames), std::end(kNames), spec.name) != std::end(kNames);
-}
-
-void reply_use(Context& c, KeyUse use, bool overwrites) {
-  c.reply.set(1U + (use.reads ? 1 : 0) + (use.writes ? 1 : 0));
-  c.reply.simple(!use.writes ? "RO" : overwrites && !use.reads ? "OW" : "RW");
-  if (use.reads) c.reply.simple("access");
-  if (use.writes) c.reply.simple("update");
+void reply_key_flags(Context& c, uint32_t flags) {
+  c.reply.set(static_cast<size_t>(std::popcount(flags)));
+  for (size_t i = 0; i < std::size(KeySpec::kFlagNames); ++i) {
+    if ((flags >> i & 1) != 0) c.reply.simple(KeySpec::kFlagNames[i]);
+  }
 }
 
 bool has_shard_channels(const CommandSpec& spec) {
@@ -80,59 +72,45 @@ KeyRange shown_range(const CommandSpec& spec) {
   return {1, spec.arity < 0 ? -1 : 1, 1};
 }
 
-// The index of the argument that tells how many keys follow; 0 if there is none.
-int numkeys_index(const CommandSpec& spec) {
-  const size_t at = spec.syntax.find("numkeys");
-  if (at == std::string_view::npos) return 0;
-  return 1 + static_cast<int>(std::ranges::count(spec.syntax.substr(0, at), ' '));
-}
-
-// The combined use of all keys of a range.
-KeyUse use_in_range(const CommandSpec& spec) {
-  KeyUse use = key_use(key_uses(spec), {}, 0);
-  if (spec.keys.last == spec.keys.first) return use;
-  const KeyUse other = key_use(key_uses(spec), {}, 1);
-  return {use.reads || other.reads, use.writes || other.writes};
-}
-
-// One step of a key specification.
+// One step of a key specification. The keyword, if there is one, comes before the numbers.
 void reply_step(Context& c, std::string_view step, std::string_view type,
-                std::initializer_list<std::pair<std::string_view, int>> numbers) {
+                std::initializer_list<std::pair<std::string_view, int>> numbers,
+                std::string_view keyword = {}) {
   c.reply.bulk(step);
   c.reply.map(2);
   c.reply.bulk("type");
   c.reply.bulk(type);
   c.reply.bulk("spec");
-  c.reply.map(numbers.size());
+  c.reply.map(numbers.size() + (keyword.empty() ? 0 : 1));
+  if (!keyword.empty()) {
+    c.reply.bulk("keyword");
+    c.reply.bulk(keyword);
+  }
   for (const auto& [name, number] : numbers) {
     c.reply.bulk(name);
     c.reply.integer(number);
   }
 }
 
-void reply_key_specs(Context& c, const CommandSpec& spec) {
-  const KeyRange range = shown_range(spec);
-  const int numkeys = numkeys_index(spec);
-  c.reply.set((range.first != 0 ? 1U : 0U) + (numkeys != 0 ? 1U : 0U));
-  if (range.first != 0) {
-    c.reply.map(3);
-    c.reply.bulk("flags");
-    if (has_shard_channels(spec)) {
-      c.reply.set(1);
-      c.reply.simple("not_key");
-    } else {
-      reply_use(c, use_in_range(spec), overwrites_key(spec, key_uses(spec), 0));
-    }
-    const int last = range.last < 0 ? range.last : range.last - range.first;
-    reply_step(c, "begin_search", "index", {{"index", range.first}});
-    reply_step(c, "find_keys", "range", {{"lastkey", last}, {"keystep", range.step}, {"limit", 0}});
+void reply_key_spec(Context& c, const KeySpec& keys) {
+  c.reply.map(3);
+  c.reply.bulk("flags");
+  reply_key_flags(c, keys.flags);
+  if (keys.kind == KeySpec::Kind::kUnknown) {
+    reply_step(c, "begin_search", "unknown", {});
+    return reply_step(c, "find_keys", "unknown", {});
   }
-  if (numkeys != 0) {
-    c.reply.map(3);
-    c.reply.bulk("flags");
-    reply_use(c, key_use(key_uses(spec), {}, 1), /*overwrites=*/false);
-    reply_step(c, "begin_search", "index", {{"index", numkeys}});
-    reply_step(c, "find_keys", "keynum", {{"keynumidx", 0}, {"firstkey", 1}, {"keystep", 1}});
+  if (keys.keyword.empty()) {
+    reply_step(c, "begin_search", "index", {{"index", keys.index}});
+  } else {
+    reply_step(c, "begin_search", "keyword", {{"startfrom", keys.index}}, keys.keyword);
+  }
+  if (keys.kind == KeySpec::Kind::kCounted) {
+    reply_step(c, "find_keys", "keynum",
+               {{"keynumidx", 0}, {"firstkey", 1}, {"keystep", keys.step}});
+  } else {
+    reply_step(c, "find_keys", "range",
+               {{"lastkey", keys.last}, {"keystep", keys.step}, {"limit", keys.limit}});
   }
 }
 
@@ -160,7 +138,8 @@ void reply_info(Context& c, const CommandSpec& spec) {
   const std::vector<std::string_view> tips = tips_of(spec.name);
   c.reply.set(tips.size());
   for (std::string_view tip : tips) c.reply.bulk(tip);
-  reply_key_specs(c, spec);
+  c.reply.set(key_specs(spec).size());
+  for (const KeySpec& keys : key_specs(spec)) reply_key_spec(c, keys);
   auto subs = subcommands(c.executor.commands(), spec);
   c.reply.set(subs.size());
   for (const CommandSpec* sub : subs) reply_info(c, *sub);
@@ -324,12 +303,13 @@ void command_getkeysandflags(Context& c) {
   std::vector<int> indexes;
   const CommandSpec* spec = keys_of(c, &indexes);
   if (spec == nullptr) return;
-  const KeyUses uses = key_uses(*spec);
   c.reply.array(indexes.size());
+  uint32_t flags = 0;
   for (size_t nth = 0; nth < indexes.size(); ++nth) {
+    if (nth < 2) flags = key_flags(*spec, c.args.subspan(2), nth);
     c.reply.array(2);
     c.reply.bulk(c.args[2 + static_cast<size_t>(indexes[nth])]);
-    reply_use(c, key_use(uses, c.args.subspan(2), nth), overwrites_key(*spec, uses, nth));
+    reply_key_flags(c, flags);
   }
 }
 

@@ -43,7 +43,7 @@ constexpr Tips kTips[] = {
     {"request_policy:all_shards response_policy:one_succeeded", "FUNCTION|KILL SCRIPT|KILL"},
     {"request_policy:multi_shard", "MGET"},
     {"request_policy:multi_shard response_policy:agg_sum", "DEL EXISTS TOUCH UNLINK"},
-    {"request_policy:multi_shard response_policy:all_succeeded", "MSET"},
+    {"request_policy:multi_shard response_policy:all_succeeded", "MSET MSETEX"},
 };
 
 std::vector<std::string_view> words_of(std::string_view text) {

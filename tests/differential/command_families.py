@@ -329,6 +329,28 @@ DUMP nokey
 RESTORE <K> 0 garbage
 """
 
+FAMILIES["redis_8"] = r"""
+4* SET <k> (a | b | 10)
+4* SET <k> <v> (IFEQ | IFNE) (a | b | 10 | <v>) [GET] [EX <ttl> | KEEPTTL]
+2* SET <k> <v> (IFDEQ | IFDNE) (e6c632b61e964e1f | 575A0B1C44D8843F | short)
+SET <k> <v> [NX] [IFEQ a] [IFNE b] [XX]
+2* DIGEST <k>
+3* DELEX <k> (IFEQ | IFNE | IFDEQ | IFDNE | FOO) (a | b | 10 | e6c632b61e964e1f)
+DELEX <k> [IFEQ]
+2* MSETEX 2 <k> <v> <k> <v> [NX | XX] [EX <ttl> | PX <pttl> | KEEPTTL]
+MSETEX <nkeys> {<k> <v>} [NX] [XX] [GET]
+3* BITOP (DIFF | DIFF1 | ANDOR | ONE) <k> {<k>}
+4* HSETEX <k> [FNX | FXX] [EX <ttl> | PXAT <pat> | KEEPTTL] FIELDS 2 <field> <v> <field> <v>
+HSETEX <k> [FNX] [EXAT <last>] FIELDS <nkeys> {<field> <v>} [FXX] [KEEPTTL]
+HSETEX <k> [FNX] [KEEPTTL] FNX PX <pttl> [FIELDS]
+4* HGETEX <k> [EX <ttl> | PX <pttl> | EXAT <at> | PXAT <pat> | PERSIST] FIELDS <fields>
+HGETEX <k> [PERSIST] [FIELDS] <nkeys> {<field>} [EX <ttl>]
+2* HGETDEL <k> FIELDS (<fields> | <nkeys> {<field>})
+2* HPEXPIRETIME <k> FIELDS <fields> ~ pttl
+HGETALL <k> ~ pairs
+DEL <k>
+"""
+
 # No ID is left to the clock, and no trim is approximate unless it is too small to remove anything.
 FAMILIES["stream"] = r"""
 14* XADD <k> 1-* {<field> <v>}

@@ -209,7 +209,7 @@ program_parts = static_library(
     '../../src/acl/acl_selector.cc',
     '../../src/acl/acl_user.cc',
     '../../src/acl/command_categories.cc',
-    '../../src/acl/key_use.cc',
+    '../../src/acl/key_specs.cc',
     '../../src/acl/secrets.cc',
     '../../src/clients/channels.cc',
     '../../src/clients/client.cc',
