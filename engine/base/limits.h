@@ -71,6 +71,8 @@ struct Limits {
 
   // How long a script may run before it writes, in milliseconds; 0: forever.
   Setting script_ms_max = 0;
+  // After how many milliseconds those who wait for a script get -BUSY; 0: never.
+  Setting script_busy_ms = 5000;
 
   // Effort spent on finding expired keys: 1 to 10.
   Setting active_expire_effort = 1;

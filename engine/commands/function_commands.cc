@@ -64,6 +64,7 @@ void function_flush(Context& c) {
   }
   const auto clear = [](FunctionSet& set) {
     set = {};
+    JsonSettings::reset(JsonSettings::Of::kFunctions);
     return "";
   };
   reply_outcome(c, function_registry().change(clear));

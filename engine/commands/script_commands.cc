@@ -38,6 +38,10 @@ bool publishes(const CommandSpec& spec) {
   return spec.name == "PUBLISH" || spec.name == "SPUBLISH";
 }
 
+bool calls_function(const CommandSpec& spec) {
+  return spec.name.starts_with("FCALL");
+}
+
 bool lacks_memory(const Context& c, const Script& script) {
   return c.limits.maxmemory_bytes > 0 && c.session.lacks_memory && (script.flags & kAllowOom) == 0;
 }
@@ -68,6 +72,24 @@ class KeyCommands : public ScriptCommands {
         told_(std::exchange(context.session.attempts.told_commands, 0)) {
     for (std::string_view key : keys) tokens_.push_back(context.keyspace.hash(key).token);
     std::sort(tokens_.begin(), tokens_.end());
+  }
+
+  ~KeyCommands() override {
+    if (!is_busy_) [[likely]]
+      return;
+    context_.executor.mark_busy(context_, BusyWith::kNothing);
+    context_.keyspace.busy_slots().count_scripts(-1);
+  }
+  KeyCommands(const KeyCommands&) = delete;
+  KeyCommands& operator=(const KeyCommands&) = delete;
+
+  void note_progress() noexcept override {
+    const int64_t threshold_ms = context_.limits.script_busy_ms;
+    if (is_busy_ || threshold_ms == 0 || run_.elapsed_ms() < threshold_ms) return;
+    is_busy_ = true;
+    run_.count_as_long();
+    context_.keyspace.busy_slots().count_scripts(1);
+    mark_busy();
   }
 
   [[nodiscard]] bool run(Args args, Reply& reply) noexcept override {
@@ -108,9 +130,17 @@ class KeyCommands : public ScriptCommands {
   }
 
  private:
+  [[nodiscard]] BusyWith busy_with() const {
+    return calls_function(*context_.spec) ? BusyWith::kFunction : BusyWith::kScript;
+  }
+  void mark_busy() { context_.executor.mark_busy(context_, busy_with()); }
+
   [[nodiscard]] bool run_command(Args args, Reply& reply) {
     // Lua looks only after many instructions, and each command may wait for the disk.
     if (!run_.why_end().empty()) return false;
+    // Most scripts have ended before the clock is read for this.
+    constexpr uint32_t kCommandsPerLook = 16;
+    if (ran_ % kCommandsPerLook == kCommandsPerLook - 1) note_progress();
     const CommandSpec* spec = context_.executor.commands().find(args);
     std::string refusal = refuse(spec, args);
     if (context_.begins_anew) return false;
@@ -201,7 +231,13 @@ class KeyCommands : public ScriptCommands {
     if (context_.holds_all) return true;
     // The script restarts with the locks of all slots, as do all its later runs.
     context_.begins_anew = may_begin_anew();
-    return !context_.begins_anew && context_.executor.lock_also(context_, slot);
+    if (context_.begins_anew || !context_.executor.lock_also(context_, slot)) return false;
+    if (is_busy_ && context_.holds_all) {
+      mark_busy();
+    } else if (is_busy_) {
+      context_.keyspace.busy_slots().mark(*slot, busy_with());
+    }
+    return true;
   }
 
   // False when the script has to begin anew before its first write, with the locks of all slots.
@@ -243,6 +279,7 @@ class KeyCommands : public ScriptCommands {
   uint32_t ran_ = 0;
   bool has_written_ = false;
   bool has_published_ = false;
+  bool is_busy_ = false;  // Its slots are marked.
   std::unique_lock<std::mutex> newcomer_{newcomer, std::defer_lock};
   std::vector<Token> tokens_;  // Of the keys in KEYS, ascending.
   std::vector<int> indexes_;
@@ -271,7 +308,10 @@ void run_script(Context& c, const LuaInterpreter::Compiled& compiled, Args keys)
   Args arguments = c.args.subspan(kFirstKey + keys.size());
   size_t begun = c.reply.begin();
   int db = c.session.db;
-  bool has_ended = lua.run({compiled, keys, arguments, c.limits.script_ms_max}, commands, c.reply);
+  const auto json_of =
+      calls_function(*c.spec) ? JsonSettings::Of::kFunctions : JsonSettings::Of::kScripts;
+  bool has_ended =
+      lua.run({compiled, keys, arguments, c.limits.script_ms_max, json_of}, commands, c.reply);
   c.session.db = db;
   if (has_ended) c.session.awaits_disk = c.begins_anew = false;
   if (has_ended) commands.note_keys();
@@ -301,6 +341,20 @@ bool may_reach_all(Args args) {
   std::string error;
   const LuaInterpreter::Compiled* compiled = find_script(args[1], kByName, &error);
   return compiled != nullptr && needs_all_locks(*compiled->script);
+}
+
+bool text_only_reads(Args args) {
+  return (read_script_shebang(args[1]).flags & kNoWrites) != 0;
+}
+
+bool script_only_reads(Args args) {
+  const LuaInterpreter::Compiled* compiled = find_script(args[1], /*by_name=*/true, nullptr);
+  return compiled != nullptr && (compiled->script->flags & kNoWrites) != 0;
+}
+
+bool function_only_reads(Args args) {
+  const FunctionSet::Library library = function_registry().current()->library_of(args[1]);
+  return library != nullptr && (library->find(args[1])->flags & kNoWrites) != 0;
 }
 
 // Nothing after an error reply.
@@ -380,6 +434,7 @@ void script_flush(Context& c) {
       (c.args.size() == 3 && (is_word(c.args[2], "SYNC") || is_word(c.args[2], "ASYNC")));
   if (!is_known) return c.error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
   script_library().clear();
+  JsonSettings::reset(JsonSettings::Of::kScripts);
   c.reply.ok();
 }
 
@@ -408,19 +463,19 @@ constexpr std::string_view kByFunction = "function numkeys [key [key ...]] [arg 
 const CommandSpec kRows[] = {
     {"EVAL", -3, kScript | kWrite, {}, kGroup, "2.6.0", kTime,
      "Runs a script in Lua 5.1, at once and with its keys locked.", kByText, eval, script_keys,
-     may_reach_all<false>},
+     may_reach_all<false>, nullptr, text_only_reads},
     {"EVAL_RO", -3, kScript | kReadonly, {}, kGroup, "7.0.0", kTime,
      "The same for a script that only reads.", kByText, eval, script_keys,
      may_reach_all<false>},
     {"EVALSHA", -3, kScript | kWrite, {}, kGroup, "2.6.0", kTime,
      "Runs a script that the node knows, by its SHA-1.", kByName, evalsha, script_keys,
-     may_reach_all<true>},
+     may_reach_all<true>, nullptr, script_only_reads},
     {"EVALSHA_RO", -3, kScript | kReadonly, {}, kGroup, "7.0.0", kTime,
      "The same for a script that only reads.", kByName, evalsha, script_keys,
      may_reach_all<true>},
     {"FCALL", -3, kScript | kWrite, {}, kGroup, "7.0.0", kTime,
      "Runs a function of one of the node's libraries, like a script.", kByFunction, fcall,
-     script_keys, function_may_reach_all},
+     script_keys, function_may_reach_all, nullptr, function_only_reads},
     {"FCALL_RO", -3, kScript | kReadonly, {}, kGroup, "7.0.0", kTime,
      "The same for a function with the flag no-writes.", kByFunction, fcall, script_keys,
      function_may_reach_all},
@@ -433,7 +488,8 @@ const CommandSpec kRows[] = {
     {"SCRIPT|FLUSH", -2, kNoScript, {}, kGroup, "2.6.0", "O(N) with N the scripts",
      "Forgets all scripts.", "[ASYNC | SYNC]", script_flush},
     {"SCRIPT|KILL", 2, kNoScript, {}, kGroup, "2.6.0", "O(1)",
-     "Ends scripts that have run for longer than a second and written nothing.", "", script_kill},
+     "Ends scripts that have written nothing, and are busy or have run for over a second.", "",
+     script_kill},
     {"SCRIPT|LOAD", 3, kNoScript, {}, kGroup, "2.6.0", "O(N) with N the bytes of the script",
      "Makes a script known to the node, and returns its SHA-1.", "script", script_load},
 };

@@ -97,7 +97,13 @@ struct CommandSpec {
   bool (*locks_all)(Args args) = nullptr;
   // Like kKeepsCold, but only with some arguments, as for SET without GET.
   bool (*may_keep_cold)(Args args) = nullptr;
+  // For a kWrite command that runs a script: whether the script has the flag no-writes.
+  bool (*only_reads)(Args args) = nullptr;
 
+  // REQUIRES: has_arity(args).
+  [[nodiscard]] bool writes(Args args) const {
+    return (flags & kWrite) != 0 && (only_reads == nullptr || !only_reads(args));
+  }
   [[nodiscard]] bool keeps_cold(Args args) const {
     return (flags & kKeepsCold) != 0 || (may_keep_cold != nullptr && may_keep_cold(args));
   }
@@ -129,6 +135,12 @@ class CommandTable {
   [[nodiscard]] const CommandSpec* find(Args args) const;
   // By name alone, in any case: "GET", "config|get".
   [[nodiscard]] const CommandSpec* find_name(std::string_view name) const;
+  // The row that tells what a command line does: that of EVAL_RO for an EVAL that only_reads(), and
+  // so on; otherwise `spec`.
+  [[nodiscard]] const CommandSpec& narrowest(const CommandSpec& spec, Args args) const {
+    const bool only_reads = spec.only_reads != nullptr && spec.only_reads(args);
+    return only_reads ? *find_name(std::string(spec.name) + "_RO") : spec;
+  }
   // In alphabetical order; subcommands follow their container.
   [[nodiscard]] const std::vector<CommandSpec>& all() const { return all_; }
   [[nodiscard]] size_t index_of(const CommandSpec& spec) const {

@@ -90,7 +90,7 @@ bool Executor::refuse(Session& session, const CommandSpec* spec, Args args, Repl
   } else if (is_limited(session) &&
              !(text = permission_error(session, *spec, args, Permissions::When::kComes)).empty()) {
     // permission_error() has set the text.
-  } else if (refuses_writes_.load(std::memory_order_relaxed) && is_writing(session, *spec) &&
+  } else if (refuses_writes_.load(std::memory_order_relaxed) && is_writing(session, *spec, args) &&
              !is_queued_for_ring(session, *spec) && !(spares_removals_ && only_removes(*spec))) {
     std::lock_guard lock(refusal_mutex_);
     text = write_refusal_;
@@ -117,11 +117,10 @@ bool Executor::refuse(Session& session, const CommandSpec* spec, Args args, Repl
   return true;
 }
 
-bool is_writing(const Session& session, const CommandSpec& spec) {
-  if (spec.name != "EXEC") return (spec.flags & kWrite) != 0;
-  return std::any_of(session.queue.begin(), session.queue.end(), [](const QueuedCommand& queued) {
-    return (queued.spec->flags & kWrite) != 0;
-  });
+bool is_writing(const Session& session, const CommandSpec& spec, Args args) {
+  if (spec.name != "EXEC") return spec.writes(args);
+  return std::any_of(session.queue.begin(), session.queue.end(),
+                     [](const QueuedCommand& queued) { return queued.spec->writes(queued.args); });
 }
 
 bool has_overlong_name(const Limits& limits, const CommandSpec& spec, Args args) {
@@ -226,17 +225,16 @@ void Executor::call(Context& context) {
   const CommandSpec& spec = *context.spec;
   if (context.session.tracks_keys) [[unlikely]]
     keyspace_.tracker()->note_command(context.session, spec, context.args, /*is_inner=*/false);
+  const ChangeBatch changes(keyspace_.tracker());
   uint64_t started = cycles();
   context.db = keyspace_.physical_db(context.session.db);
   if (has_one_key(spec, context.args)) [[likely]] {
     context.hashed = context.hash(context.args[1]);
     context.hashed_key = context.args[1];
     Slot& slot = keyspace_.slot(context.hashed.slot());
-    if (!slot.lock.try_lock()) [[unlikely]] {
-      slot.lock.lock();
-      look_at_clock(context);
-    }
-    if (slot.side == nullptr && context.db == keyspace_.physical_db(context.session.db))
+    if (!slot.lock.try_lock() && !await_slot(context, context.hashed.slot())) [[unlikely]] {
+      // It has its error.
+    } else if (slot.side == nullptr && context.db == keyspace_.physical_db(context.session.db))
         [[likely]] {
       if (cold_gate_ != nullptr &&
           cold_gate_->holds_command(context, context.db, /*awaits_pages=*/true)) [[unlikely]] {
@@ -256,8 +254,12 @@ void Executor::call(Context& context) {
       run_locked(context);
     }
   } else if (spec.keys.first == 0 && spec.find_keys == nullptr && !(spec.flags & kLocksAll)) {
-    announce(context);
-    spec.body(context);
+    // Those that walk over the slots cannot give up halfway.
+    const bool walks = (spec.flags & kLocksItself) != 0 && (spec.flags & (kReadonly | kWrite)) != 0;
+    if (!walks || !refuse_busy(context, keyspace_.busy_slots().of_any())) {
+      announce(context);
+      spec.body(context);
+    }
   } else {
     run_locked(context);
   }
@@ -342,7 +344,8 @@ void Executor::run_locked(Context& context) {
   locks.asker = &context;
   gather_slots(*context.spec, context.args, &locks);
   locks.seal();
-  lock_for(context, &locks);
+  if (!lock_for(context, &locks)) [[unlikely]]
+    return locks.give_back();
   prefetch_keys(context.db, locks);
   if (lacks_values(context, locks)) [[unlikely]] {
     locks.unlock(keyspace_);
@@ -395,7 +398,8 @@ bool Executor::run_queue(Context& exec) {
   }
   for (const WatchedKey& watched : session.watched) locks.add(keyspace_.hash(watched.key).slot());
   locks.seal();
-  lock_for(exec, &locks);
+  if (!lock_for(exec, &locks)) [[unlikely]]
+    return true;
   exec.locks = &locks;
   if (queue_lacks_values(exec, locks)) [[unlikely]] {
     locks.unlock(keyspace_);

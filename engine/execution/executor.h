@@ -123,6 +123,8 @@ class Executor {
   // Locks one more slot for the running command, or all without an index. False when it did not get
   // them, because another command that already holds slots needs more of them, too, or takes long.
   [[nodiscard]] bool lock_also(Context& context, std::optional<SlotIndex> index);
+  // Marks the slots that the running script holds by now (busy_slots.h), or removes the marks.
+  void mark_busy(const Context& script, BusyWith with);
   // Watches a key for the session; the key's slot is locked.
   void watch(Context& context, std::string_view name);
   // Leaves MULTI, or ends a session: the queue is dropped and watched keys are forgotten.
@@ -192,8 +194,13 @@ class Executor {
   void gather_slots(const CommandSpec& spec, Args args, LockSet* locks) const;
   void prefetch_keys(int db, const LockSet& locks) const;
   void add_destinations(LockSet* locks) const;
-  // Locks the set, after adding the slots that serving waiters may need.
-  void lock_for(Context& context, LockSet* locks);
+  // Locks the set, after adding the slots that serving waiters may need. False if the command has
+  // got -BUSY instead.
+  [[nodiscard]] bool lock_for(Context& context, LockSet* locks);
+  // The same for the slot of a command's only key, which was found locked.
+  [[nodiscard, gnu::noinline]] bool await_slot(Context& context, SlotIndex index);
+  // Answers with -BUSY and returns true, unless it is kNothing.
+  [[nodiscard]] static bool refuse_busy(Context& context, BusyWith with);
   [[nodiscard]] bool lock_others(const LockSet& held, int64_t patience_us, LockSet* added);
   // Deadlines count from when a command begins to run.
   void look_at_clock(Context& context) const;
@@ -242,7 +249,7 @@ class Executor {
 };
 
 // Whether a command may write; for EXEC, whether any command that the session has queued may.
-[[nodiscard]] bool is_writing(const Session& session, const CommandSpec& spec);
+[[nodiscard]] bool is_writing(const Session& session, const CommandSpec& spec, Args args);
 // Whether a command would write a key whose name is too long for the disk. The indexes of files
 // keep many copies of a name in memory, even after the key is gone, and all other keys would be
 // evicted for them.

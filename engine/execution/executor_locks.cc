@@ -4,13 +4,25 @@
 // and for scripts that need more slots than they began with.
 #include <algorithm>
 #include <optional>
+#include <string>
 
 #include "engine/execution/blocking.h"
 #include "engine/execution/executor.h"
 #include "engine/execution/lock_set.h"
+#include "engine/keyspace/key_tracker.h"
+#include "protocol/check.h"
 #include "protocol/contains.h"
 
 namespace dyno {
+namespace {
+
+// Code that is no command has nobody to tell. Nor does WATCH give up: the transaction that is sent
+// behind it would run unguarded.
+bool gives_up_when_busy(const Context& context) {
+  return context.spec != nullptr && context.spec->name != "WATCH";
+}
+
+}  // namespace
 
 void Executor::run_under_locks(std::vector<SlotIndex> slots, bool all, int64_t now_ms,
                                const std::function<void()>& body) {
@@ -29,7 +41,9 @@ bool Executor::try_under_locks(std::vector<SlotIndex> slots, bool all, int64_t n
   locks.all = all;
   if (!all) locks.slots = std::move(slots);
   locks.seal();
-  lock_for(context, &locks);
+  const ChangeBatch changes(keyspace_.tracker());
+  const bool is_locked = lock_for(context, &locks);
+  DYNO_CHECK(is_locked);
   if (may_run && !may_run(slots_to_serve(locks))) {
     locks.unlock(keyspace_);
     return false;
@@ -39,17 +53,20 @@ bool Executor::try_under_locks(std::vector<SlotIndex> slots, bool all, int64_t n
   return true;
 }
 
-void Executor::lock_for(Context& context, LockSet* locks) {
+bool Executor::lock_for(Context& context, LockSet* locks) {
   for (;;) {
-    if (locks->lock(keyspace_)) [[unlikely]]
+    const Keyspace::Locking locking = locks->lock(keyspace_, gives_up_when_busy(context));
+    if (locking.has_waited) [[unlikely]] {
+      if (refuse_busy(context, locking.busy_with)) return false;
       look_at_clock(context);
+    }
     int db = keyspace_.physical_db(context.session.db);
     size_t wanted = locks->slots.size();
     if (!locks->all) add_destinations(locks);
     if (locks->slots.size() == wanted) {
       context.db = db;
       context.holds_all = locks->all;
-      return;
+      return true;
     }
     // More slots are needed: unlock, and take all of them in order.
     LockSet held;
@@ -57,6 +74,31 @@ void Executor::lock_for(Context& context, LockSet* locks) {
     held.unlock(keyspace_);
     locks->seal();
   }
+}
+
+bool Executor::await_slot(Context& context, SlotIndex index) {
+  if (!gives_up_when_busy(context)) {
+    keyspace_.slot(index).lock.lock();
+  } else if (refuse_busy(context, keyspace_.lock_unless_busy({&index, 1}).busy_with)) {
+    return false;
+  }
+  look_at_clock(context);
+  return true;
+}
+
+bool Executor::refuse_busy(Context& context, BusyWith with) {
+  if (with == BusyWith::kNothing) [[likely]]
+    return false;
+  std::string text;
+  if (context.spec->name == "EXEC") text = "EXECABORT Transaction discarded because of: ";
+  text += "BUSY Redis is busy running a script. You can only call ";
+  text += with == BusyWith::kFunction ? "FUNCTION" : "SCRIPT";
+  context.error(text + " KILL or SHUTDOWN NOSAVE.");
+  return true;
+}
+
+void Executor::mark_busy(const Context& script, BusyWith with) {
+  script.locks->mark(keyspace_, with);
 }
 
 void Executor::look_at_clock(Context& context) const {

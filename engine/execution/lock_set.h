@@ -44,10 +44,19 @@ struct LockSet {
     std::sort(slots.begin(), slots.end());
     slots.erase(std::unique(slots.begin(), slots.end()), slots.end());
   }
-  // Returns whether time has passed meanwhile.
-  [[nodiscard]] bool lock(Keyspace& keyspace) const {
-    if (all) keyspace.lock_all();
-    return all || keyspace.lock(slots);
+  // Locking all slots takes time, and so counts as waiting.
+  [[nodiscard]] Keyspace::Locking lock(Keyspace& keyspace, bool gives_up) const {
+    if (!all && gives_up) return keyspace.lock_unless_busy(slots);
+    if (!all) return {.has_waited = keyspace.lock(slots)};
+    if (gives_up) return {true, keyspace.lock_all_unless_busy().busy_with};
+    keyspace.lock_all();
+    return {.has_waited = true};
+  }
+  // REQUIRES: the set is locked.
+  void mark(Keyspace& keyspace, BusyWith with) const {
+    BusySlots& busy = keyspace.busy_slots();
+    for (uint32_t i = 0; all && i < kSlotCount; ++i) busy.mark(static_cast<SlotIndex>(i), with);
+    for (SlotIndex slot : slots) busy.mark(slot, with);
   }
   void unlock(Keyspace& keyspace) const {
     if (all) return keyspace.unlock_all();

@@ -32,6 +32,28 @@ class KeyTracker {
   virtual void note_change(std::string_view key, uint64_t by) = 0;
   // So have all keys of some database. All slots are locked.
   virtual void note_change_of_all() = 0;
+  // See ChangeBatch. They may nest.
+  virtual void begin_batch() = 0;
+  virtual void end_batch() = 0;
+};
+
+// While it exists, the changes that its thread notes belong together, and may be told at its end.
+class ChangeBatch {
+ public:
+  // `tracker` may be null.
+  explicit ChangeBatch(KeyTracker* tracker) : tracker_(tracker) {
+    if (tracker_ != nullptr) [[unlikely]]
+      tracker_->begin_batch();
+  }
+  ~ChangeBatch() {
+    if (tracker_ != nullptr) [[unlikely]]
+      tracker_->end_batch();
+  }
+  ChangeBatch(const ChangeBatch&) = delete;
+  ChangeBatch& operator=(const ChangeBatch&) = delete;
+
+ private:
+  KeyTracker* const tracker_;
 };
 
 }  // namespace dyno

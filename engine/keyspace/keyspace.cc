@@ -129,34 +129,58 @@ void Keyspace::hide(const SlotBits& hidden) {
 }
 
 template <class SlotAt>
-bool Keyspace::lock_in_order(size_t count, const SlotAt& slot_at) {
-  constexpr int64_t kLookUs = 2000;  // How soon it gives way.
-  bool has_waited = false;
+Keyspace::Locking Keyspace::lock_in_order(size_t count, const SlotAt& slot_at, bool gives_up) {
+  constexpr int64_t kLookUs = 2000;  // How soon it gives way, or gives up.
+  Locking locking;
   size_t held = 0;
+  const auto unlock_held = [&] {
+    while (held > 0) slots_[slot_at(--held)].lock.unlock();
+  };
+  const auto is_busy = [&](size_t index) {
+    if (gives_up) locking.busy_with = busy_slots_->of(static_cast<SlotIndex>(index));
+    return locking.busy_with != BusyWith::kNothing;
+  };
   while (held < count) {
-    SlotLock& next = slots_[slot_at(held)].lock;
+    const size_t index = slot_at(held);
+    SlotLock& next = slots_[index].lock;
     if (next.try_lock()) [[likely]] {
       ++held;
       continue;
     }
-    has_waited = true;
+    locking.has_waited = true;
+    if (is_busy(index)) {
+      unlock_held();
+      return locking;
+    }
     if (next.lock_within(kLookUs)) {
       ++held;
     } else if (held > 0 && out_of_order_.load() != 0) {
-      while (held > 0) slots_[slot_at(--held)].lock.unlock();
-      next.lock();
+      unlock_held();
+      while (!next.lock_within(gives_up ? kLookUs : SlotLock::kForEver)) {
+        if (is_busy(index)) return locking;
+      }
       next.unlock();
     }
   }
-  return has_waited;
+  return locking;
 }
 
 bool Keyspace::lock(std::span<const SlotIndex> slots) {
-  return lock_in_order(slots.size(), [&](size_t i) { return slots[i]; });
+  const auto slot_at = [&](size_t i) { return slots[i]; };
+  return lock_in_order(slots.size(), slot_at, /*gives_up=*/false).has_waited;
 }
 
 void Keyspace::lock_all() {
-  lock_in_order(kSlotCount, [](size_t i) { return i; });
+  lock_in_order(kSlotCount, std::identity(), /*gives_up=*/false);
+}
+
+Keyspace::Locking Keyspace::lock_unless_busy(std::span<const SlotIndex> slots) {
+  const auto slot_at = [&](size_t i) { return slots[i]; };
+  return lock_in_order(slots.size(), slot_at, /*gives_up=*/true);
+}
+
+Keyspace::Locking Keyspace::lock_all_unless_busy() {
+  return lock_in_order(kSlotCount, std::identity(), /*gives_up=*/true);
 }
 
 void Keyspace::unlock_all() {

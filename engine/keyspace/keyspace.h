@@ -22,6 +22,7 @@
 
 #include "engine/base/limits.h"
 #include "engine/base/slot_array.h"
+#include "engine/keyspace/busy_slots.h"
 #include "engine/keyspace/entry.h"
 #include "engine/keyspace/slot_databases.h"
 #include "engine/keyspace/slot_deadlines.h"
@@ -114,6 +115,14 @@ class Keyspace {
   bool lock(std::span<const SlotIndex> slots);
   void lock_all();
   void unlock_all();
+  // The same two, but they give up at a slot that a long script holds. No slot is locked then.
+  struct Locking {
+    bool has_waited = false;
+    BusyWith busy_with = BusyWith::kNothing;
+  };
+  [[nodiscard]] Locking lock_unless_busy(std::span<const SlotIndex> slots);
+  [[nodiscard]] Locking lock_all_unless_busy();
+  [[nodiscard]] BusySlots& busy_slots() { return *busy_slots_; }
   // While one of these exists, its command, which holds slots already, may lock others in any
   // order: all who wait for a slot in lock() give way, and hold none meanwhile.
   class OutOfOrder {
@@ -225,7 +234,7 @@ class Keyspace {
 
  private:
   template <class SlotAt>
-  bool lock_in_order(size_t count, const SlotAt& slot_at);
+  Locking lock_in_order(size_t count, const SlotAt& slot_at, bool gives_up);
   void note_field_deadline(Slot& slot, uint64_t* word);
   void count_cold(const Slot& slot, int delta);
   // The cold entry at `word` is removed, or gets a new value.
@@ -247,6 +256,7 @@ class Keyspace {
   };
   std::mutex flushes_mutex_;  // After the locks of slots.
   std::vector<SteppedFlush*> flushes_;
+  std::unique_ptr<BusySlots> busy_slots_ = std::make_unique<BusySlots>();
   std::unique_ptr<Reclaimer> reclaimer_;
   Pager* pager_ = nullptr;
   PagedValues* paged_ = nullptr;

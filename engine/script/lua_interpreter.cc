@@ -201,7 +201,7 @@ int LuaInterpreter::open(lua_State* lua) {
     lua_pushinteger(lua, value);
     lua_setfield(lua, -2, name);
   }
-  open_sandbox(lua, &self.random_, guard_functions);
+  open_sandbox(lua, &self.random_, &self.json_, guard_functions);
   self.globals_metatable_ = luaL_ref(lua, LUA_REGISTRYINDEX);
   return 0;
 }
@@ -273,6 +273,7 @@ bool LuaInterpreter::run(const Request& request, ScriptCommands& commands, Reply
   active_ = &active;
   lua_sethook(lua_, on_count, LUA_MASKCOUNT, kInstructionsMax);
   run_.begin(request.ms_max);
+  json_.begin_run(request.json_of);
   // The limit applies only during a script's run: nobody would catch the error outside of it.
   bytes_max_ = kLuaBytesMax;
   int status = lua_cpcall(lua_, run_protected, this);
@@ -280,6 +281,7 @@ bool LuaInterpreter::run(const Request& request, ScriptCommands& commands, Reply
   run_.end();
   active_ = nullptr;
   bool is_broken_off = active.is_ending && active.why.empty();
+  if (!is_broken_off) json_.publish();
   if (active.is_ending || status != 0) {
     reply.rewind(begun);
     std::string why =
@@ -379,6 +381,7 @@ void LuaInterpreter::on_count(lua_State* lua, lua_Debug*) {
   LuaInterpreter& self = of_thread();
   std::string_view why = self.active_->is_ending ? self.active_->why : self.run_.why_end();
   if (self.active_->is_ending || !why.empty()) self.end_script(lua, why);
+  self.active_->commands.note_progress();
 }
 
 int LuaInterpreter::end_script(lua_State* lua, std::string_view why) {

@@ -5,7 +5,8 @@
 //
 // A script can do no harm but use processor time: its memory is bounded, nothing that it changes in
 // Lua is visible to the next one, and it accesses the data only through `ScriptCommands`. Only
-// the variables of a library of functions last from run to run, until the thread loads it again.
+// the settings of cjson last from run to run, and the variables of a library of functions, until
+// the thread loads it again.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +19,7 @@
 
 #include "engine/execution/session.h"
 #include "engine/script/function_registry.h"
+#include "engine/script/lua_json.h"
 #include "engine/script/lua_sandbox.h"
 #include "engine/script/script_library.h"
 #include "engine/script/script_run.h"
@@ -40,6 +42,8 @@ class ScriptCommands {
   [[nodiscard]] virtual Check check(Args args) const noexcept = 0;
   // Implements redis.log; `level` ranges from 0 for debugging to 3 for warnings.
   virtual void log(int level, std::string_view text) noexcept = 0;
+  // Called regularly while a script computes.
+  virtual void note_progress() noexcept = 0;
 };
 
 class LuaInterpreter {
@@ -54,6 +58,7 @@ class LuaInterpreter {
     Args keys;
     Args arguments;
     int64_t ms_max;  // How long it may run before it writes; 0: forever.
+    JsonSettings::Of json_of = JsonSettings::Of::kScripts;
   };
 
   struct LoadOptions {
@@ -165,6 +170,7 @@ class LuaInterpreter {
   size_t garbage_from_ = 0;  // Above this size, garbage is collected after a run.
   ScriptRun run_;
   ScriptRandom random_;
+  JsonSettings json_;
   int globals_metatable_ = 0;
   Active* active_ = nullptr;  // Null while no script runs.
   uint32_t coroutines_ = 0;   // Number of coroutines ever started.

@@ -254,7 +254,8 @@ int run_wrapped(lua_State* lua, int upvalue) {
   return lua_tocfunction(lua, lua_upvalueindex(upvalue))(lua);
 }
 
-void open_sandbox(lua_State* lua, ScriptRandom* random, void (*guard)(lua_State*)) {
+void open_sandbox(lua_State* lua, ScriptRandom* random, JsonSettings* json,
+                  void (*guard)(lua_State*)) {
   open_library(lua, luaopen_base, "");
   open_library(lua, luaopen_table, LUA_TABLIBNAME);
   open_library(lua, luaopen_string, LUA_STRLIBNAME);
@@ -283,7 +284,7 @@ void open_sandbox(lua_State* lua, ScriptRandom* random, void (*guard)(lua_State*
   lua_newtable(lua);
   set_function(lua, "clock", processor_seconds);
   offer_library(lua, "os");
-  push_json_library(lua);
+  push_json_library(lua, json);
   offer_library(lua, "cjson");
   push_msgpack_library(lua);
   offer_library(lua, "cmsgpack");

@@ -14,6 +14,8 @@ struct lua_State;
 
 namespace dyno {
 
+class JsonSettings;
+
 // Memory limit for a script.
 inline constexpr size_t kLuaBytesMax = size_t{256} << 20;
 
@@ -32,9 +34,10 @@ class ScriptRandom {
 };
 
 // Opens the libraries and pushes the metatable for tables of globals. Pops the table on top of the
-// stack, which scripts see as `redis`. `random` must outlive `lua`. `guard` may replace functions
-// in Lua's own globals, before they are offered.
-void open_sandbox(lua_State* lua, ScriptRandom* random, void (*guard)(lua_State*));
+// stack, which scripts see as `redis`. `random` and `json` must outlive `lua`. `guard` may replace
+// functions in Lua's own globals, before they are offered.
+void open_sandbox(lua_State* lua, ScriptRandom* random, JsonSettings* json,
+                  void (*guard)(lua_State*));
 // Makes the table on top of the stack one of globals; `metatable` is a reference in the registry.
 void make_globals(lua_State* lua, int metatable);
 // Replaces the table on top of the stack with globals that have nothing but that table, as `redis`:

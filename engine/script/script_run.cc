@@ -47,7 +47,12 @@ void ScriptRun::begin(int64_t ms_max) {
 }
 
 void ScriptRun::end() {
+  is_long_.store(false, std::memory_order_relaxed);
   state_.store(kIdle);
+}
+
+int64_t ScriptRun::elapsed_ms() const {
+  return monotonic_ms() - (state_.load(std::memory_order_relaxed) >> kPhaseBits);
 }
 
 bool ScriptRun::begin_writing() {
@@ -85,7 +90,8 @@ std::optional<ScriptRun::Call> ScriptRun::longest_call() {
     const int64_t state = run->state_.load();
     if (state == kIdle || run->command_.empty()) continue;
     const int64_t duration_ms = monotonic_ms() - (state >> kPhaseBits);
-    if (duration_ms < (longest ? longest->duration_ms : kLongMs)) continue;
+    if (duration_ms < kLongMs && !run->is_long_.load()) continue;
+    if (longest && duration_ms < longest->duration_ms) continue;
     longest = Call{
         std::string(run->function_), {run->command_.begin(), run->command_.end()}, duration_ms};
   }
@@ -99,7 +105,8 @@ ScriptRun::Kill ScriptRun::kill_long_ones() {
   for (ScriptRun* run : runs().all) {
     int64_t state = run->state_.load();
     int64_t phase = state & ((1 << kPhaseBits) - 1);
-    if (phase == kIdle || now_ms - (state >> kPhaseBits) < kLongMs) continue;
+    const bool is_long = now_ms - (state >> kPhaseBits) >= kLongMs || run->is_long_.load();
+    if (phase == kIdle || !is_long) continue;
     bool is_killed = phase == kKilled;
     if (phase == kReading) {
       is_killed = run->state_.compare_exchange_strong(state, state - kReading + kKilled);

@@ -35,6 +35,10 @@ class ScriptRun {
   // The error with which the script must end now; empty if it may continue.
   [[nodiscard]] std::string_view why_end() const;
 
+  [[nodiscard]] int64_t elapsed_ms() const;
+  // Clients are told that it is busy, so it counts as long however short it has run.
+  void count_as_long() { is_long_.store(true); }
+
   // Shows an FCALL to longest_call(). The views must stay valid until empty ones replace them.
   void set_call(std::string_view function, Args command);
   struct Call {
@@ -42,11 +46,11 @@ class ScriptRun {
     std::vector<std::string> command;
     int64_t duration_ms = 0;
   };
-  // Of the functions that have run for longer than a second.
+  // Of the functions that have run for long: over a second, or see count_as_long().
   [[nodiscard]] static std::optional<Call> longest_call();
 
   enum class Kill : uint8_t { kNothingRuns, kHasWritten, kKilled };
-  // Ends the scripts that have run for longer than a second.
+  // Ends the scripts that have run for long.
   [[nodiscard]] static Kill kill_long_ones();
   // Ends all present and future scripts; those that have written get a few more seconds.
   static void end_all();
@@ -58,6 +62,7 @@ class ScriptRun {
   // The phase in the low bits and the start of the run in milliseconds above. They share a word so
   // that kill_long_ones() cannot end a later run than the one that it has checked.
   std::atomic<int64_t> state_{kIdle};
+  std::atomic<bool> is_long_{false};
   int64_t ms_max_ = 0;
   std::mutex call_mutex_;
   std::string_view function_;  // Guarded by call_mutex_, as is command_.

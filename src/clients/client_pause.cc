@@ -30,12 +30,14 @@ bool ClientPause::applies_to(const Session& session, Args args) const {
   // Invalid commands are answered at once.
   if (spec == nullptr || !spec->has_arity(args)) return false;
   if (holds_all_.load()) return true;
-  const auto is_held = [](const CommandSpec* each) {
-    return (each->flags & kWrite) != 0 || may_replicate(*each);
+  const auto is_held = [](const CommandSpec& each, Args its_args) {
+    return each.writes(its_args) || may_replicate(each);
   };
   // Queued commands wait with their EXEC.
-  if (spec->name != "EXEC") return !session.in_multi && is_held(spec);
-  return std::ranges::any_of(session.queue, is_held, &QueuedCommand::spec);
+  if (spec->name != "EXEC") return !session.in_multi && is_held(*spec, args);
+  return std::ranges::any_of(session.queue, [&](const QueuedCommand& queued) {
+    return is_held(*queued.spec, queued.args);
+  });
 }
 
 }  // namespace dyno

@@ -20,6 +20,17 @@ constexpr int64_t kPrefixesMax = 1'000'000;
 // A key with this many clients is searched for clients that have left, whenever the number doubles.
 constexpr size_t kManyTrackers = 8;
 
+// The changes that BCAST clients have yet to hear of from this thread.
+struct BroadcastBatch {
+  // A larger one, as of a flush, is told in several messages.
+  static constexpr size_t kBytesMax = size_t{1} << 20;
+
+  int depth = 0;
+  std::vector<std::pair<std::string, uint64_t>> changes;  // The key, and who changed it.
+  size_t bytes = 0;
+};
+thread_local BroadcastBatch broadcast_batch;
+
 std::string shown_prefix(std::string_view text) {
   return "'" + std::string(text.substr(0, 128)) + "'";
 }
@@ -202,7 +213,7 @@ void Tracking::note_read_elsewhere(Client& client, Args args, const ExecKeys& qu
   if (is_broadcast ? serves_reads : !tracker->keeps_copies()) return;
   if (!queued || (spec->flags & kRunsScript) != 0) return tell_all(tracker);
   const auto note = [&](std::string_view key) {
-    if (!is_broadcast || tracker->has_prefix_of(key)) tell(tracker, std::string(key));
+    if (!is_broadcast || tracker->has_prefix_of(key)) tell(tracker, {std::string(key)});
   };
   for (const std::string& key : *queued) note(key);
   for_each_read(*spec, args, note);
@@ -241,7 +252,7 @@ void Tracking::forget_one(Shard& shard) {
   } while (shard.keys.bucket_size(bucket) == 0);
   const std::string key = shard.keys.begin(bucket)->first;
   const auto found = shard.keys.find(key);
-  for (const auto& reader : found->second) tell(reader, key);
+  for (const auto& reader : found->second) tell(reader, {key});
   items_.fetch_sub(static_cast<int64_t>(found->second.size()), std::memory_order_relaxed);
   keys_.fetch_sub(1, std::memory_order_relaxed);
   shard.keys.erase(found);
@@ -250,7 +261,12 @@ void Tracking::forget_one(Shard& shard) {
 // --- What changes -------------------------------------------------------------------------------
 
 void Tracking::note_change(std::string_view key, uint64_t by) {
-  if (prefix_count_.load(std::memory_order_relaxed) != 0) tell_broadcasts(key, by);
+  if (prefix_count_.load(std::memory_order_relaxed) != 0) {
+    BroadcastBatch& batch = broadcast_batch;
+    batch.bytes += key.size() + sizeof(batch.changes[0]);
+    batch.changes.emplace_back(key, by);
+    if (batch.depth == 0 || batch.bytes > BroadcastBatch::kBytesMax) tell_broadcasts();
+  }
   if (keys_.load(std::memory_order_relaxed) == 0) return;
   Shard& home = shard(key);
   const std::lock_guard lock(home.mutex);
@@ -263,7 +279,7 @@ void Tracking::note_change(std::string_view key, uint64_t by) {
   };
   const std::string name(key);
   for (const auto& reader : readers) {
-    if (!stays(reader)) tell(reader, name);
+    if (!stays(reader)) tell(reader, {name});
   }
   const auto left = std::erase_if(readers, [&](const auto& each) { return !stays(each); });
   items_.fetch_sub(static_cast<int64_t>(left), std::memory_order_relaxed);
@@ -272,17 +288,34 @@ void Tracking::note_change(std::string_view key, uint64_t by) {
   keys_.fetch_sub(1, std::memory_order_relaxed);
 }
 
-void Tracking::tell_broadcasts(std::string_view key, uint64_t by) {
-  const std::string name(key);
+void Tracking::begin_batch() {
+  ++broadcast_batch.depth;
+}
+
+void Tracking::end_batch() {
+  if (--broadcast_batch.depth == 0 && !broadcast_batch.changes.empty()) tell_broadcasts();
+}
+
+void Tracking::tell_broadcasts() {
+  auto changes = std::exchange(broadcast_batch.changes, {});
+  broadcast_batch.bytes = 0;
+  std::ranges::sort(changes);
+  // By prefix and client.
+  std::map<std::pair<std::string_view, std::shared_ptr<Tracker>>, std::vector<std::string>> told;
   const std::shared_lock lock(mutex_);
-  for (const auto& [size, _] : prefix_sizes_) {
-    if (size > key.size()) break;
-    const auto found = prefixes_.find(key.substr(0, size));
-    if (found == prefixes_.end()) continue;
-    for (const std::shared_ptr<Tracker>& tracker : found->second) {
-      if (tracker->id != by || !tracker->no_loop.load()) tell(tracker, name);
+  for (const auto& [key, by] : changes) {
+    for (const auto& [size, _] : prefix_sizes_) {
+      if (size > key.size()) break;
+      const auto found = prefixes_.find(std::string_view(key).substr(0, size));
+      if (found == prefixes_.end()) continue;
+      for (const std::shared_ptr<Tracker>& tracker : found->second) {
+        if (tracker->id == by && tracker->no_loop.load()) continue;
+        std::vector<std::string>& keys = told[{found->first, tracker}];
+        if (keys.empty() || keys.back() != key) keys.push_back(key);
+      }
     }
   }
+  for (auto& [to, keys] : told) tell(to.second, std::move(keys));
 }
 
 void Tracking::note_change_of_all() {
@@ -294,9 +327,9 @@ void Tracking::note_change_of_all() {
 
 namespace {
 
-// Tells the client that its copies of the key are invalid, or all its copies if there is no key. In
+// Tells the client that its copies of the keys are invalid, or all its copies if there are none. In
 // RESP2 only a subscriber that gets the messages of another client understands them.
-void send_invalidation(ClientHome& home, Client& client, const std::string* key,
+void send_invalidation(ClientHome& home, Client& client, const std::vector<std::string>& keys,
                        bool is_redirected) {
   ByteBuffer bytes;
   Reply message(&bytes, client.protocol);
@@ -310,29 +343,31 @@ void send_invalidation(ClientHome& home, Client& client, const std::string* key,
   } else {
     return;
   }
-  if (key == nullptr) {
+  if (keys.empty()) {
     message.null();
   } else {
-    message.array(1);
-    message.bulk(*key);
+    message.array(keys.size());
+    for (const std::string& key : keys) message.bulk(key);
   }
   home.send_message(client, bytes.view());
 }
 
 }  // namespace
 
-void Tracking::tell(const std::shared_ptr<Tracker>& tracker, const std::string& key) {
+void Tracking::tell(const std::shared_ptr<Tracker>& tracker, std::vector<std::string> keys) {
   if (tracker->is_over.load()) return;
   const uint64_t target = tracker->target();
   ClientHome* home = clients_.home_of(target);
   if (home == nullptr) return end_redirect(*tracker);
   if (tracker->forgetting.load() == target) return;
   const bool is_redirected = tracker->redirect.load() != 0;
-  const auto send = [key, is_redirected](ClientHome& thread, Client& client) {
-    send_invalidation(thread, client, &key, is_redirected);
+  size_t bytes = 0;
+  for (const std::string& key : keys) bytes += key.size();
+  auto send = [names = std::move(keys), is_redirected](ClientHome& thread, Client& client) {
+    send_invalidation(thread, client, names, is_redirected);
   };
   // A client that is too far behind hears later that all its copies are invalid.
-  if (!home->try_reach(target, key.size(), send)) tell_all(tracker);
+  if (!home->try_reach(target, bytes, std::move(send))) tell_all(tracker);
 }
 
 void Tracking::tell_all(const std::shared_ptr<Tracker>& tracker) {
@@ -344,7 +379,7 @@ void Tracking::tell_all(const std::shared_ptr<Tracker>& tracker) {
   const bool is_redirected = tracker->redirect.load() != 0;
   home->reach(target, [tracker, is_redirected](ClientHome& thread, Client& client) {
     tracker->forgetting.store(0);
-    send_invalidation(thread, client, nullptr, is_redirected);
+    send_invalidation(thread, client, {}, is_redirected);
   });
 }
 

@@ -4,7 +4,8 @@
 //
 //   by default   The table has the keys that such clients have read. When one changes, they hear of
 //                it once, and it leaves the table until they read it again.
-//   BCAST        A client hears of every change of keys with certain prefixes.
+//   BCAST        A client hears of every change of keys with certain prefixes: for each prefix, in
+//                one message for all keys that a command, a transaction or a script has changed.
 //
 // A client never keeps an outdated copy for good: it hears of a change after the reply that the
 // change made outdated. It may hear of changes that do not concern it: when the table is full, when
@@ -111,6 +112,8 @@ class Tracking final : public KeyTracker {
   void note_refused(Session& session) override;
   void note_change(std::string_view key, uint64_t by) override;
   void note_change_of_all() override;
+  void begin_batch() override;
+  void end_batch() override;
 
  private:
   using Trackers = std::vector<std::shared_ptr<Tracker>>;  // In the order of their addresses.
@@ -129,9 +132,10 @@ class Tracking final : public KeyTracker {
   void remember(const std::shared_ptr<Tracker>& tracker, std::string_view key);
   // Makes room in a table that is full.
   void forget_one(Shard& shard);
-  void tell_broadcasts(std::string_view key, uint64_t by);
-  // Tells the client that its copies of the key are invalid; tell_all(): all its copies.
-  void tell(const std::shared_ptr<Tracker>& tracker, const std::string& key);
+  // Tells of the changes in this thread's batch, and empties it.
+  void tell_broadcasts();
+  // Tells the client that its copies of the keys are invalid; tell_all(): all its copies.
+  void tell(const std::shared_ptr<Tracker>& tracker, std::vector<std::string> keys);
   void tell_all(const std::shared_ptr<Tracker>& tracker);
   void end_redirect(Tracker& tracker);
 

@@ -55,7 +55,6 @@ constexpr IgnoredNumber kIgnoredNumbers[] = {
     {"active-defrag-threshold-upper", "", "100"},
     {"auto-aof-rewrite-min-size", "", "64mb", true},
     {"auto-aof-rewrite-percentage", "", "100"},
-    {"busy-reply-threshold", "lua-time-limit", "5000"},
     {"cluster-node-timeout", "", "15000"},
     {"list-compress-depth", "", "0"},
     {"maxmemory-eviction-tenacity", "", "10"},

@@ -56,7 +56,10 @@ Take RingGate::take(Client& client, Args args, std::string_view bytes, const Key
   if (is_refused) return refuse_here();
   Special special = specials_.of(*spec);
   const bool runs_script = (spec->flags & kRunsScript) != 0;
-  if (runs_script) client.script_reach = planner_.script_reach(client, (spec->flags & kWrite) != 0);
+  if (runs_script) {
+    spec = &executor_.commands().narrowest(*spec, args);
+    client.script_reach = planner_.script_reach(client, (spec->flags & kWrite) != 0);
+  }
   if (!client.pending.empty() && in_flight_.is_full()) return park(client);
   if (client.in_multi && (spec->flags & kControlsMulti) == 0) {
     client.queues_for_ring = true;

@@ -34,6 +34,11 @@ void RoutedRequest::add_command(const Session& session, const CommandSpec& spec,
   if (runs_script) facts.user = Acl::describe_for(session);
   if (bytes.starts_with('*') && !runs_script) {
     command += bytes;
+  } else if (runs_script && !is_word(args[0], spec.name)) {
+    // It goes where reads go (CommandTable::narrowest), so its name must keep it from writing.
+    std::vector<std::string_view> words(args.begin(), args.end());
+    words[0] = spec.name;
+    append_for_others(&command, words);
   } else {
     append_for_others(&command, args);
   }

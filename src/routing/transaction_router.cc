@@ -118,7 +118,8 @@ std::string TransactionRouter::exec_keys(const Client& client, RoutedRequest* re
     if (runs_here && !planner_.may_ask(ring_.self(), special == Special::kFlush)) {
       return "a node of this rack is away";
     }
-    request->write = request->write || !is_read_only(*queued.spec);
+    const bool is_pubsub = (queued.spec->flags & kPubSub) != 0;  // See is_read_only().
+    request->write = request->write || is_pubsub || queued.spec->writes(queued.args);
     if (queued.spec->name == "SELECT" && is_allowed(client, queued)) {
       *db = selected_db(queued).value_or(*db);
     }

@@ -304,7 +304,7 @@ bool Storage::holds_back(Client& client, Args args) {
     return false;
   const CommandSpec* spec = context_.executor.commands().find(args);
   if (spec == nullptr || !spec->has_arity(args)) return false;
-  if (is_full && is_writing(client, *spec) && context_.runs_writes()) return true;
+  if (is_full && is_writing(client, *spec, args) && context_.runs_writes()) return true;
   if (warm_up_->is_done()) return false;
   client.awaits_warm_up = needs_all_slots(*spec, args);
   return client.awaits_warm_up || warm_up_->want(key_slots(context_.keyspace, *spec, args));

@@ -50,6 +50,22 @@ class ScriptsTest(unittest.TestCase):
                 self.check_functions(a, b)
                 ring.assert_equal(KEYS)
 
+    def test_those_without_writes_use_the_read_level(self):
+        read = "return redis.call('GET', KEYS[1])"
+        with Ring(racks=2, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
+            client.must("FUNCTION", "LOAD", LIBRARY % 1)
+            client.pipeline([("SET", key, 1) for key in KEYS])
+            client.must("RING", "CONSISTENCY", "WRITE", "DC_QUORUM")
+            for node in ring.nodes[2:]:
+                ring.kill(node)
+            name = client.must("SCRIPT", "LOAD", "#!lua flags=no-writes\n" + read)
+            client.must(*"ACL SETUSER ann on nopass ~* +evalsha +fcall +eval +get".split())
+            client.must("AUTH", "ann", "any")
+            for key in KEYS:
+                self.assertEqual(client.call("EVALSHA", name, 1, key), b"1")
+                self.assertEqual(client.call("FCALL", "may_get", 1, key), 1)
+            self.assertIsInstance(client.call("EVAL", read, 1, KEYS[0]), Error)
+
     def check_functions(self, a, b):
         """The library of the client's node counts, whichever the owner has."""
 

@@ -343,6 +343,8 @@ def main():
     options = tally.arguments(__doc__).parse_args()
     result = tally.Tally("scripts")
     with ServerProcess(options.server) as server:
+        # Who waits for a script keeps waiting, however slow the machine is; see busy_scripts.py.
+        server.client().must("CONFIG", "SET", "busy-reply-threshold", 0)
         for case in (
             increments_are_atomic,
             deadlines_begin_with_their_command,

@@ -135,6 +135,18 @@ SCENES = {
         W SET use a
         T1 CLIENT TRACKING OFF
         W SET item b""",
+    "broadcasts_of_several_keys": """
+        T1 CLIENT TRACKING ON BCAST PREFIX a PREFIX b
+        T2 CLIENT TRACKING ON BCAST NOLOOP
+        W MSET a2 1 b1 1 a1 1 c 1 a2 2
+        T2 DEL a1 a2 missing
+        W MULTI
+        W SET b2 1
+        W INCR c
+        W SET b1 2
+        W INCR c
+        W EXEC
+        W EVAL redis.call('DEL',KEYS[1]);redis.call('DEL',KEYS[2]) 2 b2 b1""",
     "other_clients_hear_it": """
         S SUBSCRIBE __redis__:invalidate
         T1 CLIENT TRACKING ON REDIRECT S

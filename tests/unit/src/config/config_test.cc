@@ -271,16 +271,16 @@ TEST_CASE("appendonly says whether writes are kept") {
 TEST_CASE("settings of Redis without a meaning take any value of their kind, and keep their own") {
   Fixture f;
   CHECK(f.set({{"lazyfree-lazy-user-del", "no"},
-               {"lua-time-limit", "1"},
+               {"repl-ping-slave-period", "1"},
                {"repl-backlog-size", "64mb"},
                {"masterauth", "secret"},
                {"maxclients", "9"}}) == "OK");
   CHECK(f.get("lazyfree-lazy-user-del") == "yes");
-  CHECK(f.get("busy-reply-threshold") == "5000");
+  CHECK(f.get("repl-ping-replica-period") == "10");
   CHECK(f.get("masterauth") == "");
   CHECK(f.get("maxclients") == "9");
   CHECK(f.set({{"activerehashing", "maybe"}}) != "OK");
-  CHECK(f.table.ignores("lua-time-limit"));
+  CHECK(f.table.ignores("repl-ping-slave-period"));
   CHECK_FALSE(f.table.ignores("maxclients"));
 }
 
