@@ -364,7 +364,7 @@ XLEN <k>
 2* XRANGE <k> <xbound> <xbound> [COUNT <cnt>]
 2* XREVRANGE <k> <xbound> <xbound> [COUNT <cnt>]
 2* XDEL <k> {<xid>}
-XSETID <k> <xid> [ENTRIESADDED <xlen>] [MAXDELETEDID <xid>]
+XSETID <k> 0-1 [ENTRIESADDED <xlen>] MAXDELETEDID 1-1
 2* XREAD [COUNT <cnt>] STREAMS <k> (<xid> | $)
 XREAD [COUNT <cnt>] STREAMS <k> <k> <xid> (<xid> | >)
 XREAD (NOACK | GROUP g c | BLOCK -1 | BLOCK x) STREAMS <k> 0
@@ -375,7 +375,7 @@ XREADGROUP GROUP <group> <consumer> COUNT <few> STREAMS <k> <k> > (> | 0)
 3* XACK <k> <group> {<xid>}
 XPENDING <k> <group>
 2* XPENDING <k> <group> [IDLE <idle>] <xbound> <xbound> <cnt> [<consumer>] ~ pending
-3* XCLAIM <k> <group> <consumer> <idle> {<xid>} [IDLE 2000000] [RETRYCOUNT <cnt>] [FORCE] [JUSTID]
+3* XCLAIM <k> <group> <consumer> <idle> {<xid>} [IDLE 2000000] [RETRYCOUNT <xlen>] [FORCE] [JUSTID]
 XCLAIM <k> <group> <consumer> 0 <xid> (TIME 5 | LASTID <xid> | IDLE x | FOO)
 2* XAUTOCLAIM <k> <group> <consumer> <idle> <xbound> [COUNT <cnt>] [JUSTID]
 4* XGROUP CREATE <k> <group> (0 | $ | <xid>) [MKSTREAM] [ENTRIESREAD <cnt>]
@@ -388,6 +388,7 @@ XINFO STREAM <k> [FULL [COUNT <cnt>]] ~ xinfo
 XINFO CONSUMERS <k> <group> ~ xinfo
 """
 
+# Redis 7.0 also lets XSETID go below a deleted ID.
 FAMILIES["stream_deletes"] = (
     FAMILIES["stream"]
     + r"""
@@ -396,5 +397,6 @@ FAMILIES["stream_deletes"] = (
 XDELEX <k> IDS <cnt> {<xid>} [ACKED] [DELREF]
 XACKDEL <k> <group> [ACKED] (IDS | KEEPREF) <cnt> {<xid>}
 XREAD STREAMS <k> +
+XSETID <k> <xid> [ENTRIESADDED <xlen>] [MAXDELETEDID <xid>]
 """
 )

@@ -177,6 +177,8 @@ def content(client, key):
         names = sorted(flat[::2])
         ends = client.must("HPEXPIRETIME", key, "FIELDS", len(names), *names) if names else []
         value = (sorted(zip(flat[::2], flat[1::2])), ends)
+    elif kind == b"stream":
+        value = client.must("XRANGE", key, "-", "+"), client.must("XINFO", "GROUPS", key)
     else:
         value = None
     return kind, value, client.must("PEXPIRETIME", key)

@@ -440,7 +440,7 @@ class AclTest(unittest.TestCase):
             wanted[b"waitaof"] = wanted[b"wait"]
         for name, own in told(self.client(self.serve())).items():
             # Containers say nothing of their own, and are never asked about.
-            containers = (b"object", b"pubsub", b"script", b"function", b"module")
+            containers = b"object pubsub script function module xgroup xinfo".split()
             if name in wanted and name not in containers:
                 self.assertEqual(own, wanted[name], name)
 

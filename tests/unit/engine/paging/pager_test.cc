@@ -194,7 +194,7 @@ TEST_CASE("a stream reads only the pages of the entries that a command returns")
        {"XRANGE stream 700 + COUNT 5", "XREVRANGE stream 900 - COUNT 5", "XRANGE stream 20 25",
         "XREAD COUNT 3 STREAMS stream 77", "XREADGROUP GROUP g c COUNT 4 STREAMS stream >",
         "XREADGROUP GROUP g c STREAMS stream 0", "XCLAIM stream g d 0 1002", "XINFO STREAM stream",
-        "XAUTOCLAIM stream g e 0 -", "XDEL stream 2000"}) {
+        "XAUTOCLAIM stream g e 0 -", "XDEL stream 2000", "XTRIM stream MAXLEN 778"}) {
     CAPTURE(std::string(line));
     const uint64_t pages = both.pages_for(line);
     CAPTURE(pages);
