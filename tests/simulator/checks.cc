@@ -7,7 +7,7 @@
 // as it was; a quorum holds what it acknowledged, and what that built on; a node that runs a quorum
 // write knows the quorum writes acknowledged before in its data center, unless something is amiss
 // that it cannot see; a lock has one winner per data center; while the ring is healthy, a counter
-// returns each number once, and a queue each element once.
+// returns each number once, a queue each element once, and a group each entry once.
 //
 // At any time: a node that claims to know everything up to a stamp does, and none drops its data
 // without cause. checks_end.cc has what must hold at the end.
@@ -162,8 +162,12 @@ void World::check_shown(const Op& op, const std::string& reply) {
 // no others, failures make no difference.
 void World::check_once(const Op& op, const std::string& reply) {
   const bool takes = op.verb == "RPOP" || op.blocks() || op.family == Family::kLock;
-  const bool counts = op.family == Family::kCounter || (takes && !is_null_reply(reply));
+  const bool delivers = op.verb == "XREADGROUP" && !is_error_reply(reply);
+  const bool counts =
+      op.family == Family::kCounter || ((takes || delivers) && !is_null_reply(reply));
   if (!counts) return;
+  // A group that another node has created again begins with what that node had not seen.
+  if (delivers && ledger_.group_creations(op.keys.front()) > 1) return;
   tally("answer that must be unique: " + op.verb);
   const uint64_t period = scene_ == Scene::kCrossedWrites ? 0 : op.healthy;
   std::string name = std::to_string(period) + " " + std::to_string(op.dc) + " " + op.keys.front();

@@ -28,8 +28,8 @@ std::map<std::string, std::string> lines_by_key(const std::string& text,
   return lines;
 }
 
-bool is_long(const std::string& key) {
-  return key.front() == 'b';
+bool is_only_compared(const std::string& key) {
+  return key.front() == 'b' || key.front() == 'e';
 }
 
 std::string joined(const std::map<std::string, std::string>& lines) {
@@ -220,10 +220,10 @@ void World::check_values() {
   Oracle all;
   for (const auto& [key, history] : ledger_.keys) {
     std::string frames = processes_[owner(1, key)].engine->state_of(key);
-    if (is_judged(key) && !frames.empty()) state.add(frames, 0);
+    if (is_modelled(key) && !frames.empty()) state.add(frames, 0);
   }
   for (const WrittenFrame& frame : ledger_.frames) {
-    if (!is_judged(ledger_.ops.at(frame.op).keys.front())) continue;
+    if (!is_modelled(ledger_.ops.at(frame.op).keys.front())) continue;
     all.add(frame.bytes, frame.amount, frame.incarnation, !must_survive(frame));
   }
   // A node that was given up may bring back an old state of a removed total, which is then added
@@ -233,25 +233,25 @@ void World::check_values() {
     return fail("a total has lost what was added before: " + misadded,
                 misadded.substr(0, misadded.find(' ')));
   }
-  std::map<std::string, std::string> wanted = lines_by_key(state.describe(), is_judged);
-  std::map<std::string, std::string> first_long;
+  std::map<std::string, std::string> wanted = lines_by_key(state.describe(), is_modelled);
+  std::map<std::string, std::string> first_others;
   for (const Topology::Rack& rack : topology_.racks()) {
     std::map<std::string, std::string> shown;
-    std::map<std::string, std::string> shown_long;
+    std::map<std::string, std::string> shown_others;
     for (NodeIndex node : rack.nodes) {
       Process& process = processes_[node];
       process.engine->set_time(now_of(node).unix_ms);
       const std::string text = process.engine->describe();
-      shown.merge(lines_by_key(text, is_judged));
-      shown_long.merge(lines_by_key(text, is_long));
+      shown.merge(lines_by_key(text, is_modelled));
+      shown_others.merge(lines_by_key(text, is_only_compared));
       if (process.engine->damaged_slot() < 0) continue;
       return fail("node " + std::to_string(node) + " has a damaged digest");
     }
-    if (rack.number == 1) first_long = shown_long;
-    if (shown_long != first_long) {
+    if (rack.number == 1) first_others = shown_others;
+    if (shown_others != first_others) {
       return fail("rack " + std::to_string(rack.number) +
-                  " holds other long strings than the first:" +
-                  ReplicaStorm::difference(joined(first_long), joined(shown_long)));
+                  " holds other long strings or streams than the first:" +
+                  ReplicaStorm::difference(joined(first_others), joined(shown_others)));
     }
     if (shown == wanted) continue;
     return fail("rack " + std::to_string(rack.number) + " shows (>) other than it holds (<):" +
@@ -259,7 +259,7 @@ void World::check_values() {
   }
   if (lost_memory_ || late_from_ != 0) return;
   std::string told = ReplicaStorm::difference(all.describe(), joined(wanted));
-  if (lines_by_key(all.describe(), is_judged) != wanted)
+  if (lines_by_key(all.describe(), is_modelled) != wanted)
     fail("the writes (<) come to another state:" + told);
 }
 

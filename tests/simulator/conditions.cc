@@ -262,8 +262,9 @@ std::string Conditions::describe() const {
          (hint_disk_bytes > 0 ? ", hints on disk " + std::to_string(hint_disk_bytes) : "") +
          (flush_every_us > 0 ? ", flushes" : "") + (grows ? ", grows" : "") +
          (pops_wait ? ", pops wait" : "") + (runs_scripts ? ", scripts" : "") +
-         (moves_members ? ", members move" : "") + (starts_off_time ? ", starts off time" : "") +
-         (freezes_clocks ? ", clocks freeze" : "") + (has_ragged_cuts ? ", ragged cuts" : "") +
+         (moves_members ? ", members move" : "") + (has_streams ? ", streams" : "") +
+         (starts_off_time ? ", starts off time" : "") + (freezes_clocks ? ", clocks freeze" : "") +
+         (has_ragged_cuts ? ", ragged cuts" : "") +
          (long_cut_us > 0 ? ", cut for " + number(long_cut_us / kSecond) + " s" : "") +
          (fails_over ? ", fails over to other data centers" : "") +
          (absence_us > 0 ? ", gives up after " + number(absence_us / kMs) + " ms" : "") +

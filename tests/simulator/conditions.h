@@ -60,6 +60,7 @@ struct Conditions {
   bool pops_wait = false;             // Half of the keys are queues, and their pops block.
   bool runs_scripts = false;          // In the place of transactions.
   bool moves_members = false;         // Some keys are sets that are moved into each other.
+  bool has_streams = false;           // Half of the keys are streams.
   bool starts_off_time = false;       // Some processes start with a clock that is far off.
   bool freezes_clocks = false;        // Wall clocks also stand still for a while.
   bool has_ragged_cuts = false;       // Majorities overlap, and links go and return one by one.

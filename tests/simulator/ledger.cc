@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <set>
 
 #include "protocol/check.h"
 
@@ -36,10 +37,12 @@ void add_writes(const Fact& fact, std::vector<Write>* writes) {
     case FactKind::kFieldGone:
     case FactKind::kMemberGone:
     case FactKind::kScoreGone:
+    case FactKind::kStreamPartGone:
       break;
     case FactKind::kValue:
     case FactKind::kField:
     case FactKind::kMember:
+    case FactKind::kStreamPart:
       write.alive = true;
       write.value = fact.value;
       break;
@@ -216,6 +219,15 @@ bool Ledger::is_undone(const std::string& key, const Write& write) const {
          (gone != history.gone.end() &&
           std::any_of(gone->second.begin(), gone->second.end(),
                       [&](size_t index) { return history.writes[index].rank > write.rank; }));
+}
+
+size_t Ledger::group_creations(const std::string& key) const {
+  std::set<uint64_t> creators;
+  for (const Write& write : keys.at(key).writes) {
+    const uint64_t op = frames[write.frame].op;
+    if (ops.at(op).place == kGroupCreation) creators.insert(op);
+  }
+  return creators.size();
 }
 
 void Ledger::make_due(const std::string& key, uint16_t dc, Due due) {

@@ -94,11 +94,20 @@ enum class Family : uint8_t {
   kLock,     // l  SET NX, a new key every few requests
   kTimed,    // x  strings with deadlines; replicas must be equal at the end
   kLong,     // b  strings that are changed in part; replicas must be equal at the end
+  kStream,   // e  entries, and a group that reads them
 };
 
 [[nodiscard]] inline bool is_judged(const std::string& key) {
   return key.front() != 'x' && key.front() != 'b';
 }
+
+// The oracle knows what commands must show of it.
+[[nodiscard]] inline bool is_modelled(const std::string& key) {
+  return is_judged(key) && key.front() != 'e';
+}
+
+// As Op::place.
+inline constexpr const char* kGroupCreation = "creation";
 
 struct Op {
   [[nodiscard]] bool blocks() const { return verb == "BRPOP"; }
@@ -148,6 +157,8 @@ struct Ledger {
                               Stamp horizon) const;
   // Whether something removed the write, or it is a removal itself.
   [[nodiscard]] bool is_undone(const std::string& key, const Write& write) const;
+  // How many requests have created the group of this stream.
+  [[nodiscard]] size_t group_creations(const std::string& key) const;
   // From now on, quorum requests in the data center must see the write.
   void make_due(const std::string& key, uint16_t dc, Due due);
 

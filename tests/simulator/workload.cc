@@ -24,6 +24,18 @@ static_assert(kLongBytes > Origin::kWholeStringBytes);
 constexpr const char* kPairScript =
     "return {redis.call('INCRBY', KEYS[1], ARGV[1]), redis.call('INCRBY', KEYS[2], ARGV[1])}";
 
+constexpr const char* kAckScript =
+    "for _, each in ipairs(redis.pcall('XPENDING', KEYS[1], 'g', '-', '+', 5)) do "
+    "redis.call('XACK', KEYS[1], 'g', each[1]) end";
+
+// The command has found no key or no group to work on, or one that it was to create.
+bool is_natural_error(const Op& op, std::string_view reply) {
+  if (op.verb == "RENAME") return reply.substr(1).starts_with(errors::kNoSuchKey);
+  return op.family == Family::kStream &&
+         (reply.starts_with("-NOGROUP") || reply.starts_with("-BUSYGROUP") ||
+          reply.starts_with("-ERR The XGROUP subcommand requires the key"));
+}
+
 std::string request(const std::vector<std::string>& words) {
   std::string bytes;
   append_request(&bytes, {words.begin(), words.end()});
@@ -69,6 +81,8 @@ class Speaker {
         return timed();
       case Family::kLong:
         return long_text();
+      case Family::kStream:
+        return stream();
     }
   }
 
@@ -201,6 +215,27 @@ class Speaker {
     say(false, {"GETRANGE", key_, offset, "-1"});
   }
 
+  void stream() {
+    const int64_t dice = random_.below(100);
+    const std::string consumer = "c" + std::to_string(random_.below(3));
+    if (dice < 20) return say(true, {"XADD", key_, "*", "f", value()});
+    if (dice < 35) return say(true, {"XADD", key_, "MAXLEN", "8", "*", "f", value()});
+    if (dice < 42) {
+      op_.place = kGroupCreation;
+      return say(true, {"XGROUP", "CREATE", key_, "g", "$", "MKSTREAM"});
+    }
+    if (dice < 70) {
+      return say(true, {"XREADGROUP", "GROUP", "g", consumer, "COUNT", "1", "STREAMS", key_, ">"});
+    }
+    if (dice < 76) return say(true, {"EVAL", kAckScript, "1", key_});
+    if (dice < 80) return say(true, {"XAUTOCLAIM", key_, "g", consumer, "0", "-", "COUNT", "2"});
+    if (dice < 82) return say(true, {"XGROUP", "DELCONSUMER", key_, "g", consumer});
+    const bool lasts = key_.back() % 4 == 0;  // So that its deliveries must be unique.
+    if (dice < 83 && !lasts) return say(true, {"XGROUP", "DESTROY", key_, "g"});
+    if (dice < 84 && !lasts) return say(true, {"DEL", key_});
+    say(false, {"XRANGE", key_, "-", "+"});
+  }
+
   const Conditions& conditions_;
   Random& random_;
   Op& op_;
@@ -230,6 +265,7 @@ void World::draw_keys() {
     if (conditions_.moves_members && i % 3 == 0) keys_.back() = {Family::kTwins, "m{" + number};
     if (conditions_.runs_scripts && i % 4 == 0) keys_.back() = {Family::kPair, "{p" + number};
     if (conditions_.pops_wait && i % 2 == 0) keys_.back() = {Family::kQueue, "q" + number};
+    if (conditions_.has_streams && i % 2 == 0) keys_.back() = {Family::kStream, "e" + number};
     if (scene_ == Scene::kContention) keys_.back() = {Family::kCounter, "c" + number};
   }
 }
@@ -418,8 +454,7 @@ void World::answered(uint64_t id, Outcome outcome, const std::string& bytes) {
   } else if (scene_ == Scene::kRot && bytes.starts_with("-MISCONF")) {
     probe<"command met a damaged value">();
     op.refused = true;
-  } else if (is_error_reply(bytes) &&
-             !(op.verb == "RENAME" && bytes.substr(1).starts_with(errors::kNoSuchKey))) {
+  } else if (is_error_reply(bytes) && !is_natural_error(op, bytes)) {
     fail(op.verb + " " + op.keys.front() + " was answered " + bytes, op.keys.front());
   } else {
     tally("done at " + std::string(level_name(op.level)));

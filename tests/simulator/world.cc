@@ -105,6 +105,7 @@ void World::draw_conditions() {
   c.pops_wait = Random(seed_ ^ 0xb149).percent(20);
   c.runs_scripts = Random(seed_ ^ 0x5c30).percent(20);
   c.moves_members = Random(seed_ ^ 0x30fe).percent(15);
+  c.has_streams = Random(seed_ ^ 0x57eb).percent(20);
   c.starts_off_time = Random(seed_ ^ 0x0ff7).percent(15);
   c.freezes_clocks = Random(seed_ ^ 0x1cf2).percent(15);
   c.has_ragged_cuts = Random(seed_ ^ 0x2aa2).percent(20);
