@@ -2,6 +2,9 @@
 #include "src/routing/blocking_pops.h"
 
 #include <algorithm>
+#include <cmath>
+#include <numeric>
+#include <optional>
 #include <utility>
 
 #include "engine/base/system_clock.h"
@@ -10,6 +13,7 @@
 #include "protocol/check.h"
 #include "protocol/number.h"
 #include "src/peers/request_text.h"
+#include "src/routing/stream_read.h"
 
 namespace dyno {
 namespace {
@@ -71,10 +75,31 @@ struct BlockingPops::Blocking {
     append_request(&one.command, parts);
     return one;
   }
-  [[nodiscard]] std::string next_slice() const {
+  [[nodiscard]] double next_slice_s() const {
     const double left_s =
         end_us == kNever ? kSliceS : static_cast<double>(end_us - monotonic_us()) / 1e6;
-    return std::to_string(std::clamp(left_s, 0.001, kSliceS));
+    return std::clamp(left_s, 0.001, kSliceS);
+  }
+  [[nodiscard]] std::string next_slice() const { return std::to_string(next_slice_s()); }
+  [[nodiscard]] int64_t next_slice_ms() const {
+    return static_cast<int64_t>(std::ceil(next_slice_s() * 1000));
+  }
+  // The whole command, for the next slice.
+  [[nodiscard]] std::vector<std::string> sliced() const {
+    if (streams) return streams->with_timeout(next_slice_ms());
+    std::vector<std::string> all = args;
+    all[timeout_index(*spec, all.size())] = next_slice();
+    return all;
+  }
+  [[nodiscard]] std::vector<Token> tokens() const {
+    std::vector<Token> all;
+    for (const RequestKey& key : request.keys) all.push_back(key.token);
+    return all;
+  }
+  [[nodiscard]] std::vector<uint32_t> all_streams() const {
+    std::vector<uint32_t> all(request.keys.size());
+    std::iota(all.begin(), all.end(), 0);
+    return all;
   }
 
   uint64_t client = 0;
@@ -83,6 +108,7 @@ struct BlockingPops::Blocking {
   std::vector<std::string> args;
   RoutedRequest request;  // Without a command.
   int64_t end_us = kNever;
+  std::optional<StreamRead> streams;
   int64_t began_us = monotonic_us();
   int64_t refused_us = kNever;  // Since then the ring has refused all its slices.
   Phase phase = Phase::kDeciding;
@@ -90,7 +116,10 @@ struct BlockingPops::Blocking {
 
 void BlockingPops::begin(Client& client, const CommandSpec& spec, Args args,
                          RoutedRequest request) {
-  const auto timeout_s = parse_double(args[timeout_index(spec, args.size())]);
+  std::optional<StreamRead> streams;
+  if (is_stream_read(spec)) streams.emplace(args);
+  const auto timeout_s = streams ? static_cast<double>(streams->timeout_ms()) / 1000
+                                 : parse_double(args[timeout_index(spec, args.size())]);
   ReplyPlace place = replies_.add_place(client, request.write, {});
   // The rest of the client's pipeline waits, as on a node without a ring.
   hold_pipeline(client);
@@ -108,33 +137,41 @@ void BlockingPops::begin(Client& client, const CommandSpec& spec, Args args,
   // A client that has sent all gets only what is there.
   if (client.has_sent_all) end_us = 0;
   request.command.clear();
-  Blocking blocking{client.id,          place, &spec, {args.begin(), args.end()},
-                    std::move(request), end_us};
+  Blocking blocking{
+      client.id,         place, &spec, {args.begin(), args.end()}, std::move(request), end_us,
+      std::move(streams)};
   begin_slice(client, std::make_shared<Blocking>(std::move(blocking)));
 }
 
 void BlockingPops::end_waiting(const Client& client) {
   const auto found = taking_.find(client.id);
-  if (found != taking_.end()) in_flight_.withdraw(found->second);
+  if (found != taking_.end()) withdraw(found->second);
 }
 
 void BlockingPops::close() {
   is_closed_ = true;
-  for (const auto& [client, request] : taking_) in_flight_.withdraw(request);
+  for (const auto& [client, requests] : taking_) withdraw(requests);
+}
+
+void BlockingPops::withdraw(std::span<const uint64_t> requests) {
+  for (const uint64_t request : requests) in_flight_.withdraw(request);
 }
 
 bool BlockingPops::may_wait_here(const Client& client) const {
   const Waiter& waiter = *client.waiter;
   // WAITAOF waits for no key, and RING AWAIT takes nothing.
-  if (waiter.keys.empty() || (waiter.spec->flags & kWrite) == 0) return true;
+  const CommandSpec& spec = *waiter.spec;
+  if (waiter.keys.empty() || ((spec.flags & kWrite) == 0 && !is_stream_read(spec))) return true;
   const Token token = planner_.token_of(waiter.keys.front());
-  return planner_.runs_here({&token, 1}, true, planner_.level_of(client, true));
+  const auto [write, level] = planner_.route_of(client, spec, {&token, 1});
+  return planner_.runs_here({&token, 1}, write, level);
 }
 
 std::vector<std::string> BlockingPops::rest_of(const Waiter& waiter) {
   std::vector<std::string> words(waiter.args.begin(), waiter.args.end());
   if (waiter.deadline_ms == 0) return words;
   const int64_t left_ms = std::max<int64_t>(waiter.deadline_ms - unix_time_ms(), 1);
+  if (is_stream_read(*waiter.spec)) return StreamRead(waiter.args).with_timeout(left_ms);
   words[timeout_index(*waiter.spec, words.size())] =
       std::to_string(static_cast<double>(left_ms) / 1000);
   return words;
@@ -153,6 +190,12 @@ bool BlockingPops::waits_apart(const Blocking& blocking) const {
 }
 
 void BlockingPops::begin_slice(const Client& client, const Blocked& blocked) {
+  if (blocked->streams) {
+    const Route route = planner_.route_of(client, *blocked->spec, blocked->tokens());
+    blocked->request.write = route.write;
+    blocked->request.level = route.level;
+    return read_streams(blocked);
+  }
   const bool is_write = (blocked->spec->flags & kWrite) != 0;
   if (is_write) blocked->request.level = planner_.level_of(client, true);
   if (is_write && waits_apart(*blocked)) {
@@ -166,7 +209,11 @@ void BlockingPops::wait_again(const Blocked& blocked) {
 }
 
 bool BlockingPops::sits_out(const Blocked& blocked, std::string_view reply) {
-  if (!reply.starts_with("-NOREPLICAS ") && !reply.starts_with("-CLUSTERDOWN ")) return false;
+  const bool is_refused = reply.starts_with("-NOREPLICAS ") || reply.starts_with("-CLUSTERDOWN ");
+  // An XREAD that went as a write is not repeated by the ring when its node fails.
+  const bool is_lost_read =
+      blocked->request.write && blocked->request.only_reads && reply.starts_with("-TRYAGAIN ");
+  if (!is_refused && !is_lost_read) return false;
   const int64_t now_us = monotonic_us();
   const int64_t patience_us = config_.ring.timeout_ms.load() * kMicrosPerMs;
   const int64_t again_us = now_us + kRefusedPauseUs;
@@ -183,12 +230,10 @@ bool BlockingPops::sits_out(const Blocked& blocked, std::string_view reply) {
 }
 
 void BlockingPops::wait_at_owner(const Blocked& blocked) {
-  std::vector<std::string_view> words = blocked->words();
-  const std::string slice = blocked->next_slice();
-  words[timeout_index(*blocked->spec, words.size())] = slice;
+  const std::vector<std::string> words = blocked->sliced();
   RoutedRequest request = blocked->request;
   request.blocks_us = static_cast<int64_t>(kSliceS * 1e6);
-  append_request(&request.command, words);
+  append_request(&request.command, {words.begin(), words.end()});
   begin_taking(blocked, std::move(request), [this, blocked](std::string reply) {
     if (!is_null_reply(reply)) return answer(*blocked, std::move(reply));
     blocked->refused_us = kNever;
@@ -198,16 +243,39 @@ void BlockingPops::wait_at_owner(const Blocked& blocked) {
 
 void BlockingPops::begin_taking(const Blocked& blocked, RoutedRequest request,
                                 InFlightRequests::Then then) {
-  request.kind = RoutedRequest::Kind::kPop;
-  blocked->move(Blocking::Phase::kDeciding, Blocking::Phase::kAsking);
-  auto unless_refused = [this, blocked, then = std::move(then)](std::string reply) {
-    blocked->move(Blocking::Phase::kAsking, Blocking::Phase::kDeciding);
-    taking_.erase(blocked->client);
-    if (reply == Coordinator::kWithdrawnReply) return wait_again(blocked);
-    if (!sits_out(blocked, reply)) then(std::move(reply));
+  std::vector<RoutedRequest> requests;
+  requests.push_back(std::move(request));
+  begin_taking(blocked, std::move(requests), std::move(then));
+}
+
+void BlockingPops::begin_taking(const Blocked& blocked, std::vector<RoutedRequest> requests,
+                                InFlightRequests::Then then) {
+  struct Race {
+    InFlightRequests::Then then;
+    std::vector<uint64_t> requests;
+    std::optional<std::string> first_reply;
   };
-  taking_[blocked->client] =
-      in_flight_.ask(blocked->client, std::move(request), std::move(unless_refused));
+  const auto race = std::make_shared<Race>(Race{std::move(then), {}, {}});
+  blocked->move(Blocking::Phase::kDeciding, Blocking::Phase::kAsking);
+  for (size_t i = 0; i < requests.size(); ++i) {
+    auto unless_refused = [this, blocked, race, i](std::string reply) {
+      std::vector<uint64_t>& unanswered = taking_.at(blocked->client);
+      std::erase(unanswered, race->requests[i]);
+      if (!race->first_reply) {
+        race->first_reply = std::move(reply);
+        withdraw(unanswered);
+      }
+      if (!unanswered.empty()) return;
+      blocked->move(Blocking::Phase::kAsking, Blocking::Phase::kDeciding);
+      taking_.erase(blocked->client);
+      if (race->first_reply == Coordinator::kWithdrawnReply) return wait_again(blocked);
+      if (!sits_out(blocked, *race->first_reply)) race->then(std::move(*race->first_reply));
+    };
+    requests[i].kind = RoutedRequest::Kind::kPop;
+    race->requests.push_back(
+        in_flight_.ask(blocked->client, std::move(requests[i]), std::move(unless_refused)));
+  }
+  taking_[blocked->client] = race->requests;
 }
 
 void BlockingPops::try_sources(const Blocked& blocked, size_t first, size_t end) {
@@ -249,6 +317,88 @@ void BlockingPops::wait_for_source(const Blocked& blocked) {
     }
     // The replica may be behind, or have had an element already.
     begin_slice(*replies_.find_client(blocked->client), blocked);
+  });
+}
+
+void BlockingPops::read_streams(const Blocked& blocked) {
+  const std::vector<uint32_t> lacking = blocked->streams->lacking_ends();
+  if (!lacking.empty()) return learn_ends(blocked, lacking);
+  const RoutedRequest& request = blocked->request;
+  const Plan plan = planner_.plan_of(blocked->tokens(), request.write, false, request.level);
+  const bool is_apart = plan.kind == Plan::Kind::kRefuse || waits_apart(*blocked);
+  is_apart || !blocked->streams->blocks() ? try_streams(blocked) : wait_at_owner(blocked);
+}
+
+void BlockingPops::ask_streams(const Blocked& blocked, std::span<const uint32_t> streams,
+                               bool only_reads, const std::function<std::string(uint32_t)>& command,
+                               InFlightRequests::AllThen then) {
+  const RoutedRequest& whole = blocked->request;
+  std::vector<RoutedRequest> requests;
+  for (const uint32_t stream : streams) {
+    requests.push_back({.keys = {whole.keys[stream]},
+                        .command = command(stream),
+                        .facts = whole.facts,
+                        .level = whole.level,
+                        .write = whole.write,
+                        .only_reads = only_reads});
+  }
+  blocked->move(Blocking::Phase::kDeciding, Blocking::Phase::kAsking);
+  in_flight_.ask_all(blocked->client, std::move(requests),
+                     [blocked, then = std::move(then)](const std::vector<std::string>& replies) {
+                       blocked->move(Blocking::Phase::kAsking, Blocking::Phase::kDeciding);
+                       then(replies);
+                     });
+}
+
+void BlockingPops::learn_ends(const Blocked& blocked, const std::vector<uint32_t>& streams) {
+  const auto command = [&](uint32_t stream) { return blocked->streams->end_request(stream); };
+  ask_streams(blocked, streams, /*only_reads=*/true, command,
+              [this, blocked, streams](const std::vector<std::string>& replies) {
+                const auto error = std::ranges::find_if(replies, is_error_reply);
+                if (error != replies.end()) {
+                  if (!sits_out(blocked, *error)) answer(*blocked, *error);
+                  return;
+                }
+                for (size_t i = 0; i < streams.size(); ++i) {
+                  blocked->streams->note_end(streams[i], replies[i]);
+                }
+                // An XREAD gets what is there, even if its time is up.
+                const bool is_last =
+                    blocked->request.only_reads && monotonic_us() >= blocked->end_us;
+                if (is_last || waits_on(*blocked)) read_streams(blocked);
+              });
+}
+
+void BlockingPops::try_streams(const Blocked& blocked) {
+  const auto command = [&](uint32_t stream) { return blocked->streams->attempt(stream); };
+  ask_streams(blocked, blocked->all_streams(), blocked->request.only_reads, command,
+              [this, blocked](const std::vector<std::string>& replies) {
+                std::string reply = StreamRead::merged(replies);
+                const bool blocks = blocked->streams->blocks();
+                if (blocks && sits_out(blocked, reply)) return;
+                if (!blocks || !is_null_reply(reply)) return answer(*blocked, std::move(reply));
+                blocked->refused_us = kNever;
+                if (!waits_on(*blocked)) return;
+                blocked->streams->prepare_probe() ? wait_for_entry(blocked) : read_streams(blocked);
+              });
+}
+
+void BlockingPops::wait_for_entry(const Blocked& blocked) {
+  Plan plan = planner_.plan_in_any_rack(blocked->tokens(), false, true, Level::kDcOne);
+  if (plan.kind != Plan::Kind::kScatter) plan.groups = {blocked->all_streams()};
+  std::vector<RoutedRequest> probes;
+  for (const std::vector<uint32_t>& streams : plan.groups) {
+    RoutedRequest probe{.command = blocked->streams->probe(streams, blocked->next_slice_ms()),
+                        .facts = blocked->request.facts,
+                        .only_reads = true,
+                        .blocks_us = static_cast<int64_t>(kSliceS * 1e6)};
+    for (const uint32_t stream : streams) probe.keys.push_back(blocked->request.keys[stream]);
+    probes.push_back(std::move(probe));
+  }
+  begin_taking(blocked, std::move(probes), [this, blocked](std::string reply) {
+    if (is_error_reply(reply)) return answer(*blocked, std::move(reply));
+    if (!is_null_reply(reply)) blocked->streams->forget_ends();
+    wait_again(blocked);
   });
 }
 

@@ -12,11 +12,15 @@
 // replica of all sources with RING AWAIT, which takes nothing. A command may still wait at another
 // node than the origin, just after a failure: there it takes nothing that the origin has sent, but
 // ends its slice (Waiter::takes_only_local).
+//
+// Reads of streams differ in their requests: see stream_read.h.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -39,7 +43,8 @@ class BlockingPops {
         replies_(replies),
         in_flight_(in_flight) {}
 
-  // `request` is the whole command. REQUIRES: nothing else of the client is pending.
+  // `request` is the whole command. It may be a stream read without BLOCK that has several owners.
+  // REQUIRES: nothing else of the client is pending.
   void begin(Client& client, const CommandSpec& spec, Args args, RoutedRequest request);
   // The client has gone or is unblocked: nothing must be taken from a queue for it any more.
   void end_waiting(const Client& client);
@@ -60,6 +65,7 @@ class BlockingPops {
   struct Blocking;
   using Blocked = std::shared_ptr<Blocking>;
 
+  void withdraw(std::span<const uint64_t> requests);
   // Whether it must not take an element as part of the write that brings it.
   [[nodiscard]] bool waits_apart(const Blocking& blocking) const;
   // Begins a slice, at the level that the client has now.
@@ -70,9 +76,22 @@ class BlockingPops {
   void wait_at_owner(const Blocked& blocked);
   // Begins a request that may take an element or wait for one, and is withdrawn if the client goes.
   void begin_taking(const Blocked& blocked, RoutedRequest request, InFlightRequests::Then then);
+  // Likewise for several that only wait. The first reply counts, and the others are withdrawn.
+  void begin_taking(const Blocked& blocked, std::vector<RoutedRequest> requests,
+                    InFlightRequests::Then then);
   // Those from `first` up to, not including, `end`; then it waits.
   void try_sources(const Blocked& blocked, size_t first, size_t end);
   void wait_for_source(const Blocked& blocked);
+
+  void read_streams(const Blocked& blocked);
+  // Asks the owner of each of the streams. `command` makes the request for one.
+  void ask_streams(const Blocked& blocked, std::span<const uint32_t> streams, bool only_reads,
+                   const std::function<std::string(uint32_t)>& command,
+                   InFlightRequests::AllThen then);
+  void learn_ends(const Blocked& blocked, const std::vector<uint32_t>& streams);
+  void try_streams(const Blocked& blocked);
+  void wait_for_entry(const Blocked& blocked);
+
   // False: the client has left, may no longer use the keys, or has waited long enough, and has been
   // answered.
   [[nodiscard]] bool waits_on(Blocking& blocking);
@@ -84,8 +103,9 @@ class BlockingPops {
   const RoutePlanner& planner_;
   ClientReplies& replies_;
   InFlightRequests& in_flight_;
-  std::unordered_map<uint64_t, uint64_t> taking_;  // The requests of begin_taking(), by client.
-  Alarms alarms_;                                  // One for each paused command.
+  // The unanswered requests of begin_taking(), by client.
+  std::unordered_map<uint64_t, std::vector<uint64_t>> taking_;
+  Alarms alarms_;  // One for each paused command.
   bool is_closed_ = false;
 };
 

@@ -15,6 +15,7 @@ dyno_routing_sources = files(
   'routed_request.cc',
   'scatter_gather.cc',
   'special_commands.cc',
+  'stream_read.cc',
   'transaction_router.cc',
 )
 dyno_server_sources += dyno_routing_sources

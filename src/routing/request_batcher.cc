@@ -5,6 +5,7 @@
 
 #include "engine/replica/key_prefetch.h"
 #include "protocol/check.h"
+#include "src/routing/stream_read.h"
 
 namespace dyno {
 namespace {
@@ -25,7 +26,7 @@ constexpr size_t kSafeKeysMax = Coordinator::kCompareKeysMax / kFollowedMembersM
 
 void RequestBatcher::find_companions(const Client& client, Member* member) const {
   const CommandSpec& spec = *member->spec;
-  if ((spec.flags & kBlocking) != 0) return;
+  if (may_block(spec, member->args)) return;
   const bool is_safe_read = !member->write && is_safe(member->level);
   const bool is_chained =
       client.pending.is_chained() && (is_safe_read ? member->tokens.size() <= kSafeKeysMax

@@ -5,6 +5,7 @@
 
 #include "engine/execution/permissions.h"
 #include "protocol/words.h"
+#include "src/routing/stream_read.h"
 
 namespace dyno {
 namespace {
@@ -25,7 +26,7 @@ bool has_get_option(Args args) {
 
 Take RequestRouter::take(Client& client, const KeyedCommand& command) {
   const uint32_t flags = command.spec.flags;
-  if ((flags & kBlocking) != 0 && !client.pending.empty()) return park(client);
+  if (!client.pending.empty() && may_block(command.spec, command.args)) return park(client);
   return (flags & kRunsScript) != 0 && planner_.scripts_reach_keys(client)
              ? take_on_any_key(client, command)
              : take_on_named_keys(client, command);
@@ -130,6 +131,14 @@ Take RequestRouter::take_on_named_keys(Client& client, const KeyedCommand& comma
 Take RequestRouter::take_without_owner(Client& client, const KeyedCommand& command,
                                        std::span<const Token> tokens, Route route,
                                        std::string refusal) {
+  if (is_stream_read(command.spec)) {
+    if (!client.pending.empty()) return park(client);
+    RoutedRequest request{.level = route.level, .write = route.write};
+    request.add_keys(command.spec, command.args, command.indexes, tokens, client.db);
+    complete(client, command, &request);
+    pops_.begin(client, command.spec, command.args, std::move(request));
+    return Take::kTaken;
+  }
   // The one node that has all keys may be away, while others have each of them.
   const bool gathers = ScatterGather::may_gather(command.spec, command.args, command.indexes) &&
                        (refusal.starts_with("-CROSSSLOT") ||
@@ -140,12 +149,17 @@ Take RequestRouter::take_without_owner(Client& client, const KeyedCommand& comma
   return Take::kTaken;
 }
 
+void RequestRouter::complete(const Client& client, const KeyedCommand& command,
+                             RoutedRequest* request) const {
+  request->facts = planner_.facts_of(client);
+  request->only_reads = is_read_only(command.spec);
+  request->add_command(client, command.spec, command.args, command.bytes);
+}
+
 void RequestRouter::begin_alone(Client& client, const KeyedCommand& command,
                                 std::span<const Token> tokens, RoutedRequest request) {
-  request.facts = planner_.facts_of(client);
-  request.only_reads = is_read_only(command.spec);
-  request.add_command(client, command.spec, command.args, command.bytes);
-  if ((command.spec.flags & kBlocking) != 0) {
+  complete(client, command, &request);
+  if (may_block(command.spec, command.args)) {
     return pops_.begin(client, command.spec, command.args, std::move(request));
   }
   ReplyPlace place = replies_.add_place(client, request.write, tokens);

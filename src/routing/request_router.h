@@ -56,7 +56,8 @@ class RequestRouter {
   [[nodiscard]] Take take_without_owner(Client& client, const KeyedCommand& command,
                                         std::span<const Token> tokens, Route route,
                                         std::string refusal);
-  // `request` has the keys and the route.
+  // For both, `request` has the keys and the route.
+  void complete(const Client& client, const KeyedCommand& command, RoutedRequest* request) const;
   void begin_alone(Client& client, const KeyedCommand& command, std::span<const Token> tokens,
                    RoutedRequest request);
 

@@ -38,6 +38,15 @@ bool RoutePlanner::may_read_as_write(const Client& client) const {
          (needs_quorum(client, true) && level_of(client, false) != Level::kDcEachSafeQuorum);
 }
 
+// A stream is read where it is written: another rack may have an entry before the one it follows.
+Route RoutePlanner::route_of_stream(const Client& client, const CommandSpec& spec,
+                                    std::span<const Token> tokens) const {
+  const Level write = level_of(client, true);
+  if ((spec.flags & kWrite) != 0) return {true, write};
+  if (!is_quorum(write) || !may_read_as_write(client)) return route_of_read(client, tokens);
+  return {true, std::max(level_of(client, false), write)};
+}
+
 // A read must not be older than the watched version, so it runs where the transaction will. Those
 // that may not, see that version anyway.
 Route RoutePlanner::route_after_watch(const Client& client, std::span<const Token> tokens) const {

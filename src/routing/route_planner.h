@@ -67,6 +67,7 @@ class RoutePlanner {
   }
   [[nodiscard]] Route route_of(const Client& client, const CommandSpec& spec,
                                std::span<const Token> tokens) const {
+    if (spec.group == CommandGroup::kStream) return route_of_stream(client, spec, tokens);
     return (spec.flags & kWrite) != 0 ? Route{true, level_of(client, true)}
                                       : route_of_read(client, tokens);
   }
@@ -116,6 +117,8 @@ class RoutePlanner {
   [[nodiscard]] bool has_divided_rack() const;
 
  private:
+  [[nodiscard]] Route route_of_stream(const Client& client, const CommandSpec& spec,
+                                      std::span<const Token> tokens) const;
   [[nodiscard]] Route route_after_watch(const Client& client, std::span<const Token> tokens) const;
   [[nodiscard]] bool is_watched_without_reads(const Client& client, Token token) const;
   // Whether some node of this rack owns all keys.

@@ -23,13 +23,15 @@ def is_left_out(command, is_queued):
         return any(a in (b"BY", b"GET") and b"*" in b for a, b in zip(words, words[1:]))
     if is_queued and command.name in (b"KEYS", b"SCAN", b"RANDOMKEY"):
         return True  # A transaction runs at one node, which has not all keys.
+    if is_queued and command.name in (b"XADD", b"XGROUP", b"XCLAIM"):
+        # At a quorum level it may run in another rack than the stream's other commands. A group
+        # that was set beyond the end delivers the entries of other racks, whatever their IDs.
+        return True
     if command.name == b"SETRANGE" and b"hyperloglog" in command.parts[1]:
         return True  # It spoils the cached count, which each replica has for itself.
     if command.name == b"SCAN":
         # A call ends with the keys of one node, whatever COUNT is. Whole scans are checked apart.
         return command.mode == "scan"
-    if command.name in (b"XREAD", b"XREADGROUP"):
-        return True  # They are not forwarded yet.
     # No ring has SWAPDB, and WAIT counts the other racks, where the reference has no replicas.
     return command.name in (b"SWAPDB", b"WAIT")
 

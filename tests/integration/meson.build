@@ -72,6 +72,7 @@ foreach name : [
   'ring_script',
   'ring_scripts',
   'ring_strangers',
+  'ring_streams',
   'ring_takeover',
   'ring_tls',
   'ring_tracking',
