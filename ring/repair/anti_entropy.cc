@@ -338,6 +338,22 @@ bool AntiEntropy::is_quiet() const {
   });
 }
 
+uint64_t AntiEntropy::slots_left() const {
+  const auto slots_of = [](const std::deque<Piece>& pieces) {
+    uint64_t slots = 0;
+    for (const Piece& piece : pieces) slots += piece.slots.size();
+    return slots;
+  };
+  uint64_t left = 0;
+  for (const auto& [node, peer] : peers_) {
+    if (!peer.round || !peer.round->full || peer.round->background) continue;
+    const Round& round = *peer.round;
+    left +=
+        slots_of(round.ranges) + slots_of(round.pieces) + round.differ.size() + round.listed.size();
+  }
+  return left;
+}
+
 std::string AntiEntropy::describe() const {
   std::string text;
   for (const auto& [node, peer] : peers_) {

@@ -170,6 +170,10 @@ class AntiEntropy {
   // No demanded pull waits or runs.
   [[nodiscard]] bool is_quiet() const;
   [[nodiscard]] const AntiEntropyCounts& counts() const { return counts_; }
+  // The slots that demanded pulls of everything have yet to get through, added up over the peers.
+  [[nodiscard]] uint64_t slots_left() const;
+  // How many of the peer's pulls this node has answered.
+  [[nodiscard]] uint64_t answers_to(NodeIndex node) const { return peers_.at(node).answers; }
   [[nodiscard]] std::string describe() const;
 
   // The answering side. Its only state is what it sends in pieces, so any node can ask at any time.
@@ -266,6 +270,7 @@ class AntiEntropy {
     uint64_t features = 0;
     uint32_t incarnation = 0;
     int64_t round_trip_us = 0;
+    uint64_t answers = 0;
     PullWindow window;
     std::optional<Round> round;
     // What the next pull must cover.

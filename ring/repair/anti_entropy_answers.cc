@@ -174,6 +174,7 @@ bool AntiEntropy::answer(Now now, NodeIndex from, const Pull& pull, PullAnswer* 
       kept_.erase(from);
     }
   }
+  if (const auto peer = peers_.find(from); peer != peers_.end()) ++peer->second.answers;
   answer->next_skip = static_cast<uint32_t>(pull.skip + count);
   const size_t size = bytes->size();
   const bool is_whole = piece.size == 0 || piece.offset + size == piece.size;

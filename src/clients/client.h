@@ -41,6 +41,8 @@ struct Tracker;
 enum class Unblocking : uint8_t { kTimeout, kError };
 inline constexpr std::string_view kUnblocked = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
 
+inline constexpr std::string_view kLoadingError = "LOADING Redis is loading the dataset in memory";
+
 // What CLIENT LIST shows of a client, readable from any thread.
 struct ClientFacts {
   // Set once, before the client is registered.

@@ -8,6 +8,7 @@
 #include "src/clients/monitors.h"
 #include "src/clients/tracking.h"
 #include "src/commands/all_commands.h"
+#include "src/peers/ring_node.h"
 #include "src/server/server.h"
 
 namespace dyno {
@@ -17,6 +18,8 @@ void ping(Context& c) {
   if (c.args.size() > 2) {
     return c.error("ERR wrong number of arguments for 'ping' command");
   }
+  const RingNode* ring = server_of(c).ring();
+  if (ring != nullptr && !c.in_exec && ring->is_loading()) return c.error(kLoadingError);
   const std::string_view message = c.args.size() == 2 ? c.args[1] : "";
   if (c.session.is_restricted()) {
     // Subscribers expect everything in the form of a message.

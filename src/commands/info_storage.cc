@@ -4,7 +4,9 @@
 // own.
 #include "engine/base/system_clock.h"
 #include "engine/keyspace/keyspace.h"
+#include "engine/memory/memory.h"
 #include "src/commands/info_section.h"
+#include "src/peers/ring_node.h"
 #include "src/server/server.h"
 #include "src/storage/scratch_values.h"
 #include "src/storage/spill.h"
@@ -82,6 +84,26 @@ void add_scratch_values(const ScratchValues& values, Section& s) {
   add_store(figures.store, s);
 }
 
+// Nobody knows the size of the data beforehand: it is estimated from the share of slots done.
+void add_loading(const RingNode& ring, const DiskTier& disks, Section& s) {
+  const bool reads = disks.is_reading();
+  const double share =
+      reads ? static_cast<double>(disks.storage()->warm_up().slots_done()) / kSlotCount
+            : ring.loading().share();
+  const int64_t taken_s = seconds_since(ring.loading().began_us());
+  const int64_t bytes = memory::used_bytes();
+  const auto whole = [share](int64_t part) {
+    return share == 0 ? part : static_cast<int64_t>(static_cast<double>(part) / share);
+  };
+  s.add("loading_source", reads ? "disk" : "replicas");
+  s.add("loading_start_time", unix_time_ms() / 1000 - taken_s);
+  s.add("loading_total_bytes", whole(bytes));
+  s.add("loading_loaded_bytes", bytes);
+  s.add_number("loading_loaded_perc", "%.2f", 100 * share);
+  // As in Redis, 1 stands for unknown.
+  s.add("loading_eta_seconds", share == 0 ? 1 : whole(taken_s) - taken_s);
+}
+
 }  // namespace
 
 void add_persistence(Server& server, std::string* text) {
@@ -94,8 +116,11 @@ void add_persistence(Server& server, std::string* text) {
     log = storage->log_figures();
   }
   Section s(text, "Persistence");
-  s.add("loading", int64_t{0});
-  s.add("async_loading", storage != nullptr && !storage->warm_up().is_done() ? 1 : 0);
+  const RingNode* ring = server.ring();
+  const bool is_loading = ring != nullptr && ring->is_loading();
+  s.add("loading", is_loading ? 1 : 0);
+  s.add("async_loading", ring == nullptr && server.disks().is_reading() ? 1 : 0);
+  if (is_loading) add_loading(*ring, server.disks(), s);
   s.add("current_cow_peak", int64_t{0});
   s.add("current_cow_size", int64_t{0});
   s.add("rdb_changes_since_last_save", Snapshots::change_count() - saved.changes);

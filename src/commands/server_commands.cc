@@ -48,7 +48,9 @@ void shutdown(Context& c) {
   if ((aborts && words.size() > 1) || (has("SAVE") && has("NOSAVE"))) {
     return c.error(errors::kSyntax);
   }
-  if (aborts) return c.error("ERR No shutdown in progress.");
+  if (aborts) {
+    return server_of(c).abort_shutdown() ? c.reply.ok() : c.error("ERR No shutdown in progress.");
+  }
   Client& client = client_of(c);
   // With a working disk everything is saved anyway; without one, refuse to pretend.
   Storage* storage = server_of(c).disks().storage();
@@ -58,7 +60,7 @@ void shutdown(Context& c) {
   server_of(c).log().write(LogLevel::kNotice, "shutdown asked for",
                            {{"client", client.facts.address}});
   client.close_after_reply = true;
-  server_of(c).shut_down();
+  server_of(c).shut_down(has("NOW"));
 }
 
 void wait(Context& c) {

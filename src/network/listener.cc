@@ -6,10 +6,12 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <boost/asio.hpp>
 #include <csignal>
 #include <cstring>
 #include <sstream>
+#include <utility>
 #include <vector>
 
 #include "src/clients/client.h"
@@ -64,10 +66,9 @@ class Acceptor {
   Acceptor(asio::io_context& io, const Reception& reception, typename Protocol::acceptor acceptor,
            Callers callers)
       : reception_(reception), acceptor_(std::move(acceptor)), timer_(io), callers_(callers) {
-    accept();
+    if (callers != Callers::kPeers) accept();
   }
 
- private:
   void accept() {
     acceptor_.async_accept(
         [this](const boost::system::error_code& error, typename Protocol::socket socket) {
@@ -85,6 +86,7 @@ class Acceptor {
         });
   }
 
+ private:
   void hand_over(typename Protocol::socket socket) {
     boost::system::error_code error;
     AcceptedSocket accepted;
@@ -134,12 +136,13 @@ struct Listener::Loop {
   explicit Loop(Reception given)
       : reception(std::move(given)), signals(io, SIGINT, SIGTERM), next_renewal(io) {}
 
-  void stop_on(asio::signal_set& set, asio::io_context& context) {
-    set.async_wait([this, &context](const boost::system::error_code& error, int signal) {
+  void await_signal() {
+    signals.async_wait([this](const boost::system::error_code& error, int signal) {
       if (error) return;
       reception.log.write(LogLevel::kNotice, "signal received, shutting down",
                           {{"signal", signal == SIGTERM ? "SIGTERM" : "SIGINT"}});
-      context.stop();
+      ++stops;
+      await_signal();
     });
   }
 
@@ -163,11 +166,12 @@ struct Listener::Loop {
   Reception reception;
   asio::io_context io{1};
   asio::signal_set signals;
-  asio::io_context early{1};  // For await(). Both sets get each signal.
-  asio::signal_set early_signals{early, SIGINT, SIGTERM};
+  std::atomic<int> stops{0};  // That run() has yet to report.
+  bool has_run = false;
   asio::steady_timer next_renewal;
   std::vector<std::unique_ptr<Acceptor<asio::ip::tcp>>> tcp;
   std::vector<std::unique_ptr<Acceptor<asio::local::stream_protocol>>> local;
+  Acceptor<asio::ip::tcp>* of_peers = nullptr;
   std::vector<std::string> socket_files;
   std::string bound;
 };
@@ -192,7 +196,10 @@ std::optional<std::string> Listener::Loop::listen_tcp(const ListenAddress& addre
   endpoint = acceptor.local_endpoint(error);
   tcp.push_back(
       std::make_unique<Acceptor<asio::ip::tcp>>(io, reception, std::move(acceptor), callers));
-  if (callers == Callers::kPeers) return std::nullopt;
+  if (callers == Callers::kPeers) {
+    of_peers = tcp.back().get();
+    return std::nullopt;
+  }
   const bool has_tls = callers == Callers::kTlsClients;
   Config::Client& client = reception.config.client;
   std::atomic<int64_t>& port = has_tls ? client.tls_port : client.port;
@@ -269,8 +276,7 @@ std::optional<std::string> Listener::listen_tls(const std::string& addresses) {
   return error ? "client.tls_listen: " + *error : error;
 }
 
-std::optional<std::string> Listener::listen_to_peers(const std::string& text, Accept accept_peer) {
-  loop_->reception.accept_peer = std::move(accept_peer);
+std::optional<std::string> Listener::listen_to_peers(const std::string& text) {
   auto address = parse_listen_address(text);
   if (!address || !address->unix_path.empty()) return "not an address to listen on: " + text;
   const bool is_safe = loop_->reception.config.peer.encrypt.load() == PeerEncrypt::kAll;
@@ -286,26 +292,33 @@ std::optional<std::string> Listener::listen_to_peers(const std::string& text, Ac
   return error ? "peer.listen: " + *error : error;
 }
 
-bool Listener::await(const std::function<bool()>& is_over) {
-  constexpr auto kLookEvery = std::chrono::milliseconds(5);
-  loop_->stop_on(loop_->early_signals, loop_->early);
-  while (!loop_->early.stopped() && !is_over()) loop_->early.run_for(kLookEvery);
-  return !loop_->early.stopped();
+void Listener::accept_peers(Accept accept_peer) {
+  loop_->reception.accept_peer = std::move(accept_peer);
+  loop_->of_peers->accept();
 }
 
-void Listener::run() {
-  loop_->early_signals.clear();
-  loop_->stop_on(loop_->signals, loop_->io);
-  loop_->renew_certificates();
-  loop_->io.run();
-  // The shutdown may take as long as running commands. As in Redis, a second SIGINT ends the
-  // process at once.
-  boost::system::error_code error;
-  loop_->signals.remove(SIGINT, error);
+bool Listener::run(const std::function<bool()>& is_over) {
+  constexpr auto kLookEvery = std::chrono::milliseconds(5);
+  if (!std::exchange(loop_->has_run, true)) {
+    loop_->await_signal();
+    loop_->renew_certificates();
+  }
+  while (loop_->stops.load() == 0) {
+    if (is_over && is_over()) return true;
+    is_over ? loop_->io.run_one_for(kLookEvery) : loop_->io.run_one();
+  }
+  --loop_->stops;
+  return false;
 }
 
 void Listener::stop() {
-  loop_->io.stop();
+  ++loop_->stops;
+  asio::post(loop_->io, [] {});
+}
+
+void Listener::yield_interrupt() {
+  boost::system::error_code error;
+  loop_->signals.remove(SIGINT, error);
 }
 
 const std::string& Listener::bound() const {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Accepts clients on all configured addresses, and shuts down cleanly on SIGTERM and SIGINT. Runs
+// Accepts clients on all configured addresses, and notices SIGTERM and SIGINT. Runs
 // in the main thread. If accepting fails (no descriptors left), it pauses and retries.
 #pragma once
 
@@ -29,15 +29,16 @@ class Listener {
   [[nodiscard]] std::optional<std::string> listen(const std::string& addresses);
   // The same for clients that use TLS; there may be no address.
   [[nodiscard]] std::optional<std::string> listen_tls(const std::string& addresses);
-  // The same for the address to which other nodes connect.
-  [[nodiscard]] std::optional<std::string> listen_to_peers(const std::string& address,
-                                                           Accept accept_peer);
-  // Before run(): waits until `is_over` holds, and accepts nobody. False if a signal comes first.
-  [[nodiscard]] bool await(const std::function<bool()>& is_over);
-  // Serves until stop() or a signal. Afterwards SIGINT ends the process at once.
-  void run();
+  // The same for the address to which other nodes connect. They wait until accept_peers().
+  [[nodiscard]] std::optional<std::string> listen_to_peers(const std::string& address);
+  void accept_peers(Accept accept_peer);
+  // Accepts until the next signal or stop(), and is false then; or until `is_over` holds, if given.
+  [[nodiscard]] bool run(const std::function<bool()>& is_over = {});
   // Any thread.
   void stop();
+  // The shutdown may take as long as running commands. As in Redis, another SIGINT then ends the
+  // process at once.
+  void yield_interrupt();
   // The addresses bound for clients, for the log at start; tls:// marks those with TLS.
   [[nodiscard]] const std::string& bound() const;
 

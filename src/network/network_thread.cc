@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/error_counts.h"
 #include "engine/base/system_clock.h"
 #include "engine/execution/blocking.h"
 #include "engine/keyspace/reclaimer.h"
@@ -62,6 +63,14 @@ bool is_http(std::string_view word) {
          (is_word(word, "POST") || is_word(word, "Host:"));
 }
 
+// Of the commands that Redis allows while it loads.
+bool needs_lane_or_data(const Client& client, const CommandSpec& spec) {
+  if (spec.name == "EXEC") return !client.multi_failed && !client.queue.empty();
+  if (spec.name.starts_with("RING")) return spec.name != "RING|STATUS";
+  return spec.keys.first != 0 || spec.name.starts_with("DEBUG") || spec.name == "PUBLISH" ||
+         spec.name.starts_with("PUBSUB");
+}
+
 }  // namespace
 
 NetworkThread::NetworkThread(const NetworkContext& context, const ClientPlacement* placement,
@@ -84,7 +93,15 @@ void NetworkThread::join_ring(RingNode& node) {
   gate_ = std::make_unique<RingGate>(node, node.replica(), context_.executor, context_.config,
                                      lane_->lane(), *this);
   lane_->set_gate(*gate_);
-  has_disk_or_ring_ = true;
+  has_disk_or_ring_ = is_dormant_ = true;
+}
+
+void NetworkThread::wake() {
+  loop_.post([this] {
+    is_dormant_ = false;
+    lane_->wake();
+    resume_all();
+  });
 }
 
 void NetworkThread::join_disks(const DiskTier& disks) {
@@ -214,6 +231,8 @@ int NetworkThread::on_tick(int64_t now_ms) {
     now_ms = now_ms_;
   }
   closed_.clear();
+  if (is_dormant_) [[unlikely]]
+    return scheduled_.empty() ? static_cast<int>(kVisitPeriodMs) : 0;
   if (now_ms >= next_visit_ms_) {
     visit_clients(now_ms);
     if (storage_ != nullptr) storage_->log().look_at_time();
@@ -278,10 +297,14 @@ void NetworkThread::run_request(Request request) {
       [[unlikely]]
     return;
   if (has_disk_or_ring_ && !args.empty()) [[unlikely]] {
-    if (client.has_sent_all && refuses_late_pop(client, args)) return;
-    // There is a spill in either mode of storage.
-    if (spill_ != nullptr && disk_holds_back(client, args, request.size)) return pause(client);
-    if (is_of_ring() && ring_takes(request, args)) return;
+    if (is_dormant_) {
+      if (dormancy_takes(request, args)) return;
+    } else {
+      if (client.has_sent_all && refuses_late_pop(client, args)) return;
+      // There is a spill in either mode of storage.
+      if (spill_ != nullptr && disk_holds_back(client, args, request.size)) return pause(client);
+      if (is_of_ring() && ring_takes(request, args)) return;
+    }
   }
   if (args.empty()) {
     client.in.consume(request.size);
@@ -292,6 +315,26 @@ void NetworkThread::run_request(Request request) {
   if (!client.awaits_disk) [[likely]]
     client.parsed -= request.size;
   end_request(client, request.size);
+}
+
+bool NetworkThread::dormancy_takes(const Request& request, Args args) {
+  Client& client = *request.client;
+  const CommandSpec* spec = context_.executor.commands().find(args);
+  if (spec == nullptr || !spec->has_arity(args)) return false;
+  if ((spec->flags & kLoading) != 0) {
+    if (!client.authenticated || !needs_lane_or_data(client, *spec)) return false;
+    pause(client);
+    return true;
+  }
+  if (!client.authenticated) return false;
+  client.reply_begun = client.out.size();
+  client.multi_failed |= client.in_multi;
+  context_.executor.observer()->on_rejected(*spec);
+  count_error(kLoadingError);
+  client.reply.error(kLoadingError);
+  client.parsed -= request.size;
+  end_request(client, request.size);
+  return true;
 }
 
 bool NetworkThread::ring_takes(const Request& request, Args args) {

@@ -86,6 +86,9 @@ class NetworkThread final : public LaneHost {
   void resume_paused();
   // Before the thread starts: makes it serve a lane of the ring, too.
   void join_ring(RingNode& node);
+  // Any thread, on a ring: the node has read its disk. Until then the thread is dormant: it leaves
+  // the data and its lane alone, and runs only commands that need neither.
+  void wake();
   // Before the thread starts, with the disks open: requests and replies may have to wait for them.
   void join_disks(const DiskTier& disks);
 
@@ -188,6 +191,8 @@ class NetworkThread final : public LaneHost {
   void prefetch_elements();
   void prefetch_stamps();
   void run_request(Request request);
+  // True when the request is refused, or has to wait for wake().
+  [[nodiscard]] bool dormancy_takes(const Request& request, Args args);
   // True when the ring handles the request, or the request has to wait.
   [[nodiscard]] bool ring_takes(const Request& request, Args args);
   // True when the request has to wait for the disk.
@@ -283,8 +288,9 @@ class NetworkThread final : public LaneHost {
   Storage* storage_ = nullptr;        // Null unless data outlives the process.
   Spill* spill_ = nullptr;            // Null if all values are in memory.
   bool has_disk_or_ring_ = false;     // One check for the requests of a node that has neither.
-  uint64_t written_position_ = 0;     // Of the last command that wrote (storage/write_log.h).
-  std::vector<Client*> held_;         // Clients whose replies wait for the disk.
+  bool is_dormant_ = false;
+  uint64_t written_position_ = 0;  // Of the last command that wrote (storage/write_log.h).
+  std::vector<Client*> held_;      // Clients whose replies wait for the disk.
   std::atomic<bool> awaits_disk_{false};
   std::atomic<int64_t> undelivered_bytes_{0};  // Messages for its clients.
 

@@ -80,8 +80,19 @@ void LaneDriver::adopt(PeerSocket socket, std::string bytes) {
   });
 }
 
+void LaneDriver::run_here(std::function<void()> task) {
+  loop_.post([this, task = std::move(task)]() mutable {
+    is_awake_ ? task() : early_tasks_.push_back(std::move(task));
+  });
+}
+
+void LaneDriver::wake() {
+  is_awake_ = true;
+  for (const auto& task : std::exchange(early_tasks_, {})) task();
+}
+
 void LaneDriver::tell(const Note& note) {
-  loop_.post([this, note] {
+  run_here([this, note] {
     if (const auto* changed = std::get_if<ViewChanged>(&note)) {
       view_ = changed->view;
       horizon_.store(view_->horizon);

@@ -78,7 +78,7 @@ class LaneDriver {
   void greet(int fd, std::string address);           // Lane 0: a socket that was just accepted.
   void adopt(PeerSocket socket, std::string bytes);  // A link, with what was read from it.
   void tell(const Note& note);                       // A note for this lane.
-  void run_here(std::function<void()> task) { loop_.post(std::move(task)); }
+  void run_here(std::function<void()> task);         // Not before wake().
   void drop_hints_on_disk() {
     run_here([this] {
       for (auto& [node, sender] : lane_->streams().all()) sender.leave_disk();
@@ -97,6 +97,8 @@ class LaneDriver {
   [[nodiscard]] bool has_closed() const { return has_closed_.load(); }
 
   // The rest is for the lane's own thread.
+  // The node has read its disk. Until then the lane does nothing, and turn() is not called.
+  void wake();
   void on_ready(PeerLink& link, uint32_t events);
   // Completes a wake-up: hands new writes to the lane, and does what the lane asks for. Does not
   // return if the loop is taken over while a command runs; the next call goes on from there.
@@ -159,7 +161,9 @@ class LaneDriver {
   std::unique_ptr<Lane> lane_;
   LaneGate* gate_ = nullptr;
   RemoteRuns runs_;
-  Outbox box_;  // Empty between turns; keeps its buffers.
+  bool is_awake_ = false;
+  std::vector<std::function<void()>> early_tasks_;  // Of run_here(), until then.
+  Outbox box_;                                      // Empty between turns; keeps its buffers.
   SharedView view_;
   std::atomic<Stamp> horizon_{0};  // That of view_.
   std::atomic<bool> has_closed_{false};

@@ -86,7 +86,8 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
                digest_secret(identity_)),
       origin_(replica_),
       sink_(topology()),
-      held_watches_(context_.executor, identity_.claim.draw) {
+      held_watches_(context_.executor, identity_.claim.draw),
+      loading_(monotonic_us()) {
   replica_.clock().advance_to(first_stamp_of(unix_time_ms()));
   replica_.set_ranges(topology().flushed_ranges(self()));
   replica_.set_near_racks(topology().dcs()[topology().node(self()).dc_index].racks);
@@ -314,9 +315,17 @@ NodeIndex RingNode::replica_being_filled() const {
   return kNoNode;
 }
 
-void RingNode::drain() {
+ShutdownHold::Facts RingNode::needs_of_replicas(std::string* name) const {
+  const NodeIndex node = replica_being_filled();
+  if (node == kNoNode) return {};
+  *name = name_of(topology().node(node), addresses()[node]);
+  const LaneFigures::Peer peer = figures().peers[node];
+  return {true, answers_to_filled_.load(), peer.unacked_bytes + peer.disk_bytes};
+}
+
+void RingNode::drain(bool hurries) {
   is_draining_.store(true);
-  if (!topology().is_single_replica()) hand_over_writes();
+  if (!topology().is_single_replica()) hand_over_writes(hurries);
   constexpr int kLooks = 400;
   constexpr auto kLook = std::chrono::milliseconds(5);
   // A forwarded pop has taken its element, whether or not its reply reaches the client.
@@ -327,7 +336,7 @@ void RingNode::drain() {
   }
 }
 
-void RingNode::hand_over_writes() {
+void RingNode::hand_over_writes(bool hurries) {
   constexpr int kLooks = 20;
   constexpr int kScriptLooks = 20;  // A forwarded group of short scripts ends by itself.
   constexpr int kCommandLooks = 60;
@@ -342,12 +351,12 @@ void RingNode::hand_over_writes() {
     std::this_thread::sleep_for(kLook);
     sum = figures();
   }
-  for (int i = 0; i < kLooks; ++i) {
+  for (int i = 0; i < kLooks && !hurries; ++i) {
     bool is_done = std::all_of(sum.peers.begin(), sum.peers.end(), [](const auto& peer) {
       // A peer acknowledges nothing in dirty slots until it has pulled them from here.
       return !peer.linked || (peer.unacked_frames == 0 && peer.dirty_slots == 0);
     });
-    if (is_done && replica_being_filled() == kNoNode) break;
+    if (is_done) break;
     std::this_thread::sleep_for(kLook);
     sum = figures();
   }
@@ -371,12 +380,14 @@ std::pair<Level, Level> RingNode::levels() const {
 }
 
 bool RingNode::is_ready() const {
-  return view()->nodes[self()].may_read() && monotonic_us() >= ready_us_.load();
+  return view()->nodes[self()].may_read() && loading_.is_ready(monotonic_us());
+}
+
+bool RingNode::is_loading() const {
+  return loading_.is_on(monotonic_us());
 }
 
 void RingNode::publish_steward() {
-  // One heartbeat tells the others of the state, and the next ones bring their leases.
-  constexpr int64_t kReadyAfterUs = 5 * FailureDetector::kHeartbeatUs;
   held_watches_.look(monotonic_us() / kMicrosPerMs);
   if (const auto now = levels(); std::exchange(logged_levels_, now) != now) {
     context_.log.write(LogLevel::kNotice, "the ring has other consistency levels",
@@ -386,7 +397,13 @@ void RingNode::publish_steward() {
   clock_guard_.look(*steward_->view());
   const View::NodeView own = steward_->view()->nodes[self()];
   may_write_.store(own.may_write());
-  ready_us_ = own.may_read() ? std::min(ready_us_.load(), monotonic_us() + kReadyAfterUs) : kNever;
+  loading_.look(monotonic_us(), own, steward_->anti_entropy().slots_left());
+  uint64_t answers = 0;
+  for (NodeIndex node : topology().node(self()).sharers) {
+    if (!steward_->view()->nodes[node].is_being_filled()) continue;
+    answers += steward_->anti_entropy().answers_to(node);
+  }
+  answers_to_filled_.store(answers);
   if (uint64_t drops = steward_->drops(); drops_.exchange(drops) != drops) {
     context_.log.write(LogLevel::kWarning,
                        "the data of this node was older than what the others have forgotten: "

@@ -30,8 +30,10 @@
 #include "src/peers/held_watches.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/link_encryption.h"
+#include "src/peers/loading.h"
 #include "src/peers/ring_context.h"
 #include "src/peers/ring_state.h"
+#include "src/peers/shutdown_hold.h"
 #include "src/peers/stream_support.h"
 #include "src/peers/written_frames.h"
 #include "src/storage/ring_listener.h"
@@ -81,14 +83,19 @@ class RingNode final : public RingListener, public RingState {
   void wish(NodeState state);
   // Any thread. The node has served for so long that the others count on it: the next may leave.
   [[nodiscard]] bool is_ready() const;
+  // Any thread. It is not ready, because it still reads its disk or copies from other nodes.
+  [[nodiscard]] bool is_loading() const;
+  [[nodiscard]] const Loading& loading() const { return loading_; }
+  // Any thread. What replicas that are being filled still need of this node, and the name of one.
+  [[nodiscard]] ShutdownHold::Facts needs_of_replicas(std::string* name) const;
   [[nodiscard]] bool is_draining() const { return is_draining_.load(); }
   void refuse_writes(Refusal reason, bool refuses) override;
   // An operator declares that a node that is away will not come back: Absence::forget().
   void forget(NodeIndex node);
   // Before the process ends: starts nothing more here, tells the other nodes, and gives them a
   // moment to receive the writes that they have not acknowledged, and to answer what was forwarded.
-  // Not for network threads.
-  void drain();
+  // If it `hurries`, it waits only for the answers. Not for network threads.
+  void drain(bool hurries);
   // How often the node has dropped its data because it was too old.
   [[nodiscard]] uint64_t drops() const { return drops_.load(); }
   // See Frontier.
@@ -111,7 +118,7 @@ class RingNode final : public RingListener, public RingState {
   void publish_steward();
 
  private:
-  void hand_over_writes();
+  void hand_over_writes(bool hurries);
   void note_changes(const SharedView& changed);
   void note_superseded(const Superseded& note);
   void draw_cluster_map(const View& view);
@@ -144,7 +151,8 @@ class RingNode final : public RingListener, public RingState {
   std::atomic<bool> is_draining_{false};
   std::atomic<int> ordered_repairs_{0};  // Those that steward_text_ does not show yet.
   std::atomic<bool> may_write_{false};
-  std::atomic<int64_t> ready_us_{kNever};  // kNever while it serves no reads.
+  Loading loading_;
+  std::atomic<uint64_t> answers_to_filled_{0};  // See ShutdownHold.
   std::atomic<bool> refused_{false};
   std::atomic<uint64_t> drops_{0};
   std::atomic<uint64_t> marks_ahead_{0};

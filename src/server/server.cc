@@ -124,19 +124,10 @@ int Server::run(ServerCompanion& companion) {
   systemd_.await([] { return "opening the data"; });
   auto error = judge_clock(config_);
   if (!error) error = join_ring();
-  // Other nodes will ask for digests, so a node of a ring reads all its data first.
+  // Opening a large directory takes long, and meanwhile the process should be seen to live.
   const bool reads_first = ring_ != nullptr && config_.storage.mode == StorageMode::kDurable;
   if (!error && reads_first) error = companion.open();
   if (!error) error = open_disks();
-  if (!error && reads_first) {
-    const Storage& storage = *disks_.storage();
-    const WarmUp& data = storage.warm_up();
-    systemd_.await(
-        [&data] { return "loading, " + std::to_string(data.keys_read()) + " keys so far"; });
-    if (!listener_.await([&] { return data.is_done() || !data.failure().empty(); })) return 0;
-    const std::string why = data.is_done() ? storage.look_for_strangers() : data.failure();
-    if (!why.empty()) error = why;
-  }
   if (!error) error = listener_.listen(config_.client.listen.get());
   if (!error) error = open_tls();
   if (!error && !reads_first) error = companion.open();
@@ -145,26 +136,84 @@ int Server::run(ServerCompanion& companion) {
   return 1;
 }
 
+// Other nodes will ask for digests, so a node of a ring reads all its data first.
+bool Server::read_disk() {
+  const Storage* storage = disks_.storage();
+  if (storage == nullptr) return true;
+  const WarmUp& data = storage->warm_up();
+  systemd_.await(
+      [&data] { return "loading, " + std::to_string(data.keys_read()) + " keys so far"; });
+  const bool is_over = listener_.run([&] { return data.is_done() || !data.failure().empty(); });
+  const std::string why =
+      is_over && data.is_done() ? storage->look_for_strangers() : data.failure();
+  if (why.empty()) return is_over;
+  log_.write(LogLevel::kWarning, "cannot start: " + why);
+  exit_code_.store(1);
+  return false;
+}
+
+Server::Stay Server::stay_for_replicas() {
+  using Verdict = ShutdownHold::Verdict;
+  if (ring_ == nullptr || exit_code_.load() != 0) return Stay::kOver;
+  ShutdownHold hold(monotonic_us(), config_.ring.shutdown_wait_s * 1000 * kMicrosPerMs);
+  std::string replica;
+  const auto look = [&] { return hold.look(monotonic_us(), ring_->needs_of_replicas(&replica)); };
+  Verdict verdict = look();
+  if (verdict != Verdict::kStay) return Stay::kOver;
+  if (ends_now_.load()) return Stay::kHurried;
+  log_.write(LogLevel::kWarning,
+             "staying, since a replica still copies data from this node; a second signal ends that",
+             {{"node", replica},
+              {"ring.shutdown_wait", std::to_string(config_.ring.shutdown_wait_s) + "s"}});
+  is_staying_.store(true);
+  const bool is_over =
+      listener_.run([&] { return !is_staying_.load() || (verdict = look()) != Verdict::kStay; });
+  const bool is_aborted = !is_staying_.exchange(false);
+  if (!is_over) return Stay::kHurried;
+  log_.write(LogLevel::kNotice, is_aborted                      ? "the shutdown is aborted"
+                                : verdict == Verdict::kStalled  ? "the copy makes no progress"
+                                : verdict == Verdict::kTimeIsUp ? "ring.shutdown_wait is over"
+                                                                : "no replica copies any more");
+  return is_aborted ? Stay::kAborted : Stay::kOver;
+}
+
+void Server::wake_ring() {
+  for (const auto& thread : threads_.all()) thread->wake();
+  listener_.accept_peers(
+      [this](AcceptedSocket socket) { ring_->accept(socket.fd, std::move(socket.address)); });
+}
+
+void Server::shut_down(bool now) {
+  if (now) ends_now_.store(true);
+  listener_.stop();
+}
+
 int Server::serve(ServerCompanion& companion) {
-  companion.end_loading();
   LoopDrivers drivers(threads_.all(), threads_.placement());
   drivers.start();
   PageKeeper page_keeper(threads_.all());
-  // The data on disk may have turned out to be damaged; fail() has then set the exit code.
-  if (exit_code_.load() == 0) {
-    log_.write(LogLevel::kNotice, "ready to accept connections",
-               {{"listen", listener_.bound()},
-                {"threads", std::to_string(threads_.all().size())},
-                {"version", DYNO_VERSION},
-                {"pid", std::to_string(::getpid())}});
-    systemd_.await([this] { return obstacle_of(ring_.get()); });
+  if (ring_ == nullptr || read_disk()) {
+    if (ring_ != nullptr) wake_ring();
+    companion.end_loading();
+    // The data on disk may have turned out to be damaged; fail() has then set the exit code.
+    if (exit_code_.load() == 0) {
+      log_.write(LogLevel::kNotice, "ready to accept connections",
+                 {{"listen", listener_.bound()},
+                  {"threads", std::to_string(threads_.all().size())},
+                  {"version", DYNO_VERSION},
+                  {"pid", std::to_string(::getpid())}});
+      systemd_.await([this] { return obstacle_of(ring_.get()); });
+    }
+    Stay stay = Stay::kAborted;
+    while (stay == Stay::kAborted) {
+      (void)listener_.run();
+      systemd_.stop(kStopPatience + std::chrono::seconds(config_.ring.shutdown_wait_s));
+      stay = stay_for_replicas();
+    }
+    listener_.yield_interrupt();
+    if (ring_ != nullptr) ring_->drain(/*hurries=*/stay == Stay::kHurried);
   }
-  listener_.run();
-  systemd_.stop(kStopPatience);
-  if (ring_) {
-    ring_->drain();
-    ring_->resolver().stop();
-  }
+  if (ring_ != nullptr) ring_->resolver().stop();
   companion.close();
   stopping_.store(true);
   ScriptRun::end_all();
@@ -191,7 +240,7 @@ std::optional<std::string> Server::open_disks() {
 void Server::fail(std::string_view why, int exit_code) {
   exit_code_.store(exit_code);
   log_.write(LogLevel::kWarning, "the node cannot go on", {{"reason", std::string(why)}});
-  shut_down();
+  shut_down(/*now=*/true);
 }
 
 std::optional<std::string> Server::join_ring() {
@@ -219,9 +268,7 @@ std::optional<std::string> Server::join_ring() {
               {"rack", own.rack},
               {"nodes", std::to_string(ring_->topology().nodes().size())},
               {"incarnation", std::to_string(ring_->identity().incarnation)}});
-  return listener_.listen_to_peers(config_.peer.listen.get(), [this](AcceptedSocket socket) {
-    ring_->accept(socket.fd, std::move(socket.address));
-  });
+  return listener_.listen_to_peers(config_.peer.listen.get());
 }
 
 void Server::on_command(Session& session, const CommandSpec&, Args args, bool in_script) {

@@ -41,7 +41,7 @@ class RingNode;
 // What runs beside the server and uses it, such as the admin port.
 class ServerCompanion {
  public:
-  // The error ends the start. Until end_loading(), the server's threads do not run.
+  // The error ends the start. Until end_loading(), the node may be reading its disk.
   [[nodiscard]] virtual std::optional<std::string> open() = 0;
   virtual void end_loading() = 0;
   virtual void close() = 0;
@@ -58,8 +58,10 @@ class Server final : public CommandObserver {
   // Binds, starts the threads and serves until a signal or SHUTDOWN. Returns the exit code; an
   // error at start is logged.
   [[nodiscard]] int run(ServerCompanion& companion);
-  // Makes run() return.
-  void shut_down() { listener_.stop(); }
+  // Makes run() return: when no replica needs this node any more, or else `now`.
+  void shut_down(bool now);
+  // Calls that off while the node stays for a replica. False if it does not.
+  [[nodiscard]] bool abort_shutdown() { return is_staying_.exchange(false); }
   // Logs `why` and makes run() return `exit_code`.
   void fail(std::string_view why, int exit_code = 1);
   // Set when run() is about to return, so that threads that wait for others give up.
@@ -104,6 +106,12 @@ class Server final : public CommandObserver {
   // Reads certificates and listens for TLS clients, if configured.
   [[nodiscard]] std::optional<std::string> open_tls();
   [[nodiscard]] std::optional<std::string> open_disks();
+  // Serves until the node has read its disk. False if it is to end instead.
+  [[nodiscard]] bool read_disk();
+  void wake_ring();
+  // Serves on while replicas copy their data from this node.
+  enum class Stay : uint8_t { kOver, kHurried, kAborted };
+  [[nodiscard]] Stay stay_for_replicas();
   // From the start of the threads to their end.
   [[nodiscard]] int serve(ServerCompanion& companion);
 
@@ -113,6 +121,8 @@ class Server final : public CommandObserver {
   const std::string run_id_;
   const int64_t started_ms_;
   std::atomic<bool> stopping_{false};
+  std::atomic<bool> ends_now_{false};
+  std::atomic<bool> is_staying_{false};
   std::atomic<int> exit_code_{0};
   Log log_;
   Certificates certificates_;

@@ -232,7 +232,7 @@ class Ring:
                     [each for each in self.nodes if each.process.poll() is None]
                 ):
                     return False
-            return True
+            return not any(self.figure(node, "loading") for node in nodes)
 
         self.await_true("all nodes are NORMAL and see each other", judge)
 

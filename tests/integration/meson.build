@@ -67,6 +67,7 @@ foreach name : [
   'ring_order',
   'ring_process',
   'ring_queues',
+  'ring_restart',
   'ring_rot',
   'ring_salvage',
   'ring_script',
