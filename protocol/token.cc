@@ -3,6 +3,8 @@
 
 #include <array>
 
+#include "protocol/key_group.h"
+
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
@@ -64,8 +66,23 @@ std::string_view hash_tag(std::string_view key) {
   return key.substr(open + 1, close - open - 1);
 }
 
+std::string_view key_group_of(std::string_view key, const HashRule& rule) {
+  for (const std::string& pattern : rule.groups) {
+    const std::string_view group = match_key_group(pattern, key);
+    if (!group.empty()) return hash_tag(key).size() == key.size() ? group : std::string_view();
+  }
+  return {};
+}
+
+uint64_t announced_seed(const HashRule& rule) {
+  uint64_t seed = rule.seed;
+  for (const std::string& pattern : rule.groups) seed = xxh3(pattern, seed);
+  return seed;
+}
+
 Token token_of(std::string_view key, const HashRule& rule) {
-  std::string_view tag = hash_tag(key);
+  std::string_view tag = key_group_of(key, rule);
+  if (tag.empty()) tag = hash_tag(key);
   if (rule.tokens == TokenHash::kCrc16) return token_in_redis_cluster(tag);
   if (rule.tokens == TokenHash::kMurmur) return token_in_dynomite(tag);
   return static_cast<Token>(xxh3(tag, rule.seed) >> 32);
@@ -74,7 +91,8 @@ Token token_of(std::string_view key, const HashRule& rule) {
 KeyHash hash_key(std::string_view key, const HashRule& rule) {
   uint64_t whole = xxh3(key, rule.seed);
   KeyHash hash{static_cast<Token>(whole >> 32), static_cast<uint32_t>(whole)};
-  if (rule.tokens != TokenHash::kXxh3 || hash_tag(key).size() != key.size()) {
+  if (rule.tokens != TokenHash::kXxh3 || hash_tag(key).size() != key.size() ||
+      !key_group_of(key, rule).empty()) {
     hash.token = token_of(key, rule);
   }
   return hash;

@@ -4,7 +4,8 @@
 // bits, the unit of locking, scanning, expiring and repair).
 //
 // Only the part of a key inside its first {...} is hashed, unless it is empty, so that keys with
-// the same hash tag share a slot. A ring chooses one of three hashes, permanently:
+// the same hash tag share a slot. A key without a tag may belong to a key group (key_group.h),
+// whose name then is its tag. A ring chooses one of three hashes, permanently:
 //
 //   kXxh3    token := upper half of XXH3 (64 bits, seeded with the ring's hash_seed)
 //   kCrc16   token := slot:14 0:18, the slot that the key has in a Redis Cluster: CRC16 (XMODEM)
@@ -14,7 +15,9 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
+#include <vector>
 
 namespace dyno {
 
@@ -39,17 +42,22 @@ enum class TokenHash : uint8_t { kXxh3 = 0, kCrc16 = 1, kMurmur = 2 };  // Sent 
 // How a ring hashes its keys.
 struct HashRule {
   // Implicit: a plain seed means XXH3 with that seed.
-  constexpr HashRule(uint64_t seed_of_ring, TokenHash of_tokens = TokenHash::kXxh3)
+  HashRule(uint64_t seed_of_ring, TokenHash of_tokens = TokenHash::kXxh3)
       : seed(seed_of_ring), tokens(of_tokens) {}
 
   uint64_t seed;
   TokenHash tokens;
+  std::vector<std::string> groups;  // Patterns of key groups; the first that matches counts.
 
   friend bool operator==(const HashRule&, const HashRule&) = default;
 };
 
-// The part of `key` that decides its token.
+// What the key's first pair of braces holds, or else all of it.
 [[nodiscard]] std::string_view hash_tag(std::string_view key);
+// The beginning of the key that names its group; empty if it has a tag, or is in no group.
+[[nodiscard]] std::string_view key_group_of(std::string_view key, const HashRule& rule);
+// The seed, changed by the groups if there are any: nodes whose rules differ refuse each other.
+[[nodiscard]] uint64_t announced_seed(const HashRule& rule);
 
 [[nodiscard]] Token token_of(std::string_view key, const HashRule& rule);
 

@@ -90,7 +90,7 @@ Hello Lane::own_hello(uint16_t lane, uint64_t next) const {
   Hello hello;
   hello.cluster = identity_.cluster;
   hello.hash_kind = static_cast<uint8_t>(identity_.hash.tokens);
-  hello.hash_seed = identity_.hash.seed;
+  hello.hash_seed = announced_seed(identity_.hash);
   hello.dc = own.dc;
   hello.rack = own.rack;
   hello.tokens = own.tokens;
@@ -118,8 +118,9 @@ std::string Lane::check_hello(const Hello& hello, std::string_view from, NodeInd
     return "cluster '" + std::string(hello.cluster) + "': expected '" + identity_.cluster + "'";
   }
   if (hello.hash_kind != static_cast<uint8_t>(identity_.hash.tokens) ||
-      hello.hash_seed != identity_.hash.seed) {
-    return "another hash, hash_seed or redis_cluster";
+      hello.hash_seed != announced_seed(identity_.hash)) {
+    return std::string("another hash, hash_seed or redis_cluster") +
+           (identity_.hash.groups.empty() ? "" : ", or other key_groups");
   }
   if (std::string why = check_list(hello, node); !why.empty()) return why;
   if (hello.lanes == 0 || hello.lanes > kLanesMax) return "a number of lanes that cannot be";

@@ -34,7 +34,12 @@ void owners(Context& c) {
   RingNode* node = ring_of(c);
   if (node == nullptr) return;
   Token token = c.keyspace.hash(c.args[2]).token;
-  c.reply.verbatim(node->topology().describe_owners(token, node->addresses()));
+  std::string text = node->topology().describe_owners(token, node->addresses());
+  if (const std::string_view group = key_group_of(c.args[2], c.keyspace.hash_rule());
+      !group.empty()) {
+    text.append("key group ").append(group).append("\n");
+  }
+  c.reply.verbatim(text);
 }
 
 void status(Context& c) {

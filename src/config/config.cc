@@ -268,7 +268,9 @@ HashRule hash_rule_of(const Config& config) {
   const TokenHash tokens = config.ring.redis_cluster               ? TokenHash::kCrc16
                            : config.ring.hash == RingHash::kMurmur ? TokenHash::kMurmur
                                                                    : TokenHash::kXxh3;
-  return {static_cast<uint64_t>(config.ring.hash_seed.load()), tokens};
+  HashRule rule(static_cast<uint64_t>(config.ring.hash_seed.load()), tokens);
+  rule.groups = split_config_list(config.ring.key_groups.get());
+  return rule;
 }
 
 }  // namespace dyno

@@ -136,6 +136,7 @@ struct Config {
     ConfigText retired;
     std::atomic<RingHash> hash{RingHash::kXxhash};
     std::atomic<int64_t> hash_seed{0};
+    ConfigText key_groups;
     std::atomic<bool> redis_cluster{false};
     std::atomic<bool> redirect{false};
     SharedLevels levels;

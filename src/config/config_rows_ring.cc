@@ -97,6 +97,11 @@ void add_place_rows(std::vector<ConfigRow>& rows, Config& config) {
        ring_text("ring.retired", "ring-retired", ConfigKind::kList, "", ring.retired,
                  "Retired datacenters. Their nodes stay in ring.seeds, because rack numbers are "
                  "never reused."),
+       ring_text(
+           "ring.key_groups", "ring-key-groups", ConfigKind::kList, "", ring.key_groups,
+           "Prefixes whose keys share an owner, as if the prefix were a hash tag. In "
+           "\"bull:*:\", * stands for the text up to the next colon. The list must be equal on "
+           "all nodes, and can never change."),
        {.name = "ring.hash",
         .alias = "ring-hash",
         .shape = one_of(kHashNames),

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "protocol/contains.h"
+#include "protocol/key_group.h"
 #include "src/config/listen_address.h"
 
 namespace dyno {
@@ -86,6 +87,20 @@ std::string check_shares(const Topology& topology) {
   return "";
 }
 
+std::string check_key_groups(const Config& config) {
+  const HashRule rule = hash_rule_of(config);
+  if (!rule.groups.empty() && rule.tokens != TokenHash::kXxh3) {
+    return "ring.key_groups: expected none with ring.redis_cluster or ring.hash = murmur, whose "
+           "clients compute the owners of keys themselves";
+  }
+  for (const std::string& pattern : rule.groups) {
+    const std::string_view expected = key_group_mistake(pattern);
+    if (expected.empty()) continue;
+    return "ring.key_groups: '" + pattern + "': expected " + std::string(expected);
+  }
+  return "";
+}
+
 }  // namespace
 
 ClientAddress client_address_of(const Config& config) {
@@ -126,6 +141,7 @@ std::string read_membership(const Config& config, RingMembership* membership) {
   if (config.ring.redis_cluster && config.ring.hash == RingHash::kMurmur) {
     return "ring.hash: expected none, since ring.redis_cluster hashes keys as Redis Cluster does";
   }
+  if (std::string why = check_key_groups(config); !why.empty()) return why;
   std::vector<std::string> seeds = split_config_list(config.ring.seeds.get());
   if (seeds.empty()) return "";
   NodeSpec self;

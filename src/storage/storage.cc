@@ -52,7 +52,8 @@ std::string identity_of(const Config& config, std::string_view format) {
   return std::string(format) + ", cluster " + ring.cluster.get() + ", data center " +
          ring.dc.get() + ", rack " + ring.rack.get() + ", hash seed " +
          std::to_string(ring.hash_seed.load()) + (ring.redis_cluster ? ", redis_cluster" : "") +
-         (ring.hash == RingHash::kMurmur ? ", murmur" : "");
+         (ring.hash == RingHash::kMurmur ? ", murmur" : "") +
+         (ring.key_groups.empty() ? "" : ", key groups " + ring.key_groups.get());
 }
 
 bool needs_all_slots(const CommandSpec& spec, Args args) {

@@ -62,6 +62,7 @@ foreach name : [
   'ring_faults',
   'ring_fill',
   'ring_gather',
+  'ring_key_groups',
   'ring_levels',
   'ring_locks',
   'ring_order',

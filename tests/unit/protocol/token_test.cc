@@ -13,6 +13,26 @@
 namespace dyno::token_test {
 namespace {
 
+TEST_CASE("a key group is a hash tag that need not be written") {
+  HashRule rule(7);
+  rule.groups = {"bull:*:", "rq:", "a*b*c", "bull:"};
+  CHECK(key_group_of("bull:mail:wait", rule) == "bull:mail:");
+  CHECK(key_group_of("bull:mail:", rule) == "bull:mail:");
+  CHECK(key_group_of("bull::x:y", rule) == "bull::");
+  CHECK(key_group_of("bull:mail", rule) == "bull:");
+  CHECK(key_group_of("rq:job:1", rule) == "rq:");
+  CHECK(key_group_of("a1b2bc3c", rule) == "a1b2bc");
+  for (const char* other : {"", "rq", "xrq:", "a1b2", "rq:{tag}"}) {
+    CHECK(key_group_of(other, rule).empty());
+    CHECK(token_of(other, rule) == token_of(other, 7));
+  }
+  CHECK(token_of("bull:mail:17", rule) == token_of("{bull:mail:}", 7));
+  CHECK(hash_key("bull:mail:17", rule).token == token_of("bull:mail:wait", rule));
+  CHECK(hash_key("bull:mail:17", rule).inner == hash_key("bull:mail:17", 7).inner);
+  CHECK(announced_seed(7) == 7);
+  CHECK(announced_seed(rule) != 7);
+}
+
 TEST_CASE("the tag is what the first pair of braces holds, unless that is nothing") {
   CHECK(hash_tag("") == "");
   CHECK(hash_tag("user") == "user");
