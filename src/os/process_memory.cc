@@ -20,11 +20,9 @@
 // soon: they return to the system within about a second, even while the process is idle. That holds
 // for allocations of many megabytes, too, which jemalloc by default returns as soon as they are
 // freed: a large string passes through several buffers on its way to the replicas, and mapping new
-// pages for each takes longer than copying the bytes. Nor does it add a page to each allocation
-// from 16 KiB on, which maxmemory would not count.
+// pages for each takes longer than copying the bytes.
 const char* malloc_conf =
-    "background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0,oversize_threshold:0,"
-    "cache_oblivious:false";
+    "background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0,oversize_threshold:0";
 #endif
 
 namespace dyno {

@@ -219,6 +219,7 @@ class Cases:
         for flag in ("--version", "--help"):
             done = subprocess.run(self.server + [flag], capture_output=True, text=True, check=True)
             require("dyno-server" in done.stdout, done.stdout)
+            require(done.stderr == "", done.stderr)
 
     def dump_delta(self, content):
         """Exit code, lines and error of --dump-delta of a file of these bytes."""
