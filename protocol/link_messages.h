@@ -26,6 +26,7 @@ enum Feature : uint64_t {
   kTellsDamage = 64,    // Keeps a key that it cannot send, and says so (kDamagedTag).
   kKnowsStreams = 128,  // Merges the facts of streams.
   kHasStreams = 256,    // Has had such facts, so all nodes have known them.
+  kHasPrimaries = 512,  // Knows the level DC_PRIMARY, and sends kPrimaryTag.
 };
 
 // The dialer's first message on a link. The acceptor answers with the same struct as a kWelcome, or
@@ -202,6 +203,21 @@ struct LevelChanges {
   uint64_t read = 0;
   uint64_t write = 0;
   void visit(auto& codec) { codec(read, write); }
+};
+
+// Extension of a heartbeat and its answer: the sender's part in the choice of primaries, as far as
+// the receiver is concerned. See ring/membership/primacy.h.
+inline constexpr uint8_t kPrimaryTag = 136;
+struct PrimaryReport {
+  static constexpr uint64_t kRunning = UINT64_MAX;
+
+  bool is_candidate = false;
+  bool is_preferred = false;  // Its rack is ring.primary_rack.
+  bool yields = false;
+  bool is_urgent = false;  // In a heartbeat: requests wait for a primary.
+  // What it has run as the primary of keys that both own has no later stamp; 0: nothing.
+  uint64_t ran_until = 0;
+  void visit(auto& codec) { codec(is_candidate, is_preferred, yields, is_urgent, ran_until); }
 };
 
 // Where the acceptor has reached nodes, and as which processes. Sent with the flag kSkip, after the

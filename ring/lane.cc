@@ -286,6 +286,7 @@ void Lane::handle_note(Now now, const Note& note) {
     follow_addresses(now, *before);
     coordinator_.set_view(now, view_);
     gateways_.set_view(view_);
+    if (view_->wants_marks) next_mark_us_ = now.mono_us;
     for (auto& [node, sender] : streams_.all()) {
       if (view_->nodes[node].is_awaited && !before->nodes[node].is_awaited) sender.begin_anew();
       // These writes would be dropped when the node returns.
@@ -451,6 +452,7 @@ Outbox& Lane::drain() {
   coordinator_.answer_logged();
   fill_streams();
   coordinator_.tell_lanes();
+  coordinator_.tell_steward();
   for (auto& [key, inbound] : inbound_) {
     if (inbound.link == 0) continue;
     inbound.stream.set_lacking({coordinator_.lacking().oldest(key.first)});

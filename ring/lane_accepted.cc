@@ -46,6 +46,13 @@ std::vector<StreamFrame> frames_of(const PeerMessage& message, NodeIndex self) {
   return {};
 }
 
+// See MarkSeen. A key that cannot be pulled must not keep all others without a primary.
+Stamp applied_until(Stamp watermark, Stamp oldest_lacking) {
+  constexpr Stamp kPatience = Stamp{1000} << kStampMsShift;
+  const bool waits = oldest_lacking <= watermark && watermark - oldest_lacking < kPatience;
+  return waits ? oldest_lacking - 1 : watermark;
+}
+
 }  // namespace
 
 std::optional<uint16_t> hello_lane(std::string_view bytes) {
@@ -297,8 +304,9 @@ void Lane::apply_batch(Now now, NodeIndex origin, uint16_t lane, const Batch& ba
     if (leases_.is_near(origin)) note_rival(now, origin, stream, number, applied.keys);
   }
   if (auto mark = stream.take_mark()) {
-    outbox_.notes.push_back(
-        MarkSeen{origin, inbound.process.incarnation, lane, mark->watermark, mark->published});
+    const Stamp applied = applied_until(mark->watermark, coordinator_.lacking().oldest(origin));
+    outbox_.notes.push_back(MarkSeen{origin, inbound.process.incarnation, lane, mark->watermark,
+                                     mark->published, applied});
   }
 }
 

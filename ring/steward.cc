@@ -28,7 +28,8 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
       purge_(topology, self, store, members_, data_, claims_),
       repairs_(topology, self, options.anti_entropy, store, outbox_, members_, data_, purge_),
       own_state_(topology, self, options.may_leave_dc,
-                 [&data = data_](NodeIndex node) { return data.state_of(node); }) {
+                 [&data = data_](NodeIndex node) { return data.state_of(node); }),
+      primacy_(topology, self, options.lanes, options.is_preferred) {
   make_view();
 }
 
@@ -68,12 +69,19 @@ void Steward::handle_note(const Note& note) {
       claims_.lane_reached(mark->lane, mark->watermark);
     } else {
       data_.mark(*mark, store_.clock());
+      if (mark->incarnation == members_.reports.of(mark->node).process.incarnation) {
+        primacy_.applied(mark->node, mark->lane, mark->applied);
+      }
     }
   } else if (const auto* dirty = std::get_if<SlotsDirty>(&note)) {
     repairs_.anti_entropy.demand_dirty(*dirty);
   } else if (const auto* superseded = std::get_if<Superseded>(&note)) {
     admission_.place_taken(superseded->for_good);
     make_view();
+  } else if (const auto* yielded = std::get_if<LaneYielded>(&note)) {
+    primacy_.lane_yielded(yielded->lane, yielded->handover, store_.clock());
+  } else if (std::holds_alternative<PrimaryWanted>(note)) {
+    primacy_.hurry(Primacy::Hurry::kForRequests);
   }
 }
 
@@ -82,6 +90,7 @@ void Steward::peer_seen(const PeerSeen& seen) {
   const ProcessId known = members_.reports.of(seen.node).process;
   if (process < known) return;
   members_.reports.set_lacks_dcs(seen.node, seen.lacks_dcs);
+  primacy_.greeted(seen.node, (seen.features & kHasPrimaries) != 0);
   members_.absence.came_back(seen.node);
   data_.count_awaited(store_.clock());
   // Lowers what is published if the peer was given up: it may have writes that this node lacks.
@@ -96,6 +105,7 @@ void Steward::peer_seen(const PeerSeen& seen) {
   members_.reports.replace_process(seen.node, process);
   data_.peer_seen(seen, store_.clock());
   actor_lease_.peer_restarted();
+  primacy_.replace_process(seen.node, seen.lanes);
   repairs_.allow_pulls_from(seen.node);
   repairs_.anti_entropy.peer_seen(seen.node, seen.incarnation);
   publish();
@@ -166,6 +176,7 @@ Handled Steward::take_heartbeat_answer(Now now, NodeIndex from, const PeerMessag
   members_.absence.said(from, answer.missing);
   members_.detector.handle_answer(now, from, head);
   members_.reports.heard(from, head.stamp, head.complete, answer.known.stamp);
+  primacy_.heard(from, head, answer.primary);
   // A clock that is too far ahead is not followed; the detector measures by how much.
   (void)store_.observe(head.stamp);
   if (!data_.heard(now, from, answer, store_.clock())) return Handled::kDone;
@@ -181,6 +192,7 @@ Handled Steward::answer_heartbeat(Now now, NodeIndex from, const PeerMessage& me
   if (!heartbeat.read(message.body)) return Handled::kBroken;
   note_presence(now, from);
   members_.detector.asked(now, from);
+  if (heartbeat.primary.is_urgent) primacy_.hurry(Primacy::Hurry::kForPeer);
   data_.called(now, from, heartbeat, store_.clock());
   Heartbeat& head = heartbeat.head;
   (void)store_.observe(head.stamp);
@@ -200,7 +212,7 @@ Handled Steward::answer_heartbeat(Now now, NodeIndex from, const PeerMessage& me
 }
 
 void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, const Heartbeat& head,
-                              std::string* out) const {
+                              std::string* out, bool is_urgent) const {
   const Completeness& completeness = data_.completeness;
   FullHeartbeat own{
       .head = head,
@@ -211,8 +223,14 @@ void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, const
       .until = {completeness.sound_until()},
       .known = {claims_.known_near()},
       .gaps = view_->gaps,
-      .levels = {}};
-  if (levels_ != nullptr) own.levels = {levels_->read.change(), levels_->write.change()};
+      .levels = {},
+      .primary = primacy_.report_for(to)};
+  own.primary.is_urgent = is_urgent;
+  if (levels_ != nullptr) {
+    const auto change =
+        primacy_.lacks_level(to) ? &SharedLevel::change_without_primary : &SharedLevel::change;
+    own.levels = {(levels_->read.*change)(), (levels_->write.*change)()};
+  }
   own.head.stamp = store_.clock();
   own.head.state = static_cast<uint8_t>(own_state());
   own.head.complete = clocks_.is_far_ahead() ? 0 : completeness.complete();
@@ -221,17 +239,39 @@ void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, const
   own.write(kind, id, leases_.is_near(to), out);
 }
 
+void Steward::send_heartbeat(Now now, NodeIndex to, bool is_urgent) {
+  const Heartbeat head = members_.detector.heartbeat(now, to);
+  primacy_.asked(to, head.number);
+  write_heartbeat(MessageKind::kHeartbeat, 0, to, head, &outbox_.to_nodes[to], is_urgent);
+}
+
+void Steward::hurry(Now now) {
+  const Primacy::Hurry why = primacy_.take_hurry(now);
+  if (why == Primacy::Hurry::kNone) return;
+  // The view comes first: a claim needs the answer to a later heartbeat.
+  make_view(/*wants_marks=*/true);
+  for (NodeIndex node = 0; node < topology_.nodes().size(); ++node) {
+    if (topology_.same_dc(node, self_) && members_.detector.is_linked(node) &&
+        !members_.is_down(node)) {
+      send_heartbeat(now, node, why == Primacy::Hurry::kForRequests);
+    }
+  }
+}
+
 void Steward::handle_timeout(Now now) {
   if (now.mono_us >= members_.detector.next_timeout()) look_at_all(now);
+  hurry(now);
   repairs_.anti_entropy.handle_timeout(now);
 }
 
 int64_t Steward::next_timeout() const {
-  return std::min(members_.detector.next_timeout(), repairs_.anti_entropy.next_timeout());
+  return std::min({members_.detector.next_timeout(), repairs_.anti_entropy.next_timeout(),
+                   primacy_.next_hurry_us()});
 }
 
 void Steward::look_at_all(Now now) {
   members_.detector.handle_timeout(now);
+  primacy_.set_time(now);
   // Watermarks advance with time even when nothing is written.
   (void)store_.observe(first_stamp_of(now.unix_ms));
   look_at_clocks(now);
@@ -277,9 +317,7 @@ void Steward::look_at_peers(Now now) {
     data_.forget_if_gone(node);
     data_.rate_donor(node);
     repairs_.note_supply(node);
-    if (!members_.detector.is_due(now, node)) continue;
-    write_heartbeat(MessageKind::kHeartbeat, 0, node, members_.detector.heartbeat(now, node),
-                    &outbox_.to_nodes[node]);
+    if (members_.detector.is_due(now, node)) send_heartbeat(now, node, /*is_urgent=*/false);
   }
 }
 
@@ -325,7 +363,7 @@ void Steward::publish() {
   claims_.publish(repairs_.restoration.limit_claims(claims_.received()));
 }
 
-void Steward::make_view() {
+void Steward::make_view(bool wants_marks) {
   Completeness& completeness = data_.completeness;
   if (data_.bootstrap.is_filled()) completeness.serves(store_.clock());
   if (view_ != nullptr) members_.reports.note_survivals(*view_, members_.absence);
@@ -357,6 +395,8 @@ void Steward::make_view() {
   view->has_wrong_list = admission_.has_wrong_list();
   view->would_flush_others = admission_.would_flush_others();
   view->takes_hints = repairs_.anti_entropy.takes_hints();
+  view->wants_marks = wants_marks;
+  primacy_.decide(view.get());
   view_ = std::move(view);
   outbox_.notes.emplace_back(ViewChanged{view_});
 }

@@ -15,6 +15,7 @@
 //   RepairScheduler   from whom it pulls
 //   OwnState          the state that it reports
 //   ActorLease        when it counts as its rack's actor
+//   Primacy           for which keys it is the primary
 #pragma once
 
 #include <cstdint>
@@ -36,6 +37,7 @@
 #include "ring/membership/clock_fence.h"
 #include "ring/membership/membership.h"
 #include "ring/membership/own_state.h"
+#include "ring/membership/primacy.h"
 #include "ring/repair/data_claims.h"
 #include "ring/repair/data_status.h"
 #include "ring/repair/repair_scheduler.h"
@@ -47,6 +49,7 @@ struct StewardOptions {
   uint16_t lanes = 1;  // Of this node.
   PlaceClaim claim;
   bool may_leave_dc = false;  // As in CoordinatorOptions.
+  bool is_preferred = false;  // See Primacy.
   AbsenceOptions absence;
   AntiEntropyOptions anti_entropy;
   SharedLevels* levels = nullptr;  // Kept equal on all nodes; must outlive the steward. Null: none.
@@ -130,7 +133,10 @@ class Steward {
                                          std::string* out);
   // Adds what this node reports about itself to `head`, and writes the message.
   void write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, const Heartbeat& head,
-                       std::string* out) const;
+                       std::string* out, bool is_urgent = false) const;
+  void send_heartbeat(Now now, NodeIndex to, bool is_urgent);
+  // Heartbeats and a view ahead of their time, while requests wait for a primary.
+  void hurry(Now now);
 
   // The round of each heartbeat, and its steps.
   void look_at_all(Now now);
@@ -142,7 +148,7 @@ class Steward {
   void renew_actor_lease();
 
   void publish();
-  void make_view();
+  void make_view(bool wants_marks = false);
 
   const Topology& topology_;
   const NodeIndex self_;
@@ -160,6 +166,7 @@ class Steward {
   RepairScheduler repairs_;
   OwnState own_state_;
   ActorLease actor_lease_;
+  Primacy primacy_;
   SharedView view_;
 };
 

@@ -40,7 +40,7 @@ constexpr std::string_view kConnection = R"(Connection
   -a, --pass PASSWORD     AUTH; with --user NAME of an ACL user
       --db N              SELECT N
   -3, --resp3             HELLO 3
-      --read-level L, --write-level L   CLIENT CONSISTENCY of a Dyno ring: dc_one, dc_quorum …
+      --read-level L, --write-level L   CLIENT CONSISTENCY of a Dyno ring: dc_one, dc_primary …
       --tls               with --cacert FILE --cert FILE --key FILE --sni NAME; --insecure
                           accepts any certificate
       --timeout TIME      5s: a request without an answer for so long breaks its connection

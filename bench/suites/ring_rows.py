@@ -35,6 +35,7 @@ REDIS_CPU_US = 11.0
 # Other writes have no goals of their own.
 OTHERS = "SETEX", "INCR", "HSET_MANY", "LPUSH", "HINCRBY", "ZINCRBY", "QUEUE"
 ROWS += [(test, "dc_one", 16, None, None) for test in OTHERS]
+ROWS += [(test, "dc_primary", 16, None, None) for test in ("SET", "GET")]
 # Those that are not tests of dyno-bench.
 WORKLOADS = {
     "SET": ["--ratio", "1:0"],

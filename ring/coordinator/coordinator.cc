@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <utility>
+#include <variant>
 
 #include "protocol/check.h"
 #include "ring/core/planted_fault.h"
@@ -20,6 +21,7 @@ Coordinator::Coordinator(const Topology& topology, NodeIndex self, uint16_t lane
       operations_(options),
       replies_(operations_, log, outbox),
       forwarder_(replicas_, outbox, counts_),
+      primaries_(lane, replicas_, operations_, store, outbox),
       throttle_(options.writes, replicas_, operations_, counts_),
       arbiter_(replicas_, store, leases, outbox, counts_),
       acks_(replicas_, operations_, store, streams),
@@ -39,6 +41,7 @@ void Coordinator::begin(Now now, Request request) {
     ++counts_.refused;
     return;
   }
+  request.level = replicas_.level_of(request);
   const Requester client{.id = request.id};
   Operation& op = operations_.add(now, std::move(request), client);
   // The other node would take a larger message for a broken link.
@@ -52,6 +55,7 @@ void Coordinator::begin(Now now, Request request) {
 
 void Coordinator::handle_forward(Now now, LinkId link, uint64_t id, const Forward& forward) {
   Request request = forwarder_.request_of(now, forward);
+  request.level = replicas_.level_of(request);
   std::string refusal = operations_.is_full() ? std::string(kFullReply)
                                               : Forwarder::check_arrival(now, forward, &request);
   Operation& op = operations_.add(now, std::move(request), {false, link, id});
@@ -85,6 +89,7 @@ void Coordinator::proceed(Now now, Operation& op, NextStep step) {
 
 NextStep Coordinator::route(Now now, Operation& op) {
   if (op.is_withdrawn) return op.conclude_withdrawn();
+  if (op.request.level == Level::kDcPrimary) return route_to_primary(now, op);
   if (!op.requester.is_client) {
     if (replicas_.accepts(replicas_.self(), op.request)) return dispatch(now, op, replicas_.self());
     return op.conclude(Outcome::kElsewhere, replicas_.refusal_for(op.tokens));
@@ -94,9 +99,20 @@ NextStep Coordinator::route(Now now, Operation& op) {
   return dispatch(now, op, node);
 }
 
+NextStep Coordinator::route_to_primary(Now now, Operation& op) {
+  const std::variant<NodeIndex, NextStep> way = primaries_.route(now, op);
+  if (const auto* node = std::get_if<NodeIndex>(&way)) return dispatch(now, op, *node);
+  throttle_.leave(op);
+  return std::get<NextStep>(way);
+}
+
 NextStep Coordinator::try_elsewhere(Now now, Operation& op) {
   if (op.is_withdrawn) return op.conclude_withdrawn();
   if (now.mono_us < op.request.deadline_us) {
+    if (op.request.level == Level::kDcPrimary) {
+      throttle_.leave(op);
+      return primaries_.park(now, op);
+    }
     const NodeIndex node = replicas_.next_node(op.request, op.tokens, op.forward.tried);
     if (node != kNoNode) return dispatch(now, op, node);
   }
@@ -258,6 +274,10 @@ void Coordinator::handle_acknowledged(Now now, NodeIndex from,
 void Coordinator::set_view(Now now, SharedView view) {
   replicas_.set_view(std::move(view));
   fetcher_.pull_lacking(now);
+  // Pops that wait here go on at the next primary.
+  for (const uint64_t id : primaries_.follow_view()) {
+    pass_on_withdrawal(operations_.withdraw(operations_.find(id)->requester));
+  }
 }
 
 void Coordinator::link_up(Now now, NodeIndex node, uint32_t incarnation) {
@@ -329,12 +349,18 @@ NextStep Coordinator::handle_timer(Now now, Operation& op) {
 NextStep Coordinator::hedge(Now now, Operation& op) {
   op.hedge_us = kNever;
   if (op.phase() == Operation::Phase::kComparing) repair_.ask_more(now, op, /*all=*/true);
+  if (op.phase() == Operation::Phase::kParked) return NextStep::kRoute;
   if (op.phase() != Operation::Phase::kForwarded) return NextStep::kWait;
-  const NodeIndex node = replicas_.next_node(op.request, op.tokens, op.forward.tried);
+  const NodeIndex node = op.request.level == Level::kDcPrimary
+                             ? primaries_.hedge(now, op)
+                             : replicas_.next_node(op.request, op.tokens, op.forward.tried);
   return node == kNoNode ? NextStep::kWait : dispatch(now, op, node);
 }
 
 NextStep Coordinator::expire(Operation& op) {
+  if (op.phase() == Operation::Phase::kParked) {
+    return op.conclude(Outcome::kNotApplied, std::string(kNoPrimaryError));
+  }
   if (op.phase() == Operation::Phase::kQueued) {
     return op.conclude(Outcome::kNotApplied,
                        resp_error("TRYAGAIN too many large writes wait for other nodes"));

@@ -10,6 +10,7 @@
 //   OperationTable      operations by id, their bytes and timers
 //   ReplySender         answers, and their wait for the log
 //   Forwarder           requests that run at another node
+//   PrimaryRouter       requests that meet the change of a primary
 //   WriteThrottle       large writes that wait for each other
 //   WriteArbiter        which node may write: leases and reservations
 //   AckTracker          the frames of a write, and their acknowledgements
@@ -41,6 +42,7 @@
 #include "ring/coordinator/key_fetcher.h"
 #include "ring/coordinator/operation_table.h"
 #include "ring/coordinator/options.h"
+#include "ring/coordinator/primary_router.h"
 #include "ring/coordinator/quorum_runner.h"
 #include "ring/coordinator/read_repair.h"
 #include "ring/coordinator/replica_selector.h"
@@ -75,6 +77,12 @@ class Coordinator {
   }
   [[nodiscard]] NodeIndex origin(Token token) const { return replicas_.origin(token); }
   [[nodiscard]] bool is_quorum(Level level) const { return replicas_.is_quorum(level); }
+  [[nodiscard]] Level in_force(Level level) const { return replicas_.in_force(level); }
+  [[nodiscard]] NodeIndex sole_primary() const { return replicas_.sole_primary(); }
+  [[nodiscard]] bool is_primary_of_own() const { return replicas_.view().is_primary_of_own; }
+  // This node is giving up keys as their primary. Before the next drain(), commands that ran under
+  // a local plan and wait for an element must stop waiting here, unless their plan still is local.
+  [[nodiscard]] bool is_yielding() const { return primaries_.is_yielding(); }
 
   void begin(Now now, Request request);
   void handle_forward(Now now, LinkId link, uint64_t id, const Forward& forward);
@@ -106,7 +114,7 @@ class Coordinator {
   // See StreamSender::acknowledge().
   void handle_acknowledged(Now now, NodeIndex from, const StreamSender::Acknowledged& acks);
 
-  // What one part handles alone. answer_logged() and tell_lanes() are called in every turn.
+  // What one part handles alone. answer_logged() and tell_...() are called in every turn.
   [[nodiscard]] Handled handle_compare(Now now, LinkId link, NodeIndex from, uint64_t id,
                                        const Compare& compare, int64_t waited_us) {
     return responder_.handle_compare(now, link, from, id, compare, waited_us);
@@ -126,6 +134,7 @@ class Coordinator {
   [[nodiscard]] const LackingKeys& lacking() const { return fetcher_.lacking(); }
   void answer_logged() { replies_.send_logged(); }
   void tell_lanes() { dependencies_.tell_lanes(); }
+  void tell_steward() { primaries_.tell_steward(); }
   void lane_moved() { dependencies_.lane_moved(); }
 
   void link_up(Now now, NodeIndex node, uint32_t incarnation);
@@ -149,6 +158,7 @@ class Coordinator {
   // Takes steps until the operation waits, or has ended.
   void proceed(Now now, Operation& op, NextStep step);
   NextStep route(Now now, Operation& op);
+  NextStep route_to_primary(Now now, Operation& op);
   NextStep try_elsewhere(Now now, Operation& op);
   // Sends it to that node, which may be this one.
   NextStep dispatch(Now now, Operation& op, NodeIndex node);
@@ -168,6 +178,7 @@ class Coordinator {
   OperationTable operations_;
   ReplySender replies_;
   Forwarder forwarder_;
+  PrimaryRouter primaries_;
   WriteThrottle throttle_;
   WriteArbiter arbiter_;
   AckTracker acks_;

@@ -9,6 +9,7 @@
 namespace dyno {
 
 inline constexpr std::string_view kWithdrawnError = "-TRYAGAIN the request was withdrawn\r\n";
+inline constexpr std::string_view kNoPrimaryError = "-TRYAGAIN no node is ready as the primary\r\n";
 inline constexpr std::string_view kUnknownOutcomeError =
     "-UNKNOWN write applied on 0 or more replicas; outcome unknown\r\n";
 

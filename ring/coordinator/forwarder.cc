@@ -75,6 +75,7 @@ NextStep Forwarder::handle_reply(Operation& op, NodeIndex from, const ForwardRep
 
 // Standing in for an origin that still writes would only make both wait for each other.
 bool Forwarder::may_pass_over(const Operation& op, NodeIndex node, Outcome outcome) const {
+  if (op.request.level == Level::kDcPrimary) return outcome == Outcome::kElsewhere;
   return !op.request.runs_once() || !replicas_.is_quorum(op.request.level) ||
          !replicas_.can_run(node, true) || outcome == Outcome::kElsewhere;
 }

@@ -9,6 +9,7 @@ ring_sources += files(
   'leases.cc',
   'operation.cc',
   'operation_table.cc',
+  'primary_router.cc',
   'quorum.cc',
   'quorum_runner.cc',
   'rack_tally.cc',

@@ -56,8 +56,8 @@ bool OperationHead::may_enter(Kind kind, Phase from, Phase to) {
   const bool is_read = kind == Kind::kRead;
   const bool is_write = kind == Kind::kWrite;
   const bool is_confirmation = kind == Kind::kConfirmation;
-  const bool is_routed =
-      (is_read || is_write) && (from == kNew || from == kForwarded || from == kQueued);
+  const bool is_routed = (is_read || is_write) &&
+                         (from == kNew || from == kForwarded || from == kQueued || from == kParked);
   const bool prepares_write = is_write && (from == kWaiting || from == kComparing);
   switch (to) {
     case kNew:
@@ -80,6 +80,8 @@ bool OperationHead::may_enter(Kind kind, Phase from, Phase to) {
       return kind == Kind::kPull && from == kNew;
     case kResting:
       return from == kPulling;
+    case kParked:
+      return is_routed;
   }
   return false;
 }
@@ -87,7 +89,7 @@ bool OperationHead::may_enter(Kind kind, Phase from, Phase to) {
 std::string_view OperationHead::phase_name() const {
   static constexpr std::string_view kNames[] = {"new",       "queued",  "forwarded", "waiting",
                                                 "comparing", "running", "holding",   "acking",
-                                                "pulling",   "resting"};
+                                                "pulling",   "resting", "parked"};
   return kNames[static_cast<size_t>(phase_)];
 }
 

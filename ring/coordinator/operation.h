@@ -4,8 +4,8 @@
 // state for each thing that it may do. The states lie side by side, since a request that was
 // forwarded may come to run here, and since a spare operation keeps their buffers (pool.h).
 //
-//   read           new > forwarded* > comparing > running > holding
-//   write          new > (queued | forwarded)* > (waiting | comparing)* > running > acking
+//   read           new > (parked | forwarded)* > comparing > running > holding
+//   write          new > (parked | queued | forwarded)* > (waiting | comparing)* > running > acking
 //   confirmation   acking > comparing > holding
 //   pull           new > pulling > resting
 //
@@ -192,6 +192,7 @@ class OperationHead {
     kAcking,
     kPulling,
     kResting,  // The key is not pulled again meanwhile.
+    kParked,   // Until its keys have a primary.
   };
 
   [[nodiscard]] static bool may_enter(Kind kind, Phase from, Phase to);

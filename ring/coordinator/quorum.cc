@@ -16,7 +16,7 @@ Quorum::Quorum(const Topology& topology, Level level, uint16_t dc_index) : topol
   needed_.resize(topology.dcs().size());
   for (uint16_t dc = 0; dc < needed_.size(); ++dc) {
     bool counts = dc == dc_index || level == Level::kDcEachSafeQuorum;
-    if (counts) needed_[dc] = level == Level::kDcOne ? 1 : topology.dcs()[dc].quorum();
+    if (counts) needed_[dc] = needs_one_replica(level) ? 1 : topology.dcs()[dc].quorum();
   }
 }
 

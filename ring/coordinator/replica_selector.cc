@@ -21,6 +21,8 @@ ReplicaSelector::ReplicaSelector(const Topology& topology, NodeIndex self,
       self_(self),
       hash_(options.hash),
       may_leave_dc_(options.may_leave_dc),
+      has_no_choice_(!may_leave_dc_ &&
+                     topology.dcs()[topology.node(self).dc_index].racks.size() == 1),
       streams_(streams),
       links_(topology.nodes().size()) {
   for (uint8_t level = 0; level < kLevelCount; ++level) {
@@ -29,6 +31,17 @@ ReplicaSelector::ReplicaSelector(const Topology& topology, NodeIndex self,
   auto view = std::make_shared<View>();
   view->nodes.resize(topology.nodes().size());
   view_ = std::move(view);
+}
+
+void ReplicaSelector::set_view(SharedView view) {
+  view_ = std::move(view);
+  NodeIndex first = self_;
+  for (const RackNumber rack : topology_.dcs()[own().dc_index].racks) {
+    for (const NodeIndex node : topology_.rack(rack).nodes) {
+      if (view_->nodes[node].primary_rank < view_->nodes[first].primary_rank) first = node;
+    }
+  }
+  sole_primary_ = view_->nodes[first].is_candidate() && topology_.owns_all(first) ? first : kNoNode;
 }
 
 void ReplicaSelector::link_up(Now now, NodeIndex node, uint32_t incarnation) {
@@ -60,7 +73,7 @@ bool ReplicaSelector::takes_part(NodeIndex node, bool write) const {
 }
 
 bool ReplicaSelector::is_quorum(Level level) const {
-  if (level == Level::kDcOne) return false;
+  if (needs_one_replica(level)) return false;
   if (level == Level::kDcEachSafeQuorum) return topology_.racks().size() > 1;
   return topology_.dcs()[own().dc_index].racks.size() > 1;
 }
@@ -85,6 +98,43 @@ NodeIndex ReplicaSelector::owner_of_all(RackNumber rack, std::span<const Token> 
     if (topology_.owner(rack, token) != owner) return kNoNode;
   }
   return owner;
+}
+
+bool ReplicaSelector::has_owner_of_all(std::span<const Token> tokens) const {
+  return std::ranges::any_of(topology_.dcs()[own().dc_index].racks, [&](RackNumber rack) {
+    return owner_of_all(rack, tokens) != kNoNode;
+  });
+}
+
+ReplicaSelector::Primary ReplicaSelector::primary_of(Token token) const {
+  const uint16_t near = own().dc_index;
+  NodeIndex node = view_->primary_of(topology_, near, token);
+  if (node != kNoNode) return {Primary::kOne, node};
+  const auto is_normal = [&](RackNumber rack) {
+    return view_->nodes[topology_.owner(rack, token)].state == NodeState::kNormal;
+  };
+  if (std::ranges::any_of(topology_.dcs()[near].racks, is_normal)) return {Primary::kSoon};
+  for (uint16_t dc = 0; may_leave_dc_ && dc < topology_.dcs().size(); ++dc) {
+    node = view_->primary_of(topology_, dc, token);
+    if (node != kNoNode) return {Primary::kOne, node};
+  }
+  return {};
+}
+
+ReplicaSelector::Primary ReplicaSelector::primary_of(std::span<const Token> tokens) const {
+  Primary all = primary_of(tokens.front());
+  for (const Token token : tokens.subspan(1)) {
+    const Primary each = primary_of(token);
+    if (each.kind > all.kind) all = each;
+    if (all.kind == Primary::kOne && each.node != all.node) all = {Primary::kSeveral};
+  }
+  return all;
+}
+
+bool ReplicaSelector::is_settled_primary(std::span<const Token> tokens) const {
+  if (view_->is_primary_of_own) return owner_of_all(own().rack_number, tokens) == self_;
+  return std::ranges::all_of(
+      tokens, [this](Token token) { return view_->is_settled_primary(topology_, self_, token); });
 }
 
 NodeIndex ReplicaSelector::choose_in(uint16_t dc_index, std::span<const Token> tokens, bool write,
@@ -146,6 +196,8 @@ uint32_t ReplicaSelector::companions(Token token, bool write, Level level) const
   const uint32_t owners = topology_.owner_set(slot_of(token));
   // At the safe levels, one write that meets a later one fails the whole request.
   if (owners == 0 || (write && is_safe(level))) return 0;
+  // Tokens with the same owners have the same primary, whichever that is.
+  if (in_force(level) == Level::kDcPrimary) return owners << 16 | kNoNode;
   const bool has_origin = write && is_quorum(level);
   const NodeIndex node = has_origin ? runner(token) : self_;
   return node == kNoNode ? 0 : owners << 16 | node;
@@ -158,6 +210,8 @@ Plan ReplicaSelector::plan(std::span<const Token> tokens, bool write, bool may_s
     plan.kind = Plan::Kind::kLocal;
     return plan;
   }
+  level = in_force(level);
+  if (level == Level::kDcPrimary) return plan_at_primary(tokens, write, may_split);
   bool quorum = is_quorum(level);
   if (!quorum && can_run(self_, write) && owner_of_all(own().rack_number, tokens) == self_) {
     plan.kind = Plan::Kind::kLocal;
@@ -171,21 +225,37 @@ Plan ReplicaSelector::plan(std::span<const Token> tokens, bool write, bool may_s
   if (may_split && tokens.size() > 1) return split(tokens, write, level);
   NodeIndex node = choose(tokens, write, level, {});
   if (node == kNoNode) {
-    auto has_owner = [&](RackNumber rack) { return owner_of_all(rack, tokens) != kNoNode; };
-    const auto& racks = topology_.dcs()[own().dc_index].racks;
-    plan.refusal =
-        std::ranges::any_of(racks, has_owner) ? refusal_for(tokens) : resp_error(kCrossSlot);
+    plan.refusal = has_owner_of_all(tokens) ? refusal_for(tokens) : resp_error(kCrossSlot);
   } else {
     plan.kind = node == self_ && !quorum ? Plan::Kind::kLocal : Plan::Kind::kBegin;
   }
   return plan;
 }
 
+Plan ReplicaSelector::plan_at_primary(std::span<const Token> tokens, bool write,
+                                      bool may_split) const {
+  Plan plan;
+  plan.kind = is_settled_primary(tokens) ? Plan::Kind::kLocal : Plan::Kind::kBegin;
+  if (plan.kind == Plan::Kind::kLocal || tokens.size() == 1) return plan;
+  if (may_split) return split(tokens, write, Level::kDcPrimary);
+  if (!has_owner_of_all(tokens) || primary_of(tokens).kind == Primary::kSeveral) {
+    plan.kind = Plan::Kind::kRefuse;
+    plan.refusal = resp_error(kCrossSlot);
+  }
+  return plan;
+}
+
+NodeIndex ReplicaSelector::part_of(Token token, bool write, Level level) const {
+  if (level != Level::kDcPrimary) return choose({&token, 1}, write, level, {});
+  const Primary primary = primary_of(token);
+  return primary.kind == Primary::kSoon ? topology_.owner(own().rack_number, token) : primary.node;
+}
+
 Plan ReplicaSelector::split(std::span<const Token> tokens, bool write, Level level) const {
   Plan plan;
   std::vector<NodeIndex> nodes;
   for (uint32_t i = 0; i < tokens.size(); ++i) {
-    NodeIndex node = choose(tokens.subspan(i, 1), write, level, {});
+    NodeIndex node = part_of(tokens[i], write, level);
     if (node == kNoNode) {
       plan.groups.clear();
       plan.refusal = refusal_for(tokens.subspan(i, 1));

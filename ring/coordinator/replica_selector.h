@@ -7,7 +7,7 @@
 // not filled, they run at the owner in another rack of the data center, then in another data center
 // if that is allowed and none of the keys is served in this one. A write at a quorum level runs at
 // the owner in the slot's preferred rack, so that one node normally originates all quorum writes of
-// a key.
+// a key. A request at DC_PRIMARY runs at the primary of its keys (ring/membership/primacy.h).
 #pragma once
 
 #include <cstdint>
@@ -49,10 +49,22 @@ class ReplicaSelector {
     int64_t since_us = 0;      // and when that was first met.
   };
 
+  // Who runs requests at DC_PRIMARY on some tokens.
+  struct Primary {
+    enum Kind : uint8_t {
+      kOne,   // `node`, which may not be settled yet.
+      kSoon,  // Some have no candidate, but an owner that may become one.
+      kSeveral,
+      kNone,
+    };
+    Kind kind = kNone;
+    NodeIndex node = kNoNode;
+  };
+
   ReplicaSelector(const Topology& topology, NodeIndex self, const CoordinatorOptions& options,
                   Streams& streams);
 
-  void set_view(SharedView view) { view_ = std::move(view); }
+  void set_view(SharedView view);
   void link_up(Now now, NodeIndex node, uint32_t incarnation);
   void link_down(NodeIndex node) { links_[node].is_up = false; }
 
@@ -75,6 +87,23 @@ class ReplicaSelector {
   [[nodiscard]] NodeIndex owner_of_all(RackNumber rack, std::span<const Token> tokens) const;
   // The owner that normally runs this data center's quorum writes on the token.
   [[nodiscard]] NodeIndex origin(Token token) const;
+
+  [[nodiscard]] Primary primary_of(std::span<const Token> tokens) const;
+  // Whether this node may run requests at DC_PRIMARY on them now.
+  [[nodiscard]] bool is_settled_primary(std::span<const Token> tokens) const;
+  // The node that is the primary of all keys, or about to be; kNoNode: there are several, or none.
+  [[nodiscard]] NodeIndex sole_primary() const { return sole_primary_; }
+  // DC_PRIMARY means DC_ONE where there is only one owner to choose, and see View::has_primaries.
+  [[nodiscard]] Level in_force(Level level) const {
+    return level == Level::kDcPrimary && (has_no_choice_ || !view_->has_primaries) ? Level::kDcOne
+                                                                                   : level;
+  }
+  // It does so also for a request that names its node.
+  [[nodiscard]] Level level_of(const Request& request) const {
+    const bool is_pinned = request.only_node != kNoNode;
+    return request.level == Level::kDcPrimary && is_pinned ? Level::kDcOne
+                                                           : in_force(request.level);
+  }
 
   // Whether requests at this level involve other racks.
   [[nodiscard]] bool is_quorum(Level level) const;
@@ -99,7 +128,7 @@ class ReplicaSelector {
   // same number for them: they run at the same node, and involve the same others. 0: begin the
   // request alone. Valid until the view or a link changes.
   [[nodiscard]] uint32_t companions(Token token, bool write, Level level) const;
-  // Where the request may run next; kNoNode: nowhere.
+  // Where a request at another level than DC_PRIMARY may run next; kNoNode: nowhere.
   [[nodiscard]] NodeIndex next_node(const Request& request, std::span<const Token> tokens,
                                     std::span<const NodeIndex> tried) const;
   // Another node of this data center that serves reads of the token; kNoNode: there is none.
@@ -115,14 +144,22 @@ class ReplicaSelector {
   // Prefers racks as the slot of `by` does.
   [[nodiscard]] NodeIndex choose_in(uint16_t dc_index, std::span<const Token> tokens, bool write,
                                     std::span<const NodeIndex> but, Token by) const;
+  [[nodiscard]] Primary primary_of(Token token) const;
+  [[nodiscard]] Plan plan_at_primary(std::span<const Token> tokens, bool write,
+                                     bool may_split) const;
+  [[nodiscard]] bool has_owner_of_all(std::span<const Token> tokens) const;
+  // The node by which split() groups the token; kNoNode: none can run it.
+  [[nodiscard]] NodeIndex part_of(Token token, bool write, Level level) const;
   [[nodiscard]] Plan split(std::span<const Token> tokens, bool write, Level level) const;
 
   const Topology& topology_;
   const NodeIndex self_;
   const HashRule hash_;
   const bool may_leave_dc_;
+  const bool has_no_choice_;
   Streams& streams_;
   SharedView view_;
+  NodeIndex sole_primary_ = kNoNode;
   std::vector<Link> links_;      // By node.
   std::vector<Quorum> quorums_;  // By level.
 };

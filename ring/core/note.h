@@ -32,6 +32,7 @@ struct MarkSeen {
   uint16_t lane = 0;
   Stamp watermark = 0;
   Stamp published = 0;
+  Stamp applied = 0;  // Like `watermark`, but before any write whose key is being pulled.
 };
 // A stream skipped frames; their slots must be pulled from its node. To the steward.
 struct SlotsDirty {
@@ -65,7 +66,16 @@ struct Superseded {
   bool for_good = true;    // The other process is younger; false: it is older, and may still end.
 };
 
-using Note =
-    std::variant<PeerSeen, MarkSeen, SlotsDirty, SlotsClean, LaneMoved, ViewChanged, Superseded>;
+// Requests on the lane wait for a primary. To the steward.
+struct PrimaryWanted {};
+// The lane has seen a view with this many `handovers`, and has ended all requests that it ran as a
+// primary and would not begin under that view. To the steward.
+struct LaneYielded {
+  uint16_t lane = 0;
+  uint64_t handover = 0;
+};
+
+using Note = std::variant<PeerSeen, MarkSeen, SlotsDirty, SlotsClean, LaneMoved, ViewChanged,
+                          Superseded, PrimaryWanted, LaneYielded>;
 
 }  // namespace dyno

@@ -10,64 +10,66 @@ namespace dyno {
 
 enum class PlantedFault : uint8_t {
   kNone = 0,
-  kUnagedFrontier,      // Tombstones are dropped as soon as all nodes know them.
-  kFixedGrace,          // Tombstones are dropped after a while, known or not.
-  kPredecessorDropped,  // A node that lost its memory leaves the frontier at once.
-  kFirstLaneOnly,       // A peer's watermark is that of its first lane.
-  kMarksWhileDirty,     // A stream that skipped frames still sends marks.
-  kShelfForgotten,      // Hints on disk are dropped, and their slots do not become dirty.
-  kSkipsAway,           // A frame that waits for values counts as merged.
-  kRefusedCounts,       // A frame that is refused counts as merged.
-  kLateAnswers,         // State is merged however old the answer is.
-  kLiveDigestsOnly,     // Slots are compared without tombstones.
-  kServesEmpty,         // A node that lost its memory serves at once.
-  kOneDonor,            // A node serves after pulling from one of its donors.
-  kIgnoresCallers,      // An empty node does not wait for a donor that only it cannot reach.
-  kAnyPullFills,        // A pull from a peer that is being filled counts like one from a donor.
-  kPartCovers,          // A donor of some keys counts for all.
-  kCompleteAtEnd,       // A pull brings what the peer has when it ends.
-  kBlindWrites,         // A quorum write never compares before it runs.
-  kHintCounts,          // A frame queued for a replica counts as acknowledged.
-  kSkippedCounts,       // A skipped frame counts as acknowledged.
-  kDeadAckCounts,       // An acknowledgement counts although its process has ended since.
-  kPullsAtOnce,         // A new process pulls before its peers know that the old one has ended.
-  kAliveVersions,       // A safe read compares without tombstones.
-  kNoHold,              // A safe read does not wait until others hold what it shows.
-  kNoConfirming,        // A quorum write that changes nothing is answered at once.
-  kLanesUnordered,      // A quorum write does not wait for earlier ones in other streams.
-  kBehindCounts,        // A rack counts although it lacks the writes of the former origin.
-  kSettlesAlone,        // An origin is settled before the others have what it has missed.
-  kStaleCompare,        // A quorum read compares, but does not merge.
-  kNothingAwaited,      // A postponed answer counts before the streams have brought what it had.
-  kClaimsAllWrites,     // A node that pulls a large key claims to have every write so far.
-  kRefusesLate,         // A write whose link broke counts as not applied.
-  kRetriesWrites,       // A write whose link broke is tried at another origin.
-  kOutlivesLink,        // A pop goes on waiting when the link of its client's node has closed.
-  kTrustsOldData,       // A node that returns with outdated data keeps it.
-  kTrustsGivenUp,       // A node that was given up while running keeps its data.
-  kDropsOnlyCopy,       // A stale node drops what its peers have never had.
-  kKeepsBirth,          // Data that was dropped, or has a gap, keeps its birth.
-  kIgnoresGaps,         // A stale node drops what a peer has lost, and the others have missed.
-  kForeignHorizon,      // A horizon is passed on to nodes that it did not wait for.
-  kNoReservations,      // Two nodes may compare for a write of the same key at the same time.
-  kNoRivals,            // A write counts although another rack has written without knowing it.
-  kNoClaims,            // A slot stays with whoever has it, however old the writes of others are.
-  kSameIncarnation,     // A process that lost its memory keeps its incarnation.
-  kLeasesAtOnce,        // A process counts as its rack's actor as soon as it serves.
-  kAnyIncarnation,      // Frames that a gateway relays count whichever process has sent them.
-  kAcksBeforeSync,      // A replica acknowledges what its disk does not have yet.
-  kRepliesBeforeSync,   // An origin answers before its own disk has the write.
-  kUnloggedCounts,      // A replica whose sync has failed counts towards a quorum.
-  kFlushesAllTokens,    // A flush covers the keys of the other nodes of its rack, too.
-  kRestoresAtOnce,      // A lost key is pulled from peers that have yet to get its last writes.
-  kTrustsDamaged,       // A pull counts although the peer could not read some keys.
-  kForgetsDrop,         // A node that ended while it dropped its data restarts as complete.
-  kBelievesGivenUp,     // An empty node is filled by one that does not know that it was given up.
-  kHolesComplete,       // Salvaged data claims what it did before.
-  kNoParting,           // A data center that is given up leaves no gap.
-  kDropsBesideEmpty,    // A stale node stops waiting for silent peers when an empty one is up.
-  kStaysStale,          // A horizon counts although all that had reached it are lost.
-  kEqualsFill,          // Nodes that have dropped their data serve while their donors are away.
+  kUnagedFrontier,       // Tombstones are dropped as soon as all nodes know them.
+  kFixedGrace,           // Tombstones are dropped after a while, known or not.
+  kPredecessorDropped,   // A node that lost its memory leaves the frontier at once.
+  kFirstLaneOnly,        // A peer's watermark is that of its first lane.
+  kMarksWhileDirty,      // A stream that skipped frames still sends marks.
+  kShelfForgotten,       // Hints on disk are dropped, and their slots do not become dirty.
+  kSkipsAway,            // A frame that waits for values counts as merged.
+  kRefusedCounts,        // A frame that is refused counts as merged.
+  kLateAnswers,          // State is merged however old the answer is.
+  kLiveDigestsOnly,      // Slots are compared without tombstones.
+  kServesEmpty,          // A node that lost its memory serves at once.
+  kOneDonor,             // A node serves after pulling from one of its donors.
+  kIgnoresCallers,       // An empty node does not wait for a donor that only it cannot reach.
+  kAnyPullFills,         // A pull from a peer that is being filled counts like one from a donor.
+  kPartCovers,           // A donor of some keys counts for all.
+  kCompleteAtEnd,        // A pull brings what the peer has when it ends.
+  kBlindWrites,          // A quorum write never compares before it runs.
+  kHintCounts,           // A frame queued for a replica counts as acknowledged.
+  kSkippedCounts,        // A skipped frame counts as acknowledged.
+  kDeadAckCounts,        // An acknowledgement counts although its process has ended since.
+  kPullsAtOnce,          // A new process pulls before its peers know that the old one has ended.
+  kAliveVersions,        // A safe read compares without tombstones.
+  kNoHold,               // A safe read does not wait until others hold what it shows.
+  kNoConfirming,         // A quorum write that changes nothing is answered at once.
+  kLanesUnordered,       // A quorum write does not wait for earlier ones in other streams.
+  kBehindCounts,         // A rack counts although it lacks the writes of the former origin.
+  kSettlesAlone,         // An origin is settled before the others have what it has missed.
+  kStaleCompare,         // A quorum read compares, but does not merge.
+  kNothingAwaited,       // A postponed answer counts before the streams have brought what it had.
+  kClaimsAllWrites,      // A node that pulls a large key claims to have every write so far.
+  kRefusesLate,          // A write whose link broke counts as not applied.
+  kRetriesWrites,        // A write whose link broke is tried at another origin.
+  kOutlivesLink,         // A pop goes on waiting when the link of its client's node has closed.
+  kTrustsOldData,        // A node that returns with outdated data keeps it.
+  kTrustsGivenUp,        // A node that was given up while running keeps its data.
+  kDropsOnlyCopy,        // A stale node drops what its peers have never had.
+  kKeepsBirth,           // Data that was dropped, or has a gap, keeps its birth.
+  kIgnoresGaps,          // A stale node drops what a peer has lost, and the others have missed.
+  kForeignHorizon,       // A horizon is passed on to nodes that it did not wait for.
+  kNoReservations,       // Two nodes may compare for a write of the same key at the same time.
+  kNoRivals,             // A write counts although another rack has written without knowing it.
+  kNoClaims,             // A slot stays with whoever has it, however old the writes of others are.
+  kSameIncarnation,      // A process that lost its memory keeps its incarnation.
+  kLeasesAtOnce,         // A process counts as its rack's actor as soon as it serves.
+  kAnyIncarnation,       // Frames that a gateway relays count whichever process has sent them.
+  kAcksBeforeSync,       // A replica acknowledges what its disk does not have yet.
+  kRepliesBeforeSync,    // An origin answers before its own disk has the write.
+  kUnloggedCounts,       // A replica whose sync has failed counts towards a quorum.
+  kFlushesAllTokens,     // A flush covers the keys of the other nodes of its rack, too.
+  kRestoresAtOnce,       // A lost key is pulled from peers that have yet to get its last writes.
+  kTrustsDamaged,        // A pull counts although the peer could not read some keys.
+  kForgetsDrop,          // A node that ended while it dropped its data restarts as complete.
+  kBelievesGivenUp,      // An empty node is filled by one that does not know that it was given up.
+  kHolesComplete,        // Salvaged data claims what it did before.
+  kNoParting,            // A data center that is given up leaves no gap.
+  kDropsBesideEmpty,     // A stale node stops waiting for silent peers when an empty one is up.
+  kStaysStale,           // A horizon counts although all that had reached it are lost.
+  kEqualsFill,           // Nodes that have dropped their data serve while their donors are away.
+  kPrimaryWithoutYield,  // A node runs as primary before the former one has stopped.
+  kPrimaryLacksStream,   // Or before the writes of the former one have arrived.
 };
 
 #ifdef DYNO_PLANTED_FAULTS

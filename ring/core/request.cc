@@ -10,7 +10,7 @@ namespace dyno {
 namespace {
 
 constexpr std::string_view kLevelNames[kLevelCount] = {"DC_ONE", "DC_QUORUM", "DC_SAFE_QUORUM",
-                                                       "DC_EACH_SAFE_QUORUM"};
+                                                       "DC_EACH_SAFE_QUORUM", "DC_PRIMARY"};
 
 }  // namespace
 

@@ -26,13 +26,23 @@ enum class Level : uint8_t {
   kDcQuorum = 1,          // A majority of the racks of this data center.
   kDcSafeQuorum = 2,      // Likewise; none knew a later write, and all hold what a read shows.
   kDcEachSafeQuorum = 3,  // The same in every data center.
+  kDcPrimary = 4,         // One replica, the same for all clients of the data center.
 };
-inline constexpr size_t kLevelCount = 4;
+inline constexpr size_t kLevelCount = 5;
 [[nodiscard]] std::string_view level_name(Level level);  // "DC_ONE"
 // Ignores case.
 [[nodiscard]] std::optional<Level> parse_level(std::string_view name);
 [[nodiscard]] constexpr bool is_safe(Level level) {
-  return level >= Level::kDcSafeQuorum;
+  return level == Level::kDcSafeQuorum || level == Level::kDcEachSafeQuorum;
+}
+// Whether no other rack has to confirm anything, however many there are.
+[[nodiscard]] constexpr bool needs_one_replica(Level level) {
+  return level == Level::kDcOne || level == Level::kDcPrimary;
+}
+// The numbers of levels are those of the protocol, and not their order.
+[[nodiscard]] constexpr Level stronger(Level a, Level b) {
+  if (needs_one_replica(a) != needs_one_replica(b)) return needs_one_replica(a) ? b : a;
+  return a < b ? b : a;
 }
 
 struct RequestKey {

@@ -36,9 +36,14 @@ class SharedLevel {
     const uint64_t word = word_.load();
     return time_of(word) == 0 ? 0 : word;
   }
+  // The same for a node that does not know DC_PRIMARY, and would take it for a broken message.
+  [[nodiscard]] uint64_t change_without_primary() const {
+    const uint64_t word = change();
+    return level_of(word) == Level::kDcPrimary ? 0 : word;
+  }
   // Takes what change() has returned at another node. False if it cannot have.
   [[nodiscard]] bool merge(uint64_t change) {
-    if (level_of(change) > Level::kDcEachSafeQuorum) return false;
+    if (static_cast<size_t>(level_of(change)) >= kLevelCount) return false;
     // Later changes need room above it.
     if (time_of(change) != 0 && time_of(change) < kTimeMax) raise_to(word_, change);
     return true;

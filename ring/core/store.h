@@ -240,6 +240,8 @@ class Store {
   // below that of every other write that the thread has run, runs or will run. Advances with time
   // when nothing is written.
   virtual Stamp watermark() = 0;
+  // Whether a command of this lane's thread that may have begun by this stamp is still running.
+  [[nodiscard]] virtual bool runs_command_from(Stamp) const { return false; }
   // Takes note of a peer's clock. False if it is too far ahead.
   virtual bool observe(Stamp stamp) = 0;
   // The largest stamp drawn or seen so far, at least this node's time. Later stamps are larger.

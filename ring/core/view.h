@@ -44,6 +44,18 @@ struct View {
     return state == NodeState::kNormal || state == NodeState::kWritesOnly;
   }
 
+  // Of the candidates for primary, the one with the smallest rank comes first.
+  static constexpr uint16_t kNoCandidate = UINT16_MAX;
+  [[nodiscard]] static uint16_t primary_rank(bool is_preferred, RackNumber rack) {
+    return static_cast<uint16_t>(is_preferred ? rack : kRacksMax + rack);
+  }
+  // The node that runs a data center's requests at DC_PRIMARY on the token, or is about to;
+  // kNoNode: no owner is a candidate. See ring/membership/primacy.h.
+  [[nodiscard]] NodeIndex primary_of(const Topology& topology, uint16_t dc, Token token) const;
+  // Whether `self`, whose view this is, may run them now.
+  [[nodiscard]] bool is_settled_primary(const Topology& topology, NodeIndex self,
+                                        Token token) const;
+
   struct NodeView {
     NodeState state = NodeState::kDown;
     uint32_t incarnation = 0;     // 0: never heard from.
@@ -64,8 +76,12 @@ struct View {
     int64_t round_trip_us = 0;  // See round_trip.h.
     // The horizon that it has to be told, if it is not known to be sound up to there; otherwise 0.
     Stamp untold_horizon = 0;
+    uint16_t primary_rank = kNoCandidate;
+    bool holds_up_primary = false;  // This node waits for it to yield, or for its writes.
+    bool lacks_primaries = false;   // Its last process was of a version without DC_PRIMARY.
 
     [[nodiscard]] ProcessId process() const { return {incarnation, draw}; }
+    [[nodiscard]] bool is_candidate() const { return primary_rank != kNoCandidate; }
     [[nodiscard]] bool is_being_filled() const {
       return state == NodeState::kLoading || state == NodeState::kRefilling;
     }
@@ -108,6 +124,12 @@ struct View {
   bool has_wrong_list = false;
   bool would_flush_others = false;  // Likewise: see Steward::note_early_flush().
   bool takes_hints = false;         // See Feature::kTakesHints.
+  // All nodes of the data center that are up know DC_PRIMARY. Otherwise it means DC_ONE.
+  bool has_primaries = true;
+  bool is_primary_of_own = false;  // is_settled_primary() of all tokens that this node owns.
+  // How often this node has stopped being the primary of some keys. See LaneYielded.
+  uint64_t handovers = 0;
+  bool wants_marks = false;  // At once: a new primary may wait for them.
 };
 using SharedView = std::shared_ptr<const View>;
 

@@ -42,6 +42,7 @@ class FailureDetector {
 
   void link_up(Now now, NodeIndex node);
   void link_down(Now now, NodeIndex node);
+  [[nodiscard]] bool is_linked(NodeIndex node) const { return peers_[node].linked; }
   // Whether a heartbeat is due.
   [[nodiscard]] bool is_due(Now now, NodeIndex node) const;
   [[nodiscard]] Heartbeat heartbeat(Now now, NodeIndex node);

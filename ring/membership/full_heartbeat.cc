@@ -12,9 +12,9 @@ bool FullHeartbeat::read(std::string_view body) {
   };
   return take(kMissingTag, &missing) && take(kHorizonsTag, &horizons) && take(kBirthTag, &birth) &&
          take(kSoundUntilTag, &until) && take(kKnownNearTag, &known) && take(kGapsTag, &gaps) &&
-         take(kLevelsTag, &levels) && gaps.gaps.size() <= kNodesMax &&
-         horizons.nodes.size() <= kNodesMax + 1 && missing.nodes.size() <= kNodesMax &&
-         missing.ordered.size() <= kNodesMax;
+         take(kLevelsTag, &levels) && take(kPrimaryTag, &primary) &&
+         gaps.gaps.size() <= kNodesMax && horizons.nodes.size() <= kNodesMax + 1 &&
+         missing.nodes.size() <= kNodesMax && missing.ordered.size() <= kNodesMax;
 }
 
 void FullHeartbeat::write(MessageKind kind, uint64_t id, bool is_near, std::string* out) {
@@ -26,6 +26,7 @@ void FullHeartbeat::write(MessageKind kind, uint64_t id, bool is_near, std::stri
   if (is_near) append_extension(kKnownNearTag, known, &extensions);
   if (!gaps.gaps.empty()) append_extension(kGapsTag, gaps, &extensions);
   if (levels.read != 0 || levels.write != 0) append_extension(kLevelsTag, levels, &extensions);
+  append_extension(kPrimaryTag, primary, &extensions);
   Heartbeat body = head;
   body.extensions = extensions;
   write_message(kind, id, body, out);

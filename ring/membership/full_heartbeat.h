@@ -26,6 +26,7 @@ struct FullHeartbeat {
   KnownNear known;   // Only to near replicas.
   GapList gaps;
   LevelChanges levels;
+  PrimaryReport primary = {};
 };
 
 }  // namespace dyno

@@ -9,4 +9,5 @@ ring_sources += files(
   'membership.cc',
   'own_state.cc',
   'peer_reports.cc',
+  'primacy.cc',
 )

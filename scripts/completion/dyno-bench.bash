@@ -18,7 +18,7 @@ _dyno_bench() {
     hincrby hdel hexists hlen hget_big rpush_many lpush_many lpop_many rpop_many lindex lset llen
     lrange_10 sadd_many sismember srem scard smembers srandmember sismember_big zadd_many zscore
     zrank zincrby zrem zcard zrange_10 zrangebyscore zcount zscore_big zrank_big"
-  local levels="dc_one dc_quorum dc_safe_quorum dc_each_safe_quorum"
+  local levels="dc_one dc_primary dc_quorum dc_safe_quorum dc_each_safe_quorum"
   local choices=""
   case $before in
     -t | --test) choices=$tests ;;

@@ -65,14 +65,15 @@ AdminPage set_level(Server& server, std::string_view what) {
   std::string_view side = what.substr(0, slash);
   std::string_view level = slash == std::string_view::npos ? "" : what.substr(slash + 1);
   if ((side != "read" && side != "write") || !parse_level(level)) {
-    return {.status = 400,
-            .body =
-                "expected /set_consistency/<read|write>/<dc_one|dc_quorum|dc_safe_quorum|"
-                "dc_each_safe_quorum>\n"};
+    return {
+        .status = 400,
+        .body =
+            "expected /set_consistency/<read|write>/<dc_one|dc_primary|dc_quorum|dc_safe_quorum|"
+            "dc_each_safe_quorum>\n"};
   }
   std::array<ConfigTable::Pair, 1> pairs = {
       ConfigTable::Pair{std::string(side) + "-consistency", std::string(level)}};
-  if (auto why = server.config_table().set(pairs)) return {.status = 400, .body = *why + "\n"};
+  if (auto why = server.set_config(pairs)) return {.status = 400, .body = *why + "\n"};
   return {.body = "OK\n"};
 }
 
@@ -122,7 +123,7 @@ AdminPage help_page(bool is_read_only) {
       "/get_consistency\n";
   if (is_read_only) return {.body = reading + "/state/get_state\n"};
   return {.body = reading +
-                  "/set_consistency/<read|write>/<dc_one|dc_quorum|dc_safe_quorum|"
+                  "/set_consistency/<read|write>/<dc_one|dc_primary|dc_quorum|dc_safe_quorum|"
                   "dc_each_safe_quorum>\n"
                   "/state/<get_state|standby|writes_only|resuming|normal>\n"};
 }

@@ -204,7 +204,8 @@ Tracking::ExecKeys Tracking::keys_of_exec(const Client& client, Args args) {
 }
 
 void Tracking::note_read_elsewhere(Client& client, Args args, const ExecKeys& queued,
-                                   bool serves_reads) {
+                                   bool serves_reads,
+                                   const std::function<bool(std::string_view)>& is_followed) {
   const std::shared_ptr<Tracker>& tracker = client.tracker;
   const CommandSpec* spec = executor_.commands().find(args);
   if (spec == nullptr) return;
@@ -213,6 +214,7 @@ void Tracking::note_read_elsewhere(Client& client, Args args, const ExecKeys& qu
   if (is_broadcast ? serves_reads : !tracker->keeps_copies()) return;
   if (!queued || (spec->flags & kRunsScript) != 0) return tell_all(tracker);
   const auto note = [&](std::string_view key) {
+    if (!is_broadcast && is_followed(key)) return remember(tracker, key);
     if (!is_broadcast || tracker->has_prefix_of(key)) tell(tracker, {std::string(key)});
   };
   for (const std::string& key : *queued) note(key);

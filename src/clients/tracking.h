@@ -18,6 +18,7 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -93,8 +94,10 @@ class Tracking final : public KeyTracker {
   // client is told at once, behind the reply, that its copies are invalid.
   // `queued` is what keys_of_exec() has returned before, since the queue is gone by now. While
   // the node `serves_reads` it has all keys of a BCAST client, which hears of their changes anyway.
+  // A key that `is_followed` is tracked as if it were read here, since its changes will arrive.
   using ExecKeys = std::optional<std::vector<std::string>>;
-  void note_read_elsewhere(Client& client, Args args, const ExecKeys& queued, bool serves_reads);
+  void note_read_elsewhere(Client& client, Args args, const ExecKeys& queued, bool serves_reads,
+                           const std::function<bool(std::string_view)>& is_followed);
   // If the request is EXEC, the keys that it reads. Nothing if a script may read any.
   [[nodiscard]] static ExecKeys keys_of_exec(const Client& client, Args args);
 

@@ -10,6 +10,7 @@
 #include "src/clients/client_line.h"
 #include "src/clients/monitors.h"
 #include "src/commands/all_commands.h"
+#include "src/peers/ring_node.h"
 #include "src/server/server.h"
 
 namespace dyno {
@@ -270,7 +271,11 @@ void client_consistency(Context& c) {
   bool is_default = is_word(c.args[3], "DEFAULT");
   if (!level && !is_default) {
     return c.error(
-        "ERR expected DC_ONE, DC_QUORUM, DC_SAFE_QUORUM, DC_EACH_SAFE_QUORUM or DEFAULT");
+        "ERR expected DC_ONE, DC_PRIMARY, DC_QUORUM, DC_SAFE_QUORUM, DC_EACH_SAFE_QUORUM or "
+        "DEFAULT");
+  }
+  if (const RingNode* ring = server_of(c).ring(); ring != nullptr && level) {
+    if (const auto why = ring->why_not_level(*level)) return c.error("ERR " + *why);
   }
   (read ? client.read_level : client.write_level) = level;
   c.reply.ok();
@@ -328,7 +333,8 @@ const CommandSpec kRows[] = {
      "Keeps the connection's commands from counting as use.", "<ON | OFF>", client_no_touch},
     {"CLIENT|CONSISTENCY", 4, kPlain, {}, kGroup, "7.2.0", "O(1)",
      "Sets the consistency level of the connection's reads or writes.",
-     "<READ | WRITE> <DC_ONE | DC_QUORUM | DC_SAFE_QUORUM | DC_EACH_SAFE_QUORUM | DEFAULT>",
+     "<READ | WRITE> <DC_ONE | DC_PRIMARY | DC_QUORUM | DC_SAFE_QUORUM | DC_EACH_SAFE_QUORUM | "
+     "DEFAULT>",
      client_consistency},
     {"MONITOR", 1, kAdmin | kNoScript | kLoading | kStale | kDangerous, {}, CommandGroup::kServer,
      "1.0.0", "O(1)", "Shows every command that the server runs, as it runs.", "", monitor},

@@ -87,7 +87,7 @@ const CommandSpec kRows[] = {
 
 void set_config(Context& c, std::span<const ConfigTable::Pair> pairs) {
   Server& server = server_of(c);
-  if (const std::optional<std::string> error = server.config_table().set(pairs)) {
+  if (const std::optional<std::string> error = server.set_config(pairs)) {
     return c.error("ERR " + *error);
   }
   for (const auto& [name, value] : pairs) {

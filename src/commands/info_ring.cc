@@ -44,6 +44,19 @@ void add_nodes(const Topology& topology, const View& view, Section* s) {
   s->add("ring_data_centers", dcs.size());
 }
 
+// For which of its keys this node runs requests at DC_PRIMARY.
+std::string_view primary_role(const Topology& topology, NodeIndex self, const View& view) {
+  if (!view.has_primaries) return "unavailable";
+  if (view.is_primary_of_own) return "all";
+  // Primaries change only where the range of some node begins.
+  for (const Topology::Node& node : topology.nodes()) {
+    for (const TokenRange& range : node.ranges) {
+      if (view.is_settled_primary(topology, self, range.first)) return "some";
+    }
+  }
+  return "none";
+}
+
 void add_hints(const LaneFigures& figures, Section* s) {
   LaneFigures::Peer hints;
   for (const LaneFigures::Peer& peer : figures.peers) {
@@ -76,6 +89,7 @@ void add_ring(RingNode& ring, std::string* text) {
   SharedView view = ring.view();
   LaneFigures figures = ring.figures();
   s.add("ring_state", node_state_name(view->nodes[ring.self()].state));
+  s.add("ring_primary", primary_role(topology, ring.self(), *view));
   s.add("ring_machine_clock_ahead_ms", machine_ahead_ms());
   s.add("ring_cluster", ring.identity().cluster);
   s.add("ring_dc", own.dc);

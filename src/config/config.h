@@ -140,6 +140,7 @@ struct Config {
     std::atomic<bool> redis_cluster{false};
     std::atomic<bool> redirect{false};
     SharedLevels levels;
+    ConfigText primary_rack;
     std::atomic<RingFailover> failover{RingFailover::kDatacenter};
     std::atomic<int64_t> timeout_ms{0};
     std::atomic<int64_t> hint_bytes_max{0};       // of one thread for one peer

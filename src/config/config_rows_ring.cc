@@ -12,8 +12,8 @@ namespace dyno {
 namespace {
 
 // In the order of Level.
-constexpr std::array<std::string_view, 4> kLevelNames = {"dc_one", "dc_quorum", "dc_safe_quorum",
-                                                         "dc_each_safe_quorum"};
+constexpr std::array<std::string_view, kLevelCount> kLevelNames = {
+    "dc_one", "dc_quorum", "dc_safe_quorum", "dc_each_safe_quorum", "dc_primary"};
 constexpr std::array<std::string_view, 2> kHashNames = {"xxhash", "murmur"};
 constexpr std::array<std::string_view, 2> kFailoverNames = {"datacenter", "all"};
 constexpr std::array<std::string_view, 3> kStorageModeNames = {"off", "spill", "durable"};
@@ -146,8 +146,9 @@ void add_request_rows(std::vector<ConfigRow>& rows, Config& config) {
         .number = bind_level(ring.levels.read),
         .is_reapplied = true,
         .doc = "Consistency level of reads: one replica; a quorum of the datacenter's racks; a "
-               "quorum that also holds the returned value; or that in every datacenter. A change "
-               "at run time applies to all nodes, including those that start later."},
+               "quorum that also holds the returned value; that in every datacenter; or the key's "
+               "primary, one replica for all clients. A change at run time applies to all nodes, "
+               "including those that start later."},
        {.name = "ring.write_consistency",
         .alias = "write-consistency",
         .shape = one_of(kLevelNames),
@@ -155,8 +156,16 @@ void add_request_rows(std::vector<ConfigRow>& rows, Config& config) {
         .change = ConfigChange::kLive,
         .number = bind_level(ring.levels.write),
         .is_reapplied = true,
-        .doc = "Consistency level of writes: how many racks apply a write before it is "
-               "acknowledged. See ring.read_consistency."},
+        .doc =
+            "Consistency level of writes: where a write runs, and how many racks apply it before "
+            "it is acknowledged. See ring.read_consistency."},
+       {.name = "ring.primary_rack",
+        .alias = "ring-primary-rack",
+        .shape = {.kind = ConfigKind::kText},
+        .fallback = "",
+        .text = &ring.primary_rack,
+        .doc = "The rack of this datacenter that runs requests at dc_primary while it is up. The "
+               "others follow in the order of their names. Empty: the first by name."},
        {.name = "ring.failover",
         .alias = "ring-failover",
         .shape = one_of(kFailoverNames),

@@ -197,6 +197,14 @@ std::string read_membership(const Config& config, RingMembership* membership) {
   if (membership->topology.is_retired(membership->self)) {
     return "ring.retired: expected no data center that this node is in; got '" + self.dc + "'";
   }
+  const std::string first = config.ring.primary_rack.get();
+  const auto is_first = [&](const NodeSpec& spec) {
+    return spec.dc == self.dc && spec.rack == first;
+  };
+  if (!first.empty() && std::ranges::none_of(specs, is_first)) {
+    return "ring.primary_rack: expected a rack that ring.seeds has in '" + self.dc + "'; got '" +
+           first + "'";
+  }
   membership->alone = false;
   return "";
 }

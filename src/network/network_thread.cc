@@ -352,8 +352,11 @@ bool NetworkThread::ring_takes(const Request& request, Args args) {
     case RingGate::Take::kTaken:
       break;
   }
-  if (client.tracks_keys) [[unlikely]]
-    context_.tracking.note_read_elsewhere(client, args, queued, gate_->serves_reads());
+  if (client.tracks_keys) [[unlikely]] {
+    context_.tracking.note_read_elsewhere(
+        client, args, queued, gate_->serves_reads(),
+        [&](std::string_view key) { return gate_->follows_primary(client, key); });
+  }
   client.in.consume(request.size);
   client.parsed -= request.size;
   return true;

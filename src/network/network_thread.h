@@ -118,6 +118,7 @@ class NetworkThread final : public LaneHost {
   [[nodiscard]] bool run_for_lane(Client& session, Args args, int64_t now_ms) override;
   [[noreturn]] void leave_loop(std::function<void()> hand_back) override;
   [[nodiscard]] bool has_delivered() const override;
+  void move_waiters() override;
   [[nodiscard]] size_t threads_in_use() const override { return placement_->threads_in_use(); }
 
   [[nodiscard]] const NetworkStats& stats() const { return stats_; }

@@ -64,6 +64,12 @@ void NetworkThread::hand_waiter_to_ring(Client& client) {
   schedule(client);
 }
 
+void NetworkThread::move_waiters() {
+  for (auto& [id, client] : clients_) {
+    if (!client->detached && client->waiter != nullptr) hand_waiter_to_ring(*client);
+  }
+}
+
 void NetworkThread::resume_paused() {
   loop_.post([this] {
     resume_all();

@@ -28,8 +28,8 @@ std::string id_of(std::string_view cluster, const Topology::Node& node) {
 
 }  // namespace
 
-ClusterMap ClusterMap::of_ring(const Topology& topology, const Identity& identity,
-                               const View& view) {
+ClusterMap ClusterMap::of_ring(const Topology& topology, const Identity& identity, const View& view,
+                               bool shows_primaries) {
   ClusterMap map;
   const uint16_t dc = topology.node(identity.self).dc_index;
   std::vector<size_t> places(topology.nodes().size(), kNobody);
@@ -53,7 +53,8 @@ ClusterMap ClusterMap::of_ring(const Topology& topology, const Identity& identit
     }
     const RackNumber rack = topology.preferred_rack(dc, slot, healthy);
     if (rack == 0) continue;
-    const size_t node = places[topology.owner(rack, token)];
+    const NodeIndex primary = shows_primaries ? view.primary_of(topology, dc, token) : kNoNode;
+    const size_t node = places[primary == kNoNode ? topology.owner(rack, token) : primary];
     const bool goes_on =
         !map.ranges.empty() && map.ranges.back().node == node && map.ranges.back().last + 1 == slot;
     if (goes_on) {

@@ -8,6 +8,8 @@
 // go, the map changes. Clients with an old map are still served, since any node serves any key,
 // unless ring.redirect has them read the new one.
 //
+// While the ring writes at DC_PRIMARY, a slot is shown at its primary instead.
+//
 // Immutable once made.
 #pragma once
 
@@ -36,7 +38,7 @@ struct ClusterMap {
   };
 
   [[nodiscard]] static ClusterMap of_ring(const Topology& topology, const Identity& identity,
-                                          const View& view);
+                                          const View& view, bool shows_primaries);
   // For a node without a ring.
   [[nodiscard]] static ClusterMap of_one(std::string id, ClientAddress clients);
 

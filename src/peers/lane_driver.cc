@@ -350,6 +350,7 @@ void LaneDriver::turn() {
   runs_.time_out(ends_waits ? INT64_MAX : unix_time_ms());
   evict_for_peers();
   if (std::exchange(are_reads_due_, false)) tell_reads();
+  if (lane_->coordinator().is_yielding()) thread_.move_waiters();
   gate_->begin_groups();
   while (true) {
     publish_written();

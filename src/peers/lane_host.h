@@ -28,6 +28,8 @@ class LaneHost : public ClientHome {
   virtual void leave_loop(std::function<void()> hand_back) = 0;
   // All replies that are written have reached their clients. Takes a system call for each client.
   [[nodiscard]] virtual bool has_delivered() const = 0;
+  // Clients that wait for an element go on elsewhere, if their command would no longer run here.
+  virtual void move_waiters() = 0;
   // How many of the process' network threads serve clients.
   [[nodiscard]] virtual size_t threads_in_use() const = 0;
 

@@ -109,10 +109,19 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
   steward.lanes = identity_.lanes;
   steward.claim = identity_.claim;
   steward.may_leave_dc = may_leave_dc(context_.config.ring);
+  steward.is_preferred = context_.config.ring.primary_rack.get() == topology().node(self()).rack;
   steward.levels = &context_.config.ring.levels;
   steward.levels->read.set_configured();
   steward.levels->write.set_configured();
   logged_levels_ = levels();
+  const bool has_replicas = topology().dcs()[topology().node(self()).dc_index].racks.size() > 1;
+  if (has_replicas && logged_levels_.second == Level::kDcOne) {
+    context_.log.write(
+        LogLevel::kNotice,
+        "at dc_one each rack decides for itself: clients of different racks may hold "
+        "one lock, pop one job or draw one number. For locks and queues, set "
+        "ring.read_consistency and ring.write_consistency to dc_primary");
+  }
   steward.anti_entropy.wan_bytes_per_second = context_.config.ring.wan_rate.load();
   const int64_t window_s = context_.config.ring.hint_window_s.load();
   if (window_s != 0) steward.absence.window_us = window_s * 1000 * kMicrosPerMs;
@@ -188,7 +197,7 @@ void RingNode::deliver(const Note& note) {
 void RingNode::note_changes(const SharedView& changed) {
   const View& now = *changed;
   SharedView before = view();
-  bool redraws = now.addresses != before->addresses;
+  bool redraws = now.addresses != before->addresses || now.has_primaries != before->has_primaries;
   for (NodeIndex node = 0; node < now.nodes.size(); ++node) {
     const PeerAddress& address = (*now.addresses)[node].dialed.front();
     const PeerAddress& old_address = (*before->addresses)[node].dialed.front();
@@ -208,6 +217,7 @@ void RingNode::note_changes(const SharedView& changed) {
                          "a node is given up: it will copy all data if it comes back",
                          {{"node", name_of(topology().node(node), address)}});
     }
+    redraws |= now.nodes[node].primary_rank != before->nodes[node].primary_rank;
     NodeState old_state = before->nodes[node].state;
     NodeState state = now.nodes[node].state;
     if (state == old_state) continue;
@@ -221,6 +231,13 @@ void RingNode::note_changes(const SharedView& changed) {
   if (before->nodes[self()].state == NodeState::kLoading && serves_alone(topology(), self(), now)) {
     context_.log.write(LogLevel::kWarning,
                        "no other replica answers: this node serves what it has until one does");
+  }
+  const bool has_primaries = now.has_primaries && levels().second == Level::kDcPrimary;
+  if (has_primaries && now.is_primary_of_own != before->is_primary_of_own) {
+    context_.log.write(LogLevel::kNotice,
+                       now.is_primary_of_own
+                           ? "this node is the primary of its keys"
+                           : "this node is no longer the primary of all its keys");
   }
   if (now.is_superseded && !before->is_superseded) {
     context_.log.write(LogLevel::kWarning,
@@ -246,7 +263,8 @@ void RingNode::note_changes(const SharedView& changed) {
 
 void RingNode::draw_cluster_map(const View& view) {
   if (!context_.config.ring.redis_cluster) return;
-  auto map = std::make_shared<ClusterMap>(ClusterMap::of_ring(topology(), identity_, view));
+  auto map = std::make_shared<ClusterMap>(ClusterMap::of_ring(
+      topology(), identity_, view, view.has_primaries && levels().second == Level::kDcPrimary));
   const Keyspace::SlotBits hidden = map->hidden();
   const std::shared_ptr<const ClusterMap> former = cluster_map();
   if (former != nullptr) {
@@ -379,6 +397,43 @@ std::pair<Level, Level> RingNode::levels() const {
   return {levels.read.get(), levels.write.get()};
 }
 
+std::string RingNode::older_nodes() const {
+  const SharedView seen = view();
+  std::string text;
+  for (NodeIndex node = 0; node < seen->nodes.size(); ++node) {
+    if (!seen->nodes[node].lacks_primaries || seen->nodes[node].is_given_up) continue;
+    text += " " + (*seen->addresses)[node].dialed.front().text();
+  }
+  return text;
+}
+
+std::optional<std::string> RingNode::why_not_level(Level level) const {
+  const std::string older = level == Level::kDcPrimary ? older_nodes() : "";
+  if (older.empty()) return std::nullopt;
+  return "DC_PRIMARY needs a newer version on all nodes; upgrade" + older;
+}
+
+void RingNode::look_at_levels() {
+  const auto now = levels();
+  if (std::exchange(logged_levels_, now) != now) {
+    context_.log.write(LogLevel::kNotice, "the ring has other consistency levels",
+                       {{"read", std::string(level_name(now.first))},
+                        {"write", std::string(level_name(now.second))}});
+    draw_cluster_map(*view());
+  }
+  const bool is_wanted = now.first == Level::kDcPrimary || now.second == Level::kDcPrimary;
+  const std::string older = is_wanted && !view()->has_primaries ? older_nodes() : "";
+  if (std::exchange(logged_older_nodes_, older) == older) return;
+  if (!older.empty()) {
+    context_.log.write(LogLevel::kWarning,
+                       "dc_primary is not in force: requests run at dc_one until all nodes of "
+                       "this data center are upgraded",
+                       {{"older", older.substr(1)}});
+  } else if (is_wanted) {
+    context_.log.write(LogLevel::kNotice, "dc_primary is in force");
+  }
+}
+
 bool RingNode::is_ready() const {
   return view()->nodes[self()].may_read() && loading_.is_ready(monotonic_us());
 }
@@ -389,11 +444,7 @@ bool RingNode::is_loading() const {
 
 void RingNode::publish_steward() {
   held_watches_.look(monotonic_us() / kMicrosPerMs);
-  if (const auto now = levels(); std::exchange(logged_levels_, now) != now) {
-    context_.log.write(LogLevel::kNotice, "the ring has other consistency levels",
-                       {{"read", std::string(level_name(now.first))},
-                        {"write", std::string(level_name(now.second))}});
-  }
+  look_at_levels();
   clock_guard_.look(*steward_->view());
   const View::NodeView own = steward_->view()->nodes[self()];
   may_write_.store(own.may_write());

@@ -13,6 +13,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -110,6 +111,8 @@ class RingNode final : public RingListener, public RingState {
   [[nodiscard]] std::shared_ptr<const ClusterMap> cluster_map() const override;
   // For RING STATUS: by node.
   [[nodiscard]] std::vector<NodeStatus> statuses() const;
+  // Why the level cannot be chosen now: some nodes do not know it.
+  [[nodiscard]] std::optional<std::string> why_not_level(Level level) const;
   // What the steward knows, as text; up to a tenth of a second old.
   [[nodiscard]] std::string describe_steward() const;
   [[nodiscard]] AntiEntropyCounts repairs() const;
@@ -122,6 +125,9 @@ class RingNode final : public RingListener, public RingState {
   void note_changes(const SharedView& changed);
   void note_superseded(const Superseded& note);
   void draw_cluster_map(const View& view);
+  void look_at_levels();
+  // The addresses of the nodes that do not know DC_PRIMARY, each after a blank.
+  [[nodiscard]] std::string older_nodes() const;
   // One that may be copying from this node, or kNoNode.
   [[nodiscard]] NodeIndex replica_being_filled() const;
   // Of reads, and of writes.
@@ -142,6 +148,7 @@ class RingNode final : public RingListener, public RingState {
   HeldWatches held_watches_;
   StreamSupport stream_support_{topology(), self()};
   std::pair<Level, Level> logged_levels_;
+  std::string logged_older_nodes_;
   std::unique_ptr<RingStore> store_;
   std::unique_ptr<Steward> steward_;
   std::vector<LaneDriver*> lanes_;

@@ -128,6 +128,9 @@ class RingStore : public Store {
   // call of watermark(). Returns what release_watermark() needs.
   [[nodiscard]] Stamp hold_watermark() { return *holds_.insert(clock_seen_); }
   void release_watermark(Stamp hold) { holds_.erase(holds_.find(hold)); }
+  [[nodiscard]] bool runs_command_from(Stamp stamp) const override {
+    return !holds_.empty() && *holds_.begin() <= stamp;
+  }
   [[nodiscard]] size_t hold_count() const { return holds_.size(); }
   // The ring does not have all writes above this stamp yet; 0: it has all.
   void limit_watermark(Stamp stamp) { watermark_limit_ = stamp; }

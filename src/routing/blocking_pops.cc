@@ -162,9 +162,11 @@ bool BlockingPops::may_wait_here(const Client& client) const {
   // WAITAOF waits for no key, and RING AWAIT takes nothing.
   const CommandSpec& spec = *waiter.spec;
   if (waiter.keys.empty() || ((spec.flags & kWrite) == 0 && !is_stream_read(spec))) return true;
-  const Token token = planner_.token_of(waiter.keys.front());
-  const auto [write, level] = planner_.route_of(client, spec, {&token, 1});
-  return planner_.runs_here({&token, 1}, write, level);
+  std::vector<Token> tokens;
+  tokens.reserve(waiter.keys.size());
+  for (const auto& key : waiter.keys) tokens.push_back(planner_.token_of(key));
+  const auto [write, level] = planner_.route_of(client, spec, tokens);
+  return planner_.runs_here(tokens, write, level);
 }
 
 std::vector<std::string> BlockingPops::rest_of(const Waiter& waiter) {

@@ -38,7 +38,7 @@ Take ClusterWideCommands::take_wide(Client& client, Special special, Args args) 
   const std::optional<CatchUp> last = std::exchange(client.catch_up, std::nullopt);
   const uint64_t cursor = special == Special::kScan ? parse_cursor(args[1]).value_or(0) : 0;
   const bool catches_up =
-      special != Special::kFlush && cursor == 0 && planner_.needs_quorum(client, false);
+      special != Special::kFlush && cursor == 0 && planner_.may_be_behind(client);
   // Clients of Redis Cluster ask each node for the keys that it shows (Keyspace::is_hidden()).
   if (config_.ring.redis_cluster && special != Special::kFlush) {
     if (!planner_.may_ask(ring_.self(), /*write=*/true)) {

@@ -9,9 +9,9 @@
 // A read at a quorum level still asks one rack, but first waits until that has *caught up*: it has
 // applied all that the nodes of the data center had written when the command came. A scan does so
 // when it begins, since it promises nothing about keys that are written later. It fails if some
-// keys have no quorum.
+// keys have no quorum. A read at DC_PRIMARY catches up too, unless this node runs all requests.
 //
-// A flush at a quorum level waits until the racks that are up have all earlier writes of the data
+// A flush above DC_ONE waits until the racks that are up have all earlier writes of the data
 // center, and its reply until they have the flush. So it comes after every acknowledged write and
 // before every later one, whatever the clocks say. It runs in this rack only: a copy for another
 // could be held up, and run after later writes.

@@ -90,7 +90,7 @@ Take RequestRouter::take_on_named_keys(Client& client, const KeyedCommand& comma
   RequestBatcher::Member member{0, 0, write, level, &spec, args, indexes, tokens, command.bytes};
   if (plan.kind == Plan::Kind::kBegin) batcher_.find_companions(client, &member);
   PendingReplies::Meeting meeting = batcher_.meeting_of(client, member);
-  if (meeting == PendingReplies::Meeting::kElsewhere && !write && level == Level::kDcOne) {
+  if (meeting == PendingReplies::Meeting::kElsewhere && !write && needs_one_replica(level)) {
     // As a write, a read can go in the group of the write before it.
     member.write = true;
     meeting = batcher_.meeting_of(client, member);

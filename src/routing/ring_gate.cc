@@ -152,4 +152,9 @@ bool RingGate::serves_reads() const {
   return planner_.may_ask(ring_.self(), /*write=*/false);
 }
 
+bool RingGate::follows_primary(const Client& client, std::string_view key) const {
+  return planner_.level_of(client, /*write=*/false) == Level::kDcPrimary &&
+         ring_.topology().owns(ring_.self(), planner_.token_of(key)) && serves_reads();
+}
+
 }  // namespace dyno

@@ -58,6 +58,8 @@ class RingGate final : public LaneGate {
     return planner_.is_for_lane(client, write, token);
   }
   [[nodiscard]] bool serves_reads() const;
+  // Whether the client reads the key at its primary, and every change that follows comes here too.
+  [[nodiscard]] bool follows_primary(const Client& client, std::string_view key) const;
 
   // LaneGate.
   void begin_groups() override { batcher_.begin_groups(); }

@@ -44,7 +44,7 @@ Route RoutePlanner::route_of_stream(const Client& client, const CommandSpec& spe
   const Level write = level_of(client, true);
   if ((spec.flags & kWrite) != 0) return {true, write};
   if (!is_quorum(write) || !may_read_as_write(client)) return route_of_read(client, tokens);
-  return {true, std::max(level_of(client, false), write)};
+  return {true, stronger(level_of(client, false), write)};
 }
 
 // A read must not be older than the watched version, so it runs where the transaction will. Those
@@ -53,7 +53,7 @@ Route RoutePlanner::route_after_watch(const Client& client, std::span<const Toke
   const Level read = level_of(client, false);
   const Level write = level_of(client, true);
   if (may_read_as_write(client) && !client.remote_watches.empty())
-    return {true, std::max(read, write)};
+    return {true, stronger(read, write)};
   if (needs_quorum(client, true)) return {false, read};
   const auto is_unseen = [&](Token token) { return is_watched_without_reads(client, token); };
   return std::ranges::any_of(tokens, is_unseen) ? Route{true, write} : Route{false, read};
@@ -93,6 +93,10 @@ bool RoutePlanner::is_too_much_to_compare(const Plan& plan, size_t keys, Level l
          largest_part(plan, keys) > Coordinator::kCompareKeysMax;
 }
 
+bool RoutePlanner::is_sole_primary() const {
+  return lane_.coordinator().sole_primary() == self_ && lane_.coordinator().is_primary_of_own();
+}
+
 SessionFacts RoutePlanner::facts_of(const Client& client) const {
   SessionFacts facts;
   facts.db = static_cast<uint8_t>(client.db);
@@ -105,14 +109,18 @@ SessionFacts RoutePlanner::facts_of(const Client& client) const {
 ScriptReach RoutePlanner::script_reach(const Client& client, bool write) const {
   // If the rack has one node, whatever may run here on one key may do so on all.
   constexpr Token kAny = 0;
-  const bool is_free = rack_.size() == 1 && !needs_quorum(client, true) &&
-                       !needs_quorum(client, false) &&
-                       runs_here({&kAny, 1}, write, level_of(client, write));
+  const Level level = level_of(client, write);
+  const bool is_free =
+      rack_.size() == 1 && !needs_quorum(client, true) && !needs_quorum(client, false) &&
+      (level == Level::kDcPrimary ? is_sole_primary() : runs_here({&kAny, 1}, write, level));
   return is_free ? ScriptReach::kKeys : ScriptReach::kNone;
 }
 
 bool RoutePlanner::scripts_reach_keys(const Client& client) const {
-  return !needs_quorum(client, true) && !needs_quorum(client, false) && !has_divided_rack();
+  if (needs_quorum(client, true) || needs_quorum(client, false)) return false;
+  return !has_divided_rack() || (level_of(client, true) == Level::kDcPrimary &&
+                                 level_of(client, false) == Level::kDcPrimary &&
+                                 lane_.coordinator().sole_primary() != kNoNode);
 }
 
 std::optional<RequestKey> RoutePlanner::key_for_scripts(const Client& client, bool write) const {
@@ -134,7 +142,8 @@ void RoutePlanner::address(NodeIndex node, const Client& client, RoutedRequest* 
   request->keys.push_back({static_cast<uint8_t>(client.db), probe, token_of(probe)});
   request->facts.only_node = node;
   // A flush cannot get a new stamp, which a write at the safe levels may need.
-  if (request->write && level_of(client, true) != Level::kDcOne) request->level = Level::kDcQuorum;
+  if (request->write && !needs_one_replica(level_of(client, true)))
+    request->level = Level::kDcQuorum;
 }
 
 RoutedRequest RoutePlanner::request_for(NodeIndex node, const Client& client, Args args,

@@ -41,7 +41,7 @@ class RoutePlanner {
   // Levels.
   [[nodiscard]] Level level_of(const Client& client, bool write) const {
     const std::optional<Level>& own = write ? client.write_level : client.read_level;
-    return own.value_or((write ? levels_.write : levels_.read).get());
+    return lane_.coordinator().in_force(own.value_or((write ? levels_.write : levels_.read).get()));
   }
   // Whether requests at this level involve other racks.
   [[nodiscard]] bool is_quorum(Level level) const { return lane_.coordinator().is_quorum(level); }
@@ -86,7 +86,16 @@ class RoutePlanner {
   [[nodiscard]] bool is_too_much_to_compare(const Plan& plan, size_t keys, Level level) const;
   // Whether such a request usually goes through the lane, instead of running at once.
   [[nodiscard]] bool is_for_lane(const Client& client, bool write, Token token) const {
+    if (level_of(client, write) == Level::kDcPrimary)
+      return !runs_here({&token, 1}, write, Level::kDcPrimary);
     return needs_quorum(client, write) || (rack_.size() > 1 && !topology_.owns(self_, token));
+  }
+  // Whether this node runs the requests of all keys at DC_PRIMARY.
+  [[nodiscard]] bool is_sole_primary() const;
+  // Whether what this rack has may be older than what the client's reads must show.
+  [[nodiscard]] bool may_be_behind(const Client& client) const {
+    return needs_quorum(client, false) ||
+           (level_of(client, false) == Level::kDcPrimary && !is_sole_primary());
   }
   [[nodiscard]] SessionFacts facts_of(const Client& client) const;
 

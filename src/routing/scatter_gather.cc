@@ -169,7 +169,7 @@ Take ScatterGather::gather(Client& client, const CommandSpec& spec, Args args,
     tokens.push_back(sources.back().token);
   }
   const Route route = planner_.route_of_read(client, tokens);
-  const Level level = work->store ? std::max(route.level, work->store->level) : route.level;
+  const Level level = work->store ? stronger(route.level, work->store->level) : route.level;
   // Without a quorum, only the nodes that ran the client's writes are sure to have them.
   const bool follows_writes = work->store && !planner_.is_quorum(level);
   const bool as_write = route.write || follows_writes;

@@ -214,12 +214,16 @@ Take TransactionRouter::take_exec(Client& client) {
   request.level = planner_.level_of(client, request.write);
   if (request.only_reads && planner_.may_read_as_write(client) &&
       planner_.needs_quorum(client, true)) {
-    request.level = std::max(request.level, planner_.level_of(client, false));
+    request.level = stronger(request.level, planner_.level_of(client, false));
   }
   const bool has_script = std::ranges::any_of(client.queue, runs_script);
   if (has_script) client.script_reach = planner_.script_reach(client, request.write);
-  if (request.keys.empty() && has_script && !has_all_keys &&
-      std::ranges::none_of(client.queue, is_of_node)) {
+  // Clients of Redis Cluster ask each node for the keys that it shows.
+  const bool needs_any_key = has_all_keys ? request.level == Level::kDcPrimary &&
+                                                !planner_.has_divided_rack() &&
+                                                !replica_.keyspace().is_redis_cluster()
+                                          : has_script;
+  if (request.keys.empty() && needs_any_key && std::ranges::none_of(client.queue, is_of_node)) {
     if (auto key = planner_.key_for_scripts(client, request.write))
       request.keys.push_back(std::move(*key));
   }

@@ -9,6 +9,7 @@
 #include "engine/base/system_clock.h"
 #include "engine/script/script_library.h"
 #include "engine/script/script_run.h"
+#include "protocol/number.h"
 #include "src/acl/secrets.h"
 #include "src/network/loop_drivers.h"
 #include "src/os/control_group.h"
@@ -282,6 +283,15 @@ void Server::on_done(const Session& session, const CommandSpec& spec, Args args,
 
 void Server::on_rejected(const CommandSpec& spec) {
   reporter_.stats().rejected(spec);
+}
+
+std::optional<std::string> Server::set_config(std::span<const ConfigTable::Pair> pairs) {
+  for (const auto& [name, value] : pairs) {
+    const std::optional<Level> level = parse_level(value);
+    if (!ring_ || !level || !to_lower(name).ends_with("consistency")) continue;
+    if (std::optional<std::string> why = ring_->why_not_level(*level)) return why;
+  }
+  return config_table_.set(pairs);
 }
 
 void Server::on_script_log(int level, std::string_view text) {

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -83,6 +84,8 @@ class Server final : public CommandObserver {
   [[nodiscard]] Channels& channels() { return channels_; }
   [[nodiscard]] Tracking& tracking() { return tracking_; }
   // Null on a node without a ring.
+  // ConfigTable::set(), unless the ring is not ready for a value.
+  [[nodiscard]] std::optional<std::string> set_config(std::span<const ConfigTable::Pair> pairs);
   [[nodiscard]] RingNode* ring() { return ring_.get(); }
   [[nodiscard]] const DiskTier& disks() const { return disks_; }
   [[nodiscard]] NetworkThreads& threads() { return threads_; }

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""BullMQ and RQ, unmodified, with producers and workers on connections of their own.
+"""Bull, BullMQ and RQ, unmodified, with producers and workers on connections of their own: to one
+node, and to the three nodes of a ring at dc_primary.
 
 What is not installed on this machine is skipped, and counted so.
 """
@@ -8,6 +9,7 @@ What is not installed on this machine is skipped, and counted so.
 import os
 import subprocess
 
+import local_ring
 import tally
 from clients import cases_of, library, npm_modules
 from server_process import ServerProcess
@@ -16,8 +18,8 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 DEBIAN_PYTHON = "/usr/bin/python3"
 
 
-def bullmq(ports):
-    words = ["node", os.path.join(HERE, "bullmq.mjs"), *ports]
+def node(program, ports):
+    words = ["node", os.path.join(HERE, program), *ports]
     return cases_of(words, {"CLIENT_MODULES": npm_modules()})
 
 
@@ -30,7 +32,8 @@ def rq(ports):
 def run_all(result, place, ports):
     """The ports are those of the producer's node and of two workers' nodes."""
     words = [str(port) for port in ports]
-    library(result, "BullMQ on " + place, lambda: bullmq(words))
+    library(result, "Bull on " + place, lambda: node("bull.mjs", words))
+    library(result, "BullMQ on " + place, lambda: node("bullmq.mjs", words))
     library(result, "RQ on " + place, lambda: rq(words))
 
 
@@ -39,6 +42,12 @@ def main():
     result = tally.Tally("job_queues")
     with ServerProcess(options.server) as server:
         run_all(result, "one node", [server.port] * 3)
+    local_ring.SERVER[:] = [os.path.abspath(options.server)]
+    levels = ["--ring-%s-consistency=dc_primary" % side for side in ("read", "write")]
+    with local_ring.Ring(options=levels) as ring:
+        ports = [str(each.port) for each in ring.nodes]
+        library(result, "Bull on a ring at dc_primary", lambda: node("bull.mjs", ports))
+        library(result, "RQ on a ring at dc_primary", lambda: rq(ports))
     result.finish()
 
 

@@ -66,6 +66,7 @@ foreach name : [
   'ring_levels',
   'ring_locks',
   'ring_order',
+  'ring_primary',
   'ring_process',
   'ring_queues',
   'ring_restart',

@@ -33,7 +33,7 @@ bool World::must_survive(const WrittenFrame& frame) const {
   const Op& op = ledger_.ops.at(frame.op);
   if (drained_.contains({frame.origin, frame.incarnation})) return op.began_us > void_before_us_;
   const bool is_promised = op.began_us > void_before_us_ || op.ended_us < restored_before_us_;
-  return op.done && op.level != Level::kDcOne && is_promised &&
+  return op.done && !needs_one_replica(op.level) && is_promised &&
          topology_.dcs()[op.dc].racks.size() > 1;
 }
 
@@ -123,8 +123,9 @@ void World::check_answer(const Op& op, const std::string& reply) {
   }
   if (op.blocks()) check_shown(op, reply);
   bool is_healthy = op.healthy != 0 && op.healthy == health();
-  if (is_healthy || op.saw_amiss) check_seen(op);
-  if (scene_ == Scene::kCrossedWrites || (is_healthy && scene_ != Scene::kContention))
+  if (is_healthy || op.saw_amiss || scene_ == Scene::kHandovers) check_seen(op);
+  if (scene_ == Scene::kCrossedWrites || scene_ == Scene::kHandovers ||
+      (is_healthy && scene_ != Scene::kContention))
     check_once(op, reply);
   check_lock(op, reply);
   check_held(op);
@@ -180,7 +181,7 @@ void World::check_once(const Op& op, const std::string& reply) {
 
 // A lock has one winner in each data center, whatever happens to nodes and links.
 void World::check_lock(const Op& op, const std::string& reply) {
-  const bool counts = op.family == Family::kLock && op.level != Level::kDcOne &&
+  const bool counts = op.family == Family::kLock && !needs_one_replica(op.level) &&
                       !is_null_reply(reply) && topology_.dcs()[op.dc].racks.size() > 1;
   if (!counts) return;
   probe<"lock given">();
@@ -249,7 +250,7 @@ void World::gather_basis(NodeIndex node, Op* op) {
     const std::span<const Write> writes = history->second.writes;
     for (const Write& write : writes.last(std::min(writes.size(), kLatest))) {
       const Op& writer = ledger_.ops.at(ledger_.frames[write.frame].op);
-      if (writer.level == Level::kDcOne || writer.dc != op->dc) continue;
+      if (needs_one_replica(writer.level) || writer.dc != op->dc) continue;
       // A rack that lacks both an increment and its removal may have the same version.
       if (write.kind == FactKind::kTotal && held.has_removed(write)) continue;
       if (writer.began_us > void_before_us_ && held.has(write)) op->basis[key].push_back(write);
@@ -260,7 +261,7 @@ void World::gather_basis(NodeIndex node, Op* op) {
 // A quorum must hold the writes that it acknowledged, and in its data center also their basis.
 void World::check_held(const Op& op) {
   auto written = ledger_.by_op.find(op.id);
-  if (op.level == Level::kDcOne || written == ledger_.by_op.end()) return;
+  if (needs_one_replica(op.level) || written == ledger_.by_op.end()) return;
   const bool is_disturbed = op.began_us <= last_disturbed_us_;
   if ((is_disturbed && scene_ != Scene::kLostAcks) || op.began_us <= void_before_us_) return;
   for (const std::string& key : op.keys) {
@@ -311,7 +312,7 @@ void World::check_held(const Op& op) {
 
 // Later quorum requests must know what this request wrote or showed.
 void World::make_due(const Op& op) {
-  if (op.level == Level::kDcOne || topology_.dcs()[op.dc].racks.size() < 2) return;
+  if (!is_binding(op) || topology_.dcs()[op.dc].racks.size() < 2) return;
   auto tell = [&](const std::string& key, const Write& write) {
     for (uint16_t dc = 0; dc < topology_.dcs().size(); ++dc) {
       bool counts = dc == op.dc || (op.write && op.level == Level::kDcEachSafeQuorum);

@@ -195,6 +195,17 @@ void set_orphans(Conditions& c, Random& random) {
   if (c.is_crowded) c.racks = {3, 2};
 }
 
+void set_handovers(Conditions& c, Random& random) {
+  c.hurry = 10;
+  c.lanes = static_cast<int>(random.between(2, 3));
+  c.op_every_us = random.between(2, 6) * kMs;
+  c.patience_us = 2 * kSecond;
+  c.pops_wait = random.percent(50);
+  c.primary_rack = random.below(4);
+  c.has_disks = c.syncs_known = random.percent(30);
+  c.sync_every_us = 100 * kMs;
+}
+
 constexpr SceneSetting kSettings[] = {
     {Scene::kLateAnswers, "late", set_late},
     {Scene::kLostWithMemory, "lost", set_lost},
@@ -221,6 +232,7 @@ constexpr SceneSetting kSettings[] = {
     {Scene::kHoles, "holes", set_holes, 2, 0x401e},
     {Scene::kPartings, "partings", set_partings, 2, 0x9a28},
     {Scene::kOrphans, "orphans", set_orphans, 1, 0x0294},
+    {Scene::kHandovers, "handovers", set_handovers, 4, 0x4a01},
 };
 
 }  // namespace
@@ -262,6 +274,8 @@ std::string Conditions::describe() const {
          (hint_disk_bytes > 0 ? ", hints on disk " + std::to_string(hint_disk_bytes) : "") +
          (flush_every_us > 0 ? ", flushes" : "") + (grows ? ", grows" : "") +
          (pops_wait ? ", pops wait" : "") + (runs_scripts ? ", scripts" : "") +
+         (uses_primaries ? ", primaries" : "") +
+         (primary_rack > 0 ? ", rack " + number(primary_rack) + " first" : "") +
          (moves_members ? ", members move" : "") + (has_streams ? ", streams" : "") +
          (starts_off_time ? ", starts off time" : "") + (freezes_clocks ? ", clocks freeze" : "") +
          (has_ragged_cuts ? ", ragged cuts" : "") +

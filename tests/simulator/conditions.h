@@ -58,6 +58,8 @@ struct Conditions {
   bool grows = false;                 // The last data center is added while clients are at work.
   bool fails_over = false;            // Requests may run in other data centers.
   bool pops_wait = false;             // Half of the keys are queues, and their pops block.
+  bool uses_primaries = false;        // Half of the requests are at DC_PRIMARY.
+  int64_t primary_rack = 0;           // The number of the preferred one; 0: none.
   bool runs_scripts = false;          // In the place of transactions.
   bool moves_members = false;         // Some keys are sets that are moved into each other.
   bool has_streams = false;           // Half of the keys are streams.
@@ -100,6 +102,7 @@ enum class Scene : uint8_t {
   kHoles,
   kPartings,
   kOrphans,
+  kHandovers,
 };
 
 struct SceneSetting {

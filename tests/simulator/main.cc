@@ -224,6 +224,8 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kDropsBesideEmpty, "drops beside empty", 203, Scene::kOrphans},
     {dyno::PlantedFault::kStaysStale, "stays stale", 201, Scene::kOrphans},
     {dyno::PlantedFault::kEqualsFill, "equals fill", 294, Scene::kPartings},
+    {dyno::PlantedFault::kPrimaryWithoutYield, "primary without yield", 203, Scene::kHandovers},
+    {dyno::PlantedFault::kPrimaryLacksStream, "primary lacks stream", 204, Scene::kHandovers},
     {dyno::PlantedFault::kNone, "whole key wins", 201, Scene::kNone,
      &dyno::PlantedFaults::whole_key_wins},
     {dyno::PlantedFault::kNone, "no generations", 202, Scene::kNone,

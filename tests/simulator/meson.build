@@ -8,6 +8,7 @@ simulator_sources = files(
   'faults.cc',
   'fills.cc',
   'flushes.cc',
+  'handovers.cc',
   'holes.cc',
   'ledger.cc',
   'lies.cc',

@@ -115,6 +115,7 @@ void World::make_machines(NodeIndex node) {
   steward.lanes = static_cast<uint16_t>(conditions_.lanes);
   steward.claim = {1, process.address, topology_.node(node).address};
   if (conditions_.absence_us > 0) steward.absence.window_us = conditions_.absence_us;
+  steward.is_preferred = topology_.node(node).rack_number == conditions_.primary_rack;
   steward.absence.ordered_us /= conditions_.hurry;
   steward.anti_entropy.age = age;
   steward.anti_entropy.wan_bytes_per_second = conditions_.wan_rate;
@@ -282,6 +283,7 @@ void World::settle(NodeIndex node, uint16_t lane) {
   while (process.life == life) {
     process.engine->set_time(now_of(node).unix_ms);
     if (process.last_served != 0) publish_pops(node, lane);
+    if (process.lanes[lane]->coordinator().is_yielding()) move_waiters(node, lane);
     Outbox& drained = process.lanes[lane]->drain();
     if (drained.empty()) break;
     Outbox box = std::exchange(drained, {});
@@ -421,8 +423,8 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
              : probe<"read run in another data center">();
   }
   if (!op.write || !op.must_see.empty()) op.unseen[node] = unseen(node, op);
-  op.saw_amiss |= op.write && op.level != Level::kDcOne && !sees_all_well(node);
-  if (op.write && op.level != Level::kDcOne) gather_basis(node, &op);
+  op.saw_amiss |= op.write && !needs_one_replica(op.level) && !sees_all_well(node);
+  if (op.write && !needs_one_replica(op.level)) gather_basis(node, &op);
   const HeldKey before = op.amount != 0 ? process.engine->held(op.keys.front()) : HeldKey();
   std::optional<std::string> reply = process.engine->run(command);
   *frames = process.engine->take_written(is_safe(op.level));
@@ -443,7 +445,7 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
   // disk, a real node would have answered with an error instead of what it found.
   const bool is_string = op.family == Family::kText || op.family == Family::kLock;
   const bool is_confirmed =
-      is_string && frames->empty() && op.level != Level::kDcOne && !process.disk.is_failing();
+      is_string && frames->empty() && !needs_one_replica(op.level) && !process.disk.is_failing();
   if (op.write ? is_confirmed : is_safe(op.level)) {
     for (const std::string& key : op.keys) op.shown[key] = process.engine->held(key);
   }

@@ -258,6 +258,10 @@ void World::draw_keys() {
     return;
   }
   if (scene_ == Scene::kCrossedWrites) keys_ = {{Family::kCounter, "c"}, {Family::kQueue, "q"}};
+  if (scene_ == Scene::kHandovers) {
+    keys_ = {
+        {Family::kCounter, "c"}, {Family::kQueue, "q"}, {Family::kLock, "l"}, {Family::kText, "t"}};
+  }
   for (int i = 0; i < conditions_.keys; ++i) {
     const auto& [family, head] = kFamilies[random_.below(std::ssize(kFamilies))];
     const std::string number = std::to_string(i);
@@ -309,6 +313,9 @@ Op World::draw_op() {
   op.level = static_cast<Level>(op_random_.percent(30) ? 0 : op_random_.below(4));
   if (is_about_locks() || scene_ == Scene::kCrossedWrites)
     op.level = std::max(op.level, Level::kDcQuorum);
+  if (scene_ == Scene::kHandovers || (conditions_.uses_primaries && op.id % 2 == 0)) {
+    op.level = Level::kDcPrimary;
+  }
   op.node = static_cast<NodeIndex>(op_random_.below(std::ssize(processes_)));
   return op;
 }
@@ -341,6 +348,8 @@ void World::next_op() {
   bool rests =
       conditions_.burst_us > 0 && now_us_ % conditions_.burst_us > conditions_.burst_us / 3;
   if (rests) return;
+  // Nodes that start apart do not know of each other.
+  if (scene_ == Scene::kHandovers && !(has_been_whole_ = has_been_whole_ || is_whole())) return;
   submit(scene_ == Scene::kContention ? draw_increments() : draw_op());
 }
 
@@ -362,7 +371,7 @@ void World::submit(Op op) {
 // Gathers the writes that a node of the data center must know to run the request. For a write,
 // these are only the quorum writes that ran there.
 void World::gather_dues(Op* op, uint16_t dc) {
-  if (op->level == Level::kDcOne || topology_.dcs()[dc].racks.size() < 2) return;
+  if (!is_binding(*op) || topology_.dcs()[dc].racks.size() < 2) return;
   for (const std::string& key : op->keys) {
     auto history = ledger_.keys.find(key);
     if (history == ledger_.keys.end()) continue;
@@ -379,7 +388,7 @@ void World::gather_dues(Op* op, uint16_t dc) {
 void World::issue(uint64_t id) {
   Op& op = ledger_.ops.at(id);
   op.began_us = now_us_;
-  if (op.write && op.level != Level::kDcOne) op.healthy = health();
+  if (op.write && !needs_one_replica(op.level)) op.healthy = health();
   op.dc = topology_.node(op.node).dc_index;
   for (uint16_t dc = 0; dc < topology_.dcs().size(); ++dc) {
     if (dc == op.dc || conditions_.fails_over) gather_dues(&op, dc);
@@ -446,6 +455,7 @@ void World::answered(uint64_t id, Outcome outcome, const std::string& bytes) {
   note(op.keys.front(), "request " + std::to_string(id) + " is answered: " + bytes);
   trace(11, id * 4 + static_cast<uint64_t>(outcome));
   if (scene_ == Scene::kContention) check_turn(op, bytes);
+  if (scene_ == Scene::kHandovers) check_served(op, bytes);
   if (has_lies) return;
   if (bytes == Coordinator::kWithdrawnReply) {
     probe<"pop withdrawn on its way">();

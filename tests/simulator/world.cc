@@ -109,6 +109,8 @@ void World::draw_conditions() {
   c.starts_off_time = Random(seed_ ^ 0x0ff7).percent(15);
   c.freezes_clocks = Random(seed_ ^ 0x1cf2).percent(15);
   c.has_ragged_cuts = Random(seed_ ^ 0x2aa2).percent(20);
+  c.uses_primaries = Random(seed_ ^ 0x9454).percent(20);
+  c.primary_rack = c.uses_primaries ? Random(seed_ ^ 0xf125).below(4) : 0;
   churn_ = random_.percent(50);
   if (churn_) draw_churn();
   draw_long_cut();
@@ -164,6 +166,7 @@ void World::build_topology() {
       const int64_t nodes_max = dcs == 1 || is_large ? 4 : 2;
       int64_t nodes = churn_ || random_.percent(50) ? 1 : random_.between(1, nodes_max);
       if (scene_ == Scene::kUnevenRacks) nodes = random_.between(rack == 0 ? 1 : 2, 3);
+      if (scene_ == Scene::kHandovers && seed_ % 2 == 0) nodes = random_.between(1, 2);
       if (may_be_uneven && dcs == 1) nodes = random_.between(1, 2);
       for (int64_t node = 0; node < nodes; ++node) {
         auto port = static_cast<uint16_t>(1000 + specs.size());

@@ -20,6 +20,7 @@
 //   holes.cc     disks that were salvaged
 //   partings.cc  a data center that is given up
 //   orphans.cc   stale nodes that are left alone
+//   handovers.cc primaries that change in order
 //   lies.cc      hostile messages
 //   checks.cc, checks_end.cc    what must hold, always and at the end
 #pragma once
@@ -356,6 +357,15 @@ class World {
   void lose_all_but_orphans();
   void forget_lost(NodeIndex orphan);
 
+  // Handovers.
+  void hand_over(NodeIndex node);
+  void move_waiters(NodeIndex node, uint16_t lane);
+  void check_served(const Op& op, const std::string& reply);
+  // Whether later requests at its level must know what the request writes.
+  [[nodiscard]] bool is_binding(const Op& op) const {
+    return !needs_one_replica(op.level) || scene_ == Scene::kHandovers;
+  }
+
   // Lies.
   [[nodiscard]] std::string with_lies(std::string_view messages);
   [[nodiscard]] bool is_made_up(const Outbox::Run& run) const;
@@ -438,6 +448,7 @@ class World {
   int64_t restored_before_us_ = -1;  // But what was acknowledged before this is back.
   int64_t last_disturbed_us_ = 0;
   bool lost_memory_ = false;
+  bool has_been_whole_ = false;
   std::set<std::pair<NodeIndex, uint32_t>> drained_;   // Processes, by node and incarnation.
   std::set<std::pair<NodeIndex, uint32_t>> given_up_;  // Processes, by node and incarnation.
   std::set<NodeIndex> may_be_stale_;  // Nodes that were given up, or lost some of their disk.

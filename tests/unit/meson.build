@@ -141,6 +141,7 @@ unit_names = [
   'ring/membership/membership',
   'ring/membership/own_state',
   'ring/membership/peer_reports',
+  'ring/membership/primacy',
   'ring/repair/anti_entropy',
   'ring/repair/bootstrap',
   'ring/repair/completeness',
