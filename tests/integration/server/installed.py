@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """What is installed beside the programs agrees with them: manual pages, completion, configuration
-and the commit."""
+and the commit. scripts/test_packages tries the packages themselves."""
 
 import os
 import re
@@ -81,6 +81,12 @@ def version_and_info_name_the_commit(server, bench, folder):
     require({"dyno_version:" + found[1], "dyno_commit:" + found[2]} <= set(info), info)
 
 
+def the_chart_has_the_same_version(server, bench, folder):
+    chart = (PACKAGING / "helm/dyno/Chart.yaml").read_text()
+    versions = re.findall(r"^(?:version|appVersion): (.*)", chart, re.MULTILINE)
+    same(versions, [output(server, "--version").split()[1]] * 2)
+
+
 def the_commit_is_known_in_clones_and_archives(server, bench, folder):
     clone = folder / "clone"
     (clone / "packaging").mkdir(parents=True)
@@ -112,6 +118,7 @@ def main():
             configuration_is_valid_with_and_without_its_examples,
             an_edited_configuration_is_kept,
             version_and_info_name_the_commit,
+            the_chart_has_the_same_version,
             the_commit_is_known_in_clones_and_archives,
         ):
             count.run(case.__name__, case, server, bench, Path(folder))
