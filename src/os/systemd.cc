@@ -64,10 +64,16 @@ void Systemd::await(Obstacle obstacle) {
   thread_ = start_thread("systemd", [this, obstacle = std::move(obstacle)] { watch(obstacle); });
 }
 
-void Systemd::stop(std::chrono::milliseconds patience) {
+void Systemd::extend_timeout(std::chrono::milliseconds time) {
+  if (socket_path_.empty()) return;
+  const std::lock_guard lock(mutex_);  // The watch may be sending.
+  send(timeout_extension(time));
+}
+
+void Systemd::stop() {
   if (socket_path_.empty()) return;
   end_watch();
-  send("STOPPING=1\nSTATUS=stopping\n" + timeout_extension(patience));
+  send("STOPPING=1\nSTATUS=stopping");
 }
 
 void Systemd::watch(const Obstacle& obstacle) {

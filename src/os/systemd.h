@@ -28,11 +28,13 @@ class Systemd {
   Systemd(const Systemd&) = delete;
   Systemd& operator=(const Systemd&) = delete;
 
-  // Another thread asks `obstacle` until the service is ready, or until the next call of either
-  // function. Meanwhile the start does not time out.
+  // Another thread asks `obstacle` until the service is ready, or until the next await() or stop().
+  // Meanwhile the start does not time out.
   void await(Obstacle obstacle);
-  // The stop has begun, and may take so long.
-  void stop(std::chrono::milliseconds patience);
+  // If systemd is waiting for the process to end, it waits at least so long from now.
+  void extend_timeout(std::chrono::milliseconds time);
+  // There is no way back: systemd kills a process that goes on.
+  void stop();
 
  private:
   void watch(const Obstacle& obstacle);

@@ -208,9 +208,10 @@ int Server::serve(ServerCompanion& companion) {
     Stay stay = Stay::kAborted;
     while (stay == Stay::kAborted) {
       (void)listener_.run();
-      systemd_.stop(kStopPatience + std::chrono::seconds(config_.ring.shutdown_wait_s));
+      systemd_.extend_timeout(kStopPatience + std::chrono::seconds(config_.ring.shutdown_wait_s));
       stay = stay_for_replicas();
     }
+    systemd_.stop();
     listener_.yield_interrupt();
     if (ring_ != nullptr) ring_->drain(/*hurries=*/stay == Stay::kHurried);
   }

@@ -45,15 +45,16 @@ class Service(contextlib.ExitStack):
 
 
 def a_single_node_is_ready_and_stops(server):
+    flags = "--storage-mode=durable", "--ring-shutdown-wait=1000s"
     for address in None, f"@dyno-test-notify-{os.getpid()}":
-        with Service(server, "--storage-mode=durable", address=address) as service:
+        with Service(server, *flags, address=address) as service:
             same(service.await_field("READY"), {"READY": "1", "STATUS": "serving"})
             with resp_client.Client(service.port) as client:
                 require(b"process_supervised:systemd" in client.must("INFO"), "INFO says so")
             service.process.terminate()
-            message = service.receive()
-            same(message["STOPPING"], "1")
-            require(int(message["EXTEND_TIMEOUT_USEC"]) >= 60_000_000, message)
+            # Not STOPPING yet: the wait for replicas can be aborted.
+            same(service.receive(), {"EXTEND_TIMEOUT_USEC": str((1000 + 60) * 10**6)})
+            same(service.receive()["STOPPING"], "1")
             same(service.process.wait(PATIENCE), 0)
 
 
