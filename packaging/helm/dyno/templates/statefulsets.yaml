@@ -84,6 +84,7 @@ spec:
                 secretKeyRef: {name: {{ include "dyno.secret" . | quote }}, key: password}
             {{- $ring := dict "ring.cluster" .Values.cluster "ring.dc" .Values.datacenter "ring.rack" $rack.name }}
             {{- $_ := set $ring "ring.seeds" (include "dyno.seeds" .) }}
+            {{- $_ := set $ring "ring.shutdown_wait" (printf "%ds" (int .Values.shutdownWaitSeconds)) }}
             {{- range $setting, $value := merge $ring (.Values.settings | default dict) }}
             - name: DYNO_{{ replace "." "_" $setting | upper }}
               {{- if kindIs "slice" $value }}
