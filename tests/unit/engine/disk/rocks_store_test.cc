@@ -463,6 +463,8 @@ TEST_CASE("the list of files stays when the disk is too full for its successor")
     disk.options.list_bytes_max = 1;
     disk.reopen();
     REQUIRE(disk.set("before", 10, "v", true) == "");
+    // Else the journal's file would meet the failure first, while deletions are switched off.
+    REQUIRE(disk.store.compact() == "");
     disk.faults->failure = IOStatus::NoSpace("the disk is full");
     disk.faults->ending = "";
     disk.faults->containing = "MANIFEST";
