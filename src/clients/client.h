@@ -28,6 +28,7 @@
 #include "src/clients/awaited_value.h"
 #include "src/clients/channels.h"
 #include "src/clients/pending_replies.h"
+#include "src/clients/used_streams.h"
 #include "src/os/event_loop.h"
 #include "src/os/tls_stream.h"
 
@@ -234,6 +235,7 @@ class Client : public LoopMember, public Session {
   std::optional<CatchUp> catch_up;       // For its next request, which was parked meanwhile.
   std::optional<Level> read_level;
   std::optional<Level> write_level;
+  UsedStreams used_streams;
   // Keys under WATCH that other nodes own, by database and name; they count in `watched_bytes`.
   std::map<std::pair<int, std::string>, RemoteWatch> remote_watches;
   std::set<std::pair<int, std::string>> failed_watches;  // Their owners have told no version.

@@ -84,6 +84,7 @@ Take RequestRouter::take_on_named_keys(Client& client, const KeyedCommand& comma
   const std::span<const Token> tokens = tokens_;
   // A command that will fail as a whole runs here, too, since its parts might succeed.
   if (lacks_last_value(spec, args)) return Take::kHere;
+  planner_.note_streams(client, spec, tokens);
   const auto [write, level] = planner_.route_of(client, spec, tokens);
   Plan plan = planner_.plan_of(tokens, write, ScatterGather::may_scatter(spec), level);
   if (client.pending.size() >= kPendingMax) return park(client, kPendingMax / 2);

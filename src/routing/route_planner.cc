@@ -42,9 +42,18 @@ bool RoutePlanner::may_read_as_write(const Client& client) const {
 Route RoutePlanner::route_of_stream(const Client& client, const CommandSpec& spec,
                                     std::span<const Token> tokens) const {
   const Level write = level_of(client, true);
-  if ((spec.flags & kWrite) != 0) return {true, write};
-  if (!is_quorum(write) || !may_read_as_write(client)) return route_of_read(client, tokens);
-  return {true, stronger(level_of(client, false), write)};
+  if ((spec.flags & kWrite) != 0) return {true, level_for_streams(client, write)};
+  if (is_quorum(write) && may_read_as_write(client)) {
+    return {true, stronger(level_of(client, false), write)};
+  }
+  const Route read = route_of_read(client, tokens);
+  return {read.write, level_for_streams(client, read.level)};
+}
+
+Level RoutePlanner::level_for_streams(const Client& client, Level usual) const {
+  const bool watches = !client.watched.empty() || !client.remote_watches.empty();
+  if (usual != Level::kDcOne || watches || needs_quorum(client, true)) return usual;
+  return lane_.coordinator().in_force(Level::kDcPrimary);
 }
 
 // A read must not be older than the watched version, so it runs where the transaction will. Those

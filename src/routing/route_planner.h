@@ -68,8 +68,22 @@ class RoutePlanner {
   [[nodiscard]] Route route_of(const Client& client, const CommandSpec& spec,
                                std::span<const Token> tokens) const {
     if (spec.group == CommandGroup::kStream) return route_of_stream(client, spec, tokens);
-    return (spec.flags & kWrite) != 0 ? Route{true, level_of(client, true)}
-                                      : route_of_read(client, tokens);
+    Route route = (spec.flags & kWrite) != 0 ? Route{true, level_of(client, true)}
+                                             : route_of_read(client, tokens);
+    // A script may use other keys, whose latest writes are in this rack.
+    if (client.used_streams.has_all(tokens) && (spec.flags & kRunsScript) == 0) {
+      route.level = level_for_streams(client, route.level);
+    }
+    return route;
+  }
+  // The level of a request whose keys are all streams. DC_ONE would give each rack's consumers the
+  // same entries. Under WATCH it stays, since the transaction runs where its keys are watched.
+  [[nodiscard]] Level level_for_streams(const Client& client, Level usual) const;
+  // Call it before the command is routed.
+  void note_streams(Client& client, const CommandSpec& spec, std::span<const Token> tokens) const {
+    if (spec.group == CommandGroup::kStream && !needs_quorum(client, true)) {
+      client.used_streams.add(tokens);
+    }
   }
   // The lane's plan, which at DC_ONE stays in this rack.
   [[nodiscard]] Plan plan_of(std::span<const Token> tokens, bool write, bool may_split,

@@ -99,8 +99,7 @@ bool TransactionRouter::append_transaction(const Client& client, std::string* ou
 
 // Collects the keys that a transaction touches, and the database that it leaves selected. Returns
 // why it cannot run on a ring; empty if it can.
-std::string TransactionRouter::exec_keys(const Client& client, RoutedRequest* request,
-                                         int* db) const {
+std::string TransactionRouter::exec_keys(Client& client, RoutedRequest* request, int* db) const {
   *db = client.db;
   std::vector<int> indexes;
   std::vector<Token> tokens;
@@ -129,6 +128,7 @@ std::string TransactionRouter::exec_keys(const Client& client, RoutedRequest* re
     tokens.clear();
     for (int at : indexes)
       tokens.push_back(planner_.token_of(queued.args[static_cast<size_t>(at)]));
+    planner_.note_streams(client, *queued.spec, tokens);
     request->add_keys(*queued.spec, queued.args, indexes, tokens, *db);
   }
   if (lacks_watch(client, request->keys)) return "the WATCH of one of its keys has failed";
@@ -234,6 +234,10 @@ Take TransactionRouter::take_exec(Client& client) {
   }
   std::vector<Token> tokens;
   for (const RequestKey& key : request.keys) tokens.push_back(key.token);
+  if (!has_script && !has_all_keys && client.used_streams.has_all(tokens) &&
+      std::ranges::none_of(client.queue, is_of_node)) {
+    request.level = planner_.level_for_streams(client, request.level);
+  }
   Plan plan = planner_.plan_of(tokens, request.write, false, request.level);
   bool is_here = plan.kind == Plan::Kind::kLocal;
   if (is_here && client.remote_watches.empty()) return Take::kHere;

@@ -48,7 +48,7 @@ class TransactionRouter {
   }
   // The database that a SELECT names, if this node has it.
   [[nodiscard]] std::optional<int> selected_db(const QueuedCommand& select) const;
-  [[nodiscard]] std::string exec_keys(const Client& client, RoutedRequest* request, int* db) const;
+  [[nodiscard]] std::string exec_keys(Client& client, RoutedRequest* request, int* db) const;
   [[nodiscard]] std::string why_only_here(const Client& client, const RoutedRequest& request) const;
   // False if the texts of its scripts make it too large.
   [[nodiscard]] bool append_transaction(const Client& client, std::string* out) const;

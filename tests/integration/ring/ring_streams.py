@@ -128,6 +128,22 @@ class OneStream:
             self.assertEqual(numbers_of(read_group(self.client, "c", keys)), [7])
 
 
+class DcOneTest(OneStream, unittest.TestCase):
+    def test_a_transaction_on_streams_runs_where_they_are(self):
+        for number, client in enumerate(self.clients, 1):
+            words = [("MULTI",), ("XADD", "s0", "*", "n", 1), ("EXPIRE", "s0", 100), ("EXEC",)]
+            self.assertEqual(client.pipeline([*words, ("XLEN", "s0")])[-1], number)
+
+    def test_a_watched_stream_can_be_written(self):
+        for client, key in zip(self.clients, STREAMS):
+            words = [("WATCH", key), ("XLEN", key), ("MULTI",), ("XADD", key, 1, "n", 1), ("EXEC",)]
+            self.assertEqual(client.pipeline(words)[-1], [b"1-0"])
+
+
+class ShardedDcOneTest(OneStream, unittest.TestCase):
+    shape = {"racks": 2, "nodes": 2}
+
+
 class QuorumTest(OneStream, unittest.TestCase):
     shape = {"options": QUORUM}
 
