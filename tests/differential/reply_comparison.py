@@ -46,6 +46,7 @@ DELIBERATE = {
 OF_7_0 = {
     "double-text": "7.2 prints doubles in their shortest form, 7.0 with 17 digits",
     "set-listpack": "7.2 keeps small sets of strings in a listpack, 7.0 in a hashtable",
+    "set-size-hint": "7.2 makes a hashtable for an SADD of over 512 numbers, even if some repeat",
     "getkeys-arity": "7.0 does not look at a command without arguments",
     "timeout-range": "7.2 says that an infinite timeout is out of range, 7.0 that it is negative",
     "zrank-withscore": "7.2 has ZRANK ... WITHSCORE, 7.0 takes no third argument",
@@ -250,6 +251,8 @@ def encoding(mine, reference):
         return deliberate("listpackex")
     if mine == b"listpack" and reference == b"hashtable":
         return deliberate("set-listpack")
+    if mine == b"hashtable" and reference == b"intset":
+        return deliberate("set-size-hint")
     if mine == b"listpack" and reference == b"quicklist":
         return deliberate("list-listpack")
     return exact(mine, reference, b"")
