@@ -265,7 +265,8 @@ std::string Lane::handle_hello(LinkId id, AcceptedLink& link, const PeerMessage&
                                    std::move(claim),
                                    {},
                                    lacks_dcs(topology_, hello),
-                                   hello.features});
+                                   hello.features,
+                                   hello.lane});
   if (steward_ != nullptr) steward_->greeted(node);
   return "";
 }

@@ -96,6 +96,8 @@ void Steward::peer_seen(const PeerSeen& seen) {
   // Lowers what is published if the peer was given up: it may have writes that this node lacks.
   publish();
   addresses_.peer_seen(seen);
+  if (process != known) primacy_.replace_process(seen.node, seen.lanes);
+  if (seen.dialer_lane) primacy_.reached_by(seen.node, *seen.dialer_lane);
   if (process == known) {
     const bool is_outdated =
         view_->addresses != addresses_.shared() || view_->horizon > data_.frontier.droppable();
@@ -105,7 +107,6 @@ void Steward::peer_seen(const PeerSeen& seen) {
   members_.reports.replace_process(seen.node, process);
   data_.peer_seen(seen, store_.clock());
   actor_lease_.peer_restarted();
-  primacy_.replace_process(seen.node, seen.lanes);
   repairs_.allow_pulls_from(seen.node);
   repairs_.anti_entropy.peer_seen(seen.node, seen.incarnation);
   publish();

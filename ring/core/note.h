@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <variant>
 
 #include "engine/replica/delta/stamp.h"
@@ -23,6 +24,7 @@ struct PeerSeen {
   PeerAddress reached;     // Where this node dialed the peer; port 0: the peer dialed.
   bool lacks_dcs = false;  // See View.
   uint64_t features = 0;   // Bits of Feature.
+  std::optional<uint16_t> dialer_lane = {};  // If the peer dialed.
 };
 // A stream brought a mark. For this node itself: a lane has handed over all its writes up to
 // `watermark`; `published` is unused. To the steward.

@@ -52,6 +52,12 @@ void Primacy::replace_process(NodeIndex node, uint16_t lanes) {
   peer.has_reported = peer.has_yielded = peer.is_passed_over = false;
   peer.report = {};
   peer.applied.assign(lanes, 0);
+  peer.has_dialed.assign(lanes, false);
+}
+
+void Primacy::reached_by(NodeIndex node, uint16_t lane) {
+  std::vector<bool>& lanes = peers_[node].has_dialed;
+  if (lane < lanes.size()) lanes[lane] = true;
 }
 
 void Primacy::heard(NodeIndex node, const Heartbeat& head, const PrimaryReport& report) {
@@ -97,7 +103,7 @@ void Primacy::decide(View* view) {
   if (view->nodes[self_].state != NodeState::kNormal) {
     is_candidate_ = false;
   } else if (!is_candidate_) {
-    is_candidate_ = may_stand(*view);
+    is_candidate_ = may_stand(*view) && !would_strand_requests(*view);
   } else if (is_kept_waiting(*view)) {
     is_candidate_ = false;
     resigned_until_us_ = now_us_ + kPatienceUs;
@@ -142,6 +148,21 @@ bool Primacy::may_stand(const View& view) const {
            return peer.has_reported &&
                   has_writes_of(view, node, std::min(peer.report.ran_until, lately));
          });
+}
+
+// Others may take seconds to find a node that has a new address. Meanwhile its keys stay where they
+// are, provided that they all have a primary.
+bool Primacy::would_strand_requests(const View& view) const {
+  const uint16_t dc = topology_.node(self_).dc_index;
+  for (const Segment& segment : segments_) {
+    if (view.primary_of(topology_, dc, segment.token) == kNoNode) return false;
+  }
+  for (NodeIndex node = 0; node < peers_.size(); ++node) {
+    const bool is_there =
+        topology_.same_dc(node, self_) && view.nodes[node].state != NodeState::kDown;
+    if (is_there && std::ranges::count(peers_[node].has_dialed, false) != 0) return true;
+  }
+  return false;
 }
 
 bool Primacy::is_kept_waiting(const View& view) const {

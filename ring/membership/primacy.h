@@ -17,8 +17,9 @@
 // once only if one of them takes the other for down.
 //
 // Requests wait between the yield and the settling. To keep that short, a node becomes a candidate
-// only when it has nearly all writes of the others, and resigns for a while if another candidate
-// keeps it waiting. While requests wait, heartbeats and marks are sent more often.
+// only when it has nearly all writes of the others, and they have links to it. It resigns for a
+// while if another candidate keeps it waiting. While requests wait, heartbeats and marks are sent
+// more often.
 #pragma once
 
 #include <algorithm>
@@ -47,6 +48,8 @@ class Primacy {
   void replace_process(NodeIndex node, uint16_t lanes);
   // The process has greeted this one. `knows_level`: see Feature::kHasPrimaries.
   void greeted(NodeIndex node, bool knows_level) { peers_[node].lacks_level = !knows_level; }
+  // A lane of the process has opened a link to this one.
+  void reached_by(NodeIndex node, uint16_t lane);
   // The heartbeat with this number is being sent.
   void asked(NodeIndex node, uint64_t number) { peers_[node].asked = number; }
   // From the answer to a heartbeat.
@@ -78,8 +81,9 @@ class Primacy {
     bool has_reported = false;
     PrimaryReport report;
     Stamp clock = 0;
-    std::vector<Stamp> applied;  // By lane.
-    bool has_yielded = false;    // To the present claim.
+    std::vector<Stamp> applied;    // By lane.
+    std::vector<bool> has_dialed;  // Likewise.
+    bool has_yielded = false;      // To the present claim.
     // This node has run requests while it was down, and has not had all its writes since.
     bool is_passed_over = false;
     int64_t awaited_since_us = kNever;
@@ -101,6 +105,7 @@ class Primacy {
 
   [[nodiscard]] static std::vector<Segment> segments_of(const Topology& topology, NodeIndex self);
   [[nodiscard]] bool may_stand(const View& view) const;
+  [[nodiscard]] bool would_strand_requests(const View& view) const;
   [[nodiscard]] bool is_kept_waiting(const View& view) const;
   [[nodiscard]] bool has_writes_of(const View& view, NodeIndex node, Stamp until) const;
   [[nodiscard]] bool is_settled_with(const View& view, NodeIndex node) const;

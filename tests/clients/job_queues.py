@@ -45,9 +45,7 @@ def main():
     local_ring.SERVER[:] = [os.path.abspath(options.server)]
     levels = ["--ring-%s-consistency=dc_primary" % side for side in ("read", "write")]
     with local_ring.Ring(options=levels) as ring:
-        ports = [str(each.port) for each in ring.nodes]
-        library(result, "Bull on a ring at dc_primary", lambda: node("bull.mjs", ports))
-        library(result, "RQ on a ring at dc_primary", lambda: rq(ports))
+        run_all(result, "a ring at dc_primary", [each.port for each in ring.nodes])
     result.finish()
 
 

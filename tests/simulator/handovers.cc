@@ -49,7 +49,8 @@ void World::move_waiters(NodeIndex node, uint16_t lane) {
 
 // A node that has just started knows no other yet.
 void World::check_served(const Op& op, const std::string& reply) {
-  if (op.done || reply == Coordinator::kWithdrawnReply || reply.starts_with("-LOADING")) return;
+  if (op.done || reply == Coordinator::kWithdrawnReply) return;
+  if (processes_[op.node].steward->own_state() == NodeState::kLoading) return;
   fail("request " + std::to_string(op.id) + " has failed in a handover: " + reply, op.keys.front());
 }
 

@@ -62,6 +62,8 @@ foreach name, args : {
   'empty_equals': ['--scene', 'partings', '--seeds', '37'],
   # A node that had lost its majority believed the old answers of one that it had given up before.
   'old_answers': ['--seeds', '13486'],
+  # A node came back at another address, and became the primary before all had found it.
+  'moved_primary': ['--scene', 'handovers', '--seeds', '126'],
   # After a false ack, two nodes asked for a frame and sent the later ones, ever more often.
   'futile_gaps': ['--lies', '--seeds', '180'],
 }

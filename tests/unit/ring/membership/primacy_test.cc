@@ -32,7 +32,9 @@ struct Trio {
     for (NodeIndex self = 0; self < kNodes; ++self) {
       nodes.push_back({Primacy(topology, self, kLanes, self == preferred)});
       for (NodeIndex peer = 0; peer < kNodes; ++peer) {
-        if (peer != self) nodes[self].primacy.replace_process(peer, kLanes);
+        if (peer == self) continue;
+        nodes[self].primacy.replace_process(peer, kLanes);
+        for (uint16_t lane = 0; lane < kLanes; ++lane) nodes[self].primacy.reached_by(peer, lane);
       }
     }
     pass();
@@ -141,6 +143,19 @@ TEST_CASE_FIXTURE(Trio, "a node that returns takes over only when it has caught 
     CHECK(running() == "1");
   }
   nodes[0].lags_on[1] = false;
+  pass();
+  CHECK(running() == "0");
+}
+
+TEST_CASE_FIXTURE(Trio, "nor before all lanes of the others have found it") {
+  nodes[0].state = NodeState::kStandby;
+  pass();
+  nodes[0].primacy.replace_process(2, kLanes);
+  nodes[0].primacy.reached_by(2, 0);
+  nodes[0].state = NodeState::kNormal;
+  pass(20);
+  CHECK(running() == "1");
+  nodes[0].primacy.reached_by(2, 1);
   pass();
   CHECK(running() == "0");
 }
