@@ -17,16 +17,17 @@ inline constexpr uint16_t kPeerVersion = 1;
 
 // Bits of Hello::features: optional abilities of a node.
 enum Feature : uint64_t {
-  kRelays = 1,          // Passes on the batches in a kRelay.
-  kSumsRanges = 2,      // Answers kRanges.
-  kRestores = 4,        // Accepts kCompressed.
-  kTellsAddresses = 8,  // Only older versions look at it.
-  kDropsOld = 16,       // Drops its data when that is older than what other nodes have forgotten.
-  kTakesHints = 32,     // Has started with data, and does not serve yet.
-  kTellsDamage = 64,    // Keeps a key that it cannot send, and says so (kDamagedTag).
-  kKnowsStreams = 128,  // Merges the facts of streams.
-  kHasStreams = 256,    // Has had such facts, so all nodes have known them.
-  kHasPrimaries = 512,  // Knows the level DC_PRIMARY, and sends kPrimaryTag.
+  kRelays = 1,           // Passes on the batches in a kRelay.
+  kSumsRanges = 2,       // Answers kRanges.
+  kRestores = 4,         // Accepts kCompressed.
+  kTellsAddresses = 8,   // Only older versions look at it.
+  kDropsOld = 16,        // Drops its data when that is older than what other nodes have forgotten.
+  kTakesHints = 32,      // Has started with data, and does not serve yet.
+  kTellsDamage = 64,     // Keeps a key that it cannot send, and says so (kDamagedTag).
+  kKnowsStreams = 128,   // Merges the facts of streams.
+  kHasStreams = 256,     // Has had such facts, so all nodes have known them.
+  kHasPrimaries = 512,   // Knows the level DC_PRIMARY, and sends kPrimaryTag.
+  kKeepsCatalog = 1024,  // Has ring.scope = "ring", and exchanges kCatalog.
 };
 
 // The dialer's first message on a link. The acceptor answers with the same struct as a kWelcome, or

@@ -78,6 +78,7 @@ std::string_view kind_name(MessageKind kind) {
                                                 "published",     "refused",
                                                 "addresses",     "unreserve",
                                                 "withdraw",      "reads"};
+  if (kind == MessageKind::kCatalog) return "catalog";
   auto index = static_cast<size_t>(kind);
   return index < std::size(kNames) ? kNames[index] : "unknown";
 }

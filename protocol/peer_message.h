@@ -74,6 +74,7 @@ enum class MessageKind : uint8_t {
   kUnreserve = 33,
   kWithdraw = 34,  // No body; its id is that of a forward. Sent with the flag kSkip.
   kReads = 35,
+  kCatalog = 60,  // See catalog_messages.h.
 };
 [[nodiscard]] std::string_view kind_name(MessageKind kind);
 

@@ -260,6 +260,14 @@ size_t Lane::broadcast(Published published, const std::function<size_t(NodeIndex
   return left_out;
 }
 
+bool Lane::offer(NodeIndex node, std::string_view messages, size_t unsent) {
+  if (!is_linked(node)) return true;
+  std::string& out = outbox_.to_nodes[node];
+  if (out.size() + unsent > kBroadcastBytesMax) return false;
+  out += messages;
+  return true;
+}
+
 void Lane::tell_reads(std::span<const KeyRead> keys,
                       const std::function<size_t(NodeIndex)>& unsent) {
   constexpr uint64_t kFarEvery = 8;

@@ -69,6 +69,7 @@ struct Identity {
   uint32_t incarnation = 0;
   uint16_t lanes = 1;
   PlaceClaim claim;
+  bool keeps_catalog = false;
 };
 
 struct LaneOptions {
@@ -145,6 +146,9 @@ class Lane {
   // holds for a node.
   [[nodiscard]] size_t broadcast(Published published,
                                  const std::function<size_t(NodeIndex)>& unsent);
+  // Sends whole messages that may be lost, if there is a link to the node. False if they are left
+  // out because too much waits for it.
+  [[nodiscard]] bool offer(NodeIndex node, std::string_view messages, size_t unsent);
   // Tells the other owners of these keys that they were read here, unless much waits for a node.
   // Other data centers get only some of the calls.
   void tell_reads(std::span<const KeyRead> keys, const std::function<size_t(NodeIndex)>& unsent);

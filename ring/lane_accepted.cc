@@ -200,6 +200,9 @@ std::string Lane::handle_accepted(Now now, LinkId id, AcceptedLink& link,
       if (good) store_.note_reads(reads.keys);
       return good ? "" : bad();
     }
+    case MessageKind::kCatalog:
+      if (identity_.keeps_catalog) outbox_.catalog_news.emplace_back(link.node, message.body);
+      return "";
     case MessageKind::kPublished: {
       Published published;
       if (!read_body(message.body, &published)) return bad();

@@ -102,6 +102,7 @@ Hello Lane::own_hello(uint16_t lane, uint64_t next) const {
   hello.features |= store_.has_had_stream() ? kKnowsStreams | kHasStreams : kKnowsStreams;
   hello.features |= kHasPrimaries;
   if (view_->takes_hints) hello.features |= kTakesHints;
+  if (identity_.keeps_catalog) hello.features |= kKeepsCatalog;
   hello.next = next;
   hello.extensions = extensions_;
   return hello;

@@ -85,6 +85,7 @@ struct Outbox {
   std::vector<uint64_t> withdrawn;  // If these runs wait for an element, end them as at a timeout.
   std::vector<Answer> answers;
   std::vector<Publication> publications;
+  std::vector<std::pair<NodeIndex, std::string>> catalog_news;  // For CatalogExchange::received().
   std::vector<Refusal> refusals;
   std::vector<Note> notes;  // For the steward, or for lanes.
 
@@ -92,7 +93,7 @@ struct Outbox {
     auto is_empty = [](const auto& entry) { return entry.second.empty(); };
     return dials.empty() && hangups.empty() && closes.empty() && runs.empty() && answers.empty() &&
            withdrawn.empty() && publications.empty() && refusals.empty() && notes.empty() &&
-           std::all_of(to_nodes.begin(), to_nodes.end(), is_empty) &&
+           catalog_news.empty() && std::all_of(to_nodes.begin(), to_nodes.end(), is_empty) &&
            std::all_of(to_links.begin(), to_links.end(), is_empty);
   }
   // Keeps the links' buffers for reuse, unless they are large.
@@ -105,6 +106,7 @@ struct Outbox {
     withdrawn.clear();
     answers.clear();
     publications.clear();
+    catalog_news.clear();
     refusals.clear();
     notes.clear();
     auto empty = [](auto& buffers) {

@@ -2,6 +2,8 @@ ring_sources += files(
   'absence.cc',
   'address_gossip.cc',
   'admission.cc',
+  'catalog.cc',
+  'catalog_exchange.cc',
   'clock_fence.cc',
   'clock_vote.cc',
   'failure_detector.cc',

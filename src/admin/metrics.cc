@@ -127,7 +127,7 @@ void add_commands(Server& server, std::string* page) {
     Family family(page, name, "counter", help);
     for (const auto& [labels, sum] : used) family.add(labels, std::to_string(sum.*count));
   };
-  add_counter("commands_total", "Commands that ran on this node.", &Sum::calls);
+  add_counter("commands_total", "Commands that ran for the clients of this node.", &Sum::calls);
   add_counter("commands_failed_total", "Those that answered with an error.", &Sum::failed);
   add_counter("commands_rejected_total", "Commands that were refused.", &Sum::rejected);
   if (!is_timed) return;

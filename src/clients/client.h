@@ -53,6 +53,9 @@ struct ClientFacts {
   int fd = -1;
   bool unix_socket = false;
   int64_t created_ms = 0;
+  [[nodiscard]] std::string monitored_as() const {
+    return unix_socket ? "unix:" + local_address : address;
+  }
 
   mutable std::mutex mutex;  // Guards what follows, up to the atomics.
   std::string name;
@@ -250,7 +253,11 @@ class Client : public LoopMember, public Session {
   bool has_caught_up = false;            // With messages, so that it may unsubscribe.
   ClientHome* awaited_thread = nullptr;  // Its backlog of messages is what the client waits for.
   std::shared_ptr<Tracker> tracker;      // If it keeps copies of values (tracking.h).
-  int64_t broadcast_ms = 0;              // When it last published to other nodes.
+  bool is_reported_elsewhere = false;    // See SessionFacts::is_reported.
+  // Its last command has changed the catalog, so the reply waits for other nodes. Set by the
+  // observer of commands.
+  mutable bool has_changed_catalog = false;
+  int64_t broadcast_ms = 0;  // When it last published to other nodes.
   CloseReason closing = CloseReason::kNone;
   int64_t soft_limit_since_ms = 0;
   int64_t last_use_ms = 0;  // When it last sent a request, or read some of a reply.

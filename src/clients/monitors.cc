@@ -12,12 +12,17 @@ namespace dyno {
 void Monitors::add(uint64_t id, ClientHome& thread) {
   std::lock_guard lock(mutex_);
   monitors_.emplace_back(id, &thread);
-  executor_.set_monitored(true);
+  note_count();
 }
 
 void Monitors::remove(uint64_t id) {
   std::lock_guard lock(mutex_);
   std::erase_if(monitors_, [&](const auto& each) { return each.first == id; });
+  note_count();
+}
+
+void Monitors::note_count() {
+  has_any_.store(!monitors_.empty());
   executor_.set_monitored(!monitors_.empty());
 }
 
@@ -38,7 +43,7 @@ ClientHome* Monitors::show(int db, const std::string& address, Args args) {
     thread->close_client(id, CloseReason::kOutputLimit);
     return true;
   });
-  if (monitors_.empty()) executor_.set_monitored(false);
+  if (monitors_.empty()) note_count();
   return late;
 }
 

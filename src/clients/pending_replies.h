@@ -21,6 +21,29 @@
 
 namespace dyno {
 
+struct CommandSpec;
+struct SentCommand;
+
+class ReplyObserver {
+ public:
+  virtual void on_reply(const SentCommand& sent, std::string_view reply) = 0;
+
+ protected:
+  ~ReplyObserver() = default;
+};
+
+// What is kept of a request for the statistics and the slow log, until its reply is there.
+struct SentCommand {
+  ReplyObserver* observer = nullptr;
+  const CommandSpec* spec = nullptr;
+  uint64_t began = 0;                      // In cycles.
+  std::vector<const CommandSpec*> queued;  // Of an EXEC.
+  // The client's address and name, a line each, and the request unless that is `shortened`. Empty
+  // if it is not for the slow log.
+  std::string text;
+  std::vector<std::string> shortened;
+};
+
 class PendingReply {
  public:
   // `total` is the sum over a thread's pending replies, and must outlive this one.
@@ -34,6 +57,7 @@ class PendingReply {
     bytes_ = std::move(bytes);
     total_ += static_cast<int64_t>(bytes_.size());
     done = true;
+    if (sent.observer != nullptr) sent.observer->on_reply(sent, bytes_);
   }
   [[nodiscard]] const std::string& bytes() const { return bytes_; }
   // Replies that were ready at once, and follow this one. They must be taken before it ends.
@@ -47,8 +71,10 @@ class PendingReply {
   }
 
   bool done = false;
-  bool silent = false;  // CLIENT REPLY OFF or SKIP: to be thrown away.
-  uint64_t group = 0;   // The number of the group in which its request goes; 0: it goes alone.
+  bool silent = false;       // CLIENT REPLY OFF or SKIP: to be thrown away.
+  uint64_t group = 0;        // The number of the group in which its request goes; 0: it goes alone.
+  bool is_reported = false;  // The executor or its observer knows of the request already.
+  SentCommand sent;
 
  private:
   std::string bytes_;
@@ -70,6 +96,8 @@ class PendingReplies {
 
   [[nodiscard]] bool empty() const { return waiting_.empty(); }
   [[nodiscard]] size_t size() const { return size_; }
+  // The place that was added last. REQUIRES: !empty().
+  [[nodiscard]] PendingReply& last() const { return *waiting_.back().place; }
 
   // For a request on keys with these tokens; without tokens if its order does not matter.
   void add(Place place, bool is_exclusive, std::span<const Token> tokens) {

@@ -6,6 +6,7 @@
 
 #include "engine/base/system_clock.h"
 #include "src/commands/info_section.h"
+#include "src/peers/catalog_keeper.h"
 #include "src/peers/ring_node.h"
 
 namespace dyno {
@@ -57,6 +58,14 @@ std::string_view primary_role(const Topology& topology, NodeIndex self, const Vi
   return "none";
 }
 
+void add_catalog(const CatalogKeeper* keeper, Section* s) {
+  s->add("ring_scope", keeper == nullptr ? "node" : "ring");
+  if (keeper == nullptr) return;
+  s->add("ring_catalog_entries", keeper->figures().entries.load());
+  s->add("ring_catalog_nodes_behind", keeper->figures().lagging.load());
+  s->add("ring_catalog_nodes_outside", keeper->figures().outsiders.load());
+}
+
 void add_hints(const LaneFigures& figures, Section* s) {
   LaneFigures::Peer hints;
   for (const LaneFigures::Peer& peer : figures.peers) {
@@ -96,6 +105,7 @@ void add_ring(RingNode& ring, std::string* text) {
   s.add("ring_rack", own.rack);
   s.add("ring_address", ring.addresses()[ring.self()].text());
   s.add("ring_incarnation", ring.identity().incarnation);
+  add_catalog(ring.catalog(), &s);
   add_nodes(topology, *view, &s);
   add_hints(figures, &s);
   s.add("ring_requests_waiting", figures.unanswered);

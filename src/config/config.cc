@@ -201,6 +201,39 @@ bool ConfigTable::ignores(std::string_view name) const {
   return row != nullptr && row->is_ignored;
 }
 
+std::string_view ConfigTable::name_in_file(std::string_view name) const {
+  const ConfigRow* const row = find(name);
+  return row == nullptr ? "" : row->name;
+}
+
+// Secrets, files, the sizes of a machine, its exposure and its log stay with the node, as does
+// every setting that is not named here. Heartbeats carry the consistency levels.
+bool ConfigTable::is_shared(std::string_view name) const {
+  static constexpr std::string_view kSharedHeads[] = {"client.acl_log_length",
+                                                      "client.output_buffer_limit",
+                                                      "client.proto_max_bulk_len",
+                                                      "client.query_buffer_limit",
+                                                      "client.tcp_keepalive",
+                                                      "client.timeout",
+                                                      "client.tracked_keys_limit",
+                                                      "encoding.",
+                                                      "latency.",
+                                                      "memory.lfu_",
+                                                      "memory.maxmemory_policy",
+                                                      "memory.maxmemory_samples",
+                                                      "notify.",
+                                                      "ring.log_conflicts",
+                                                      "ring.redirect",
+                                                      "ring.timeout",
+                                                      "server.active_expire_effort",
+                                                      "server.hz",
+                                                      "storage.fsync"};
+  const ConfigRow* const row = find(name);
+  if (row == nullptr || row->change != ConfigChange::kLive || row->sensitive) return false;
+  return std::ranges::any_of(kSharedHeads,
+                             [row](auto head) { return row->name.starts_with(head); });
+}
+
 const ConfigRow* ConfigTable::find(std::string_view name) const {
   const std::string folded = fold_config_name(name);
   for (const ConfigRow& row : rows_) {

@@ -67,6 +67,7 @@ enum class ClientClass : uint8_t { kNormal, kReplica, kPubsub };
 enum class DebugAccess : uint8_t { kNo, kYes, kLocal };
 // What makes a key's token, unless ring.redis_cluster does.
 enum class RingHash : uint8_t { kXxhash, kMurmur };
+enum class RingScope : uint8_t { kNode, kRing };
 enum class RingFailover : uint8_t { kDatacenter, kAll };  // Where to go if the near owner is away.
 // Nodes share a machine in tests and trials: only there is it given up when another has it.
 inline constexpr std::string_view kAdminListenDefault = "127.0.0.1:22222";
@@ -141,6 +142,7 @@ struct Config {
     std::atomic<bool> redirect{false};
     SharedLevels levels;
     ConfigText primary_rack;
+    std::atomic<RingScope> scope{RingScope::kNode};
     std::atomic<RingFailover> failover{RingFailover::kDatacenter};
     std::atomic<int64_t> timeout_ms{0};
     std::atomic<int64_t> hint_bytes_max{0};       // of one thread for one peer
@@ -246,6 +248,11 @@ class ConfigTable {
   [[nodiscard]] bool is_sensitive(std::string_view name) const;
   // One of Redis that has no meaning here: any value is accepted, and changes nothing.
   [[nodiscard]] bool ignores(std::string_view name) const;
+
+  // The name of a setting as section.key, whichever of its names is given; empty if there is none.
+  [[nodiscard]] std::string_view name_in_file(std::string_view name) const;
+  // With ring.scope = "ring", a CONFIG SET of it holds for all nodes.
+  [[nodiscard]] bool is_shared(std::string_view name) const;
 
   // The whole table as a TOML file in which every key is a comment with its doc and default.
   [[nodiscard]] std::string print() const;

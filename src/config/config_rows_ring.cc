@@ -16,6 +16,7 @@ constexpr std::array<std::string_view, kLevelCount> kLevelNames = {
     "dc_one", "dc_quorum", "dc_safe_quorum", "dc_each_safe_quorum", "dc_primary"};
 constexpr std::array<std::string_view, 2> kHashNames = {"xxhash", "murmur"};
 constexpr std::array<std::string_view, 2> kFailoverNames = {"datacenter", "all"};
+constexpr std::array<std::string_view, 2> kScopeNames = {"node", "ring"};
 constexpr std::array<std::string_view, 3> kStorageModeNames = {"off", "spill", "durable"};
 constexpr std::array<std::string_view, 3> kFsyncNames = {"always", "everysec", "no"};
 
@@ -115,6 +116,13 @@ void add_place_rows(std::vector<ConfigRow>& rows, Config& config) {
         .fallback = "0",
         .number = bind(ring.hash_seed),
         .doc = "Seed of the token hash. It must be equal on all nodes, and can never change."},
+       {.name = "ring.scope",
+        .alias = "ring-scope",
+        .shape = one_of(kScopeNames),
+        .fallback = "node",
+        .number = bind(ring.scope),
+        .doc = "Whether users, functions, scripts, CONFIG SET, keyspace notifications and INFO "
+               "keyspace belong to one node or to the whole ring. Give all nodes the same value."},
        {.name = "ring.redis_cluster",
         .alias = "cluster-enabled",
         .shape = flag(),

@@ -1,6 +1,7 @@
 # Sources of src/network/.
 dyno_server_sources += files(
   'client_placement.cc',
+  'forwarded_commands.cc',
   'listener.cc',
   'loop_drivers.cc',
   'network_thread.cc',

@@ -16,7 +16,9 @@ namespace dyno {
 
 class Acl;
 class Channels;
+class CommandStats;
 class Monitors;
+class SlowLog;
 class Tracking;
 
 // The work for the whole process that the threads do between requests.
@@ -44,6 +46,8 @@ struct NetworkContext {
   const ClientPause& pause;
   Channels& channels;
   Monitors& monitors;
+  CommandStats& stats;
+  SlowLog& slow_log;
   Tracking& tracking;
   Chores& chores;
 };

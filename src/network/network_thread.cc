@@ -16,6 +16,7 @@
 #include "src/clients/long_commands.h"
 #include "src/clients/tracking.h"
 #include "src/network/client_placement.h"
+#include "src/peers/catalog_keeper.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/ring_node.h"
 #include "src/peers/written_frames.h"
@@ -93,6 +94,7 @@ void NetworkThread::join_ring(RingNode& node) {
   gate_ = std::make_unique<RingGate>(node, node.replica(), context_.executor, context_.config,
                                      lane_->lane(), *this);
   lane_->set_gate(*gate_);
+  catalog_ = node.catalog();
   has_disk_or_ring_ = is_dormant_ = true;
 }
 
@@ -344,6 +346,9 @@ bool NetworkThread::ring_takes(const Request& request, Args args) {
   Tracking::ExecKeys queued;
   if (client.tracks_keys) [[unlikely]]
     queued = Tracking::keys_of_exec(client, args);
+  ForwardedCommands::Queue transaction;
+  if (client.in_multi) [[unlikely]]
+    transaction = forwarded_.queue_of(client, args);
   switch (gate_->take(client, args, bytes, hash)) {
     case RingGate::Take::kHere:
       return false;
@@ -357,9 +362,37 @@ bool NetworkThread::ring_takes(const Request& request, Args args) {
         client, args, queued, gate_->serves_reads(),
         [&](std::string_view key) { return gate_->follows_primary(client, key); });
   }
+  forwarded_.note_taken(client, args, bytes, std::move(transaction));
   client.in.consume(request.size);
   client.parsed -= request.size;
+  if (client.awaited_thread != nullptr) [[unlikely]]
+    await_delivery(client, *std::exchange(client.awaited_thread, nullptr));
   return true;
+}
+
+void NetworkThread::await_catalog(Client& client) {
+  std::string reply(client.out.view().substr(client.reply_begun));
+  client.out.truncate(client.reply_begun);
+  const ReplyPlace place = make_place();
+  place->silent = reply.empty();
+  client.pending.add(place, false, {});
+  hold_pipeline(client);
+  // A node that lacks a script says so itself, and the replies of a transaction must not be lost.
+  const std::string_view name = client.last_command->name;
+  const bool may_fail = name != "EXEC" && name != "SCRIPT|LOAD";
+  const auto settle = [this, may_fail, id = client.id, reply = std::move(reply),
+                       weak = std::weak_ptr(place)](const std::string& trouble) {
+    const ReplyPlace kept = weak.lock();
+    if (kept == nullptr) return;
+    const std::string error = "CLUSTERDOWN the change was made, but " + trouble;
+    const bool fails = may_fail && !trouble.empty();
+    if (fails) count_error(error);
+    kept->settle(fails ? "-" + error + "\r\n" : reply);
+    hand_over_pending(id);
+  };
+  catalog_->await(context_.config.ring.timeout_ms, [this, settle](std::string trouble) {
+    loop_.post([settle, trouble = std::move(trouble)] { settle(trouble); });
+  });
 }
 
 void NetworkThread::execute(const Request& request, Args args) {
@@ -446,7 +479,9 @@ void NetworkThread::after_command(Client& client) {
   }
   if (kHasReplication && has_disk_or_ring_) [[unlikely]] {
     if (is_durable()) note_written(client);
-    if (is_of_ring() && !client.pending.empty()) {
+    if (std::exchange(client.has_changed_catalog, false) && !client.close_after_reply) {
+      await_catalog(client);
+    } else if (is_of_ring() && !client.pending.empty()) {
       client.pending.add_ready(client.out.view().substr(client.reply_begun));
       client.out.truncate(client.reply_begun);
     }

@@ -34,6 +34,7 @@
 #include "src/clients/channels.h"
 #include "src/clients/client.h"
 #include "src/network/client_placement.h"
+#include "src/network/forwarded_commands.h"
 #include "src/network/network_context.h"
 #include "src/os/event_loop.h"
 #include "src/peers/lane_host.h"
@@ -43,6 +44,7 @@ namespace dyno {
 class DiskTier;
 class LaneDriver;
 class Replica;
+class CatalogKeeper;
 class RingNode;
 class RingGate;
 class Spill;
@@ -196,6 +198,8 @@ class NetworkThread final : public LaneHost {
   [[nodiscard]] bool dormancy_takes(const Request& request, Args args);
   // True when the ring handles the request, or the request has to wait.
   [[nodiscard]] bool ring_takes(const Request& request, Args args);
+  // Takes back the reply that was just written, until the nodes that are up have its change.
+  void await_catalog(Client& client);
   // True when the request has to wait for the disk.
   [[nodiscard]] bool disk_holds_back(Client& client, Args args, size_t size);
   [[nodiscard]] bool has_to_wait(Client& client, Args args);
@@ -270,6 +274,7 @@ class NetworkThread final : public LaneHost {
   [[nodiscard]] bool is_durable() const { return kHasReplication && storage_ != nullptr; }
 
   const NetworkContext context_;
+  ForwardedCommands forwarded_{context_};
   const ClientPlacement* const placement_;
   const int index_;
   const int count_;  // Of all network threads.
@@ -285,6 +290,7 @@ class NetworkThread final : public LaneHost {
   NetworkStats stats_;
   std::unique_ptr<LaneDriver> lane_;  // Null on a node without a ring.
   std::unique_ptr<RingGate> gate_;    // Likewise.
+  CatalogKeeper* catalog_ = nullptr;  // Null unless ring.scope is "ring".
   Replica* replica_ = nullptr;        // Null without a ring or durable data.
   Storage* storage_ = nullptr;        // Null unless data outlives the process.
   Spill* spill_ = nullptr;            // Null if all values are in memory.

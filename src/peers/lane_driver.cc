@@ -9,6 +9,7 @@
 #include "engine/base/system_clock.h"
 #include "engine/maintenance/evictor.h"
 #include "src/clients/channels.h"
+#include "src/peers/catalog_keeper.h"
 #include "src/peers/lane_log.h"
 #include "src/peers/ring_node.h"
 #include "src/peers/written_frames.h"
@@ -397,6 +398,7 @@ void LaneDriver::act(Outbox& box) {
     auto kind = each.sharded ? ChannelKind::kShardChannel : ChannelKind::kChannel;
     node_.context().channels.publish(kind, each.channel, each.message);
   }
+  for (auto& [node, body] : box.catalog_news) node_.catalog()->received(node, std::move(body));
   for (const Note& note : box.notes) node_.deliver(note);
 }
 

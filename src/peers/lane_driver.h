@@ -109,6 +109,10 @@ class LaneDriver {
   void publish(std::vector<Frame> frames);
   // Sends a message to listeners on other nodes.
   void broadcast(const Outbox::Publication& publication);
+  // See Lane::offer().
+  [[nodiscard]] bool offer(NodeIndex node, std::string_view messages) {
+    return lane_->offer(node, messages, unsent_to(node));
+  }
   // The disk has finished a read or a write that this lane's commands or links may wait for.
   void disk_moved();
 

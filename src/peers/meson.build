@@ -1,9 +1,11 @@
 # Sources of src/peers/.
 dyno_server_sources += files(
+  'catalog_keeper.cc',
   'clock_guard.cc',
   'cluster_map.cc',
   'collector.cc',
   'conflict_log.cc',
+  'event_relay.cc',
   'held_watches.cc',
   'lane_driver.cc',
   'lane_driver_dial.cc',

@@ -364,6 +364,7 @@ void RemoteRuns::prepare(Client& session, const SessionFacts& facts, const Outbo
   session.authenticated = true;
   session.awaits_disk = false;
   session.is_forwarded = true;
+  session.is_reported_elsewhere = facts.is_reported;
   session.takes_only_local = run.write && run.is_quorum;
   session.script_reach = facts.scripts_reach_keys ? ScriptReach::kKeys : ScriptReach::kNone;
   session.permissions = facts.user.empty() ? nullptr : node_.context().acl.of_scripts(facts.user);

@@ -16,6 +16,7 @@
 #include "engine/script/script_run.h"
 #include "engine/types/element_cursor.h"
 #include "protocol/check.h"
+#include "src/peers/catalog_keeper.h"
 #include "src/storage/storage.h"
 
 namespace dyno {
@@ -57,6 +58,7 @@ Identity make_identity(const Config& config, const RingMembership& membership, i
   identity.lanes = static_cast<uint16_t>(lanes);
   identity.claim = membership.claim;
   identity.claim.draw = draw_anew();
+  identity.keeps_catalog = config.ring.scope == RingScope::kRing;
   return identity;
 }
 
@@ -137,6 +139,12 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
       if (topology().owns(node, keyspace.hash(name).token)) probes_[node] = std::move(name);
     }
   }
+  if (!identity_.keeps_catalog) return;
+  const auto send = [this](NodeIndex node, std::string message) {
+    LaneDriver& lane = lane_of(0);
+    lane.run_here([&lane, node, message = std::move(message)] { (void)lane.offer(node, message); });
+  };
+  catalog_ = std::make_unique<CatalogKeeper>(*this, identity_.claim.draw, context_.log, send);
 }
 
 RingNode::~RingNode() = default;
@@ -177,6 +185,9 @@ std::unique_ptr<LaneDriver> RingNode::make_lane(LaneHost& thread, EventLoop& loo
 }
 
 void RingNode::deliver(const Note& note) {
+  if (const auto* seen = std::get_if<PeerSeen>(&note); seen != nullptr && catalog_ != nullptr) {
+    catalog_->greeted(seen->node, (seen->features & kKeepsCatalog) != 0);
+  }
   if (const auto* changed = std::get_if<ViewChanged>(&note)) {
     note_changes(changed->view);
     for (LaneDriver* lane : lanes_) lane->tell(note);
@@ -444,6 +455,7 @@ bool RingNode::is_loading() const {
 
 void RingNode::publish_steward() {
   held_watches_.look(monotonic_us() / kMicrosPerMs);
+  if (catalog_ != nullptr) catalog_->look();
   look_at_levels();
   clock_guard_.look(*steward_->view());
   const View::NodeView own = steward_->view()->nodes[self()];

@@ -42,6 +42,8 @@
 
 namespace dyno {
 
+class CatalogKeeper;
+
 class RingNode final : public RingListener, public RingState {
  public:
   // REQUIRES: a membership of more than this node. `lanes` is the number of network threads.
@@ -67,6 +69,8 @@ class RingNode final : public RingListener, public RingState {
   [[nodiscard]] Backlog& backlog() { return backlog_; }
   // Used only if the ring has no replicas.
   [[nodiscard]] HeldWatches& held_watches() { return held_watches_; }
+  // Null unless ring.scope is "ring".
+  [[nodiscard]] CatalogKeeper* catalog() const { return catalog_.get(); }
   [[nodiscard]] LaneDriver& lane_of(uint16_t number) { return *lanes_[number % lanes_.size()]; }
   [[nodiscard]] const std::string& probe_of(NodeIndex node) const override { return probes_[node]; }
 
@@ -169,6 +173,8 @@ class RingNode final : public RingListener, public RingState {
   std::shared_ptr<const ClusterMap> cluster_map_;
   std::string steward_text_;
   AntiEntropyCounts repairs_;
+
+  std::unique_ptr<CatalogKeeper> catalog_;  // Its thread uses the rest.
 };
 
 }  // namespace dyno

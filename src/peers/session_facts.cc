@@ -13,6 +13,7 @@ constexpr uint8_t kTransaction = 2;
 constexpr uint8_t kOnlyNode = 4;
 constexpr uint8_t kLimited = 8;
 constexpr uint8_t kReachesKeys = 32;
+constexpr uint8_t kReported = 128;
 
 template <class Number>
 void put(std::string* out, Number number) {
@@ -46,7 +47,7 @@ bool get_text(std::string_view* bytes, std::string* text) {
 std::string encode(const SessionFacts& facts) {
   int flags = (facts.no_touch ? kNoTouch : 0) | (facts.is_transaction ? kTransaction : 0) |
               (facts.only_node != kNoNode ? kOnlyNode : 0) | (facts.user.empty() ? 0 : kLimited) |
-              (facts.scripts_reach_keys ? kReachesKeys : 0);
+              (facts.scripts_reach_keys ? kReachesKeys : 0) | (facts.is_reported ? kReported : 0);
   const char head[] = {static_cast<char>(kVersion), static_cast<char>(facts.db),
                        static_cast<char>(facts.protocol), static_cast<char>(flags)};
   std::string out(head, sizeof head);
@@ -73,6 +74,7 @@ std::optional<SessionFacts> decode_session_facts(std::string_view bytes) {
   facts.no_touch = (flags & kNoTouch) != 0;
   facts.is_transaction = (flags & kTransaction) != 0;
   facts.scripts_reach_keys = (flags & kReachesKeys) != 0;
+  facts.is_reported = (flags & kReported) != 0;
   while (good && !bytes.empty()) {
     WatchedVersion& watched = facts.watched.emplace_back();
     good = get(&bytes, &watched.db) && watched.db < kDatabaseCount &&

@@ -13,6 +13,7 @@
 //                     byte[size] follows, the user as Acl::describe_for() has it
 //                   16 is retired
 //                   32 scripts may use keys that they have not declared
+//                   128 the client's node reports the command to MONITOR, SLOWLOG and statistics
 //   watched := db:u8 low:u64 high:u64 size:u32 byte[size]      a key under WATCH, and its version
 #pragma once
 
@@ -38,6 +39,7 @@ struct SessionFacts {
   bool no_touch = false;
   bool is_transaction = false;
   bool scripts_reach_keys = false;
+  bool is_reported = false;
   NodeIndex only_node = kNoNode;  // kNoNode: any owner may run it.
   std::string user;               // Empty: everything is allowed.
   std::vector<WatchedVersion> watched;

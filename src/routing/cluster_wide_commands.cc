@@ -3,15 +3,19 @@
 
 #include <algorithm>
 #include <numeric>
+#include <set>
 #include <utility>
 
 #include "engine/base/errors.h"
 #include "engine/base/system_clock.h"
 #include "engine/types/element_cursor.h"
 #include "engine/types/scan_cursor.h"
+#include "protocol/contains.h"
 #include "protocol/words.h"
 #include "ring/coordinator/quorum.h"
+#include "ring/membership/failure_detector.h"
 #include "src/peers/request_text.h"
+#include "src/routing/keyspace_info.h"
 #include "src/routing/merged_replies.h"
 #include "src/routing/ring_cursor.h"
 
@@ -48,6 +52,7 @@ Take ClusterWideCommands::take_wide(Client& client, Special special, Args args) 
   }
   const NodeSpan rack = rack_to_ask(special);
   const bool is_all_here = rack.size() == 1 && rack.front() == ring_.self();
+  if (rack.empty() && special == Special::kFlush) return take_flush_around(client, args);
   if (rack.empty()) {
     return replies_.refuse(client,
                            "CLUSTERDOWN a node of this rack is away, and the command needs all");
@@ -56,7 +61,7 @@ Take ClusterWideCommands::take_wide(Client& client, Special special, Args args) 
     if (const Take taken = catch_up(client, rack.front(), last); taken != Take::kHere) return taken;
   }
   if (special == Special::kFlush && planner_.level_of(client, true) != Level::kDcOne) {
-    flush_at_quorum(client, args);
+    flush_in_order(client, args, {rack.begin(), rack.end()});
   } else {
     if (is_all_here && cursor <= kNodeCursorMask) return Take::kHere;
     ask_rack(
@@ -237,7 +242,39 @@ Take ClusterWideCommands::catch_up(Client& client, NodeIndex node, std::optional
   return park(client);
 }
 
-void ClusterWideCommands::flush_at_quorum(Client& client, Args args) {
+std::vector<NodeIndex> ClusterWideCommands::flushers() const {
+  const Topology& topology = ring_.topology();
+  const auto writes = [this](NodeIndex node) { return planner_.may_ask(node, /*write=*/true); };
+  if (!writes(ring_.self())) return {};
+  std::set<NodeIndex> nodes;
+  for (NodeIndex node : planner_.own_rack()) {
+    std::vector<NodeIndex> in_its_place = {node};
+    for (RackNumber rack : planner_.near_racks()) {
+      if (std::ranges::all_of(in_its_place, writes)) break;
+      if (rack == topology.node(node).rack_number) continue;
+      in_its_place = topology.node(node).sharers;
+      std::erase_if(in_its_place,
+                    [&](NodeIndex sharer) { return topology.node(sharer).rack_number != rack; });
+    }
+    if (!std::ranges::all_of(in_its_place, writes)) return {};
+    nodes.insert(in_its_place.begin(), in_its_place.end());
+  }
+  return {nodes.begin(), nodes.end()};
+}
+
+Take ClusterWideCommands::take_flush_around(Client& client, Args args) {
+  const std::vector<NodeIndex> nodes = flushers();
+  if (nodes.empty()) {
+    return replies_.refuse(client,
+                           "CLUSTERDOWN a node of this rack is away, and the command needs all");
+  }
+  flush_in_order(client, args, nodes);
+  hold_pipeline(client);
+  return Take::kTaken;
+}
+
+void ClusterWideCommands::flush_in_order(Client& client, Args args,
+                                         const std::vector<NodeIndex>& nodes) {
   const ReplyPlace place = replies_.add_place(client, false, {});
   const int64_t patience_ms = config_.ring.timeout_ms / 2;
   // A rack with a FENCED node may not acknowledge.
@@ -246,29 +283,70 @@ void ClusterWideCommands::flush_at_quorum(Client& client, Args args) {
     return !std::ranges::all_of(ring_.topology().rack(rack).nodes,
                                 [&](NodeIndex node) { return view->nodes[node].may_write(); });
   });
+  // Where racks are divided differently, a replica also flushes keys of a node that is up. That
+  // node's rack cannot acknowledge, but heartbeats take its clock past the flush.
+  const bool overlaps = std::ranges::any_of(nodes, [&](NodeIndex node) {
+    return std::ranges::any_of(ring_.topology().node(node).sharers,
+                               [&](NodeIndex sharer) { return contains(nodes, sharer); });
+  });
   const auto flushed = [=, this, id = client.id](const std::vector<std::string>& replies) {
     const std::string reply = merged_reply(Merging::kAllOk, replies);
     const Client* found = replies_.find_client(id);
     if (found == nullptr || is_error_reply(reply)) return replies_.settle(id, place, reply);
-    waits_.await_writes(*found, planner_.own_rack(), racks, patience_ms,
-                        [this, id, place, reply](bool) { replies_.settle(id, place, reply); });
+    waits_.await_writes(*found, nodes, racks, patience_ms, [=, this](bool) {
+      if (!overlaps) return replies_.settle(id, place, reply);
+      waits_.alarms().set(monotonic_us() + 3 * FailureDetector::kHeartbeatUs,
+                          [=, this] { replies_.settle(id, place, reply); });
+    });
   };
   std::vector<RoutedRequest> flushes;
-  for (NodeIndex node : planner_.own_rack())
-    flushes.push_back(planner_.request_for(node, client, args, true));
+  for (NodeIndex node : nodes) flushes.push_back(planner_.request_for(node, client, args, true));
   waits_.await_writes(
       client, planner_.near_nodes(), racks, patience_ms,
       [=, this, id = client.id](bool) { in_flight_.ask_all(id, flushes, flushed); });
 }
 
+// Not through the lane, which would refuse it while this node serves no reads.
+ReplyPlace ClusterWideCommands::run_here(Client& client, Args args, std::string* reply) {
+  ByteBuffer buffer;
+  Reply writer(&buffer, client.protocol);
+  executor_.run(client, args, writer, unix_time_ms());
+  *reply = buffer.view();
+  ReplyPlace place = replies_.add_place(client, false, {});
+  place->is_reported = true;
+  return place;
+}
+
+Take ClusterWideCommands::take_info(Client& client, Args args) {
+  // Clients of Redis Cluster add up the nodes themselves.
+  if (config_.ring.scope != RingScope::kRing || config_.ring.redis_cluster) return Take::kHere;
+  const NodeSpan rack = rack_to_ask(Special::kCount);
+  const bool is_all_here = rack.size() == 1 && rack.front() == ring_.self();
+  if (is_all_here || !asks_for_keyspace(args)) return Take::kHere;
+  std::string own;
+  const ReplyPlace place = run_here(client, args, &own);
+  if (rack.empty() || is_error_reply(own)) {
+    replies_.settle(client.id, place, with_keyspace_of(own, {}), /*is_counted=*/true);
+    return Take::kTaken;
+  }
+  constexpr std::string_view kQuestion[] = {"INFO", "keyspace"};
+  std::vector<RoutedRequest> requests;
+  for (NodeIndex node : rack) {
+    requests.push_back(planner_.request_for(node, client, kQuestion, false));
+    requests.back().blocks_us = 0;
+  }
+  in_flight_.ask_all(client.id, std::move(requests),
+                     [this, place, own, id = client.id](const std::vector<std::string>& replies) {
+                       replies_.settle(id, place, with_keyspace_of(own, replies));
+                     });
+  hold_pipeline(client);
+  return Take::kTaken;
+}
+
 void ClusterWideCommands::ask_ring(Client& client, Args args, const Join& join,
                                    const std::function<std::string()>& last_word) {
-  // Not through the lane, which would refuse it while this node serves no reads.
-  ByteBuffer buffer;
-  Reply reply(&buffer, client.protocol);
-  executor_.run(client, args, reply, unix_time_ms());
-  const std::string own(buffer.view());
-  const ReplyPlace place = replies_.add_place(client, false, {});
+  std::string own;
+  const ReplyPlace place = run_here(client, args, &own);
   if (is_error_reply(own)) return replies_.settle(client.id, place, own, /*is_counted=*/true);
   const SharedView view = ring_.view();
   std::vector<NodeIndex> others;

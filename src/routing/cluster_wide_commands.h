@@ -16,6 +16,9 @@
 // before every later one, whatever the clocks say. It runs in this rack only: a copy for another
 // could be held up, and run after later writes.
 //
+// If a node of this rack is away, its replicas in another rack flush in its place, and the flush
+// waits like that at any level. The node gets the flush as it gets any write.
+//
 // A scan asks one node at a time: the one that its cursor names (ring_cursor.h).
 #pragma once
 
@@ -53,6 +56,8 @@ class ClusterWideCommands {
   [[nodiscard]] Take take_pubsub(Client& client, Special special, Args args);
   // RING CONSISTENCY.
   [[nodiscard]] Take take_levels(Client& client, Args args);
+  // INFO: with ring.scope = "ring", its section Keyspace adds up a rack.
+  [[nodiscard]] Take take_info(Client& client, Args args);
   // For HSCAN and its kin: the node that gave the cursor, if it can go on with it; else kNoNode.
   [[nodiscard]] NodeIndex scanning_node(const Client& client, Args args) const;
   // REQUIRES: there is such a node.
@@ -75,7 +80,12 @@ class ClusterWideCommands {
   // kHere: the rack of `node` has caught up for the client's request. Otherwise the request is
   // refused, or taken again later.
   [[nodiscard]] Take catch_up(Client& client, NodeIndex node, std::optional<CatchUp> last);
-  void flush_at_quorum(Client& client, Args args);
+  [[nodiscard]] Take take_flush_around(Client& client, Args args);
+  // The nodes of this rack that run writes, and replicas of the others; empty if there are too few.
+  [[nodiscard]] std::vector<NodeIndex> flushers() const;
+  void flush_in_order(Client& client, Args args, const std::vector<NodeIndex>& nodes);
+  // Runs the command in the client's own session, and adds a place for its reply.
+  [[nodiscard]] ReplyPlace run_here(Client& client, Args args, std::string* reply);
 
   // Runs the command here, and unless that fails at all other nodes that serve reads. `join` gets
   // their replies, this node's first, and the nodes that were left out.

@@ -5,6 +5,7 @@ dyno_routing_sources = files(
   'cluster_wide_commands.cc',
   'copied_keys.cc',
   'in_flight_requests.cc',
+  'keyspace_info.cc',
   'merged_replies.cc',
   'replica_waits.cc',
   'request_batcher.cc',

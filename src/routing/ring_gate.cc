@@ -49,7 +49,9 @@ Take RingGate::take(Client& client, Args args, std::string_view bytes, const Key
       // The executor would check again, and run here what the user may do by then.
       executor_.observer()->on_rejected(*spec);
       client.catch_up.reset();
-      return replies_.refuse(client, refusal);
+      const Take taken = replies_.refuse(client, refusal);
+      client.pending.last().is_reported = true;
+      return taken;
     }
   }
   const bool is_refused = client.is_restricted() && (spec->flags & kWhileSubscribed) == 0;
@@ -105,6 +107,8 @@ Take RingGate::take_special(Client& client, Special special, const KeyedCommand&
       return wide_.take_pubsub(client, special, args);
     case Special::kLevels:
       return wide_.take_levels(client, args);
+    case Special::kInfo:
+      return wide_.take_info(client, args);
     case Special::kSwap:
       return replies_.refuse(client, "ERR SWAPDB is not possible on a ring");
     default:

@@ -111,6 +111,7 @@ SessionFacts RoutePlanner::facts_of(const Client& client) const {
   facts.db = static_cast<uint8_t>(client.db);
   facts.protocol = static_cast<uint8_t>(client.protocol);
   facts.no_touch = client.no_touch;
+  facts.is_reported = true;
   facts.scripts_reach_keys = scripts_reach_keys(client);
   return facts;
 }

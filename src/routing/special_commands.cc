@@ -33,6 +33,7 @@ SpecialCommands::SpecialCommands(const CommandTable& commands)
       {"PUBSUB|NUMSUB", Special::kSubscribers},
       {"PUBSUB|SHARDNUMSUB", Special::kSubscribers},
       {"RING|CONSISTENCY", Special::kLevels},
+      {"INFO", Special::kInfo},
   };
   for (const auto& [name, special] : kSpecials) {
     const CommandSpec* spec = commands.find_name(name);
@@ -46,7 +47,7 @@ bool SpecialCommands::is_wide(const CommandSpec& spec, Args args) const {
   return special != Special::kNone && special != Special::kForgetsWatches &&
          special != Special::kExec && special != Special::kElementScan &&
          special != Special::kWait && special != Special::kWaitForDisks &&
-         spec.group != CommandGroup::kPubSub;
+         special != Special::kInfo && spec.group != CommandGroup::kPubSub;
 }
 
 }  // namespace dyno

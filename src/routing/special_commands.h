@@ -28,6 +28,7 @@ enum class Special : uint8_t {
   kChannels,
   kSubscribers,
   kLevels,
+  kInfo,
 };
 
 class SpecialCommands {

@@ -10,9 +10,8 @@
 namespace dyno {
 
 void CommandReporter::show(Client& client, Args args, bool in_script) {
-  const std::string from = in_script                  ? "lua"
-                           : client.facts.unix_socket ? "unix:" + client.facts.local_address
-                                                      : client.facts.address;
+  if (client.is_reported_elsewhere && !in_script) return;
+  const std::string from = in_script ? "lua" : client.facts.monitored_as();
   client.awaited_thread = monitors_.show(client.db, from, without_passwords(args));
 }
 
@@ -20,15 +19,18 @@ void CommandReporter::note_done(const Client& client, const CommandSpec& spec, A
                                 uint64_t cycles, bool failed) {
   bool tracking = config_.latency.tracking.load(std::memory_order_relaxed);
   uint64_t ns = stats_.ns(cycles);
-  stats_.done(spec, cycles, ns, failed, tracking);
+  const bool is_own = !client.is_reported_elsewhere;
+  // Only this node knows what a script calls.
+  if (is_own || (client.last_command != &spec && (client.last_command->flags & kRunsScript) != 0)) {
+    stats_.done(spec, cycles, ns, failed, tracking);
+  }
   int64_t slower_us = limits_.slowlog_slower_us;
   int64_t threshold_ms = limits_.latency_threshold_ms;
   if (slower_us < 0 && threshold_ms <= 0) return;
   auto us = static_cast<int64_t>(ns / 1000);
-  if (slower_us >= 0 && us >= slower_us && !(spec.flags & kNoSlowlog)) [[unlikely]] {
-    constexpr size_t kShownNameBytesMax = 128;
-    slow_log_.add(us, without_passwords(args), client.facts.address,
-                  client.name.substr(0, kShownNameBytesMax), limits_.slowlog_entries);
+  if (slower_us >= 0 && us >= slower_us && is_own && !(spec.flags & kNoSlowlog)) [[unlikely]] {
+    slow_log_.add(us, SlowLog::shortened(without_passwords(args)), client.facts.address,
+                  client.name.substr(0, SlowLog::kNameBytesMax), limits_.slowlog_entries);
   }
   if (threshold_ms > 0 && us / 1000 >= threshold_ms) [[unlikely]] {
     latency_events_.add(spec.flags & kFast ? "fast-command" : "command", us / 1000,

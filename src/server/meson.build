@@ -4,4 +4,5 @@ dyno_server_sources += files(
   'notifications.cc',
   'page_keeper.cc',
   'server.cc',
+  'shared_state.cc',
 )

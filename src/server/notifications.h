@@ -2,9 +2,13 @@
 //
 // The server's side of key events (engine/execution/key_events.h): publishes them to this node's
 // subscribers, as notify-keyspace-events says. __keyspace@<db>__:<key> gets the event's name, and
-// __keyevent@<db>__:<event> the key's.
+// __keyevent@<db>__:<event> the key's. With ring.scope = "ring", other nodes' subscribers get them,
+// too.
 #pragma once
 
+#include <atomic>
+#include <cstdint>
+#include <memory>
 #include <string_view>
 
 #include "engine/execution/key_events.h"
@@ -12,6 +16,7 @@
 #include "engine/keyspace/keyspace.h"
 #include "src/clients/channels.h"
 #include "src/config/config.h"
+#include "src/peers/event_relay.h"
 
 namespace dyno {
 
@@ -20,12 +25,22 @@ class Notifications {
   // Applies notify.keyspace_events, also whenever it changes.
   Notifications(const Config& config, ConfigTable& table, Keyspace& keyspace, Channels& channels);
 
+  // Before the threads start.
+  void share_through(std::unique_ptr<EventRelay> relay);
+
   // Any thread. `by` is the client whose command it was, or null.
   void publish(const KeyEvent& event, int db, std::string_view key, Session* by);
 
  private:
+  void configure();
+  // Whether it is up to another replica to publish the event.
+  [[nodiscard]] bool is_for_another(const KeyEvent& event, std::string_view key) const;
+
+  const Config& config_;
   Keyspace& keyspace_;
   Channels& channels_;
+  std::atomic<uint32_t> classes_{0};
+  std::unique_ptr<EventRelay> relay_;  // Null unless ring.scope is "ring".
 };
 
 }  // namespace dyno

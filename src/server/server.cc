@@ -15,6 +15,7 @@
 #include "src/os/control_group.h"
 #include "src/peers/ring_node.h"
 #include "src/server/page_keeper.h"
+#include "src/server/shared_state.h"
 #include "src/storage/storage.h"
 
 namespace dyno {
@@ -85,9 +86,10 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits, Comman
               .disk_moved = [this] { threads_.disk_moved(); },
               .fail = [this](std::string_view why) { fail(why); }}),
       threads_({config, log_, executor_, acl_, clients_, client_log_, pause_, channels_,
-                reporter_.monitors(), tracking_, housekeeping_}),
+                reporter_.monitors(), reporter_.stats(), reporter_.slow_log(), tracking_,
+                housekeeping_}),
       listener_(config, log_, certificates_,
-                [this](AcceptedSocket socket) { threads_.accept(std::move(socket)); }),
+                [this](AcceptedSocket socket) { accept_client(std::move(socket)); }),
       systemd_([this](const std::string& why) {
         log_.write(LogLevel::kWarning, "cannot notify systemd: " + why);
       }) {
@@ -103,6 +105,7 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits, Comman
 
 // If run() has failed at the start, the disk's threads still run, and use the network threads.
 Server::~Server() {
+  if (shared_ != nullptr) ring_->catalog()->stop();
   disks_.stop();
 }
 
@@ -129,6 +132,7 @@ int Server::run(ServerCompanion& companion) {
   const bool reads_first = ring_ != nullptr && config_.storage.mode == StorageMode::kDurable;
   if (!error && reads_first) error = companion.open();
   if (!error) error = open_disks();
+  if (!error) error = open_catalog();
   if (!error) error = listener_.listen(config_.client.listen.get());
   if (!error) error = open_tls();
   if (!error && !reads_first) error = companion.open();
@@ -184,6 +188,33 @@ void Server::wake_ring() {
       [this](AcceptedSocket socket) { ring_->accept(socket.fd, std::move(socket.address)); });
 }
 
+std::optional<std::string> Server::open_catalog() {
+  CatalogKeeper* keeper = ring_ == nullptr ? nullptr : ring_->catalog();
+  if (keeper == nullptr) return std::nullopt;
+  notifications_.share_through(make_event_relay(*ring_));
+  shared_ = std::make_unique<SharedState>(
+      SharedState::Parts{commands_, config_table_, acl_, clients_, log_, *keeper});
+  auto error = keeper->start(*shared_, disks_.storage());
+  // Otherwise the stored users serve while the disk is read.
+  if (!keeper->is_restored()) early_clients_.emplace();
+  return error;
+}
+
+void Server::accept_client(AcceptedSocket socket) {
+  early_clients_ ? early_clients_->push_back(std::move(socket))
+                 : threads_.accept(std::move(socket));
+}
+
+void Server::await_catalog() {
+  if (!early_clients_) early_clients_.emplace();
+  systemd_.await([] { return "asking the ring for its users and settings"; });
+  const bool is_current = listener_.run([this] { return ring_->catalog()->is_current(); });
+  // The signal is meant for the next run.
+  if (!is_current) return listener_.stop();
+  for (AcceptedSocket& socket : *early_clients_) threads_.accept(std::move(socket));
+  early_clients_.reset();
+}
+
 void Server::shut_down(bool now) {
   if (now) ends_now_.store(true);
   listener_.stop();
@@ -195,6 +226,7 @@ int Server::serve(ServerCompanion& companion) {
   PageKeeper page_keeper(threads_.all());
   if (ring_ == nullptr || read_disk()) {
     if (ring_ != nullptr) wake_ring();
+    if (shared_ != nullptr) await_catalog();
     companion.end_loading();
     // The data on disk may have turned out to be damaged; fail() has then set the exit code.
     if (exit_code_.load() == 0) {
@@ -216,6 +248,7 @@ int Server::serve(ServerCompanion& companion) {
     if (ring_ != nullptr) ring_->drain(/*hurries=*/stay == Stay::kHurried);
   }
   if (ring_ != nullptr) ring_->resolver().stop();
+  if (shared_ != nullptr) ring_->catalog()->stop();
   companion.close();
   stopping_.store(true);
   ScriptRun::end_all();
@@ -279,7 +312,11 @@ void Server::on_command(Session& session, const CommandSpec&, Args args, bool in
 
 void Server::on_done(const Session& session, const CommandSpec& spec, Args args, uint64_t cycles,
                      bool failed) {
-  reporter_.note_done(static_cast<const Client&>(session), spec, args, cycles, failed);
+  const auto& client = static_cast<const Client&>(session);
+  reporter_.note_done(client, spec, args, cycles, failed);
+  if (shared_ != nullptr && !failed && shared_->note_done(spec, args)) {
+    client.has_changed_catalog = true;
+  }
 }
 
 void Server::on_rejected(const CommandSpec& spec) {

@@ -14,6 +14,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/base/limits.h"
 #include "engine/execution/command.h"
@@ -38,6 +39,7 @@
 namespace dyno {
 
 class RingNode;
+class SharedState;
 
 // What runs beside the server and uses it, such as the admin port.
 class ServerCompanion {
@@ -115,6 +117,10 @@ class Server final : public CommandObserver {
   // Serves on while replicas copy their data from this node.
   enum class Stay : uint8_t { kOver, kHurried, kAborted };
   [[nodiscard]] Stay stay_for_replicas();
+  [[nodiscard]] std::optional<std::string> open_catalog();
+  // Clients wait until the node knows the users of the ring.
+  void await_catalog();
+  void accept_client(AcceptedSocket socket);
   // From the start of the threads to their end.
   [[nodiscard]] int serve(ServerCompanion& companion);
 
@@ -148,6 +154,9 @@ class Server final : public CommandObserver {
   NetworkThreads threads_;
   Listener listener_;
   Systemd systemd_;
+  std::unique_ptr<SharedState> shared_;  // Null unless ring.scope is "ring".
+  // Set while clients have to wait. For the main thread.
+  std::optional<std::vector<AcceptedSocket>> early_clients_;
 };
 
 // The connection that runs a command, and its server.

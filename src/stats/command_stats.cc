@@ -53,6 +53,14 @@ CommandStats::CommandStats(const CommandTable& commands)
       ns_per_cycle_(
           static_cast<uint64_t>(measure_ns_per_cycle() * (uint64_t{1} << kFractionBits))) {}
 
+uint64_t CommandStats::clock() {
+#if defined(__x86_64__)
+  return __rdtsc();
+#else
+  return static_cast<uint64_t>(std::chrono::steady_clock::now().time_since_epoch().count());
+#endif
+}
+
 CommandStats::PerThread& CommandStats::own() {
   // A process has one instance. If a test creates several, each gets rows of its own.
   static thread_local CommandStats* owner = nullptr;

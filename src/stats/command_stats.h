@@ -58,6 +58,8 @@ class CommandStats {
   [[nodiscard]] Sum sum(const CommandSpec& spec, bool with_histogram) const;
   void reset();
 
+  // The clock by which the executor times commands.
+  [[nodiscard]] static uint64_t clock();
   // Converts cycles of the processor's clock, whose rate is measured at start, to nanoseconds.
   [[nodiscard]] uint64_t ns(uint64_t cycles) const {
     __extension__ using Wide = unsigned __int128;

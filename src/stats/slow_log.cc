@@ -9,7 +9,9 @@ namespace {
 constexpr size_t kArgsMax = 32;
 constexpr size_t kArgBytesMax = 128;
 
-std::vector<std::string> shortened(Args args) {
+}  // namespace
+
+std::vector<std::string> SlowLog::shortened(Args args) {
   std::vector<std::string> kept;
   for (size_t i = 0; i < args.size(); ++i) {
     if (i == kArgsMax - 1 && args.size() > kArgsMax) {
@@ -25,12 +27,10 @@ std::vector<std::string> shortened(Args args) {
   return kept;
 }
 
-}  // namespace
-
-void SlowLog::add(int64_t duration_us, Args args, std::string address, std::string name,
-                  int64_t kept) {
+void SlowLog::add(int64_t duration_us, std::vector<std::string> args, std::string address,
+                  std::string name, int64_t kept) {
   Item item{
-      0, unix_time_ms() / 1000, duration_us, shortened(args), std::move(address), std::move(name)};
+      0, unix_time_ms() / 1000, duration_us, std::move(args), std::move(address), std::move(name)};
   std::lock_guard lock(mutex_);
   item.id = next_id_++;
   items_.push_front(std::move(item));

@@ -25,8 +25,13 @@ class SlowLog {
     std::string name;
   };
 
+  static constexpr size_t kNameBytesMax = 128;
+
+  // The arguments as an item has them.
+  [[nodiscard]] static std::vector<std::string> shortened(Args args);
   // Keeps only the `kept` newest items.
-  void add(int64_t duration_us, Args args, std::string address, std::string name, int64_t kept);
+  void add(int64_t duration_us, std::vector<std::string> args, std::string address,
+           std::string name, int64_t kept);
   // The newest `count` items, newest first; all if `count` is -1.
   [[nodiscard]] std::vector<Item> newest(int64_t count) const;
   [[nodiscard]] size_t size() const;

@@ -16,6 +16,9 @@ namespace dyno::record_names {
 inline constexpr std::string_view kIdentity = "identity";
 // The libraries, as FUNCTION DUMP gives them.
 inline constexpr std::string_view kFunctions = "functions";
+// See src/peers/catalog_keeper.h: the entries of scripts, and all others.
+inline constexpr std::string_view kScripts = "scripts";
+inline constexpr std::string_view kCatalog = "catalog";
 // See slot_heat.h.
 inline constexpr std::string_view kHeat = "heat";
 // When the last snapshot was made; it may have been deleted since.
@@ -45,8 +48,9 @@ inline constexpr std::string_view kHoles = "holes";
 }
 
 [[nodiscard]] inline std::vector<std::string> all() {
-  const auto fixed = {kIdentity, kFunctions, kHeat, kSaved,   kClock,    kKnown, kBorn,
-                      kDropped,  kWasStale,  kGaps, kFounder, kReplicas, kHoles};
+  const auto fixed = {kIdentity, kFunctions, kHeat,    kSaved,    kClock,
+                      kKnown,    kBorn,      kDropped, kWasStale, kGaps,
+                      kFounder,  kReplicas,  kHoles,   kScripts,  kCatalog};
   std::vector<std::string> names(fixed.begin(), fixed.end());
   for (int db = 0; db < kDatabaseCount; ++db) names.push_back(flushes_of(db));
   return names;

@@ -274,6 +274,14 @@ void Storage::stop() {
   store_.close();
 }
 
+std::string Storage::write_record(std::string_view name, std::string_view bytes) {
+  RocksStore::Batch batch;
+  batch.put(name, bytes);
+  std::string failure = store_.write(batch, true);
+  if (!failure.empty()) log_->report_failure(failure);
+  return failure;
+}
+
 bool Storage::has_replicas() const {
   return alone_ == nullptr && !context_.ring->topology().is_single_replica();
 }

@@ -85,6 +85,11 @@ class Storage {
   [[nodiscard]] uint64_t safe() const { return log_->safe(); }
   // The ring's, or its own.
   [[nodiscard]] Replica* replica() { return replica_; }
+  // One of record_names.h. Both wait for the disk, and return why they have failed.
+  [[nodiscard]] std::string read_record(std::string_view name, std::string* bytes) {
+    return store_.get(name, bytes);
+  }
+  [[nodiscard]] std::string write_record(std::string_view name, std::string_view bytes);
   [[nodiscard]] WriteLog& log() { return *log_; }
 
   // One thread, some ten times a second: if the machine's clock was ahead when the data was

@@ -72,6 +72,7 @@ foreach name : [
   'ring_restart',
   'ring_rot',
   'ring_salvage',
+  'ring_scope',
   'ring_script',
   'ring_scripts',
   'ring_strangers',

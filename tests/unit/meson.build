@@ -134,6 +134,7 @@ unit_names = [
   'ring/membership/actor_lease',
   'ring/membership/address_gossip',
   'ring/membership/admission',
+  'ring/membership/catalog',
   'ring/membership/clock_fence',
   'ring/membership/clock_vote',
   'ring/membership/failure_detector',

@@ -157,13 +157,14 @@ class GatherTest(unittest.TestCase):
         with Ring(racks=3, nodes=2) as ring:
             ring.kill(ring.nodes[1])
             ring.await_nodes_up(ring.nodes[0], 5)
+            stand_ins = ring.nodes[3], ring.nodes[5]
+            before = [ring.figure(node, "total_commands_processed") for node in stand_ins]
             with ring.client(ring.nodes[0]) as client:
                 for i in range(60):
                     client.must("LPUSH", "list%d" % i, "x")
-            pushed = []
-            for node in ring.nodes[3], ring.nodes[5]:
-                with ring.client(node) as client:
-                    pushed.append(b"cmdstat_lpush" in client.must("INFO", "commandstats"))
+            after = [ring.figure(node, "total_commands_processed") for node in stand_ins]
+            # INFO itself counts, too.
+            pushed = [now - earlier > 1 for earlier, now in zip(before, after)]
             self.assertEqual(sorted(pushed), [False, True])
 
     def test_a_result_is_stored_from_what_the_client_has_just_written(self):

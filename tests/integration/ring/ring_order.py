@@ -17,6 +17,7 @@ from local_ring import Ring
 from resp_client import encode
 
 COUNT = 40  # Keys; of both nodes.
+MISSES = "--notify-keyspace-events=Em"  # Their events show in which order a node reads.
 
 
 class OrderTest(unittest.TestCase):
@@ -245,28 +246,27 @@ class OrderTest(unittest.TestCase):
                 self.assertEqual(client.pipeline(commands), list(replies), level)
 
     def test_pipelined_reads_of_a_key_run_in_their_order(self):
-        with Ring(racks=1, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
-            near, far = (ring.keys_of(node, 1)[0] for node in ring.nodes)
-            for node, calls in (
-                (ring.nodes[1], [("GET", far), ("MGET", near, far)]),
-                (ring.nodes[0], [("MGET", near, far), ("GET", near)]),
+        with Ring(racks=1, nodes=2, options=[MISSES]) as ring, ring.client(ring.nodes[0]) as client:
+            (near, near2), (far, far2) = (ring.keys_of(node, 2) for node in ring.nodes)
+            for node, calls, order in (
+                (ring.nodes[1], [("GET", far), ("MGET", near, far2, far)], [far, far2, far]),
+                (ring.nodes[0], [("MGET", near2, near, far), ("GET", near)], [near2, near, near]),
             ):
-                with ring.client(node) as monitor:
-                    monitor.must("MONITOR")
+                with ring.client(node) as listener:
+                    listener.must("SUBSCRIBE", "__keyevent@0__:keymiss")
                     client.pipeline(calls)
-                    for name, *_ in calls:
-                        self.assertIn(b'"%s"' % name.encode(), monitor.read_reply())
+                    self.assertEqual([listener.read_reply()[2].decode() for _ in order], order)
 
     def test_pipelined_safe_reads_keep_their_order_although_a_rack_is_slow(self):
         """The first key of a read decides which other rack it asks."""
         firsts = ["first%d" % i for i in range(16)]
-        with Ring(options=["--ring-read-consistency=dc_safe_quorum"]) as ring:
-            with ring.client(ring.nodes[0]) as client, ring.client(ring.nodes[0]) as monitor:
-                monitor.must("MONITOR")
+        with Ring(options=["--ring-read-consistency=dc_safe_quorum", MISSES]) as ring:
+            with ring.client(ring.nodes[0]) as client, ring.client(ring.nodes[0]) as listener:
+                listener.must("SUBSCRIBE", "__keyevent@0__:keymiss")
                 ring.pause(ring.nodes[2])
                 client.pipeline([("MGET", first, "common") for first in firsts])
-                ran = [monitor.read_reply().split(b'"')[3].decode() for _ in firsts]
-                self.assertEqual(ran, firsts)
+                ran = [listener.read_reply()[2].decode() for _ in range(2 * len(firsts))]
+                self.assertEqual(ran[::2], firsts)
 
     def test_pipelined_safe_reads_of_a_key_share_their_round_trips(self):
         with Ring(options=["--ring-read-consistency=dc_safe_quorum"]) as ring:

@@ -292,7 +292,6 @@ class RingTest(unittest.TestCase):
                 for i in range(100):
                     self.assertEqual(client.must("GET", "k%d" % i), b"%d" % i)
                     client.must("SET", "k%d" % i, i + 1)
-                self.assertTrue(client.call("FLUSHALL").startswith(b"CLUSTERDOWN"))
                 ring.start(ring.nodes[1])
                 ring.await_normal(ring.nodes)
                 ring.assert_equal(["k%d" % i for i in range(0, 100, 9)])

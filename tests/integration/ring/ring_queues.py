@@ -57,12 +57,8 @@ class QueueTest(unittest.TestCase):
 
     def test_a_job_does_not_wake_all_workers(self):
         def pops():
-            count = 0
-            for node in self.ring.nodes:
-                with self.ring.client(node) as client:
-                    found = re.search(rb"_rpop:calls=(\d+)", client.must("INFO", "commandstats"))
-                count += int(found[1]) if found else 0
-            return count
+            """With the waits between them, which makes the limit stricter."""
+            return sum(self.ring.figure(n, "total_commands_processed") for n in self.ring.nodes)
 
         request = ("BRPOP", *OWN, SHARED, 0)
         nodes = self.ring.nodes * int(50 / ALLOWANCE)

@@ -113,7 +113,7 @@ class SettingsTest(unittest.TestCase):
             self.assertCountEqual(scanned, keys)
             self.assertCountEqual(client.must("KEYS", "*"), keys)
             self.assertEqual(client.must("DBSIZE"), len(keys))
-            self.assertIn(b"CLUSTERDOWN", client.call("FLUSHALL"))
+            self.assertEqual(client.pipeline([("FLUSHALL",), ("DBSIZE",)]), [b"OK", 0])
 
     def test_a_quorum_read_of_all_keys_needs_a_quorum_of_each(self):
         with Ring(nodes=2, options=QUORUM) as ring, ring.client(ring.nodes[0]) as client:

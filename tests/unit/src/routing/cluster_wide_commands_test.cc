@@ -37,9 +37,9 @@ TEST_CASE_FIXTURE(Rig, "DBSIZE adds up one whole rack") {
   CHECK(ask(Special::kCount, "DBSIZE") == sizes[1]);
 }
 
-TEST_CASE_FIXTURE(Rig, "a flush runs on all nodes of this rack, or on none") {
+TEST_CASE_FIXTURE(Rig, "a flush runs on all nodes of this rack, or on none if keys have no owner") {
   CHECK(ask(Special::kFlush, "FLUSHALL") == "+OK\r\n");
-  state.seen.nodes[1].state = NodeState::kDown;
+  state.seen.nodes[1].state = state.seen.nodes[2].state = NodeState::kDown;
   CHECK(ask(Special::kFlush, "FLUSHALL").starts_with("-CLUSTERDOWN"));
   std::ranges::sort(ran);
   CHECK(ran == Lines{"0: FLUSHALL", "1: FLUSHALL"});

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Tells monitors, the slow log and the statistics of the commands that this node's clients have
+// sent and the ring runs. Their time is that until the reply has arrived. The node that runs them
+// leaves them out (SessionFacts::is_reported). Network thread only.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "src/clients/client.h"
+#include "src/network/network_context.h"
+
+namespace dyno {
+
+class ForwardedCommands final : public ReplyObserver {
+ public:
+  explicit ForwardedCommands(const NetworkContext& context) : context_(context) {}
+
+  // The commands of a transaction, which are gone once the ring has taken its EXEC.
+  struct Queue {
+    std::vector<const CommandSpec*> specs;
+    std::vector<std::vector<std::string>> shown;  // Only while there are monitors.
+  };
+  // Empty unless the request is an EXEC.
+  [[nodiscard]] Queue queue_of(const Client& client, Args args) const;
+
+  // The ring has just taken the request. `bytes` is how it was sent.
+  void note_taken(Client& client, Args args, std::string_view bytes, Queue queue);
+
+  void on_reply(const SentCommand& sent, std::string_view reply) override;
+
+ private:
+  void count_queue(const SentCommand& sent, std::string_view reply) const;
+  void log_slow(const SentCommand& sent, int64_t duration_us) const;
+
+  const NetworkContext& context_;
+};
+
+}  // namespace dyno

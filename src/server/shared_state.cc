@@ -1,0 +1,260 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/server/shared_state.h"
+
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "engine/base/system_clock.h"
+#include "engine/script/lua_interpreter.h"
+#include "engine/script/sha1.h"
+#include "engine/script/shebang.h"
+#include "protocol/words.h"
+#include "src/clients/client.h"
+#include "src/clients/client_home.h"
+
+namespace dyno {
+namespace {
+
+// Beyond either, the older half of the scripts goes. A node's own library has room for twice that.
+constexpr size_t kSharedScriptsMax = 2048;
+constexpr size_t kSharedScriptBytesMax = size_t{32} << 20;
+
+void record_script(Catalog& catalog, const std::string& text) {
+  const std::string name = sha1_hex(text);
+  // Many clients load their scripts with each connection.
+  if (catalog.find(CatalogKind::kScript, name)) return;
+  catalog.put(CatalogKind::kScript, name, text, unix_time_ms());
+  const std::vector<CatalogEntry> scripts = catalog.existing(CatalogKind::kScript);
+  size_t bytes = 0;
+  uint64_t older_half = 0;
+  for (size_t i = 1; i < scripts.size(); ++i) {
+    bytes += scripts[i].value.size();
+    const bool is_older = i >= kSharedScriptsMax / 2 || bytes > kSharedScriptBytesMax / 2;
+    if (is_older && older_half == 0) older_half = scripts[i].stamp;
+  }
+  if (scripts.size() > kSharedScriptsMax || bytes > kSharedScriptBytesMax) {
+    catalog.raise_floor(CatalogKind::kScript, older_half);
+  }
+}
+
+// A thread compiles a script when it first runs it.
+void add_to_script_library(std::string_view text) {
+  script_library().add(text, read_script_shebang(text).flags);
+}
+
+void apply_scripts(const Catalog& catalog, const std::set<std::string>& names) {
+  if (names.contains("")) {
+    script_library().clear();
+    for (const auto& each : catalog.existing(CatalogKind::kScript))
+      add_to_script_library(each.value);
+    return;
+  }
+  for (const std::string& name : names) {
+    if (const auto text = catalog.find(CatalogKind::kScript, name)) add_to_script_library(*text);
+  }
+}
+
+}  // namespace
+
+SharedState::SharedState(Parts parts) : parts_(parts), changes_(parts.commands.all().size()) {
+  static constexpr std::pair<std::string_view, Change> kChanges[] = {
+      {"ACL|SETUSER", Change::kUser},
+      {"ACL|DELUSER", Change::kUsersGone},
+      {"ACL|LOAD", Change::kAllUsers},
+      {"FUNCTION|LOAD", Change::kLibraries},
+      {"FUNCTION|DELETE", Change::kLibraries},
+      {"FUNCTION|RESTORE", Change::kLibraries},
+      {"FUNCTION|FLUSH", Change::kAllLibraries},
+      {"SCRIPT|LOAD", Change::kScript},
+      {"SCRIPT|FLUSH", Change::kAllScripts},
+      {"CONFIG|SET", Change::kSettings},
+  };
+  for (const auto& [name, change] : kChanges) {
+    changes_[parts.commands.index_of(*parts.commands.find_name(name))] = change;
+  }
+}
+
+bool SharedState::record(Change change, Args args) {
+  if (change == Change::kSettings) return record_settings(args.subspan(2));
+  // Only what is needed: further words of ACL SETUSER may be passwords.
+  const size_t count = change == Change::kUsersGone                           ? args.size() - 2
+                       : change == Change::kUser || change == Change::kScript ? 1
+                                                                              : 0;
+  const Args needed = args.subspan(2, count);
+  parts_.keeper.change(
+      [this, change,
+       words = std::vector<std::string>(needed.begin(), needed.end())](Catalog& catalog) {
+        switch (change) {
+          case Change::kAllUsers:
+            return record_all_users(catalog);
+          case Change::kAllLibraries:
+            catalog.raise_floor(CatalogKind::kLibrary, catalog.draw(unix_time_ms()));
+            libraries_.clear();
+            return apply_libraries(catalog);
+          case Change::kLibraries:
+            return apply_libraries(catalog);
+          case Change::kScript:
+            add_to_script_library(words.front());
+            return record_script(catalog, words.front());
+          case Change::kAllScripts:
+            return catalog.raise_floor(CatalogKind::kScript, catalog.draw(unix_time_ms()));
+          default:
+            for (const std::string& name : words) record_user(catalog, name);
+        }
+      });
+  return true;
+}
+
+bool SharedState::record_settings(Args pairs) {
+  bool is_shared = false;
+  for (size_t i = 0; i + 1 < pairs.size(); i += 2) {
+    const std::string_view name = parts_.config_table.name_in_file(pairs[i]);
+    if (name == "client.requirepass") {
+      // It travels as the hash of the default user. This node's setting may have had the value
+      // already, while the user has got another password from the ring.
+      const std::string by = pairs[i + 1].empty() ? "nopass" : ">" + std::string(pairs[i + 1]);
+      const std::string_view rules[] = {"resetpass", by};
+      [[maybe_unused]] const std::string refused = parts_.acl.set("default", rules);
+      parts_.keeper.change([this](Catalog& catalog) { record_user(catalog, "default"); });
+    } else if (parts_.config_table.is_shared(name)) {
+      parts_.keeper.change([this, name](Catalog& catalog) {
+        const std::string value = parts_.config_table.get({&name, 1}).front().second;
+        catalog.put(CatalogKind::kSetting, name, value, unix_time_ms());
+      });
+    } else {
+      continue;
+    }
+    is_shared = true;
+  }
+  return is_shared;
+}
+
+void SharedState::record_user(Catalog& catalog, const std::string& name) const {
+  if (name.empty()) return;
+  const Acl::UserPtr user = parts_.acl.find(name);
+  const std::string rules = user == nullptr ? "" : user->rules()->describe();
+  catalog.put(CatalogKind::kUser, name,
+              user == nullptr ? std::nullopt : std::optional<std::string_view>(rules),
+              unix_time_ms());
+}
+
+// The floor comes last, so that no node is without the users who stay.
+void SharedState::record_all_users(Catalog& catalog) const {
+  const uint64_t floor = catalog.draw(unix_time_ms());
+  for (const Acl::UserPtr& user : parts_.acl.users()) record_user(catalog, user->name());
+  catalog.raise_floor(CatalogKind::kUser, floor);
+}
+
+void SharedState::record_libraries(Catalog& catalog, const Libraries& present) {
+  for (const auto& [name, library] : libraries_) {
+    if (!present.contains(name))
+      catalog.put(CatalogKind::kLibrary, name, std::nullopt, unix_time_ms());
+  }
+  for (const auto& [name, library] : present) {
+    const auto known = libraries_.find(name);
+    if (known != libraries_.end() && known->second == library) continue;
+    catalog.put(CatalogKind::kLibrary, name, library->code, unix_time_ms());
+  }
+  libraries_ = present;
+}
+
+// Libraries from before the node shared them become the ring's, and yield to every change.
+void SharedState::begin(Catalog& catalog) {
+  libraries_ = function_registry().current()->libraries();
+  for (const auto& [name, library] : libraries_) {
+    catalog.merge({static_cast<uint8_t>(CatalogKind::kLibrary), name, 1, true, library->code});
+  }
+}
+
+void SharedState::apply(Catalog& catalog, const Catalog::Names& merged) {
+  for (const auto& [kind, names] : merged) {
+    if (kind == CatalogKind::kLibrary) apply_libraries(catalog);
+    if (kind == CatalogKind::kScript) apply_scripts(catalog, names);
+    for (const std::string& name : names) {
+      if (kind == CatalogKind::kUser && !name.empty()) apply_user(catalog, name);
+      if (kind == CatalogKind::kSetting) apply_setting(catalog, name);
+    }
+    if (kind != CatalogKind::kUser || !names.contains("")) continue;
+    for (const Acl::UserPtr& user : parts_.acl.users()) {
+      if (!catalog.find(kind, user->name())) apply_user(catalog, user->name());
+    }
+  }
+}
+
+void SharedState::apply_user(const Catalog& catalog, const std::string& name) const {
+  const std::optional<std::string_view> text = catalog.find(CatalogKind::kUser, name);
+  if (text) {
+    std::vector<std::string_view> rules = plain_words(*text, " ");
+    rules.insert(rules.begin(), "reset");
+    if (const std::string why = parts_.acl.set(name, rules); !why.empty()) {
+      // As when a newer version names a command that this one lacks.
+      [[maybe_unused]] const std::string refused = parts_.acl.set(name, {rules.data(), 1});
+      parts_.log.write(LogLevel::kWarning,
+                       "a user of the ring has rules that this node refuses, and is off here",
+                       {{"user", name}, {"reason", why}});
+    }
+  } else if (name == "default" || !parts_.acl.erase(name)) {
+    return;
+  }
+  parts_.clients.for_each([&](const ClientFacts& facts, ClientHome& thread) {
+    if (facts.user_name() != name) return;
+    text ? thread.judge_listener(facts.id) : thread.kill(facts);
+  });
+}
+
+// Libraries that were loaded at different nodes at once may have a function in common. On all
+// nodes, the later one has its way.
+FunctionSet SharedState::libraries_of(const Catalog& catalog) const {
+  FunctionSet set;
+  for (const CatalogEntry& entry : catalog.existing(CatalogKind::kLibrary)) {
+    const auto known = libraries_.find(std::string(entry.name));
+    std::string error;
+    if (known != libraries_.end() && known->second->code == entry.value) {
+      error = set.add(known->second);
+    } else {
+      const auto loaded = LuaInterpreter::of_thread().load_library(entry.value, {});
+      error = loaded.definition == nullptr ? loaded.error : set.add(loaded.definition);
+    }
+    if (error.empty()) continue;
+    parts_.log.write(LogLevel::kWarning, "a library of the ring is left out",
+                     {{"library", std::string(entry.name)}, {"reason", error}});
+  }
+  return set;
+}
+
+void SharedState::apply_libraries(Catalog& catalog) {
+  // An edit that fails spares the disk.
+  constexpr std::string_view kUnchanged = "unchanged";
+  Libraries applied;
+  const std::string error = function_registry().change([&](FunctionSet& set) {
+    record_libraries(catalog, set.libraries());
+    set = libraries_of(catalog);
+    applied = set.libraries();
+    return std::string(applied == libraries_ ? kUnchanged : "");
+  });
+  if (error.empty()) {
+    libraries_ = std::move(applied);
+  } else if (error != kUnchanged) {
+    parts_.log.write(LogLevel::kWarning, "the libraries of the ring cannot be installed",
+                     {{"reason", error}});
+  }
+}
+
+void SharedState::apply_setting(const Catalog& catalog, const std::string& name) const {
+  const std::optional<std::string_view> value = catalog.find(CatalogKind::kSetting, name);
+  if (!value) return;
+  const ConfigTable::Pair pair{name, *value};
+  const std::optional<std::string> error = parts_.config_table.is_shared(name)
+                                               ? parts_.config_table.set({&pair, 1})
+                                               : "this version does not share it";
+  if (error) {
+    parts_.log.write(LogLevel::kWarning, "a setting of the ring is refused",
+                     {{"name", name}, {"reason", *error}});
+  } else {
+    parts_.log.write(LogLevel::kNotice, "configuration taken from the ring",
+                     {{"name", name}, {"value", pair.second}});
+  }
+}
+
+}  // namespace dyno

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// With ring.scope = "ring": turns changes of users, libraries, scripts and settings into entries of
+// the catalog (src/peers/catalog_keeper.h), and entries of other nodes into changes.
+//
+//   kind      name                 value                         a floor comes from
+//   user      its name             its rules, as in ACL LIST     ACL LOAD
+//   library   its name             its code                      FUNCTION FLUSH
+//   script    its SHA-1            its text                      SCRIPT FLUSH, or too many scripts
+//   setting   its name in a file   as CONFIG GET gives it
+//
+// An entry is the whole result of a command, never the change: rules that were merged could grant
+// what nobody intended. What a node's files say holds until there is an entry or a floor.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "engine/script/function_registry.h"
+#include "src/acl/acl.h"
+#include "src/clients/client_registry.h"
+#include "src/config/config.h"
+#include "src/peers/catalog_keeper.h"
+
+namespace dyno {
+
+class SharedState final : public CatalogContents {
+ public:
+  struct Parts {
+    const CommandTable& commands;
+    ConfigTable& config_table;
+    Acl& acl;
+    ClientRegistry& clients;
+    const Log& log;
+    CatalogKeeper& keeper;
+  };
+  explicit SharedState(Parts parts);
+
+  // Any thread, after a command has succeeded. True if the ring is to have what it has changed.
+  [[nodiscard]] bool note_done(const CommandSpec& spec, Args args) {
+    const Change change = changes_[parts_.commands.index_of(spec)];
+    return change != Change::kNone && record(change, args);
+  }
+
+  void begin(Catalog& catalog) override;
+  void apply(Catalog& catalog, const Catalog::Names& merged) override;
+
+ private:
+  enum class Change : uint8_t {
+    kNone,
+    kUser,
+    kUsersGone,
+    kAllUsers,
+    kLibraries,
+    kAllLibraries,
+    kScript,
+    kAllScripts,
+    kSettings,
+  };
+  using Libraries = std::map<std::string, FunctionSet::Library>;
+
+  [[nodiscard]] bool record(Change change, Args args);
+  [[nodiscard]] bool record_settings(Args pairs);
+
+  // The rest runs on the keeper's thread. It records the state that it finds then, so a change of
+  // another node that came in between is not undone.
+  void record_user(Catalog& catalog, const std::string& name) const;
+  void record_all_users(Catalog& catalog) const;
+  void record_libraries(Catalog& catalog, const Libraries& present);
+  void apply_user(const Catalog& catalog, const std::string& name) const;
+  void apply_libraries(Catalog& catalog);
+  void apply_setting(const Catalog& catalog, const std::string& name) const;
+  [[nodiscard]] FunctionSet libraries_of(const Catalog& catalog) const;
+
+  const Parts parts_;
+  std::vector<Change> changes_;  // By the index of the command's row.
+  Libraries libraries_;  // As the registry had them when they were last recorded or applied.
+};
+
+}  // namespace dyno
