@@ -346,7 +346,7 @@ uint64_t AntiEntropy::slots_left() const {
   };
   uint64_t left = 0;
   for (const auto& [node, peer] : peers_) {
-    if (!peer.round || !peer.round->full || peer.round->background) continue;
+    if (!peer.round || peer.round->background) continue;
     const Round& round = *peer.round;
     left +=
         slots_of(round.ranges) + slots_of(round.pieces) + round.differ.size() + round.listed.size();

@@ -170,7 +170,7 @@ class AntiEntropy {
   // No demanded pull waits or runs.
   [[nodiscard]] bool is_quiet() const;
   [[nodiscard]] const AntiEntropyCounts& counts() const { return counts_; }
-  // The slots that demanded pulls of everything have yet to get through, added up over the peers.
+  // The slots that running demanded pulls have yet to get through, added up over the peers.
   [[nodiscard]] uint64_t slots_left() const;
   // How many of the peer's pulls this node has answered.
   [[nodiscard]] uint64_t answers_to(NodeIndex node) const { return peers_.at(node).answers; }

@@ -35,11 +35,11 @@ class Loading {
     if (loaded_us_.exchange(kNever) != kNever) {
       began_us_ = now_us;
       slots_most_ = 0;
+      share_ = 0;
     }
+    if (slots_left == 0) return;  // No pull runs.
     slots_most_ = std::max(slots_most_, slots_left);
-    share_ = slots_most_ == 0
-                 ? 0
-                 : 1 - static_cast<double>(slots_left) / static_cast<double>(slots_most_);
+    share_ = 1 - static_cast<double>(slots_left) / static_cast<double>(slots_most_);
   }
 
   [[nodiscard]] bool is_on(int64_t now_us) const { return now_us < loaded_us_.load(); }

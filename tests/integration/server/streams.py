@@ -126,10 +126,11 @@ def streams_expire_and_are_evicted(options):
         client = server.client()
         client.pipeline([["XADD", "brief", "*", "f", "v"], ["PEXPIRE", "brief", 20]])
         until(lambda: client.must("DBSIZE") == 0, "the stream expires")
+        client.pipeline([["XADD", "first", "*", "f", "v" * 4000]] * 100)
+        usage = client.must("MEMORY", "USAGE", "first")
+        require(400_000 < usage < 450_000, "MEMORY USAGE is %d" % usage)
         client.pipeline([["XADD", "s%d" % (n // 100), "*", "f", "v" * 4000] for n in range(10000)])
         require(10 < client.must("DBSIZE") < 70, "%d streams are left" % client.must("DBSIZE"))
-        usage = client.must("MEMORY", "USAGE", "s99")
-        require(400_000 < usage < 450_000, "MEMORY USAGE is %d" % usage)
 
 
 def streams_survive_a_crash(options):
