@@ -25,7 +25,7 @@ enum Feature : uint64_t {
   kTakesHints = 32,      // Has started with data, and does not serve yet.
   kTellsDamage = 64,     // Keeps a key that it cannot send, and says so (kDamagedTag).
   kKnowsStreams = 128,   // Merges the facts of streams.
-  kHasStreams = 256,     // Has had such facts, so all nodes have known them.
+  kHasStreams = 256,     // Has had such facts, or has learnt that all nodes know them.
   kHasPrimaries = 512,   // Knows the level DC_PRIMARY, and sends kPrimaryTag.
   kKeepsCatalog = 1024,  // Has ring.scope = "ring", and exchanges kCatalog.
 };

@@ -99,7 +99,7 @@ Hello Lane::own_hello(uint16_t lane, uint64_t next) const {
   hello.lanes = identity_.lanes;
   hello.topology = topology_.fingerprint();
   hello.features = kRelays | kSumsRanges | kRestores | kTellsAddresses | kDropsOld | kTellsDamage;
-  hello.features |= store_.has_had_stream() ? kKnowsStreams | kHasStreams : kKnowsStreams;
+  hello.features |= store_.may_have_streams() ? kKnowsStreams | kHasStreams : kKnowsStreams;
   hello.features |= kHasPrimaries;
   if (view_->takes_hints) hello.features |= kTakesHints;
   if (identity_.keeps_catalog) hello.features |= kKeepsCatalog;

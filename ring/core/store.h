@@ -234,7 +234,7 @@ class Store {
   // Tombstones take up much of the memory.
   [[nodiscard]] virtual bool is_crowded() const { return false; }
   // See Feature::kHasStreams.
-  [[nodiscard]] virtual bool has_had_stream() const { return false; }
+  [[nodiscard]] virtual bool may_have_streams() const { return false; }
 
   // A stamp at or above that of every write of this lane's thread that was handed to the ring, and
   // below that of every other write that the thread has run, runs or will run. Advances with time

@@ -64,6 +64,7 @@ LaneDriver::LaneDriver(RingNode& node, LaneHost& thread, EventLoop& loop, uint16
             [this](LinkId id) { return unsent_on(id); }),
       dials_(node.topology().nodes().size()) {
   figures_.peers.resize(node.topology().nodes().size());
+  store_.set_do_all_know_streams([&node] { return node.stream_support().is_everywhere(); });
 }
 
 LaneDriver::~LaneDriver() = default;

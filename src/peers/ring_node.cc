@@ -89,7 +89,8 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
       origin_(replica_),
       sink_(topology()),
       held_watches_(context_.executor, identity_.claim.draw),
-      loading_(monotonic_us()) {
+      loading_(monotonic_us()),
+      was_being_filled_(topology().nodes().size()) {
   replica_.clock().advance_to(first_stamp_of(unix_time_ms()));
   replica_.set_ranges(topology().flushed_ranges(self()));
   replica_.set_near_racks(topology().dcs()[topology().node(self()).dc_index].racks);
@@ -233,6 +234,7 @@ void RingNode::note_changes(const SharedView& changed) {
     NodeState state = now.nodes[node].state;
     if (state == old_state) continue;
     redraws = true;
+    if (state != NodeState::kDown) was_being_filled_[node].store(now.nodes[node].is_being_filled());
     if (node == self() && old_state == NodeState::kLeaving) refused_.store(false);
     context_.log.write(LogLevel::kNotice, "a node has changed its state",
                        {{"node", name_of(topology().node(node), address)},
@@ -345,11 +347,20 @@ NodeIndex RingNode::replica_being_filled() const {
 }
 
 ShutdownHold::Facts RingNode::needs_of_replicas(std::string* name) const {
-  const NodeIndex node = replica_being_filled();
-  if (node == kNoNode) return {};
-  *name = name_of(topology().node(node), addresses()[node]);
-  const LaneFigures::Peer peer = figures().peers[node];
-  return {true, answers_to_filled_.load(), peer.unacked_bytes + peer.disk_bytes};
+  const SharedView seen = view();
+  ShutdownHold::Facts facts;
+  if (seen->nodes[self()].is_being_filled()) return facts;
+  const LaneFigures sum = figures();
+  facts.answers = answers_to_filled_.load();
+  for (NodeIndex node : topology().node(self()).sharers) {
+    const LaneFigures::Peer& peer = sum.peers[node];
+    facts.has_absent |= !peer.linked || seen->nodes[node].state == NodeState::kDown;
+    if (!was_being_filled_[node].load() || !peer.linked) continue;
+    facts.is_needed = true;
+    facts.hint_bytes += peer.unacked_bytes + peer.disk_bytes;
+    *name = name_of(topology().node(node), addresses()[node]);
+  }
+  return facts;
 }
 
 void RingNode::drain(bool hurries) {
@@ -380,12 +391,14 @@ void RingNode::hand_over_writes(bool hurries) {
     std::this_thread::sleep_for(kLook);
     sum = figures();
   }
-  for (int i = 0; i < kLooks && !hurries; ++i) {
-    bool is_done = std::all_of(sum.peers.begin(), sum.peers.end(), [](const auto& peer) {
-      // A peer acknowledges nothing in dirty slots until it has pulled them from here.
-      return !peer.linked || (peer.unacked_frames == 0 && peer.dirty_slots == 0);
-    });
-    if (is_done) break;
+  const auto has_all = [&](NodeIndex node) {
+    const LaneFigures::Peer& peer = sum.peers[node];
+    // A peer acknowledges nothing in dirty slots until it has pulled them from here.
+    return !peer.linked || (peer.unacked_frames == 0 && peer.dirty_slots == 0) ||
+           (hurries && was_being_filled_[node].load());
+  };
+  for (int i = 0; i < kLooks; ++i) {
+    if (std::ranges::all_of(topology().node(self()).sharers, has_all)) break;
     std::this_thread::sleep_for(kLook);
     sum = figures();
   }
@@ -463,7 +476,7 @@ void RingNode::publish_steward() {
   loading_.look(monotonic_us(), own, steward_->anti_entropy().slots_left());
   uint64_t answers = 0;
   for (NodeIndex node : topology().node(self()).sharers) {
-    if (!steward_->view()->nodes[node].is_being_filled()) continue;
+    if (!was_being_filled_[node].load()) continue;
     answers += steward_->anti_entropy().answers_to(node);
   }
   answers_to_filled_.store(answers);

@@ -66,6 +66,7 @@ class RingNode final : public RingListener, public RingState {
   [[nodiscard]] Replica& replica() override { return replica_; }
   [[nodiscard]] Leases& leases() { return leases_; }
   [[nodiscard]] WriteBoard& write_board() { return write_board_; }
+  [[nodiscard]] const StreamSupport& stream_support() const { return stream_support_; }
   [[nodiscard]] Backlog& backlog() { return backlog_; }
   // Used only if the ring has no replicas.
   [[nodiscard]] HeldWatches& held_watches() { return held_watches_; }
@@ -99,7 +100,7 @@ class RingNode final : public RingListener, public RingState {
   void forget(NodeIndex node);
   // Before the process ends: starts nothing more here, tells the other nodes, and gives them a
   // moment to receive the writes that they have not acknowledged, and to answer what was forwarded.
-  // If it `hurries`, it waits only for the answers. Not for network threads.
+  // If it `hurries`, it does not wait for nodes that are being filled. Not for network threads.
   void drain(bool hurries);
   // How often the node has dropped its data because it was too old.
   [[nodiscard]] uint64_t drops() const { return drops_.load(); }
@@ -163,6 +164,8 @@ class RingNode final : public RingListener, public RingState {
   std::atomic<int> ordered_repairs_{0};  // Those that steward_text_ does not show yet.
   std::atomic<bool> may_write_{false};
   Loading loading_;
+  // By node, as of when it was last heard from.
+  std::vector<std::atomic<bool>> was_being_filled_;
   std::atomic<uint64_t> answers_to_filled_{0};  // See ShutdownHold.
   std::atomic<bool> refused_{false};
   std::atomic<uint64_t> drops_{0};

@@ -106,7 +106,10 @@ class RingStore : public Store {
   void lease_actor(Stamp born, Stamp until) override { replica_.lease_actor(born, until); }
   bool drop_until(Stamp limit, const SlotSet& spared) override;
   [[nodiscard]] bool is_crowded() const override;
-  [[nodiscard]] bool has_had_stream() const override { return replica_.has_had_stream(); }
+  [[nodiscard]] bool may_have_streams() const override {
+    return replica_.has_had_stream() || (do_all_know_streams_ && do_all_know_streams_());
+  }
+  void set_do_all_know_streams(std::function<bool()> ask) { do_all_know_streams_ = std::move(ask); }
   void note_written_at(Stamp stamp) override { oldest_write_ = std::min(oldest_write_, stamp); }
   [[nodiscard]] Stamp clock() override { return replica_.clock().last(); }
 
@@ -194,6 +197,7 @@ class RingStore : public Store {
   std::optional<SlotDrop> slot_drop_;      // Of that slot, while it waits for values.
   std::map<SlotIndex, KeyIndex> indexes_;  // Of slots that are being listed or pulled.
   int64_t indexed_ms_ = 0;                 // When they were last used.
+  std::function<bool()> do_all_know_streams_;
   uint64_t omissions_ = 0;
   int64_t unique_versions_ = 0;
   std::string later_;  // Of a dropped slot: data that stays, but is not stored again yet.

@@ -15,6 +15,15 @@ void StreamSupport::greeted(NodeIndex node, uint64_t features) {
   if ((features & kHasStreams) != 0) peer_has_streams_.store(true);
 }
 
+bool StreamSupport::is_everywhere() const {
+  for (NodeIndex node = 0; node < releases_.size(); ++node) {
+    const Release release = releases_[node].load();
+    if (release == Release::kWith || topology_.is_retired(node)) continue;
+    if (release == Release::kWithout || !peer_has_streams_.load()) return false;
+  }
+  return true;
+}
+
 std::string StreamSupport::refusal(const View& view, bool has_had_stream) const {
   const bool has_streams = has_had_stream || peer_has_streams_.load();
   for (NodeIndex node = 0; node < releases_.size(); ++node) {

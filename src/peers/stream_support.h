@@ -3,8 +3,8 @@
 // Whether a ring may have streams. A node of a release without them would refuse their frames, and
 // every write behind those. So none is created while such a node may be in the ring.
 //
-// A node that this process has not met counts as such a node, unless the ring has streams already,
-// or no writes are kept for it.
+// A node that this process has not met counts as such a node, unless a peer has met all nodes or
+// has streams already, or no writes are kept for it.
 #pragma once
 
 #include <atomic>
@@ -25,6 +25,8 @@ class StreamSupport {
   // The node has said hello, with these bits of Feature.
   void greeted(NodeIndex node, uint64_t features);
 
+  // This node or a peer has met all nodes, and all know streams.
+  [[nodiscard]] bool is_everywhere() const;
   // The error for a command that would create a stream; empty if it may.
   [[nodiscard]] std::string refusal(const View& view, bool has_had_stream) const;
 

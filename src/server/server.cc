@@ -164,6 +164,9 @@ Server::Stay Server::stay_for_replicas() {
   std::string replica;
   const auto look = [&] { return hold.look(monotonic_us(), ring_->needs_of_replicas(&replica)); };
   Verdict verdict = look();
+  if (verdict == Verdict::kListen && !ends_now_.load()) {
+    (void)listener_.run([&] { return (verdict = look()) != Verdict::kListen; });
+  }
   if (verdict != Verdict::kStay) return Stay::kOver;
   if (ends_now_.load()) return Stay::kHurried;
   log_.write(LogLevel::kWarning,
@@ -171,8 +174,10 @@ Server::Stay Server::stay_for_replicas() {
              {{"node", replica},
               {"ring.shutdown_wait", std::to_string(config_.ring.shutdown_wait_s) + "s"}});
   is_staying_.store(true);
-  const bool is_over =
-      listener_.run([&] { return !is_staying_.load() || (verdict = look()) != Verdict::kStay; });
+  const bool is_over = listener_.run([&] {
+    verdict = look();
+    return !is_staying_.load() || (verdict != Verdict::kStay && verdict != Verdict::kListen);
+  });
   const bool is_aborted = !is_staying_.exchange(false);
   if (!is_over) return Stay::kHurried;
   log_.write(LogLevel::kNotice, is_aborted                      ? "the shutdown is aborted"

@@ -100,6 +100,18 @@ class RestartTest(unittest.TestCase):
             ring.await_true("PONG", lambda: ring.call(ring.empty, "PING") == b"PONG")
             self.assertEqual(ring.call(ring.empty, "DBSIZE"), COUNT + 1)
 
+    def test_a_donor_stays_for_a_replica_that_pauses(self):
+        with Copying() as ring:
+            ring.tell_donor_to_stop()
+            ring.pause(ring.empty)
+            ring.await_nodes_up(ring.donor, 1)
+            time.sleep(1)
+            self.assertIsNone(ring.donor.process.poll())
+            ring.hurry()
+            ring.resume(ring.empty)
+            self.assertEqual(ring.donor.process.wait(PATIENCE), 0)
+            self.assertEqual(ring.call(ring.empty, "DBSIZE"), COUNT)
+
     def test_a_second_signal_ends_the_stay(self):
         with Copying() as ring:
             ring.tell_donor_to_stop()
@@ -125,6 +137,15 @@ class RestartTest(unittest.TestCase):
             self.assertEqual([node.process.wait(PATIENCE) for node in ring.nodes], [0, 0])
             self.assertIn("no replica copies any more", ring.log(ring.donor))
             self.assertNotIn(STAYS, ring.log(ring.empty))
+
+    def test_a_restarted_node_learns_from_its_peers_that_all_know_streams(self):
+        with Ring() as ring:
+            restarted, _, dead = ring.nodes
+            ring.kill(dead)
+            ring.kill(restarted)
+            ring.start(restarted)
+            ring.await_true("PONG", lambda: ring.call(restarted, "PING") == b"PONG")
+            self.assertEqual(ring.call(restarted, "XADD", "s", "1-1", "f", "v"), b"1-1")
 
     def test_a_durable_node_answers_while_it_reads_its_disk(self):
         with slow_reads(20) as switch, ColdRing("durable", racks=2) as ring:

@@ -17,6 +17,12 @@ TEST_CASE("it stays while pulls are answered, up to the limit") {
   CHECK(hold.look(0, {}) == Verdict::kNotNeeded);
 }
 
+TEST_CASE("it listens for a moment while a replica is absent") {
+  ShutdownHold hold(0, 10 * kStepUs);
+  CHECK(hold.look(ShutdownHold::kAbsentUs - 1, {.has_absent = true}) == Verdict::kListen);
+  CHECK(hold.look(ShutdownHold::kAbsentUs, {.has_absent = true}) == Verdict::kNotNeeded);
+}
+
 TEST_CASE("hints are progress only while they get fewer") {
   ShutdownHold hold(0, 10 * kStepUs);
   CHECK(hold.look(0, {true, 0, 900}) == Verdict::kStay);

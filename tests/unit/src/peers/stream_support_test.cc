@@ -43,4 +43,15 @@ TEST_CASE_FIXTURE(Rig, "a node that has not been met keeps only the first stream
   CHECK(support.refusal(view, false).empty());
 }
 
+TEST_CASE_FIXTURE(Rig, "what a node has learnt of all nodes is passed on") {
+  CHECK_FALSE(support.is_everywhere());
+  support.greeted(1, kKnowsStreams | kHasStreams);
+  CHECK(support.is_everywhere());
+  support.greeted(2, 0);
+  CHECK_FALSE(support.is_everywhere());
+  StreamSupport first{ring.topology, 0};
+  for (NodeIndex node : {1, 2}) first.greeted(node, kKnowsStreams);
+  CHECK(first.is_everywhere());
+}
+
 }  // namespace dyno::stream_support_test
