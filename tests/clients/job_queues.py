@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Bull, BullMQ and RQ, unmodified, with producers and workers on connections of their own: to one
-node, and to the three nodes of a ring at dc_primary.
+node, to three racks of one node, and to three racks of two nodes with key groups.
 
 What is not installed on this machine is skipped, and counted so.
 """
@@ -46,6 +46,11 @@ def main():
     levels = ["--ring-%s-consistency=dc_primary" % side for side in ("read", "write")]
     with local_ring.Ring(options=levels) as ring:
         run_all(result, "a ring at dc_primary", [each.port for each in ring.nodes])
+    for level in "dc_primary", "dc_quorum":
+        flags = ["--ring-%s-consistency=%s" % (side, level) for side in ("read", "write")]
+        with local_ring.Ring(nodes=2, options=flags + ["--ring-key-groups=bull:*:,rq:"]) as ring:
+            ports = [ring.nodes[index].port for index in (0, 3, 4)]
+            run_all(result, "a sharded ring at " + level, ports)
     result.finish()
 
 

@@ -56,6 +56,7 @@ HASHES = whole_keys("HSET", four(lambda i: [i]))
 SETS = whole_keys("SADD", four(lambda _: []))
 SORTED_SETS = whole_keys("ZADD", four(lambda i: [i]))
 LISTS = whole_keys("RPUSH", four(lambda _: [], 900))
+STREAMS = whole_keys("XADD", lambda n: ["1-1", *four(lambda i: [i])(n)])
 ONE_HASH = elements("HSET", "HMGET", "HDEL")
 ONE_SET = elements("SADD", "SMISMEMBER", "SREM")
 ONE_SORTED_SET = elements("ZADD", "ZMSCORE", "ZREM", scored=True)
@@ -125,6 +126,9 @@ class MemoryReturns(unittest.TestCase):
 
     def test_lists(self):
         self.check_alone(LISTS)
+
+    def test_streams(self):
+        self.check_alone(STREAMS)
 
     def test_large_strings(self):
         self.check_alone(strings(16_300), 0.9)
