@@ -25,6 +25,7 @@
 #include "engine/replica/replica.h"
 #include "engine/types/hash.h"
 #include "engine/types/rdb_save.h"
+#include "engine/types/stream.h"
 #include "protocol/check.h"
 #include "tests/support/engine_client.h"
 #include "tests/support/map_page_disk.h"
@@ -66,6 +67,8 @@ class ColdValues final : public ColdKeys {
         next_field_deadline(live.key().entry()) != kNoDeadline) {
       return false;
     }
+    // As in disk_form(): the saved form cannot tell late entries and implied consumers.
+    if (live.key().is(Type::kStream) && !stream_of(live.key().entry()).is_plain()) return false;
     std::string bytes(1, kObject);
     (void)save_rdb_value(live.key(), &bytes);
     disk_[{slot, db, key}] = std::move(bytes);
