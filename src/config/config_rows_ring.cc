@@ -268,7 +268,7 @@ void add_storage_rows(std::vector<ConfigRow>& rows, Config& config) {
         .number = bind(storage.mode),
         .doc = "off: data is in memory only. spill: values beyond memory.maxmemory move to disk, "
                "and return when used. durable: all data is on disk and survives a restart; with "
-               "memory.maxmemory_policy = noeviction, it can also exceed memory.maxmemory."},
+               "the policy noeviction, it can also exceed memory.maxmemory."},
        {.name = "storage.path",
         .alias = "dir",
         .shape = {.kind = ConfigKind::kText},

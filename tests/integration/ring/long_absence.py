@@ -494,7 +494,9 @@ class AbsenceTest(unittest.TestCase):
                 self.await_horizon(ring, others[0])
                 ring.resume(stale)
                 keys = lambda: resp_client.info(client, "keyspace").get("db0", "keys=0")
-                until(lambda: int(keys().split(",")[0][5:]) < len(KEYS) / 2, "it drops them")
+                drops = lambda: int(keys().split(",")[0][5:]) < len(KEYS) / 2
+                # It may be filled again between two looks.
+                until(lambda: drops() or "filled anew" in ring.log(stale), "it drops them")
             for node in ring.nodes:
                 ring.kill(node)
             ring.start(stale)

@@ -79,10 +79,9 @@ class FaultTest(unittest.TestCase):
             for key, replies in counted.items():
                 told = [reply for reply in replies if not isinstance(reply, resp_client.Error)]
                 self.assertEqual(told, sorted(set(told)), key)
-            compared = sum(
-                int(ring.ring_info(node)["ring_writes_compared"]) for node in ring.nodes
-            )
-            self.assertGreater(compared, 40)
+            # INFO may be 0.1 s old.
+            compared = lambda: sum(ring.figure(each, "ring_writes_compared") for each in ring.nodes)
+            ring.await_true("the writes count as compared", lambda: compared() > 40)
             self.check_nothing_is_compared(ring, keys)
 
     def check_nothing_is_compared(self, ring, keys):

@@ -34,7 +34,7 @@ TEST_CASE("a change wins over those that its node knew, whatever the clocks say"
 
 TEST_CASE("no peer brings a level that does not exist, or one that nothing could change") {
   SharedLevel level;
-  CHECK_FALSE(level.merge(0x104));
+  CHECK_FALSE(level.merge(0x100 + kLevelCount));
   CHECK(level.merge(0xffff'ffff'ffff'ff01));
   CHECK(level.get() == Level::kDcOne);
 }
