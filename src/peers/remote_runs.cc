@@ -276,7 +276,7 @@ void RemoteRuns::try_current(bool is_late) {
   made.attempts = session.attempts;
   if (attempt.ran == Ran::kAwaitsDisk) made.awaited = Spill::wanted_by_thread();
   if (!attempt.has_loop) [[unlikely]] {
-    thread_.leave_loop([this, &job, attempt = std::move(attempt)]() mutable {
+    return thread_.leave_loop([this, &job, attempt = std::move(attempt)]() mutable {
       take_back(job, std::move(attempt));
     });
   }
