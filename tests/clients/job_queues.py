@@ -7,34 +7,19 @@ What is not installed on this machine is skipped, and counted so.
 """
 
 import os
-import subprocess
 
 import local_ring
+import programs
 import tally
-from clients import cases_of, library, npm_modules
+from clients import library
 from server_process import ServerProcess
-
-HERE = os.path.dirname(os.path.abspath(__file__))
-DEBIAN_PYTHON = "/usr/bin/python3"
-
-
-def node(program, ports):
-    words = ["node", os.path.join(HERE, program), *ports]
-    return cases_of(words, {"CLIENT_MODULES": npm_modules()})
-
-
-def rq(ports):
-    if subprocess.run([DEBIAN_PYTHON, "-c", "import rq"], capture_output=True).returncode != 0:
-        raise tally.Skip("python3-rq is not installed")
-    return cases_of([DEBIAN_PYTHON, os.path.join(HERE, "rq_jobs.py"), *ports])
 
 
 def run_all(result, place, ports):
     """The ports are those of the producer's node and of two workers' nodes."""
-    words = [str(port) for port in ports]
-    library(result, "Bull on " + place, lambda: node("bull.mjs", words))
-    library(result, "BullMQ on " + place, lambda: node("bullmq.mjs", words))
-    library(result, "RQ on " + place, lambda: rq(words))
+    library(result, "Bull on " + place, lambda: programs.node("bull.mjs", ports))
+    library(result, "BullMQ on " + place, lambda: programs.node("bullmq.mjs", ports))
+    library(result, "RQ on " + place, lambda: programs.python("rq_jobs.py", "rq", ports))
 
 
 def main():

@@ -8,6 +8,7 @@ workers' nodes.
 import math
 import sys
 
+import cases
 from redis import Redis
 from rq import Queue, SimpleWorker, Worker
 
@@ -44,14 +45,5 @@ def a_job_waits_for_another():
     assert second.latest_result().return_value == 3
 
 
-def main():
-    for case in (results_are_kept, a_failure_is_a_result, a_job_waits_for_another):
-        try:
-            case()
-            print("ok", case.__name__)
-        except Exception as error:  # pylint: disable=broad-except
-            print("failed %s: %r" % (case.__name__, error))
-
-
 if __name__ == "__main__":
-    main()
+    cases.run(results_are_kept, a_failure_is_a_result, a_job_waits_for_another)

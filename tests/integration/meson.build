@@ -38,6 +38,7 @@ foreach name : [
   'doc_links',
   'environment',
   'flush_race',
+  'frameworks',
   'golden',
   'grow',
   'installed',
