@@ -54,10 +54,14 @@ std::vector<ConfigTable::Pair> ConfigTable::get(std::span<const std::string_view
         std::any_of(out.begin(), out.end(), [&](const Pair& pair) { return pair.first == name; });
     if (!present) out.emplace_back(std::move(name), std::move(value));
   };
+  const auto shown = [this](const ConfigRow& row) {
+    const std::string value = format_config_value(row.shape, read(row));
+    return value.empty() ? std::string(row.shown_if_empty) : value;
+  };
   for (const std::string_view pattern : patterns) {
     if (!is_pattern(pattern)) {
       if (const ConfigRow* row = find(pattern)) {
-        add(std::string(pattern), format_config_value(row->shape, read(*row)));
+        add(std::string(pattern), shown(*row));
       } else if (const ConfigView* view = find_view(pattern)) {
         add(std::string(pattern), view->read(config_));
       }
@@ -70,7 +74,7 @@ std::vector<ConfigTable::Pair> ConfigTable::get(std::span<const std::string_view
       if (dotted) names = {std::string(row.name)};
       for (std::string& name : names) {
         if (!glob_match(pattern, name, true)) continue;
-        add(std::move(name), format_config_value(row.shape, read(row)));
+        add(std::move(name), shown(row));
       }
     }
     for (const ConfigView& view : views_) {

@@ -77,6 +77,8 @@ enum class TlsAuthClients : uint8_t { kAuto, kYes, kOptional, kNo };
 enum class PeerEncrypt : uint8_t { kNone, kDatacenter, kRack, kAll };
 enum class StorageMode : uint8_t { kOff, kSpill, kDurable };
 enum class StorageFsync : uint8_t { kAlways, kEverysec, kNo };
+// The oldest server that must be able to load an RDB file.
+enum class RdbFormat : uint8_t { kAuto, kRedis6, kRedis7, kValkey9 };
 enum class LogLevel : uint8_t { kDebug, kVerbose, kNotice, kWarning, kNothing };
 enum class LogFormat : uint8_t { kText, kLogfmt, kJson };
 
@@ -166,6 +168,25 @@ struct Config {
     std::atomic<int64_t> buffer_bytes{0};
     std::atomic<int64_t> readers{0};
   } storage;
+
+  struct Rdb {
+    ConfigText filename;  // empty: not set
+    ConfigText save;      // src/config/transfer_values.h reads it
+    std::atomic<RdbFormat> format{RdbFormat::kAuto};
+  } rdb;
+
+  struct Import {
+    ConfigText source;  // likewise; empty: none
+    ConfigText user;
+    ConfigText password;
+    std::atomic<bool> tls{false};
+    ConfigText tls_ca_file;
+    ConfigText tls_cert_file;
+    ConfigText tls_key_file;
+    std::atomic<int64_t> timeout_s{0};  // 0: never
+    std::atomic<bool> skip_unknown{false};
+    std::atomic<bool> read_only{true};
+  } import;
 
   struct Server {
     std::atomic<int64_t> threads{0};  // 0: chosen from the cores

@@ -388,6 +388,7 @@ std::vector<ConfigRow> config_rows(Config& config, Limits& limits) {
   add_client_tls_rows(rows, config.client);
   add_peer_rows(rows, config.peer);
   add_ring_config_rows(rows, config);
+  add_transfer_rows(rows, config);
   add_server_rows(rows, config.server, limits);
   add_memory_rows(rows, limits);
   add_encoding_rows(rows, limits);
@@ -406,13 +407,15 @@ std::vector<ConfigView> config_views() {
 }
 
 std::string_view config_section_doc(std::string_view section) {
-  static constexpr std::array<std::pair<std::string_view, std::string_view>, 12> kDocs = {{
+  static constexpr std::array<std::pair<std::string_view, std::string_view>, 14> kDocs = {{
       {"client", "Connections from clients."},
       {"peer", "Connections from the other nodes of the ring."},
       {"admin", "Monitoring and state changes over HTTP."},
       {"monitor", "The same without the paths that change anything."},
       {"ring", "This node's position in the ring, and replication."},
       {"storage", "Persistence, and more data than memory."},
+      {"rdb", "RDB files, as Redis reads and writes them."},
+      {"import", "Moving in from a running Redis or Valkey."},
       {"server", "The process."},
       {"memory", "The memory limit and eviction."},
       {"encoding", "When small collections change to their large form."},

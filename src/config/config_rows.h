@@ -55,6 +55,8 @@ struct ConfigRow {
   bool is_ignored = false;
   // Likewise: where its value comes from, when it is not always the default.
   std::string_view (*follows)(const Config&) = nullptr;
+  // What CONFIG GET answers while the text is empty.
+  std::string_view shown_if_empty;
   std::string_view doc;
 
   [[nodiscard]] std::string config_name() const;
@@ -73,6 +75,8 @@ void add_client_tls_rows(std::vector<ConfigRow>& rows, Config::Client& client);
 void add_peer_rows(std::vector<ConfigRow>& rows, Config::Peer& peer);
 // Those of the sections admin, monitor, ring and storage.
 void add_ring_config_rows(std::vector<ConfigRow>& rows, Config& config);
+// Those of the sections rdb and import.
+void add_transfer_rows(std::vector<ConfigRow>& rows, Config& config);
 // Those that only Redis has, which are all fixed.
 void add_redis_rows(std::vector<ConfigRow>& rows);
 [[nodiscard]] std::vector<ConfigView> config_views();

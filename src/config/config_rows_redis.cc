@@ -35,7 +35,6 @@ constexpr IgnoredFlag kIgnoredFlags[] = {
     {"repl-diskless-sync", "", "yes"},
     {"replica-ignore-maxmemory", "slave-ignore-maxmemory", "yes"},
     {"replica-lazy-flush", "slave-lazy-flush", "yes"},
-    {"replica-read-only", "slave-read-only", "yes"},
     // What stops writes is that they cannot be logged, as with Redis' append-only file.
     {"stop-writes-on-bgsave-error", "", "yes"},
 };
@@ -64,7 +63,6 @@ constexpr IgnoredNumber kIgnoredNumbers[] = {
     {"repl-diskless-sync-delay", "", "5"},
     {"repl-diskless-sync-max-replicas", "", "0"},
     {"repl-ping-replica-period", "repl-ping-slave-period", "10"},
-    {"repl-timeout", "", "60"},
     {"replica-priority", "slave-priority", "100"},
     {"stream-node-max-bytes", "", "4kb", true},
     {"stream-node-max-entries", "", "100"},
@@ -97,9 +95,6 @@ void add_ignored_rows(std::vector<ConfigRow>& rows) {
   const ConfigShape text{.kind = ConfigKind::kText};
   ignored("repl-diskless-load", "", text, "disabled");
   ignored("sanitize-dump-payload", "", text, "yes");
-  // No node signs in to another one as a client.
-  ignored("masteruser", "", text, "");
-  ignored("masterauth", "", text, "").sensitive = true;
 }
 
 std::string_view is_on_disk(const Config& config) {
@@ -116,16 +111,11 @@ void add_redis_rows(std::vector<ConfigRow>& rows) {
   };
   const ConfigShape text{.kind = ConfigKind::kText};
   const ConfigShape number = integer(0, kInt64Max);
-  constexpr std::string_view kNoSnapshots = "there are no RDB snapshots here, see storage.mode";
-  constexpr std::string_view kNoMaster = "nodes have no master here, see ring.seeds";
   constexpr std::string_view kNoDaemon = "whoever starts the process looks after it";
-  fixed("save", text, "", kNoSnapshots);
-  fixed("dbfilename", text, "dump.rdb", kNoSnapshots);
   fixed("appendonly", flag(), "no", "storage.mode says whether writes are kept on disk").follows =
       is_on_disk;
   fixed("aof-load-truncated", flag(), "yes", "a log whose end a crash has torn is accepted");
   fixed("aof-timestamp-enabled", flag(), "no", "the log can only be read up to its end");
-  fixed("replicaof", text, "", kNoMaster).old_alias = "slaveof";
   fixed("replica-serve-stale-data", flag(), "yes", "read_consistency says what reads may miss")
       .old_alias = "slave-serve-stale-data";
   fixed("min-replicas-to-write", number, "0", "write_consistency says how many racks have a write")

@@ -9,11 +9,13 @@ dyno_config_sources += files(
   'config_rows_redis.cc',
   'config_rows_ring.cc',
   'config_rows_tls.cc',
+  'config_rows_transfer.cc',
   'config_typos.cc',
   'config_value.cc',
   'listen_address.cc',
   'ring_membership.cc',
   'toml_text.cc',
+  'transfer_values.cc',
 )
 # toml11 takes a minute to optimise, and reads one small file.
 dyno_config_file = static_library(

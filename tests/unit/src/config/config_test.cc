@@ -251,12 +251,23 @@ TEST_CASE("output buffer limits are set class by class") {
 TEST_CASE("settings with one value take that value only, and say why") {
   Fixture f;
   CHECK(f.set({{"save", ""}, {"appendonly", "no"}}) == "OK");
-  CHECK(f.set({{"save", "60 1"}}) ==
-        "CONFIG SET failed (possibly related to argument 'save') - only '' is possible: there are "
-        "no RDB snapshots here, see storage.mode");
   CHECK(f.set({{"min-slaves-to-write", "1"}}) ==
         "CONFIG SET failed (possibly related to argument 'min-slaves-to-write') - only '0' is "
         "possible: write_consistency says how many racks have a write");
+}
+
+TEST_CASE("the settings of RDB files and of the import have the names and forms of Redis") {
+  Fixture f;
+  CHECK(f.get("dbfilename") == "dump.rdb");
+  CHECK(f.set({{"save", "60  1 5 100"}, {"dbfilename", "a.rdb"}, {"slaveof", "db:7"}}) == "OK");
+  CHECK(f.get("save") == "60 1 5 100");
+  CHECK(f.get("dbfilename") == "a.rdb");
+  CHECK(f.get("replicaof") == "db 7");
+  CHECK(f.set({{"replicaof", "no one"}}) == "OK");
+  CHECK(f.get("replicaof") == "");
+  CHECK(f.set({{"save", "60"}}) != "OK");
+  CHECK(f.set({{"dbfilename", "../a.rdb"}}) != "OK");
+  CHECK(f.set({{"replicaof", "db 70000"}}) != "OK");
 }
 
 TEST_CASE("appendonly says whether writes are kept") {
@@ -273,11 +284,9 @@ TEST_CASE("settings of Redis without a meaning take any value of their kind, and
   CHECK(f.set({{"lazyfree-lazy-user-del", "no"},
                {"repl-ping-slave-period", "1"},
                {"repl-backlog-size", "64mb"},
-               {"masterauth", "secret"},
                {"maxclients", "9"}}) == "OK");
   CHECK(f.get("lazyfree-lazy-user-del") == "yes");
   CHECK(f.get("repl-ping-replica-period") == "10");
-  CHECK(f.get("masterauth") == "");
   CHECK(f.get("maxclients") == "9");
   CHECK(f.set({{"activerehashing", "maybe"}}) != "OK");
   CHECK(f.table.ignores("repl-ping-slave-period"));

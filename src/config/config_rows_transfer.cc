@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The settings of RDB files, and of the import from a running Redis.
+#include <array>
+
+#include "src/config/config_shapes.h"
+#include "src/config/transfer_values.h"
+
+namespace dyno {
+namespace {
+
+// In the order of RdbFormat.
+constexpr std::array<std::string_view, 4> kRdbFormatNames = {"auto", "redis6", "redis7", "valkey9"};
+
+std::optional<ConfigRefusal> check_rdb_filename(const std::string&, std::string& text) {
+  const bool is_path = text.find_first_of(std::string_view("/\\\0", 3)) != std::string::npos;
+  if (!is_path && text != "." && text != "..") return std::nullopt;
+  return ConfigRefusal{"dbfilename can't be a path, just a filename",
+                       "the name of a file in storage.path, without a directory"};
+}
+
+std::optional<ConfigRefusal> check_save_rules(const std::string&, std::string& text) {
+  const auto rules = parse_save_rules(text);
+  if (!rules) {
+    return ConfigRefusal{"Invalid save parameters",
+                         "pairs of seconds and changes, such as \"3600 1 300 100\", or \"\""};
+  }
+  text.clear();
+  for (const SaveRule& rule : *rules) {
+    if (!text.empty()) text += ' ';
+    text += std::to_string(rule.seconds) + ' ' + std::to_string(rule.changes);
+  }
+  return std::nullopt;
+}
+
+std::optional<ConfigRefusal> check_import_source(const std::string&, std::string& text) {
+  if (names_no_source(text)) {
+    text.clear();
+    return std::nullopt;
+  }
+  const auto source = parse_source_address(text);
+  if (!source) {
+    return ConfigRefusal{"Invalid master port", "a host and a port, such as \"10.0.0.5 6379\""};
+  }
+  text = source->host + ' ' + std::to_string(source->port);
+  return std::nullopt;
+}
+
+ConfigRow live_text(std::string_view name, std::string_view alias, ConfigText& text,
+                    ConfigCheck check, std::string_view doc) {
+  return {.name = name,
+          .alias = alias,
+          .shape = {.kind = ConfigKind::kText},
+          .fallback = "",
+          .change = ConfigChange::kLive,
+          .text = &text,
+          .check = check,
+          .doc = doc};
+}
+
+void add_rdb_rows(std::vector<ConfigRow>& rows, Config::Rdb& rdb) {
+  rows.push_back(live_text("rdb.filename", "dbfilename", rdb.filename, check_rdb_filename,
+                           "RDB file in storage.path that SAVE and BGSAVE write, and that a single "
+                           "node without data loads at startup. Empty: dump.rdb is loaded, and is "
+                           "written only if rdb.save has rules or the node's data came from it."));
+  rows.back().shown_if_empty = kRdbFilenameDefault;
+  rows.push_back(live_text("rdb.save", "save", rdb.save, check_save_rules,
+                           "Pairs of seconds and changes: the RDB file is written when a pair has "
+                           "been reached, and when a single node shuts down. Empty: never."));
+  rows.push_back({.name = "rdb.format",
+                  .alias = "rdb-format",
+                  .shape = one_of(kRdbFormatNames),
+                  .fallback = "auto",
+                  .change = ConfigChange::kLive,
+                  .number = bind(rdb.format),
+                  .doc = "auto: the lowest RDB version of Redis that holds the data. valkey9: the "
+                         "same, but TTLs of hash fields are written for Valkey. redis7 leaves "
+                         "those TTLs out, and redis6 also functions and the counters of streams."});
+}
+
+void add_import_rows(std::vector<ConfigRow>& rows, Config::Import& import) {
+  rows.push_back(live_text("import.source", "replicaof", import.source, check_import_source,
+                           "Host and port of a Redis or Valkey server that this node follows as a "
+                           "replica. REPLICAOF sets it. Empty: none."));
+  rows.back().old_alias = "slaveof";
+  rows.push_back(live_text("import.user", "masteruser", import.user, nullptr,
+                           "User at the source. Empty: its default user."));
+  rows.push_back(live_text("import.password", "masterauth", import.password, nullptr,
+                           "Password at the source. Empty: none."));
+  rows.back().sensitive = true;
+  rows.insert(
+      rows.end(),
+      {{.name = "import.tls",
+        .alias = "tls-replication",
+        .shape = flag(),
+        .fallback = "no",
+        .change = ConfigChange::kLive,
+        .number = bind(import.tls),
+        .doc = "Connect to the source with TLS."},
+       live_text("import.tls_ca_file", "import-tls-ca-file", import.tls_ca_file, nullptr,
+                 "PEM file with the CA of the source's certificate. Empty: client.tls_ca_file."),
+       live_text("import.tls_cert_file", "tls-client-cert-file", import.tls_cert_file, nullptr,
+                 "PEM certificate to present to the source. Empty: client.tls_cert_file, if any."),
+       live_text("import.tls_key_file", "tls-client-key-file", import.tls_key_file, nullptr,
+                 "Private key of that certificate."),
+       {.name = "import.timeout",
+        .alias = "repl-timeout",
+        .shape = duration(ConfigUnit::kSeconds, 0, kInt64Max),
+        .fallback = "60",
+        .change = ConfigChange::kLive,
+        .number = bind(import.timeout_s),
+        .doc = "Connect again when the source has been silent for this long. 0: never."},
+       {.name = "import.read_only",
+        .alias = "replica-read-only",
+        .old_alias = "slave-read-only",
+        .shape = flag(),
+        .fallback = "yes",
+        .change = ConfigChange::kLive,
+        .number = bind(import.read_only),
+        .doc = "A single node refuses writes while it follows a source. A ring accepts them."},
+       {.name = "import.skip_unknown",
+        .alias = "import-skip-unknown",
+        .shape = flag(),
+        .fallback = "no",
+        .change = ConfigChange::kLive,
+        .number = bind(import.skip_unknown),
+        .doc = "Leave out the keys and commands of modules, from a source or an RDB file, and list "
+               "them in the log. Otherwise the first one ends the import with an error."}});
+}
+
+}  // namespace
+
+void add_transfer_rows(std::vector<ConfigRow>& rows, Config& config) {
+  add_rdb_rows(rows, config.rdb);
+  add_import_rows(rows, config.import);
+}
+
+}  // namespace dyno
