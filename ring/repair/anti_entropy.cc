@@ -21,6 +21,12 @@ bool is_whole(TokenRange range, size_t slots) {
 
 }  // namespace
 
+uint64_t slots_in(const std::vector<TokenRange>& ranges) {
+  uint64_t slots = 0;
+  for (const TokenRange& range : ranges) slots += slot_of(range.last) - slot_of(range.first) + 1U;
+  return slots;
+}
+
 AntiEntropy::AntiEntropy(const Topology& topology, NodeIndex self,
                          const AntiEntropyOptions& options, Store& store, Outbox& outbox)
     : topology_(topology), self_(self), options_(options), store_(store), outbox_(outbox) {
@@ -338,20 +344,39 @@ bool AntiEntropy::is_quiet() const {
   });
 }
 
+uint64_t AntiEntropy::Round::slots_left() const {
+  uint64_t slots = differ.size() + listed.size();
+  for (const Piece& piece : ranges) slots += piece.slots.size();
+  for (const Piece& piece : pieces) slots += piece.slots.size();
+  return slots;
+}
+
 uint64_t AntiEntropy::slots_left() const {
-  const auto slots_of = [](const std::deque<Piece>& pieces) {
-    uint64_t slots = 0;
-    for (const Piece& piece : pieces) slots += piece.slots.size();
-    return slots;
-  };
   uint64_t left = 0;
   for (const auto& [node, peer] : peers_) {
-    if (!peer.round || peer.round->background) continue;
-    const Round& round = *peer.round;
-    left +=
-        slots_of(round.ranges) + slots_of(round.pieces) + round.differ.size() + round.listed.size();
+    if (peer.round && !peer.round->background) left += peer.round->slots_left();
   }
   return left;
+}
+
+std::vector<AntiEntropy::Demand> AntiEntropy::demands() const {
+  std::vector<Demand> demands;
+  for (const auto& [node, peer] : peers_) {
+    Demand demand{.node = node, .can_run = peer.can_be_asked() && !awaits_hints()};
+    if (peer.round && !peer.round->background) {
+      demand.slots_left = peer.round->slots_left();
+    } else if (peer.wants_all) {
+      demand.slots_left = slots_in(topology_.shared_ranges(self_, node));
+    } else if (peer.wants()) {
+      SlotSet slots = peer.wants_fetched;
+      for (const auto& [lane, dirty] : peer.wants_dirty) slots.merge(dirty.slots);
+      demand.slots_left = slots.size();
+    } else {
+      continue;
+    }
+    demands.push_back(demand);
+  }
+  return demands;
 }
 
 std::string AntiEntropy::describe() const {

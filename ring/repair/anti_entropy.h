@@ -59,6 +59,9 @@
 
 namespace dyno {
 
+// How many slots overlap the ranges.
+[[nodiscard]] uint64_t slots_in(const std::vector<TokenRange>& ranges);
+
 struct AntiEntropyOptions {
   StateAge age;
   int64_t background_us = 10'000 * kMicrosPerMs;  // Between background pulls.
@@ -172,6 +175,13 @@ class AntiEntropy {
   [[nodiscard]] const AntiEntropyCounts& counts() const { return counts_; }
   // The slots that running demanded pulls have yet to get through, added up over the peers.
   [[nodiscard]] uint64_t slots_left() const;
+  // The demanded pulls that run or wait, one for each peer.
+  struct Demand {
+    NodeIndex node = kNoNode;
+    uint64_t slots_left = 0;
+    bool can_run = false;  // Otherwise the peer is away or not trusted, or hints come first.
+  };
+  [[nodiscard]] std::vector<Demand> demands() const;
   // How many of the peer's pulls this node has answered.
   [[nodiscard]] uint64_t answers_to(NodeIndex node) const { return peers_.at(node).answers; }
   [[nodiscard]] std::string describe() const;
@@ -260,6 +270,8 @@ class AntiEntropy {
     bool lacks_states = false;  // Some states were refused.
     int64_t asked_us = 0;
     int64_t resume_us = 0;
+
+    [[nodiscard]] uint64_t slots_left() const;
   };
   struct Peer {
     bool linked = false;

@@ -244,6 +244,15 @@ std::vector<NodeIndex> Bootstrap::wanted() const {
   return nodes;
 }
 
+std::vector<NodeIndex> Bootstrap::awaited() const {
+  std::vector<NodeIndex> nodes;
+  for (const auto& [node, peer] : peers_) {
+    const bool is_missed = peer.may_return() && (has_dropped_ || awaits_all_ || !peer.settled);
+    if (is_to_pull(peer) || peer.expected || is_missed) nodes.push_back(node);
+  }
+  return nodes;
+}
+
 std::string Bootstrap::describe() const {
   std::string text = filled_ ? (alone_ ? "filled alone" : "filled") : "filling";
   for (const auto& [node, peer] : peers_) {

@@ -129,6 +129,8 @@ class Bootstrap {
   }
   // The peers that are still to be pulled from.
   [[nodiscard]] std::vector<NodeIndex> wanted() const;
+  // For operators: the peers whose absence or state keeps this node from being filled.
+  [[nodiscard]] std::vector<NodeIndex> awaited() const;
   [[nodiscard]] std::string describe() const;
 
  private:

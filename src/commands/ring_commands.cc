@@ -84,7 +84,12 @@ void repair(Context& c) {
 }
 
 void tasks(Context& c) {
-  if (RingNode* node = ring_of(c)) c.reply.verbatim(node->describe_steward());
+  const bool is_debug = c.args.size() == 3 && is_word(c.args[2], "DEBUG");
+  if (c.args.size() > 2 && !is_debug) return c.error(errors::kSyntax);
+  RingNode* node = ring_of(c);
+  if (node == nullptr) return;
+  c.reply.verbatim(is_debug ? node->describe_steward()
+                            : describe_tasks(node->tasks(), node->addresses()));
 }
 
 void drain(Context& c) {
@@ -236,8 +241,8 @@ const CommandSpec kRows[] = {
     {"RING|CONSISTENCY", -4, kAny | kAdmin | kDangerous | kNoMulti, {}, kGroup, "7.2.0",
      "O(N) with N the number of nodes", "Sets the read or write consistency level on all nodes.",
      "(READ | WRITE) level", consistency},
-    {"RING|TASKS", 2, kAny | kAdmin, {}, kGroup, "7.2.0", "O(N) with N the number of nodes",
-     "Shows the progress of failure detection, repair and bootstrap.", "", tasks},
+    {"RING|TASKS", -2, kAny | kAdmin, {}, kGroup, "7.2.0", "O(N) with N the number of nodes",
+     "Shows the phase, progress, rate and time left of this node's long tasks.", "[DEBUG]", tasks},
     {"RING|APPLIED", 4, kAny | kAdmin, {}, kGroup, "7.2.0", "O(N) with N the number of nodes",
      "Returns the racks that have this node's writes up to an HLC timestamp.",
      "incarnation stamp", applied},

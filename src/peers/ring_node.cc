@@ -17,6 +17,7 @@
 #include "engine/types/element_cursor.h"
 #include "protocol/check.h"
 #include "src/peers/catalog_keeper.h"
+#include "src/storage/disk_tier.h"
 #include "src/storage/storage.h"
 
 namespace dyno {
@@ -71,6 +72,15 @@ bool serves_alone(const Topology& topology, NodeIndex self, const View& view) {
   const auto& sharers = topology.node(self).sharers;
   return view.nodes[self].state == NodeState::kNormal && !sharers.empty() &&
          std::ranges::all_of(sharers, is_down);
+}
+
+RingTask disk_task(const WarmUp& data, int64_t taken_us) {
+  RingTask task{.what = "bootstrap", .phase = "reading its disk", .total = kSlotCount};
+  TaskMeter meter;
+  meter.measure(0, 0, 0, &task);
+  task.done = static_cast<uint64_t>(data.slots_done());
+  meter.measure(taken_us, static_cast<uint64_t>(data.keys_read()), 0, &task);
+  return task;
 }
 
 }  // namespace
@@ -487,14 +497,30 @@ void RingNode::publish_steward() {
   }
   marks_ahead_.store(steward_->frontier().marks_ahead());
   std::string text = steward_->describe();
+  std::vector<RingTask> tasks;
+  if (auto task = pull_tasks_.look(monotonic_us(), *steward_, topology().node(self()))) {
+    tasks.push_back(std::move(*task));
+  }
   std::lock_guard lock(mutex_);
   steward_text_ = std::move(text);
+  tasks_ = std::move(tasks);
   repairs_ = steward_->anti_entropy().counts();
 }
 
 AntiEntropyCounts RingNode::repairs() const {
   std::lock_guard lock(mutex_);
   return repairs_;
+}
+
+std::vector<RingTask> RingNode::tasks() const {
+  // The steward sleeps until the disk is read.
+  if (context_.disks.is_reading()) {
+    return {disk_task(context_.disks.storage()->warm_up(), monotonic_us() - loading_.began_us())};
+  }
+  const bool is_ordered = ordered_repairs_.load() != 0;
+  std::lock_guard lock(mutex_);
+  if (is_ordered && tasks_.empty()) return {{.what = "repair", .phase = "starting"}};
+  return tasks_;
 }
 
 std::string RingNode::describe_steward() const {

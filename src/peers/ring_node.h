@@ -32,6 +32,7 @@
 #include "src/peers/lane_driver.h"
 #include "src/peers/link_encryption.h"
 #include "src/peers/loading.h"
+#include "src/peers/pull_tasks.h"
 #include "src/peers/ring_context.h"
 #include "src/peers/ring_state.h"
 #include "src/peers/shutdown_hold.h"
@@ -118,6 +119,8 @@ class RingNode final : public RingListener, public RingState {
   [[nodiscard]] std::vector<NodeStatus> statuses() const;
   // Why the level cannot be chosen now: some nodes do not know it.
   [[nodiscard]] std::optional<std::string> why_not_level(Level level) const;
+  // Any thread; up to a tenth of a second old.
+  [[nodiscard]] std::vector<RingTask> tasks() const;
   // What the steward knows, as text; up to a tenth of a second old.
   [[nodiscard]] std::string describe_steward() const;
   [[nodiscard]] AntiEntropyCounts repairs() const;
@@ -164,6 +167,7 @@ class RingNode final : public RingListener, public RingState {
   std::atomic<int> ordered_repairs_{0};  // Those that steward_text_ does not show yet.
   std::atomic<bool> may_write_{false};
   Loading loading_;
+  PullTasks pull_tasks_;
   // By node, as of when it was last heard from.
   std::vector<std::atomic<bool>> was_being_filled_;
   std::atomic<uint64_t> answers_to_filled_{0};  // See ShutdownHold.
@@ -175,6 +179,7 @@ class RingNode final : public RingListener, public RingState {
   SharedView view_;  // Guarded by mutex_, as is what follows.
   std::shared_ptr<const ClusterMap> cluster_map_;
   std::string steward_text_;
+  std::vector<RingTask> tasks_;
   AntiEntropyCounts repairs_;
 
   std::unique_ptr<CatalogKeeper> catalog_;  // Its thread uses the rest.

@@ -305,7 +305,7 @@ class AbsenceTest(unittest.TestCase):
             ring.start(replaced)
             time.sleep(9)  # More than it waits for peers that have less.
             self.assertEqual(ring.figure(stale, "ring_old_data_dropped"), 0)
-            self.assertIn(b"keeps its data until", ring.call(stale, "RING", "TASKS"))
+            self.assertIn(b"keeps its data until", ring.call(stale, "RING", "TASKS", "DEBUG"))
             ring.give_up(stale, [lost])
             ring.await_true("it serves", lambda: self.state(ring, stale) == "NORMAL")
             for node in (stale, replaced):
@@ -505,8 +505,8 @@ class AbsenceTest(unittest.TestCase):
                 if client.call("DBSIZE") == len(KEYS):
                     self.skipTest("the kill came after the node was filled again")
                 self.assertEqual(self.state(ring, stale), "LOADING")
-                self.assertRegex(client.must("RING", "TASKS"), b"complete 0 .* horizon 0 ")
-                self.assertIn(b"0 absent 1 absent", client.must("RING", "TASKS"))
+                self.assertRegex(client.must("RING", "TASKS", "DEBUG"), b"complete 0 .* horizon 0 ")
+                self.assertIn(b"0 absent 1 absent", client.must("RING", "TASKS", "DEBUG"))
                 self.assertRegex(client.call("SAVE"), b"^LOADING")
             ring.give_up(stale, others)
             ring.await_true("it serves", lambda: self.state(ring, stale) == "NORMAL")

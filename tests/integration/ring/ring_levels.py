@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Reads and writes at different levels, and commands that wait while levels or states change."""
 
+import os
+import re
 import time
 import unittest
 
@@ -355,8 +357,31 @@ class LevelTest(unittest.TestCase):
 class TasksTest(unittest.TestCase):
     def test_a_repair_is_shown_as_soon_as_it_is_ordered(self):
         with Ring(racks=2) as ring, ring.client(ring.nodes[0]) as client:
-            ring.await_true("none runs", lambda: b"to pull" not in client.must("RING", "TASKS"))
-            self.assertIn(b"to pull", client.pipeline([("RING", "REPAIR"), ("RING", "TASKS")])[1])
+            ring.await_true("none runs", lambda: b"no task" in client.must("RING", "TASKS"))
+            ring.pause(ring.nodes[1])
+            replies = client.pipeline(
+                [("RING", "REPAIR"), ("RING", "TASKS"), ("RING", "TASKS", "DEBUG")]
+            )
+            self.assertRegex(replies[1], b"^repair: ")
+            self.assertRegex(replies[2], b"to pull|linked pull")
+            ring.kill(ring.nodes[1])
+            waits = b"repair: paused, 0%% done, waits for 127.0.0.1:%d\n" % ring.nodes[1].peer
+            ring.await_true("it waits", lambda: client.must("RING", "TASKS") == waits)
+            self.assertIn(b"syntax", client.call("RING", "TASKS", "ALL"))
+
+    def test_a_bootstrap_shows_its_progress(self):
+        with Ring(racks=1, dcs=2, options=["--ring-wan-rate=1mb"]) as ring:
+            donor, node = ring.nodes
+            ring.kill(node)
+            with ring.client(donor) as client:
+                client.pipeline([("SET", i, os.urandom(4000)) for i in range(1000)])
+            ring.start(node)
+            line = (
+                rb"bootstrap: copying from replicas, [1-9]\d?% done, \d+ keys/s, "
+                rb"[\d.]+ MB/s, about \d+ s left\n"
+            )
+            ring.await_true(line, lambda: re.fullmatch(line, ring.call(node, "RING", "TASKS")))
+            ring.await_true("done", lambda: b"no task" in ring.call(node, "RING", "TASKS"))
 
 
 class DatabasesTest(unittest.TestCase):
