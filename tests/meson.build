@@ -30,7 +30,11 @@ planted_ring_dep = declare_dependency(
 )
 tested_deps = [config_dep, planted_ring_dep]
 
-ring_store_sources = files('../src/peers/ring_store.cc', '../src/peers/ring_store_repair.cc')
+ring_store_sources = files(
+  '../src/peers/key_indexes.cc',
+  '../src/peers/ring_store.cc',
+  '../src/peers/ring_store_repair.cc',
+)
 
 # Only compiled, so that a build with -Dreplication=false stays possible.
 without_replication = static_library(

@@ -128,11 +128,11 @@ std::string RocksStore::sync() {
 }
 
 std::string RocksStore::shorten_log() {
-  constexpr uint64_t kWorthBytes = 256 << 10;
+  constexpr uint64_t kWorthwhileBytes = 256 << 10;
   std::shared_lock lock(mutex_);
   if (files_ == nullptr) return std::string(kIsShut);
   Journal& journal = *files_->journal;
-  return journal.figures().memory_bytes < kWorthBytes ? std::string() : journal.settle();
+  return journal.figures().memory_bytes < kWorthwhileBytes ? std::string() : journal.settle();
 }
 
 std::string RocksStore::resume(bool* forgets) {

@@ -24,6 +24,7 @@ engine_sources += files(
   'replica_flush.cc',
   'replica_sketch.cc',
   'slot_drop.cc',
+  'slot_walk.cc',
   'stream_merge.cc',
   'stream_write.cc',
   'tombstone_digest.cc',

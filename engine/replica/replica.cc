@@ -197,7 +197,8 @@ bool Replica::collect(SlotIndex index, Stamp horizon, int64_t unix_ms) {
   const size_t total = awaiting.size();
   const auto last = awaiting.begin() + static_cast<ptrdiff_t>(slot.unvisited);
   const auto first = last - static_cast<ptrdiff_t>(count);
-  const std::vector<uint64_t> visited(first, last);
+  std::vector<uint64_t> visited(first, last);
+  if (count < total) ReplicaSlot::drop_repeats(&visited);
   awaiting.erase(first, last);
   if (awaiting.size() < awaiting.capacity() / 4 || awaiting.empty()) awaiting.shrink_to_fit();
   slot.unvisited -= count;

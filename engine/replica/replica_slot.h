@@ -148,15 +148,20 @@ class ReplicaSlot {
     constexpr size_t kRepeatsMin = 8;
     if (awaiting.size() >= 2 * keys_.size() + kRepeatsMin) {
       std::erase_if(awaiting, [this](uint64_t each) { return !key_name(find(each)); });
+      drop_repeats(&awaiting);
       begin_round();
     }
     awaiting.push_back(key_hash);
   }
-  // All of `awaiting` is to be visited, each key once.
+  // All of `awaiting` is to be visited; each key once, unless they are too many to sort.
   void begin_round() {
-    std::ranges::sort(awaiting);
-    awaiting.erase(std::unique(awaiting.begin(), awaiting.end()), awaiting.end());
+    constexpr size_t kSortedMax = 65'536;
+    if (awaiting.size() <= kSortedMax) drop_repeats(&awaiting);
     unvisited = awaiting.size();
+  }
+  static void drop_repeats(std::vector<uint64_t>* hashes) {
+    std::ranges::sort(*hashes);
+    hashes->erase(std::unique(hashes->begin(), hashes->end()), hashes->end());
   }
   // Takes all words out. Some may be set again before forget_taken().
   [[nodiscard]] KeyMap take_keys() { return std::exchange(keys_, KeyMap()); }

@@ -36,15 +36,35 @@ void ask_for_later(Replica& replica, SlotIndex index, Stamp limit) {
   }
 }
 
+Stamp SlotDrop::flush_of_counters(Replica& replica, const NamedKey& key) const {
+  return replica.has_counters(index_, key.db, key.name) ? replica.flushed(key.db, key.name) : 0;
+}
+
+void SlotDrop::drop_some(Replica& replica) {
+  std::vector<NamedKey> keys;
+  walk_.step(replica, [&](int db, std::string_view name) {
+    keys.push_back({db, std::string(name)});
+  });
+  for (const NamedKey& key : keys) {
+    const Stamp latest = replica.latest_of(index_, key.db, key.name);
+    if (std::max(latest, flush_of_counters(replica, key)) > limit_) continue;
+    replica.keyspace().touch(replica.keyspace().slot(index_), key.db, key.name);
+    replica.forget_key(index_, key.db, key.name);
+  }
+}
+
 bool SlotDrop::save(Replica& replica, int64_t unix_ms) {
+  if (!walk_.has_ended() && SlotWalk::is_long(replica, index_)) {
+    drop_some(replica);
+    return false;
+  }
   auto earlier = std::exchange(saved_, {});
   const std::vector<NamedKey> keys = replicated_keys(replica, index_, -1);
   key_count_ = keys.size();
   bool has_all = true;
   for (const NamedKey& key : keys) {
     Saved now{.latest = replica.latest_of(index_, key.db, key.name)};
-    const Stamp flushed =
-        replica.has_counters(index_, key.db, key.name) ? replica.flushed(key.db, key.name) : 0;
+    const Stamp flushed = flush_of_counters(replica, key);
     if (std::max(now.latest, flushed) <= limit_) continue;
     now.version = key_version(replica, key.db, key.name);
     auto old = earlier.extract({key.db, key.name});

@@ -11,7 +11,9 @@
 #include <string_view>
 #include <utility>
 
+#include "engine/replica/key_export.h"
 #include "engine/replica/replica.h"
+#include "engine/replica/slot_walk.h"
 
 namespace dyno {
 
@@ -28,9 +30,10 @@ void ask_for_later(Replica& replica, SlotIndex index, Stamp limit);
 // drop().
 class SlotDrop {
  public:
-  SlotDrop(SlotIndex index, Stamp limit) : index_(index), limit_(limit) {}
+  SlotDrop(SlotIndex index, Stamp limit) : index_(index), limit_(limit), walk_(index) {}
 
   // Saves what is later than the stamp. False if values are on disk, which it then requests.
+  // Also while a long slot loses its old keys, some in each call.
   [[nodiscard]] bool save(Replica& replica, int64_t unix_ms);
   // Empties the slot. Appends the frames that were saved, which the caller merges again as state.
   // Returns the number of keys that it had. REQUIRES: save() has just returned true.
@@ -45,8 +48,12 @@ class SlotDrop {
     std::string frame = {};
   };
 
+  [[nodiscard]] Stamp flush_of_counters(Replica& replica, const NamedKey& key) const;
+  void drop_some(Replica& replica);
+
   SlotIndex index_;
   Stamp limit_;
+  SlotWalk walk_;
   std::map<std::pair<int, std::string>, Saved> saved_;
   size_t key_count_ = 0;
 };

@@ -173,10 +173,13 @@ class Store {
   virtual size_t tombstone_keys(SlotIndex /*slot*/) { return 0; }
   // Lists keys with any state, including those of which only tombstones remain: about
   // `page.keys_max` of them, by ascending hash. Returns the first hash of the next page, or 0.
-  // Later pages need not have keys that got their first state after the first page was listed.
+  // Later pages need not have keys that got their first state after the first page was listed. The
+  // first pages of a large slot are empty: each is a step of the work that the others need.
   virtual uint64_t list(SlotIndex slot, TokenRange range, ListPage page,
                         std::vector<KeyDigest>* keys) = 0;
-  // The same for the keys of another node's page.
+  // A step of that work for list_same(). True: none is left. `begins`: before the first page.
+  virtual bool prepare_list(SlotIndex /*slot*/, bool /*begins*/) { return true; }
+  // Like list(), for the keys of another node's page.
   virtual void list_same(SlotIndex slot, TokenRange range, bool is_first_page,
                          std::span<const ListedKey> others, std::vector<KeyDigest>* keys) = 0;
   // Appends the states of the keys with these hashes, at least one and up to about `bytes_max`

@@ -217,6 +217,7 @@ class AntiEntropy {
     int64_t begun_us = 0;          // When the first of them was asked for.
     bool is_recent = false;        // The last question said so: see Recent.
     uint64_t first_hash = 0;       // Before it is listed: where the next page begins.
+    bool is_begun = false;         // Store::prepare_list() was called.
 
     // Takes a piece or a difference, or drops the pieces if the answer has neither. False: it does
     // not fit. The same answer may be passed in again.

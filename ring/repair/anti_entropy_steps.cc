@@ -106,6 +106,12 @@ void AntiEntropy::ask_pulls(Now now, NodeIndex node, Round& round) {
 void AntiEntropy::ask_lists(Now now, NodeIndex node, Round& round) {
   round.answered_bytes = 0;
   const size_t count = std::min(round.lists_at_once, round.differ.size());
+  for (size_t i = 0; i < count; ++i) {
+    Place& place = round.differ[i];
+    if (!store_.prepare_list(place.slot, !std::exchange(place.is_begun, true))) {
+      return pause(round, now.mono_us + kMicrosPerMs);
+    }
+  }
   const size_t keys = listed_bytes(node) / sizeof(ListedKey);
   for (size_t i = 0; i < count; ++i) {
     const Place& place = round.differ[i];

@@ -7,7 +7,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <optional>
 #include <set>
 #include <span>
@@ -25,6 +24,7 @@
 #include "engine/replica/waiting_frames.h"
 #include "ring/core/store.h"
 #include "ring/core/topology.h"
+#include "src/peers/key_indexes.h"
 
 namespace dyno {
 
@@ -93,6 +93,7 @@ class RingStore : public Store {
   [[nodiscard]] size_t tombstone_keys(SlotIndex slot) override;
   uint64_t list(SlotIndex slot, TokenRange range, ListPage page,
                 std::vector<KeyDigest>* keys) override;
+  bool prepare_list(SlotIndex slot, bool begins) override;
   void list_same(SlotIndex slot, TokenRange range, bool is_first_page,
                  std::span<const ListedKey> others, std::vector<KeyDigest>* keys) override;
   [[nodiscard]] size_t export_hashes(SlotIndex slot, TokenRange range,
@@ -148,20 +149,14 @@ class RingStore : public Store {
   [[nodiscard]] bool has_room(std::string_view frames);
   [[nodiscard]] bool has_time();
   [[nodiscard]] Version unique_version();
-  struct IndexedKey {
-    uint64_t listed_hash;  // Several keys may have the same.
-    uint64_t key_hash;
-    uint32_t position;  // In the slot's table.
-  };
-  using KeyIndex = std::vector<IndexedKey>;
-  [[nodiscard]] const KeyIndex& index_of(SlotIndex slot);
   // Null if it has none. REQUIRES: the slot is locked.
   [[nodiscard]] KeyHistory* history_of(const RequestKey& key);
   // These five require that the slot is locked.
   [[nodiscard]] Version dead_version(SlotIndex slot, int db, std::string_view name);
   [[nodiscard]] Version listed_version(SlotIndex slot, std::span<const NamedKey> keys);
   [[nodiscard]] std::optional<NamedKey> find_key(SlotIndex slot, const IndexedKey& indexed) const;
-  [[nodiscard]] std::vector<NamedKey> find_keys(SlotIndex slot, TokenRange range, uint64_t hash);
+  [[nodiscard]] std::vector<NamedKey> find_keys(SlotIndex slot, const KeyIndex& index,
+                                                TokenRange range, uint64_t hash) const;
   [[nodiscard]] std::vector<KeyDigest> flushes_of(TokenRange range) const;
   [[nodiscard]] bool is_of_another_dc(Stamp stamp) const;
   // Whether new stamps for a write, which has those from `first` to `last`, might undo later ones.
@@ -194,9 +189,8 @@ class RingStore : public Store {
   Stamp watermark_limit_ = 0;
   Stamp dropping_until_ = 0;  // 0: no drop is in progress.
   uint32_t next_dropped_ = 0;
-  std::optional<SlotDrop> slot_drop_;      // Of that slot, while it waits for values.
-  std::map<SlotIndex, KeyIndex> indexes_;  // Of slots that are being listed or pulled.
-  int64_t indexed_ms_ = 0;                 // When they were last used.
+  std::optional<SlotDrop> slot_drop_;  // Of that slot, while it waits for values.
+  KeyIndexes indexes_{replica_};
   std::function<bool()> do_all_know_streams_;
   uint64_t omissions_ = 0;
   int64_t unique_versions_ = 0;

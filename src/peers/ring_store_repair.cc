@@ -12,7 +12,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdlib>
 #include <mutex>
 #include <unordered_map>
 
@@ -25,15 +24,16 @@
 namespace dyno {
 namespace {
 
-// Peers list and pull some slots at a time, more if they are small, and then none for long.
-constexpr size_t kIndexesMax = 64;
-constexpr size_t kSmallIndexesMax = 512;
-constexpr size_t kSmallIndexKeys = 512;
-constexpr int64_t kIndexMs = 10'000;
+constexpr uint32_t kPageKeys = 4096;
+// While the index of a slot is being built, each page is empty, and the next begins one hash later.
+// So no link waits, and no answer is late. The first page with keys makes up for these hashes.
+constexpr uint64_t kEmptyPagesMax = uint64_t{1} << 24;
 
 // What a digest may visit: keys with tombstones in a slot, and tombstones_to_visit() of a key.
 constexpr size_t kDeadKeysMax = 50'000;
 constexpr size_t kDeadElementsMax = 1'000'000;
+// And all keys of a slot in which a range ends.
+constexpr size_t kSplitKeysMax = 50'000;
 
 // Stands for the flushes of a database among the hashes of keys: repair treats them like a key.
 uint64_t flush_hash(const Replica& replica, int db) {
@@ -120,7 +120,7 @@ size_t RingStore::tombstone_keys(SlotIndex slot) {
 }
 
 SlotDigest RingStore::digest(SlotIndex slot, TokenRange range, bool live_only) {
-  if (!indexes_.empty() && std::abs(unix_ms_() - indexed_ms_) > kIndexMs) indexes_.clear();
+  if (!indexes_.empty()) indexes_.drop_unused(unix_ms_());
   // It is compared again later, like any slot that differs because it is being written.
   if (live_only && is_taken(slot)) return {.live = unique_version()};
   const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
@@ -132,6 +132,8 @@ SlotDigest RingStore::digest(SlotIndex slot, TokenRange range, bool live_only) {
   SlotDigest sum;
   if (is_whole) {
     sum.live = version_of(state.digest);
+  } else if (state.keys().size() > kSplitKeysMax) {
+    sum.live = unique_version();
   } else {
     for_each_replicated_key(replica_, slot, [&](int db, std::string_view name) {
       if (counts(name)) sum.live += version_of(key_version(replica_, db, name));
@@ -146,8 +148,7 @@ SlotDigest RingStore::digest(SlotIndex slot, TokenRange range, bool live_only) {
   }
   if (state.awaiting.size() > kDeadKeysMax) return {sum.live, unique_version()};
   std::vector<uint64_t> awaiting = state.awaiting;
-  std::sort(awaiting.begin(), awaiting.end());
-  awaiting.erase(std::unique(awaiting.begin(), awaiting.end()), awaiting.end());
+  ReplicaSlot::drop_repeats(&awaiting);
   for (uint64_t key_hash : awaiting) {
     const auto key = ReplicaSlot::key_name(state.find(key_hash));
     if (key && counts(key->name)) sum.dead += dead_version(slot, key->db, std::string(key->name));
@@ -157,61 +158,55 @@ SlotDigest RingStore::digest(SlotIndex slot, TokenRange range, bool live_only) {
 
 uint64_t RingStore::list(SlotIndex slot, TokenRange range, ListPage page,
                          std::vector<KeyDigest>* keys) {
-  if (page.first_hash == 0) indexes_.erase(slot);
   const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
-  const KeyIndex& index = index_of(slot);
-  auto at = std::ranges::lower_bound(index, page.first_hash, {}, &IndexedKey::listed_hash);
-  const auto end = at + std::min<ptrdiff_t>(index.end() - at, std::max(page.keys_max, 1U));
-  while (at < end) {
-    const uint64_t hash = at->listed_hash;
-    const std::vector<NamedKey> found = find_keys(slot, range, hash);
-    if (!found.empty()) keys->push_back({hash, listed_version(slot, found)});
-    while (at != index.end() && at->listed_hash == hash) ++at;
+  const int64_t now_ms = unix_ms_();
+  if (page.first_hash == 0) indexes_.renew(slot, now_ms);
+  const bool takes_pages = page.keys_max != ListPage().keys_max;
+  if (page.first_hash < kEmptyPagesMax) {
+    while (!indexes_.prepare(slot, now_ms)) {
+      if (takes_pages && page.first_hash + 1 < kEmptyPagesMax) return page.first_hash + 1;
+    }
+    page.first_hash = 0;
   }
-  const uint64_t next = at == index.end() ? 0 : at->listed_hash;
+  if (takes_pages) page.keys_max = std::clamp(page.keys_max, 1U, kPageKeys);
+  const KeyIndex& index = indexes_.of(slot, now_ms);
+  std::optional<uint64_t> hash = index.first_from(page.first_hash);
+  for (uint32_t count = 0; hash && (count < page.keys_max || *hash < kEmptyPagesMax); ++count) {
+    const std::vector<NamedKey> found = find_keys(slot, index, range, *hash);
+    if (!found.empty()) keys->push_back({*hash, listed_version(slot, found)});
+    hash = *hash == UINT64_MAX ? std::nullopt : index.first_from(*hash + 1);
+  }
+  const uint64_t next = hash.value_or(0);
   for (const KeyDigest& flush : flushes_of(range)) {
     if (flush.hash >= page.first_hash && (next == 0 || flush.hash < next)) keys->push_back(flush);
   }
   return next;
 }
 
+bool RingStore::prepare_list(SlotIndex slot, bool begins) {
+  const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
+  if (begins) indexes_.renew(slot, unix_ms_());
+  return indexes_.prepare(slot, unix_ms_());
+}
+
 void RingStore::list_same(SlotIndex slot, TokenRange range, bool is_first_page,
                           std::span<const ListedKey> others, std::vector<KeyDigest>* keys) {
-  if (is_first_page) indexes_.erase(slot);
   const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
+  if (is_first_page && !SlotWalk::is_long(replica_, slot)) indexes_.renew(slot, unix_ms_());
   *keys = flushes_of(range);
+  if (others.empty()) return;
+  const KeyIndex& index = indexes_.of(slot, unix_ms_());
   ColdKeys* cold = replica_.keyspace().cold_keys();
   const auto is_wanted = [&](const NamedKey& key) {
     return cold != nullptr &&
            cold->unreadable().state_of(slot, key.db, key.name) == UnreadableKeys::State::kReplacing;
   };
   for (const ListedKey& other : others) {
-    const std::vector<NamedKey> found = find_keys(slot, range, other.hash);
+    const std::vector<NamedKey> found = find_keys(slot, index, range, other.hash);
     if (found.empty()) continue;
     keys->push_back(
         {other.hash, listed_version(slot, found), std::ranges::any_of(found, is_wanted)});
   }
-}
-
-// The positions of a slot's keys in its table, by hash; also of those that are gone, since they may
-// be written again. Each request asks for a few, so the index is kept until the slot is listed
-// again.
-const RingStore::KeyIndex& RingStore::index_of(SlotIndex slot) {
-  indexed_ms_ = unix_ms_();
-  auto known = indexes_.find(slot);
-  if (known != indexes_.end()) return known->second;
-  if (indexes_.size() >= kIndexesMax) {
-    const auto is_large = [](const auto& each) { return each.second.size() > kSmallIndexKeys; };
-    const auto large = static_cast<size_t>(std::ranges::count_if(indexes_, is_large));
-    if (large >= kIndexesMax || indexes_.size() >= kSmallIndexesMax) indexes_.clear();
-  }
-  KeyIndex& index = indexes_[slot];
-  for_each_replicated_key(replica_, slot, [&](int db, std::string_view name) {
-    index.push_back({replica_.hash().key(db, name), replica_.key_hash(db, name),
-                     position_in_slot(replica_.keyspace().hash(name).inner, db)});
-  });
-  std::ranges::sort(index, {}, &IndexedKey::listed_hash);
-  return index;
 }
 
 std::optional<NamedKey> RingStore::find_key(SlotIndex slot, const IndexedKey& indexed) const {
@@ -229,12 +224,11 @@ std::optional<NamedKey> RingStore::find_key(SlotIndex slot, const IndexedKey& in
   return found;
 }
 
-std::vector<NamedKey> RingStore::find_keys(SlotIndex slot, TokenRange range, uint64_t hash) {
+std::vector<NamedKey> RingStore::find_keys(SlotIndex slot, const KeyIndex& index, TokenRange range,
+                                           uint64_t hash) const {
   std::vector<NamedKey> keys;
-  const KeyIndex& index = index_of(slot);
-  auto at = std::ranges::lower_bound(index, hash, {}, &IndexedKey::listed_hash);
-  for (; at != index.end() && at->listed_hash == hash; ++at) {
-    std::optional<NamedKey> key = find_key(slot, *at);
+  for (const IndexedKey& indexed : index.find(hash)) {
+    std::optional<NamedKey> key = find_key(slot, indexed);
     if (!key || !range.contains(replica_.keyspace().hash(key->name).token)) continue;
     keys.push_back(std::move(*key));
   }
@@ -245,8 +239,9 @@ void RingStore::ask_ahead_for_export(SlotIndex slot, TokenRange range,
                                      std::span<const uint64_t> hashes) {
   if (!replica_.keyspace().has_chilled() || is_taken(slot)) return;
   const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
+  const KeyIndex& index = indexes_.of(slot, unix_ms_());
   for (const uint64_t hash : hashes) {
-    for (const NamedKey& key : find_keys(slot, range, hash)) {
+    for (const NamedKey& key : find_keys(slot, index, range, hash)) {
       ask_for_part(replica_, key.db, key.name, {});
     }
   }
@@ -255,6 +250,7 @@ void RingStore::ask_ahead_for_export(SlotIndex slot, TokenRange range,
 size_t RingStore::export_hashes(SlotIndex slot, TokenRange range, std::span<const uint64_t> hashes,
                                 size_t bytes_max, std::string* part, std::string* frames) {
   std::lock_guard lock(replica_.keyspace().slot(slot).lock);
+  const KeyIndex& index = indexes_.of(slot, unix_ms_());
   std::unordered_map<uint64_t, int> flushes;
   for (int db = 0; db < kDatabaseCount; ++db) flushes[flush_hash(replica_, db)] = db;
   auto is_in_parts = [&](std::span<const NamedKey> keys) {
@@ -270,7 +266,7 @@ size_t RingStore::export_hashes(SlotIndex slot, TokenRange range, std::span<cons
   size_t answered = 0;
   for (uint64_t hash : hashes) {
     if (answered > 0 && frames->size() >= bytes_max) break;
-    std::vector<NamedKey> keys = find_keys(slot, range, hash);
+    std::vector<NamedKey> keys = find_keys(slot, index, range, hash);
     // A fragment would make a peer that cannot read its own copy drop that.
     std::erase_if(keys, [this](const NamedKey& key) { return is_lost(key.name); });
     const Presence presence = ask_for(keys, part == nullptr ? std::string_view() : *part);
@@ -280,7 +276,7 @@ size_t RingStore::export_hashes(SlotIndex slot, TokenRange range, std::span<cons
     } else if (presence == Presence::kComing) {
       for (uint64_t next :
            hashes.subspan(answered + 1, std::min(hashes.size() - answered - 1, kAskedAhead))) {
-        ask_for(find_keys(slot, range, next), {});
+        ask_for(find_keys(slot, index, range, next), {});
       }
       break;
     }

@@ -174,6 +174,7 @@ unit_names = [
   'src/peers/loading',
   'src/peers/reply_windows',
   'src/peers/request_text',
+  'src/peers/long_slots',
   'src/peers/ring_store',
   'src/peers/shutdown_hold',
   'src/peers/stream_support',

@@ -88,6 +88,18 @@ class WordMap {
     }
   }
 
+  // Calls visit(word) for a few words, from a cursor that begins and ends as 0, and returns the next
+  // one. The map may change between calls: a word that stays is visited at least once, since the
+  // cursor counts from its highest bit down, and so the halves of a block are next to each other.
+  template <class Visit>
+  [[nodiscard]] uint32_t scan(uint32_t cursor, Visit&& visit) const {
+    const uint32_t i = index(cursor);
+    const Rows& rows = block(i);
+    for (size_t at = 0; at < rows.size(); ++at) visit(word_of(rows.usual_at(at)));
+    const uint32_t bit = std::bit_floor(~i & ((1U << known_bits(i)) - 1));
+    return bit == 0 ? 0 : (i & (bit - 1)) | bit;
+  }
+
   // Whether is_wanted(word, notes) holds for any.
   template <class IsWanted>
   [[nodiscard]] bool has_any(IsWanted&& is_wanted) const {

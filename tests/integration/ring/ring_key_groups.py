@@ -3,11 +3,14 @@
 """ring.key_groups keeps families of keys on one owner, and all nodes and disks agree on it."""
 
 import subprocess
+import time
 import unittest
 
 import local_ring
 from local_ring import DiskRing, Ring
-from tally import PATIENCE
+from resp_client import info
+from tally import ALLOWANCE, PATIENCE, heavy
+from waits import Waits
 
 GROUPS = "--ring-key-groups=bull:*:,rq:"
 # Like a job queue's script, it builds the name of a key that it has not declared.
@@ -64,6 +67,75 @@ class KeyGroupsTest(unittest.TestCase):
             done = subprocess.run(words, capture_output=True, text=True, check=False)
             self.assertEqual(done.returncode, 2)
             self.assertIn("ring.key_groups: " + expected, done.stderr)
+
+
+class LargeGroupTest(unittest.TestCase):
+    """Two racks of one node. The first has a client of the group, which must not wait."""
+
+    def serve_until(self, what, judge):
+        end = time.monotonic() + 5 * PATIENCE
+        while not judge():
+            self.assertLess(time.monotonic(), end, what)
+            for _ in range(10):
+                with self.waits.measure():
+                    replies = self.client.pipeline([("PING",), ("GET", "rq:stays")])
+                self.assertEqual(replies, [b"PONG", b"here"])
+                time.sleep(0.005)
+        print("%s: the longest wait was %.0f ms" % (what, 1000 * self.waits.longest))
+        self.waits.require_under(0.25 * ALLOWANCE, "a request while " + what)
+        self.waits.longest = 0
+
+    def write(self, first, end, *options):
+        script = "for n = ARGV[1], ARGV[2] - 1 do"
+        script += " redis.call('SET', 'rq:job:' .. n, n, unpack(ARGV, 3)) end"
+        for n in range(first, end, 500):
+            self.client.must("EVAL", script, 1, "rq:stays", n, min(n + 500, end), *options)
+
+    def repair_and_expire(self, count):
+        with Ring(racks=2, options=[GROUPS, "--ring-hint-limit=1mb"]) as ring:
+            first, second = ring.nodes
+            self.client = self.enterContext(ring.client(first))
+            self.waits = Waits(first.process.pid)
+
+            def has(node, keys):
+                """By its own counts, which need no lock."""
+                with ring.client(node) as client:
+                    return info(client).get("db0", "").startswith("keys=%d," % keys)
+
+            self.client.must("SET", "rq:stays", "here")
+            self.write(0, count)
+            ring.await_settled()
+            ring.kill(second)
+            ring.start(second)
+            ring.await_true("it listens", lambda: ring.ring_info(second))
+            self.serve_until("an empty node is filled", lambda: has(second, count + 1))
+            ring.await_normal(ring.nodes)
+            self.assertEqual(ring.figure(second, "ring_repair_keys"), count + 1)
+
+            # More than its hints can hold, so that both nodes compare their keys.
+            ring.pause(second)
+            ring.await_nodes_up(first, 1)
+            large = [("SET", "rq:job:8", "x" * 10_000)] * 600
+            self.client.pipeline(large)
+            self.write(count, count + 2000)
+            self.client.must("DEL", "rq:job:7")
+            self.client.pipeline(large)
+            ring.resume(second)
+            self.serve_until("a node is repaired", lambda: has(second, count + 2000))
+            ring.await_settled()
+            self.assertIsNone(ring.call(second, "GET", "rq:job:7"))
+            self.assertEqual(ring.call(second, "GET", "rq:job:%d" % count), b"%d" % count)
+            self.assertIn(ring.figure(second, "ring_repair_keys") - count, range(2000, 5000))
+
+            self.write(0, count + 2000, "PX", 3000)
+            self.serve_until("keys expire", lambda: has(first, 1) and has(second, 1))
+
+    def test_a_group_that_takes_several_steps(self):
+        self.repair_and_expire(20_000)
+
+    @heavy
+    def test_a_million_keys(self):
+        self.repair_and_expire(1_000_000)
 
 
 if __name__ == "__main__":

@@ -255,7 +255,8 @@ TEST_CASE("a state counts as a merge if it tells of a new removal, even of somet
       {"HSET k a 1", "HINCRBY k b 1", "HDEL k b"},
   };
   for (const auto& [known, added, removed] : histories) {
-    CAPTURE(removed);
+    const std::string removal(removed);  // Clang 14 cannot capture a binding.
+    CAPTURE(removal);
     ReplicaNode here(1);
     ReplicaNode there(2);
     here.replica.set_near_racks(std::array<uint8_t, 2>{1, 2});
