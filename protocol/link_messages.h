@@ -28,6 +28,8 @@ enum Feature : uint64_t {
   kHasStreams = 256,     // Has had such facts, or has learnt that all nodes know them.
   kHasPrimaries = 512,   // Knows the level DC_PRIMARY, and sends kPrimaryTag.
   kKeepsCatalog = 1024,  // Has ring.scope = "ring", and exchanges kCatalog.
+
+  kTellsFigures = 8192,  // Exchanges the messages of figure_messages.h.
 };
 
 // The dialer's first message on a link. The acceptor answers with the same struct as a kWelcome, or

@@ -140,6 +140,14 @@ void write_message(MessageKind kind, uint64_t id, Body& body, std::string* out, 
 }
 
 template <class Body>
+std::string body_of(Body& body) {
+  std::string bytes;
+  BodyWriter writer(&bytes);
+  body.visit(writer);
+  return bytes;
+}
+
+template <class Body>
 bool read_body(std::string_view bytes, Body* body) {
   BodyReader reader(bytes);
   body->visit(reader);
@@ -148,9 +156,7 @@ bool read_body(std::string_view bytes, Body* body) {
 
 template <class Value>
 void append_extension(uint8_t tag, Value& value, std::string* extensions) {
-  std::string bytes;
-  BodyWriter inner(&bytes);
-  value.visit(inner);
+  const std::string bytes = body_of(value);
   BodyWriter writer(extensions);
   std::string_view view = bytes;
   writer(tag, view);

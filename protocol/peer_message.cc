@@ -79,6 +79,7 @@ std::string_view kind_name(MessageKind kind) {
                                                 "addresses",     "unreserve",
                                                 "withdraw",      "reads"};
   if (kind == MessageKind::kCatalog) return "catalog";
+  if (kind >= MessageKind::kBacklog && kind <= MessageKind::kDiagnosis) return "figures";
   auto index = static_cast<size_t>(kind);
   return index < std::size(kNames) ? kNames[index] : "unknown";
 }

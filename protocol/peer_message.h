@@ -75,6 +75,12 @@ enum class MessageKind : uint8_t {
   kWithdraw = 34,  // No body; its id is that of a forward. Sent with the flag kSkip.
   kReads = 35,
   kCatalog = 60,  // See catalog_messages.h.
+
+  // See figure_messages.h.
+  kBacklog = 75,
+  kReportWanted = 76,
+  kReport = 77,
+  kDiagnosis = 78,
 };
 [[nodiscard]] std::string_view kind_name(MessageKind kind);
 
@@ -97,6 +103,10 @@ void write_message_bytes(MessageKind kind, uint8_t flags, uint64_t id, std::stri
 // Completes a message that starts at `start` in `out`: room for the head, then the body. A large
 // message is split into several, each with its own head.
 void finish_message(MessageKind kind, uint8_t flags, uint64_t id, size_t start, std::string* out);
+
+// The body alone.
+template <class Body>
+[[nodiscard]] std::string body_of(Body& body);
 
 // Reads the whole body. Returns false if the bytes are not a valid one.
 template <class Body>

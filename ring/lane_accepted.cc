@@ -203,6 +203,12 @@ std::string Lane::handle_accepted(Now now, LinkId id, AcceptedLink& link,
     case MessageKind::kCatalog:
       if (identity_.keeps_catalog) outbox_.catalog_news.emplace_back(link.node, message.body);
       return "";
+    case MessageKind::kBacklog:
+    case MessageKind::kReportWanted:
+    case MessageKind::kReport:
+    case MessageKind::kDiagnosis:
+      outbox_.figures.push_back({link.node, message.kind, std::string(message.body)});
+      return "";
     case MessageKind::kPublished: {
       Published published;
       if (!read_body(message.body, &published)) return bad();

@@ -57,6 +57,12 @@ struct Outbox {
     std::string channel;
     std::string message;
   };
+  // A message of protocol/figure_messages.h.
+  struct Figures {
+    NodeIndex from = kNoNode;
+    MessageKind kind{};
+    std::string body;
+  };
   struct Dial {
     NodeIndex node = kNoNode;
     PeerAddress address;
@@ -86,6 +92,7 @@ struct Outbox {
   std::vector<Answer> answers;
   std::vector<Publication> publications;
   std::vector<std::pair<NodeIndex, std::string>> catalog_news;  // For CatalogExchange::received().
+  std::vector<Figures> figures;
   std::vector<Refusal> refusals;
   std::vector<Note> notes;  // For the steward, or for lanes.
 
@@ -93,7 +100,8 @@ struct Outbox {
     auto is_empty = [](const auto& entry) { return entry.second.empty(); };
     return dials.empty() && hangups.empty() && closes.empty() && runs.empty() && answers.empty() &&
            withdrawn.empty() && publications.empty() && refusals.empty() && notes.empty() &&
-           catalog_news.empty() && std::all_of(to_nodes.begin(), to_nodes.end(), is_empty) &&
+           catalog_news.empty() && figures.empty() &&
+           std::all_of(to_nodes.begin(), to_nodes.end(), is_empty) &&
            std::all_of(to_links.begin(), to_links.end(), is_empty);
   }
   // Keeps the links' buffers for reuse, unless they are large.
@@ -107,6 +115,7 @@ struct Outbox {
     answers.clear();
     publications.clear();
     catalog_news.clear();
+    figures.clear();
     refusals.clear();
     notes.clear();
     auto empty = [](auto& buffers) {

@@ -86,7 +86,7 @@ AdminPage ring_json_page(const RingNode& ring) {
   const Topology& topology = ring.topology();
   const std::vector<NodeStatus> statuses = ring.statuses();
   const std::vector<PeerAddress> addresses = ring.addresses();
-  const LaneFigures figures = ring.figures();
+  const std::vector<HeldWrites> backlogs = ring.figure_exchange().backlogs(*ring.view());
   std::string body;
   auto add = [&body](std::string_view name, const std::string& json) {
     body += (body.ends_with('{') ? "" : ",") + json_quoted(name) + ":" + json;
@@ -94,7 +94,6 @@ AdminPage ring_json_page(const RingNode& ring) {
   for (NodeIndex index = 0; index < statuses.size(); ++index) {
     if (topology.is_retired(index)) continue;
     const Topology::Node& node = topology.node(index);
-    const LaneFigures::Peer& peer = figures.peers[index];
     std::string remarks;
     for (const std::string& remark : statuses[index].remarks) {
       remarks += (remarks.empty() ? "" : ",") + json_quoted(remark);
@@ -108,9 +107,9 @@ AdminPage ring_json_page(const RingNode& ring) {
     add("tokens", std::to_string(node.tokens.size()));
     add("owns_percent", topology.owned_percent(index));
     add("is_this_node", index == ring.self() ? "true" : "false");
-    add("behind_slots", std::to_string(peer.dirty_slots));
-    add("behind_writes", std::to_string(peer.unacked_frames));
-    add("behind_bytes", std::to_string(peer.unacked_bytes));
+    add("behind_slots", std::to_string(backlogs[index].slots));
+    add("behind_writes", std::to_string(backlogs[index].writes));
+    add("behind_bytes", std::to_string(backlogs[index].bytes));
     add("remarks", "[" + remarks + "]");
     body += "}";
   }

@@ -400,6 +400,7 @@ void LaneDriver::act(Outbox& box) {
     node_.context().channels.publish(kind, each.channel, each.message);
   }
   for (auto& [node, body] : box.catalog_news) node_.catalog()->received(node, std::move(body));
+  for (Outbox::Figures& each : box.figures) node_.figure_exchange().received(std::move(each));
   for (const Note& note : box.notes) node_.deliver(note);
 }
 

@@ -210,6 +210,7 @@ void RingNode::deliver(const Note& note) {
     if (const auto* superseded = std::get_if<Superseded>(&note)) note_superseded(*superseded);
     if (const auto* seen = std::get_if<PeerSeen>(&note)) {
       stream_support_.greeted(seen->node, seen->features);
+      figure_exchange_.greeted(seen->node, seen->features);
     }
     lanes_.front()->run_here([this, note] { steward_->handle_note(note); });
   }
@@ -479,6 +480,7 @@ bool RingNode::is_loading() const {
 void RingNode::publish_steward() {
   held_watches_.look(monotonic_us() / kMicrosPerMs);
   if (catalog_ != nullptr) catalog_->look();
+  figure_exchange_.look();
   look_at_levels();
   clock_guard_.look(*steward_->view());
   const View::NodeView own = steward_->view()->nodes[self()];
@@ -616,18 +618,16 @@ std::vector<PeerAddress> RingNode::addresses() const {
 
 std::vector<NodeStatus> RingNode::statuses() const {
   SharedView seen = view();
-  LaneFigures sum = figures();
+  const std::vector<HeldWrites> backlogs = figure_exchange_.backlogs(*seen);
   std::vector<NodeStatus> statuses;
   for (NodeIndex node = 0; node < seen->nodes.size(); ++node) {
     NodeStatus status{node_state_name(seen->nodes[node].state), "", {}};
-    const LaneFigures::Peer& peer = sum.peers[node];
+    const HeldWrites& lacks = backlogs[node];
+    status.note = lacks.slots > 0 ? "behind by " + std::to_string(lacks.slots) + " slots"
+                                  : "behind by " + std::to_string(lacks.writes) + " writes, " +
+                                        std::to_string(lacks.bytes) + " bytes";
     if (node == self()) {
-      status.note = "this node";
-    } else if (peer.dirty_slots > 0) {
-      status.note = "behind by " + std::to_string(peer.dirty_slots) + " slots";
-    } else {
-      status.note = "behind by " + std::to_string(peer.unacked_frames) + " writes, " +
-                    std::to_string(peer.unacked_bytes + peer.disk_bytes) + " bytes";
+      status.note = lacks.slots + lacks.writes == 0 ? "this node" : "this node, " + status.note;
     }
     int64_t off_ms = seen->nodes[node].clock_offset_ms;
     if (off_ms > FailureDetector::kOffsetWarnMs || off_ms < -FailureDetector::kOffsetWarnMs) {

@@ -28,6 +28,7 @@
 #include "src/peers/clock_guard.h"
 #include "src/peers/cluster_map.h"
 #include "src/peers/conflict_log.h"
+#include "src/peers/figure_exchange.h"
 #include "src/peers/held_watches.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/link_encryption.h"
@@ -69,6 +70,8 @@ class RingNode final : public RingListener, public RingState {
   [[nodiscard]] WriteBoard& write_board() { return write_board_; }
   [[nodiscard]] const StreamSupport& stream_support() const { return stream_support_; }
   [[nodiscard]] Backlog& backlog() { return backlog_; }
+  [[nodiscard]] FigureExchange& figure_exchange() { return figure_exchange_; }
+  [[nodiscard]] const FigureExchange& figure_exchange() const { return figure_exchange_; }
   // Used only if the ring has no replicas.
   [[nodiscard]] HeldWatches& held_watches() { return held_watches_; }
   // Null unless ring.scope is "ring".
@@ -168,6 +171,7 @@ class RingNode final : public RingListener, public RingState {
   std::atomic<bool> may_write_{false};
   Loading loading_;
   PullTasks pull_tasks_;
+  FigureExchange figure_exchange_{*this, self()};
   // By node, as of when it was last heard from.
   std::vector<std::atomic<bool>> was_being_filled_;
   std::atomic<uint64_t> answers_to_filled_{0};  // See ShutdownHold.

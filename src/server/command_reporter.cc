@@ -24,6 +24,8 @@ void CommandReporter::note_done(const Client& client, const CommandSpec& spec, A
   if (is_own || (client.last_command != &spec && (client.last_command->flags & kRunsScript) != 0)) {
     stats_.done(spec, cycles, ns, failed, tracking);
   }
+  if (hot_keys_.is_on()) [[unlikely]]
+    hot_keys_.note(client.db, spec, args);
   int64_t slower_us = limits_.slowlog_slower_us;
   int64_t threshold_ms = limits_.latency_threshold_ms;
   if (slower_us < 0 && threshold_ms <= 0) return;

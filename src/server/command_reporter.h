@@ -10,6 +10,7 @@
 #include "src/clients/monitors.h"
 #include "src/config/config.h"
 #include "src/stats/command_stats.h"
+#include "src/stats/hot_keys.h"
 #include "src/stats/latency_events.h"
 #include "src/stats/slow_log.h"
 
@@ -31,6 +32,7 @@ class CommandReporter {
                  bool failed);
 
   [[nodiscard]] CommandStats& stats() { return stats_; }
+  [[nodiscard]] HotKeys& hot_keys() { return hot_keys_; }
   [[nodiscard]] SlowLog& slow_log() { return slow_log_; }
   [[nodiscard]] LatencyEvents& latency_events() { return latency_events_; }
   [[nodiscard]] Monitors& monitors() { return monitors_; }
@@ -39,6 +41,7 @@ class CommandReporter {
   const Config& config_;
   const Limits& limits_;
   CommandStats stats_;
+  HotKeys hot_keys_;
   SlowLog slow_log_;
   LatencyEvents latency_events_;
   Monitors monitors_;

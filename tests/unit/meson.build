@@ -233,6 +233,7 @@ program_parts = static_library(
     '../../src/server/command_reporter.cc',
     '../../src/server/notifications.cc',
     '../../src/stats/command_stats.cc',
+    '../../src/stats/hot_keys.cc',
     '../../src/stats/latency_events.cc',
     '../../src/stats/log.cc',
     '../../src/stats/slow_log.cc',

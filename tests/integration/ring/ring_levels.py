@@ -384,6 +384,31 @@ class TasksTest(unittest.TestCase):
             ring.await_true("done", lambda: b"no task" in ring.call(node, "RING", "TASKS"))
 
 
+class BacklogTest(unittest.TestCase):
+    def test_every_node_tells_what_the_whole_ring_holds_for_a_dead_one(self):
+        with Ring(racks=2, nodes=2) as ring:
+            *living, dead = ring.nodes
+            keys = ring.keys_of(dead, 12)
+            ring.kill(dead)
+            for node in living:
+                ring.await_nodes_up(node, 3)
+            with ring.client(living[0]) as client:
+                for key in keys:
+                    client.must("SET", key, "missed")
+
+            def notes():
+                return {ring.status_line(node, dead).partition(b"% ")[2] for node in living}
+
+            def is_told(pattern):
+                told = notes()
+                return len(told) == 1 and re.fullmatch(pattern, told.pop())
+
+            # Only one of them shares keys with it.
+            ring.await_true("all agree", lambda: is_told(rb"behind by 12 writes, [1-9]\d+ bytes"))
+            ring.start(dead)
+            ring.await_true("it has caught up", lambda: is_told(b"behind by 0 writes, 0 bytes"))
+
+
 class DatabasesTest(unittest.TestCase):
     def test_similar_keys_of_different_databases_have_nothing_in_common(self):
         keys = ["{a}%dh0" % i for i in range(1000)]

@@ -83,7 +83,8 @@ class ConsoleTest(unittest.TestCase):
 
             def are_states_told():
                 rows[:] = json.loads(get(first, "/ring.json")[1])
-                return [row["state"] for row in rows] == ["NORMAL", "NORMAL", "DOWN"]
+                states = [row["state"] for row in rows]
+                return states == ["NORMAL", "NORMAL", "DOWN"] and rows[2]["behind_writes"] > 0
 
             ring.await_true("the states are told", are_states_told)
             by_port = {int(row["address"].rsplit(":", 1)[1]): row for row in rows}

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Carries the messages of protocol/figure_messages.h between this node and those that know them.
+// It keeps the ring's backlog itself, and leaves all else to a listener. Thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <mutex>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "ring/core/outbox.h"
+#include "src/peers/ring_backlog.h"
+
+namespace dyno {
+
+class RingNode;
+
+class FigureExchange {
+ public:
+  using Listener = std::function<void(Outbox::Figures)>;
+
+  FigureExchange(RingNode& ring, NodeIndex self) : ring_(ring), backlog_(self) {}
+
+  // `listener` runs on a network thread, and must not call this. Null: messages are dropped.
+  void listen(Listener listener);
+  // Drops the message if there is no link, or the node has not announced kTellsFigures.
+  void send(NodeIndex node, MessageKind kind, std::string_view body);
+  // The node's last greeting lacked kTellsFigures.
+  [[nodiscard]] bool is_older(NodeIndex node) const;
+
+  // See RingBacklog.
+  [[nodiscard]] std::vector<HeldWrites> backlogs(const View& view) const;
+  [[nodiscard]] uint64_t own_writes() const;
+
+  void greeted(NodeIndex node, uint64_t features);
+  void received(Outbox::Figures message);
+  // Lane 0's thread, regularly.
+  void look();
+
+ private:
+  RingNode& ring_;
+  int64_t next_look_us_ = 0;
+
+  mutable std::mutex mutex_;  // Guards what follows.
+  std::set<NodeIndex> older_;
+  RingBacklog backlog_;
+  Listener listener_;
+};
+
+}  // namespace dyno
