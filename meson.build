@@ -100,6 +100,7 @@ needed = [
   ['openssl', ['>=3.0'], 'libssl-dev'],
   # The store depends on how RocksDB behaves when disks fail, so a new major version is tested first.
   ['rocksdb', ['>=7.8', '<10'], 'librocksdb-dev'],
+  ['yaml-0.1', [], 'libyaml-dev'],
 ]
 if allocator != 'system'
   needed += [[allocator, [], 'lib@0@-dev'.format(allocator)]]

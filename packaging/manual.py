@@ -78,12 +78,12 @@ def server_page(server: str, version: str, config: str) -> str:
     ]
     usage, _, environment = output(server, "--help").split("\n\n", 2)
     description = (
-        "Serves Redis clients from memory and disk, alone or as a node of a ring. The server "
-        "stays in the foreground, writes its log to standard error, and stops in an orderly way "
+        "Serves Redis clients from memory and disk, alone or as a node of a ring. By default it "
+        "stays in the foreground and writes its log to standard error. It stops in an orderly way "
         "on SIGTERM. dyno.toml(5) describes every setting, with its flag and variable.\n"
     )
     files = {
-        config: "The configuration of dyno.service. The server reads a file only with --config.",
+        config: "The configuration of dyno.service. The server reads a file only if told to.",
         "/var/lib/dyno": "The data of dyno.service.",
     }
     parts = {

@@ -66,6 +66,14 @@ std::string_view hash_tag(std::string_view key) {
   return key.substr(open + 1, close - open - 1);
 }
 
+std::string_view hash_tag(std::string_view key, const HashRule& rule) {
+  if (rule.tokens != TokenHash::kDynomite) return hash_tag(key);
+  if (rule.tag_marks.empty()) return key;
+  const size_t open = key.find(rule.tag_marks.front());
+  const size_t close = open == key.npos ? open : key.find(rule.tag_marks.back(), open + 1);
+  return close == key.npos ? key : key.substr(open + 1, close - open - 1);
+}
+
 std::string_view key_group_of(std::string_view key, const HashRule& rule) {
   for (const std::string& pattern : rule.groups) {
     const std::string_view group = match_key_group(pattern, key);
@@ -77,10 +85,11 @@ std::string_view key_group_of(std::string_view key, const HashRule& rule) {
 uint64_t announced_seed(const HashRule& rule) {
   uint64_t seed = rule.seed;
   for (const std::string& pattern : rule.groups) seed = xxh3(pattern, seed);
-  return seed;
+  return rule.tag_marks.empty() ? seed : xxh3(rule.tag_marks, seed);
 }
 
 Token token_of(std::string_view key, const HashRule& rule) {
+  if (rule.tokens == TokenHash::kDynomite) return token_in_dynomite(hash_tag(key, rule));
   std::string_view tag = key_group_of(key, rule);
   if (tag.empty()) tag = hash_tag(key);
   if (rule.tokens == TokenHash::kCrc16) return token_in_redis_cluster(tag);

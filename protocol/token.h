@@ -5,13 +5,15 @@
 //
 // Only the part of a key inside its first {...} is hashed, unless it is empty, so that keys with
 // the same hash tag share a slot. A key without a tag may belong to a key group (key_group.h),
-// whose name then is its tag. A ring chooses one of three hashes, permanently:
+// whose name then is its tag. A ring chooses one of four hashes, permanently:
 //
 //   kXxh3    token := upper half of XXH3 (64 bits, seeded with the ring's hash_seed)
 //   kCrc16   token := slot:14 0:18, the slot that the key has in a Redis Cluster: CRC16 (XMODEM)
 //            modulo 16384
 //   kMurmur  token := the one that Dynomite gives the key: MurmurHash2 (Appleby 2008), seeded with
 //            0xdeadbeef times the length
+//   kDynomite  the same, with Dynomite's hash tags: the rule names their two characters, or has
+//            none, and an empty tag is hashed as empty
 #pragma once
 
 #include <cstdint>
@@ -37,7 +39,8 @@ using SlotIndex = uint16_t;
 
 inline constexpr Token kTokensPerSlot = Token{1} << (32 - kSlotBits);
 
-enum class TokenHash : uint8_t { kXxh3 = 0, kCrc16 = 1, kMurmur = 2 };  // Sent in Hello.
+// Sent in Hello.
+enum class TokenHash : uint8_t { kXxh3 = 0, kCrc16 = 1, kMurmur = 2, kDynomite = 3 };
 
 // How a ring hashes its keys.
 struct HashRule {
@@ -48,15 +51,18 @@ struct HashRule {
   uint64_t seed;
   TokenHash tokens;
   std::vector<std::string> groups;  // Patterns of key groups; the first that matches counts.
+  std::string tag_marks;            // Of kDynomite: what opens and what closes a tag, or nothing.
 
   friend bool operator==(const HashRule&, const HashRule&) = default;
 };
 
 // What the key's first pair of braces holds, or else all of it.
 [[nodiscard]] std::string_view hash_tag(std::string_view key);
+// The same by the tags of this rule.
+[[nodiscard]] std::string_view hash_tag(std::string_view key, const HashRule& rule);
 // The beginning of the key that names its group; empty if it has a tag, or is in no group.
 [[nodiscard]] std::string_view key_group_of(std::string_view key, const HashRule& rule);
-// The seed, changed by the groups if there are any: nodes whose rules differ refuse each other.
+// The seed, changed by any groups and tag marks: nodes whose rules differ refuse each other.
 [[nodiscard]] uint64_t announced_seed(const HashRule& rule);
 
 [[nodiscard]] Token token_of(std::string_view key, const HashRule& rule);

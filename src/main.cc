@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // dyno-server: reads the configuration and serves.
+#include <fcntl.h>
 #include <pthread.h>
 #include <unistd.h>
 
@@ -26,6 +27,8 @@
 #include "src/config/config.h"
 #include "src/delta_dump.h"
 #include "src/network/open_files.h"
+#include "src/os/daemon.h"
+#include "src/os/systemd.h"
 #include "src/server/server.h"
 #include "src/stats/log.h"
 
@@ -97,6 +100,51 @@ void hide_from_process_list(std::span<const std::string_view> secrets) {
   }
 }
 
+// Where the log goes, and whether the process stays in the foreground.
+bool settle_process(const dyno::Config& config, dyno::Daemon& daemon) {
+  const dyno::Log log(config.log);
+  // Whoever has started the process is to see these errors.
+  const int terminal = ::fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+  std::optional<std::string> error = log.open_file();
+  ::dup2(terminal, STDERR_FILENO);
+  ::close(terminal);
+  if (!error && config.server.daemonize && !dyno::Systemd::supervises()) {
+    error = daemon.detach(config.log.file.get());
+    if (error) error = "server.daemonize: " + *error;
+  }
+  if (!error) error = log.open_file();
+  if (error) std::fprintf(stderr, "cannot start: %s\n", error->c_str());
+  return !error;
+}
+
+// The admin port, and what an init script waits for.
+class Companions final : public dyno::ServerCompanion {
+ public:
+  Companions(dyno::Server& server, dyno::Daemon& daemon)
+      : server_(server), admin_(server), daemon_(daemon) {}
+
+  // By now the node has its ports, so the file is not that of another process that serves them.
+  std::optional<std::string> open() override {
+    if (auto error = admin_.open()) return error;
+    const std::string path = server_.config().server.pidfile.get();
+    if (const auto error = path.empty() ? std::nullopt : daemon_.write_pid_file(path)) {
+      server_.log().write(dyno::LogLevel::kWarning, "server.pidfile cannot be written",
+                          {{"path", path}, {"error", *error}});
+    }
+    return std::nullopt;
+  }
+  void end_loading() override {
+    admin_.end_loading();
+    daemon_.announce_ready();
+  }
+  void close() override { admin_.close(); }
+
+ private:
+  dyno::Server& server_;
+  dyno::AdminServer admin_;
+  dyno::Daemon& daemon_;
+};
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -119,6 +167,11 @@ int main(int argc, char** argv) {
   std::fputs(loaded.out.c_str(), stdout);
   std::fputs(loaded.err.c_str(), stderr);
   if (!loaded.serve) return loaded.exit_code;
+  dyno::Daemon daemon;
+  if (!settle_process(config, daemon)) return 1;
+  for (const std::string& notice : loaded.notices) {
+    dyno::Log(config.log).write(dyno::LogLevel::kNotice, notice);
+  }
   for (const std::string& warning : loaded.warnings) {
     dyno::Log(config.log).write(dyno::LogLevel::kWarning, warning);
   }
@@ -131,8 +184,8 @@ int main(int argc, char** argv) {
   std::signal(SIGXFSZ, SIG_IGN);  // Likewise for a file that grows too large.
   std::signal(SIGHUP, SIG_IGN);   // As in Redis: tools that rotate logs send it.
   dyno::Server server(config, table, limits, dyno::all_commands());
-  dyno::AdminServer admin(server);
-  const int exit_code = server.run(admin);
+  Companions companions(server, daemon);
+  const int exit_code = server.run(companions);
   server.log().flush(/*patience_ms=*/1000);
   return exit_code;
 }

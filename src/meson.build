@@ -22,7 +22,7 @@ dyno_config = static_library(
   cpp_pch: dev_pch,
   include_directories: root,
   implicit_include_directories: false,
-  dependencies: [engine_dep, openssl_dep],
+  dependencies: [engine_dep, openssl_dep, libraries['yaml-0.1']],
 )
 # Who links it adds a ring: the server's or that of the tests.
 config_dep = declare_dependency(

@@ -91,7 +91,7 @@ std::string_view literal_prefix(std::string_view pattern) {
 // The slot of all matches, if the pattern begins with a hash tag.
 std::optional<SlotIndex> slot_of_pattern(const Context& c, std::string_view pattern) {
   std::string_view prefix = literal_prefix(pattern);
-  if (hash_tag(prefix).size() == prefix.size()) return std::nullopt;
+  if (hash_tag(prefix, c.keyspace.hash_rule()).size() == prefix.size()) return std::nullopt;
   return c.keyspace.hash(prefix).slot();
 }
 

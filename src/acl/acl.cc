@@ -70,6 +70,12 @@ std::optional<std::string> Acl::start(ConfigTable& table) {
     [[maybe_unused]] const std::string refused = changed.apply(rules);
     default_->set_rules(std::move(changed));
   });
+  for (const ConfiguredUser& user : config_.client.users) {
+    std::vector<std::string_view> rules = {"reset"};
+    rules.insert(rules.end(), user.rules.begin(), user.rules.end());
+    const std::string why = set(user.name, rules);
+    if (!why.empty()) return user.place + ": user: " + why;
+  }
   return config_.client.acl_file.empty() ? std::nullopt : load();
 }
 

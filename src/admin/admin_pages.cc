@@ -7,6 +7,8 @@
 #include "protocol/number.h"
 #include "protocol/utf8.h"
 #include "src/admin/console.h"
+#include "src/admin/dynomite_pages.h"
+#include "src/admin/json_text.h"
 #include "src/admin/metrics.h"
 #include "src/commands/info.h"
 #include "src/peers/ring_node.h"
@@ -15,27 +17,15 @@
 namespace dyno {
 namespace {
 
-std::string json_quoted(std::string_view text) {
-  std::string out = "\"";
-  for (char c : text) {
-    if (c == '"' || c == '\\') {
-      out.append({'\\', c});
-    } else {
-      out += static_cast<unsigned char>(c) < ' ' ? ' ' : c;
-    }
-  }
-  return out + "\"";
-}
-
 // Names and paths may have any bytes, but one that is no UTF-8 would spoil the whole page.
 AdminPage json_page(std::string_view json) {
   return {.type = "application/json", .body = as_utf8(json) + "\n"};
 }
 
 AdminPage info_page(Server& server) {
-  std::string body;
+  std::string body = "{" + dynomite_info_members(server);
   for_each_info_field(server, [&](std::string_view name, std::string_view value) {
-    body += (body.empty() ? "{" : ",\n") + json_quoted(name) + ":";
+    body += ",\n" + json_quoted(name) + ":";
     body += parse_int64(value) ? std::string(value) : json_quoted(value);
   });
   return json_page(body + "}");
@@ -177,6 +167,7 @@ AdminPage admin_page(Server& server, const AdminRequest& request) {
   if (path == "/info" || path == "/") return info_page(server);
   if (path == "/metrics") return metrics_page(server);
   if (path == "/get_consistency") return levels_page(server);
+  if (const auto map = dynomite_token_map(server, request)) return json_page(*map);
   if (path == "/cluster_describe") {
     if (server.ring() == nullptr) return alone_page();
     const RingNode& node = *server.ring();

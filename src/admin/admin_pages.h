@@ -28,6 +28,7 @@ class Server;
 
 struct AdminRequest {
   std::string_view path;
+  std::string_view host;  // The header of that name.
   bool wants_html = false;
   bool is_loading = false;    // The server has not started its threads yet.
   bool is_read_only = false;  // The port refuses changes, so /help leaves them out.

@@ -92,6 +92,7 @@ HttpResponse AdminServer::answer(const HttpRequest& request, bool is_read_only) 
   // Balancers check with OPTIONS, so it has the status of GET.
   const bool is_of_server = method == "OPTIONS" && request.path == "*";
   HttpResponse page = admin_page(server_, {.path = is_of_server ? "/healthz" : request.path,
+                                           .host = request.header("Host").value_or(""),
                                            .wants_html = wants_html(request),
                                            .is_loading = is_loading_.load(),
                                            .is_read_only = is_read_only});

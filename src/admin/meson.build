@@ -1,6 +1,7 @@
 dyno_server_sources += files(
   'admin_pages.cc',
   'admin_server.cc',
+  'dynomite_pages.cc',
   'http_server.cc',
   'metrics.cc',
 )

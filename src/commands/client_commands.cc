@@ -263,13 +263,9 @@ void client_no_touch(Context& c) {
 }
 
 // Sets this connection's levels, which replace the configuration's.
-void client_consistency(Context& c) {
-  Client& client = client_of(c);
-  bool read = is_word(c.args[2], "READ");
-  if (!read && !is_word(c.args[2], "WRITE")) return c.error(errors::kSyntax);
-  auto level = parse_level(c.args[3]);
-  bool is_default = is_word(c.args[3], "DEFAULT");
-  if (!level && !is_default) {
+void set_client_level(Context& c, std::string_view name, bool of_reads, bool of_writes) {
+  auto level = parse_level(name);
+  if (!level && !is_word(name, "DEFAULT")) {
     return c.error(
         "ERR expected DC_ONE, DC_PRIMARY, DC_QUORUM, DC_SAFE_QUORUM, DC_EACH_SAFE_QUORUM or "
         "DEFAULT");
@@ -277,8 +273,19 @@ void client_consistency(Context& c) {
   if (const RingNode* ring = server_of(c).ring(); ring != nullptr && level) {
     if (const auto why = ring->why_not_level(*level)) return c.error("ERR " + *why);
   }
-  (read ? client.read_level : client.write_level) = level;
+  if (of_reads) client_of(c).read_level = level;
+  if (of_writes) client_of(c).write_level = level;
   c.reply.ok();
+}
+
+void client_consistency(Context& c) {
+  const bool read = is_word(c.args[2], "READ");
+  if (!read && !is_word(c.args[2], "WRITE")) return c.error(errors::kSyntax);
+  set_client_level(c, c.args[3], read, !read);
+}
+
+void conn_consistency(Context& c) {
+  set_client_level(c, c.args[1], /*of_reads=*/true, /*of_writes=*/true);
 }
 
 void monitor(Context& c) {
@@ -336,6 +343,9 @@ const CommandSpec kRows[] = {
      "<READ | WRITE> <DC_ONE | DC_PRIMARY | DC_QUORUM | DC_SAFE_QUORUM | DC_EACH_SAFE_QUORUM | "
      "DEFAULT>",
      client_consistency},
+    {"DYNO_CONFIG:CONN_CONSISTENCY", 2, kPlain, {}, kGroup, "7.2.0", "O(1)",
+     "Sets the consistency level of the connection's reads and writes, as in Dynomite.", "level",
+     conn_consistency},
     {"MONITOR", 1, kAdmin | kNoScript | kLoading | kStale | kDangerous, {}, CommandGroup::kServer,
      "1.0.0", "O(1)", "Shows every command that the server runs, as it runs.", "", monitor},
 };

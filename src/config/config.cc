@@ -95,7 +95,9 @@ std::optional<std::string> ConfigTable::set(std::span<const Pair> pairs) {
       return "Unknown option or number of arguments for CONFIG SET - '" + name + "'";
     }
     if (refused) continue;
-    if (view || row->change == ConfigChange::kStart) {
+    const bool keeps_value =
+        !view && row->takes_own_value && parse(*row, text, "").value == read(*row);
+    if (view || (row->change == ConfigChange::kStart && !keeps_value)) {
       refused = set_failed(name, "can't set immutable config");
     } else if (contains(rows, row)) {
       refused = set_failed(name, "duplicate parameter");
@@ -140,14 +142,19 @@ std::optional<std::string> ConfigTable::apply(std::vector<Change> changes) {
 std::optional<std::string> ConfigTable::rewrite() {
   const std::lock_guard lock(mutex_);
   if (file_path_.empty()) return "The server is running without a config file";
-  const auto failed = [](std::string_view why) {
-    return "Rewriting config file: " + std::string(why);
-  };
-  std::string why;
-  const std::optional<std::string> source = read_config_file(file_path_, why);
-  if (!source) return failed(why);
-  const ConfigDocument document = parse_config_document(*source);
-  if (!document.errors.empty()) return failed(document.errors.front().what);
+  std::optional<std::string> error = "a dynomite.yml is only read; --show-config prints it as TOML";
+  if (file_format_ != ConfigFormat::kDynomite) {
+    if (const std::optional<std::string> source = read_config_file(file_path_, *error)) {
+      error =
+          file_format_ == ConfigFormat::kToml ? rewrite_toml(*source) : rewrite_redis_conf(*source);
+    }
+  }
+  return error ? "Rewriting config file: " + *error : error;
+}
+
+std::optional<std::string> ConfigTable::rewrite_toml(const std::string& source) {
+  const ConfigDocument document = parse_config_document(source);
+  if (!document.errors.empty()) return document.errors.front().what;
 
   std::vector<ConfigEdit> edits;
   for (const ConfigRow& row : rows_) {
@@ -162,7 +169,7 @@ std::optional<std::string> ConfigTable::rewrite() {
     edits.push_back({std::string(row.name), format_config_toml(row.shape, now)});
   }
   if (edits.empty()) return std::nullopt;
-  const std::string edited = edit_config_document(*source, document, edits);
+  const std::string edited = edit_config_document(source, document, edits);
 
   // The edited text must say what is set now; a layout that cannot be edited is left alone.
   const ConfigDocument check = parse_config_document(edited);
@@ -172,13 +179,10 @@ std::optional<std::string> ConfigTable::rewrite() {
                                  [&](const FileSetting& s) { return s.name == edit.name; });
     if (!check.errors.empty() || at == check.settings.end() ||
         parse(*row, at->text, std::string(row->fallback)).value != read(*row)) {
-      return failed("cannot place " + edit.name + " in this file's layout");
+      return "cannot place " + edit.name + " in this file's layout";
     }
   }
-  if (std::optional<std::string> write_error = replace_config_file(file_path_, edited)) {
-    return failed(*write_error);
-  }
-  return std::nullopt;
+  return replace_config_file(file_path_, edited);
 }
 
 void ConfigTable::on_change(std::string_view name, Apply apply) {
@@ -302,11 +306,14 @@ std::optional<std::string> ConfigTable::run_callbacks(std::span<const Change> ch
 }
 
 HashRule hash_rule_of(const Config& config) {
-  const TokenHash tokens = config.ring.redis_cluster               ? TokenHash::kCrc16
-                           : config.ring.hash == RingHash::kMurmur ? TokenHash::kMurmur
-                                                                   : TokenHash::kXxh3;
+  // In the order of RingHash.
+  constexpr TokenHash kHashes[] = {TokenHash::kXxh3, TokenHash::kMurmur, TokenHash::kDynomite};
+  const TokenHash tokens = config.ring.redis_cluster
+                               ? TokenHash::kCrc16
+                               : kHashes[static_cast<size_t>(config.ring.hash.load())];
   HashRule rule(static_cast<uint64_t>(config.ring.hash_seed.load()), tokens);
   rule.groups = split_config_list(config.ring.key_groups.get());
+  rule.tag_marks = config.ring.hash_tag.get();
   return rule;
 }
 

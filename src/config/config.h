@@ -66,7 +66,7 @@ inline constexpr int kNetworkThreadsMax = 64;
 enum class ClientClass : uint8_t { kNormal, kReplica, kPubsub };
 enum class DebugAccess : uint8_t { kNo, kYes, kLocal };
 // What makes a key's token, unless ring.redis_cluster does.
-enum class RingHash : uint8_t { kXxhash, kMurmur };
+enum class RingHash : uint8_t { kXxhash, kMurmur, kDynomite };
 enum class RingScope : uint8_t { kNode, kRing };
 enum class RingFailover : uint8_t { kDatacenter, kAll };  // Where to go if the near owner is away.
 // Nodes share a machine in tests and trials: only there is it given up when another has it.
@@ -82,6 +82,15 @@ enum class RdbFormat : uint8_t { kAuto, kRedis6, kRedis7, kValkey9 };
 enum class LogLevel : uint8_t { kDebug, kVerbose, kNotice, kWarning, kNothing };
 enum class LogFormat : uint8_t { kText, kLogfmt, kJson };
 
+enum class ConfigFormat : uint8_t { kToml, kRedis, kDynomite };
+
+// A line `user NAME RULE ...` of a redis.conf.
+struct ConfiguredUser {
+  std::string place;
+  std::string name;
+  std::vector<std::string> rules;
+};
+
 // Values are meaningless until a ConfigTable is built over it.
 struct Config {
   struct Client {
@@ -89,6 +98,7 @@ struct Config {
     ConfigText requirepass;
     ConfigText announce;
     ConfigText acl_file;
+    std::vector<ConfiguredUser> users;  // Constant after the start.
     std::atomic<int64_t> acl_log_entries_max{0};
     std::atomic<int64_t> port{0};  // of the first TCP address; the server stores what it was given
     std::atomic<int64_t> unixsocketperm{0};  // 0: as the umask leaves it
@@ -139,6 +149,8 @@ struct Config {
     ConfigText retired;
     std::atomic<RingHash> hash{RingHash::kXxhash};
     std::atomic<int64_t> hash_seed{0};
+    ConfigText hash_tag;
+    ConfigText pool;  // Its name in dynomite.yml; empty without such a file.
     ConfigText key_groups;
     std::atomic<bool> redis_cluster{false};
     std::atomic<bool> redirect{false};
@@ -191,6 +203,8 @@ struct Config {
   struct Server {
     std::atomic<int64_t> threads{0};  // 0: chosen from the cores
     std::atomic<int64_t> hz{0};
+    std::atomic<bool> daemonize{false};
+    ConfigText pidfile;  // empty: none
   } server;
 
   struct Latency {
@@ -201,6 +215,7 @@ struct Config {
   struct Log {
     std::atomic<LogLevel> level{LogLevel::kNotice};
     std::atomic<LogFormat> format{LogFormat::kText};
+    ConfigText file;  // empty: standard error
   } log;
 
   struct Notify {
@@ -215,6 +230,8 @@ struct ConfigRow;
 struct ConfigView;
 struct ConfigSource;
 struct ConfigLoad;
+struct CommandLine;
+struct Translation;
 struct Limits;
 
 class ConfigTable {
@@ -234,14 +251,15 @@ class ConfigTable {
     std::string out;
     std::string err;
     std::vector<std::string> warnings;
+    std::vector<std::string> notices;  // Likewise, at a lower level.
     // The parts of the arguments and of the environment that others must not see.
     std::vector<std::string_view> secrets;
   };
 
-  // Reads the file named by --config, the environment (DYNO_CLIENT_LISTEN ...) and the flags, and
-  // answers --help, --version, --print-config, --show-config and --check-config. Every error is
-  // collected; any leaves the values unspecified and exits with 2. REQUIRES: before any other
-  // thread reads.
+  // Reads the files (TOML, redis.conf or dynomite.yml), the environment (DYNO_CLIENT_LISTEN ...)
+  // and the flags, and answers --help, --version, --print-config, --show-config and
+  // --check-config. Every error is collected; any leaves the values unspecified and exits with 2.
+  // REQUIRES: before any other thread reads.
   [[nodiscard]] LoadResult load(std::span<const char* const> args,
                                 std::span<const char* const> env);
 
@@ -303,7 +321,13 @@ class ConfigTable {
   // The line about it, without its end.
   [[nodiscard]] std::string unknown(const ConfigSource& source) const;
 
+  [[nodiscard]] std::optional<std::string> rewrite_toml(const std::string& source);
+  [[nodiscard]] std::optional<std::string> rewrite_redis_conf(const std::string& source);
+
   void load_file(const std::string& path, ConfigLoad& load);
+  void load_toml(const std::string& path, const std::string& source, ConfigLoad& load);
+  void load_flags(const CommandLine& line, ConfigLoad& load);
+  void load_translation(const Translation& translation, ConfigLoad& load);
   void load_environment(std::span<const char* const> env, ConfigLoad& load);
   [[nodiscard]] std::optional<std::string> warn_of_loneliness() const;
   void load_setting(const ConfigSource& source, ConfigLoad& load);
@@ -318,6 +342,8 @@ class ConfigTable {
   std::vector<std::pair<const ConfigRow*, Apply>> callbacks_;
   std::vector<std::pair<const ConfigRow*, std::function<void()>>> followers_;
   std::string file_path_;
+  ConfigFormat file_format_ = ConfigFormat::kToml;
+  std::vector<ConfigValue> values_in_file_;  // By row, of a redis.conf: what it has given.
   mutable std::mutex mutex_;
 };
 

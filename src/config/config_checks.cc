@@ -123,6 +123,11 @@ std::optional<ConfigRefusal> check_tls_listen(const std::string& current, std::s
                  "from 0 to 65535");
 }
 
+std::optional<ConfigRefusal> check_hash_tag(const std::string&, std::string& text) {
+  if (text.empty() || text.size() == 2) return std::nullopt;
+  return refusal("argument must be two characters", "two ASCII characters such as \"{}\", or none");
+}
+
 std::optional<ConfigRefusal> check_event_letters(const std::string&, std::string& text) {
   const std::optional<uint32_t> classes = read_event_letters(text);
   if (!classes) {

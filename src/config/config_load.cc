@@ -7,16 +7,17 @@
 //   dyno.toml:3:10: client.timeout: expected a duration ...; got "soon"
 //   flag --client-timeout: expected ...
 //   environment DYNO_CLIENT_TIMEOUT: expected ...
+#include "src/config/config_load.h"
+
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <cstdlib>
 #include <cstring>
-#include <map>
 
 #include "engine/base/replication.h"
 #include "protocol/commit.h"
+#include "protocol/contains.h"
 #include "protocol/number.h"
 #include "protocol/utf8.h"
 #include "src/config/certificates.h"
@@ -29,116 +30,9 @@
 #include "src/config/text_file.h"
 
 namespace dyno {
-
-// One setting as it was found, and the words that say where.
-struct ConfigSource {
-  std::string place;          // "dyno.toml:3:10", "flag --client-listen"
-  std::string key;            // any spelling that ConfigTable::find knows
-  std::string_view text;      // within the arguments, the environment or the file's document
-  std::string_view line_key;  // as a file's line has it
-  FileValueKind kind = FileValueKind::kText;
-  bool quoted = true;  // from a flag, the environment or a quoted text: may hold any kind
-  enum class Origin : uint8_t { kFile, kFlag, kEnvironment } origin = Origin::kFile;
-};
-
-// What is learnt while the sources are read.
-struct ConfigLoad {
-  std::string errors;  // one per line
-  std::vector<std::string> warnings;
-  std::vector<std::string_view> secrets;
-  std::map<std::string_view, std::string> places;  // by the name of a row: where it was last set
-};
-
 namespace {
 
 constexpr size_t kDocWidth = 92;
-constexpr size_t kShownBytesMax = 60;
-
-constexpr std::string_view kHelp =
-    "Usage: dyno-server [--config FILE] [--KEY VALUE ...]\n"
-    "\n"
-    "  --config FILE    read settings from a TOML file\n"
-    "  --KEY VALUE      set one key of the table; section and name joined with a dash:\n"
-    "                   --client-listen 127.0.0.1:7000 --memory-maxmemory 2gb\n"
-    "                   lists with commas; --KEY=VALUE too\n"
-    "  --check-config   print every error of the configuration, or that there is none, and exit\n"
-    "  --show-config    print the settings in force and where each comes from, and exit\n"
-    "  --print-config   print all keys with their docs and defaults as a TOML file, and exit\n"
-    "  --print-commands print all commands as a Markdown page, and exit\n"
-    "  --dump-delta FILE\n"
-    "                   print the deltas in a file as text, and exit; with 1 at the first bytes\n"
-    "                   that are no frame of deltas\n"
-    "  --version        print the version and exit\n"
-    "  --help           print this and exit\n"
-    "\n"
-    "Every key may also come from the environment: DYNO_CLIENT_LISTEN, DYNO_MEMORY_MAXMEMORY ...\n"
-    "Order: default, file, environment, flag; the later wins.\n";
-
-struct CommandLine {
-  std::string config_path;
-  std::vector<ConfigSource> settings;
-  bool help = false;
-  bool version = false;
-  bool print_config = false;
-  bool show_config = false;
-  bool check_config = false;
-};
-
-// Quotes what an operator wrote, shortened and without control bytes.
-std::string show(std::string_view text) {
-  std::string out = "\"";
-  for (const char c : text.substr(0, kShownBytesMax)) {
-    out += static_cast<unsigned char>(c) < 0x20 ? '?' : c;
-  }
-  return out + (text.size() > kShownBytesMax ? "...\"" : "\"");
-}
-
-bool* find_switch(CommandLine& line, std::string_view name) {
-  if (name == "help") return &line.help;
-  if (name == "version") return &line.version;
-  if (name == "print-config") return &line.print_config;
-  if (name == "show-config") return &line.show_config;
-  if (name == "check-config") return &line.check_config;
-  return nullptr;
-}
-
-CommandLine read_command_line(std::span<const char* const> args, std::string& errors) {
-  CommandLine line;
-  for (size_t i = 0; i < args.size(); ++i) {
-    std::string_view arg = args[i];
-    if (arg == "-h" || arg == "-v") arg = arg == "-h" ? "--help" : "--version";
-    if (!arg.starts_with("--") || arg.size() == 2) {
-      errors += "unexpected argument " + show(arg) +
-                (is_config_unit(arg) ? "; a value with a space needs quotes\n"
-                                     : "; a file is given as --config FILE\n");
-      continue;
-    }
-    const size_t equals = arg.find('=');
-    std::string name(arg.substr(2, equals == arg.npos ? arg.npos : equals - 2));
-    std::replace(name.begin(), name.end(), '_', '-');
-    if (bool* const on = find_switch(line, name); on != nullptr && equals == arg.npos) {
-      *on = true;
-      continue;
-    }
-    std::string_view value;
-    if (equals != arg.npos) {
-      value = arg.substr(equals + 1);
-    } else if (i + 1 < args.size()) {
-      value = args[++i];
-    } else {
-      errors += "flag --" + name + ": expected a value behind it\n";
-      continue;
-    }
-    if (name == "config") {
-      line.config_path = value;
-    } else {
-      ConfigSource setting{.place = "flag --" + name, .key = name, .text = value};
-      setting.origin = ConfigSource::Origin::kFlag;
-      line.settings.push_back(std::move(setting));
-    }
-  }
-  return line;
-}
 
 // Kubernetes describes a service called "dyno-client" with variables such as these.
 bool is_service_variable(std::string_view name, std::string_view value) {
@@ -167,7 +61,7 @@ std::string what_was_given(const ConfigRow& row, const ConfigSource& source) {
     return "; got a list";
   }
   if (row.sensitive) return "";
-  if (source.quoted) return "; got " + show(source.text);
+  if (source.quoted) return "; got " + shown_in_quotes(source.text);
   return "; got " +
          (source.text.empty() ? "nothing" : as_utf8(source.text.substr(0, kShownBytesMax)));
 }
@@ -178,6 +72,14 @@ std::optional<std::string> warn_of_open_admin_port(const Config::Admin& admin) {
   if (!admin.password.empty()) return std::nullopt;
   return "admin.listen is open beyond loopback without admin.password: whoever reaches it can stop "
          "this node from serving; set the password, or use monitor.listen for monitoring";
+}
+
+std::string tell_ignored(std::span<const std::string> names) {
+  std::string text = "settings without a meaning here, ignored:";
+  for (size_t i = 0; i < names.size(); ++i) {
+    if (!contains(names.first(i), names[i])) text += " " + names[i];
+  }
+  return text;
 }
 
 std::string_view section_of(std::string_view name) {
@@ -223,12 +125,20 @@ std::string check_together(const Config& config) {
   const std::string why = read_membership(config, &membership);
   if (!why.empty()) errors = why + "\n";
   if (why.empty() && !kHasReplication) errors = check_without_replication(config, membership);
+  if (!config.ring.hash_tag.empty() && config.ring.hash != RingHash::kDynomite) {
+    errors += "ring.hash_tag: expected none, since ring.hash is not dynomite\n";
+  }
   if (config.storage.mode.load() != StorageMode::kOff && config.storage.path.empty()) {
     errors += "storage.path: expected a directory, since storage.mode is not off; got \"\"\n";
   }
   const std::string users = config.client.acl_file.get();
   if (!users.empty() && ::access(users.c_str(), R_OK) != 0) {
     errors += "client.acl_file: cannot read " + users + ": " + std::strerror(errno) + "\n";
+  }
+  if (!config.ring.pool.empty() && config.peer.encrypt != PeerEncrypt::kNone &&
+      config.peer.tls_cert_file.empty()) {
+    return errors + "secure_server_option: links are encrypted with TLS, not with pem_key_file; " +
+           "expected --peer-tls-cert-file, --peer-tls-key-file and --peer-tls-ca-file\n";
   }
   Certificates certificates(config);
   for (const auto& error : {certificates.read_for_clients(), certificates.read_for_peers()}) {
@@ -242,32 +152,41 @@ std::string check_together(const Config& config) {
 ConfigTable::LoadResult ConfigTable::load(std::span<const char* const> args,
                                           std::span<const char* const> env) {
   const std::lock_guard lock(mutex_);
-  ConfigLoad load;
-  const CommandLine line = read_command_line(args, load.errors);
-  if (line.help) return {.out = std::string(kHelp)};
+  ConfigLoad load{.env = env};
+  load.line = read_command_line(args, load.errors);
+  const CommandLine& line = load.line;
+  if (line.help) return {.out = std::string(command_line_help())};
   if (line.version) return {.out = "dyno-server " + version_and_commit() + "\n"};
   if (line.print_config) return {.out = print()};
 
-  if (!line.config_path.empty()) load_file(line.config_path, load);
+  for (const std::string& path : {line.config_path, line.plain_path}) {
+    if (!path.empty()) load_file(path, load);
+  }
   load_environment(env, load);
-  for (const ConfigSource& setting : line.settings) load_setting(setting, load);
+  load_flags(line, load);
+  if (!load.ignored.empty()) load.notices.push_back(tell_ignored(load.ignored));
 
   LoadResult result{.secrets = std::move(load.secrets)};
   // Settings that contradict each other are shown too: their origins help to mend them.
   if (load.errors.empty() && line.show_config) result.out = show_in_force(load);
   if (load.errors.empty()) load.errors = check_together(config_);
   for (const auto& warning : {warn_of_loneliness(), warn_of_open_admin_port(config_.admin)}) {
-    if (warning) load.warnings.push_back(*warning);
+    if (warning && load.errors.empty()) load.warnings.push_back(*warning);
   }
   result.serve = load.errors.empty() && !line.check_config && !line.show_config;
   if (result.serve) {
     result.warnings = std::move(load.warnings);
+    result.notices = std::move(load.notices);
     return result;
   }
   result.err = load.errors;
   for (const std::string& warning : load.warnings) result.err += "warning: " + warning + "\n";
-  result.exit_code = load.errors.empty() ? 0 : kExitBadConfig;
-  result.is_checked = load.errors.empty() && line.check_config;
+  if (!load.errors.empty()) {
+    result.exit_code = load.may_pass ? 1 : kExitBadConfig;
+    return result;
+  }
+  for (const std::string& notice : load.notices) result.err += "notice: " + notice + "\n";
+  result.is_checked = line.check_config;
   if (result.is_checked && !line.show_config) result.out = "configuration ok\n";
   return result;
 }
@@ -283,19 +202,13 @@ std::optional<std::string> ConfigTable::warn_of_loneliness() const {
   return std::nullopt;
 }
 
-void ConfigTable::load_file(const std::string& path, ConfigLoad& load) {
-  std::string why;
-  const std::optional<std::string> source = read_config_file(path, why);
-  if (!source) {
-    load.errors += path + ": cannot read the configuration: " + why + "\n";
-    return;
-  }
+void ConfigTable::load_toml(const std::string& path, const std::string& source, ConfigLoad& load) {
   const auto place = [&path](size_t line, size_t column) {
     return path + ":" + std::to_string(line) + ":" + std::to_string(column);
   };
-  ConfigDocument document = parse_config_document(*source);
+  ConfigDocument document = parse_config_document(source);
   if (!document.errors.empty() && document.errors.front().is_of_syntax) {
-    std::vector<FileSetting> mistyped = find_mistyped_settings(*source);
+    std::vector<FileSetting> mistyped = find_mistyped_settings(source);
     if (!mistyped.empty()) document = {.settings = std::move(mistyped)};
   }
   for (const FileError& error : document.errors) {
@@ -322,10 +235,6 @@ void ConfigTable::load_file(const std::string& path, ConfigLoad& load) {
     } else {
       load.errors += unknown(found) + "\n";
     }
-  }
-  if (char* const absolute = ::realpath(path.c_str(), nullptr)) {
-    file_path_ = absolute;
-    std::free(absolute);
   }
 }
 
@@ -371,10 +280,12 @@ void ConfigTable::load_setting(const ConfigSource& source, ConfigLoad& load) {
   const ParsedConfigValue parsed =
       parse(*row, is_text ? source.text : without_margins(source.text), read(*row).text);
   if (parsed.refusal) {
-    load.errors +=
-        start + "expected " + parsed.refusal->expected + what_was_given(*row, source) + "\n";
+    // A fixed row has a whole sentence: "only 'no' is possible: ...".
+    load.errors += start + (row->change == ConfigChange::kFixed ? "" : "expected ") +
+                   parsed.refusal->expected + what_was_given(*row, source) + "\n";
     return;
   }
+  if (row->change == ConfigChange::kFixed) load.ignored.emplace_back(row->name);
   write(*row, parsed.value);
   load.places[row->name] = source.place;
 }
@@ -424,7 +335,7 @@ std::string ConfigTable::unknown(const ConfigSource& source) const {
     if (source.origin == Origin::kFlag) std::replace(near.begin(), near.end(), '_', '-');
     near = source.origin == Origin::kFlag ? "--" + near : "DYNO_" + to_upper(near);
   }
-  return start + (source.origin == Origin::kFile ? "key " + show(source.key) : "key") +
+  return start + (source.origin == Origin::kFile ? "key " + shown_in_quotes(source.key) : "key") +
          (near.empty() ? "" : "; did you mean " + near + "?");
 }
 

@@ -175,6 +175,19 @@ void add_server_rows(std::vector<ConfigRow>& rows, Config::Server& server, Limit
         .change = ConfigChange::kLive,
         .number = bind(server.hz),
         .doc = "Has no effect: kept for programs that set it, and read it in INFO."},
+       {.name = "server.daemonize",
+        .shape = flag(),
+        .fallback = "no",
+        .number = bind(server.daemonize),
+        .takes_own_value = true,
+        .doc =
+            "Continue in the background. The command returns when the server accepts clients, or "
+            "fails if the start does. It has no effect in a systemd service of Type=notify."},
+       {.name = "server.pidfile",
+        .shape = {.kind = ConfigKind::kText},
+        .fallback = "",
+        .text = &server.pidfile,
+        .doc = "File that has the ID of the process while it runs. Empty: none."},
        {.name = "server.active_expire_effort",
         .shape = integer(1, 10),
         .fallback = "1",
@@ -322,7 +335,15 @@ void add_log_rows(std::vector<ConfigRow>& rows, Config::Log& log) {
                             .fallback = "text",
                             .change = ConfigChange::kLive,
                             .number = bind(log.format),
-                            .doc = "Format of the log, which goes to standard error."}});
+                            .doc = "Format of the log."},
+                           {.name = "log.file",
+                            .alias = "logfile",
+                            .shape = {.kind = ConfigKind::kText},
+                            .fallback = "",
+                            .text = &log.file,
+                            .takes_own_value = true,
+                            .doc = "File that the log is appended to. It is created again when it "
+                                   "has been renamed or removed. Empty: standard error."}});
 }
 
 void add_notify_rows(std::vector<ConfigRow>& rows, Config::Notify& notify) {

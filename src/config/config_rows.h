@@ -51,6 +51,8 @@ struct ConfigRow {
   bool is_reapplied = false;
   // It is meant for this process only, so CONFIG REWRITE leaves it out.
   bool is_temporary = false;
+  // It is read at the start, but CONFIG SET to the value that it has is accepted.
+  bool takes_own_value = false;
   // Of a fixed row: other values are accepted too, and change nothing.
   bool is_ignored = false;
   // Likewise: where its value comes from, when it is not always the default.

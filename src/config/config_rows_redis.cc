@@ -122,9 +122,7 @@ void add_redis_rows(std::vector<ConfigRow>& rows) {
       .old_alias = "min-slaves-to-write";
   fixed("cluster-require-full-coverage", flag(), "no", "keys whose owners are there are served");
   fixed("acl-pubsub-default", text, "resetchannels", "new users may use no channels");
-  fixed("daemonize", flag(), "no", kNoDaemon);
   fixed("supervised", text, "no", kNoDaemon);
-  fixed("logfile", text, "", "the log goes to standard error");
   fixed("oom-score-adj", text, "no", kNoDaemon);
   add_ignored_rows(rows);
 }

@@ -14,7 +14,7 @@ namespace {
 // In the order of Level.
 constexpr std::array<std::string_view, kLevelCount> kLevelNames = {
     "dc_one", "dc_quorum", "dc_safe_quorum", "dc_each_safe_quorum", "dc_primary"};
-constexpr std::array<std::string_view, 2> kHashNames = {"xxhash", "murmur"};
+constexpr std::array<std::string_view, 3> kHashNames = {"xxhash", "murmur", "dynomite"};
 constexpr std::array<std::string_view, 2> kFailoverNames = {"datacenter", "all"};
 constexpr std::array<std::string_view, 2> kScopeNames = {"node", "ring"};
 constexpr std::array<std::string_view, 3> kStorageModeNames = {"off", "spill", "durable"};
@@ -108,8 +108,19 @@ void add_place_rows(std::vector<ConfigRow>& rows, Config& config) {
         .shape = one_of(kHashNames),
         .fallback = "xxhash",
         .number = bind(ring.hash),
-        .doc = "Hash function for tokens. murmur is Dynomite's, and takes no seed. It must be "
+        .doc = "Hash function for tokens. murmur is Dynomite's function with the hash tags of "
+               "Redis. dynomite is that function with ring.hash_tag, and makes /cluster_describe "
+               "show tokens as Dynomite's clients read them. Neither takes a seed. It must be "
                "equal on all nodes, and can never change."},
+       {.name = "ring.hash_tag",
+        .alias = "ring-hash-tag",
+        .shape = {.kind = ConfigKind::kText},
+        .fallback = "",
+        .text = &ring.hash_tag,
+        .check = check_hash_tag,
+        .doc = "With ring.hash = dynomite, the two characters around the part of a key that is "
+               "hashed, such as {}. Empty: the whole key is hashed. It must be equal on all nodes, "
+               "and can never change."},
        {.name = "ring.hash_seed",
         .alias = "hash-seed",
         .shape = integer(0, kInt64Max),

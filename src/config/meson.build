@@ -2,8 +2,11 @@
 dyno_config_sources += files(
   'certificate_names.cc',
   'certificates.cc',
+  'command_line.cc',
   'config.cc',
   'config_checks.cc',
+  'config_foreign.cc',
+  'config_format.cc',
   'config_load.cc',
   'config_rows.cc',
   'config_rows_redis.cc',
@@ -12,10 +15,18 @@ dyno_config_sources += files(
   'config_rows_transfer.cc',
   'config_typos.cc',
   'config_value.cc',
+  'dynomite_tokens.cc',
+  'dynomite_translator.cc',
+  'florida.cc',
   'listen_address.cc',
+  'redis_conf.cc',
+  'redis_listen.cc',
+  'redis_names.cc',
+  'redis_translator.cc',
   'ring_membership.cc',
   'toml_text.cc',
   'transfer_values.cc',
+  'yaml_pool.cc',
 )
 # toml11 takes a minute to optimise, and reads one small file.
 dyno_config_file = static_library(

@@ -90,7 +90,7 @@ std::string check_shares(const Topology& topology) {
 std::string check_key_groups(const Config& config) {
   const HashRule rule = hash_rule_of(config);
   if (!rule.groups.empty() && rule.tokens != TokenHash::kXxh3) {
-    return "ring.key_groups: expected none with ring.redis_cluster or ring.hash = murmur, whose "
+    return "ring.key_groups: expected none with ring.redis_cluster or Dynomite's hash, whose "
            "clients compute the owners of keys themselves";
   }
   for (const std::string& pattern : rule.groups) {
@@ -138,7 +138,7 @@ std::string read_membership(const Config& config, RingMembership* membership) {
   if (cluster.empty() || cluster.size() > kClusterBytesMax) {
     return "ring.cluster: expected 1 to 128 bytes";
   }
-  if (config.ring.redis_cluster && config.ring.hash == RingHash::kMurmur) {
+  if (config.ring.redis_cluster && config.ring.hash != RingHash::kXxhash) {
     return "ring.hash: expected none, since ring.redis_cluster hashes keys as Redis Cluster does";
   }
   if (std::string why = check_key_groups(config); !why.empty()) return why;

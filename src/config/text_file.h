@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstddef>
+#include <string>
 #include <string_view>
 
 namespace dyno {
@@ -26,6 +27,21 @@ inline constexpr std::string_view kSaveAsUtf8 =
     if (text.starts_with(blank)) return blank.size();
   }
   return 0;
+}
+
+[[nodiscard]] inline std::string_view after_blanks(std::string_view text) {
+  while (const size_t length = blank_length(text)) text.remove_prefix(length);
+  return text;
+}
+
+// Quotes what an operator wrote, shortened and without control bytes.
+inline constexpr size_t kShownBytesMax = 60;
+[[nodiscard]] inline std::string shown_in_quotes(std::string_view text) {
+  std::string out = "\"";
+  for (const char c : text.substr(0, kShownBytesMax)) {
+    out += static_cast<unsigned char>(c) < 0x20 ? '?' : c;
+  }
+  return out + (text.size() > kShownBytesMax ? "...\"" : "\"");
 }
 
 // Without the plain blanks and ends of lines around it.

@@ -1,5 +1,6 @@
 dyno_server_sources += files(
   'control_group.cc',
+  'daemon.cc',
   'event_loop.cc',
   'process_memory.cc',
   'resolver.cc',

@@ -131,6 +131,13 @@ void note_passing_work([[maybe_unused]] bool begins) {
 #endif
 }
 
+void resume_allocator_after_fork() {
+#if defined(DYNO_JEMALLOC)
+  bool runs = true;
+  ::mallctl("background_thread", nullptr, nullptr, &runs, sizeof(runs));
+#endif
+}
+
 void purge_process_memory() {
   memory::purge();
 #if defined(DYNO_JEMALLOC)

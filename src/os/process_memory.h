@@ -25,5 +25,7 @@ struct ProcessMemory {
 void note_passing_work(bool begins);
 // Gives unused pages back to the system.
 void purge_process_memory();
+// In the child: the allocator's background thread has stayed with the parent.
+void resume_allocator_after_fork();
 
 }  // namespace dyno

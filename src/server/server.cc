@@ -122,7 +122,7 @@ int Server::run(ServerCompanion& companion) {
   }
   if (acl_.overrules_password()) {
     log_.write(LogLevel::kWarning,
-               "client.requirepass has no effect: the default user of client.acl_file is off, "
+               "client.requirepass has no effect: the configured default user is off, "
                "or has nopass or other passwords");
   }
   systemd_.await([] { return "opening the data"; });

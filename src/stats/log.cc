@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -10,6 +11,7 @@
 #include <cerrno>
 #include <climits>
 #include <cstdio>
+#include <cstring>
 #include <mutex>
 
 #include "engine/base/system_clock.h"
@@ -30,6 +32,14 @@ int open_output() {
   constexpr int kFlags = O_WRONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC;
   const int own = ::isatty(STDERR_FILENO) ? ::open("/proc/self/fd/2", kFlags) : -1;
   return own < 0 ? STDERR_FILENO : own;
+}
+
+// Redis opens its log for each line, so the tools that rotate it rename it without a signal.
+bool is_standard_error(const std::string& path) {
+  struct stat named {};
+  struct stat open {};
+  return ::stat(path.c_str(), &named) == 0 && ::fstat(STDERR_FILENO, &open) == 0 &&
+         named.st_dev == open.st_dev && named.st_ino == open.st_ino;
 }
 
 // Removes what standard error takes until `end_us`. Returns whether that is all.
@@ -113,12 +123,24 @@ void Log::write(LogLevel level, std::string_view message,
       line(config_.format.load(std::memory_order_relaxed), level, unix_time_us(), message, fields);
   text += '\n';
   const std::lock_guard lock(backlog.mutex);
+  (void)open_file();  // Otherwise the former file takes the line.
   if (backlog.dropped == 0 && backlog.text.size() < kBacklogBytesMax) {
     backlog.text += text;
   } else {
     ++backlog.dropped;
   }
   write_backlog(0);
+}
+
+std::optional<std::string> Log::open_file() const {
+  if (config_.file.empty()) return std::nullopt;
+  const std::string path = config_.file.get();
+  if (is_standard_error(path)) return std::nullopt;
+  const int fd = ::open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_NOCTTY, 0644);
+  if (fd < 0) return "log.file: cannot open " + path + ": " + std::strerror(errno);
+  ::dup2(fd, STDERR_FILENO);
+  if (fd != STDERR_FILENO) ::close(fd);
+  return std::nullopt;
 }
 
 void Log::flush(int patience_ms) const {

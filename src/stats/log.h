@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <initializer_list>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -30,6 +31,9 @@ class Log {
 
   void write(LogLevel level, std::string_view message,
              std::initializer_list<LogField> fields = {}) const;
+
+  // Makes log.file, if there is one, the standard error of the process. Returns why it cannot.
+  [[nodiscard]] std::optional<std::string> open_file() const;
 
   // Writes what is kept, as far as the reader takes it within `patience_ms`.
   void flush(int patience_ms = 0) const;

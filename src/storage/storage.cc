@@ -53,6 +53,7 @@ std::string identity_of(const Config& config, std::string_view format) {
          ring.dc.get() + ", rack " + ring.rack.get() + ", hash seed " +
          std::to_string(ring.hash_seed.load()) + (ring.redis_cluster ? ", redis_cluster" : "") +
          (ring.hash == RingHash::kMurmur ? ", murmur" : "") +
+         (ring.hash == RingHash::kDynomite ? ", dynomite '" + ring.hash_tag.get() + "'" : "") +
          (ring.key_groups.empty() ? "" : ", key groups " + ring.key_groups.get());
 }
 

@@ -2,6 +2,7 @@
 # on its seeds and past crashers in the folder fuzz_NAME.
 fuzz_targets = []
 foreach name, dep : {
+  'redis_conf': tested_deps, 'dynomite': tested_deps,
   'config': tested_deps, 'resp': protocol_dep, 'commands': engine_dep, 'storm': engine_dep,
   'restore': engine_dep, 'delta': engine_dep, 'merge': engine_dep, 'peer_message': protocol_dep,
 }

@@ -67,6 +67,7 @@ LIBRARIES = {
     r"<(boost/asio|asio)": r"src/(main|network/(listener|network)\w*)\.(cc|h)"
     r"|bench/load/(connection|endpoint|network|tls_stream|worker\w*|control)\.(cc|h)",
     r"<toml": r"src/config/config_file\.cc",
+    r"<yaml": r"src/config/yaml_pool\.cc",
     r"<rocksdb/": r"(engine/disk|tests)/\w*rocks\w*\.(cc|h)",
     r"<zstd": r"protocol/compression\.cc",
     r"<openssl/": r"(src/os|bench/load)/tls_stream\.cc|src/acl/secrets\.cc",

@@ -165,6 +165,7 @@ unit_names = [
   'src/config/certificate_names',
   'src/config/config',
   'src/config/config_file',
+  'src/config/config_foreign',
   'src/config/config_value',
   'src/os/control_group',
   'src/os/spare_time',

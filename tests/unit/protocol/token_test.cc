@@ -76,6 +76,23 @@ TEST_CASE("frozen tokens") {
   }
 }
 
+TEST_CASE("Dynomite's rule has tags only if it names them, and hashes an empty one as empty") {
+  const HashRule murmur(0, TokenHash::kMurmur);
+  HashRule rule(0, TokenHash::kDynomite);
+  CHECK(token_of("foo", rule) == 3303027599);
+  CHECK(hash_tag("{foo}x", rule) == "{foo}x");
+  CHECK(token_of("{foo}x", rule) != token_of("{foo}x", murmur));
+  CHECK(announced_seed(rule) == 0);
+  rule.tag_marks = "{}";
+  CHECK(hash_key("{foo}x", rule).token == 3303027599);
+  CHECK(hash_key("a{}{foo}", rule).token == 0);
+  CHECK(hash_tag("}a{", rule) == "}a{");
+  CHECK(announced_seed(rule) != 0);
+  rule.tag_marks = "$$";
+  CHECK(hash_tag("a$foo$b$", rule) == "foo");
+  CHECK(hash_tag("a$foo", rule) == "a$foo");
+}
+
 TEST_CASE("with murmur a key has the token that Dynomite gives it") {
   const HashRule rule(7, TokenHash::kMurmur);
   for (const auto& [key, token] :

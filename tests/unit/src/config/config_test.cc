@@ -123,7 +123,7 @@ TEST_CASE("CONFIG GET takes globs, old names and dotted names") {
   CHECK(f.get("client.timeout") == "0");
   CHECK(f.get("maxmemory_policy") == "noeviction");
   const std::string_view dotted[] = {"log.*"};
-  CHECK(f.table.get(dotted).size() == 2);
+  CHECK(f.table.get(dotted).size() == 3);
   const std::string_view all[] = {"*"};
   CHECK(f.table.get(all).size() > 40);
 }
@@ -357,10 +357,10 @@ TEST_CASE("wrong flags say which was meant") {
   const auto error = [](std::vector<const char*> args) { return Fixture().load(args).err; };
   CHECK(error({"--client-listn", "x"}) ==
         "flag --client-listn: unknown key; did you mean --client-listen?\n");
-  CHECK(error({"--port", "7000"}) == "flag --port: unknown key; did you mean --client-listen?\n");
   CHECK(error({"--client-timeout"}) == "flag --client-timeout: expected a value behind it\n");
-  CHECK(error({"dyno.toml"}) ==
-        "unexpected argument \"dyno.toml\"; a file is given as --config FILE\n");
+  CHECK(error({"--hz", "5", "dyno.toml"}) ==
+        "unexpected argument \"dyno.toml\"; a file is the first argument, or is given as --config "
+        "FILE\n");
   CHECK(error({"--config", "/nonexistent/x"}) ==
         "/nonexistent/x: cannot read the configuration: No such file or directory\n");
   const ConfigTable::LoadResult env = Fixture().load({}, {"DYNO_CLIENT_TIMOUT=1"});

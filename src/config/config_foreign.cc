@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How the table takes files and flags that were written for redis-server or for Dynomite, and how
+// CONFIG REWRITE edits a redis.conf.
+#include <algorithm>
+#include <cstdlib>
+
+#include "protocol/contains.h"
+#include "protocol/words.h"
+#include "src/config/config.h"
+#include "src/config/config_format.h"
+#include "src/config/config_load.h"
+#include "src/config/config_rows.h"
+#include "src/config/dynomite_translator.h"
+#include "src/config/redis_names.h"
+#include "src/config/text_file.h"
+
+namespace dyno {
+namespace {
+
+FloridaService florida_of(ConfigLoad& load) {
+  // It is often a sidecar that starts at the same time.
+  constexpr std::chrono::seconds kPatience{30};
+  const CommandLine& line = load.line;
+  const std::string url = line.florida_url.empty() ? florida_url_of(load.env) : line.florida_url;
+  const auto patience = line.check_config || line.show_config ? std::chrono::seconds(0) : kPatience;
+  return {url, !line.florida_url.empty(), [&load, url, patience] {
+            FloridaAnswer answer = ask_florida(url, patience);
+            load.may_pass = !answer.error.empty();
+            return answer;
+          }};
+}
+
+}  // namespace
+
+void ConfigTable::load_file(const std::string& path, ConfigLoad& load) {
+  std::string why;
+  const std::optional<std::string> source = read_config_file(path, why);
+  if (!source) {
+    load.errors += path + ": cannot read the configuration: " + why + "\n";
+    return;
+  }
+  file_format_ = format_of_config(path, *source);
+  if (file_format_ == ConfigFormat::kToml) {
+    load_toml(path, *source, load);
+  } else if (file_format_ == ConfigFormat::kRedis) {
+    const RedisConf conf = with_included_files(parse_redis_conf(path, *source));
+    load_translation(load.redis.read_file(path, conf, load.places), load);
+    load_translation(load.redis.end_source(config_, load.places), load);
+    values_in_file_.clear();
+    for (const ConfigRow& row : rows_) values_in_file_.push_back(read(row));
+  } else {
+    const YamlPool pool = parse_yaml_pool(path, *source);
+    config_.ring.pool.set(pool.name);
+    load_translation(translate_dynomite(path, pool, florida_of(load)), load);
+  }
+  char* const absolute = ::realpath(path.c_str(), nullptr);
+  file_path_ = absolute == nullptr ? "" : absolute;
+  std::free(absolute);
+}
+
+void ConfigTable::load_flags(const CommandLine& line, ConfigLoad& load) {
+  for (const auto& [name, values] : line.flags) {
+    const std::string place = "flag --" + name;
+    const std::string lower = to_lower(name);
+    if (!RedisTranslator::takes_flag(lower)) {
+      load_setting({.place = place,
+                    .key = name,
+                    .text = values.front(),
+                    .origin = ConfigSource::Origin::kFlag},
+                   load);
+      continue;
+    }
+    if (lower == "user" || is_sensitive(name_in_redis(lower))) {
+      load.secrets.insert(load.secrets.end(), values.begin(), values.end());
+    }
+    load_translation(load.redis.read_flag({place, lower, {values.begin(), values.end()}}), load);
+  }
+  load_translation(load.redis.end_source(config_, load.places), load);
+  load_translation(load.redis.end_all(config_, load.places), load);
+  config_.client.users = load.redis.users();
+  if (!line.florida_url.empty() && config_.ring.pool.empty() && load.errors.empty()) {
+    load.errors += "flag --florida-url: expected a dynomite.yml too, with this node's place\n";
+  }
+}
+
+void ConfigTable::load_translation(const Translation& translation, ConfigLoad& load) {
+  for (const std::string& error : translation.errors) load.errors += error + "\n";
+  load.notices.insert(load.notices.end(), translation.notices.begin(), translation.notices.end());
+  load.ignored.insert(load.ignored.end(), translation.ignored.begin(), translation.ignored.end());
+  for (const auto& [place, name, text, words] : translation.settings) {
+    const ConfigRow* const row = find(name);
+    if (row == nullptr) {
+      const ConfigRow* const near_row = find(nearest_key(name));
+      std::string near(RedisTranslator::nearest_directive(name));
+      if (near.empty() && near_row != nullptr) near = near_row->config_name();
+      load.errors += place + ": unknown directive " + shown_in_quotes(name) +
+                     (near.empty() ? "\n" : "; did you mean " + near + "?\n");
+    } else if (words == 0 || (words > 1 && row->shape.kind == ConfigKind::kText)) {
+      load.errors += place + ": " + name + ": " +
+                     std::string(words == 0 ? "expected a value behind it" : kExpectedOneWord) +
+                     "\n";
+    } else if (row->name == "client.listen" && text.empty()) {
+      // Only Redis' "port 0" may leave it so, for a node that serves nothing but TLS.
+      write(*row, {});
+      load.places[row->name] = place;
+    } else {
+      load_setting({.place = place, .key = name, .text = text}, load);
+    }
+  }
+}
+
+// Settings that need a restart are left as the file has them.
+std::optional<std::string> ConfigTable::rewrite_redis_conf(const std::string& source) {
+  const RedisConf conf = parse_redis_conf(file_path_, source);
+  if (!conf.errors.empty()) return conf.errors.front();
+  std::vector<ConfigValue> values;
+  std::vector<const ConfigRow*> changed_rows;
+  std::vector<RedisDirective> changed;
+  for (const ConfigRow& row : rows_) {
+    values.push_back(read(row));
+    const bool is_kept = row.change == ConfigChange::kLive && !row.is_temporary;
+    if (!is_kept || values.back() == values_in_file_[values.size() - 1]) continue;
+    const std::string text = format_config_value(row.shape, values.back());
+    RedisDirective directive{.name = row.config_name(), .words = {text}};
+    if (takes_several_words(directive.name) && !text.empty()) {
+      directive.words = split_config_list(text);
+    }
+    // The rules of an included file would be added to these.
+    if (directive.name == "save" && !text.empty())
+      changed.push_back({.name = "save", .words = {""}});
+    changed.push_back(std::move(directive));
+    changed_rows.push_back(&row);
+  }
+  if (changed.empty()) return std::nullopt;
+  const std::string edited = edit_redis_conf(source, conf, changed, [&](const RedisDirective& old) {
+    return contains(changed_rows, find(name_in_redis(old.name)));
+  });
+  std::optional<std::string> error = replace_config_file(file_path_, edited);
+  if (!error) values_in_file_ = std::move(values);
+  return error;
+}
+
+}  // namespace dyno

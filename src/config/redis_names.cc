@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/config/redis_names.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/words.h"
+
+namespace dyno {
+namespace {
+
+constexpr std::string_view kOfSeveralWords =
+    "bind client-output-buffer-limit ignore-warnings latency-tracking-info-percentiles loadmodule "
+    "oom-score-adj-values rdma-bind rename-command replicaof save shutdown-on-sigint "
+    "shutdown-on-sigterm slaveof tls-protocols user";
+
+constexpr std::string_view kMeaningless =
+    "active-defrag-cycle-us always-show-logo aof-disable-auto-gc aof-load-corrupt-tail-max-size "
+    "array-slice-size array-sparse-kmax array-sparse-kmin availability-zone "
+    "commandlog-large-reply-max-len commandlog-large-request-max-len commandlog-reply-larger-than "
+    "commandlog-request-larger-than crash-log-enabled crash-memcheck-enabled disable-thp "
+    "dual-channel-replication-enabled enable-module-command enable-protected-configs "
+    "events-per-io-thread extended-redis-compatibility hide-user-data-from-log "
+    "ignore-warnings key-load-delay "
+    "key-memory-histograms list-max-ziplist-entries list-max-ziplist-value locale-collate "
+    "log-timestamp-format lookahead lua-replicate-commands max-new-connections-per-cycle "
+    "max-new-tls-connections-per-cycle mptcp oom-score-adj-values prefetch-batch-max-size "
+    "proc-title-template propagation-error-behavior rdb-key-save-delay rdb-version-check rdma-bind "
+    "rdma-completion-vector rdma-rx-size repl-mptcp replica-announce-ip replica-announce-port "
+    "replica-announced replica-full-sync-buffer-limit replica-ignore-disk-write-errors "
+    "set-proc-title shutdown-timeout slave-announce-ip slave-announce-port "
+    "slot-migration-max-failover-repl-bytes slowlog-entry-max-argc slowlog-entry-max-string-len "
+    "stream-idmp-duration stream-idmp-maxsize syslog-facility syslog-ident "
+    "tls-auto-reload-interval tls-dh-params-file tls-prefer-server-ciphers tls-session-cache-size "
+    "tls-session-cache-timeout tls-session-caching use-exit-on-panic "
+    "vset-force-single-threaded-execution watchdog-period";
+
+constexpr std::string_view kNoPinning = "threads are not pinned; use taskset or a cpuset";
+constexpr std::string_view kNoCiphers = "OpenSSL's defaults apply; set them in openssl.cnf";
+constexpr std::string_view kNoPassphrase = "keys have no passphrase; remove it with openssl pkey";
+constexpr std::string_view kAnnounce = "use client.announce, as in: client-announce HOST:PORT";
+constexpr std::string_view kOneShutdown = "a signal has one meaning; use SHUTDOWN and its options";
+
+constexpr UnkeptPromise kUnkeptPromises[] = {
+    {"aof-rewrite-cpulist", "", kNoPinning},
+    {"bgsave-cpulist", "", kNoPinning},
+    {"bind-source-addr", "", "the system chooses the source address; use a route with src"},
+    {"bio-cpulist", "", kNoPinning},
+    {"cluster-announce-hostname", "", kAnnounce},
+    {"cluster-announce-ip", "", kAnnounce},
+    {"cluster-announce-port", "0", kAnnounce},
+    {"gopher-enabled", "no", "only RESP is served; use a Redis client"},
+    {"import-mode", "no", "keys expire during an import; use replicaof to import"},
+    {"loadmodule", "", "there are no modules; keep their keys in Redis, or use Lua functions"},
+    {"rdma-port", "0", "there is no RDMA; use port"},
+    {"rename-command", "",
+     "commands keep their names; deny them by ACL, as in: user default on >PASSWORD ~* &* +@all "
+     "-flushall"},
+    {"sentinel", "", "there is no Sentinel; use a ring (ring.seeds), which fails over by itself"},
+    {"server-cpulist", "", kNoPinning},
+    {"shutdown-on-sigint", "default", kOneShutdown},
+    {"shutdown-on-sigterm", "default", kOneShutdown},
+    {"socket-mark-id", "0", "sockets are not marked; let the firewall match the user or cgroup"},
+    {"syslog-enabled", "no", "use logfile, or let systemd forward standard error"},
+    {"tls-auth-clients-user", "off", "a certificate signs no user in; use AUTH"},
+    {"tls-ca-cert-dir", "", "use tls-ca-cert-file, with all CAs in one file"},
+    {"tls-ciphers", "", kNoCiphers},
+    {"tls-ciphersuites", "", kNoCiphers},
+    {"tls-client-key-file-pass", "", kNoPassphrase},
+    {"tls-cluster", "no", "use peer.encrypt for the links between nodes"},
+    {"tls-key-file-pass", "", kNoPassphrase},
+    {"tls-protocols", "TLSv1.2 TLSv1.3", "TLS 1.2 and 1.3 are served; remove the line"},
+    {"unixsocketgroup", "", "give the socket's directory that group and the setgid bit"},
+};
+
+bool is_listed(std::string_view names, std::string_view name) {
+  const std::vector<std::string_view> words = plain_words(names);
+  return std::ranges::find(words, name) != words.end();
+}
+
+}  // namespace
+
+bool takes_several_words(std::string_view name) {
+  return is_listed(kOfSeveralWords, name);
+}
+
+bool is_meaningless_directive(std::string_view name) {
+  // A ring has no cluster bus.
+  if (name.starts_with("cluster-")) return name != "cluster-enabled" && !find_unkept_promise(name);
+  return is_listed(kMeaningless, name);
+}
+
+const UnkeptPromise* find_unkept_promise(std::string_view name) {
+  const auto* found = std::ranges::find(kUnkeptPromises, name, &UnkeptPromise::name);
+  return found == std::end(kUnkeptPromises) ? nullptr : found;
+}
+
+std::string_view name_in_redis(std::string_view name) {
+  static constexpr std::pair<std::string_view, std::string_view> kRenamed[] = {
+      {"commandlog-execution-slower-than", "slowlog-log-slower-than"},
+      {"commandlog-slow-execution-max-len", "slowlog-max-len"},
+      {"primaryauth", "masterauth"},
+      {"primaryuser", "masteruser"}};
+  for (const auto& [in_valkey, in_redis] : kRenamed) {
+    if (name == in_valkey) return in_redis;
+  }
+  return name;
+}
+
+}  // namespace dyno

@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/config/redis_translator.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+
+#include "protocol/words.h"
+#include "src/config/redis_names.h"
+#include "src/config/text_file.h"
+
+namespace dyno {
+namespace {
+
+constexpr std::string_view kSaveRulesOfRedis = "3600 1 300 100 60 10000";
+
+constexpr std::string_view kTranslatedNames[] = {
+    "appenddirname", "appendfilename", "appendonly", "bind",       "include",  "logfile", "pidfile",
+    "port",          "save",           "supervised", "unixsocket", "tls-port", "user"};
+
+// The setting that a directive with a path stands for, or nothing.
+std::string_view setting_of_path(std::string_view name) {
+  static constexpr std::pair<std::string_view, std::string_view> kPaths[] = {
+      {"aclfile", "client.acl_file"},
+      {"logfile", "log.file"},
+      {"pidfile", "server.pidfile"},
+      {"tls-ca-cert-file", "client.tls_ca_file"},
+      {"tls-cert-file", "client.tls_cert_file"},
+      {"tls-client-cert-file", "import.tls_cert_file"},
+      {"tls-client-key-file", "import.tls_key_file"},
+      {"tls-key-file", "client.tls_key_file"}};
+  for (const auto& [directive, setting] : kPaths) {
+    if (name == directive) return setting;
+  }
+  return {};
+}
+
+std::string words_as_text(const RedisDirective& directive) {
+  std::string text;
+  for (const std::string& word : directive.words) {
+    if (!text.empty()) text += ' ';
+    text += word;
+  }
+  return text;
+}
+
+// What Redis has as its working directory.
+std::filesystem::path redis_dir(const Config& config, const ConfigPlaces& places) {
+  return places.contains("storage.path") ? config.storage.path.get() : "";
+}
+
+}  // namespace
+
+bool RedisTranslator::takes_flag(std::string_view name) {
+  return std::ranges::count(kTranslatedNames, name) != 0 || takes_several_words(name) ||
+         is_meaningless_directive(name) || find_unkept_promise(name) != nullptr ||
+         name_in_redis(name) != name;
+}
+
+std::string_view RedisTranslator::nearest_directive(std::string_view name) {
+  return nearest_name(name, kTranslatedNames);
+}
+
+Translation RedisTranslator::read_file(const std::string& path, const RedisConf& conf,
+                                       const ConfigPlaces& places) {
+  file_ = path;
+  Translation out{.errors = conf.errors};
+  if (!places.contains("client.listen")) listen_.read({path, "bind", {"*", "-::*"}}, out);
+  for (const RedisDirective& directive : conf.directives) {
+    if (!read_homonym(directive, out)) read(directive, out);
+  }
+  return out;
+}
+
+Translation RedisTranslator::read_flag(const RedisDirective& flag) {
+  Translation out;
+  const RedisConf conf = with_included_files({.directives = {flag}});
+  out.errors = conf.errors;
+  for (const RedisDirective& directive : conf.directives) read(directive, out);
+  return out;
+}
+
+void RedisTranslator::read(const RedisDirective& directive, Translation& out) {
+  const auto& [place, name, words, offset, length] = directive;
+  const std::string text = words_as_text(directive);
+  const bool is_overlong = words.size() > 1 && !takes_several_words(name);
+  const bool is_translated = std::ranges::count(kTranslatedNames, name) != 0;
+  if (const UnkeptPromise* promise = find_unkept_promise(name)) {
+    const bool is_harmless = text.empty() || is_word(text, promise->harmless);
+    if (!is_harmless) return out.refuse(place, name, promise->instead);
+    out.ignored.push_back(name);
+  } else if (is_meaningless_directive(name)) {
+    out.ignored.push_back(name);
+  } else if (is_translated && (words.empty() || is_overlong)) {
+    out.refuse(place, name, words.empty() ? "expected a value behind it" : kExpectedOneWord);
+  } else if (RedisListen::takes(name)) {
+    listen_.read(directive, out);
+  } else if (name == "user") {
+    // A flag may have all in one argument. A selector in brackets is put together again later.
+    std::vector<std::string> all = words;
+    if (const auto parts = plain_words(text); words.size() == 1 && !parts.empty()) {
+      all.assign(parts.begin(), parts.end());
+    }
+    users_.push_back({place, all.front(), {all.begin() + 1, all.end()}});
+  } else if (name == "supervised") {
+    // systemd is notified whenever it asks for that.
+    if (is_word(text, "no") || is_word(text, "auto") || is_word(text, "systemd")) return;
+    out.refuse(place, name, "expected no, auto or systemd; got " + shown_in_quotes(text));
+  } else if (!read_persistence(directive, out)) {
+    const std::string_view path = setting_of_path(name);
+    out.settings.push_back(
+        {.place = place,
+         .name = std::string(name_in_redis(name)),
+         .text = text,
+         .words = takes_several_words(name) && !words.empty() ? 1 : words.size()});
+    if (!path.empty() && !text.empty()) paths_.push_back({place, std::string(path), text});
+  }
+}
+
+bool RedisTranslator::read_persistence(const RedisDirective& directive, Translation& out) {
+  const std::string text = words_as_text(directive);
+  if (directive.name == "save") {
+    if (!std::exchange(adds_to_save_rules_, true) || text.empty()) save_rules_.clear();
+    save_rules_ += (save_rules_.empty() ? "" : " ") + text;
+    out.set(directive.place, "save", save_rules_);
+  } else if (directive.name == "appendonly") {
+    const ParsedConfigValue parsed =
+        parse_config_value({.kind = ConfigKind::kBool, .max = 1}, text);
+    if (parsed.refusal) {
+      out.refuse(directive.place, directive.name,
+                 "expected yes or no; got " + shown_in_quotes(text));
+    }
+    append_only_ = parsed.value.number != 0 ? std::optional(directive.place) : std::nullopt;
+  } else if (directive.name == "appenddirname" || directive.name == "appendfilename") {
+    (directive.name == "appenddirname" ? append_dir_ : append_file_) = text;
+    out.ignored.push_back(directive.name);
+  } else {
+    return false;
+  }
+  return true;
+}
+
+// As flags, these names have Dyno's meaning.
+bool RedisTranslator::read_homonym(const RedisDirective& directive, Translation& out) {
+  const std::string text = words_as_text(directive);
+  if (directive.name == "cluster-enabled") {
+    cluster_enabled_ = is_word(text, "yes") ? std::optional(directive.place) : std::nullopt;
+  } else if (directive.name == "log-format" && is_word(text, "legacy")) {
+    out.set(directive.place, "log.format", "text");
+    return true;
+  } else if (directive.name == "hash-seed") {
+    out.ignored.push_back(directive.name);
+    return true;
+  }
+  return false;
+}
+
+Translation RedisTranslator::end_source(const Config& config, const ConfigPlaces& places) {
+  Translation out;
+  listen_.apply(config.client, redis_dir(config, places), out);
+  adds_to_save_rules_ = false;
+  return out;
+}
+
+Translation RedisTranslator::end_all(const Config& config, const ConfigPlaces& places) const {
+  Translation out;
+  for (const TranslatedSetting& path : paths_) {
+    const auto place = places.find(path.name);
+    if (place == places.end() || place->second != path.place) continue;
+    out.set(path.place, path.name, redis_dir(config, places) / path.text);
+  }
+  choose_persistence(config, places, out);
+  if (config.client.listen.empty() && config.client.tls_listen.empty()) {
+    out.refuse(places.at("client.listen"), "port",
+               "nothing is left to listen on; expected a port, a tls-port or a unixsocket");
+  }
+  if (!users_.empty() && !config.client.acl_file.empty()) {
+    out.refuse(users_.front().place, "user", "expected users either here or in aclfile");
+  }
+  // Every node of a former cluster would serve all slots by itself.
+  const auto cluster = places.find("ring.redis_cluster");
+  if (cluster != places.end() && cluster->second == cluster_enabled_ && config.ring.seeds.empty()) {
+    out.refuse(cluster->second, "cluster-enabled",
+               "a node cannot join a Redis Cluster; use ring.seeds to list the nodes of a ring, or "
+               "the flag --ring-redis-cluster yes for a single node");
+  }
+  return out;
+}
+
+void RedisTranslator::choose_persistence(const Config& config, const ConfigPlaces& places,
+                                         Translation& out) const {
+  const bool has_mode = places.contains("storage.mode");
+  const bool is_durable = config.storage.mode == StorageMode::kDurable || append_only_;
+  if (append_only_ && !has_mode) {
+    out.set(*append_only_, "storage.mode", "durable");
+  } else if (append_only_ && config.storage.mode != StorageMode::kDurable) {
+    out.refuse(*append_only_, "appendonly",
+               "expected no, since storage.mode is not durable at " + places.at("storage.mode"));
+  }
+  // Redis keeps its data over a restart unless it is told not to.
+  if (!file_.empty() && !places.contains("rdb.save") && !is_durable && config.ring.seeds.empty()) {
+    out.set(file_, "save", std::string(kSaveRulesOfRedis));
+  }
+  const bool persists_as_redis = !has_mode && (append_only_ || !save_rules_.empty());
+  if ((!file_.empty() || persists_as_redis) && !places.contains("storage.path")) {
+    out.set(file_.empty() ? "as in Redis" : file_, "storage.path", ".");
+  }
+  if (!append_only_) return;
+  // Redis would load these, and the RDB file beside them may be much older.
+  const std::filesystem::path dir = redis_dir(config, places);
+  std::error_code unreadable;
+  if (exists(dir / "db", unreadable)) return;
+  for (const auto& log : {dir / append_dir_ / (append_file_ + ".manifest"), dir / append_file_}) {
+    if (!exists(log, unreadable)) continue;
+    return out.refuse(*append_only_, "appendonly",
+                      log.string() +
+                          " has data of Redis, and is not loaded at startup; run SAVE "
+                          "in Redis, stop it, and move its append-only files away");
+  }
+}
+
+}  // namespace dyno
