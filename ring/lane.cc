@@ -85,6 +85,10 @@ void Lane::link_closed(Now now, NodeIndex node) {
   link.state = LinkState::kIdle;
   link.silent_us = -1;
   link.has_failed = !was_up && !link.has_to_wait;
+  if (steward_ != nullptr && steward_->awaits_readers()) {
+    // A peer that starts just after this node must be found before the node serves alone.
+    link.pause_us = std::min(link.pause_us, 4 * options_.dial_again_first_us);
+  }
   if (!link.has_failed || is_last_address(node, link)) {
     link.again_us = now.mono_us + link.pause_us;
     link.pause_us = std::min(link.pause_us * 2, options_.dial_again_last_us);
@@ -353,6 +357,9 @@ void Lane::handle_timeout(Now now) {
       }
     } else if (link.state == LinkState::kGreeting && now.mono_us >= link.again_us) {
       hang_up(now, node, "no welcome in time");
+    } else if (link.state == LinkState::kGreeting && steward_ != nullptr) {
+      const int64_t dialed_us = link.again_us - options_.handshake_us;
+      if (now.mono_us - dialed_us > options_.handshake_us / 4) steward_->note_mute(now, node);
     } else if (link.state == LinkState::kUp) {
       look_at_silence(now, node, link);
       if (link.window) pace(now, node, link, 0, streams_.to(node)->is_backed_up());

@@ -78,6 +78,10 @@ class Steward {
   void link_down(Now now, NodeIndex node);
   // All addresses of the node were tried.
   void dial_failed(NodeIndex node);
+  // See Bootstrap.
+  void expect_readers() { data_.bootstrap.expect_readers(); }
+  [[nodiscard]] bool awaits_readers() const { return data_.bootstrap.awaits_readers(); }
+  void note_mute(Now now, NodeIndex node) { data_.bootstrap.note_mute(now, node); }
   // See Admission for both.
   void turned_away(Now now, bool has_data = false) { admission_.turned_away(now, has_data); }
   void set_contradicts(NodeIndex node, bool contradicts) {

@@ -119,6 +119,12 @@ void Bootstrap::keep_out(Now now) {
   for (auto& [node, peer] : peers_) peer.settled = false;
 }
 
+void Bootstrap::note_mute(Now now, NodeIndex node) {
+  if (!awaits_readers() || !peers_.contains(node)) return;
+  mute_since_us_ = std::min(mute_since_us_, now.mono_us);
+  if (now.mono_us - mute_since_us_ < kReadingUs) keep_out(now);
+}
+
 bool Bootstrap::is_covered(Share least) const {
   std::vector<NodeIndex> donors;
   for (const auto& [node, peer] : peers_) {

@@ -42,6 +42,9 @@
 // meantime may exist nowhere else, so it is a donor to others all the same, but a partial one: they
 // go on as if they had none.
 //
+// A peer that is reading its disk takes connections, but does not answer. A node that has no donor
+// waits for it, for kReadingUs at most, since the peer may hang instead.
+//
 // In a ring of one rack there is nothing to pull, but the node's tokens may be wrong. So it waits
 // in the same way until a serving node accepts it, or all nodes do.
 #pragma once
@@ -66,6 +69,7 @@ class Bootstrap {
   static constexpr int64_t kLongPatienceUs = 30'000 * kMicrosPerMs;
   // Less than an empty node waits for them.
   static constexpr int64_t kFellowsUs = 20'000 * kMicrosPerMs;
+  static constexpr int64_t kReadingUs = 600'000 * kMicrosPerMs;
 
   Bootstrap(const Topology& topology, NodeIndex self);
 
@@ -112,6 +116,11 @@ class Bootstrap {
   // A peer that has the data does not accept this node: it counts as not started yet, unless a
   // donor accepts it. Peers that were filling their memory at first may have become donors.
   void keep_out(Now now);
+  // The nodes of the ring read a disk when they start.
+  void expect_readers() { expects_readers_ = true; }
+  [[nodiscard]] bool awaits_readers() const { return expects_readers_ && !filled_; }
+  // The peer has taken a connection a while ago, and has not answered.
+  void note_mute(Now now, NodeIndex node);
 
   void handle_timeout(Now now);
   [[nodiscard]] int64_t next_timeout() const;
@@ -207,6 +216,8 @@ class Bootstrap {
   bool awaits_fellows_ = true;
   bool alone_ = false;  // Began to serve without a donor.
   int64_t started_us_ = -1;
+  bool expects_readers_ = false;
+  int64_t mute_since_us_ = kNever;
 };
 
 }  // namespace dyno

@@ -178,6 +178,7 @@ LaneOptions RingNode::lane_options(HintDisk& disk, LogDisk* log) const {
 }
 
 void RingNode::begin_with(const Storage::Kept& kept) {
+  steward_->expect_readers();
   if (kept.lacks_writes) steward_->await_all_donors();
   if (!kept.has_data) return;
   if (kept.has_holes) steward_->note_holes();

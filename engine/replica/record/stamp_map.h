@@ -88,8 +88,8 @@ class WordMap {
     }
   }
 
-  // Calls visit(word) for a few words, from a cursor that begins and ends as 0, and returns the next
-  // one. The map may change between calls: a word that stays is visited at least once, since the
+  // Calls visit(word) for a few words, from a cursor that begins and ends as 0. Returns the next
+  // cursor. The map may change between calls: a word that stays is visited at least once, since the
   // cursor counts from its highest bit down, and so the halves of a block are next to each other.
   template <class Visit>
   [[nodiscard]] uint32_t scan(uint32_t cursor, Visit&& visit) const {

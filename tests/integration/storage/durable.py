@@ -137,6 +137,7 @@ def cases(long):
     yield "a ring starts with one node emptied", durable_ring.one_is_emptied_while_all_are_down
     yield "a snapshot just after a fill", durable_ring.snapshot_just_after_a_fill
     yield "a ring starts with one node behind", durable_ring.one_is_behind_when_all_start
+    yield "an empty node waits for slow disks", durable_ring.one_is_behind_when_all_start, True
     yield "one disk of a ring is full", durable_ring.one_disk_is_full
     for fsync in "always", "everysec":
         yield "two disks of a ring are full, " + fsync, durable_ring.two_disks_are_full, fsync

@@ -304,8 +304,9 @@ def snapshot_just_after_a_fill():
                 same(client.must("KEYS", "*"), [b"kept"])
 
 
-def one_is_behind_when_all_start(count=30000):
-    """It neither serves its old data, nor takes it for a backup."""
+def one_is_behind_when_all_start(is_emptied=False, count=3000):
+    """It neither serves its old data, nor takes it for a backup, although the others take longer
+    to open their disks than it would wait for nodes that are away."""
     names = ["k%d" % i for i in range(count)]
     with ring("always", "dc_one") as three:
         behind, *others = three.nodes
@@ -317,12 +318,18 @@ def one_is_behind_when_all_start(count=30000):
             client.must("WAITAOF", 1, 1, 0)
         for node in others:
             three.kill(node)
-        three.start(behind)
-        three.await_true("it listens", lambda: three.ring_info(behind))
+        if is_emptied:
+            three.empty(behind)
+        with slow_syncs(0) as switch:
+            three.start(behind)
+            three.await_true("it listens", lambda: three.ring_info(behind))
+            with open(switch, "w", encoding="ascii"):
+                for node in others:
+                    three.start(node)
+            time.sleep(4.5)
+            for words in ("GET", "k0"), ("RING", "SNAPSHOT", "early"):
+                same((three.call(behind, *words) or b"")[:7], b"LOADING", words[0])
         with three.client(behind) as client:
-            require(client.call("RING", "SNAPSHOT", "early").startswith(b"LOADING"), "a snapshot")
-            for node in others:
-                three.start(node)
             three.await_true("it serves", lambda: isinstance(client.call("MGET", "k0"), list))
             same(set(client.must("MGET", *names[::30])), {b"new"})
 

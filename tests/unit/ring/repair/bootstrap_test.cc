@@ -55,6 +55,33 @@ struct Example {
   Now now{1000, 0};
 };
 
+TEST_CASE("a node without a donor waits for a peer that reads its disk, but not without end") {
+  Example e;
+  Bootstrap machine(e.topology, 0);
+  machine.expect_readers();
+  machine.begin_with_data(true);
+  constexpr int64_t kStepUs = Bootstrap::kGraceUs / 2;
+  for (int64_t waited_us = 0; waited_us < Bootstrap::kReadingUs; waited_us += kStepUs) {
+    machine.note_mute(e.now, 1);
+    e.pass(machine, kStepUs);
+  }
+  CHECK(!machine.is_filled());
+  machine.note_mute(e.now, 1);
+  e.pass(machine, kStepUs);
+  CHECK(machine.is_filled());
+
+  Bootstrap served(e.topology, 0);
+  served.expect_readers();
+  served.handle_timeout(e.now);
+  served.heard(2, kServingPeer);
+  served.pulled(2, kAll);
+  for (int i = 0; i < 2; ++i) {
+    served.note_mute(e.now, 1);
+    e.pass(served, kStepUs);
+  }
+  CHECK(served.is_filled());
+}
+
 TEST_CASE("A donor that serves without the data does not stand in for another data center") {
   Example example;
   Topology topology;
