@@ -13,6 +13,9 @@
 namespace dyno {
 namespace {
 
+// A node may draw many stamps in a millisecond, and must not get ahead of other nodes' clocks.
+constexpr int kCountBits = 16;
+
 uint64_t hash_of_entry(const CatalogEntry& entry) {
   const uint64_t head[] = {entry.kind, entry.stamp, entry.exists ? 1U : 0U,
                            XXH3_64bits(entry.name.data(), entry.name.size()),
@@ -33,8 +36,6 @@ CatalogEntry Catalog::entry_of(const Items::value_type& item) {
 }
 
 uint64_t Catalog::draw(int64_t unix_ms) {
-  // A node may draw many stamps in a millisecond, and must not get ahead of other nodes' clocks.
-  constexpr int kCountBits = 16;
   const auto time = static_cast<uint64_t>(std::max<int64_t>(unix_ms, 0));
   latest_ = std::max(latest_ + 1, time << kCountBits);
   return latest_;
@@ -78,6 +79,11 @@ std::optional<std::string_view> Catalog::find(CatalogKind kind, std::string_view
   const auto found = items_.find({kind, std::string(name)});
   if (found == items_.end() || !found->second.exists) return std::nullopt;
   return found->second.value;
+}
+
+int64_t Catalog::changed_ms(CatalogKind kind, std::string_view name) const {
+  const auto found = items_.find({kind, std::string(name)});
+  return found == items_.end() ? 0 : static_cast<int64_t>(found->second.stamp >> kCountBits);
 }
 
 std::vector<CatalogEntry> Catalog::existing(CatalogKind kind) const {

@@ -43,6 +43,8 @@ class Catalog {
   [[nodiscard]] Names take_merged() { return std::exchange(merged_, {}); }
 
   [[nodiscard]] std::optional<std::string_view> find(CatalogKind kind, std::string_view name) const;
+  // When the name was last changed, by the clock of the node that did it; 0: never.
+  [[nodiscard]] int64_t changed_ms(CatalogKind kind, std::string_view name) const;
   // Those that exist, the latest first.
   [[nodiscard]] std::vector<CatalogEntry> existing(CatalogKind kind) const;
   // With tombstones and floors.

@@ -197,9 +197,13 @@ void SharedState::apply_user(const Catalog& catalog, const std::string& name) co
   } else if (name == "default" || !parts_.acl.erase(name)) {
     return;
   }
+  // Connections outlive a change of passwords, but not those that were let in after it, only
+  // because this node was cut off or had just started.
+  constexpr int64_t kSpreadsMs = 1000;
+  const int64_t known_ms = catalog.changed_ms(CatalogKind::kUser, name) + kSpreadsMs;
   parts_.clients.for_each([&](const ClientFacts& facts, ClientHome& thread) {
     if (facts.user_name() != name) return;
-    text ? thread.judge_listener(facts.id) : thread.kill(facts);
+    text&& facts.created_ms <= known_ms ? thread.judge_listener(facts.id) : thread.kill(facts);
   });
 }
 
