@@ -55,7 +55,9 @@ void ForwardedCommands::note_taken(Client& client, Args args, std::string_view b
   sent.spec = &spec;
   sent.queued = std::move(queue.specs);
   sent.began = CommandStats::clock();
-  if (context_.executor.limits().slowlog_slower_us >= 0 && (spec.flags & kNoSlowlog) == 0) {
+  // The commands of a transaction are not timed by themselves here, so its EXEC stands for them.
+  const bool may_be_logged = (spec.flags & kNoSlowlog) == 0 || !sent.queued.empty();
+  if (context_.executor.limits().slowlog_slower_us >= 0 && may_be_logged) {
     const std::string_view name = std::string_view(client.name).substr(0, SlowLog::kNameBytesMax);
     if (bytes.size() > kCopiedRequestBytesMax) {
       sent.shortened = SlowLog::shortened(without_passwords(args));
@@ -108,6 +110,11 @@ void ForwardedCommands::log_slow(const SentCommand& sent, int64_t duration_us) c
   RequestParser parser;
   if (!rest.empty() && parser.parse(rest, RequestLimits{}) == RequestParser::Status::kRequest) {
     words = SlowLog::shortened(without_passwords(parser.args()));
+  }
+  if (!sent.queued.empty()) {
+    std::vector<std::string_view> names = {sent.spec->name};
+    for (const CommandSpec* spec : sent.queued) names.push_back(spec->name);
+    words = SlowLog::shortened(names);
   }
   context_.slow_log.add(duration_us, std::move(words), std::move(address), std::move(name),
                         context_.executor.limits().slowlog_entries);

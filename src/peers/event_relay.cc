@@ -20,6 +20,8 @@ class LaneEventRelay final : public EventRelay {
   void send(std::string_view channel, std::string_view message) override;
 
  private:
+  // The node that runs writes at the level of the ring; kNoNode if there is no such one.
+  [[nodiscard]] NodeIndex writer_of(const View& view, uint16_t dc, Token token) const;
   void flush();
 
   RingNode& node_;
@@ -28,13 +30,25 @@ class LaneEventRelay final : public EventRelay {
   size_t waiting_count_ = 0;
 };
 
+NodeIndex LaneEventRelay::writer_of(const View& view, uint16_t dc, Token token) const {
+  const Topology& topology = node_.topology();
+  const Level level = node_.context().config.ring.levels.write.get();
+  if (level == Level::kDcPrimary) return view.primary_of(topology, dc, token);
+  if (level == Level::kDcOne) return kNoNode;
+  return topology.owner(topology.preferred_rack(dc, slot_of(token)), token);
+}
+
 bool LaneEventRelay::announces_expiry(Token token) const {
   const SharedView view = node_.view();
+  const auto may_announce = [&](NodeIndex node) {
+    return node != kNoNode && view->nodes[node].may_read() &&
+           (node == node_.self() || node_.catalog()->is_shared_by(node));
+  };
   for (const Topology::Rack& rack : node_.topology().racks()) {
     const NodeIndex owner = node_.topology().owner(rack.number, token);
-    if (!view->nodes[owner].may_read()) continue;
-    if (owner == node_.self()) return true;
-    if (node_.catalog()->is_shared_by(owner)) return false;
+    if (!may_announce(owner)) continue;
+    const NodeIndex writer = writer_of(*view, rack.dc_index, token);
+    return (may_announce(writer) ? writer : owner) == node_.self();
   }
   return true;
 }

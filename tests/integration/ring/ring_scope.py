@@ -7,6 +7,7 @@ import hashlib
 import os
 import re
 import tempfile
+import time
 import unittest
 
 import local_ring
@@ -140,6 +141,24 @@ class CatalogTest(unittest.TestCase):
                     self.assertIn(b"NOAUTH", early.call("ACL", "USERS"))
                     early.must("AUTH", "a")
 
+    def test_a_node_that_started_alone_ends_connections_that_lacked_the_password(self):
+        with Ring(options=SCOPE) as ring:
+            *others, node = ring.nodes
+            with ring.client(node) as older:
+                ring.call(others[0], "CONFIG", "SET", "requirepass", "secret")
+                self.assertEqual(older.must("PING"), b"PONG")
+            ring.kill(node)
+            ring.pause(*others)
+            ring.start(node)
+            with connect(ring, node) as intruder:
+                intruder.must("ACL", "WHOAMI")
+                ring.resume(*others)
+                ring.await_true("it has the password", lambda: b"NOAUTH" in ring.call(node, "PING"))
+                with self.assertRaises((Closed, ConnectionError)):
+                    for _ in range(100):
+                        intruder.call("GET", "k")
+                        time.sleep(0.01 * ALLOWANCE)
+
     def test_files_transactions_pipelines_and_flushes(self):
         folder = self.enterContext(tempfile.TemporaryDirectory())
         path = os.path.join(folder, "users.acl")
@@ -268,6 +287,28 @@ class KeyspaceTest(unittest.TestCase):
             with ring.client(ring.nodes[0]) as client:
                 self.assertEqual(info(client)["keyspace_partial"], "1")
 
+    def test_a_key_that_is_set_again_at_once_has_expired_each_time(self):
+        options = ["--ring-primary-rack=rack2", "--ring-write-consistency=dc_primary"]
+        with Ring(options=SCOPE + options) as ring:
+            ring.await_true("it is", lambda: ring.ring_info(ring.nodes[2])["ring_primary"] == "all")
+            client, listener = (self.enterContext(ring.client(node)) for node in ring.nodes[:2])
+            client.must("CONFIG", "SET", "notify-keyspace-events", "Ex")
+            listener.must("SUBSCRIBE", "__keyevent@0__:expired")
+            for level in "dc_primary", "dc_quorum":
+                client.must("RING", "CONSISTENCY", "WRITE", level)
+                ring.await_true("all have the level", lambda: all(
+                    level.encode() in ring.call(node, "CONFIG", "GET", "write-consistency")
+                    for node in ring.nodes))  # fmt: skip
+                for key in KEYS[:6]:
+                    for lifetime in [("PX", 3)] * 8 + [()]:
+                        while not client.must("SET", key, 1, "NX", *lifetime):
+                            pass
+                    client.must("DEL", key)
+                time.sleep(0.3 * ALLOWANCE)
+                client.must("PUBLISH", "__keyevent@0__:expired", "end")
+                names = iter(lambda: listener.read_reply()[2].decode(), "end")
+                self.assertEqual(collections.Counter(names), dict.fromkeys(KEYS[:6], 8), level)
+
     def test_a_flush_while_a_node_is_down(self):
         with DiskRing(nodes=2, options=[PATIENT, "--storage-mode=durable"]) as ring:
             first, down = ring.nodes[:2]
@@ -342,6 +383,9 @@ class ReportTest(unittest.TestCase):
         for key in KEYS[:8]:
             self.assertEqual(words.count([b"SET", key.encode(), b"v"]), 1)
             self.assertIn([b"LPUSH", key.encode(), b"x" * 128 + b"... (4872 more bytes)"], words)
+        # The node's own keys have their commands logged as in Redis.
+        transactions = words.count([b"EXEC", b"INCR", b"GET"])
+        self.assertEqual(transactions + sum(each[0] == b"INCR" for each in words), 8)
         for other, monitor in zip(others, monitors[1:]):
             self.assertEqual(shown_until_end(monitor, other), [])
             self.assertEqual({sum(calls(other, name)) for name in expected}, {0})
