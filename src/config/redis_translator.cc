@@ -167,9 +167,12 @@ Translation RedisTranslator::end_all(const Config& config, const ConfigPlaces& p
   for (const TranslatedSetting& path : paths_) {
     const auto place = places.find(path.name);
     if (place == places.end() || place->second != path.place) continue;
-    out.set(path.place, path.name, redis_dir(config, places) / path.text);
+    // CONFIG REWRITE may write it, and it is not to get the directory twice.
+    std::error_code unknown_cwd;
+    out.set(path.place, path.name, absolute(redis_dir(config, places) / path.text, unknown_cwd));
   }
   choose_persistence(config, places, out);
+  check_files_left_unread(config, places, out);
   if (config.client.listen.empty() && config.client.tls_listen.empty()) {
     out.refuse(places.at("client.listen"), "port",
                "nothing is left to listen on; expected a port, a tls-port or a unixsocket");
@@ -205,11 +208,20 @@ void RedisTranslator::choose_persistence(const Config& config, const ConfigPlace
   if ((!file_.empty() || persists_as_redis) && !places.contains("storage.path")) {
     out.set(file_.empty() ? "as in Redis" : file_, "storage.path", ".");
   }
-  if (!append_only_) return;
-  // Redis would load these, and the RDB file beside them may be much older.
+}
+
+// The RDB file beside them would be loaded in their place, and may be much older.
+void RedisTranslator::check_files_left_unread(const Config& config, const ConfigPlaces& places,
+                                              Translation& out) const {
   const std::filesystem::path dir = redis_dir(config, places);
   std::error_code unreadable;
-  if (exists(dir / "db", unreadable)) return;
+  const bool has_store = exists(dir / "db" / "CURRENT", unreadable);
+  if (has_store && !append_only_ && !file_.empty() && !places.contains("storage.mode")) {
+    out.refuse(file_, "appendonly",
+               "expected yes, since " + (dir / "db").string() +
+                   " has data that was written so; or run SAVE with it, and move it away");
+  }
+  if (has_store || !append_only_) return;
   for (const auto& log : {dir / append_dir_ / (append_file_ + ".manifest"), dir / append_file_}) {
     if (!exists(log, unreadable)) continue;
     return out.refuse(*append_only_, "appendonly",

@@ -45,6 +45,8 @@ class RedisTranslator {
   [[nodiscard]] bool read_persistence(const RedisDirective& directive, Translation& out);
   [[nodiscard]] bool read_homonym(const RedisDirective& directive, Translation& out);
   void choose_persistence(const Config& config, const ConfigPlaces& places, Translation& out) const;
+  void check_files_left_unread(const Config& config, const ConfigPlaces& places,
+                               Translation& out) const;
 
   RedisListen listen_;
   std::string file_;  // Empty: there are only flags.

@@ -43,18 +43,20 @@ class Node:
     def __init__(self, rack, *tokens):
         self.rack, self.tokens = rack, tokens
         self.port, self.peer, self.stats = free_port(), free_port(), free_port()
+        self.peer_host = "127.0.0.1"
         self.process = None
 
     def seed(self):
         return "127.0.0.1:%d:%s:dc:%s" % (self.peer, self.rack, ",".join(map(str, self.tokens)))
 
     def write(self, folder, more):
+        addresses = self.port, self.peer_host, self.peer, self.stats
         return folder.write(
             "%d.yml" % self.port,
             "dyn_o_mite:\n  datacenter: dc\n  rack: %s\n  tokens: '%s'\n"
-            "  listen: 127.0.0.1:%d\n  dyn_listen: 127.0.0.1:%d\n  stats_listen: 127.0.0.1:%d\n"
+            "  listen: 127.0.0.1:%d\n  dyn_listen: %s:%d\n  stats_listen: 127.0.0.1:%d\n"
             "  secure_server_option: datacenter\n  pem_key_file: conf/dynomite.pem\n%s"
-            % (self.rack, ",".join(map(str, self.tokens)), self.port, self.peer, self.stats, more),
+            % (self.rack, ",".join(map(str, self.tokens)), *addresses, more),
         )
 
     def launch(self, folder, more, *words, env=None):
@@ -164,6 +166,7 @@ def seeds_from_florida_and_a_hash_tag(folder):
 
 def a_single_node_has_a_map_and_figures(folder):
     node = Node("r1", 101134286)
+    node.peer_host = "0.0.0.0"  # Clients need a real address.
     node.launch(folder, "", "--storage-mode", "durable")
     await_ring(folder, [node])
     server = {"name": "127.0.0.1", "host": "127.0.0.1", "port": node.peer, "token": 101134286}

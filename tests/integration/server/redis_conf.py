@@ -62,7 +62,7 @@ def debians_file_starts_a_daemon(folder):
 
     second = folder.run(*words, "--pidfile", "redis.pid")
     same(second.returncode, 1)
-    require("see lib/redis.log" in second.stderr, second.stderr)
+    require("see " + folder.path("lib/redis.log") in second.stderr, second.stderr)
     require("Address already in use" in folder.read("lib/redis.log"), "the log has the cause")
     same(int(folder.read("lib/redis.pid")), pid)
 
@@ -83,6 +83,9 @@ def appendonly_survives_a_kill(folder):
     start(folder, port, *words)
     same(call(port, "GET", "kept"), b"1")
     same(call(port, "CONFIG", "GET", "appendonly")[1], b"yes")
+    folder.write("redis.conf", "bind 127.0.0.1\nappendonly no\n")
+    done = folder.run("redis.conf", "--check-config")
+    require(done.returncode == 2 and "appendonly: expected yes" in done.stderr, done.stderr)
 
 
 def port_0_leaves_tls_and_the_socket(folder):
@@ -143,7 +146,7 @@ def mistakes_in_other_files_are_named(folder):
         require(expected in done.stderr, done.stderr)
     done = folder.run("--port", free_port(), "--logfile", "no/such.log", *NO_ADMIN)
     same(done.returncode, 1)
-    require("log.file: cannot open no/such.log" in done.stderr, done.stderr)
+    require("log.file: cannot open " + folder.path("no/such.log") in done.stderr, done.stderr)
 
 
 def an_append_only_file_of_redis_is_not_passed_over(folder):
