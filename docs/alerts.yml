@@ -10,14 +10,22 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} does not answer."}
+      - alert: DynoLoadsLong
+        expr: dyno_loading == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} is still loading: see RING TASKS."}
+      # Its peers do not hear from a node while it reads its disk.
       - alert: DynoPeerNotNormal
-        expr: count by (job, dc, rack, token) (dyno_peer_normal == 0)
+        expr: >-
+          count by (job, dc, rack, token) (dyno_peer_normal == 0)
+          unless on (job, dc, rack, token) (dyno_node_info and on (job, instance) dyno_loading == 1)
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} nodes do not see {{ $labels.dc }}/{{ $labels.rack }} as NORMAL."
       - alert: DynoPeerBehind
-        expr: (dyno_peer_behind_bytes > 2^24 or dyno_peer_behind_slots > 0) and dyno_peer_up == 1
+        expr: (dyno_peer_behind_bytes > 2^24 or dyno_peer_behind_slots > 0) and dyno_peer_normal == 1
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.peer }} does not keep up with {{ $labels.instance }}."}
@@ -32,19 +40,52 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "The clocks of {{ $labels.instance }} and {{ $labels.peer }} differ."}
       - alert: DynoPeerClaimsFuture
-        expr: rate(dyno_ring_marks_ahead[1m]) > 0
+        expr: rate(dyno_ring_marks_ahead_total[1m]) > 0
         for: 3m
         labels: {severity: warning}
         annotations: {summary: "A peer of {{ $labels.instance }} claims writes of the future."}
       - alert: DynoRequestsFail
-        expr: rate(dyno_ring_requests_refused[1m]) + rate(dyno_ring_requests_unknown[1m]) > 0
+        expr: >-
+          rate(dyno_ring_requests_refused_total[1m])
+          + rate(dyno_ring_requests_unknown_total[1m]) > 0
         for: 3m
         labels: {severity: critical}
         annotations: {summary: "Requests at {{ $labels.instance }} find too few racks."}
       - alert: DynoConnectionsRejected
-        expr: increase(dyno_rejected_connections[5m]) > 0
+        expr: increase(dyno_connections_rejected_total[5m]) > 0
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} has reached client.maxclients."}
+      - alert: DynoSlow
+        expr: >-
+          histogram_quantile(0.99, sum by (job, instance, le) (rate(dyno_command_seconds_bucket[5m])))
+          > 0.067 and sum by (job, instance) (rate(dyno_command_seconds_count[5m])) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "Over 1% of the commands at {{ $labels.instance }} take over 67 ms."}
+      # A node that evicts or spills is meant to be full.
+      - alert: DynoMemoryNearLimit
+        expr: >-
+          (dyno_memory_used_bytes - dyno_memory_exempt_bytes) / (dyno_memory_max_bytes > 0) > 0.9
+          and dyno_memory_makes_room == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} will soon refuse writes for lack of memory."}
+      - alert: DynoMachineMemoryLow
+        expr: process_resident_memory_bytes / dyno_memory_available_bytes > 0.9
+        for: 5m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} nears the memory of its machine or container."}
+      # The snapshots of one rack are a backup of the ring. Made for daily backups.
+      - alert: DynoBackupOld
+        expr: >-
+          time() - max by (job) (min by (job, dc, rack) (
+            (dyno_backup_last_timestamp_seconds
+              and (dyno_storage_durable == 1 or dyno_backups_total > 0))
+            * on (job, instance) group_left (dc, rack) dyno_node_info
+          )) > 26 * 3600
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "The last complete backup is {{ $value | humanizeDuration }} old."}
       - alert: DynoOutOfMemory
         expr: increase(dyno_errors_total{err="OOM"}[5m]) > 0 or dyno_storage_is_stuck == 1
         labels: {severity: critical}
@@ -55,11 +96,11 @@ groups:
         labels: {severity: critical}
         annotations: {summary: "Requests wait for the disk of {{ $labels.instance }} for seconds."}
       - alert: DynoDiskFails
-        expr: dyno_storage_failing_since > 0
+        expr: dyno_storage_failing_since_timestamp_seconds > 0
         labels: {severity: critical}
         annotations: {summary: "The disk of {{ $labels.instance }} takes no writes."}
       - alert: DynoFileDamaged
-        expr: dyno_storage_is_damaged == 1 or increase(dyno_storage_rewrites[1h]) > 0
+        expr: dyno_storage_is_damaged == 1 or increase(dyno_storage_rewrites_total[1h]) > 0
         labels: {severity: critical}
         annotations: {summary: "The disk of {{ $labels.instance }} has damaged a file."}
       - alert: DynoDamagedFilesKept
@@ -67,6 +108,7 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} has set damaged files aside."}
       - alert: DynoValuesUnreadable
-        expr: increase(dyno_storage_values_not_read[10m]) > 0 or dyno_storage_keys_to_restore > 0
+        expr: >-
+          increase(dyno_storage_read_failures_total[10m]) > 0 or dyno_storage_keys_to_restore > 0
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} cannot read some values from its disk."}

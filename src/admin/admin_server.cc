@@ -5,13 +5,13 @@
 
 #include "protocol/number.h"
 #include "protocol/words.h"
-#include "src/acl/secrets.h"
 #include "src/admin/admin_pages.h"
-#include "src/config/text_file.h"
+#include "src/admin/console_data.h"
 
 namespace dyno {
 namespace {
 
+constexpr std::string_view kConsolePath = "/console/";
 constexpr std::string_view kReadMethods = "GET, HEAD, OPTIONS, POST";
 constexpr std::string_view kChangeMethods = "GET, POST";
 
@@ -27,24 +27,6 @@ bool wants_html(const HttpRequest& request) {
   return to_lower(request.header("Accept").value_or("")).find("text/html") != std::string::npos;
 }
 
-// A bearer token, or the password of basic authentication.
-std::optional<std::string> password_of(const HttpRequest& request) {
-  const std::string_view value = request.header("Authorization").value_or("");
-  const std::string_view scheme = value.substr(0, value.find(' '));
-  const std::string_view credentials = without_margins(value.substr(scheme.size()));
-  if (is_word(scheme, "Bearer")) return std::string(credentials);
-  const std::optional<std::string> pair =
-      is_word(scheme, "Basic") ? decode_base64(credentials) : std::nullopt;
-  const size_t colon = pair ? pair->find(':') : std::string::npos;
-  return colon == std::string::npos ? std::nullopt : std::optional(pair->substr(colon + 1));
-}
-
-bool shows_password(const HttpRequest& request, const std::string& password) {
-  const std::optional<std::string> given = password_of(request);
-  // Digests have one length, so that the time tells nothing of the password's.
-  return given && is_same_secret(sha256_hex(*given), sha256_hex(password));
-}
-
 HttpResponse wrong_method(std::string_view allowed) {
   return {.status = 405,
           .body = "expected one of " + std::string(allowed) + "\n",
@@ -55,6 +37,7 @@ HttpResponse wrong_method(std::string_view allowed) {
 
 AdminServer::AdminServer(Server& server)
     : server_(server),
+      ring_monitor_(server),
       admin_("admin", [this](const HttpRequest& request) { return answer(request, false); }),
       monitor_("monitor", [this](const HttpRequest& request) { return answer(request, true); }) {}
 
@@ -76,12 +59,18 @@ std::optional<std::string> AdminServer::open() {
   return std::nullopt;
 }
 
+void AdminServer::end_loading() {
+  ring_monitor_.start();
+  is_loading_.store(false);
+}
+
 void AdminServer::close() {
   admin_.close();
   monitor_.close();
+  ring_monitor_.stop();
 }
 
-HttpResponse AdminServer::answer(const HttpRequest& request, bool is_read_only) const {
+HttpResponse AdminServer::answer(const HttpRequest& request, bool is_read_only) {
   const std::string_view method = request.method;
   const bool may_change = method == "GET" || method == "POST";
   if (is_changing_path(request.path)) {
@@ -89,6 +78,7 @@ HttpResponse AdminServer::answer(const HttpRequest& request, bool is_read_only) 
     return may_change ? change(request) : wrong_method(kChangeMethods);
   }
   if (!may_change && method != "HEAD" && method != "OPTIONS") return wrong_method(kReadMethods);
+  if (request.path.starts_with(kConsolePath)) return console_data(request, is_read_only);
   // Balancers check with OPTIONS, so it has the status of GET.
   const bool is_of_server = method == "OPTIONS" && request.path == "*";
   HttpResponse page = admin_page(server_, {.path = is_of_server ? "/healthz" : request.path,
@@ -98,6 +88,39 @@ HttpResponse AdminServer::answer(const HttpRequest& request, bool is_read_only) 
                                            .is_read_only = is_read_only});
   if (method == "OPTIONS") page.headers.emplace_back("Allow", kReadMethods);
   return page;
+}
+
+HttpResponse AdminServer::console_data(const HttpRequest& request, bool is_read_only) {
+  if (is_loading_.load()) return {.status = 503, .body = "LOADING\n"};
+  constexpr std::string_view kOfNode = "history/";
+  const std::string_view what = request.path.substr(kConsolePath.size());
+  const auto node =
+      what.starts_with(kOfNode) ? parse_uint64(what.substr(kOfNode.size())) : std::nullopt;
+  HttpResponse page{.type = "application/json"};
+  const auto read = [&](RingMonitor::Interest interest, const auto& json_of) {
+    ring_monitor_.read(interest, [&](const RingRecord& record) { page.body = json_of(record); });
+    return page;
+  };
+  if (what == "overview") {
+    return read(RingMonitor::Interest::kFigures,
+                [&](const RingRecord& record) { return overview_json(server_, record); });
+  }
+  if (what == "history" || (node && *node < kNoNode)) {
+    return read(RingMonitor::Interest::kFigures,
+                [&](const RingRecord& record) { return history_json(record, node); });
+  }
+  if (what != "diagnosis") return {.status = 404, .body = "no such data of the console\n"};
+  const std::optional<Viewer> viewer = Viewer::of(server_, request, !is_read_only);
+  if (!viewer) {
+    server_.log().write(LogLevel::kWarning, "a wrong password is refused at the console",
+                        {{"caller", std::string(request.caller)}});
+    // With Basic, a browser would ask for the password in a dialog of its own.
+    return {.status = 401,
+            .body = "expected admin.password, or a user and its password\n",
+            .headers = {{"WWW-Authenticate", "Bearer realm=\"dyno\""}}};
+  }
+  return read(RingMonitor::Interest::kDiagnosis,
+              [&](const RingRecord& record) { return diagnosis_json(record, *viewer); });
 }
 
 HttpResponse AdminServer::change(const HttpRequest& request) const {
@@ -110,7 +133,8 @@ HttpResponse AdminServer::change(const HttpRequest& request) const {
   // It may be another origin's web page that asks.
   if (is_from_browser(request)) return {.status = 403, .body = "not from a web page\n"};
   const std::string password = server_.config().admin.password.get();
-  if (!password.empty() && !shows_password(request, password)) {
+  const std::optional<Credentials> given = Credentials::of(request);
+  if (!password.empty() && !(given && given->has_password(password))) {
     log(LogLevel::kWarning, "a change without the right admin.password is refused");
     return {.status = 401,
             .body = "expected admin.password, as a bearer token or by basic authentication\n",

@@ -3,6 +3,7 @@
 // The two HTTP ports, and who may do what on them. Both serve the pages of admin_pages.h to all.
 // The paths that change something are refused on monitor.listen. On admin.listen they take GET or
 // POST, no browser, and admin.password if that is set; each use is logged with its caller.
+// Both also serve the console's data (console_data.h), below /console/.
 //
 // Each port has its own thread and connections, so that monitoring cannot keep an operator out.
 #pragma once
@@ -12,6 +13,7 @@
 #include <string>
 
 #include "src/admin/http_server.h"
+#include "src/admin/ring_monitor.h"
 #include "src/server/server.h"
 
 namespace dyno {
@@ -23,15 +25,17 @@ class AdminServer final : public ServerCompanion {
   // Binds the addresses that are set, and starts to serve.
   [[nodiscard]] std::optional<std::string> open() override;
   // Until this is called, it only tells that the process runs.
-  void end_loading() override { is_loading_.store(false); }
+  void end_loading() override;
   void close() override;
 
  private:
-  [[nodiscard]] HttpResponse answer(const HttpRequest& request, bool is_read_only) const;
+  [[nodiscard]] HttpResponse answer(const HttpRequest& request, bool is_read_only);
+  [[nodiscard]] HttpResponse console_data(const HttpRequest& request, bool is_read_only);
   [[nodiscard]] HttpResponse change(const HttpRequest& request) const;
 
   Server& server_;
   std::atomic<bool> is_loading_{true};
+  RingMonitor ring_monitor_;
   HttpServer admin_;
   HttpServer monitor_;
 };

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The admin port's page for browsers: console.html, which console.py embeds in the program.
+// The admin port's page for browsers: the files of console/, which join_page.py embeds.
 #pragma once
 
 #include <string_view>

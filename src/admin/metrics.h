@@ -6,11 +6,15 @@
 
 #include <string>
 
+#include "src/admin/info_metrics.h"
+
 namespace dyno {
 
 class Server;
 
 // Any thread.
-[[nodiscard]] std::string metrics_text(Server& server);
+[[nodiscard]] std::string metrics_text(Server& server, InfoNames names);
+// The few that are known while the node reads its disk, so that it does not look dead.
+[[nodiscard]] std::string loading_metrics_text(Server& server);
 
 }  // namespace dyno

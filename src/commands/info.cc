@@ -410,8 +410,8 @@ std::string info_text(Server& server, Args names) {
   return text;
 }
 
-void for_each_info_field(Server& server, const VisitField& visit) {
-  std::string text = info_text(server, {});
+void for_each_info_field(Server& server, const VisitField& visit, Args names) {
+  std::string text = info_text(server, names);
   std::string_view rest = text;
   while (!rest.empty()) {
     size_t end = rest.find("\r\n");

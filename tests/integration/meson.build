@@ -53,6 +53,7 @@ foreach name : [
   'newer_commands',
   'notifications',
   'placement',
+  'prometheus',
   'pubsub',
   'redis_cluster',
   'redis_conf',

@@ -165,6 +165,9 @@ class RestartTest(unittest.TestCase):
                 self.assertIn(b"LOADING", client.must("RING", "STATUS"))
                 self.assertEqual(persistence(ring, node)["loading_source"], "disk")
                 self.assertFalse(is_ready(node))
+                self.assertIn(b"bootstrap: reading its disk", client.must("RING", "TASKS"))
+                with urllib.request.urlopen("http://127.0.0.1:%d/metrics" % node.admin) as page:
+                    self.assertRegex(page.read(), b'(?s)_info{dc="dc0",.*\ndyno_loading 1\n')
                 os.remove(switch)
                 ring.await_true("PONG", lambda: client.call("PING") == b"PONG")
                 self.assertEqual(client.must("DBSIZE"), 1000)

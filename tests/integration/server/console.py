@@ -1,116 +1,275 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""The console at the admin port: who may load it, what a browser lets it do, and what it shows of a
-single node and of a ring, as chromium draws it."""
+"""The console: who may load it and see what, and what it shows of a single node and of a ring, as
+Chromium draws it. DYNO_SCREENSHOTS names a folder for pictures of the pages.
 
-import html
+The ring of 48 nodes is no set of processes: its data is derived from that of the real ring of 4."""
+
+import base64
+import itertools
 import json
 import os
 import re
-import shutil
-import subprocess
 import unittest
+import urllib.error
 import urllib.request
 
+import browser
+import console_mock
 import local_ring
 from server_process import ServerProcess, free_port
 
-BROWSER = shutil.which("chromium") or shutil.which("google-chrome")
 # A rack may be called so: names hold no quotes, colons and blanks, but all else.
 EVIL = "<img/src=x/onerror=alert(1)>"
+EVIL_KEY = b"</code><script>alert(1)</script>\xff\n"
+EVIL_KEY_SHOWN = r"</code><script>alert(1)</script>\xff\x0a"
+PAGES = {"": "Token ranges", "slow": "Settings that differ", "node/0": "Details", "events": "started"}
+# Elements that stick out of the window, or whose text is wider than they are.
+STICKING_OUT = """[...document.querySelectorAll('main *:not(svg *, .range *, .plot *)')].filter(each =>
+    each.getBoundingClientRect().right > innerWidth + 1 ||
+    (each.matches('td, .tile, li') && each.scrollWidth > each.clientWidth + 1)
+).map(each => each.outerHTML.slice(0, 200))"""
 
 
-def get(node, path, accept=None):
+def url_of(port, path=""):
+    return "http://127.0.0.1:%d/%s" % (port, path)
+
+
+def get(port, path, **headers):
     """Headers and text of an answer."""
-    url = "http://127.0.0.1:%d%s" % (node.admin, path)
-    request = urllib.request.Request(url, headers={"Accept": accept} if accept else {})
+    request = urllib.request.Request(url_of(port, path), headers=headers)
     with urllib.request.urlopen(request, timeout=local_ring.PATIENCE) as answer:
         return answer.headers, answer.read().decode()
 
 
+def data(port, path, **headers):
+    return json.loads(get(port, "console/" + path, **headers)[1])
+
+
+def signed(user, password):
+    return {"Authorization": "Basic " + base64.b64encode(b"%s:%s" % (user, password)).decode()}
+
+
+def address(node):
+    return "127.0.0.1:%d" % node.peer
+
+
 def name_evil(node, number):
-    if number == 1:
-        node.rack = EVIL
+    if number >= 2:
+        node.rack = "z" + EVIL
 
 
-class ConsoleTest(unittest.TestCase):
-    def look(self, directory, port):
-        """The page after some seconds of the browser's time, which pass in a moment, as its
-        elements and as its text."""
-        if BROWSER is None:
-            self.skipTest("chromium is not installed (apt-get install chromium)")
-        done = subprocess.run(
-            [BROWSER, "--headless", "--no-sandbox", "--disable-gpu", "--enable-logging=stderr"]
-            + ["--user-data-dir=" + os.path.join(directory, "profile")]
-            + ["--virtual-time-budget=5000", "--dump-dom", "http://127.0.0.1:%d/" % port],
-            capture_output=True,
-            text=True,
-            check=True,
-            timeout=2 * local_ring.PATIENCE,
-        )
-        # Errors of the script, and what the policy forbade.
-        self.assertEqual([line for line in done.stderr.splitlines() if "CONSOLE" in line], [])
-        body = re.sub(r"(?s).*<body.*?>|<script>.*", "", done.stdout)
-        return body, html.unescape(re.sub(r"<.*?>", " ", body))
-
-    def test_who_gets_it(self):
+class AccessTest(unittest.TestCase):
+    def test_who_gets_the_page(self):
         with local_ring.Ring(racks=1) as ring:
-            node = ring.nodes[0]
-            for accept in (None, "*/*", "application/json"):
-                headers, text = get(node, "/", accept)
+            port = ring.nodes[0].admin
+            for accept in ({}, {"Accept": "*/*"}, {"Accept": "application/json"}):
+                headers, text = get(port, "", **accept)
                 self.assertEqual(headers["Content-Type"], "application/json")
                 self.assertEqual(json.loads(text)["ring_state"], "NORMAL")
-            headers, page = get(node, "/", "text/html,application/xhtml+xml,*/*;q=0.8")
+            headers, page = get(port, "", Accept="text/html,application/xhtml+xml,*/*;q=0.8")
             self.assertEqual(headers["Content-Type"], "text/html; charset=utf-8")
             self.assertEqual(headers["Cache-Control"], "no-store")
             self.assertIn("default-src 'none'", headers["Content-Security-Policy"])
             self.assertNotIn("unsafe", headers["Content-Security-Policy"])
             self.assertEqual(re.findall(r"https?://(?!www.w3.org/2000/svg)|@import", page), [])
-            self.assertEqual(get(node, "/info", "text/html")[0]["Content-Type"], "application/json")
+            self.assertIn("json", get(port, "info", Accept="text/html")[0]["Content-Type"])
+            for path in ("", "history/", "history/x", "history/65536"):
+                self.assertRaisesRegex(urllib.error.HTTPError, "404", data, port, path)
+
+    def test_who_sees_names_and_arguments(self):
+        monitor = free_port()
+        options = ["--monitor-listen=127.0.0.1:%d" % monitor, "--slowlog-log-slower-than=0"]
+        with local_ring.Ring(racks=1, options=options) as ring:
+            admin = ring.nodes[0].admin
+            with ring.client(ring.nodes[0]) as client:
+                client.must("MSET", "open:1", "argument", "closed:1", "argument")
+                client.must("CONFIG", "SET", "slowlog-log-slower-than", -1)
+                client.must("ACL", "SETUSER", "app", "on", ">pw", "~open:*", "+@read")
+                ring.await_true("found", lambda: len(data(admin, "diagnosis")["large"]) == 2)
+
+                def seen(port, **headers):
+                    text = get(port, "console/diagnosis", **headers)[1]
+                    self.assertIn('"MSET"', text)
+                    return [word for word in ("open:1", "closed:1", "argument") if word in text]
+
+                def is_refused(port, **headers):
+                    self.assertRaisesRegex(urllib.error.HTTPError, "401", seen, port, **headers)
+
+                everything = ["open:1", "closed:1", "argument"]
+                self.assertEqual(seen(admin), everything)
+                self.assertEqual(seen(monitor), [])
+                self.assertEqual(seen(admin, Host="127.0.0.1.example"), [])
+                self.assertEqual(seen(admin, Forwarded="for=192.0.2.1"), [])
+                self.assertEqual(seen(monitor, **signed(b"app", b"pw")), ["open:1"])
+                is_refused(monitor, **signed(b"app", b"wrong"))
+                is_refused(monitor, **signed(b"default", b"any"))
+                client.must("CONFIG", "SET", "admin-password", "sesame")
+                self.assertEqual(seen(admin), [])
+                self.assertEqual(seen(monitor, **signed(b"", b"sesame")), everything)
+                client.must("CONFIG", "SET", "admin-password", "", "requirepass", "secret")
+                self.assertEqual(seen(admin), [])
+                self.assertEqual(seen(admin, **signed(b"", b"secret")), everything)
+                client.must("ACL", "SETUSER", "app", "off")
+                is_refused(admin, **signed(b"app", b"pw"))
+
+
+@unittest.skipUnless(browser.PROGRAM, "apt-get install chromium")
+class PageTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.page = browser.Browser()
+        cls.addClassCleanup(cls.page.close)
+
+    def setUp(self):
+        self.page.set_screen()
+
+    def tearDown(self):
+        self.page.open("about:blank")
+        self.assertEqual(self.page.complaints, [])
+        own = r"http://127\.0\.0\.1:\d+/(console/.*)?|data:.*|about:blank"
+        self.assertEqual([url for url in self.page.urls if not re.fullmatch(own, url)], [])
+
+    def check_looks(self, name, url):
+        """Each page, light and dark, at a desk and on a phone."""
+        page = self.page
+        for path, text in PAGES.items():
+            page.open(url + "#/" + path)
+            page.await_text(text, "main")
+            for width, scheme in itertools.product((browser.PHONE, browser.DESK), ("light", "dark")):
+                page.set_screen(width, scheme)
+                self.assertEqual(page.run(STICKING_OUT), [], (path, width))
+                paper = page.run("getComputedStyle(document.body).backgroundColor")
+                self.assertEqual(int(re.findall(r"\d+", paper)[0]) > 128, scheme == "light")
+                if folder := os.environ.get("DYNO_SCREENSHOTS"):
+                    words = (name, path.partition("/")[0] or "overview", width, scheme)
+                    page.screenshot(os.path.join(folder, "%s-%s-%d-%s.png" % words))
+            self.assertNotRegex(page.texts("main")[0], "undefined|NaN|null|\\[object|false")
+            self.assertEqual(page.texts("main img, main script"), [])
+
+    def row_of(self, node):
+        return next(row for row in self.page.texts(".nodes tbody tr") if address(node) in row)
 
     def test_a_ring(self):
-        with local_ring.Ring(racks=3, place=name_evil) as ring:
-            first, evil, third = ring.nodes
-            ring.kill(third)
-            ring.await_nodes_up(first, 2)
-            with ring.client(first) as client:
-                client.must("SET", "missed", "by the third")
-            ring.await_true(
-                "the write is kept for the third",
-                lambda: ring.ring_info(first)["ring_hint_writes"] == "1",
-            )
-            rows = []
+        with local_ring.Ring(racks=2, nodes=2, place=name_evil) as ring:
+            self.check_a_whole_ring(ring)
+            self.check_why_it_is_slow(ring)
+            self.check_a_node_that_is_down(ring)
+            recording = console_mock.record(url_of(ring.nodes[0].admin).rstrip("/"))
+            self.check_looks("down", url_of(ring.nodes[0].admin))
+            self.check_a_node_that_returns(ring)
+        self.check_48_nodes(recording)
 
-            def are_states_told():
-                rows[:] = json.loads(get(first, "/ring.json")[1])
-                states = [row["state"] for row in rows]
-                return states == ["NORMAL", "NORMAL", "DOWN"] and rows[2]["behind_writes"] > 0
+    def check_a_whole_ring(self, ring):
+        page, first, last = self.page, ring.nodes[0], ring.nodes[-1]
+        with ring.client(last) as client:
+            client.pipeline([("SET", "key%d" % i, i) for i in range(1500)])
+            client.must("CONFIG", "SET", "maxmemory", "200mb")
+        page.open(url_of(first.admin))
+        page.await_text("All 4 nodes are normal", "h1")
+        page.await_text("Keys 1,500 in each of 2 racks", ".tile")
+        page.await_text("of 200 MiB", ".nodes")
+        self.assertRegex(self.row_of(last), r"Normal for \d+ \w+ \d\.\d.* of 200 MiB")
+        self.assertIn(EVIL, self.row_of(last))
+        self.assertEqual(len(page.texts(".range")), 4)
 
-            ring.await_true("the states are told", are_states_told)
-            by_port = {int(row["address"].rsplit(":", 1)[1]): row for row in rows}
-            self.assertEqual(by_port[evil.peer]["rack"], EVIL)
-            self.assertEqual(by_port[third.peer]["behind_writes"], 1)
-            self.assertEqual(by_port[third.peer]["owns_percent"], 100)
-            self.assertTrue(by_port[first.peer]["is_this_node"])
-            body, text = self.look(ring.directory, first.admin)
-            self.assertIn("127.0.0.1:%d" % first.port, text)
-            self.assertIn("%d (dc0, rack2): DOWN, it does not answer" % third.peer, text)
-            # Beside a browser, the two others may miss each other for a moment.
-            others = re.findall(r'class="state">(?!NORMAL<)', body.partition("nodes normal")[2])
-            self.assertIn(len(others), (1, 2))
-            self.assertIn("%d of 3 nodes normal" % (3 - len(others)), text)
-            self.assertNotIn("<img", body)
-            self.assertIn(html.escape(EVIL, quote=False), body)
+        def has_requests_of_last():
+            history = data(first.admin, "history")
+            return sum(history["requests"]) * history["step_s"] >= 1400
+
+        ring.await_true("a step of the history ends", has_requests_of_last)
+        page.open(url_of(first.admin))
+        page.await_text("Requests per second", ".chart")
+        self.assertRegex(page.run("document.querySelector('.line').getAttribute('d')"), r"^M\d")
+        self.assertRegex(page.texts(".plot")[0], r"^0 [\d.]+k? [\d.]+k? \d\d:\d\d \d\d:\d\d")
+        page.click("[data-action=span][value='3600']")
+        self.assertEqual(page.texts("[aria-pressed=true]"), ["1 hour"])
+
+    def check_why_it_is_slow(self, ring):
+        page, first, last = self.page, ring.nodes[0], ring.nodes[-1]
+        with ring.client(last) as client:
+            client.must("RPUSH", "long", *range(20_000))
+            client.must("EVAL", "for i = 1, 2e7 do end", 0, EVIL)
+            page.open(url_of(first.admin, "#/slow"))
+
+            def is_hot():
+                client.pipeline([("GET", EVIL_KEY)] * 50 + [("MGET", *range(10))])
+                return any(EVIL_KEY_SHOWN in text for text in page.texts("code"))
+
+            ring.await_true("the hot key is shown", is_hot)
+        page.await_text('EVAL "for i = 1, 2e7 do end" 0 ' + EVIL, "tr")
+        page.await_text("list 20,000 elements", "tr")
+        page.await_text("memory.maxmemory 0 on", "tr")
+        page.await_text("209715200 on " + address(last), "tr")
+        page.await_text("The nodes differ in 1 setting.", ".findings")
+
+        ring.call(first, "CONFIG", "SET", "admin-password", "sésame")
+        page.await_text("arguments hidden", "tr")
+        self.assertNotIn("alert", page.texts("main")[0])
+        for password, text in (("wrong", "Wrong user or password"), ("sésame", "2e7")):
+            page.run("document.querySelector('[name=password]').value = '%s'" % password)
+            page.click(".solid")
+            page.await_text(text, "main")
+        ring.call(first, "CONFIG", "SET", "admin-password", "")
+
+    def check_a_node_that_is_down(self, ring):
+        page, first, dead = self.page, ring.nodes[0], ring.nodes[-1]
+        keys = ring.keys_of(dead, 7)
+        ring.call(first, "RING", "CONSISTENCY", "READ", "dc_primary")
+        ring.await_settled()
+        ring.kill(dead)
+        ring.await_nodes_up(ring.nodes[1], 3)
+        for key in keys:
+            ring.call(ring.nodes[1], "SET", key, "missed")
+        page.open(url_of(first.admin))
+        page.await_text("Not yet replicated 7 writes", ".tile")
+        page.await_text("3 of 4 nodes are normal", "h1")
+        self.assertRegex(self.row_of(dead), "Down for .* No figures: the node is down 7 writes")
+        self.assertIn("without 1 node", page.texts(".tile")[0])
+        self.assertEqual(page.texts(".range.bad"), [address(dead) + " down"])
+        marks = page.run("[...document.querySelectorAll('.mark')].map(each => each.title)")
+        marks = "\n".join(marks).splitlines()
+        self.assertIn(address(dead) + " is down", marks)
+        self.assertIn("Levels changed: reads at dc_primary, writes at dc_one", marks)
+        page.click(".range.bad")
+        page.await_text(address(dead) + " Down", "h1")
+        page.await_text("Requests per second", ".chart")
+        self.assertRegex(page.run("document.querySelector('.line').getAttribute('d')"), r"^M\d")
+
+    def check_a_node_that_returns(self, ring):
+        """Its console has what happened before, from the others."""
+        node = ring.nodes[-1]
+        past_s = data(ring.nodes[0].admin, "history/3")["at_s"]
+        ring.start(node)
+        ring.await_true("its past", lambda: data(node.admin, "history/3")["at_s"][:1] == past_s[:1])
+        self.page.open(url_of(node.admin, "#/events"))
+        self.page.await_text(address(node) + " is down", ".events")
+        ring.kill(node)
+        self.page.await_text("This node does not answer", ".failure")
+
+    def check_48_nodes(self, recording):
+        page = self.page
+        with console_mock.Mock(console_mock.enlarged(recording)) as mock:
+            self.check_looks("large", mock.url)
+            page.open(mock.url)
+            page.await_text("46 of 48 nodes are normal", "h1")
+            self.assertEqual(len(page.texts(".nodes tbody tr")), 48)
+            self.assertEqual(len(page.texts(".range")), 48)
+            page.await_text("copying from replicas 42%", ".task")
+            page.await_text("No figures: it runs an older version", ".nodes")
+            page.click("[data-action=order][value=behind]")
+            self.assertIn("Down", page.texts(".nodes tbody tr")[0])
 
     def test_alone(self):
         port = free_port()
         options = {"admin-listen": "127.0.0.1:%d" % port}
         with ServerProcess(local_ring.SERVER[0], dyno_options=options) as server:
-            body, text = self.look(server.directory, port)
-            self.assertIn("READY", text)
-            self.assertIn("Requests per second", text)
-            for word in ("Cluster", "replicated", "/ring", 'class="warning'):
-                self.assertNotIn(word, body)
+            self.page.open(url_of(port))
+            self.page.await_text("127.0.0.1:%d Normal" % server.port, "h1")
+            self.page.await_text("Requests per second", ".chart")
+            self.assertNotRegex(self.page.texts("body")[0], "replica|ring|rack|undefined")
+            self.page.click("[href='#/slow']")
+            self.page.await_text("There are no keys in memory", "main")
 
 
 if __name__ == "__main__":

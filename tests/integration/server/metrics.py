@@ -10,19 +10,20 @@ import unittest
 import urllib.request
 
 import local_ring
+import resp_client
 from local_ring import Ring
 from tally import PATIENCE, ROOT
 
 DOCS = os.path.join(ROOT, "docs")
-LABEL = r'[a-z]+="[^"\\]*"'
-SAMPLE = re.compile(r"(dyno_\w+)(?:\{(%s(?:,%s)*)\})? (-?[0-9][0-9.e+-]*)" % (LABEL, LABEL))
+LABEL = r'[a-z_]+="[^"\\]*"'
+SAMPLE = re.compile(r"(\w+)(?:\{(%s(?:,%s)*)\})? (-?[0-9][0-9.e+-]*)" % (LABEL, LABEL))
 
 
 class Page:
     """Refuses what Prometheus would: bad lines, and series that come twice."""
 
-    def __init__(self, node):
-        url = "http://127.0.0.1:%d/metrics" % node.admin
+    def __init__(self, node, path="metrics"):
+        url = "http://127.0.0.1:%d/%s" % (node.admin, path)
         with urllib.request.urlopen(url, timeout=PATIENCE) as page:
             lines = page.read().decode("ascii").splitlines()
         self.samples = {}
@@ -107,13 +108,27 @@ class MetricsTest(unittest.TestCase):
             )
             self.assertGreater(page.one("peer_behind_bytes", rack="rack2"), 0)
 
+    def test_every_number_of_info_is_still_a_series(self):
+        with Ring(racks=1) as ring, ring.client(ring.nodes[0]) as client:
+            client.must("SET", "key", 1)
+            info = resp_client.info(client)
+            usual, legacy = Page(ring.nodes[0]), Page(ring.nodes[0], "metrics/legacy")
+        fields = {"dyno_" + name for name, value in info.items() if re.fullmatch(r"-?\d+", value)}
+        self.assertEqual(fields - legacy.names, set())
+        self.assertEqual(usual.names - legacy.names, set())
+        with open(os.path.join(DOCS, "operating/monitoring.md"), encoding="utf-8") as text:
+            listed = set(re.findall(r"`(\w+)`", text.read()))
+        self.assertEqual({name[5:] for name in legacy.names - usual.names} - listed, set())
+        self.assertEqual([usual.one("db0_keys"), usual.one("keys", db="0")], [1, 1])
+        self.assertEqual(usual.one("build_info", version=info["dyno_version"]), 1)
+
     def test_the_documents_name_metrics_that_exist(self):
         with tempfile.TemporaryDirectory() as path:
             options = ["--storage-mode=durable", "--storage-path=" + path]
             with Ring(racks=1, options=options) as ring, ring.client(ring.nodes[0]) as client:
                 client.must("SET", "key", 1)
                 names = Page(ring.nodes[0]).names
-        for document in ("operating/monitoring.md", "alerts.yml"):
+        for document in ("operating/monitoring.md", "alerts.yml", "grafana.json"):
             with open(os.path.join(DOCS, document), encoding="utf-8") as text:
                 named = set(re.findall(r"\bdyno_\w+", text.read()))
             self.assertGreater(len(named), 10)

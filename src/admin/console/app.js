@@ -1,0 +1,129 @@
+// Asks the node for data, follows the address and the user, and draws the page.
+
+const kPollMs = 2000;
+const kHistoryPollMs = 5000;
+
+// What the user has chosen. A password is kept only here, so a reload signs out.
+const view = { order: 'place', span_s: Number(sessionStorage.getItem('span_s')) || undefined };
+const data = {};
+let poll_timer, polls = 0;
+
+function route() {
+  const [, page = '', number] = location.hash.split('/');
+  if (page === 'node') {
+    return { draw: () => node_page(data, Number(number)), history: `history/${Number(number) || 0}` };
+  }
+  if (page === 'slow') return { page, draw: () => slow_page(data) };
+  if (page === 'events') return { page, draw: () => events_page(data) };
+  return { page: '', draw: () => overview_page(data), history: 'history' };
+}
+
+function frame(content) {
+  const { ring, failure } = data;
+  const tab = (page, name) =>
+    h('a', { href: `#/${page}`, 'aria-current': route().page === page && 'page' }, name);
+  const logo = h('svg', { viewBox: '0 0 16 16' },
+    h('circle', { cx: 8, cy: 8, r: 6, 'stroke-width': 3.5, 'stroke-dasharray': '11 1.57' }));
+  const paths = ['info', 'metrics', ring?.is_ring && 'ring', 'help'].filter(Boolean);
+  return h('div', { id: 'console' },
+    h('header', h('div.bar',
+      h('a.brand', { href: '#/' }, logo, 'Dyno',
+        ring?.cluster && ring.cluster !== 'dyno' && soft(ring.cluster)),
+      h('nav', tab('', 'Overview'), tab('slow', 'Why is it slow?'), tab('events', 'Events')),
+      ring?.is_ring && h('span.source', 'Seen from ', node_link(ring.node(ring.self))))),
+    h('div.failure', { role: 'alert' }, failure,
+      failure && ring && ` What follows is from ${clock(ring.now_ms)}.`),
+    h(`main.${failure ? 'stale' : ''}`, content),
+    h('footer', paths.map(path => h('a', { href: path }, `/${path}`))));
+}
+
+function draw() {
+  const { ring, failure } = data;
+  const is_ill = failure || (ring && troubles(ring).some(({ tone }) => tone !== 'busy'));
+  document.title = `${is_ill ? '(!) ' : ''}${ring?.cluster ?? location.host} – Dyno`;
+  patch(document.getElementById('console'), frame(ring && route().draw()));
+}
+
+async function ask(path, headers) {
+  const answer = await fetch(`console/${path}`, { headers, signal: AbortSignal.timeout(5000) });
+  if (!answer.ok) throw Object.assign(new Error(path), { status: answer.status });
+  return answer.json();
+}
+
+async function ask_diagnosis() {
+  try {
+    return await ask('diagnosis', view.authorization && { Authorization: view.authorization });
+  } catch (error) {
+    if (error.status !== 401 || !view.authorization) throw error;
+    Object.assign(view, { authorization: undefined, is_refused: true });
+    return ask('diagnosis');
+  }
+}
+
+async function ask_all() {
+  const { page, history } = route();
+  const news = { ring: new Ring(await ask('overview')), failure: undefined };
+  if (page === 'slow') news.diagnosis = await ask_diagnosis();
+  if (history && !(data.history && Date.now() - data.history_ms < kHistoryPollMs)) {
+    Object.assign(news, { history: await ask(history), history_ms: Date.now() });
+  }
+  return news;
+}
+
+// A later poll supersedes one that is under way. A page that nobody sees costs the ring nothing.
+async function poll() {
+  const number = ++polls;
+  clearTimeout(poll_timer);
+  const news = await ask_all().catch(error => ({ failure: error.status === 503
+    ? 'This node is reading its data from disk. Any other node shows the ring meanwhile.'
+    : 'This node does not answer. Any other node shows the ring, too.' }));
+  if (number !== polls) return;
+  if (!document.hidden) poll_timer = setTimeout(poll, kPollMs);
+  Object.assign(data, news);
+  draw();
+}
+
+const kActions = {
+  show_all() { view.shows_all = true; },
+  order(order) { view.order = order; },
+  span(span_s) {
+    view.span_s = Number(span_s);
+    sessionStorage.setItem('span_s', span_s);
+  },
+  sign_out() {
+    view.authorization = data.diagnosis = undefined;
+    poll();
+  },
+};
+
+addEventListener('click', event => {
+  const button = event.target.closest('[data-action]');
+  if (!button) return;
+  kActions[button.dataset.action](button.value);
+  draw();
+});
+addEventListener('submit', event => {
+  event.preventDefault();
+  const { user, password } = event.target.elements;
+  const pair = new TextEncoder().encode(`${user.value}:${password.value}`);
+  Object.assign(view, { authorization: `Basic ${btoa(String.fromCharCode(...pair))}`,
+    is_refused: false });
+  password.value = '';
+  poll();
+});
+addEventListener('pointermove', event => {
+  const box = event.target.closest?.('.plot')?.getBoundingClientRect();
+  const pointed = box && Math.max(0, Math.min(1, (event.clientX - box.left) / box.width));
+  if (pointed === view.pointed) return;
+  view.pointed = pointed;
+  draw();
+});
+addEventListener('hashchange', () => {
+  data.history = view.shows_all = view.pointed = undefined;
+  scrollTo(0, 0);
+  draw();
+  poll();
+});
+document.addEventListener('visibilitychange', () => document.hidden || poll());
+draw();
+poll();

@@ -1,0 +1,100 @@
+// What the overview's data says about the ring and its nodes. Nothing here makes an element.
+
+const kTokens = 2 ** 32;
+const kStates = {
+  NORMAL: ['good', 'serves reads and writes'],
+  DOWN: ['bad', 'does not answer'],
+  LOADING: ['busy', 'is filling its memory'],
+  REFILLING: ['busy', 'has stopped serving to copy data again'],
+  LEAVING: ['busy', 'is finishing its requests'],
+  FENCED: ['bad', 'runs no writes: its clock is off or its disk fails'],
+  STANDBY: ['care', 'runs no commands'],
+  WRITES_ONLY: ['care', 'serves no reads'],
+};
+const kWhyMissing = {
+  down: 'No figures: the node is down',
+  older: 'No figures: it runs an older version',
+  silent: 'No figures: it has not reported',
+};
+
+const tone_of = state => kStates[state]?.[0] ?? 'care';
+const state_name = state => capital(state.toLowerCase().replaceAll('_', ' '));
+const sum = (items, value) => items.reduce((total, item) => total + (value(item) ?? 0), 0);
+const largest = (items, value) =>
+  items.reduce((best, item) => (value(item) ?? -1) > (best ? value(best) : -1) ? item : best, null);
+
+function grouped(items, key) {
+  const groups = new Map();
+  for (const item of items) groups.set(key(item), [...groups.get(key(item)) ?? [], item]);
+  return [...groups];
+}
+
+class Ring {
+  constructor(overview) {
+    Object.assign(this, overview);
+    for (const node of this.nodes) {
+      node.address ??= location.hostname + (node.figures ? `:${node.figures.port}` : '');
+      node.tasks ??= [];
+      node.remarks ??= [];
+    }
+    this.reporting = this.nodes.filter(node => node.figures);
+    this.racks = grouped(this.nodes, node => `${node.dc}:${node.rack}`).map(([, nodes]) => nodes);
+  }
+
+  node(number) { return this.nodes.find(node => node.number === number); }
+  total(figure) { return sum(this.reporting, node => node.figures[figure]); }
+  has(figure) { return this.reporting.some(node => figure in node.figures); }
+  worst(figure) { return largest(this.reporting, node => node.figures[figure]); }
+  age(ms) { return ms ? duration((this.now_ms - ms) / 1000) : undefined; }
+
+  // Each rack has all keys, so one whose nodes all serve and report tells their number.
+  keys() {
+    const count = rack => sum(rack, node => node.figures?.keys);
+    const full = this.racks.filter(rack =>
+      rack.every(node => node.figures && tone_of(node.state) !== 'busy'));
+    const racks = full.length ? full : this.racks;
+    return { count: Math.max(...racks.map(count)), is_partial: !full.length };
+  }
+
+  // Of all tokens, the share that no node serves.
+  unserved_share() {
+    if (!this.is_ring) return 0;
+    const serving = this.nodes.filter(node => node.state === 'NORMAL' || node.state === 'FENCED');
+    let end = 0, unserved = 0;
+    for (const [first, last] of serving.flatMap(node => node.ranges).sort((a, b) => a[0] - b[0])) {
+      unserved += Math.max(0, first - end);
+      end = Math.max(end, last + 1);
+    }
+    return (unserved + kTokens - end) / kTokens;
+  }
+
+  event_text(event) {
+    const name = event.address ?? 'The node';
+    const [read, write] = event.detail.split(' ');
+    switch (event.kind) {
+      case 'started': return `${name} started, version ${event.detail}`;
+      case 'joined': return `${name} joined the ring`;
+      case 'left': return `${name} left the ring`;
+      case 'levels': return `Levels changed: reads at ${read}, writes at ${write}`;
+      case 'state': return `${name} is ${state_name(event.detail).toLowerCase()}`;
+      default: return `${name}: ${event.kind} ${event.detail}`;
+    }
+  }
+}
+
+const event_tone = event => event.kind === 'state' ? tone_of(event.detail) : 'busy';
+const owned_share = node => sum(node.ranges, ([first, last]) => last - first + 1) / kTokens;
+const task_share = task => task.total ? Math.min(task.done / task.total, 0.99) : undefined;
+
+// Without maxmemory, the machine is the limit.
+function memory_of({ maxmemory, machine_memory, memory, memory_uncounted, makes_room }) {
+  const limit = maxmemory || machine_memory;
+  const share = (memory - (maxmemory ? memory_uncounted : 0)) / limit;
+  const is_tight = share > 0.9 && !(maxmemory && makes_room);
+  return { limit, share, tone: !is_tight ? '' : share < 1 ? 'care' : 'bad' };
+}
+
+function behind_text({ behind }) {
+  if (behind?.slots) return counted(behind.slots, 'slot');
+  return behind?.writes ? counted(behind.writes, 'write') : '';
+}

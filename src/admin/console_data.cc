@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/admin/console_data.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "engine/base/system_clock.h"
+#include "protocol/words.h"
+#include "src/admin/json_writer.h"
+#include "src/peers/ring_node.h"
+#include "src/server/server.h"
+
+namespace dyno {
+namespace {
+
+void add_task(const ReportedTask& task, JsonWriter& json) {
+  json.open('{').add("what", task.what).add("phase", task.phase);
+  json.add("done", task.done).add("total", task.total).add("seconds_left", task.seconds_left);
+  json.add("keys_per_second", task.keys_per_second).add("bytes_per_second", task.bytes_per_second);
+  json.add_list("waits_for", task.waits_for).close('}');
+}
+
+// `silence` is why the node tells no figures; empty if it should.
+void add_report(const RingRecord& record, NodeIndex node, std::string_view silence,
+                JsonWriter& json) {
+  const auto heard = record.reports.find(node);
+  NodeReport report;
+  const bool is_known = heard != record.reports.end() && read_body(heard->second.body, &report);
+  if (silence.empty() && (!is_known || monotonic_us() - heard->second.at_us > record.fresh_us)) {
+    silence = "silent";
+  }
+  json.add("since_ms", silence.empty() ? report.state_since_ms : record.events.changed_ms(node));
+  if (is_known && silence != "older")
+    json.add("version", report.version).add("commit", report.commit);
+  if (!silence.empty()) {
+    json.add("missing", silence);
+    return;
+  }
+  json.add("started_ms", report.started_ms).add("disk_error", report.disk_error);
+  json.name("figures").open('{');
+  for (const NamedFigure& figure : report.figures) json.add(figure.name, figure.value);
+  json.close('}').name("tasks").open('[');
+  for (const ReportedTask& task : report.tasks) add_task(task, json);
+  json.close(']');
+}
+
+void add_ring_nodes(const RingNode& ring, const RingRecord& record, JsonWriter& json) {
+  const SharedView view = ring.view();
+  const std::vector<NodeStatus> statuses = ring.statuses();
+  const std::vector<HeldWrites> backlogs = ring.figure_exchange().backlogs(*view);
+  const Topology& topology = ring.topology();
+  const size_t count = std::min({view->nodes.size(), statuses.size(), topology.nodes().size()});
+  for (NodeIndex index = 0; index < count; ++index) {
+    if (topology.is_retired(index)) continue;
+    const Topology::Node& node = topology.node(index);
+    const View::NodeView& seen = view->nodes[index];
+    json.open('{').add("number", index).add("dc", node.dc).add("rack", node.rack);
+    json.add("address", (*view->addresses)[index].dialed.front().text());
+    json.add("state", node_state_name(seen.state)).add_list("remarks", statuses[index].remarks);
+    json.add("round_trip_us", seen.round_trip_us).name("ranges").open('[');
+    for (const TokenRange& range : node.ranges) {
+      json.open('[').value(range.first).value(range.last).close(']');
+    }
+    json.close(']').name("behind").open('{').add("writes", backlogs[index].writes);
+    json.add("bytes", backlogs[index].bytes).add("slots", backlogs[index].slots).close('}');
+    const bool is_down = seen.state == NodeState::kDown;
+    const bool is_older = ring.figure_exchange().is_older(index);
+    add_report(record, index, is_down ? "down" : is_older ? "older" : "", json);
+    json.close('}');
+  }
+}
+
+void add_events(const EventLog& log, const std::vector<PeerAddress>& addresses, JsonWriter& json) {
+  constexpr size_t kShownMax = 300;
+  json.name("events").open('[');
+  const std::deque<EventLog::Event>& events = log.events();
+  for (size_t i = events.size() - std::min(events.size(), kShownMax); i < events.size(); ++i) {
+    const EventLog::Event& event = events[i];
+    json.open('{').add("at_ms", event.at_ms).add("kind", event.kind).add("detail", event.detail);
+    if (event.node != kNoNode) json.add("node", event.node);
+    if (event.node < addresses.size()) json.add("address", addresses[event.node].text());
+    json.close('}');
+  }
+  json.close(']');
+}
+
+// The latest steps are left out until the nodes that answer have all delivered them.
+int64_t complete_until_s(const RingRecord& record) {
+  const int64_t now_s = unix_time_ms() / 1000;
+  const int64_t overdue_s = now_s - History::kStepS - record.fresh_us / 1'000'000;
+  int64_t until_s = now_s;
+  for (const auto& [node, heard] : record.reports) {
+    const int64_t newest_s = record.history.newest_s(node);
+    if (newest_s >= overdue_s) until_s = std::min(until_s, newest_s);
+  }
+  return until_s;
+}
+
+}  // namespace
+
+std::string overview_json(Server& server, const RingRecord& record) {
+  const RingNode* ring = server.ring();
+  JsonWriter json;
+  json.open('{').add("now_ms", unix_time_ms()).add("is_ring", ring != nullptr);
+  json.add("self", ring == nullptr ? 0 : ring->self()).name("nodes").open('[');
+  if (ring != nullptr) {
+    add_ring_nodes(*ring, record, json);
+  } else {
+    json.open('{').add("number", 0).add("state", "NORMAL");
+    add_report(record, 0, "", json);
+    json.close('}');
+  }
+  json.close(']');
+  if (ring != nullptr) {
+    const SharedLevels& levels = server.config().ring.levels;
+    json.add("cluster", ring->identity().cluster);
+    json.add("read_level", to_lower(level_name(levels.read.get())));
+    json.add("write_level", to_lower(level_name(levels.write.get())));
+  }
+  add_events(record.events, ring == nullptr ? std::vector<PeerAddress>() : ring->addresses(), json);
+  return json.close('}').text();
+}
+
+std::string history_json(const RingRecord& record, std::optional<NodeIndex> node) {
+  std::vector<History::Point> points;
+  std::vector<size_t> missing;
+  if (node) {
+    points.assign(record.history.of(*node).begin(), record.history.of(*node).end());
+    missing.resize(points.size());
+  } else {
+    const int64_t until_s = complete_until_s(record);
+    for (const History::Total& total : record.history.totals()) {
+      if (total.point.at_s > until_s) break;
+      points.push_back(total.point);
+      const size_t nodes = record.events.nodes_at(total.point.at_s * 1000);
+      missing.push_back(nodes - std::min(nodes, total.nodes));
+    }
+  }
+  JsonWriter json;
+  json.open('{').add("step_s", History::kStepS).add_list("missing", missing);
+  json.name("at_s").open('[');
+  for (const History::Point& point : points) json.value(point.at_s);
+  json.close(']');
+  for (size_t i = 0; i < std::size(kSeries); ++i) {
+    json.name(kSeries[i].figure).open('[');
+    for (const History::Point& point : points) json.value(double{point.values[i]});
+    json.close(']');
+  }
+  return json.close('}').text();
+}
+
+}  // namespace dyno

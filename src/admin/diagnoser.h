@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Gathers what may explain why this node is slow. It samples hot keys and searches for large ones
+// only while it is asked. Not thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+
+#include "src/admin/large_keys.h"
+#include "src/admin/node_sampler.h"
+
+namespace dyno {
+
+class Diagnoser {
+ public:
+  // It goes on for so long after the last question.
+  static constexpr int64_t kLingerUs = 30'000'000;
+  // Of each second, for the search: half a percent of a processor.
+  static constexpr int64_t kSearchUs = 5000;
+
+  Diagnoser(Server& server, NodeSampler& sampler);
+
+  // The body of a Diagnosis.
+  [[nodiscard]] std::string diagnose();
+  // Once a second.
+  void look();
+
+ private:
+  void work(int64_t search_us);
+
+  Server& server_;
+  NodeSampler& sampler_;
+  LargeKeys large_keys_;
+  std::set<std::string> private_settings_;  // Found when first needed.
+  int64_t works_until_us_ = 0;              // 0: it rests.
+  int64_t worked_us_ = 0;
+};
+
+}  // namespace dyno

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/admin/event_log.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace dyno {
+
+void EventLog::look(int64_t now_ms, const Ring& ring) {
+  if (first_look_ms_ == 0) {
+    first_look_ms_ = now_ms;
+    ring_ = ring;
+  }
+  for (const auto& [node, state] : ring.states) {
+    const auto before = ring_.states.find(node);
+    if (before == ring_.states.end()) {
+      add({now_ms, node, "joined", ""});
+    } else if (before->second != state && were_up_.contains(node)) {
+      // Otherwise only this process is new, and has met the node for the first time.
+      add({now_ms, node, "state", std::string(node_state_name(state))});
+    }
+    if (state != NodeState::kDown) were_up_.insert(node);
+  }
+  for (const auto& [node, state] : ring_.states) {
+    if (!ring.states.contains(node)) add({now_ms, node, "left", ""});
+  }
+  if (ring.levels != ring_.levels) add({now_ms, kNoNode, "levels", ring.levels});
+  ring_ = ring;
+}
+
+void EventLog::note_start(NodeIndex node, int64_t started_ms, std::string_view version) {
+  if (std::exchange(starts_ms_[node], started_ms) == started_ms) return;
+  add({started_ms, node, "started", std::string(version)});
+}
+
+void EventLog::inherit(const std::vector<ReportedEvent>& events) {
+  for (const ReportedEvent& event : events) {
+    if (event.at_ms >= first_look_ms_) continue;
+    add({event.at_ms, event.node, std::string(event.kind), std::string(event.detail)});
+  }
+}
+
+void EventLog::add(Event event) {
+  const auto first = std::ranges::lower_bound(events_, event.at_ms, {}, &Event::at_ms);
+  const auto end = std::ranges::upper_bound(events_, event.at_ms, {}, &Event::at_ms);
+  const auto is_same = [&](const Event& other) {
+    return other.node == event.node && other.kind == event.kind;
+  };
+  if (std::any_of(first, end, is_same)) return;
+  events_.insert(end, std::move(event));
+  if (events_.size() > kEventsMax) events_.pop_front();
+}
+
+std::vector<ReportedEvent> EventLog::reported() const {
+  std::vector<ReportedEvent> reported;
+  for (const Event& event : events_) {
+    reported.push_back({event.at_ms, event.node, event.kind, event.detail});
+  }
+  return reported;
+}
+
+int64_t EventLog::changed_ms(NodeIndex node) const {
+  const auto found = std::find_if(events_.rbegin(), events_.rend(), [node](const Event& event) {
+    return event.node == node && event.kind == "state";
+  });
+  const auto now = ring_.states.find(node);
+  // An inherited event may be of another state than the one that this node has found.
+  const bool is_current = found != events_.rend() && now != ring_.states.end() &&
+                          found->detail == node_state_name(now->second);
+  return is_current ? found->at_ms : 0;
+}
+
+size_t EventLog::nodes_at(int64_t at_ms) const {
+  size_t nodes = ring_.states.size();
+  for (auto event = events_.rbegin(); event != events_.rend() && event->at_ms > at_ms; ++event) {
+    if (event->kind == "left") ++nodes;
+    if (event->kind == "joined" && nodes > 0) --nodes;
+  }
+  return nodes;
+}
+
+}  // namespace dyno

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/admin/node_sampler.h"
+
+#include <algorithm>
+#include <ctime>
+#include <utility>
+
+#include "engine/base/system_clock.h"
+#include "protocol/number.h"
+#include "src/commands/info.h"
+#include "src/os/control_group.h"
+#include "src/peers/ring_node.h"
+#include "src/server/server.h"
+
+namespace dyno {
+namespace {
+
+// Fields of one figure add up.
+struct SampledField {
+  std::string_view field;
+  std::string_view figure;
+  bool is_count = false;  // The figure is its rate per second.
+};
+constexpr SampledField kSampledFields[] = {
+    {"used_memory", "memory"},
+    {"mem_not_counted_for_evict", "memory_uncounted"},
+    {"maxmemory", "maxmemory"},
+    {"storage_disk_bytes", "disk"},
+    {"storage_pages_disk_bytes", "disk"},
+    {"storage_failing_since", "disk_failing_since_s"},
+    {"storage_is_stalled", "disk_is_stalled"},
+    {"storage_is_damaged", "disk_is_damaged"},
+    {"storage_is_stuck", "disk_is_stuck"},
+    {"storage_writes_delayed", "disk_delays_writes"},
+    {"storage_cold_keys", "cold_keys"},
+    {"storage_values_read", "disk_reads", true},
+    {"async_loading", "is_reading_disk"},
+    {"rdb_last_save_time", "saved_s"},
+    {"aof_enabled", "is_durable"},
+    {"evicted_keys", "evictions", true},
+    {"keyspace_hits", "hits", true},
+    {"keyspace_misses", "misses", true},
+    {"total_commands_processed", "executed", true},
+    {"total_net_input_bytes", "input_bytes", true},
+    {"total_net_output_bytes", "output_bytes", true},
+    {"ring_requests_forwarded", "forwarded", true},
+    {"ring_cross_owner_commands", "crossing", true},
+    {"ring_requests_failed_over", "failed_over", true},
+    {"ring_links_missing", "links_missing"},
+};
+
+double process_seconds() {
+  timespec used{};
+  ::clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used);
+  return static_cast<double>(used.tv_sec) + static_cast<double>(used.tv_nsec) / 1e9;
+}
+
+// CONFIG RESETSTAT may have come between.
+template <class Number>
+Number growth(Number from, Number to) {
+  return to >= from ? to - from : to;
+}
+
+CommandStats::Sum growth(const CommandStats::Sum& from, CommandStats::Sum to) {
+  if (to.calls < from.calls) return to;
+  to.calls -= from.calls;
+  to.ns = growth(from.ns, to.ns);
+  to.failed = growth(from.failed, to.failed);
+  to.rejected = growth(from.rejected, to.rejected);
+  for (size_t i = 0; i < from.histogram.size(); ++i) {
+    to.histogram[i] = growth(from.histogram[i], to.histogram[i]);
+  }
+  return to;
+}
+
+}  // namespace
+
+NodeSampler::NodeSampler(Server& server)
+    : server_(server), cores_(usable_cores()), step_(read()), former_step_(step_) {}
+
+NodeSampler::Reading NodeSampler::read() const {
+  // Not the section of clients, which visits each of them.
+  static constexpr std::string_view kSections[] = {"memory", "persistence", "stats", "ring"};
+  Reading reading{.at_us = monotonic_us()};
+  const auto take = [&](std::string_view name, std::string_view value) {
+    if (name == "storage_last_error") reading.disk_error = value;
+    const auto* sampled = std::ranges::find(kSampledFields, name, &SampledField::field);
+    if (sampled == std::end(kSampledFields)) return;
+    Figures& figures = sampled->is_count ? reading.counts : reading.gauges;
+    figures[sampled->figure] += parse_double(value).value_or(0);
+  };
+  for_each_info_field(server_, take, kSections);
+  const auto add = [&](std::string_view name, auto value) {
+    reading.gauges[name] += static_cast<double>(value);
+  };
+  for (const auto& thread : server_.threads().all()) add("clients", thread->stats().clients.load());
+  for (int db = 0; db < kDatabaseCount; ++db) add("keys", server_.keyspace().key_count(db));
+  add("maxclients", server_.config().client.maxclients.load());
+  add("port", server_.port());
+  add("machine_memory", int64_t{server_.limits().machine_bytes});
+  add("makes_room", server_.memory().evicts() || server_.disks().spill() != nullptr);
+  add("cores_max", cores_);
+  add("threads", server_.threads().all().size());
+  if (RingNode* ring = server_.ring()) add("held_writes", ring->figure_exchange().own_writes());
+  reading.counts["cores"] = process_seconds();
+  for (const CommandSpec& spec : server_.commands().all()) {
+    const CommandStats& stats = server_.reporter().stats();
+    const CommandStats::Sum sum = stats.sum(spec, /*with_histogram=*/false);
+    if (sum.calls + sum.rejected != 0) reading.commands[spec.name] = stats.sum(spec, true);
+  }
+  return reading;
+}
+
+NodeSampler::Recent NodeSampler::between(const Reading& from, const Reading& to) {
+  const double seconds = static_cast<double>(std::max<int64_t>(to.at_us - from.at_us, 1)) / 1e6;
+  const auto rate = [seconds](auto count) { return static_cast<double>(count) / seconds; };
+  Recent recent{.figures = to.gauges, .disk_error = to.disk_error};
+  for (const auto& [name, count] : to.counts) {
+    const auto before = from.counts.find(name);
+    recent.figures[name] = rate(growth(before == from.counts.end() ? 0 : before->second, count));
+  }
+  double& requests = recent.figures["requests"];
+  double& errors = recent.figures["errors"];
+  std::vector<int64_t> times(LatencyHistogram::kBuckets);
+  for (const auto& [name, total] : to.commands) {
+    const auto before = from.commands.find(name);
+    const auto sum = before == from.commands.end() ? total : growth(before->second, total);
+    requests += rate(sum.calls + sum.rejected);
+    errors += rate(sum.failed + sum.rejected);
+    std::ranges::transform(times, sum.histogram, times.begin(), std::plus<>());
+    if (sum.calls == 0) continue;
+    recent.commands.push_back({name, rate(sum.calls), rate(sum.ns) / 1e9,
+                               CommandStats::percentile_us(sum.histogram, 99)});
+  }
+  std::ranges::sort(recent.commands, std::greater<>(), &Diagnosis::Command::busy_share);
+  if (std::ranges::max(times) != 0) {
+    recent.figures["p50_us"] = CommandStats::percentile_us(times, 50);
+    recent.figures["p99_us"] = CommandStats::percentile_us(times, 99);
+  }
+  return recent;
+}
+
+NodeSampler::Figures NodeSampler::end_step() {
+  former_step_ = std::exchange(step_, read());
+  return between(former_step_, step_).figures;
+}
+
+const NodeSampler::Recent& NodeSampler::recent() {
+  constexpr int64_t kKeptUs = 900'000;
+  constexpr int64_t kShortestUs = 5'000'000;
+  const int64_t now_us = monotonic_us();
+  if (now_us < recent_until_us_) return recent_;
+  recent_until_us_ = now_us + kKeptUs;
+  recent_ = between(now_us - step_.at_us < kShortestUs ? former_step_ : step_, read());
+  return recent_;
+}
+
+}  // namespace dyno

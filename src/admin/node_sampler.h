@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// This node's figures for the console, from the counters that it keeps anyway. Rates and
+// percentiles are those of the time between two readings. Not thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "protocol/figure_messages.h"
+#include "src/stats/command_stats.h"
+
+namespace dyno {
+
+class Server;
+
+class NodeSampler {
+ public:
+  // The names are in node_sampler.cc. A figure that does not apply is left out.
+  using Figures = std::map<std::string_view, double>;
+
+  explicit NodeSampler(Server& server);
+
+  // The figures since the last call, for a point of the history.
+  [[nodiscard]] Figures end_step();
+
+  // Those of the last 5 to 15 seconds, up to at most a second ago.
+  struct Recent {
+    Figures figures;
+    std::vector<Diagnosis::Command> commands;  // Those that took most time first.
+    std::string disk_error;
+  };
+  [[nodiscard]] const Recent& recent();
+
+ private:
+  struct Reading {
+    int64_t at_us = 0;
+    Figures gauges;
+    Figures counts;
+    std::map<std::string_view, CommandStats::Sum> commands;  // Those that were used.
+    std::string disk_error;
+  };
+
+  [[nodiscard]] Reading read() const;
+  [[nodiscard]] static Recent between(const Reading& from, const Reading& to);
+
+  Server& server_;
+  const double cores_;
+  Reading step_;         // At the end of the last step.
+  Reading former_step_;  // And of the one before.
+  Recent recent_;
+  int64_t recent_until_us_ = 0;
+};
+
+}  // namespace dyno

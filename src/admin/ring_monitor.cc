@@ -1,0 +1,234 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/admin/ring_monitor.h"
+
+#include <algorithm>
+#include <chrono>
+#include <limits>
+#include <utility>
+
+#include "engine/base/system_clock.h"
+#include "protocol/commit.h"
+#include "protocol/words.h"
+#include "src/os/named_thread.h"
+#include "src/peers/ring_node.h"
+#include "src/server/server.h"
+
+namespace dyno {
+namespace {
+
+constexpr int64_t kMonitorSecondUs = 1'000'000;
+// After its last request, a console counts as open for so long.
+constexpr int64_t kConsoleOpenUs = 10 * kMonitorSecondUs;
+
+int64_t ask_every_us(size_t nodes, bool is_watched) {
+  const auto count = static_cast<int64_t>(nodes);
+  return is_watched ? std::max(2 * kMonitorSecondUs, count * kMonitorSecondUs / 25)
+                    : std::max(30 * kMonitorSecondUs, count * kMonitorSecondUs);
+}
+
+// The views point into `task`.
+ReportedTask reported_task(const RingTask& task) {
+  return {task.what,         task.phase,           task.done,
+          task.total,        task.keys_per_second, task.bytes_per_second,
+          task.seconds_left, task.waits_for};
+}
+
+}  // namespace
+
+void RingMonitor::start() {
+  sampler_.emplace(server_);
+  diagnoser_.emplace(server_, *sampler_);
+  step_ = unix_time_ms() / 1000 / History::kStepS;
+  // By then the links are up.
+  next_ask_us_ = monotonic_us() + 2 * kMonitorSecondUs;
+  look();
+  thread_ = start_thread("figures", [this] { run(); });
+  if (server_.ring() == nullptr) return;
+  server_.ring()->figure_exchange().listen([this](Outbox::Figures message) {
+    constexpr size_t kInboxMax = 4 * kNodesMax;
+    const std::lock_guard lock(inbox_mutex_);
+    if (inbox_.size() < kInboxMax) inbox_.push_back(std::move(message));
+    has_work_.notify_one();
+  });
+}
+
+void RingMonitor::stop() {
+  if (!thread_.joinable()) return;
+  if (server_.ring() != nullptr) server_.ring()->figure_exchange().listen(nullptr);
+  {
+    const std::lock_guard lock(inbox_mutex_);
+    is_stopping_ = true;
+  }
+  has_work_.notify_one();
+  thread_.join();
+}
+
+void RingMonitor::wake() {
+  const std::lock_guard lock(inbox_mutex_);
+  is_woken_ = true;
+  has_work_.notify_one();
+}
+
+void RingMonitor::read(Interest interest, const std::function<void(const RingRecord&)>& show) {
+  constexpr auto kPatience = std::chrono::milliseconds(400);
+  std::unique_lock lock(mutex_);
+  const int64_t now_us = monotonic_us();
+  int64_t& until_us = interest == Interest::kDiagnosis ? diagnosed_until_us_ : watched_until_us_;
+  const bool is_new = now_us >= until_us;
+  watched_until_us_ = until_us = now_us + kConsoleOpenUs;
+  if (is_new) {
+    next_ask_us_ = 0;
+    wake();
+    has_answers_.wait_for(lock, kPatience, [&] { return next_ask_us_ != 0 && unanswered_ == 0; });
+  }
+  // The page must not show a state without its event.
+  record_.events.look(unix_time_ms(), ring_now());
+  show(record_);
+}
+
+void RingMonitor::run() {
+  // Looks are at full seconds of the clock, so that all nodes end their steps together.
+  int64_t looked_s = unix_time_ms() / 1000;
+  while (true) {
+    std::unique_lock inbox_lock(inbox_mutex_);
+    has_work_.wait_for(inbox_lock, std::chrono::milliseconds(1000 - unix_time_ms() % 1000),
+                       [this] { return is_stopping_ || is_woken_ || !inbox_.empty(); });
+    if (is_stopping_) return;
+    is_woken_ = false;
+    const std::vector<Outbox::Figures> messages = std::exchange(inbox_, {});
+    inbox_lock.unlock();
+
+    const std::lock_guard lock(mutex_);
+    if (const int64_t now_s = unix_time_ms() / 1000; std::exchange(looked_s, now_s) != now_s)
+      look();
+    for (const Outbox::Figures& message : messages) handle(message);
+    if (const int64_t now_us = monotonic_us(); now_us >= next_ask_us_) ask_all(now_us);
+    has_answers_.notify_all();
+  }
+}
+
+void RingMonitor::look() {
+  const int64_t now_ms = unix_time_ms();
+  const int64_t now_s = now_ms / 1000;
+  const EventLog::Ring ring = ring_now();
+  record_.events.look(now_ms, ring);
+  diagnoser_->look();
+  if (std::exchange(step_, now_s / History::kStepS) == now_s / History::kStepS) return;
+  take_point(now_s);
+  record_.history.forget_old(now_s);
+  std::erase_if(record_.reports,
+                [&](const auto& each) { return !ring.states.contains(each.first); });
+  if (monotonic_us() >= diagnosed_until_us_) record_.diagnoses.clear();
+}
+
+void RingMonitor::take_point(int64_t now_s) {
+  const NodeSampler::Figures figures = sampler_->end_step();
+  ReportedPoint point{.at_s = now_s - now_s % History::kStepS};
+  for (const Series& series : kSeries) {
+    const auto found = figures.find(series.figure);
+    point.values.push_back(found == figures.end() ? std::numeric_limits<float>::quiet_NaN()
+                                                  : static_cast<float>(found->second));
+  }
+  record_.history.add(self(), point, now_s);
+}
+
+void RingMonitor::ask_all(int64_t now_us) {
+  const EventLog::Ring ring = ring_now();
+  const int64_t every_us = ask_every_us(ring.states.size(), now_us < watched_until_us_);
+  // The thread wakes at full seconds, and must not miss one narrowly.
+  next_ask_us_ = now_us + every_us - kMonitorSecondUs / 2;
+  record_.fresh_us = 2 * ask_every_us(ring.states.size(), true) + kMonitorSecondUs;
+  unanswered_ = 0;
+  for (const auto& [node, state] : ring.states) {
+    const bool is_mute = node != self() && (state == NodeState::kDown ||
+                                            server_.ring()->figure_exchange().is_older(node));
+    if (is_mute) continue;
+    ReportWanted wanted{.after_s = record_.history.newest_s(node),
+                        .wants_diagnosis = now_us < diagnosed_until_us_};
+    ++unanswered_;
+    send(node, MessageKind::kReportWanted, body_of(wanted));
+  }
+}
+
+void RingMonitor::send(NodeIndex to, MessageKind kind, std::string body) {
+  if (to == self()) return handle({to, kind, std::move(body)});
+  server_.ring()->figure_exchange().send(to, kind, body);
+}
+
+void RingMonitor::handle(const Outbox::Figures& message) {
+  if (message.kind == MessageKind::kReport) {
+    take_report(message.from, message.body);
+  } else if (message.kind == MessageKind::kReportWanted) {
+    if (ReportWanted wanted; read_body(message.body, &wanted)) answer(message.from, wanted);
+  } else if (Diagnosis diagnosis; read_body(message.body, &diagnosis)) {
+    record_.diagnoses[message.from] = {monotonic_us(), message.body};
+  }
+}
+
+void RingMonitor::answer(NodeIndex to, const ReportWanted& wanted) {
+  // It goes first, since the asker waits only for the report.
+  if (wanted.wants_diagnosis) send(to, MessageKind::kDiagnosis, diagnoser_->diagnose());
+  const NodeSampler::Recent& recent = sampler_->recent();
+  NodeReport report;
+  report.version = DYNO_VERSION;
+  report.commit = source_commit();
+  report.started_ms = server_.started_ms();
+  report.state_since_ms = std::max(report.started_ms, record_.events.changed_ms(self()));
+  report.disk_error = recent.disk_error;
+  for (const auto& [name, value] : recent.figures) report.figures.push_back({name, value});
+  const auto tasks = server_.ring() == nullptr ? std::vector<RingTask>() : server_.ring()->tasks();
+  for (const RingTask& task : tasks) report.tasks.push_back(reported_task(task));
+  report.points = record_.history.after(self(), wanted.after_s);
+  report.has_past = wanted.wants_past;
+  if (wanted.wants_past) {
+    report.past_points = record_.history.after(to, 0);
+    report.past_events = record_.events.reported();
+  }
+  send(to, MessageKind::kReport, body_of(report));
+}
+
+void RingMonitor::take_report(NodeIndex from, std::string_view body) {
+  NodeReport report;
+  if (!read_body(body, &report)) return;
+  const int64_t now_us = monotonic_us();
+  const int64_t now_s = unix_time_ms() / 1000;
+  if (unanswered_ > 0) --unanswered_;
+  for (const ReportedPoint& point : report.points) record_.history.add(from, point, now_s);
+  for (const ReportedPoint& point : report.past_points) record_.history.add(self(), point, now_s);
+  if (report.has_past && !std::exchange(has_past_, true))
+    record_.events.inherit(report.past_events);
+  record_.events.note_start(from, report.started_ms, report.version);
+  report.points.clear();
+  report.past_points.clear();
+  report.past_events.clear();
+  record_.reports[from] = {now_us, body_of(report)};
+
+  // A node that has started together with this one knows no more.
+  const bool is_elder = report.started_ms + History::kStepS * 1000 < server_.started_ms();
+  if (has_past_ || !is_elder || now_us < next_past_us_) return;
+  next_past_us_ = now_us + kMonitorSecondUs;
+  ReportWanted wanted{.after_s = record_.history.newest_s(from), .wants_past = true};
+  ++unanswered_;
+  send(from, MessageKind::kReportWanted, body_of(wanted));
+}
+
+EventLog::Ring RingMonitor::ring_now() const {
+  const RingNode* node = server_.ring();
+  if (node == nullptr) return {.states = {{0, NodeState::kNormal}}};
+  const SharedLevels& levels = server_.config().ring.levels;
+  EventLog::Ring ring{.levels = to_lower(level_name(levels.read.get())) + " " +
+                                to_lower(level_name(levels.write.get()))};
+  const SharedView view = node->view();
+  const Topology& topology = node->topology();
+  for (NodeIndex index = 0; index < std::min(view->nodes.size(), topology.nodes().size());
+       ++index) {
+    if (!topology.is_retired(index)) ring.states[index] = view->nodes[index].state;
+  }
+  return ring;
+}
+
+NodeIndex RingMonitor::self() const {
+  return server_.ring() == nullptr ? 0 : server_.ring()->self();
+}
+
+}  // namespace dyno

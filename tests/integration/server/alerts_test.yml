@@ -1,0 +1,86 @@
+# SPDX-License-Identifier: Apache-2.0
+#
+# Cases for `promtool test rules`, which prometheus.py runs.
+rule_files: [../../../docs/alerts.yml]
+tests:
+  - name: a node that reads its disk is not called down, but a dead one is
+    interval: 1m
+    input_series:
+      - {series: 'up{job="dyno",instance="b"}', values: 1x90}
+      - {series: 'dyno_loading{job="dyno",instance="b"}', values: 1x90}
+      - {series: 'dyno_node_info{job="dyno",instance="b",dc="d",rack="b",token="0"}', values: 1x90}
+      - {series: 'up{job="dyno",instance="c"}', values: 0x90}
+      - {series: 'dyno_peer_normal{job="dyno",instance="a",dc="d",rack="b",token="0"}', values: 0x90}
+      - {series: 'dyno_peer_normal{job="dyno",instance="a",dc="d",rack="c",token="0"}', values: 0x90}
+    promql_expr_test:
+      - expr: count by (alertname, instance, rack) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="DynoDown",instance="c"}', value: 1}
+          - {labels: '{alertname="DynoPeerNotNormal",rack="c"}', value: 1}
+      - expr: count by (instance) (ALERTS{alertstate="firing",alertname="DynoLoadsLong"})
+        eval_time: 70m
+        exp_samples: [{labels: '{instance="b"}', value: 1}]
+
+  - name: memory alerts spare a full cache and a node without maxmemory
+    interval: 1m
+    input_series:
+      - {series: 'dyno_memory_used_bytes{instance="store"}', values: 95x20}
+      - {series: 'dyno_memory_exempt_bytes{instance="store"}', values: 0x20}
+      - {series: 'dyno_memory_max_bytes{instance="store"}', values: 100x20}
+      - {series: 'dyno_memory_makes_room{instance="store"}', values: 0x20}
+      - {series: 'dyno_memory_used_bytes{instance="cache"}', values: 100x20}
+      - {series: 'dyno_memory_exempt_bytes{instance="cache"}', values: 0x20}
+      - {series: 'dyno_memory_max_bytes{instance="cache"}', values: 100x20}
+      - {series: 'dyno_memory_makes_room{instance="cache"}', values: 1x20}
+      - {series: 'dyno_memory_used_bytes{instance="free"}', values: 950x20}
+      - {series: 'dyno_memory_exempt_bytes{instance="free"}', values: 0x20}
+      - {series: 'dyno_memory_max_bytes{instance="free"}', values: 0x20}
+      - {series: 'dyno_memory_makes_room{instance="free"}', values: 0x20}
+      - {series: 'process_resident_memory_bytes{instance="free"}', values: 960x20}
+      - {series: 'dyno_memory_available_bytes{instance="free"}', values: 1000x20}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="DynoMemoryNearLimit",instance="store"}', value: 1}
+          - {labels: '{alertname="DynoMachineMemoryLow",instance="free"}', value: 1}
+
+  - name: latency
+    interval: 1m
+    input_series:
+      - {series: 'dyno_command_seconds_bucket{instance="slow",le="0.067108864"}', values: 0+950x30}
+      - {series: 'dyno_command_seconds_bucket{instance="slow",le="0.268435456"}', values: 0+1000x30}
+      - {series: 'dyno_command_seconds_bucket{instance="slow",le="+Inf"}', values: 0+1000x30}
+      - {series: 'dyno_command_seconds_count{instance="slow"}', values: 0+1000x30}
+      - {series: 'dyno_command_seconds_bucket{instance="fast",le="0.067108864"}', values: 0+999x30}
+      - {series: 'dyno_command_seconds_bucket{instance="fast",le="0.268435456"}', values: 0+1000x30}
+      - {series: 'dyno_command_seconds_bucket{instance="fast",le="+Inf"}', values: 0+1000x30}
+      - {series: 'dyno_command_seconds_count{instance="fast"}', values: 0+1000x30}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="DynoSlow",instance="slow"}', value: 1}]
+
+  - name: a backup needs all nodes of one rack, and a cache needs none
+    interval: 1m
+    input_series:
+      - {series: 'dyno_backup_last_timestamp_seconds{job="whole",instance="a"}', values: 0x30}
+      - {series: 'dyno_backup_last_timestamp_seconds{job="whole",instance="b"}', values: -99999x30}
+      - {series: 'dyno_backup_last_timestamp_seconds{job="half",instance="a"}', values: 0x30}
+      - {series: 'dyno_backup_last_timestamp_seconds{job="half",instance="b"}', values: -99999x30}
+      - {series: 'dyno_backup_last_timestamp_seconds{job="cache",instance="a"}', values: -99999x30}
+      - {series: 'dyno_storage_durable{job="whole",instance="a"}', values: 1x30}
+      - {series: 'dyno_storage_durable{job="whole",instance="b"}', values: 1x30}
+      - {series: 'dyno_storage_durable{job="half",instance="a"}', values: 1x30}
+      - {series: 'dyno_storage_durable{job="half",instance="b"}', values: 1x30}
+      - {series: 'dyno_storage_durable{job="cache",instance="a"}', values: 0x30}
+      - {series: 'dyno_node_info{job="whole",instance="a",rack="1"}', values: 1x30}
+      - {series: 'dyno_node_info{job="whole",instance="b",rack="2"}', values: 1x30}
+      - {series: 'dyno_node_info{job="half",instance="a",rack="1"}', values: 1x30}
+      - {series: 'dyno_node_info{job="half",instance="b",rack="1"}', values: 1x30}
+      - {series: 'dyno_node_info{job="cache",instance="a"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="DynoBackupOld",job="half"}', value: 1}]
