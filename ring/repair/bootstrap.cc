@@ -121,6 +121,11 @@ void Bootstrap::keep_out(Now now) {
 
 void Bootstrap::note_mute(Now now, NodeIndex node) {
   if (!awaits_readers() || !peers_.contains(node)) return;
+  std::vector<NodeIndex> fellows;
+  for (const auto& [each, peer] : peers_) {
+    if (peer.is_fellow && peer.there) fellows.push_back(each);
+  }
+  if (topology_.is_covered(self_, fellows)) return;
   mute_since_us_ = std::min(mute_since_us_, now.mono_us);
   if (now.mono_us - mute_since_us_ < kReadingUs) keep_out(now);
 }

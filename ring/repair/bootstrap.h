@@ -42,8 +42,9 @@
 // meantime may exist nowhere else, so it is a donor to others all the same, but a partial one: they
 // go on as if they had none.
 //
-// A peer that is reading its disk takes connections, but does not answer. A node that has no donor
-// waits for it, for kReadingUs at most, since the peer may hang instead.
+// A peer that is reading its disk takes connections, but does not answer. A node waits for it
+// unless it has a donor, or fellows for all its keys; for kReadingUs at most, since the peer may
+// hang instead.
 //
 // In a ring of one rack there is nothing to pull, but the node's tokens may be wrong. So it waits
 // in the same way until a serving node accepts it, or all nodes do.

@@ -80,6 +80,19 @@ TEST_CASE("a node without a donor waits for a peer that reads its disk, but not 
     e.pass(served, kStepUs);
   }
   CHECK(served.is_filled());
+
+  Bootstrap paired(e.topology, 0);
+  paired.expect_readers();
+  paired.begin_with_data(true);
+  paired.handle_timeout(e.now);
+  paired.greeted(2, /*has_data=*/true);
+  paired.heard(2, kLoadingPeer);
+  paired.pulled(2, kNothing);
+  for (int i = 0; i < 2; ++i) {
+    paired.note_mute(e.now, 1);
+    e.pass(paired, kStepUs);
+  }
+  CHECK(paired.is_filled());
 }
 
 TEST_CASE("A donor that serves without the data does not stand in for another data center") {
