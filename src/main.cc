@@ -26,6 +26,7 @@
 #include "src/commands/command_page.h"
 #include "src/config/config.h"
 #include "src/delta_dump.h"
+#include "src/import_program.h"
 #include "src/network/open_files.h"
 #include "src/os/daemon.h"
 #include "src/os/systemd.h"
@@ -154,6 +155,9 @@ int main(int argc, char** argv) {
   }
   if (argc == 3 && std::string_view(argv[1]) == "--dump-delta") {
     return dyno::dump_deltas(argv[2]) ? 0 : 1;
+  }
+  if (argc >= 2 && std::string_view(argv[1]) == "--import") {
+    return dyno::run_import_program({argv + 2, static_cast<size_t>(argc - 2)});
   }
   dyno::Config config;
   dyno::Limits limits;

@@ -2,6 +2,7 @@
 dyno_config_sources = files()
 dyno_server_sources = files(
   'delta_dump.cc',
+  'import_program.cc',
   'main.cc',
 )
 subdir('os')
@@ -13,6 +14,7 @@ subdir('storage')
 subdir('peers')
 subdir('routing')
 subdir('network')
+subdir('transfer')
 subdir('server')
 subdir('commands')
 subdir('admin')

@@ -6,6 +6,7 @@
 // Concurrent writes on replicas: the later deadline command wins, independently of the value.
 #include <algorithm>
 
+#include "engine/base/held_deadline.h"
 #include "engine/base/stats.h"
 #include "engine/execution/command.h"
 #include "engine/execution/context.h"
@@ -91,7 +92,7 @@ void reply_deadline(Context& c, TimeUnit unit) {
   Key key(c, c.args[1], Key::Use::kPeek);
   key.count_lookup();
   if (!key.exists()) return c.reply.integer(-2);
-  int64_t at_ms = key.deadline();
+  int64_t at_ms = released_deadline(key.deadline());
   if (at_ms == -1) return c.reply.integer(-1);
   int64_t value = unit.absolute ? at_ms : std::max<int64_t>(at_ms - c.now_ms, 0);
   // Rounded to the nearest second; a deadline close to the end of time must not overflow.

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "engine/base/errors.h"
+#include "engine/base/held_deadline.h"
 #include "protocol/check.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
@@ -27,7 +28,9 @@ std::string read_field_deadline(std::string_view command, std::string_view text,
   if (*given < 0) return "ERR invalid expire time, must be >= 0";
   const int64_t base_ms = unit.absolute ? 0 : now_ms;
   const int64_t unit_ms = unit.seconds ? 1000 : 1;
-  if (*given > kDeadlineMsMax / unit_ms || *given * unit_ms > kDeadlineMsMax - base_ms) {
+  const bool is_held = unit.absolute && !unit.seconds && is_held_deadline(*given);
+  if (!is_held &&
+      (*given > kDeadlineMsMax / unit_ms || *given * unit_ms > kDeadlineMsMax - base_ms)) {
     return "ERR invalid expire time in '" + std::string(command) + "' command";
   }
   *deadline_ms = *given * unit_ms + base_ms;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "engine/base/errors.h"
+#include "engine/base/held_deadline.h"
 #include "engine/commands/field_options.h"
 #include "engine/commands/item_reply.h"
 #include "engine/execution/command.h"
@@ -159,7 +160,8 @@ void report_deadlines(Context& context, bool in_seconds, bool is_relative) {
     } else if (found.deadline_ms == kNoDeadline) {
       context.reply.integer(kFieldWithoutDeadline);
     } else {
-      int64_t shown = found.deadline_ms - (is_relative ? context.now_ms : 0);
+      const int64_t at_ms = released_deadline(found.deadline_ms);
+      const int64_t shown = is_relative ? std::max<int64_t>(at_ms - context.now_ms, 0) : at_ms;
       context.reply.integer(in_seconds ? (shown + 999) / 1000 : shown);
     }
   }

@@ -61,9 +61,9 @@ struct KeyFilter {
 // Calls visit(const Entry*) for about `wanted` keys of all databases from `position` on; returns
 // the next position, or kTableEnd at the end.
 template <class Visit>
-uint64_t visit_piece(Context& c, SlotIndex index, uint32_t position, uint32_t wanted,
-                     Visit&& visit) {
-  if (c.keyspace.is_hidden(index)) return kTableEnd;
+uint64_t visit_piece(Context& c, SlotIndex index, uint32_t position, uint32_t wanted, Visit&& visit,
+                     bool shows_hidden = false) {
+  if (!shows_hidden && c.keyspace.is_hidden(index)) return kTableEnd;
   Slot& slot = c.keyspace.slot(index);
   const auto lock = c.lock_slot(index);
   if (!c.keyspace.databases().may_have(index, c.db)) return kTableEnd;
@@ -101,6 +101,7 @@ struct ScanOptions {
   int64_t count = 10;
   KeyFilter filter;
   bool nothing = false;  // The requested type does not exist.
+  bool shows_hidden = false;
 };
 
 std::optional<Type> read_type(std::string_view name) {
@@ -129,6 +130,8 @@ bool read_scan_options(Context& c, ScanOptions* options) {
     } else if (is_word(c.args[i], "TYPE")) {
       options->filter.type = read_type(value);
       options->nothing = !options->filter.type;
+    } else if (is_word(c.args[i], "SLOTS") && is_word(value, "ALL")) {
+      options->shows_hidden = true;
     } else {
       return c.error(errors::kSyntax), false;
     }
@@ -158,13 +161,15 @@ uint64_t scan_some(Context& c, const ScanOptions& options, uint64_t cursor, Repl
     int64_t before = visited;
     auto wanted = static_cast<uint32_t>(
         std::clamp<int64_t>(whole ? kPieceKeys : options.count - visited, 1, kPieceKeys));
-    uint64_t next =
-        visit_piece(c, static_cast<SlotIndex>(slot), position, wanted, [&](const Entry* entry) {
+    uint64_t next = visit_piece(
+        c, static_cast<SlotIndex>(slot), position, wanted,
+        [&](const Entry* entry) {
           entry->db() == options.filter.db ? ++visited : --other_keys;
           if (!options.filter.shows(entry)) return;
           keys->bulk(entry->key());
           ++*found;
-        });
+        },
+        options.shows_hidden);
     if (next < kTableEnd) {
       position = static_cast<uint32_t>(next);
       continue;

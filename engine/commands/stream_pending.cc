@@ -109,6 +109,8 @@ struct ClaimOptions {
   bool forces = false;      // Entries that are not pending are claimed, too.
   bool only_ids = false;
   StreamId last_id;
+  // READID, which only imports use: a LASTID that counts as read by the group.
+  bool has_read = false;
 };
 
 std::string parse_claim_options(Args options, int64_t now_ms, ClaimOptions* claim) {
@@ -123,7 +125,8 @@ std::string parse_claim_options(Args options, int64_t now_ms, ClaimOptions* clai
       if (!number) return "ERR Invalid " + word + " option argument for XCLAIM";
       (word == "RETRYCOUNT" ? claim->deliveries : claim->delivered_ms) =
           word == "IDLE" ? now_ms - std::max<int64_t>(*number, 0) : *number;
-    } else if (has_value && word == "LASTID") {
+    } else if (has_value && (word == "LASTID" || word == "READID")) {
+      claim->has_read = word == "READID";
       const std::optional<StreamId> id = parse_stream_id(options[++at]);
       if (!id) return std::string(kInvalidStreamId);
       claim->last_id = *id;
@@ -221,7 +224,10 @@ void xclaim(Context& c) {
   if (refuses(c, parse_claim_options(c.args.subspan(ids_end), c.now_ms, &options))) return;
 
   if (options.last_id > group->position.last_id) {
-    Stream(key).advance(*group, options.last_id, {options.last_id, group->position.entries_read});
+    const GroupPosition position =
+        options.has_read ? stream_of(key.entry()).position_after(group->position, options.last_id)
+                         : GroupPosition{options.last_id, group->position.entries_read};
+    Stream(key).advance(*group, options.last_id, position);
   }
   Claiming claiming(key, *group, options);
   for (size_t at = kIdsAt; at < ids_end; ++at) claiming.claim(*parse_stream_id(c.args[at]));

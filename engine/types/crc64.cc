@@ -31,8 +31,7 @@ constexpr Slices kSlices = make_slices();
 
 }  // namespace
 
-uint64_t crc64(std::string_view bytes) {
-  uint64_t sum = 0;
+uint64_t crc64(std::string_view bytes, uint64_t sum) {
   const auto* at = reinterpret_cast<const uint8_t*>(bytes.data());
   size_t left = bytes.size();
   for (; left >= 8; left -= 8, at += 8) {

@@ -9,6 +9,7 @@
 
 namespace dyno {
 
-[[nodiscard]] uint64_t crc64(std::string_view bytes);
+// `sum` is that of the bytes before these.
+[[nodiscard]] uint64_t crc64(std::string_view bytes, uint64_t sum = 0);
 
 }  // namespace dyno

@@ -15,7 +15,6 @@
 #include "engine/execution/context.h"
 #include "engine/keyspace/access_clock.h"
 #include "engine/types/crc64.h"
-#include "engine/types/field_search.h"
 #include "engine/types/hash.h"
 #include "engine/types/list.h"
 #include "engine/types/rdb_load.h"
@@ -29,9 +28,6 @@
 namespace dyno {
 namespace {
 
-// The latest formats that have been compared with this reader: of Redis 8.8 and of Valkey 9.1.
-constexpr uint16_t kRedisVersionMax = 14;
-constexpr uint16_t kValkeyVersion = 80;
 constexpr size_t kVersionBytes = 2;
 constexpr size_t kTrailerBytes = kVersionBytes + 8;
 
@@ -103,23 +99,14 @@ void build_zset(Key& key, const RdbValue& value) {
 }
 
 void build_hash(Key& key, const RdbValue& value) {
-  FieldSearch search;
-  Hash hash(key, value.deadlines_ms.empty() ? &search : nullptr);
+  Hash hash(key);
+  if (value.deadlines_ms.empty()) return static_cast<void>(hash.set_all(value.elements));
   for (size_t i = 0; i < value.elements.size(); i += 2) {
     std::string_view field = value.elements[i];
-    int64_t deadline_ms = value.deadlines_ms.empty() ? kNoDeadline : value.deadlines_ms[i / 2];
+    int64_t deadline_ms = value.deadlines_ms[i / 2];
     if (has_passed(deadline_ms, key.context().now_ms)) continue;
     hash.set(field, value.elements[i + 1]);
     if (deadline_ms != kNoDeadline) hash.set_deadline(field, deadline_ms);
-  }
-}
-
-void set_clock(Context& c, Entry* entry, const RestoreOptions& options) {
-  if (c.limits.policy_is_lfu()) {
-    if (options.counter < 0) return;
-    set_lfu_counter(entry, static_cast<uint32_t>(options.counter), c.now_ms);
-  } else if (options.idle_s >= 0) {
-    set_idle_seconds(entry, std::min(options.idle_s, kIdleSecondsMax), c.now_ms);
   }
 }
 
@@ -152,7 +139,7 @@ void restore(Context& c) {
   lives = key.exists();
   if (lives) {
     if (deadline_ms != 0) key.set_deadline(deadline_ms);
-    set_clock(c, key.entry(), options);
+    restore_access(key, options.idle_s, options.counter);
   }
   if (existed || lives) key.changed();
   c.reply.ok();
@@ -193,6 +180,15 @@ void build_value(Key& key, const RdbValue& value) {
   }
 }
 
+void restore_access(Key& key, int64_t idle_s, int64_t counter) {
+  const Context& c = key.context();
+  if (c.limits.policy_is_lfu()) {
+    if (counter >= 0) set_lfu_counter(key.entry(), static_cast<uint32_t>(counter), c.now_ms);
+  } else if (idle_s >= 0) {
+    set_idle_seconds(key.entry(), std::min(idle_s, kIdleSecondsMax), c.now_ms);
+  }
+}
+
 std::optional<std::string_view> checked_object(std::string_view payload) {
   if (payload.size() < kTrailerBytes) return std::nullopt;
   std::string_view trailer = payload.substr(payload.size() - kTrailerBytes);
@@ -200,7 +196,7 @@ std::optional<std::string_view> checked_object(std::string_view payload) {
   uint64_t checksum;
   std::memcpy(&version, trailer.data(), sizeof(version));
   std::memcpy(&checksum, trailer.data() + kVersionBytes, sizeof(checksum));
-  if (version > kRedisVersionMax && version != kValkeyVersion) return std::nullopt;
+  if (version > kRdbVersionRedisMax && version != kRdbVersionValkey) return std::nullopt;
   if (checksum != crc64(payload.substr(0, payload.size() - 8))) return std::nullopt;
   return payload.substr(0, payload.size() - kTrailerBytes);
 }

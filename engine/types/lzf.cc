@@ -2,6 +2,7 @@
 #include "engine/types/lzf.h"
 
 #include <cstdint>
+#include <cstring>
 
 namespace dyno {
 namespace {
@@ -13,15 +14,17 @@ constexpr size_t kGrowthMax = 88;
 
 std::optional<std::string> decompress_lzf(std::string_view stream, size_t size) {
   if (size / kGrowthMax > stream.size()) return std::nullopt;
-  std::string out;
-  out.reserve(size);
+  std::string out(size, '\0');
+  size_t written = 0;
   auto byte_at = [&](size_t at) { return static_cast<uint8_t>(stream[at]); };
   for (size_t at = 0; at < stream.size();) {
     size_t control = byte_at(at++);
+    char* const to = out.data() + written;
     if (control < 32) {
       size_t literal = control + 1;
-      if (literal > stream.size() - at || literal > size - out.size()) return std::nullopt;
-      out.append(stream, at, literal);
+      if (literal > stream.size() - at || literal > size - written) return std::nullopt;
+      std::memcpy(to, stream.data() + at, literal);
+      written += literal;
       at += literal;
       continue;
     }
@@ -33,11 +36,17 @@ std::optional<std::string> decompress_lzf(std::string_view stream, size_t size) 
     length += 2;
     if (at == stream.size()) return std::nullopt;
     size_t offset = ((control & 31) << 8) + byte_at(at++) + 1;
-    if (offset > out.size() || length > size - out.size()) return std::nullopt;
-    // Source and destination may overlap: a run repeats what it has just written.
-    for (size_t from = out.size() - offset; length > 0; --length) out.push_back(out[from++]);
+    if (offset > written || length > size - written) return std::nullopt;
+    const char* const from = to - offset;
+    if (offset >= length) {
+      std::memcpy(to, from, length);
+    } else {
+      // A run repeats what it has just written.
+      for (size_t i = 0; i < length; ++i) to[i] = from[i];
+    }
+    written += length;
   }
-  if (out.size() != size) return std::nullopt;
+  if (written != size) return std::nullopt;
   return out;
 }
 

@@ -19,6 +19,7 @@ namespace {
 
 // Elements in a run of a packed list.
 constexpr size_t kRunElements = 4096;
+constexpr size_t kComparedNames = 24;
 
 class Loader {
  public:
@@ -130,10 +131,23 @@ class Loader {
     return true;
   }
 
+  // Comparing with a few names is cheaper than making a table of them.
+  bool is_new_name(std::string_view text) {
+    const auto& elements = value_.elements;
+    const bool are_few = elements.size() < kComparedNames * stride_;
+    if (are_few || names_.empty()) {
+      for (size_t i = 0; i < elements.size(); i += stride_) {
+        if (elements[i] == text) return false;
+        if (!are_few) names_.insert(elements[i]);
+      }
+    }
+    return are_few || names_.insert(text).second;
+  }
+
   // False for a member or field that has come before.
   bool add(std::string_view text) {
     const bool is_name = stride_ != 0 && value_.elements.size() % stride_ == 0;
-    if (is_name && !names_.insert(text).second) return false;
+    if (is_name && !is_new_name(text)) return false;
     value_.elements.push_back(text);
     if (in_runs_ && value_.elements.size() >= kRunElements) end_run();
     return true;
@@ -162,6 +176,9 @@ class Loader {
     return !std::isnan(score);
   }
   bool add_score_text(std::string_view text) {
+    if (int64_t whole = 0; is_canonical_int64(text, &whole)) {
+      return add_score(static_cast<double>(whole));
+    }
     std::string terminated(text);
     char* end;
     double score = std::strtod(terminated.c_str(), &end);
@@ -223,7 +240,7 @@ class Loader {
     value_.type = type;
     stride_ = stride;
     if (!plain_length(count) || *count > rest_.size()) return false;
-    if (stride != 0) names_.reserve(*count);
+    if (stride != 0 && *count > kComparedNames) names_.reserve(*count);
     return true;
   }
 
@@ -267,6 +284,7 @@ class Loader {
     stride_ = stride;
     std::string_view bytes;
     if (!string(&bytes)) return false;
+    value_.elements.reserve(2 * kComparedNames);
     texts_of_node_ = value_.texts.size();  // Its own bytes may be among them.
     // Nothing is kept after a repetition: a few compressed bytes may stand for millions.
     bool are_distinct = true;
@@ -376,6 +394,18 @@ std::optional<RdbValue> load_rdb_value(std::string_view object, uint64_t string_
 
 std::optional<std::string> take_rdb_string(std::string_view* bytes, uint64_t bytes_max) {
   return Loader(*bytes, bytes_max).load_string(bytes);
+}
+
+std::optional<std::string_view> view_rdb_string(std::string_view bytes, uint64_t bytes_max,
+                                                std::string* decoded) {
+  // The usual lengths, of one or two bytes, need no loader.
+  const uint8_t head = bytes.empty() ? 0xff : static_cast<uint8_t>(bytes.front());
+  if (head < 0x80 && bytes.size() <= bytes_max) {
+    return bytes.substr(std::min<size_t>(head < 0x40 ? 1 : 2, bytes.size()));
+  }
+  std::optional<std::string> text = take_rdb_string(&bytes, bytes_max);
+  if (!text) return std::nullopt;
+  return *decoded = std::move(*text);
 }
 
 std::optional<uint64_t> take_rdb_length(std::string_view* bytes) {

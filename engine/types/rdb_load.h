@@ -53,6 +53,10 @@ struct RdbValue {
   std::unique_ptr<StreamData> stream;
 };
 
+// The latest formats that have been compared with this reader: of Redis 8.8 and of Valkey 9.1.
+inline constexpr uint16_t kRdbVersionRedisMax = 14;
+inline constexpr uint16_t kRdbVersionValkey = 80;
+
 inline constexpr uint8_t kRdbString = 0;
 inline constexpr uint8_t kRdbList = 1;
 inline constexpr uint8_t kRdbSet = 2;
@@ -80,7 +84,12 @@ inline constexpr uint8_t kRdbHashTimedListpack = 25;
 [[nodiscard]] std::optional<std::string> take_rdb_string(std::string_view* bytes,
                                                          uint64_t bytes_max);
 
-// The same for a length.
+// The text of bytes that are one string: a part of them, or else of `decoded`.
+[[nodiscard]] std::optional<std::string_view> view_rdb_string(std::string_view bytes,
+                                                              uint64_t bytes_max,
+                                                              std::string* decoded);
+
+// Takes a length from the front of `bytes`.
 [[nodiscard]] std::optional<uint64_t> take_rdb_length(std::string_view* bytes);
 
 // Visits the elements of a list in their order, in runs of some thousands if it came packed.

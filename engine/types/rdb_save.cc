@@ -129,6 +129,10 @@ void save_rdb_length(uint64_t length, std::string* out) {
   put_length(out, length);
 }
 
+void save_rdb_u64(uint64_t value, std::string* out) {
+  put_number(out, value, 8, false);
+}
+
 void save_rdb_string(std::string_view text, std::string* out) {
   put_text(out, text);
 }

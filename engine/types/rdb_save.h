@@ -15,6 +15,8 @@ inline constexpr uint16_t kRdbVersion = 8;
 inline constexpr uint16_t kRdbVersionTimed = 12;
 
 void save_rdb_length(uint64_t length, std::string* out);
+// Little endian, as times and checksums are.
+void save_rdb_u64(uint64_t value, std::string* out);
 void save_rdb_string(std::string_view text, std::string* out);
 
 // Appends the type and the body of the value of a key that exists. Returns the version that a

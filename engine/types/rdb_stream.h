@@ -46,7 +46,7 @@ inline constexpr uint16_t kRdbVersionStream = 10;
 [[nodiscard]] std::unique_ptr<StreamData> take_rdb_stream(uint8_t type, std::string_view* bytes,
                                                           uint64_t string_bytes_max);
 
-// Appends the type, which is kRdbStreamCounted or kRdbStreamActive, and the body. REQUIRES: the
+// Appends the type, which is at most kRdbStreamActive, and the body. REQUIRES: the
 // stream is not paged.
 void save_rdb_stream(const StreamData& data, uint8_t type, std::string* out);
 

@@ -115,7 +115,7 @@ void save_group(const StreamGroup& group, uint8_t type, std::string* out) {
   const GroupPosition position = group.position_before_late();
   save_rdb_string(group.name, out);
   save_id(position.last_id, out);
-  save_rdb_length(static_cast<uint64_t>(position.entries_read), out);
+  if (type >= kRdbStreamCounted) save_rdb_length(static_cast<uint64_t>(position.entries_read), out);
   save_rdb_length(group.pending().size(), out);
   for (const auto& [id, entry] : group.pending()) {
     id.append_bytes(out);
@@ -147,9 +147,11 @@ void save_rdb_stream(const StreamData& data, uint8_t type, std::string* out) {
   for (const IdLog::Stretch& node : nodes) save_node(entries, node, out);
   save_rdb_length(entries.size(), out);
   save_id(data.head.last_id, out);
-  save_id(data.first_entry_id(), out);
-  save_id(data.head.max_deleted_id, out);
-  save_rdb_length(data.head.entries_added, out);
+  if (type >= kRdbStreamCounted) {
+    save_id(data.first_entry_id(), out);
+    save_id(data.head.max_deleted_id, out);
+    save_rdb_length(data.head.entries_added, out);
+  }
   save_rdb_length(data.groups().size(), out);
   for (const auto& [_, group] : data.groups()) save_group(group, type, out);
 }

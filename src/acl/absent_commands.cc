@@ -14,7 +14,7 @@ constexpr std::string_view kNames[] = {
     "cluster|failover", "cluster|flushslots", "cluster|forget", "cluster|links", "cluster|meet",
     "cluster|replicate", "cluster|reset", "cluster|saveconfig", "cluster|set-config-epoch",
     "cluster|setslot", "failover", "module|load", "module|loadex", "module|unload", "psync",
-    "replconf", "script|debug", "sync",
+    "script|debug",
 };
 // clang-format on
 static_assert(std::is_sorted(std::begin(kNames), std::end(kNames)));

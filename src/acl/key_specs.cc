@@ -66,9 +66,10 @@ const Row kRows[] = {
     {{at(2, kRo)}, "MEMORY|USAGE OBJECT|ENCODING OBJECT|FREQ OBJECT|IDLETIME OBJECT|REFCOUNT"},
     {{at(2, kReads)},
      "DEBUG|OBJECT RING|VERSION RING|WATCH XINFO|CONSUMERS XINFO|GROUPS XINFO|STREAM"},
+    {{at(2, kReads)}, "TRANSFER|DUMP"},
     {{at(2, kRw | kAccess)}, "PFDEBUG"},
     {{at(2, kRw | kInsert)}, "XGROUP|CREATE XGROUP|CREATECONSUMER"},
-    {{at(2, kRw | kUpdate)}, "XGROUP|SETID"},
+    {{at(2, kRw | kUpdate)}, "TRANSFER|RELEASE XGROUP|SETID"},
     {{at(2, kRw | kDelete)}, "XGROUP|DELCONSUMER XGROUP|DESTROY"},
 
     {{from(1, kRo)}, "EXISTS TOUCH WATCH"},

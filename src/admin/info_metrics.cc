@@ -58,7 +58,7 @@ constexpr FieldMetric kFieldMetrics[] = {
     {"aof_enabled", "storage_durable", "1 if storage.mode is durable."},
     {"rdb_last_save_time", "backup_last_timestamp_seconds",
      "Unix time of the last snapshot; before the first, that of the data's creation."},
-    {"rdb_saves", "backups_total", "Snapshots that this process has taken."},
+    {"rdb_saves", "backups_total", "Snapshots and RDB files that this process has made."},
     {"storage_disk_bytes", "storage_disk_bytes", "Disk space of the data."},
     {"storage_pages_disk_bytes", "storage_pages_disk_bytes", "Disk space of paged collections."},
     {"storage_queue_bytes", "storage_queue_bytes", "Writes that are queued for the disk."},

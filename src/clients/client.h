@@ -107,6 +107,7 @@ struct AcceptedSocket {
   bool unix_socket = false;
   bool from_loopback = true;
   std::unique_ptr<TlsStream> tls;  // Null: the connection is not encrypted.
+  bool is_internal = false;
 };
 
 // Why a connection ends, for the log and for metrics.
@@ -221,6 +222,10 @@ class Client : public LoopMember, public Session {
   uint64_t shared_turn = 0;
   size_t sharing_bytes = 0;
   bool monitor = false;
+  bool is_internal = false;  // Another thread of this process, which has all permissions.
+  // An import or export: it is neither redirected nor closed for a limit, and scans a whole rack.
+  bool is_transfer = false;
+  bool wants_only_functions = false;  // From its SYNC.
   // Replies wait until the disk has reached this position (storage/write_log.h); 0: they do not
   // wait.
   uint64_t held_until = 0;

@@ -15,7 +15,7 @@ CommandTable all_commands() {
         kServerCommands,      kConfigCommands,      kInfoCommands,        kCommandCommands,
         kSlowLogCommands,     kLatencyCommands,     kMemoryCommands,      kDebugCommands,
         kMigrateCommands,     kRingCommands,        kClusterCommands,     kStorageCommands,
-        kAclCommands,         kFunctionCommands,    kStreamCommands}) {
+        kAclCommands,         kFunctionCommands,    kStreamCommands,      kTransferCommands}) {
     table.add(rows);
   }
   return table;

@@ -30,5 +30,6 @@ extern const std::span<const CommandSpec> kDebugCommands;
 extern const std::span<const CommandSpec> kRingCommands;
 extern const std::span<const CommandSpec> kClusterCommands;
 extern const std::span<const CommandSpec> kStorageCommands;
+extern const std::span<const CommandSpec> kTransferCommands;
 
 }  // namespace dyno

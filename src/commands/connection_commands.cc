@@ -156,7 +156,7 @@ void hello(Context& c) {
   c.reply.bulk("mode");
   c.reply.bulk(server_of(c).config().ring.redis_cluster ? "cluster" : "standalone");
   c.reply.bulk("role");
-  c.reply.bulk("master");
+  c.reply.bulk(server_of(c).config().import.source.empty() ? "master" : "replica");
   c.reply.bulk("modules");
   c.reply.array(0);
 }

@@ -255,21 +255,6 @@ void add_stats(Server& server, std::string* text) {
   add_turn_times(server, s);
 }
 
-void add_replication(Server& server, std::string* text) {
-  Section s(text, "Replication");
-  s.add("role", "master");
-  s.add("connected_slaves", int64_t{0});
-  s.add("master_failover_state", "no-failover");
-  s.add("master_replid", server.run_id());
-  s.add("master_replid2", std::string(40, '0'));
-  s.add("master_repl_offset", int64_t{0});
-  s.add("second_repl_offset", int64_t{-1});
-  s.add("repl_backlog_active", int64_t{0});
-  s.add("repl_backlog_size", int64_t{0});
-  s.add("repl_backlog_first_byte_offset", int64_t{0});
-  s.add("repl_backlog_histlen", int64_t{0});
-}
-
 // Of the process' first thread, which only waits for signals while others serve.
 void add_main_thread_cpu(Section& s) {
   const std::string path = "/proc/self/task/" + std::to_string(::getpid()) + "/stat";

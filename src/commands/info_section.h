@@ -10,8 +10,11 @@
 #include <string>
 #include <string_view>
 
+#include "src/storage/snapshots.h"
+
 namespace dyno {
 
+class Reply;
 class RingNode;
 class Server;
 
@@ -48,6 +51,10 @@ class Section {
 };
 
 void add_persistence(Server& server, std::string* text);
+void add_replication(Server& server, std::string* text);
+void reply_role(Server& server, Reply& reply);
+// The snapshots and RDB files of the node together.
+[[nodiscard]] Snapshots::State state_of_backups(Server& server);
 void add_ring(RingNode& ring, std::string* text);
 
 }  // namespace dyno

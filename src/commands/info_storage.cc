@@ -11,6 +11,7 @@
 #include "src/storage/scratch_values.h"
 #include "src/storage/spill.h"
 #include "src/storage/storage.h"
+#include "src/transfer/transfers.h"
 
 namespace dyno {
 namespace {
@@ -104,23 +105,50 @@ void add_loading(const RingNode& ring, const DiskTier& disks, Section& s) {
   s.add("loading_eta_seconds", share == 0 ? 1 : whole(taken_s) - taken_s);
 }
 
+void add_file_loading(const StartupLoad::Progress& progress, Section& s) {
+  const int64_t taken_s = seconds_since(progress.began_us);
+  const double share = static_cast<double>(progress.loaded_bytes) /
+                       static_cast<double>(std::max<uint64_t>(progress.total_bytes, 1));
+  s.add("loading_source", "file");
+  s.add("loading_start_time", unix_time_ms() / 1000 - taken_s);
+  s.add("loading_total_bytes", progress.total_bytes);
+  s.add("loading_loaded_bytes", progress.loaded_bytes);
+  s.add_number("loading_loaded_perc", "%.2f", 100 * share);
+  s.add("loading_eta_seconds",
+        share == 0 ? 1 : static_cast<int64_t>(static_cast<double>(taken_s) * (1 - share) / share));
+}
+
 }  // namespace
+
+Snapshots::State state_of_backups(Server& server) {
+  Storage* storage = server.disks().storage();
+  Snapshots::State all = storage != nullptr ? storage->snapshots().state()
+                                            : Snapshots::State{.saved_ms = server.started_ms()};
+  const Snapshots::State rdb = server.transfers().saver().state();
+  if (rdb.began_us > all.began_us) {
+    all.began_us = rdb.began_us;
+    all.took_ms = rdb.took_ms;
+  }
+  all.is_running |= rdb.is_running;
+  all.saved_ms = std::max({all.saved_ms, rdb.saved_ms, server.transfers().downloads().last_ms()});
+  all.changes = std::max(all.changes, rdb.changes);
+  all.count = std::max(all.count, rdb.count) + server.transfers().downloads().count();
+  all.failure += rdb.failure;
+  return all;
+}
 
 void add_persistence(Server& server, std::string* text) {
   Storage* storage = server.disks().storage();
-  Snapshots::State saved;
-  WriteLog::Figures log;
-  saved.saved_ms = server.started_ms();
-  if (storage != nullptr) {
-    saved = storage->snapshots().state();
-    log = storage->log_figures();
-  }
+  const Snapshots::State saved = state_of_backups(server);
+  const WriteLog::Figures log = storage != nullptr ? storage->log_figures() : WriteLog::Figures{};
   Section s(text, "Persistence");
   const RingNode* ring = server.ring();
   const bool is_loading = ring != nullptr && ring->is_loading();
-  s.add("loading", is_loading ? 1 : 0);
+  s.add("loading",
+        is_loading || server.replica_mode().get() == ReplicaMode::State::kLoading ? 1 : 0);
   s.add("async_loading", ring == nullptr && server.disks().is_reading() ? 1 : 0);
   if (is_loading) add_loading(*ring, server.disks(), s);
+  if (const auto file = server.transfers().startup_load().progress()) add_file_loading(*file, s);
   s.add("current_cow_peak", int64_t{0});
   s.add("current_cow_size", int64_t{0});
   s.add("rdb_changes_since_last_save", Snapshots::change_count() - saved.changes);

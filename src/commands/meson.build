@@ -12,6 +12,7 @@ dyno_server_sources += files(
   'connection_commands.cc',
   'debug_commands.cc',
   'info.cc',
+  'info_replication.cc',
   'info_ring.cc',
   'info_storage.cc',
   'latency_commands.cc',
@@ -22,4 +23,5 @@ dyno_server_sources += files(
   'server_commands.cc',
   'storage_commands.cc',
   'tracking_commands.cc',
+  'transfer_commands.cc',
 )

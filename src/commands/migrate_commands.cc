@@ -23,6 +23,7 @@
 #include <semaphore>
 #include <thread>
 
+#include "engine/base/held_deadline.h"
 #include "engine/base/system_clock.h"
 #include "engine/keyspace/effect.h"
 #include "engine/types/dump.h"
@@ -176,7 +177,8 @@ void Migration::pack(std::string_view name) {
     Key key(context, name, Key::Use::kRead);
     payload = dump_payload(key);
     if (!payload) return;
-    if (key.deadline() >= 0) ttl_ms = std::max<int64_t>(key.deadline() - context.now_ms, 1);
+    if (key.deadline() >= 0)
+      ttl_ms = std::max<int64_t>(released_deadline(key.deadline()) - context.now_ms, 1);
     if (!options_.copies) c_.executor.watch(context, name);
   };
   with_key(name, sent.session, pack_value);

@@ -10,14 +10,18 @@
 #include "protocol/redis_version.h"
 #include "protocol/words.h"
 #include "src/commands/all_commands.h"
+#include "src/commands/info_section.h"
+#include "src/commands/later_reply.h"
 #include "src/os/process_memory.h"
 #include "src/server/server.h"
 #include "src/storage/storage.h"
+#include "src/transfer/transfers.h"
 
 namespace dyno {
 namespace {
 
 constexpr int64_t kTableBytesPerKey = 10;
+constexpr std::string_view kShutdownError = "ERR Errors trying to SHUTDOWN. Check logs.";
 
 void time_command(Context& c) {
   int64_t now_us = unix_time_us();
@@ -27,10 +31,21 @@ void time_command(Context& c) {
 }
 
 void role(Context& c) {
-  c.reply.array(3);
-  c.reply.bulk("master");
-  c.reply.integer(0);
-  c.reply.array(0);
+  reply_role(server_of(c), c.reply);
+}
+
+// After a success the client gets no reply: its connection ends with the process.
+void save_and_shut_down(Context& c, bool now, bool forces) {
+  Server& server = server_of(c);
+  const auto then = [&server, now, forces, reply = reply_later(c)](const std::string& error) {
+    if (!error.empty() && !forces) return reply(std::string(kShutdownError));
+    server.skip_last_save();
+    server.shut_down(now);
+  };
+  const std::string refusal = server.transfers().saver().save(RdbSaver::Writers::kEnd, then);
+  if (refusal.empty()) return;
+  server.log().write(LogLevel::kWarning, "the RDB file was not written", {{"reason", refusal}});
+  then(refusal);
 }
 
 void shutdown(Context& c) {
@@ -54,12 +69,18 @@ void shutdown(Context& c) {
   Client& client = client_of(c);
   // With a working disk everything is saved anyway; without one, refuse to pretend.
   Storage* storage = server_of(c).disks().storage();
-  if (has("SAVE") && !has("FORCE") && (storage == nullptr || !storage->may_end())) {
-    return c.error("ERR Errors trying to SHUTDOWN. Check logs.");
+  Transfers& transfers = server_of(c).transfers();
+  const bool writes_rdb = has("SAVE")
+                              ? transfers.saver().is_in_use() && server_of(c).ring() == nullptr
+                              : !has("NOSAVE") && transfers.saves_at_end();
+  if (has("SAVE") && !has("FORCE") && (storage == nullptr ? !writes_rdb : !storage->may_end())) {
+    return c.error(kShutdownError);
   }
   server_of(c).log().write(LogLevel::kNotice, "shutdown asked for",
                            {{"client", client.facts.address}});
+  if (writes_rdb) return save_and_shut_down(c, has("NOW"), has("FORCE"));
   client.close_after_reply = true;
+  server_of(c).skip_last_save();
   server_of(c).shut_down(has("NOW"));
 }
 
@@ -69,11 +90,6 @@ void wait(Context& c) {
   // RingGate serves WAIT if there are other racks. It leaves only transactions, which cannot ask
   // them, and nodes without other racks, where waiting would not change the result.
   c.reply.integer(0);
-}
-
-void replicate(Context& c) {
-  if (is_word(c.args[1], "NO") && is_word(c.args[2], "ONE")) return c.reply.ok();
-  c.error("ERR REPLICAOF is not supported: a ring has no masters, see RING");
 }
 
 // Clients of Redis Cluster ask before they read from a replica; here every node can be read.
@@ -208,16 +224,12 @@ const CommandSpec kRows[] = {
     {"TIME", 1, kPlain | kFast, {}, kGroup, "2.6.0", "O(1)", "Returns the server's time.", "",
      time_command},
     {"ROLE", 1, kPlain | kNoScript | kFast | kDangerous, {}, kGroup, "2.8.12", "O(1)",
-     "Returns the role: always master, since every node may be written to.", "", role},
+     "Returns the role: slave during an import, and otherwise master.", "", role},
     {"SHUTDOWN", -1, kPower | kPlain | kNoMulti, {}, kGroup, "1.0.0", "O(1); O(N) with SAVE",
      "Ends the process.", "[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]", shutdown},
     {"WAIT", 3, 0, {}, CommandGroup::kGeneric, "3.0.0", "O(1)",
      "Waits until other racks have applied the connection's writes, and returns how many have.",
      "numreplicas timeout", wait},
-    {"REPLICAOF", 3, kPower | kStale, {}, kGroup, "5.0.0", "O(1)",
-     "Refused, except for NO ONE: a ring has no masters.", "<host port | NO ONE>", replicate},
-    {"SLAVEOF", 3, kPower | kStale, {}, kGroup, "1.0.0", "O(1)",
-     "Refused, except for NO ONE: a ring has no masters.", "<host port | NO ONE>", replicate},
     {"MODULE", -2, 0, {}, kGroup, "4.0.0", "Depends on the subcommand.", "Commands about modules.",
      "", nullptr},
     {"MODULE|LIST", 2, kAdmin | kNoScript, {}, kGroup, "4.0.0", "O(1)",

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Commands about the data on disk. SAVE and BGSAVE make a snapshot with a fixed name, since the
-// data is saved all the time. Without durable storage they return an error.
+// Commands about the data on disk. In durable mode, SAVE and BGSAVE make a snapshot with a fixed
+// name, since the data is saved all the time. They also write the RDB file, if that is in use.
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -10,9 +10,12 @@
 #include "protocol/number.h"
 #include "protocol/words.h"
 #include "src/commands/all_commands.h"
+#include "src/commands/info_section.h"
+#include "src/commands/later_reply.h"
 #include "src/peers/ring_node.h"
 #include "src/server/server.h"
 #include "src/storage/storage.h"
+#include "src/transfer/transfers.h"
 
 namespace dyno {
 namespace {
@@ -30,8 +33,11 @@ Storage* storage_of(Context& c) {
 Storage* storage_to_save(Context& c) {
   Storage* storage = storage_of(c);
   const RingNode* ring = server_of(c).ring();
-  if (storage == nullptr || ring == nullptr) return storage;
-  if (!ring->view()->lacks_data) return storage;
+  if (storage == nullptr) return nullptr;
+  if (const std::string why = server_of(c).transfers().refusal_to_save(); !why.empty()) {
+    return c.error(why), nullptr;
+  }
+  if (ring == nullptr || !ring->view()->lacks_data) return storage;
   c.error("LOADING Dyno is filling its memory from its replicas: a snapshot would lack data");
   return nullptr;
 }
@@ -42,30 +48,43 @@ void reply_snapshot(Context& c, Storage& storage, std::string_view name) {
   c.error("ERR the snapshot failed: " + why);
 }
 
-void save(Context& c) {
-  Storage* storage = storage_to_save(c);
-  if (storage == nullptr) return;
-  if (storage->snapshots().state().is_running) {
-    return c.error("ERR Background save already in progress");
+// Makes or begins the snapshot, unless the node only has an RDB file. False after an error reply.
+bool save_snapshot(Context& c, bool waits) {
+  Server& server = server_of(c);
+  if (state_of_backups(server).is_running) {
+    return c.error("ERR Background save already in progress"), false;
   }
-  reply_snapshot(c, *storage, Snapshots::kSavedName);
+  if (server.disks().storage() == nullptr && server.transfers().saver().is_in_use()) return true;
+  Storage* storage = storage_to_save(c);
+  if (storage == nullptr) return false;
+  const std::string why = waits ? storage->snapshots().make(Snapshots::kSavedName)
+                                : storage->snapshots().begin(Snapshots::kSavedName);
+  if (!why.empty()) c.error((waits ? "ERR the snapshot failed: " : "ERR ") + why);
+  return why.empty();
+}
+
+void save(Context& c) {
+  RdbSaver& saver = server_of(c).transfers().saver();
+  if (!save_snapshot(c, /*waits=*/true)) return;
+  if (!saver.is_in_use()) return c.reply.ok();
+  const WhenDone reply = reply_later(c);
+  const std::string refusal = saver.save(RdbSaver::Writers::kWait, [reply](const std::string& why) {
+    reply(why.empty() ? "" : "ERR the RDB file was not written: " + why);
+  });
+  if (!refusal.empty()) reply(refusal);
 }
 
 void bgsave(Context& c) {
   bool schedules = c.args.size() == 2 && is_word(c.args[1], "SCHEDULE");
   if (c.args.size() > 1 && !schedules) return c.error(errors::kSyntax);
-  Storage* storage = storage_to_save(c);
-  if (storage == nullptr) return;
-  const std::string why = storage->snapshots().begin(Snapshots::kSavedName);
-  if (!why.empty()) return c.error("ERR " + why);
-  c.reply.simple("Background saving started");
+  RdbSaver& saver = server_of(c).transfers().saver();
+  if (!save_snapshot(c, /*waits=*/false)) return;
+  const std::string refusal = saver.is_in_use() ? saver.save(RdbSaver::Writers::kGoOn, {}) : "";
+  refusal.empty() ? c.reply.simple("Background saving started") : c.error(refusal);
 }
 
 void lastsave(Context& c) {
-  Server& server = server_of(c);
-  Storage* storage = server.disks().storage();
-  int64_t ms = storage == nullptr ? server.started_ms() : storage->snapshots().state().saved_ms;
-  c.reply.integer(ms / 1000);
+  c.reply.integer(state_of_backups(server_of(c)).saved_ms / 1000);
 }
 
 void rewrite_log(Context& c) {
@@ -132,12 +151,12 @@ const CommandSpec kRows[] = {
      "Waits until the connection's writes are on disk here and on replicas.",
      "numlocal numreplicas timeout", waitaof},
     {"LASTSAVE", 1, kLoading | kStale | kFast | kDangerous, {}, kGroup, "1.0.0", "O(1)",
-     "Returns when a snapshot was last made; before the first, when the data began.", "",
-     lastsave},
+     "Returns when a snapshot or RDB file was last made; before the first, when the data began.",
+     "", lastsave},
     {"SAVE", 1, kPower | kNoMulti, {}, kGroup, "1.0.0", "O(N) with N the size of the files",
-     "Makes a snapshot of the data on disk. Refused while storage is off.", "", save},
+     "Makes a snapshot in durable mode, and writes the RDB file if dbfilename is set.", "", save},
     {"BGSAVE", -1, kPower, {}, kGroup, "1.0.0", "O(1)",
-     "Begins to make a snapshot of the data on disk. Refused while storage is off.", "[SCHEDULE]",
+     "Does what SAVE does, in the background.", "[SCHEDULE]",
      bgsave},
     {"BGREWRITEAOF", 1, kPower, {}, kGroup, "1.0.0", "O(1)",
      "Begins to rewrite the files on disk, without what is gone. Refused while storage is off.", "",

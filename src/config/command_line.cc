@@ -26,6 +26,8 @@ constexpr std::string_view kHelp =
     "  --show-config    print the settings in force and where each comes from, and exit\n"
     "  --print-config   print all keys with their docs and defaults as a TOML file, and exit\n"
     "  --print-commands print all commands as a Markdown page, and exit\n"
+    "  --import PATH    add an RDB file or append-only files of Redis to a running node or ring,\n"
+    "                   and exit; --import --help shows its options\n"
     "  --dump-delta FILE\n"
     "                   print the deltas in a file as text, and exit; with 1 at the first bytes\n"
     "                   that are no frame of deltas\n"

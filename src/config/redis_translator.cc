@@ -221,13 +221,15 @@ void RedisTranslator::check_files_left_unread(const Config& config, const Config
                "expected yes, since " + (dir / "db").string() +
                    " has data that was written so; or run SAVE with it, and move it away");
   }
-  if (has_store || !append_only_) return;
+  const bool are_loaded = append_dir_ == "appendonlydir" && append_file_ == "appendonly.aof";
+  if (has_store || !append_only_ || are_loaded) return;
   for (const auto& log : {dir / append_dir_ / (append_file_ + ".manifest"), dir / append_file_}) {
     if (!exists(log, unreadable)) continue;
-    return out.refuse(*append_only_, "appendonly",
-                      log.string() +
-                          " has data of Redis, and is not loaded at startup; run SAVE "
-                          "in Redis, stop it, and move its append-only files away");
+    return out.refuse(
+        *append_only_, "appendonly",
+        log.string() +
+            " has data of Redis, but only appendonlydir and appendonly.aof are loaded at "
+            "startup; rename it, and remove appenddirname and appendfilename");
   }
 }
 

@@ -9,6 +9,7 @@
 #include "src/clients/client_log.h"
 #include "src/clients/client_pause.h"
 #include "src/clients/client_registry.h"
+#include "src/clients/replica_mode.h"
 #include "src/config/config.h"
 #include "src/stats/log.h"
 
@@ -50,6 +51,7 @@ struct NetworkContext {
   SlowLog& slow_log;
   Tracking& tracking;
   Chores& chores;
+  const ReplicaMode& replica_mode;
 };
 
 }  // namespace dyno

@@ -290,6 +290,9 @@ void NetworkThread::run_request(Request request) {
     context_.client_log.log_http(client);
     return close(client, CloseReason::kProtocol);
   }
+  if (context_.replica_mode.get() != ReplicaMode::State::kOff && !args.empty()) [[unlikely]] {
+    if (replica_mode_takes(request, args)) return;
+  }
   if (!args.empty() && context_.pause.holds_back(client, args)) [[unlikely]]
     return postpone(client);
   if (LongCommands::are_crowded() && !args.empty() &&
@@ -329,14 +332,35 @@ bool NetworkThread::dormancy_takes(const Request& request, Args args) {
     return true;
   }
   if (!client.authenticated) return false;
+  refuse(request, *spec, kLoadingError);
+  return true;
+}
+
+bool NetworkThread::replica_mode_takes(const Request& request, Args args) {
+  const Client& client = *request.client;
+  if (client.is_internal || !client.authenticated) return false;
+  const CommandSpec* spec = context_.executor.commands().find(args);
+  if (spec == nullptr || !spec->has_arity(args)) return false;
+  if (context_.replica_mode.get() == ReplicaMode::State::kLoading) {
+    if ((spec->flags & (kLoading | kAdmin)) != 0 && !spec->writes(args)) return false;
+    refuse(request, *spec, kLoadingError);
+  } else {
+    if (!spec->writes(args) || !context_.config.import.read_only.load()) return false;
+    refuse(request, *spec, "READONLY You can't write against a read only replica.");
+  }
+  return true;
+}
+
+void NetworkThread::refuse(const Request& request, const CommandSpec& spec,
+                           std::string_view error) {
+  Client& client = *request.client;
   client.reply_begun = client.out.size();
   client.multi_failed |= client.in_multi;
-  context_.executor.observer()->on_rejected(*spec);
-  count_error(kLoadingError);
-  client.reply.error(kLoadingError);
+  context_.executor.observer()->on_rejected(spec);
+  count_error(error);
+  client.reply.error(error);
   client.parsed -= request.size;
   end_request(client, request.size);
-  return true;
 }
 
 bool NetworkThread::ring_takes(const Request& request, Args args) {
@@ -527,6 +551,9 @@ bool NetworkThread::over_query_limit(const Client& client) {
 }
 
 const OutputLimit& NetworkThread::output_limit(const Client& client) const {
+  static constinit const OutputLimit kNone;
+  if (client.is_transfer) [[unlikely]]
+    return kNone;
   auto kind = client.subscribed ? ClientClass::kPubsub
               : client.monitor  ? ClientClass::kReplica
                                 : ClientClass::kNormal;

@@ -196,6 +196,9 @@ class NetworkThread final : public LaneHost {
   void run_request(Request request);
   // True when the request is refused, or has to wait for wake().
   [[nodiscard]] bool dormancy_takes(const Request& request, Args args);
+  // True when the request is refused, since the node's data comes from elsewhere.
+  [[nodiscard]] bool replica_mode_takes(const Request& request, Args args);
+  void refuse(const Request& request, const CommandSpec& spec, std::string_view error);
   // True when the ring handles the request, or the request has to wait.
   [[nodiscard]] bool ring_takes(const Request& request, Args args);
   // Takes back the reply that was just written, until the nodes that are up have its change.

@@ -59,6 +59,7 @@ void NetworkThread::adopt(AcceptedSocket socket, std::string_view farewell) {
       std::make_unique<Client>(*this, socket.fd, std::move(socket.address),
                                std::move(socket.local_address), socket.unix_socket));
   (*client)->tls = std::move(socket.tls);
+  (*client)->is_internal = socket.is_internal;
   (*client)->out.append(farewell);
   (*client)->close_after_reply = !farewell.empty();
   // Counted at once: otherwise a burst of connections could exceed maxclients while the thread is
@@ -67,8 +68,8 @@ void NetworkThread::adopt(AcceptedSocket socket, std::string_view farewell) {
   loop_.post([this, client] {
     Client& added = **client;
     added.id = context_.clients.add(added.facts, *this);
-    added.authenticated = !context_.acl.requires_password();
-    log_in(added, context_.acl.default_user());
+    added.authenticated = added.is_internal || !context_.acl.requires_password();
+    if (!added.is_internal) log_in(added, context_.acl.default_user());
     settle(std::move(*client));
   });
 }
@@ -208,8 +209,8 @@ void NetworkThread::visit_clients(int64_t now_ms) {
     client->publish();
     memory += client->facts.memory_bytes.load(std::memory_order_relaxed);
     const bool waits = client->waiter != nullptr || client->paused || client->held;
-    bool may_time_out =
-        !waits && !client->monitor && !client->subscribed && client->pending.empty();
+    bool may_time_out = !waits && !client->monitor && !client->subscribed && !client->is_transfer &&
+                        client->pending.empty();
     const int64_t idle_ms = now_ms - client->last_use_ms;
     const bool is_idle = (timeout_ms > 0 && may_time_out && idle_ms > timeout_ms) ||
                          (client->has_sent_all && idle_ms > kLastRepliesMs);

@@ -105,11 +105,14 @@ std::shared_ptr<const TlsContext> TlsContext::read(const TlsFiles& files, TlsDem
     *refusal = {file, "expected " + expected + ": " + take_error()};
     return nullptr;
   };
-  if (SSL_CTX_use_certificate_chain_file(context, files.certificate.c_str()) != 1) {
+  const bool is_anonymous = files.may_be_anonymous && files.certificate.empty();
+  if (!is_anonymous &&
+      SSL_CTX_use_certificate_chain_file(context, files.certificate.c_str()) != 1) {
     return refuse(TlsFile::kCertificate, "a certificate in PEM form");
   }
-  if (SSL_CTX_use_PrivateKey_file(context, files.key.c_str(), SSL_FILETYPE_PEM) != 1 ||
-      SSL_CTX_check_private_key(context) != 1) {
+  if (!is_anonymous &&
+      (SSL_CTX_use_PrivateKey_file(context, files.key.c_str(), SSL_FILETYPE_PEM) != 1 ||
+       SSL_CTX_check_private_key(context) != 1)) {
     return refuse(TlsFile::kKey,
                   "the private key of the certificate, in PEM form and without a passphrase");
   }

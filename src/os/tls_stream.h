@@ -27,7 +27,8 @@ enum class TlsFile : uint8_t { kCertificate, kKey, kAuthority };
 struct TlsFiles {
   std::string certificate;  // With the intermediate certificates.
   std::string key;
-  std::string authority;  // Whose certificates are accepted; empty: none are.
+  std::string authority;          // Whose certificates are accepted; empty: none are.
+  bool may_be_anonymous = false;  // A client needs no certificate and key.
 };
 
 // Whether the other end must show a certificate. If it shows one, it must be valid.

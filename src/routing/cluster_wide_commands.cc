@@ -44,7 +44,7 @@ Take ClusterWideCommands::take_wide(Client& client, Special special, Args args) 
   const bool catches_up =
       special != Special::kFlush && cursor == 0 && planner_.may_be_behind(client);
   // Clients of Redis Cluster ask each node for the keys that it shows (Keyspace::is_hidden()).
-  if (config_.ring.redis_cluster && special != Special::kFlush) {
+  if (config_.ring.redis_cluster && special != Special::kFlush && !client.is_transfer) {
     if (!planner_.may_ask(ring_.self(), /*write=*/true)) {
       return replies_.refuse(client, "CLUSTERDOWN this node serves no slots at present");
     }

@@ -69,7 +69,7 @@ Take RingGate::take(Client& client, Args args, std::string_view bytes, const Key
   }
   indexes_.clear();
   if (!CommandTable::key_indexes(*spec, args, &indexes_)) return Take::kHere;
-  if (config_.ring.redirect && !client.in_multi) [[unlikely]] {
+  if (config_.ring.redirect && !client.in_multi && !client.is_transfer) [[unlikely]] {
     const std::string moved = redirection(client, args, indexes_);
     if (!moved.empty()) return replies_.refuse(client, moved);
   }

@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include <future>
 #include <utility>
 
 #include "engine/base/replication.h"
@@ -17,6 +18,7 @@
 #include "src/server/page_keeper.h"
 #include "src/server/shared_state.h"
 #include "src/storage/storage.h"
+#include "src/transfer/transfers.h"
 
 namespace dyno {
 namespace {
@@ -87,7 +89,7 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits, Comman
               .fail = [this](std::string_view why) { fail(why); }}),
       threads_({config, log_, executor_, acl_, clients_, client_log_, pause_, channels_,
                 reporter_.monitors(), reporter_.stats(), reporter_.slow_log(), tracking_,
-                housekeeping_}),
+                housekeeping_, replica_mode_}),
       listener_(config, log_, certificates_,
                 [this](AcceptedSocket socket) { accept_client(std::move(socket)); }),
       systemd_([this](const std::string& why) {
@@ -128,6 +130,11 @@ int Server::run(ServerCompanion& companion) {
   systemd_.await([] { return "opening the data"; });
   auto error = judge_clock(config_);
   if (!error) error = join_ring();
+  transfers_ =
+      std::make_unique<Transfers>(TransferContext{config_, log_, executor_, threads_, clients_,
+                                                  pause_, replica_mode_, ring_.get()},
+                                  config_table_);
+  if (!error) error = transfers_->startup_load().prepare();
   // Opening a large directory takes long, and meanwhile the process should be seen to live.
   const bool reads_first = ring_ != nullptr && config_.storage.mode == StorageMode::kDurable;
   if (!error && reads_first) error = companion.open();
@@ -154,6 +161,38 @@ bool Server::read_disk() {
   if (why.empty()) return is_over;
   log_.write(LogLevel::kWarning, "cannot start: " + why);
   exit_code_.store(1);
+  return false;
+}
+
+bool Server::load_files() {
+  StartupLoad& load = transfers_->startup_load();
+  if (!load.is_needed()) return true;
+  load.begin();
+  systemd_.await([] { return "loading the files of Redis"; });
+  const bool is_over = listener_.run([&load] { return load.is_done(); });
+  const std::string why = load.finish();
+  if (!is_over || why.empty()) return is_over;
+  log_.write(LogLevel::kWarning, "cannot start: " + why);
+  exit_code_.store(1);
+  return false;
+}
+
+bool Server::save_at_end() {
+  if (skips_last_save_.exchange(false) || exit_code_.load() != 0 || !transfers_->saves_at_end()) {
+    return true;
+  }
+  const auto outcome = std::make_shared<std::promise<std::string>>();
+  std::future<std::string> saved = outcome->get_future();
+  std::string error = transfers_->saver().save(
+      RdbSaver::Writers::kEnd, [outcome](const std::string& why) { outcome->set_value(why); });
+  while (error.empty() && saved.wait_for(std::chrono::seconds(1)) != std::future_status::ready) {
+    systemd_.extend_timeout(kStopPatience);
+  }
+  if (error.empty()) error = saved.get();
+  if (error.empty() || disks_.storage() != nullptr) return true;
+  log_.write(LogLevel::kWarning,
+             "staying, since the data could not be saved; SHUTDOWN NOSAVE ends the node anyway",
+             {{"reason", error}});
   return false;
 }
 
@@ -229,12 +268,13 @@ int Server::serve(ServerCompanion& companion) {
   LoopDrivers drivers(threads_.all(), threads_.placement());
   drivers.start();
   PageKeeper page_keeper(threads_.all());
-  if (ring_ == nullptr || read_disk()) {
+  if (ring_ == nullptr ? load_files() : read_disk()) {
     if (ring_ != nullptr) wake_ring();
     if (shared_ != nullptr) await_catalog();
     companion.end_loading();
     // The data on disk may have turned out to be damaged; fail() has then set the exit code.
     if (exit_code_.load() == 0) {
+      transfers_->start();
       log_.write(LogLevel::kNotice, "ready to accept connections",
                  {{"listen", listener_.bound()},
                   {"threads", std::to_string(threads_.all().size())},
@@ -246,8 +286,9 @@ int Server::serve(ServerCompanion& companion) {
     while (stay == Stay::kAborted) {
       (void)listener_.run();
       systemd_.extend_timeout(kStopPatience + std::chrono::seconds(config_.ring.shutdown_wait_s));
-      stay = stay_for_replicas();
+      stay = save_at_end() ? stay_for_replicas() : Stay::kAborted;
     }
+    transfers_->stop();
     systemd_.stop();
     listener_.yield_interrupt();
     if (ring_ != nullptr) ring_->drain(/*hurries=*/stay == Stay::kHurried);

@@ -40,6 +40,7 @@ namespace dyno {
 
 class RingNode;
 class SharedState;
+class Transfers;
 
 // What runs beside the server and uses it, such as the admin port.
 class ServerCompanion {
@@ -63,6 +64,8 @@ class Server final : public CommandObserver {
   [[nodiscard]] int run(ServerCompanion& companion);
   // Makes run() return: when no replica needs this node any more, or else `now`.
   void shut_down(bool now);
+  // The next shutdown does not write the RDB file.
+  void skip_last_save() { skips_last_save_.store(true); }
   // Calls that off while the node stays for a replica. False if it does not.
   [[nodiscard]] bool abort_shutdown() { return is_staying_.exchange(false); }
   // Logs `why` and makes run() return `exit_code`.
@@ -90,6 +93,8 @@ class Server final : public CommandObserver {
   [[nodiscard]] std::optional<std::string> set_config(std::span<const ConfigTable::Pair> pairs);
   [[nodiscard]] RingNode* ring() { return ring_.get(); }
   [[nodiscard]] const DiskTier& disks() const { return disks_; }
+  [[nodiscard]] Transfers& transfers() { return *transfers_; }
+  [[nodiscard]] const ReplicaMode& replica_mode() const { return replica_mode_; }
   [[nodiscard]] NetworkThreads& threads() { return threads_; }
   [[nodiscard]] RecentRates& rates() { return housekeeping_.rates(); }
 
@@ -113,6 +118,10 @@ class Server final : public CommandObserver {
   [[nodiscard]] std::optional<std::string> open_disks();
   // Serves until the node has read its disk. False if it is to end instead.
   [[nodiscard]] bool read_disk();
+  // Serves until a single node has loaded the files of Redis. False if it is to end instead.
+  [[nodiscard]] bool load_files();
+  // Writes the RDB file, if rdb.save asks for that. False if the node must not end.
+  [[nodiscard]] bool save_at_end();
   void wake_ring();
   // Serves on while replicas copy their data from this node.
   enum class Stay : uint8_t { kOver, kHurried, kAborted };
@@ -132,6 +141,7 @@ class Server final : public CommandObserver {
   std::atomic<bool> stopping_{false};
   std::atomic<bool> ends_now_{false};
   std::atomic<bool> is_staying_{false};
+  std::atomic<bool> skips_last_save_{false};
   std::atomic<int> exit_code_{0};
   Log log_;
   Certificates certificates_;
@@ -145,6 +155,7 @@ class Server final : public CommandObserver {
   ClientRegistry clients_;
   ClientLog client_log_;
   ClientPause pause_;
+  ReplicaMode replica_mode_;
   Channels channels_;
   Notifications notifications_;
   Tracking tracking_;
@@ -155,6 +166,7 @@ class Server final : public CommandObserver {
   Listener listener_;
   Systemd systemd_;
   std::unique_ptr<SharedState> shared_;  // Null unless ring.scope is "ring".
+  std::unique_ptr<Transfers> transfers_;
   // Set while clients have to wait. For the main thread.
   std::optional<std::vector<AcceptedSocket>> early_clients_;
 };

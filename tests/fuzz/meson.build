@@ -1,7 +1,17 @@
 # Fuzz targets are fuzz_NAME.cc; scripts/fuzz builds and runs them with clang. Every build runs each
 # on its seeds and past crashers in the folder fuzz_NAME.
 fuzz_targets = []
+transfer_readers = declare_dependency(
+  sources: files(
+    '../../src/transfer/command_reader.cc',
+    '../../src/transfer/command_translator.cc',
+    '../../src/transfer/rdb_convert.cc',
+    '../../src/transfer/rdb_reader.cc',
+  ),
+  dependencies: engine_dep,
+)
 foreach name, dep : {
+  'rdb_file': transfer_readers, 'aof': transfer_readers,
   'redis_conf': tested_deps, 'dynomite': tested_deps,
   'config': tested_deps, 'resp': protocol_dep, 'commands': engine_dep, 'storm': engine_dep,
   'restore': engine_dep, 'delta': engine_dep, 'merge': engine_dep, 'peer_message': protocol_dep,

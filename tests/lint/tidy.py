@@ -50,7 +50,7 @@ ORDER = """
     engine/commands engine/maintenance
     ring/core ring/replication ring/membership ring/repair ring/coordinator ring
     src/os src/config src/stats src/clients src/acl src/storage src/peers src/routing src/network
-    src/server src/commands src/admin src
+    src/transfer src/server src/commands src/admin src
     bench/load bench/report bench
 """.split()
 # Inside the engine, these parts know even less of each other.

@@ -204,6 +204,7 @@ unit_names = [
   'src/storage/read_failures',
   'src/storage/read_queue',
   'src/storage/sparing',
+  'src/transfer/key_ledger',
 ]
 
 # Files of the two programs that stand for themselves.
@@ -242,6 +243,8 @@ program_parts = static_library(
     '../../src/stats/log.cc',
     '../../src/stats/slow_log.cc',
     '../../src/storage/memory_budget.cc',
+    '../../src/transfer/key_ledger.cc',
+    '../../src/transfer/plain_file.cc',
   ),
   dyno_routing_sources,
   ring_store_sources,

@@ -150,10 +150,10 @@ def mistakes_in_other_files_are_named(folder):
 
 
 def an_append_only_file_of_redis_is_not_passed_over(folder):
-    folder.write("appendonlydir/appendonly.aof.manifest", "")
-    done = folder.run("--appendonly", "yes", "--check-config")
+    folder.write("logs/appendonly.aof.manifest", "")
+    done = folder.run("--appendonly", "yes", "--appenddirname", "logs", "--check-config")
     same(done.returncode, 2)
-    require("appendonlydir/appendonly.aof.manifest has data of Redis" in done.stderr, done.stderr)
+    require("logs/appendonly.aof.manifest has data of Redis" in done.stderr, done.stderr)
 
 
 CASES = [

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// INFO replication and ROLE: a node is a master, unless it imports from a running server.
+#include <algorithm>
+
+#include "engine/base/system_clock.h"
+#include "src/commands/info_section.h"
+#include "src/server/server.h"
+#include "src/transfer/transfers.h"
+
+namespace dyno {
+namespace {
+
+using ImportPhase = ImportStatus::Phase;
+
+// Both in the order of ImportPhase.
+constexpr std::string_view kImportPhaseNames[] = {"none",      "connecting", "snapshot",
+                                                  "streaming", "failed",     "ending"};
+constexpr std::string_view kRoleStates[] = {"", "connect", "sync", "connected", "none", "none"};
+
+void add_snapshot_progress(const ImportStatus& status, int64_t silent_s, Section& s) {
+  const int64_t total = status.snapshot_bytes;
+  const int64_t read = status.snapshot_read_bytes;
+  s.add("master_sync_total_bytes", total);
+  s.add("master_sync_read_bytes", read);
+  s.add("master_sync_left_bytes", total < 0 ? -1 : total - read);
+  s.add_number("master_sync_perc", "%.2f",
+               total <= 0 ? 0 : 100 * static_cast<double>(read) / static_cast<double>(total));
+  s.add("master_sync_last_io_seconds_ago", silent_s);
+}
+
+void add_source(Server& server, const ImportStatus& status, Section& s) {
+  const bool is_up = status.phase == ImportPhase::kStreaming;
+  const int64_t now_us = monotonic_us();
+  const int64_t silent_s = status.heard_us == 0 ? -1 : (now_us - status.heard_us) / 1'000'000;
+  s.add("master_host", status.source.host);
+  s.add("master_port", status.source.port);
+  s.add("master_link_status", is_up ? "up" : "down");
+  s.add("master_last_io_seconds_ago", is_up ? silent_s : -1);
+  s.add("master_sync_in_progress", status.phase == ImportPhase::kSnapshot ? 1 : 0);
+  s.add("slave_read_repl_offset", status.read_offset);
+  s.add("slave_repl_offset", status.offset);
+  if (status.phase == ImportPhase::kSnapshot) add_snapshot_progress(status, silent_s, s);
+  if (!is_up) s.add("master_link_down_since_seconds", (now_us - status.down_since_us) / 1'000'000);
+  // Sentinel never promotes a replica of this priority.
+  s.add("slave_priority", 0);
+  s.add("slave_read_only", server.ring() == nullptr && server.config().import.read_only ? 1 : 0);
+  s.add("replica_announced", 1);
+  s.add("import_state", kImportPhaseNames[static_cast<size_t>(status.phase)]);
+  s.add("import_snapshot_keys", status.snapshot_keys);
+  s.add("import_full_syncs", status.full_syncs);
+  s.add("import_partial_syncs", status.partial_syncs);
+  s.add("import_skipped", status.skipped);
+}
+
+}  // namespace
+
+void add_replication(Server& server, std::string* text) {
+  ImportStatus status = server.transfers().follower().status();
+  const bool imports = status.phase != ImportPhase::kNone;
+  Section s(text, "Replication");
+  s.add("role", imports ? "slave" : "master");
+  if (imports) add_source(server, status, s);
+  std::ranges::replace_if(
+      status.error, [](char ch) { return ch == '\r' || ch == '\n'; }, ' ');
+  if (imports || !status.error.empty()) s.add("import_error", status.error);
+  s.add("connected_slaves", int64_t{0});
+  s.add("master_failover_state", "no-failover");
+  s.add("master_replid", status.history.empty() ? server.run_id() : status.history);
+  s.add("master_replid2", std::string(40, '0'));
+  s.add("master_repl_offset", status.offset);
+  s.add("second_repl_offset", int64_t{-1});
+  s.add("repl_backlog_active", int64_t{0});
+  s.add("repl_backlog_size", int64_t{0});
+  s.add("repl_backlog_first_byte_offset", int64_t{0});
+  s.add("repl_backlog_histlen", int64_t{0});
+}
+
+void reply_role(Server& server, Reply& reply) {
+  const ImportStatus status = server.transfers().follower().status();
+  if (status.phase == ImportPhase::kNone) {
+    reply.array(3);
+    reply.bulk("master");
+    reply.integer(0);
+    return reply.array(0);
+  }
+  reply.array(5);
+  reply.bulk("slave");
+  reply.bulk(status.source.host);
+  reply.integer(status.source.port);
+  reply.bulk(kRoleStates[static_cast<size_t>(status.phase)]);
+  reply.integer(status.history.empty() ? -1 : status.offset);
+}
+
+}  // namespace dyno

@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Commands for moving data from Redis and back to it (src/transfer): REPLICAOF, what redis-cli
+// --rdb sends, and TRANSFER, which imports and exports themselves use.
+#include <utility>
+#include <vector>
+
+#include "engine/base/held_deadline.h"
+#include "engine/types/dump.h"
+#include "engine/types/hash.h"
+#include "protocol/words.h"
+#include "src/commands/all_commands.h"
+#include "src/commands/later_reply.h"
+#include "src/peers/ring_node.h"
+#include "src/server/server.h"
+#include "src/transfer/transfers.h"
+
+namespace dyno {
+namespace {
+
+void replicaof(Context& c) {
+  Server& server = server_of(c);
+  Follower& follower = server.transfers().follower();
+  const bool ends = is_word(c.args[1], "NO") && is_word(c.args[2], "ONE");
+  const ConfigTable::Pair setting{
+      "import.source", ends ? "" : std::string(c.args[1]) + " " + std::string(c.args[2])};
+  const std::optional<SourceAddress> source = parse_source_address(setting.second);
+  if (!ends && !source) return c.error("ERR Invalid master port");
+  const ImportStatus before = follower.status();
+  const bool is_same =
+      source && parse_source_address(server.config().import.source.get()) == source;
+  if (is_same && before.phase != ImportStatus::Phase::kFailed) {
+    return c.reply.simple("OK Already connected to specified master");
+  }
+  if (const auto error = server.config_table().set({&setting, 1})) return c.error("ERR " + *error);
+  if (is_same) follower.follow_setting();
+  if (!ends || c.in_exec || before.phase == ImportStatus::Phase::kNone) return c.reply.ok();
+  follower.await_end([reply = reply_later(c)](const std::string& error) {
+    reply(error.empty() ? "" : "ERR " + error);
+  });
+}
+
+void replconf(Context& c) {
+  if (c.args.size() % 2 == 0) return c.error(errors::kSyntax);
+  for (size_t i = 1; i < c.args.size(); i += 2) {
+    const std::string_view option = c.args[i];
+    if (is_word(option, "ACK")) return;
+    if (is_word(option, "listening-port")) {
+      // The replica would go on with SYNC, and take one snapshot for a live copy.
+      client_of(c).close_after_reply = true;
+      return c.error("ERR Dyno cannot have replicas of Redis: redis-cli --rdb fetches its data");
+    }
+    if (is_word(option, "rdb-filter-only") && is_word(c.args[i + 1], "functions")) {
+      client_of(c).wants_only_functions = true;
+    } else if (!is_word(option, "capa") && !is_word(option, "rdb-only") &&
+               !is_word(option, "version")) {
+      return c.error("ERR Unrecognized REPLCONF option: " + std::string(echo(option)));
+    }
+  }
+  c.reply.ok();
+}
+
+void sync_command(Context& c) {
+  Transfers& transfers = server_of(c).transfers();
+  Client& client = client_of(c);
+  std::string error = transfers.refusal_to_save();
+  if (error.empty()) error = transfers.downloads().begin(client.id, client.wants_only_functions);
+  if (!error.empty()) return c.error(error);
+  client.is_transfer = true;
+  // No later request of the client may put its reply into the file.
+  static_cast<void>(reply_later(c));
+}
+
+void transfer_begin(Context& c) {
+  Server& server = server_of(c);
+  Client& client = client_of(c);
+  const RingNode* ring = server.ring();
+  int64_t other_racks = 0;
+  if (ring != nullptr) {
+    if (const auto why = ring->why_not_level(Level::kDcPrimary)) return c.error("ERR " + *why);
+    client.read_level = client.write_level = Level::kDcPrimary;
+    const Topology& topology = ring->topology();
+    other_racks = std::ssize(topology.dcs()[topology.node(ring->self()).dc_index].racks) - 1;
+  } else if (!client.is_internal && server.replica_mode().get() != ReplicaMode::State::kOff) {
+    return c.error("READONLY the node is loading a file, or follows a source");
+  }
+  client.is_transfer = client.no_evict = true;
+  c.reply.array(5);
+  c.reply.integer(ring != nullptr ? 1 : 0);
+  c.reply.integer(c.keyspace.is_redis_cluster() ? 1 : int64_t{c.limits.databases});
+  c.reply.integer(other_racks);
+  c.reply.integer(ring == nullptr || ring->catalog() != nullptr ? 1 : 0);
+  c.reply.integer(server.disks().storage() != nullptr ? 1 : 0);
+}
+
+void transfer_dump(Context& c) {
+  Key key(c, c.args[2], Key::Use::kWrite);
+  const std::optional<std::string> payload = dump_payload(key);
+  if (!payload) return c.reply.null();
+  c.reply.array(2);
+  c.reply.integer(key.deadline());
+  c.reply.bulk(*payload);
+}
+
+// True if any field had a held deadline.
+bool release_fields(Key& key) {
+  if (!key.is(Type::kHash) || next_field_deadline(key.entry()) == kNoDeadline) return false;
+  const int64_t now_ms = key.context().now_ms;
+  std::vector<std::pair<std::string, int64_t>> held;
+  Hash(key).fields().for_each(now_ms, [&](const FieldView& view) {
+    packed::Item::Buffer buffer;
+    if (is_held_deadline(view.deadline_ms)) {
+      held.emplace_back(view.field.view(&buffer), released_deadline(view.deadline_ms));
+    }
+    return true;
+  });
+  for (const auto& [field, at_ms] : held) {
+    at_ms <= now_ms ? static_cast<void>(Hash(key).erase(field))
+                    : Hash(key).set_deadline(field, at_ms);
+  }
+  return !held.empty();
+}
+
+void transfer_release(Context& c) {
+  c.no_touch = true;
+  Key key(c, c.args[2], Key::Use::kWrite);
+  bool has_changed = release_fields(key);
+  if (is_held_deadline(key.deadline())) {
+    const int64_t at_ms = released_deadline(key.deadline());
+    at_ms <= c.now_ms ? key.erase() : key.set_deadline(at_ms);
+    has_changed = true;
+  }
+  if (has_changed) key.changed(key.exists() ? KeyEvent{"expire", kGenericEvent} : events::kDel);
+  c.reply.integer(has_changed ? 1 : 0);
+}
+
+namespace transfer_table {
+
+constexpr auto kGroup = CommandGroup::kServer;
+constexpr uint32_t kPower = kAdmin | kNoScript | kDangerous;
+constexpr std::string_view kFollows =
+    "Imports from a running Redis or Valkey, as its replica. NO ONE ends that.";
+
+// clang-format off
+const CommandSpec kRows[] = {
+    {"REPLICAOF", 3, kPower | kStale, {}, kGroup, "5.0.0", "O(1); NO ONE is O(N) in the keys",
+     kFollows, "<host port | NO ONE>", replicaof},
+    {"SLAVEOF", 3, kPower | kStale, {}, kGroup, "1.0.0", "O(1); NO ONE is O(N) in the keys",
+     kFollows, "<host port | NO ONE>", replicaof},
+    {"REPLCONF", -1, kPower | kLoading | kStale, {}, kGroup, "3.0.0", "O(1)",
+     "Takes the options that redis-cli --rdb sends before SYNC.", "[option value ...]", replconf},
+    {"SYNC", 1, kPower | kNoMulti, {}, kGroup, "1.0.0", "O(N) with N the size of the data",
+     "Sends the data of the node or ring as an RDB file, and closes the connection.", "",
+     sync_command},
+    {"TRANSFER", -2, 0, {}, kGroup, "7.2.0", "Depends on the subcommand.",
+     "Commands that imports and exports use.", "", nullptr},
+    {"TRANSFER|BEGIN", 2, kPower | kNoMulti, {}, kGroup, "7.2.0", "O(1)",
+     "Prepares the connection for an import or export, and describes the node.", "",
+     transfer_begin},
+    {"TRANSFER|DUMP", 3, kReadonly, {2, 2, 1}, CommandGroup::kGeneric, "7.2.0",
+     "O(N) with N the number of elements", "Returns the expiry time of a key with its DUMP.", "key",
+     transfer_dump},
+    {"TRANSFER|RELEASE", 3, kWrite, {2, 2, 1}, CommandGroup::kGeneric, "7.2.0",
+     "O(N) with N the number of fields",
+     "Lets a key and its fields expire again, which an import has suspended.", "key",
+     transfer_release},
+};
+// clang-format on
+
+}  // namespace transfer_table
+}  // namespace
+
+const std::span<const CommandSpec> kTransferCommands{transfer_table::kRows};
+
+}  // namespace dyno

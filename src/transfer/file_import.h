@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Imports an RDB file, an append-only file, or an append-only directory with its manifest. All is
+// read twice: first to check it, so that a damaged file changes nothing. Used by one thread.
+#pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "src/transfer/importer.h"
+#include "src/transfer/plain_file.h"
+
+namespace dyno {
+
+class FileImport {
+ public:
+  // Called often with the bytes read so far in this pass. False ends it with an error.
+  using Progress = std::function<bool(uint64_t bytes)>;
+
+  // These return the error, which names the file and the offset.
+  [[nodiscard]] std::string open(const std::filesystem::path& path);
+  // `omissions` should be silent, since run() meets the same things.
+  [[nodiscard]] std::string check(Omissions& omissions, const Progress& progress);
+  // REQUIRES: check() has succeeded, and the importer has begun.
+  [[nodiscard]] std::string run(Importer& importer, const Progress& progress);
+
+  [[nodiscard]] uint64_t size() const;
+  // After check().
+  [[nodiscard]] int64_t command_count() const { return command_count_; }
+
+ private:
+  struct Part {
+    std::filesystem::path path;
+    uint64_t size = 0;  // A server may still be appending.
+  };
+  // Each returns an error, if any.
+  struct Visitor {
+    std::function<std::string(const RdbRecord&)> record;
+    std::function<std::string(Words)> command;
+    const Progress& progress;
+  };
+
+  [[nodiscard]] std::string read_all(const Visitor& visitor) const;
+  [[nodiscard]] static std::string read_part(FileSource& file, uint64_t before,
+                                             const Visitor& visitor);
+  [[nodiscard]] static std::string read_commands(FileSource& file, uint64_t before,
+                                                 const Visitor& visitor);
+
+  std::vector<Part> parts_;
+  int64_t command_count_ = 0;
+};
+
+}  // namespace dyno

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How the import from a running server stands, for INFO and ROLE.
+#pragma once
+
+#include <cstdint>
+#include <mutex>
+#include <optional>
+#include <string>
+
+#include "src/config/transfer_values.h"
+
+namespace dyno {
+
+struct ImportStatus {
+  enum class Phase : uint8_t {
+    kNone,
+    kConnecting,
+    kSnapshot,
+    kStreaming,
+    kFailed,  // Until the next REPLICAOF.
+    kEnding,  // After REPLICAOF NO ONE.
+  };
+
+  Phase phase = Phase::kNone;
+  SourceAddress source;
+  std::string error;  // Why the link is down.
+  // The node has only a part of a snapshot, or has missed writes.
+  bool is_partial = false;
+  // The source's history, and how far it is applied and received. Empty: a snapshot is needed.
+  std::string history;
+  int64_t offset = 0;
+  int64_t read_offset = 0;
+  int64_t heard_us = 0;  // Monotonic, as is the next.
+  int64_t down_since_us = 0;
+  int64_t snapshot_bytes = -1;  // -1: the source does not tell.
+  int64_t snapshot_read_bytes = 0;
+  int64_t snapshot_keys = 0;
+  int64_t full_syncs = 0;
+  int64_t partial_syncs = 0;
+  int64_t skipped = 0;
+};
+
+// Thread-safe.
+class SharedImportStatus {
+ public:
+  [[nodiscard]] ImportStatus get() const {
+    const std::lock_guard lock(mutex_);
+    return status_;
+  }
+  template <class Change>
+  void change(const Change& edit) {
+    const std::lock_guard lock(mutex_);
+    edit(status_);
+  }
+
+ private:
+  mutable std::mutex mutex_;
+  ImportStatus status_;
+};
+
+}  // namespace dyno

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Loads an RDB file straight into the keyspace of a node that neither replicates nor has a disk.
+// The calling thread splits the file into batches of keys, and all threads decode and insert them.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "src/transfer/omissions.h"
+#include "src/transfer/plain_file.h"
+#include "src/transfer/transfer_context.h"
+
+namespace dyno {
+
+// Returns the error. `progress` gets the bytes read so far; false ends the load with an error.
+// REQUIRES: the keyspace is empty.
+[[nodiscard]] std::string load_in_parallel(const TransferContext& context, FileSource& file,
+                                           Omissions& omissions,
+                                           const std::function<bool(uint64_t)>& progress);
+
+}  // namespace dyno

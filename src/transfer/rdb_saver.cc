@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/transfer/rdb_saver.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+
+#include "engine/base/system_clock.h"
+#include "engine/disk/folder.h"
+#include "src/config/transfer_values.h"
+#include "src/os/named_thread.h"
+#include "src/transfer/rdb_export.h"
+
+namespace dyno {
+namespace {
+
+// CONFIG SET dbfilename must not be a way to destroy any other file.
+bool is_other_than_rdb(const std::filesystem::path& path) {
+  std::error_code error;
+  if (!std::filesystem::exists(path, error) || path.extension() == ".rdb") return false;
+  FileSource file(path);
+  return !file.error().empty() || (file.fill() && !file.unread().starts_with("REDIS") &&
+                                   !file.unread().starts_with("VALKEY"));
+}
+
+}  // namespace
+
+std::filesystem::path rdb_path_of(const Config& config) {
+  const std::string name = config.rdb.filename.get();
+  return std::filesystem::path(config.storage.path.get()) /
+         (name.empty() ? kRdbFilenameDefault : name);
+}
+
+RdbSaver::RdbSaver(const TransferContext& context, std::function<std::string()> refusal)
+    : context_(context), refusal_(std::move(refusal)) {}
+
+void RdbSaver::start(bool is_from_file) {
+  is_from_file_.store(is_from_file);
+  {
+    const std::lock_guard lock(mutex_);
+    is_started_ = true;
+    saved_us_ = monotonic_us();
+    if (is_from_file) state_.changes = Snapshots::change_count();
+  }
+  follow_rules();
+}
+
+void RdbSaver::stop() {
+  std::unique_lock lock(mutex_);
+  is_stopping_ = true;
+  is_cancelled_.store(true);
+  lock.unlock();
+  wake_.notify_one();
+  if (thread_.joinable()) thread_.join();
+}
+
+void RdbSaver::follow_rules() {
+  const std::lock_guard lock(mutex_);
+  if (!is_started_ || is_stopping_ || context_.config.rdb.save.empty() || has_thread()) return;
+  context_.warn("rdb.save has no effect: the system refuses a thread");
+}
+
+bool RdbSaver::has_thread() {
+  if (!thread_.joinable()) thread_ = try_thread("rdb-save", [this] { run(); });
+  return thread_.joinable();
+}
+
+bool RdbSaver::is_in_use() const {
+  const Config::Rdb& rdb = context_.config.rdb;
+  return !rdb.filename.empty() || !rdb.save.empty() ||
+         (is_from_file_.load() && !context_.is_durable());
+}
+
+std::string RdbSaver::save(Writers writers, WhenDone then) {
+  if (std::string why = refusal_(); !why.empty()) return why;
+  const std::lock_guard lock(mutex_);
+  if (!is_started_ || is_stopping_) return "ERR the node is starting or shutting down";
+  const bool ends = writers == Writers::kEnd;
+  if (next_ || (state_.is_running && !ends)) return "ERR Background save already in progress";
+  if (!has_thread()) return "ERR the system refuses a thread";
+  is_cancelled_.store(state_.is_running);
+  next_ = Job{writers, std::move(then)};
+  if (!std::exchange(state_.is_running, true)) state_.began_us = monotonic_us();
+  wake_.notify_one();
+  return "";
+}
+
+Snapshots::State RdbSaver::state() const {
+  const std::lock_guard lock(mutex_);
+  return state_;
+}
+
+bool RdbSaver::is_due() const {
+  constexpr int64_t kRestAfterFailureUs = 5'000'000;
+  const int64_t now_us = monotonic_us();
+  if (!state_.failure.empty() && now_us - state_.began_us < kRestAfterFailureUs) return false;
+  const int64_t changes = Snapshots::change_count() - state_.changes;
+  const auto rules = parse_save_rules(context_.config.rdb.save.get());
+  return rules && !has_ended() && std::ranges::any_of(*rules, [&](const SaveRule& rule) {
+           return changes >= rule.changes && (now_us - saved_us_) / 1'000'000 >= rule.seconds;
+         });
+}
+
+void RdbSaver::run() {
+  std::unique_lock lock(mutex_);
+  while (!is_stopping_) {
+    if (!next_ && !(is_due() && refusal_().empty())) {
+      wake_.wait_for(lock, std::chrono::milliseconds(250));
+      continue;
+    }
+    const Job job = std::exchange(next_, std::nullopt).value_or(Job{});
+    is_cancelled_.store(false);
+    state_.is_running = true;
+    state_.began_us = monotonic_us();
+    const int64_t changes = Snapshots::change_count();
+    lock.unlock();
+    const std::string error = run_job(job.writers);
+    lock.lock();
+    state_.is_running = next_.has_value();
+    state_.took_ms = (monotonic_us() - state_.began_us) / 1000;
+    state_.failure = error;
+    if (error.empty()) {
+      saved_us_ = monotonic_us();
+      state_.saved_ms = unix_time_ms();
+      state_.changes = changes;
+      ++state_.count;
+    }
+    lock.unlock();
+    if (job.then) job.then(error);
+    lock.lock();
+  }
+}
+
+std::string RdbSaver::run_job(Writers writers) {
+  ClientPause& pause = context_.pause;
+  // A CLIENT PAUSE of all commands would hold back the export too.
+  if (writers == Writers::kEnd) pause.end();
+  const bool pauses = writers != Writers::kGoOn && context_.ring == nullptr && !pause.is_on();
+  if (pauses) pause.begin(INT64_MAX, /*all=*/false);
+  std::string error = write_file();
+  if (error.empty() && writers == Writers::kEnd) has_ended_.store(true);
+  if (pauses && !has_ended()) pause.end();
+  if (!error.empty()) {
+    context_.log.write(LogLevel::kWarning, "the RDB file was not written",
+                       {{"file", rdb_path_of(context_.config)}, {"reason", error}});
+  }
+  return error;
+}
+
+std::string RdbSaver::write_file() {
+  const std::filesystem::path path = rdb_path_of(context_.config);
+  if (is_other_than_rdb(path)) return path.string() + " exists, and is no RDB file";
+  if (const std::error_code error = make_folder(path.parent_path())) {
+    return "cannot make " + path.parent_path().string() + ": " + error.message();
+  }
+  const std::filesystem::path fresh =
+      path.parent_path() / ("temp-" + std::to_string(::getpid()) + ".rdb");
+  FileSink file(fresh, FileSink::Open::kEmptied);
+  ServerLink node([this] { return !is_cancelled_.load(); });
+  node.adopt(context_.connect());
+  RdbExportResult result = export_rdb(node, file, {.format = context_.config.rdb.format.load()},
+                                      [this](const std::string& text) { context_.warn(text); });
+  // A new snapshot of the source may have begun meanwhile.
+  if (result.error.empty()) result.error = refusal_();
+  if (result.error.empty() && !file.replace(path)) result.error = file.error();
+  std::error_code ignored;
+  std::filesystem::remove(fresh, ignored);
+  if (!result.error.empty()) return result.error;
+  context_.log.write(LogLevel::kNotice, "the RDB file was written",
+                     {{"file", path},
+                      {"keys", std::to_string(result.keys)},
+                      {"bytes", std::to_string(file.size())}});
+  return "";
+}
+
+}  // namespace dyno

@@ -1,0 +1,267 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/transfer/source_session.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "engine/base/system_clock.h"
+#include "protocol/quote.h"
+#include "protocol/words.h"
+
+namespace dyno {
+namespace {
+
+constexpr int64_t kSignOfLifeUs = 1'000'000;
+constexpr int kStreamWaitMs = 50;
+// While the import ends, the source gets no more time than this to answer.
+constexpr int64_t kEndingPatienceUs = 3'000'000;
+
+int64_t source_patience_ms(const Config& config) {
+  return std::min<int64_t>(config.import.timeout_s, INT32_MAX) * 1000;
+}
+
+TlsFiles source_tls_files(const Config& config) {
+  const Config::Import& import = config.import;
+  const bool has_own = !import.tls_cert_file.empty();
+  return {.certificate = (has_own ? import.tls_cert_file : config.client.tls_cert_file).get(),
+          .key = (has_own ? import.tls_key_file : config.client.tls_key_file).get(),
+          .authority =
+              (import.tls_ca_file.empty() ? config.client.tls_ca_file : import.tls_ca_file).get(),
+          .may_be_anonymous = true};
+}
+
+}  // namespace
+
+SourceSession::SourceSession(Parts parts, SourceAddress source)
+    : parts_(std::move(parts)),
+      source_(std::move(source)),
+      link_(
+          [this] {
+            const Wish wish = parts_.wish();
+            if (wish != Wish::kCatchUp) return wish == Wish::kGoOn;
+            const int64_t since_us = std::max(link_.heard_us(), busy_until_us_);
+            return !history_.empty() && monotonic_us() - since_us < kEndingPatienceUs;
+          },
+          source_patience_ms(parts_.context.config)) {}
+
+ImportFailure SourceSession::run() {
+  const ImportStatus before = parts_.status.get();
+  history_ = before.history;
+  offset_ = before.offset;
+  if (greet(link_) && ask_for_data() && follow_stream()) return {};
+  is_replica_ = false;
+  parts_.importer.drop_transaction();
+  if (!parts_.importer.settle()) give_up(parts_.importer.failure());
+  return failure_.why.empty() ? ImportFailure{link_.error(), /*is_transient=*/true} : failure_;
+}
+
+void SourceSession::keep_alive() {
+  if (!is_replica_ || monotonic_us() < next_sign_us_) return;
+  next_sign_us_ = monotonic_us() + kSignOfLifeUs;
+  static_cast<void>(link_.write("\n"));
+}
+
+bool SourceSession::greet(ServerLink& link) const {
+  const Config& config = parts_.context.config;
+  const TlsFiles files = source_tls_files(config);
+  return link.connect(source_.host, source_.port, config.import.tls ? &files : nullptr) &&
+         link.log_in(config.import.user.get(), config.import.password.get());
+}
+
+bool SourceSession::ask_for_data() {
+  const std::string port = std::to_string(parts_.context.config.client.port.load());
+  // Valkey picks its RDB format by the version, which Redis refuses.
+  if (!link_.must({"PING"}) || !link_.must({"REPLCONF", "listening-port", port}) ||
+      !link_.must({"REPLCONF", "capa", "eof", "capa", "psync2"}) ||
+      !link_.call({"REPLCONF", "version", "9.1.0"})) {
+    return false;
+  }
+  const bool is_new = history_.empty();
+  if (!link_.send({"PSYNC", is_new ? "?" : history_, std::to_string(is_new ? -1 : offset_ + 1)})) {
+    return false;
+  }
+  const std::string line = link_.read_line().value_or("");
+  const std::vector<std::string_view> words = plain_words(line);
+  if (!is_new && line.starts_with("+CONTINUE")) {
+    if (words.size() > 1) history_ = words[1];
+    parts_.status.change([](ImportStatus& status) { ++status.partial_syncs; });
+    parts_.context.log.write(LogLevel::kNotice, "the import continues where it was interrupted");
+    return is_replica_ = true;
+  }
+  const auto offset = words.size() >= 3 ? parse_int64(words[2]) : std::nullopt;
+  if (!offset || *offset < 0 || *offset > INT64_MAX / 2 || words[0] != "+FULLRESYNC") {
+    return link_.fail("expected Redis or Valkey to accept PSYNC; got " +
+                      quoted_bytes(line.substr(0, 200)));
+  }
+  if (parts_.wish() != Wish::kGoOn) {
+    return !is_new && give_up({"the source no longer has the writes since the link broke"});
+  }
+  is_replica_ = true;
+  history_.clear();
+  if (!load_snapshot()) return false;
+  history_ = words[1];
+  offset_ = *offset;
+  return true;
+}
+
+// It comes as "$size" and the file, or as "$EOF:mark", the file and the mark.
+bool SourceSession::load_snapshot() {
+  parts_.status.change([](ImportStatus& status) {
+    status.phase = ImportStatus::Phase::kSnapshot;
+    status.snapshot_bytes = -1;
+    status.snapshot_read_bytes = status.snapshot_keys = 0;
+  });
+  const std::string head = link_.read_line().value_or("");
+  const std::string mark = head.starts_with("$EOF:") ? head.substr(5) : "";
+  const int64_t size = head.starts_with('$') ? parse_int64(head.substr(1)).value_or(-1) : -1;
+  if (mark.empty() && size < 0) {
+    return link_.fail("expected a snapshot; got " + quoted_bytes(head.substr(0, 200)));
+  }
+  parts_.status.change([size](ImportStatus& status) { status.snapshot_bytes = size; });
+  const uint64_t begin = link_.offset();
+  if (!load_records() || !link_.fill_to(mark.size())) return false;
+  if (mark.empty() ? std::cmp_not_equal(link_.offset() - begin, size)
+                   : !link_.unread().starts_with(mark)) {
+    return give_up({"the snapshot does not end where the source has announced"});
+  }
+  link_.consume(mark.size());
+  parts_.context.log.write(LogLevel::kNotice, "the snapshot is imported; its writes follow",
+                           {{"keys", std::to_string(parts_.importer.key_count())}});
+  if (const int64_t evicted = parts_.importer.count_evictions().value_or(0); evicted != 0) {
+    parts_.context.warn(eviction_warning(evicted));
+  }
+  return true;
+}
+
+bool SourceSession::load_records() {
+  Importer& importer = parts_.importer;
+  RdbReader reader(link_);
+  RdbRecord record;
+  const auto report = [&](ImportStatus& status) {
+    status.snapshot_read_bytes = static_cast<int64_t>(reader.offset());
+    status.snapshot_keys = importer.key_count();
+    status.skipped = parts_.omissions.count();
+    status.heard_us = link_.heard_us();
+  };
+  // The old data stays until the source has shown a format that can be read.
+  bool has_record = reader.next(&record);
+  if (reader.error().empty()) {
+    if (parts_.context.ring == nullptr) parts_.context.mode.set(ReplicaMode::State::kLoading);
+    parts_.status.change([](ImportStatus& status) {
+      status.is_partial = true;
+      status.history.clear();
+      ++status.full_syncs;
+    });
+    static_cast<void>(parts_.loss());
+    if (!importer.forget_source()) return false;
+  }
+  for (uint64_t count = 0; has_record; has_record = reader.next(&record)) {
+    if (!importer.add(record)) return false;
+    if (++count % 256 != 0 && record.body.size() < 4096) continue;
+    parts_.status.change(report);
+    keep_alive();
+    if (parts_.wish() != Wish::kGoOn) return give_up({"the snapshot was not complete", true});
+  }
+  parts_.status.change(report);
+  if (reader.error().empty()) return importer.settle();
+  return give_up({"the snapshot, " + reader.error() +
+                      (reader.is_truncated() ? " (" + link_.error() + ")" : ""),
+                  reader.is_truncated()});
+}
+
+bool SourceSession::follow_stream() {
+  stream_origin_ = offset_ - static_cast<int64_t>(link_.offset());
+  parts_.status.change([this](ImportStatus& status) {
+    status.phase = ImportStatus::Phase::kStreaming;
+    status.error.clear();
+    status.is_partial = false;
+    status.history = history_;
+    status.offset = status.read_offset = offset_;
+    status.heard_us = link_.heard_us();
+  });
+  if (parts_.context.ring == nullptr) parts_.context.mode.set(ReplicaMode::State::kFollowing);
+  CommandReader reader(link_);
+  // After a diskless snapshot, the source waits for an acknowledgement. It may overlook the first.
+  constexpr int64_t kAcknowledgeUs = 100'000;
+  for (int64_t acknowledged_us = 0; apply_received(reader);) {
+    if (monotonic_us() - acknowledged_us >= kAcknowledgeUs) {
+      acknowledged_us = monotonic_us();
+      if (std::string loss = parts_.loss(); !loss.empty()) return give_up({std::move(loss), true});
+      if (!acknowledge()) return false;
+    }
+    const Wish wish = parts_.wish();
+    if (wish == Wish::kEnd || (wish == Wish::kCatchUp && has_caught_up())) return true;
+    if (!link_.fill_within(kStreamWaitMs)) break;
+  }
+  if (last_offset_ > offset_) {
+    give_up({std::to_string(*last_offset_ - offset_) +
+             " bytes of the source's writes are missing: " + link_.error()});
+  }
+  return false;
+}
+
+bool SourceSession::apply_received(CommandReader& reader) {
+  Importer& importer = parts_.importer;
+  const auto place = [this] { return stream_origin_ + static_cast<int64_t>(link_.offset()); };
+  parts_.status.change([&](ImportStatus& status) {
+    status.read_offset = place() + std::ssize(link_.unread());
+    status.heard_us = link_.heard_us();
+  });
+  bool is_asked = false;
+  int64_t reached = offset_;
+  for (Words words = reader.next(); !words.empty(); words = reader.next()) {
+    if (is_word(words[0], "REPLCONF")) {
+      is_asked = true;
+    } else if (!importer.apply(words)) {
+      return false;
+    }
+    if (!importer.is_in_transaction()) reached = place();
+  }
+  if (!reader.error().empty()) {
+    return give_up({"the stream, at offset " + std::to_string(place()) + ": " + reader.error()});
+  }
+  if (!importer.settle()) return false;
+  if (parts_.wish() == Wish::kGoOn || reached != offset_) busy_until_us_ = monotonic_us();
+  offset_ = reached;
+  parts_.status.change([this](ImportStatus& status) {
+    status.offset = offset_;
+    status.skipped = parts_.omissions.count();
+  });
+  return !is_asked || acknowledge();
+}
+
+bool SourceSession::has_caught_up() {
+  constexpr int64_t kQuietUs = 300'000;
+  if (catching_up_since_us_ == 0) {
+    last_offset_ = ask_for_offset();
+    catching_up_since_us_ = busy_until_us_ = monotonic_us();
+  }
+  if (last_offset_) return offset_ >= *last_offset_;
+  const int64_t now_us = monotonic_us();
+  return now_us - std::max(link_.heard_us(), busy_until_us_) > kQuietUs ||
+         now_us - catching_up_since_us_ > kEndingPatienceUs;
+}
+
+// On a connection of its own, since a replica's cannot ask. Its user may lack the permission.
+std::optional<int64_t> SourceSession::ask_for_offset() const {
+  ServerLink link([this] { return parts_.wish() != Wish::kEnd; }, kEndingPatienceUs / 2000);
+  const auto reply = greet(link) ? link.must({"INFO", "replication"}) : std::nullopt;
+  if (!reply || reply->find(history_) == reply->npos) return std::nullopt;
+  return info_number(*reply, "master_repl_offset");
+}
+
+bool SourceSession::acknowledge() {
+  return link_.send({"REPLCONF", "ACK", std::to_string(offset_)});
+}
+
+bool SourceSession::give_up(ImportFailure failure) {
+  if (failure_.why.empty()) failure_ = std::move(failure);
+  parts_.status.change([](ImportStatus& status) {
+    status.is_partial |= !status.history.empty();
+    status.history.clear();
+  });
+  return false;
+}
+
+}  // namespace dyno

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/transfer/startup_load.h"
+
+#include "engine/base/stats.h"
+#include "engine/base/system_clock.h"
+#include "engine/disk/folder.h"
+#include "engine/maintenance/evictor.h"
+#include "src/os/named_thread.h"
+#include "src/transfer/file_import.h"
+#include "src/transfer/parallel_load.h"
+#include "src/transfer/rdb_saver.h"
+
+namespace dyno {
+namespace {
+
+constexpr std::string_view kAppendOnlyNames[] = {"appendonlydir", "appendonly.aof"};
+
+bool path_exists(const std::filesystem::path& path) {
+  std::error_code error;
+  return std::filesystem::exists(path, error);
+}
+
+}  // namespace
+
+std::filesystem::path StartupLoad::mark_path() const {
+  return std::filesystem::path(context_.config.storage.path.get()) / "LOADING";
+}
+
+std::optional<std::string> StartupLoad::prepare() {
+  const std::filesystem::path folder = context_.config.storage.path.get();
+  has_remains_ = context_.ring == nullptr && context_.is_durable() && path_exists(mark_path());
+  if (context_.ring != nullptr) {
+    name_unused_files("a node of a ring loads no file");
+  } else if (context_.is_durable() && !has_remains_ && !files_in(folder / "db").files.empty()) {
+    name_unused_files("the node has data of its own");
+  } else {
+    for (const std::string_view name : kAppendOnlyNames) {
+      if (path_.empty() && context_.is_durable() && path_exists(folder / name))
+        path_ = folder / name;
+    }
+    if (path_.empty() && path_exists(rdb_path_of(context_.config))) {
+      path_ = rdb_path_of(context_.config);
+    }
+    name_unused_files(path_.empty() ? "rdb.filename does not name it"
+                                    : path_.filename().string() + " is loaded instead");
+  }
+  if (!is_needed()) return std::nullopt;
+  context_.mode.set(ReplicaMode::State::kLoading);
+  if (!context_.is_durable()) return std::nullopt;
+  std::error_code error = sync_path(mark_path(), O_WRONLY | O_CREAT);
+  if (!error) error = sync_name(mark_path());
+  if (error) return "cannot write to " + mark_path().string() + ": " + error.message();
+  return std::nullopt;
+}
+
+void StartupLoad::name_unused_files(std::string_view reason) const {
+  const std::filesystem::path named = rdb_path_of(context_.config);
+  for (const std::filesystem::path& file : files_in(context_.config.storage.path.get()).files) {
+    const bool is_of_redis = file == named || file.extension() == ".rdb" ||
+                             std::ranges::count(kAppendOnlyNames, file.filename().string()) != 0;
+    if (!is_of_redis || file == path_) continue;
+    context_.log.write(LogLevel::kWarning,
+                       "a file of Redis is unused; dyno-server --import adds it",
+                       {{"file", file}, {"reason", std::string(reason)}});
+  }
+}
+
+void StartupLoad::begin() {
+  began_us_.store(monotonic_us());
+  thread_ = start_thread("rdb-load", [this] {
+    error_ = load();
+    is_done_.store(true);
+  });
+}
+
+std::string StartupLoad::finish() {
+  is_interrupted_.store(true);
+  if (thread_.joinable()) thread_.join();
+  return error_;
+}
+
+std::optional<StartupLoad::Progress> StartupLoad::progress() const {
+  if (began_us_.load() == 0 || is_done()) return std::nullopt;
+  return Progress{began_us_.load(), loaded_bytes_.load(), total_bytes_.load()};
+}
+
+bool StartupLoad::note_progress(uint64_t bytes) {
+  loaded_bytes_.store(bytes, std::memory_order_relaxed);
+  return !is_interrupted_.load(std::memory_order_relaxed);
+}
+
+std::string StartupLoad::load() {
+  Omissions omissions(context_.config.import.skip_unknown, "import.skip_unknown",
+                      [this](const std::string& text) { context_.warn(text); });
+  if (context_.config.storage.mode != StorageMode::kOff) {
+    if (std::string error = load_as_client(omissions); !error.empty()) return error;
+  } else {
+    FileSource file(path_);
+    total_bytes_.store(file.size());
+    const std::string error = load_in_parallel(
+        context_, file, omissions, [this](uint64_t bytes) { return note_progress(bytes); });
+    if (!error.empty()) return path_.string() + ": " + error;
+    const int64_t evicted = sum_stats([](ThreadStats& each) { return each.evicted_keys.get(); });
+    if (evicted != 0) context_.warn(eviction_warning(evicted));
+  }
+  if (context_.is_durable()) {
+    std::error_code error;
+    std::filesystem::remove(mark_path(), error);
+    if (!error) error = sync_name(mark_path());
+    if (error) return "cannot remove " + mark_path().string() + ": " + error.message();
+  }
+  context_.log.write(LogLevel::kNotice,
+                     path_.empty() ? "the remains of a failed load are deleted" : "data loaded",
+                     {{"file", path_},
+                      {"keys", std::to_string(Evictor::count_keys(/*volatile_only=*/false))},
+                      {"ms", std::to_string((monotonic_us() - began_us_.load()) / 1000)}});
+  context_.mode.set(ReplicaMode::State::kOff);
+  return "";
+}
+
+// A client's writes wait for the disk, and make room in memory.
+std::string StartupLoad::load_as_client(Omissions& omissions) {
+  FileImport files;
+  Omissions unheard(context_.config.import.skip_unknown, "import.skip_unknown", [](const auto&) {});
+  std::string error = path_.empty() ? "" : files.open(path_);
+  total_bytes_.store(files.size());
+  if (error.empty()) error = files.check(unheard, [this](uint64_t) { return note_progress(0); });
+  if (!error.empty()) return error;
+  ServerLink node([this] { return !is_interrupted_.load(); });
+  node.adopt(context_.connect());
+  Importer importer(node, context_.executor.commands(),
+                    {.holds_deadlines = files.command_count() != 0, .owns_all_data = true},
+                    omissions, [this](const std::string& text) { context_.warn(text); });
+  if (!importer.begin() || (has_remains_ && !importer.forget_source())) {
+    return importer.failure().why;
+  }
+  error = files.run(importer, [this](uint64_t bytes) { return note_progress(bytes); });
+  if (!error.empty()) return error;
+  return importer.release_deadlines() && importer.finish() ? "" : importer.failure().why;
+}
+
+}  // namespace dyno

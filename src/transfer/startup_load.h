@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Loads the files of Redis that a single node without data of its own finds in storage.path: the
+// RDB file, or in durable mode rather the append-only files, which are newer. Files that stay
+// unused are named in the log.
+//
+// A durable node marks its directory until the load is on disk, so that it never takes a part of
+// the data for its own. For the main thread, but progress() is for any.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <thread>
+
+#include "src/transfer/omissions.h"
+#include "src/transfer/transfer_context.h"
+
+namespace dyno {
+
+class StartupLoad {
+ public:
+  struct Progress {
+    int64_t began_us = 0;  // Monotonic.
+    uint64_t loaded_bytes = 0;
+    uint64_t total_bytes = 0;
+  };
+
+  explicit StartupLoad(const TransferContext& context) : context_(context) {}
+  ~StartupLoad() { static_cast<void>(finish()); }
+
+  // Before the data directory is opened. Returns why the node cannot start.
+  [[nodiscard]] std::optional<std::string> prepare();
+  [[nodiscard]] bool is_needed() const { return !path_.empty() || has_remains_; }
+  // Once the network threads run. REQUIRES: is_needed().
+  void begin();
+  [[nodiscard]] bool is_done() const { return is_done_.load(); }
+  // Interrupts it, unless it is done. Returns the error.
+  [[nodiscard]] std::string finish();
+
+  // Nothing unless it is running.
+  [[nodiscard]] std::optional<Progress> progress() const;
+
+ private:
+  [[nodiscard]] std::filesystem::path mark_path() const;
+  void name_unused_files(std::string_view reason) const;
+  [[nodiscard]] std::string load();
+  [[nodiscard]] std::string load_as_client(Omissions& omissions);
+  [[nodiscard]] bool note_progress(uint64_t bytes);
+
+  const TransferContext& context_;
+  std::filesystem::path path_;  // Empty: there is nothing to load.
+  bool has_remains_ = false;    // Of a load that has failed.
+  std::thread thread_;
+  std::string error_;
+  std::atomic<bool> is_done_{false};
+  std::atomic<bool> is_interrupted_{false};
+  std::atomic<int64_t> began_us_{0};
+  std::atomic<uint64_t> loaded_bytes_{0};
+  std::atomic<uint64_t> total_bytes_{0};
+};
+
+}  // namespace dyno

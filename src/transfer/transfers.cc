@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/transfer/transfers.h"
+
+namespace dyno {
+
+Transfers::Transfers(const TransferContext& context, ConfigTable& config_table)
+    : context_(context) {
+  config_table.after_change("import.source", [this] { follower_.follow_setting(); });
+  config_table.after_change("rdb.save", [this] { saver_.follow_rules(); });
+}
+
+void Transfers::start() {
+  saver_.start(/*is_from_file=*/startup_load_.is_needed());
+  follower_.start();
+}
+
+void Transfers::stop() {
+  follower_.stop();
+  saver_.stop();
+  downloads_.stop();
+}
+
+std::string Transfers::refusal_to_save() const {
+  if (context_.mode.get() != ReplicaMode::State::kLoading && !follower_.status().is_partial) {
+    return "";
+  }
+  return "LOADING Dyno is importing: the file would lack data";
+}
+
+// No node of a ring would load the file.
+bool Transfers::saves_at_end() const {
+  return context_.ring == nullptr && !context_.config.rdb.save.empty() && !saver_.has_ended() &&
+         refusal_to_save().empty();
+}
+
+}  // namespace dyno

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// All the ways in which a node's data comes from Redis and goes back to it: starts and stops them.
+// Any thread may use the parts.
+#pragma once
+
+#include <string>
+
+#include "src/transfer/follower.h"
+#include "src/transfer/rdb_downloads.h"
+#include "src/transfer/rdb_saver.h"
+#include "src/transfer/startup_load.h"
+
+namespace dyno {
+
+class Transfers {
+ public:
+  Transfers(const TransferContext& context, ConfigTable& config_table);
+
+  // When the node serves, after its startup load.
+  void start();
+  // While the network threads still run.
+  void stop();
+
+  // The error for a command that would save the data, while that is incomplete; otherwise empty.
+  [[nodiscard]] std::string refusal_to_save() const;
+  // Whether a shutdown must write the RDB file first, unless it is told otherwise.
+  [[nodiscard]] bool saves_at_end() const;
+
+  [[nodiscard]] StartupLoad& startup_load() { return startup_load_; }
+  [[nodiscard]] Follower& follower() { return follower_; }
+  [[nodiscard]] RdbSaver& saver() { return saver_; }
+  [[nodiscard]] RdbDownloads& downloads() { return downloads_; }
+
+ private:
+  const TransferContext context_;
+  StartupLoad startup_load_{context_};
+  Follower follower_{context_};
+  RdbSaver saver_{context_, [this] { return refusal_to_save(); }};
+  RdbDownloads downloads_{context_};
+};
+
+}  // namespace dyno
