@@ -88,6 +88,17 @@ def appendonly_survives_a_kill(folder):
     require(done.returncode == 2 and "appendonly: expected yes" in done.stderr, done.stderr)
 
 
+def a_file_without_save_keeps_its_data_as_in_redis(folder):
+    port = free_port()
+    folder.write("redis.conf", "bind 127.0.0.1\nport %d\n" % port)
+    process = start(folder, port, "redis.conf")
+    same(call(port, "SET", "kept", "1"), b"OK")
+    folder.stop(process)
+    require(os.path.exists(folder.path("dump.rdb")), "dump.rdb is in the working directory")
+    start(folder, port, "--config", "redis.conf")
+    same(call(port, "GET", "kept"), b"1")
+
+
 def port_0_leaves_tls_and_the_socket(folder):
     authority = folder.enter_context(Authority("ca"))
     cert, key = authority.issue("server")
@@ -159,6 +170,7 @@ def an_append_only_file_of_redis_is_not_passed_over(folder):
 CASES = [
     debians_file_starts_a_daemon,
     appendonly_survives_a_kill,
+    a_file_without_save_keeps_its_data_as_in_redis,
     port_0_leaves_tls_and_the_socket,
     users_includes_and_a_rewrite,
     mistakes_in_other_files_are_named,
