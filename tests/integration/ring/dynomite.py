@@ -10,7 +10,7 @@ import urllib.request
 
 import drop_in
 import resp_client
-from server_process import free_port
+from server_process import ServerProcess, free_port
 from tally import PATIENCE, require, same, until
 
 SEEDS_PATH = "/REST/v1/admin/get_seeds"
@@ -187,10 +187,34 @@ def a_single_node_has_a_map_and_figures(folder):
     require(done.returncode == 1 and "it is of another node" in done.stderr, done.stderr)
 
 
+def the_servers_of_a_rack_are_imported(folder):
+    nodes = [Node("r1", 2147483647), Node("r1", 4294967295), Node("r2", 0)]
+    for node in nodes:
+        node.launch(folder, "  dyn_seeds: %s\n" % json.dumps([other.seed() for other in nodes]))
+    await_ring(folder, nodes)
+    rack = {node.tokens[0]: node for node in nodes[:2]}
+    keys = ["key:{%d}" % i for i in range(1000)]
+    for node in rack.values():
+        server = folder.enter_context(ServerProcess("redis-server --repl-diskless-sync-delay 0"))
+        own = [key for key in keys if owner(rack, key, "") is node]
+        with server.client() as old, resp_client.Client(node.port) as new:
+            old.pipeline([("SET", key, key) for key in own[::2]])
+            new.must("REPLICAOF", "127.0.0.1", server.port)
+            until(lambda it=node: it.page("/info").get("master_link_status") == "up", "it follows")
+            old.pipeline([("SET", key, key) for key in own[1::2]])
+    for node in rack.values():
+        with resp_client.Client(node.port) as new:
+            new.must("REPLICAOF", "NO", "ONE")
+    with resp_client.Client(nodes[2].port) as client:
+        expected = [key.encode() for key in keys]
+        until(lambda: client.must("MGET", *keys) == expected, "the other rack has all keys")
+
+
 CASES = [
     listed_seeds_with_several_tokens,
     seeds_from_florida_and_a_hash_tag,
     a_single_node_has_a_map_and_figures,
+    the_servers_of_a_rack_are_imported,
 ]
 
 if __name__ == "__main__":
